@@ -33,6 +33,9 @@ func (d *DB) Blank(ctx context.Context) (bool, error) {
 	if err != nil || !c.Empty() {
 		return false, err
 	}
+	if zones, err := d.Zones(ctx); err != nil || len(zones) > 0 {
+		return false, err
+	}
 	n, err := d.Naming(ctx)
 	return err == nil && len(n.Services)+len(n.Instances)+len(n.Overlays)+len(n.Switches) == 0, err
 }

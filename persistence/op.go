@@ -89,7 +89,7 @@ func (r Refusal) Error() string {
 // LogVersion tells the other nodes which ops this one knows. It goes up with each
 // release that adds an op. The new op is proposed only once all members have that
 // version, since a node that finds an unknown op in the log has to stop.
-const LogVersion = 2
+const LogVersion = 3
 
 // since has the ops that came after the first version, with the version of each. A new
 // op is added to decoders, to this table and to LogVersion in the same change.
@@ -99,6 +99,7 @@ var since = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opRemoveWholes:  2,
 	opPublishGrayIf: 2,
 	opRemoveGrayIf:  2,
+	opPutZone:       3,
 }
 
 // Since returns the first LogVersion that had op.
@@ -127,7 +128,7 @@ type opCode uint16
 
 // decoders is the table of all ops. Codes are written to the Raft log and are
 // only ever added; each part of the product has a range of its own: naming from
-// 100, config from 200, namespaces from 300, auth from 400.
+// 100, config from 200, namespaces from 300, auth from 400, DNS from 500.
 var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals // a table
 	opPutService:     decode[PutService],
 	opRemoveService:  decode[RemoveService],
@@ -172,6 +173,8 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opRevokeTokens:     decode[RevokeTokens],
 	opEndSession:       decode[EndSession],
 	opPutPreference:    decode[PutPreference],
+
+	opPutZone: decode[PutZone],
 }
 
 // decode decodes one type of op.

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/accounts"
 	"github.com/pharos-registry/pharos/controller/configs"
 	"github.com/pharos-registry/pharos/controller/console"
+	"github.com/pharos-registry/pharos/controller/domains"
 	"github.com/pharos-registry/pharos/controller/registry"
 	"github.com/pharos-registry/pharos/controller/system"
 	"github.com/pharos-registry/pharos/middleware"
@@ -109,6 +110,8 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		registry.ConsoleRoutes(registry.ConsoleDeps{
 			Deps: names, Peers: n.others, Auth: n.auth, Listeners: on.listeners, Acts: acts, Causes: causes.New(n.naming, n.prober, n.others, n.owner),
 		}),
+		registry.PluginRoutes(names),
+		domains.Routes(n.domains),
 		configs.Routes(conf),
 		configs.ConsoleRoutes(conf),
 		console.Routes(console.Deps{Monitor: n.monitor, Auth: n.auth, Guard: n.guard, SetUp: n.mayStart, Closing: n.lot.Closing(), About: n.about()}),

@@ -21,6 +21,8 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/controller"
+	"github.com/pharos-registry/pharos/controller/dns"
+	"github.com/pharos-registry/pharos/controller/domains"
 	"github.com/pharos-registry/pharos/controller/park"
 	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/middleware"
@@ -73,6 +75,8 @@ type Node struct {
 	hub     *push.Hub
 	pushes  *push.Stats
 	prober  *health.Scheduler
+	domains domains.Deps
+	dns     *dns.Server // nil: off
 	auth    *auth.Service
 	guard   *middleware.Guard
 	audit   *audit.Log
@@ -120,9 +124,6 @@ func New(set settings.Settings, o Options) (_ *Node, err error) {
 			err = errors.Join(err, n.Close())
 		}
 	}()
-	if err = unsupported(set); err != nil {
-		return nil, err
-	}
 	if err = n.settlePods(context.Background()); err != nil {
 		return nil, err
 	}
@@ -144,6 +145,9 @@ func New(set settings.Settings, o Options) (_ *Node, err error) {
 	}
 	n.openPush()
 	if err = n.openHealth(); err != nil {
+		return nil, err
+	}
+	if err = n.openDNS(context.Background()); err != nil {
 		return nil, err
 	}
 	if err = n.openAuth(context.Background()); err != nil {
@@ -214,6 +218,9 @@ func (n *Node) Run(ctx context.Context) error {
 	calls, err := n.listenRPC(ctx)
 	if err != nil {
 		return errors.Join(err, l.Close())
+	}
+	if err := n.listenDNS(ctx); err != nil {
+		return errors.Join(err, l.Close(), calls.Close())
 	}
 	g, gctx := errgroup.WithContext(ctx)
 	c := &crew{failed: make(chan error, 1)}

@@ -181,11 +181,14 @@ func (l *Loaded) settle() error {
 	if s.TLS.ClientCert && s.TLS.ClientCA == "" {
 		return errors.New("nacos.remote.server.rpc.tls.mutualAuthEnable needs trustCollectionCertFile, the authorities whose certificates are accepted")
 	}
+	if err := s.DNS.settle(s.Server.DNSPort); err != nil {
+		return err
+	}
 	// The console's default port may conflict: it is then in use, which is only a warning.
 	consoleOnGRPC := s.Console.Port == s.Server.GRPCPort() && l.source("nacos.console.port") != sourceDefault
-	if p := s.Server.Port; s.Server.DNSPort == p || s.Server.DNSPort == s.Server.GRPCPort() || consoleOnGRPC {
+	if p := s.Server.Port; s.DNS.port() == p || s.DNS.port() == s.Server.GRPCPort() || consoleOnGRPC {
 		return errors.New("two listeners have one port: HTTP " + strconv.Itoa(p) + ", gRPC " + strconv.Itoa(s.Server.GRPCPort()) +
-			", console " + strconv.Itoa(s.Console.Port) + ", DNS " + strconv.Itoa(s.Server.DNSPort) + "; choose another with --port or --set")
+			", console " + strconv.Itoa(s.Console.Port) + ", DNS " + strconv.Itoa(s.DNS.port()) + "; choose another with --port or --set")
 	}
 	return nil
 }

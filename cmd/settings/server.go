@@ -26,7 +26,7 @@ type Server struct {
 	Port        int    // server.port: HTTP; gRPC is Port+1000, peers Port-1000
 	ContextPath string // server.servlet.contextPath: "/nacos"; "" serves at the root
 	Function    string // nacos.functionMode: FunctionAll, FunctionNaming or FunctionConfig
-	DNSPort     int    // pharos.dns.port: service discovery over DNS; 0 is off
+	DNSPort     int    // pharos.dns.port: switches DNS on with this port, unless it is 0
 }
 
 func defaultServer() Server {
@@ -60,7 +60,7 @@ func (s *Server) keys() []key {
 			name: "nacos.functionMode", env: []string{"FUNCTION_MODE"}, flag: "function", short: "f",
 			doc: "which half to serve: naming, config or all", value: oneOf(&s.Function, FunctionAll, FunctionNaming, FunctionConfig),
 		},
-		{name: "pharos.dns.port", doc: "port that answers DNS for services; 0 is off", value: number(&s.DNSPort, 0, 65535)},
+		{name: "pharos.dns.port", doc: "short for nacos.naming.dns.enabled=true with this port; 0 leaves it to those keys", value: number(&s.DNSPort, 0, 65535)},
 	}
 }
 

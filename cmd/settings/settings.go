@@ -17,6 +17,7 @@ type Settings struct {
 	Outbound Outbound
 
 	Naming  Naming
+	DNS     DNS
 	Config  Config
 	Auth    Auth
 	Log     Log
@@ -38,6 +39,7 @@ func Default() Settings {
 		Outbound: defaultOutbound(),
 
 		Naming:  defaultNaming(),
+		DNS:     defaultDNS(),
 		Config:  defaultConfig(),
 		Auth:    defaultAuth(),
 		Log:     defaultLog(),
@@ -64,6 +66,7 @@ func (s *Settings) sections() []section {
 		{"Cluster", s.Cluster.keys()},
 		{"Outgoing connections", s.Outbound.keys()},
 		{"Service discovery", s.Naming.keys()},
+		{"DNS", s.DNS.keys()},
 		{"Configuration centre", s.Config.keys()},
 		{"Authentication and authorization", s.Auth.keys()},
 		{"LDAP", s.Auth.LDAP.keys()},

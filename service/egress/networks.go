@@ -90,7 +90,18 @@ func parsePrefix(text string) (netip.Prefix, error) {
 	return p.Masked(), err
 }
 
-// contains reports whether a, which has no zone and is not IPv4-mapped, is in n.
-func (n Networks) contains(a netip.Addr) bool {
+// Contains reports whether a, which has no zone and is not IPv4-mapped, is in n.
+func (n Networks) Contains(a netip.Addr) bool {
 	return slices.ContainsFunc(n.prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// Longest returns the length in bits of the longest prefix that contains a, -1 if none does.
+func (n Networks) Longest(a netip.Addr) int {
+	bits := -1
+	for _, p := range n.prefixes {
+		if p.Contains(a) {
+			bits = max(bits, p.Bits())
+		}
+	}
+	return bits
 }

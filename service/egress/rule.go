@@ -54,9 +54,9 @@ func (r Rule) Judge(a netip.Addr) error {
 	switch {
 	case !dest.IsValid(), dest.IsMulticast(), dest == netip.AddrFrom4([4]byte{255, 255, 255, 255}):
 		return &RefusalError{a, "not the address of one machine"}
-	case r.deny.contains(dest), r.deny.contains(inner(dest)):
+	case r.deny.Contains(dest), r.deny.Contains(inner(dest)):
 		return &RefusalError{a, "in the networks that this server does not reach for others (" + DenyKey + ")"}
-	case !r.allow.contains(dest):
+	case !r.allow.Contains(dest):
 		return &RefusalError{a, "not in the networks that this server may reach for others (" + AllowKey + ")"}
 	default:
 		return nil

@@ -13,6 +13,9 @@ import (
 // safe for concurrent use. A nil Labels is for a server without labels.
 type Labels func(ip string) map[string]string
 
+// Labels returns what knows the labels of addresses.
+func (s *Service) Labels() Labels { return s.o.Labels }
+
 // Selector chooses the instances that a consumer is shown. The zero Selector chooses all.
 type Selector struct {
 	Label      bool     // by labels; else none

@@ -1,0 +1,100 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/controller/dns"
+	"github.com/pharos-registry/pharos/controller/domains"
+	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/resolve"
+	"github.com/pharos-registry/pharos/service/upstream"
+	"github.com/pharos-registry/pharos/service/zones"
+)
+
+// openDNS builds the managed zones, which every node keeps, and the DNS server if it is on.
+func (n *Node) openDNS(ctx context.Context) (err error) {
+	set := n.set.DNS
+	scheme := resolve.Scheme{Suffix: set.Suffix + ".", Namespace: cmp.Or(set.Namespace, naming.DefaultNamespace), Group: set.Group}
+	n.domains = domains.Deps{Scheme: scheme, Bind: set.Bind, Port: set.Port}
+	n.domains.Zones, err = zones.New(ctx, zones.Options{
+		DB: n.db, Write: n.writer(n.db), Current: n.confirm(n.db), Reserved: scheme.Suffix,
+		Probes: health.Probes(n.egress), Switches: n.checkSwitches, Log: n.log,
+	})
+	if err != nil || !set.Enabled || !n.set.Server.HasNaming() {
+		return err
+	}
+	// DNS has no login, so by default it shows no more namespaces than HTTP does without one.
+	all := slices.Contains(set.Namespaces, "*") || len(set.Namespaces) == 0 && n.set.Auth.Client() != settings.AuthEnforce
+	directory := resolve.NewDirectory(scheme)
+	source := resolve.Follow(n.naming, directory, func(namespace string) bool {
+		return all || namespace == scheme.Namespace || slices.Contains(set.Namespaces, namespace)
+	})
+	n.domains.Resolver = resolve.New(resolve.Options{
+		Directory: directory, Source: source, Zones: n.domains.Zones, Labels: n.naming.Labels(), Servers: n.nameServers,
+		TTL: set.TTL, Answers: set.Answers, ZoneLabel: set.ZoneLabel, TXT: set.TXT, Bare: set.Bare,
+	})
+	o := dns.Options{
+		Resolver: n.domains.Resolver, RateLimit: set.RateLimit, LogEvery: set.LogEvery, Log: n.log,
+		Forward: upstream.Options{Timeout: set.ForwardTimeout, Cache: set.ForwardCache},
+	}
+	for to, list := range map[*egress.Networks][]string{&o.Allow: set.Allow, &o.ForwardAllow: set.ForwardAllow, &o.Unlimited: set.Unlimited} {
+		if *to, err = egress.Parse(list); err != nil {
+			return err
+		}
+	}
+	if set.Forward {
+		if o.Forward.Rules, err = upstream.ParseRules(set.ForwardServers); err != nil {
+			return err
+		}
+	}
+	n.dns = dns.New(o)
+	n.reg.MustRegister(n.dns.Metrics.All...)
+	n.loops = append(n.loops, source.Run, n.domains.Zones.Checks.Run)
+	return nil
+}
+
+// listenDNS opens the DNS port, if that is on, and adds the loop that serves it.
+func (n *Node) listenDNS(ctx context.Context) error {
+	if n.dns == nil {
+		return nil
+	}
+	set := n.set.DNS
+	sockets, err := n.dns.Listen(ctx, net.JoinHostPort(strings.Trim(set.Bind, "[]"), strconv.Itoa(set.Port)))
+	if errors.Is(err, dns.ErrLoop) {
+		return fmt.Errorf("nacos.naming.dns.forward-servers: %w", err)
+	} else if err != nil {
+		return fmt.Errorf("DNS: %w; choose another nacos.naming.dns.port or nacos.naming.dns.bind-address", err)
+	}
+	n.log.Info("DNS is served", "address", sockets.Addr(), "suffix", set.Suffix, "clients", set.Allow, "forwarding", set.Forward)
+	n.loops = append(n.loops, func(ctx context.Context) error { return n.dns.Serve(ctx, sockets) })
+	n.closers = append(n.closers, func() error {
+		_ = sockets.Close() // for a start that fails later; else they are closed already
+		return nil
+	})
+	return nil
+}
+
+// nameServers returns the addresses of the nodes that are known by one.
+func (n *Node) nameServers() (all []netip.Addr) {
+	nodes := []string{n.ops.Address()}
+	if n.members != nil {
+		nodes = n.members.View().Alive()
+	}
+	for _, node := range nodes {
+		if a, err := netip.ParseAddrPort(node); err == nil && !slices.Contains(all, a.Addr()) {
+			all = append(all, a.Addr())
+		}
+	}
+	return all
+}

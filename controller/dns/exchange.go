@@ -1,0 +1,257 @@
+package dns
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"net/netip"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/service/resolve"
+	"github.com/pharos-registry/pharos/service/upstream"
+)
+
+// Sizes in bytes.
+const (
+	headerSize  = 12
+	maxQuery    = 4096
+	leastRecord = 13 // with a compressed name and one byte of data
+)
+
+// pendingTime is how long a question waits for the registry. Stub resolvers wait five seconds.
+const pendingTime = 3 * time.Second
+
+// exchange is one question on its way: begin reads and answers it, wait adds what other
+// servers know, and finish returns the bytes.
+type exchange struct {
+	query, reply dns.Msg
+	client       netip.Addr
+	began        time.Time
+	tcp          bool
+	size         int      // bytes that the reply may have
+	opt          *dns.OPT // of the reply; nil without EDNS
+	proven       bool     // its cookie shows that the client has this address
+
+	pending <-chan struct{} // the resolver is to be asked again after it
+	foreign string          // the name to forward
+}
+
+func (x *exchange) waits() bool { return x.pending != nil || x.foreign != "" }
+
+// begin answers a message as far as that needs no other server. It returns nil for one that
+// gets no reply. It does not keep b.
+func (s *Server) begin(b []byte, client netip.Addr, tcp bool) (x *exchange) {
+	if len(b) < headerSize || b[2]&0x80 != 0 { // replying to a reply could go on for ever
+		s.Metrics.reject(malformed)
+		return nil
+	}
+	x = &exchange{client: client.Unmap().WithZone(""), tcp: tcp, began: time.Now(), size: dns.MinMsgSize}
+	defer s.recover(x)
+	rcode := s.read(x, b)
+	switch {
+	case !s.o.Allow.Contains(x.client):
+		x.opt = nil // the reply is no larger than the question
+		s.reject(x, dns.RcodeRefused, notAllowed)
+	case rcode != dns.RcodeSuccess:
+		s.reject(x, rcode, malformed)
+	case !tcp && !x.proven && !s.o.Unlimited.Contains(x.client) && !s.limiter.allow(x.client, x.began):
+		// A real client comes again over TCP; the victim of a forged address gets no more bytes
+		// than were sent.
+		x.reply.Truncated, x.opt = true, nil
+		s.reject(x, dns.RcodeSuccess, rateLimited)
+	default:
+		s.resolve(x)
+	}
+	return x
+}
+
+// recover keeps one question from ending the process.
+func (s *Server) recover(x *exchange) {
+	if p := recover(); p != nil {
+		s.o.Log.Error("a DNS question caused a panic", "panic", p, "stack", string(debug.Stack()))
+		x.fail(dns.RcodeServerFailure)
+	}
+}
+
+func (x *exchange) fail(rcode int) {
+	m := &x.reply
+	m.Rcode, m.Authoritative, m.Answer, m.Ns, m.Extra = rcode, false, nil, nil, nil
+	x.pending, x.foreign = nil, ""
+}
+
+func (s *Server) reject(x *exchange, rcode int, reason string) {
+	s.Metrics.reject(reason)
+	x.fail(rcode)
+}
+
+// read parses a message, starts its reply, and returns the code for one that is not answered.
+func (s *Server) read(x *exchange, b []byte) int {
+	count := func(section int) uint16 { return binary.BigEndian.Uint16(b[4+2*section:]) }
+	// The counts bound the work of parsing. Two additional records are OPT and a signature.
+	sound := len(b) <= maxQuery && count(0) == 1 && count(1) <= 1 && count(2) <= 1 && count(3) <= 2 &&
+		plainQuestion(b) && x.query.Unpack(b) == nil
+	if !sound {
+		x.query = dns.Msg{}
+		_ = x.query.Unpack(b[:headerSize]) // a header alone is valid
+	}
+	x.reply.SetReply(&x.query)
+	switch {
+	case x.query.Opcode != dns.OpcodeQuery:
+		return dns.RcodeNotImplemented
+	case !sound:
+		return dns.RcodeFormatError
+	}
+	if rcode := s.readEDNS(x); rcode != dns.RcodeSuccess {
+		return rcode
+	}
+	if x.tcp {
+		x.size = dns.MaxMsgSize
+	}
+	if q := x.query.Question[0]; q.Qclass != dns.ClassINET || q.Qtype == dns.TypeAXFR || q.Qtype == dns.TypeIXFR {
+		return dns.RcodeRefused
+	}
+	return dns.RcodeSuccess
+}
+
+// plainQuestion reports whether the question is whole and has no compression pointer, for which
+// there is no earlier name. The library accepts both faults.
+func plainQuestion(b []byte) bool {
+	const typeAndClass, maxLabel = 4, 63
+	for at := headerSize; at < len(b) && b[at] <= maxLabel; at += 1 + int(b[at]) {
+		if b[at] == 0 {
+			return at+typeAndClass < len(b)
+		}
+	}
+	return false
+}
+
+// readEDNS reads the OPT record (RFC 6891, 6.1).
+func (s *Server) readEDNS(x *exchange) int {
+	opt := x.query.IsEdns0() // the last one
+	if opt == nil {
+		return dns.RcodeSuccess
+	}
+	x.opt = &dns.OPT{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT, Class: upstream.Payload}}
+	x.opt.SetDo(opt.Do())
+	x.size = min(max(int(opt.UDPSize()), dns.MinMsgSize), upstream.Payload)
+	if first, ok := x.query.Extra[0].(*dns.OPT); ok && first != opt || opt.Hdr.Name != "." {
+		return dns.RcodeFormatError
+	}
+	if opt.Version() != 0 {
+		return dns.RcodeBadVers
+	}
+	for _, o := range opt.Option {
+		if c, ok := o.(*dns.EDNS0_COOKIE); ok {
+			next, proven, ok := s.cookies.renew(c.Cookie, x.client, x.began)
+			if !ok {
+				return dns.RcodeFormatError
+			}
+			x.proven, x.opt.Option = proven, []dns.EDNS0{&dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: next}}
+			break
+		}
+	}
+	return dns.RcodeSuccess
+}
+
+// resolve fills the reply with what this server knows.
+func (s *Server) resolve(x *exchange) {
+	q, m := x.query.Question[0], &x.reply
+	a := s.o.Resolver.Resolve(resolve.Question{Name: q.Name, Type: q.Qtype, Client: x.client, Room: x.size/leastRecord + 1})
+	m.Rcode, m.Answer, m.Ns, m.Extra = a.Rcode, a.Records, a.Authority, a.Additional
+	ours := a.Foreign == "" || len(a.Records) > 0
+	m.Authoritative = ours && (a.Rcode == dns.RcodeSuccess || a.Rcode == dns.RcodeNameError)
+	m.RecursionAvailable = len(s.o.Forward.Rules) > 0 && s.o.ForwardAllow.Contains(x.client)
+	x.pending = nil
+	switch p, pending := errors.AsType[*resolve.PendingError](a.Err); {
+	case pending:
+		x.pending = p.Done
+	case a.Err != nil:
+		x.explain(dns.ExtendedErrorCodeOther, a.Err.Error())
+	case a.Foreign == "":
+	case m.RecursionAvailable && m.RecursionDesired && s.forwarder.Covers(a.Foreign):
+		x.foreign = a.Foreign
+	case !ours:
+		m.Rcode = dns.RcodeRefused
+		x.explain(dns.ExtendedErrorCodeNotAuthoritative, "")
+	}
+}
+
+// explain adds the reason of a failure, which dig shows (RFC 8914).
+func (x *exchange) explain(code uint16, text string) {
+	const most = 150 // bytes: with the longest question and a cookie it fits 512
+	if x.opt != nil {
+		x.opt.Option = append(x.opt.Option, &dns.EDNS0_EDE{InfoCode: code, ExtraText: text[:min(len(text), most)]})
+	}
+}
+
+// wait completes a reply that needs the registry or an upstream server.
+func (s *Server) wait(ctx context.Context, x *exchange) {
+	defer s.recover(x)
+	for x.pending != nil && time.Since(x.began) < pendingTime {
+		select {
+		case <-x.pending:
+			s.resolve(x)
+		case <-time.After(pendingTime - time.Since(x.began)):
+		case <-ctx.Done():
+			return
+		}
+	}
+	if x.foreign == "" {
+		return
+	}
+	m := &x.reply
+	up, err := s.forwarder.Ask(ctx, upstream.Question{
+		Name: x.foreign, Type: m.Question[0].Qtype, DNSSEC: x.opt != nil && x.opt.Do(), CheckingDisabled: m.CheckingDisabled,
+	})
+	s.Metrics.forward(err)
+	if err != nil {
+		s.o.Log.Debug("a DNS question cannot be forwarded", "name", x.foreign, "error", err)
+		x.fail(dns.RcodeServerFailure)
+		x.explain(dns.ExtendedErrorCodeNoReachableAuthority, "no upstream server answers")
+		return
+	}
+	m.Rcode, m.Answer, m.Ns, m.Extra = up.Rcode, slices.Concat(m.Answer, up.Answer), up.Ns, up.Extra
+}
+
+// finish returns the reply, in buf if it fits there, and counts it.
+func (s *Server) finish(x *exchange, buf []byte) []byte {
+	b, err := x.pack(buf)
+	if err != nil {
+		s.o.Log.Debug("a DNS reply cannot be encoded", "question", x.reply.Question, "error", err)
+		x.fail(dns.RcodeServerFailure)
+		b, _ = x.pack(buf)
+	}
+	var q dns.Question
+	if len(x.reply.Question) > 0 {
+		q = x.reply.Question[0]
+	}
+	took := time.Since(x.began)
+	s.Metrics.reply(x, q.Qtype, took)
+	if n := int64(s.o.LogEvery); n > 0 && s.asked.Add(1)%n == 0 {
+		s.o.Log.Info("DNS query", "client", x.client, "name", q.Name, "type", dns.Type(q.Qtype).String(), "tcp", x.tcp,
+			"rcode", dns.RcodeToString[x.reply.Rcode], "answers", len(x.reply.Answer), "forwarded", x.foreign != "", "took", took)
+	}
+	return b
+}
+
+// pack encodes the reply within its size.
+func (x *exchange) pack(buf []byte) ([]byte, error) {
+	m := &x.reply
+	if x.opt != nil {
+		m.Extra = append(slices.Clip(m.Extra), x.opt)
+	}
+	m.Compress = true
+	b, err := m.PackBuffer(buf)
+	if err != nil || len(b) <= x.size {
+		return b, err
+	}
+	needed := len(m.Answer) + len(m.Ns)
+	m.Truncate(x.size)
+	// Additional records are optional (RFC 2181, 9), and there is nothing larger than TCP.
+	m.Truncated = !x.tcp && len(m.Answer)+len(m.Ns) < needed
+	return m.PackBuffer(buf)
+}

@@ -1,0 +1,95 @@
+package dns
+
+import (
+	"time"
+
+	"github.com/miekg/dns"
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Why a question was not resolved.
+const (
+	malformed   = "malformed"
+	notAllowed  = "not_allowed"
+	rateLimited = "rate_limited"
+	overloaded  = "overloaded"
+)
+
+// Metrics counts questions: under the names of Nacos 3.3, and what only Pharos has.
+type Metrics struct {
+	All []prometheus.Collector
+
+	queries, answered, forwarded, failed, truncated prometheus.Counter
+	forwards, forwardsOK, forwardsFailed            prometheus.Counter
+	rejected                                        *prometheus.CounterVec
+	duration, upstream                              *prometheus.HistogramVec
+}
+
+func newMetrics() *Metrics {
+	m := &Metrics{}
+	counter := func(name, help string) prometheus.Counter {
+		c := prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
+		m.All = append(m.All, c)
+		return c
+	}
+	timer := func(name, help string, labels ...string) *prometheus.HistogramVec {
+		return prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: []float64{.0001, .001, .01, .1, 1, 5}}, labels)
+	}
+	m.queries = counter("nacos_dns_queries_total", "DNS questions that got a reply.")
+	m.answered = counter("nacos_dns_queries_success_total", "DNS questions that were answered from services and zones.")
+	m.forwarded = counter("nacos_dns_queries_forwarded_total", "DNS questions that were answered by an upstream server or the cache.")
+	m.failed = counter("nacos_dns_queries_failed_total", "DNS questions that failed or were refused.")
+	m.forwards = counter("nacos_dns_forward_queries_total", "DNS questions that were to be forwarded.")
+	m.forwardsOK = counter("nacos_dns_forward_queries_success_total", "Forwarded DNS questions that were answered.")
+	m.forwardsFailed = counter("nacos_dns_forward_queries_failed_total", "Forwarded DNS questions that no upstream server answered.")
+	m.truncated = counter("pharos_dns_truncated_total", "DNS replies that tell the client to ask over TCP.")
+	m.duration = timer("nacos_dns_query_duration_seconds", "Time from a DNS question to its reply.", "type", "rcode")
+	m.upstream = timer("nacos_dns_forward_duration_seconds", "Time of an exchange with an upstream server.", "server", "result")
+	m.rejected = prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "pharos_dns_rejected_total", Help: "DNS messages and connections that were not resolved: malformed, not_allowed, rate_limited or overloaded.",
+	}, []string{"reason"})
+	m.All = append(m.All, m.duration, m.upstream, m.rejected)
+	return m
+}
+
+func (m *Metrics) reject(reason string) { m.rejected.WithLabelValues(reason).Inc() }
+
+func (m *Metrics) reply(x *exchange, qtype uint16, took time.Duration) {
+	m.queries.Inc()
+	switch {
+	case x.foreign != "":
+		m.forwarded.Inc()
+	case x.reply.Authoritative:
+		m.answered.Inc()
+	default:
+		m.failed.Inc()
+	}
+	if x.reply.Truncated {
+		m.truncated.Inc()
+	}
+	kind := "OTHER"
+	switch qtype {
+	case dns.TypeA, dns.TypeAAAA, dns.TypeSRV:
+		kind = dns.TypeToString[qtype]
+	case dns.TypeNone:
+		kind = "UNKNOWN"
+	}
+	m.duration.WithLabelValues(kind, dns.RcodeToString[x.reply.Rcode]).Observe(took.Seconds())
+}
+
+func (m *Metrics) forward(err error) {
+	m.forwards.Inc()
+	if err != nil {
+		m.forwardsFailed.Inc()
+	} else {
+		m.forwardsOK.Inc()
+	}
+}
+
+func (m *Metrics) tried(server string, took time.Duration, err error) {
+	result := "success"
+	if err != nil {
+		result = "failure"
+	}
+	m.upstream.WithLabelValues(server, result).Observe(took.Seconds())
+}

@@ -1,0 +1,89 @@
+package domains
+
+import (
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/zones"
+)
+
+// recordView is a record with the state of its check on this node.
+type recordView struct {
+	ID string `json:"id"`
+	zones.Record
+
+	Failing bool   `json:"failing"`
+	Cause   string `json:"cause,omitempty"` // why the check fails, or is not made
+}
+
+func (a *handlers) recordOf(e *zones.Entry) recordView {
+	v := recordView{ID: e.ID, Record: e.Record}
+	switch {
+	case e.Check == "":
+	case a.Resolver == nil:
+		v.Cause = "not checked: DNS is off on this node"
+	default:
+		v.Failing, v.Cause = a.Zones.Checks.Down(e), a.Zones.Checks.Cause(e)
+	}
+	return v
+}
+
+func permit(q *middleware.Request) zones.Permit {
+	return func(k naming.Key) error { return q.May(k.Resource(), auth.Read) }
+}
+
+// readRecord changes the fields that a request names. An empty ttl, networks or check removes it.
+func readRecord(f *form.Form, r *zones.Record) {
+	for name, field := range map[string]*string{"name": &r.Name, "type": &r.Type, "value": &r.Value, "check": &r.Check} {
+		if v := f.OrNil(name); v != nil {
+			*field = strings.TrimSpace(*v)
+		}
+	}
+	r.Weight = f.Decimal("weight", r.Weight)
+	if v := f.TextOrNil("networks"); v != nil {
+		r.Networks = service.Items(*v)
+	}
+	if f.Optional("ttl", "") != "" {
+		r.TTL = new(f.Integer("ttl", 0))
+	} else if f.OrNil("ttl") != nil {
+		r.TTL = nil
+	}
+}
+
+func (a *handlers) addRecord(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	for _, required := range []string{"name", "type", "value"} {
+		f.FullText(required)
+	}
+	return a.putRecord(q, &f, "")
+}
+
+func (a *handlers) changeRecord(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	return a.putRecord(q, &f, f.FullText("id"))
+}
+
+func (a *handlers) putRecord(q *middleware.Request, f *form.Form, id string) (any, error) {
+	ref := refOf(f)
+	if readRecord(f, &zones.Record{}); f.Err != nil {
+		return nil, f.Err
+	}
+	e, err := a.Zones.PutRecord(q.Context(), ref, id, func(r *zones.Record) { readRecord(f, r) }, permit(q))
+	if err != nil {
+		return nil, err
+	}
+	return a.recordOf(e), nil
+}
+
+func (a *handlers) removeRecord(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ref, id := refOf(&f), f.FullText("id")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.Zones.RemoveRecord(q.Context(), ref, id)
+}

@@ -1,0 +1,50 @@
+// Package domains is the HTTP interface of DNS: zones, their records, and what names resolve to.
+package domains
+
+import (
+	"net/http"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/resolve"
+	"github.com/pharos-registry/pharos/service/zones"
+)
+
+// Deps are what the handlers need.
+type Deps struct {
+	Zones    *zones.Service
+	Resolver *resolve.Resolver // nil if this node does not answer DNS
+	Scheme   resolve.Scheme
+	Bind     string
+	Port     int
+}
+
+type handlers struct{ Deps }
+
+// Routes are the routes below /v3/admin/dns.
+func Routes(d Deps) []middleware.Route {
+	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
+	const base, resource = "/v3/admin/dns", "console/dns"
+	const encodedFile = 3*zones.MaxBytes + 4096 // each byte may be percent-encoded
+	a := &handlers{d}
+	read, write := middleware.Manage(middleware.Read, resource), middleware.Manage(middleware.Write, resource)
+	readService := middleware.Manage(middleware.Read, middleware.NamingResource)
+	readService.Bare = true
+	return dialect.V3Rows(middleware.Naming, []middleware.Route{
+		{Method: get, Path: base + "/state", Access: read, Do: a.state},
+		{Method: get, Path: base + "/lookup", Access: read, Do: a.lookup},
+		{Method: get, Path: base + "/names", Access: readService, Do: a.names},
+
+		{Method: get, Path: base + "/zone/list", Access: read, Do: a.list},
+		{Method: get, Path: base + "/zone", Access: read, Do: a.zone},
+		{Method: post, Path: base + "/zone", Access: write, Do: a.create},
+		{Method: put, Path: base + "/zone", Access: write, Do: a.update},
+		{Method: del, Path: base + "/zone", Access: write, Do: a.remove},
+		{Method: get, Path: base + "/zone/export", Access: read, Do: a.export},
+		{Method: post, Path: base + "/zone/import", Access: write, MaxBody: encodedFile, Do: a.importFile},
+
+		{Method: post, Path: base + "/record", Access: write, Do: a.addRecord},
+		{Method: put, Path: base + "/record", Access: write, Do: a.changeRecord},
+		{Method: del, Path: base + "/record", Access: write, Do: a.removeRecord},
+	})
+}

@@ -1,0 +1,140 @@
+package domains
+
+import (
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/zones"
+)
+
+// zoneView is a zone without its records.
+type zoneView struct {
+	Name string `json:"name"`
+	zones.Settings
+
+	Serial  uint32 `json:"serial"`
+	Count   int    `json:"recordCount"`
+	Failing int    `json:"failingCount"`
+}
+
+func (a *handlers) viewOf(z *zones.Zone) zoneView {
+	v := zoneView{Name: shown(z.Name), Settings: z.Settings, Serial: z.Serial, Count: len(z.Entries)}
+	for _, e := range z.Entries {
+		if a.Zones.Checks.Down(e) {
+			v.Failing++
+		}
+	}
+	return v
+}
+
+// shown returns an absolute name as people write it.
+func shown(name string) string { return strings.TrimSuffix(name, ".") }
+
+// refOf reads the zone of a change.
+func refOf(f *form.Form) zones.Ref {
+	serial, err := strconv.ParseUint(f.Optional("serial", "0"), 10, 32)
+	if err != nil {
+		f.Fail(service.BadParam, "serial must be the number that the zone had when it was read")
+	}
+	return zones.Ref{Name: f.FullText("zone"), Serial: uint32(serial)}
+}
+
+func (a *handlers) list(*middleware.Request) (any, error) {
+	out := []zoneView{}
+	for _, z := range a.Zones.List() {
+		out = append(out, a.viewOf(z))
+	}
+	return out, nil
+}
+
+func (a *handlers) named(q *middleware.Request) (*zones.Zone, error) {
+	f := form.Of(q)
+	name := f.FullText("zone")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Zones.Get(name)
+}
+
+func (a *handlers) zone(q *middleware.Request) (any, error) {
+	z, err := a.named(q)
+	if err != nil {
+		return nil, err
+	}
+	records := make([]recordView, len(z.Entries))
+	for i, e := range z.Entries {
+		records[i] = a.recordOf(e)
+	}
+	return struct {
+		zoneView
+
+		Records []recordView `json:"records"`
+	}{a.viewOf(z), records}, nil
+}
+
+// readSettings changes the settings that a request names.
+func readSettings(f *form.Form, s *zones.Settings) {
+	s.TTL = f.Integer("ttl", s.TTL)
+	if v := f.TextOrNil("networks"); v != nil {
+		s.Networks = service.Items(*v)
+	}
+	if v := f.TextOrNil("comment"); v != nil {
+		s.Comment = *v
+	}
+}
+
+func (a *handlers) create(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	name, set := f.FullText("zone"), zones.Settings{TTL: zones.DefaultTTL}
+	if readSettings(&f, &set); f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.Zones.Create(q.Context(), name, set)
+}
+
+func (a *handlers) update(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ref := refOf(&f)
+	if readSettings(&f, &zones.Settings{}); f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.Zones.Update(q.Context(), ref, func(s *zones.Settings) { readSettings(&f, s) })
+}
+
+func (a *handlers) remove(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ref := refOf(&f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.Zones.Remove(q.Context(), ref)
+}
+
+func (a *handlers) export(q *middleware.Request) (any, error) {
+	z, err := a.named(q)
+	if err != nil {
+		return nil, err
+	}
+	q.Gin.Header("Content-Disposition", `attachment; filename="`+z.Name+`zone"`)
+	return middleware.Raw{ContentType: middleware.TextPlain, Body: z.File(a.Scheme.NameServer())}, nil
+}
+
+func (a *handlers) importFile(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	in := zones.Import{Ref: refOf(&f), Replace: f.Strict("replace"), DryRun: f.Strict("dryRun"), May: permit(q)}
+	if file, ok := q.Params.File("file"); ok {
+		b, err := io.ReadAll(io.NewSectionReader(file, 0, min(file.Size(), zones.MaxBytes+1)))
+		f.Keep(err)
+		in.File = b
+	} else {
+		in.File = []byte(f.FullText("content"))
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Zones.Import(q.Context(), in)
+}

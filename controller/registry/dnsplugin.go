@@ -1,0 +1,92 @@
+package registry
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// PluginRoutes are the two routes of Nacos 1.x that the first CoreDNS plugin calls. A "dom" is
+// a service of the default group.
+func PluginRoutes(d Deps) []middleware.Route {
+	access := clientRead
+	access.Each = true
+	p, closed := &plugin{d}, gate(d.Naming)
+	return d.rows(dialect.V1, []middleware.Route{
+		{Method: http.MethodGet, Path: "/v1/ns/api/allDomNames", Access: access, Gate: closed, Do: p.names},
+		{Method: http.MethodGet, Path: "/v1/ns/api/srvIPXT", Access: access, Gate: closed, Do: p.hosts},
+	})
+}
+
+type plugin struct{ Deps }
+
+// pluginPoll is how often the plugin asks again, in ms. It gets no pushes: it cannot read
+// those of 2.x.
+const pluginPoll = 1000
+
+// fromPlugin reports whether the plugin itself asks. Its User-Agent is that of Go.
+func fromPlugin(q *middleware.Request) bool {
+	return strings.HasPrefix(q.Header("Client-Version"), "Nacos-DNS") || strings.HasPrefix(form.Agent(q), "Nacos-DNS")
+}
+
+func (p *plugin) names(q *middleware.Request) (any, error) {
+	doms, count := map[string][]string{}, 0
+	for _, k := range p.Naming.Names("") {
+		if k.Group == naming.DefaultGroup && q.Sees(k.Resource()) {
+			doms[k.Namespace] = append(doms[k.Namespace], k.Service)
+			count++
+		}
+	}
+	if public := doms[naming.DefaultNamespace]; fromPlugin(q) { // it knows no namespaces
+		return map[string]any{"count": len(public), "doms": dialect.NotNull(public)}, nil
+	}
+	return map[string]any{"count": count, "doms": doms}, nil
+}
+
+// pluginHost is an instance as Nacos 1.x lists it.
+type pluginHost struct {
+	IP        string            `json:"ip"`
+	Port      uint16            `json:"port"`
+	Valid     bool              `json:"valid"`
+	Healthy   bool              `json:"healthy"`
+	Marked    bool              `json:"marked"`
+	ID        string            `json:"instanceId"`
+	Metadata  map[string]string `json:"metadata"`
+	Enabled   bool              `json:"enabled"`
+	Weight    float64           `json:"weight"`
+	Cluster   string            `json:"clusterName"`
+	Service   string            `json:"serviceName"`
+	Ephemeral bool              `json:"ephemeral"`
+}
+
+func (p *plugin) hosts(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k := naming.Key{Namespace: f.Namespace(), Group: naming.DefaultGroup, Service: f.Required("dom")}
+	clusters, healthyOnly := f.Optional("clusters", ""), f.IsTrue("healthyOnly", false)
+	f.Keep(q.May(k.Resource(), auth.Read))
+	if f.Keep(p.Naming.Known(k)); f.Err != nil {
+		return nil, f.Err
+	}
+	v := p.Naming.View(k)
+	selected, _ := v.Select(clusters, healthyOnly, f.Optional("clientIP", ""), p.Naming.Labels())
+	hosts := []pluginHost{}
+	for _, in := range selected {
+		// The plugin panics over a list without a usable host, but keeps its last one for an empty one.
+		if fromPlugin(q) && (!in.Healthy || in.Weight <= 0) {
+			continue
+		}
+		hosts = append(hosts, pluginHost{
+			IP: in.IP, Port: in.Port, Valid: in.Healthy, Healthy: in.Healthy, ID: in.ID(v.Grouped), Metadata: in.Metadata.Map(),
+			Enabled: in.Enabled, Weight: in.Weight, Cluster: in.Cluster, Service: k.Service, Ephemeral: in.Ephemeral,
+		})
+	}
+	return map[string]any{
+		"dom": k.Service, "name": v.Grouped, "hosts": hosts, "clusters": clusters, "metadata": v.Metadata().Map(),
+		"cacheMillis": pluginPoll, "lastRefTime": q.Arrived.UnixMilli(), "checksum": "", "useSpecifiedURL": false, "env": f.Optional("env", ""),
+	}, nil
+}

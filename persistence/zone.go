@@ -1,0 +1,67 @@
+package persistence
+
+import (
+	"context"
+	"database/sql"
+)
+
+// The codes of ops on DNS zones. They are only ever added.
+const opPutZone opCode = 500
+
+// The first zone creates the table, not a migration: until then a node of an earlier
+// version can open this file and its snapshots. Zones are always in the embedded database.
+const createZones = "CREATE TABLE IF NOT EXISTS pharos_dns_zones (name TEXT PRIMARY KEY, serial INTEGER NOT NULL, body TEXT NOT NULL)"
+
+// Zone is a DNS zone with all its records.
+type Zone struct {
+	Name   string
+	Serial uint32
+	Body   string `json:",omitempty"` // JSON, which only the service interprets
+}
+
+// PutZone stores a zone, or removes it if its body is blank. It is refused with ErrConflict
+// unless the stored zone has the serial Expect, and with ErrTooMany beyond Rows zones.
+type PutZone struct {
+	Zone
+
+	Expect uint32 // 0: there is no such zone
+	Rows   int64
+}
+
+func (PutZone) code() opCode { return opPutZone }
+
+func (o PutZone) run(tx *txn) (Result, error) {
+	if tx.lay.mysql {
+		return Result{}, ErrUnsupported
+	}
+	if _, err := tx.exec(createZones); err != nil {
+		return Result{}, err
+	}
+	var rows, serial int64
+	_, err := tx.one("SELECT COUNT(*), COALESCE(MAX(CASE name WHEN ? THEN serial END), 0) FROM pharos_dns_zones", []any{o.Name}, &rows, &serial)
+	switch {
+	case err != nil:
+	case serial != int64(o.Expect):
+		err = ErrConflict
+	case o.Body == "":
+		_, err = tx.exec("DELETE FROM pharos_dns_zones WHERE name = ?", o.Name)
+	case serial == 0 && rows >= o.Rows:
+		err = ErrTooMany
+	default:
+		_, err = tx.exec("INSERT OR REPLACE INTO pharos_dns_zones (name, serial, body) VALUES (?,?,?)", o.Name, int64(o.Serial), o.Body)
+	}
+	return Result{}, err
+}
+
+// Zones lists all DNS zones, by name.
+func (d *DB) Zones(ctx context.Context) ([]Zone, error) {
+	s, err := d.source(live)
+	if err != nil || s.lay.mysql {
+		return nil, err
+	}
+	if found, err := s.one(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_dns_zones'", nil, new(int)); !found {
+		return nil, err
+	}
+	return list(ctx, s, "SELECT name, serial, body FROM pharos_dns_zones ORDER BY name", nil,
+		func(r *sql.Rows, z *Zone) error { return r.Scan(&z.Name, &z.Serial, &z.Body) })
+}

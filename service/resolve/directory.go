@@ -1,0 +1,236 @@
+package resolve
+
+import (
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// Scheme says what the names of services end with, and what their short forms leave out.
+type Scheme struct {
+	Suffix    string // canonical, such as "nacos."
+	Namespace string // of names without one
+	Group     string // of names without one
+}
+
+// NameServer returns the name of the servers themselves.
+func (s Scheme) NameServer() string { return nameServer + "." + s.Suffix }
+
+const nameServer = "ns.dns"
+
+// Directory knows which service has which name and which addresses. Several goroutines may
+// use it.
+type Directory struct {
+	Scheme
+
+	mu        sync.RWMutex // guards the following fields, and the addresses of listings
+	byKey     map[naming.Key]*listing
+	byName    map[string][]*listing // by each form of the service's own name, and by its unique label
+	byAddress map[netip.Addr][]*listing
+	inner     map[string]int // names that have others below them, and how many
+}
+
+// listing is a service in a Directory.
+type listing struct {
+	key                       naming.Key
+	service, group, namespace spelling
+	unique                    string
+	addresses                 []netip.Addr         // sorted
+	pool                      atomic.Pointer[pool] // of its latest View
+}
+
+// NewDirectory returns a Directory without services.
+func NewDirectory(s Scheme) *Directory {
+	return &Directory{
+		Scheme: s, byKey: map[naming.Key]*listing{}, byName: map[string][]*listing{},
+		byAddress: map[netip.Addr][]*listing{}, inner: map[string]int{"dns": 1},
+	}
+}
+
+// Put adds a service, or replaces its instances.
+func (d *Directory) Put(k naming.Key, instances []*naming.Instance) {
+	addresses := make([]netip.Addr, 0, len(instances))
+	for _, in := range instances {
+		if a := addressOf(in); a.IsValid() {
+			addresses = append(addresses, a)
+		}
+	}
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	l := d.byKey[k]
+	if l == nil {
+		l = &listing{key: k, service: spell(k.Service, true), group: spell(k.Group, false), namespace: spell(k.Namespace, false), unique: UniqueLabel(k)}
+		d.byKey[k] = l
+		for _, name := range append(l.service.forms(), l.unique) {
+			d.byName[name] = append(d.byName[name], l)
+		}
+		d.countInner(l, 1)
+	}
+	d.place(l, slices.Compact(addresses))
+}
+
+// Remove removes a service, if it is there.
+func (d *Directory) Remove(k naming.Key) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	l := d.byKey[k]
+	if l == nil {
+		return
+	}
+	delete(d.byKey, k)
+	for _, name := range append(l.service.forms(), l.unique) {
+		unlist(d.byName, name, l)
+	}
+	d.countInner(l, -1)
+	d.place(l, nil)
+}
+
+// Keys returns all services, in no order.
+func (d *Directory) Keys() []naming.Key {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return slices.Collect(maps.Keys(d.byKey))
+}
+
+func unlist[K comparable](m map[K][]*listing, k K, l *listing) {
+	if m[k] = slices.DeleteFunc(m[k], func(o *listing) bool { return o == l }); len(m[k]) == 0 {
+		delete(m, k)
+	}
+}
+
+// place replaces the addresses of l. d.mu is held.
+func (d *Directory) place(l *listing, addresses []netip.Addr) {
+	for _, a := range l.addresses {
+		if _, stays := slices.BinarySearchFunc(addresses, a, netip.Addr.Compare); !stays {
+			unlist(d.byAddress, a, l)
+		}
+	}
+	for _, a := range addresses {
+		if _, known := slices.BinarySearchFunc(l.addresses, a, netip.Addr.Compare); !known {
+			d.byAddress[a] = append(d.byAddress[a], l)
+		}
+	}
+	l.addresses = addresses
+}
+
+// countInner counts the names above those of l. They must exist too: resolvers take NXDOMAIN
+// to hold for everything below a name (RFC 8020). d.mu is held.
+func (d *Directory) countInner(l *listing, by int) {
+	for _, name := range d.compose(l, l.service.forms(), l.group.forms(), l.namespace.forms()) {
+		for _, above, ok := strings.Cut(name, "."); ok; _, above, ok = strings.Cut(above, ".") {
+			if d.inner[above] += by; d.inner[above] == 0 {
+				delete(d.inner, above)
+			}
+		}
+	}
+}
+
+// compose returns the names that these forms give for l, without the suffix, short ones first.
+func (d *Directory) compose(l *listing, services, groups, namespaces []string) (names []string) {
+	home := l.key.Namespace == d.Namespace
+	for _, s := range services {
+		if home && l.key.Group == d.Group {
+			names = append(names, s)
+		}
+		for _, g := range groups {
+			if home {
+				names = append(names, s+"."+g)
+			}
+			for _, n := range namespaces {
+				names = append(names, s+"."+g+"."+n)
+			}
+		}
+	}
+	return names
+}
+
+// find returns the service of a name without the suffix, and whether other names are below it.
+func (d *Directory) find(name string) (l *listing, inner bool) {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return d.lookUp(name), d.inner[name] > 0
+}
+
+// lookUp tries the readings of a name, that with the longest name of a service first. It
+// returns nil if two services fit equally well. d.mu is held.
+func (d *Directory) lookUp(name string) *listing {
+	if looksUnique(name) {
+		if at := slices.IndexFunc(d.byName[name], func(l *listing) bool { return l.unique == name }); at >= 0 {
+			return d.byName[name][at]
+		}
+		return nil
+	}
+	group, namespace := "", ""
+	for range 3 {
+		if l, claimed := d.best(name, group, namespace); claimed {
+			return l
+		}
+		dot := strings.LastIndexByte(name, '.')
+		if dot < 0 {
+			break
+		}
+		name, group, namespace = name[:dot], name[dot+1:], group
+	}
+	return nil
+}
+
+// best returns the service that fits one reading best; "" is the default group or namespace.
+func (d *Directory) best(service, group, namespace string) (best *listing, claimed bool) {
+	part := func(s *spelling, asked string, isDefault bool) int {
+		switch {
+		case asked != "":
+			return s.match(asked)
+		case isDefault:
+			return exactly
+		default:
+			return noMatch
+		}
+	}
+	top := 0
+	for _, l := range d.byName[service] {
+		rank := l.service.match(service) * part(&l.group, group, l.key.Group == d.Group) * part(&l.namespace, namespace, l.key.Namespace == d.Namespace)
+		if rank > top {
+			top, best = rank, l
+		} else if rank == top {
+			best = nil
+		}
+	}
+	return best, top > 0
+}
+
+// Names returns the absolute names that resolve to a service now, from the shortest to the
+// unique one. There are none for a service that is not in the directory.
+func (d *Directory) Names(k naming.Key) []string {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	l := d.byKey[k]
+	if l == nil {
+		return nil
+	}
+	var names []string
+	for _, name := range append(d.compose(l, []string{l.service.host}, []string{l.group.host}, []string{l.namespace.host}), l.unique) {
+		if whole := name + "." + d.Suffix; len(whole) <= maxName && !strings.Contains("."+whole, "..") && d.lookUp(name) == l {
+			names = append(names, whole)
+		}
+	}
+	return names
+}
+
+func (d *Directory) listing(k naming.Key) *listing {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return d.byKey[k]
+}
+
+// at returns the services that have an instance at an address.
+func (d *Directory) at(a netip.Addr) []*listing {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return slices.Clone(d.byAddress[a])
+}

@@ -1,0 +1,175 @@
+package resolve
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/zones"
+)
+
+// Keys of a service's metadata that override settings.
+const (
+	MetaTTL     = "dns.ttl"     // seconds
+	MetaAnswers = "dns.answers" // records in an answer; 0 is all
+)
+
+// pool has the instances of a service that receive traffic. It is built once for each View,
+// unless it depends on the question, and never changed.
+type pool struct {
+	view      *naming.View
+	endpoints []endpoint // sorted by address
+	ttl       uint32
+	most      int
+}
+
+// endpoint is an instance with its parsed address.
+type endpoint struct {
+	*naming.Instance
+
+	ip    net.IP  // 4 or 16 bytes; nil if the address is a host name
+	share float64 // the weights of all instances at this address, in the first of them; else 0
+}
+
+func (e *endpoint) addr() netip.Addr {
+	a, _ := netip.AddrFromSlice(e.ip)
+	return a
+}
+
+// kind returns the type of the record that has the address.
+func (e *endpoint) kind() uint16 {
+	switch len(e.ip) {
+	case net.IPv4len:
+		return dns.TypeA
+	case net.IPv6len:
+		return dns.TypeAAAA
+	default:
+		return dns.TypeCNAME
+	}
+}
+
+// poolOf returns the instances of v that an SDK would call. l may be nil.
+func (r *Resolver) poolOf(l *listing, v *naming.View, clusters string, client netip.Addr) *pool {
+	shared := l != nil && clusters == "" && (r.o.Labels == nil || !v.Selector().Label)
+	if shared {
+		if p := l.pool.Load(); p != nil && p.view == v {
+			return p
+		}
+	}
+	hosts, _ := v.Select(clusters, false, client.String(), r.o.Labels)
+	p := &pool{view: v, endpoints: make([]endpoint, 0, len(hosts))}
+	p.ttl, p.most = uint32(override(v, MetaTTL, r.o.TTL)), override(v, MetaAnswers, r.o.Answers) //nolint:gosec // at most MaxTTL
+	first := 0
+	for _, in := range hosts {
+		e := endpoint{Instance: in, ip: addressOf(in).AsSlice()}
+		if !in.Healthy || in.Weight <= 0 || e.ip == nil && !isName(in.IP) {
+			continue
+		}
+		if p.endpoints = append(p.endpoints, e); p.endpoints[first].IP != in.IP {
+			first = len(p.endpoints) - 1
+		}
+		p.endpoints[first].share += in.Weight
+	}
+	if shared {
+		l.pool.Store(p)
+	}
+	return p
+}
+
+func isName(host string) bool {
+	name, err := zones.Canonical(host)
+	return err == nil && name == dns.CanonicalName(host)
+}
+
+// override returns a number of a service's metadata, def if it has no valid one.
+func override(v *naming.View, key string, def int) int {
+	text, _ := v.Metadata().Get(key)
+	if n, err := strconv.Atoi(text); err == nil && n >= 0 && n <= zones.MaxTTL {
+		return n
+	}
+	return def
+}
+
+// only returns p with the endpoints that keep accepts.
+func (p *pool) only(keep func(*endpoint) bool) *pool {
+	some := *p
+	some.endpoints = slices.DeleteFunc(slices.Clone(p.endpoints), func(e endpoint) bool { return !keep(&e) })
+	return &some
+}
+
+// lot is a candidate with its place in an answer.
+type lot[T any] struct {
+	item T
+	far  bool // not in the client's zone
+	at   float64
+}
+
+// draw returns a lot. Sorted by exponential variates with the weights as rates, each candidate
+// is first with the probability of its share, and so on for those that remain.
+func draw[T any](item T, weight float64) lot[T] {
+	return lot[T]{item: item, at: rand.ExpFloat64() / weight} //nolint:gosec // spreads load
+}
+
+func sortLots[T any](lots []lot[T]) {
+	slices.SortFunc(lots, func(a, b lot[T]) int {
+		switch {
+		case a.far == b.far:
+			return cmp.Compare(a.at, b.at)
+		case a.far:
+			return 1
+		default:
+			return -1
+		}
+	})
+}
+
+// order appends the endpoints of p in the order of an answer: those of the client's zone
+// first, and at random by weight. Those of weight 0 are left out.
+func (r *Resolver) order(lots []lot[*endpoint], p *pool, client netip.Addr, weight func(*endpoint) float64) []lot[*endpoint] {
+	zone := ""
+	if r.o.Labels != nil && r.o.ZoneLabel != "" {
+		zone = r.o.Labels(client.String())[r.o.ZoneLabel]
+	}
+	for i := range p.endpoints {
+		e := &p.endpoints[i]
+		if w := weight(e); w > 0 {
+			l := draw(e, w)
+			if zone != "" {
+				own, _ := e.Metadata.Get(r.o.ZoneLabel)
+				l.far = cmp.Or(r.o.Labels(e.IP)[r.o.ZoneLabel], own) != zone
+			}
+			lots = append(lots, l)
+		}
+	}
+	sortLots(lots)
+	if p.most > 0 {
+		lots = lots[:min(len(lots), p.most)]
+	}
+	return lots
+}
+
+// scale returns the factor that makes the weights of p whole numbers of 16 bits: the least
+// power of ten that does, else the one that loses least.
+func (p *pool) scale() float64 {
+	largest := 0.0
+	for i := range p.endpoints {
+		largest = max(largest, p.endpoints[i].Weight)
+	}
+	const tolerance, most = 1e-6, 1e9
+	for factor := 1.0; factor*largest <= math.MaxUint16 && factor < most; factor *= 10 {
+		if !slices.ContainsFunc(p.endpoints, func(e endpoint) bool {
+			w := e.Weight * factor
+			return math.Abs(w-math.Round(w)) > tolerance*w
+		}) {
+			return factor
+		}
+	}
+	return min(math.MaxUint16/largest, most)
+}

@@ -1,0 +1,217 @@
+package resolve
+
+import (
+	"math"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/zones"
+)
+
+// target is what a name asks for: [_port._tcp.][cluster. or address.]service.
+type target struct {
+	key     naming.Key
+	listing *listing // nil for a service that has no names, but an alias
+	cluster string
+	address netip.Addr
+	proto   bool   // the name begins with _tcp or _udp, after the port if it has one
+	port    string // a name or a number
+}
+
+// parse reads a name without the suffix. The target has no listing if no service is meant.
+func (d *Directory) parse(name string) (t target, inner bool) {
+	if t.listing, inner = d.find(name); t.listing == nil {
+		name = t.cutPort(name)
+		if t.proto {
+			t.listing, _ = d.find(name)
+		}
+	}
+	if first, rest, ok := strings.Cut(name, "."); ok && t.listing == nil {
+		t.listing, _ = d.find(rest)
+		if t.address = parseAddressLabel(first); !t.address.IsValid() {
+			t.cluster = first
+		}
+	}
+	if t.listing != nil {
+		t.key = t.listing.key
+	}
+	return t, inner
+}
+
+// cutPort returns a name without the labels of RFC 2782, and notes them in t.
+func (t *target) cutPort(name string) string {
+	isProto := func(l string) bool { return l == "_tcp" || l == "_udp" }
+	first, afterFirst, _ := strings.Cut(name, ".")
+	second, afterSecond, _ := strings.Cut(afterFirst, ".")
+	switch {
+	case len(first) > 1 && first[0] == '_' && isProto(second):
+		t.proto, t.port = true, first[1:]
+		return afterSecond
+	case isProto(first):
+		t.proto = true
+		return afterFirst
+	default:
+		return name
+	}
+}
+
+// hostDomain returns the name below which the instances of a service are.
+func (d *Directory) hostDomain(k naming.Key) string {
+	const ipv6Label = 40 // with its dot
+	for _, name := range d.Names(k) {
+		if len(name)+ipv6Label <= maxName {
+			return name
+		}
+	}
+	return UniqueLabel(k) + "." + d.Suffix
+}
+
+// poolFor returns the instances of a target.
+func (r *Resolver) poolFor(q *Question, t *target) (*pool, error) {
+	v, err := r.o.Source.View(t.key)
+	if err != nil {
+		return nil, err
+	}
+	var clusters []string
+	if t.cluster != "" {
+		if clusters = slices.DeleteFunc(v.Clusters(), func(c string) bool { return lower(c) != t.cluster }); len(clusters) == 0 {
+			return &pool{}, nil
+		}
+	}
+	p := r.poolOf(t.listing, v, strings.Join(clusters, ","), q.Client)
+	if t.address.IsValid() {
+		p = p.only(func(e *endpoint) bool { return e.addr() == t.address })
+	}
+	if t.port != "" && strings.Trim(t.port, "0123456789") == "" {
+		p = p.only(func(e *endpoint) bool { return strconv.Itoa(int(e.Port)) == t.port })
+	}
+	return p, nil
+}
+
+// service answers for a service. Without an instance that receives traffic its name does not
+// exist, as in Nacos 3.3.
+func (r *Resolver) service(q *Question, t target) Answer {
+	p, err := r.poolFor(q, &t)
+	switch {
+	case err != nil:
+		return failure(err)
+	case len(p.endpoints) == 0:
+		return Answer{Rcode: dns.RcodeNameError}
+	case q.Type == dns.TypeSRV && (!t.proto || t.port != ""):
+		return r.locations(q, p, &t)
+	case t.proto:
+		return Answer{}
+	case q.Type == dns.TypeTXT:
+		return Answer{Records: r.texts(q, p)}
+	case q.Type == dns.TypeA, q.Type == dns.TypeAAAA, q.Type == dns.TypeCNAME:
+		return Answer{Records: r.addresses(q, p)}
+	default:
+		return Answer{}
+	}
+}
+
+// addresses returns A or AAAA records, or one CNAME if the lot falls on a host name.
+func (r *Resolver) addresses(q *Question, p *pool) []dns.RR {
+	var few [16]lot[*endpoint]
+	lots := r.order(few[:0], p, q.Client, func(e *endpoint) float64 {
+		if e.ip == nil || e.kind() == q.Type {
+			return e.share
+		}
+		return 0
+	})
+	if len(lots) > 0 && lots[0].item.ip == nil {
+		return []dns.RR{lots[0].item.record(q.Name, p.ttl)}
+	}
+	records := make([]dns.RR, 0, q.room(len(lots)))
+	for _, l := range lots {
+		if l.item.ip != nil && len(records) < cap(records) {
+			records = append(records, l.item.record(q.Name, p.ttl))
+		}
+	}
+	return records
+}
+
+// record returns the record with the address of e.
+func (e *endpoint) record(name string, ttl uint32) dns.RR {
+	switch h := (dns.RR_Header{Name: name, Rrtype: e.kind(), Class: dns.ClassINET, Ttl: ttl}); h.Rrtype {
+	case dns.TypeA:
+		return &dns.A{Hdr: h, A: e.ip}
+	case dns.TypeAAAA:
+		return &dns.AAAA{Hdr: h, AAAA: e.ip}
+	default:
+		return &dns.CNAME{Hdr: h, Target: dns.CanonicalName(e.IP)}
+	}
+}
+
+func byWeight(e *endpoint) float64 { return e.Weight }
+
+// locations answers with SRV records and the addresses of their targets. Instances outside
+// the client's zone have priority 1 if it has some.
+func (r *Resolver) locations(q *Question, p *pool, t *target) (a Answer) {
+	lots, scale, domain := r.order(nil, p, q.Client, byWeight), p.scale(), r.o.Directory.hostDomain(t.key)
+	ports := map[string][]uint16{} // by target
+	for _, l := range lots {
+		e := l.item
+		srv := &dns.SRV{Hdr: q.header(dns.TypeSRV, p.ttl), Weight: uint16(max(1, math.Round(e.Weight*scale))), Port: e.portOf(t.port)}
+		if l.far != lots[0].far {
+			srv.Priority = 1
+		}
+		if e.ip == nil {
+			srv.Target = dns.CanonicalName(e.IP)
+		} else if srv.Target = addressLabel(e.addr()) + "." + domain; ports[srv.Target] == nil {
+			a.Additional = append(a.Additional, e.record(srv.Target, p.ttl))
+		}
+		if !slices.Contains(ports[srv.Target], srv.Port) {
+			a.Records, ports[srv.Target] = append(a.Records, srv), append(ports[srv.Target], srv.Port)
+		}
+		if len(a.Records) == q.Room {
+			break
+		}
+	}
+	return a
+}
+
+// portOf returns the port in the metadata NAME_port, as in the gRPC_port of Spring's gRPC
+// starter, else that of the instance.
+func (e *endpoint) portOf(name string) uint16 {
+	for _, m := range e.Metadata.Pairs() {
+		if key, ok := strings.CutSuffix(m.Name, "_port"); ok && name != "" && lower(key) == name {
+			if port, err := strconv.ParseUint(m.Value, 10, 16); err == nil {
+				return uint16(port)
+			}
+		}
+	}
+	return e.Port
+}
+
+// texts returns a TXT record for each instance that has some of the chosen metadata, with a
+// string for each entry (RFC 6763, 6.3). An entry that is too long for one is left out.
+func (r *Resolver) texts(q *Question, p *pool) (records []dns.RR) {
+	const maxString = 255
+	all := slices.Contains(r.o.TXT, "*")
+	for _, l := range r.order(nil, p, q.Client, byWeight) {
+		e := l.item
+		var texts []string
+		add := func(name, value string) {
+			if text := name + "=" + value; len(text) <= maxString {
+				texts = append(texts, zones.Escape(text))
+			}
+		}
+		add("instance", net.JoinHostPort(strings.Trim(e.IP, "[]"), strconv.Itoa(int(e.Port))))
+		for _, m := range e.Metadata.Pairs() {
+			if all || slices.Contains(r.o.TXT, m.Name) {
+				add(m.Name, m.Value)
+			}
+		}
+		if len(texts) > 1 {
+			records = append(records, &dns.TXT{Hdr: q.header(dns.TypeTXT, p.ttl), Txt: texts})
+		}
+	}
+	return records
+}

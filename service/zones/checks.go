@@ -1,0 +1,101 @@
+package zones
+
+import (
+	"context"
+	"maps"
+	"strings"
+	"sync/atomic"
+
+	"github.com/pharos-registry/pharos/service/health"
+)
+
+// Checks checks the addresses that have a check. Each node that answers DNS does so itself:
+// its answers then follow failures even while the cluster has no leader.
+type Checks struct {
+	scheduler *health.Scheduler
+	all       atomic.Pointer[map[health.Key]*checked]
+}
+
+// checked is the state of one check. An address is healthy until a check fails.
+type checked struct {
+	target health.Target
+	down   atomic.Bool
+}
+
+func keyOf(e *Entry) health.Key {
+	return health.Key{Namespace: "DNS", Group: e.Check, Service: e.Value}
+}
+
+func newChecks(s *Service) *Checks {
+	c := &Checks{}
+	c.all.Store(&map[health.Key]*checked{})
+	c.scheduler = health.New(health.Options{
+		Services: func(yield func(health.Key) bool) { maps.Keys(*c.all.Load())(yield) },
+		Targets: func(k health.Key) []health.Target {
+			x := (*c.all.Load())[k]
+			if x == nil {
+				return nil
+			}
+			t := x.target
+			t.Healthy = !x.down.Load()
+			return []health.Target{t}
+		},
+		Report: func(_ context.Context, t health.Target, healthy bool) error {
+			if x := (*c.all.Load())[t.Key]; x != nil {
+				x.down.Store(!healthy)
+			}
+			return nil
+		},
+		Switches: s.o.Switches, Probes: s.o.Probes, Log: s.o.Log,
+	})
+	return c
+}
+
+// Run checks until ctx ends.
+func (c *Checks) Run(ctx context.Context) error { return c.scheduler.Run(ctx) }
+
+// follow makes the checks those of the zones. Records with one address and check share a state.
+func (c *Checks) follow(zones map[string]*Zone) {
+	old, next := *c.all.Load(), map[health.Key]*checked{}
+	for _, z := range zones {
+		for _, e := range z.Entries {
+			if e.Check == "" {
+				continue
+			}
+			k := keyOf(e)
+			if next[k] = old[k]; next[k] == nil {
+				next[k] = &checked{target: targetOf(e)}
+			}
+		}
+	}
+	c.all.Store(&next)
+	for _, m := range []map[health.Key]*checked{old, next} {
+		for k := range m {
+			if old[k] != next[k] {
+				c.scheduler.Changed(k)
+			}
+		}
+	}
+}
+
+func targetOf(e *Entry) health.Target {
+	kind, _, _ := strings.Cut(e.Check, ":")
+	port, path := e.checkTarget()
+	return health.Target{Key: keyOf(e), IP: e.Value, Port: port, Type: strings.ToUpper(kind), Address: health.Address(e.Value, int(port)), Path: path}
+}
+
+// Down reports whether the check of an entry fails.
+func (c *Checks) Down(e *Entry) bool {
+	if e.Check == "" {
+		return false
+	}
+	x := (*c.all.Load())[keyOf(e)]
+	return x != nil && x.down.Load()
+}
+
+// Cause returns why the check of an entry fails or cannot be made, else "".
+func (c *Checks) Cause(e *Entry) string {
+	port, _ := e.checkTarget()
+	text, _ := c.scheduler.Cause(keyOf(e), e.Value, port, !c.Down(e))
+	return text
+}

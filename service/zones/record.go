@@ -1,0 +1,296 @@
+package zones
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// TypeService is the type of an alias: its name resolves as a service of the registry does.
+const TypeService = "SERVICE"
+
+// Types lists the types that a record may have.
+func Types() []string {
+	return []string{"A", "AAAA", "CNAME", TypeService, "SRV", "TXT", "MX", "PTR", "NS", "CAA"}
+}
+
+// Record is a record as people write it, and as it is stored.
+type Record struct {
+	Name     string   `json:"name"` // below the zone: "www", "*.dev", or "@" for the zone itself
+	Type     string   `json:"type"`
+	Value    string   `json:"value"`              // as in a zone file; of an alias [namespace##][group@@]service
+	TTL      *int     `json:"ttl,omitempty"`      // seconds; nil is that of the zone
+	Weight   float64  `json:"weight"`             // its share of first places; 0 takes it out of answers
+	Networks []string `json:"networks,omitempty"` // its view: the clients that get it; none is all
+	Check    string   `json:"check,omitempty"`    // of an address: tcp:PORT or http:PORT/PATH
+}
+
+// Entry is a valid record in the form in which answers need it. It is never changed.
+type Entry struct {
+	Record // in its canonical spelling
+
+	ID      string     // follows from name, type, value and view
+	Owner   string     // the absolute name, in lower case
+	Kind    uint16     // the number of its type, dns.TypeNone for an alias
+	RR      dns.RR     // nil for an alias
+	Service naming.Key // of an alias
+
+	view egress.Networks
+}
+
+var (
+	domain = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)+$`)
+	check  = regexp.MustCompile(`^(?:tcp:(\d{1,5})|http:(\d{1,5})(/[!-~]{0,200})?)$`)
+)
+
+// maxName is the length of the longest name with its final dot (RFC 1035, 2.3.4).
+const maxName = 254
+
+// Canonical returns a domain name in lower case and with its final dot.
+func Canonical(name string) (string, error) {
+	s := dns.Fqdn(strings.ToLower(strings.TrimSpace(name)))
+	if len(s) > maxName || !domain.MatchString(s) {
+		return "", fmt.Errorf("%.80q is not a domain name: use up to 253 characters, in labels of up to 63 ASCII letters, digits, - and _", name)
+	}
+	return s, nil
+}
+
+// Suffix is Canonical for the suffix of services, which has to leave room for their names.
+func Suffix(name string) (string, error) {
+	const most = 128
+	if name = strings.Trim(name, "."); len(name) > most {
+		return "", fmt.Errorf("a suffix may have %d characters", most)
+	}
+	return Canonical(name)
+}
+
+// Below reports whether name is zone or below it. Both are canonical.
+func Below(name, zone string) bool {
+	rest, ok := strings.CutSuffix(name, zone)
+	return ok && (rest == "" || zone == "." || strings.HasSuffix(rest, ".") && !strings.HasSuffix(rest, `\.`))
+}
+
+// Parent returns an absolute name without its first label, "" for a top-level domain.
+func Parent(name string) string {
+	next, end := dns.NextLabel(name, 0)
+	if end {
+		return ""
+	}
+	return name[next:]
+}
+
+// newEntry checks a record of a zone.
+func newEntry(zone string, r Record) (*Entry, error) {
+	e := &Entry{Record: r}
+	e.Type, e.Value = strings.ToUpper(strings.TrimSpace(r.Type)), strings.TrimSpace(r.Value)
+	if err := e.readName(zone); err != nil {
+		return nil, err
+	}
+	if err := e.readValue(zone); err != nil {
+		return nil, err
+	}
+	if err := e.readOptions(); err != nil {
+		return nil, err
+	}
+	sum := sha256.Sum256(fmt.Appendln(nil, e.Owner, e.Type, e.Value, e.Networks))
+	e.ID = hex.EncodeToString(sum[:8])
+	return e, nil
+}
+
+func (e *Entry) readName(zone string) error {
+	name := strings.ToLower(strings.TrimSpace(e.Name))
+	switch {
+	case name == "@":
+		name = zone
+	case !strings.HasSuffix(name, "."):
+		name += "." + zone
+	}
+	if plain := strings.TrimPrefix(name, "*."); len(name) > maxName || !domain.MatchString(plain) {
+		return fmt.Errorf("%.80q is not a name: write www, *.dev or @, in labels of up to 63 ASCII letters, digits, - and _", e.Name)
+	}
+	if !Below(name, zone) {
+		return fmt.Errorf("%s is outside the zone %s", name, zone)
+	}
+	e.Owner, e.Name = name, strings.TrimSuffix(name, "."+zone)
+	if name == zone {
+		e.Name = "@"
+	}
+	return nil
+}
+
+func (e *Entry) readValue(zone string) error {
+	switch {
+	case !slices.Contains(Types(), e.Type):
+		return fmt.Errorf("the type %.20q is not supported; use one of %s", e.Type, strings.Join(Types(), ", "))
+	case e.Value == "" || len(e.Value) > MaxValue || !utf8.ValidString(e.Value) || strings.ContainsFunc(e.Value, unicode.IsControl):
+		return fmt.Errorf("a value is one line of UTF-8, of 1 to %d bytes", MaxValue)
+	case e.Type == "NS" && e.Owner != zone:
+		return errors.New("delegations are not supported: NS is for the name @ only")
+	case e.Type == "CNAME" && e.Owner == zone:
+		return errors.New("the name @ cannot have a CNAME; use addresses or an alias of the type SERVICE")
+	case e.Type == TypeService:
+		return e.readAlias()
+	case e.Type == "TXT" && !strings.HasPrefix(e.Value, `"`):
+		e.Value = `"` + Escape(e.Value) + `"`
+	}
+	// Names in a value are absolute, with or without the final dot, as people type them.
+	rr, err := dns.NewRR("x. 0 IN " + e.Type + " " + e.Value)
+	if err != nil || rr == nil || !usable(rr) {
+		return fmt.Errorf("%.80q is not a value of the type %s, such as %s", e.Value, e.Type, example(e.Type))
+	}
+	e.RR, e.Kind, e.Value = rr, rr.Header().Rrtype, valueOf(rr)
+	if len(e.Value) > MaxValue {
+		return fmt.Errorf("the value has more than %d bytes once it is escaped", MaxValue)
+	}
+	return nil
+}
+
+// usable reports whether a record can be sent and read back. The parser also accepts the
+// empty values of dynamic updates.
+func usable(rr dns.RR) bool {
+	if _, err := dns.PackRR(rr, make([]byte, 2*dns.Len(rr)), 0, nil, false); err != nil || rr.Header().Rdlength == 0 {
+		return false
+	}
+	again, err := dns.NewRR(rr.String())
+	return err == nil && again != nil && again.String() == rr.String()
+}
+
+func valueOf(rr dns.RR) string { return strings.TrimPrefix(rr.String(), rr.Header().String()) }
+
+// Escape returns a text as it stands between the quotes of a TXT record.
+func Escape(text string) string {
+	return strings.ReplaceAll(strings.ReplaceAll(text, `\`, `\\`), `"`, `\"`)
+}
+
+func example(kind string) string {
+	switch kind {
+	case "A":
+		return "192.0.2.7"
+	case "AAAA":
+		return "2001:db8::7"
+	case "SRV":
+		return "0 10 8080 host.example.com"
+	case "MX":
+		return "10 mail.example.com"
+	case "CAA":
+		return `0 issue "ca.example.com"`
+	case "TXT":
+		return `"some text"`
+	default:
+		return "host.example.com"
+	}
+}
+
+func (e *Entry) readAlias() error {
+	namespace, name, ok := strings.Cut(e.Value, "##")
+	if !ok {
+		namespace, name = naming.DefaultNamespace, e.Value
+	}
+	group, svc, ok := strings.Cut(name, "@@")
+	if !ok {
+		group, svc = naming.DefaultGroup, name
+	}
+	e.Service = naming.Key{Namespace: namespace, Group: group, Service: svc}
+	whole := namespace + "##" + e.Service.Grouped()
+	if namespace == "" || group == "" || svc == "" || len(whole) > MaxValue {
+		return fmt.Errorf("%.80q is not a service: write orders, GROUP@@orders or namespace##GROUP@@orders", e.Value)
+	}
+	e.Value = whole
+	return nil
+}
+
+func (e *Entry) readOptions() (err error) {
+	switch port, _ := e.checkTarget(); {
+	case e.TTL != nil && checkTTL(*e.TTL) != nil:
+		return checkTTL(*e.TTL)
+	case naming.CheckWeight(e.Weight) != nil:
+		return fmt.Errorf("a weight is between 0 and %g", naming.MaxWeight)
+	case e.Check != "" && e.Kind != dns.TypeA && e.Kind != dns.TypeAAAA:
+		return errors.New("only A and AAAA records can have a check")
+	case e.Check != "" && port == 0:
+		return fmt.Errorf("%.80q is not a check: write tcp:5432 or http:8080/health", e.Check)
+	}
+	e.Networks, e.view, err = readNetworks(e.Networks)
+	return err
+}
+
+// checkTarget returns the port and the path of the check; the port is 0 without a valid one.
+func (e *Entry) checkTarget() (port uint16, path string) {
+	m := check.FindStringSubmatch(e.Check)
+	if m == nil {
+		return 0, ""
+	}
+	n, err := strconv.ParseUint(m[1]+m[2], 10, 16)
+	if err != nil {
+		return 0, ""
+	}
+	return uint16(n), m[3]
+}
+
+func checkTTL(ttl int) error {
+	if ttl < 0 || ttl > MaxTTL {
+		return fmt.Errorf("a TTL is between 0 and %d seconds", MaxTTL)
+	}
+	return nil
+}
+
+// readNetworks returns a list of networks in its canonical order, and parsed.
+func readNetworks(list []string) ([]string, egress.Networks, error) {
+	if len(list) > MaxNetworks {
+		return nil, egress.Networks{}, fmt.Errorf("a list may have %d networks", MaxNetworks)
+	}
+	var out []string
+	for _, s := range list {
+		s, _, _ = strings.Cut(s, "%") // the zone of an IPv6 address does not count
+		out = append(out, strings.ToLower(strings.TrimSpace(s)))
+	}
+	slices.Sort(out)
+	parsed, err := egress.Parse(out)
+	return slices.Compact(out), parsed, err
+}
+
+// fit returns how closely the view fits a client: -1 not at all, 0 without a view, else
+// more for a smaller network.
+func (e *Entry) fit(client netip.Addr) int {
+	if len(e.Networks) == 0 {
+		return 0
+	}
+	if bits := e.view.Longest(client); bits >= 0 {
+		return bits + 1
+	}
+	return -1
+}
+
+// competes reports whether the view of e takes part in the choice for a type of question. A
+// and AAAA count as one, so that a view with IPv4 alone hides the IPv6 address of a wider one.
+func (e *Entry) competes(qtype uint16) bool {
+	address := qtype == dns.TypeA || qtype == dns.TypeAAAA
+	switch e.Kind {
+	case dns.TypeCNAME:
+		return true
+	case dns.TypeNone:
+		return address || qtype == dns.TypeSRV
+	case dns.TypeA, dns.TypeAAAA:
+		return address
+	default:
+		return e.Kind == qtype
+	}
+}
+
+// excludes reports whether o cannot stand beside e, under one name and in one view.
+func (e *Entry) excludes(o *Entry) bool {
+	return e.Kind != o.Kind && (e.Kind == dns.TypeCNAME || e.Kind == dns.TypeNone) && e.competes(o.Kind) && slices.Equal(e.Networks, o.Networks)
+}

@@ -1,0 +1,142 @@
+// Package zones has the DNS zones that people manage: their records, views and health
+// checks, and zone files.
+package zones
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/service/egress"
+)
+
+// The limits. A change writes its whole zone as one entry of the replicated log, which
+// makes it atomic and keeps zones small.
+const (
+	MaxZones    = 256
+	MaxRecords  = 5000    // of a zone
+	MaxPerName  = 256     // records of one name
+	MaxBytes    = 1 << 20 // of a stored zone, and of a zone file
+	MaxValue    = 4096    // bytes of a record's value
+	MaxNetworks = 32      // of a view or a zone
+	MaxTTL      = 604800  // seconds: a week, the cap that RFC 8767 recommends
+	maxComment  = 256     // characters
+)
+
+// DefaultTTL is the TTL of a zone that names none, in seconds.
+const DefaultTTL = 60
+
+// Settings are the properties of a zone apart from its records.
+type Settings struct {
+	TTL      int      `json:"ttl"`                // seconds, for records without their own
+	Networks []string `json:"networks,omitempty"` // the clients that may ask; none is all
+	Comment  string   `json:"comment,omitempty"`
+}
+
+// document is a zone as it is stored.
+type document struct {
+	Settings
+
+	Records []Record `json:"records"`
+}
+
+// Zone is a zone at one moment. It is never changed once it is published.
+type Zone struct {
+	Settings
+
+	Name    string // canonical
+	Serial  uint32 // grows with each change
+	Entries []*Entry
+
+	allowed egress.Networks
+	names   map[string][]*Entry // by owner
+	inner   map[string]bool     // the names that have others below them
+}
+
+// newZone returns a zone with these entries.
+func newZone(name string, s Settings, entries []*Entry) (z *Zone, err error) {
+	z = &Zone{Name: name, Settings: s, names: map[string][]*Entry{}, inner: map[string]bool{name: true}}
+	if err := checkTTL(s.TTL); err != nil {
+		return nil, err
+	}
+	if utf8.RuneCountInString(s.Comment) > maxComment || !utf8.ValidString(s.Comment) {
+		return nil, fmt.Errorf("a comment has up to %d characters of UTF-8", maxComment)
+	}
+	if z.Networks, z.allowed, err = readNetworks(s.Networks); err != nil {
+		return nil, err
+	}
+	for _, e := range entries {
+		if err := z.add(e); err != nil {
+			return nil, err
+		}
+	}
+	return z, nil
+}
+
+var errDuplicate = errors.New("the zone has this record already")
+
+// add adds an entry to a zone that is not published yet.
+func (z *Zone) add(e *Entry) error {
+	others := z.names[e.Owner]
+	for _, o := range others {
+		if o.ID == e.ID {
+			return errDuplicate
+		}
+		if e.excludes(o) || o.excludes(e) {
+			return fmt.Errorf("%s cannot have both %s and %s in one view", e.Owner, o.Type, e.Type)
+		}
+	}
+	if len(z.Entries) >= MaxRecords || len(others) >= MaxPerName {
+		return fmt.Errorf("a zone may have %d records, and one name %d", MaxRecords, MaxPerName)
+	}
+	z.Entries, z.names[e.Owner] = append(z.Entries, e), append(others, e)
+	for name := Parent(e.Owner); len(name) > len(z.Name); name = Parent(name) {
+		z.inner[name] = true
+	}
+	return nil
+}
+
+// Allows reports whether a client may ask for names of the zone.
+func (z *Zone) Allows(client netip.Addr) bool {
+	return len(z.Networks) == 0 || z.allowed.Contains(client)
+}
+
+// TTLOf returns the TTL of an entry in seconds.
+func (z *Zone) TTLOf(e *Entry) uint32 {
+	if e.TTL != nil {
+		return uint32(*e.TTL) //nolint:gosec // at most MaxTTL
+	}
+	return uint32(z.TTL) //nolint:gosec // as above
+}
+
+// Find returns the entries of the closest view that may answer a question, and whether the
+// name exists for this client. Wildcards match as RFC 4592 says. name is in lower case.
+func (z *Zone) Find(name string, qtype uint16, client netip.Addr) (found []*Entry, exists bool) {
+	if !z.has(name, client) {
+		encloser := Parent(name)
+		for encloser != "" && !z.has(encloser, client) {
+			encloser = Parent(encloser)
+		}
+		if name = "*." + encloser; !z.has(name, client) {
+			return nil, false
+		}
+	}
+	best := 0
+	for _, e := range z.names[name] {
+		fit := e.fit(client)
+		if fit < best || e.Weight == 0 || !e.competes(qtype) {
+			continue
+		}
+		if fit > best {
+			best, found = fit, found[:0]
+		}
+		found = append(found, e)
+	}
+	return found, true
+}
+
+func (z *Zone) has(name string, client netip.Addr) bool {
+	return z.inner[name] || slices.ContainsFunc(z.names[name], func(e *Entry) bool { return e.fit(client) >= 0 })
+}
