@@ -1,13 +1,8 @@
 package health_test
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"slices"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,161 +12,6 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/test/faketime"
 )
-
-// world is what a registry is to the scheduler, with a check whose answers the
-// test decides.
-type world struct {
-	tb    testing.TB
-	start time.Time
-
-	mu       sync.Mutex
-	targets  map[health.Key][]health.Target
-	switches health.Switches
-	foreign  bool
-	verdict  health.Verdict
-	reason   error // nil is any
-	takes    time.Duration
-	refuse   error // of the next Report
-	asked    []time.Duration
-	running  int
-	most     int
-	reports  []string
-}
-
-func newWorld(tb testing.TB) *world {
-	tb.Helper()
-	return &world{
-		tb: tb, start: time.Now(), targets: map[health.Key][]health.Target{}, verdict: health.Pass,
-		switches: health.Switches{
-			Check: true, Times: 3,
-			HTTP:  health.Params{Max: 5000, Min: 500, Factor: 0.85},
-			TCP:   health.Params{Max: 5000, Min: 1000, Factor: 0.75},
-			MySQL: health.Params{Max: 3000, Min: 2000, Factor: 0.65},
-		},
-	}
-}
-
-func (w *world) probe(ctx context.Context, _ *health.Target) health.Result {
-	w.mu.Lock()
-	w.asked = append(w.asked, time.Since(w.start))
-	w.running++
-	w.most = max(w.most, w.running)
-	takes := w.takes
-	w.mu.Unlock()
-	select {
-	case <-time.After(takes):
-	case <-ctx.Done():
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.running--
-	if w.verdict == health.Pass {
-		return health.Result{Verdict: health.Pass}
-	}
-	return health.Result{Verdict: w.verdict, Err: cmp.Or(w.reason, errors.New("no"))}
-}
-
-func (w *world) options() health.Options {
-	return health.Options{
-		Services: func(yield func(health.Key) bool) {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			for k := range w.targets {
-				if !yield(k) {
-					return
-				}
-			}
-		},
-		Targets: func(k health.Key) []health.Target {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			return slices.Clone(w.targets[k])
-		},
-		Report: func(_ context.Context, t health.Target, healthy bool) error {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			if err := w.refuse; err != nil {
-				w.refuse = nil
-				return err
-			}
-			w.reports = append(w.reports, fmt.Sprintf("%s %v", t.Address, healthy))
-			for i := range w.targets[t.Key] {
-				if x := &w.targets[t.Key][i]; x.IP == t.IP && x.Port == t.Port {
-					x.Healthy = healthy
-				}
-			}
-			return nil
-		},
-		Owns: func(string, uint16) bool {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			return !w.foreign
-		},
-		Switches: func() health.Switches {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			return w.switches
-		},
-		Probes: map[string]health.Probe{health.TCP: w.probe, health.HTTP: w.probe, health.MySQL: w.probe},
-		Log:    slog.New(slog.DiscardHandler),
-	}
-}
-
-// set changes the world under its lock.
-func (w *world) set(fn func()) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	fn()
-}
-
-// gaps returns the times between checks and forgets them.
-func (w *world) gaps() (first time.Duration, gaps []int) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for i, at := range w.asked {
-		if i == 0 {
-			first = at
-			continue
-		}
-		gaps = append(gaps, int((at - w.asked[i-1]).Milliseconds()))
-	}
-	w.asked = nil
-	return first, gaps
-}
-
-func (w *world) told() []string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	r := w.reports
-	w.reports = nil
-	return r
-}
-
-var key = health.Key{Namespace: "public", Group: "DEFAULT_GROUP", Service: "s"}
-
-func target(i int, kind string, healthy bool) health.Target {
-	ip := fmt.Sprintf("10.0.%d.%d", i/250, i%250)
-	return health.Target{Key: key, IP: ip, Port: 80, Address: ip + ":80", Type: kind, Healthy: healthy}
-}
-
-// bubble runs fn under fake time with a running scheduler over the targets.
-func bubble(t *testing.T, targets []health.Target, fn func(w *world, s *health.Scheduler)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.targets[key] = targets
-		s := health.New(w.options())
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error)
-		go func() { done <- s.Run(ctx) }()
-		synctest.Wait()
-		fn(w, s)
-		cancel()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	})
-}
 
 func TestIntervalFollowsTheAnswers(t *testing.T) {
 	for _, c := range []struct {
@@ -264,12 +104,6 @@ func TestSoftFailuresInARow(t *testing.T) {
 			w.tb.Fatal(d)
 		}
 	})
-}
-
-func (w *world) count() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.asked)
 }
 
 func TestHardFailureAtOnce(t *testing.T) {

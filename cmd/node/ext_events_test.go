@@ -1,0 +1,177 @@
+package node
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// reader is a page that follows the server live.
+type reader struct{ s *bufio.Scanner }
+
+func (c *centre) reader(ctx context.Context, query string, cookie *http.Cookie) *reader {
+	c.tb.Helper()
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, c.url+"/v3/console/ext/events?"+query, nil)
+	if err != nil {
+		c.tb.Fatal(err)
+	}
+	if cookie != nil {
+		r.AddCookie(cookie)
+	}
+	res, err := http.DefaultClient.Do(r)
+	if err != nil {
+		c.tb.Fatal(err)
+	}
+	c.tb.Cleanup(func() { _ = res.Body.Close() })
+	if ct := res.Header.Get("Content-Type"); res.StatusCode != http.StatusOK || ct != "text/event-stream" {
+		c.tb.Fatalf("%s %s", res.Status, ct)
+	}
+	return &reader{s: bufio.NewScanner(res.Body)}
+}
+
+// next is the next event.
+func (r *reader) next(t *testing.T) (name, data string) {
+	t.Helper()
+	for r.s.Scan() {
+		line := r.s.Text()
+		if n, ok := strings.CutPrefix(line, "event: "); ok {
+			name = n
+		}
+		if d, ok := strings.CutPrefix(line, "data: "); ok {
+			return name, d
+		}
+	}
+	t.Fatalf("the stream has ended: %v", r.s.Err())
+	return "", ""
+}
+
+// running runs what the console has in the background. The context ends with it.
+func (c *centre) running() context.Context {
+	c.tb.Helper()
+	ctx, cancel := context.WithCancel(c.tb.Context())
+	done := make(chan error, 1)
+	go func() { done <- c.monitor.Run(ctx) }()
+	c.tb.Cleanup(func() {
+		cancel()
+		if err := <-done; err != nil {
+			c.tb.Error(err)
+		}
+	})
+	return ctx
+}
+
+// TestEvents follows a server live: users get the changes that they may see.
+func TestEvents(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	ctx := c.running()
+	all, one := c.reader(ctx, "", nil), c.reader(ctx, "topics=config/public/G/*,access", nil)
+	for _, r := range []*reader{all, one} {
+		if name, data := r.next(t); name != "hello" || !strings.Contains(data, `"epoch"`) {
+			t.Fatalf("%s %s", name, data)
+		}
+	}
+	topics := func(r *reader) []string {
+		t.Helper()
+		for {
+			name, data := r.next(t)
+			if name == "tick" {
+				continue
+			}
+			var e struct{ Topics []string }
+			if err := json.Unmarshal([]byte(data), &e); err != nil || name != "invalidate" {
+				t.Fatalf("%s %s", name, data)
+			}
+			slices.Sort(e.Topics)
+			return e.Topics
+		}
+	}
+	c.publish("a.b", "one")
+	if got, want := topics(all), []string{"config/public/G/a.b", "configs/public", "overview"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+	if got, want := topics(one), []string{"config/public/G/a.b"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+	g := guarded{Node: c.Node}
+	register(t, g, "order", "192.0.2.1", "")
+	if got := topics(all); !slices.Contains(got, "service/public/DEFAULT_GROUP/order") || !slices.Contains(got, "services/public") {
+		t.Errorf("%q", got)
+	}
+	var polled struct {
+		Epoch  string
+		Seq    uint64
+		Topics []string
+		Reset  bool
+	}
+	if g.ask(t, http.MethodGet, "/changes", form("epoch", "another", "seq", "1"), &polled); !polled.Reset {
+		t.Errorf("%+v", polled)
+	}
+	var publishing sync.WaitGroup
+	publishing.Go(func() { c.publish("polled", "one") })
+	if g.ask(t, http.MethodGet, "/changes", form("epoch", polled.Epoch, "seq", itoa(polled.Seq), "wait", "10", "topics", "config/*"), &polled); polled.Reset || len(polled.Topics) != 1 {
+		t.Errorf("%+v", polled)
+	}
+	publishing.Wait() // its answer may come after the news
+	if err := c.lot.Close(); err != nil {
+		t.Fatal(err)
+	}
+	for {
+		if name, data := all.next(t); name == "bye" {
+			if !strings.Contains(data, "shutdown") {
+				t.Error(data)
+			}
+			break
+		}
+	}
+}
+
+func itoa(n uint64) string { b, _ := json.Marshal(n); return string(b) }
+
+// TestEventsOfUsers ends a stream with its session, and keeps from it what its
+// user may not know.
+func TestEventsOfUsers(t *testing.T) {
+	t.Parallel()
+	c := newCentre(t)
+	ctx := c.running()
+	if _, err := c.auth.CreateAdmin(ctx, testPassword); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.auth.CreateUser(ctx, "li", testPassword); err != nil {
+		t.Fatal(err)
+	}
+	g := guarded{Node: c.Node}
+	admin, li := g.open(t, "nacos"), g.open(t, "li")
+	sees, blind := c.reader(ctx, "topics=config/*,access", admin), c.reader(ctx, "topics=config/*,access", li)
+	sees.next(t)
+	blind.next(t)
+	c.publish("secret", "one")
+	for { // the creation of the users may be reported first
+		if _, data := sees.next(t); strings.Contains(data, "config/public/G/secret") {
+			break
+		}
+	}
+	if err := c.auth.CreateUser(ctx, "wang", testPassword); err != nil {
+		t.Fatal(err)
+	}
+	if _, data := blind.next(t); strings.Contains(data, "secret") || !strings.Contains(data, "access") {
+		t.Errorf("a user without rights is told %s", data)
+	}
+	g.call(http.MethodDelete, ext+"/session", own(with(li)))
+	c.publish("secret", "two")
+	_ = c.auth.CreateUser(ctx, "zhao", testPassword)
+	for {
+		name, data := blind.next(t)
+		if name == "bye" && strings.Contains(data, "login") {
+			break
+		}
+		if name == "bye" || strings.Contains(data, "secret") { // that wang was made may come before the end
+			t.Fatalf("after the log-out: %s %s", name, data)
+		}
+	}
+}

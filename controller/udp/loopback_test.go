@@ -1,0 +1,139 @@
+package udp_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/controller/udp"
+	"github.com/pharos-registry/pharos/service/push"
+)
+
+// TestOverLoopback sends through real sockets, from a hub to many subscribers,
+// and is acknowledged by all.
+func TestOverLoopback(t *testing.T) {
+	const subscribers = 300
+	stats := &push.Stats{}
+	s := udp.New(stats, onLoopback(t), slog.New(slog.DiscardHandler))
+	got := make(chan packet, subscribers)
+	subs := make([]push.Subscriber, subscribers)
+	for i := range subs {
+		subs[i] = push.Subscriber{ID: subscriber(t, got) + "#true"}
+	}
+	topic := push.Topic{Namespace: "public", Group: "G", Service: "s"}
+	hub := push.New(push.Options{
+		Subscribers: func(_ push.Topic, into []push.Subscriber) []push.Subscriber { return append(into, subs...) },
+		Render:      func(push.Topic, push.Subscriber, push.Form) (string, []byte) { return "", []byte(`{"name":"G@@s"}`) },
+		Peer:        s.Peer,
+		Stats:       stats,
+		Log:         slog.New(slog.DiscardHandler),
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	conn, err := udp.Listen(ctx, "127.0.0.1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all sync.WaitGroup
+	all.Go(func() {
+		if err := s.Serve(ctx, conn); err != nil {
+			t.Error(err)
+		}
+	})
+	all.Go(func() {
+		if err := hub.Run(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	defer all.Wait()
+	defer cancel()
+
+	hub.Changed(topic)
+	// What a full socket has dropped is sent again after ten seconds.
+	late := time.After(time.Minute)
+	for range subscribers {
+		select {
+		case p := <-got:
+			if p.Data != `{"name":"G@@s"}` {
+				t.Fatalf("got %+v", p)
+			}
+		case <-late:
+			t.Fatal("a subscriber was not told")
+		}
+	}
+	for deadline := time.Now().Add(time.Minute); stats.Read(false).Acked < subscribers; {
+		if time.Now().After(deadline) {
+			t.Fatalf("counted %+v, want %d acknowledged", stats.Read(false), subscribers)
+		}
+		time.Sleep(time.Millisecond)
+	}
+}
+
+// subscriber is an SDK's socket: it acknowledges and passes on what it is told.
+func subscriber(tb testing.TB, got chan<- packet) string {
+	tb.Helper()
+	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() { _ = c.Close() })
+	go func() {
+		buf := make([]byte, 64<<10)
+		for {
+			n, from, err := c.ReadFromUDPAddrPort(buf)
+			if err != nil {
+				return
+			}
+			p := read(tb, buf[:n])
+			ack := fmt.Appendf(nil, `{"type": "push-ack", "lastRefTime":"%d", "data":""}`, p.LastRefTime)
+			_, _ = c.WriteToUDPAddrPort(ack, from)
+			got <- p
+		}
+	}()
+	return c.LocalAddr().String()
+}
+
+// BenchmarkFanOut is one message to 1,000 subscribers through real sockets, the
+// acknowledgements included; they all listen on one socket, so that the
+// subscribers cost little.
+func BenchmarkFanOut(b *testing.B) {
+	b.ReportAllocs()
+	const subscribers = 1000
+	stats := &push.Stats{}
+	s := udp.New(stats, onLoopback(b), slog.New(slog.DiscardHandler))
+	ctx, cancel := context.WithCancel(b.Context())
+	conn, err := udp.Listen(ctx, "127.0.0.1")
+	if err != nil {
+		b.Fatal(err)
+	}
+	done := make(chan error)
+	go func() { done <- s.Serve(ctx, conn) }()
+	peers := make([]push.Conn, subscribers)
+	for i := range peers {
+		c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+		if err != nil {
+			b.Fatal(err)
+		}
+		defer func() { _ = c.Close() }()
+		peers[i] = s.Peer(c.LocalAddr().String() + "#true")
+	}
+	body := bytes.Repeat([]byte("0123456789"), 440) // ten hosts
+	seq := int64(0)
+	for b.Loop() {
+		seq++
+		m := message("a", seq, string(body))
+		for _, p := range peers {
+			if err := p.Send(m); err != nil {
+				b.Fatal(err)
+			}
+		}
+	}
+	cancel()
+	if err := <-done; err != nil {
+		b.Error(err)
+	}
+}

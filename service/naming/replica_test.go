@@ -1,0 +1,75 @@
+package naming_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+// A copy is left alone for as long as its owner speaks for it.
+func TestCopiesAreNotJudged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t, 3)
+		ip := l.ownedBy(0)
+		l.at(0, "put", "x", ip)
+		stop := l.beating(node0, "x", ip)
+		defer stop()
+		l.all("x", ip, time.Second)
+		for range 60 {
+			faketime.Pass(10 * time.Second)
+			l.all("x", ip, 0)
+		}
+	})
+}
+
+// Beats that a node with a copy answers keep the instance alive at its owner,
+// over a change of owners too.
+func TestBeatsAtACopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t, 3)
+		ip := l.ownedBy(1)
+		l.at(0, "put", "x", ip)
+		l.all("x", ip, time.Second)
+		stop := l.beating(node0, "x", ip)
+		defer stop()
+		steady := func(d time.Duration) {
+			t.Helper()
+			for range int(d / time.Second) {
+				time.Sleep(time.Second)
+				for _, n := range l.nodes {
+					if got := n.list("x"); n.up.Load() && got != ip {
+						t.Fatalf("node %d lists %q", n.i, got)
+					}
+				}
+			}
+		}
+		steady(5 * time.Minute)
+		l.nodes[1].stop()
+		steady(2 * time.Minute)
+		l.again(1)
+		steady(5 * time.Minute)
+		stop()
+		l.all("x", "", 40*time.Second)
+	})
+}
+
+// The beats of an instance with a short time limit are forwarded at once.
+func TestShortLimitsAreNotAnsweredByCopies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t, 2)
+		ip := l.ownedBy(1)
+		r := request{Op: "put", Service: "x", IP: ip, Port: 80, Metadata: `{"preserved.heart.beat.interval":"500","preserved.heart.beat.timeout":"1500"}`}
+		if _, err := l.nodes[0].do(t.Context(), r); err != nil {
+			t.Fatal(err)
+		}
+		l.all("x", ip, time.Second)
+		if l.nodes[0].s.Answers(keyOf("x"), ip, 80) {
+			t.Error("a copy answers")
+		}
+		if l.nodes[0].s.Answers(keyOf("y"), ip, 80) || l.nodes[0].s.Answers(keyOf("x"), "9.9.9.9", 80) {
+			t.Error("what is not there answers")
+		}
+	})
+}
