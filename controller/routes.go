@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -63,9 +64,9 @@ func New(o Options, routes ...[]middleware.Route) (*API, error) {
 		return nil, err
 	}
 	around := a.around()
-	for _, group := range routes {
-		for _, row := range group {
-			if err := a.add(&row, around); err != nil {
+	for _, row := range slices.Concat(routes...) {
+		for _, r := range row.PerPath() {
+			if err := a.add(&r, around); err != nil {
 				return nil, err
 			}
 		}
@@ -110,7 +111,7 @@ func (a *API) add(r *middleware.Route, around []middleware.Middleware) error {
 		return fmt.Errorf("route table: %w", err)
 	}
 	if a.off(r.Module) {
-		if !strings.HasPrefix(r.Path, "/v3/") {
+		if !r.Stays {
 			return nil // as if it did not exist
 		}
 		r.Do = disabled(r.Module)
@@ -129,7 +130,7 @@ func (a *API) add(r *middleware.Route, around []middleware.Middleware) error {
 	return nil
 }
 
-// Routes returns the rows of the route table.
+// Routes returns the rows of the route table, one for each path.
 func (a *API) Routes() []*middleware.Route { return a.rows }
 
 // methods returns the verbs that a row answers. GET includes HEAD, which load balancers use:

@@ -123,8 +123,9 @@ type Tag func(*Request) string
 
 // Route is a row of the route table.
 type Route struct {
-	Method   string // or Any
-	Path     string // below the context path, in Gin's form
+	Method   string   // or Any
+	Path     string   // below the context path, in Gin's form
+	Paths    []string // further paths, or all of them: see PerPath
 	Dialect  Dialect
 	Module   Module
 	Access   Access
@@ -139,7 +140,34 @@ type Route struct {
 	WhoAmI   bool                // it returns the caller's identity; a caller without credentials does not count as denied
 	Session  Use                 // whether the cookie of a console session authenticates the caller
 	Ours     bool                // only the console of Pharos calls it: writes need its header
+	Stays    bool                // if its module is switched off it says so; other routes are unknown then
 	Do       Handler
+}
+
+// PerPath returns a copy of the row for each of its paths, with that one as Path. Middlewares,
+// handlers and metrics see only these copies.
+func (r *Route) PerPath() []Route {
+	paths := r.Paths
+	if r.Path != "" || len(paths) == 0 {
+		paths = append([]string{r.Path}, paths...)
+	}
+	rows := make([]Route, len(paths))
+	for i, path := range paths {
+		rows[i] = *r
+		rows[i].Path, rows[i].Paths = path, nil
+	}
+	return rows
+}
+
+// Below returns a function that makes the Paths of a row: the same ending below each base.
+func Below(bases ...string) func(ending string) []string {
+	return func(ending string) []string {
+		paths := make([]string, len(bases))
+		for i, base := range bases {
+			paths[i] = base + ending
+		}
+		return paths
+	}
 }
 
 // Use is how far the cookie of a console session authenticates calls of a route.
@@ -174,8 +202,7 @@ func (r *Route) Check() error {
 			return fmt.Errorf("%s %s with %s=%s: %w", r.Method, r.Path, v.Param, v.Value, ErrNoAccess)
 		}
 	}
-	switch {
-	case r.Do == nil, r.Dialect == nil:
+	if r.Do == nil || r.Dialect == nil {
 		return fmt.Errorf("%s %s: no handler or no dialect", r.Method, r.Path)
 	}
 	return nil

@@ -60,31 +60,28 @@ func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	a := &users{d}
 	self := own(middleware.Write, "console/user/password")
-	var rows []middleware.Route
-	for _, base := range []string{"/v1/auth/users", "/v1/auth"} { // Nacos has the routes of users twice
-		rows = append(rows,
-			middleware.Route{Method: post, Path: base + "/login", Access: open, Login: true, Do: a.login},
-			middleware.Route{Method: post, Path: base + "/logout", Access: self, Do: a.logout},
-			middleware.Route{Method: post, Path: base + "/admin", Access: open, Audited: true, Do: a.createAdmin},
-			middleware.Route{Method: post, Path: base, Access: writeUsers, Do: a.create},
-			middleware.Route{Method: del, Path: base, Access: writeUsers, Do: a.remove},
-			middleware.Route{Method: put, Path: base, Access: self, Do: a.changePassword},
-			middleware.Route{Method: put, Path: base + "/password", Access: self, Do: a.changeOwnPassword},
-			middleware.Route{Method: get, Path: base, Access: readUsers, Do: a.list},
-			middleware.Route{Method: get, Path: base + "/search", Access: writeUsers, Do: a.names},
-		)
-	}
 	const roles, grants = "/v1/auth/roles", "/v1/auth/permissions"
-	rows = append(rows,
-		middleware.Route{Method: get, Path: roles, Access: readRoles, Do: a.roles},
-		middleware.Route{Method: get, Path: roles + "/search", Access: readRoles, Do: a.roleNames},
-		middleware.Route{Method: post, Path: roles, Access: writeRoles, Do: a.addRole},
-		middleware.Route{Method: del, Path: roles, Access: writeRoles, Do: a.removeRole},
-		middleware.Route{Method: get, Path: grants, Access: readGrants, Do: a.permissions},
-		middleware.Route{Method: post, Path: grants, Access: writeGrants, Do: a.addPermission},
-		middleware.Route{Method: del, Path: grants, Access: writeGrants, Do: a.removePermission},
-		middleware.Route{Method: get, Path: "/v1/auth/rights/explain", Access: readGrants, Do: a.explain},
-	)
+	user := middleware.Below("/v1/auth/users", "/v1/auth") // Nacos has the routes of users twice
+	rows := []middleware.Route{
+		{Method: post, Paths: user("/login"), Access: open, Login: true, Do: a.login},
+		{Method: post, Paths: user("/logout"), Access: self, Do: a.logout},
+		{Method: post, Paths: user("/admin"), Access: open, Audited: true, Do: a.createAdmin},
+		{Method: post, Paths: user(""), Access: writeUsers, Do: a.create},
+		{Method: del, Paths: user(""), Access: writeUsers, Do: a.remove},
+		{Method: put, Paths: user(""), Access: self, Do: a.changePassword},
+		{Method: put, Paths: user("/password"), Access: self, Do: a.changeOwnPassword},
+		{Method: get, Paths: user(""), Access: readUsers, Do: a.list},
+		{Method: get, Paths: user("/search"), Access: writeUsers, Do: a.names},
+
+		{Method: get, Path: roles, Access: readRoles, Do: a.roles},
+		{Method: get, Path: roles + "/search", Access: readRoles, Do: a.roleNames},
+		{Method: post, Path: roles, Access: writeRoles, Do: a.addRole},
+		{Method: del, Path: roles, Access: writeRoles, Do: a.removeRole},
+		{Method: get, Path: grants, Access: readGrants, Do: a.permissions},
+		{Method: post, Path: grants, Access: writeGrants, Do: a.addPermission},
+		{Method: del, Path: grants, Access: writeGrants, Do: a.removePermission},
+		{Method: get, Path: "/v1/auth/rights/explain", Access: readGrants, Do: a.explain},
+	}
 	for i := range rows {
 		rows[i].Dialect = dialect.V1Core
 	}

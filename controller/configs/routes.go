@@ -158,8 +158,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v1/cs/ops/derby", Access: adminRead, Do: op.derby},
 		{Method: post, Path: "/v1/cs/ops/data/removal", Access: adminWrite, Do: op.derbyImport},
 		{Method: get, Path: "/v1/cs/health", Access: middleware.Access{Class: middleware.Public}, Do: op.health},
-		{Method: get, Path: "/v1/cs/metrics/cluster", Access: metrics, Do: op.clientMetrics},
-		{Method: get, Path: "/v1/cs/metrics/current", Access: metrics, Do: op.clientMetrics},
+		{Method: get, Paths: []string{"/v1/cs/metrics/cluster", "/v1/cs/metrics/current"}, Access: metrics, Do: op.clientMetrics},
 	}
 	for i := range rows {
 		rows[i].Dialect = dialect.V1cs

@@ -86,7 +86,7 @@ func V3Bare(q *middleware.Request, v any, err error) {
 // with the console's header.
 func V3Rows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
-		rows[i].Module = m
+		rows[i].Module, rows[i].Stays = m, true
 		if rows[i].Session == middleware.Ignored {
 			rows[i].Session = middleware.WithHeader
 		}
@@ -102,11 +102,14 @@ const extPath = "/v3/console/ext"
 
 // ExtRows completes rows of the API of the console of Pharos.
 func ExtRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
+	var out []middleware.Route
 	for i := range rows {
-		rows[i].Path = extPath + rows[i].Path
-		rows[i].Ours = true
+		for _, r := range rows[i].PerPath() {
+			r.Path, r.Ours = extPath+r.Path, true
+			out = append(out, r)
+		}
 	}
-	return V3Rows(m, rows)
+	return V3Rows(m, out)
 }
 
 // Unwrapped returns a handler of v1 without the RestResult around its value.

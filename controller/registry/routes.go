@@ -71,6 +71,7 @@ func v1Routes(d Deps) []middleware.Route {
 	in, svc, op := &instances{d}, &services{d}, &operators{d}
 	beat := newBeats(d, true, (*form.Form).ServiceKey)
 	inList, batch := d.checked(true, (*checker).list), d.checked(true, (*checker).batch)
+	operator := middleware.Below("/v1/ns/operator", "/v1/ns/ops")
 	rows := []middleware.Route{
 		{Method: post, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.tagV1, Do: in.register},
 		{Method: del, Path: "/v1/ns/instance", Access: clientWrite, Tag: in.tagV1, Do: in.deregister},
@@ -97,20 +98,16 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v1/ns/catalog/services", Access: list, Do: svc.catalogServices},
 
 		{Method: put, Path: "/v1/ns/cluster", Access: write, Do: svc.updateCluster},
-		{Method: put, Path: "/v1/ns/health", Access: write, Do: in.forceHealth},
-		{Method: put, Path: "/v1/ns/health/instance", Access: write, Do: in.forceHealth},
+		{Method: put, Paths: []string{"/v1/ns/health", "/v1/ns/health/instance"}, Access: write, Do: in.forceHealth},
 		{Method: get, Path: "/v1/ns/health/server", Access: open, Do: op.healthServer},
 		{Method: get, Path: "/v1/ns/health/checkers", Access: open, Do: healthCheckers},
-	}
-	for _, base := range []string{"/v1/ns/operator", "/v1/ns/ops"} {
-		rows = append(rows,
-			middleware.Route{Method: get, Path: base + "/push/state", Access: adminRead, Do: op.pushState},
-			middleware.Route{Method: get, Path: base + "/switches", Access: open, Do: op.switches},
-			middleware.Route{Method: put, Path: base + "/switches", Access: switchWrite, Do: op.setSwitch},
-			middleware.Route{Method: get, Path: base + "/metrics", Access: open, Do: op.metrics},
-			middleware.Route{Method: get, Path: base + "/distro/client", Access: open, Do: op.ownerOf},
-			middleware.Route{Method: put, Path: base + "/log", Access: adminWrite, Do: op.log},
-		)
+
+		{Method: get, Paths: operator("/push/state"), Access: adminRead, Do: op.pushState},
+		{Method: get, Paths: operator("/switches"), Access: open, Do: op.switches},
+		{Method: put, Paths: operator("/switches"), Access: switchWrite, Do: op.setSwitch},
+		{Method: get, Paths: operator("/metrics"), Access: open, Do: op.metrics},
+		{Method: get, Paths: operator("/distro/client"), Access: open, Do: op.ownerOf},
+		{Method: put, Paths: operator("/log"), Access: adminWrite, Do: op.log},
 	}
 	closed, standard := gate(d.Naming), d.checked(true, (*checker).standard)
 	for i := range rows {
@@ -133,6 +130,7 @@ func v2Routes(d Deps) []middleware.Route {
 	// ServiceKeyV2 takes the first part of a name with a group.
 	bareRead, bareWrite, bareList, bareEach, bareHealth := clientRead, clientWrite, clientList, readEach, write
 	bareRead.Bare, bareWrite.Bare, bareList.Bare, bareEach.Bare, bareHealth.Bare = true, true, true, true, true
+	operator := middleware.Below("/v2/ns/operator", "/v2/ns/ops")
 	rows := []middleware.Route{
 		{Method: post, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.tagV2, Do: in.registerV2},
 		{Method: del, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.tagV2, Do: in.deregisterV2},
@@ -159,15 +157,11 @@ func v2Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v2/ns/client/service/publisher/list", Access: adminRead, Do: cl.publishersOf},
 		{Method: get, Path: "/v2/ns/client/service/subscriber/list", Access: adminRead, Do: cl.subscribersOf},
 
-		{Method: put, Path: "/v2/ns/health", Access: bareHealth, Do: in.forceHealthV2},
-		{Method: put, Path: "/v2/ns/health/instance", Access: bareHealth, Do: in.forceHealthV2},
-	}
-	for _, base := range []string{"/v2/ns/operator", "/v2/ns/ops"} {
-		rows = append(rows,
-			middleware.Route{Method: get, Path: base + "/switches", Access: open, Do: op.switches},
-			middleware.Route{Method: put, Path: base + "/switches", Access: switchWrite, Do: op.setSwitchV2},
-			middleware.Route{Method: get, Path: base + "/metrics", Access: open, Do: op.metricsV2},
-		)
+		{Method: put, Paths: []string{"/v2/ns/health", "/v2/ns/health/instance"}, Access: bareHealth, Do: in.forceHealthV2},
+
+		{Method: get, Paths: operator("/switches"), Access: open, Do: op.switches},
+		{Method: put, Paths: operator("/switches"), Access: switchWrite, Do: op.setSwitchV2},
+		{Method: get, Paths: operator("/metrics"), Access: open, Do: op.metricsV2},
 	}
 	return d.rows(dialect.V2, rows)
 }

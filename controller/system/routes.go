@@ -155,9 +155,10 @@ func v3Routes(d Deps) []middleware.Route {
 
 		{Method: get, Path: cluster + "nodes", Access: clusterRead, Do: c.listV3},
 		{Method: post, Path: cluster + "server/leave", Access: clusterWrite, Do: unsupported("members are added and removed by the list of members")},
-	}
-	for _, path := range []string{"/v3/console/ai/*any", "/v3/console/plugin/*any", "/v3/console/copilot/*any"} {
-		rows = append(rows, middleware.Route{Method: middleware.Any, Path: path, Access: open, Do: unsupported("this server has no registry for AI, and no plugins")})
+		{
+			Method: middleware.Any, Paths: []string{"/v3/console/ai/*any", "/v3/console/plugin/*any", "/v3/console/copilot/*any"},
+			Access: open, Do: unsupported("this server has no registry for AI, and no plugins"),
+		},
 	}
 	return dialect.V3Rows(middleware.Core, rows)
 }
