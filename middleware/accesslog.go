@@ -173,10 +173,7 @@ func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
 // appendLine completes the line of a request.
 func (r *recorder) appendLine(b []byte, q *http.Request, request []byte, began time.Time) []byte {
-	host, _, err := net.SplitHostPort(q.RemoteAddr)
-	if err != nil {
-		host = q.RemoteAddr
-	}
+	host := hostOf(q.RemoteAddr)
 	b = append(b, host...)
 	b = append(b, " - - ["...)
 	b = began.AppendFormat(b, "02/Jan/2006:15:04:05 -0700")

@@ -2,7 +2,6 @@ package middleware
 
 import (
 	"context"
-	"net"
 	"strings"
 	"time"
 
@@ -54,9 +53,5 @@ func (g *Guard) identifyCall(ctx context.Context, mode Mode, c *Call) (string, e
 	if name == "" {
 		return "", auth.ErrAnonymous
 	}
-	host, _, err := net.SplitHostPort(c.Remote)
-	if err != nil {
-		host = c.Remote
-	}
-	return g.passwords(mode)(ctx, name, c.Header("password"), host)
+	return g.passwords(mode)(ctx, name, c.Header("password"), hostOf(c.Remote))
 }

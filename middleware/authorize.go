@@ -318,10 +318,12 @@ func fromEither(q *Request, param, header string) string {
 
 // Address returns the IP address of the socket that the request came from. It ignores
 // headers, which any client can set.
-func (q *Request) Address() string {
-	host, _, err := net.SplitHostPort(q.Gin.Request.RemoteAddr)
-	if err != nil {
-		return q.Gin.Request.RemoteAddr
+func (q *Request) Address() string { return hostOf(q.Gin.Request.RemoteAddr) }
+
+// hostOf returns an address without its port, if it has one.
+func hostOf(address string) string {
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		return host
 	}
-	return host
+	return address
 }

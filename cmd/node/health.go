@@ -10,7 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/pharos-registry/pharos/consistency/distro"
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/probe"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -81,7 +81,7 @@ func serviceOf(k persistence.ServiceKey) health.Key {
 // probes returns the checks of all types, by type.
 func (n *Node) probes() (map[string]health.Probe, error) {
 	probes := health.Probes(n.egress)
-	probes[health.GRPC] = rpc.HealthProbe(n.egress)
+	probes[health.GRPC] = probe.New(n.egress)
 	command, hook := n.set.Naming.CheckCommand, n.set.Naming.CheckHook
 	switch {
 	case command != "" && hook != "":

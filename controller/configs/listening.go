@@ -108,7 +108,7 @@ func checkListening(s string) error {
 		if err := legal.NamespaceID(tenant); err != nil {
 			return err
 		}
-		if err := checkDataID(dataID); err != nil {
+		if err := legal.DataID(dataID); err != nil {
 			return err
 		}
 		if err := legal.Group(group); err != nil {

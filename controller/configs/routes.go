@@ -65,16 +65,11 @@ func checked(check func(*middleware.Request) error, h middleware.Handler) middle
 	}
 }
 
-// maxDataID is the limit of Nacos's check, in characters.
-const maxDataID = 256
-
-func checkDataID(id string) error { return legal.Chars("dataId", id, maxDataID, "_:.-") }
-
 // checkNames checks the names in the parameters (contract config.md §1.5).
 func checkNames(q *middleware.Request) error {
 	p := &q.Params
 	ns := cmp.Or(p.Get("namespaceId"), p.Get("tenant"), p.Get("namespace"))
-	return cmp.Or(legal.NamespaceID(ns), checkDataID(p.Get("dataId")), legal.Group(p.Get("group")), legal.IP(p.Get("ip")))
+	return cmp.Or(legal.NamespaceID(ns), legal.DataID(p.Get("dataId")), legal.Group(p.Get("group")), legal.IP(p.Get("ip")))
 }
 
 // checkNamesV3 is checkNames with the name of the group in v3. Its pages send the old one

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 
@@ -27,11 +26,7 @@ func ClientIP(q *middleware.Request) string {
 	if v := q.Header("X-Real-Ip"); v != "" {
 		return v
 	}
-	host, _, err := net.SplitHostPort(q.HTTP().RemoteAddr)
-	if err != nil {
-		return q.HTTP().RemoteAddr
-	}
-	return host
+	return q.Address()
 }
 
 // Agent returns the name and version of the client.

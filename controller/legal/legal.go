@@ -17,6 +17,7 @@ import (
 const (
 	maxNamespaceID = 64
 	maxServiceName = 512
+	maxDataID      = 256
 	maxGroup       = 128
 	maxClusterName = 64
 	maxIP          = 128
@@ -86,6 +87,9 @@ func Chars(name, v string, limit int, extra string) error {
 
 // Group checks the group of a service or a config.
 func Group(v string) error { return Chars("group", v, maxGroup, "_:.-") }
+
+// DataID checks the name of a config.
+func DataID(v string) error { return Chars("dataId", v, maxDataID, "_:.-") }
 
 // Cluster checks the name of a cluster.
 func Cluster(v string) error { return Chars("cluster", v, maxClusterName, "_-") }

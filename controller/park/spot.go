@@ -133,25 +133,16 @@ func (s *Spot) Wake(cause any) {
 	}
 }
 
-// expire is the timer's: the time of a parked spot is over, or that of an idle
-// connection.
-func (s *Spot) expire() {
-	s.mu.Lock()
-	s.expired = true
-	if s.state != idle {
-		s.mu.Unlock()
-		s.Wake(nil)
-		return
-	}
-	s.state = left
-	s.mu.Unlock()
-	s.quit()
-}
+// expire handles the timeout of a parked request, or of an idle connection.
+func (s *Spot) expire() { s.finish(&s.expired) }
 
-// end is Close's: answer if there is somebody to answer, and go.
-func (s *Spot) end() {
+// end answers a parked request, if there is one, and closes the connection.
+func (s *Spot) end() { s.finish(&s.closeAfter) }
+
+// finish sets a flag of s, then closes an idle connection or wakes its request.
+func (s *Spot) finish(reason *bool) {
 	s.mu.Lock()
-	s.closeAfter = true
+	*reason = true
 	if s.state != idle {
 		s.mu.Unlock()
 		s.Wake(nil)

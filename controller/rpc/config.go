@@ -16,9 +16,6 @@ import (
 // answers the number means something else.
 const codeNoConfig = 300
 
-// maxDataID bounds a data id, in characters.
-const maxDataID = 256
-
 // Configs serves the configuration centre over gRPC: a thin adapter, as the one
 // of HTTP. It listens for connections on behalf of their clients.
 type Configs struct {
@@ -75,7 +72,7 @@ func checkConfig(tenant, dataID, group string) error {
 	if err := legal.NamespaceID(tenant); err != nil {
 		return err
 	}
-	if err := legal.Chars("dataId", dataID, maxDataID, "_:.-"); err != nil {
+	if err := legal.DataID(dataID); err != nil {
 		return err
 	}
 	return legal.Group(group)

@@ -1,7 +1,6 @@
-// Package rpc is gRPC: as SDKs see it, and as the health check of instances
-// that speak it.
+// Package rpc serves SDKs over gRPC.
 //
-// One HTTP/2 connection is one client. It says who it is in the first payload of
-// its stream, asks with unary calls, and is told of changes on the stream. What a
-// type of request asks for, and who may ask, is a row of a table: see Type.
+// One HTTP/2 connection is one client. It identifies itself in the first payload of its
+// stream, sends requests as unary calls, and is notified of changes on the stream. The
+// handler and the permission of each type of request are a row of a table: see Type.
 package rpc

@@ -25,8 +25,11 @@ const (
 	batchRegister      = "batchRegisterInstance"
 )
 
-// namingTypes are the rows of service discovery.
-func (s *Server) namingTypes() []Type {
+// Naming answers the requests of service discovery.
+type Naming struct{ naming *naming.Service }
+
+// Types returns the rows of service discovery.
+func (s *Naming) Types() []Type {
 	row := func(name, answer string, action middleware.Action) Type {
 		return Type{
 			Name: name, Answer: answer, Module: middleware.Naming,
@@ -50,7 +53,7 @@ type typed struct {
 
 // instance publishes what is ephemeral: the type of the request decides, not what
 // the instance says of itself.
-func (s *Server) instance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
+func (s *Naming) instance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
 		return nil, err
@@ -59,10 +62,10 @@ func (s *Server) instance(ctx context.Context, c *Call, r *instanceRequest) (any
 	case r.Type == deregisterInstance && r.Instance != nil:
 		reg := r.Instance.registration(k, c.User)
 		reg.Ephemeral, reg.ShowID = true, false
-		err = s.o.Naming.Withdraw(ctx, c.Conn.ID, &reg)
-		s.o.Naming.Dismiss(k, reg.IP, reg.Port)
+		err = s.naming.Withdraw(ctx, c.Conn.ID, &reg)
+		s.naming.Dismiss(k, reg.IP, reg.Port)
 	case r.Type == registerInstance && r.Instance != nil:
-		err = s.o.Naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.registration(k, c.User)})
+		err = s.naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.registration(k, c.User)})
 	default:
 		err = r.unsuitable()
 	}
@@ -71,7 +74,7 @@ func (s *Server) instance(ctx context.Context, c *Call, r *instanceRequest) (any
 
 // batch publishes several instances in the place of all that the connection
 // published for the service before.
-func (s *Server) batch(_ context.Context, c *Call, r *batchRequest) (any, error) {
+func (s *Naming) batch(_ context.Context, c *Call, r *batchRequest) (any, error) {
 	k, err := r.named()
 	switch {
 	case err != nil:
@@ -85,7 +88,7 @@ func (s *Server) batch(_ context.Context, c *Call, r *batchRequest) (any, error)
 	for i := range r.Instances {
 		all = append(all, r.Instances[i].registration(k, c.User))
 	}
-	err = s.o.Naming.Publish(c.Conn.ID, k, all)
+	err = s.naming.Publish(c.Conn.ID, k, all)
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code == service.WrongKind {
 		err = service.Errorf(service.WrongKind, "%s", strings.Replace(e.Msg, "can't register", "can't batch register", 1))
 	}
@@ -93,7 +96,7 @@ func (s *Server) batch(_ context.Context, c *Call, r *batchRequest) (any, error)
 }
 
 // persistent publishes for good, whatever becomes of the connection.
-func (s *Server) persistent(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
+func (s *Naming) persistent(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
 		return nil, err
@@ -103,9 +106,9 @@ func (s *Server) persistent(ctx context.Context, c *Call, r *instanceRequest) (a
 	}
 	reg := r.Instance.registration(k, c.User)
 	if r.Type == registerInstance {
-		err = s.o.Naming.Register(ctx, &reg)
+		err = s.naming.Register(ctx, &reg)
 	} else {
-		err = s.o.Naming.Deregister(ctx, &reg)
+		err = s.naming.Deregister(ctx, &reg)
 	}
 	return typed{string(r.Type)}, err
 }
@@ -141,14 +144,14 @@ func lost(c *Call, err error) error {
 
 // queryService lists instances. Of a service without a name or a group there are
 // none, and what was not said is not said back.
-func (s *Server) queryService(_ context.Context, c *Call, r *queryRequest) (any, error) {
+func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any, error) {
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
 		return nameless(&r.serviceName, string(r.Cluster)), nil
 	}
-	if err := s.o.Naming.Known(r.key()); err != nil {
+	if err := s.naming.Known(r.key()); err != nil {
 		return nil, err
 	}
-	return serviceInfo(s.o.Naming.Info(naming.List{
+	return serviceInfo(s.naming.Info(naming.List{
 		Key: r.key(), Clusters: string(r.Cluster), HealthyOnly: bool(r.HealthyOnly), Consumer: c.Conn.ClientIP,
 	}, false)), nil
 }
@@ -190,12 +193,12 @@ type names struct {
 	Names []string `json:"serviceNames"`
 }
 
-func (s *Server) listServices(_ context.Context, _ *Call, r *listRequest) (any, error) {
+func (s *Naming) listServices(_ context.Context, _ *Call, r *listRequest) (any, error) {
 	k := r.key()
 	if k.Group == "" {
 		return names{Names: []string{}}, nil
 	}
-	all := s.o.Naming.NamesIn(k.Namespace, k.Group)
+	all := s.naming.NamesIn(k.Namespace, k.Group)
 	out := names{Count: len(all)}
 	size, page := max(int64(r.PageSize), 0), max(int64(r.PageNo), 1)-1
 	from := int64(len(all))
@@ -216,7 +219,7 @@ func (c *Call) app() string {
 
 // subscribe answers with the list as it is, and has the connection told of what
 // changes from then on.
-func (s *Server) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
+func (s *Naming) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
 		return nil, err
@@ -226,18 +229,18 @@ func (s *Server) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any
 		clusters = string(*r.Clusters)
 	}
 	if r.Subscribe {
-		err = s.o.Naming.Follow(c.Conn.ID, naming.Subscriber{
+		err = s.naming.Follow(c.Conn.ID, naming.Subscriber{
 			Key: k, Clusters: clusters, Unsaid: unsaid, App: c.app(), Agent: c.Conn.Version,
 		})
 	} else {
-		err = s.o.Naming.Unfollow(c.Conn.ID, k)
+		err = s.naming.Unfollow(c.Conn.ID, k)
 	}
 	if err != nil {
 		return nil, lost(c, err)
 	}
-	if err := s.o.Naming.Known(k); err != nil && r.Subscribe {
+	if err := s.naming.Known(k); err != nil && r.Subscribe {
 		return nil, err
 	}
-	info := s.o.Naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, unsaid)
+	info := s.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, unsaid)
 	return Done{Message: "success", Fields: serviceInfo(info)}, nil
 }

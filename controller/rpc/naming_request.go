@@ -20,20 +20,13 @@ type serviceName struct {
 	Group     *Text `json:"groupName"`
 }
 
-func said(t *Text) string {
-	if t == nil {
-		return ""
-	}
-	return string(*t)
-}
-
 // key is the service. A namespace that is not said is the public one.
 func (r *serviceName) key() naming.Key {
 	ns := strings.TrimSpace(string(r.Namespace))
 	if ns == "" {
 		ns = naming.DefaultNamespace
 	}
-	return naming.Key{Namespace: ns, Group: said(r.Group), Service: said(r.Service)}
+	return naming.Key{Namespace: ns, Group: textOf(r.Group), Service: textOf(r.Service)}
 }
 
 // named is key where both names have to be there.
@@ -146,7 +139,7 @@ func (r *subscribeRequest) check(l *limits) error {
 	if err := r.serviceName.check(l); err != nil {
 		return err
 	}
-	return checkClusters(said(r.Clusters))
+	return checkClusters(textOf(r.Clusters))
 }
 
 // instance is an instance as clients send it. What they leave out has a default.
@@ -175,7 +168,7 @@ func (i *instance) UnmarshalJSON(b []byte) error {
 }
 
 func (i *instance) check(l *limits) error {
-	if err := legal.Cluster(said(i.Cluster)); err != nil {
+	if err := legal.Cluster(textOf(i.Cluster)); err != nil {
 		return err
 	}
 	if err := legal.IP(string(i.IP)); err != nil {
@@ -197,7 +190,7 @@ func (i *instance) check(l *limits) error {
 // registration is the request of a user to register i for k, for good.
 func (i *instance) registration(k naming.Key, by string) naming.Registration {
 	r := naming.Registration{
-		Key: k, IP: string(i.IP), Port: uint16(min(max(i.Port, 0), 65535)), Cluster: said(i.Cluster),
+		Key: k, IP: string(i.IP), Port: uint16(min(max(i.Port, 0), 65535)), Cluster: textOf(i.Cluster),
 		Weight: float64(i.Weight), Healthy: bool(i.Healthy), Enabled: bool(i.Enabled),
 		ShowID: true, ID: i.id(k), AnyWeight: true, By: by,
 	}

@@ -94,7 +94,7 @@ type Server struct {
 // does not say who may send it.
 func New(o Options, more ...Type) (*Server, error) {
 	s := &Server{o: o, types: map[string]*Type{}, conns: map[string]*Conn{}}
-	for _, t := range slices.Concat(s.internalTypes(), s.namingTypes(), more) {
+	for _, t := range slices.Concat(s.internalTypes(), (&Naming{o.Naming}).Types(), more) {
 		if err := t.Check(); err != nil {
 			return nil, err
 		}

@@ -1,4 +1,4 @@
-package rpc_test
+package probe_test
 
 import (
 	"io"
@@ -10,7 +10,7 @@ import (
 	grpchealth "google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
-	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/controller/rpc/probe"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/health"
 )
@@ -40,7 +40,7 @@ func TestHealthProbe(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	probe := rpc.HealthProbe(rule)
+	check := probe.New(rule)
 	state := grpchealth.NewServer()
 	state.SetServingStatus("well", grpc_health_v1.HealthCheckResponse_SERVING)
 	state.SetServingStatus("ill", grpc_health_v1.HealthCheckResponse_NOT_SERVING)
@@ -73,11 +73,11 @@ func TestHealthProbe(t *testing.T) {
 		{gone.Addr().String(), "", health.Hard},
 	} {
 		began, end := time.Now(), time.Now().Add(20*time.Second)
-		r := probe(t.Context(), &health.Target{Address: c.address, Cmd: c.service})
+		r := check(t.Context(), &health.Target{Address: c.address, Cmd: c.service})
 		for r.Verdict != c.want && r.Verdict == health.Soft && time.Now().Before(end) {
 			// It had no answer in its own second: the machine has other things to do.
 			began = time.Now()
-			r = probe(t.Context(), &health.Target{Address: c.address, Cmd: c.service})
+			r = check(t.Context(), &health.Target{Address: c.address, Cmd: c.service})
 		}
 		if r.Verdict != c.want || (r.Err == nil) != (c.want == health.Pass) {
 			t.Errorf("%s %q: verdict %d (%v), want %d", c.address, c.service, r.Verdict, r.Err, c.want)

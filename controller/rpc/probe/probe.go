@@ -1,4 +1,6 @@
-package rpc
+// Package probe checks the health of instances that speak gRPC. It is not part of
+// service/health, because services do not import gRPC.
+package probe
 
 import (
 	"context"
@@ -28,12 +30,12 @@ const (
 // errNotServing is the answer of a service that says it is not well.
 var errNotServing = errors.New("the service does not serve")
 
-// HealthProbe returns the health check of type GRPC: grpc.health.v1, without TLS,
+// New returns the health check of type GRPC: grpc.health.v1, without TLS,
 // for the service named by the target's Cmd ("" asks for the whole server).
 // SERVING passes. A server that has no answer in time or is unavailable fails
 // softly; one that says no, does not know the service, or refuses the connection
 // fails hard. It connects to what the rule allows.
-func HealthProbe(rule egress.Rule) health.Probe {
+func New(rule egress.Rule) health.Probe {
 	d := rule.Dialer(probeConnect)
 	return func(ctx context.Context, t *health.Target) health.Result { return probeHealth(ctx, d, t) }
 }
