@@ -5,8 +5,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// off says whether the function mode leaves a module out. Its routes of v1 and
-// v2 are then not there at all; those of v3 say why, as Nacos has it.
+// off reports whether the function mode leaves a module out. Its routes of v1 and v2 are
+// then not there at all; those of v3 say why, as Nacos has it.
 func (a *API) off(m middleware.Module) bool {
 	return m != middleware.Core && m == a.o.Off
 }

@@ -7,16 +7,15 @@ import (
 
 // Site is the files of a front-end.
 type Site interface {
-	// Serve answers with the file of that name, "" is the page. It reports false,
-	// having done nothing, where there is none.
+	// Serve answers with the file of that name, "" is the page. It reports false, having done
+	// nothing, if there is none.
 	Serve(w http.ResponseWriter, r *http.Request, name string) bool
-	// Build names the version of the files, "" where they may change at any time.
+	// Build names the version of the files, "" if they may change at any time.
 	Build() string
 }
 
-// page answers what is the page of the console or leads to it, and reports
-// whether it did. Where it leads is said relative to the request: a proxy may
-// have taken a prefix off.
+// page serves the console's page or a redirect to it, and reports whether it did. Redirects
+// are relative: a proxy may have removed a prefix.
 func (a *API) page(w http.ResponseWriter, r *http.Request) bool {
 	if a.o.Site == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return false

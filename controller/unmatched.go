@@ -57,9 +57,8 @@ func (a *API) nowhere(q *middleware.Request) (any, error) {
 	}
 }
 
-// preflight answers what a browser asks before it sends a request to another
-// origin. What it then asks is answered without leave for pages of that origin
-// to read it: a page that somebody happens to visit is not to read configs.
+// preflight answers a CORS preflight. The request that follows is answered without CORS
+// headers, so that a page that a user happens to visit cannot read configs.
 func preflight(q *middleware.Request, path string) middleware.Raw {
 	r := middleware.Raw{Status: http.StatusOK, ContentType: middleware.JSON}
 	if strings.HasPrefix(path, "/v1/cs") {
@@ -76,12 +75,12 @@ func preflight(q *middleware.Request, path string) middleware.Raw {
 	return r
 }
 
-// outside is the page for a path that is not below the context path: no API
-// can be there, so whoever asks is a person.
+// outside is the page for a path that is not below the context path: no API can be there,
+// so the caller is a person.
 const outside = "<!doctype html><html lang=\"en\"><head><title>404 Not Found</title></head><body><h1>404 Not Found</h1></body></html>"
 
-// twoFaced returns what makes a path readable in two ways, "" where nothing
-// does: such paths have been used to get around authorization elsewhere.
+// twoFaced returns what makes a path readable in two ways, "" if nothing does: such paths
+// have been used to get around authorization elsewhere.
 func twoFaced(u *url.URL) string {
 	for _, s := range []string{"//", ";", "\\", "/../", "/./", "\x00"} {
 		if strings.Contains(u.Path, s) {
@@ -91,7 +90,7 @@ func twoFaced(u *url.URL) string {
 	if strings.HasSuffix(u.Path, "/..") || strings.HasSuffix(u.Path, "/.") {
 		return "."
 	}
-	if u.RawPath == "" { // no escape but those that everybody writes the same way
+	if u.RawPath == "" { // only canonical escapes
 		return ""
 	}
 	raw := strings.ToLower(u.RawPath)

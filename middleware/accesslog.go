@@ -234,7 +234,7 @@ func appendRequest(b []byte, method string, u *url.URL, proto string) []byte {
 	return append(b, proto...)
 }
 
-// hidden says whether the value of a parameter, its name as sent, is a secret.
+// hidden reports whether the value of a parameter, its name as sent, is a secret.
 func hidden(name string) bool {
 	plain, err := url.QueryUnescape(name)
 	return err != nil || Secret(plain)

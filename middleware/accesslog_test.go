@@ -105,7 +105,7 @@ func TestAccessLogOfATakenConnection(t *testing.T) {
 	}
 }
 
-// lines passes on what is written.
+// lines forwards what is written.
 type lines chan string
 
 func (l lines) Write(p []byte) (int, error) {

@@ -33,7 +33,7 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 			writes := r.Audited || a.Action == Write && (a.Class == Management || r.Module == Config)
 			cause := saidNo(v, err)
 			refused := denial(cause)
-			if !writes && !refused || r.Login && !refused || q.nobody {
+			if !writes && !refused || r.Login && !refused || q.anonymous {
 				return v, err
 			}
 			if e := l.Append(record(q, cause, refused)); e != nil {
@@ -64,8 +64,8 @@ func saidNo(v any, err error) error {
 	return nil
 }
 
-// told returns the text of an error for the caller.
-func told(err error) string {
+// errorText returns the text of an error for the caller.
+func errorText(err error) string {
 	if p, ok := errors.AsType[*PageError](err); ok {
 		return p.Msg
 	}
@@ -99,9 +99,9 @@ func record(q *Request, err error, refused bool) audit.Record {
 	}
 	switch {
 	case refused:
-		r.Outcome, r.Error = audit.Denied, bounded(told(err))
+		r.Outcome, r.Error = audit.Denied, bounded(errorText(err))
 	case err != nil:
-		r.Outcome, r.Error = audit.Failed, bounded(told(err))
+		r.Outcome, r.Error = audit.Failed, bounded(errorText(err))
 	}
 	q.Params.Each(func(name, value string) {
 		switch {

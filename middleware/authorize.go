@@ -152,7 +152,7 @@ func action(a Action) auth.Action {
 // denied returns the caller's error for a refusal, nil if refusals are only counted.
 func (g *Guard) denied(q *Request, err error) error {
 	if q.Route.WhoAmI && q.mute() && q.Cookie(SessionCookie) == "" {
-		q.nobody = true
+		q.anonymous = true
 		if q.mode == Observe {
 			return nil
 		}

@@ -97,7 +97,7 @@ func TestForwardRevisions(t *testing.T) {
 			t.Error("a client was believed")
 		}
 		if w.Header().Get("Pharos-Revision") != "" {
-			t.Error("a client is told")
+			t.Error("a client is notified")
 		}
 	})
 }

@@ -37,10 +37,10 @@ type Request struct {
 	scratch [96]byte // of Scratch
 	body    metered  // the request's body while it is being served
 
-	nobody bool    // the caller has no credentials: see Route.WhoAmI
-	access *Access // the permission that the request needs, set by Authorize
-	guard  *Guard  // set if the route is guarded now
-	mode   Mode
+	anonymous bool    // the caller has no credentials: see Route.WhoAmI
+	access    *Access // the permission that the request needs, set by Authorize
+	guard     *Guard  // set if the route is guarded now
+	mode      Mode
 }
 
 // Handler answers a request with a value or an error. It writes nothing: the dialect of

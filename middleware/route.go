@@ -64,7 +64,7 @@ func Manage(do Action, resource string) Access {
 }
 
 // ManageEach is Manage for a handler that asks for each resource: those that ids or a file
-// name, or those in a list, may be anybody's.
+// name, or those in a list, may need different permissions.
 func ManageEach(do Action, resource string) Access {
 	a := Manage(do, resource)
 	a.Each = true

@@ -129,7 +129,7 @@ async function inhabit(base) {
   ]);
   const follow = () => ['gateway', 'payment', 'warehouse'].forEach((app, i) => void subscribe(base, token, { serviceName: 'order-service', app, agent: 'Nacos-Java-Client:v1.4.6', port: 40_000 + i }).catch(() => undefined));
   follow();
-  const again = setInterval(follow, 4000); // nobody hears what is pushed there, so they are forgotten soon
+  const again = setInterval(follow, 4000); // nothing acknowledges these pushes, so they are forgotten soon
   return { to, stop: () => (stop(), chained.forEach((one) => one()), clearInterval(again), end.abort()) };
 }
 

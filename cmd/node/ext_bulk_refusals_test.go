@@ -66,7 +66,7 @@ func TestPlanRights(t *testing.T) {
 		t.Errorf("a right that is gone still counts: %+v", p)
 	}
 	if _, status, _ := g.bulk(t, "nobody", http.MethodPost, "/plan", form("action", "config.delete", "selection", chosenIDs("a.yaml"))); status != http.StatusForbidden && status != http.StatusUnauthorized {
-		t.Errorf("nobody plans: %d", status)
+		t.Errorf("an anonymous caller plans: %d", status)
 	}
 }
 

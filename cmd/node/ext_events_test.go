@@ -160,7 +160,7 @@ func TestEventsOfUsers(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, data := blind.next(t); strings.Contains(data, "secret") || !strings.Contains(data, "access") {
-		t.Errorf("a user without rights is told %s", data)
+		t.Errorf("a user without rights receives %s", data)
 	}
 	g.call(http.MethodDelete, ext+"/session", own(with(li)))
 	c.publish("secret", "two")

@@ -75,7 +75,7 @@ func TestListsOfOurs(t *testing.T) {
 			}
 		}
 		if w := g.call(http.MethodGet, ext+path, nil); w.Code != http.StatusUnauthorized {
-			t.Errorf("%s by nobody: %d %s", path, w.Code, w.Body)
+			t.Errorf("%s without a login: %d %s", path, w.Code, w.Body)
 		}
 	}
 }

@@ -185,7 +185,7 @@ func TestSecretsAreNotFound(t *testing.T) {
 		}{{"newHunter", sees}, {"user: app", true}} {
 			a := g.asking(who, http.MethodGet, "/v3/console/ext/configs", form("namespaceId", "public", "content", c.text, "pageNo", "1", "pageSize", "9"))
 			if strings.Contains(a.Body, "a.yaml") != c.found {
-				t.Errorf("%s looks for %q and is told %s", who, c.text, a.Body)
+				t.Errorf("%s looks for %q and receives %s", who, c.text, a.Body)
 			}
 		}
 		a := g.asking(who, http.MethodGet, "/v3/console/ext/search", form("q", "password", "kinds", "content"))

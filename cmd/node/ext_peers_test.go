@@ -39,7 +39,7 @@ func TestPeersAreToldWhoAsks(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := strings.Contains(string(answer), "192.0.2.77"); got != sees {
-				t.Errorf("%s by %q is told %s", kind, who, answer)
+				t.Errorf("%s by %q receives %s", kind, who, answer)
 			}
 		}
 	}

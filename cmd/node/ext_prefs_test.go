@@ -56,7 +56,7 @@ func TestPreferences(t *testing.T) {
 		}
 	}
 	if w := g.call(http.MethodGet, ext+"/prefs", own()); w.Code != http.StatusUnauthorized {
-		t.Errorf("nobody: %d %s", w.Code, w.Body)
+		t.Errorf("anonymous: %d %s", w.Code, w.Body)
 	}
 	if err := g.auth.RemoveUser(t.Context(), "no role"); err != nil {
 		t.Fatal(err)
@@ -69,6 +69,6 @@ func TestPreferences(t *testing.T) {
 	}
 	open := fresh(t, nil)
 	if w := open.call(http.MethodGet, "/nacos/v3/console/ext/prefs", own()); w.Code != http.StatusUnauthorized {
-		t.Errorf("where nobody has to log in: %d %s", w.Code, w.Body)
+		t.Errorf("without authentication: %d %s", w.Code, w.Body)
 	}
 }

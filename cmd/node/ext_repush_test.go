@@ -60,7 +60,7 @@ func TestRepush(t *testing.T) {
 			want = 1
 		}
 		if got := c.told.Load(); got != want {
-			t.Errorf("%s was told %d times, want %d", address, got, want)
+			t.Errorf("%s was notified %d times, want %d", address, got, want)
 		}
 	}
 	for name, c := range map[string]struct{ connections, key string }{

@@ -95,7 +95,7 @@ func TestSources(t *testing.T) {
 	set := settings.Default()
 	set.Data.Dir = dir
 	if _, _, err := source(set); err == nil {
-		t.Error("nobody is named, and that is no error")
+		t.Error("no member is named, and that is no error")
 	}
 	if err := os.WriteFile(filepath.Join(dir, rosterFile), []byte("{}"), 0o600); err != nil {
 		t.Fatal(err)

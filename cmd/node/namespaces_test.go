@@ -46,7 +46,7 @@ func TestNamespacesThatOneMayKnow(t *testing.T) {
 		}
 		knows := strings.Contains(want, "hidden")
 		if got := as(who, http.MethodGet, "/v1/console/namespaces?checkNamespaceIdExist=true&customNamespaceId=hidden"); (got == "true") != knows {
-			t.Errorf("%s is told that the hidden one exists: %s", who, got)
+			t.Errorf("%s learns that the hidden one exists: %s", who, got)
 		}
 	}
 }

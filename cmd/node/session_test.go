@@ -103,7 +103,7 @@ func TestConsoleSession(t *testing.T) {
 		t.Fatal(w.Code, w.Body)
 	}
 	if again := g.call(http.MethodGet, ext+"/me", own(with(cookieOf(t, w)))); again.Code != http.StatusOK {
-		t.Errorf("whoever changed the password is logged out: %s", again.Body)
+		t.Errorf("the user who changed the password is logged out: %s", again.Body)
 	}
 	if w := g.call(http.MethodGet, ext+"/me", own(with(other))); w.Code != http.StatusUnauthorized {
 		t.Errorf("another session outlives the password: %d", w.Code)

@@ -28,7 +28,7 @@ func TestOwnCertificateIsRenewed(t *testing.T) {
 	}
 	first := serial(now)
 	if serial(now.Add(certValid-certRenew-time.Hour)) != first {
-		t.Error("a certificate that is good for more than a month is made anew")
+		t.Error("a certificate that is good for more than a month is made again")
 	}
 	second := serial(now.Add(certValid - certRenew + time.Hour))
 	if second == first {

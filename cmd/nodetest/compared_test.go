@@ -85,7 +85,7 @@ func TestComparedNow(t *testing.T) {
 			}
 		}
 		if torn == 0 || torn != len(got.Items) {
-			t.Errorf("services that one node was not told of: %+v", got)
+			t.Errorf("services that one node was not notified of: %+v", got)
 		}
 		if silent := comparedOn(t, a).Nodes.silent(); len(silent) != 1 || !strings.HasPrefix(silent[0], b.Addr()+": ") {
 			t.Errorf("silent for a: %v", silent)

@@ -73,7 +73,7 @@ func TestConnectionIsTheClient(t *testing.T) {
 		a.close()
 		b.until(`"hosts":[]`)
 		if took := time.Since(before); took > time.Second {
-			t.Errorf("the end of a connection was told after %v", took)
+			t.Errorf("the end of a connection was notified after %v", took)
 		}
 		time.Sleep(time.Minute)
 	})

@@ -159,8 +159,8 @@ type clientsSeen struct {
 	Nodes      nodesAsked
 }
 
-// TestEveryNodeShowsAllClients: each client once, by the node that answers for it,
-// and a subscriber by the node where it subscribes.
+// TestEveryNodeShowsAllClients: each client once, by the node that owns it, and a
+// subscriber by the node where it subscribes.
 func TestEveryNodeShowsAllClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
@@ -347,7 +347,7 @@ func TestRepushReachesAllNodes(t *testing.T) {
 		}
 		for range 2 {
 			if body := <-answers; body != "a%02G%01\n" {
-				t.Errorf("a client is told %q", body)
+				t.Errorf("a client receives %q", body)
 			}
 		}
 		s := dial(t, l, l.Nodes[1], "config")

@@ -89,7 +89,7 @@ func TestInstancesOnAnyNode(t *testing.T) {
 					t.Errorf("beat at %s %s: %s", m.Addr(), path, body)
 				}
 				if _, body := m.Call(http.MethodPut, path, instance("10.9.9.9")); !strings.Contains(body, "20404") {
-					t.Errorf("beat of nobody at %s %s: %s", m.Addr(), path, body)
+					t.Errorf("beat of an unknown client at %s %s: %s", m.Addr(), path, body)
 				}
 			}
 		}

@@ -70,11 +70,11 @@ func TestLeaderIsShown(t *testing.T) {
 		l.Nodes[first].Crash()
 		for told := before; leadingOf(t, last).Leader != ""; {
 			if told = changesOf(t, last, told, 10); len(told.Topics) == 0 {
-				t.Fatal("nobody is told that the leader is lost")
+				t.Fatal("no subscriber is notified that the leader is lost")
 			}
 		}
 		if took := time.Since(lost); took > 5*time.Second {
-			t.Errorf("that the leader is lost is told after %v", took)
+			t.Errorf("that the leader is lost is notified after %v", took)
 		}
 		if got := leadingOf(t, last); !got.Needed || time.UnixMilli(got.Since).Before(lost) {
 			t.Errorf("without a leader: %+v", got)

@@ -85,7 +85,7 @@ func TestConnectionsAreBalanced(t *testing.T) {
 		}
 		balance(t, l.Nodes[1], "Ok", "loaderFactor", "9")
 		if got := asked(all); len(got) != 0 {
-			t.Errorf("nobody is far enough from the average, and clients are sent to %v", got)
+			t.Errorf("no node is far enough from the average, and clients are sent to %v", got)
 		}
 		balance(t, l.Nodes[1], "Ok")
 		if d := cmp.Diff(map[string]int{l.Nodes[2].Addr(): 5}, asked(append(all, other))); d != "" {

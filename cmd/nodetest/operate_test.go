@@ -105,7 +105,7 @@ func TestOperations(t *testing.T) {
 			t.Errorf("remove: %s", got)
 		}
 		if got := order(n[0], "removePeer", "10.9.9.9:7848"); got != done {
-			t.Errorf("remove of nobody: %s", got)
+			t.Errorf("removal of an unknown member: %s", got)
 		}
 		for _, m := range n[:2] {
 			l.Eventually(5*time.Second, func() bool { return cmp.Equal(up(n[:2]...), members(t, m)) })

@@ -107,7 +107,7 @@ func TestExpiry(t *testing.T) {
 			t.Errorf("gone after %v", d)
 		}
 		if l.do(1, "beat", "a") {
-			t.Error("a beat of nobody was taken")
+			t.Error("a beat of an unknown client was taken")
 		}
 	})
 }

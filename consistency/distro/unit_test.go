@@ -39,7 +39,7 @@ func TestPick(t *testing.T) {
 		}
 	}
 	if got := pick(nil, "self", "x"); got != "self" {
-		t.Errorf("with nobody alive %s owns it", got)
+		t.Errorf("with no node alive %s owns it", got)
 	}
 }
 

@@ -31,7 +31,7 @@ func TestVersions(t *testing.T) {
 		}
 		answer, _, err := readHello(tc)
 		if err != nil || !bytes.Contains(answer, []byte(`"code":10`)) {
-			t.Errorf("a node far ahead is told %q, %v", answer, err)
+			t.Errorf("a node far ahead receives %q, %v", answer, err)
 		}
 	})
 }

@@ -55,7 +55,7 @@ func TestCall(t *testing.T) {
 			t.Errorf("a call without deadline: %v after %v", err, time.Since(began))
 		}
 		if _, err := a.Call(ctx, "c:1", "raw", nil); !errors.Is(err, ErrUnreachable) || !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Errorf("nobody there: %v", err)
+			t.Errorf("no peer there: %v", err)
 		}
 	})
 }

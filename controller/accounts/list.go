@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// search is how a list is searched: exactly or by a pattern. Without it no
+// search returns how a list is searched: exactly or by a pattern. Without that parameter no
 // handler of the reference matches.
 func search(q *middleware.Request) (blur bool, err error) {
 	switch q.Params.Get("search") {

@@ -9,25 +9,25 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// nobody refuses who is not logged in, also where nobody has to be.
-func nobody(q *middleware.Request) error {
+// needLogin refuses an anonymous caller, even if no login is required elsewhere.
+func needLogin(q *middleware.Request) error {
 	if q.User != "" {
 		return nil
 	}
 	return dialect.Refuse(http.StatusUnauthorized, service.Unauthorized, "login", "nobody is logged in")
 }
 
-// extPrefs is all that the caller has set for himself, by key.
+// preferences returns the caller's preferences, by key.
 func (a *sessions) preferences(q *middleware.Request) (any, error) {
-	if err := nobody(q); err != nil {
+	if err := needLogin(q); err != nil {
 		return nil, err
 	}
 	return a.Preferences.Of(q.Context(), q.User)
 }
 
-// extPutPref stores a value of the caller's under a key, or removes it.
+// setPreference stores a value of the caller's under a key, or removes it.
 func (a *sessions) setPreference(q *middleware.Request) (any, error) {
-	if err := nobody(q); err != nil {
+	if err := needLogin(q); err != nil {
 		return nil, err
 	}
 	f := form.Of(q)

@@ -50,12 +50,12 @@ func own(do middleware.Action, resource string) middleware.Access {
 	return a
 }
 
-// Routes are the routes of Nacos's API.
+// Routes returns the routes of Nacos's API.
 func Routes(d Deps) []middleware.Route {
 	return append(v1Routes(d), v3Routes(d)...)
 }
 
-// v1Routes are the routes below /v1/auth.
+// v1Routes returns the routes below /v1/auth.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	a := &users{d}
@@ -88,7 +88,7 @@ func v1Routes(d Deps) []middleware.Route {
 	return append(rows, middleware.Route{Method: get, Path: "/v1/auth/audit", Dialect: dialect.V2, Access: readAudit, Do: (&records{d}).list})
 }
 
-// v3Routes are users, roles and permissions in Nacos 3.
+// v3Routes returns users, roles and permissions in Nacos 3.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const user, role, grant = "/v3/auth/user", "/v3/auth/role", "/v3/auth/permission"
@@ -122,8 +122,8 @@ func v3Routes(d Deps) []middleware.Route {
 	return dialect.V3Rows(middleware.Core, rows)
 }
 
-// ConsoleRoutes are the routes for the console of Pharos. It registers an answer for the
-// other nodes, so call it before the node serves.
+// ConsoleRoutes returns the routes for the console of Pharos. It registers an answer for
+// the other nodes, so call it before the node serves.
 func ConsoleRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	s, r := &sessions{d}, &records{d}

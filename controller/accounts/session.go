@@ -16,7 +16,7 @@ import (
 // sessions answers what users of the console ask about themselves.
 type sessions struct{ Deps }
 
-// identity is who calls, and what he may do.
+// identity is the caller with their permissions.
 type identity struct {
 	User       string                 `json:"username"`
 	Admin      bool                   `json:"admin"`
@@ -28,7 +28,7 @@ type identity struct {
 	Events     eventsAt               `json:"events"`
 }
 
-// eventsAt is how far the events are that are told to pages.
+// eventsAt is the position in the stream of events for pages.
 type eventsAt struct {
 	Epoch string `json:"epoch"`
 	Seq   uint64 `json:"seq"`
@@ -56,7 +56,7 @@ func (a *sessions) me(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	if s, err := a.Auth.Session(q.Cookie(middleware.SessionCookie)); err == nil && s.User == q.User {
-		text, s, err := a.Auth.RenewSession(s) // who works goes on working
+		text, s, err := a.Auth.RenewSession(s) // an active user's session is extended
 		if err != nil {
 			return nil, err
 		}
@@ -69,8 +69,8 @@ func (a *sessions) me(q *middleware.Request) (any, error) {
 	return m, nil
 }
 
-// who is what a user may do. Where nobody has to say who he is, everybody may
-// everything.
+// who returns the permissions of a user. If no login is required, every caller has all of
+// them.
 func (a *sessions) who(q *middleware.Request, user string) (*identity, error) {
 	all, err := a.Namespaces.List(q.Context())
 	if err != nil {
@@ -99,7 +99,7 @@ func (a *sessions) who(q *middleware.Request, user string) (*identity, error) {
 	return m, nil
 }
 
-// giveSession gives the browser a new session, and says when that ends.
+// giveSession gives the browser a new session, and returns its expiry.
 func (a *sessions) giveSession(q *middleware.Request, user string) (expires int64, err error) {
 	text, s, err := a.Auth.OpenSession(user)
 	if err != nil {
@@ -112,13 +112,13 @@ func (a *sessions) giveSession(q *middleware.Request, user string) (expires int6
 
 func (a *sessions) setCookie(q *middleware.Request, value string, expires time.Time) {
 	r := q.HTTP()
-	http.SetCookie(q.Gin.Writer, &http.Cookie{ //nolint:gosec // Secure where the browser came by TLS: elsewhere it would send nothing
+	http.SetCookie(q.Gin.Writer, &http.Cookie{ //nolint:gosec // Secure only over TLS: otherwise the browser would not send it
 		Name: middleware.SessionCookie, Value: value, Path: "/", Expires: expires, HttpOnly: true, SameSite: http.SameSiteStrictMode,
 		Secure: r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https",
 	})
 }
 
-// loggedIn answers who has just proved who he is.
+// loggedIn answers a caller who has just authenticated.
 func (a *sessions) loggedIn(q *middleware.Request, user string) (any, error) {
 	expires, err := a.giveSession(q, user)
 	if err != nil {
@@ -132,13 +132,13 @@ func (a *sessions) loggedIn(q *middleware.Request, user string) (any, error) {
 	return m, nil
 }
 
-// wrongPassword says that a login failed, and not why.
+// wrongPassword returns the error of a failed login, which does not reveal the reason.
 func wrongPassword() error {
 	return dialect.Refuse(http.StatusUnauthorized, service.Unauthorized, "password", "the name or the password is wrong")
 }
 
-// throttled is how long who has failed too often is told to wait, in seconds. The
-// guard itself gives turns; this is when one may be free.
+// throttled is how long a caller should wait after too many failed logins, in seconds. The
+// guard queues them itself; by then it may have room.
 const throttled = 30
 
 func (a *sessions) open(q *middleware.Request) (any, error) {
@@ -172,7 +172,7 @@ func (a *sessions) close(q *middleware.Request) (any, error) {
 	return true, nil
 }
 
-// setup makes the first administrator and logs him in.
+// setup creates the first administrator and logs them in.
 func (a *sessions) setup(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	password := f.FullText("password")
@@ -194,7 +194,8 @@ func (a *sessions) setup(q *middleware.Request) (any, error) {
 	return a.loggedIn(q, auth.AdminName)
 }
 
-// newPassword wants the old password too. All other sessions of the user end.
+// changePassword changes the caller's password, given the old one, and ends their other
+// sessions.
 func (a *sessions) changePassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	old, password := f.FullText("old"), f.FullText("new")

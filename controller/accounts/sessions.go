@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// allUsers is what a caller has to have a right to who looks after others' sessions.
+// allUsers is the resource that a caller needs to manage the sessions of other users.
 //
 //nolint:gochecknoglobals // a constant
 var allUsers = auth.Resource{Fixed: "console/users"}
@@ -37,7 +37,7 @@ type userQuestion struct {
 	User *string `json:"user,omitempty"`
 }
 
-// sessionsHere are those that this node has seen, of one user or of all.
+// here returns the sessions that this node has seen, of one user or of all.
 func (a *sessions) here(user *string) []sessionLine {
 	seen := a.Auth.SessionsSeen(user)
 	out := make([]sessionLine, 0, len(seen))
@@ -52,8 +52,8 @@ func (a *sessions) here(user *string) []sessionLine {
 	return out
 }
 
-// sessionsEverywhere are those that any node has seen, each once, as the node that
-// saw it last tells of it.
+// everywhere returns the sessions of all nodes, each once, as reported by the node that saw
+// it last.
 func (a *sessions) everywhere(q *middleware.Request, user *string) ([]sessionLine, []peers.Answer) {
 	byID := map[string]sessionLine{}
 	take := func(lines []sessionLine) {
@@ -84,8 +84,8 @@ func (a *sessions) everywhere(q *middleware.Request, user *string) ([]sessionLin
 	return out, nodes
 }
 
-// currentSession is the session that the caller's browser sends, none of one who
-// comes with a token.
+// currentSession returns the session of the caller's browser; a caller with a token has
+// none.
 func (a *sessions) currentSession(q *middleware.Request) auth.ConsoleSession {
 	s, err := a.Auth.Session(q.Cookie(middleware.SessionCookie))
 	if err != nil || q.User != "" && s.User != q.User {
@@ -94,8 +94,7 @@ func (a *sessions) currentSession(q *middleware.Request) auth.ConsoleSession {
 	return s
 }
 
-// extSessions lists the caller's sessions, and those of all users where he may
-// look after users.
+// list lists the caller's sessions, and those of all users if they may manage users.
 func (a *sessions) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
@@ -118,7 +117,7 @@ type endedSessions struct {
 	Ended int `json:"ended"` // that were known of
 }
 
-// extEndSessions ends one session, or all of a user but that of the caller.
+// end ends one session, or all of a user but that of the caller.
 func (a *sessions) end(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, id := cmp.Or(f.Text("username"), q.User), f.Text("id")

@@ -50,8 +50,8 @@ func (a *users) logout(q *middleware.Request) (any, error) {
 	return dialect.RestOK("logout ok!"), a.Auth.Logout(q.Context(), q.User)
 }
 
-// firstAdmin is free from the machine itself; from anywhere else it wants the
-// code that the log has shown.
+// createAdmin creates the first administrator. A caller on another machine needs the code
+// from the log.
 func (a *users) createAdmin(q *middleware.Request) (any, error) {
 	if a.Auth.HasAdmin() {
 		return haveAdmin(), nil
@@ -98,7 +98,7 @@ func (a *users) remove(q *middleware.Request) (any, error) {
 	return dialect.RestOK("delete user ok!"), a.Auth.RemoveUser(q.Context(), name)
 }
 
-// changePassword is for administrators, and for everybody on himself.
+// changePassword changes a password: administrators may change any, other users their own.
 func (a *users) changePassword(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	name, password := f.Declared("username", "String"), f.Declared("newPassword", "String")
@@ -141,7 +141,7 @@ func (a *users) changeOwnPassword(q *middleware.Request) (any, error) {
 	return dialect.RestOK("Update password success"), a.Auth.ChangePassword(q.Context(), q.User, password)
 }
 
-// maskedHash stands in for the password hash of a user: nobody needs it.
+// maskedHash stands in for the password hash of a user: no client needs it.
 const maskedHash = "******"
 
 type userView struct {
@@ -206,7 +206,8 @@ type grantView struct {
 	Action   string `json:"action"`
 }
 
-// permissions lists, or without search tells whether a permission is there.
+// permissions lists permissions; without the parameter search it reports whether one
+// exists.
 func (a *users) permissions(q *middleware.Request) (any, error) {
 	if q.Params.Get("search") == "" {
 		f := form.Of(q)
@@ -241,7 +242,7 @@ func (a *users) removePermission(q *middleware.Request) (any, error) {
 	return dialect.RestOK("delete permission ok!"), a.Auth.RemovePermission(q.Context(), role, resource, action)
 }
 
-// explain says whether a user may do a thing, and why.
+// explain reports whether a user may do a thing, and why.
 func (a *users) explain(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	user, action := f.Declared("username", "String"), f.Declared("action", "String")

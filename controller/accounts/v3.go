@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// searched is a handler of v1 that wants to be told how to search: v3 does it
-// exactly where nothing is said.
+// searched wraps a handler of v1 that requires the parameter search, which in v3 defaults
+// to an exact search.
 func searched(do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Params.Get("search") != "blur" {
@@ -27,7 +27,7 @@ func (a *users) createAdminV3(q *middleware.Request) (any, error) {
 	return v, err
 }
 
-// createUserV3 refuses the name of the first administrator, as v1 does.
+// createV3 refuses the name of the first administrator, as v1 does.
 func (a *users) createV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("username") == auth.AdminName {
 		return nil, service.Errorf(service.BadParam, "user '%s' is made by setting the first administrator", auth.AdminName)

@@ -19,7 +19,7 @@ import (
 // archives exports, imports and clones configs.
 type archives struct{ Deps }
 
-// exportConfigs sends an archive, of contents as shown has them; nil: as they are.
+// export exports an archive. shown, if not nil, transforms each content.
 func (a *archives) export(v2 bool, shown config.Shown) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
@@ -36,7 +36,7 @@ func (a *archives) export(v2 bool, shown config.Shown) middleware.Handler {
 	}
 }
 
-// archiveOf is an archive to be saved.
+// archiveOf returns an archive as a download.
 func (a *archives) archiveOf(q *middleware.Request, e config.Export, v2 bool, shown config.Shown) (any, error) {
 	x, err := a.Config.Export(q.Context(), e, form.Permit(q, auth.Read))
 	if err != nil {
@@ -47,7 +47,7 @@ func (a *archives) archiveOf(q *middleware.Request, e config.Export, v2 bool, sh
 	})
 }
 
-// extExport is exportV3, and with query an archive of all that GET configs would find.
+// exportFound is exportV3, and with query an archive of all that GET configs would find.
 func (a *archives) exportFound(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	if !f.Bool("query", false) {
@@ -71,10 +71,10 @@ func (a *archives) exportFound(q *middleware.Request) (any, error) {
 	return a.archiveOf(q, e, true, form.Secrets(q, a.Masker).Show)
 }
 
-// importConfigs publishes the configs of an uploaded archive.
+// importFile publishes the configs of an uploaded archive.
 func (a *archives) importFile(q *middleware.Request) (any, error) { return a.importLooking(q, nil) }
 
-// importLooking is importConfigs that asks look for each content, if it is not nil.
+// importLooking is importFile that calls look, if not nil, for each content.
 func (a *archives) importLooking(q *middleware.Request, look func(content string) error) (any, error) {
 	f := form.Of(q)
 	policy := policyOf(q, &f)
@@ -94,7 +94,7 @@ func (a *archives) importLooking(q *middleware.Request, look func(content string
 	return importResult(out, err, "import success")
 }
 
-// cloneConfigs copies configs into another namespace. mayRead is asked for each.
+// clone copies configs into another namespace. mayRead is asked for each.
 func (a *archives) clone(q *middleware.Request, mayRead config.Permit) (any, error) {
 	f := form.Of(q)
 	tenant, policy := f.Declared("tenant", "String"), policyOf(q, &f)
@@ -162,7 +162,7 @@ func chosenConfigs(body io.Reader) ([]config.Chosen, error) {
 	return out, nil
 }
 
-// policy is what to do with configs that exist.
+// policyOf returns what to do with configs that exist.
 func policyOf(q *middleware.Request, f *form.Form) config.Policy {
 	v, ok := q.Params.Lookup("policy")
 	if !ok || v == "" {
@@ -176,8 +176,7 @@ func policyOf(q *middleware.Request, f *form.Form) config.Policy {
 	return ""
 }
 
-// What an import says that did not come to publishing. Consoles show the texts
-// as they are.
+// The texts of an import that has published nothing. Consoles show them as they are.
 const (
 	noNamespace = "目标 namespace 不存在"
 	badMetadata = "导入的元数据非法"

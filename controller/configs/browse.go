@@ -154,7 +154,7 @@ type grayOne struct {
 	Content   string   `json:"content"`
 }
 
-// grayOf is a gray copy with its content as the caller may see it.
+// grayOf returns a gray copy with its content as the caller may see it.
 func (a *browser) grayOf(ctx context.Context, see mask.Viewer, k config.Key, g config.GrayCopy) (grayOne, error) {
 	kind, _, _ := strings.Cut(g.Name, "_")
 	one := grayOne{g.Name, kind, g.Rule, g.IPs, g.Tag, g.MD5, g.Modified, ""}

@@ -18,7 +18,7 @@ func (a *browser) listeners(q *middleware.Request) (any, error) {
 	pageNo, size := f.Page()
 	filter := listeners.Filter{Namespace: f.TenantFilter(), IP: f.Text("ip"), State: f.Text("state"), Text: f.Text("q")}
 	f.Search("ip")
-	f.Search("q") // refused where they are too long
+	f.Search("q") // refused if they are too long
 	if !slices.Contains([]string{"", listeners.Current, listeners.Gray, listeners.Behind}, filter.State) {
 		f.Fail(service.BadParam, "state must be current, gray or behind")
 	}
@@ -37,7 +37,7 @@ func (a *browser) listeners(q *middleware.Request) (any, error) {
 // maxNamed is of how many configs a page of listeners names the versions.
 const maxNamed = 100
 
-// nameVersions fills in the names of the versions that clients have.
+// nameReleases fills in the names of the versions that clients have.
 func (a *browser) nameReleases(ctx context.Context, lines []listeners.Line) error {
 	names := map[config.Key]map[string]string{}
 	for i := range lines {
@@ -56,7 +56,7 @@ func (a *browser) nameReleases(ctx context.Context, lines []listeners.Line) erro
 	return nil
 }
 
-// convergence is who has which version of a config.
+// convergence has the version of a config that each listener holds.
 type convergence struct {
 	Target    *targetVersion   `json:"target"`
 	Gray      []grayTarget     `json:"gray"`
@@ -121,16 +121,16 @@ type grayMatch struct {
 	Sees bool `json:"sees"` // false: another gray copy goes before this one
 }
 
-// grayPreview is who would get a gray copy.
+// grayPreview has the listeners that would get a gray copy.
 type grayPreview struct {
 	Matched   []grayMatch    `json:"matched"`
-	Count     int            `json:"count"` // of those that match, also where not all are listed
+	Count     int            `json:"count"` // of those that match, also if not all are listed
 	Total     int            `json:"total"` // of those that listen
 	Truncated bool           `json:"truncated"`
 	Nodes     []peers.Answer `json:"nodes"`
 }
 
-// extGrayPreview says which of those who listen now a gray copy would be for.
+// previewGray previews which of the current listeners a gray copy would match.
 func (a *browser) previewGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()

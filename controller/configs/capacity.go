@@ -38,7 +38,7 @@ func refuse(msg string, data any) error {
 	return dialect.RestError(http.StatusBadRequest, r)
 }
 
-// getCapacity shows the capacity of a namespace, or else of a group.
+// get shows the capacity of a namespace, or else of a group.
 func (a *capacities) get(q *middleware.Request) (any, error) {
 	group, hasGroup := q.Params.Lookup("group")
 	tenant, hasTenant := q.Params.Lookup("tenant")
@@ -69,7 +69,7 @@ func (a *capacities) get(q *middleware.Request) (any, error) {
 	}{v, group}), nil
 }
 
-// setCapacity changes what a namespace, or else a group, may use.
+// set changes what a namespace, or else a group, may use.
 func (a *capacities) set(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	group, tenant := f.Text("group"), f.TextOrNil("tenant")
@@ -81,7 +81,7 @@ func (a *capacities) set(q *middleware.Request) (any, error) {
 	case f.Err != nil:
 		return nil, f.Err
 	case strings.TrimSpace(group) == "" && (tenant == nil || strings.TrimSpace(*tenant) == ""):
-		// As in the reference, a request about nobody counts for all whose usage
+		// As in the reference, a request without a group or namespace first counts every usage that
 		// was never counted, before it is refused.
 		if err := a.Config.InitCapacity(q.Context()); err != nil {
 			return nil, err

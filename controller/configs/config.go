@@ -17,7 +17,7 @@ import (
 // configs answers requests about configs.
 type configs struct{ Deps }
 
-// absent is what a client is told that asks for a config that is not there.
+// absent is the answer for a config that does not exist.
 const absent = "config data not exist"
 
 //nolint:gochecknoglobals // made once
@@ -29,7 +29,7 @@ var (
 	}
 )
 
-// getConfig answers a client that reads a config.
+// get answers a client that reads a config.
 func (a *configs) get(q *middleware.Request) (any, error) {
 	c, err := a.copyFor(q)
 	switch {
@@ -41,7 +41,7 @@ func (a *configs) get(q *middleware.Request) (any, error) {
 	return rendered(c), nil
 }
 
-// getConfigV2 is getConfig with the content in an envelope.
+// getV2 is get with the content in an envelope.
 func (a *configs) getV2(q *middleware.Request) (any, error) {
 	c, err := a.copyFor(q)
 	switch {
@@ -57,7 +57,7 @@ func (a *configs) getV2(q *middleware.Request) (any, error) {
 	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: rendered(c).Header, Body: body}, nil
 }
 
-// copyFor is the copy that the caller sees, nil where there is none.
+// copyFor returns the copy that the caller sees, nil if there is none.
 func (a *configs) copyFor(q *middleware.Request) (*config.Text, error) {
 	f := form.Of(q)
 	k, tag := f.ConfigKey(), f.Text("tag")
@@ -78,7 +78,7 @@ func (a *configs) copyFor(q *middleware.Request) (*config.Text, error) {
 	return a.Config.Read(q.Context(), k, form.ClientIP(q), tag, q.Header("Vipserver-Tag"))
 }
 
-// rendered is a copy as v1 answers it, made when it is first asked for.
+// rendered returns a copy as v1 answers it, made when it is first asked for.
 func rendered(c *config.Text) *middleware.Raw {
 	if r, ok := c.Rendered.Load().(*middleware.Raw); ok {
 		return r
@@ -105,7 +105,7 @@ func rendered(c *config.Text) *middleware.Raw {
 	return r
 }
 
-// publishConfig is a publish over v1.
+// publish publishes a config over v1.
 func (a *configs) publish(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := config.Publish{Key: f.ConfigKey(), Content: f.Declared("content", "String")}
@@ -116,8 +116,7 @@ func (a *configs) publish(q *middleware.Request) (any, error) {
 	return a.write(q, &f, p)
 }
 
-// publishConfigV2 is a publish over v2, whose names differ and whose fields must
-// be filled.
+// publishV2 publishes a config over v2, whose names differ and whose fields must be filled.
 func (a *configs) publishV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := config.Publish{
@@ -131,7 +130,7 @@ func (a *configs) publishV2(q *middleware.Request) (any, error) {
 	return a.write(q, &f, p)
 }
 
-// publish reads what both versions call by the same names.
+// write reads the parameters that all versions share, and writes the config.
 func (a *configs) write(q *middleware.Request, f *form.Form, p config.Publish) (any, error) {
 	p.Tag, p.BetaIPs, p.CASMD5 = f.Text("tag"), q.Header("Betaips"), q.Header("Casmd5")
 	p.AppName, p.Type, p.EncryptedKey = f.TextOrNil("appName"), f.TextOrNil("type"), f.Text("encryptedDataKey")
@@ -145,7 +144,7 @@ func (a *configs) write(q *middleware.Request, f *form.Form, p config.Publish) (
 	return true, nil
 }
 
-// removeConfig removes a config or its copy for a tag, over v1 and v2.
+// remove removes a config or its copy for a tag, over v1 and v2.
 func (a *configs) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, tag := f.ConfigKey(), f.Text("tag")
@@ -170,7 +169,7 @@ func (a *configs) remove(q *middleware.Request) (any, error) {
 	return true, nil
 }
 
-// removeConfigs removes configs by their ids.
+// removeAll removes configs by their ids.
 func (a *configs) removeAll(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ids := f.IDs("ids")
@@ -185,8 +184,8 @@ func (a *configs) removeAll(q *middleware.Request) (any, error) {
 	return dialect.RestOK(true), nil
 }
 
-// restOf answers an error as some v1 endpoints do: with status 200. That the
-// server cannot do it now is said by the status all the same.
+// restOf answers an error as some v1 endpoints do: with status 200. An unavailable server
+// keeps its error status.
 func restOf(err error) (any, error) {
 	_, ours := errors.AsType[*service.Error](err)
 	if !ours || service.CodeOf(err) == service.Unavailable {
@@ -196,8 +195,8 @@ func restOf(err error) (any, error) {
 	return dialect.RestFail(http.StatusInternalServerError, msg), nil
 }
 
-// javaEscape is Java's URLEncoder: a blank is a plus, and of the signs only
-// these stay.
+// javaEscape escapes as Java's URLEncoder does: a space becomes a plus, and little
+// punctuation stays.
 func javaEscape(s string) string {
 	return string(appendEscaped(nil, s))
 }

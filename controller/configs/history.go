@@ -10,7 +10,7 @@ import (
 // histories answers requests about former versions.
 type histories struct{ Deps }
 
-// listHistory lists the versions of a config.
+// list lists the versions of a config.
 func (a *histories) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, pageNo, size := f.ConfigKey(), f.DefaultInt("pageNo", 1), f.DefaultInt("pageSize", 100)
@@ -24,7 +24,7 @@ func (a *histories) list(q *middleware.Request) (any, error) {
 	return dialect.PageOf(p.Total, pageNo, min(size, config.MaxHistoryPage), p.Items, historyOf), nil
 }
 
-// getHistory is one version.
+// get returns one version.
 func (a *histories) get(q *middleware.Request) (any, error) {
 	h, err := a.version(q)
 	if err != nil || h == nil {
@@ -42,7 +42,7 @@ func (a *histories) version(q *middleware.Request) (*config.HistoryRow, error) {
 	return a.Config.Version(q.Context(), k, nid)
 }
 
-// previousHistory is the newest version of a config before the one that it has.
+// previous returns the newest version of a config before the one that it has.
 func (a *histories) previous(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, id := f.ConfigKey(), f.DeclaredInt("id", longKind)
@@ -56,7 +56,7 @@ func (a *histories) previous(q *middleware.Request) (any, error) {
 	return versionOf(h), nil
 }
 
-// historyDetail is a version beside what it was replaced by.
+// detail returns a version beside what it was replaced by.
 func (a *histories) detail(q *middleware.Request) (any, error) {
 	h, err := a.version(q)
 	if err != nil || h == nil {

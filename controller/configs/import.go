@@ -81,8 +81,8 @@ func (a *editor) previewImport(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// showBoth shows what a config of an archive is and what there is of it, where both have room,
-// and returns how much of that they took.
+// showBoth shows a config of an archive beside the existing one, if both fit, and returns
+// the room that they took.
 func (a *editor) showBoth(q *middleware.Request, c *config.Planned, item *plannedItem, room int) int {
 	if len(c.Content) > min(room, maxPlanned) {
 		return 0
@@ -95,8 +95,7 @@ func (a *editor) showBoth(q *middleware.Request, c *config.Planned, item *planne
 	return len(c.Content) + len(now.Content)
 }
 
-// How often a long import says how far it is, and how long a line of that may
-// take to be written.
+// How often a long import reports its progress, and the write timeout of one line.
 const (
 	progressEvery = 100 * time.Millisecond
 	progressWrite = 10 * time.Second
@@ -109,8 +108,8 @@ type progress struct {
 	last time.Time
 }
 
-// tell writes a line, if the last one is some time ago. A reader who has left is
-// no reason to stop.
+// tell writes a line of progress, unless the last one is recent. The import continues if
+// the client has left.
 func (p *progress) tell(done, of int) {
 	if time.Since(p.last) < progressEvery {
 		return
@@ -133,8 +132,8 @@ func (p *progress) tell(done, of int) {
 	_ = conn.SetWriteDeadline(time.Time{})
 }
 
-// extImport is an import that says how far it is. What it answers is the last
-// line, of whatever status the first one was.
+// importFile imports an archive and reports its progress. The result is the last line,
+// whatever status was sent with the first.
 func (a *editor) importFile(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	policy := policyOf(q, &f)
@@ -159,7 +158,7 @@ func (a *editor) importFile(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// archiveRefusal is what is said of a file that cannot be imported.
+// archiveRefusal returns the error for a file that cannot be imported.
 func archiveRefusal(err error) error {
 	unusable, _ := errors.AsType[*config.ArchiveError](err)
 	switch {

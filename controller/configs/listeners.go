@@ -9,11 +9,11 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// watchers tells consoles of Nacos who listens to configs.
+// watchers lists the listeners of configs for the consoles of Nacos.
 type watchers struct{ Deps }
 
-// listenerStatus says who listens, or what is listened to. The second name is
-// misspelled on the wire.
+// listenerStatus has the listeners of a config, or the configs of a listener. The second
+// name is misspelled on the wire.
 type listenerStatus struct {
 	CollectStatus int               `json:"collectStatus"`
 	Listeners     map[string]string `json:"lisentersGroupkeyStatus"`
@@ -24,7 +24,7 @@ type watcherStatus struct {
 	Listeners map[string]string `json:"lisentersGroupkeyStatus"`
 }
 
-// configListeners says which addresses listen to a config.
+// listeners returns which addresses listen to a config.
 func (a *watchers) listeners(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -34,16 +34,16 @@ func (a *watchers) listeners(q *middleware.Request) (any, error) {
 	return listenerStatus{http.StatusOK, a.Listeners.Watchers(q.Context(), k)}, nil
 }
 
-// ipListeners says which configs an address listens to: the public ones, or all;
-// besides those whose key has the text of the namespace in it, if one is given
-// (contract config.md §2.14).
+// listenedByIP returns which configs an address listens to: the public ones, or all;
+// besides those whose key has the text of the namespace in it, if one is given (contract
+// config.md §2.14).
 func (a *watchers) listenedByIP(q *middleware.Request) (any, error) {
 	return a.listenedBy(q, func(k config.Key, tenant string, all bool) bool {
 		return all || k.Tenant == "" || tenant != "" && strings.Contains(config.GroupKey(k), tenant)
 	})
 }
 
-// listenedBy says which of the configs that an address listens to are to be shown.
+// listenedBy returns which of the configs that an address listens to are to be shown.
 func (a *watchers) listenedBy(q *middleware.Request, shown func(k config.Key, tenant string, all bool) bool) (any, error) {
 	f := form.Of(q)
 	ip := f.Declared("ip", "String")
@@ -60,7 +60,7 @@ func (a *watchers) listenedBy(q *middleware.Request, shown func(k config.Key, te
 	return listenerStatus{http.StatusOK, m}, nil
 }
 
-// nodeWatchers is configListeners of this node.
+// listenersHere is listeners for this node.
 func (a *watchers) listenersHere(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -70,7 +70,7 @@ func (a *watchers) listenersHere(q *middleware.Request) (any, error) {
 	return watcherStatus{a.Listeners.WatchersHere(k)}, nil
 }
 
-// nodeWatched is ipListeners of this node.
+// listenedHere is listenedByIP for this node.
 func (a *watchers) listenedHere(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ip := f.Declared("ip", "String")

@@ -14,24 +14,24 @@ import (
 type interest struct {
 	key    config.Key
 	md5    string
-	tenant string // as the client spells it, where that is not how key has it
+	tenant string // as the client spells it, if that is not how key has it
 }
 
 // maxInterests bounds the configs of one listener request, as in the reference.
 const maxInterests = 10_000
 
-// The separators of Listening-Configs: a record is data id, group and digest,
-// then the namespace where there is one.
+// The separators of Listening-Configs: a record is data id, group and digest, then the
+// namespace if there is one.
 const (
 	wordEnd = '\x02'
 	lineEnd = '\x01'
 )
 
-// errProbe is a list of configs that does not follow the grammar.
+// errProbe returns a list of configs that does not follow the grammar.
 func errProbe() error { return service.Errorf(service.BadParam, "invalid probeModify") }
 
-// tripped is what the reference's check of parameters makes of a list that it
-// cannot read: the error page, where errProbe was meant.
+// tripped returns what the reference's check of parameters makes of a list that it cannot
+// read: the error page, where errProbe was meant.
 func tripped(msg string) error {
 	return &middleware.PageError{Status: http.StatusInternalServerError, Msg: msg}
 }
@@ -91,7 +91,7 @@ func lastOfEach(all []interest) []interest {
 	return out
 }
 
-// checkListening is the check of names, of every record.
+// checkListening checks the names of every record.
 func checkListening(s string) error {
 	s = strings.TrimRight(s, string(lineEnd)) // as Java's split: empty records at the end are none
 	for s != "" {
@@ -118,7 +118,7 @@ func checkListening(s string) error {
 	return nil
 }
 
-// javaUnescape is Java's URLDecoder, errors included.
+// javaUnescape unescapes as Java's URLDecoder does, with the same errors.
 func javaUnescape(s string) (string, error) {
 	if strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '+') < 0 {
 		return s, nil
@@ -150,7 +150,7 @@ func javaUnescape(s string) (string, error) {
 	return strings.ToValidUTF8(b.String(), "\uFFFD"), nil
 }
 
-// unhex is the value of a hexadecimal digit, 255 of anything else.
+// unhex returns the value of a hexadecimal digit, 255 of anything else.
 func unhex(c byte) byte {
 	switch {
 	case c >= '0' && c <= '9':
@@ -162,8 +162,8 @@ func unhex(c byte) byte {
 	}
 }
 
-// changedBody is the answer to a listener: a record of each key, URL encoded,
-// and a line end.
+// changedBody returns the answer to a listener: a record of each key, URL encoded, and a
+// line end.
 func changedBody(s spelling, keys ...config.Key) []byte {
 	var b []byte
 	for _, k := range keys {
@@ -172,11 +172,11 @@ func changedBody(s spelling, keys ...config.Key) []byte {
 	return append(b, '\n')
 }
 
-// spelling is how a client writes the namespace of configs, where that is not how it is
+// spelling is how a client writes the namespace of configs, if that is not how it is
 // written here.
 type spelling map[config.Key]string
 
-// spellingOf is nil for nearly all clients.
+// spellingOf returns nil for nearly all clients.
 func spellingOf(all []interest) (s spelling) {
 	for i := range all {
 		if x := &all[i]; x.tenant != "" {
@@ -189,7 +189,7 @@ func spellingOf(all []interest) (s spelling) {
 	return s
 }
 
-// cloneKey is k in texts of its own.
+// cloneKey clones the strings of k.
 func cloneKey(k config.Key) config.Key {
 	return config.Key{Tenant: strings.Clone(k.Tenant), Group: strings.Clone(k.Group), DataID: strings.Clone(k.DataID)}
 }

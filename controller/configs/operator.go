@@ -13,8 +13,8 @@ import (
 // operators answers requests about the server of configs.
 type operators struct{ Deps }
 
-// clientMetrics says what the clients at an address report of a config. SDKs of
-// 1.x report nothing.
+// clientMetrics returns what the clients at an address report of a config. SDKs of 1.x
+// report nothing.
 func (a *operators) clientMetrics(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.Declared("ip", "String")
@@ -33,15 +33,14 @@ func (a *operators) clientMetrics(q *middleware.Request) (any, error) {
 	return map[string]any{}, nil
 }
 
-// reloadCache has the cache read from the database again.
+// reload reloads the cache from the database.
 func (a *operators) reload(*middleware.Request) (any, error) {
 	a.Config.Reload()
 	return "200", nil
 }
 
-// setConfigLog is for the log files of the reference, of which there are none
-// here; it knows no name and answers as the reference does to a name that it
-// does not know.
+// log answers as the reference does for an unknown log name: its log files do not exist
+// here.
 func (a *operators) log(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.Declared("logName", "String")
@@ -73,7 +72,7 @@ func (a *operators) derbyImport(q *middleware.Request) (any, error) {
 	return r, nil
 }
 
-// configHealth is UP while the databases answer.
+// health reports UP while the databases answer.
 func (a *operators) health(q *middleware.Request) (any, error) {
 	return a.Config.Health(q.Context()), nil
 }

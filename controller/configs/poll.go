@@ -52,7 +52,7 @@ func (a *polls) listen(q *middleware.Request) (any, error) {
 	hangs := long && !strings.EqualFold(q.Header("Long-Pulling-Timeout-No-Hangup"), "true")
 	w := a.Config.Switches()
 	changed := changedOf(cache, v, all)
-	if hangs { // who does not wait starts up: it is behind nothing yet, and asks again at once
+	if hangs { // a client that does not wait is starting: it is not stale, and polls again at once
 		a.follow(c, all, changed)
 	}
 	if fixed := hangs && w.Fixed; !fixed {
@@ -75,8 +75,9 @@ func (a *polls) listen(q *middleware.Request) (any, error) {
 	return a.hang(q, p, all, w.Wait(time.Duration(ms)*time.Millisecond), w.Fixed)
 }
 
-// readable are the configs that the caller may read. Where there is none of them, the
-// request is refused: else an application hears of its own, whatever it names beside them.
+// readable returns the configs that the caller may read. The request is refused only if
+// there is none, so that an application is notified of its own configs whatever else it
+// names.
 func readable(q *middleware.Request, all []interest) ([]interest, error) {
 	if !q.Asked() {
 		return all, nil
@@ -97,7 +98,7 @@ func readable(q *middleware.Request, all []interest) ([]interest, error) {
 	return out, nil
 }
 
-// changedOf are the configs of which the client does not have what it sees.
+// changedOf returns the configs of which the client has a stale copy.
 func changedOf(cache *config.Cache, v config.Viewer, all []interest) []config.Key {
 	var changed []config.Key
 	for i := range all {
@@ -108,12 +109,12 @@ func changedOf(cache *config.Cache, v config.Viewer, all []interest) []config.Ke
 	return changed
 }
 
-// clientOf is who polls, in texts of the request.
+// clientOf returns the client that polls. Its strings share memory with the request.
 func clientOf(q *middleware.Request, v config.Viewer) config.Client {
 	return config.Client{Address: q.HTTP().RemoteAddr, IP: v.IP, App: q.Header("Client-Appname"), Agent: form.Agent(q), Tag: v.Tag}
 }
 
-// cloned is a client in texts of its own.
+// cloned clones the strings of a client.
 func cloned(c config.Client) *config.Client {
 	return &config.Client{
 		Address: strings.Clone(c.Address), IP: strings.Clone(c.IP), App: strings.Clone(c.App), Agent: strings.Clone(c.Agent), Tag: strings.Clone(c.Tag),
@@ -141,8 +142,8 @@ func changedRaw(s spelling, changed []config.Key) *middleware.Raw {
 	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCache, Body: changedBody(s, changed...)}
 }
 
-// shortPoll answers in headers, the way of SDKs before the long poll. From
-// version 2.0.4 on the reference answers nothing at all, and nobody asks.
+// shortPoll answers in headers, the way of SDKs before the long poll. From version 2.0.4 on
+// the reference answers nothing at all, and no SDK uses it.
 func shortPoll(q *middleware.Request, s spelling, changed []config.Key) *middleware.Raw {
 	r := &middleware.Raw{ContentType: middleware.JSONUTF8, Header: dialect.NoCache(2)}
 	if versionNumber(q.Header("Client-Version")) >= 204 {
@@ -162,8 +163,8 @@ func shortPoll(q *middleware.Request, s spelling, changed []config.Key) *middlew
 	return r
 }
 
-// versionNumber is the parts of a version as the digits of one number: 2.0.4 is
-// 204. None is 2.0.0.
+// versionNumber returns the parts of a version as the digits of one number: 2.0.4 is 204.
+// None is 2.0.0.
 func versionNumber(v string) int {
 	if v == "" {
 		v = "2.0.0"
@@ -284,8 +285,7 @@ func (d deaf) Held() string { return d.md5 }
 // forty thousand clients with a hundred configs.
 const maxHeld = 4_000_000
 
-// hang has p wait on its connection alone, or in this goroutine where the
-// connection cannot leave it.
+// hang parks the connection of p, or waits in this goroutine if it cannot be parked.
 func (a *polls) hang(q *middleware.Request, p *poll, all []interest, d time.Duration, fixed bool) (any, error) {
 	if a.held.Load()+int64(len(all)) > maxHeld {
 		return nil, service.Errorf(service.Unavailable, "too many clients wait here, try another server")

@@ -33,7 +33,7 @@ type Deps struct {
 	NoParamCheck bool // names and lengths are not checked
 }
 
-// Routes are the routes of Nacos's API.
+// Routes returns the routes of Nacos's API.
 func Routes(d Deps) []middleware.Route {
 	return append(d.rows(checkNames, append(v1Routes(d), v2Routes(d)...)), d.rows(checkNamesV3, dialect.V3Rows(middleware.Config, v3Routes(d)))...)
 }
@@ -98,7 +98,7 @@ var (
 	metrics    = middleware.Manage(middleware.Read, "/v1/cs/metrics")
 )
 
-// v1Routes are the routes below /v1/cs.
+// v1Routes returns the routes below /v1/cs.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	c, h, ar, w, op, caps := &configs{d}, &histories{d}, &archives{d}, &watchers{d}, &operators{d}, &capacities{d}
@@ -161,7 +161,7 @@ func v1Routes(d Deps) []middleware.Route {
 	return rows
 }
 
-// v2Routes are the routes below /v2/cs.
+// v2Routes returns the routes below /v2/cs.
 func v2Routes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
 	c, h := &configs{d}, &histories{d}
@@ -178,7 +178,7 @@ func v2Routes(d Deps) []middleware.Route {
 	}
 }
 
-// v3Routes are configs for the console of Nacos 3.
+// v3Routes returns configs for the console of Nacos 3.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
 	const cs, hist = "/v3/console/cs/config", "/v3/console/cs/history"
@@ -205,7 +205,7 @@ func v3Routes(d Deps) []middleware.Route {
 	}
 }
 
-// ConsoleRoutes are the routes for the console of Pharos.
+// ConsoleRoutes returns the routes for the console of Pharos.
 func ConsoleRoutes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
 	b, e, ar := &browser{d}, &editor{d}, &archives{d}

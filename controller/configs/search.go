@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// showConfig is a config with all that describes it, nothing where there is none.
+// show returns a config with all that describes it, nothing if there is none.
 func (a *configs) show(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -25,7 +25,7 @@ func (a *configs) show(q *middleware.Request) (any, error) {
 	return detailOf(r), nil
 }
 
-// catalog is what describes a config.
+// catalog returns what describes a config.
 func (a *configs) catalog(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -39,7 +39,7 @@ func (a *configs) catalog(q *middleware.Request) (any, error) {
 	return dialect.RestOK(catalogOf(r)), nil
 }
 
-// showBeta is the copy for beta addresses.
+// showBeta returns the copy for beta addresses.
 func (a *configs) showBeta(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -76,7 +76,7 @@ func (a *configs) stopBeta(q *middleware.Request) (any, error) {
 	return dialect.NewRest(200, msg, true), nil
 }
 
-// searchConfigs finds configs by their names.
+// search finds configs by their names.
 func (a *configs) search(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := config.Search{DataID: f.Declared("dataId", "String"), Group: f.Declared("group", "String")}
@@ -127,7 +127,7 @@ func foundBy(s config.Search) func(*config.Row) configItem {
 	}
 }
 
-// namespaceConfigs lists the configs of a namespace.
+// ofNamespace lists the configs of a namespace.
 func (a *configs) ofNamespace(param string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)

@@ -75,7 +75,7 @@ func (a *configs) publishV3(q *middleware.Request) (any, error) {
 	return a.write(q, &f, p)
 }
 
-// tagsV3 are the tags of a publish, which some pages send as a list as well.
+// tagsV3Of returns the tags of a publish, which some pages send as a list as well.
 func tagsV3Of(f *form.Form) *string {
 	if v := f.TextOrNil("configTags"); v != nil {
 		return v
@@ -129,7 +129,7 @@ func (a *configs) searchContentV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := searchV3Of(q, &f)
 	s.Detail = f.Text("configDetail")
-	if s.Detail != "" && a.Masker != nil && !form.Secrets(q, a.Masker).MayReveal(config.Key{Tenant: s.Tenant}) { // a search tells what is in a text
+	if s.Detail != "" && a.Masker != nil && !form.Secrets(q, a.Masker).MayReveal(config.Key{Tenant: s.Tenant}) { // a search reveals the content
 		return nil, q.May(config.Secrets(config.Key{Tenant: s.Tenant}), auth.Read)
 	}
 	pageNo, size := f.Page()

@@ -37,7 +37,7 @@ func (a *archives) cloneV3(q *middleware.Request) (any, error) {
 	}))
 }
 
-// importedV3 turns what v1 says of an import into what v3 does.
+// importedV3 converts the result of an import from v1 to v3.
 func importedV3(v any, err error) (any, error) {
 	r, ok := v.(dialect.RestResult)
 	if !ok {

@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// watchingV3 says who listens, or what is listened to.
+// watchingV3 has the listeners of a config, or the configs of a listener.
 type watchingV3 struct {
 	Query string            `json:"queryType"`
 	State map[string]string `json:"listenersStatus"`
@@ -22,7 +22,7 @@ func (a *watchers) listenersV3(q *middleware.Request) (any, error) {
 	return watchingV3{"config", a.Listeners.Watchers(q.Context(), k)}, nil
 }
 
-// ipListenersV3 shows the configs of the namespace alone, where one is given.
+// listenedByIPV3 shows the configs of the namespace alone, if one is given.
 func (a *watchers) listenedByIPV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("ip") == "" {
 		return nil, service.Errorf(service.ParamMissing, "Required parameter 'ip' type String is not present")

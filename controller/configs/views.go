@@ -7,8 +7,8 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// The objects of the configuration centre as v1 and v2 show them: members in the
-// order of the reference, null where it has null.
+// The objects of the configuration centre as v1 and v2 show them: members in the order of
+// the reference, null if it has null.
 
 // configDetail is a config with all that describes it.
 type configDetail struct {
@@ -118,7 +118,7 @@ type historyItem struct {
 	EncryptedDataKey *string `json:"encryptedDataKey"`
 }
 
-// historyOf is a version in a list, without its content.
+// historyOf returns a version in a list, without its content.
 func historyOf(h *config.HistoryRow) historyItem {
 	return historyItem{
 		ID: strconv.FormatInt(h.NID, 10), LastID: -1, DataID: h.DataID, Group: h.Group, Tenant: h.Tenant, AppName: h.AppName,
@@ -127,7 +127,7 @@ func historyOf(h *config.HistoryRow) historyItem {
 	}
 }
 
-// versionOf is a version with its content.
+// versionOf returns a version with its content.
 func versionOf(h *config.HistoryRow) historyItem {
 	v := historyOf(h)
 	v.MD5, v.Content, v.EncryptedDataKey = &h.MD5, &h.Content, &h.EncryptedDataKey

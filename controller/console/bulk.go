@@ -36,7 +36,7 @@ type plans struct{ BulkDeps }
 // maxBulkBody limits the form of a selection, in bytes.
 const maxBulkBody = 2 << 20
 
-// BulkRoutes are the routes of plans. Each act asks for its own permissions.
+// BulkRoutes returns the routes of plans. Each act asks for its own permissions.
 func BulkRoutes(d BulkDeps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &plans{d}

@@ -14,7 +14,7 @@ import (
 // maxLabel bounds each value of a relabel, in bytes: no column is wider.
 const maxLabel = 1024
 
-// maxApp is how long an application's name may be, in letters: the width of Nacos's
+// maxApp is how long an application's name may be, in characters: the width of Nacos's
 // column.
 const maxApp = 128
 
@@ -53,7 +53,7 @@ func relabelOf(f *form.Form) (r bulk.Relabel) {
 	return r
 }
 
-// tagsIn are the tags of a list with commas.
+// tagsIn returns the tags of a list with commas.
 func tagsIn(list *string) []string {
 	tags := []string{}
 	if list == nil {

@@ -5,7 +5,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// capabilities is what the console has to know before anybody logs in.
+// capabilities is what the console has to know before a login.
 type capabilities struct {
 	Level    int              `json:"apiLevel"`
 	Product  string           `json:"product"`

@@ -29,8 +29,8 @@ const (
 	actDeleteService = "service.delete"
 )
 
-// chosen is an act for everything that a request has chosen: by a selection, or
-// by the parameters of the list in which it would be found.
+// chosen returns an act for everything that a request has chosen: by a selection, or by the
+// parameters of the list in which it would be found.
 func (a *plans) chosen(q *middleware.Request, f *form.Form, action string) ([]bulk.Act, error) {
 	off := a.Naming == nil
 	var choose func(*middleware.Request, *form.Form, string) ([]bulk.Act, error)
@@ -65,7 +65,7 @@ func tooMany() error {
 	return service.Errorf(service.TooLarge, "more than %d are chosen", bulk.MaxItems)
 }
 
-// chosenBy reads the selection of a request into out; false where a query is made
+// chosenBy reads the selection of a request into out; it reports false if a query is made
 // instead.
 func chosenBy[T any](f *form.Form) (chosen []T, selected bool) {
 	if f.Bool("query", false) {
@@ -142,7 +142,7 @@ func (a *plans) chosenConfigs(q *middleware.Request, f *form.Form, action string
 	return acts, nil
 }
 
-// cloneTarget is where configs are copied to, and whether what is there is replaced.
+// cloneTarget returns where configs are copied to, and whether what is there is replaced.
 func (a *plans) cloneTarget(q *middleware.Request, f *form.Form) (tenant string, overwrite bool, err error) {
 	tenant = strings.Clone(config.Namespace(f.FullText("targetNamespaceId")))
 	policy := config.Policy(f.Optional("policy", string(config.Skip)))
@@ -155,7 +155,7 @@ func (a *plans) cloneTarget(q *middleware.Request, f *form.Form) (tenant string,
 	return tenant, policy == config.Overwrite, err
 }
 
-// queriedConfigs are those that GET configs would find.
+// queriedConfigs returns those that GET configs would find.
 func (a *plans) queriedConfigs(q *middleware.Request, f *form.Form, tenant string) ([]chosenConfig, error) {
 	filter := f.ConfigFilter()
 	if f.Err != nil {
@@ -215,7 +215,7 @@ func (a *plans) chosenInstances(q *middleware.Request, f *form.Form, action stri
 	return acts, nil
 }
 
-// changeOf is what an action does to each instance.
+// changeOf returns what an action does to each instance.
 func changeOf(f *form.Form, action string) (c bulk.InstanceChange) {
 	switch action {
 	case actEnable, actDisable:

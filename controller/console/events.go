@@ -27,7 +27,7 @@ const (
 	topicBytes  = 1024             // of one topic
 )
 
-// topicsWanted are the topics that a reader wants; none are all.
+// topicsOf returns the topics that a subscriber wants; none means all.
 func topicsOf(f *form.Form) []string {
 	all := service.Items(f.Text("topics"))
 	if len(all) > maxTopics {
@@ -41,7 +41,7 @@ func topicsOf(f *form.Form) []string {
 	return all
 }
 
-// topicName is a topic as a reader knows it.
+// topicName returns a topic as a subscriber knows it.
 func topicName(t live.Topic) string {
 	var name strings.Builder
 	name.WriteString(t.Kind)
@@ -69,9 +69,8 @@ func wants(wanted []string, name string) bool {
 	})
 }
 
-// told are the names of those of an event's topics that a reader wants and may
-// know of.
-func told(q *middleware.Request, topics []live.Topic, wanted []string) []string {
+// visibleTopics returns the names of an event's topics that a subscriber wants and may see.
+func visibleTopics(q *middleware.Request, topics []live.Topic, wanted []string) []string {
 	var out []string
 	for _, t := range topics {
 		name := topicName(t)
@@ -93,7 +92,7 @@ type stream struct {
 	b    bytes.Buffer
 }
 
-// send writes an event, a comment where it has no name.
+// send writes an event, a comment if it has no name.
 func (s *stream) send(name string, data any) error {
 	s.b.Reset()
 	if name == "" {
@@ -114,12 +113,12 @@ func (s *stream) send(name string, data any) error {
 	return s.conn.Flush()
 }
 
-// hello is the first event of a stream.
+// hello returns the first event of a stream.
 func (a *pages) hello(seq uint64) map[string]any {
 	return map[string]any{"epoch": a.Monitor.Events.Epoch(), "seq": seq, "node": a.Monitor.Node(), "uiBuild": a.About.Build()}
 }
 
-// extEvents tells a reader what changes, until he leaves, his session ends or the
+// events streams changes to a subscriber until it disconnects, its session ends or the
 // server stops.
 func (a *pages) events(q *middleware.Request) (any, error) {
 	f := form.Of(q)
@@ -148,7 +147,7 @@ func (a *pages) events(q *middleware.Request) (any, error) {
 	return middleware.Answered{}, nil
 }
 
-// follow1 writes events until there is a reason to end.
+// follow writes events until there is a reason to end.
 func (a *pages) follow(q *middleware.Request, r *live.Reader, s *stream, wanted []string) {
 	beat := time.NewTicker(streamBeat)
 	defer beat.Stop()
@@ -183,7 +182,7 @@ func pass(q *middleware.Request, s *stream, ev live.Event, wanted []string) erro
 		}
 		return s.send("tick", map[string]any{"t": ev.At.UnixMilli(), "values": ev.Tick})
 	}
-	if topics := told(q, ev.Topics, wanted); len(topics) > 0 {
+	if topics := visibleTopics(q, ev.Topics, wanted); len(topics) > 0 {
 		return s.send("invalidate", map[string]any{"seq": ev.Seq, "topics": topics})
 	}
 	return nil
@@ -192,7 +191,7 @@ func pass(q *middleware.Request, s *stream, ev live.Event, wanted []string) erro
 // stillIn reports whether a reader would be let in now.
 func (a *pages) stillIn(q *middleware.Request) bool { return q.StillIn() == nil }
 
-// extChanges is a long poll for what has changed since a number.
+// changes answers a long poll for what has changed since a number.
 func (a *pages) changes(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	wanted, epoch, wait := topicsOf(&f), f.Text("epoch"), f.Integer("wait", 0)
@@ -211,7 +210,7 @@ func (a *pages) changes(q *middleware.Request) (any, error) {
 		}
 		var topics []string
 		for _, ev := range events {
-			topics = append(topics, told(q, ev.Topics, wanted)...)
+			topics = append(topics, visibleTopics(q, ev.Topics, wanted)...)
 		}
 		if len(topics) > 0 {
 			slices.Sort(topics)

@@ -25,7 +25,7 @@ type Deps struct {
 	About   About
 }
 
-// About is what the console shows of the server and needs before anybody logs in.
+// About is what the console shows of the server and needs before a login.
 type About struct {
 	Version    string // of Pharos
 	Nacos      string // the compatible version of Nacos
@@ -49,7 +49,7 @@ type About struct {
 // pages answers requests of the console's pages.
 type pages struct{ Deps }
 
-// Routes are the routes of the console's pages.
+// Routes returns the routes of the console's pages.
 func Routes(d Deps) []middleware.Route {
 	const get = http.MethodGet
 	a := &pages{d}
@@ -78,7 +78,7 @@ func (a *pages) overview(q *middleware.Request) (any, error) {
 	return a.Monitor.Glance(q.Context(), q.Viewer(), f.Text("namespaceId"))
 }
 
-// leader tells whether the cluster can write.
+// leader reports whether the cluster can write.
 func (a *pages) leader(*middleware.Request) (any, error) { return a.Monitor.Leader(), nil }
 
 // spans returns the lengths of time that a chart can show.

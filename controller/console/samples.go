@@ -27,8 +27,8 @@ type place struct {
 	name      string
 }
 
-// placeOfBrowser is the address under which the browser came, as far as the
-// request tells: a proxy may say it.
+// placeOfBrowser returns the address that the browser has called, from the request or a
+// proxy's headers.
 func (a *pages) placeOfBrowser(q *middleware.Request) place {
 	r := q.HTTP()
 	host := r.Host
@@ -64,7 +64,7 @@ func (a *pages) samples(q *middleware.Request) (any, error) {
 	return nil, service.Errorf(service.ParamMissing, "Required parameter 'dataId' or 'serviceName' is not present")
 }
 
-// logins are what each language adds where clients have to log in.
+// logins are what each language adds if clients have to log in.
 //
 //nolint:gochecknoglobals // a table
 var logins = map[string]string{
@@ -86,7 +86,7 @@ properties.put("password", "your password");
 `,
 }
 
-// fill puts the place into samples, and who calls where that is asked for.
+// fill fills the address into samples, and the credentials if a login is required.
 func (a *pages) fill(q *middleware.Request, p place, all []sample) []sample {
 	out := make([]sample, 0, len(all))
 	for _, s := range all {
@@ -116,7 +116,7 @@ func (p place) fill(all []sample, user string) []sample {
 	return out
 }
 
-// quoted is a text between quotation marks, as all of the languages read it.
+// quoted returns a text between quotation marks, as all of the languages read it.
 func quoted(s string) string {
 	return strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", "", "$", `\u0024`).Replace(s)
 }

@@ -1,5 +1,5 @@
-// Package legal is Nacos's check of parameters: the lengths and the characters
-// that names and addresses may have, whatever protocol they come by.
+// Package legal checks parameters as Nacos does: the lengths and the characters that names
+// and addresses may have, whatever protocol they come by.
 package legal
 
 import (
@@ -23,13 +23,13 @@ const (
 	maxIP          = 128
 )
 
-// Illegal is the refusal of a parameter by the check, which looks the same in
-// every dialect.
+// Illegal returns the refusal of a parameter by the check, which looks the same in every
+// dialect.
 func Illegal(name, why string) error {
 	return &middleware.BareError{Status: http.StatusBadRequest, Msg: "Param '" + name + "' is illegal, " + why}
 }
 
-// TooLong is one of the two reasons that the check knows: more than n characters.
+// TooLong returns one of the two reasons that the check knows: more than n characters.
 func TooLong(n int) string {
 	return fmt.Sprintf("the param length should not exceed %d.", n)
 }
@@ -59,7 +59,7 @@ func NamespaceID(id string) error {
 // tooManyChars reports whether s is longer than Java would let it be.
 func tooManyChars(s string, limit int) bool { return len(s) > limit && Length(s) > limit }
 
-// Length is how many characters Java counts in s: in UTF-16.
+// Length returns how many characters Java counts in s: in UTF-16.
 func Length(s string) (n int) {
 	for _, r := range s {
 		n += max(utf16.RuneLen(r), 1)
@@ -94,15 +94,14 @@ func DataID(v string) error { return Chars("dataId", v, maxDataID, "_:.-") }
 // Cluster checks the name of a cluster.
 func Cluster(v string) error { return Chars("cluster", v, maxClusterName, "_-") }
 
-// odd reports whether a character is white space or a Chinese one, which names
-// may not have. Unlike Nacos, neither may they have control characters, nor
-// bytes that are none of a character.
+// odd reports whether a character is white space or a Chinese one, which names may not
+// have. Unlike Nacos, neither may they have control characters, nor bytes that are not
+// UTF-8.
 func odd(r rune) bool {
 	return r <= ' ' || r == 0x7F || r >= 0x4E00 && r <= 0x9FA5 || r == utf8.RuneError
 }
 
-// ordinary reports whether all characters are such as nearly all names have:
-// visible ones of ASCII.
+// ordinary reports whether all characters are visible ASCII, as in nearly all names.
 func ordinary(v string) bool {
 	for i := range len(v) {
 		if v[i] <= ' ' || v[i] >= 0x7F {

@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// hangups notices clients that leave while they are parked, and idle ones that
-// speak again, with an epoll set of its own. A goroutine that reads from each
-// connection would do the same for ten times the memory.
+// hangups notices clients that leave while they are parked, and idle ones that send another
+// request, with an epoll set of its own. A goroutine that reads from each connection would
+// do the same for ten times the memory.
 type hangups struct {
 	file  *os.File // the epoll set, itself waited for by Go's poller
 	raw   syscall.RawConn

@@ -16,7 +16,7 @@ func newListener() *listener {
 	return &listener{conns: make(chan net.Conn, 256), done: make(chan struct{})}
 }
 
-// give hands a connection over, or closes it where nobody takes it any more.
+// give gives a connection to the server, or closes it if the listener is closed.
 func (l *listener) give(c net.Conn) {
 	select {
 	case <-l.done:
@@ -66,7 +66,7 @@ type ahead struct {
 	head []byte // what is left of them
 }
 
-// NetConn is the connection itself.
+// NetConn returns the connection itself.
 func (a *ahead) NetConn() net.Conn { return a.Conn }
 
 // Read implements net.Conn.

@@ -35,8 +35,8 @@ type Options struct {
 	// Idle is how long an answered connection may stay without another request,
 	// http.Server's IdleTimeout for connections that are here; 0 is two minutes.
 	Idle time.Duration
-	// Closed hears of each connection that the Lot closes; those that it gives back
-	// are closed by http.Server.
+	// Closed is called for each connection that the Lot closes; those that it gives back are
+	// closed by http.Server.
 	Closed func(net.Conn)
 }
 
@@ -108,7 +108,7 @@ func (l *Lot) Listener(srv *http.Server) net.Listener {
 	return b
 }
 
-// Parked is the number of connections that wait for an answer.
+// Parked returns the number of connections that wait for an answer.
 func (l *Lot) Parked() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -151,7 +151,7 @@ func (l *Lot) Close() error {
 	return errors.Join(err, l.hangups.close())
 }
 
-// enter takes a spot of srv in.
+// enter registers a spot of srv.
 func (l *Lot) enter(s *Spot, srv *http.Server) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -202,7 +202,7 @@ func (l *Lot) leave(s *Spot) {
 	s.next, s.prev = nil, nil
 }
 
-// release takes back what enter counted, of a spot that needs no answer.
+// release undoes enter for a spot that needs no answer.
 func (l *Lot) release() {
 	l.mu.Lock()
 	l.count--
@@ -222,9 +222,9 @@ func (l *Lot) push(s *Spot) {
 // batch is how many spots a writer takes at once.
 const batch = 32
 
-// write is a writer: it writes answers until the Lot closes and nothing is left.
-// What an answered connection does next waits until nobody waits for an answer:
-// when thousands are woken at once, the last of them is answered the sooner.
+// write writes answers until the Lot is closed and empty. Answered connections are settled
+// only when no answer is pending: if thousands are woken at once, the last one is answered
+// sooner.
 func (l *Lot) write() {
 	var mine []*Spot
 	var answered []*Spot
@@ -251,8 +251,8 @@ func (l *Lot) write() {
 	}
 }
 
-// take moves spots that are to be answered to mine. Where there are none it
-// waits, if it may, until there are, or until there will be none any more.
+// take moves pending spots to mine. If there are none it blocks, if allowed, until there
+// are some or no more can come.
 func (l *Lot) take(mine []*Spot, wait bool) []*Spot {
 	clear(mine[:cap(mine)])
 	l.mu.Lock()

@@ -118,8 +118,8 @@ func (c *client) send(paths ...string) {
 	}
 }
 
-// want reads an answer and returns its header; closes says whether the server
-// will close the connection.
+// want reads an answer and returns its header; closes reports whether the server will close
+// the connection.
 func (c *client) want(body string) (h http.Header, closes bool) {
 	c.t.Helper()
 	res, err := http.ReadResponse(c.r, nil)
@@ -153,7 +153,7 @@ func (h *house) guest() *guest {
 	case g := <-h.guests:
 		return g
 	case <-time.After(5 * time.Second):
-		h.t.Fatal("nobody parked")
+		h.t.Fatal("no request was parked")
 		return nil
 	}
 }
@@ -236,7 +236,7 @@ func TestClientLeaves(t *testing.T) {
 		select {
 		case <-g.gone:
 		case <-time.After(5 * time.Second):
-			t.Fatal("nobody noticed")
+			t.Fatal("the hang-up was not noticed")
 		}
 		g.spot.Wake("to nobody")
 		if n := h.lot.Parked(); n != 0 {

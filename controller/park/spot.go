@@ -97,8 +97,8 @@ func unwrap(c net.Conn, r *bufio.Reader) (net.Conn, []byte) {
 	return c, head
 }
 
-// Wait lets the handler go: from now on Wake and the end of the time decide.
-// The guest is subscribed to all that may wake it.
+// Wait leaves the request to Wake and the timeout; the handler may return. The guest must
+// have subscribed to all that may wake it.
 func (s *Spot) Wait(timeout time.Duration) {
 	s.mu.Lock()
 	if s.state != arriving { // woken, or gone with the lot
@@ -153,8 +153,8 @@ func (s *Spot) finish(reason *bool) {
 	s.quit()
 }
 
-// event is the hang-ups': the client has gone, or an idle connection has
-// something to say.
+// event handles an event from hangups: the client has left, or an idle connection is
+// readable.
 func (s *Spot) event(hangup bool) {
 	s.mu.Lock()
 	switch {

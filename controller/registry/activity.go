@@ -20,7 +20,7 @@ const (
 	flapWindow  = 10 * time.Minute
 	flapChanges = 4
 
-	happenedRows = 200 // where nothing else is asked for
+	happenedRows = 200 // by default
 	maxHappened  = 1000
 )
 
@@ -64,7 +64,7 @@ type flap struct {
 	Last    int64  `json:"last"`
 }
 
-// happenedHere is what befell the instances of k through this node.
+// happenedHere returns the events that this node has recorded for the instances of k.
 func (a *browser) happenedHere(k naming.Key) happened {
 	all, since := a.Naming.Happenings(k)
 	out := happened{Since: since.UnixMilli()}
@@ -112,8 +112,8 @@ func (a *browser) activity(q *middleware.Request) (any, error) {
 	}, nil
 }
 
-// flapsOf are the instances whose presence or health has changed more often than
-// is usual since a time, unix ms, those that did most first.
+// flapsOf returns the instances whose presence or health has changed more often than is
+// usual since a time, unix ms, those that did most first.
 func flapsOf(all []happenedLine, since int64) []flap {
 	type at struct {
 		ip      string

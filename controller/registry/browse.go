@@ -35,8 +35,8 @@ const (
 	askUses     = "uses"
 )
 
-// ConsoleRoutes are the routes for the console of Pharos. It registers answers for the other
-// nodes, so call it before the node serves.
+// ConsoleRoutes returns the routes for the console of Pharos. It registers answers for the
+// other nodes, so call it before the node serves.
 func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
 	const get, post, put = http.MethodGet, http.MethodPost, http.MethodPut
 	a, op := &browser{d}, &operators{d.Deps}

@@ -31,7 +31,7 @@ type clientLine struct {
 	Subscribes int    `json:"subscribes"`
 	App        string `json:"app"`
 	Agent      string `json:"agent"`
-	Node       string `json:"node"` // that holds the connection, or answers for it
+	Node       string `json:"node"` // that holds the connection, or owns the client
 }
 
 // clientDetail is a client with all that is known of it.
@@ -42,7 +42,7 @@ type clientDetail struct {
 	Listens    []listeners.Listened `json:"listens"`
 
 	Nodes []peers.Answer `json:"nodes,omitempty"`
-	Own   bool           `json:"own,omitempty"` // the node that tells this answers for it
+	Own   bool           `json:"own,omitempty"` // the reporting node is the owner
 }
 
 type placeOf struct {
@@ -56,8 +56,8 @@ type placeOf struct {
 	App       string `json:"app,omitempty"`
 }
 
-// clientOfNaming is a client, as far as the caller may see it; false where he may
-// see nothing that it does.
+// clientOfNaming returns a client as far as the caller may see it, and false if they may
+// see nothing of it.
 func (a *browser) clientOfNaming(who auth.Viewer, id, ns string) (clientDetail, bool) {
 	c, err := a.Naming.Client(id)
 	if err != nil {
@@ -103,7 +103,7 @@ type clientFilter struct {
 
 // clientsQuestion asks another node for the first rows of its clients.
 type clientsQuestion struct {
-	User    *string      `json:"user,omitempty"` // who asks; nil sees everything
+	User    *string      `json:"user,omitempty"` // the viewer; nil sees everything
 	Clients clientFilter `json:"clients"`
 	Rows    int          `json:"rows"`
 }
@@ -118,7 +118,7 @@ func (a *browser) clients(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	filter := clientFilter{f.Text("namespaceId"), f.Text("kind"), f.Text("q")}
-	f.Search("q") // refused where it is too long
+	f.Search("q") // refused if it is too long
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -132,8 +132,8 @@ func compareClients(x, y clientLine) int {
 	return cmp.Or(cmp.Compare(x.ID, y.ID), cmp.Compare(x.Node, y.Node))
 }
 
-// clientsHere are the clients that this node answers for, and those that subscribe
-// here: what is held of others is a copy.
+// clientsHere returns the clients that this node owns, and those that subscribe here.
+// Replicas are left out.
 func (a *browser) clientsHere(f *clientFilter, who auth.Viewer, rows int) (out peers.Rows[clientLine]) {
 	text := service.SearchFor(f.Text)
 	ids := a.Naming.ClientsHere(func(c *naming.ClientInfo) bool {
@@ -166,13 +166,13 @@ func (a *browser) client(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	who := q.Viewer()
-	told := []clientDetail{a.clientHere(id, who)}
-	answered := peers.Ask(q.Context(), a.Peers, askClient, clientQuestion{who.User, id}, func(d clientDetail) { told = append(told, d) })
-	// The node that answers for the client knows best what it publishes.
-	slices.SortStableFunc(told, func(x, y clientDetail) int { return cmp.Compare(rankOf(&x), rankOf(&y)) })
-	d := told[0]
-	for i := range told[1:] {
-		x := &told[1+i]
+	details := []clientDetail{a.clientHere(id, who)}
+	answered := peers.Ask(q.Context(), a.Peers, askClient, clientQuestion{who.User, id}, func(d clientDetail) { details = append(details, d) })
+	// The owner has the latest state of what the client publishes.
+	slices.SortStableFunc(details, func(x, y clientDetail) int { return cmp.Compare(rankOf(&x), rankOf(&y)) })
+	d := details[0]
+	for i := range details[1:] {
+		x := &details[1+i]
 		d.Seen = max(d.Seen, x.Seen)
 		d.App, d.Agent = cmp.Or(d.App, x.App), cmp.Or(d.Agent, x.Agent)
 		d.Subscribed, d.Listens = append(d.Subscribed, x.Subscribed...), append(d.Listens, x.Listens...)
@@ -195,8 +195,8 @@ func rankOf(d *clientDetail) int {
 	}
 }
 
-// clientHere is what this node knows of a client; without an id where that is
-// nothing but what its address listens to.
+// clientHere returns what this node knows of a client. It has no id if only the configs
+// that its address listens to are known.
 func (a *browser) clientHere(id string, who auth.Viewer) clientDetail {
 	d, ok := a.clientOfNaming(who, id, "")
 	if !ok {
@@ -210,7 +210,7 @@ func (a *browser) clientHere(id string, who auth.Viewer) clientDetail {
 	return d
 }
 
-// addressIn is the address in the id of a client that is one, "" of another.
+// addressIn returns the address in a client's id, "" if the id is not an address.
 func addressIn(id string) string {
 	address, _, ok := strings.Cut(id, "#")
 	if i := strings.LastIndexByte(address, ':'); ok && i > 0 {

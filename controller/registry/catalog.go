@@ -203,8 +203,8 @@ func (a *services) catalogInstancesV2(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// groupOf is the group that a name carries, else the default one: a groupName
-// beside it means nothing here.
+// groupOf returns the group that a name carries, else the default one: a groupName beside
+// it means nothing here.
 func groupOf(name string) string {
 	if g, _, ok := strings.Cut(name, "@@"); ok {
 		return strings.TrimSpace(g)
@@ -212,7 +212,7 @@ func groupOf(name string) string {
 	return naming.DefaultGroup
 }
 
-// updateCluster sets what is said of a cluster.
+// updateCluster updates the settings of a cluster.
 func (a *services) updateCluster(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := naming.ClusterSpec{Cluster: f.Required("clusterName")}

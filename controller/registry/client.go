@@ -129,8 +129,8 @@ func addressOf(s naming.Subscriber) string {
 	return naming.Address(s.IP, s.Port)
 }
 
-// servicePublishers lists who publishes a service at an address. As in the
-// reference both parts of the address must be given.
+// publishersOf lists the clients that publish a service at an address. As in the reference
+// both parts of the address must be given.
 func (a *clients) publishersOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	port := f.Integer("port", -1)

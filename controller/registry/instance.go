@@ -75,7 +75,7 @@ type instanceV1 struct {
 	Metadata *naming.Metadata `json:"metadata"`
 }
 
-// idOf is the instanceId of an instance, nil where it has none.
+// idOf returns the instanceId of an instance, nil if it has none.
 func idOf(in *naming.Instance, k naming.Key) *string {
 	if id := in.ID(k.Grouped()); id != "" {
 		return &id
@@ -128,7 +128,7 @@ func (a *instances) list(q *middleware.Request) (any, error) {
 	}), nil
 }
 
-// subscribe records that who asks for a list wants to be told of changes by UDP.
+// subscribe subscribes the caller of a list to notifications over UDP.
 func (a *instances) subscribe(q *middleware.Request, l *naming.List, port int, app string) {
 	if port > 0 && port <= 65535 && l.Consumer != "" {
 		a.Naming.Subscribe(naming.Subscriber{

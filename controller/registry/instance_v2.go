@@ -46,8 +46,7 @@ func (a *instances) updateV2(q *middleware.Request) (any, error) {
 	return okV2(a.Naming.Update(q.Context(), r, saidOf(q, &f, "enabled")))
 }
 
-// patchInstanceV2 wants every field, as Nacos declares them, and answers without
-// an envelope.
+// patchV2 requires every field, as Nacos declares them, and answers without an envelope.
 func (a *instances) patchV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := naming.Patch{By: q.User, IP: f.Declared("ip", "String")}
@@ -137,7 +136,7 @@ func (a *instances) statusesV2(q *middleware.Request) (any, error) {
 	return rawJSON(v)
 }
 
-// rawJSON is an answer of v2 that has no envelope.
+// rawJSON returns an answer of v2 that has no envelope.
 func rawJSON(v any) (any, error) {
 	b, err := dialect.JSON(v)
 	return middleware.Raw{ContentType: middleware.JSON, Body: b}, err
@@ -199,8 +198,7 @@ func (a *instances) listV3(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, rows), nil
 }
 
-// updateInstanceV3 is updateInstanceV2 where an instance is a persistent one if
-// nothing is said.
+// updateV3 is updateV2 with persistent instances as the default.
 func (a *instances) updateV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	r := registrationV2Of(q, &f, false)

@@ -95,7 +95,7 @@ func (a *operators) metricsV2(q *middleware.Request) (any, error) {
 	return m, nil
 }
 
-// ownerOf tells which server a client's address belongs to.
+// ownerOf returns the node that owns a client's address.
 func (a *operators) ownerOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ip, port := f.Declared("ip", "String"), f.Declared("port", "String")

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// PrometheusRoutes are the routes from which Prometheus gets instances as targets.
+// PrometheusRoutes returns the routes from which Prometheus gets instances as targets.
 func PrometheusRoutes(d Deps) []middleware.Route {
 	read := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Each: true, Basic: true}
 	rows := []middleware.Route{

@@ -44,7 +44,7 @@ var (
 	adminWrite  = middleware.Manage(middleware.Write, "nacos/admin")
 )
 
-// Routes are the routes of Nacos's API.
+// Routes returns the routes of Nacos's API.
 func Routes(d Deps) []middleware.Route {
 	return append(append(v1Routes(d), v2Routes(d)...), v3Routes(d)...)
 }
@@ -64,8 +64,8 @@ func (d Deps) rows(write middleware.Dialect, rows []middleware.Route) []middlewa
 	return rows
 }
 
-// v1Routes are the routes below /v1/ns. A handler that Nacos declares without a verb answers
-// only GET there.
+// v1Routes returns the routes below /v1/ns. A handler that Nacos declares without a verb
+// answers only GET there.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del, patch = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodPatch
 	in, svc, op := &instances{d}, &services{d}, &operators{d}
@@ -119,7 +119,7 @@ func v1Routes(d Deps) []middleware.Route {
 	return d.rows(dialect.V1, rows)
 }
 
-// v2Routes are the routes below /v2/ns.
+// v2Routes returns the routes below /v2/ns.
 func v2Routes(d Deps) []middleware.Route {
 	const get, post, put, del, patch = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodPatch
 	in, svc, cl, op := &instances{d}, &services{d}, &clients{d}, &operators{d}
@@ -166,7 +166,7 @@ func v2Routes(d Deps) []middleware.Route {
 	return d.rows(dialect.V2, rows)
 }
 
-// v3Routes are services and instances for the console of Nacos 3.
+// v3Routes returns services and instances for the console of Nacos 3.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const service, instance = "/v3/console/ns/service", "/v3/console/ns/instance"

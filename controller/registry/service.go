@@ -115,8 +115,8 @@ func namesWindow(total, pageNo, size int) (from, to int, err error) {
 	return int(start), int(end), nil
 }
 
-// namesPage is one page of the names of a group's services, and how many there
-// are in all.
+// namesPage returns one page of the names of a group's services, and how many there are in
+// all.
 func (a *services) namesPage(namespace, group string, pageNo, size int) (int, []string, error) {
 	names := a.Naming.NamesIn(namespace, group)
 	from, to, err := namesWindow(len(names), pageNo, size)
@@ -172,7 +172,7 @@ type subscriberV1 struct {
 	Cluster   string `json:"cluster"`
 }
 
-// subscribers looks for what is asked for anywhere in the names.
+// subscribers lists subscribers. The names in the request match as substrings.
 func (a *services) subscribers(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ServiceKey()

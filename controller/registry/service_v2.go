@@ -101,7 +101,7 @@ func (a *services) listV2(q *middleware.Request) (any, error) {
 	}{count, slices.Clip(names)}, nil
 }
 
-// quotedService is a service as the reference writes it in its errors.
+// quotedService returns a service as the reference writes it in its errors.
 func quotedService(k naming.Key, ephemeral bool) string {
 	return "Service{namespace='" + naming.Quote(k.Namespace) + "', group='" + naming.Quote(k.Group) + "', name='" + naming.Quote(k.Service) +
 		"', ephemeral=" + strconv.FormatBool(ephemeral) + ", revision=0}"
@@ -143,7 +143,7 @@ type clusterDetailV3 struct {
 	Hosts           *string          `json:"hosts"` // always null
 }
 
-// cataloguedV3 is what a service shows.
+// existingV3 returns the view of a service, or the error of v3 if it does not exist.
 func existingV3(n *naming.Service, k naming.Key) (*naming.View, error) {
 	v := n.View(k)
 	if !v.Exists {
@@ -201,7 +201,7 @@ func (a *services) listV3(q *middleware.Request) (any, error) {
 	return dialect.NewPage(len(all), pageNo, size, rows), nil
 }
 
-// subscriberV3 is who wants to be told of a service.
+// subscriberV3 is a subscriber of a service.
 type subscriberV3 struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`

@@ -12,9 +12,9 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Bounds of the picture of who uses what.
+// Limits of the dependency graph.
 const (
-	maxDrawn = 150  // nodes: nobody reads more
+	maxDrawn = 150  // nodes: more are unreadable
 	maxEdges = 1000 // those of the most subscribers
 	maxDepth = 5    // steps from the focus
 	maxFocus = 1024 // bytes of its id
@@ -27,15 +27,15 @@ const (
 	byGroup       = "group"
 )
 
-// topologyFilter is what of it is asked of the other nodes.
+// topologyFilter selects the part of the graph that other nodes return.
 type topologyFilter struct {
 	Namespace string `json:"namespace,omitempty"`
 	ByAddress bool   `json:"byAddress,omitempty"`
 }
 
-// usesQuestion asks another node who subscribes there.
+// usesQuestion asks another node for its subscribers.
 type usesQuestion struct {
-	User     *string        `json:"user,omitempty"` // who asks; nil sees everything
+	User     *string        `json:"user,omitempty"` // the viewer; nil sees everything
 	Topology topologyFilter `json:"topology"`
 }
 
@@ -60,11 +60,11 @@ type topologyEdge struct {
 	Inferred    bool   `json:"inferred"`
 }
 
-// topologyView is who uses what.
+// topologyView is the dependency graph.
 type topologyView struct {
 	Nodes     []topologyNode `json:"nodes"`
 	Edges     []topologyEdge `json:"edges"`
-	Alone     int            `json:"alone"`  // services that nobody uses and that use none, left out
+	Alone     int            `json:"alone"`  // services without edges, which are left out
 	Impact    *impact        `json:"impact"` // of the focus
 	Truncated bool           `json:"truncated"`
 	Answered  []peers.Answer `json:"answered"`
@@ -83,7 +83,7 @@ type use struct {
 	Count int `json:"count"`
 }
 
-// usesHere is who subscribes on this node.
+// usesHere returns the subscriptions on this node.
 func (a *browser) usesHere(f *topologyFilter, who auth.Viewer) (out peers.Rows[use]) {
 	uses := a.Naming.Uses(func(k naming.Key) bool {
 		return k.Namespace == f.Namespace && who.Sees(k.Resource())
@@ -142,7 +142,7 @@ func (a *browser) topology(q *middleware.Request) (any, error) {
 	return view, nil
 }
 
-// graphOf is the graph of who uses what.
+// graphOf builds the dependency graph.
 func graphOf(uses []use) *live.Graph {
 	g := live.NewGraph()
 	for i := range uses {
@@ -163,7 +163,7 @@ func serviceNode(k naming.Key) live.GraphNode {
 	return live.GraphNode{Kind: live.ServiceNode, Group: k.Group, Name: k.Service}
 }
 
-// nodeOf is the node of an id.
+// nodeOf returns the node of an id.
 func nodeOf(id string) live.GraphNode {
 	kind, name, _ := strings.Cut(id, ":")
 	n := live.GraphNode{Kind: kind, Name: name}
@@ -173,7 +173,7 @@ func nodeOf(id string) live.GraphNode {
 	return n
 }
 
-// loneServices are those that have no part in g.
+// loneServices returns those that have no part in g.
 func (a *browser) loneServices(g *live.Graph, ns string, who auth.Viewer) (lone []live.GraphNode) {
 	for _, k := range a.Naming.Names(ns) {
 		if n := serviceNode(k); !g.Has(n) && who.Sees(k.Resource()) {

@@ -41,8 +41,8 @@ type Done struct {
 // comma unless it is empty.
 type Raw []byte
 
-// RefusalError is a failure that is answered in the request's own type, which SDKs
-// do not try again: they tell their user. Fields are what the type has beside.
+// RefusalError is a failure that is answered in the request's own type, which SDKs report
+// to the application without a retry. Fields are the other members of the type.
 type RefusalError struct {
 	Code   int // the errorCode; 0 is allowed
 	Msg    string
@@ -52,8 +52,8 @@ type RefusalError struct {
 // Error implements error.
 func (r *RefusalError) Error() string { return r.Msg }
 
-// ThrownError is a failure that is answered as an ErrorResponse, as what a handler of
-// Nacos throws: SDKs try it again, up to three times.
+// ThrownError is a failure that is answered as an ErrorResponse, as what a handler of Nacos
+// throws: SDKs retry it up to three times.
 type ThrownError struct {
 	Result, Code int
 	Msg          string
@@ -73,7 +73,7 @@ var (
 	errNull         = fault(codeBad, "Invalid request")
 )
 
-// reply is the answer of a handler of t, as a payload.
+// reply returns the answer of a handler of t, as a payload.
 func (t *Type) reply(v any, err error) *Payload {
 	if err != nil {
 		return t.failure(err)
@@ -85,8 +85,8 @@ func (t *Type) reply(v any, err error) *Payload {
 	return envelope(t.Answer, codeOK, 0, d.Message, d.Fields)
 }
 
-// failure is the answer that says err. What is not meant for callers is told as
-// a failure of the server.
+// failure returns the answer for err. An error that is not meant for callers becomes an
+// internal one.
 func (t *Type) failure(err error) *Payload {
 	if r, ok := errors.AsType[*RefusalError](err); ok {
 		return envelope(t.Answer, codeFail, r.Code, r.Msg, r.Fields)
@@ -105,7 +105,7 @@ func (t *Type) failure(err error) *Payload {
 	return envelope(typeError, code, code, e.Msg, nil)
 }
 
-// numberOf is the number that gRPC has for a failure.
+// numberOf returns the number that gRPC has for a failure.
 func numberOf(c service.Code) int {
 	switch c {
 	case service.NotFound, service.ServiceMissing, service.NamespaceMissing:
@@ -125,7 +125,7 @@ func numberOf(c service.Code) int {
 	}
 }
 
-// statusOf is what HTTP has for the numbers of an answer, for the metrics.
+// statusOf returns the HTTP status for the codes of an answer, for the metrics.
 func statusOf(err error) int {
 	r, refusal := errors.AsType[*RefusalError](err)
 	x, thrown := errors.AsType[*ThrownError](err)
@@ -183,7 +183,7 @@ func envelope(kind string, result, code int, msg string, fields any) *Payload {
 	return &Payload{Type: kind, Body: append(b, '}')}
 }
 
-// members are the fields of an answer as JSON, beginning with a comma.
+// members returns the fields of an answer as JSON, beginning with a comma.
 func members(fields any) ([]byte, error) {
 	switch f := fields.(type) {
 	case nil:
@@ -199,8 +199,7 @@ func members(fields any) ([]byte, error) {
 	return b[:len(b)-1], nil
 }
 
-// appendString appends s as JSON. The characters that only HTML minds stay as
-// they are.
+// appendString appends s as JSON, without escapes for HTML.
 func appendString(b []byte, s string) []byte {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c >= 0x7F || c == '"' || c == '\\' {

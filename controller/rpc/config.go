@@ -30,7 +30,7 @@ func NewConfigs(c *config.Service, g *middleware.Guard, log *slog.Logger) *Confi
 	return &Configs{config: c, guard: g, log: log, followers: followers{of: map[*Conn]*follower{}}}
 }
 
-// Types are the rows of the table of requests.
+// Types returns the rows of the table of requests.
 func (s *Configs) Types() []Type {
 	may := func(do middleware.Action) middleware.Access {
 		return middleware.Access{Class: middleware.Client, Action: do, Resource: middleware.ConfigResource}
@@ -87,7 +87,7 @@ func (r *configID) key() config.Key {
 	return config.Key{Tenant: config.Namespace(string(r.Tenant)), Group: textOf(r.Group), DataID: textOf(r.DataID)}
 }
 
-// missing says which of the names was left out, "" if none was.
+// missing returns which of the names was left out, "" if none was.
 func (r *configID) missing() string {
 	switch {
 	case r.DataID == nil:
@@ -164,8 +164,8 @@ type configPublish struct {
 	More    map[string]*Text `json:"additionMap"`
 }
 
-// more is what stands in additionMap under a name, nil for nothing: SDKs send every
-// name, and an empty text where their user has said nothing.
+// more returns an entry of additionMap, nil if it is missing or empty: SDKs send every
+// name, with an empty text for what is not set.
 func (r *configPublish) more(name string) *string {
 	if t := r.More[name]; t != nil && *t != "" {
 		s := string(*t)
@@ -201,7 +201,7 @@ func (s *Configs) publish(ctx context.Context, c *Call, r *configPublish) (any, 
 	return nil, nil
 }
 
-// author is who asks for a write; named is who the request says it is.
+// author returns the author of a write; named is the one in the request.
 func author(c *Call, named string) config.Author {
 	a := config.Author{User: named, IP: c.Conn.ClientIP}
 	if a.User == "" {
@@ -235,8 +235,8 @@ func (s *Configs) remove(ctx context.Context, c *Call, r *configRemove) (any, er
 	return nil, nil
 }
 
-// refusal is a failure of the configuration centre as clients are told it: in
-// the type that answers the request, which they do not try again by themselves.
+// refusal converts a failure of the configuration centre to the request's own answer type,
+// which SDKs do not retry.
 func (s *Configs) refusal(code int, err error) error {
 	e, ok := errors.AsType[*service.Error](err)
 	if !ok {

@@ -22,7 +22,7 @@ var (
 // maxPending bounds the unacknowledged messages of one connection.
 const maxPending = 20_000
 
-// Conn is a connection whose client has said who it is.
+// Conn is a connection whose client has identified itself.
 type Conn struct {
 	ID       string // as the client knows it, and other clients see it
 	Remote   string // the address of the socket, with its port
@@ -60,11 +60,11 @@ type pending struct {
 	done func(error)
 }
 
-// Module is the part of the server that the connection was made for: naming,
-// config, or what else its client said.
+// Module returns the part of the server that the connection was made for: naming, config,
+// or any other label of its client.
 func (c *Conn) Module() string { return c.Labels["module"] }
 
-// Active is when the client last gave a sign of life.
+// Active returns when the client last gave a sign of life.
 func (c *Conn) Active() time.Time { return time.UnixMilli(c.active.Load()) }
 
 // touch notes a sign of life.
@@ -146,7 +146,7 @@ func (c *Conn) expect(id string, key any, wait time.Duration, done func(error)) 
 	return nil
 }
 
-// settle ends the wait for a message, if anybody waits.
+// settle ends the wait for a message, if it is pending.
 func (c *Conn) settle(id string, err error) {
 	c.mu.Lock()
 	p := c.pending[id]
@@ -196,7 +196,7 @@ func (c *Conn) write(m any) error {
 	return c.stream.SendMsg(m)
 }
 
-// leave lets go of the stream, which ends.
+// leave releases the stream, which ends.
 func (c *Conn) leave(stream grpc.ServerStream) {
 	c.sending.Lock()
 	defer c.sending.Unlock()

@@ -28,12 +28,12 @@ type follower struct {
 	mu      sync.Mutex // guards the following fields, and those of every following
 	closed  bool
 	all     map[name]*following
-	queue   []*following // to be told about
+	queue   []*following // pending notifications
 	telling bool         // a goroutine does so
 }
 
-// name is a config as a client spells it. A notification does not tell no tenant
-// from an empty one.
+// name is a config as a client spells it. A notification does not distinguish a missing
+// tenant from an empty one.
 type name struct{ dataID, group, tenant string }
 
 func (x *listenContext) name() name {
@@ -45,12 +45,12 @@ type following struct {
 	of     *follower
 	waiter config.Waiter
 	fields Raw                    // of a notification
-	held   atomic.Pointer[string] // digest of what the client said that it has
+	held   atomic.Pointer[string] // the digest that the client has reported
 
 	gone   bool
 	queued bool
-	change uint64 // counts what there was to tell
-	tries  int    // to tell of the last change
+	change uint64 // counts the changes
+	tries  int    // to notify of the last change
 	again  *time.Timer
 }
 
@@ -66,8 +66,8 @@ func (w *following) Client() *config.Client { return &w.of.client }
 // Held implements config.Holder.
 func (w *following) Held() string { return *w.held.Load() }
 
-// follow notes what the client has of a config and that it wants to be told of
-// changes. It reports whether it did so before, and ok unless there are too many.
+// follow records the client's digest of a config and subscribes it to changes. It reports
+// whether it was subscribed before, and ok unless there are too many.
 func (f *follower) follow(cache *config.Cache, x *listenContext) (known, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -90,8 +90,8 @@ func (f *follower) follow(cache *config.Cache, x *listenContext) (known, ok bool
 	return false, true
 }
 
-// notice is what a client is told of a change of x: no more than that there is
-// one. A tenant that was spelled "" is left out, as by Nacos.
+// notice returns the notification of a change of x, which has no content. A tenant that was
+// spelled "" is left out, as by Nacos.
 func notice(x *listenContext) Raw {
 	b := appendString(Raw(`,"dataId":`), string(x.DataID))
 	b = appendString(append(b, `,"group":`...), string(x.Group))
@@ -133,7 +133,7 @@ func (f *follower) close() {
 	f.all, f.queue = nil, nil
 }
 
-// changed has the client told, from the first try on.
+// changed notifies the client, and resets the retries.
 func (f *follower) changed(w *following) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -148,7 +148,7 @@ func (f *follower) changed(w *following) {
 	f.enqueue(w)
 }
 
-// enqueue has w told next. f.mu is held.
+// enqueue enqueues a notification for w. f.mu is held.
 func (f *follower) enqueue(w *following) {
 	if !w.queued {
 		w.queued = true
@@ -156,12 +156,12 @@ func (f *follower) enqueue(w *following) {
 	}
 	if !f.telling {
 		f.telling = true
-		go f.tell() // ends when nothing is left, or with the connection
+		go f.notify() // ends when nothing is left, or with the connection
 	}
 }
 
-// tell sends what is queued. It blocks while the connection takes no bytes.
-func (f *follower) tell() {
+// notify sends what is queued. It blocks while the connection takes no bytes.
+func (f *follower) notify() {
 	for {
 		f.mu.Lock()
 		if len(f.queue) == 0 {
@@ -175,13 +175,13 @@ func (f *follower) tell() {
 		w.tries++
 		change := w.change
 		f.mu.Unlock()
-		f.conn.Push("ConfigChangeNotifyRequest", w.fields, notifyWait, func(err error) { f.told(w, change, err) })
+		f.conn.Push("ConfigChangeNotifyRequest", w.fields, notifyWait, func(err error) { f.notified(w, change, err) })
 	}
 }
 
-// told is what became of a notification. One that was not acknowledged comes
-// again, later each time; in the end the connection is taken for dead.
-func (f *follower) told(w *following, change uint64, err error) {
+// notified handles the result of a notification. An unacknowledged one is retried with backoff;
+// after the last try the connection counts as dead.
+func (f *follower) notified(w *following, change uint64, err error) {
 	if err == nil || errors.Is(err, errClosed) {
 		return
 	}
@@ -202,8 +202,8 @@ func (f *follower) told(w *following, change uint64, err error) {
 	}
 }
 
-// isClosed reports whether the connection has ended. What is told of the end is
-// so afterwards.
+// isClosed reports whether the connection has ended. It is true before the callbacks of
+// OnClosed run.
 func (c *Conn) isClosed() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

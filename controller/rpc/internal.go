@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// internalTypes are the rows of what keeps connections going.
+// internalTypes returns the rows of what keeps connections going.
 func (*Server) internalTypes() []Type {
 	anybody := middleware.Access{Class: middleware.Public}
 	return []Type{
@@ -18,8 +18,8 @@ func (*Server) internalTypes() []Type {
 	}
 }
 
-// serverCheck tells a client the id of its connection, and that it will be told
-// the server's abilities.
+// serverCheck returns the id of a client's connection, and announces that the server's
+// abilities will follow.
 func serverCheck(t *transport) (any, error) {
 	return struct {
 		ID        string `json:"connectionId"`
@@ -27,5 +27,5 @@ func serverCheck(t *transport) (any, error) {
 	}{t.id, true}, nil
 }
 
-// pack is what Content.Wire needs.
+// pack returns what Content.Wire needs.
 func (s *Server) pack(c *push.Content) []byte { return packed(c.Type, s.o.Self, c.Seq, c.Body) }

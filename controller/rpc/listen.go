@@ -21,7 +21,7 @@ const (
 	maxFollowed = 4_000_000 // of all connections, at some 300 bytes each
 )
 
-// listenRequest tells which configs a client follows, and what it has of each.
+// listenRequest has the configs that a client listens to, with its digest of each.
 type listenRequest struct {
 	Head
 
@@ -74,8 +74,7 @@ type listenAnswer struct {
 	Changed []spelled `json:"changedConfigs"`
 }
 
-// listen notes what a client follows, and answers which of that it does not have
-// as it should.
+// listen records the configs that a client listens to, and returns the stale ones.
 func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, error) {
 	answer := listenAnswer{Changed: []spelled{}}
 	if len(r.Contexts) > maxContexts {
@@ -113,9 +112,9 @@ func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, e
 	return answer, nil
 }
 
-// permitted are the configs of a request that the client may read: SDKs put all that an
-// application listens to into one, and it shall hear of its own whatever else it names.
-// Where it may read none, the request is refused.
+// permitted returns the configs of a request that the client may read: SDKs put all that an
+// application listens to into one, and it must be notified of its own whatever else it
+// names. If it may read none, the request is refused.
 func (s *Configs) permitted(ctx context.Context, c *Call, r *listenRequest) ([]*listenContext, error) {
 	if len(r.Contexts) == 0 {
 		return nil, c.admit(ctx, s.guard, r.resource())
@@ -160,7 +159,7 @@ func (s *Configs) Closed(c *Conn) {
 	}
 }
 
-// Listening is how many connections have clients that listen.
+// Listening returns how many connections have clients that listen.
 func (s *Configs) Listening() int {
 	s.followers.mu.Lock()
 	defer s.followers.mu.Unlock()
@@ -175,7 +174,7 @@ type followers struct {
 	of map[*Conn]*follower
 }
 
-// get is the follower of a connection, nil where that is closed.
+// get returns the follower of a connection, nil if that is closed.
 func (a *followers) get(c *Conn) *follower {
 	a.mu.Lock()
 	defer a.mu.Unlock()

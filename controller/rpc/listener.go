@@ -34,7 +34,7 @@ type address struct {
 // RemoteAddr implements net.Conn.
 func (t *transport) RemoteAddr() net.Addr { return t.remote }
 
-// Close implements net.Conn. Whoever closes, the connection's client is gone.
+// Close implements net.Conn. It removes the connection's client, whichever side closes.
 func (t *transport) Close() error {
 	err := t.Conn.Close()
 	t.once.Do(func() { t.server.ended(t) })
@@ -60,8 +60,8 @@ func (l listener) Accept() (net.Conn, error) {
 	return t, nil
 }
 
-// nextID returns the id of a connection: when it came and from where, as Nacos
-// makes it. The time is moved on where that is needed for ids to differ.
+// nextID returns the id of a connection: when it came and from where, as Nacos makes it.
+// The time is advanced if that is needed for ids to differ.
 func (s *Server) nextID(remote string, now time.Time) string {
 	host, port, err := net.SplitHostPort(remote)
 	if err != nil { // a connection in memory has no port

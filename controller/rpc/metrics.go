@@ -28,7 +28,7 @@ func (m *Metrics) observe(kind string, err error, began time.Time) {
 	m.seconds.WithLabelValues(kind, strconv.Itoa(errorCode(err))).Observe(time.Since(began).Seconds())
 }
 
-// errorCode is the number that a caller is told.
+// errorCode returns the code that a caller receives.
 func errorCode(err error) int {
 	if err == nil {
 		return 0

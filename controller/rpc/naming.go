@@ -18,7 +18,7 @@ const (
 	moduleConfig = "config"
 )
 
-// What an InstanceRequest and its kin ask for.
+// The operations of an InstanceRequest and similar requests.
 const (
 	registerInstance   = "registerInstance"
 	deregisterInstance = "deregisterInstance"
@@ -51,8 +51,8 @@ type typed struct {
 	Type string `json:"type"`
 }
 
-// instance publishes what is ephemeral: the type of the request decides, not what
-// the instance says of itself.
+// instance registers or deregisters an ephemeral instance: the type of the request decides
+// that, not the instance's flag.
 func (s *Naming) instance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
@@ -95,7 +95,7 @@ func (s *Naming) batch(_ context.Context, c *Call, r *batchRequest) (any, error)
 	return typed{batchRegister}, lost(c, err)
 }
 
-// persistent publishes for good, whatever becomes of the connection.
+// persistent registers or deregisters a persistent instance, which outlives the connection.
 func (s *Naming) persistent(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
@@ -113,7 +113,7 @@ func (s *Naming) persistent(ctx context.Context, c *Call, r *instanceRequest) (a
 	return typed{string(r.Type)}, err
 }
 
-// unsuitable says what of a request there is no handler for.
+// unsuitable returns the error for an unknown operation or a missing instance.
 func (r *instanceRequest) unsuitable() error {
 	switch {
 	case r.Type != registerInstance && r.Type != deregisterInstance:
@@ -130,8 +130,7 @@ func unsupported(kind Text) error {
 	return &ThrownError{codeParam, codeParam, "Unsupported request type " + bounded(string(kind))}
 }
 
-// lost is what a client is told whose connection is not one of naming, or has
-// ended meanwhile.
+// lost converts the error of a connection that is not for naming, or has ended meanwhile.
 func lost(c *Call, err error) error {
 	if !errors.Is(err, naming.ErrDisconnected) {
 		return err
@@ -142,8 +141,8 @@ func lost(c *Call, err error) error {
 	}
 }
 
-// queryService lists instances. Of a service without a name or a group there are
-// none, and what was not said is not said back.
+// queryService lists instances. Of a service without a name or a group there are none, and
+// the answer omits the names that the request omits.
 func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any, error) {
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
 		return nameless(&r.serviceName, string(r.Cluster)), nil
@@ -156,7 +155,7 @@ func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any,
 	}, false)), nil
 }
 
-// nameless is the answer about a service that has no full name.
+// nameless returns the answer about a service that has no full name.
 func nameless(r *serviceName, clusters string) Raw {
 	b := Raw(`,"serviceInfo":{`)
 	if r.Service != nil {
@@ -171,7 +170,7 @@ func nameless(r *serviceName, clusters string) Raw {
 	return append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}`...)
 }
 
-// serviceInfo is an answer with a list of instances.
+// serviceInfo returns an answer with a list of instances.
 func serviceInfo(a *naming.Answer) Raw {
 	const head = `,"serviceInfo":`
 	b := make(Raw, 0, len(head)+len(`{"lastRefTime":1732100000123,`)+len(a.Body))
@@ -179,8 +178,7 @@ func serviceInfo(a *naming.Answer) Raw {
 	return append(naming.AppendHead(b, time.Now()), a.Body...)
 }
 
-// Notify is how a connection is told of a service: the type of the push, and
-// what Conn.Push takes.
+// Notify returns the notification of a service: the type and the fields for Conn.Push.
 func Notify(info []byte) (kind string, fields []byte) {
 	const head, tail = `,"serviceInfo":`, `,"module":"naming"`
 	b := make([]byte, 0, len(head)+len(info)+len(tail))
@@ -209,7 +207,7 @@ func (s *Naming) listServices(_ context.Context, _ *Call, r *listRequest) (any, 
 	return out, nil
 }
 
-// app is the application that the client says it is.
+// app returns the application that the client reports.
 func (c *Call) app() string {
 	if app := c.Header("app"); app != "" {
 		return app
@@ -217,8 +215,8 @@ func (c *Call) app() string {
 	return "unknown"
 }
 
-// subscribe answers with the list as it is, and has the connection told of what
-// changes from then on.
+// subscribe subscribes the connection to a service, or unsubscribes it, and returns the
+// current instances.
 func (s *Naming) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {

@@ -10,8 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// serviceName is what every request of naming says of the service it is about.
-// What was not said at all is nil.
+// serviceName names the service of a naming request. A missing name is nil.
 type serviceName struct {
 	Head
 
@@ -20,7 +19,7 @@ type serviceName struct {
 	Group     *Text `json:"groupName"`
 }
 
-// key is the service. A namespace that is not said is the public one.
+// key returns the service. The default namespace is the public one.
 func (r *serviceName) key() naming.Key {
 	ns := strings.TrimSpace(string(r.Namespace))
 	if ns == "" {
@@ -29,7 +28,7 @@ func (r *serviceName) key() naming.Key {
 	return naming.Key{Namespace: ns, Group: textOf(r.Group), Service: textOf(r.Service)}
 }
 
-// named is key where both names have to be there.
+// named is key, with both names required.
 func (r *serviceName) named() (naming.Key, error) {
 	k := r.key()
 	for _, n := range []struct{ name, value string }{{"serviceName", k.Service}, {"groupName", k.Group}} {
@@ -121,7 +120,7 @@ type listRequest struct {
 	PageSize Int `json:"pageSize"`
 }
 
-// resource is the group: no service is named.
+// resource returns the group: no service is named.
 func (r *listRequest) resource() auth.Resource {
 	k := r.key()
 	return auth.Resource{Namespace: k.Namespace, Group: k.Group, Kind: "naming"}
@@ -187,7 +186,7 @@ func (i *instance) check(l *limits) error {
 	return nil
 }
 
-// registration is the request of a user to register i for k, for good.
+// registration returns a user's persistent registration of i for k.
 func (i *instance) registration(k naming.Key, by string) naming.Registration {
 	r := naming.Registration{
 		Key: k, IP: string(i.IP), Port: uint16(min(max(i.Port, 0), 65535)), Cluster: textOf(i.Cluster),
@@ -202,9 +201,9 @@ func (i *instance) registration(k naming.Key, by string) naming.Registration {
 	return r
 }
 
-// id is the instanceId that the client has chosen, or that Nacos makes in an odd
-// way: before the cluster has its default, and with the service that the
-// instance names. It is "" for one that is made as for all others.
+// id returns the instanceId that the client has chosen, or that Nacos makes in an odd way:
+// before the cluster has its default, and with the service that the instance names. It is
+// "" for one that is made as for all others.
 func (i *instance) id(k naming.Key) string {
 	if i.ID != "" {
 		return string(i.ID)

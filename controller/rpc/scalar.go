@@ -33,7 +33,7 @@ var (
 func (t *Text) UnmarshalJSON(b []byte) error {
 	switch b[0] {
 	case '"':
-		if !utf8.Valid(b) { // else letters would be replaced without a word
+		if !utf8.Valid(b) { // otherwise characters would be replaced silently
 			return errEncoding
 		}
 		return json.Unmarshal(b, (*string)(t))
@@ -46,7 +46,7 @@ func (t *Text) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// scalar is the text of a number or a boolean, "" for null.
+// scalar returns the text of a number or a boolean, "" for null.
 func scalar(b []byte) (s string, err error) {
 	switch b[0] {
 	case '"':

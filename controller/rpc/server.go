@@ -25,9 +25,9 @@ import (
 
 // Times of the protocol: contract §3.4.
 const (
-	// idle is after which silence a client is asked for a sign of life.
+	// idle is the silence after which a client is probed.
 	idle = 20 * time.Second
-	// detection is how long it may take to give it.
+	// detection is how long it may take to answer.
 	detection = 5 * time.Second
 	// stuck is how long a connection may take no bytes.
 	stuck = 5 * time.Minute
@@ -46,8 +46,7 @@ const (
 // client waits with more. SDKs send some hundreds.
 const maxStreams = 1024
 
-// Options are what a Server needs. All but Off are required where not said
-// otherwise.
+// Options are what a Server needs. All but Off are required unless noted otherwise.
 type Options struct {
 	Naming *naming.Service
 	Hub    *push.Hub
@@ -90,8 +89,7 @@ type Server struct {
 	conns map[string]*Conn
 }
 
-// New returns a Server over the rows of more beside its own. It fails where a row
-// does not say who may send it.
+// New returns a Server with its own rows and more. It fails if a row declares no access.
 func New(o Options, more ...Type) (*Server, error) {
 	s := &Server{o: o, types: map[string]*Type{}, conns: map[string]*Conn{}}
 	for _, t := range slices.Concat(s.internalTypes(), (&Naming{o.Naming}).Types(), more) {
@@ -131,7 +129,7 @@ func New(o Options, more ...Type) (*Server, error) {
 	return s, nil
 }
 
-// Types returns the rows, for who looks them over.
+// Types returns the rows, in no order.
 func (s *Server) Types() []*Type {
 	out := make([]*Type, 0, len(s.types))
 	for _, t := range s.types {
@@ -140,8 +138,8 @@ func (s *Server) Types() []*Type {
 	return out
 }
 
-// OnClosed has fn called after the end of each connection. It must not block.
-// Call it before Serve.
+// OnClosed registers fn, which is called after the end of each connection. It must not
+// block. Call it before Serve.
 func (s *Server) OnClosed(fn func(*Conn)) { s.closed = append(s.closed, fn) }
 
 // Serve takes connections of l until ctx ends. Then it asks clients to go
@@ -184,7 +182,7 @@ func (s *Server) sendAway(ctx context.Context) {
 	}
 }
 
-// starting says why nothing is served yet.
+// starting returns why nothing is served yet.
 func (s *Server) starting() error {
 	if s.o.Naming.Ready() || s.o.Ready == nil {
 		return nil
@@ -195,7 +193,7 @@ func (s *Server) starting() error {
 	return nil
 }
 
-// register takes a connection in; false says that its transport has ended.
+// register registers a connection. It reports false if its transport has ended.
 func (s *Server) register(c *Conn) bool {
 	c.touch()
 	t := c.transport
@@ -221,7 +219,7 @@ func (s *Server) unregister(c *Conn) {
 	s.close(c.transport)
 }
 
-// close closes a transport once its last words had the time to arrive.
+// close closes a transport once its last messages have had time to arrive.
 func (s *Server) close(t *transport) {
 	time.AfterFunc(lastWords, func() {
 		if err := t.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
@@ -230,8 +228,8 @@ func (s *Server) close(t *transport) {
 	})
 }
 
-// ended cleans up after a transport. It is called once for each, by whoever
-// closed it, so it does the work elsewhere.
+// ended cleans up after a transport. It is called once for each, by the goroutine that
+// closed it, so it works in another one.
 func (s *Server) ended(t *transport) {
 	t.mu.Lock()
 	c := t.conn
@@ -254,8 +252,8 @@ func (s *Server) ended(t *transport) {
 	})
 }
 
-// Connections returns the connections whose clients have said who they are, in
-// the order of their ids.
+// Connections returns the connections whose clients have identified themselves, in the
+// order of their ids.
 func (s *Server) Connections() []*Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -272,16 +270,15 @@ func (s *Server) Connections() []*Conn {
 	return out
 }
 
-// Count is how many connections there are.
+// Count counts the connections.
 func (s *Server) Count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.conns)
 }
 
-// CountByModule is how many connections there are by Conn.Module: those of
-// clients that say neither naming nor config are "unknown", as clients choose
-// what they say.
+// CountByModule counts the connections by Conn.Module. Clients choose that label, so any
+// but naming and config counts as "unknown".
 func (s *Server) CountByModule() map[string]int {
 	by := map[string]int{moduleNaming: 0, moduleConfig: 0, "unknown": 0}
 	s.mu.Lock()
@@ -296,7 +293,7 @@ func (s *Server) CountByModule() map[string]int {
 	return by
 }
 
-// Connection returns the connection of an id, nil where there is none.
+// Connection returns the connection of an id, nil if there is none.
 func (s *Server) Connection(id string) *Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -36,7 +36,7 @@ type setup struct {
 	Abilities map[string]Bool `json:"abilityTable"`
 }
 
-// ack is what a client says to a push.
+// ack is a client's acknowledgement of a push.
 type ack struct {
 	ResultCode *Int `json:"resultCode"`
 	ErrorCode  Int  `json:"errorCode"`
@@ -44,8 +44,8 @@ type ack struct {
 	RequestID  Text `json:"requestId"`
 }
 
-// transportOf is the HTTP/2 connection that a call came over, nil where it came
-// by a listener that is not ours.
+// transportOf returns the HTTP/2 connection that a call came over, nil if it came by a
+// listener that is not ours.
 func transportOf(ctx context.Context) *transport {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
@@ -81,7 +81,7 @@ func (s *Server) biStream(stream grpc.ServerStream) error {
 	return nil
 }
 
-// client is who has registered on t.
+// client returns the connection that is registered on t.
 func (t *transport) client() *Conn {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -110,7 +110,7 @@ func (x *reader) run() {
 		}
 		c := x.transport.client()
 		if c == nil {
-			continue // it has to say first who it is
+			continue // it has to identify itself first
 		}
 		c.touch()
 		x.acknowledge(c, &p)
@@ -122,7 +122,7 @@ func (x *reader) setUp(p *Payload) bool {
 	s := x.server
 	var r setup
 	if err := decode(p.Body, &r); err != nil {
-		s.o.Log.Debug("a client's first words cannot be read", "address", x.transport.remote.String(), "error", err)
+		s.o.Log.Debug("a client's setup request cannot be read", "address", x.transport.remote.String(), "error", err)
 		return true
 	}
 	if err := s.starting(); err != nil || s.stopping.Load() {
@@ -143,8 +143,8 @@ func (x *reader) setUp(p *Payload) bool {
 	return true
 }
 
-// tellAbilities says what this server can do beyond the first 2.x. Without it an
-// SDK that has asked would give the connection up.
+// tellAbilities sends what this server can do beyond the first 2.x. Without it an SDK that
+// has asked would give the connection up.
 func (x *reader) tellAbilities(c *Conn) {
 	body := `{"headers":{},"abilityTable":` + abilities + `,"module":"internal"}`
 	ack := &Payload{Type: typeSetupAck, ClientIP: x.server.o.Self, Body: []byte(body)}

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// errClientSide is what these credentials are not for.
+// errClientSide is returned if a client uses these credentials.
 var errClientSide = errors.New("these credentials are a server's")
 
 // TLS returns the credentials of a server: the TLS of cfg, and with plain, beside
@@ -42,8 +42,8 @@ func (info) AuthType() string { return "pharos" }
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (s *serverTLS) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	// More than the one byte that is looked at: middleware.Limit's connections take
-	// their time over a read of one byte.
+	// Read more than the one byte that is needed: the connections of middleware/conn delay a
+	// read of one byte.
 	first := make([]byte, recordHeader)
 	n, err := c.Read(first)
 	if err != nil {

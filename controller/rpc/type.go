@@ -15,7 +15,7 @@ type Type struct {
 	Name   string            // of the request
 	Answer string            // type of its answers, refusals too
 	Module middleware.Module // a function mode switches it off
-	Access middleware.Access // with Public nobody is asked who he is
+	Access middleware.Access // Public needs no login
 	Failed any               // members that refusals in the own type have, too
 
 	parse func(body []byte) (Request, error)
@@ -26,9 +26,9 @@ type Type struct {
 type Request interface {
 	// head returns the members that every request has.
 	head() *Head
-	// check says what is wrong with the names and lengths in it: contract §4.1.
+	// check checks its names and lengths: contract §4.1.
 	check(l *limits) error
-	// resource is what the request touches, for the permission of its row.
+	// resource returns what the request touches, for the permission of its row.
 	resource() auth.Resource
 }
 
@@ -42,7 +42,7 @@ func (h *Head) head() *Head           { return h }
 func (*Head) check(*limits) error     { return nil }
 func (*Head) resource() auth.Resource { return auth.Resource{} }
 
-// limits are what check asks.
+// limits are the settings of check.
 type limits struct {
 	metadata int // characters of the metadata of one instance
 }
@@ -51,7 +51,7 @@ type limits struct {
 type Call struct {
 	Conn *Conn
 	Type *Type
-	User string // who calls, "" where nobody was asked
+	User string // the caller, "" if no login is needed
 
 	// Before and After are digests of what a write replaced and left, for the
 	// audit log. The handler sets them.
@@ -61,8 +61,8 @@ type Call struct {
 	request Request
 }
 
-// Header returns a header by its name in any case: one of the payload, or else
-// of the body, where some SDKs put it. It is "" where there is none.
+// Header returns a header by its case-insensitive name: one of the payload, or else of the
+// body, where some SDKs put it. It is "" if there is none.
 func (c *Call) Header(name string) string {
 	if v, ok := c.payload.Headers[name]; ok {
 		return v
@@ -114,8 +114,8 @@ func (t *Type) Check() error {
 	return nil
 }
 
-// peerOnly are the types that servers of Nacos send each other. Ours talk by
-// themselves: whoever sends one of these is no peer.
+// peerOnly are the types that servers of Nacos send each other. Nodes of Pharos have their
+// own protocol, so the sender is never a peer.
 var peerOnly = map[string]bool{ //nolint:gochecknoglobals // a table
 	"DistroDataRequest":              true,
 	"MemberReportRequest":            true,

@@ -16,11 +16,11 @@ import (
 
 const typeServerCheck = "ServerCheckRequest"
 
-// noType answers what is no request of ours.
+// noType answers a request of an unknown type.
 var noType = Type{Name: "unknown", Answer: typeError} //nolint:gochecknoglobals // a row
 
-// unary is the gRPC handler of Request/request. The status is always OK: what
-// goes wrong is said in the payload.
+// unary is the gRPC handler of Request/request. The status is always OK: errors are in the
+// payload.
 func (s *Server) unary(_ any, ctx context.Context, dec func(any) error, _ grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // grpc's order
 	var p Payload
 	if err := dec(&p); err != nil {
@@ -29,7 +29,7 @@ func (s *Server) unary(_ any, ctx context.Context, dec func(any) error, _ grpc.U
 	return s.answer(ctx, &p), nil
 }
 
-// answer is the answer to a request, which is there in any case.
+// answer answers a request, also if it fails.
 func (s *Server) answer(ctx context.Context, p *Payload) (out *Payload) {
 	began := time.Now()
 	t := s.types[p.Type]
@@ -57,8 +57,8 @@ func (s *Server) answer(ctx context.Context, p *Payload) (out *Payload) {
 	return t.reply(v, err)
 }
 
-// call does what a request asks for, after everything that has to be looked at
-// before, in the order of Nacos: contract §4.1.
+// call calls the handler of a request after all checks, in the order of Nacos: contract
+// §4.1.
 func (s *Server) call(ctx context.Context, t *Type, p *Payload) (any, error) {
 	if peerOnly[p.Type] {
 		return nil, fault(codeBad, " invoke "+p.Type+" from sdk is forbidden")
@@ -88,8 +88,7 @@ func (s *Server) call(ctx context.Context, t *Type, p *Payload) (any, error) {
 	return s.guarded(ctx, c)
 }
 
-// guarded is the call behind the checks of its parameters and of its caller, and
-// with its trace in the audit log.
+// guarded checks the parameters and the caller, runs the handler, and writes the audit log.
 func (s *Server) guarded(ctx context.Context, c *Call) (v any, err error) {
 	t := c.Type
 	if !s.o.NoParamCheck {
@@ -117,8 +116,8 @@ func (c *Call) admit(ctx context.Context, g *middleware.Guard, r auth.Resource) 
 	return err
 }
 
-// forbidden is what a caller is told who may not. In the request's own type: it
-// has Java clients log in again.
+// forbidden returns the refusal of a caller without permission. It has the request's own
+// type, which makes Java clients log in again.
 func forbidden(t *Type, err error) error {
 	p, ok := errors.AsType[*middleware.PageError](err)
 	if !ok {
@@ -127,7 +126,7 @@ func forbidden(t *Type, err error) error {
 	return &RefusalError{Code: codeForbidden, Msg: p.Msg, Fields: t.Failed}
 }
 
-// awake says that a part of the server cannot be asked yet.
+// awake returns an error if a module is not ready yet.
 func (s *Server) awake(t *Type) error {
 	switch {
 	case t.Module == middleware.Naming && !s.o.Naming.Ready(),

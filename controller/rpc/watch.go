@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// watch looks after the connections until ctx ends or the server fails.
+// watch watches the connections until ctx ends or the server fails.
 func (s *Server) watch(ctx context.Context, failed <-chan error) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
@@ -36,15 +36,15 @@ func (s *Server) snapshot() []*Conn {
 	return out
 }
 
-// look gives up what was not acknowledged, asks a silent client for a sign of
-// life, and lets go of one that has given none or takes nothing.
+// look expires unacknowledged messages, probes a silent client, and disconnects one that
+// does not answer or read.
 func (s *Server) look(c *Conn, now time.Time) {
 	for _, p := range c.late(now) {
 		p.done(errNoAck)
 	}
 	ms := now.UnixMilli()
 	if since := c.blocked.Load(); since != 0 && ms-since > stuck.Milliseconds() {
-		s.o.Log.Info("a client that takes nothing is let go", "connection", c.ID)
+		s.o.Log.Info("a client that does not read is disconnected", "connection", c.ID)
 		s.unregister(c)
 		return
 	}
@@ -64,7 +64,7 @@ func (s *Server) look(c *Conn, now time.Time) {
 				c.asked.Store(false)
 				return
 			}
-			s.o.Log.Info("a client that says nothing is let go", "connection", c.ID)
+			s.o.Log.Info("a silent client is disconnected", "connection", c.ID)
 			s.unregister(c)
 		})
 	}
@@ -83,7 +83,7 @@ func (c *Conn) Reset(to string) {
 	c.Push("ConnectResetRequest", fields, resetWait, func(error) {}) // one that does not go stays
 }
 
-// packed is a push as it is sent, with the id that its acknowledgement has.
+// packed returns a push as it is sent, with the id that its acknowledgement has.
 func packed(kind, self string, seq int64, fields []byte) []byte {
 	body := make([]byte, 0, len(fields)+64)
 	body = append(body, `{"headers":{},"requestId":"`...)

@@ -10,9 +10,9 @@ import (
 	"strings"
 )
 
-// Dir is a front-end in a directory, which is read for every request: another
-// console in the place of ours, or ours while somebody works on it. Nothing
-// outside of the directory is served, wherever its links lead.
+// Dir is a front-end in a directory, which is read for every request: another console in
+// the place of ours, or ours during development. Nothing outside of the directory is
+// served, wherever its links lead.
 type Dir struct{ root *os.Root }
 
 // OpenDir opens the front-end in a directory.
@@ -27,15 +27,15 @@ func OpenDir(name string) (*Dir, error) {
 	return &Dir{root}, nil
 }
 
-// Close gives the directory up.
+// Close closes the directory.
 func (d *Dir) Close() error { return d.root.Close() }
 
-// Build is "": files may change at any time.
+// Build returns "": files may change at any time.
 func (*Dir) Build() string { return "" }
 
-// Serve answers a request for the file of that name below the page, "" for the
-// page itself. It reports false, having done nothing, where there is none. What
-// others' front-ends load is not known, so there is no content policy.
+// Serve answers a request for the file of that name below the page, "" for the page itself.
+// It reports false, having done nothing, if there is none. What others' front-ends load is
+// not known, so there is no content policy.
 func (d *Dir) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	if name == "" {
 		name = indexName

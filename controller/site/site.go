@@ -34,7 +34,7 @@ type Site struct {
 type file struct {
 	raw  []byte
 	kind string // content type
-	etag string // "" where no two answers are the same
+	etag string // "" if no two answers are the same
 
 	once sync.Once
 	gz   []byte // made when it is first asked for
@@ -46,14 +46,14 @@ var ErrNoIndex = errors.New("there is no index.html")
 // indexName is the file that is the page.
 const indexName = "index.html"
 
-// Where the files lie that the page loads, and where it is told that they lie.
+// The directory of the page's assets, and the one that the served page names.
 const (
 	assets = "assets/"
 	keyed  = "a/" // and the build, and a slash
 )
 
-// New is the front-end in fsys, which does not change. Its files are read when
-// the first of them is asked for: most servers of a fleet never show a page.
+// New returns the front-end in fsys, which does not change. Its files are read when the
+// first of them is asked for: most servers of a fleet never show a page.
 func New(fsys fs.FS) (*Site, error) {
 	if _, err := fs.Stat(fsys, indexName); err != nil {
 		return nil, errors.Join(ErrNoIndex, err)
@@ -63,7 +63,7 @@ func New(fsys fs.FS) (*Site, error) {
 	return s, nil
 }
 
-// read takes all files in. What cannot be read is not there.
+// read reads all files. Unreadable ones are left out.
 func (s *Site) read(fsys fs.FS) {
 	s.files = map[string]*file{}
 	_ = fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error { // the function returns no error
@@ -91,8 +91,8 @@ func newFile(name string, raw []byte) *file {
 	return &file{raw: raw, kind: kindOf(name), etag: `"` + hex.EncodeToString(sum[:12]) + `"`}
 }
 
-// kindOf is the content type of a file. The table of the machine is not asked:
-// on some a .js is text/plain, which no browser runs under nosniff.
+// kindOf returns the content type of a file. The table of the machine is not asked: on some
+// a .js is text/plain, which no browser runs under nosniff.
 func kindOf(name string) string {
 	switch path.Ext(name) {
 	case ".js", ".mjs":
@@ -116,14 +116,14 @@ func kindOf(name string) string {
 	return "application/octet-stream"
 }
 
-// Build is the digest of all files.
+// Build returns the digest of all files.
 func (s *Site) Build() string {
 	s.load()
 	return s.build
 }
 
-// policy is what a page of ours may do: load what is here, and nothing else. Its
-// code editor makes a style sheet, which has to name the nonce of the page.
+// policy returns what a page of ours may do: load what is here, and nothing else. Its code
+// editor makes a style sheet, which has to name the nonce of the page.
 func policy(nonce string) string {
 	styles := "style-src 'self'"
 	if nonce != "" {
@@ -136,11 +136,11 @@ func policy(nonce string) string {
 // mark stands in the page where the nonce of each answer comes.
 const mark = "%nonce%"
 
-// nobody is the permissions policy: none of these is for us.
-const nobody = "accelerometer=(), camera=(), geolocation=(), gyroscope=(), magnetometer=(), microphone=(), payment=(), usb=()"
+// noFeatures is the permissions policy: the console needs none of these features.
+const noFeatures = "accelerometer=(), camera=(), geolocation=(), gyroscope=(), magnetometer=(), microphone=(), payment=(), usb=()"
 
-// Serve answers a request for the file of that name below the page, "" for the
-// page itself. It reports false, having done nothing, where there is none.
+// Serve answers a request for the file of that name below the page, "" for the page itself.
+// It reports false, having done nothing, if there is none.
 func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	s.load()
 	if name == "" {
@@ -165,7 +165,7 @@ func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", policy(""))
 	h.Set("Referrer-Policy", "no-referrer")
-	h.Set("Permissions-Policy", nobody)
+	h.Set("Permissions-Policy", noFeatures)
 	if r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" { // on plain HTTP a browser only complains of it
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	}
@@ -184,7 +184,7 @@ func (s *Site) Serve(w http.ResponseWriter, r *http.Request, name string) bool {
 	return true
 }
 
-// packable is the size from which a file is worth to be compressed.
+// packable is the size from which a file is worth compressing.
 const packable = 1024
 
 func (f *file) send(w http.ResponseWriter, r *http.Request) {
@@ -207,7 +207,7 @@ func (f *file) send(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	h.Set("Content-Length", strconv.Itoa(len(body)))
-	w.WriteHeader(http.StatusOK) // the router has put down a 404 before it asked here
+	w.WriteHeader(http.StatusOK) // the router has already set 404
 	if r.Method != http.MethodHead {
 		_, _ = w.Write(body) // the client may have gone
 	}

@@ -128,8 +128,8 @@ func TestPolicy(t *testing.T) {
 	}
 }
 
-// TestNonce: the page names the nonce of its policy, and no two answers have
-// the same one, so that nobody who saw one page can write into another.
+// TestNonce: the page names the nonce of its policy, and no two answers have the same one,
+// so that the nonce of one page is useless for another.
 func TestNonce(t *testing.T) {
 	s, err := site.New(fstest.MapFS{
 		"index.html":    {Data: []byte(`<meta property="csp-nonce" nonce="%nonce%">` + script)},

@@ -28,13 +28,13 @@ type differenceView struct {
 	Kind    string `json:"kind"`
 	Key     string `json:"key"`
 	Address string `json:"address"`
-	Mine    string `json:"mine"`   // digest, "" where this node has nothing
+	Mine    string `json:"mine"`   // digest, "" if this node has nothing
 	Theirs  string `json:"theirs"` // the same of the other one
 	Since   int64  `json:"since"`  // ms
 	Looks   int    `json:"looks"`
 }
 
-// divergence tells what this node and the others disagree on.
+// divergence returns what this node and the others disagree on.
 func (a *operators) divergence(*middleware.Request) (any, error) {
 	v := agreementView{Agrees: true, Ready: true, Peers: []comparedView{}, Differences: []differenceView{}, Repairs: map[string]int64{}}
 	if a.Agreement == nil { // it stands alone

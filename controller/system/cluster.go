@@ -43,8 +43,8 @@ func (a *members) health(*middleware.Request) (any, error) { return dialect.Rest
 
 func (a *members) healthV2(*middleware.Request) (any, error) { return a.Ops.State(), nil }
 
-// report hears what another node says of itself. Its answer carries this
-// node as a text that holds JSON.
+// report receives the state of another node. Its answer carries this node as a text that
+// holds JSON.
 func (a *members) report(q *middleware.Request) (any, error) {
 	var m ops.Member
 	if err := form.ReadJSON(q, &m); err != nil {

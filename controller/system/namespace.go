@@ -25,8 +25,7 @@ type namespaceView struct {
 	Type    int     `json:"type"`
 }
 
-// namespaces has three readings, told apart by a parameter: the list, one
-// namespace, and whether one exists.
+// read reads, depending on a parameter, the list, one namespace, or whether one exists.
 func (a *namespaces) read(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	all, exist := q.Params.Get("show") == "all", q.Params.Get("checkNamespaceIdExist") == "true"
@@ -80,7 +79,7 @@ func (a *namespaces) getV2(q *middleware.Request) (any, error) {
 	return namespaceView(n), err
 }
 
-// createNamespace answers false, not an error, for what cannot be made.
+// create answers false, not an error, for what cannot be made.
 func (a *namespaces) create(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Declared("customNamespaceId", "String"), f.Declared("namespaceName", "String")

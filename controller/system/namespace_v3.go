@@ -65,7 +65,7 @@ func (a *namespaces) existsV3(q *middleware.Request) (any, error) {
 	return a.exists(q, id)
 }
 
-// taken is the refusal of a namespace that there is already.
+// taken returns the refusal of a namespace that exists already.
 func taken(id string) error {
 	return dialect.Coded(dialect.Wire{Status: http.StatusBadRequest, Code: 22002, Text: "namespace already exist"}, "namespaceId ["+id+"] already exist.")
 }

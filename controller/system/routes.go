@@ -53,7 +53,7 @@ var (
 	spaceList = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: "console/namespaces", Self: true}
 )
 
-// Routes are all routes of the server itself.
+// Routes returns all routes of the server itself.
 func Routes(d Deps) []middleware.Route {
 	return slices.Concat(serverRoutes(d), clusterRoutes(d), namespaceRoutes(d), v3Routes(d), consoleRoutes(d))
 }
@@ -134,7 +134,7 @@ func namespaceRoutes(d Deps) []middleware.Route {
 	}
 }
 
-// v3Routes are those for the console of Nacos 3.
+// v3Routes returns those for the console of Nacos 3.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const server3, space, cluster = "/v3/console/server/", "/v3/console/core/namespace", "/v3/console/core/cluster/"
@@ -163,7 +163,7 @@ func v3Routes(d Deps) []middleware.Route {
 	return dialect.V3Rows(middleware.Core, rows)
 }
 
-// consoleRoutes are those for the console of Pharos.
+// consoleRoutes returns those for the console of Pharos.
 func consoleRoutes(d Deps) []middleware.Route {
 	n, s, c := &namespaces{d}, &server{d}, &members{d}
 	return dialect.ExtRows(middleware.Core, []middleware.Route{

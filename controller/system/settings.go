@@ -20,7 +20,7 @@ type SettingsSection struct {
 // Setting is one thing that was set, or follows from what was.
 type Setting struct {
 	Key    string `json:"key"`
-	Value  string `json:"value"` // masked where it is a secret
+	Value  string `json:"value"` // masked if it is a secret
 	Source string `json:"source,omitempty"`
 	Secret bool   `json:"secret,omitempty"`
 	Doc    string `json:"doc,omitempty"`

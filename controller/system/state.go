@@ -13,8 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// state tells consoles how the server is set: texts, or null where a thing is
-// not set at all.
+// state returns the settings for consoles: texts, or null for what is not set.
 func (a *server) state(*middleware.Request) (any, error) { return a.SetUp.State(), nil }
 
 func (a *server) announcement(q *middleware.Request) (any, error) {
@@ -30,7 +29,7 @@ func (a *server) guide(*middleware.Request) (any, error) {
 	return a.confFile("console-guide.conf", "The console is switched off here. Set nacos.console.ui.enabled=true to have it.")
 }
 
-// announcements are what the console says by itself, by language.
+// announcements returns the default texts of the console, by language.
 func announcements() map[string]string {
 	return map[string]string{
 		"zh-CN": "本服务由 Pharos 提供。在生产环境中请开启鉴权：nacos.core.auth.enabled=true。",
@@ -41,8 +40,8 @@ func announcements() map[string]string {
 // maxConfFile bounds, in bytes, a text that the console shows.
 const maxConfFile = 64 << 10
 
-// confFile is the text of a file that the operator put into the conf folder,
-// def where there is none, null where there is no def either.
+// confFile returns the text of a file that the operator put into the conf folder, def if
+// there is none, null if there is no def either.
 func (a *server) confFile(name, def string) (any, error) {
 	path := filepath.Join(a.SetUp.ConfDir, name)
 	info, err := os.Stat(path)

@@ -62,7 +62,7 @@ func TestOverLoopback(t *testing.T) {
 				t.Fatalf("got %+v", p)
 			}
 		case <-late:
-			t.Fatal("a subscriber was not told")
+			t.Fatal("a subscriber was not notified")
 		}
 	}
 	for deadline := time.Now().Add(time.Minute); stats.Read(false).Acked < subscribers; {
@@ -73,7 +73,7 @@ func TestOverLoopback(t *testing.T) {
 	}
 }
 
-// subscriber is an SDK's socket: it acknowledges and passes on what it is told.
+// subscriber is an SDK's socket: it acknowledges and forwards each push.
 func subscriber(tb testing.TB, got chan<- packet) string {
 	tb.Helper()
 	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})

@@ -19,7 +19,7 @@ type entry struct {
 	prev, next *entry
 }
 
-// ackID is by what an acknowledgement finds its datagram.
+// ackID matches an acknowledgement to its datagram.
 type ackID struct {
 	addr netip.AddrPort
 	seq  int64

@@ -22,7 +22,7 @@ const (
 // packer makes datagrams. Compressors are kept: each needs 800 KB.
 type packer struct{ compressors sync.Pool }
 
-// pack is the datagram that tells an SDK what c says.
+// pack packs c into a datagram for an SDK.
 func (p *packer) pack(c *push.Content) []byte {
 	b := make([]byte, 0, len(c.Body)+len(c.Body)/8+64)
 	b = append(b, `{"type":"dom","data":"`...)

@@ -16,8 +16,8 @@ type peer struct {
 	addr    netip.AddrPort
 	refused bool // this server may not reach it
 
-	told time.Time // the last message
-	open []*entry  // not acknowledged, oldest first
+	notified time.Time // the last message
+	open     []*entry  // not acknowledged, oldest first
 }
 
 var _ push.Conn = (*peer)(nil)
@@ -64,7 +64,7 @@ func (p *peer) expect(m push.Message, packet []byte) (e *entry, dropped bool) {
 	e = &entry{peer: p, seq: m.Seq, key: m.Key, packet: packet, sent: now}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p.told = now
+	p.notified = now
 	if len(p.open) == maxOpen {
 		s.forget(p.open[0])
 		dropped = true

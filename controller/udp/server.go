@@ -1,5 +1,5 @@
-// Package udp tells the SDKs of the 1.x generation what has changed: datagrams
-// that they acknowledge, sent once more when they do not.
+// Package udp notifies SDKs of the 1.x generation of changes. A datagram that they do not
+// acknowledge is sent once more.
 package udp
 
 import (
@@ -25,8 +25,8 @@ const (
 	// maxOpen bounds the unacknowledged datagrams of one subscriber; the oldest
 	// one gives way.
 	maxOpen = 256
-	// idle is after how long a subscriber that is told nothing is forgotten here;
-	// the next message makes it anew.
+	// idle is how long a subscriber without notifications is kept; the next message creates it
+	// again.
 	idle = time.Minute
 )
 
@@ -76,7 +76,7 @@ type Server struct {
 	second line // sent once
 	last   line // sent for the last time
 
-	refused time.Time // when it was last logged that somebody is not sent anything
+	refused time.Time // when a refused subscriber was last logged
 }
 
 // New returns a Server that counts in stats, and sends to where the rule allows it:
@@ -119,7 +119,7 @@ func (s *Server) receive(ctx context.Context, c PacketConn) error {
 		if errors.Is(err, net.ErrClosed) {
 			return err
 		}
-		if err != nil { // an ICMP error of some subscriber is nobody else's trouble
+		if err != nil { // an ICMP error of one subscriber does not affect the others
 			s.log.Debug("read acknowledgement", "error", err)
 			continue
 		}
@@ -192,7 +192,7 @@ func (s *Server) due(now time.Time) (again []*entry, lost int) {
 	}
 	for e := s.second.pop(now); e != nil; e = s.second.pop(now) {
 		if e.stale {
-			s.forget(e) // older than what the subscriber was told since
+			s.forget(e) // stale: a newer one was sent since
 			lost++
 			continue
 		}
@@ -202,7 +202,7 @@ func (s *Server) due(now time.Time) (again []*entry, lost int) {
 	return again, lost
 }
 
-// nextDue is when watch has to look again, at the latest at limit.
+// nextDue returns when watch has to look again, at the latest at limit.
 func (s *Server) nextDue(limit time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -218,7 +218,7 @@ func (s *Server) dropIdle(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, p := range s.peers {
-		if len(p.open) == 0 && now.Sub(p.told) >= idle {
+		if len(p.open) == 0 && now.Sub(p.notified) >= idle {
 			delete(s.peers, id)
 		}
 	}
@@ -247,23 +247,23 @@ func (s *Server) Peer(id string) push.Conn {
 	if !ok {
 		return nil
 	}
-	p := &peer{server: s, addr: addr, told: time.Now()}
+	p := &peer{server: s, addr: addr, notified: time.Now()}
 	if err := s.rule.Judge(addr.Addr()); err != nil {
 		p.refused = true
-		s.tellRefused(p, err)
+		s.logRefused(p, err)
 	}
 	s.peers[id] = p
 	return p
 }
 
-// tellRefused logs why a subscriber is sent nothing, once a minute at most: anybody
-// can name any address. Call it with the lock held.
-func (s *Server) tellRefused(p *peer, why error) {
-	if p.told.Sub(s.refused) < time.Minute {
+// logRefused logs why a subscriber is sent nothing, once a minute at most: any client can
+// name any address. Call it with the lock held.
+func (s *Server) logRefused(p *peer, why error) {
+	if p.notified.Sub(s.refused) < time.Minute {
 		return
 	}
-	s.refused = p.told
-	s.log.Warn("a subscriber is not told by UDP; it finds changes when it polls", "to", p.addr, "error", why)
+	s.refused = p.notified
+	s.log.Warn("a subscriber is not notified by UDP; it finds changes when it polls", "to", p.addr, "error", why)
 }
 
 // parseID reads ip:port#true. The address of IPv6 may stand without brackets.

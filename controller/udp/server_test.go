@@ -118,7 +118,7 @@ func TestAcknowledged(t *testing.T) {
 			t.Fatalf("sent %v", out)
 		}
 		faketime.Pass(30 * time.Millisecond)
-		w.ack(netip.MustParseAddrPort("127.0.0.1:55021"), 42) // somebody else's
+		w.ack(netip.MustParseAddrPort("127.0.0.1:55021"), 42) // of another subscriber
 		w.ack(addr, 41)                                       // something else
 		if c := stats.Read(false); c.Acked != 0 {
 			t.Fatalf("a foreign acknowledgement counted: %+v", c)

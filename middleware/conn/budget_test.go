@@ -86,16 +86,16 @@ func TestBudgetIsShared(t *testing.T) {
 	web, calls := listenWith(t, b, conn.TooMany), listenWith(t, b, "")
 	many := calls.takes(18)
 	if said := calls.refuses(); said != "" {
-		t.Errorf("a client of gRPC is told %q", said)
+		t.Errorf("a client of gRPC receives %q", said)
 	}
 	web.takes(2)
 	if said := web.refuses(); !strings.HasPrefix(said, "HTTP/1.1 429 ") || !strings.HasSuffix(said, "later") {
-		t.Errorf("a client of HTTP is told %q", said)
+		t.Errorf("a client of HTTP receives %q", said)
 	}
 	if web.open() != 2 || calls.open() != 18 {
 		t.Errorf("%d and %d connections are open, want 2 and 18", web.open(), calls.open())
 	}
-	for _, c := range many[:5] { // what one port gives back is anybody's
+	for _, c := range many[:5] { // a slot that one port frees is free for all
 		_ = c.Close()
 		_ = c.Close()
 	}

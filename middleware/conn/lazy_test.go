@@ -203,7 +203,7 @@ func TestHandlerLearnsThatTheClientLeft(t *testing.T) {
 	select {
 	case <-left:
 	case <-time.After(10 * time.Second):
-		t.Fatal("nobody told the handler")
+		t.Fatal("the handler was not notified")
 	}
 }
 

@@ -198,7 +198,7 @@ func TestSessionsSeen(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 		if all, none := one.SessionsSeen(nil), one.SessionsSeen(&nobody); len(all) != 2 || len(none) != 0 {
-			t.Errorf("of all %+v, of nobody %+v", all, none)
+			t.Errorf("of all %+v, of an unknown user %+v", all, none)
 		}
 		if err := one.EndSession(t.Context(), "li", mine.ID); err != nil {
 			t.Fatal(err)

@@ -221,8 +221,8 @@ func TestLDAPUsers(t *testing.T) {
 	}
 }
 
-// binding is an LDAP server that lets the account in that searches, finds one entry,
-// and answers whoever logs in as that one with a result code.
+// binding is an LDAP server that accepts the search account, finds one entry, and answers a
+// bind as that entry with a result code.
 func binding(t *testing.T, result byte) (address string) {
 	t.Helper()
 	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -263,8 +263,8 @@ func binding(t *testing.T, result byte) (address string) {
 	return l.Addr().String()
 }
 
-// An account that a directory will not let in is a refused login; a directory that
-// is unwell is no verdict on anybody.
+// An account that a directory will not let in is a refused login; a directory that fails is
+// not.
 func TestResultsOfABind(t *testing.T) {
 	t.Parallel()
 	for result, want := range map[byte]service.Code{

@@ -67,7 +67,7 @@ type Acts struct {
 }
 
 // NewActs returns Acts without plans. Services that are nil are switched off. owns reports
-// whether this node answers for the client at an address.
+// whether this node owns the client at an address.
 func NewActs(c *config.Service, l *listeners.Service, n *naming.Service, owns func(ip string, port uint16) bool) *Acts {
 	return &Acts{c, l, n, owns, New[Act]()}
 }

@@ -1,4 +1,4 @@
-// Package causes tells why instances are unhealthy, or are not checked. Only the node that
+// Package causes reports why instances are unhealthy, or are not checked. Only the node that
 // checks an instance, or receives its heartbeats, knows it.
 package causes
 
@@ -22,9 +22,9 @@ type Service struct {
 	owner  func(tag string) string
 }
 
-// New returns the service of a node. owner returns the node that answers for a client's
-// address; checks may be nil. It registers an answer for the other nodes, so call it before
-// the node serves.
+// New returns the service of a node. owner returns the node that owns a client's address;
+// checks may be nil. It registers an answer for the other nodes, so call it before the node
+// serves.
 func New(n *naming.Service, checks *health.Scheduler, p *peers.Nodes, owner func(tag string) string) *Service {
 	s := &Service{n, checks, p, owner}
 	peers.Handle(p, question, func(q asked) []Cause { return s.here(q.Instances) })
@@ -57,8 +57,8 @@ func (s *Service) Of(ctx context.Context, all []Instance) []Cause {
 	if !s.elsewhere(all) {
 		return out
 	}
-	peers.Ask(ctx, s.peers, question, asked{all}, func(told []Cause) {
-		for i, c := range told {
+	peers.Ask(ctx, s.peers, question, asked{all}, func(theirs []Cause) {
+		for i, c := range theirs {
 			if i < len(out) && c.Text != "" {
 				out[i] = c
 			}
@@ -72,7 +72,7 @@ func (s *Service) Of(ctx context.Context, all []Instance) []Cause {
 	return out
 }
 
-// elsewhere reports whether another node answers for one of the instances.
+// elsewhere reports whether another node owns one of the instances.
 func (s *Service) elsewhere(all []Instance) bool {
 	for i := range all {
 		if !s.owns(&all[i]) {

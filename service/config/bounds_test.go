@@ -67,8 +67,7 @@ func TestMoreThanAPage(t *testing.T) {
 	}
 }
 
-// claim is an entry of an archive that says how long it is and holds nothing: who
-// reads it is told that it cannot be unpacked.
+// claim is an entry of an archive with a length and no content: unpacking it fails.
 type claim struct {
 	name    string
 	bytes   uint64

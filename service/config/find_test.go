@@ -215,7 +215,7 @@ func TestDescriptionsOfOthers(t *testing.T) {
 		t.Errorf("tags %q", got)
 	}
 	if e.heard.Load() != 0 {
-		t.Error("a client was told of a description")
+		t.Error("a client was notified of a description")
 	}
 }
 

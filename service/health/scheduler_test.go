@@ -85,7 +85,7 @@ func TestSoftFailuresInARow(t *testing.T) {
 		w.set(func() { w.verdict = health.Soft })
 		until(5)
 		if got := w.told(); len(got) != 0 {
-			w.tb.Fatalf("told %v after two failures in a row", got)
+			w.tb.Fatalf("notified %v after two failures in a row", got)
 		}
 		until(6)
 		faketime.Pass(time.Second)
@@ -96,7 +96,7 @@ func TestSoftFailuresInARow(t *testing.T) {
 		n := w.count()
 		until(n + 2)
 		if got := w.told(); len(got) != 0 {
-			w.tb.Fatalf("told %v after two successes in a row", got)
+			w.tb.Fatalf("notified %v after two successes in a row", got)
 		}
 		until(n + 3)
 		faketime.Pass(time.Second)
@@ -115,7 +115,7 @@ func TestHardFailureAtOnce(t *testing.T) {
 		}
 		faketime.Pass(time.Minute)
 		if got := w.told(); len(got) != 0 {
-			w.tb.Errorf("told again: %v", got)
+			w.tb.Errorf("notified again: %v", got)
 		}
 	})
 }
@@ -125,7 +125,7 @@ func TestUnknownChangesNothing(t *testing.T) {
 		w.set(func() { w.verdict = health.Unknown })
 		faketime.Pass(time.Hour)
 		if got := w.told(); len(got) != 0 {
-			w.tb.Errorf("told %v", got)
+			w.tb.Errorf("notified %v", got)
 		}
 	})
 }
@@ -137,7 +137,7 @@ func TestSwitchAndOwner(t *testing.T) {
 		w.set(func() { w.switches.Check, w.foreign = true, true })
 		faketime.Pass(time.Minute)
 		if n := w.count(); n != 0 {
-			w.tb.Errorf("checked %d times while switched off or somebody else's", n)
+			w.tb.Errorf("checked %d times while switched off or owned by another node", n)
 		}
 		w.set(func() { w.foreign = false })
 		faketime.Pass(10 * time.Second)

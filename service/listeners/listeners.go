@@ -1,4 +1,4 @@
-// Package listeners tells which clients listen to configs, on all nodes of the cluster, and
+// Package listeners reports which clients listen to configs, on all nodes of the cluster, and
 // which version of a config each of them has.
 package listeners
 

@@ -22,7 +22,7 @@ type userQuestion struct {
 // activity has what each node counts for itself.
 type activity struct {
 	Subscribers int          `json:"subscribers"`
-	Clients     int          `json:"clients"` // that the node answers for
+	Clients     int          `json:"clients"` // that the node owns
 	Pushes      push.Counts  `json:"pushes"`
 	Listeners   int          `json:"listeners"`
 	Behind      int          `json:"behind"`

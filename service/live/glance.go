@@ -126,7 +126,7 @@ func (o *Glance) addNodes(all []nodes.State) {
 	}
 }
 
-// addOpenness adds a problem if the server lets everybody in.
+// addOpenness adds a problem if the server requires no login.
 func (s *Monitor) addOpenness(o *Glance) {
 	switch {
 	case !s.o.Auth.HasAdmin():

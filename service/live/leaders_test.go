@@ -15,7 +15,7 @@ func TestLeaders(t *testing.T) {
 	at := func(s int) time.Time { return began.Add(time.Duration(s) * time.Second) }
 	var l live.Leaders
 	if l.Observe(live.Lead{At: at(0)}) || l.Last() != (live.Lead{}) {
-		t.Error("that nobody leads yet is news")
+		t.Error("that no node leads yet is news")
 	}
 	seen := []live.Lead{{at(1), "a", 1}, {at(2), "a", 1}, {at(3), "", 2}, {at(4), "", 3}, {at(5), "b", 3}, {at(6), "a", 4}}
 	var told []string

@@ -99,7 +99,7 @@ func TestEvents(t *testing.T) {
 			e.Changed(live.Topic{Kind: live.Config, Name: string(rune('a' + i%26)), Group: string(rune(i))})
 		}
 		if got := topics(<-r.C()); !slices.Equal(got, []string{live.Everything}) {
-			t.Errorf("of a thousand topics %d are told", len(got))
+			t.Errorf("of a thousand topics %d are sent", len(got))
 		}
 
 		for range 40 { // a reader that does not read
@@ -113,7 +113,7 @@ func TestEvents(t *testing.T) {
 		}
 		e.Changed(live.Topic{Kind: live.Nodes})
 		if got := topics(<-r.C()); n > 16 || !slices.Equal(got, []string{live.Everything}) {
-			t.Errorf("after %d events that were read late it is told %v", n, got)
+			t.Errorf("after %d events that were read late it receives %v", n, got)
 		}
 		r.Close()
 		cancel()

@@ -187,7 +187,7 @@ func configHit(x config.Found) Hit {
 
 func (s *Monitor) searchContent(f *finding, x config.Found, content []byte) {
 	line, text, ok := lineWith(content, f.Text)
-	if ok && s.o.Masker != nil { // no secret is shown here, whoever searches
+	if ok && s.o.Masker != nil { // no user sees secrets here
 		line, text, ok = lineWith([]byte(s.o.Masker.Hide(string(content)).Shown), f.Text)
 	}
 	if ok {

@@ -22,7 +22,7 @@ func (m *Masker) Viewer(allows func(auth.Resource, auth.Action) bool, hide bool)
 	return Viewer{m, hide, allows}
 }
 
-// Masks reports whether secrets are hidden from anybody.
+// Masks reports whether secrets are hidden at all.
 func (v Viewer) Masks() bool { return v.masker != nil }
 
 // MayReveal reports whether the user may see the secrets of a config.

@@ -23,7 +23,7 @@ func filled(b *testing.B, n int) *lab {
 	return l
 }
 
-// BenchmarkBeatAtACopy is a beat that a node answers for the owner.
+// BenchmarkBeatAtACopy is a beat that a replica answers.
 func BenchmarkBeatAtACopy(b *testing.B) {
 	l := filled(b, 10_000)
 	s := l.nodes[0].s

@@ -34,7 +34,7 @@ func TestRegistrationIsOnAllNodes(t *testing.T) {
 		first := l.nodes[1].s.View(keyOf("x"))
 		for _, n := range l.nodes {
 			if n.told.Load() == 0 {
-				t.Errorf("nobody was told at %d", n.i)
+				t.Errorf("no subscriber was notified at %d", n.i)
 			}
 			v := n.s.View(keyOf("x"))
 			if diff := cmp.Diff(fmt.Sprintf("%s", first.List(first.Instances)), fmt.Sprintf("%s", v.List(v.Instances))); diff != "" {
@@ -121,7 +121,7 @@ func TestLosingAPeerEmptiesNothing(t *testing.T) {
 			}
 		}
 		if got := l.nodes[0].told.Load(); got != told {
-			t.Errorf("subscribers were told %d times of nothing", got-told)
+			t.Errorf("subscribers were notified %d times of nothing", got-told)
 		}
 	})
 }
@@ -270,7 +270,7 @@ func TestRegistrationStorm(t *testing.T) {
 			}
 			synctest.Wait() // observers are notified after the list has changed
 			if got := nd.told.Load(); got != n {
-				t.Errorf("node %d told of %d changes", nd.i, got)
+				t.Errorf("node %d notified of %d changes", nd.i, got)
 			}
 		}
 	})

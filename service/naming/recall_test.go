@@ -158,7 +158,7 @@ func TestRecallConnection(t *testing.T) {
 				b := begin(t, path)
 				b.Observe(func(string, []naming.Key) {
 					if b.shown("lamps") == "" && tt.want != "" {
-						t.Error("somebody was told of an empty list")
+						t.Error("a subscriber was notified of an empty list")
 					}
 				})
 				tt.do(t, b)

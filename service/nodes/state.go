@@ -1,4 +1,4 @@
-// Package nodes tells how the nodes of the cluster are, and moves clients between them.
+// Package nodes reports the state of the nodes of the cluster, and moves clients between them.
 package nodes
 
 import (
@@ -191,17 +191,17 @@ func (s *Service) All(ctx context.Context) (all []State, answered int) {
 	if s.o.Members == nil {
 		return []State{s.This()}, 1
 	}
-	told := map[string]State{}
+	reported := map[string]State{}
 	failed := map[string]error{}
 	for _, p := range peers.Each[struct{}, State](ctx, s.o.Peers, askState, struct{}{}) {
 		if p.Err != nil {
 			failed[p.Address] = p.Err
 			continue
 		}
-		told[p.Address] = p.Value
+		reported[p.Address] = p.Value
 	}
 	for _, m := range s.o.Members() {
-		n, ok := told[m.Address]
+		n, ok := reported[m.Address]
 		switch {
 		case m.Self:
 			n, ok = s.This(), true

@@ -1,5 +1,5 @@
-// Package peers asks the nodes of a cluster what each of them alone knows: who listens
-// there, who is connected, what was pushed.
+// Package peers asks the nodes of a cluster what each of them alone knows: its listeners,
+// connections and pushes.
 package peers
 
 import (
@@ -76,7 +76,7 @@ func (n *Nodes) AnswerUnion(body []byte) ([]byte, error) {
 	return answer(body)
 }
 
-// Answer says whether a node has told what it knows.
+// Answer records whether a node has answered.
 type Answer struct {
 	Address string `json:"address"`
 	OK      bool   `json:"ok"`

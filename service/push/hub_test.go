@@ -29,7 +29,7 @@ func TestFirstChangeAtOnceThenCollected(t *testing.T) {
 		// itself, but never late.
 		got := r.told()
 		if len(got) < 4 || got[0] != "a[]1/1@0" || !strings.HasPrefix(got[len(got)-1], "a[]13/1@1") {
-			t.Errorf("told %v", got)
+			t.Errorf("notified %v", got)
 		}
 		if len(got) > 5 {
 			t.Errorf("%d messages for 13 changes in 130 ms: %v", len(got), got)
@@ -38,7 +38,7 @@ func TestFirstChangeAtOnceThenCollected(t *testing.T) {
 		h.Changed(a)
 		synctest.Wait()
 		if last := r.told()[len(r.told())-1]; last != "a[]14/1@1130" {
-			t.Errorf("after a quiet time the change was told as %s", last)
+			t.Errorf("after a quiet time the change was pushed as %s", last)
 		}
 	})
 }
@@ -105,11 +105,11 @@ func TestNewSubscriptionIsToldOnce(t *testing.T) {
 		w.subscribe(a, "p2", "")
 		h.Subscribed(a, "p2")
 		if got, want := h.Backlog(), (push.Backlog{Topics: 1, Late: 2}); got != want {
-			t.Errorf("to be told is %+v, want %+v", got, want)
+			t.Errorf("pending is %+v, want %+v", got, want)
 		}
 		faketime.Pass(time.Second)
 		if got := h.Backlog(); got != (push.Backlog{}) {
-			t.Errorf("to be told is %+v after all were", got)
+			t.Errorf("pending is %+v after all pushes", got)
 		}
 		want(t, r1.told(), "a[]0/0@500")
 		want(t, r2.told(), "a[]0/0@500") // together with the first
@@ -147,7 +147,7 @@ func TestSlowConnectionHoldsNobodyUp(t *testing.T) {
 			}
 		}
 		if got := len(fast.told()); got != 200 {
-			t.Errorf("the fast connection was told %d times, want 200", got)
+			t.Errorf("the fast connection was notified %d times, want 200", got)
 		}
 		close(slow.block)
 		synctest.Wait()
@@ -169,7 +169,7 @@ func TestSwitchedOffKeepsWhatChanged(t *testing.T) {
 		faketime.Pass(2500 * time.Millisecond)
 		want(t, r.told())
 		if got, want := h.Backlog(), (push.Backlog{Topics: 1, Dirty: 1}); got != want {
-			t.Errorf("to be told is %+v, want %+v", got, want)
+			t.Errorf("pending is %+v, want %+v", got, want)
 		}
 		w.mu.Lock()
 		w.off = false

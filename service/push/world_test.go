@@ -139,6 +139,6 @@ func bubble(t *testing.T, window time.Duration, fn func(w *world, h *push.Hub)) 
 func want(tb testing.TB, got []string, want ...string) {
 	tb.Helper()
 	if d := cmp.Diff(want, got); d != "" {
-		tb.Errorf("told (-want +got):\n%s", d)
+		tb.Errorf("notified (-want +got):\n%s", d)
 	}
 }

@@ -212,7 +212,7 @@ func testPeersAreTold(t *testing.T, s *mariadb.Server) {
 	a.comes(app, "", "")
 	b.comes(app, "", "")
 	if n := b.follow.Stats(); n.Found != 0 || n.Told == 0 {
-		t.Errorf("b was told of %d configs and found %d", n.Told, n.Found)
+		t.Errorf("b was notified of %d configs and found %d", n.Told, n.Found)
 	}
 }
 

@@ -250,7 +250,7 @@ func settle(t *testing.T, s *server.Server) {
 	}
 }
 
-// cutOff says whether the server hangs up before the time.
+// cutOff reports whether the server hangs up before the time.
 func cutOff(c net.Conn, until time.Time) bool {
 	if err := c.SetReadDeadline(until); err != nil {
 		return true

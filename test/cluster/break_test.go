@@ -21,8 +21,8 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// fault is one way to break a cluster and mend it again. When it returns, all
-// is mended and every node is meant to be in order settled later at the latest.
+// fault is one way to break a cluster and repair it again. When it returns, all is repaired
+// and every node is meant to be in order settled later at the latest.
 type fault struct {
 	name string
 	do   func(*world)
@@ -241,7 +241,7 @@ func empty(dir string) error {
 	return err
 }
 
-// move gives a node another address. The others are told nothing.
+// move gives a node another address. The others are not notified.
 func move(w *world) {
 	n := w.one()
 	w.l.kill(n)
@@ -258,8 +258,8 @@ func move(w *world) {
 	w.l.start(n)
 }
 
-// replace takes a dead node out of the cluster and brings in one with nothing,
-// which is told of the others only.
+// replace takes a dead node out of the cluster and brings in one without data, which knows
+// only the addresses of the others.
 func replace(w *world) {
 	old := w.one()
 	w.unlook(old)
@@ -298,8 +298,8 @@ func needMount(l *lab) string {
 	return ""
 }
 
-// mountSmall makes dir a disk of its own, of a few megabytes, until the test
-// ends. It says whether it could.
+// mountSmall makes dir a disk of its own, of a few megabytes, until the test ends. It
+// reports whether it could.
 func mountSmall(t *testing.T, dir string) bool {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -334,7 +334,7 @@ func (l *lab) remove(old *node) {
 	})
 }
 
-// join starts a node with nothing, which is told where to find the others.
+// join starts a node without data, with the addresses of the others.
 func (l *lab) join() *node {
 	l.t.Helper()
 	known, host := l.address()

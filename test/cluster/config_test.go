@@ -39,8 +39,8 @@ type view struct {
 const (
 	group = "FAULTS"
 
-	// pollFor is how long a listener waits before it asks anew, also for keys that
-	// were not there yet. A server answers after 9.5 s at the earliest.
+	// pollFor is how long a listener waits before it asks again, also for keys that were not
+	// there yet. A server answers after 9.5 s at the earliest.
 	pollFor = 3 * time.Second
 )
 
@@ -101,7 +101,7 @@ func (p *pages) publish(ctx context.Context, r *rand.Rand, key string, version i
 	}
 }
 
-// refused says whether a node answered that nothing was written.
+// refused reports whether a node answered that nothing was written.
 func refused(a reply) bool {
 	return a.status == http.StatusServiceUnavailable && strings.Contains(a.body, "nothing was written")
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// listenersShown is what a console shows of who listens.
+// listenersShown is what a console shows of the listeners.
 type listenersShown struct {
 	Data struct {
 		TotalCount int
@@ -29,7 +29,7 @@ type listenersShown struct {
 	}
 }
 
-// String says it in a line: who listens where, and who is silent.
+// String returns one line with the listeners of each node, and the silent nodes.
 func (l listenersShown) String() string {
 	var all []string
 	for _, x := range l.Data.PageItems {
@@ -67,8 +67,8 @@ func fetch(t *testing.T, address string, out any) {
 	}
 }
 
-// listen waits on a node for a config that is not there, anew whenever it is
-// answered, until the test ends.
+// listen waits on a node for a config that is not there, again whenever it is answered,
+// until the test ends.
 func listen(ctx context.Context, s *server.Server, dataID string) {
 	form := url.Values{"Listening-Configs": {dataID + "\x02G\x02\x01"}}
 	for ctx.Err() == nil {

@@ -30,7 +30,7 @@ type ledger struct {
 	live  map[string]bool      // registered, beating: every node has to list it
 	maybe map[string]time.Time // may be listed until then
 	gone  map[string]time.Time // when the deregistration was answered: never to be listed again
-	calm  time.Time            // when the last fault was mended
+	calm  time.Time            // when the last fault was repaired
 	count map[string]int
 }
 

@@ -18,9 +18,9 @@ import (
 // node is answered. SDKs give a server three seconds.
 const failover = 1800 * time.Millisecond
 
-// TestFailover kills the leader again and again, and measures how long the
-// others take until a config is published: a client that is told "nothing was
-// written" or "not known" asks again at once. PHAROS_KILLS=n does it n times.
+// TestFailover kills the leader again and again, and measures how long the others take
+// until a config is published: a client that receives "nothing was written" or "not known"
+// asks again at once. PHAROS_KILLS=n does it n times.
 func TestFailover(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: starts three servers")
@@ -29,7 +29,7 @@ func TestFailover(t *testing.T) {
 	if err != nil {
 		kills = 3
 	}
-	var nodes []*node // with nothing between them: who is gone refuses connections
+	var nodes []*node // without a proxy: a dead node refuses connections
 	for _, s := range server.StartCluster(t, 3, server.ClusterOptions{}).Nodes {
 		nodes = append(nodes, &node{Server: s, client: &http.Client{}})
 	}

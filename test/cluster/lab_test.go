@@ -104,8 +104,8 @@ func newLab(t *testing.T, n int, seed uint64, o server.ClusterOptions) *lab {
 	return l
 }
 
-// introduced says which node does not see n members that are up yet: before, two
-// of them can believe to own one service, and one is not told what another wrote.
+// introduced returns which node does not see n members that are up yet: before, two of them
+// can believe to own one service, and one does not receive what another wrote.
 func (l *lab) introduced(n int) string {
 	for _, x := range l.all() {
 		r := x.call(context.Background(), http.MethodGet, "/v1/core/cluster/nodes", nil)
@@ -227,7 +227,7 @@ func (l *lab) leader() *node {
 	return found
 }
 
-// end mends all that stands between the nodes and stops them.
+// end repairs all that stands between the nodes and stops them.
 func (l *lab) end() {
 	l.mesh.heal()
 	var wg sync.WaitGroup
@@ -267,8 +267,8 @@ func (l *lab) say(format string, args ...any) {
 	}
 }
 
-// reply is what a node answered; status 0 is no answer, and sent says whether
-// the node may have got the request then.
+// reply is what a node answered; status 0 is no answer, and sent reports whether the node
+// may have got the request then.
 type reply struct {
 	status int
 	body   string

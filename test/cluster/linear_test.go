@@ -27,7 +27,7 @@ type history struct {
 	w *world
 
 	mu    sync.Mutex // guards the following fields
-	turn  int        // keys are taken anew after each check, so that a history stays short
+	turn  int        // keys are taken again after each check, so that a history stays short
 	ops   []porcupine.Operation
 	total map[string]int
 }

@@ -35,14 +35,13 @@ type mesh struct {
 
 // weather is what a link does to the bytes that go over it.
 type weather struct {
-	hold  bool          // nothing arrives until the link is mended, as when packets are lost
+	hold  bool          // nothing arrives until the link is repaired, as when packets are lost
 	reset bool          // connections break and new ones are refused
 	delay time.Duration // each way, up to half as much more
 	loss  float64       // share of chunks that arrive late, as after being sent again
 }
 
-// link is the way of bytes from one node to another, whoever opened the
-// connection.
+// link is the way of bytes from one node to another, whichever opened the connection.
 type link struct {
 	mu      sync.Mutex // guards the following fields
 	now     weather
@@ -123,7 +122,7 @@ func (m *mesh) set(from, to int, w weather) {
 	}
 }
 
-// heal mends every link.
+// heal repairs every link.
 func (m *mesh) heal() {
 	m.mu.Lock()
 	var all [][2]int
@@ -297,7 +296,7 @@ func inodeOf(local, remote int) (string, error) {
 	return "", errNoSocket
 }
 
-// holds says whether a process has the socket open.
+// holds reports whether a process has the socket open.
 func holds(pid int, inode string) bool {
 	dir := filepath.Join("/proc", strconv.Itoa(pid), "fd")
 	d, err := os.Open(dir)

@@ -90,8 +90,8 @@ func TestMySQL(t *testing.T) {
 	})
 }
 
-// hears publishes on one node and waits for it on another, where somebody
-// listens: he is to be woken in time.
+// hears publishes on one node and waits for it on another, where a client listens: it must
+// be notified in time.
 func (l *lab) hears(ctx context.Context, to, from *node, content string, limit time.Duration) {
 	l.t.Helper()
 	took, r := l.wakes(ctx, to, from, content)

@@ -15,11 +15,10 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// TestStandingStill stops a node's process while clients register by it and by
-// the others, who send on to it what is its own. The clients give up, take back
-// elsewhere what they may have registered, and are answered. When the process
-// goes on it finds what it was about to send and what came for it meanwhile: none
-// of that may bring anything back.
+// TestStandingStill stops a node's process while clients register by it and by the others,
+// which forward to it what it owns. The clients give up, take back elsewhere what they may
+// have registered, and are answered. When the process goes on it finds what it was about to
+// send and what came for it meanwhile: none of that may bring anything back.
 func TestStandingStill(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: starts three servers and lets time pass")
@@ -104,9 +103,9 @@ func (s *standing) client(ctx context.Context, number int, r *rand.Rand) {
 	}
 }
 
-// none complains of what a node lists though its deregistration was asked for
-// after that time. What the node that stands still answered before it had told the
-// others they hear when it goes on.
+// none complains of what a node lists though its deregistration was asked for after that
+// time. Writes that the stopped node has answered and not replicated reach the others when
+// it resumes.
 func (s *standing) none(n *node, after time.Time) {
 	s.l.t.Helper()
 	got, err := n.listed(context.Background(), stoodService)

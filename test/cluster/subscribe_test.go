@@ -112,7 +112,7 @@ func (s *subscriber) take(list []byte, how string) {
 	s.mu.Unlock()
 }
 
-// told says which subscriber does not hold exactly the live instances.
+// told returns which subscriber does not hold exactly the live instances.
 func (w *world) told() string {
 	for _, s := range w.subscribers {
 		s.mu.Lock()

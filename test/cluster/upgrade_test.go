@@ -48,8 +48,8 @@ func TestUpgrade(t *testing.T) {
 	}
 }
 
-// retire stops a node of an earlier build. How long that takes is no fault of
-// this one; who waits on it for longer is killed, as an operator would do.
+// retire stops a node of an earlier build. How long that takes is no fault of this one; if
+// it takes too long it is killed, as an operator would do.
 func (l *lab) retire(n *node) {
 	l.t.Helper()
 	l.say("stop node %d", n.number)
@@ -64,7 +64,7 @@ func (l *lab) retire(n *node) {
 	n.client.CloseIdleConnections()
 }
 
-// runs says whether a node's process is of that file.
+// runs reports whether a node's process is of that file.
 func (n *node) runs(t *testing.T, file string) bool {
 	t.Helper()
 	path, err := os.Readlink(fmt.Sprintf("/proc/%d/exe", n.PID()))

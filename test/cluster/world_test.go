@@ -59,7 +59,7 @@ func newWorld(l *lab, seed uint64, o load) *world {
 		p := &provider{w: w, name: i, stable: i < o.services*o.stable, rand: rand.New(rand.NewPCG(seed, uint64(1000+i)))}
 		w.wg.Go(func() { p.run(ctx) })
 	}
-	// Nobody looks before the first instances are there.
+	// The checks begin after the first instances exist.
 	l.until(30*time.Second, "the first instances are registered", func() string {
 		w.book.mu.Lock()
 		defer w.book.mu.Unlock()
@@ -176,7 +176,7 @@ func (w *world) agreed() string {
 	return ""
 }
 
-// forget waits until who fell silent is listed nowhere any more.
+// forget waits until silent instances are listed nowhere any more.
 func (w *world) forget() {
 	w.l.t.Helper()
 	if !w.gate.shut(time.Duration(patience() * float64(settled))) {
@@ -235,7 +235,7 @@ func (g *gate) enter(ctx context.Context) bool {
 	}
 }
 
-// enterBeating is enter for those who have something to do meanwhile.
+// enterBeating is enter for callers that have something to do meanwhile.
 func (g *gate) enterBeating(ctx context.Context, beat func() bool) bool {
 	for {
 		g.mu.Lock()
@@ -258,7 +258,7 @@ func (g *gate) leave() {
 	g.mu.Unlock()
 }
 
-// shut closes the gate and waits until nobody is inside.
+// shut closes the gate and waits until no caller is inside.
 func (g *gate) shut(limit time.Duration) bool {
 	late := time.NewTimer(limit)
 	defer late.Stop()

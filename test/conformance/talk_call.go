@@ -47,7 +47,7 @@ type caller struct {
 	muted   map[string]bool
 	replies map[string]Line
 	events  []heard
-	news    chan struct{} // holds one value when there are events that nobody has looked at
+	news    chan struct{} // holds one value while there are unread events
 }
 
 // talkStream is one bidirectional stream of a transport.
@@ -103,8 +103,8 @@ func (c *caller) close() {
 	c.readers.Wait()
 }
 
-// transportEnded is told when the server has closed the connection. The ends
-// of its streams come first.
+// transportEnded is called when the server has closed the connection. The ends of its
+// streams come first.
 func (c *caller) transportEnded() {
 	go func() {
 		c.readers.Wait()
@@ -125,7 +125,7 @@ func (c *caller) hear(l Line) {
 	}
 }
 
-// count is how many events nobody has taken yet.
+// count counts the unread events.
 func (c *caller) count() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -170,7 +170,7 @@ func (c *caller) stream(ctx context.Context, further bool) (*talkStream, error) 
 func (s *talkStream) send(m *Payload) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err := s.SendMsg(m); err != nil && !errors.Is(err, io.EOF) { // the end is told by the reader
+	if err := s.SendMsg(m); err != nil && !errors.Is(err, io.EOF) { // the reader reports the end
 		return fmt.Errorf("send: %w", err)
 	}
 	return nil
@@ -198,7 +198,7 @@ func (c *caller) read(s *talkStream) {
 	}
 }
 
-// replyTo is how an SDK answers a push; nobody answers a SetupAckRequest.
+// replyTo is how an SDK answers a push; none answers a SetupAckRequest.
 func (c *caller) replyTo(m *Payload) (kind string, body []byte, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -58,7 +58,7 @@ func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error)
 	return out, nil
 }
 
-// compared says whether anything must come of the turn.
+// compared reports whether anything must come of the turn.
 func (t *Turn) compared() bool { return t.Do.Answer != nil || len(t.Heard) > 0 || t.Waits > 0 }
 
 // talker plays one conversation.

@@ -27,7 +27,7 @@ import (
 func TestReplayOfATalkFindsEveryChange(t *testing.T) {
 	const title = "c04 beta by the client's address"
 	for name, c := range map[string]struct {
-		change func(*conformance.Turn) bool // says whether it has changed anything
+		change func(*conformance.Turn) bool // reports whether it has changed anything
 		found  string
 	}{
 		"push missing": {func(u *conformance.Turn) bool {
@@ -316,7 +316,7 @@ func (p *parrot) converse(s grpc.ServerStream) error {
 	}
 }
 
-// expected says whether what came is the answer to a push.
+// expected reports whether what came is the answer to a push.
 func (p *parrot) expected(conn string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -36,7 +36,7 @@ type PayloadCodec struct{}
 
 var _ encoding.Codec = PayloadCodec{}
 
-// Name is that of the codec which everybody uses.
+// Name returns the name of the standard codec.
 func (PayloadCodec) Name() string { return "proto" }
 
 var errNoPayload = errors.New("not a payload of a conversation")

@@ -35,8 +35,8 @@ func decode(text []byte) (any, error) {
 	return v, nil
 }
 
-// isComposite says whether the text is a JSON object or array; anything else
-// is compared as text.
+// isComposite reports whether the text is a JSON object or array; anything else is compared
+// as text.
 func isComposite(text []byte) bool {
 	v, err := decode(text)
 	if err != nil {

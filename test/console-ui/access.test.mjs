@@ -128,7 +128,7 @@ test('who is logged in is listed, and a session that is ended is over: one, and 
   const rows = list.getByRole('row', { name: /sam/ });
   await rows.nth(1).waitFor();
   assert.equal(await list.getByText('this one', { exact: true }).count(), 1);
-  assert.equal(await rows.count(), 2); // of nobody else
+  assert.equal(await rows.count(), 2); // of no other user
   await rows.first().getByText(/Chrome \d+ · Linux/).waitFor();
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);

@@ -52,7 +52,7 @@ test('programs that listen on several nodes: while one is away its clients are m
     await lost.goto(`${nodes[2].local}#/ns/public/configs`);
     await lost.getByRole('link', { name: 'spread.yaml' }).waitFor();
     await kill(2);
-    // Who was looking at that node is told, and where the others are.
+    // A user of that node sees a notice with the addresses of the others.
     await lost.getByText(`${name(nodes[2])} has not answered since`).waitFor();
     assert.equal(await lost.getByRole('link', { name: name(nodes[0]) }).getAttribute('href'), `${nodes[0].local}#/ns/public/configs`);
     await lost.context().close();

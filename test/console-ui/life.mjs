@@ -31,11 +31,11 @@ export function listen(base, token, { dataId, group = 'DEFAULT_GROUP', content, 
   void again();
 }
 
-/** Subscribes like a 1.x client does; the port is one that nobody has to listen on. */
+/** Subscribes like a 1.x client does; nothing has to listen on the port. */
 export const subscribe = (base, token, { serviceName, app, agent, port }) =>
   fetch(`${base}v1/ns/instance/list?${new URLSearchParams({ serviceName, app, udpPort: port, clientIP: '127.0.0.1' })}`, { headers: { 'User-Agent': agent, accessToken: token } });
 
-/** A 1.x client that is told of services: it hears what is pushed, says so, and asks again as clients do. */
+/** A 1.x subscriber: it acknowledges pushes and polls as clients do. */
 export async function follow(base, token, services, { app, ip = '127.0.0.1', namespaceId = 'public' }) {
   const socket = createSocket('udp4');
   socket.on('message', (pushed, from) => {

@@ -98,7 +98,7 @@ test('the first lines of a config are shown below its row, by mouse and by keys,
   let asked = 0;
   page.on('request', (request) => { if (/\/ext\/config\?/.test(request.url())) asked++; });
   await visit(page, at('/ns/bulk/configs?size=20'));
-  assert.equal(asked, 0); // nothing is fetched that nobody looks at
+  assert.equal(asked, 0); // only what is shown is fetched
   const opener = page.getByRole('button', { name: 'First lines of item-02.yaml' });
   await opener.click();
   const shown = page.getByLabel('Content of item-02.yaml');

@@ -28,7 +28,7 @@ const post = async (node, path, form) => {
   assert.equal(answer.status, 200, await answer.text());
 };
 
-/** Changes the embedded database of a node, as nobody should. */
+/** Changes the embedded database of a node directly, bypassing the server. */
 function change(node, statement, values) {
   const program = 'import json, sqlite3, sys; db = sqlite3.connect(sys.argv[1], timeout=30); db.execute(sys.argv[2], json.loads(sys.argv[3])); db.commit()';
   const { status, stderr } = spawnSync('python3', ['-c', program, path.join(node.directory, 'pharos.db'), statement, JSON.stringify(values)], { encoding: 'utf8' });

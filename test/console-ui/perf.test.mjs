@@ -111,7 +111,7 @@ test('half an hour of live updates leaves nothing behind', { skip }, async () =>
       for (let k = 0; k < 3; k++) say('tick', { t: (t += 5000), values: { 'http.rate': 100 * Math.random(), 'http.millis': Math.random(), clients: i, instances: 9, cpu: 0.1, memory: 1e8, goroutines: 100 } });
       const again = new Promise((go) => { answered = go; });
       say('invalidate', { seq: ++seq, topics: ['services/public', 'configs/public', 'nodes'] });
-      await Promise.race([again, new Promise((go) => setTimeout(go, 10_000))]); // it is lost where the stream was just begun anew
+      await Promise.race([again, new Promise((go) => setTimeout(go, 10_000))]); // it is lost if the stream has just reconnected
     }
     await settled(page);
   };

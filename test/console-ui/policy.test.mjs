@@ -54,7 +54,7 @@ test('a policy is set with the keyboard alone, marks the namespace on every page
   await header.getByRole('button', { name: /^Namespace Live/ }).waitFor();
   assert.equal(await page.locator('[data-band], [data-environment]').count(), 0);
   await rule('prod', {});
-  await page.goto(at('/ns/prod/services')); // the page is told of it
+  await page.goto(at('/ns/prod/services')); // the page is notified
   await page.locator('[data-band]').waitFor({ state: 'detached' });
   await done(page);
 });

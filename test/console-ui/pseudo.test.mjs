@@ -1,4 +1,4 @@
-// A language that nobody speaks, longer than any that somebody does: what is still
+// A pseudo-language, longer than any real one: what is still
 // English on a page was written past the catalogue, and what is cut off has no room.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

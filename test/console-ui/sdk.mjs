@@ -51,7 +51,7 @@ function follow(child) {
   process.once('exit', () => child.kill('SIGKILL')); // also where it was stopped
   child.setMaxListeners(0); // one for each that waits
   return {
-    /** Resolves once the program has been told something that fits. */
+    /** Resolves once the program has received a matching notification. */
     until: (fits) =>
       new Promise((done, fail) => {
         const give = (why) => fail(new Error(`the program ${why} and was told ${JSON.stringify(told)}`));

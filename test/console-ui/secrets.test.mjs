@@ -44,7 +44,7 @@ const ext = (method, path, token, fields) =>
 
 const named = (dataId) => ({ namespaceId: 'public', groupName: 'DEFAULT_GROUP', dataId });
 
-/** A client at an address that waits for a config; resolves with what it is told. */
+/** A client at an address that waits for a config; resolves with the notification. */
 function poll(dataId, content, ip, signal) {
   const md5 = createHash('md5').update(content).digest('hex');
   return fetch(`${on.server.local}v1/cs/configs/listener`, {

@@ -239,7 +239,7 @@ test('the server comes back: the page goes on without a reload', { skip }, async
 
 test('a server of another build says so, and the page goes on until it is loaded anew', { skip }, async () => {
   const page = await openPage(browser, { allow });
-  // As if the page were older: it is told of another build than the stream.
+  // As if the page were older: it gets another build than the stream.
   const about = /ext\/capabilities$/;
   await page.route(about, async (route) => {
     const answer = await route.fetch();

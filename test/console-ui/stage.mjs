@@ -5,7 +5,7 @@ import { seed } from './seed.mjs';
 import { startServer } from './server.mjs';
 import './watch.mjs';
 
-/** The password of whoever a test makes. */
+/** The password of every user that a test creates. */
 export const password = 'A-long-pass-42';
 
 /**

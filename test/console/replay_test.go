@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// front is a front-end with somebody logged in.
+// front is a front-end with a user logged in.
 type front struct {
 	t        *testing.T
 	s        *server.Server
@@ -210,8 +210,7 @@ func archive(t *testing.T) (body, kind string) {
 	return form.String(), m.FormDataContentType()
 }
 
-// unsupported says whether a request is for what this server does not have, and
-// says so.
+// unsupported reports whether a request is for what this server does not have, and says so.
 func unsupported(path string) bool {
 	return strings.Contains(path, "v3/console/ai/") || path == "v3/console/core/cluster/server/leave"
 }
@@ -271,7 +270,7 @@ func refused(r *Request) bool {
 		return true
 	case r.Method == http.MethodDelete && r.Query["namespaceId"] == "dev": // there are configs; Nacos would leave them behind unseen
 		return true
-	case strings.Contains(r.Path, "auth/permission") && strings.Contains(r.Body, "ROLE_ADMIN"): // who may everything
+	case strings.Contains(r.Path, "auth/permission") && strings.Contains(r.Body, "ROLE_ADMIN"): // has all permissions
 		return true
 	}
 	return false

@@ -39,7 +39,7 @@ func Meet(tb testing.TB, members ...*cluster.Membership) {
 			}
 		}
 		if inside() {
-			synctest.Wait() // for calls that are under way, and for those who are told of a view
+			synctest.Wait() // for running calls, and for the subscribers of views
 		}
 		again = false
 		for _, m := range members {
@@ -51,8 +51,8 @@ func Meet(tb testing.TB, members ...*cluster.Membership) {
 // inside reports whether this is a synctest bubble: its clock begins in 2000.
 func inside() bool { return time.Now().Year() < 2020 }
 
-// Pass lets time go by, and all happen that happens until then and at that very
-// moment: who only sleeps may look before the others.
+// Pass passes time, and waits for all that happens up to and at that moment: after a plain
+// sleep the caller may run before other goroutines.
 func Pass(d time.Duration) {
 	time.Sleep(d) //nolint:forbidigo // fake time
 	synctest.Wait()

@@ -229,7 +229,7 @@ func TestChecks(t *testing.T) {
 	}
 	c.await(patients, false)
 	if c.healthy(&none) {
-		t.Error("an instance that nobody checks has become healthy")
+		t.Error("an instance without checks has become healthy")
 	}
 	c.call(http.MethodPut, "/v1/ns/health/instance", url.Values{
 		"serviceName": {none.service()}, "ip": {"127.0.0.1"}, "port": {"9"}, "healthy": {"true"},

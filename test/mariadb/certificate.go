@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Certificate is what the server shows to who wants TLS.
+// Certificate is what the server shows to TLS clients.
 func (s *Server) Certificate() *x509.Certificate {
 	s.t.Helper()
 	text, err := os.ReadFile(s.certificate())
@@ -27,8 +27,7 @@ func (s *Server) Certificate() *x509.Certificate {
 	return c
 }
 
-// certificate is the file with the server's key and certificate, which nobody
-// has signed but itself.
+// certificate is the file with the server's key and self-signed certificate.
 func (s *Server) certificate() string { return filepath.Join(s.dir, "server.pem") }
 
 // certify makes them. The key is RSA's: a MySQL 5.7 has no other.

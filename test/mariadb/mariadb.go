@@ -6,10 +6,9 @@
 //	server.Options{Settings: db.Settings(name)}
 //	db.Kill(); db.Restart()             // the database that goes away and comes back
 //
-// It is as awkward as real ones are, all at once: it rolls back who reads what
-// others then change (as MariaDB 11.8 does), takes no packet over 4 MB and only
-// the TLS of a MySQL 5.7, and talks latin1 to who does not ask for better. Plain
-// takes that back.
+// It is as awkward as real ones are, all at once: it rolls back a transaction whose reads
+// others change (as MariaDB 11.8 does), takes no packet over 4 MB and only the TLS of a
+// MySQL 5.7, and defaults to latin1. Plain switches that off.
 //
 // PHAROS_TEST_MYSQL=user:password@tcp(host:port) uses a server that runs
 // already; tests that must kill it are then skipped.

@@ -114,9 +114,8 @@ func TestOperator(t *testing.T) {
 	table(t, func(text string) bool { return strings.Count(text, "Leader") == 1 }, "--join", first.Addr())
 }
 
-// table asks how all nodes are until the answer is as it should be: the others hear
-// a moment later what one was told, and on a busy machine a leader may just have
-// lost its place.
+// table asks how all nodes are until the answer is as it should be: the others receive a
+// change a moment later, and on a busy machine a leader may just have lost its place.
 func table(t *testing.T, holds func(string) bool, where ...string) {
 	t.Helper()
 	for late := time.Now().Add(time.Minute); ; {

@@ -131,7 +131,7 @@ func (s *subscriber) next(within time.Duration) push {
 	case p := <-s.got:
 		return p
 	case <-time.After(within):
-		s.tb.Fatalf("not told within %v", within)
+		s.tb.Fatalf("not notified within %v", within)
 		return push{}
 	}
 }
@@ -141,7 +141,7 @@ func (s *subscriber) quiet(d time.Duration) {
 	s.tb.Helper()
 	select {
 	case p := <-s.got:
-		s.tb.Errorf("told without a change: %s", p.data)
+		s.tb.Errorf("notified without a change: %s", p.data)
 	case <-time.After(d):
 	}
 }

@@ -25,7 +25,7 @@ const (
 	rounds = 6
 	// hiccup is what is forgiven a single one.
 	hiccup = 10 * time.Second
-	// window is how long changes are collected after one was told.
+	// window is how long changes are collected after a push.
 	window = 50 * time.Millisecond
 )
 
@@ -36,7 +36,7 @@ func TestToldOfEachWrite(t *testing.T) {
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), java)
 	s := listen(t, false)
 
-	// A new subscription is told once by itself, after half a second.
+	// A new subscription is notified once without a change, after half a second.
 	began := time.Now()
 	s.subscribe(srv, svc, "", java)
 	last := s.next(hiccup)
@@ -48,7 +48,7 @@ func TestToldOfEachWrite(t *testing.T) {
 
 	for round := 1; ; round++ {
 		took := s.toldOfWrites(srv, svc, &last)
-		t.Logf("told after %v", took)
+		t.Logf("notified after %v", took)
 		slices.Sort(took)
 		figures := call(t, srv, http.MethodGet, "/actuator/prometheus", nil, java)
 		if want := fmt.Sprintf("nacos_monitor{module=\"naming\",name=\"emptyPush\"} %d\n", round); !strings.Contains(figures, want) {
@@ -58,13 +58,13 @@ func TestToldOfEachWrite(t *testing.T) {
 			return
 		}
 		if round == rounds {
-			t.Fatalf("told %v after the writes, want %v", took, told)
+			t.Fatalf("notified %v after the writes, want %v", took, told)
 		}
 	}
 }
 
-// toldOfWrites changes a service with one instance and returns how soon s was
-// told of each change. last is the last push.
+// toldOfWrites changes a service with one instance and returns how soon s was notified of
+// each change. last is the last push.
 func (s *subscriber) toldOfWrites(srv *server.Server, svc string, last *push) []time.Duration {
 	s.tb.Helper()
 	var took []time.Duration
@@ -85,10 +85,10 @@ func (s *subscriber) toldOfWrites(srv *server.Server, svc string, last *push) []
 		p := s.next(hiccup)
 		took = append(took, p.at.Sub(began))
 		if got := strings.Join(p.service.addresses(), " "); got != step.want {
-			s.tb.Errorf("%s: told of %q, want %q", step.what, got, step.want)
+			s.tb.Errorf("%s: notified of %q, want %q", step.what, got, step.want)
 		}
 		if p.service.Name != svc || p.service.Clusters != "" || p.service.GroupName != "" || p.service.CacheMillis != 10_000 {
-			s.tb.Errorf("%s: told %s", step.what, p.data)
+			s.tb.Errorf("%s: notified %s", step.what, p.data)
 		}
 		if p.lastRefTime <= last.lastRefTime || p.service.LastRefTime <= last.service.LastRefTime {
 			s.tb.Errorf("%s: lastRefTime %d and %d are not newer than %d and %d", step.what,
@@ -100,8 +100,8 @@ func (s *subscriber) toldOfWrites(srv *server.Server, svc string, last *push) []
 	return took
 }
 
-// TestBurst: many writes at once are told in few datagrams, the last of them
-// soon after the last write.
+// TestBurst: many writes at once are pushed in few datagrams, the last of them soon after
+// the last write.
 func TestBurst(t *testing.T) {
 	srv := server.Start(t, server.Options{})
 	const svc, n = "DEFAULT_GROUP@@burst", 100
@@ -118,7 +118,7 @@ func TestBurst(t *testing.T) {
 		if len(p.service.Hosts) < n {
 			continue
 		}
-		t.Logf("told of all %v after the last write, in %d datagrams", p.at.Sub(last), count)
+		t.Logf("notified of all %v after the last write, in %d datagrams", p.at.Sub(last), count)
 		if !p.zipped {
 			t.Error("a hundred instances came uncompressed")
 		}
@@ -143,17 +143,17 @@ func TestWhoIsTold(t *testing.T) {
 	}
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.2", "clusterName", "c2"), java)
 	if p := both.next(hiccup); p.service.Clusters != "c1,c2" || len(p.service.Hosts) != 1 {
-		t.Errorf("told %s", p.data)
+		t.Errorf("received %s", p.data)
 	}
 	if p := one.next(hiccup); p.service.Clusters != "c1" || len(p.service.Hosts) != 0 {
-		t.Errorf("told %s", p.data)
+		t.Errorf("received %s", p.data)
 	}
 	other.quiet(300 * time.Millisecond)
 	php.quiet(0)
 }
 
-// TestSwitchedOff: what changes while pushes are off is told when they are on
-// again, and the operator's figures say so.
+// TestSwitchedOff: what changes while pushes are off is pushed when they are on again, and
+// the operator's figures say so.
 func TestSwitchedOff(t *testing.T) {
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@off"
@@ -170,7 +170,7 @@ func TestSwitchedOff(t *testing.T) {
 	late.subscribe(srv, svc, "", java) // is not taken up
 	turn("true")
 	if p := s.next(hiccup); len(p.service.Hosts) != 1 {
-		t.Errorf("told %s", p.data)
+		t.Errorf("received %s", p.data)
 	}
 	late.quiet(time.Second)
 	var state struct {
@@ -205,7 +205,7 @@ func TestLabels(t *testing.T) {
 	s.next(hiccup)
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.2"), java)
 	if p := s.next(hiccup); strings.Join(p.service.addresses(), " ") != "10.0.0.1:8080" {
-		t.Errorf("zone a was told %s", p.data)
+		t.Errorf("zone a received %s", p.data)
 	}
 	write("10.0.0.1 = zone=a\n10.0.0.2 = zone=b\n10.0.0.3 = zone=b\n127.0.0.1 = zone=b\n")
 	list := func(ip string) string {
@@ -224,7 +224,7 @@ func TestLabels(t *testing.T) {
 	}
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.3"), java)
 	if p := s.next(hiccup); strings.Join(p.service.addresses(), " ") != "10.0.0.2:8080 10.0.0.3:8080" {
-		t.Errorf("zone b was told %s", p.data)
+		t.Errorf("zone b received %s", p.data)
 	}
 	if all := list("10.9.9.9"); all != "10.0.0.1:8080 10.0.0.2:8080 10.0.0.3:8080" {
 		t.Errorf("an address without labels sees %s", all)

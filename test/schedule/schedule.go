@@ -9,11 +9,11 @@ import (
 	"testing"
 )
 
-// Each runs a schedule for one seed after the other, each as a subtest that is
-// named after it, until one fails. There are few of them, the same in every run:
-// what is searched at random is found by who has asked for it, and not by whoever
-// lands a change of something else. With the environment variable PHAROS_SCHEDULES
-// there are as many as it says, from a random seed on, or from that of PHAROS_SEED.
+// Each runs a schedule for one seed after the other, each as a subtest that is named after
+// it, until one fails. There are few of them, the same in every run: a random search runs
+// only on request, so that it does not fail an unrelated change. With the environment
+// variable PHAROS_SCHEDULES there are as many as it says, from a random seed on, or from
+// that of PHAROS_SEED.
 func Each(t *testing.T, few int, run func(t *testing.T, seed uint64)) {
 	t.Helper()
 	few, seed := max(few/share, 1), uint64(1)

@@ -146,7 +146,7 @@ func TestOwnCertificate(t *testing.T) {
 		t.Fatalf("%d, serial %d, %v", status, serial, err)
 	}
 	if header.Get("Strict-Transport-Security") == "" {
-		t.Error("browsers are not told to come by TLS alone")
+		t.Error("browsers are not required to use TLS")
 	}
 	if _, _, _, err := get(t, port, liveness, &tls.Config{RootCAs: pool(ca.pem), MaxVersion: tls.VersionTLS11}); err == nil {
 		t.Error("TLS 1.1 is spoken")
@@ -177,8 +177,8 @@ func TestOwnCertificate(t *testing.T) {
 	}
 }
 
-// Without a certificate one is made: the clients can be told to trust its file,
-// and its key is its owner's alone.
+// Without a certificate one is made: the clients can be configured to trust its file, and
+// its key is its owner's alone.
 func TestGeneratedCertificate(t *testing.T) {
 	t.Parallel()
 	port := server.FreePort(t)

@@ -24,7 +24,7 @@ func diesWithParent() *syscall.SysProcAttr {
 // nobody is the user without rights.
 const nobody = 65534
 
-// nobodysDir makes a folder in dir that nobody may write.
+// nobodysDir makes a folder in dir that the user nobody may write.
 func nobodysDir(tb testing.TB, dir string) string {
 	tb.Helper()
 	own, err := os.MkdirTemp(dir, "node") //nolint:usetesting // others come to it

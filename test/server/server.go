@@ -48,7 +48,7 @@ type Options struct {
 	Settings map[string]string // keys as in application.properties, passed with --set
 	Args     []string          // further arguments, after the settings
 	Env      []string          // further environment, "KEY=value"
-	Context  string            // context path the server is told elsewhere to use; "" is /nacos
+	Context  string            // the context path that the settings give the server; "" is /nacos
 	Root     string            // a folder that the process has for its root, where it runs "pharos" as nobody; Dir must be below its "data"
 }
 
@@ -137,7 +137,7 @@ func (s *Server) CPU() time.Duration {
 // Log is what the process has written so far, of all its starts.
 func (s *Server) Log() string { return s.log.String() }
 
-// Running says whether the process has not ended yet.
+// Running reports whether the process has not ended yet.
 func (s *Server) Running() bool {
 	select {
 	case <-s.done:
@@ -290,10 +290,9 @@ func (s *Server) cleanup() {
 	}
 }
 
-// Environ is the test's own without what would be taken for settings: the
-// variables by which the tests themselves are told something. Servers check, and
-// push to, what is on this machine alone: what tests register are addresses of
-// somebody else's. It is said in a variable, which earlier versions pass over.
+// Environ returns the test's environment without the variables that configure tests, which
+// servers would take for settings. It limits health checks and pushes to this machine, as
+// tests register foreign addresses. The limit is a variable, which earlier versions ignore.
 func Environ() []string {
 	own := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PHAROS_") })
 	return append(own, "PHAROS_OUTBOUND_ALLOW="+strings.Join(thisMachine(), ","))

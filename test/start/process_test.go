@@ -98,7 +98,7 @@ func answers(t *testing.T, url string) string {
 	return strconv.Itoa(r.StatusCode) + " " + string(b)
 }
 
-// awaitRefusal returns when nobody listens on the port any more.
+// awaitRefusal returns when nothing listens on the port any more.
 func awaitRefusal(t *testing.T, port int) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

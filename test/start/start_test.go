@@ -231,7 +231,7 @@ func TestFirstPodOfAStatefulSet(t *testing.T) {
 	port := server.FreePort(t)
 	s := server.New(t, server.Options{Port: port, Settings: map[string]string{
 		"pharos.mode": "cluster", "pharos.cluster.secret": "only this test knows it", "nacos.inetutils.ip-address": "127.0.0.1",
-		"nacos.member.list": "127.0.0.1:" + strconv.Itoa(port) + ",nacos-1-.none:8848,nacos-2-.none:8848", // what ends in a dash is nobody's name
+		"nacos.member.list": "127.0.0.1:" + strconv.Itoa(port) + ",nacos-1-.none:8848,nacos-2-.none:8848", // a host name cannot end in a dash
 	}})
 	s.Launch()
 	s.WaitReady(time.Minute)

@@ -29,7 +29,7 @@ const startLimit = time.Minute
 type client struct {
 	s     *server.Server
 	http  *http.Client
-	token string // "" is nobody
+	token string // "" is anonymous
 }
 
 func clientOf(s *server.Server) client {
@@ -133,7 +133,7 @@ func TestMySQLAway(t *testing.T) {
 	c.want(t, "read", 200, "three", status, body)
 }
 
-// copied says whether the server's copy of the MySQL has a config.
+// copied reports whether the server's copy of the MySQL has a config.
 func copied(t *testing.T, s *server.Server, dataID string) bool {
 	t.Helper()
 	db, err := sql.Open("sqlite3", "file:"+filepath.Join(s.Dir, "mysql-copy.db")+"?mode=ro")

@@ -27,7 +27,7 @@ const (
 	probeReply   = 4 << 10 // bytes
 )
 
-// errNotServing is the answer of a service that says it is not well.
+// errNotServing is the answer of a service that reports itself unhealthy.
 var errNotServing = errors.New("the service does not serve")
 
 // New returns the health check of type GRPC: grpc.health.v1, without TLS,
