@@ -18,8 +18,8 @@ func SearchFor(text string) Search {
 	return Search{pieces: []string{text}}
 }
 
-// Blank reports whether it matches every name.
-func (s Search) Blank() bool { return len(s.pieces) == 1 && s.pieces[0] == "" }
+// Blank reports whether it matches every name, as the zero value does.
+func (s Search) Blank() bool { return len(s.pieces) == 0 || len(s.pieces) == 1 && s.pieces[0] == "" }
 
 // Match reports whether it matches a name.
 func (s Search) Match(name string) bool {

@@ -219,7 +219,8 @@ func lineWith(content []byte, text string) (n int, line string, ok bool) {
 		if bytes.Contains(bytes.ToLower(l), []byte(text)) {
 			line = strings.ToValidUTF8(strings.TrimSpace(string(l)), "\uFFFD")
 			if r := []rune(line); len(r) > maxSnippet {
-				at := max(0, len([]rune(line[:max(0, strings.Index(strings.ToLower(line), text))]))-maxSnippet/2)
+				lower := strings.ToLower(line) // as many characters, but not always as many bytes
+				at := max(0, len([]rune(lower[:max(0, strings.Index(lower, text))]))-maxSnippet/2)
 				line = string(r[at:min(len(r), at+maxSnippet)])
 			}
 			return n, line, true
