@@ -1,0 +1,149 @@
+package catalog_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/catalog"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+func TestFindConfigs(t *testing.T) {
+	t.Parallel()
+	servicetest.Run(t, 2, func(t *testing.T, c *servicetest.Cluster) {
+		c.Start()
+		n, all := c.Nodes[0], auth.Viewer{}
+		a, b := servicetest.Config("dev", "a"), servicetest.Config("dev", "b")
+		n.Publish(servicetest.Config("prod", "elsewhere"), "port: 80")
+		c.Nodes[1].Listen(b, "10.1.0.1")
+		for _, p := range []config.Publish{
+			{Key: a, Content: "gray", Tag: "blue"},
+			{Key: a, Content: "port: 80\npassword: hunter", Type: new("yaml"), Tags: new("x,y"), AppName: new("shop")},
+			{Key: b, Content: "hunter", Tags: new("y"), Desc: new("Billing")},
+		} {
+			faketime.Pass(time.Second)
+			servicetest.Must(t, n.Config.Publish(t.Context(), p))
+		}
+		c.Nodes[1].Listen(a, "10.1.0.1")
+		find := func(who auth.Viewer, f catalog.ConfigFilter, by string) []config.Found {
+			found, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.FindIn(t.Context(), who, c.Masker.Viewer(who.Allows, false), &f, "dev")
+			servicetest.Must(t, err)
+			slices.SortFunc(found, catalog.CompareConfigs(by, listeners.Counts{}))
+			return found
+		}
+		for name, x := range map[string]struct {
+			who      auth.Viewer
+			filter   catalog.ConfigFilter
+			by, want string
+		}{
+			"all":         {want: "a, b"},
+			"by size":     {by: "size", want: "b, a"},
+			"by type":     {by: "type", want: "b, a"},
+			"permissions": {who: c.User("r", "dev:G:config/b"), want: "b"},
+			"any field":   {filter: catalog.ConfigFilter{Any: service.SearchFor("bill")}, want: "b"},
+			"application": {filter: catalog.ConfigFilter{App: service.SearchFor("s*p")}, want: "a"},
+			"any type":    {filter: catalog.ConfigFilter{Types: []string{"json", "yaml"}}, want: "a"},
+			"all tags":    {filter: catalog.ConfigFilter{Tags: []string{"x", "y"}}, want: "a"},
+			"changed":     {filter: catalog.ConfigFilter{After: n.Config.Copy(b, "").Modified}, want: "b"},
+			"gray":        {filter: catalog.ConfigFilter{State: catalog.ConfigGray}, want: "a"},
+			"listened":    {filter: catalog.ConfigFilter{State: catalog.ConfigListened}, want: "a, b"},
+			"behind":      {filter: catalog.ConfigFilter{State: catalog.ConfigBehind}, want: "b"},
+			"content":     {filter: catalog.ConfigFilter{Content: []byte("hunter")}, want: "a, b"},
+			"a secret":    {who: c.User("r", "dev:*:*"), filter: catalog.ConfigFilter{Content: []byte("hunter")}, want: "b"},
+		} {
+			servicetest.Equal(t, name, servicetest.Join(find(x.who, x.filter, x.by), func(f config.Found) string { return f.Key.DataID }), x.want)
+		}
+		servicetest.Equal(t, "facets", catalog.Facets(find(all, catalog.ConfigFilter{}, ""))["tags"], []catalog.Facet{{Value: "y", Count: 2}, {Value: "x", Count: 1}})
+	})
+}
+
+func TestCompareNamespaces(t *testing.T) {
+	t.Parallel()
+	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+		n := c.Nodes[0]
+		for tenant, configs := range map[string]map[string]string{
+			"dev":  {"a": "1", "b": "1", "d.yaml": "port: 1\npassword: x\nold: 1"},
+			"prod": {"a": "1", "c": "1", "d.yaml": "port: 2\npassword: y\nnew: 1"},
+		} {
+			for name, content := range configs {
+				n.Publish(servicetest.Config(tenant, name), content)
+			}
+		}
+		what := catalog.Comparing{Left: "dev", Right: "prod", To: 10, States: []string{catalog.Different, catalog.OnlyLeft, catalog.OnlyRight}}
+		servicetest.Must(t, what.Check())
+		for want, who := range map[string]auth.Viewer{
+			"d.yaml +[new] -[old] ~[password port], b left, c right": {},
+			"d.yaml +[new] -[old] ~[port], b left, c right":          c.User("r", "dev:*:*", "dev:*:reveal/*", "prod:*:*"),
+			"a left, b left, d.yaml left":                            c.User("r", "dev:*:*"),
+		} {
+			got, err := catalog.Configs{Config: n.Config, Listeners: n.Listeners}.Compare(t.Context(), who, c.Masker.Viewer(who.Allows, false), &what)
+			servicetest.Must(t, err)
+			servicetest.Equal(t, "pairs", servicetest.Join(got.Pairs, func(p *catalog.Pair) string {
+				if p.KeyChanges == nil {
+					return p.DataID + " " + p.State
+				}
+				return fmt.Sprintf("%s +%v -%v ~%v", p.DataID, p.Added, p.Removed, p.Changed)
+			}), want)
+		}
+		servicetest.Refused(t, "one namespace", (&catalog.Comparing{}).Check(), service.BadParam)
+		servicetest.Refused(t, "unknown state", (&catalog.Comparing{Left: "dev", States: []string{"x"}}).Check(), service.BadParam)
+	})
+}
+
+func TestServicesAndInstances(t *testing.T) {
+	t.Parallel()
+	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+		n := c.Nodes[0]
+		n.Register(servicetest.Service("dev", "cart"), "h1", func(r *naming.Registration) { r.Metadata, r.Weight = `{"zone":"a"}`, 5 })
+		n.Register(servicetest.Service("dev", "cart"), "h10", servicetest.Unhealthy)
+		n.Register(servicetest.Service("dev", "mail"), "h2", servicetest.Unhealthy)
+		n.Register(servicetest.Service("prod", "pay"), "h3", servicetest.Disabled)
+		servicetest.Must(t, n.Naming.CreateService(t.Context(), &naming.Spec{Key: servicetest.Service("dev", "new")}))
+		prod := c.User("r", "prod:*:*")
+		for _, x := range []struct {
+			filter   catalog.InstanceFilter
+			who      auth.Viewer
+			by, want string
+		}{
+			{filter: catalog.InstanceFilter{Namespace: "dev"}, want: "h1, h10, h2"},
+			{filter: catalog.InstanceFilter{All: true}, by: "weight", want: "h10, h2, h3, h1"},
+			{filter: catalog.InstanceFilter{All: true}, who: prod, want: "h3"},
+			{filter: catalog.InstanceFilter{All: true, Health: "unhealthy"}, want: "h10, h2"},
+			{filter: catalog.InstanceFilter{All: true, Enabled: "false"}, want: "h3"},
+			{filter: catalog.InstanceFilter{All: true, Host: "h1"}, want: "h1"},
+			{filter: catalog.InstanceFilter{All: true, IP: service.SearchFor("h1")}, want: "h1, h10"},
+			{filter: catalog.InstanceFilter{All: true, Any: service.SearchFor("mail")}, want: "h2"},
+			{filter: catalog.InstanceFilter{All: true, Metadata: "zone"}, want: "h1"},
+			{filter: catalog.InstanceFilter{All: true, Metadata: "zone=b"}},
+		} {
+			got := catalog.Instances(n.Naming, x.who, &x.filter)
+			slices.SortFunc(got, catalog.CompareInstances(x.by))
+			servicetest.Equal(t, fmt.Sprintf("%+v", x.filter), servicetest.Join(got, func(p naming.Placed) string { return p.Shown.IP }), x.want)
+		}
+		for _, x := range []struct {
+			filter   catalog.ServiceFilter
+			who      auth.Viewer
+			by, want string
+		}{
+			{filter: catalog.ServiceFilter{Namespace: "dev"}, by: "instances", want: "new, mail, cart"},
+			{filter: catalog.ServiceFilter{All: true}, who: prod, want: "pay"},
+			{filter: catalog.ServiceFilter{All: true, Kind: catalog.Persistent}, want: "new"},
+			{filter: catalog.ServiceFilter{All: true, State: "unhealthy"}, want: "cart, mail"},
+			{filter: catalog.ServiceFilter{All: true, State: "down"}, want: "mail"},
+			{filter: catalog.ServiceFilter{All: true, State: "offline"}, want: "pay"},
+			{filter: catalog.ServiceFilter{All: true, State: "empty"}, want: "new"},
+		} {
+			got := catalog.Services(n.Naming, x.who, &x.filter)
+			slices.SortFunc(got, catalog.CompareServices(n.Naming, x.by))
+			servicetest.Equal(t, fmt.Sprintf("%+v", x.filter), servicetest.Join(got, func(v *naming.View) string { return v.Key.Service }), x.want)
+		}
+	})
+}

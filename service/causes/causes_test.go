@@ -1,0 +1,40 @@
+package causes_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/causes"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+func TestCausesComeFromTheOwner(t *testing.T) {
+	t.Parallel()
+	servicetest.Run(t, 2, func(t *testing.T, c *servicetest.Cluster) {
+		owners := map[string]string{"10.1.0.0:80": c.Nodes[0].Address, "10.1.0.1:80": c.Nodes[1].Address}
+		owner := func(address string) string { return owners[address] }
+		s := causes.New(c.Nodes[0].Naming, nil, c.Nodes[0].Peers, owner)
+		causes.New(c.Nodes[1].Naming, nil, c.Nodes[1].Peers, owner)
+		c.Start()
+		k, began := servicetest.Service("dev", "orders"), time.Now()
+		c.Nodes[0].Register(k, "10.1.0.0", servicetest.Unhealthy)
+		c.Nodes[0].Register(k, "10.1.0.1", servicetest.Unhealthy) // a stale replica, which must not count
+		c.Nodes[1].Register(k, "10.1.0.1")
+		of := func(healthy bool) []causes.Cause {
+			return s.Of(t.Context(), []causes.Instance{
+				{Key: k, At: naming.At{IP: "10.1.0.0", Port: 80, Cluster: naming.DefaultCluster}},
+				{Key: k, At: naming.At{IP: "10.1.0.1", Port: 80, Cluster: naming.DefaultCluster}, Healthy: healthy},
+			})
+		}
+		servicetest.Equal(t, "at first", of(true), []causes.Cause{{Text: "its client says that it is unhealthy"}, {}})
+
+		faketime.Pass(22 * time.Second)
+		silent := causes.Cause{Text: "no beat for 22 s", Since: began.Add(15 * time.Second).UnixMilli()}
+		servicetest.Equal(t, "without heartbeats", of(false), []causes.Cause{silent, silent})
+
+		c.Nodes[1].Stop()
+		servicetest.Equal(t, "without the owner", of(false), []causes.Cause{silent, {Text: "not known: the node that answers for it does not answer"}})
+	})
+}

@@ -1,0 +1,107 @@
+package live_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+// startMonitors starts the cluster and returns the monitor of its first node.
+func startMonitors(c *servicetest.Cluster) (first *live.Monitor) {
+	for _, n := range slices.Backward(c.Nodes) {
+		first = live.New(live.Options{
+			Nodes: nodes.New(nodes.Options{Ops: n.Ops, Peers: n.Peers}), Peers: n.Peers, Config: n.Config, Naming: n.Naming,
+			Auth: c.Auth, Namespaces: c.Namespaces, Pushes: new(push.Stats), Masker: c.Masker,
+		})
+	}
+	c.Start()
+	return first
+}
+
+func TestGlance(t *testing.T) {
+	t.Parallel()
+	servicetest.Run(t, 2, func(t *testing.T, c *servicetest.Cluster) {
+		m, n, app := startMonitors(c), c.Nodes[0], servicetest.Config("dev", "app")
+		glance := func(who auth.Viewer, ns string) (g live.Glance, verdict string) {
+			g, err := m.Glance(t.Context(), who, ns)
+			servicetest.Must(t, err)
+			return g, g.Verdict.Level + ": " + servicetest.Join(g.Verdict.Reasons, func(r live.Reason) string { return r.Key })
+		}
+		n.Listen(app, "10.1.0.1")
+		c.Nodes[1].Listen(app, "10.1.0.2")
+		n.Publish(app, "1")
+		faketime.Pass(2 * time.Minute)
+		_, verdict := glance(auth.Viewer{}, "")
+		servicetest.Equal(t, "while listeners may still fetch", verdict, "warn: setup_needed")
+
+		faketime.Pass(time.Second)
+		n.Register(servicetest.Service("dev", "cart"), "h1")
+		n.Register(servicetest.Service("dev", "cart"), "h2", servicetest.Unhealthy)
+		n.Register(servicetest.Service("prod", "mail"), "h3", servicetest.Unhealthy)
+		n.Register(servicetest.Service("prod", "pay"), "h4", servicetest.Disabled)
+		for name, x := range map[string]struct {
+			who      auth.Viewer
+			ns, want string
+			changes  int
+		}{
+			"all":       {want: "bad: no_healthy_instance, out_of_traffic, config_behind, unhealthy_instances, setup_needed", changes: 1},
+			"namespace": {ns: "dev", want: "warn: config_behind, unhealthy_instances, setup_needed", changes: 1},
+			"user":      {who: c.User("r", "prod:*:*"), want: "bad: no_healthy_instance, out_of_traffic, setup_needed"},
+		} {
+			g, verdict := glance(x.who, x.ns)
+			servicetest.Equal(t, name, verdict, x.want)
+			servicetest.Equal(t, name+": changes", len(g.Changes), x.changes)
+		}
+		g, _ := glance(auth.Viewer{}, "dev")
+		servicetest.Equal[any](t, "instances", g.Tiles["instances"], map[string]int{"total": 2, "healthy": 1, "disabled": 0})
+		servicetest.Equal(t, "late listeners of both nodes", g.Problems[0].Params["n"], "2")
+	})
+}
+
+func TestSearch(t *testing.T) {
+	t.Parallel()
+	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+		m, n, dev := startMonitors(c), c.Nodes[0], c.User("r", "dev:*:*")
+		servicetest.Must(t, c.Namespaces.Create(t.Context(), "prod", "Shopping", nil))
+		n.Publish(servicetest.Config("dev", "a-shop"), "password: hunter\n  \nHost: db1")
+		n.Publish(servicetest.Config("prod", "long"), strings.Repeat("Ⱥ", 300)+"end") // in lower case it has more bytes
+		n.Register(servicetest.Service("prod", "shop"), "10.1.0.7")
+		content := []string{"content"}
+		for name, x := range map[string]struct {
+			q    live.Query
+			who  auth.Viewer
+			want string
+			more bool
+		}{
+			"prefixes first": {q: live.Query{Text: "shop"}, want: "service shop, namespace Shopping", more: true},
+			"permissions":    {q: live.Query{Text: "shop"}, who: dev, want: "config a-shop"},
+			"namespace":      {q: live.Query{Text: "shop", Kinds: []string{"config", "service"}, Namespace: new("dev")}, want: "config a-shop"},
+			"address":        {q: live.Query{Text: "0.7:80"}, want: "instance shop"},
+			"users":          {q: live.Query{Text: "user"}, want: "user user1"},
+			"users, denied":  {q: live.Query{Text: "user"}, who: dev},
+			"names only":     {q: live.Query{Text: "host"}},
+			"content":        {q: live.Query{Text: "host", Kinds: content}, want: "line 3 Host: db1"},
+			"a secret":       {q: live.Query{Text: "hunter", Kinds: content}},
+			"a long line":    {q: live.Query{Text: "end", Kinds: content}, want: "line 1 " + strings.Repeat("Ⱥ", 100) + "end"},
+		} {
+			hits, more, err := m.Search(t.Context(), x.who, x.q, 2)
+			servicetest.Must(t, err)
+			servicetest.Equal(t, name+": more", more, x.more)
+			servicetest.Equal(t, name, servicetest.Join(hits, func(h live.Hit) string {
+				if h.Line > 0 {
+					return fmt.Sprintf("line %d %s", h.Line, h.Snippet)
+				}
+				return h.Kind + " " + h.Name
+			}), x.want)
+		}
+	})
+}
