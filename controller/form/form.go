@@ -11,6 +11,7 @@
 //	Text                ""        ""        as it is  -
 //	FullText            error     error     error     -
 //	TextOrNil, OrNil    nil       ""        as it is  -
+//	Pattern             any       any       any       error
 //
 //	Int, Double         default   default   default   error of v1
 //	Integer, Decimal    default   default   default   error of Spring
@@ -19,6 +20,8 @@
 //	IntegerOrNil        nil       nil       error     error of Spring
 //	PrimitiveInt        failure   failure   failure   error of Spring
 //	Long                error     error     error     error of Spring
+//	Millis, Moment      zero      zero      zero      error of Spring
+//	IDs                 error     nil       nil       error of Spring
 //
 //	Bool                default   default   default   false
 //	Flag                default   default   default   error of Spring
@@ -27,8 +30,9 @@
 //	Strict              false     false     false     error
 //
 // Texts that are returned "as they are" keep their white space; the others are trimmed.
-// Declared, Text, FullText and TextOrNil join the values of a parameter that is given
-// several times by commas, as Spring does; the others take the first one.
+// Declared, Text, FullText, TextOrNil, DeclaredInt, Long, Millis, Moment and IDs join the
+// values of a parameter that is given several times by commas, as Spring does; the others
+// take the first one. A test reads this table and holds the readers to it.
 package form
 
 import (

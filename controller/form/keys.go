@@ -13,14 +13,14 @@ import (
 
 // ServiceKey returns the service of a v1 request: a serviceName with a group in it, or one
 // beside groupName.
-func (f *Form) ServiceKey() naming.Key { return f.serviceKey(f.Required("serviceName")) }
+func (f *Form) ServiceKey() naming.Key { return f.keyNamed(f.Required("serviceName")) }
 
 // DeclaredServiceKey is ServiceKey for a name that Spring binds.
 func (f *Form) DeclaredServiceKey() naming.Key {
-	return f.serviceKey(strings.TrimSpace(f.Declared("serviceName", "String")))
+	return f.keyNamed(strings.TrimSpace(f.Declared("serviceName", "String")))
 }
 
-func (f *Form) serviceKey(name string) naming.Key {
+func (f *Form) keyNamed(name string) naming.Key {
 	k := naming.Key{Namespace: f.Namespace()}
 	if name == "" {
 		f.Fail(service.BadParam, "Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'")

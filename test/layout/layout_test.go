@@ -1,0 +1,96 @@
+// Package layout_test limits the size of files, packages and types. Which package may import
+// which is a rule of .golangci.yml.
+package layout_test
+
+import (
+	"bytes"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"os"
+	"path"
+	"strings"
+	"testing"
+)
+
+const (
+	maxFileLines    = 400
+	maxPackageLines = 3500 // below controller/ and without tests, as the next two
+	maxMethods      = 40
+	maxDeps         = 9
+)
+
+// sources returns the Go files that the go command sees, by their paths from the root.
+func sources(t *testing.T) map[string][]byte {
+	t.Helper()
+	root, all := os.DirFS("../.."), map[string][]byte{}
+	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil, name == ".":
+		case d.IsDir() && (strings.HasPrefix(d.Name(), ".") || d.Name() == "node_modules" || d.Name() == "testdata"):
+			return fs.SkipDir
+		case !d.IsDir() && path.Ext(name) == ".go":
+			all[name], err = fs.ReadFile(root, name)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+func TestSizes(t *testing.T) {
+	files, packages, methods, deps := map[string]int{}, map[string]int{}, map[string]int{}, map[string]int{}
+	for name, text := range sources(t) {
+		files[name] = bytes.Count(text, []byte("\n"))
+		if !strings.HasPrefix(name, "controller/") || strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		dir := path.Dir(name)
+		packages[dir] += files[name]
+		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for n := range ast.Preorder(file) {
+			switch n := n.(type) {
+			case *ast.FuncDecl:
+				if n.Recv != nil {
+					methods[dir+"."+typeName(n.Recv.List[0].Type)]++
+				}
+			case *ast.TypeSpec:
+				if s, ok := n.Type.(*ast.StructType); ok && strings.HasSuffix(n.Name.Name, "Deps") {
+					deps[dir+"."+n.Name.Name] = s.Fields.NumFields()
+				}
+			}
+		}
+	}
+	atMost(t, files, maxFileLines, "lines")
+	atMost(t, packages, maxPackageLines, "lines")
+	atMost(t, methods, maxMethods, "methods")
+	atMost(t, deps, maxDeps, "fields")
+}
+
+// typeName returns T for a receiver such as *T[K].
+func typeName(receiver ast.Expr) string {
+	for n := range ast.Preorder(receiver) {
+		if id, ok := n.(*ast.Ident); ok {
+			return id.Name
+		}
+	}
+	return ""
+}
+
+func atMost(t *testing.T, counts map[string]int, limit int, unit string) {
+	t.Helper()
+	if len(counts) == 0 {
+		t.Errorf("found nothing with %s", unit)
+	}
+	for name, n := range counts {
+		if n > limit {
+			t.Errorf("%s has %d %s, more than %d: split it by job", name, n, unit, limit)
+		}
+	}
+}
