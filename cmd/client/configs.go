@@ -20,7 +20,7 @@ func (k ConfigKey) params() url.Values {
 	return url.Values{"namespaceId": {k.Namespace}, "groupName": {k.Group}, "dataId": {k.DataID}}
 }
 
-// Config is a config. In a list it has neither content nor description.
+// Config is a config. In a list it has no content, description, tags or time.
 type Config struct {
 	ConfigKey
 
@@ -50,7 +50,7 @@ func (c *Client) Configs(ctx context.Context, names ConfigKey) ([]Config, error)
 	return all[Config](ctx, c, configPath+"/list", params)
 }
 
-// PublishConfig writes a config. If md5 is not "", the config must still have that digest.
+// PublishConfig writes a config. If md5 is not "", an existing config must have that digest.
 // A type, application, description or tags that are "" stay as they are.
 func (c *Client) PublishConfig(ctx context.Context, p Config, md5 string) error {
 	params := p.params()

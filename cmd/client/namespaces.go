@@ -21,6 +21,11 @@ func (c *Client) Namespaces(ctx context.Context) ([]Namespace, error) {
 	return call[[]Namespace](ctx, c, request{method: http.MethodGet, path: namespacePath + "/list"})
 }
 
+// Namespace reads a namespace. It returns ErrNotFound if there is none.
+func (c *Client) Namespace(ctx context.Context, id string) (Namespace, error) {
+	return call[Namespace](ctx, c, request{method: http.MethodGet, path: namespacePath, params: url.Values{"namespaceId": {id}}})
+}
+
 // CreateNamespace creates a namespace. If its ID is "", the server chooses one.
 func (c *Client) CreateNamespace(ctx context.Context, n Namespace) error {
 	_, err := call[bool](ctx, c, request{method: http.MethodPost, path: namespacePath, params: url.Values{

@@ -2,8 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
+	"slices"
 	"strconv"
 )
 
@@ -35,7 +39,7 @@ type Service struct {
 // Services lists the services of a namespace whose names contain those of like.
 func (c *Client) Services(ctx context.Context, like ServiceKey) ([]Service, error) {
 	return all[Service](ctx, c, servicePath+"/list", url.Values{
-		"namespaceId": {like.Namespace}, "groupNameParam": {like.Group}, "serviceNameParam": {like.Name},
+		"namespaceId": {like.Namespace}, "groupNameParam": {regexp.QuoteMeta(like.Group)}, "serviceNameParam": {regexp.QuoteMeta(like.Name)},
 	})
 }
 
@@ -51,8 +55,31 @@ type Instance struct {
 	Metadata  map[string]string `json:"metadata"`
 }
 
-// Instances lists the instances of a service in a cluster, "" is DEFAULT.
+// Instances lists the instances of a service in a cluster, "" is all clusters. It returns
+// ErrNotFound if there is no such service, or the named cluster has no instances.
 func (c *Client) Instances(ctx context.Context, k ServiceKey, cluster string) ([]Instance, error) {
+	if cluster != "" {
+		return c.instancesIn(ctx, k, cluster)
+	}
+	type detail struct {
+		Clusters map[string]struct{} `json:"clusterMap"`
+	}
+	d, err := call[detail](ctx, c, request{method: http.MethodGet, path: servicePath, params: k.params()})
+	if err != nil {
+		return nil, err
+	}
+	out := []Instance{}
+	for _, name := range slices.Sorted(maps.Keys(d.Clusters)) {
+		rows, err := c.instancesIn(ctx, k, name)
+		if err != nil && !errors.Is(err, ErrNotFound) { // it may be empty by now
+			return nil, err
+		}
+		out = append(out, rows...)
+	}
+	return out, nil
+}
+
+func (c *Client) instancesIn(ctx context.Context, k ServiceKey, cluster string) ([]Instance, error) {
 	params := k.params()
 	params.Set("clusterName", cluster)
 	return all[Instance](ctx, c, instancePath+"/list", params)
@@ -64,23 +91,23 @@ type InstanceChange struct {
 	Weight  *float64
 }
 
-// SetInstance changes an instance, as Instances has returned it. Its metadata stay those of
-// the client.
+// SetInstance changes an instance, as Instances has returned it. It sends only what changes,
+// so that it does not undo a concurrent change; that needs a Pharos server, which keeps the rest.
 func (c *Client) SetInstance(ctx context.Context, k ServiceKey, in Instance, change InstanceChange) error {
+	if change == (InstanceChange{}) {
+		return nil // an update without values would reset all of them
+	}
 	params := k.params()
 	params.Set("ip", in.IP)
 	params.Set("port", strconv.Itoa(in.Port))
 	params.Set("clusterName", in.Cluster)
 	params.Set("ephemeral", strconv.FormatBool(in.Ephemeral))
-	enabled, weight := in.Enabled, in.Weight
 	if change.Enabled != nil {
-		enabled = *change.Enabled
+		params.Set("enabled", strconv.FormatBool(*change.Enabled))
 	}
 	if change.Weight != nil {
-		weight = *change.Weight
+		params.Set("weight", strconv.FormatFloat(*change.Weight, 'g', -1, 64))
 	}
-	params.Set("enabled", strconv.FormatBool(enabled))
-	params.Set("weight", strconv.FormatFloat(weight, 'g', -1, 64))
 	_, err := call[string](ctx, c, request{method: http.MethodPut, path: instancePath, params: params})
 	return err
 }

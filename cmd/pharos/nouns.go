@@ -11,7 +11,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"time"
+	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 )
@@ -44,12 +44,8 @@ func listConfigs(ctx context.Context, r *remote) error {
 	if err != nil {
 		return err
 	}
-	return show(r, rows, "NAME\tGROUP\tTYPE\tCHANGED\tMD5", func(c client.Config) []any {
-		changed := "-"
-		if c.Modified > 0 {
-			changed = time.UnixMilli(c.Modified).Format(time.DateTime)
-		}
-		return []any{c.DataID, c.Group, c.Type, changed, c.MD5}
+	return show(r, rows, "NAME\tGROUP\tTYPE\tMD5", func(c client.Config) []any {
+		return []any{c.DataID, c.Group, c.Type, c.MD5}
 	})
 }
 
@@ -59,18 +55,25 @@ func getConfig(ctx context.Context, r *remote) error {
 		return err
 	}
 	if r.json {
-		return show(r, []client.Config{*c}, "", nil)
+		return r.printJSON(c)
 	}
 	_, err = io.WriteString(r.in.stdout, c.Content)
 	return err
 }
 
+// configTypes are the types that a server knows. It takes any other for text.
+const configTypes = "yaml, properties, json, xml, html, toml, text"
+
 func describing(f *flag.FlagSet) {
-	f.String("type", "", "`yaml`, properties, json, xml, html, toml or text; stays as it is if it is not given")
+	f.String("type", "", "the `type`: "+configTypes+"; stays as it is if it is not given")
 	f.String("md5", "", "the `digest` that the config must still have")
 }
 
 func setConfig(ctx context.Context, r *remote) error {
+	kind, md5 := r.flags.Lookup("type").Value.String(), r.flags.Lookup("md5").Value.String()
+	if kind != "" && !slices.Contains(strings.Split(configTypes, ", "), kind) {
+		return fmt.Errorf("--type must be one of %s, not %q", configTypes, kind)
+	}
 	var b []byte
 	var err error
 	if name := r.words[1]; name == "-" {
@@ -81,8 +84,16 @@ func setConfig(ctx context.Context, r *remote) error {
 	if err != nil {
 		return err
 	}
-	c := client.Config{ConfigKey: r.configKey(r.words[0]), Content: string(b), Type: r.flags.Lookup("type").Value.String()}
-	return r.PublishConfig(ctx, c, r.flags.Lookup("md5").Value.String())
+	c := client.Config{ConfigKey: r.configKey(r.words[0]), Content: string(b), Type: kind}
+	if strings.TrimSpace(c.Content) == "" {
+		return errors.New("a config cannot be empty")
+	}
+	if md5 != "" {
+		if _, err := r.Config(ctx, c.ConfigKey); err != nil { // the server would create a missing one
+			return err
+		}
+	}
+	return r.PublishConfig(ctx, c, md5)
 }
 
 func deleteConfigs(ctx context.Context, r *remote) error {
@@ -90,6 +101,8 @@ func deleteConfigs(ctx context.Context, r *remote) error {
 		if _, err := r.Config(ctx, r.configKey(name)); err != nil { // else a typing error would look like a success
 			return err
 		}
+	}
+	for _, name := range r.words {
 		if err := r.RemoveConfig(ctx, r.configKey(name)); err != nil {
 			return err
 		}
@@ -118,7 +131,7 @@ func listServices(ctx context.Context, r *remote) error {
 
 // instanceVerbs are the verbs of "pharos instance".
 func instanceVerbs() verbs {
-	cluster := func(f *flag.FlagSet) { f.String("cluster", "DEFAULT", "the `name` of the cluster") }
+	cluster := func(f *flag.FlagSet) { f.String("cluster", "", "the `name` of the cluster; all if it is not given") }
 	set := func(change func(*remote) (client.InstanceChange, error)) func(context.Context, *remote) error {
 		return func(ctx context.Context, r *remote) error {
 			c, err := change(r)
@@ -137,6 +150,9 @@ func instanceVerbs() verbs {
 		"disable": {usage: "SERVICE IP:PORT", does: "send no traffic to an instance", least: 2, most: 2, flags: cluster, run: set(enabled(false))},
 		"weight": {usage: "SERVICE IP:PORT WEIGHT", does: "change the share of an instance", least: 3, most: 3, flags: cluster, run: set(func(r *remote) (client.InstanceChange, error) {
 			w, err := strconv.ParseFloat(r.words[2], 64)
+			if err != nil {
+				err = fmt.Errorf("the weight must be a number, not %q", r.words[2])
+			}
 			return client.InstanceChange{Weight: &w}, err
 		})},
 	}
@@ -148,7 +164,9 @@ func (r *remote) instances(ctx context.Context) (client.ServiceKey, []client.Ins
 	return k, rows, err
 }
 
-func addressOf(in client.Instance) string { return net.JoinHostPort(in.IP, strconv.Itoa(in.Port)) }
+func addressOf(in client.Instance) string {
+	return net.JoinHostPort(strings.Trim(in.IP, "[]"), strconv.Itoa(in.Port)) // clients may register IPv6 in brackets
+}
 
 func listInstances(ctx context.Context, r *remote) error {
 	_, rows, err := r.instances(ctx)
@@ -165,11 +183,14 @@ func setInstance(ctx context.Context, r *remote, c client.InstanceChange) error 
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(rows, func(in client.Instance) bool { return addressOf(in) == r.words[1] })
-	if i < 0 {
+	rows = slices.DeleteFunc(rows, func(in client.Instance) bool { return addressOf(in) != r.words[1] })
+	switch {
+	case len(rows) == 0:
 		return fmt.Errorf("%s has no instance %s; see pharos instance list %s", k.Name, r.words[1], k.Name)
+	case rows[0].Cluster != rows[len(rows)-1].Cluster:
+		return fmt.Errorf("%s is in several clusters of %s; choose one with --cluster", r.words[1], k.Name)
 	}
-	return r.SetInstance(ctx, k, rows[i], c)
+	return r.SetInstance(ctx, k, rows[0], c)
 }
 
 // namespaceVerbs are the verbs of "pharos namespace".
@@ -177,9 +198,7 @@ func namespaceVerbs() verbs {
 	return verbs{
 		"list":   {does: "list namespaces", run: listNamespaces},
 		"create": {usage: "ID [NAME]", does: "create a namespace", least: 1, most: 2, run: createNamespace},
-		"delete": {usage: "ID", does: "remove an empty namespace", least: 1, most: 1, run: func(ctx context.Context, r *remote) error {
-			return r.RemoveNamespace(ctx, r.words[0])
-		}},
+		"delete": {usage: "ID", does: "remove an empty namespace", least: 1, most: 1, run: deleteNamespace},
 	}
 }
 
@@ -200,4 +219,16 @@ func createNamespace(ctx context.Context, r *remote) error {
 		n.Name = r.words[1]
 	}
 	return r.CreateNamespace(ctx, n)
+}
+
+// deleteNamespace refuses the ids for which the server would do nothing and report success.
+func deleteNamespace(ctx context.Context, r *remote) error {
+	id := r.words[0]
+	if id == "" || id == "public" {
+		return errors.New("the public namespace cannot be removed")
+	}
+	if _, err := r.Namespace(ctx, id); err != nil {
+		return err
+	}
+	return r.RemoveNamespace(ctx, id)
 }

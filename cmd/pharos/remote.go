@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -50,6 +51,9 @@ func (v verbs) run(ctx context.Context, noun string, in invocation) error {
 	if len(in.args) > 0 {
 		name, in.args = in.args[0], in.args[1:]
 	}
+	if name == "-h" || name == "--help" {
+		return flag.ErrHelp
+	}
 	do := v[name]
 	if do == nil {
 		return errors.New("allowed is: " + strings.Join(v.usage(noun), "; "))
@@ -65,7 +69,12 @@ func (v verbs) run(ctx context.Context, noun string, in invocation) error {
 	if do.flags != nil {
 		do.flags(r.flags)
 	}
-	if err := r.parse(in.args); err != nil {
+	if err := r.parse(in.args); errors.Is(err, flag.ErrHelp) {
+		_, err = fmt.Fprintf(in.stdout, "%s: %s\n", line(noun, name, do), do.does)
+		r.flags.SetOutput(in.stdout)
+		r.flags.PrintDefaults()
+		return err
+	} else if err != nil {
 		return err
 	}
 	if len(r.words) < do.least || len(r.words) > do.most || *output != "" && *output != "json" {
@@ -77,16 +86,29 @@ func (v verbs) run(ctx context.Context, noun string, in invocation) error {
 	if err != nil {
 		return err
 	}
-	return do.run(ctx, r)
+	return withHint(do.run(ctx, r))
 }
 
-// parse reads flags before, between and behind the other arguments.
+// withHint adds what to do to the refusals whose texts mislead.
+func withHint(err error) error {
+	e, ok := errors.AsType[*client.Error](err)
+	switch {
+	case ok && e.Status == http.StatusForbidden && e.Msg == "user not found!": // also without a login, and for a wrong password
+		return fmt.Errorf("%w (check --user or PHAROS_USER, and PHAROS_PASSWORD)", err)
+	case ok && e.Status == http.StatusNotFound && e.Code == 0:
+		return fmt.Errorf("%w (the server's address needs its context path, such as /nacos)", err)
+	}
+	return err
+}
+
+// parse reads flags before, between and behind the other arguments, up to "--".
 func (r *remote) parse(args []string) error {
 	for {
 		if err := r.flags.Parse(args); err != nil {
 			return err
 		}
-		if r.flags.NArg() == 0 {
+		if read := len(args) - r.flags.NArg(); read == len(args) || read > 0 && args[read-1] == "--" {
+			r.words = append(r.words, r.flags.Args()...)
 			return nil
 		}
 		r.words, args = append(r.words, r.flags.Arg(0)), r.flags.Args()[1:]
@@ -123,13 +145,17 @@ func environment(all []string, key string) string {
 	return ""
 }
 
+func (r *remote) printJSON(v any) error {
+	e := json.NewEncoder(r.in.stdout)
+	e.SetIndent("", "  ")
+	e.SetEscapeHTML(false)
+	return e.Encode(v)
+}
+
 // show prints rows: as a table with a title for each column, or as JSON.
 func show[T any](r *remote, rows []T, titles string, columns func(T) []any) error {
 	if r.json {
-		e := json.NewEncoder(r.in.stdout)
-		e.SetIndent("", "  ")
-		e.SetEscapeHTML(false)
-		return e.Encode(rows)
+		return r.printJSON(rows)
 	}
 	w := tabwriter.NewWriter(r.in.stdout, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(w, titles) // the error comes with Flush

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -30,7 +31,7 @@ func (s *shell) run(stdin string, args ...string) string {
 
 func (s *shell) try(stdin string, args ...string) (string, error) {
 	cmd := exec.CommandContext(s.t.Context(), server.Binary(s.t), args...)
-	cmd.Env, cmd.Stdin = append(cmd.Environ(), s.env...), strings.NewReader(stdin)
+	cmd.Env, cmd.Stdin = append(server.Environ(), s.env...), strings.NewReader(stdin)
 	out, err := cmd.CombinedOutput()
 	return string(out), err
 }
@@ -65,14 +66,31 @@ func TestCommands(t *testing.T) {
 	if out, err := sh.try("b", "config", "set", "app.yaml", "-", "--md5", strings.Repeat("0", 32), "--namespace", "dev"); err == nil {
 		t.Errorf("a config with another digest was replaced: %s", out)
 	}
-	sh.run("", "config", "delete", "app.yaml", "--namespace", "dev")
+	for args, want := range map[string]string{
+		"config delete app.yaml typo --namespace dev": "typo in group DEFAULT_GROUP: not found",
+		"config set removed - --md5 0":                "not found",
+		"namespace delete typo":                       "not exist",
+		"namespace delete dev":                        "still has 1 configs",
+		"config list --user=":                         "PHAROS_PASSWORD",
+		"config list --server " + s.Base():            "context path",
+	} {
+		if out, err := sh.try("b", strings.Fields(args)...); err == nil || !strings.Contains(out, want) {
+			t.Errorf("pharos %s: %v %s", args, err, out)
+		}
+	}
+	var one client.Config
+	if out := sh.run("", "config", "get", "app.yaml", "--namespace", "dev", "-o", "json"); json.Unmarshal([]byte(out), &one) != nil || one.Content != content {
+		t.Errorf("after the refusals: %s", out)
+	}
+	sh.run("b", "config", "set", "--namespace", "dev", "--", "-dash", "-")
+	sh.run("", "config", "delete", "--namespace", "dev", "--", "app.yaml", "-dash")
 	if out, err := sh.try("", "config", "get", "app.yaml", "--namespace", "dev"); err == nil || !strings.Contains(out, "not found") {
 		t.Errorf("a removed config: %v %s", err, out)
 	}
 	sh.run("", "namespace", "delete", "dev")
 
 	post("/v1/ns/instance", url.Values{
-		"serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}, "ephemeral": {"false"}, "username": {"nacos"}, "password": {"first password"},
+		"serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}, "clusterName": {"east"}, "username": {"nacos"}, "password": {"first password"},
 	})
 	if out := sh.run("", "service", "list", "order"); !strings.Contains(out, "orders") {
 		t.Errorf("services: %s", out)
@@ -91,13 +109,22 @@ func TestCommands(t *testing.T) {
 // TestCommandErrors shows what a wrong command says.
 func TestCommandErrors(t *testing.T) {
 	t.Parallel()
-	sh := &shell{t: t}
+	sh := &shell{t, []string{"PHAROS_SERVER=http://127.0.0.1:" + strconv.Itoa(server.FreePort(t))}}
+	for args, want := range map[string]string{"config set -h": "-md5 digest", "service --help": "pharos service list"} {
+		if out := sh.run("", strings.Fields(args)...); !strings.Contains(out, want) {
+			t.Errorf("pharos %s: %s", args, out)
+		}
+	}
 	for args, want := range map[string]string{
-		"config":                               "pharos.",                                   // the settings, as ever
-		"config drop a":                        "pharos config get NAME",                    // all verbs
-		"config get":                           "allowed is: pharos config get NAME; flags", // its own arguments
-		"config get a --server localhost":      "http://127.0.0.1:8848/nacos",
-		"service list --server http://[::1]:9": "refused",
+		"config":                          "pharos.",                                   // the settings, as ever
+		"config drop a":                   "pharos config get NAME",                    // all verbs
+		"config get":                      "allowed is: pharos config get NAME; flags", // its own arguments
+		"config get a --server localhost": "http://127.0.0.1:8848/nacos",
+		"service list":                    "refused",
+		"config set a - --type yml":       "must be one of yaml",
+		"config set a -":                  "cannot be empty",
+		"instance weight a b heavy":       "must be a number",
+		"namespace delete public":         "cannot be removed",
 	} {
 		if out, err := sh.try("", strings.Fields(args)...); (err == nil) != (args == "config") || !strings.Contains(out, want) {
 			t.Errorf("pharos %s: %v %s", args, err, out)
