@@ -173,10 +173,7 @@ func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
 // appendLine completes the line of a request.
 func (r *recorder) appendLine(b []byte, q *http.Request, request []byte, began time.Time) []byte {
-	host, _, err := net.SplitHostPort(q.RemoteAddr)
-	if err != nil {
-		host = q.RemoteAddr
-	}
+	host := hostOf(q.RemoteAddr)
 	b = append(b, host...)
 	b = append(b, " - - ["...)
 	b = began.AppendFormat(b, "02/Jan/2006:15:04:05 -0700")
@@ -237,7 +234,7 @@ func appendRequest(b []byte, method string, u *url.URL, proto string) []byte {
 	return append(b, proto...)
 }
 
-// hidden says whether the value of a parameter, its name as sent, is a secret.
+// hidden reports whether the value of a parameter, its name as sent, is a secret.
 func hidden(name string) bool {
 	plain, err := url.QueryUnescape(name)
 	return err != nil || Secret(plain)

@@ -97,8 +97,8 @@ func unwrap(c net.Conn, r *bufio.Reader) (net.Conn, []byte) {
 	return c, head
 }
 
-// Wait lets the handler go: from now on Wake and the end of the time decide.
-// The guest is subscribed to all that may wake it.
+// Wait leaves the request to Wake and the timeout; the handler may return. The guest must
+// have subscribed to all that may wake it.
 func (s *Spot) Wait(timeout time.Duration) {
 	s.mu.Lock()
 	if s.state != arriving { // woken, or gone with the lot
@@ -133,11 +133,16 @@ func (s *Spot) Wake(cause any) {
 	}
 }
 
-// expire is the timer's: the time of a parked spot is over, or that of an idle
-// connection.
-func (s *Spot) expire() {
+// expire handles the timeout of a parked request, or of an idle connection.
+func (s *Spot) expire() { s.finish(&s.expired) }
+
+// end answers a parked request, if there is one, and closes the connection.
+func (s *Spot) end() { s.finish(&s.closeAfter) }
+
+// finish sets a flag of s, then closes an idle connection or wakes its request.
+func (s *Spot) finish(reason *bool) {
 	s.mu.Lock()
-	s.expired = true
+	*reason = true
 	if s.state != idle {
 		s.mu.Unlock()
 		s.Wake(nil)
@@ -148,22 +153,8 @@ func (s *Spot) expire() {
 	s.quit()
 }
 
-// end is Close's: answer if there is somebody to answer, and go.
-func (s *Spot) end() {
-	s.mu.Lock()
-	s.closeAfter = true
-	if s.state != idle {
-		s.mu.Unlock()
-		s.Wake(nil)
-		return
-	}
-	s.state = left
-	s.mu.Unlock()
-	s.quit()
-}
-
-// event is the hang-ups': the client has gone, or an idle connection has
-// something to say.
+// event handles an event from hangups: the client has left, or an idle connection is
+// readable.
 func (s *Spot) event(hangup bool) {
 	s.mu.Lock()
 	switch {

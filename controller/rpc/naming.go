@@ -18,15 +18,18 @@ const (
 	moduleConfig = "config"
 )
 
-// What an InstanceRequest and its kin ask for.
+// The operations of an InstanceRequest and similar requests.
 const (
 	registerInstance   = "registerInstance"
 	deregisterInstance = "deregisterInstance"
 	batchRegister      = "batchRegisterInstance"
 )
 
-// namingTypes are the rows of service discovery.
-func (s *Server) namingTypes() []Type {
+// Naming answers the requests of service discovery.
+type Naming struct{ naming *naming.Service }
+
+// Types returns the rows of service discovery.
+func (s *Naming) Types() []Type {
 	row := func(name, answer string, action middleware.Action) Type {
 		return Type{
 			Name: name, Answer: answer, Module: middleware.Naming,
@@ -48,9 +51,9 @@ type typed struct {
 	Type string `json:"type"`
 }
 
-// instance publishes what is ephemeral: the type of the request decides, not what
-// the instance says of itself.
-func (s *Server) instance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
+// instance registers or deregisters an ephemeral instance: the type of the request decides
+// that, not the instance's flag.
+func (s *Naming) instance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
 		return nil, err
@@ -59,10 +62,10 @@ func (s *Server) instance(ctx context.Context, c *Call, r *instanceRequest) (any
 	case r.Type == deregisterInstance && r.Instance != nil:
 		reg := r.Instance.registration(k, c.User)
 		reg.Ephemeral, reg.ShowID = true, false
-		err = s.o.Naming.Withdraw(ctx, c.Conn.ID, &reg)
-		s.o.Naming.Dismiss(k, reg.IP, reg.Port)
+		err = s.naming.Withdraw(ctx, c.Conn.ID, &reg)
+		s.naming.Dismiss(k, reg.IP, reg.Port)
 	case r.Type == registerInstance && r.Instance != nil:
-		err = s.o.Naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.registration(k, c.User)})
+		err = s.naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.registration(k, c.User)})
 	default:
 		err = r.unsuitable()
 	}
@@ -71,7 +74,7 @@ func (s *Server) instance(ctx context.Context, c *Call, r *instanceRequest) (any
 
 // batch publishes several instances in the place of all that the connection
 // published for the service before.
-func (s *Server) batch(_ context.Context, c *Call, r *batchRequest) (any, error) {
+func (s *Naming) batch(_ context.Context, c *Call, r *batchRequest) (any, error) {
 	k, err := r.named()
 	switch {
 	case err != nil:
@@ -85,15 +88,15 @@ func (s *Server) batch(_ context.Context, c *Call, r *batchRequest) (any, error)
 	for i := range r.Instances {
 		all = append(all, r.Instances[i].registration(k, c.User))
 	}
-	err = s.o.Naming.Publish(c.Conn.ID, k, all)
+	err = s.naming.Publish(c.Conn.ID, k, all)
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code == service.WrongKind {
 		err = service.Errorf(service.WrongKind, "%s", strings.Replace(e.Msg, "can't register", "can't batch register", 1))
 	}
 	return typed{batchRegister}, lost(c, err)
 }
 
-// persistent publishes for good, whatever becomes of the connection.
-func (s *Server) persistent(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
+// persistent registers or deregisters a persistent instance, which outlives the connection.
+func (s *Naming) persistent(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
 		return nil, err
@@ -103,14 +106,14 @@ func (s *Server) persistent(ctx context.Context, c *Call, r *instanceRequest) (a
 	}
 	reg := r.Instance.registration(k, c.User)
 	if r.Type == registerInstance {
-		err = s.o.Naming.Register(ctx, &reg)
+		err = s.naming.Register(ctx, &reg)
 	} else {
-		err = s.o.Naming.Deregister(ctx, &reg)
+		err = s.naming.Deregister(ctx, &reg)
 	}
 	return typed{string(r.Type)}, err
 }
 
-// unsuitable says what of a request there is no handler for.
+// unsuitable returns the error for an unknown operation or a missing instance.
 func (r *instanceRequest) unsuitable() error {
 	switch {
 	case r.Type != registerInstance && r.Type != deregisterInstance:
@@ -127,8 +130,7 @@ func unsupported(kind Text) error {
 	return &ThrownError{codeParam, codeParam, "Unsupported request type " + bounded(string(kind))}
 }
 
-// lost is what a client is told whose connection is not one of naming, or has
-// ended meanwhile.
+// lost converts the error of a connection that is not for naming, or has ended meanwhile.
 func lost(c *Call, err error) error {
 	if !errors.Is(err, naming.ErrDisconnected) {
 		return err
@@ -139,21 +141,21 @@ func lost(c *Call, err error) error {
 	}
 }
 
-// queryService lists instances. Of a service without a name or a group there are
-// none, and what was not said is not said back.
-func (s *Server) queryService(_ context.Context, c *Call, r *queryRequest) (any, error) {
+// queryService lists instances. Of a service without a name or a group there are none, and
+// the answer omits the names that the request omits.
+func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any, error) {
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
 		return nameless(&r.serviceName, string(r.Cluster)), nil
 	}
-	if err := s.o.Naming.Known(r.key()); err != nil {
+	if err := s.naming.Known(r.key()); err != nil {
 		return nil, err
 	}
-	return serviceInfo(s.o.Naming.Info(naming.List{
+	return serviceInfo(s.naming.Info(naming.List{
 		Key: r.key(), Clusters: string(r.Cluster), HealthyOnly: bool(r.HealthyOnly), Consumer: c.Conn.ClientIP,
 	}, false)), nil
 }
 
-// nameless is the answer about a service that has no full name.
+// nameless returns the answer about a service that has no full name.
 func nameless(r *serviceName, clusters string) Raw {
 	b := Raw(`,"serviceInfo":{`)
 	if r.Service != nil {
@@ -168,7 +170,7 @@ func nameless(r *serviceName, clusters string) Raw {
 	return append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}`...)
 }
 
-// serviceInfo is an answer with a list of instances.
+// serviceInfo returns an answer with a list of instances.
 func serviceInfo(a *naming.Answer) Raw {
 	const head = `,"serviceInfo":`
 	b := make(Raw, 0, len(head)+len(`{"lastRefTime":1732100000123,`)+len(a.Body))
@@ -176,8 +178,7 @@ func serviceInfo(a *naming.Answer) Raw {
 	return append(naming.AppendHead(b, time.Now()), a.Body...)
 }
 
-// Notify is how a connection is told of a service: the type of the push, and
-// what Conn.Push takes.
+// Notify returns the notification of a service: the type and the fields for Conn.Push.
 func Notify(info []byte) (kind string, fields []byte) {
 	const head, tail = `,"serviceInfo":`, `,"module":"naming"`
 	b := make([]byte, 0, len(head)+len(info)+len(tail))
@@ -190,12 +191,12 @@ type names struct {
 	Names []string `json:"serviceNames"`
 }
 
-func (s *Server) listServices(_ context.Context, _ *Call, r *listRequest) (any, error) {
+func (s *Naming) listServices(_ context.Context, _ *Call, r *listRequest) (any, error) {
 	k := r.key()
 	if k.Group == "" {
 		return names{Names: []string{}}, nil
 	}
-	all := s.o.Naming.NamesIn(k.Namespace, k.Group)
+	all := s.naming.NamesIn(k.Namespace, k.Group)
 	out := names{Count: len(all)}
 	size, page := max(int64(r.PageSize), 0), max(int64(r.PageNo), 1)-1
 	from := int64(len(all))
@@ -206,7 +207,7 @@ func (s *Server) listServices(_ context.Context, _ *Call, r *listRequest) (any, 
 	return out, nil
 }
 
-// app is the application that the client says it is.
+// app returns the application that the client reports.
 func (c *Call) app() string {
 	if app := c.Header("app"); app != "" {
 		return app
@@ -214,9 +215,9 @@ func (c *Call) app() string {
 	return "unknown"
 }
 
-// subscribe answers with the list as it is, and has the connection told of what
-// changes from then on.
-func (s *Server) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
+// subscribe subscribes the connection to a service, or unsubscribes it, and returns the
+// current instances.
+func (s *Naming) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
 		return nil, err
@@ -226,18 +227,18 @@ func (s *Server) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any
 		clusters = string(*r.Clusters)
 	}
 	if r.Subscribe {
-		err = s.o.Naming.Follow(c.Conn.ID, naming.Subscriber{
+		err = s.naming.Follow(c.Conn.ID, naming.Subscriber{
 			Key: k, Clusters: clusters, Unsaid: unsaid, App: c.app(), Agent: c.Conn.Version,
 		})
 	} else {
-		err = s.o.Naming.Unfollow(c.Conn.ID, k)
+		err = s.naming.Unfollow(c.Conn.ID, k)
 	}
 	if err != nil {
 		return nil, lost(c, err)
 	}
-	if err := s.o.Naming.Known(k); err != nil && r.Subscribe {
+	if err := s.naming.Known(k); err != nil && r.Subscribe {
 		return nil, err
 	}
-	info := s.o.Naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, unsaid)
+	info := s.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, unsaid)
 	return Done{Message: "success", Fields: serviceInfo(info)}, nil
 }
