@@ -18,11 +18,14 @@ STAT_AT   := v0.0.0-20260908200009-22c9c6c9d4da
 STAT      := $(BIN)/benchstat
 VULN_AT   := v1.8.0
 VULN      := $(BIN)/govulncheck-$(VULN_AT)
+COREDNS   := .bin/coredns
 ALONE     := $(CURDIR)/scripts/alone
 LDFLAGS   := -s -w -X main.stamped=$(VERSION)
 
-# Without MessagePack, which nobody asks for, Gin is half as large.
-export GOFLAGS := $(GOFLAGS) -tags=nomsgpack
+# Without MessagePack, which no client asks for, Gin is half as large. Tests and linters use
+# the flags of the shipped binary, so that each package is compiled once.
+export GOFLAGS := $(GOFLAGS) -tags=nomsgpack -trimpath
+export CGO_ENABLED := 0
 
 .PHONY: help modules run build test race lint vuln fix fuzz bench e2e restarts crash schedules faults upgrade ui ui-check ui-lock e2e-ui
 
@@ -42,9 +45,9 @@ run: ## run a server with its data in ./data
 	go run ./cmd/pharos
 
 build: ## one static binary, ./bin/pharos
-	CGO_ENABLED=0 go build -trimpath -ldflags "$(LDFLAGS)" -o bin/pharos ./cmd/pharos
+	go build -ldflags "$(LDFLAGS)" -o bin/pharos ./cmd/pharos
 
-test: modules ## all tests but those with other languages' SDKs
+test: modules $(COREDNS) ## all tests but those with other languages' SDKs
 	go vet ./...
 	$(ALONE) go test -timeout 20m ./...
 
@@ -97,9 +100,11 @@ e2e: ## real SDKs of Java, Go, Node and Python against the built server
 	PHAROS_SDK=1 go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m
 	PHAROS_SDK=1 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -count=1 -v -timeout 20m
 
-restarts: ## real SDKs while the server, or three at once, is killed and started ten times
+restarts: modules ## real SDKs and Dubbo while the server, or three at once, is killed and started ten times
 	PHAROS_SDK=1 go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m
 	PHAROS_SDK=1 PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -run '^TestRestart$$' -count=1 -v -timeout 20m
+	mvn -q -B -f test/integrations/dubbo package
+	PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -count=1 -v -timeout 20m
 
 ui: ui/node_modules/.stamp ## the console anew into ui/dist, which is committed
 	cd ui && npm run --silent test && npm run --silent build
@@ -119,6 +124,9 @@ ui-lock: ## the lock file of the console after a change of ui/package.json
 ui/node_modules/.stamp: ui/package-lock.json
 	cd ui && npm ci --no-audit --no-fund
 	touch $@
+
+$(COREDNS): $(wildcard test/dns/coredns/*)
+	go build -C test/dns/coredns -o $(CURDIR)/$@ .
 
 $(LINT):
 	GOBIN=$(BIN) go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_AT)

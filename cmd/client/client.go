@@ -1,5 +1,5 @@
-// Package client is a Go client of the v3 API, for the command line and for tests. It works
-// with Pharos and with Nacos 3, and imports nothing of the server.
+// Package client is a Go client of the v3 API, for the command line and for tests, and of
+// the calls that the agent makes as an SDK. It imports nothing of the server.
 package client
 
 import (
@@ -22,6 +22,7 @@ type Options struct {
 	Server   string // such as http://127.0.0.1:8848/nacos
 	User     string // "" calls without a login
 	Password string
+	LoginV1  bool         // logs in as servers before Nacos 3 expect it
 	HTTP     *http.Client // nil is one with a timeout of Timeout
 }
 
@@ -191,7 +192,11 @@ func (c *Client) login(ctx context.Context, again bool) (string, error) {
 	if !again && c.token != "" && time.Until(c.expires) > renewBefore {
 		return c.token, nil
 	}
-	b, err := c.send(ctx, &request{method: http.MethodPost, path: "/v3/auth/user/login", params: url.Values{"username": {c.o.User}, "password": {c.o.Password}}}, "")
+	path := "/v3/auth/user/login"
+	if c.o.LoginV1 {
+		path = "/v1/auth/users/login"
+	}
+	b, err := c.send(ctx, &request{method: http.MethodPost, path: path, params: url.Values{"username": {c.o.User}, "password": {c.o.Password}}}, "")
 	if err != nil {
 		return "", fmt.Errorf("the login of %s: %w", c.o.User, err)
 	}

@@ -50,6 +50,8 @@ func command(in *invocation) func(context.Context, invocation) error {
 		return config
 	case "service", "instance", "namespace":
 		return func(ctx context.Context, in invocation) error { return nouns()[name].run(ctx, name, in) }
+	case "agent":
+		return runAgent
 	case "migrate":
 		return migrate
 	case "cluster":
@@ -62,7 +64,7 @@ func command(in *invocation) func(context.Context, invocation) error {
 		return help
 	default:
 		return func(context.Context, invocation) error {
-			return fmt.Errorf("there is no command %q; allowed are serve, config, service, instance, namespace, migrate, cluster, recover, version and help", name)
+			return fmt.Errorf("there is no command %q; allowed are serve, config, service, instance, namespace, agent, migrate, cluster, recover, version and help", name)
 		}
 	}
 }

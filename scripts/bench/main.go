@@ -28,6 +28,7 @@ type bench struct {
 	base    string        // a server that runs already; "" starts a fresh one for each measure
 	pid     int           // its process, for CPU and memory
 	rnacos  string        // path of another server's binary; "" measures none
+	coredns string        // path of the binary that the measure dns compares with
 	args    string        // further arguments of the server, by spaces
 	only    string        // operations to measure, by commas; "" is all
 	conns   int           // connections of the load generator
@@ -54,6 +55,7 @@ func measures() []measure {
 		{"notice", "a change until one subscriber and one listener are told, as an SDK is", (*bench).notice},
 		{"beats", "100,000 instances of 10,000 services that beat every 5 s: memory and CPU", (*bench).beats},
 		{"cluster", "three nodes: publish and register against one and against all, and how soon the others list a new instance", (*bench).cluster},
+		{"dns", "dnsperf on 10,000 services of 10 instances, beside CoreDNS", (*bench).dns},
 		{"restart", "time until ready with 50,000 configs in the database", (*bench).restart},
 	}
 }
@@ -76,6 +78,7 @@ func run(ctx context.Context, args []string) error {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.StringVar(&b.pharos, "pharos", "pharos", "path of the `binary`")
 	f.StringVar(&b.rnacos, "rnacos", "", "path of the `binary` of r-nacos, which the measure ops then drives, too")
+	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the `binary` of CoreDNS, for the measure dns")
 	f.StringVar(&b.base, "base", "", "`http://host:port` of a server that runs already")
 	f.IntVar(&b.pid, "pid", 0, "its process `id`")
 	f.StringVar(&b.args, "args", "", "further `arguments` of the server, by spaces")

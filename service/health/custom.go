@@ -49,7 +49,7 @@ func Command(line string) (Probe, error) {
 		cmd := exec.CommandContext(ctx, program, words[1:]...) //nolint:gosec // the program is one that a setting allows
 		cmd.Env = environment(t)
 		cmd.WaitDelay = time.Second
-		ownGroup(cmd)
+		OwnGroup(cmd)
 		return judgeExit(ctx, cmd.Run())
 	}, nil
 }

@@ -4,5 +4,5 @@ package health
 
 import "os/exec"
 
-// ownGroup does nothing on systems without process groups.
-func ownGroup(*exec.Cmd) {}
+// OwnGroup does nothing on systems without process groups.
+func OwnGroup(*exec.Cmd) {}

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// ownGroup makes the end of a command kill its child processes too.
-func ownGroup(cmd *exec.Cmd) {
+// OwnGroup makes the end of a command kill its child processes too.
+func OwnGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 }

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -42,7 +41,7 @@ func languages() []language {
 		},
 		{
 			name: "go", tools: []string{"go"}, proof: "cache/sdkcheck",
-			prepare: func(b *build) { b.do(b.project, "go", "build", "-o", filepath.Join(b.cache, "sdkcheck"), ".") },
+			prepare: func(b *build) { b.do(b.project, "go", "build", "-trimpath", "-o", filepath.Join(b.cache, "sdkcheck"), ".") },
 			command: func(_, cache string) []string { return []string{filepath.Join(cache, "sdkcheck")} },
 		},
 		{
@@ -55,7 +54,7 @@ func languages() []language {
 		},
 		{
 			name: "go2", tools: []string{"go"}, proof: "cache/sdkcheck", second: true,
-			prepare: func(b *build) { b.do(b.project, "go", "build", "-o", filepath.Join(b.cache, "sdkcheck"), ".") },
+			prepare: func(b *build) { b.do(b.project, "go", "build", "-trimpath", "-o", filepath.Join(b.cache, "sdkcheck"), ".") },
 			command: func(_, cache string) []string { return []string{filepath.Join(cache, "sdkcheck")} },
 		},
 		{
@@ -157,11 +156,11 @@ func fingerprint(project string) (string, error) {
 
 func here(t *testing.T) string {
 	t.Helper()
-	_, file, _, ok := runtime.Caller(0)
-	if !ok {
-		t.Fatal("where is this source file?")
+	dir, err := os.Getwd()
+	if err != nil {
+		t.Fatal(err)
 	}
-	return filepath.Dir(file)
+	return dir
 }
 
 // cacheDir is a folder that git ignores and that lives from run to run.

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -62,15 +61,23 @@ func Stamped(tb testing.TB, version string) string {
 	return path
 }
 
+// Root returns the folder with go.mod above that of the test. The paths in a program that is
+// built with -trimpath do not tell.
+func Root() string {
+	dir, _ := os.Getwd()
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			break
+		}
+	}
+	return dir
+}
+
 // build leaves the binary in the repository's .bin, where one file serves all
 // test processes: each builds under its own name and renames, so that none
 // ever starts a half-written file.
 func build(name, ldflags string, env ...string) (string, error) {
-	_, here, _, ok := runtime.Caller(0)
-	if !ok {
-		return "", fmt.Errorf("where is the source of %s", "test/server")
-	}
-	root := filepath.Dir(filepath.Dir(filepath.Dir(here)))
+	root := Root()
 	if err := touchSources(root); err != nil {
 		return "", err
 	}

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,8 +47,7 @@ var errNoCommit = errors.New("there is no such commit in this clone")
 // buildRef builds the program of a commit from a copy of its files.
 func buildRef(tb testing.TB, ref string) (string, error) {
 	tb.Helper()
-	_, here, _, _ := runtime.Caller(0)
-	root := filepath.Dir(filepath.Dir(filepath.Dir(here)))
+	root := Root()
 	var said bytes.Buffer
 	run := func(dir, name string, args ...string) error {
 		cmd := exec.CommandContext(tb.Context(), name, args...)

@@ -1,0 +1,150 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/service/resolve"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+var refused = map[string]string{
+	"":                                     "nothing to do",
+	"service: []":                          "line 2: there is no key service",
+	"services:\n\t- name: a":               "line 3",
+	"services: [{name: a}]":                "line 2: a service needs a name and a port",
+	"services: [{name: a, port: 70000}]":   "line 2: the value `70000` must be a port",
+	"dns: {refresh: 5}":                    "line 2: the value `5` must be a duration",
+	"dns: {listen: 53}":                    "line 2: listen must be an address",
+	"dns: {forward: [a b]}":                "is not a DNS server",
+	"dns:\n---\ndns:":                      "a second document",
+	"configs: [{reload: nginx -s reload}]": "must be a list",
+
+	"configs: [{dataId: a, path: a, mode: 999}]":                      "mode must be octal",
+	"configs:\n- {dataId: a, path: a}\n- {dataId: b, path: ./a}":      "line 4: two configs have the path",
+	"services: [{name: a, port: 1, check: {tcp: ':1', process: sh}}]": "a check has one of",
+}
+
+func TestRefusedFiles(t *testing.T) {
+	for text, want := range refused {
+		if _, err := parse("servers: [127.0.0.1:8848]\n"+text, "/"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: %v, want %s", text, err, want)
+		}
+	}
+}
+
+func FuzzFile(f *testing.F) {
+	for text := range refused {
+		f.Add("servers: [127.0.0.1:8848]\n" + text)
+	}
+	f.Add("servers: [a:1]\nconfigs: [~]\n<<: {services: [~, &s {name: a, port: 1}, {<<: *s, port: 2}]}")
+	f.Fuzz(func(t *testing.T, text string) {
+		file, err := parse(text, "/")
+		if err != nil {
+			return
+		}
+		for _, s := range file.Services {
+			if len(file.Servers) == 0 || s.Port == 0 || s.Weight == nil || s.Check.Interval < leastInterval {
+				t.Errorf("accepted %+v", s)
+			}
+		}
+	})
+}
+
+func TestChecks(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("needs /proc")
+	}
+	web := httptest.NewServer(http.FileServer(http.Dir(t.TempDir())))
+	defer web.Close()
+	pidFile := func(pid int) string {
+		path := filepath.Join(t.TempDir(), "pid")
+		st.Must(t, os.WriteFile(path, []byte(strconv.Itoa(pid)+"\nmore\n"), 0o600))
+		return path
+	}
+	for c, want := range map[*Check]string{
+		{}:                                   "<nil>",
+		{TCP: "127.0.0.1:1"}:                 "refused",
+		{HTTP: web.URL}:                      "<nil>",
+		{HTTP: web.URL + "/none"}:            "answered 404",
+		{Process: filepath.Base(os.Args[0])}: "<nil>",
+		{Process: "no-such-name"}:            "no process",
+		{PIDFile: pidFile(os.Getpid())}:      "<nil>",
+		{PIDFile: pidFile(1 << 30)}:          "does not run",
+		{PIDFile: pidFile(-1)}:               "no process id",
+		{Command: []string{"true"}}:          "<nil>",
+
+		{Command: []string{"sh", "-c", "echo full; exit 3"}}:                "exit status 3: full",
+		{Command: []string{"sh", "-c", "sleep 99"}, Timeout: leastInterval}: "deadline exceeded",
+	} {
+		if c.Timeout == 0 {
+			c.Timeout = time.Minute
+		}
+		if err := c.run(t.Context(), web.Listener.Addr().String(), ""); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%+v: %v, want %s", c, err, want)
+		}
+	}
+}
+
+// A name resolves through an hour without servers, and until its providers have had the time to
+// come back to a server that has lost them.
+func TestCacheThroughAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lab, log := nodetest.Cluster(t, 1), slog.New(slog.DiscardHandler)
+		node := lab.Nodes[0]
+		f, err := parse("servers: ["+node.Addr()+"]\nip: 10.9.0.1\ndns:", t.TempDir())
+		st.Must(t, err)
+		servers, err := newServers(f, Options{Dial: func(ctx context.Context, _, to string) (net.Conn, error) {
+			return lab.Net.Host("10.9.0.1:1").Dial(ctx, to)
+		}})
+		st.Must(t, err)
+		c := newCache(f, servers, log)
+		var work sync.WaitGroup
+		work.Go(func() { c.run(t.Context()) })
+		t.Cleanup(work.Wait)
+		r := resolve.New(resolve.Options{Directory: c.directory, Source: c})
+		after := func(d time.Duration, rcode int) {
+			t.Helper()
+			time.Sleep(d)
+			for asked := time.Now(); ; {
+				a := r.Resolve(resolve.Question{Name: "orders.nacos.", Type: dns.TypeA})
+				if p, ok := errors.AsType[*resolve.PendingError](a.Err); ok {
+					<-p.Done
+					continue
+				}
+				st.Equal(t, "code", a.Rcode, rcode)
+				st.Equal(t, "in time", time.Since(asked) < 2*staleAfter, true)
+				return
+			}
+		}
+		after(0, dns.RcodeNameError)
+		node.Call("POST", "/v1/ns/instance", url.Values{"serviceName": {"orders"}, "ip": {"10.0.0.1"}, "port": {"80"}})
+		after(2*time.Second, dns.RcodeSuccess)
+		node.Crash()
+		after(5*time.Minute, dns.RcodeSuccess)
+		after(time.Hour, dns.RcodeSuccess)
+		st.Must(t, os.RemoveAll(node.Dir()))
+		node.Start()
+		node.Ready()
+		after(returnWithin/2, dns.RcodeSuccess)
+		after(returnWithin, dns.RcodeNameError)
+	})
+}

@@ -1,0 +1,132 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/health"
+)
+
+// run checks once. instance is the host:port that is registered, dir where commands run.
+func (c *Check) run(ctx context.Context, instance, dir string) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	switch {
+	case c.HTTP != "":
+		return checkHTTP(ctx, c.HTTP)
+	case len(c.Command) > 0:
+		return execute(ctx, c.Command, dir)
+	case c.Process != "":
+		return checkProcess(c.Process)
+	case c.PIDFile != "":
+		return checkPIDFile(c.PIDFile)
+	}
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", cmp.Or(c.TCP, instance))
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// checkHTTP passes for a status below 400, as a probe of Kubernetes does. It follows no redirect.
+func checkHTTP(ctx context.Context, url string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("User-Agent", "pharos-agent")
+	c := http.Client{
+		Transport:     &http.Transport{DisableKeepAlives: true},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	resp, err := c.Do(req)
+	if err != nil {
+		return err
+	}
+	if _ = resp.Body.Close(); resp.StatusCode >= http.StatusBadRequest {
+		return fmt.Errorf("answered %d", resp.StatusCode)
+	}
+	return nil
+}
+
+// processState returns the name of a process, and whether it is a zombie or stopped (proc(5)).
+func processState(statFile string) (name string, halted bool) {
+	b, _ := os.ReadFile(statFile) //nolint:gosec // below /proc; a process that has ended has no name
+	_, rest, _ := strings.Cut(string(b), "(")
+	end := strings.LastIndex(rest, ") ")
+	if end < 0 {
+		return "", false
+	}
+	return rest[:end], strings.IndexAny(rest[end+2:], "ZXT") == 0
+}
+
+func checkProcess(name string) error {
+	const kept = 15 // bytes of a name in the kernel
+	files, _ := filepath.Glob("/proc/[0-9]*/stat")
+	if len(files) == 0 {
+		return errors.New("this system has no /proc: use pidFile")
+	}
+	for _, file := range files {
+		if found, halted := processState(file); found == name[:min(len(name), kept)] && !halted {
+			return nil
+		}
+	}
+	return fmt.Errorf("no process %s runs", name)
+}
+
+func checkPIDFile(path string) error {
+	text, err := readText(path)
+	if err != nil {
+		return err
+	}
+	first, _, _ := strings.Cut(text, "\n") // PostgreSQL's has more lines
+	pid, err := strconv.Atoi(strings.TrimSpace(first))
+	if err != nil || pid <= 0 {
+		return fmt.Errorf("%s has no process id", path)
+	}
+	p, err := os.FindProcess(pid)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = p.Release() }()
+	// Other errors, such as that it is another user's, mean that it exists.
+	if _, halted := processState(fmt.Sprintf("/proc/%d/stat", pid)); halted || errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone) {
+		return fmt.Errorf("the process %d does not run", pid)
+	}
+	return nil
+}
+
+// execute runs a command without a shell. Its error has the start of the output.
+func execute(ctx context.Context, command []string, dir string) error {
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...) //nolint:gosec // the operator's own
+	var out head
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = dir, &out, &out, time.Second
+	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(v string) bool { return strings.HasPrefix(v, "PHAROS_PASSWORD=") })
+	health.OwnGroup(cmd)
+	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // it may have started a daemon
+		return fmt.Errorf("%s: %w: %s", command[0], cmp.Or(ctx.Err(), err), strings.TrimSpace(string(out)))
+	}
+	return nil
+}
+
+// head keeps the start of what is written.
+type head []byte
+
+// Write implements io.Writer.
+func (h *head) Write(p []byte) (int, error) {
+	const most = 1024
+	*h = append(*h, p[:min(len(p), most-len(*h))]...)
+	return len(p), nil
+}

@@ -1,0 +1,127 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// registrar keeps one instance registered while its check passes. Checks and calls have a
+// goroutine each, so that a slow check delays no beat.
+type registrar struct {
+	key      client.ServiceKey
+	instance client.Instance
+	check    *Check
+	dir      string
+	servers  *servers
+	log      *slog.Logger
+
+	healthy atomic.Bool
+	changed chan struct{}
+	state   registration
+}
+
+// registration is what the servers have of an instance.
+type registration int
+
+const (
+	unknown registration = iota // at the start, as an earlier agent may have left it, and after a failed call
+	present
+	absent
+)
+
+func newRegistrar(f *File, s *Service, servers *servers, log *slog.Logger) *registrar {
+	return &registrar{
+		key:      client.ServiceKey{Namespace: f.Namespace, Group: s.Group, Name: s.Name},
+		instance: client.Instance{IP: s.IP, Port: int(s.Port), Cluster: s.Cluster, Weight: *s.Weight, Metadata: s.Metadata},
+		check:    &s.Check, dir: f.dir, servers: servers, log: log.With("service", s.Name, "port", s.Port), changed: make(chan struct{}, 1),
+	}
+}
+
+func (r *registrar) run(ctx context.Context) {
+	calls := newTrouble(r.log, "registration")
+	for r.instance.IP == "" {
+		var err error
+		if r.instance.IP, err = r.servers.ownIP(ctx); !calls.note(ctx, err) && !pause(ctx, retry) {
+			return
+		}
+	}
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	checks.Go(func() { r.watch(ctx) })
+	// A call is not cut off: a registration that arrived late could overtake the deregistration.
+	lasting := context.WithoutCancel(ctx)
+	var due <-chan time.Time
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+			continue
+		case <-r.changed:
+		case <-due:
+		}
+		next, err := r.report(lasting, r.healthy.Load())
+		if !calls.note(ctx, err) {
+			next = retry
+		}
+		due = time.After(next)
+	}
+	if _, err := r.report(lasting, false); err != nil {
+		r.log.Warn("not deregistered; the servers remove the instance when its beats stay away", "error", err)
+	}
+}
+
+// watch runs the check until ctx ends.
+func (r *registrar) watch(ctx context.Context) {
+	for failures, first := 0, true; ; first = false {
+		err := r.check.run(ctx, health.Address(r.instance.IP, r.instance.Port), r.dir)
+		if failures++; err == nil {
+			failures = 0
+		}
+		was := r.healthy.Load()
+		if now := err == nil || was && failures < r.check.Failures; ctx.Err() == nil && (now != was || first) {
+			if r.healthy.Store(now); !now {
+				r.log.Warn("the check fails", "reason", err)
+			}
+			select {
+			case r.changed <- struct{}{}:
+			default:
+			}
+		}
+		if !pause(ctx, r.check.Interval) {
+			return
+		}
+	}
+}
+
+// report registers, beats or deregisters, and returns when the next beat is due.
+func (r *registrar) report(ctx context.Context, healthy bool) (next time.Duration, err error) {
+	const usual = naming.DefaultInterval * time.Millisecond
+	if !healthy && r.state == absent {
+		return usual, nil
+	}
+	err = r.servers.call(ctx, callTime, func(ctx context.Context, sdk client.SDK) (err error) {
+		if healthy && r.state == present {
+			if next, err = sdk.Beat(ctx, r.key, r.instance); !errors.Is(err, client.ErrNotFound) {
+				return err
+			}
+		}
+		if r.state = unknown; !healthy {
+			if err = sdk.Deregister(ctx, r.key, r.instance); err == nil {
+				r.state = absent
+				r.log.Info("deregistered", "ip", r.instance.IP)
+			}
+		} else if err = sdk.Register(ctx, r.key, r.instance); err == nil {
+			r.state = present
+			r.log.Info("registered", "ip", r.instance.IP)
+		}
+		return err
+	})
+	return min(max(next, retry/2), usual), err // the first beat learns the interval
+}

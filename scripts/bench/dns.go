@@ -1,0 +1,123 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"time"
+)
+
+// dns drives Pharos and CoreDNS, whose hosts plugin has the same answers, in turn with dnsperf.
+func (b *bench) dns(ctx context.Context) error {
+	dir, err := os.MkdirTemp("", "dns-bench-")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	const ours, theirs = "15353", "15354"
+	n := b.size(manyInstances)
+	name := func(i int) string { return "svc-" + strconv.Itoa(i/hosts) }
+	files := map[string][]byte{"Corefile": fmt.Appendf(nil, "nacos:%s {\nbind 127.0.0.1\nhosts %s/hosts {\nttl 5\nreload 0\n}\n}\n", theirs, dir)}
+	for i := range n {
+		if files["hosts"] = fmt.Appendf(files["hosts"], "%s %s.nacos\n", address(i), name(i)); i%hosts == 0 {
+			files["queries"] = fmt.Appendf(files["queries"], "%s.nacos A\n", name(i))
+		}
+	}
+	for file, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, file), text, 0o600); err != nil {
+			return err
+		}
+	}
+	core := exec.CommandContext(ctx, b.coredns, "-conf", filepath.Join(dir, "Corefile"))
+	if err := core.Start(); err != nil {
+		return fmt.Errorf("CoreDNS: %w", err)
+	}
+	defer func() { _, _ = core.Process.Kill(), core.Wait() }()
+	with := *b
+	with.args += " --set pharos.dns.port=" + ours
+	t, err := with.openOn(ctx, dir)
+	if err != nil {
+		return err
+	}
+	defer t.stop()
+	err = spread(ctx, t.host, n, func(i int) []byte {
+		return post(t.host, "/v1/ns/instance", url.Values{
+			"serviceName": {name(i)}, "ip": {address(i)}, "port": {"8000"},
+			"metadata": {"preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"}, // no beats are needed
+		})
+	})
+	if err != nil {
+		return err
+	}
+	b.printf("DNS: %d services of %d instances", n/hosts, hosts)
+	return b.compareDNS(ctx, dir, name(n-1)+".nacos.", &nameServer{target: t, port: ours}, &nameServer{target: &target{name: "coredns", pid: core.Process.Pid}, port: theirs})
+}
+
+// nameServer is a DNS server with the figures of its rounds.
+type nameServer struct {
+	*target
+
+	port        string
+	rates, cpus []float64 // queries a second; µs for each
+	lost        float64
+}
+
+func (b *bench) compareDNS(ctx context.Context, dir, last string, servers ...*nameServer) error {
+	for range b.rounds {
+		for _, s := range servers {
+			if err := s.await(ctx, last); err != nil {
+				return err
+			}
+			if err := s.round(ctx, dir, b.seconds); err != nil {
+				return err
+			}
+		}
+	}
+	for _, s := range servers {
+		b.printf("%-8s %7.0f queries/s %6.1f µs CPU, %.0f lost, RSS %.0f MB", s.name, quantile(s.rates, 0.5), quantile(s.cpus, 0.5), s.lost, s.rss())
+	}
+	return nil
+}
+
+// await waits until the server has all addresses of a name.
+func (s *nameServer) await(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, readyLimit)
+	defer cancel()
+	r := net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, network, "127.0.0.1:"+s.port)
+	}}
+	for pause(ctx, 200*time.Millisecond) {
+		if found, _ := r.LookupIP(ctx, "ip4", name); len(found) == hosts {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s does not resolve %s", s.name, name)
+}
+
+func (s *nameServer) round(ctx context.Context, dir string, seconds int) error {
+	before := s.cpu()
+	out, err := exec.CommandContext(ctx, "dnsperf", "-s", "127.0.0.1", "-p", s.port, "-d", filepath.Join(dir, "queries"),
+		"-l", strconv.Itoa(seconds), "-c", "8", "-q", "64").CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("dnsperf: %w: %s", err, out)
+	}
+	figure := func(title string) (f float64) {
+		if m := regexp.MustCompile(title + `\s+([\d.]+)`).FindSubmatch(out); m != nil {
+			f, _ = strconv.ParseFloat(string(m[1]), 64)
+		}
+		return f
+	}
+	done := figure("Queries completed:")
+	if done == 0 || figure("NOERROR") != done {
+		return fmt.Errorf("%s has not answered all queries with NOERROR: %s", s.name, out)
+	}
+	s.rates, s.cpus = append(s.rates, figure("Queries per second:")), append(s.cpus, float64((s.cpu()-before).Microseconds())/done)
+	s.lost += figure("Queries lost:")
+	return nil
+}

@@ -1,0 +1,159 @@
+package zones
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+var corp = Ref{Name: "corp.example."}
+
+func anyService(naming.Key) error { return nil }
+
+func sample(tb testing.TB) string {
+	tb.Helper()
+	b, err := os.ReadFile("testdata/corp.zone")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return string(b)
+}
+
+func open(t *testing.T) *Service {
+	t.Helper()
+	db, err := persistence.Open(filepath.Join(t.TempDir(), "db"))
+	st.Must(t, err)
+	t.Cleanup(func() { st.Must(t, db.Close()) })
+	s, err := New(t.Context(), Options{DB: db, Write: db.Apply, Reserved: "nacos.", Log: slog.New(slog.DiscardHandler)})
+	st.Must(t, err)
+	return s
+}
+
+func parsed(text string) (*Zone, error) {
+	return parse(&Zone{Name: corp.Name, Settings: Settings{TTL: DefaultTTL}}, []byte(text), true, anyService)
+}
+
+func TestFileAsPeopleSaveIt(t *testing.T) {
+	text := sample(t)
+	wide, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
+	for name, file := range map[string]string{"plain": text, "Notepad": "\ufeff" + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\r\n"), "UTF-16": wide} {
+		z, err := parsed(file)
+		st.Must(t, err)
+		st.Equal(t, name, z.Settings, Settings{TTL: 300, Networks: []string{"private"}, Comment: "总部 zone"})
+		st.Equal(t, name, z.Entries[4].Record, Record{"db", "A", "127.0.0.2", new(30), 2.5, []string{"10.0.0.0/8", "loopback"}, "http:80/a;b"})
+		st.Equal(t, name, z.Entries[7].Record, Record{Name: "shop", Type: TypeService, Value: "dev##G@@orders", TTL: new(300), Weight: 1})
+		st.Equal(t, name, z.Entries[8].Record, Record{Name: "_pg._tcp", Type: "SRV", Value: "0 5 5432 db.corp.example.", Weight: 1})
+	}
+}
+
+func TestRefusedFiles(t *testing.T) {
+	for line, want := range map[string]string{
+		"b A 10.0.0":                          "at line: 2",
+		"b A":                                 "line",
+		"b.other. A 10.0.0.1":                 "line 2: b.other. is outside the zone",
+		"a CNAME b":                           "line 2: a.corp.example. cannot have both A and CNAME",
+		"@ CNAME b":                           "line 2: the name @ cannot have a CNAME",
+		"sub NS b":                            "line 2: delegations",
+		"b HINFO x y":                         `line 2: the type "HINFO" is not supported`,
+		"b CH TXT x":                          "line 2: only the class IN",
+		"b 2w A 10.0.0.1":                     "line 2: a TTL is between",
+		"b A 10.0.0.1 ; pharos: heavy=2":      `line 2: "heavy=2"`,
+		"b A 10.0.0.1 ; pharos: weight=1,5":   "line 2: the weight",
+		"b A 10.0.0.1 ; pharos: check=tcp:0":  "is not a check",
+		"b TXT \"\xc5\xe4\"":                  "line 2: this is not UTF-8",
+		"other. SOA a b 1 2 3 4 5":            "the file of the zone other.",
+		"$INCLUDE testdata/corp.zone":         "not allowed",
+		"$GENERATE 1-65000 h$ 1 A 10.0.0.1":   "a zone may have 5000 records",
+		"$GENERATE 1-65000 same 1 A 10.0.0.1": "a zone may have 5000 records",
+	} {
+		if _, err := parsed("a A 10.0.0.1\n" + line + "\n"); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %s", line, err, want)
+		}
+	}
+}
+
+// What a file gives can be stored, loaded, exported and imported again, and stays the same.
+func FuzzFile(f *testing.F) {
+	f.Add(sample(f))
+	f.Add("a TXT " + strings.Repeat("x", 600) + "\nb AAAA ::ffff:1.2.3.4\nin MX 0 .")
+	f.Fuzz(func(t *testing.T, text string) {
+		z, err := parsed(text)
+		if err != nil {
+			return
+		}
+		body, err := encode(z)
+		if err != nil {
+			return
+		}
+		loaded, err := decode(persistence.Zone{Name: z.Name, Body: body})
+		st.Must(t, err)
+		again, err := parsed(string(loaded.File("ns.")))
+		st.Must(t, err)
+		n, err := merge(again, z, true)
+		st.Must(t, err)
+		st.Equal(t, "records", n, Imported{Unchanged: len(z.Entries)})
+		st.Equal(t, "settings", again.Settings, z.Settings)
+	})
+}
+
+func TestImport(t *testing.T) {
+	s := open(t)
+	const two = "ns1 7 A 10.0.0.1\nnew A 10.0.0.2"
+	for _, step := range []struct {
+		in      Import
+		want    Imported
+		records int
+	}{
+		{Import{File: []byte(sample(t))}, Imported{Added: 9}, 9},
+		{Import{File: []byte(two), Replace: true, DryRun: true}, Imported{Added: 1, Changed: 1, Removed: 8}, 9},
+		{Import{File: []byte(two)}, Imported{Added: 1, Changed: 1}, 10},
+		{Import{File: []byte(two), Replace: true}, Imported{Unchanged: 2, Removed: 8}, 2},
+	} {
+		step.in.Ref, step.in.May = corp, anyService
+		n, err := s.Import(t.Context(), step.in)
+		st.Must(t, errors.Join(err, s.Reload(t.Context())))
+		st.Equal(t, "counts", n, step.want)
+		st.Equal(t, "records", len(s.List()[0].Entries), step.records)
+		st.Equal(t, "networks", s.List()[0].Networks, []string{"private"})
+	}
+	_, err := s.Import(t.Context(), Import{Ref: corp, File: []byte(sample(t)), May: func(naming.Key) error { return os.ErrPermission }})
+	st.Refused(t, "an alias of a forbidden service", err, service.Forbidden)
+	st.Equal(t, "records after that", len(s.List()[0].Entries), 2)
+}
+
+// A change that another node overtakes is made again on top of the other one.
+func TestOvertaken(t *testing.T) {
+	s := open(t)
+	other, err := New(t.Context(), s.o)
+	st.Must(t, errors.Join(err, s.Create(t.Context(), "Corp.Example", Settings{})))
+	read, tries := s.List()[0].Serial, 0
+	st.Must(t, s.Update(t.Context(), corp, func(set *Settings) {
+		if set.TTL, tries = 9, tries+1; tries == 1 {
+			st.Must(t, other.Update(t.Context(), corp, func(set *Settings) { set.Comment = "theirs" }))
+		}
+	}))
+	st.Equal(t, "both changes", s.List()[0].Settings, Settings{TTL: 9, Comment: "theirs"})
+	st.Refused(t, "a stale serial", s.Remove(t.Context(), Ref{corp.Name, read}), service.Conflict)
+	st.Refused(t, "a second one", s.Create(t.Context(), corp.Name, Settings{}), service.Conflict)
+	st.Refused(t, "below the suffix", s.Create(t.Context(), "a.nacos", Settings{}), service.BadParam)
+}
+
+func TestSnapshotHasZones(t *testing.T) {
+	from, to := open(t), open(t)
+	st.Must(t, errors.Join(from.Create(t.Context(), corp.Name, Settings{}), to.Create(t.Context(), "other", Settings{})))
+	snapshot, err := persistence.NewLog(from.o.DB).Snapshot()
+	st.Must(t, err)
+	st.Must(t, errors.Join(persistence.NewLog(to.o.DB).Restore(snapshot), snapshot.Close(), to.Reload(t.Context())))
+	st.Equal(t, "zones", st.Join(to.List(), func(z *Zone) string { return z.Name }), corp.Name)
+}

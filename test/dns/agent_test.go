@@ -1,0 +1,140 @@
+package dns
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func agent(t *testing.T, dir string) *server.Program {
+	t.Helper()
+	return server.Spawn(t, "", server.Binary(t), "agent", filepath.Join(dir, "agent.yaml"))
+}
+
+func TestAgentRegisters(t *testing.T) {
+	t.Parallel()
+	n, dir, local, port := start(t, freeAddress(t), "nacos.core.auth.enabled=true"), t.TempDir(), freeAddress(t), strconv.Itoa(server.FreePort(t))
+	token := n.login()
+	write(t, dir, "password", password+"\r\n")
+	write(t, dir, "agent.yaml", fmt.Sprintf(`
+servers: [%s, %s] # the first is down
+user: nacos
+passwordFile: password
+dns: {listen: "%s"}
+services:
+  - {name: web, group: shop, port: %[4]s, weight: 2, check: {http: "http://127.0.0.1:%[4]s/"}}
+  - {name: web, port: %[4]s}
+`, freeAddress(t), n.Addr(), local, port))
+	web := func() *server.Program {
+		return server.Spawn(t, t.TempDir(), "python3", "-m", "http.server", port, "--bind", "127.0.0.1")
+	}
+	seen := func(within time.Duration, want string) {
+		t.Helper()
+		resolves(t, within, n.dns, "web.nacos", want)
+		resolves(t, within, n.dns, "web.shop.nacos", want)
+		equal(t, "listed for SDKs", strings.Contains(n.call("GET", "/v1/ns/instance/list?serviceName=shop@@web&"+token), `"weight":2.0`), want != "NXDOMAIN")
+	}
+	a, w := agent(t, dir), web()
+	seen(patience, "127.0.0.1")
+	resolves(t, patience, local, "web.nacos", "127.0.0.1")
+	w.End(os.Kill)
+	seen(patience, "NXDOMAIN")
+	resolves(t, patience, local, "web.nacos", "NXDOMAIN")
+	contains(t, a.Output(), "connection refused", "deregistered")
+	web()
+	seen(patience, "127.0.0.1")
+	n.call("DELETE", "/v1/ns/instance?serviceName=web&ip=127.0.0.1&port="+port+"&"+token)
+	seen(patience, "127.0.0.1")
+	equal(t, "exit code", a.End(syscall.SIGTERM), 0)
+	seen(0, "NXDOMAIN")
+}
+
+// PHAROS_OUTAGE=5m is the long form; cmd/agent has an hour of it in fake time.
+func TestAgentOutlivesServers(t *testing.T) {
+	t.Parallel()
+	outage, err := time.ParseDuration(cmp.Or(os.Getenv("PHAROS_OUTAGE"), "3s"))
+	must(t, err)
+	n, dir, local := start(t, freeAddress(t)), t.TempDir(), freeAddress(t)
+	n.register("Orders", "10.0.0.1")
+	n.register("pay", "10.0.0.2", "namespaceId=prod&groupName=shop")
+	n.register("unasked", "10.0.0.3")
+	write(t, dir, "agent.yaml", fmt.Sprintf("servers: [%s]\ndns: {listen: %q, groups: [DEFAULT_GROUP, prod/shop], preload: [pay]}", n.Addr(), local))
+	a := agent(t, dir)
+	resolves(t, patience, local, "orders.nacos", "10.0.0.1")
+	server.Until(t, patience, "instances on disk", 2, func() int { return strings.Count(read(dir, "agent-state/services.json"), "10.0.0.") })
+	n.Kill()
+	for end := time.Now().Add(outage); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
+		resolves(t, 0, local, "orders.nacos", "10.0.0.1")
+	}
+	a.End(os.Kill)
+	agent(t, dir)
+	resolves(t, patience, local, "orders.nacos", "10.0.0.1")
+	resolves(t, 0, local, "pay.shop.prod.nacos", "10.0.0.2")
+	resolves(t, 0, local, "unasked.nacos", "SERVFAIL")
+	n.Restart()
+	n.register("new", "10.0.0.4")
+	resolves(t, patience, local, "new.nacos", "10.0.0.4")
+}
+
+func TestAgentWritesFiles(t *testing.T) {
+	t.Parallel()
+	n, dir := start(t, freeAddress(t)), t.TempDir()
+	publish := func(name, content string) {
+		n.call("POST", "/v1/cs/configs?tenant=dev&group=DEFAULT_GROUP&dataId="+name+"&content="+content)
+	}
+	reloads := func(want string) {
+		t.Helper()
+		server.Until(t, patience, "what reloads have seen", want, func() string { return read(dir, "seen") })
+	}
+	write(t, dir, "agent.yaml", "servers: ["+n.Addr()+`]
+namespace: dev
+configs:
+  - {dataId: a, path: a, mode: 0640, verify: [grep, -qv, bad, "%s"], reload: &reload [sh, -c, "test ! -e broken && cat a etc/b >>seen"]}
+  - {dataId: b, path: etc/b, reload: *reload}
+`)
+	publish("a", "1")
+	publish("b", "x")
+	a := agent(t, dir)
+	logged := func(text string) {
+		t.Helper()
+		server.Until(t, patience, text, true, func() bool { return strings.Contains(a.Output(), text) })
+	}
+	reloads("1x")
+	equal(t, "modes", shell(t, dir, "stat -c %a a etc/b"), "640\n600")
+	reader, err := os.Open(filepath.Join(dir, "a"))
+	must(t, err)
+	publish("a", "2")
+	reloads("1x2x")
+	old, _ := io.ReadAll(reader)
+	must(t, reader.Close())
+	equal(t, "for a reader that had it open", string(old), "1")
+
+	publish("a", "bad")
+	logged("the file is not replaced")
+	n.call("DELETE", "/v1/cs/configs?tenant=dev&group=DEFAULT_GROUP&dataId=a")
+	logged("does not exist")
+	equal(t, "the file", read(dir, "a"), "2")
+
+	a.End(syscall.SIGTERM)
+	a = agent(t, dir)
+	logged("does not exist")
+	publish("a", "3")
+	reloads("1x2x3x") // none for the start
+
+	broken := write(t, dir, "broken", "")
+	publish("b", "y")
+	logged("the reload failed")
+	a.End(os.Kill)
+	must(t, os.Remove(broken))
+	agent(t, dir)
+	reloads("1x2x3x3y")
+}

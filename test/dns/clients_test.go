@@ -1,0 +1,135 @@
+package dns
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// page writes the files that a page of the docs shows into a new directory, and returns its
+// commands, each with its output behind it.
+func page(t *testing.T, name string) (dir string, commands []string) {
+	t.Helper()
+	dir = t.TempDir()
+	for _, block := range regexp.MustCompile("(?s)```\\w*(\n.*?)```").FindAllStringSubmatch(read(server.Root(), "docs/"+name), -1) {
+		if rest, ok := strings.CutPrefix(block[1], "\n# "); ok {
+			file, text, _ := strings.Cut(rest, "\n")
+			write(t, dir, file, text)
+		} else {
+			commands = append(commands, strings.Split(block[1], "\n$ ")[1:]...)
+		}
+	}
+	if len(commands) == 0 {
+		t.Fatalf("%s has no commands", name)
+	}
+	return dir, commands
+}
+
+func runPage(t *testing.T, name string) {
+	t.Helper()
+	dir, commands := page(t, name)
+	for _, c := range commands {
+		line, want, _ := strings.Cut(strings.TrimSpace(c), "\n")
+		if background, ok := strings.CutSuffix(line, " &"); ok {
+			server.Spawn(t, dir, "sh", "-c", "exec "+background)
+			continue
+		}
+		like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
+		server.Until(t, patience, line, want, func() string { return like.ReplaceAllLiteralString(shell(t, dir, line), want) })
+	}
+}
+
+func TestPageOfDNS(t *testing.T) {
+	if isolated(t, "dig", "curl") {
+		runPage(t, "dns.md")
+	}
+}
+
+func TestPageOfAgent(t *testing.T) {
+	if isolated(t, "dig", "python3") {
+		runPage(t, "agent.md")
+	}
+}
+
+// large is more instances than one datagram has room for.
+const large = 120
+
+func seed(n *node) {
+	n.register("orders", "10.0.0.7")
+	n.register("orders", "fd00::7")
+	n.register("Pay_Service", "10.0.0.8", "namespaceId=prod")
+	n.register("named", "orders.nacos")
+	for i := range large {
+		n.register("large", fmt.Sprint("10.1.0.", i))
+	}
+	resolves(n.t, patience, n.dns, "10-1-0-119.large.nacos", "10.1.0.119")
+}
+
+// Programs find services through resolv.conf and their own resolvers.
+func TestSystemResolvers(t *testing.T) {
+	if !isolated(t, "dig", "getent", "java", "python3") {
+		return
+	}
+	seed(start(t, "127.0.0.1:53", "nacos.naming.dns.bind-address=0.0.0.0"))
+	for line, want := range map[string]string{
+		"getent ahostsv4 orders.nacos | awk '/STREAM/ {print $1}'":    "10.0.0.7",
+		"getent ahostsv4 named.nacos | awk '/STREAM/ {print $1, $3}'": "10.0.0.7 orders.nacos",
+		"getent ahostsv4 large.nacos | grep -c STREAM":                "120",
+		"getent hosts 10.0.0.8 | awk '{print $2}'":                    "10-0-0-8.pay-service.default-group.prod.nacos",
+		"getent hosts none.nacos":                                     "exit status 2",
+		"dig +short orders.nacos AAAA @::1":                           "fd00::7",
+		"dig +short orders.nacos @::1 +tcp":                           "10.0.0.7",
+		"dig +short orders.nacos @127.0.0.9":                          "10.0.0.7", // the reply has to come from there
+		"dig orders.nacos | grep -c 'COOKIE.*good'":                   "1",
+		"dig orders.nacos @192.0.2.1 | grep -c REFUSED":               "1", // this machine, but no private address
+		"python3 testdata/lookup.py":                                  "['10.0.0.7', 'fd00::7'] 120",
+		"java -XX:TieredStopAtLevel=1 testdata/Lookup.java":           "10.0.0.8 120 0 1 80 orders.nacos.",
+	} {
+		equal(t, line, shell(t, "", line), want)
+	}
+	own := &net.Resolver{PreferGo: true}
+	_, all, err := own.LookupSRV(t.Context(), "http", "tcp", "large.nacos")
+	must(t, err)
+	equal(t, "SRV records in Go", len(all), large)
+	hosts, err := own.LookupHost(t.Context(), all[0].Target)
+	must(t, err)
+	equal(t, "the target", strings.ReplaceAll(hosts[0], ".", "-")+".large.nacos.", all[0].Target)
+}
+
+// Resolvers forward the zone with the configuration that the docs give.
+func TestForwardingResolvers(t *testing.T) {
+	if !isolated(t, "dig") {
+		return
+	}
+	seed(start(t, "127.0.0.1:5353"))
+	dir, _ := page(t, "dns.md")
+	write(t, dir, "unbound.conf", read(dir, "unbound.conf")+`server:
+    username: ""
+    chroot: ""
+    pidfile: ""
+    use-syslog: no
+    use-caps-for-id: yes
+    qname-minimisation-strict: yes
+remote-control:
+    control-enable: no
+`)
+	for _, command := range [][]string{
+		{filepath.Join(server.Root(), ".bin/coredns")},
+		{"dnsmasq", "--no-daemon", "--no-resolv", "--conf-file=dnsmasq.conf"},
+		{"unbound", "-d", "-c", filepath.Join(dir, "unbound.conf")},
+	} {
+		t.Run(filepath.Base(command[0]), func(t *testing.T) {
+			server.Spawn(t, dir, command[0], command[1:]...)
+			const at = "127.0.0.1:53"
+			resolves(t, patience, at, "orders.nacos", "10.0.0.7")
+			resolves(t, patience, at, "pay-service.default-group.prod.nacos", "10.0.0.8")
+			resolves(t, patience, at, "none.nacos", "NXDOMAIN")
+			equal(t, "over TCP", shell(t, "", "dig +short _http._tcp.large.nacos SRV | grep -c '^0 1 80 '"), "120")
+		})
+	}
+}

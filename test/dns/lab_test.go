@@ -1,0 +1,190 @@
+// Package dns tests the DNS server and the agent of the built program with real clients.
+package dns
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// patience is for what has no time limit of its own: the machine may be busy.
+const patience = time.Minute
+
+// node is a server that answers DNS.
+type node struct {
+	*server.Server
+
+	t   *testing.T
+	dns string // host:port
+}
+
+// freeAddress returns an address for UDP and TCP. FreePort holds the UDP port of 127.0.0.1.
+func freeAddress(t *testing.T) string {
+	t.Helper()
+	return "127.0.0.2:" + strconv.Itoa(server.FreePort(t))
+}
+
+func withDNS(t *testing.T, s *server.Server, address string, settings ...string) *node {
+	t.Helper()
+	host, port, _ := net.SplitHostPort(address)
+	s.Change(func(o *server.Options) {
+		for _, set := range append([]string{"pharos.dns.port=" + port, "nacos.naming.dns.bind-address=" + host}, settings...) {
+			o.Args = append(o.Args, "--set", set)
+		}
+	})
+	s.Launch()
+	return &node{s, t, address}
+}
+
+func start(t *testing.T, address string, settings ...string) *node {
+	t.Helper()
+	n := withDNS(t, server.New(t, server.Options{}), address, settings...)
+	n.WaitReady(patience)
+	return n
+}
+
+func (n *node) try(method, target string) (int, string) {
+	req, _ := http.NewRequestWithContext(n.t.Context(), method, n.URL(target), http.NoBody)
+	res, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer func() { _ = res.Body.Close() }()
+	b, _ := io.ReadAll(res.Body)
+	return res.StatusCode, string(b)
+}
+
+func (n *node) call(method, target string) string {
+	n.t.Helper()
+	status, body := n.try(method, target)
+	if status != http.StatusOK {
+		n.t.Fatalf("%s %s: %d %s", method, target, status, body)
+	}
+	return body
+}
+
+// register registers an instance that needs no beats for an hour.
+func (n *node) register(service, ip string, more ...string) {
+	n.t.Helper()
+	n.call("POST", "/v1/ns/instance?port=80&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000&serviceName="+
+		service+"&ip="+ip+"&"+strings.Join(more, "&"))
+}
+
+// exchange sends a message from an address, "" for any.
+func exchange(network, from, to string, m *dns.Msg) (*dns.Msg, error) {
+	c := dns.Client{Net: network, Timeout: 20 * time.Second}
+	if from != "" {
+		c.Dialer = &net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP(from)}}
+	}
+	r, _, err := c.Exchange(m, to)
+	return r, err
+}
+
+func question(name string) *dns.Msg { return new(dns.Msg).SetQuestion(dns.Fqdn(name), dns.TypeA) }
+
+// summary returns the sorted values of a reply, or its code if it has none.
+func summary(m *dns.Msg, err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	if len(m.Answer) == 0 {
+		return dns.RcodeToString[m.Rcode]
+	}
+	var values []string
+	for _, rr := range m.Answer {
+		values = append(values, strings.TrimPrefix(rr.String(), rr.Header().String()))
+	}
+	return strings.Join(slices.Sorted(slices.Values(values)), " ")
+}
+
+func lookup(at, name string) string { return summary(exchange("udp", "", at, question(name))) }
+
+func resolves(t *testing.T, within time.Duration, at, name, want string) {
+	t.Helper()
+	server.Until(t, within, name+" at "+at, want, func() string { return lookup(at, name) })
+}
+
+func equal[T comparable](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+func contains(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, p := range parts {
+		if !strings.Contains(text, p) {
+			t.Errorf("%q is not in %.2000s", p, text)
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func write(t *testing.T, dir, name, text string) string {
+	t.Helper()
+	must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	return filepath.Join(dir, name)
+}
+
+func read(dir, name string) string {
+	b, _ := os.ReadFile(filepath.Join(dir, name))
+	return string(b)
+}
+
+// shell returns the output of a command line, and its error if it has failed.
+func shell(t *testing.T, dir, line string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "sh", "-c", line)
+	cmd.Dir, cmd.Env = dir, server.Environ()
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		out = fmt.Append(out, err)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// isolated runs a test again with a network and mounts of its own, where the default ports are
+// free and /etc/resolv.conf names 127.0.0.1. It reports whether this is that second run.
+func isolated(t *testing.T, programs ...string) bool {
+	t.Helper()
+	const inside = "DNS_TEST_ISOLATED"
+	if os.Getenv(inside) != "" {
+		return true
+	}
+	t.Parallel()
+	for _, p := range programs {
+		server.Need(t, p)
+	}
+	dir := t.TempDir()
+	setUp := "ip link set lo up && ip address add 192.0.2.1/32 dev lo && mount --bind " + write(t, dir, "resolv.conf", "nameserver 127.0.0.1\n") + " /etc/resolv.conf"
+	if out := shell(t, "", "unshare -rnm sh -c '"+setUp+"'"); out != "" {
+		t.Skip("no namespaces here: " + out)
+	}
+	must(t, os.Symlink(server.Binary(t), filepath.Join(dir, "pharos")))
+	cmd := exec.CommandContext(t.Context(), "unshare", "-rnm", "sh", "-c", setUp+` && exec "$@"`, "sh", os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), inside+"=1", "PHAROS_TEST_BINARY="+server.Binary(t), "PATH="+dir+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	t.Logf("%s", out)
+	must(t, err)
+	return false
+}

@@ -1,0 +1,215 @@
+package dns
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"net"
+	"net/http"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const zoneAPI, recordAPI = "/v3/admin/dns/zone?zone=corp.example", "/v3/admin/dns/record?zone=corp.example&"
+
+// One point is over six standard deviations of a share of 100,000 draws.
+func TestWeights(t *testing.T) {
+	t.Parallel()
+	const lookups, window = 100_000, 50
+	n := start(t, freeAddress(t))
+	weights := map[string]float64{"10.0.0.1": 1, "10.0.0.3": 3, "10.0.0.6": 6}
+	for ip, w := range weights {
+		n.register("orders", ip, fmt.Sprint("weight=", w))
+	}
+	resolves(t, patience, n.dns, "orders.nacos", "10.0.0.1 10.0.0.3 10.0.0.6")
+	c, err := dns.Dial("udp", n.dns)
+	must(t, err)
+	defer func() { _ = c.Close() }()
+	first, q := map[string]float64{}, question("orders.nacos")
+	for range lookups / window {
+		must(t, c.SetDeadline(time.Now().Add(patience)))
+		for range window {
+			must(t, c.WriteMsg(q))
+		}
+		for range window {
+			m, err := c.ReadMsg()
+			must(t, err)
+			first[dns.Field(m.Answer[0], 1)] += 100.0 / lookups
+		}
+	}
+	for ip, w := range weights {
+		if t.Logf("weight %g: %.2f %%", w, first[ip]); math.Abs(first[ip]-10*w) > 1 {
+			t.Errorf("want %g %%", 10*w)
+		}
+	}
+}
+
+func TestAnswersFollowTheRegistry(t *testing.T) {
+	t.Parallel()
+	n := start(t, freeAddress(t), "pharos.dns.log.every=2")
+	for i := range 4 {
+		n.register("orders", fmt.Sprint("10.0.0.", i+1))
+	}
+	resolves(t, patience, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4")
+	n.call("PUT", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.0.4&enabled=false")
+	resolves(t, 0, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2 10.0.0.3")
+	n.call("DELETE", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.0.3")
+	resolves(t, 0, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2")
+	n.register("orders", "10.0.0.2", "healthy=false")
+	resolves(t, 0, n.dns, "orders.nacos", "10.0.0.1")
+	contains(t, n.call("GET", "/v1/ns/api/allDomNames"), `"doms":{"public":["orders"]}`)
+	contains(t, n.call("GET", "/v1/ns/api/srvIPXT?dom=orders"), `"dom":"orders"`, `"10.0.0.1","port":80,"valid":true`, `"10.0.0.2","port":80,"valid":false`)
+	n.call("PUT", "/v1/ns/service?serviceName=orders&protectThreshold=0.6")
+	resolves(t, 0, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2")
+
+	contains(t, n.call("GET", "/v3/admin/dns/names?serviceName=orders"), `["orders.nacos","orders.default-group.nacos","orders.default-group.public.nacos","orders--`)
+	contains(t, n.call("GET", "/actuator/prometheus"), `nacos_dns_query_duration_seconds_count{rcode="NOERROR",type="A"}`)
+	contains(t, n.Log(), "DNS query")
+}
+
+func TestManagedZone(t *testing.T) {
+	t.Parallel()
+	n := start(t, freeAddress(t))
+	port := strconv.Itoa(server.FreePort(t))
+	db, err := net.Listen("tcp", "127.0.0.3:"+port)
+	must(t, err)
+	n.call("POST", zoneAPI)
+	n.call("POST", recordAPI+"name=db&type=A&value=127.0.0.3&check=tcp:"+port)
+	n.call("POST", recordAPI+"name=db&type=A&value=127.0.0.4&check=tcp:"+port)
+	var made struct{ Data struct{ ID string } }
+	must(t, json.Unmarshal([]byte(n.call("POST", recordAPI+"name=db&type=A&value=10.0.0.9&networks=127.9.0.0/16")), &made))
+	contains(t, n.call("PUT", recordAPI+"ttl=7&id="+made.Data.ID), `"value":"10.0.0.9","ttl":7,"weight":1,"networks":["127.9.0.0/16"]`)
+	n.Kill()
+	n.Restart()
+	equal(t, "in the view", summary(exchange("udp", "127.9.0.1", n.dns, question("db.corp.example"))), "10.0.0.9")
+	contains(t, n.call("GET", "/v3/admin/dns/lookup?name=db.corp.example&client=127.9.0.1"), `"ttl":7,"value":"10.0.0.9"`)
+	resolves(t, patience, n.dns, "db.corp.example", "127.0.0.3")
+	contains(t, n.call("GET", zoneAPI), "connection refused")
+	must(t, db.Close())
+	resolves(t, patience, n.dns, "db.corp.example", "127.0.0.3 127.0.0.4")
+	for _, wrong := range []string{"ttl=soon", "ttl=-1", "weight=NaN", "networks=here", "check=ping", "serial=x", "serial=1"} {
+		if status, body := n.try("PUT", recordAPI+wrong+"&id="+made.Data.ID); status/100 != 4 {
+			t.Errorf("%s: %d %s", wrong, status, body)
+		}
+	}
+	n.call("DELETE", recordAPI+"id="+made.Data.ID)
+	contains(t, n.call("GET", "/v3/admin/dns/zone/list"), `"recordCount":2`)
+	n.call("DELETE", zoneAPI)
+	resolves(t, 0, n.dns, "db.corp.example", "REFUSED")
+}
+
+const password = "a-long-password-1"
+
+// login creates the administrator and returns their token as a parameter.
+func (n *node) login() string {
+	n.call("POST", "/v3/auth/user/admin?password="+password)
+	var s struct{ AccessToken string }
+	must(n.t, json.Unmarshal([]byte(n.call("POST", "/v1/auth/login?username=nacos&password="+password)), &s))
+	return "accessToken=" + s.AccessToken
+}
+
+func TestWithAuthorization(t *testing.T) {
+	t.Parallel()
+	n := start(t, freeAddress(t), "nacos.core.auth.enabled=true")
+	token := n.login()
+	n.register("orders", "10.0.0.2", token, "namespaceId=secret")
+	n.register("orders", "10.0.0.1", token)
+	resolves(t, patience, n.dns, "orders.nacos", "10.0.0.1")
+	resolves(t, 0, n.dns, "orders.default-group.secret.nacos", "NXDOMAIN")
+	resolves(t, 0, n.dns, "2.0.0.10.in-addr.arpa", "REFUSED")
+	for _, target := range []string{zoneAPI, "/v1/ns/api/srvIPXT?dom=orders", "/v1/ns/api/allDomNames"} {
+		status, _ := n.try("GET", target)
+		equal(t, target, status, http.StatusForbidden)
+	}
+	n.call("POST", zoneAPI+"&"+token)
+	n.call("POST", recordAPI+token+"&name=@&type=SERVICE&value="+url.QueryEscape("secret##orders"))
+	resolves(t, 0, n.dns, "corp.example", "10.0.0.2")
+}
+
+func TestForwarding(t *testing.T) {
+	t.Parallel()
+	const on, to = "nacos.naming.dns.forward-enabled=true", "nacos.naming.dns.forward-servers="
+	own, other, dead := freeAddress(t), freeAddress(t), freeAddress(t)
+	up := start(t, other, "nacos.naming.dns.domain-suffix=far", "nacos.naming.dns.ttl=1", on, to+"loop="+own)
+	n := start(t, own, on, to+"far="+dead+",far="+other+",corp.example="+other+",loop="+other, "pharos.dns.forward.allow=127.0.0.0/24")
+	for i := range large {
+		up.register("large", fmt.Sprint("10.1.0.", i))
+	}
+	up.register("db", "10.0.0.1")
+	n.register("named", "db.far")
+	resolves(t, patience, own, "named.nacos", "10.0.0.1 db.far.")
+	resolves(t, 0, own, "none.far", "NXDOMAIN")
+	resolves(t, 0, own, "no.rule", "REFUSED")
+	equal(t, "all of a truncated answer", len(strings.Fields(summary(exchange("tcp", "", own, question("large.far"))))), large)
+	equal(t, "for a client without forwarding", summary(exchange("udp", "127.9.0.1", own, question("db.far"))), "REFUSED")
+
+	up.call("POST", zoneAPI+"&ttl=3600")
+	up.call("POST", recordAPI+"name=@&type=A&value=10.0.0.2")
+	resolves(t, 0, own, "corp.example", "10.0.0.2")
+	up.call("POST", recordAPI+"name=@&type=A&value=10.0.0.3")
+	resolves(t, 0, own, "CORP.example", "10.0.0.2") // from the cache
+
+	resolves(t, 0, own, "a.loop", "SERVFAIL")
+	server.Until(t, patience, "rounds of the loop", "\nnacos_dns_forward_queries_total 1", func() string {
+		return regexp.MustCompile(`\nnacos_dns_forward_queries_total .*`).FindString(up.call("GET", "/actuator/prometheus"))
+	})
+	up.Kill()
+	resolves(t, 0, own, "db.far", "10.0.0.1") // stale: the loop took longer than its TTL
+	resolves(t, 0, own, "new.far", "SERVFAIL")
+
+	itself := withDNS(t, server.New(t, server.Options{}), dead, on, to+dead)
+	server.Until(t, patience, "a server that forwards to itself runs", false, itself.Running)
+	contains(t, itself.Log(), "is this DNS server itself")
+}
+
+func TestThreeNodes(t *testing.T) {
+	t.Parallel()
+	var nodes []*node
+	for _, s := range server.NewCluster(t, 3, server.ClusterOptions{}).Nodes {
+		nodes = append(nodes, withDNS(t, s, freeAddress(t)))
+	}
+	for _, n := range nodes {
+		n.WaitReady(patience)
+		n.WaitMembers(3)
+	}
+	// A write that a change of leader has left unconfirmed is repeated.
+	create := func(n *node, target string) {
+		server.Until(t, patience, target, true, func() bool {
+			status, body := n.try("POST", target)
+			return status == http.StatusOK || strings.Contains(body, "already")
+		})
+	}
+	create(nodes[0], zoneAPI)
+	var writers sync.WaitGroup
+	for i, n := range nodes {
+		n.register("orders", fmt.Sprint("10.0.0.", i))
+		writers.Go(func() { create(n, fmt.Sprint(recordAPI, "name=db&type=A&value=10.0.0.", i)) })
+	}
+	writers.Wait()
+	same := func(within time.Duration, some ...*node) {
+		for _, n := range some {
+			resolves(t, within, n.dns, "orders.nacos", "10.0.0.0 10.0.0.1 10.0.0.2")
+			resolves(t, within, n.dns, "db.corp.example", "10.0.0.0 10.0.0.1 10.0.0.2")
+		}
+	}
+	for i, n := range nodes {
+		same(patience, nodes...)
+		n.Kill()
+		for range 30 {
+			same(0, nodes[(i+1)%3], nodes[(i+2)%3])
+			time.Sleep(100 * time.Millisecond)
+		}
+		create(nodes[(i+1)%3], fmt.Sprint(recordAPI, "type=A&value=10.0.0.9&name=missed", i))
+		n.Restart()
+		resolves(t, patience, n.dns, fmt.Sprint("missed", i, ".corp.example"), "10.0.0.9")
+	}
+}

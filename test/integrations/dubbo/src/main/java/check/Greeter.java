@@ -1,0 +1,5 @@
+package check;
+
+public interface Greeter {
+  String greet();
+}

@@ -1,0 +1,75 @@
+// Package integrations runs products that speak to Nacos, unmodified, against the built server.
+package integrations
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// A Dubbo consumer keeps its provider while all servers are killed and started again, and loses
+// one that dies while they are down.
+func TestDubboOverRestarts(t *testing.T) {
+	restarts, _ := strconv.Atoi(os.Getenv("PHAROS_RESTARTS"))
+	if restarts == 0 {
+		t.Skip("make restarts runs it")
+	}
+	t.Run("standalone", func(t *testing.T) { overRestarts(t, restarts, server.Start(t, server.Options{})) })
+	t.Run("cluster", func(t *testing.T) {
+		overRestarts(t, restarts, server.StartCluster(t, 3, server.ClusterOptions{}).Nodes...)
+	})
+}
+
+func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
+	t.Helper()
+	registry := "nacos://" + nodes[0].Addr()
+	if len(nodes) > 1 {
+		registry += "?backup=" + nodes[1].Addr() + "," + nodes[2].Addr()
+	}
+	start := func(ready string, args ...string) *server.Program {
+		target, home := filepath.Join(server.Root(), "test/integrations/dubbo/target"), t.TempDir()
+		p := server.Spawn(t, home, "java", append([]string{
+			"-Xmx256m", "-XX:TieredStopAtLevel=1", "-Duser.home=" + home, "-cp", target + "/classes:" + target + "/lib/*", "check.Main", registry,
+		}, args...)...)
+		server.Until(t, 3*time.Minute, "Dubbo has started", true, func() bool { return strings.Contains(p.Output(), ready) })
+		return p
+	}
+	live, dying := strconv.Itoa(server.FreePort(t)), strconv.Itoa(server.FreePort(t))
+	start("@ready", live)
+	victim := start("@ready", dying)
+	consumer, call := start("@list"), regexp.MustCompile(`(?m)^@.*\n`)
+	calls := func() []string { return call.FindAllString(consumer.Output(), -1) }
+	listsVictim := func() bool { all := calls(); return strings.Contains(all[len(all)-1], dying) }
+	for round := range restarts {
+		time.Sleep(8 * time.Second) // clients reconnect, subscribe and register again
+		if !listsVictim() {
+			t.Fatalf("a live provider is missing before restart %d", round+1)
+		}
+		for _, n := range nodes {
+			n.Kill()
+		}
+		if round == restarts-1 {
+			victim.End(os.Kill)
+		}
+		for _, n := range nodes {
+			n.Launch()
+		}
+		for _, n := range nodes {
+			n.WaitReady(time.Minute)
+		}
+	}
+	ready := time.Now()
+	server.Until(t, 30*time.Second, "the dead provider is listed", false, listsVictim)
+	t.Logf("%d calls; the dead provider left the list %.0f s after the last start", len(calls()), time.Since(ready).Seconds())
+	for i, c := range calls() {
+		if !strings.HasPrefix(c, "@list") || !strings.Contains(c, live) {
+			t.Fatalf("call %d: %s", i, c)
+		}
+	}
+}
