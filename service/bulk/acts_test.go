@@ -3,6 +3,7 @@ package bulk_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/bulk"
@@ -64,7 +65,8 @@ func (o operator) apply(p *bulk.Plan[bulk.Act], want ...bulk.Outcome) []bulk.Act
 
 func TestActsOnConfigs(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
 		n, o := c.Nodes[0], newOperator(t, c, auth.Viewer{})
 		a, b, absent := servicetest.Config("dev", "a"), servicetest.Config("dev", "b"), servicetest.Config("dev", "c")
 		servicetest.Must(t, n.Config.Publish(t.Context(), config.Publish{Key: a, Content: "1", Tags: new("x")}))
@@ -112,7 +114,8 @@ func instanceAt(ip string) bulk.Instance {
 
 func TestActsOnServices(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
 		n, o, ctx := c.Nodes[0], newOperator(t, c, auth.Viewer{}), t.Context()
 		k, empty := servicetest.Service("dev", "orders"), servicetest.Service("dev", "empty")
 		n.Register(k, "local")
@@ -144,7 +147,8 @@ func TestActsOnServices(t *testing.T) {
 
 func TestActsNeedPermissions(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
 		n, o := c.Nodes[0], newOperator(t, c, c.User("rw", "dev:*:*"))
 		secret, foreign, orders := servicetest.Config("dev", "secret"), servicetest.Config("prod", "a"), servicetest.Service("prod", "orders")
 		n.Publish(secret, "password: x")

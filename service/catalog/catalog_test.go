@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -18,7 +19,8 @@ import (
 
 func TestFindConfigs(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 2, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 2)
 		c.Start()
 		n, all := c.Nodes[0], auth.Viewer{}
 		a, b := servicetest.Config("dev", "a"), servicetest.Config("dev", "b")
@@ -67,7 +69,8 @@ func TestFindConfigs(t *testing.T) {
 
 func TestCompareNamespaces(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
 		n := c.Nodes[0]
 		for tenant, configs := range map[string]map[string]string{
 			"dev":  {"a": "1", "b": "1", "d.yaml": "port: 1\npassword: x\nold: 1"},
@@ -100,7 +103,8 @@ func TestCompareNamespaces(t *testing.T) {
 
 func TestServicesAndInstances(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
 		n := c.Nodes[0]
 		n.Register(servicetest.Service("dev", "cart"), "h1", func(r *naming.Registration) { r.Metadata, r.Weight = `{"zone":"a"}`, 5 })
 		n.Register(servicetest.Service("dev", "cart"), "h10", servicetest.Unhealthy)

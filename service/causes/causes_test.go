@@ -2,6 +2,7 @@ package causes_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/service/causes"
@@ -12,7 +13,8 @@ import (
 
 func TestCausesComeFromTheOwner(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 2, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 2)
 		owners := map[string]string{"10.1.0.0:80": c.Nodes[0].Address, "10.1.0.1:80": c.Nodes[1].Address}
 		owner := func(address string) string { return owners[address] }
 		s := causes.New(c.Nodes[0].Naming, nil, c.Nodes[0].Peers, owner)

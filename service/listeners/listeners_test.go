@@ -29,7 +29,8 @@ func listen(t *testing.T, c *servicetest.Cluster) {
 
 func TestListenersOfAllNodes(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 2, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 2)
 		listen(t, c)
 		n, ctx := c.Nodes[0], t.Context()
 		lines, _ := n.Listeners.Of(ctx, app)
@@ -48,7 +49,8 @@ func TestListenersOfAllNodes(t *testing.T) {
 
 func TestList(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 2, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 2)
 		listen(t, c)
 		for name, x := range map[string]struct {
 			filter listeners.Filter
@@ -72,7 +74,8 @@ func TestList(t *testing.T) {
 
 func TestRepush(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 2, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 2)
 		c.Start()
 		a, b := c.Nodes[0], c.Nodes[1]
 		here, there, other := a.Listen(app, "10.1.0.1"), b.Listen(app, "10.1.0.2"), b.Listen(app, "10.1.0.3")

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
@@ -29,7 +30,8 @@ func startMonitors(c *servicetest.Cluster) (first *live.Monitor) {
 
 func TestGlance(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 2, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 2)
 		m, n, app := startMonitors(c), c.Nodes[0], servicetest.Config("dev", "app")
 		glance := func(who auth.Viewer, ns string) (g live.Glance, verdict string) {
 			g, err := m.Glance(t.Context(), who, ns)
@@ -69,7 +71,8 @@ func TestGlance(t *testing.T) {
 
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
 		m, n, dev := startMonitors(c), c.Nodes[0], c.User("r", "dev:*:*")
 		servicetest.Must(t, c.Namespaces.Create(t.Context(), "prod", "Shopping", nil))
 		n.Publish(servicetest.Config("dev", "a-shop"), "password: hunter\n  \nHost: db1")

@@ -2,6 +2,7 @@ package mask_test
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/mask"
@@ -10,7 +11,8 @@ import (
 
 func TestViewer(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
 		const text, hidden = "password: hunter", "password: " + mask.Token
 		n, secret, plain := c.Nodes[0], servicetest.Config("dev", "secret"), servicetest.Config("dev", "plain")
 		n.Publish(secret, text)

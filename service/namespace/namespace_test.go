@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/namespace"
@@ -13,7 +14,8 @@ import (
 
 func TestCreateAndRemove(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
 		s, ctx := c.Namespaces, t.Context()
 		for _, id := range []string{"configs", "services", " empty "} {
 			servicetest.Must(t, s.Create(ctx, id, "name", nil))
@@ -41,7 +43,8 @@ func TestCreateAndRemove(t *testing.T) {
 
 func TestPolicies(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 1, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
 		s, ctx, public := c.Namespaces, t.Context(), []string{""}
 		servicetest.Refused(t, "unknown namespace", s.SetPolicy(ctx, "dev", namespace.Policy{Note: true}), service.NamespaceMissing)
 		for _, p := range []namespace.Policy{{Color: "pink"}, {Label: strings.Repeat("x", namespace.MaxLabel+1)}, {Label: "a\nb"}} {

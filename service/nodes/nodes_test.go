@@ -48,7 +48,8 @@ func start(c *servicetest.Cluster, change func(i int, o *nodes.Options)) (first 
 
 func TestBalanceAndMove(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 3, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 3)
 		var sdks [3]connections
 		s := start(c, func(i int, o *nodes.Options) {
 			for _, id := range []string{"abcd", "efghijk", "l"}[i] {
@@ -96,7 +97,8 @@ func TestBalanceAndMove(t *testing.T) {
 
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 3, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 3)
 		leader := c.Nodes[1].Address
 		states := []nodes.State{
 			{Version: "1", Raft: &nodes.Raft{Term: 2, Voters: 3, Applied: 1000}},
@@ -120,7 +122,8 @@ func TestCluster(t *testing.T) {
 
 func TestCompare(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 3, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 3)
 		digests := []map[string]uint64{{"dev@@G@@a": 10, "prod@@G@@b": 1}, {"dev@@G@@a": 10, "prod@@G@@b": 2}, {"prod@@G@@b": 3}}
 		s := start(c, func(i int, o *nodes.Options) {
 			o.Agreement = agreement.New(agreement.Options{

@@ -3,6 +3,7 @@ package peers_test
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/service/peers"
@@ -16,7 +17,8 @@ type question struct {
 
 func TestAsk(t *testing.T) {
 	t.Parallel()
-	servicetest.Run(t, 3, func(t *testing.T, c *servicetest.Cluster) {
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 3)
 		for i, n := range c.Nodes {
 			peers.Handle(n.Peers, "add", func(q question) int { return q.N + i })
 			peers.Handle(n.Peers, "slow", func(q question) int {

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -62,31 +61,29 @@ type Node struct {
 	t *testing.T
 }
 
-// Run calls test in fake time with a cluster that is not started yet.
-func Run(t *testing.T, size int, test func(*testing.T, *Cluster)) {
+// New returns a cluster that is not started yet. Call it inside synctest.Test.
+func New(t *testing.T, size int) *Cluster {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
-		Must(t, err)
-		t.Cleanup(func() { Must(t, db.Close()) })
-		c := &Cluster{DB: db, t: t}
-		c.Auth, err = auth.New(t.Context(), auth.Options{Store: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)})
-		Must(t, err)
-		t.Cleanup(func() { Must(t, c.Auth.Close()) })
-		c.Masker, err = mask.New([]string{"password"})
-		Must(t, err)
-		c.Namespaces = namespace.New(db, db.Apply, nil, func(id string) int {
-			return len(c.Nodes[0].Naming.Shown(func(k naming.Key) bool { return k.Namespace == id }))
-		})
-		network, list := peertest.NewNetwork(), cluster.Static{}
-		for i := range size {
-			list = append(list, fmt.Sprintf("10.0.0.%d:8848", i))
-		}
-		for i := range size {
-			c.Nodes = append(c.Nodes, c.node(fmt.Sprintf("10.0.0.%d", i), network, list))
-		}
-		test(t, c)
+	db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
+	Must(t, err)
+	t.Cleanup(func() { Must(t, db.Close()) })
+	c := &Cluster{DB: db, t: t}
+	c.Auth, err = auth.New(t.Context(), auth.Options{Store: db, Write: db.Apply, Log: slog.New(slog.DiscardHandler)})
+	Must(t, err)
+	t.Cleanup(func() { Must(t, c.Auth.Close()) })
+	c.Masker, err = mask.New([]string{"password"})
+	Must(t, err)
+	c.Namespaces = namespace.New(db, db.Apply, nil, func(id string) int {
+		return len(c.Nodes[0].Naming.Shown(func(k naming.Key) bool { return k.Namespace == id }))
 	})
+	network, list := peertest.NewNetwork(), cluster.Static{}
+	for i := range size {
+		list = append(list, fmt.Sprintf("10.0.0.%d:8848", i))
+	}
+	for i := range size {
+		c.Nodes = append(c.Nodes, c.node(fmt.Sprintf("10.0.0.%d", i), network, list))
+	}
+	return c
 }
 
 func (c *Cluster) node(ip string, network *peertest.Network, list cluster.Static) *Node {
