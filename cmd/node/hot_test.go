@@ -77,9 +77,11 @@ func BenchmarkHot(b *testing.B) {
 	const beat = "serviceName=DEFAULT_GROUP%40%40orders&ip=10.0.0.1&port=8000&namespaceId=public"
 	b.Run("register", func(b *testing.B) { do(b, http.MethodPost, "/nacos/v1/ns/instance", service) })
 	b.Run("beat/light", func(b *testing.B) { do(b, http.MethodPut, "/nacos/v1/ns/instance/beat?"+beat, "") })
-	b.Run("beat/full", func(b *testing.B) {
-		do(b, http.MethodPut, "/nacos/v1/ns/instance/beat?"+beat+"&beat="+url.QueryEscape(
-			`{"ip":"10.0.0.1","port":8000,"serviceName":"DEFAULT_GROUP@@orders","cluster":"DEFAULT","weight":1.0,"metadata":{}}`), "")
+	full := "/nacos/v1/ns/instance/beat?" + beat + "&beat=" + url.QueryEscape(
+		`{"ip":"10.0.0.1","port":8000,"serviceName":"DEFAULT_GROUP@@orders","cluster":"DEFAULT","weight":1.0,"metadata":{}}`)
+	b.Run("beat/full", func(b *testing.B) { do(b, http.MethodPut, full, "") })
+	b.Run("beat/parsed", func(b *testing.B) { // without the parameter ip it has no sum
+		do(b, http.MethodPut, strings.Replace(full, "&ip=10.0.0.1", "", 1), "")
 	})
 	b.Run("list", func(b *testing.B) {
 		do(b, http.MethodGet, "/nacos/v1/ns/instance/list?serviceName=orders&healthyOnly=false", "")

@@ -63,7 +63,8 @@ func (a *beats) beat(q *middleware.Request) (any, error) {
 
 // sumOf returns the instance that the parameters name, with a sum of the whole request; a
 // blank Beat if the parameters do not name it. A heartbeat with the same sum as the last
-// one was checked then: parsing and checking are most of the cost of a full one.
+// one is not parsed and checked again. That saves an allocation and 15 to 40% of the
+// processor time: see beat/full and beat/parsed of BenchmarkHot.
 func (a *beats) sumOf(q *middleware.Request, f *form.Form) naming.Beat {
 	r := q.HTTP()
 	if q.Params.Get("beat") == "" || // a light one is cheap
