@@ -49,9 +49,9 @@ build: ## one static binary, ./bin/pharos
 
 test: modules $(COREDNS) ## all tests but those with other languages' SDKs
 	go vet ./...
-	$(ALONE) go test -timeout 20m ./...
+	$(ALONE) go test -timeout 20m ./test/... ./... # the long ones first
 
-race: modules ## the same under the race detector
+race: modules $(COREDNS) ## the same under the race detector
 	CGO_ENABLED=1 $(ALONE) go test -race -timeout 40m ./...
 
 lint: $(LINT) ## what CI refuses

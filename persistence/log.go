@@ -150,31 +150,6 @@ func (l Log) Forget() error {
 	})
 }
 
-// Snapshot returns a copy of the file as it is now. Later entries do not wait until it
-// is read.
-func (l Log) Snapshot() (io.ReadCloser, error) {
-	f := l.db.file
-	path := f.path + snapshotSuffix
-	if err := os.RemoveAll(path); err != nil {
-		return nil, err
-	}
-	f.mu.RLock()
-	defer f.mu.RUnlock()
-	if f.read == nil {
-		return nil, ErrClosed
-	}
-	if err := f.read.Exec("VACUUM INTO ?", fileURI(path, "")).Error; err != nil {
-		return nil, errors.Join(f.lay.translate(err), os.RemoveAll(path))
-	}
-	r, err := os.Open(path) //nolint:gosec // a file that was made just before
-	if err != nil {
-		return nil, err
-	}
-	// The name is not needed any more: the open file stays readable until it is
-	// closed, and nothing is left behind if the process is killed.
-	return r, os.Remove(path)
-}
-
 // Restore replaces the file with the content of r, or leaves it as it was: the new file
 // is complete, durable and checked before it takes the place of the old one. Observers
 // are notified, see ObserveRestore.

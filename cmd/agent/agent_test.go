@@ -108,7 +108,7 @@ func TestChecks(t *testing.T) {
 // come back to a server that has lost them.
 func TestCacheThroughAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lab, log := nodetest.Cluster(t, 1), slog.New(slog.DiscardHandler)
+		lab, log := nodetest.Cluster(t, 1), slog.New(slog.NewTextHandler(t.Output(), nil))
 		node := lab.Nodes[0]
 		f, err := parse("servers: ["+node.Addr()+"]\nip: 10.9.0.1\ndns:", t.TempDir())
 		st.Must(t, err)

@@ -43,12 +43,12 @@ func readRecord(f *form.Form, r *zones.Record) {
 			*field = strings.TrimSpace(*v)
 		}
 	}
-	r.Weight = f.Decimal("weight", r.Weight)
+	r.Weight = f.Double("weight", r.Weight)
 	if v := f.TextOrNil("networks"); v != nil {
 		r.Networks = service.Items(*v)
 	}
 	if f.Optional("ttl", "") != "" {
-		r.TTL = new(f.Integer("ttl", 0))
+		r.TTL = new(f.Int("ttl", 0))
 	} else if f.OrNil("ttl") != nil {
 		r.TTL = nil
 	}

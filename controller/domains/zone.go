@@ -78,7 +78,7 @@ func (a *handlers) zone(q *middleware.Request) (any, error) {
 
 // readSettings changes the settings that a request names.
 func readSettings(f *form.Form, s *zones.Settings) {
-	s.TTL = f.Integer("ttl", s.TTL)
+	s.TTL = f.Int("ttl", s.TTL)
 	if v := f.TextOrNil("networks"); v != nil {
 		s.Networks = service.Items(*v)
 	}

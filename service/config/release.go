@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -112,17 +113,6 @@ func (s *Service) link(k Key, rows []Release, newer map[string]string) {
 // Releases returns a page of the releases of a config, newest first, and how many there
 // are.
 func (s *Service) Releases(ctx context.Context, k Key, pageNo, size int) (total int64, rows []Release, err error) {
-	newer := map[string]string{}
-	if pageNo > 1 { // the last row of the previous page tells what the first one here has published
-		before, err := s.History(ctx, k, (pageNo-1)*size, 1)
-		if err != nil {
-			return 0, nil, err
-		}
-		for i := range before.Items {
-			r := ReleaseOf(&before.Items[i])
-			newer[r.Gray] = r.Previous
-		}
-	}
 	p, err := s.History(ctx, k, pageNo, size)
 	if err != nil {
 		return 0, nil, err
@@ -131,8 +121,33 @@ func (s *Service) Releases(ctx context.Context, k Key, pageNo, size int) (total 
 	for i := range p.Items {
 		rows[i] = ReleaseOf(&p.Items[i])
 	}
+	newer, err := s.replacedAfter(ctx, k, (pageNo-1)*size, rows)
+	if err != nil {
+		return 0, nil, err
+	}
 	s.link(k, rows, newer)
 	return p.Total, rows, nil
+}
+
+// replacedAfter returns, by copy, what the oldest of a config's first n rows has replaced. It reads
+// no further than the copies of rows need.
+func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Release) (map[string]string, error) {
+	newer := map[string]string{}
+	unknown := func(r Release) bool { _, ok := newer[r.Gray]; return !ok }
+	for n > 0 && slices.ContainsFunc(rows, unknown) {
+		before := (n - 1) / knownReleases // whole pages
+		p, err := s.History(ctx, k, before+1, knownReleases)
+		if err != nil {
+			return nil, err
+		}
+		for i := min(len(p.Items), n-before*knownReleases) - 1; i >= 0; i-- {
+			if r := ReleaseOf(&p.Items[i]); unknown(r) {
+				newer[r.Gray] = r.Previous
+			}
+		}
+		n = before * knownReleases
+	}
+	return newer, nil
 }
 
 // knownReleases is how many releases of a config are searched for a digest.

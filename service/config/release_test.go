@@ -98,3 +98,14 @@ func TestReleases(t *testing.T) {
 	servicetest.Must(t, err)
 	servicetest.Equal(t, "restored", []string{restored.MD5, s.Copy(app, "").Type}, []string{md5B, "yaml"})
 }
+
+func TestReleasesAfterAGrayRow(t *testing.T) {
+	s := centre(t)
+	for _, p := range []config.Publish{{Content: "a"}, {Content: "b"}, {Content: "gray", Tag: "blue"}, {Content: "c"}} {
+		p.Key = app
+		publish(t, s, p)
+	}
+	_, rows, err := s.Releases(t.Context(), app, 2, 2)
+	servicetest.Must(t, err)
+	servicetest.Equal(t, "the second release", []any{rows[0].MD5, rows[0].Current}, []any{md5B, false})
+}

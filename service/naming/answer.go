@@ -20,8 +20,12 @@ const headLen = len(`{"lastRefTime":,`) + 13
 
 // AppendHead appends the text that precedes an Answer's Body.
 func AppendHead(b []byte, now time.Time) []byte {
+	end := len(b) + headLen - 1
 	b = append(b, `{"lastRefTime":`...)
 	b = strconv.AppendInt(b, now.UnixMilli(), 10)
+	for len(b) < end { // a clock that is not set yet has fewer digits
+		b = append(b, ' ')
+	}
 	return append(b, ',')
 }
 

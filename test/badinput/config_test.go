@@ -3,7 +3,10 @@ package badinput_test
 import (
 	"archive/zip"
 	"bytes"
+	"compress/flate"
+	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"mime/multipart"
 	"net/http"
@@ -128,11 +131,18 @@ func pack(t *testing.T, files ...file) []byte {
 	var buf bytes.Buffer
 	z := zip.NewWriter(&buf)
 	for _, f := range files {
-		w, err := z.Create(f.name)
+		data, sum := []byte(f.text), crc32.ChecksumIEEE([]byte(f.text))
+		h := &zip.FileHeader{Name: f.name, UncompressedSize64: uint64(len(data))}
+		if f.zeros > 0 {
+			data, sum = deflatedZeros(t, f.zeros)
+			h.Method, h.UncompressedSize64 = zip.Deflate, uint64(f.zeros)
+		}
+		h.CRC32, h.CompressedSize64 = sum, uint64(len(data))
+		w, err := z.CreateRaw(h)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := io.Copy(w, io.MultiReader(strings.NewReader(f.text), io.LimitReader(zeros{}, f.zeros))); err != nil {
+		if _, err := w.Write(data); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -165,13 +175,23 @@ func billion() string {
 	return b.String() + "metadata: *j\n"
 }
 
-// zeros is an endless entry.
-type zeros struct{}
-
-// Read implements io.Reader.
-func (zeros) Read(p []byte) (int, error) {
-	clear(p)
-	return len(p), nil
+// deflatedZeros returns whole megabytes of zeros, compressed, and their checksum. It compresses
+// one megabyte and repeats its blocks: gigabytes would take a minute.
+func deflatedZeros(t *testing.T, size int64) (data []byte, sum uint32) {
+	t.Helper()
+	var out bytes.Buffer
+	mega := make([]byte, 1<<20)
+	w, _ := flate.NewWriter(&out, flate.BestSpeed) // the level is valid
+	_, err := w.Write(mega)
+	err = errors.Join(err, w.Flush())
+	blocks := out.Len()
+	if err = errors.Join(err, w.Close()); err != nil {
+		t.Fatal(err)
+	}
+	for range size >> 20 {
+		data, sum = append(data, out.Bytes()[:blocks]...), crc32.Update(sum, crc32.IEEETable, mega)
+	}
+	return append(data, out.Bytes()[blocks:]...), sum
 }
 
 func importArchive(t *testing.T, s *server.Server, archive []byte) (status int, text string) {

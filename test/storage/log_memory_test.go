@@ -29,10 +29,10 @@ func TestMemoryOfTheLog(t *testing.T) {
 				switch status, body := c.publish(t.Context(), nameOf(i), textOf(i, size)); {
 				case status == http.StatusOK:
 					i += writers
-				case status != http.StatusServiceUnavailable || time.Now().After(end):
+				case status != http.StatusServiceUnavailable && status != 0 || time.Now().After(end):
 					t.Errorf("publish %d: %d %s", i, status, body)
 					return
-				default: // the node that left may have been the leader
+				default: // the node that left may have been the leader, or the machine is busy
 					t.Logf("publish %d is repeated: %s", i, body)
 				}
 			}

@@ -20,6 +20,11 @@
       <artifactId>nacos-client</artifactId>
       <version>2.5.1</version>
     </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-simple</artifactId>
+      <version>1.7.36</version>
+    </dependency>
   </dependencies>
   <build>
     <plugins>
