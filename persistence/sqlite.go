@@ -35,13 +35,13 @@ func (h *handle) openFile(path string, full bool) (err error) {
 		sync = "full"
 	}
 	dsn := fileURI(path, "_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous("+sync+")"+
-		"&_pragma=journal_size_limit(67108864)&_pragma=wal_autocheckpoint(4000)&_pragma=cache_size(-16384)")
+		"&_pragma=journal_size_limit(67108864)&_pragma=wal_autocheckpoint(4000)")
 	defer func() {
 		if err != nil {
 			err = errors.Join(fmt.Errorf("open %s: %w", path, cure(err)), h.closeFile())
 		}
 	}()
-	pool, err := sql.Open("sqlite3", dsn)
+	pool, err := sql.Open("sqlite3", dsn+"&_pragma=cache_size(-8192)") // KB; readers have 2,000 each, and the cache of the system
 	if err != nil {
 		return err
 	}

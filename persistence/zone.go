@@ -50,7 +50,7 @@ func (o PutZone) run(tx *txn) (Result, error) {
 	default:
 		_, err = tx.exec("INSERT OR REPLACE INTO pharos_dns_zones (name, serial, body) VALUES (?,?,?)", o.Name, int64(o.Serial), o.Body)
 	}
-	return Result{}, err
+	return Result{Created: err == nil && serial == 0 && o.Body != ""}, err
 }
 
 // Zones lists all DNS zones, by name.

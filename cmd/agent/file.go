@@ -143,12 +143,16 @@ var (
 func plainly(err error) error {
 	e, ok := errors.AsType[*yaml.TypeError](err)
 	if !ok {
-		return errors.New(strings.TrimPrefix(err.Error(), "yaml: "))
+		text := strings.TrimPrefix(err.Error(), "yaml: ")
+		if strings.HasPrefix(text, "found character") { // the library leaves out the number of the first line
+			text = "line 1: " + text
+		}
+		return errors.New(text + "; this is not YAML: check the indentation, and look for tabs and non-breaking spaces")
 	}
 	text := unknownKey.ReplaceAllString(e.Errors[0], "there is no key $1 here; see docs/agent.md")
 	if m := wrongType.FindStringSubmatch(text); m != nil {
 		want := map[string]string{
-			"time.Duration": "a duration such as 2s", "[]string": "a list such as [a, b]", "uint16": "a port up to 65535", "string": "a text",
+			"time.Duration": "a duration such as 2s", "[]string": "a list such as [a, b]", "uint16": "a port up to 65535, without quotes", "string": "a text",
 			"int": "a whole number", "float64": "a number", "[]agent.Service": "a list", "[]agent.Config": "a list",
 		}[m[3]]
 		text = strings.Replace(text, m[0], "the value"+m[2]+" must be "+cmp.Or(want, "a mapping of keys to values"), 1)
@@ -276,7 +280,7 @@ func (f *File) settleConfig(i int) error {
 	c.Group, c.Path = cmp.Or(c.Group, naming.DefaultGroup), f.path(c.Path)
 	const permissionBits = 9
 	mode, err := strconv.ParseUint(strings.TrimPrefix(cmp.Or(c.Mode, "0"), "0o"), 8, permissionBits)
-	switch c.mode = os.FileMode(mode); { //nolint:gosec // nine bits
+	switch c.mode = os.FileMode(mode); {
 	case c.DataID == "" || c.Path == "":
 		return errors.New("a config needs a dataId and a path")
 	case err != nil:

@@ -26,7 +26,7 @@ import (
 func (n *Node) openDNS(ctx context.Context) (err error) {
 	set := n.set.DNS
 	scheme := resolve.Scheme{Suffix: set.Suffix + ".", Namespace: cmp.Or(set.Namespace, naming.DefaultNamespace), Group: set.Group}
-	n.domains = domains.Deps{Scheme: scheme, Bind: set.Bind, Port: set.Port}
+	n.domains = domains.Deps{Scheme: scheme, Bind: set.Bind, Port: func() int { return n.set.DNS.Port }}
 	n.domains.Zones, err = zones.New(ctx, zones.Options{
 		DB: n.db, Write: n.writer(n.db), Current: n.confirm(n.db), Reserved: scheme.Suffix,
 		Probes: health.Probes(n.egress), Switches: n.checkSwitches, Log: n.log,
@@ -76,6 +76,7 @@ func (n *Node) listenDNS(ctx context.Context) error {
 	} else if err != nil {
 		return fmt.Errorf("DNS: %w; choose another nacos.naming.dns.port or nacos.naming.dns.bind-address", err)
 	}
+	n.set.DNS.Port = int(sockets.Addr().Port())
 	n.log.Info("DNS is served", "address", sockets.Addr(), "suffix", set.Suffix, "clients", set.Allow, "forwarding", set.Forward)
 	n.loops = append(n.loops, func(ctx context.Context) error { return n.dns.Serve(ctx, sockets) })
 	n.closers = append(n.closers, func() error {

@@ -15,7 +15,7 @@ const smallHeap = 64 << 20
 // live heap is large: while that is small, the server may collect rarely; when it is
 // large, a multiple of it in garbage would only waste memory.
 const (
-	mostGarbage  = 48 << 20
+	mostGarbage  = 24 << 20
 	firstPercent = 400
 	leastPercent = 50
 )

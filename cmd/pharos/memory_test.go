@@ -12,12 +12,12 @@ func TestPercent(t *testing.T) {
 		live uint64
 		want int
 	}{
-		{0, 400},         // no collection yet
-		{5 * mega, 400},  // small: seldom
-		{12 * mega, 400}, // the last size for it
-		{24 * mega, 200},
-		{48 * mega, 100}, // as Go's own
-		{80 * mega, 60},
+		{0, 400},        // no collection yet
+		{5 * mega, 400}, // small: seldom
+		{6 * mega, 400}, // the last size for it
+		{12 * mega, 200},
+		{24 * mega, 100}, // as Go's own
+		{40 * mega, 60},
 		{1 << 40, 50},
 	} {
 		if got := percent(tt.live); got != tt.want {

@@ -68,7 +68,7 @@ func (s *Server) serveTCP(ctx context.Context, l net.Listener) {
 			s.work.Go(func() {
 				defer count.close(client)
 				defer context.AfterFunc(ctx, func() { _ = c.Close() })()
-				for s.converse(ctx, c, client) { //nolint:revive // the condition does the work
+				for s.converse(ctx, c, client) {
 				}
 				_ = c.Close()
 			})

@@ -21,7 +21,7 @@ type stateView struct {
 }
 
 func (a *handlers) stateView() stateView {
-	return stateView{a.Resolver != nil, a.Bind, a.Port, shown(a.Scheme.Suffix)}
+	return stateView{a.Resolver != nil, a.Bind, a.Port(), shown(a.Scheme.Suffix)}
 }
 
 func (a *handlers) state(*middleware.Request) (any, error) { return a.stateView(), nil }

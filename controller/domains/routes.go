@@ -16,7 +16,7 @@ type Deps struct {
 	Resolver *resolve.Resolver // nil if this node does not answer DNS
 	Scheme   resolve.Scheme
 	Bind     string
-	Port     int
+	Port     func() int // the system may choose it, after the routes are built
 }
 
 type handlers struct{ Deps }

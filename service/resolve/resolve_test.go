@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/miekg/dns"
@@ -31,7 +32,8 @@ type lab struct {
 
 func run(t *testing.T, test func(*lab)) {
 	t.Helper()
-	st.Run(t, 1, func(t *testing.T, c *st.Cluster) { //nolint:thelper // the test itself
+	synctest.Test(t, func(t *testing.T) {
+		c := st.New(t, 1)
 		z, err := zones.New(t.Context(), zones.Options{DB: c.DB, Write: c.DB.Apply, Reserved: scheme.Suffix, Log: slog.New(slog.DiscardHandler)})
 		st.Must(t, err)
 		d := resolve.NewDirectory(scheme)
@@ -129,11 +131,12 @@ func TestNames(t *testing.T) {
 func TestNoTwoServicesShareAName(t *testing.T) {
 	run(t, func(l *lab) {
 		r, parts := rand.New(rand.NewPCG(1, 2)), []string{"a", "A", "G", "-", "_", ".", ":", "é", "public", strings.Repeat("x", 62)}
-		word := func(most int) (s string) {
+		word := func(most int) string {
+			var s strings.Builder
 			for range 1 + r.IntN(most) {
-				s += parts[r.IntN(len(parts))]
+				s.WriteString(parts[r.IntN(len(parts))])
 			}
-			return s
+			return s.String()
 		}
 		all := map[naming.Key]string{}
 		for i := range 3000 {

@@ -146,10 +146,10 @@ func (r *Resolver) step(q *Question) Answer {
 // inSuffix answers for a name of the services' zone; name is without the suffix.
 func (r *Resolver) inSuffix(q *Question, name string) Answer {
 	d := r.o.Directory
-	switch {
-	case name == "":
+	switch name {
+	case "":
 		return r.apex(q, r.soa[0])
-	case name == nameServer:
+	case nameServer:
 		return Answer{Records: r.servers(q)}
 	}
 	t, inner := d.parse(name)

@@ -41,7 +41,9 @@ func languages() []language {
 		},
 		{
 			name: "go", tools: []string{"go"}, proof: "cache/sdkcheck",
-			prepare: func(b *build) { b.do(b.project, "go", "build", "-trimpath", "-o", filepath.Join(b.cache, "sdkcheck"), ".") },
+			prepare: func(b *build) {
+				b.do(b.project, "go", "build", "-trimpath", "-o", filepath.Join(b.cache, "sdkcheck"), ".")
+			},
 			command: func(_, cache string) []string { return []string{filepath.Join(cache, "sdkcheck")} },
 		},
 		{
@@ -54,7 +56,9 @@ func languages() []language {
 		},
 		{
 			name: "go2", tools: []string{"go"}, proof: "cache/sdkcheck", second: true,
-			prepare: func(b *build) { b.do(b.project, "go", "build", "-trimpath", "-o", filepath.Join(b.cache, "sdkcheck"), ".") },
+			prepare: func(b *build) {
+				b.do(b.project, "go", "build", "-trimpath", "-o", filepath.Join(b.cache, "sdkcheck"), ".")
+			},
 			command: func(_, cache string) []string { return []string{filepath.Join(cache, "sdkcheck")} },
 		},
 		{
