@@ -9,7 +9,7 @@ import { launch, openPage, settled } from '../test/console-ui/browser.mjs';
 import { root, startCluster, startServer } from '../test/console-ui/server.mjs';
 import { dialogs } from '../test/console-ui/dialogs.mjs';
 import { follow as hear, keepAlive, listen, subscribe } from '../test/console-ui/life.mjs';
-import { api, seed } from '../test/console-ui/seed.mjs';
+import { api, seed, seedZone } from '../test/console-ui/seed.mjs';
 import { crowd, lengthy, more, states } from './shots.states.mjs';
 
 const [directory = path.join(root, '.bin/shots'), only = ''] = process.argv.slice(2);
@@ -55,6 +55,9 @@ const pages = {
   'topology-focus': '/ns/dev/topology?focus=service%3ADEFAULT_GROUP%40%40checkout',
   'topology-list': '/ns/dev/topology?view=list',
   samples: '/ns/public/samples',
+  dns: '/dns?name=www.corp.example',
+  'dns-zone': '/dns/corp.example',
+  'dns-service': '/ns/public/services/DEFAULT_GROUP/order-service?tab=dns',
   nodes: '/cluster/nodes',
   switches: '/cluster/switches',
   namespaces: '/namespaces',
@@ -106,6 +109,7 @@ async function inhabit(base) {
   }
   await to.put('v1/ns/instance', { serviceName: 'order-service', clusterName: 'DEFAULT', ip: '10.0.0.2', port: 8080, weight: 7.5, enabled: false, ephemeral: true, metadata: JSON.stringify({ version: '1.2', zone: 'b', drained: 'true' }) });
   await lengthy(to);
+  await seedZone(to);
   if (rows && (only === '' || Object.keys(pages).some((name) => name.includes('many') && name.includes(only)))) {
     await to.post('v1/console/namespaces', { customNamespaceId: 'many', namespaceName: 'Many' });
     const work = Array.from({ length: rows }, (_, i) => i);
@@ -152,7 +156,7 @@ async function shoot(page, name, { language, theme, width }, state = '') {
 const expected = [/^401 GET .*ext\/me$/, /^503 /, /^404 GET .*ext\/config$/, /^401 /, /^403 /, /ERR_INTERNET_DISCONNECTED/, /^console error: .*(offline|ERR_)/];
 const wanted = ([name]) => name.includes(only);
 const given = process.env.PHAROS_URL;
-const server = given ? undefined : await startServer({ 'nacos.core.auth.enabled': 'true', 'nacos.naming.clean.empty-service.expired-time': 86_400_000 });
+const server = given ? undefined : await startServer({ 'nacos.core.auth.enabled': 'true', 'nacos.naming.dns.enabled': 'true', 'nacos.naming.dns.port': 0, 'nacos.naming.clean.empty-service.expired-time': 86_400_000 });
 const base = given ?? server.local;
 const browser = await launch();
 let failed = 0;

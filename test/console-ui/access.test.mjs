@@ -166,7 +166,7 @@ test('who is logged in is listed, and a session that is ended is over: one, and 
   await done(admin);
 });
 
-test('what somebody sets and the views he saves are there in his next browser, and in nobody else\'s', { skip }, async () => {
+test('what somebody sets and the views they save are there in their next browser, and in nobody else\'s', { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'kim', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'kim' });
   await on.to.post('v1/auth/permissions', { role: 'readers', resource: 'prod:*:*', action: 'r' });
@@ -223,7 +223,7 @@ test('what somebody sets and the views he saves are there in his next browser, a
   await done(first);
 });
 
-test('who has rights in one namespace begins there; who may write alone is told so, and errors stay on their page', { skip }, async () => {
+test('who has rights in one namespace begins there; who may write alone sees that, and errors stay on their page', { skip }, async () => {
   for (const [username, resource, action] of [['chen', 'prod:PAYMENTS:config/*', 'rw'], ['pen', 'prod:*:*', 'w']]) {
     await on.to.post('v1/auth/users', { username, password });
     await on.to.post('v1/auth/roles', { role: `role-${username}`, username });
@@ -318,7 +318,7 @@ test('the audit log has what was done, who was refused, and a file of it', { ski
   await done(page);
 });
 
-test('a user without rights is told so, page by page, and is shown no way to write', { skip }, async () => {
+test('a user without rights sees that, page by page, and is shown no way to write', { skip }, async () => {
   await on.to.post('v1/auth/users', { username: 'guest', password });
   await on.to.post('v1/auth/roles', { role: 'guests', username: 'guest' });
   await on.to.post('v1/auth/permissions', { role: 'guests', resource: 'prod:*:*', action: 'r' });

@@ -115,6 +115,10 @@ export const dialogs = {
       await dialog(page);
     },
   },
+  'zone-new': pressing('/dns', 'plus'),
+  'zone-import': pressing('/dns/corp.example', 'upload'),
+  'zone-delete': choosing('/dns/corp.example', 'trash-2'),
+  'record-new': pressing('/dns/corp.example', 'plus'),
   'namespace-new': pressing('/namespaces', 'plus'),
   'namespace-delete': {
     at: '/namespaces',

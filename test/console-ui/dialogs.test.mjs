@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 import { accessibilityInThemes, launch, missing, openPage, settled, visit } from './browser.mjs';
 import { dialogs } from './dialogs.mjs';
 import { keepAlive } from './life.mjs';
-import { seed } from './seed.mjs';
+import { seed, seedZone } from './seed.mjs';
 import { startServer } from './server.mjs';
 import './watch.mjs';
 
@@ -19,6 +19,7 @@ before(async () => {
   if (skip) return;
   server = await startServer();
   to = await seed(server.local);
+  await seedZone(to);
   rest = keepAlive(server.local, '', [1, 2, 3].map((i) => ({ serviceName: 'order-service', ip: `10.0.0.${i}`, port: 8080, cluster: 'DEFAULT' })));
   await to.publish('only-here.json', '{}', { tenant: 'staging', type: 'json' });
   browser = await launch();

@@ -80,7 +80,7 @@ test('a tab and a bad escape are marked where they stand, in the words of either
   await done(chinese);
 });
 
-test('a text is laid out anew by one button; what cannot be read is left as it is', { skip }, async () => {
+test('a text is reformatted by one button; what cannot be read is left as it is', { skip }, async () => {
   await on.to.publish('layout.json', '{"b":[1,2],"a":{"c":true}}', { type: 'json' });
   const page = await on.open();
   await page.goto(edit('layout.json'));

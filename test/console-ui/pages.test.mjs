@@ -104,8 +104,8 @@ test('where nobody is logged in a view of configs stays in the browser', { skip 
   await done(page);
 });
 
-const asked = /v3\/console\/(ext\/(configs|config|services|instances|clients|topology|releases|recycle|listeners|cluster|switches|audit|settings|overview|samples)|core\/namespace\/list)(\?|$)/;
-const listed = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/seen.yaml', '/ns/public/releases', '/ns/public/listeners', '/ns/public/recycle', '/ns/public/services', '/ns/public/instances', '/ns/public/clients', '/ns/public/topology', '/ns/public/samples', '/cluster/nodes', '/cluster/switches', '/namespaces', '/audit', '/server'];
+const asked = /v3\/admin\/dns\/|v3\/console\/(ext\/(configs|config|services|instances|clients|topology|releases|recycle|listeners|cluster|switches|audit|settings|overview|samples)|core\/namespace\/list)(\?|$)/;
+const listed = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/seen.yaml', '/ns/public/releases', '/ns/public/listeners', '/ns/public/recycle', '/ns/public/services', '/ns/public/instances', '/ns/public/clients', '/ns/public/topology', '/ns/public/samples', '/dns', '/cluster/nodes', '/cluster/switches', '/namespaces', '/audit', '/server'];
 
 test('while a page waits it says so; what cannot be loaded says why and can be tried again', { skip }, async () => {
   await on.to.publish('seen.yaml', 'a: 1', { type: 'yaml' });
@@ -147,5 +147,7 @@ test('where nothing is there yet, every list says so and breaks nothing', { skip
     await settled(page);
     assert.deepEqual(path === 'configs' ? await accessibilityInThemes(page) : await accessibility(page, ['wcag2a', 'wcag2aa', 'best-practice']), [], path);
   }
+  await page.goto(at('/dns'));
+  for (const words of ['No zones yet', 'pharos.dns.port=5353']) await page.getByText(words, { exact: true }).waitFor();
   await done(page);
 });

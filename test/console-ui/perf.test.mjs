@@ -119,7 +119,7 @@ test('half an hour of live updates leaves nothing behind', { skip }, async () =>
   const before = await heap();
   await minutes(30);
   const grown = (await heap()) - before;
-  assert.ok(answers > 100, `the page asked anew only ${answers} times`);
+  assert.ok(answers > 100, `the page asked again only ${answers} times`);
   assert.equal(streams.size, 1);
   assert.ok(grown < 10 * 1024 * 1024, `${(grown / 1024 / 1024).toFixed(1)} MB more`);
   await done(page);

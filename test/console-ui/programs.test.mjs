@@ -67,7 +67,7 @@ test('a weight and a switch reach a program that subscribes; it is among the sub
   await done(page);
 });
 
-test('below its protection threshold a service says so; who takes off what lives is told that it comes back', { skip }, async () => {
+test('below its protection threshold a service says so; removing a live instance warns that it comes back', { skip }, async () => {
   const one = await start('one', 'register guarded:7104');
   await on.to.put('v1/ns/service', { serviceName: 'guarded', groupName: 'DEFAULT_GROUP', protectThreshold: 0.8 });
   const page = await on.open();

@@ -5,20 +5,21 @@ import { test } from 'node:test';
 import { settled, visit } from './browser.mjs';
 import { dialogs } from './dialogs.mjs';
 import { keepAlive } from './life.mjs';
-import { seed } from './seed.mjs';
+import { seed, seedZone } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 
 const on = stage({
   fill: async (server) => {
     const alive = [1, 2, 3].map((i) => ({ serviceName: 'order-service', ip: `10.0.0.${i}`, port: 8080, cluster: 'DEFAULT' }));
     const to = await seed(server.local);
+    await seedZone(to);
     keepAlive(server.local, '', alive);
     return to;
   },
 });
 const { skip, at } = on;
 const order = '/ns/public/configs/DEFAULT_GROUP/order.yaml';
-const paths = ['/overview', '/ns/public/configs', order, `${order}?tab=history`, `${order}?tab=listeners`, `${order}?tab=gray`, `${order}?tab=code`, `${order}/edit`, '/ns/public/configs/new', '/ns/public/import', '/ns/public/releases', '/ns/public/listeners', '/ns/public/recycle', '/ns/public/services', '/ns/public/services/DEFAULT_GROUP/payment-service', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=clusters', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=details', '/ns/public/instances', '/ns/public/clients', '/ns/public/topology', '/ns/public/samples', '/cluster/nodes', '/cluster/switches', '/namespaces', '/compare?left=public&right=staging', '/access/users', '/access/roles', '/access/permissions', '/access/explain', '/audit', '/server', '/settings', '/nowhere'];
+const paths = ['/overview', '/ns/public/configs', order, `${order}?tab=history`, `${order}?tab=listeners`, `${order}?tab=gray`, `${order}?tab=code`, `${order}/edit`, '/ns/public/configs/new', '/ns/public/import', '/ns/public/releases', '/ns/public/listeners', '/ns/public/recycle', '/ns/public/services', '/ns/public/services/DEFAULT_GROUP/payment-service', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=clusters', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=details', '/ns/public/instances', '/ns/public/clients', '/ns/public/topology', '/ns/public/samples', '/dns', '/dns/corp.example', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=dns', '/cluster/nodes', '/cluster/switches', '/namespaces', '/compare?left=public&right=staging', '/access/users', '/access/roles', '/access/permissions', '/access/explain', '/audit', '/server', '/settings', '/nowhere'];
 
 // What no language translates: names of products, formats and protocols, units, and what is data here.
 const data = [
@@ -29,7 +30,7 @@ const data = [
   'order.yaml', 'payment.json', 'logging.properties', 'routes.xml', 'removed.txt', 'order-service', 'payment-service', 'empty-service', 'inventory',
   'com.example.commerce.fulfilment.warehouse-allocation-service-with-a-very-long-name.production.eu-central-1', 'com.example.commerce', 'warehouse-allocation-service', 'order', 'payment', 'core', 'eu', 'one', 'two', 'three', 'four', 'five',
   'Ports and stores of the order service', 'A description that goes on for a while, to see what becomes of it in a narrow place',
-  'a-key-with-a-long-name=and a value that is long as well, longer than a cell', 'version', 'zone', 'protocol', 'protocol=http', 'weight', 'weight=x',
+  'a-key-with-a-long-name=and a value that is long as well, longer than a cell', 'version', 'zone', 'protocol', 'protocol=http', 'weight', 'weight=x', 'corp.example',
 ];
 // What the server names in one word, like the switches, is data, too. Dates are written by the browser, in English here.
 const dates = '(Mon|Tues|Wednes|Thurs|Fri|Satur|Sun)day|(Jan|Febr)(uary)?|Feb|Mar(ch)?|Apr(il)?|May|June?|July?|Aug(ust)?|Sept?(ember)?|(Octo|Novem|Decem)ber|Oct|Nov|Dec';
@@ -75,7 +76,7 @@ test('in a longer language no page has words of its own, and nothing is cut off'
 });
 
 // Those with the most words.
-const wordy = ['config-filter', 'gray-start', 'edit-review', 'service-edit', 'instance-edit', 'cluster-edit', 'namespace-delete', 'permission-grant', 'switch-edit', 'help'];
+const wordy = ['config-filter', 'gray-start', 'edit-review', 'service-edit', 'instance-edit', 'cluster-edit', 'namespace-delete', 'permission-grant', 'switch-edit', 'record-new', 'help'];
 
 test('nor has a dialog', { skip }, async () => {
   const page = await on.open({ reducedMotion: 'reduce' });

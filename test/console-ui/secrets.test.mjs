@@ -83,7 +83,7 @@ test('a secret is hidden until it is asked for, which is written down; a text wi
   await done(page);
 });
 
-test('whoever may see secrets reveals them to edit the text', { skip }, async () => {
+test('a user who may see secrets reveals them to edit the text', { skip }, async () => {
   const page = await enter('/ns/public/configs/DEFAULT_GROUP/vault.yaml/edit', 'nacos');
   await page.getByRole('button', { name: 'Reveal to edit' }).click();
   await page.locator('.cm-content').getByText('correct-horse').waitFor();
@@ -96,7 +96,7 @@ test('whoever may see secrets reveals them to edit the text', { skip }, async ()
   await done(page);
 });
 
-test('whoever may not see secrets is told what it needs, and replaces them', { skip }, async () => {
+test('a user who may not see secrets learns what that needs, and replaces them', { skip }, async () => {
   const page = await enter('/ns/public/configs/DEFAULT_GROUP/vault.yaml', 'reader');
   await page.locator('.cm-content').getByText(mask).waitFor();
   const button = page.getByRole('button', { name: 'Reveal', exact: true });
@@ -142,7 +142,7 @@ test('before a gray copy is published the clients are listed that it reaches, an
   }
 });
 
-test('clients that are behind are told again', { skip }, async () => {
+test('clients that are behind are notified again', { skip }, async () => {
   await on.to.publish('behind.yaml', 'a: 1\n', { type: 'yaml' });
   const page = await enter('/ns/public/configs/DEFAULT_GROUP/behind.yaml?tab=listeners', 'nacos');
   const told = poll('behind.yaml', 'a: 1\n', '10.9.0.7');

@@ -38,16 +38,16 @@ test('text is data: markup in names of users and roles, notes, tags, programs an
   await on.to.post('v1/auth/users', { username: name, password });
   await on.to.post('v1/auth/roles', { role: name, username: name });
   await on.to.post('v1/auth/permissions', { role: name, resource: 'public:*:*', action: 'rw' });
-  const him = await as(on.server, name);
-  await him.publish('evil.txt', evil, { type: 'text', desc: evil, config_tags: `${name},${link}`, appName: name, src_user: evil });
-  await him.publish('evil.txt', `${evil} again`, { type: 'html', desc: link });
-  await him.publish('gone.txt', evil);
-  await him.delete('v1/cs/configs', { dataId: 'gone.txt', group: 'DEFAULT_GROUP' });
-  await him.register('evil', '10.3.0.1', 80, { ephemeral: false, clusterName: 'EVIL', metadata: JSON.stringify({ [evil]: evil, url: link }) });
+  const author = await as(on.server, name);
+  await author.publish('evil.txt', evil, { type: 'text', desc: evil, config_tags: `${name},${link}`, appName: name, src_user: evil });
+  await author.publish('evil.txt', `${evil} again`, { type: 'html', desc: link });
+  await author.publish('gone.txt', evil);
+  await author.delete('v1/cs/configs', { dataId: 'gone.txt', group: 'DEFAULT_GROUP' });
+  await author.register('evil', '10.3.0.1', 80, { ephemeral: false, clusterName: 'EVIL', metadata: JSON.stringify({ [evil]: evil, url: link }) });
   const end = new AbortController();
   ends.push(() => end.abort());
-  listen(on.server.local, him.token, { dataId: 'evil.txt', content: `${evil} again`, app: evil, agent: evil }, end.signal);
-  ends.push(await follow(on.server.local, him.token, ['evil'], { app: evil }));
+  listen(on.server.local, author.token, { dataId: 'evil.txt', content: `${evil} again`, app: evil, agent: evil }, end.signal);
+  ends.push(await follow(on.server.local, author.token, ['evil'], { app: evil }));
   await fetch(`${on.server.local}v3/console/ext/session`, { method: 'POST', headers: { 'X-Console': '1', 'User-Agent': evil }, body: new URLSearchParams({ username: evil, password: 'guessed' }) });
   await fetch(`${on.server.local}v3/console/ext/session`, { method: 'POST', headers: { 'X-Console': '1', 'User-Agent': evil }, body: new URLSearchParams({ username: name, password }) });
 

@@ -45,3 +45,16 @@ export async function seed(base, token = '') {
   await to.register(long.replace('.yaml', ''), '2001:db8:0:0:0:ff00:42:8329', 8443, { metadata: JSON.stringify({ 'a-key-with-a-long-name': 'and a value that is long as well, longer than a cell' }) }).catch(() => undefined);
   return to;
 }
+
+const zone = `@ MX 10 mail
+@ TXT "v=spf1 ip4:192.0.2.0/24 include:mail.example.com include:newsletters.example.com -all"
+www 300 A 192.0.2.7 ; pharos: weight=3
+www A 10.0.0.7 ; pharos: networks=10.0.0.0/8
+www AAAA 2001:db8::7 ; pharos: weight=0
+*.dev CNAME www
+db A 127.0.0.1 ; pharos: check=tcp:1
+api TXT "alias" ; pharos: service=order-service
+`;
+
+/** The DNS zone corp.example, with a view, an alias and a check that fails. */
+export const seedZone = (to) => to.post('v3/admin/dns/zone/import', { zone: 'corp.example', content: zone });

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import http from 'node:http';
 import { after, before, test } from 'node:test';
 import { accessibility, accessibilityInThemes, launch, missing, openPage, visit } from './browser.mjs';
-import { api, seed } from './seed.mjs';
+import { api, seed, seedZone } from './seed.mjs';
 import { prefixProxy, startServer } from './server.mjs';
 import './watch.mjs';
 
@@ -41,7 +41,7 @@ test('the first administrator needs the code from outside, and is logged in at o
   await page.getByRole('button', { name: 'Create the administrator' }).click();
   await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor();
   const token = JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken;
-  await seed(server.local, token);
+  await seedZone(await seed(server.local, token));
   server.token = token;
   assert.deepEqual(page.wrong, []);
   await page.context().close();
@@ -125,7 +125,7 @@ test('a reader sees no way to write, and the server refuses it too', { skip }, a
   await page.context().close();
 });
 
-const everything = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/order.yaml', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=history', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=listeners', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=gray', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=code', '/ns/public/configs/DEFAULT_GROUP/order.yaml/edit', '/ns/public/configs/new', '/ns/public/import', '/ns/public/releases', '/ns/public/listeners', '/ns/public/recycle', '/ns/public/services', '/ns/public/services/DEFAULT_GROUP/payment-service', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=clusters', '/ns/public/instances', '/ns/public/clients', '/ns/public/samples', '/cluster/nodes', '/cluster/switches', '/namespaces', '/compare?left=public&right=staging', '/access/users', '/access/roles', '/access/permissions', '/access/explain', '/access/sessions', '/audit', '/server', '/settings'];
+const everything = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/order.yaml', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=history', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=listeners', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=gray', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=code', '/ns/public/configs/DEFAULT_GROUP/order.yaml/edit', '/ns/public/configs/new', '/ns/public/import', '/ns/public/releases', '/ns/public/listeners', '/ns/public/recycle', '/ns/public/services', '/ns/public/services/DEFAULT_GROUP/payment-service', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=clusters', '/ns/public/instances', '/ns/public/clients', '/ns/public/samples', '/dns', '/dns/corp.example', '/ns/public/services/DEFAULT_GROUP/payment-service?tab=dns', '/cluster/nodes', '/cluster/switches', '/namespaces', '/compare?left=public&right=staging', '/access/users', '/access/roles', '/access/permissions', '/access/explain', '/access/sessions', '/audit', '/server', '/settings'];
 
 /** Whether the page runs out of a phone of 320 pixels. */
 async function overPhone(page) {
@@ -237,7 +237,7 @@ test('the server comes back: the page goes on without a reload', { skip }, async
   await back.stop();
 });
 
-test('a server of another build says so, and the page goes on until it is loaded anew', { skip }, async () => {
+test('a server of another build says so, and the page goes on until it is reloaded', { skip }, async () => {
   const page = await openPage(browser, { allow });
   // As if the page were older: it gets another build than the stream.
   const about = /ext\/capabilities$/;
@@ -307,7 +307,7 @@ test('nothing secret is in an address or in the log; a page of somebody else can
   stranger.close();
 });
 
-test('who guesses too often is told how long to wait, and can go on then', { skip }, async () => {
+test('a user who guesses too often sees how long to wait, and can go on then', { skip }, async () => {
   const page = await openPage(browser, { allow: [...allow, /^429 /] });
   await page.goto(server.outside);
   const body = '{"code":10429,"message":"too many requests","data":"too many failed logins, try again later","error":{"key":"throttled","params":{"retryAfter":"3"}}}';
