@@ -5,10 +5,10 @@ const answers = new Map<string, Promise<Response>>();
 /** What every call of the console has: a foreign page cannot send it. */
 export const ours = { 'X-Console': '1', Accept: 'application/json' };
 
-/** Sends a GET now, for whoever asks for the same address next. */
+/** Sends a GET now, for the next caller that asks for the same address. */
 export function askEarly(address: string): void {
   const answer = fetch(address, { headers: ours, credentials: 'same-origin', cache: 'no-store' });
-  answer.catch(() => undefined); // who takes it is told
+  answer.catch(() => undefined); // the caller that takes it gets the error
   answers.set(address, answer);
 }
 

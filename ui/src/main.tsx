@@ -6,7 +6,7 @@ import { startLanguage } from './i18n';
 import { applyTheme } from './lib/settings';
 
 // After an upgrade of the server an old page may ask for code that is no longer
-// there. It loads anew, once: a second failure has another cause.
+// there. It reloads, once: a second failure has another cause.
 const again = 'nc.reloaded';
 addEventListener('vite:preloadError', (event) => {
   const last = Number(sessionStorage.getItem(again));

@@ -283,7 +283,7 @@ interface Repushed {
   nodes: Answering[];
 }
 
-/** Has clients be told once more. */
+/** Notifies clients again. */
 export const repush = (c: ConfigName, addresses: string[]) => post<Repushed>(`${root}/config/repush`, { ...named(c), connections: addresses.join(',') });
 
 export const getConvergence = (c: ConfigName) => get<Convergence>(`${root}/config/convergence`, named(c));

@@ -2,7 +2,7 @@ import { get, send } from './http';
 
 const path = 'v3/console/ext/prefs';
 
-/** What the caller has set for himself, by key. */
+/** What the caller has set for themselves, by key. */
 export const getPrefs = () => get<Record<string, unknown>>(path);
 
 // What goes out also when the page is left may not be long: browsers bound it by 64 KB for all of a page.

@@ -8,7 +8,7 @@ import { usePolicy } from './policy';
 const longest = 500; // letters of a note, as the server takes them
 
 interface Consent {
-  /** What the server is told. */
+  /** What is sent to the server. */
   said: Said;
   /** Why it cannot be done yet. */
   why: string | false;

@@ -4,7 +4,7 @@ import { adopt, settings, shared } from '../lib/settings';
 import { createStore, useStore } from '../lib/store';
 import { caller } from './server';
 
-// What follows a user from browser to browser. It is kept at the server under his
+// What follows a user from browser to browser. It is kept at the server under their
 // name, and in this browser where nobody is logged in.
 const kept = createStore<Record<string, unknown>>({});
 

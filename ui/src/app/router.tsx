@@ -52,6 +52,8 @@ const tree = root.addChildren([
   page('/ns/$ns/clients/$name'),
   page('/ns/$ns/topology'),
   page('/ns/$ns/samples'),
+  page('/dns'),
+  page('/dns/$name'),
   page('/cluster/nodes'),
   page('/cluster/switches'),
   page('/namespaces'),

@@ -1,9 +1,10 @@
 import { admin } from './en/admin';
 import { common } from './en/common';
 import { configs } from './en/configs';
+import { dns } from './en/dns';
 import { flow } from './en/flow';
 import { lint } from './en/lint';
 import { naming } from './en/naming';
 import { shell } from './en/shell';
 
-export const en = { ...common, ...shell, ...configs, ...naming, ...flow, ...lint, ...admin };
+export const en = { ...common, ...shell, ...configs, ...naming, ...dns, ...flow, ...lint, ...admin };

@@ -2,9 +2,10 @@ import type { Dictionary } from './dictionary';
 import { admin } from './zh/admin';
 import { common } from './zh/common';
 import { configs } from './zh/configs';
+import { dns } from './zh/dns';
 import { flow } from './zh/flow';
 import { lint } from './zh/lint';
 import { naming } from './zh/naming';
 import { shell } from './zh/shell';
 
-export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...flow, ...lint, ...admin };
+export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...dns, ...flow, ...lint, ...admin };

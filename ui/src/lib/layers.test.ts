@@ -24,7 +24,7 @@ function sound(all: Arc[], ids = idsOf(all)) {
 }
 
 describe('layers', () => {
-  test('whoever uses stands to the left of what it uses', () => {
+  test('a consumer stands to the left of what it uses', () => {
     const all = arcs('web>order', 'web>user', 'order>stock', 'order>pay', 'pay>bank', 'web>bank');
     const { at } = sound(all);
     for (const { from, to } of all) expect(at.get(from)!.x).toBeLessThan(at.get(to)!.x);

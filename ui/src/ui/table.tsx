@@ -41,7 +41,7 @@ interface Props<T> {
   selected?: ReadonlySet<string>;
   onSelect?: (keys: Set<string>) => void;
   onOpen?: (row: T) => void;
-  /** The data is being fetched anew. */
+  /** The data is being fetched again. */
   stale?: boolean;
   /** What a check box of this row is called. */
   nameOf?: (row: T) => string;

@@ -9,7 +9,7 @@ const tabs = new Map<MessagePort, number>();
 const gone = 30_000; // milliseconds without a sign of life
 let hub: Hub | undefined;
 let link: Link = 'connecting';
-let hello: Extract<Message, { kind: 'hello' }> | undefined; // with the number of the last event: what a new tab is told
+let hello: Extract<Message, { kind: 'hello' }> | undefined; // with the number of the last event: what a new tab receives
 
 function emit(message: Message): void {
   if (message.kind === 'link') link = message.link;

@@ -17,6 +17,7 @@ export const shell = {
     instances: 'Instances',
     clients: 'Clients',
     samples: 'Connect an SDK',
+    dns: 'DNS',
     topology: 'Topology',
     cluster: 'Cluster',
     nodes: 'Nodes',

@@ -3,11 +3,12 @@
 export const causes: Record<string, string> = {
   'no beat for %d s': '已有 %d 秒没有心跳',
   'its client says that it is unhealthy': '客户端称其不健康',
-  'registered or set as unhealthy; nobody checks it': '注册或设置为不健康，且没有检查',
+  'registered or set as unhealthy; it is not checked': '注册或设置为不健康，且没有检查',
   'health checks are switched off': '健康检查已关闭',
   'checks pass again; it is healthy after %d in a row': '检查已重新通过，连续 %d 次后恢复健康',
   'not checked yet': '尚未检查',
   'not checked: ': '未检查：',
+  'DNS is off on this node': '本节点未开启 DNS',
   'the last check has not ended for %d s': '上一次检查已持续 %d 秒仍未结束',
   'not known: the node that answers for it does not answer': '未知：负责它的节点没有响应',
   'is not in the networks that this server may reach for others': '不在本服务器可以访问的网络中',

@@ -1,4 +1,4 @@
-/** The text laid out anew, or undefined where that cannot be done. */
+/** The reformatted text, or undefined where that cannot be done. */
 export async function format(type: string, text: string): Promise<string | undefined> {
   if (type === 'json') {
     try {

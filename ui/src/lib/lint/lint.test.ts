@@ -47,7 +47,7 @@ test.each([
   ['yaml', 'a: [', undefined],
   ['properties', 'a=1  \nb=2\t\n', 'a=1\nb=2\n'],
   ['toml', 'a=1', undefined],
-])('laid out anew, %s: %j', async (type, text, want) => {
+])('reformatted, %s: %j', async (type, text, want) => {
   expect(await format(type, text)).toBe(want);
 });
 

@@ -10,7 +10,7 @@ import { Strip } from '../../ui/states';
 
 const nameOf = (config: ConfigFull): ConfigName => ({ ns: config.namespaceId, group: config.groupName, dataId: config.dataId });
 
-/** Why somebody may not have secrets shown; nothing if he may. */
+/** Why somebody may not have secrets shown; nothing if they may. */
 export function useMayReveal() {
   const t = useT();
   return (config: ConfigFull) => !config.reveal && t.secrets.mayNot(`${config.namespaceId}:${config.groupName}:reveal/${config.dataId}`);

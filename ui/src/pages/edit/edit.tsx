@@ -27,7 +27,7 @@ function baseOf(config: ConfigFull): Base {
 }
 
 // Writing begins from what the server has now, not from what the page remembers.
-// That stays the base; what is published meanwhile is told, and merged only when
+// That stays the base; what is published meanwhile is announced, and merged only when
 // the writer says so.
 export function EditConfigPage() {
   const { ns, group, name } = usePath();

@@ -18,6 +18,7 @@ import { MetadataChips } from '../../ui/metadata';
 import { Card, Facts, PageHead, Tabs } from '../../ui/page';
 import { Blank, Loaded } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
+import { NamesTab } from '../dns/names';
 import { Samples } from '../samples/samples';
 import { ActivityTab } from './activity';
 import { ClustersTab } from './clusters';
@@ -108,6 +109,7 @@ function Body({ service }: { service: ServiceDetail }) {
     { key: 'clusters', title: t.services.clustersAndChecks, content: () => <ClustersTab service={service} why={refused} /> },
     { key: 'activity', title: t.activity.title, content: () => <ActivityTab /> },
     { key: 'details', title: t.services.details, content: () => <Details service={service} /> },
+    { key: 'dns', title: t.nav.dns, content: () => <NamesTab /> },
     { key: 'code', title: t.config.code, content: () => <Samples query={{ namespaceId: ns, groupName: group, serviceName: name }} /> },
   ];
   const tab = tabs.some((one) => one.key === search.tab) ? search.tab! : 'instances';

@@ -129,7 +129,7 @@ function useView(layout: Layout, focus: string | undefined) {
   };
 }
 
-/** Who uses what, as a drawing: whoever uses stands to the left. What it shows is in the list beside it, too. */
+/** Who uses what, as a drawing: a consumer stands to the left. What it shows is in the list beside it, too. */
 export function Graph({ data, focus, fits, onFocus }: { data: Topology; focus: string | undefined; fits: (node: TopologyNode) => boolean; onFocus: (id: string) => void }) {
   const t = useT();
   const shape = JSON.stringify([data.nodes.map((node) => node.id), data.edges.map((edge) => [edge.from, edge.to])]);

@@ -17,7 +17,7 @@ import { Graph } from './graph';
 import { NodeList } from './list';
 import { facts, levelOf, nameOf } from './words';
 
-const refetch = 10_000; // who only stops to subscribe is told of by nobody
+const refetch = 10_000; // no event announces that a client has unsubscribed
 
 // The drawing for other programs, as Graphviz takes it.
 function dot(t: Dictionary, data: Topology): string {

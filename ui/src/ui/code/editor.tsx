@@ -145,7 +145,7 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
     // The view lives as long as the element; what changes is put into it below.
   }, [readOnly]);
 
-  // A value that the editor itself told may be older than what was typed since: only
+  // A value that the editor itself reported may be older than what was typed since: only
   // one that comes from elsewhere replaces the text.
   useEffect(() => {
     const editor = view.current!;

@@ -4,7 +4,7 @@ import { outline, outlineLimit, outlineMost, type Mark } from '../../lib/outline
 import { recall, remember } from '../../lib/persist';
 import { cx } from '../cx';
 
-const wait = 300; // milliseconds without a change before the outline is made anew
+const wait = 300; // milliseconds without a change before the outline is rebuilt
 
 interface Props {
   type: string;

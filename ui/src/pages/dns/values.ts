@@ -1,0 +1,81 @@
+import type { DnsRecord, DnsState, RecordType } from '../../api/dns';
+import type { Dictionary } from '../../i18n/dictionary';
+
+/** One field of a record's value. */
+interface Part {
+  key: keyof Dictionary['dns']['parts'];
+  example?: string;
+  initial?: string;
+  /** It needs a third of a line. */
+  short?: boolean;
+}
+
+const host: Part = { key: 'host', example: 'host.example.com' };
+const short = (key: Part['key'], initial = ''): Part => ({ key, initial, short: true });
+
+/** The fields of each type, in the order of a zone file. */
+export const partsOf: Record<RecordType, Part[]> = {
+  A: [{ key: 'ipv4', example: '192.0.2.7' }],
+  AAAA: [{ key: 'ipv6', example: '2001:db8::7' }],
+  CNAME: [host],
+  SERVICE: [short('namespace', 'public'), short('group', 'DEFAULT_GROUP'), short('service')],
+  SRV: [short('priority', '0'), short('share', '10'), short('port'), host],
+  TXT: [{ key: 'text' }],
+  MX: [short('priority', '10'), host],
+  PTR: [host],
+  NS: [host],
+  CAA: [short('flags', '0'), short('tag', 'issue'), { key: 'value', example: 'ca.example.com' }],
+};
+
+export const recordTypes = Object.keys(partsOf) as RecordType[];
+
+export const initialParts = (type: RecordType) => partsOf[type].map((part) => part.initial ?? '');
+
+/** The fields of a value in the server's spelling. */
+export function splitValue(type: RecordType, value: string): string[] {
+  if (type === 'SERVICE') return /^(.*?)##(.*?)@@(.*)$/.exec(value)?.slice(1) ?? ['public', 'DEFAULT_GROUP', value];
+  const words = value.split(' ');
+  const last = partsOf[type].length - 1;
+  return [...words.slice(0, last), words.slice(last).join(' ')];
+}
+
+export function joinValue(type: RecordType, typed: string[]): string {
+  const parts = typed.map((part) => part.trim());
+  const [a, b, c = ''] = parts;
+  if (type === 'SERVICE') return `${a}##${b}@@${c}`;
+  if (type === 'CAA' && !c.startsWith('"')) return `${a} ${b} "${c.replace(/["\\]/g, '\\$&')}"`;
+  return parts.join(' ');
+}
+
+export function splitCheck(check = '') {
+  const [, kind = '', port = '', path = ''] = /^(\w+):(\d+)(.*)$/.exec(check) ?? [];
+  return { kind, port, path };
+}
+
+export function joinCheck({ kind, port, path }: ReturnType<typeof splitCheck>): string {
+  return kind && `${kind}:${port.trim()}${kind === 'http' ? path.trim().replace(/^(?=[^/])/, '/') : ''}`;
+}
+
+/** Networks as the server takes them, however they were separated. */
+export const networkList = (typed: string) => typed.split(/[\s,;，；、]+/).filter(Boolean).join(',');
+
+/** A record's name with its zone; a name with a final dot has it already. */
+export const fullName = (name: string, zone: string) => (name === '@' ? zone : name.endsWith('.') ? name.slice(0, -1) : `${name}.${zone}`);
+
+/** Whether a record has every word of a filter. */
+export function matches(record: DnsRecord, zone: string, filter: string): boolean {
+  const text = [record.name, fullName(record.name, zone), record.value, record.networks, record.check].join(' ').toLowerCase();
+  return filter.toLowerCase().split(/\s+/).every((word) => text.includes(word));
+}
+
+/** The fields that were edited. Only they are sent, so that what others set in the rest stays. */
+export const edited = (before: Record<string, string>, now: Record<string, string>) => Object.fromEntries(Object.entries(now).filter(([key, value]) => value !== before[key]));
+
+export const isLoopback = (address: string) => address.startsWith('127.') || address === '::1';
+
+/** The command that asks this node for a name. A node that listens on all addresses is asked at that of the page. */
+export function digCommand({ bindAddress, port }: Pick<DnsState, 'bindAddress' | 'port'>, pageHost: string, name: string): string {
+  const server = ['', '0.0.0.0', '::'].includes(bindAddress) ? pageHost.replace(/[[\]]/g, '') : bindAddress;
+  const word = /^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`;
+  return `dig @${server} -p ${port} ${/^[-+@]/.test(name) ? '-q ' : ''}${word}`;
+}
