@@ -1,4 +1,4 @@
-import { address, del, get, post, postFile, put, type Params } from './http';
+import { del, get, post, postFile, put, send, type Params } from './http';
 
 const root = 'v3/admin/dns';
 
@@ -83,7 +83,7 @@ export const getZone = (zone: string) => get<Zone>(`${root}/zone`, { zone });
 export const createZone = (zone: string, fields: Params) => post(`${root}/zone`, { zone, ...fields });
 export const updateZone = (ref: ZoneRef, fields: Params) => put(`${root}/zone`, { ...ref, ...fields });
 export const deleteZone = (ref: ZoneRef) => del(`${root}/zone`, { ...ref });
-export const zoneFileAddress = (zone: string) => address(`${root}/zone/export`, { zone });
+export const exportZone = (zone: string) => send({ method: 'GET', path: `${root}/zone/export`, query: { zone } }) as Promise<string>;
 
 export function importZone(ref: ZoneRef, file: Blob, how: { replace: boolean; dryRun: boolean }) {
   const body = new FormData();

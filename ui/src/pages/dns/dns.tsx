@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { Globe, Plus } from 'lucide-react';
+import { Plus, Signpost } from 'lucide-react';
 import { useState } from 'react';
 import { dnsKeys, listZones, type ZoneSummary } from '../../api/dns';
 import { useMe } from '../../app/server';
@@ -19,7 +19,7 @@ import { NewZone } from './zoneform';
 
 function Zones({ zones }: { zones: ZoneSummary[] }) {
   const t = useT();
-  if (!zones.length) return <Blank icon={Globe} title={t.dns.noZones} text={t.dns.noZonesText} />;
+  if (!zones.length) return <Blank icon={Signpost} title={t.dns.noZones} text={t.dns.noZonesText} />;
   const name = (zone: ZoneSummary) => (
     <div className="flex flex-wrap items-center gap-x-2">
       <Link to="/dns/$name" params={{ name: zone.name }} className={`${linkLook} font-medium wrap-anywhere`}>{zone.name}</Link>

@@ -27,8 +27,8 @@ function Lines({ label, lines }: { label: string; lines: AnswerLine[] }) {
         rows={lines.map((line, i) => ({ ...line, key: String(i) }))}
         rowKey={(line) => line.key}
         columns={[
-          { key: 'name', title: label, width: '35%', cell: (line) => mono(line.name) },
-          { key: 'type', title: t.dns.type, width: '6rem', narrow: '1%', cell: (line) => <span className="font-mono text-xs">{line.type}</span> },
+          { key: 'name', title: label, width: '35%', narrow: '42%', cell: (line) => mono(line.name) },
+          { key: 'type', title: t.dns.type, width: '6rem', narrow: '2.5rem', cell: (line) => <span className="font-mono text-xs">{line.type}</span> },
           { key: 'value', title: t.common.value, cell: (line) => mono(line.value) },
           { key: 'ttl', title: t.dns.ttl, width: '6rem', narrow: '1%', align: 'end', cell: (line) => number(line.ttl) },
         ]}

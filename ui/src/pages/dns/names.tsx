@@ -1,5 +1,5 @@
 import { useQuery } from '@tanstack/react-query';
-import { Globe } from 'lucide-react';
+import { Signpost } from 'lucide-react';
 import { dnsKeys, getNames } from '../../api/dns';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
@@ -35,8 +35,8 @@ export function NamesTab() {
     <Loaded query={query} rows={3}>
       {({ names, aliases, ...state }) => {
         const first = names[0] ?? aliases[0];
-        if (!state.enabled) return <Card flush><Blank icon={Globe} title={t.dns.off} text={t.dns.offService}><Copyable text={switchOn} /></Blank></Card>;
-        if (!first) return <Card flush><Blank icon={Globe} title={t.dns.noNames} text={t.dns.noNamesText} /></Card>;
+        if (!state.enabled) return <Card flush><Blank icon={Signpost} title={t.dns.off} text={t.dns.offService}><Copyable text={switchOn} /></Blank></Card>;
+        if (!first) return <Card flush><Blank icon={Signpost} title={t.dns.noNames} text={t.dns.noNamesText} /></Card>;
         const dig = digCommand(state, location.hostname, first);
         return (
           <div className="flex flex-col gap-4">

@@ -1,12 +1,13 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { Download, Ellipsis, Globe, Plus, Settings, Trash2, Upload } from 'lucide-react';
+import { Download, Ellipsis, Plus, Settings, Signpost, Trash2, Upload } from 'lucide-react';
 import { useState } from 'react';
-import { dnsKeys, getZone, zoneFileAddress, type DnsRecord, type Zone } from '../../api/dns';
+import { dnsKeys, exportZone, getZone, type DnsRecord, type Zone } from '../../api/dns';
+import { useAct } from '../../app/mutate';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
-import { follow } from '../../lib/save';
+import { saveFile } from '../../lib/save';
 import { Button, IconButton } from '../../ui/button';
 import { linkLook } from '../../ui/link';
 import { Menu, MenuItem, MenuLine } from '../../ui/menu';
@@ -29,6 +30,7 @@ function Crumbs() {
 function Body({ zone, error }: { zone: Zone; error: Error | null }) {
   const t = useT();
   const [open, setOpen] = useState<Open>();
+  const download = useAct({ run: () => exportZone(zone.name), then: (text) => saveFile(`${zone.name}.zone`, text) });
   const close = () => setOpen(undefined);
   return (
     <>
@@ -41,7 +43,7 @@ function Body({ zone, error }: { zone: Zone; error: Error | null }) {
           <>
             <Menu trigger={<IconButton label={t.common.more} icon={Ellipsis} />}>
               <MenuItem icon={Settings} onSelect={() => setOpen({ dialog: 'settings' })}>{t.dns.settings}</MenuItem>
-              <MenuItem icon={Download} onSelect={() => follow(zoneFileAddress(zone.name))}>{t.dns.export}</MenuItem>
+              <MenuItem icon={Download} onSelect={() => download.mutate()}>{t.dns.export}</MenuItem>
               <MenuLine />
               <MenuItem danger icon={Trash2} onSelect={() => setOpen({ dialog: 'deleteZone' })}>{t.dns.deleteZone}</MenuItem>
             </Menu>
@@ -56,7 +58,7 @@ function Body({ zone, error }: { zone: Zone; error: Error | null }) {
         {zone.records.length ? (
           <Records zone={zone} onEdit={(record) => setOpen({ dialog: 'record', record })} onDelete={(record) => setOpen({ dialog: 'deleteRecord', record })} />
         ) : (
-          <Blank icon={Globe} title={t.dns.noRecords} text={t.dns.noRecordsText} />
+          <Blank icon={Signpost} title={t.dns.noRecords} text={t.dns.noRecordsText} />
         )}
       </Card>
       {open?.dialog === 'record' && <RecordForm zone={zone} record={open.record} onClose={close} />}
