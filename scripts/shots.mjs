@@ -6,7 +6,7 @@
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { launch, openPage, settled } from '../test/console-ui/browser.mjs';
-import { root, startCluster, startServer } from '../test/console-ui/server.mjs';
+import { dnsPort, root, startCluster, startServer } from '../test/console-ui/server.mjs';
 import { dialogs } from '../test/console-ui/dialogs.mjs';
 import { follow as hear, keepAlive, listen, subscribe } from '../test/console-ui/life.mjs';
 import { api, seed, seedZone } from '../test/console-ui/seed.mjs';
@@ -156,7 +156,7 @@ async function shoot(page, name, { language, theme, width }, state = '') {
 const expected = [/^401 GET .*ext\/me$/, /^503 /, /^404 GET .*ext\/config$/, /^401 /, /^403 /, /ERR_INTERNET_DISCONNECTED/, /^console error: .*(offline|ERR_)/];
 const wanted = ([name]) => name.includes(only);
 const given = process.env.PHAROS_URL;
-const server = given ? undefined : await startServer({ 'nacos.core.auth.enabled': 'true', 'nacos.naming.dns.enabled': 'true', 'nacos.naming.dns.port': 0, 'nacos.naming.clean.empty-service.expired-time': 86_400_000 });
+const server = given ? undefined : await startServer({ 'nacos.core.auth.enabled': 'true', 'pharos.dns.port': await dnsPort(), 'nacos.naming.clean.empty-service.expired-time': 86_400_000 });
 const base = given ?? server.local;
 const browser = await launch();
 let failed = 0;

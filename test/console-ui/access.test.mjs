@@ -194,7 +194,7 @@ test('what somebody sets and the views they save are there in their next browser
   await first.getByText('The view Kim’s orders 😀 is saved.').waitFor();
   await first.getByRole('button', { name: 'Kim’s orders 😀' }).waitFor(); // it is the one that is shown
 
-  const second = await on.open({ allow, reducedMotion: 'reduce' });
+  const second = await on.open({ allow });
   await second.goto(at('/ns/prod/configs'));
   await logIn(second, 'kim');
   await second.waitForFunction(() => document.documentElement.dataset.theme === 'contrast');

@@ -29,10 +29,10 @@ const slowed = Number(process.env.SLOWED ?? 1);
 /** The pages that were opened, for who looks at what a failed test leaves behind. */
 export const opened = [];
 
-/** A page whose errors are kept in page.wrong; expected ones are let through by allow. */
+/** A page whose errors are kept in page.wrong; expected ones are let through by allow. Motion is off: the processor would draw each frame. */
 export async function openPage(browser, options = {}) {
   const { settings = {}, allow = [], context: given, ...rest } = options;
-  const context = given ?? (await browser.newContext({ locale: 'en-GB', viewport: { width: 1280, height: 860 }, ...rest }));
+  const context = given ?? (await browser.newContext({ locale: 'en-GB', viewport: { width: 1280, height: 860 }, reducedMotion: 'reduce', ...rest }));
   if (!given) await context.addInitScript((stored) => location.protocol.startsWith('http') && (localStorage.getItem('nc.settings') ?? localStorage.setItem('nc.settings', stored)), JSON.stringify({ language: 'en', theme: 'light', ...settings }));
   await context.addInitScript(() => addEventListener('securitypolicyviolation', (event) => console.error(`policy: ${event.effectiveDirective} refused ${event.blockedURI} at ${event.sourceFile}:${event.lineNumber}`)));
   context.setDefaultTimeout(patience);

@@ -17,7 +17,7 @@ test('three programs listen: a release reaches those that run, the one that is s
   await on.to.publish('rollout.yaml', 'a: 1\n', { type: 'yaml' });
   const [first, second, frozen] = await Promise.all(['first', 'second', 'frozen'].map((name) => start(name, 'listen rollout.yaml')));
   await Promise.all([first, second, frozen].map((one) => one.until((told) => told.content === 'a: 1\n')));
-  const page = await on.open({ reducedMotion: 'reduce' });
+  const page = await on.open();
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/rollout.yaml?tab=listeners'));
   await page.getByText('3 of 3 clients up to date').waitFor();
   // Processes of one address are told apart: each has a row of its own.

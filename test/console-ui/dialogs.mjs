@@ -33,6 +33,14 @@ async function everyRow(page) {
   await page.locator('main thead [role=checkbox]').click();
 }
 
+/** Leaves a dialog and its page. Only those with unsaved text need a reload, after which the console and axe-core are compiled again. */
+export async function leave(page, { close }) {
+  if (close) return close(page);
+  await page.keyboard.press('Escape');
+  await page.evaluate(() => { location.hash = '/nowhere'; });
+  return page.waitForFunction(() => document.querySelector('main').dataset.at === '/nowhere' && !document.querySelector('[role=dialog], [role=alertdialog], [role=menu]'));
+}
+
 export const dialogs = {
   'config-filter': pressing('/ns/public/configs', 'sliders-horizontal'),
   'view-save': {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { accessibilityInThemes, launch, missing, openPage, settled, visit } from './browser.mjs';
-import { dialogs } from './dialogs.mjs';
+import { dialogs, leave } from './dialogs.mjs';
 import { keepAlive } from './life.mjs';
 import { seed, seedZone } from './seed.mjs';
 import { startServer } from './server.mjs';
@@ -31,16 +31,16 @@ after(async () => {
 });
 
 test('every dialog: no error, nothing that axe-core finds, in any theme', { skip }, async () => {
-  const page = await openPage(browser, { reducedMotion: 'reduce', allow: [/^404 GET .*ext\/config$/] });
+  const page = await openPage(browser, { allow: [/^404 GET .*ext\/config$/] });
   const found = [];
   for (const [name, { at, before: prepare, open }] of Object.entries(dialogs)) {
-    await page.goto('about:blank');
     await prepare?.(to);
     await visit(page, `${server.outside}#${at}`);
     await open(page, to);
     await settled(page);
     // A menu is not part of a landmark: it stands beside the page while it is open.
     found.push(...(await accessibilityInThemes(page)).filter((one) => !/ region: div\[data-radix-popper/.test(one)).map((one) => `${name}: ${one}`));
+    await leave(page, dialogs[name]);
     found.push(...page.wrong.splice(0).map((one) => `${name}: ${one}`));
   }
   assert.deepEqual(found, []);
@@ -48,7 +48,7 @@ test('every dialog: no error, nothing that axe-core finds, in any theme', { skip
 });
 
 test('a dialog closes with Escape and gives the focus back', { skip }, async () => {
-  const page = await openPage(browser);
+  const page = await openPage(browser, { reducedMotion: 'no-preference' });
   await page.goto(`${server.outside}#/namespaces`);
   const create = page.getByRole('button', { name: 'New namespace' });
   await create.focus();

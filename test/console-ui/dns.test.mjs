@@ -5,19 +5,19 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled, visit } from './browser.mjs';
 import { api } from './seed.mjs';
+import { dnsPort } from './server.mjs';
 import { done, password, stage } from './stage.mjs';
 
 const dns = 'v3/admin/dns';
 const resolver = new Resolver();
-let port;
+const port = await dnsPort();
+resolver.setServers([`127.0.0.1:${port}`]);
 
 const on = stage({
-  settings: { 'nacos.core.auth.enabled': 'true', 'nacos.naming.dns.enabled': 'true', 'nacos.naming.dns.port': 0 },
+  settings: { 'nacos.core.auth.enabled': 'true', 'pharos.dns.port': port },
   fill: async (server) => {
     await api(server.local).post('v1/auth/users/admin', { password });
     const to = api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken);
-    ({ port } = JSON.parse(await to.get(`${dns}/state`)).data);
-    resolver.setServers([`127.0.0.1:${port}`]);
     await to.post(`${dns}/zone/import`, { zone: 'files.test', content: 'db A 127.0.0.1 ; pharos: check=tcp:1\nold A 192.0.2.1\n' }); // nothing listens there
     return to;
   },
@@ -25,7 +25,7 @@ const on = stage({
 const { skip, at } = on;
 
 async function enter(path, username = 'nacos', allow = [/^40[09] .*admin\/dns\//]) {
-  const page = await on.open({ allow, reducedMotion: 'reduce' });
+  const page = await on.open({ allow });
   await page.request.post(`${on.server.outside}v3/console/ext/session`, { headers: { 'X-Console': '1' }, form: { username, password }, failOnStatusCode: true });
   await visit(page, at(path));
   return [page, page.getByRole('dialog')];

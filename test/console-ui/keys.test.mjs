@@ -204,7 +204,7 @@ const helped = async (page) => {
 };
 
 test('the help names all keys, and each does what it says', { skip }, async () => {
-  const page = await on.open({ reducedMotion: 'reduce' });
+  const page = await on.open();
   await visit(page, at('/overview'));
   assert.deepEqual((await helped(page)).sort(), Object.keys(keys).sort());
   for (const [name, works] of Object.entries(keys)) {
@@ -214,7 +214,7 @@ test('the help names all keys, and each does what it says', { skip }, async () =
 });
 
 test('keys of one character can be switched off; the others go on', { skip }, async () => {
-  const page = await on.open({ reducedMotion: 'reduce', settings: { shortcuts: false } });
+  const page = await on.open({ settings: { shortcuts: false } });
   await visit(page, at(order));
   assert.deepEqual((await helped(page)).sort(), ['Ctrl K', 'Ctrl S', 'Enter', 'Esc', '↑ ↓', '→ ←'].sort());
   const before = page.url();

@@ -109,16 +109,23 @@ const listed = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_G
 
 test('while a page waits it says so; what cannot be loaded says why and can be tried again', { skip }, async () => {
   await on.to.publish('seen.yaml', 'a: 1', { type: 'yaml' });
-  const page = await on.open({ allow: [/^503 /], reducedMotion: 'reduce' });
+  const page = await on.open({ allow: [/^503 /] });
   await page.goto(at('/settings'));
   await page.getByRole('heading', { level: 1 }).waitFor();
   const found = [];
+  // Not page.route: that switches the cache off, and each load would fetch and compile the console again.
+  const devtools = await page.context().newCDPSession(page);
+  const refusal = { responseCode: 503, responseHeaders: [{ name: 'Content-Type', value: 'application/json' }], body: btoa('{"code":30000,"message":"server error","data":"away","error":{"key":"unavailable","params":{}}}') };
+  let held;
+  devtools.on('Fetch.requestPaused', ({ requestId, request }) => {
+    const sent = held && asked.test(request.url) ? held.then(() => devtools.send('Fetch.fulfillRequest', { requestId, ...refusal })) : devtools.send('Fetch.continueRequest', { requestId });
+    sent.catch(() => undefined); // the page has cancelled the request
+  });
+  await devtools.send('Fetch.enable', { patterns: [{ urlPattern: '*/v3/*' }] });
   for (const path of listed) {
     await page.goto('about:blank');
     let fail;
-    const held = new Promise((go) => { fail = go; });
-    const hold = (route) => held.then(() => route.fulfill({ status: 503, contentType: 'application/json', body: '{"code":30000,"message":"server error","data":"away","error":{"key":"unavailable","params":{}}}' }));
-    await page.route(asked, hold);
+    held = new Promise((go) => { fail = go; });
     await page.goto(at(path));
     await page.getByRole('status', { name: 'Loading' }).first().waitFor();
     fail();
@@ -126,7 +133,7 @@ test('while a page waits it says so; what cannot be loaded says why and can be t
     await retry.waitFor().catch(() => { throw new Error(`${path}: nothing says that it could not be loaded`); });
     await settled(page);
     if (path === '/overview' || path === '/ns/public/configs') found.push(...(await accessibilityInThemes(page)).map((one) => `${path}: ${one}`)); // the same shape everywhere
-    await page.unroute(asked, hold);
+    held = undefined;
     // It may have asked again by itself just before, and says once more that this failed: then it is pressed once more.
     await page.waitForFunction(() => {
       const again = [...document.querySelectorAll('main button')].find((one) => one.textContent === 'Try again');
@@ -140,7 +147,7 @@ test('while a page waits it says so; what cannot be loaded says why and can be t
 
 test('where nothing is there yet, every list says so and breaks nothing', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'bare', namespaceName: 'Bare' });
-  const page = await on.open({ reducedMotion: 'reduce' });
+  const page = await on.open();
   for (const [path, words] of [['configs', 'No configs in this namespace yet'], ['releases', 'Nothing was published in this namespace'], ['listeners', 'Nobody listens'], ['recycle', 'The recycle bin is empty'], ['services', 'No services in this namespace yet'], ['instances', 'No instances'], ['clients', 'No clients'], ['topology', 'No services in this namespace yet']]) {
     await page.goto(at(`/ns/bare/${path}`));
     await page.getByText(words, { exact: true }).waitFor();

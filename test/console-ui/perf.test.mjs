@@ -10,6 +10,7 @@ import { done, stage } from './stage.mjs';
 
 const on = stage();
 const { skip, at } = on;
+const moving = { reducedMotion: 'no-preference' }; // as most people have it
 const ends = []; // of programs that go on
 after(() => ends.forEach((end) => end()));
 
@@ -37,7 +38,7 @@ const work = (page) => page.evaluate(() => {
 });
 
 test('on a processor a quarter as fast the table of configs is there within 2.5 s', { skip }, async () => {
-  const page = await on.open();
+  const page = await on.open(moving);
   await page.goto('about:blank');
   const devtools = await page.context().newCDPSession(page);
   await devtools.send('Emulation.setCPUThrottlingRate', { rate: 4 });
@@ -54,7 +55,7 @@ test('on a processor a quarter as fast the table of configs is there within 2.5 
 });
 
 test('the palette is there within 100 ms of the key', { skip }, async () => {
-  const page = await on.open();
+  const page = await on.open(moving);
   await visit(page, at('/overview'));
   const usual = 100; // milliseconds that the work takes on a machine of these days
   await best(20, async () => {
@@ -95,7 +96,7 @@ test('half an hour of live updates leaves nothing behind', { skip }, async () =>
   });
   await new Promise((ready) => proxy.listen(0, '127.0.0.1', ready));
   proxy.unref();
-  const page = await on.open();
+  const page = await on.open(moving);
   await visit(page, `http://127.0.0.1:${proxy.address().port}/nacos/#/overview`);
   await page.getByText('Live', { exact: true }).waitFor();
   const say = (event, data) => streams.forEach((stream) => stream.write(`event: ${event}\ndata: ${JSON.stringify(data)}\n\n`));
@@ -134,7 +135,7 @@ test('of two thousand services as many are drawn as one can look at, and they fo
     for (let name = waiting.pop(); name; name = waiting.pop()) await on.to.register(name, '10.9.9.9', 80, { namespaceId: 'town' });
   }));
   ends.push(await follow(on.server.local, '', Array.from({ length: 200 }, (_, i) => `town-${i}`), { namespaceId: 'town', app: 'all' }));
-  const page = await on.open();
+  const page = await on.open(moving);
   await page.goto('about:blank');
   // Times between frames while the mouse is moved with its button down.
   const frames = async (x, y) => {

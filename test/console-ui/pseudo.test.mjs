@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { settled, visit } from './browser.mjs';
-import { dialogs } from './dialogs.mjs';
+import { dialogs, leave } from './dialogs.mjs';
 import { keepAlive } from './life.mjs';
 import { seed, seedZone } from './seed.mjs';
 import { done, stage } from './stage.mjs';
@@ -64,7 +64,7 @@ function look(page) {
 }
 
 test('in a longer language no page has words of its own, and nothing is cut off', { skip }, async () => {
-  const page = await on.open({ reducedMotion: 'reduce' });
+  const page = await on.open();
   await page.addInitScript(() => location.protocol.startsWith('http') && localStorage.setItem('nc.pseudo', 'true'));
   const found = [];
   for (const path of paths) {
@@ -79,16 +79,16 @@ test('in a longer language no page has words of its own, and nothing is cut off'
 const wordy = ['config-filter', 'gray-start', 'edit-review', 'service-edit', 'instance-edit', 'cluster-edit', 'namespace-delete', 'permission-grant', 'switch-edit', 'record-new', 'help'];
 
 test('nor has a dialog', { skip }, async () => {
-  const page = await on.open({ reducedMotion: 'reduce' });
+  const page = await on.open();
   await page.addInitScript(() => location.protocol.startsWith('http') && localStorage.setItem('nc.pseudo', 'true'));
   const found = [];
   for (const name of wordy) {
     const { at: path, open } = dialogs[name];
-    await page.goto('about:blank'); // a page with something written on it would ask
     await visit(page, at(path));
     await open(page, on.to);
     await settled(page);
     for (const one of await look(page)) found.push(`${name}: ${one}`);
+    await leave(page, dialogs[name]);
   }
   assert.deepEqual(found, []);
   await done(page);

@@ -1,19 +1,31 @@
 // Something to look at, put in through the public API as programs do.
+import http from 'node:http';
+
 const form = (fields) => new URLSearchParams(Object.entries(fields).map(([key, value]) => [key, String(value)]));
 
+// node:http needs a fraction of the processor time of fetch, and some tests make thousands of calls.
+const exchange = (url, options, body) =>
+  new Promise((done, fail) => {
+    http.request(url, options, (answer) => {
+      const parts = [];
+      answer.on('data', (part) => parts.push(part)).on('error', fail).on('end', () => done({ status: answer.statusCode, bytes: Buffer.concat(parts) }));
+    }).on('error', fail).end(body);
+  });
+
 export function api(base, token = '') {
-  const headers = token ? { accessToken: token } : {};
+  const headers = { 'User-Agent': 'node', ...(token && { accessToken: token }) };
+  const withForm = { ...headers, 'Content-Type': 'application/x-www-form-urlencoded;charset=UTF-8' };
   const ask = async (method, path, fields) => {
-    const url = method === 'GET' || method === 'DELETE' ? `${base}${path}?${form(fields)}` : `${base}${path}`;
-    const answer = await fetch(url, { method, headers, ...(method === 'POST' || method === 'PUT' ? { body: form(fields) } : {}) });
-    if (!answer.ok) throw new Error(`${method} ${path} ${JSON.stringify(fields)}: ${answer.status} ${await answer.text()}`);
-    return answer;
+    const inQuery = method === 'GET' || method === 'DELETE';
+    const { status, bytes } = await (inQuery ? exchange(`${base}${path}?${form(fields)}`, { method, headers }) : exchange(`${base}${path}`, { method, headers: withForm }, String(form(fields))));
+    if (status >= 300) throw new Error(`${method} ${path} ${JSON.stringify(fields)}: ${status} ${bytes}`);
+    return bytes;
   };
-  const call = async (...asked) => (await ask(...asked)).text();
+  const call = async (...asked) => new TextDecoder().decode(await ask(...asked));
   return {
     get: (path, fields = {}) => call('GET', path, fields),
     post: (path, fields) => call('POST', path, fields),
-    file: async (path, fields) => Buffer.from(await (await ask('GET', path, fields)).arrayBuffer()),
+    file: (path, fields) => ask('GET', path, fields),
     put: (path, fields) => call('PUT', path, fields),
     delete: (path, fields) => call('DELETE', path, fields),
     publish: (dataId, content, more = {}) => call('POST', 'v1/cs/configs', { dataId, group: 'DEFAULT_GROUP', content, ...more }),

@@ -61,6 +61,12 @@ async function freePorts(count) {
   return found;
 }
 
+/** A port for DNS. It needs UDP, which a claim occupies, so it lies below a claimed one. */
+export async function dnsPort() {
+  const port = (await freePorts(1))[0] - 10_000;
+  return (await isFree(port)) ? port : dnsPort();
+}
+
 async function ready(url, child, log) {
   for (let i = 0; i < 900; i++) { // a busy machine takes its time
     if (child.exitCode !== null) throw new Error(`the server ended with ${child.exitCode}:\n${log.join('')}`);
@@ -131,6 +137,7 @@ export async function startCluster(size = 3, hostOf = () => '127.0.0.1') {
     'nacos.member.list': ports.map((port, i) => `${hostOf(i)}:${port}`).join(','),
     'pharos.cluster.secret': randomBytes(32).toString('base64'),
     'nacos.console.port': 0,
+    'nacos.naming.clean.empty-service.expired-time': 86_400_000, // nodes remove an empty service at different moments, and differ meanwhile
   };
   return Promise.all(ports.map((port, i) => startServer(settings, { host: hostOf(i), ports: [port, 0], args: ['--mode', 'cluster', '--bind', hostOf(i)] })));
 }

@@ -141,7 +141,7 @@ const thoroughly = async (page) => [...(await accessibilityInThemes(page)), ...(
 
 for (const [language, theme, look] of [['en', 'light', thoroughly], ['zh', 'dark', (page) => accessibility(page, ['wcag2a'])]]) {
   test(`every page in ${language}: no error, nothing that axe-core finds${language === 'en' ? ', nothing cut off on a phone' : ''}`, { skip }, async () => {
-    const page = await openPage(browser, { allow, settings: { language, theme }, reducedMotion: 'reduce' });
+    const page = await openPage(browser, { allow, settings: { language, theme } });
     await page.goto(server.outside);
     await page.locator('input[autocomplete=username]').fill('nacos');
     await page.locator('input[autocomplete=current-password]').fill(password);

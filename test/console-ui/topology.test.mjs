@@ -69,7 +69,7 @@ test('the focus and how far one looks are in the address', { skip }, async () =>
 
 test('the list says what the drawing shows', { skip }, async () => {
   await chain();
-  const page = await on.open({ reducedMotion: 'reduce' });
+  const page = await on.open();
   await page.goto(at('/ns/dev/topology'));
   await page.locator('[data-node="application:web"]').waitFor();
   const { nodes, edges } = await drawn(page);
