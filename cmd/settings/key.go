@@ -68,8 +68,10 @@ func (k key) quoted(raw string) string {
 
 // variable returns the environment variable of a key by Spring's rule.
 func variable(name, dash string) string {
-	r := strings.NewReplacer(".", "_", "-", dash, "[", "_", "]", "")
-	return strings.ToUpper(r.Replace(name))
+	for _, pair := range [...][2]string{{".", "_"}, {"-", dash}, {"[", "_"}, {"]", ""}} { // a Replacer takes 6 KB to build
+		name = strings.ReplaceAll(name, pair[0], pair[1])
+	}
+	return strings.ToUpper(name)
 }
 
 // relaxed returns the form in which spellings of one key are equal.

@@ -38,6 +38,8 @@ type exchange struct {
 
 	pending <-chan struct{} // the resolver is to be asked again after it
 	foreign string          // the name to forward
+
+	scratch *resolve.Scratch // kept from one question to the next
 }
 
 func (x *exchange) waits() bool { return x.pending != nil || x.foreign != "" }
@@ -49,7 +51,10 @@ func (s *Server) begin(b []byte, client netip.Addr, tcp bool) (x *exchange) {
 		s.Metrics.reject(malformed)
 		return nil
 	}
-	x = &exchange{client: client.Unmap().WithZone(""), tcp: tcp, began: time.Now(), size: dns.MinMsgSize}
+	if x, _ = s.finished.Get().(*exchange); x == nil {
+		x = &exchange{scratch: new(resolve.Scratch)}
+	}
+	*x = exchange{client: client.Unmap().WithZone(""), tcp: tcp, began: time.Now(), size: dns.MinMsgSize, scratch: x.scratch}
 	defer s.recover(x)
 	rcode := s.read(x, b)
 	switch {
@@ -160,7 +165,7 @@ func (s *Server) readEDNS(x *exchange) int {
 // resolve fills the reply with what this server knows.
 func (s *Server) resolve(x *exchange) {
 	q, m := x.query.Question[0], &x.reply
-	a := s.o.Resolver.Resolve(resolve.Question{Name: q.Name, Type: q.Qtype, Client: x.client, Room: x.size/leastRecord + 1})
+	a := s.o.Resolver.Resolve(resolve.Question{Name: q.Name, Type: q.Qtype, Client: x.client, Room: x.size/leastRecord + 1, Scratch: x.scratch})
 	m.Rcode, m.Answer, m.Ns, m.Extra = a.Rcode, a.Records, a.Authority, a.Additional
 	ours := a.Foreign == "" || len(a.Records) > 0
 	m.Authoritative = ours && (a.Rcode == dns.RcodeSuccess || a.Rcode == dns.RcodeNameError)
@@ -217,8 +222,9 @@ func (s *Server) wait(ctx context.Context, x *exchange) {
 	m.Rcode, m.Answer, m.Ns, m.Extra = up.Rcode, slices.Concat(m.Answer, up.Answer), up.Ns, up.Extra
 }
 
-// finish returns the reply, in buf if it fits there, and counts it.
+// finish returns the reply, in buf if it fits there, and counts it. x is not valid afterwards.
 func (s *Server) finish(x *exchange, buf []byte) []byte {
+	defer s.finished.Put(x)
 	b, err := x.pack(buf)
 	if err != nil {
 		s.o.Log.Debug("a DNS reply cannot be encoded", "question", x.reply.Question, "error", err)

@@ -46,6 +46,7 @@ type Server struct {
 	cookies   *cookies
 	waiting   chan struct{}
 	asked     atomic.Int64 // for the sampling of the log
+	finished  sync.Pool    // of *exchange
 	work      sync.WaitGroup
 }
 

@@ -63,6 +63,15 @@ type Question struct {
 	Type   uint16
 	Client netip.Addr // without a zone, and not IPv4-mapped
 	Room   int        // more records than these need not be built; 0 is no limit
+
+	Scratch *Scratch // may be nil
+}
+
+// Scratch is memory for the records of a usual answer, which is valid until the Scratch is used
+// again. Garbage is what a question costs most: each collection walks the whole registry.
+type Scratch struct {
+	records [32]dns.RR
+	a       [32]dns.A
 }
 
 // room returns how many of n records to build.

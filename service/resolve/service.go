@@ -118,7 +118,7 @@ func (r *Resolver) service(q *Question, t target) Answer {
 
 // addresses returns A or AAAA records, or one CNAME if the lot falls on a host name.
 func (r *Resolver) addresses(q *Question, p *pool) []dns.RR {
-	var few [16]lot[*endpoint]
+	var few [32]lot[*endpoint]
 	lots := r.order(few[:0], p, q.Client, func(e *endpoint) float64 {
 		if e.ip == nil || e.kind() == q.Type {
 			return e.share
@@ -128,11 +128,17 @@ func (r *Resolver) addresses(q *Question, p *pool) []dns.RR {
 	if len(lots) > 0 && lots[0].item.ip == nil {
 		return []dns.RR{lots[0].item.record(q.Name, p.ttl)}
 	}
-	records := make([]dns.RR, 0, q.room(len(lots)))
-	for _, l := range lots {
-		if l.item.ip != nil && len(records) < cap(records) {
-			records = append(records, l.item.record(q.Name, p.ttl))
+	lots = slices.DeleteFunc(lots, func(l lot[*endpoint]) bool { return l.item.ip == nil })
+	lots = lots[:q.room(len(lots))]
+	if s := q.Scratch; s != nil && q.Type == dns.TypeA && len(lots) <= len(s.a) {
+		for i, l := range lots {
+			s.a[i], s.records[i] = dns.A{Hdr: q.header(dns.TypeA, p.ttl), A: l.item.ip}, &s.a[i]
 		}
+		return s.records[:len(lots)]
+	}
+	records := make([]dns.RR, len(lots))
+	for i, l := range lots {
+		records[i] = l.item.record(q.Name, p.ttl)
 	}
 	return records
 }
