@@ -21,6 +21,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/service/resolve"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -112,9 +113,7 @@ func TestCacheThroughAnOutage(t *testing.T) {
 		node := lab.Nodes[0]
 		f, err := parse("servers: ["+node.Addr()+"]\nip: 10.9.0.1\ndns:", t.TempDir())
 		st.Must(t, err)
-		servers, err := newServers(f, Options{Dial: func(ctx context.Context, _, to string) (net.Conn, error) {
-			return lab.Net.Host("10.9.0.1:1").Dial(ctx, to)
-		}})
+		servers, err := newServers(f, Options{Dial: dialer(lab)})
 		st.Must(t, err)
 		c := newCache(f, servers, log)
 		var work sync.WaitGroup
@@ -146,5 +145,31 @@ func TestCacheThroughAnOutage(t *testing.T) {
 		node.Ready()
 		after(returnWithin/2, dns.RcodeSuccess)
 		after(returnWithin, dns.RcodeNameError)
+	})
+}
+
+func dialer(lab *nodetest.Lab) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, _, to string) (net.Conn, error) {
+		return lab.Net.Host("10.9.0.1:1").Dial(ctx, to)
+	}
+}
+
+func TestRefusedLoginIsNotRepeatedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		lab := nodetest.Cluster(t, 1)
+		node := lab.Nodes[0]
+		servers, err := newServers(&File{Servers: []string{"http://" + node.Addr() + "/nacos"}, User: "ann"}, Options{Password: "wrong", Dial: dialer(lab)})
+		st.Must(t, err)
+		refused := func() bool {
+			_, err := servers.all[0].ServiceNames(t.Context(), "", "")
+			_, ok := errors.AsType[*client.Error](err)
+			return ok
+		}
+		st.Equal(t, "refused", refused(), true)
+		servers.http.CloseIdleConnections()
+		servers.http.Transport = &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }}
+		st.Equal(t, "refused without a call", refused(), true)
+		time.Sleep(loginPause)
+		st.Equal(t, "refused without a call after the pause", refused(), false)
 	})
 }

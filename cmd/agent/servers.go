@@ -21,6 +21,9 @@ import (
 // callTime is how long one server has for a call, as with the SDKs.
 const callTime = 3 * time.Second
 
+// loginPause is the least time between two logins at one server.
+const loginPause = 5 * time.Second
+
 // servers calls one server for as long as it answers, then the next.
 type servers struct {
 	file    *File
@@ -56,7 +59,7 @@ func newServers(f *File, o Options) (*servers, error) {
 		return errors.New("the server redirects: name its final address in servers")
 	}}}
 	for _, address := range f.Servers {
-		c, err := client.New(client.Options{Server: address, User: f.User, Password: o.Password, HTTP: s.http, LoginV1: true})
+		c, err := client.New(client.Options{Server: address, User: f.User, Password: o.Password, HTTP: s.http, LoginV1: true, LoginPause: loginPause})
 		if err != nil {
 			return nil, err
 		}

@@ -24,6 +24,10 @@ type Options struct {
 	Password string
 	LoginV1  bool         // logs in as servers before Nacos 3 expect it
 	HTTP     *http.Client // nil is one with a timeout of Timeout
+
+	// LoginPause is how long the outcome of a login stands, so that a program that repeats
+	// refused calls does not keep the server hashing its password.
+	LoginPause time.Duration
 }
 
 // Timeout is how long a call may take unless Options.HTTP says otherwise.
@@ -37,6 +41,8 @@ type Client struct {
 	mu      sync.Mutex // guards the following fields; held while the client logs in
 	token   string
 	expires time.Time
+	judged  time.Time // when the server last accepted or refused a login
+	refusal error     // of that
 }
 
 // New returns a client. It does not connect.
@@ -192,13 +198,20 @@ func (c *Client) login(ctx context.Context, again bool) (string, error) {
 	if !again && c.token != "" && time.Until(c.expires) > renewBefore {
 		return c.token, nil
 	}
+	if time.Since(c.judged) < c.o.LoginPause {
+		return c.token, c.refusal
+	}
 	path := "/v3/auth/user/login"
 	if c.o.LoginV1 {
 		path = "/v1/auth/users/login"
 	}
 	b, err := c.send(ctx, &request{method: http.MethodPost, path: path, params: url.Values{"username": {c.o.User}, "password": {c.o.Password}}}, "")
 	if err != nil {
-		return "", fmt.Errorf("the login of %s: %w", c.o.User, err)
+		err = fmt.Errorf("the login of %s: %w", c.o.User, err)
+		if e, ok := errors.AsType[*Error](err); ok && e.Status < http.StatusInternalServerError {
+			c.judged, c.refusal = time.Now(), err
+		}
+		return "", err
 	}
 	var s struct {
 		Token string `json:"accessToken"`
@@ -207,6 +220,7 @@ func (c *Client) login(ctx context.Context, again bool) (string, error) {
 	if err := json.Unmarshal(b, &s); err != nil || s.Token == "" {
 		return "", fmt.Errorf("the login of %s: the answer has no token", c.o.User)
 	}
+	c.judged, c.refusal = time.Now(), nil
 	c.token, c.expires = s.Token, time.Now().Add(time.Duration(s.TTL)*time.Second)
 	return c.token, nil
 }

@@ -108,7 +108,8 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		accounts.ConsoleRoutes(account),
 		registry.Routes(names),
 		registry.ConsoleRoutes(registry.ConsoleDeps{
-			Deps: names, Peers: n.others, Auth: n.auth, Listeners: on.listeners, Acts: acts, Causes: causes.New(n.naming, n.prober, n.others, n.owner),
+			Naming: n.naming, Nodes: state, MaxMetadata: names.MaxMetadata, NoParamCheck: names.NoParamCheck,
+			Peers: n.others, Auth: n.auth, Listeners: on.listeners, Acts: acts, Causes: causes.New(n.naming, n.prober, n.others, n.owner),
 		}),
 		registry.PluginRoutes(names),
 		domains.Routes(n.domains),

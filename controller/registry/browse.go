@@ -10,18 +10,22 @@ import (
 	"github.com/pharos-registry/pharos/service/causes"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // ConsoleDeps are what the handlers for the console of Pharos need.
 type ConsoleDeps struct {
-	Deps
-
+	Naming    *naming.Service
+	Nodes     *nodes.Service
 	Peers     *peers.Nodes
 	Auth      *auth.Service
 	Listeners *listeners.Service // nil: the configuration centre is switched off
 	Causes    *causes.Service
 	Acts      *bulk.Acts
+
+	MaxMetadata  int // as in Deps
+	NoParamCheck bool
 }
 
 // browser shows services, instances and clients in the console of Pharos.
@@ -39,7 +43,8 @@ const (
 // other nodes, so call it before the node serves.
 func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
 	const get, post, put = http.MethodGet, http.MethodPost, http.MethodPut
-	a, op := &browser{d}, &operators{d.Deps}
+	base := Deps{Naming: d.Naming, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck} // for switches and checks
+	a, op := &browser{d}, &operators{base}
 	peers.Handle(d.Peers, askClients, func(q clientsQuestion) peers.Rows[clientLine] {
 		return a.clientsHere(&q.Clients, d.Auth.Viewer(q.User), peers.Bounded(q.Rows))
 	})
@@ -47,7 +52,7 @@ func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
 	peers.Handle(d.Peers, askHappened, func(q happenedQuestion) happened { return a.happenedHere(q.Service) })
 	peers.Handle(d.Peers, askUses, func(q usesQuestion) peers.Rows[use] { return a.usesHere(&q.Topology, d.Auth.Viewer(q.User)) })
 	writeEach := middleware.ManageEach(middleware.Write, middleware.NamingResource)
-	return d.rows(dialect.V3, dialect.ExtRows(middleware.Naming, []middleware.Route{
+	return base.rows(dialect.V3, dialect.ExtRows(middleware.Naming, []middleware.Route{
 		{Method: get, Path: "/services", Access: readEach, Do: a.services},
 		{Method: get, Path: "/services/activity", Access: readEach, Do: a.activity},
 		{Method: get, Path: "/instances", Access: readEach, Do: a.instances},

@@ -137,7 +137,6 @@ export async function startCluster(size = 3, hostOf = () => '127.0.0.1') {
     'nacos.member.list': ports.map((port, i) => `${hostOf(i)}:${port}`).join(','),
     'pharos.cluster.secret': randomBytes(32).toString('base64'),
     'nacos.console.port': 0,
-    'nacos.naming.clean.empty-service.expired-time': 86_400_000, // nodes remove an empty service at different moments, and differ meanwhile
   };
   return Promise.all(ports.map((port, i) => startServer(settings, { host: hostOf(i), ports: [port, 0], args: ['--mode', 'cluster', '--bind', hostOf(i)] })));
 }
