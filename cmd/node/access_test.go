@@ -31,6 +31,7 @@ func TestClasses(t *testing.T) {
 		POST/v2/ns/instance DELETE/v2/ns/instance PUT/v2/ns/instance PATCH/v2/ns/instance GET/v2/ns/instance
 		PUT/v2/ns/instance/beat GET/v2/ns/instance/list PUT/v2/ns/instance/metadata/batch DELETE/v2/ns/instance/metadata/batch
 		POST/v2/ns/service DELETE/v2/ns/service PUT/v2/ns/service GET/v2/ns/service GET/v2/ns/service/list
+		GET/v1/ns/api/allDomNames GET/v1/ns/api/srvIPXT
 		GET/v1/cs/configs POST/v1/cs/configs DELETE/v1/cs/configs POST/v1/cs/configs/listener
 		GET/v2/cs/config POST/v2/cs/config DELETE/v2/cs/config`) {
 		client[s] = true
