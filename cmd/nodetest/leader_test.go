@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -67,7 +68,9 @@ func TestLeaderIsShown(t *testing.T) {
 		time.Sleep(20 * time.Second) // that was reported and is over
 		before := changesOf(t, last, changed{}, 0)
 		lost := time.Now()
-		l.Nodes[first].Crash()
+		// Crash cuts the node off at once, but returns only when its calls have timed out.
+		var crashing sync.WaitGroup
+		crashing.Go(l.Nodes[first].Crash)
 		for told := before; leadingOf(t, last).Leader != ""; {
 			if told = changesOf(t, last, told, 10); len(told.Topics) == 0 {
 				t.Fatal("no subscriber is notified that the leader is lost")
@@ -79,6 +82,7 @@ func TestLeaderIsShown(t *testing.T) {
 		if got := leadingOf(t, last); !got.Needed || time.UnixMilli(got.Since).Before(lost) {
 			t.Errorf("without a leader: %+v", got)
 		}
+		crashing.Wait()
 		other.Start()
 		l.Eventually(30*time.Second, func() bool { return leadingOf(t, last).Leader != "" })
 		var marks struct {
