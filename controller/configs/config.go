@@ -98,7 +98,7 @@ func rendered(c *config.Text) *middleware.Raw {
 	if c.Gray == "beta" {
 		h = append(h, middleware.Field{Name: "isBeta", Value: []string{"true"}})
 	} else if tag := c.Tag(); tag != "" {
-		h = append(h, middleware.Field{Name: "tag", Value: []string{javaEscape(tag)}})
+		h = append(h, middleware.Field{Name: "tag", Value: []string{string(dialect.AppendEscaped(nil, tag))}})
 	}
 	r := &middleware.Raw{ContentType: middleware.TextPlain, Header: h, Body: c.Content}
 	c.Rendered.Store(r)
@@ -193,25 +193,4 @@ func restOf(err error) (any, error) {
 	}
 	_, msg := dialect.Failure(err)
 	return dialect.RestFail(http.StatusInternalServerError, msg), nil
-}
-
-// javaEscape escapes as Java's URLEncoder does: a space becomes a plus, and little
-// punctuation stays.
-func javaEscape(s string) string {
-	return string(appendEscaped(nil, s))
-}
-
-func appendEscaped(b []byte, s string) []byte {
-	const digits = "0123456789ABCDEF"
-	for i := range len(s) {
-		switch c := s[i]; {
-		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '.', c == '-', c == '*', c == '_':
-			b = append(b, c)
-		case c == ' ':
-			b = append(b, '+')
-		default:
-			b = append(b, '%', digits[c>>4], digits[c&15])
-		}
-	}
-	return b
 }

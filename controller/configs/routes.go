@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/pharos-registry/pharos/controller/configs/longpoll"
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/controller/legal"
@@ -102,7 +103,6 @@ var (
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	c, h, ar, w, op, caps := &configs{d}, &histories{d}, &archives{d}, &watchers{d}, &operators{d}, &capacities{d}
-	listen := &polls{Deps: d}
 	searched := []middleware.Variant{
 		{Param: "show", Value: "all", Access: read},
 		{Param: "search", Value: "accurate", Access: read},
@@ -137,7 +137,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v1/cs/configs", Access: clientRead, Variants: searched, Do: getBy},
 		{Method: post, Path: "/v1/cs/configs", Access: clientWrite, Variants: posted, Do: postBy},
 		{Method: del, Path: "/v1/cs/configs", Access: clientWrite, Variants: removed, Do: deleteBy},
-		{Method: post, Path: "/v1/cs/configs/listener", Access: clientEach, Do: listen.listen},
+		{Method: post, Path: "/v1/cs/configs/listener", Access: clientEach, Do: longpoll.New(d.Config, d.Lot)},
 		{Method: get, Path: "/v1/cs/configs/listener", Access: read, Do: w.listeners},
 		{Method: get, Path: "/v1/cs/configs/catalog", Access: read, Do: c.catalog},
 		{Method: get, Path: "/v1/cs/listener", Access: watchRead, Do: w.listenedByIP},

@@ -55,10 +55,10 @@ func (a *services) catalogService(q *middleware.Request) (any, error) {
 	clusters := []catalogCluster{}
 	for _, name := range v.Clusters() {
 		c, _ := v.Meta.Cluster(name)
-		clusters = append(clusters, catalogCluster{v.Grouped, name, c.Checker, 80, c.CheckPort, c.UseInstancePort, metadataOf(c.Metadata)})
+		clusters = append(clusters, catalogCluster{v.Grouped, name, c.Checker, 80, c.CheckPort, c.UseInstancePort, dialect.Metadata(c.Metadata)})
 	}
 	return map[string]any{
-		"service":  catalogServiceInfo{k.Service, k.Group, service.Float(v.Threshold()), v.Selector(), metadataOf(v.Metadata())},
+		"service":  catalogServiceInfo{k.Service, k.Group, service.Float(v.Threshold()), v.Selector(), dialect.Metadata(v.Metadata())},
 		"clusters": clusters,
 	}, nil
 }
@@ -134,11 +134,11 @@ type hostOfTables struct {
 func withInstances(v *naming.View) serviceWithInstances {
 	out := serviceWithInstances{
 		Name: v.Key.Service, Group: v.Key.Group, Clusters: map[string]clusterOfHosts{},
-		Metadata: metadataOf(v.Metadata()),
+		Metadata: dialect.Metadata(v.Metadata()),
 	}
 	for _, in := range v.Instances {
 		c := out.Clusters[in.Cluster]
-		c.Hosts = append(c.Hosts, hostOfTables{in.Healthy, metadataOf(in.Metadata), in.Port, in.IP, service.Double(in.Weight), in.Enabled})
+		c.Hosts = append(c.Hosts, hostOfTables{in.Healthy, dialect.Metadata(in.Metadata), in.Port, in.IP, service.Double(in.Weight), in.Enabled})
 		out.Clusters[in.Cluster] = c
 	}
 	return out

@@ -75,14 +75,6 @@ type instanceV1 struct {
 	Metadata *naming.Metadata `json:"metadata"`
 }
 
-// idOf returns the instanceId of an instance, nil if it has none.
-func idOf(in *naming.Instance, k naming.Key) *string {
-	if id := in.ID(k.Grouped()); id != "" {
-		return &id
-	}
-	return nil
-}
-
 func (a *instances) instance(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, ip, port := f.ServiceKey(), f.Required("ip"), f.Port()
@@ -94,15 +86,7 @@ func (a *instances) instance(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return instanceV1{k.Grouped(), in.IP, in.Port, in.Cluster, service.Double(in.Weight), in.Healthy, idOf(in, k), metadataOf(in.Metadata)}, nil
-}
-
-// metadataOf makes an empty object of no metadata.
-func metadataOf(m *naming.Metadata) *naming.Metadata {
-	if m == nil {
-		return &naming.Metadata{}
-	}
-	return m
+	return instanceV1{k.Grouped(), in.IP, in.Port, in.Cluster, service.Double(in.Weight), in.Healthy, dialect.InstanceID(in, k), dialect.Metadata(in.Metadata)}, nil
 }
 
 func (a *instances) list(q *middleware.Request) (any, error) {

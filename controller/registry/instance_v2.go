@@ -103,7 +103,7 @@ func (a *instances) instanceV2(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return instanceDetail{k.Grouped(), in.IP, in.Port, in.Cluster, service.Double(in.Weight), in.Healthy, idOf(in, k), metadataOf(in.Metadata)}, nil
+	return instanceDetail{k.Grouped(), in.IP, in.Port, in.Cluster, service.Double(in.Weight), in.Healthy, dialect.InstanceID(in, k), dialect.Metadata(in.Metadata)}, nil
 }
 
 // The envelope around an answer that is made in advance.

@@ -91,10 +91,10 @@ func (a *services) service(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := serviceV1{k.Namespace, k.Group, k.Service, service.Float(v.Threshold()), metadataOf(v.Metadata()), v.Selector(), []clusterV1{}}
+	out := serviceV1{k.Namespace, k.Group, k.Service, service.Float(v.Threshold()), dialect.Metadata(v.Metadata()), v.Selector(), []clusterV1{}}
 	for _, name := range v.Clusters() {
 		c, _ := v.Meta.Cluster(name)
-		out.Clusters = append(out.Clusters, clusterV1{name, c.Checker, metadataOf(c.Metadata)})
+		out.Clusters = append(out.Clusters, clusterV1{name, c.Checker, dialect.Metadata(c.Metadata)})
 	}
 	return out, nil
 }

@@ -71,12 +71,12 @@ func (a *services) serviceV2(q *middleware.Request) (any, error) {
 	out := serviceDetail{
 		k.Namespace, k.Service, k.Group,
 		map[string]clusterDetail{},
-		metadataOf(v.Metadata()),
+		dialect.Metadata(v.Metadata()),
 		service.Float(v.Threshold()), v.Selector(), v.Ephemeral,
 	}
 	for _, name := range v.Clusters() {
 		c, _ := v.Meta.Cluster(name)
-		out.Clusters[name] = clusterDetail{Name: name, Checker: c.Checker, Metadata: metadataOf(c.Metadata)}
+		out.Clusters[name] = clusterDetail{Name: name, Checker: c.Checker, Metadata: dialect.Metadata(c.Metadata)}
 	}
 	return out, nil
 }
@@ -163,11 +163,11 @@ func (a *services) serviceV3(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	out := serviceDetailV3{
-		k.Namespace, k.Service, k.Group, map[string]clusterDetailV3{}, metadataOf(v.Metadata()), service.Float(v.Threshold()), v.Selector(), v.Ephemeral,
+		k.Namespace, k.Service, k.Group, map[string]clusterDetailV3{}, dialect.Metadata(v.Metadata()), service.Float(v.Threshold()), v.Selector(), v.Ephemeral,
 	}
 	for _, name := range v.Clusters() {
 		c, _ := v.Meta.Cluster(name)
-		out.Clusters[name] = clusterDetailV3{Name: name, Checker: c.Checker, CheckPort: c.CheckPort, UseInstancePort: c.UseInstancePort, Metadata: metadataOf(c.Metadata)}
+		out.Clusters[name] = clusterDetailV3{Name: name, Checker: c.Checker, CheckPort: c.CheckPort, UseInstancePort: c.UseInstancePort, Metadata: dialect.Metadata(c.Metadata)}
 	}
 	return out, nil
 }

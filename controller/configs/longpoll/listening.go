@@ -1,9 +1,10 @@
-package configs
+package longpoll
 
 import (
 	"net/http"
 	"strings"
 
+	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
@@ -202,12 +203,12 @@ func (s spelling) of(k config.Key) config.Key {
 }
 
 func appendRecord(b []byte, k config.Key) []byte {
-	b = appendEscaped(b, k.DataID)
+	b = dialect.AppendEscaped(b, k.DataID)
 	b = append(b, "%02"...)
-	b = appendEscaped(b, k.Group)
+	b = dialect.AppendEscaped(b, k.Group)
 	if k.Tenant != "" {
 		b = append(b, "%02"...)
-		b = appendEscaped(b, k.Tenant)
+		b = dialect.AppendEscaped(b, k.Tenant)
 	}
 	return append(b, "%01"...)
 }

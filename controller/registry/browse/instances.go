@@ -1,4 +1,4 @@
-package registry
+package browse
 
 import (
 	"cmp"
@@ -59,10 +59,10 @@ type sentValues struct {
 func instanceLineOf(k naming.Key, d *naming.Detail) instanceLine {
 	in := d.Shown
 	l := instanceLine{
-		Namespace: k.Namespace, Group: k.Group, Service: k.Service, Cluster: in.Cluster, IP: in.IP, Port: in.Port, ID: idOf(in, k),
-		Healthy: in.Healthy, Enabled: in.Enabled, Weight: service.Double(in.Weight), Ephemeral: in.Ephemeral, Metadata: metadataOf(in.Metadata),
+		Namespace: k.Namespace, Group: k.Group, Service: k.Service, Cluster: in.Cluster, IP: in.IP, Port: in.Port, ID: dialect.InstanceID(in, k),
+		Healthy: in.Healthy, Enabled: in.Enabled, Weight: service.Double(in.Weight), Ephemeral: in.Ephemeral, Metadata: dialect.Metadata(in.Metadata),
 		Client: d.ClientID, Beat: d.Heard, Operator: operatorSet{Metadata: []string{}},
-		Sent: sentValues{service.Double(d.Sent.Weight), d.Sent.Enabled, metadataOf(d.Sent.Metadata)}, key: k,
+		Sent: sentValues{service.Double(d.Sent.Weight), d.Sent.Enabled, dialect.Metadata(d.Sent.Metadata)}, key: k,
 	}
 	if o := d.Set; o != nil {
 		l.Operator.Weight, l.Operator.Enabled = o.Weight != nil, o.Enabled != nil

@@ -1,9 +1,9 @@
-package registry
+// Package browse shows services, instances and clients in the console of Pharos.
+package browse
 
 import (
 	"net/http"
 
-	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/bulk"
@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// ConsoleDeps are what the handlers for the console of Pharos need.
-type ConsoleDeps struct {
+// Deps are what the handlers need.
+type Deps struct {
 	Naming    *naming.Service
 	Nodes     *nodes.Service
 	Peers     *peers.Nodes
@@ -23,13 +23,9 @@ type ConsoleDeps struct {
 	Listeners *listeners.Service // nil: the configuration centre is switched off
 	Causes    *causes.Service
 	Acts      *bulk.Acts
-
-	MaxMetadata  int // as in Deps
-	NoParamCheck bool
 }
 
-// browser shows services, instances and clients in the console of Pharos.
-type browser struct{ ConsoleDeps }
+type browser struct{ Deps }
 
 // The questions that nodes ask each other.
 const (
@@ -39,12 +35,11 @@ const (
 	askUses     = "uses"
 )
 
-// ConsoleRoutes returns the routes for the console of Pharos. It registers answers for the
-// other nodes, so call it before the node serves.
-func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
-	const get, post, put = http.MethodGet, http.MethodPost, http.MethodPut
-	base := Deps{Naming: d.Naming, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck} // for switches and checks
-	a, op := &browser{d}, &operators{base}
+// Routes returns the rows for dialect.ExtRows. It registers answers for the other nodes, so
+// call it before the node serves.
+func Routes(d Deps) []middleware.Route {
+	const get, post = http.MethodGet, http.MethodPost
+	a := &browser{d}
 	peers.Handle(d.Peers, askClients, func(q clientsQuestion) peers.Rows[clientLine] {
 		return a.clientsHere(&q.Clients, d.Auth.Viewer(q.User), peers.Bounded(q.Rows))
 	})
@@ -52,7 +47,8 @@ func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
 	peers.Handle(d.Peers, askHappened, func(q happenedQuestion) happened { return a.happenedHere(q.Service) })
 	peers.Handle(d.Peers, askUses, func(q usesQuestion) peers.Rows[use] { return a.usesHere(&q.Topology, d.Auth.Viewer(q.User)) })
 	writeEach := middleware.ManageEach(middleware.Write, middleware.NamingResource)
-	return base.rows(dialect.V3, dialect.ExtRows(middleware.Naming, []middleware.Route{
+	readEach := middleware.ManageEach(middleware.Read, middleware.NamingResource)
+	return []middleware.Route{
 		{Method: get, Path: "/services", Access: readEach, Do: a.services},
 		{Method: get, Path: "/services/activity", Access: readEach, Do: a.activity},
 		{Method: get, Path: "/instances", Access: readEach, Do: a.instances},
@@ -61,9 +57,7 @@ func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
 		{Method: get, Path: "/topology", Access: readEach, Do: a.topology},
 		{Method: get, Path: "/client", Access: readEach, Do: a.client},
 		{Method: post, Path: "/client/move", Access: middleware.Manage(middleware.Write, "/v1/core/cluster"), Do: a.moveClient},
-		{Method: get, Path: "/switches", Access: middleware.Manage(middleware.Read, "naming/switches"), Do: op.switchList},
-		{Method: put, Path: "/switches", Access: switchWrite, Do: op.setListedSwitch},
-	}))
+	}
 }
 
 // sees returns which services a user may see, in one namespace or, if ns is "", in all.

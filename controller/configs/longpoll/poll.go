@@ -1,4 +1,5 @@
-package configs
+// Package longpoll answers clients that listen to configs over HTTP.
+package longpoll
 
 import (
 	"cmp"
@@ -17,9 +18,14 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// polls answers clients that listen to configs over HTTP.
+// New returns the handler of polls, which wait in lot.
+func New(configs *config.Service, lot *park.Lot) middleware.Handler {
+	return (&polls{Config: configs, Lot: lot}).listen
+}
+
 type polls struct {
-	Deps
+	Config *config.Service
+	Lot    *park.Lot
 
 	held atomic.Int64 // configs that all polls together listen to
 }

@@ -1,0 +1,21 @@
+package dialect
+
+import (
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// InstanceID returns the instanceId of an instance, nil if it has none.
+func InstanceID(in *naming.Instance, k naming.Key) *string {
+	if id := in.ID(k.Grouped()); id != "" {
+		return &id
+	}
+	return nil
+}
+
+// Metadata returns m, or empty metadata, which JSON does not write as null.
+func Metadata(m *naming.Metadata) *naming.Metadata {
+	if m == nil {
+		return &naming.Metadata{}
+	}
+	return m
+}

@@ -1,0 +1,44 @@
+package registry
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/registry/browse"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/bulk"
+	"github.com/pharos-registry/pharos/service/causes"
+	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+// ConsoleDeps are what the handlers for the console of Pharos need.
+type ConsoleDeps struct {
+	Naming    *naming.Service
+	Nodes     *nodes.Service
+	Peers     *peers.Nodes
+	Auth      *auth.Service
+	Listeners *listeners.Service // nil: the configuration centre is switched off
+	Causes    *causes.Service
+	Acts      *bulk.Acts
+
+	MaxMetadata  int // as in Deps
+	NoParamCheck bool
+}
+
+// ConsoleRoutes returns the routes for the console of Pharos. It registers answers for the
+// other nodes, so call it before the node serves.
+func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
+	const get, put = http.MethodGet, http.MethodPut
+	base := Deps{Naming: d.Naming, MaxMetadata: d.MaxMetadata, NoParamCheck: d.NoParamCheck} // for switches and checks
+	op := &operators{base}
+	pages := browse.Routes(browse.Deps{Naming: d.Naming, Nodes: d.Nodes, Peers: d.Peers, Auth: d.Auth, Listeners: d.Listeners, Causes: d.Causes, Acts: d.Acts})
+	return base.rows(dialect.V3, dialect.ExtRows(middleware.Naming, slices.Concat(pages, []middleware.Route{
+		{Method: get, Path: "/switches", Access: middleware.Manage(middleware.Read, "naming/switches"), Do: op.switchList},
+		{Method: put, Path: "/switches", Access: switchWrite, Do: op.setListedSwitch},
+	})))
+}
