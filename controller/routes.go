@@ -161,7 +161,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if a.page(w, r) {
 		return
 	}
-	if len(p) > 1 && p[len(p)-1] == '/' {
+	if len(p) > 1 && p[len(p)-1] == '/' && !strict(strings.TrimPrefix(p, a.o.ContextPath)) {
 		r.URL.Path = strings.TrimRight(p, "/")
 	}
 	a.engine.ServeHTTP(w, r)

@@ -16,7 +16,7 @@ import (
 const v1Naming = "/v1/ns/"
 
 // unmatched answers what is in no row: a file of the front-end, else 501 below /v1/ns, as the reference's
-// Distro filter does, 500 for a path that other verbs answer, else 404.
+// Distro filter does, 500 (405 in v3) for a path that other verbs answer, else 404.
 func (a *API) unmatched() gin.HandlerFunc {
 	serve := func(d middleware.Dialect) gin.HandlerFunc {
 		r := &middleware.Route{Dialect: d, Do: a.nowhere}
@@ -48,13 +48,23 @@ func (a *API) nowhere(q *middleware.Request) (any, error) {
 		return nil, &middleware.PageError{Status: http.StatusNotImplemented, Msg: "no such api:" + method + ":" + path}
 	case a.verbs[path] && method == http.MethodOptions:
 		return preflight(q, rest), nil
+	case a.verbs[path] && strict(rest):
+		return nil, &middleware.PageError{Status: http.StatusMethodNotAllowed, Msg: "Method '" + method + "' is not supported."}
 	case a.verbs[path]:
 		return nil, service.Errorf(service.Internal, "Request method '%s' not supported", method)
 	case !below:
 		return middleware.Raw{Status: http.StatusNotFound, ContentType: middleware.TextHTML, Body: []byte(outside)}, nil
+	case strings.HasPrefix(rest, "/v3/"):
+		return nil, &middleware.PageError{Status: http.StatusNotFound, Msg: "No endpoint " + method + " " + path + "."}
 	default:
 		return nil, &middleware.PageError{Status: http.StatusNotFound, Msg: "No message available"}
 	}
+}
+
+// strict reports whether a path is of the client or the admin API, which match paths as
+// Spring 6 does: without a trailing slash, and with 405 for a wrong verb.
+func strict(path string) bool {
+	return strings.HasPrefix(path, "/v3/admin/") || strings.HasPrefix(path, "/v3/client/")
 }
 
 // preflight answers a CORS preflight. The request that follows is answered without CORS

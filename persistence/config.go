@@ -36,6 +36,9 @@ type Writer struct {
 	SrcIP   string    // of the request
 	Time    time.Time // of the request
 	Note    string    `json:",omitempty"` // what the change is for; kept in the history where its table has a column for it
+	// Message is the note of a program, kept under the name that Nacos 3.3 reads. A node of an
+	// earlier release leaves it out.
+	Message string `json:",omitempty"`
 }
 
 // PublishConfig inserts or replaces a config and adds the history row.

@@ -40,7 +40,7 @@ func (t *txn) addHistory(h historyRow) error {
 		if h.gray != "" {
 			kind = "gray"
 		}
-		q, marks, args = q+", publish_type, gray_name, ext_info", marks+",?,?,?", append(args, kind, h.gray, noted(h.ext, h.by.Note))
+		q, marks, args = q+", publish_type, gray_name, ext_info", marks+",?,?,?", append(args, kind, h.gray, noted(h.ext, h.by))
 	}
 	_, err := t.exec(q+marks+")", args...)
 	return err
@@ -63,7 +63,7 @@ func (t *txn) copyHistory(old *storedConfig, by Writer, op string) error {
 	}
 	if t.lay.historyExt {
 		q += ", publish_type, gray_name, ext_info"
-		sel, args = sel+", 'formal', '', ?", append(args, noted(old.extInfo(), by.Note))
+		sel, args = sel+", 'formal', '', ?", append(args, noted(old.extInfo(), by))
 	}
 	_, err := t.exec(q+sel+" FROM config_info WHERE id = ?", append(args, old.id)...)
 	return err
@@ -176,8 +176,8 @@ func extInfo(pairs ...string) *string {
 
 // noted adds the writer's note to the column that describes the request, so that a table
 // of Nacos needs no further column.
-func noted(ext *string, note string) *string {
-	own := extInfo("note", note)
+func noted(ext *string, by Writer) *string {
+	own := extInfo("note", by.Note, "change_message", by.Message)
 	if own == nil || ext == nil {
 		return cmp.Or(own, ext)
 	}

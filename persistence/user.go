@@ -1,6 +1,9 @@
 package persistence
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // The codes of ops on users. They are only ever added.
 const (
@@ -133,12 +136,33 @@ func (o AddPermission) run(tx *txn) (Result, error) {
 	if !fits(o) {
 		return Result{}, ErrValue
 	}
+	if err := tx.holdsResource(o.Resource); err != nil {
+		return Result{}, err
+	}
 	var n int64
 	if _, err := tx.one("SELECT COUNT(*) FROM permissions WHERE role = ? AND resource = ? AND action = ?", []any{o.Role, o.Resource, o.Action}, &n); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
 	_, err := tx.exec("INSERT INTO permissions (role, resource, action) VALUES (?,?,?)", o.Role, o.Resource, o.Action)
 	return Result{N: 1}, err
+}
+
+// ErrNarrow is the ErrValue for a resource that only the table of a newer Nacos holds.
+var ErrNarrow = fmt.Errorf("%w: the column permissions.resource is too narrow", ErrValue)
+
+// holdsResource returns ErrNarrow if a resource does not fit the column. A MySQL that is not
+// in strict mode would cut it off, and so grant something else.
+func (t *txn) holdsResource(resource string) error {
+	const narrowest = 128 // Nacos 2.5
+	if !t.lay.mysql || fit(resource, narrowest) {
+		return nil
+	}
+	var most int
+	_, err := t.one("SELECT character_maximum_length FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = 'permissions' AND column_name = 'resource'", nil, &most)
+	if err == nil && !fit(resource, most) {
+		return ErrNarrow
+	}
+	return err
 }
 
 // RemovePermission takes a permission from a role.

@@ -266,6 +266,15 @@ func TestReadingsOfNames(t *testing.T) {
 		{"POST", "/v1/cs/configs?dataId=mine&dataId=other&group=G&content=x", false},
 		{"POST", "/v1/cs/configs?dataId=mine&group=G&group=H&content=x", false},
 		{"POST", "/v1/cs/configs?dataId=mine&group=G&content=x", true},
+		{"POST", "/v3/client/ns/instance?serviceName=other@@mine&ip=192.0.2.1&port=1", false},
+		{"GET", "/v3/admin/ns/instance/list?serviceName=other@@mine", false},
+		// A search reads one spelling of the group: without it, it searches all groups.
+		{"GET", "/v1/cs/configs?search=accurate&dataId=mine&group=G&pageNo=1&pageSize=9", true},
+		{"GET", "/v1/cs/configs?search=accurate&dataId=mine&group=&groupName=G&pageNo=1&pageSize=9", false},
+		{"GET", "/v2/cs/config/searchDetail?config_detail=&dataId=mine&group=&groupName=G&pageNo=1&pageSize=9", false},
+		{"GET", "/v3/admin/cs/config/list?dataId=mine&groupName=G", true},
+		{"GET", "/v3/admin/cs/config/list?dataId=mine&group=G", false},
+		{"GET", "/v3/admin/cs/config/list?dataId=mine&group=G&configDetail=x", false},
 		// Lists do not read the name.
 		{"GET", "/v1/ns/service/list?pageNo=1&pageSize=9&groupName=G&serviceName=mine", false},
 		{"GET", "/v1/ns/service/list?pageNo=1&pageSize=9&groupName=mine", true},

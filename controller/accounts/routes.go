@@ -63,7 +63,7 @@ func v1Routes(d Deps) []middleware.Route {
 	const roles, grants = "/v1/auth/roles", "/v1/auth/permissions"
 	user := middleware.Below("/v1/auth/users", "/v1/auth") // Nacos has the routes of users twice
 	rows := []middleware.Route{
-		{Method: post, Paths: user("/login"), Access: open, Login: true, Do: a.login},
+		{Method: post, Paths: append(user("/login"), "/v2/auth/user/login"), Access: open, Login: true, Do: a.login}, // Hyperf asks the last
 		{Method: post, Paths: user("/logout"), Access: self, Do: a.logout},
 		{Method: post, Paths: user("/admin"), Access: open, Audited: true, Do: a.createAdmin},
 		{Method: post, Paths: user(""), Access: writeUsers, Do: a.create},

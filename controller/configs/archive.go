@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -128,8 +129,13 @@ const (
 func chosenConfigs(body io.Reader) ([]config.Chosen, error) {
 	var in []struct {
 		ID     json.Number `json:"cfgId"`
-		DataID *string     `json:"dataId"`
-		Group  *string     `json:"group"`
+		DataID string      `json:"dataId"`
+		Group  string      `json:"group"`
+
+		// The same in the admin API.
+		AdminID     json.Number `json:"configId"`
+		AdminDataID string      `json:"targetDataId"`
+		AdminGroup  string      `json:"targetGroupName"`
 	}
 	b, err := io.ReadAll(io.LimitReader(body, maxCloneBody+1))
 	if err == nil && len(b) > maxCloneBody {
@@ -146,18 +152,11 @@ func chosenConfigs(body io.Reader) ([]config.Chosen, error) {
 	}
 	out := make([]config.Chosen, 0, len(in))
 	for _, c := range in {
-		id, err := c.ID.Int64()
+		id, err := cmp.Or(c.ID, c.AdminID).Int64()
 		if err != nil {
 			return nil, service.Wrap(service.Internal, err, "JSON parse error")
 		}
-		ch := config.Chosen{ID: id}
-		if c.DataID != nil {
-			ch.DataID = *c.DataID
-		}
-		if c.Group != nil {
-			ch.Group = *c.Group
-		}
-		out = append(out, ch)
+		out = append(out, config.Chosen{ID: id, DataID: cmp.Or(c.DataID, c.AdminDataID), Group: cmp.Or(c.Group, c.AdminGroup)})
 	}
 	return out, nil
 }

@@ -3,7 +3,6 @@ package configs
 import (
 	"context"
 	"strconv"
-	"strings"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
@@ -156,7 +155,13 @@ type grayOne struct {
 
 // grayOf returns a gray copy with its content as the caller may see it.
 func (a *browser) grayOf(ctx context.Context, see mask.Viewer, k config.Key, g config.GrayCopy) (grayOne, error) {
-	kind, _, _ := strings.Cut(g.Name, "_")
+	kind := "labels"
+	switch {
+	case g.IPs != nil:
+		kind = "beta"
+	case g.Tag != "":
+		kind = "tag"
+	}
 	one := grayOne{g.Name, kind, g.Rule, g.IPs, g.Tag, g.MD5, g.Modified, ""}
 	t, err := a.Config.Text(ctx, k, g.Name)
 	if err == nil && t != nil {

@@ -52,11 +52,10 @@ func (a *capacities) get(q *middleware.Request) (any, error) {
 	if strings.TrimSpace(tenant) != "" {
 		of = config.CapacityOf{Tenant: true, Name: tenant}
 	}
-	c, err := a.Config.Capacity(q.Context(), of)
+	v, err := a.view(q, of)
 	if err != nil {
 		return nil, err
 	}
-	v := capacityView{ID: itoa(c.ID), Quota: c.Quota, Usage: c.Usage, MaxSize: c.MaxSize, MaxAggrCount: c.MaxAggrCount, MaxAggrSize: c.MaxAggrSize}
 	if of.Tenant {
 		return dialect.RestOK(struct {
 			capacityView
@@ -73,10 +72,7 @@ func (a *capacities) get(q *middleware.Request) (any, error) {
 func (a *capacities) set(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	group, tenant := f.Text("group"), f.TextOrNil("tenant")
-	change := config.CapacityChange{
-		Quota: f.IntegerOrNil("quota"), MaxSize: f.IntegerOrNil("maxSize"),
-		MaxAggrCount: f.IntegerOrNil("maxAggrCount"), MaxAggrSize: f.IntegerOrNil("maxAggrSize"),
-	}
+	change := capacityChangeOf(&f)
 	switch {
 	case f.Err != nil:
 		return nil, f.Err
@@ -92,19 +88,77 @@ func (a *capacities) set(q *middleware.Request) (any, error) {
 	case tenant != nil && strings.TrimSpace(*tenant) == "":
 		return nil, refuse("parameter tenant is empty.", false)
 	}
-	for _, n := range []*int64{change.Quota, change.MaxSize, change.MaxAggrCount, change.MaxAggrSize} {
-		if n != nil && *n < 0 { // the columns are unsigned
-			return nil, service.Errorf(service.BadParam, "a capacity cannot be negative")
-		}
-	}
 	of, what := config.CapacityOf{Name: group}, "group to "+group
 	if tenant != nil {
 		of, what = config.CapacityOf{Tenant: true, Name: *tenant}, "tenant to "+*tenant
 	}
 	const text = " updated the capacity information configuration of "
-	if err := a.Config.SetCapacity(q.Context(), of, change); err != nil {
+	if err := a.change(q, of, change); err != nil {
 		return nil, err
 	}
 	msg := "successfully" + text + what
 	return dialect.NewRest(http.StatusOK, msg, true), nil
+}
+
+func (a *capacities) view(q *middleware.Request, of config.CapacityOf) (capacityView, error) {
+	c, err := a.Config.Capacity(q.Context(), of)
+	if err != nil {
+		return capacityView{}, err
+	}
+	return capacityView{ID: itoa(c.ID), Quota: c.Quota, Usage: c.Usage, MaxSize: c.MaxSize, MaxAggrCount: c.MaxAggrCount, MaxAggrSize: c.MaxAggrSize}, nil
+}
+
+func capacityChangeOf(f *form.Form) config.CapacityChange {
+	return config.CapacityChange{
+		Quota: f.IntegerOrNil("quota"), MaxSize: f.IntegerOrNil("maxSize"),
+		MaxAggrCount: f.IntegerOrNil("maxAggrCount"), MaxAggrSize: f.IntegerOrNil("maxAggrSize"),
+	}
+}
+
+func (a *capacities) change(q *middleware.Request, of config.CapacityOf, change config.CapacityChange) error {
+	for _, n := range []*int64{change.Quota, change.MaxSize, change.MaxAggrCount, change.MaxAggrSize} {
+		if n != nil && *n < 0 { // the columns are unsigned
+			return service.Errorf(service.BadParam, "a capacity cannot be negative")
+		}
+	}
+	return a.Config.SetCapacity(q.Context(), of, change)
+}
+
+// subjectV3 returns the namespace of a request, or else its group.
+func subjectV3(f *form.Form) config.CapacityOf {
+	of := config.CapacityOf{Tenant: f.Optional("namespaceId", "") != "", Name: f.Either("namespaceId", "groupName", "")}
+	if of.Name == "" {
+		f.Fail(service.ParamMissing, "At least one of the parameters (groupName or namespaceId) must be provided")
+	}
+	return of
+}
+
+func (a *capacities) getV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	of := subjectV3(&f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	v, err := a.view(q, of)
+	out := struct {
+		capacityView
+		Namespace string `json:"namespaceId,omitempty"`
+		Group     string `json:"groupName,omitempty"`
+	}{v, "", of.Name}
+	if of.Tenant {
+		out.Namespace, out.Group = of.Name, ""
+	}
+	return out, err
+}
+
+func (a *capacities) setV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	change, of := capacityChangeOf(&f), subjectV3(&f)
+	if change == (config.CapacityChange{}) {
+		f.Fail(service.ParamMissing, noNumber)
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.change(q, of, change)
 }

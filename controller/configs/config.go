@@ -57,13 +57,18 @@ func (a *configs) getV2(q *middleware.Request) (any, error) {
 	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: rendered(c).Header, Body: body}, nil
 }
 
-// copyFor returns the copy that the caller sees, nil if there is none.
+// copyFor is read for the parameters of v1 and v2.
 func (a *configs) copyFor(q *middleware.Request) (*config.Text, error) {
 	f := form.Of(q)
 	k, tag := f.ConfigKey(), f.Text("tag")
 	if f.Err != nil {
 		return nil, f.Err
 	}
+	return a.read(q, k, tag)
+}
+
+// read returns the copy of a config that the caller sees, nil if there is none.
+func (a *configs) read(q *middleware.Request, k config.Key, tag string) (*config.Text, error) {
 	if err := config.CheckKey(k); err != nil {
 		return nil, err
 	}
@@ -135,6 +140,7 @@ func (a *configs) write(q *middleware.Request, f *form.Form, p config.Publish) (
 	p.Tag, p.BetaIPs, p.CASMD5 = f.Text("tag"), q.Header("Betaips"), q.Header("Casmd5")
 	p.AppName, p.Type, p.EncryptedKey = f.TextOrNil("appName"), f.TextOrNil("type"), f.Text("encryptedDataKey")
 	p.Desc, p.Use, p.Effect, p.Schema = f.TextOrNil("desc"), f.TextOrNil("use"), f.TextOrNil("effect"), f.TextOrNil("schema")
+	p.By.Message = f.Text("changeMessage")
 	gray := config.GrayName(p.Tag, p.BetaIPs)
 	q.Before = a.Config.MD5(p.Key, gray)
 	if err := a.Config.Publish(q.Context(), p); err != nil {

@@ -21,15 +21,6 @@ type editor struct{ Deps }
 // expectOf returns what the writer has seen: a digest, absent or any.
 func expectOf(f *form.Form) string { return strings.ToLower(strings.TrimSpace(f.FullText("expect"))) }
 
-// grayNameOf returns the name of a gray copy.
-func grayNameOf(f *form.Form) string {
-	name := f.FullText("name")
-	if name != "beta" && !strings.HasPrefix(name, "tag_") {
-		f.Fail(service.BadParam, "name must be beta, or tag_ and a tag")
-	}
-	return name
-}
-
 // consent returns an error if the policy of a namespace requires more than the caller has
 // given.
 func (d Deps) consent(q *middleware.Request, tenant string) error {
@@ -108,7 +99,7 @@ func (a *editor) removeGray(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	name := grayNameOf(&f)
+	name := f.FullText("name")
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -126,7 +117,7 @@ func (a *editor) promote(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	name, expect, seen := grayNameOf(&f), expectOf(&f), f.Text("expectGray")
+	name, expect, seen := f.FullText("name"), expectOf(&f), f.Text("expectGray")
 	if f.Err != nil {
 		return nil, f.Err
 	}

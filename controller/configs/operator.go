@@ -14,23 +14,25 @@ import (
 type operators struct{ Deps }
 
 // clientMetrics returns what the clients at an address report of a config. SDKs of 1.x
-// report nothing.
-func (a *operators) clientMetrics(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	f.Declared("ip", "String")
-	if f.Err != nil {
-		return nil, f.Err
-	}
-	for _, name := range []string{"dataId", "group"} {
-		v, ok := q.Params.Lookup(name)
-		if !ok {
-			return nil, service.Errorf(service.BadParam, "invalid %s : null", name)
+// report nothing. group is the parameter with the group.
+func clientMetrics(group string) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		f := form.Of(q)
+		f.Declared("ip", "String")
+		if f.Err != nil {
+			return nil, f.Err
 		}
-		if strings.TrimSpace(v) == "" {
-			return nil, service.Errorf(service.BadParam, "invalid %s : %s", name, v)
+		for _, name := range []string{"dataId", group} {
+			v, ok := q.Params.Lookup(name)
+			if !ok {
+				return nil, service.Errorf(service.BadParam, "invalid %s : null", name)
+			}
+			if strings.TrimSpace(v) == "" {
+				return nil, service.Errorf(service.BadParam, "invalid %s : %s", name, v)
+			}
 		}
+		return map[string]any{}, nil
 	}
-	return map[string]any{}, nil
 }
 
 // reload reloads the cache from the database.
@@ -49,6 +51,17 @@ func (a *operators) log(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	return "200", nil
+}
+
+func (a *operators) logV3(q *middleware.Request) (any, error) {
+	_, err := a.log(q)
+	return "Log level updated successfully! Module: " + q.Params.Get("logName") + ", Log Level: " + q.Params.Get("logLevel"), err
+}
+
+// noDerby returns the refusal of SQL in v3, that of a Nacos with its defaults. No setting
+// lifts it here.
+func noDerby() dialect.Result {
+	return dialect.Failed("Derby ops is disabled, please set `nacos.config.derby.ops.enabled=true` to enabled this feature.")
 }
 
 // derby refuses SQL, which no storage here takes from outside, with the words

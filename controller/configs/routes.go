@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"log/slog"
 	"net/http"
+	"slices"
 
 	"github.com/pharos-registry/pharos/controller/configs/longpoll"
 	"github.com/pharos-registry/pharos/controller/dialect"
@@ -36,7 +37,11 @@ type Deps struct {
 
 // Routes returns the routes of Nacos's API.
 func Routes(d Deps) []middleware.Route {
-	return append(d.rows(checkNames, append(v1Routes(d), v2Routes(d)...)), d.rows(checkNamesV3, dialect.V3Rows(middleware.Config, v3Routes(d)))...)
+	return slices.Concat(
+		d.rows(checkNames, append(v1Routes(d), v2Routes(d)...)),
+		d.rows(checkNamesV3, dialect.V3Rows(middleware.Config, v3Routes(d))),
+		d.rows(checkNamesV3, dialect.ProgramRows(middleware.Config, programRoutes(d))),
+	)
 }
 
 // rows completes rows: their module, the limit of a body with a content, and the check of
@@ -153,7 +158,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v1/cs/ops/derby", Access: adminRead, Do: op.derby},
 		{Method: post, Path: "/v1/cs/ops/data/removal", Access: adminWrite, Do: op.derbyImport},
 		{Method: get, Path: "/v1/cs/health", Access: middleware.Access{Class: middleware.Public}, Do: op.health},
-		{Method: get, Paths: []string{"/v1/cs/metrics/cluster", "/v1/cs/metrics/current"}, Access: metrics, Do: op.clientMetrics},
+		{Method: get, Paths: []string{"/v1/cs/metrics/cluster", "/v1/cs/metrics/current"}, Access: metrics, Do: clientMetrics("group")},
 	}
 	for i := range rows {
 		rows[i].Dialect = dialect.V1cs
@@ -202,6 +207,47 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: get, Path: hist + "/list", Access: read, Do: h.listV3},
 		{Method: get, Path: hist + "/previous", Access: read, Do: h.previousV3},
 		{Method: get, Path: hist + "/configs", Access: readAll, Do: c.ofNamespaceV3},
+	}
+}
+
+// programRoutes returns the routes below /v3/client/cs and /v3/admin/cs.
+func programRoutes(d Deps) []middleware.Route {
+	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
+	const cs = "/v3/admin/cs/"
+	d.Masker = nil // programs publish what they have read
+	c, h, ar, w, op, caps := &configs{d}, &histories{d}, &archives{d}, &watchers{d}, &operators{d}, &capacities{d}
+	return []middleware.Route{
+		{Method: get, Path: "/v3/client/cs/config", Dialect: dialect.V3Client, Access: clientRead, Do: c.query},
+
+		{Method: get, Path: cs + "config", Access: read, Do: orMissing(c.getV3, "Config not exist, please publish Config first.")},
+		{Method: post, Path: cs + "config", Access: write, Do: c.publishV3},
+		{Method: del, Path: cs + "config", Access: write, Do: c.removeV3},
+		{Method: put, Path: cs + "config/metadata", Access: write, Do: c.describe},
+		{Method: del, Path: cs + "config/batch", Access: writeEach, Do: c.removeAllV3},
+		{Method: get, Path: cs + "config/list", Access: read, Do: c.searchAny},
+		{Method: get, Path: cs + "config/beta", Access: read, Do: orMissing(untyped(c.betaV3), "Config is not in beta.")},
+		{Method: del, Path: cs + "config/beta", Access: write, Do: c.stopBetaV3},
+		{Method: get, Path: cs + "config/gray", Access: read, Do: orMissing(c.getGray, "Config gray version not found.")},
+		{Method: post, Path: cs + "config/gray", Access: write, Do: c.publishGray},
+		{Method: del, Path: cs + "config/gray", Access: write, Do: c.removeGray},
+		{Method: get, Path: cs + "config/export", Access: readEach, Do: ar.exportV3},
+		{Method: post, Path: cs + "config/import", Access: writeEach, Do: ar.importV3},
+		{Method: post, Path: cs + "config/clone", Access: writeEach, Do: ar.cloneAsAdmin},
+		{Method: get, Path: cs + "config/listener", Access: read, Do: w.listenersV3},
+		{Method: get, Path: cs + "listener", Access: watchRead, Do: w.listenedByIPV3},
+
+		{Method: get, Path: cs + "history", Access: read, Do: h.getV3},
+		{Method: get, Path: cs + "history/list", Access: read, Do: h.listV3},
+		{Method: get, Path: cs + "history/previous", Access: read, Do: h.previousV3},
+		{Method: get, Path: cs + "history/configs", Access: readAll, Do: c.ofNamespaceV3},
+
+		{Method: get, Path: cs + "capacity", Access: adminRead, Do: caps.getV3},
+		{Method: post, Path: cs + "capacity", Access: adminWrite, Do: caps.setV3},
+		{Method: get, Paths: []string{cs + "metrics/cluster", cs + "metrics/ip"}, Access: metrics, Do: clientMetrics("groupName")},
+		{Method: post, Path: cs + "ops/localCache", Access: opsWrite, Do: dialect.Saying("Local cache updated from store successfully!", op.reload)},
+		{Method: put, Path: cs + "ops/log", Access: opsWrite, Do: op.logV3},
+		{Method: get, Path: cs + "ops/derby", Access: adminRead, Do: dialect.Saying(noDerby(), op.derby)},
+		{Method: post, Path: cs + "ops/derby/import", Access: adminWrite, Do: dialect.Saying(noDerby(), op.derbyImport)},
 	}
 }
 

@@ -1,10 +1,13 @@
 package configs
 
 import (
+	"strings"
+
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -76,6 +79,15 @@ func (a *configs) stopBeta(q *middleware.Request) (any, error) {
 	return dialect.NewRest(200, msg, true), nil
 }
 
+// maySearch checks the permission for a search in all groups. The route may have checked one
+// group only, under the name of the parameter that this version of the API ignores.
+func maySearch(q *middleware.Request, s *config.Search) error {
+	if strings.TrimSpace(s.Group) != "" || !q.Guarded() {
+		return nil
+	}
+	return q.May(config.Resource(config.Key{Tenant: s.Tenant, DataID: s.DataID}), auth.Read)
+}
+
 // search finds configs by their names.
 func (a *configs) search(q *middleware.Request) (any, error) {
 	f := form.Of(q)
@@ -89,6 +101,9 @@ func (a *configs) search(q *middleware.Request) (any, error) {
 		s.Types = service.Items(f.Text("types"))
 	}
 	s.Tenant, s.AppName, s.Tags = form.Tenant(q), f.Text("appName"), service.Items(f.Text("config_tags"))
+	if err := maySearch(q, &s); err != nil {
+		return nil, err
+	}
 	p, err := a.Config.Search(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err
@@ -106,6 +121,9 @@ func (a *configs) searchContent(q *middleware.Request) (any, error) {
 	}
 	s.Blur = f.Text("search") != "accurate"
 	s.Tenant, s.AppName, s.Tags = form.Tenant(q), f.Text("appName"), service.Items(f.Text("config_tags"))
+	if err := maySearch(q, &s); err != nil {
+		return nil, err
+	}
 	p, err := a.Config.SearchContent(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err

@@ -1,6 +1,9 @@
 package configs
 
 import (
+	"cmp"
+	"net/http"
+
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
@@ -39,12 +42,13 @@ type configFull struct {
 	CreateUser   *string `json:"createUser"`
 	CreateIP     *string `json:"createIp"`
 	Tags         *string `json:"configTags"`
+	Schema       string  `json:"schema,omitempty"`
 }
 
 func fullOf(r *config.Row) configFull {
 	b := basicOf(r)
 	b.Created, b.Modified = r.Modified.UnixMilli(), r.Modified.UnixMilli()
-	return configFull{b, r.Content, r.Desc, &r.EncryptedDataKey, r.SrcUser, r.SrcIP, r.Tags}
+	return configFull{b, r.Content, r.Desc, &r.EncryptedDataKey, r.SrcUser, r.SrcIP, r.Tags, *cmp.Or(r.Schema, new(""))}
 }
 
 func (a *configs) getV3(q *middleware.Request) (any, error) {
@@ -118,6 +122,9 @@ func (a *configs) searchV3(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
+	if err := maySearch(q, &s); err != nil {
+		return nil, err
+	}
 	p, err := a.Config.Search(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err
@@ -136,6 +143,9 @@ func (a *configs) searchContentV3(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
+	if err := maySearch(q, &s); err != nil {
+		return nil, err
+	}
 	p, err := a.Config.SearchContent(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err
@@ -143,40 +153,68 @@ func (a *configs) searchContentV3(q *middleware.Request) (any, error) {
 	return dialect.PageOf(p.Total, pageNo, size, p.Items, basicOf), nil
 }
 
-// configGray is a gray copy.
-type configGray struct {
-	configFull
-	Name string `json:"grayName"`
-	Rule string `json:"grayRule"`
+// searchAny takes one of the few places for searches in contents only if it is one.
+func (a *configs) searchAny(q *middleware.Request) (any, error) {
+	if q.Params.Get("configDetail") == "" {
+		return a.searchV3(q)
+	}
+	return a.searchContentV3(q)
 }
 
-func (a *configs) betaV3(q *middleware.Request) (any, error) {
+func (a *configs) describe(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
-	if err != nil {
-		return nil, err
+	k := f.ConfigKeyV3()
+	if f.Err != nil {
+		return nil, f.Err
 	}
-	g, err := a.Config.Gray(q.Context(), k, "beta")
-	if err != nil || g == nil {
-		return nil, err
+	return true, a.Config.Describe(q.Context(), k, f.TextOrNil("desc"), tagsV3Of(&f))
+}
+
+// orMissing returns a handler that answers 404 where do answers null.
+func orMissing(do middleware.Handler, msg string) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		v, err := do(q)
+		if v == nil && err == nil {
+			return nil, service.Errorf(service.NotFound, "%s", msg)
+		}
+		return v, err
 	}
-	out := configGray{Name: g.Name, Rule: g.Rule}
-	out.configBasic = configBasic{
-		ID: itoa(g.ID), Namespace: service.NamespaceID(k.Tenant), Group: k.Group, DataID: k.DataID, MD5: &g.MD5, AppName: g.AppName, Modified: g.Modified.UnixMilli(),
+}
+
+// queried is a config for a client, in the shape of the answer over gRPC.
+type queried struct {
+	Result       int     `json:"resultCode"`
+	Error        int     `json:"errorCode"`
+	Message      *string `json:"message"`
+	Request      *string `json:"requestId"`
+	Content      string  `json:"content"`
+	EncryptedKey *string `json:"encryptedDataKey"`
+	Type         string  `json:"contentType"`
+	MD5          string  `json:"md5"`
+	Modified     int64   `json:"lastModified"`
+	Tag          *string `json:"tag"`
+	Beta         bool    `json:"beta"`
+	Success      bool    `json:"success"`
+}
+
+// query answers a client that reads a config. A missing one is no error of HTTP.
+func (a *configs) query(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k := f.ConfigKeyV3()
+	if f.Err != nil {
+		return nil, f.Err
 	}
-	out.Content = form.Secrets(q, a.Masker).Show(k, g.Content)
-	if c := a.Config.Cache().Get(k); c != nil && c.Formal != nil { // a gray copy has no type of its own
-		out.Type = &c.Formal.Type
+	c, err := a.read(q, k, "")
+	if c == nil {
+		missing := dialect.WireOf(service.NotFound)
+		return dialect.NewResult(missing.Code, missing.Text, nil), err
+	}
+	out := queried{Result: http.StatusOK, Success: true, Content: string(c.Content), Type: cmp.Or(c.Type, "text"), MD5: c.MD5, Modified: c.Modified, Beta: c.Gray == "beta"}
+	if c.Gray == "" || c.EncryptedKey != "" {
+		out.EncryptedKey = &c.EncryptedKey
+	}
+	if tag := c.Tag(); tag != "" {
+		out.Tag = &tag
 	}
 	return out, nil
-}
-
-func (a *configs) stopBetaV3(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	k, err := f.CheckedConfigKey()
-	if err != nil {
-		return nil, err
-	}
-	q.Before = a.Config.MD5(k, config.GrayName("", "beta"))
-	return true, a.Config.RemoveBeta(q.Context(), k, form.Author(q, "srcUser"))
 }

@@ -1,6 +1,9 @@
 package configs
 
 import (
+	"cmp"
+	"strings"
+
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
@@ -37,6 +40,15 @@ func (a *archives) cloneV3(q *middleware.Request) (any, error) {
 	}))
 }
 
+func (a *archives) cloneAsAdmin(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	q.Params.Set("targetNamespaceId", f.Declared("namespaceId", "String"))
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.cloneV3(q)
+}
+
 // importedV3 converts the result of an import from v1 to v3.
 func importedV3(v any, err error) (any, error) {
 	r, ok := v.(dialect.RestResult)
@@ -44,11 +56,16 @@ func importedV3(v any, err error) (any, error) {
 		return v, err
 	}
 	if out, ok := r.Data.(*config.Imported); ok {
+		english := strings.NewReplacer("未在元数据中找到: ", "Item not found in metadata: ", "未在文件中找到: ", "Item not found in file: ")
+		for i := range out.Unrecognized {
+			out.Unrecognized[i].Name = english.Replace(out.Unrecognized[i].Name)
+		}
 		return out, err
 	}
 	const noSpace = 100001
 	if r.Code == noSpace {
 		return dialect.NewResult(22001, "namespace not exist", r.Data), err
 	}
-	return dialect.NewResult(r.Code, *r.Message, r.Data), err
+	english := map[string]string{badMetadata: "Imported metadata is invalid", noData: "Imported file data is empty", noneChosen: "No configuration selected"}
+	return dialect.NewResult(r.Code, cmp.Or(english[*r.Message], *r.Message), r.Data), err
 }

@@ -26,6 +26,8 @@ type versionFull struct {
 	EncryptedKey string  `json:"encryptedDataKey"`
 	Gray         *string `json:"grayName"`
 	Ext          *string `json:"extInfo"`
+	Message      string  `json:"changeMessage,omitempty"`
+	Schema       string  `json:"schema,omitempty"`
 }
 
 func versionBasicOf(h *config.HistoryRow) versionBasic {
@@ -39,7 +41,7 @@ func versionBasicOf(h *config.HistoryRow) versionBasic {
 }
 
 func versionFullOf(h *config.HistoryRow) versionFull {
-	v := versionFull{versionBasicOf(h), h.Content, h.EncryptedDataKey, h.GrayName, h.ExtInfo}
+	v := versionFull{versionBasicOf(h), h.Content, h.EncryptedDataKey, h.GrayName, h.ExtInfo, config.ReleaseOf(h).Note, config.SchemaOf(h)}
 	v.MD5 = &h.MD5
 	return v
 }
@@ -60,7 +62,7 @@ func (a *histories) listV3(q *middleware.Request) (any, error) {
 
 func (a *histories) getV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, nid := f.ConfigKeyV3(), f.Long("nid")
+	k, nid := f.ConfigKeyV3(), f.DeclaredInt("nid", "Long")
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -70,7 +72,7 @@ func (a *histories) getV3(q *middleware.Request) (any, error) {
 
 func (a *histories) previousV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	k, id := f.ConfigKeyV3(), f.Long("id")
+	k, id := f.ConfigKeyV3(), f.DeclaredInt("id", "Long")
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -83,7 +85,7 @@ func (a *histories) shownVersion(q *middleware.Request, h *config.HistoryRow, er
 	case err != nil:
 		return nil, err
 	case h == nil:
-		return nil, service.Errorf(service.BadParam, "there is no such version")
+		return nil, service.Errorf(service.BadParam, "Source must not be null") // as Nacos says that there is no such version
 	}
 	full := versionFullOf(h)
 	full.Content = form.Secrets(q, a.Masker).Show(h.ConfigKey, full.Content)
@@ -98,7 +100,7 @@ func (a *configs) ofNamespaceV3(q *middleware.Request) (any, error) {
 	items := make([]configBasic, 0, len(rows))
 	for i := range rows {
 		b := basicOf(&rows[i])
-		b.ID, b.MD5 = "0", nil
+		b.ID, b.MD5, b.Modified = "0", nil, rows[i].Modified.UnixMilli()
 		items = append(items, b)
 	}
 	return items, nil

@@ -97,6 +97,34 @@ func V3Rows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	return rows
 }
 
+// V3Client is V3 for the config that a client reads, whose errors are those of v1: its
+// controller lacks Nacos's marker.
+func V3Client(q *middleware.Request, v any, err error) {
+	switch {
+	case err == nil:
+		V3(q, v, nil)
+	case !filtered(q, err):
+		v1csError(q, err)
+	}
+}
+
+// ProgramRows is V3Rows for the client and the admin API. They do not hide secrets, so the
+// session of a console does not open them.
+func ProgramRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
+	for i := range V3Rows(m, rows) {
+		rows[i].Session = middleware.Ignored
+	}
+	return rows
+}
+
+// Saying returns a handler that answers v whenever do succeeds.
+func Saying(v any, do middleware.Handler) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		_, err := do(q)
+		return v, err
+	}
+}
+
 // extPath is the path of the API that only the console of Pharos uses: docs/console-api.md.
 const extPath = "/v3/console/ext"
 

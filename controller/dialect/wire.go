@@ -3,6 +3,7 @@
 package dialect
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 
@@ -72,8 +73,14 @@ type Result struct {
 	Data    any    `json:"data"`
 }
 
+// Verdict implements middleware.Verdict: every code but 0 is above the statuses of success.
+func (r Result) Verdict() (status int, msg string) { return cmp.Or(r.Code, http.StatusOK), r.Message }
+
 // Success returns the envelope of v2 and v3 around a value.
 func Success(v any) Result { return Result{0, "success", v} }
+
+// Failed returns the envelope of v3 for a failure that is answered with status 200.
+func Failed(msg string) Result { return Result{WireOf(service.Internal).Code, msg, nil} }
 
 // RestResult is the envelope that some routes of v1 use.
 type RestResult struct {

@@ -144,20 +144,27 @@ func withInstances(v *naming.View) serviceWithInstances {
 	return out
 }
 
-func (a *services) catalogServices(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	full := f.Flag("withInstances", false)
-	pageNo, size := f.PrimitiveInt("pageNo"), f.PrimitiveInt("pageSize")
-	namespace, hasIP := f.Namespace(), f.Flag("hasIpCount", false)
+// found returns the services that match a search and that the caller may read: the route's
+// permission is for groupName, which a search ignores. The parameter filled drops empty ones.
+func (a *services) found(q *middleware.Request, f *form.Form, filled string) []*naming.View {
+	namespace, only := f.Namespace(), f.Flag(filled, false)
 	group, name := f.Pattern("groupNameParam"), f.Pattern("serviceNameParam")
 	if f.Err != nil {
-		return nil, f.Err
+		return nil
 	}
 	all := a.Naming.Views(func(k naming.Key) bool {
 		return k.Namespace == namespace && group.MatchString(k.Group) && name.MatchString(k.Service)
 	})
-	if hasIP {
-		all = slices.DeleteFunc(all, func(v *naming.View) bool { return len(v.Instances) == 0 })
+	return slices.DeleteFunc(all, func(v *naming.View) bool { return only && len(v.Instances) == 0 || !q.Sees(v.Key.Resource()) })
+}
+
+func (a *services) catalogServices(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	full := f.Flag("withInstances", false)
+	pageNo, size := f.PrimitiveInt("pageNo"), f.PrimitiveInt("pageSize")
+	all := a.found(q, &f, "hasIpCount")
+	if f.Err != nil {
+		return nil, f.Err
 	}
 	from, to := 0, len(all)
 	if len(all) >= size { // a list shorter than a page is on every page

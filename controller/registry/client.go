@@ -153,8 +153,7 @@ func (a *clients) publishersOf(q *middleware.Request) (any, error) {
 
 func (a *clients) subscribersOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	port := f.Integer("port", -1)
-	k, ip := f.BoundServiceKey(), f.Optional("ip", "")
+	wanted, k := addressFilter(&f), f.BoundServiceKey()
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -165,7 +164,7 @@ func (a *clients) subscribersOf(q *middleware.Request) (any, error) {
 	}
 	out := []subscriber{}
 	for _, s := range a.Naming.Subscribers(k) {
-		if (ip == "" || s.IP == ip) && (port < 0 || int(s.Port) == port) {
+		if wanted(s.IP, s.Port) {
 			out = append(out, subscriber{s.ClientID, s.IP, s.Port})
 		}
 	}

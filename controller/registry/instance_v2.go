@@ -1,8 +1,6 @@
 package registry
 
 import (
-	"encoding/json"
-	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
@@ -163,49 +161,6 @@ func (a *instances) forceHealthV2(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	return okV2(a.Naming.ForceHealth(q.Context(), k, ip, port, cluster, healthy, q.User))
-}
-
-func (a *instances) listV3(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	k, cluster := f.ServiceKeyV2(), f.Optional("clusterName", naming.DefaultCluster)
-	pageNo, size := f.Integer("pageNo", 1), f.Integer("pageSize", form.DefaultRows)
-	healthy := f.Flag("healthyOnly", false)
-	if f.Err != nil {
-		return nil, f.Err
-	}
-	size = min(max(size, 1), form.MaxRows)
-	v, err := existingV3(a.Naming, k)
-	if err != nil {
-		return nil, err
-	}
-	var all []*naming.Instance
-	for _, in := range v.Instances {
-		if in.Cluster == cluster {
-			all = append(all, in)
-		}
-	}
-	if len(all) == 0 {
-		return nil, dialect.NotFoundV3("cluster " + naming.Quote(cluster) + " is not found!")
-	}
-	if healthy {
-		all = slices.DeleteFunc(all, func(in *naming.Instance) bool { return !in.Healthy })
-	}
-	from, to := dialect.Window(len(all), pageNo, size)
-	rows := v.List(all[from:to])
-	if rows == nil {
-		rows = []json.RawMessage{}
-	}
-	return dialect.NewPage(len(all), pageNo, size, rows), nil
-}
-
-// updateV3 is updateV2 with persistent instances as the default.
-func (a *instances) updateV3(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	r := registrationV2Of(q, &f, false)
-	if f.Err != nil {
-		return nil, f.Err
-	}
-	return okV2(a.Naming.Update(q.Context(), &r, saidOf(q, &f, "enabled")))
 }
 
 func (a *instances) forceHealth(q *middleware.Request) (any, error) {

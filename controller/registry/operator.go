@@ -1,14 +1,18 @@
 package registry
 
 import (
+	"cmp"
+	"encoding/json"
 	"net/http"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/ops"
 )
 
 // operators answers requests about the state and the switches of service discovery.
@@ -95,6 +99,26 @@ func (a *operators) metricsV2(q *middleware.Request) (any, error) {
 	return m, nil
 }
 
+func (a *operators) metricsV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	m := a.metricsOf(f.Flag("onlyStatus", true))
+	m.OwnedIPs, m.CPU, m.Load, m.Memory = nil, nil, nil, nil
+	return m, f.Err
+}
+
+// servers lists the nodes as Nacos did before 2.2. nacos-operator asks for it, without a login.
+func (a *operators) servers(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	healthy := f.Flag("healthy", false)
+	all := slices.DeleteFunc(a.Ops.Members(""), func(m ops.Member) bool { return healthy && m.State != ops.Up })
+	groups := a.Ops.Self().ExtendInfo.RaftMetaData.Groups
+	groups["naming_persistent_service"] = groups["naming_persistent_service_v2"] // where it looks for the leader
+	for i := range all {
+		all[i].ExtendInfo.RaftMetaData.Groups = groups
+	}
+	return map[string]any{"servers": all}, f.Err
+}
+
 // ownerOf returns the node that owns a client's address.
 func (a *operators) ownerOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
@@ -143,13 +167,30 @@ func healthCheckers(*middleware.Request) (any, error) {
 	return middleware.Raw{Status: http.StatusOK, ContentType: middleware.JSON, Body: []byte(checkersJSON)}, nil
 }
 
+func healthCheckersV3(*middleware.Request) (any, error) { return json.RawMessage(checkersJSON), nil }
+
 // switchLine is a switch and how it stands.
 type switchLine struct {
 	Name  string `json:"name"`
 	Value any    `json:"value"`
 }
 
-func (a *operators) switchList(*middleware.Request) (any, error) {
+func (a *operators) switchList(*middleware.Request) (any, error) { return a.switchLines(), nil }
+
+// switchesV3 shows the switches, of which v3 has renamed five.
+func (a *operators) switchesV3(*middleware.Request) (any, error) {
+	renamed := map[string]string{
+		"pushGoVersion": "pushVersionOfGo", "pushJavaVersion": "pushVersionOfJava", "pushPythonVersion": "pushVersionOfPython",
+		"pushCVersion": "pushVersionOfC", "pushCSharpVersion": "pushVersionOfCsharp",
+	}
+	out := map[string]any{}
+	for _, l := range a.switchLines() {
+		out[cmp.Or(renamed[l.Name], l.Name)] = l.Value
+	}
+	return out, nil
+}
+
+func (a *operators) switchLines() []switchLine {
 	v := reflect.ValueOf(a.Naming.Switches()).Elem()
 	lines := make([]switchLine, 0, v.NumField())
 	for i := range v.NumField() {
@@ -158,7 +199,7 @@ func (a *operators) switchList(*middleware.Request) (any, error) {
 			lines = append(lines, switchLine{name, v.Field(i).Interface()})
 		}
 	}
-	return lines, nil
+	return lines
 }
 
 func (a *operators) setListedSwitch(q *middleware.Request) (any, error) {

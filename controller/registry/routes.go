@@ -4,6 +4,7 @@ package registry
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
@@ -44,9 +45,16 @@ var (
 	adminWrite  = middleware.Manage(middleware.Write, "nacos/admin")
 )
 
+// bare returns an access for handlers that use ServiceKeyV2, which takes the first part of a
+// name with a group.
+func bare(a middleware.Access) middleware.Access {
+	a.Bare = true
+	return a
+}
+
 // Routes returns the routes of Nacos's API.
 func Routes(d Deps) []middleware.Route {
-	return append(append(v1Routes(d), v2Routes(d)...), v3Routes(d)...)
+	return slices.Concat(v1Routes(d), v2Routes(d), v3Routes(d), clientRoutes(d), adminRoutes(d))
 }
 
 // rows completes rows: their module, a dialect unless they have one, and the check of their
@@ -107,6 +115,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: put, Paths: operator("/switches"), Access: switchWrite, Do: op.setSwitch},
 		{Method: get, Paths: operator("/metrics"), Access: open, Do: op.metrics},
 		{Method: get, Paths: operator("/distro/client"), Access: open, Do: op.ownerOf},
+		{Method: get, Paths: operator("/servers"), Access: open, Do: op.servers},
 		{Method: put, Paths: operator("/log"), Access: adminWrite, Do: op.log},
 	}
 	closed, standard := gate(d.Naming), d.checked(true, (*checker).standard)
@@ -127,9 +136,7 @@ func v2Routes(d Deps) []middleware.Route {
 	inList, batch := d.checked(false, (*checker).list), d.checked(false, (*checker).batch)
 	catalogV2 := read
 	catalogV2.NoGroup = true
-	// ServiceKeyV2 takes the first part of a name with a group.
-	bareRead, bareWrite, bareList, bareEach, bareHealth := clientRead, clientWrite, clientList, readEach, write
-	bareRead.Bare, bareWrite.Bare, bareList.Bare, bareEach.Bare, bareHealth.Bare = true, true, true, true, true
+	bareRead, bareWrite, bareList, bareEach, bareHealth := bare(clientRead), bare(clientWrite), bare(clientList), bare(readEach), bare(write)
 	operator := middleware.Below("/v2/ns/operator", "/v2/ns/ops")
 	rows := []middleware.Route{
 		{Method: post, Path: "/v2/ns/instance", Access: bareWrite, Tag: in.tagV2, Do: in.registerV2},
@@ -171,14 +178,13 @@ func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const service, instance = "/v3/console/ns/service", "/v3/console/ns/instance"
 	in, svc := &instances{d}, &services{d}
-	bareRead, bareWrite := read, write
-	bareRead.Bare, bareWrite.Bare = true, true // as in v2
+	bareRead, bareWrite := bare(read), bare(write)
 	return d.rows(dialect.V3, dialect.V3Rows(middleware.Naming, []middleware.Route{
 		{Method: post, Path: service, Access: bareWrite, Do: svc.createV2},
 		{Method: put, Path: service, Access: bareWrite, Do: svc.updateV3},
 		{Method: del, Path: service, Access: bareWrite, Do: svc.removeV2},
-		{Method: get, Path: service, Access: bareRead, Do: svc.serviceV3},
-		{Method: get, Path: service + "/list", Access: list, Do: svc.listV3},
+		{Method: get, Path: service, Access: bareRead, Do: svc.serviceV3(func(k naming.Key) (*naming.View, error) { return existingV3(d.Naming, k) })},
+		{Method: get, Path: service + "/list", Access: list, Do: svc.listV3(func(v *naming.View) any { return withInstances(v) })},
 		{Method: get, Path: service + "/subscribers", Access: bareRead, Do: svc.subscribersV3},
 		{Method: get, Path: service + "/selector/types", Access: open, Do: selectorTypesV3},
 		{Method: put, Path: service + "/cluster", Access: bareWrite, Do: svc.updateClusterV3},
@@ -186,5 +192,60 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: get, Path: instance + "/list", Access: bareRead, Validate: d.checked(false, (*checker).list), Do: in.listV3},
 		{Method: put, Path: instance, Access: bareWrite, Do: in.updateV3},
 		{Method: del, Path: instance, Access: bareWrite, Tag: in.tagV2, Do: in.deregisterV2},
+	}))
+}
+
+// clientRoutes returns the routes below /v3/client/ns, for programs without an SDK.
+func clientRoutes(d Deps) []middleware.Route {
+	const instance = "/v3/client/ns/instance"
+	in := &instances{d}
+	return d.rows(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
+		{Method: http.MethodPost, Path: instance, Access: bare(clientWrite), Tag: in.tagV2, Copy: in.renewsHere, Do: in.registerOrRenew},
+		{Method: http.MethodDelete, Path: instance, Access: bare(clientWrite), Tag: in.tagV2, Do: in.deregisterV2},
+		{Method: http.MethodGet, Path: instance + "/list", Access: bare(clientRead), Validate: d.checked(false, (*checker).list), Do: in.discover},
+	}))
+}
+
+// adminRoutes returns the routes below /v3/admin/ns.
+func adminRoutes(d Deps) []middleware.Route {
+	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
+	const ns = "/v3/admin/ns/"
+	in, svc, cl, op := &instances{d}, &services{d}, &clients{d}, &operators{d}
+	bareRead, bareWrite := bare(read), bare(write)
+	batch := d.checked(false, (*checker).batch)
+	return d.rows(dialect.V3, dialect.ProgramRows(middleware.Naming, []middleware.Route{
+		{Method: post, Path: ns + "service", Access: bareWrite, Do: svc.createV2},
+		{Method: put, Path: ns + "service", Access: bareWrite, Do: svc.updateV2},
+		{Method: del, Path: ns + "service", Access: bareWrite, Do: svc.removeV3},
+		{Method: get, Path: ns + "service", Access: bareRead, Do: svc.serviceV3(svc.existing)},
+		{Method: get, Path: ns + "service/list", Access: list, Do: svc.listV3(withHosts)},
+		{Method: get, Path: ns + "service/subscribers", Access: bareRead, Do: svc.subscribersV3},
+		{Method: get, Path: ns + "service/selector/types", Access: open, Do: selectorTypesV3},
+		{Method: put, Path: ns + "cluster", Access: bareWrite, Do: svc.updateClusterV3},
+
+		{Method: post, Path: ns + "instance", Access: bareWrite, Tag: in.tagV2, Do: in.registerV2},
+		{Method: del, Path: ns + "instance", Access: bareWrite, Tag: in.tagV2, Do: in.deregisterV2},
+		{Method: put, Path: ns + "instance", Access: bareWrite, Do: in.updateV2},
+		{Method: get, Path: ns + "instance", Access: bareRead, Do: in.instanceV3},
+		{Method: get, Path: ns + "instance/list", Access: bareRead, Validate: d.checked(false, (*checker).list), Do: in.listAll},
+		{Method: put, Path: ns + "instance/partial", Access: bareWrite, Do: in.patchV3},
+		{Method: put, Path: ns + "instance/metadata/batch", Access: bareWrite, Validate: batch, Do: in.batchMetadataV2},
+		{Method: del, Path: ns + "instance/metadata/batch", Access: bareWrite, Validate: batch, Do: in.batchMetadataV2},
+
+		{Method: put, Path: ns + "health/instance", Access: bareWrite, Do: in.forceHealthV2},
+		{Method: get, Path: ns + "health/checkers", Access: open, Do: healthCheckersV3},
+
+		{Method: get, Path: ns + "client/list", Access: adminRead, Do: cl.list},
+		{Method: get, Path: ns + "client", Access: adminRead, Do: cl.clientV3},
+		{Method: get, Path: ns + "client/publish/list", Access: adminRead, Do: cl.publishesV3},
+		{Method: get, Path: ns + "client/subscribe/list", Access: adminRead, Do: cl.subscribesV3},
+		{Method: get, Path: ns + "client/service/publisher/list", Access: adminRead, Do: cl.publishersV3},
+		{Method: get, Path: ns + "client/service/subscriber/list", Access: adminRead, Do: cl.subscribersV3},
+		{Method: get, Path: ns + "client/distro", Access: adminRead, Do: op.ownerOf},
+
+		{Method: get, Path: ns + "ops/switches", Access: adminRead, Do: op.switchesV3},
+		{Method: put, Path: ns + "ops/switches", Access: switchWrite, Do: op.setSwitchV2},
+		{Method: get, Path: ns + "ops/metrics", Access: adminRead, Do: op.metricsV3},
+		{Method: put, Path: ns + "ops/log", Access: adminWrite, Do: dialect.Saying("ok", op.log)},
 	}))
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"mime"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
@@ -37,6 +38,24 @@ func (a *members) addresses(*middleware.Request) (any, error) {
 		}
 	}
 	return dialect.RestOK(all), nil
+}
+
+// serverList lists the nodes that are up as an address server does, for clients that are set
+// up with an endpoint. Higress refuses a line with a port; SDKs assume 8848 without one.
+func (a *members) serverList(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ports := f.Flag("ports", false)
+	var lines []string
+	for _, m := range a.Ops.Members("") {
+		switch {
+		case m.State != ops.Up && m.State != ops.Suspicious:
+		case ports:
+			lines = append(lines, m.Address+"\n")
+		default:
+			lines = append(lines, m.IP+"\n")
+		}
+	}
+	return middleware.Raw{ContentType: middleware.TextPlain, Body: []byte(strings.Join(slices.Compact(lines), ""))}, f.Err
 }
 
 func (a *members) health(*middleware.Request) (any, error) { return dialect.RestOK(a.Ops.State()), nil }

@@ -4,11 +4,12 @@ import (
 	"math"
 	"net"
 	"strconv"
-	"strings"
 
+	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/nodes"
 )
 
 // loaders spreads the clients over the nodes of the cluster.
@@ -104,7 +105,8 @@ const defaultFactor = 0.1
 // balance moves clients from busy nodes to others.
 func (a *loaders) balance(q *middleware.Request) (any, error) {
 	factor := defaultFactor
-	if text := strings.TrimSpace(q.Params.Get("loaderFactor")); text != "" {
+	f := form.Of(q)
+	if text := f.Either("loaderFactor", "loaderFactorStr", ""); text != "" { // the maintainer SDK sends the second
 		var err error
 		if factor, err = strconv.ParseFloat(text, 64); err != nil || math.IsNaN(factor) || factor < 0 {
 			return nil, service.Errorf(service.BadParam, "For input string: \"%s\"", text)
@@ -114,4 +116,34 @@ func (a *loaders) balance(q *middleware.Request) (any, error) {
 		return "Fail", nil
 	}
 	return "Ok", nil
+}
+
+func (a *loaders) balanceV3(q *middleware.Request) (any, error) {
+	said, err := a.balance(q)
+	if said == "Fail" {
+		return dialect.Failed("Smart reload failed, please try again later."), nil
+	}
+	return nil, err
+}
+
+// clusterV3 is cluster with flat items, and with the threshold as a text.
+func (a *loaders) clusterV3(q *middleware.Request) (any, error) {
+	type item struct {
+		Address string `json:"address"`
+		SDK     int    `json:"sdkConCount"`
+		All     int    `json:"conCount"`
+		Load    string `json:"load"`
+		CPU     string `json:"cpu"`
+	}
+	loads := a.Nodes.Loads(q.Context())
+	items := make([]item, len(loads.Detail))
+	for i, n := range loads.Detail {
+		items[i] = item{n.Address, form.Number(n.Metric.SDK), form.Number(n.Metric.All), n.Metric.Load, n.Metric.CPU}
+	}
+	threshold, err := dialect.JSON(loads.Threshold)
+	return struct {
+		nodes.Loads
+		Detail    []item `json:"detail"`
+		Threshold string `json:"threshold"`
+	}{loads, items, string(threshold)}, err
 }

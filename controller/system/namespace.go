@@ -55,7 +55,7 @@ func (a *namespaces) read(q *middleware.Request) (any, error) {
 }
 
 // exists reports whether there is a namespace that the caller may know.
-func (a *namespaces) exists(q *middleware.Request, id string) (any, error) {
+func (a *namespaces) exists(q *middleware.Request, id string) (bool, error) {
 	there, err := a.Namespaces.Exists(q.Context(), id)
 	return there && q.Viewer().Knows(id), err
 }

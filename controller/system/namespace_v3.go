@@ -67,7 +67,11 @@ func (a *namespaces) existsV3(q *middleware.Request) (any, error) {
 
 // taken returns the refusal of a namespace that exists already.
 func taken(id string) error {
-	return dialect.Coded(dialect.Wire{Status: http.StatusBadRequest, Code: 22002, Text: "namespace already exist"}, "namespaceId ["+id+"] already exist.")
+	what := "namespaceId [" + id + "]"
+	if id == service.PublicNamespace {
+		what += " is default namespace id and"
+	}
+	return dialect.Coded(dialect.Wire{Status: http.StatusBadRequest, Code: 22002, Text: "namespace already exist"}, what+" already exist.")
 }
 
 func (a *namespaces) createV3(q *middleware.Request) (any, error) {
@@ -76,6 +80,20 @@ func (a *namespaces) createV3(q *middleware.Request) (any, error) {
 	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
 		return nil, err
 	}
+	return a.createNew(q, id, name, f.OrNil("namespaceDesc"))
+}
+
+// createAsAdmin leaves the check of names to the service, whose errors the admin API has.
+func (a *namespaces) createAsAdmin(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	id, name := f.Present("namespaceId"), f.Present("namespaceName")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.createNew(q, strings.TrimSpace(id), name, f.OrNil("namespaceDesc"))
+}
+
+func (a *namespaces) createNew(q *middleware.Request, id, name string, desc *string) (any, error) {
 	there, err := a.Namespaces.Exists(q.Context(), id)
 	switch {
 	case err != nil:
@@ -83,14 +101,27 @@ func (a *namespaces) createV3(q *middleware.Request) (any, error) {
 	case there, id == service.PublicNamespace:
 		return nil, taken(id)
 	}
-	return true, a.Namespaces.Create(q.Context(), id, name, f.OrNil("namespaceDesc"))
+	return true, a.Namespaces.Create(q.Context(), id, name, desc)
 }
 
-func (a *namespaces) updateV3(q *middleware.Request) (any, error) {
+func (a *namespaces) updateAsAdmin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	id, name := f.Present("namespaceId"), f.Present("namespaceName")
-	if err := cmp.Or(f.Err, legal.NamespaceID(id), checkName(name)); err != nil {
-		return nil, err
+	if f.Err != nil {
+		return nil, f.Err
 	}
 	return true, a.Namespaces.Update(q.Context(), id, name, f.OrNil("namespaceDesc"))
+}
+
+// count returns how many stored namespaces have an id, 0 or 1. The public one is not stored.
+func (a *namespaces) count(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	id := f.Declared("namespaceId", "String")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	if there, err := a.exists(q, id); !there {
+		return 0, err
+	}
+	return 1, nil
 }

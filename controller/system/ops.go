@@ -62,3 +62,25 @@ func (a *operators) logV2(q *middleware.Request) (any, error) {
 	a.Ops.SetLogLevel(r.Name, r.Level)
 	return dialect.RestOK(nil), nil
 }
+
+// logV3 takes JSON, as Nacos does, or the form that its maintainer SDK sends.
+func (a *operators) logV3(q *middleware.Request) (any, error) {
+	if q.Params.Get("logName") != "" {
+		return a.log(q)
+	}
+	return a.logV2(q)
+}
+
+// raftV3 takes JSON or a form, as logV3. Unlike Nacos, it reports a failure.
+func (a *operators) raftV3(q *middleware.Request) (any, error) {
+	c := ops.RaftCommand{Group: q.Params.Get("groupId"), Command: q.Params.Get("command"), Value: q.Params.Get("value")}
+	if c.Command == "" {
+		if err := form.ReadJSON(q, &c); err != nil {
+			return nil, err
+		}
+	}
+	if err := a.Ops.Raft(q.Context(), c); err != nil {
+		return dialect.Failed(service.Text(err)), nil
+	}
+	return dialect.Success(nil), nil
+}

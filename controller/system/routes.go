@@ -8,7 +8,6 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/nodes"
@@ -55,7 +54,7 @@ var (
 
 // Routes returns all routes of the server itself.
 func Routes(d Deps) []middleware.Route {
-	return slices.Concat(serverRoutes(d), clusterRoutes(d), namespaceRoutes(d), v3Routes(d), consoleRoutes(d))
+	return slices.Concat(serverRoutes(d), clusterRoutes(d), namespaceRoutes(d), v3Routes(d), adminRoutes(d), absentRoutes(), consoleRoutes(d))
 }
 
 func serverRoutes(d Deps) []middleware.Route {
@@ -85,6 +84,8 @@ func clusterRoutes(d Deps) []middleware.Route {
 	const v1, v2 = "/v1/core/", "/v2/core/"
 	c, o, l := &members{d}, &operators{d}, &loaders{d}
 	return []middleware.Route{
+		{Method: get, Path: "/serverlist", Dialect: dialect.V1Core, Access: open, Do: c.serverList},
+
 		{Method: get, Path: v1 + "cluster/self", Dialect: dialect.V1Core, Access: clusterRead, Do: c.self},
 		{Method: get, Path: v1 + "cluster/nodes", Dialect: dialect.V1Core, Access: clusterRead, Do: c.list},
 		{Method: get, Path: v1 + "cluster/simple/nodes", Dialect: dialect.V1Core, Access: clusterRead, Do: c.addresses},
@@ -142,7 +143,7 @@ func v3Routes(d Deps) []middleware.Route {
 	rows := []middleware.Route{
 		{Method: get, Path: "/v3/console/health/liveness", Access: open, Do: live("ok")},
 		{Method: get, Path: "/v3/console/health/readiness", Access: open, Do: s.ready("ok")},
-		{Method: get, Path: server3 + "state", Dialect: dialect.V3Bare, Access: open, Do: s.state},
+		{Method: get, Path: server3 + "state", Dialect: dialect.V3Bare, Access: open, Do: s.stateV3},
 		{Method: get, Path: server3 + "announcement", Access: open, Do: s.announcementV3},
 		{Method: get, Path: server3 + "guide", Access: open, Do: dialect.Unwrapped(s.guide)},
 
@@ -150,17 +151,47 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: get, Path: space, Access: spaceRead, Do: n.getV3},
 		{Method: get, Path: space + "/exist", Access: spaceList, Do: n.existsV3},
 		{Method: post, Path: space, Access: spaceWrite, Do: n.createV3},
-		{Method: put, Path: space, Access: spaceWrite, Do: n.updateV3},
+		{Method: put, Path: space, Access: spaceWrite, Do: n.updateV2},
 		{Method: del, Path: space, Access: spaceWrite, Do: n.remove},
 
 		{Method: get, Path: cluster + "nodes", Access: clusterRead, Do: c.listV3},
 		{Method: post, Path: cluster + "server/leave", Access: clusterWrite, Do: unsupported("members are added and removed by the list of members")},
-		{
-			Method: middleware.Any, Paths: []string{"/v3/console/ai/*any", "/v3/console/plugin/*any", "/v3/console/copilot/*any"},
-			Access: open, Do: unsupported("this server has no registry for AI, and no plugins"),
-		},
 	}
 	return dialect.V3Rows(middleware.Core, rows)
+}
+
+// adminRoutes returns the routes below /v3/admin/core.
+func adminRoutes(d Deps) []middleware.Route {
+	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
+	const core = "/v3/admin/core/"
+	s, n, c, o, l := &server{d}, &namespaces{d}, &members{d}, &operators{d}, &loaders{d}
+	return dialect.ProgramRows(middleware.Core, []middleware.Route{
+		{Method: get, Path: core + "state", Access: open, Do: s.stateV3},
+		{Method: get, Path: core + "state/liveness", Access: open, Do: live("ok")},
+		{Method: get, Paths: []string{core + "state/readiness", core + "ops/readiness"}, Access: open, Do: s.ready("ok")}, // the maintainer SDK asks the second
+
+		{Method: get, Path: core + "namespace/list", Access: spaceList, Do: n.listV3},
+		{Method: get, Path: core + "namespace/check", Access: spaceList, Do: n.count},
+		{Method: get, Path: core + "namespace", Access: spaceRead, Do: n.getV3},
+		{Method: post, Path: core + "namespace", Access: spaceWrite, Do: n.createAsAdmin},
+		{Method: put, Path: core + "namespace", Access: spaceWrite, Do: n.updateAsAdmin},
+		{Method: del, Path: core + "namespace", Access: spaceWrite, Do: n.remove},
+
+		{Method: get, Path: core + "cluster/node/self", Access: adminRead, Do: c.selfV2},
+		{Method: get, Path: core + "cluster/node/list", Access: adminRead, Do: c.listV2},
+		{Method: put, Path: core + "cluster/node/list", Access: adminWrite, Do: c.updateV2},
+		{Method: put, Path: core + "cluster/lookup", Access: adminWrite, Do: c.lookupV2},
+
+		{Method: get, Path: core + "ops/ids", Access: adminRead, Do: dialect.Unwrapped(o.idsV2)},
+		{Method: post, Path: core + "ops/raft", Access: adminWrite, Do: o.raftV3},
+		{Method: put, Path: core + "ops/log", Access: adminWrite, Do: dialect.Saying(nil, o.logV3)},
+
+		{Method: get, Path: core + "loader/current", Access: loaderRead, Do: l.current},
+		{Method: get, Path: core + "loader/cluster", Access: loaderRead, Do: l.clusterV3},
+		{Method: post, Path: core + "loader/reloadCurrent", Access: loaderWrite, Do: dialect.Saying(nil, l.shed)},
+		{Method: post, Path: core + "loader/smartReloadCluster", Access: loaderWrite, Do: l.balanceV3},
+		{Method: post, Path: core + "loader/reloadClient", Access: loaderWrite, Do: dialect.Saying(nil, l.redirect)},
+	})
 }
 
 // consoleRoutes returns those for the console of Pharos.
@@ -173,11 +204,4 @@ func consoleRoutes(d Deps) []middleware.Route {
 		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead, Do: c.states},
 		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead, Do: c.compare},
 	})
-}
-
-// unsupported answers requests for what this server does not have.
-func unsupported(why string) middleware.Handler {
-	return func(*middleware.Request) (any, error) {
-		return nil, service.Errorf(service.Unsupported, "not supported: %s", why)
-	}
 }

@@ -16,6 +16,13 @@ import (
 // state returns the settings for consoles: texts, or null for what is not set.
 func (a *server) state(*middleware.Request) (any, error) { return a.SetUp.State(), nil }
 
+// stateV3 says that there is no AI: the console of Nacos 3.2 shows its menus otherwise.
+func (a *server) stateV3(*middleware.Request) (any, error) {
+	state := a.SetUp.State()
+	state["ai_enabled"], state["copilot_enabled"] = new("false"), new("false")
+	return state, nil
+}
+
 func (a *server) announcement(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	lang := f.Optional("language", "zh-CN")
@@ -61,7 +68,7 @@ func (a *server) confFile(name, def string) (any, error) {
 func (a *server) announcementV3(q *middleware.Request) (any, error) {
 	lang := q.Params.Get("language")
 	if lang != "" && announcements()[lang] == "" {
-		return dialect.NewResult(dialect.WireOf(service.Internal).Code, "Unsupported language: "+lang, nil), nil
+		return dialect.Failed("Unsupported language: " + lang), nil
 	}
 	return dialect.Unwrapped(a.announcement)(q)
 }

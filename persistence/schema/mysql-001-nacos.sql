@@ -1,6 +1,6 @@
 -- The tables of Nacos 2.5.1, column by column: what an empty database gets, so
 -- that a Nacos could be started on it. Only what an existing database of Nacos
--- has is used of one; its tables are never altered.
+-- has is used of one; its tables are never altered. permissions.resource is that of Nacos 3.3.
 CREATE TABLE IF NOT EXISTS config_info (
   id bigint NOT NULL AUTO_INCREMENT,
   data_id varchar(255) NOT NULL,
@@ -131,7 +131,7 @@ CREATE TABLE IF NOT EXISTS roles (
 );
 CREATE TABLE IF NOT EXISTS permissions (
   role varchar(50) NOT NULL,
-  resource varchar(128) NOT NULL,
+  resource varchar(512) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
   action varchar(8) NOT NULL,
   UNIQUE KEY uk_role_permission (role, resource, action)
 );

@@ -9,14 +9,19 @@ import (
 
 // Viewer has the attributes of a client that decide which copy it sees.
 type Viewer struct {
-	IP  string
-	Tag string
+	IP     string
+	Tag    string
+	Labels Labels
 }
+
+// GrayRule decides which clients read a gray copy.
+type GrayRule = persistence.GrayRule
 
 // rule is a persistence.GrayRule prepared for matching.
 type rule struct {
 	beta     []string
 	tag      string
+	labels   labelRule
 	priority int64
 }
 
@@ -28,13 +33,44 @@ func compile(r persistence.GrayRule) (rule, bool) {
 		return rule{beta: strings.Split(r.Expr, ","), priority: r.Priority}, true
 	case "tag":
 		return rule{tag: r.Expr, priority: r.Priority}, true
+	case "tagv2":
+		labels, ok := parseLabelRule(r.Version, r.Expr)
+		return rule{labels: labels, priority: r.Priority}, ok
 	default:
 		return rule{}, false
 	}
 }
 
+// Limits of a gray copy: the width of the column of its name, and the bytes of its rule.
+const (
+	maxGrayName = 50
+	maxGrayRule = 4096
+)
+
+// checkGray checks the name and the rule of a gray copy. Clients learn from the name whether a
+// copy is for addresses or for a tag, so these two kinds keep their names.
+func checkGray(name string, r GrayRule) error {
+	if name == "" || !valid(name) || length(name) > maxGrayName {
+		return bad("invalid grayName: it has at most %d letters, digits and _-.:", maxGrayName)
+	}
+	if len(r.Expr)+len(r.Version) > maxGrayRule {
+		return bad("too long grayRuleExp, over %d", maxGrayRule)
+	}
+	if _, ok := compile(r); !ok {
+		return bad("invalid gray rule: grayType is beta, tag or tagv2; for tagv2, grayVersion 1.0.0 takes key=a,b and 1.1.0 joins such terms by && and ||")
+	}
+	tag, tagged := strings.CutPrefix(name, persistence.TagPrefix)
+	if (name == persistence.BetaName) != (r.Type == "beta") || tagged != (r.Type == "tag") || tagged && tag != r.Expr {
+		return bad("invalid grayName: it is beta for grayType beta, tag_ and the tag for grayType tag, and anything else for tagv2")
+	}
+	return nil
+}
+
 // matches compares whole strings, untrimmed, as the reference does.
 func (r *rule) matches(v Viewer) bool {
+	if r.labels != nil {
+		return r.labels.matches(v)
+	}
 	if r.beta != nil {
 		return v.IP != "" && slices.Contains(r.beta, v.IP)
 	}

@@ -16,6 +16,7 @@ type Client struct {
 	App     string
 	Agent   string
 	Tag     string
+	Labels  Labels `json:"-"`
 
 	Transport string // "" is a long poll
 }
@@ -124,7 +125,7 @@ func (w *wave) unfold(k Key) {
 	for _, x := range w.woken {
 		if f, ok := x.(Follower); ok {
 			c := f.Client()
-			w.add(Lag{Key: k, Client: *c, MD5: w.was.MD5(Viewer{IP: c.IP, Tag: c.Tag}), Since: w.at})
+			w.add(Lag{Key: k, Client: *c, MD5: w.was.MD5(Viewer{IP: c.IP, Tag: c.Tag, Labels: c.Labels}), Since: w.at})
 		}
 	}
 	w.woken, w.was = nil, nil
@@ -156,7 +157,7 @@ func hostOf(address string) string {
 
 // Told records that a client came with a stale digest, and was answered with the change.
 func (l *Lags) Told(c Client, k Key, md5 string) {
-	c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Transport}
+	c = Client{strings.Clone(c.Address), strings.Clone(c.IP), strings.Clone(c.App), strings.Clone(c.Agent), strings.Clone(c.Tag), c.Labels, c.Transport}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.wave(k).add(Lag{Key: k, Client: c, MD5: strings.Clone(md5), Since: time.Now()})

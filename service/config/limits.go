@@ -139,6 +139,9 @@ func checkContent(s string, limit int64) error {
 	return nil
 }
 
+// maxMessage limits the message of a publish, in code points, as Nacos 3.3 does.
+const maxMessage = 512
+
 // check checks all limits, in the order of the reference.
 func (p *Publish) check(maxContent int64) error {
 	if err := checkNamed(p.Key, p.Content, maxContent); err != nil {
@@ -146,6 +149,9 @@ func (p *Publish) check(maxContent int64) error {
 	}
 	if err := CheckTag(p.Tag); err != nil {
 		return err
+	}
+	if m := p.By.Message; !utf8.ValidString(m) || utf8.RuneCountInString(m) > maxMessage {
+		return bad("changeMessage must be a text of at most %d characters", maxMessage)
 	}
 	return p.CheckAbout()
 }

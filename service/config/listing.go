@@ -9,7 +9,7 @@ import (
 
 // GrayCopy is a gray copy as it is in memory.
 type GrayCopy struct {
-	Name string // beta, or tag_ and the tag
+	Name string // beta, tag_ and the tag, or any other for a rule on labels
 	Rule string // JSON, as it is stored
 	IPs  []string
 	Tag  string

@@ -18,10 +18,12 @@ type Author struct {
 	User string // "" if unknown
 	IP   string
 	Note string // what the change is for; "" is none
+
+	Message string // the same from a program: changeMessage of Nacos 3.3
 }
 
 func (a Author) writer() persistence.Writer {
-	w := persistence.Writer{SrcIP: a.IP, Time: time.Now(), Note: a.Note}
+	w := persistence.Writer{SrcIP: a.IP, Time: time.Now(), Note: a.Note, Message: a.Message}
 	if a.User != "" {
 		w.SrcUser = &a.User
 	}
@@ -70,6 +72,28 @@ func (s *Service) Publish(ctx context.Context, p Publish) error {
 		return s.publishGray(ctx, p, persistence.TagPrefix+tag, persistence.TagRule(tag))
 	}
 	return s.publishFormal(ctx, p, p.Absent)
+}
+
+// PublishGray writes a gray copy with a name and a rule of the caller's choice.
+func (s *Service) PublishGray(ctx context.Context, p Publish, name string, rule GrayRule) error {
+	s.publishes.Add(1)
+	if err := cmp.Or(p.check(s.o.MaxContent), checkGray(name, rule)); err != nil {
+		return err
+	}
+	return s.publishGray(ctx, p, name, rule)
+}
+
+// Describe changes the description and the tags of a config, where they are not nil. It makes
+// no version and notifies no listener. It returns service.NotFound if there is no such config.
+func (s *Service) Describe(ctx context.Context, k Key, desc, tags *string) error {
+	if err := cmp.Or(CheckKey(k), (&Publish{Desc: desc, Tags: tags}).CheckAbout()); err != nil {
+		return err
+	}
+	_, err := s.o.Write(ctx, persistence.UpdateMetadata{ConfigKey: k, Desc: desc, Tags: tags})
+	if errors.Is(err, persistence.ErrNotFound) {
+		return service.Errorf(service.NotFound, "there is no such config: publish it first")
+	}
+	return service.Stored(err)
 }
 
 // CheckNamed checks the key and the content of a publish, as Publish does too: some

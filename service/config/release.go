@@ -47,22 +47,27 @@ func (r *Release) removes() bool { return r.Kind == releaseRemove || r.Kind == r
 // noted is what a row of history says of a config beside its columns. What is nil was not
 // recorded.
 type noted struct {
-	Gray   string  `json:"gray_name"`
-	Note   string  `json:"note"`
-	Type   *string `json:"type"`
-	Tags   *string `json:"config_tags"`
-	Desc   *string `json:"c_desc"`
-	Use    *string `json:"c_use"`
-	Effect *string `json:"effect"`
-	Schema *string `json:"c_schema"`
+	Gray    string  `json:"gray_name"`
+	Note    string  `json:"note"`
+	Message string  `json:"change_message"`
+	Type    *string `json:"type"`
+	Tags    *string `json:"config_tags"`
+	Desc    *string `json:"c_desc"`
+	Use     *string `json:"c_use"`
+	Effect  *string `json:"effect"`
+	Schema  *string `json:"c_schema"`
 }
 
 func notedIn(info *string) (n noted) {
 	if info != nil {
 		_ = json.Unmarshal([]byte(*info), &n) // a text that is not JSON says nothing
 	}
+	n.Note = cmp.Or(n.Note, n.Message)
 	return n
 }
+
+// SchemaOf returns the schema that a row of history has recorded, "" for none.
+func SchemaOf(h *HistoryRow) string { return deref(notedIn(h.ExtInfo).Schema) }
 
 // releaseName returns the name under which the console shows the release of a row.
 func releaseName(nid int64) string { return "h" + strconv.FormatInt(nid, 10) }

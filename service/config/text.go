@@ -134,16 +134,21 @@ func unread(err error) error {
 // no copy, there is no answer. known is a tag that the client has: if it has no copy, the
 // answer is the formal one.
 func (s *Service) Read(ctx context.Context, k Key, ip, tag, known string) (*Text, error) {
+	return s.ReadAs(ctx, k, Viewer{IP: ip, Tag: known}, tag)
+}
+
+// ReadAs is Read for a client that may have labels.
+func (s *Service) ReadAs(ctx context.Context, k Key, v Viewer, tag string) (*Text, error) {
 	s.reads.Add(1)
 	asked := !blank(tag)
-	if !asked {
-		tag = known
+	if asked {
+		v.Tag = tag
 	}
 	t, err := s.pick(ctx, k, func(it *Item) *Copy {
 		if it == nil {
 			return nil
 		}
-		c := it.gray(Viewer{IP: ip, Tag: tag})
+		c := it.gray(v)
 		if c == nil && !asked {
 			c = it.Formal
 		}

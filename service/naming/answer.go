@@ -10,6 +10,7 @@ import (
 // complete.
 type Answer struct {
 	Body   []byte
+	Hosts  []byte   // the JSON array of the instances, a part of Body
 	Length []string // the Content-Length of Body with its head
 	cache  int64
 }
@@ -99,7 +100,7 @@ func (v *View) render(q question, s selection) *Answer {
 	if full {
 		v.hosts = b[start:end:end] // shares the memory of the answer
 	}
-	return &Answer{Body: b, cache: q.cache, Length: []string{strconv.Itoa(headLen + len(b))}}
+	return &Answer{Body: b, Hosts: b[start-1 : end+1], cache: q.cache, Length: []string{strconv.Itoa(headLen + len(b))}}
 }
 
 // appendNames appends the members that name the service of an answer.

@@ -86,6 +86,13 @@ func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	return s.beats.Load().of(in), true
 }
 
+// Renew is a light Beat that reports whether the instance is registered.
+func (s *Service) Renew(k Key, ip string, port uint16) bool {
+	var buf [64]byte
+	_, found := s.touch(appendClientID(buf[:0], ip, port, true), k, time.Now().UnixMilli(), sign{})
+	return found
+}
+
 // of returns the answer to a beat of a known instance.
 func (r *beatReplies) of(in *Instance) []byte {
 	if _, own := in.Metadata.Get(metaInterval); !own {

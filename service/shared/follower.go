@@ -87,6 +87,8 @@ func (f *Follower) committed(op persistence.Op, res persistence.Result) {
 	switch o := op.(type) {
 	case persistence.PublishConfig:
 		c.Configs = []config.Key{o.ConfigKey}
+	case persistence.UpdateMetadata:
+		c.Configs = []config.Key{o.ConfigKey}
 	case persistence.RemoveConfig:
 		c.Configs = []config.Key{o.ConfigKey}
 	case persistence.RemoveConfigs:

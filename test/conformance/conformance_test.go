@@ -70,7 +70,8 @@ func suites() []suite {
 		{name: "cluster-auth", files: []string{"auth"}, settings: auth, nodes: 3},
 		{name: "cluster-config-mariadb", files: []string{"config-mysql"}, mariadb: true, nodes: 3},
 		{name: "cluster-auth-mariadb", files: []string{"auth"}, settings: auth, mariadb: true, nodes: 3},
-		{name: "v3", files: []string{"v3"}, settings: v3, off: "the v3 API of clients and administrators comes later"},
+		{name: "v3", files: []string{"v3"}, settings: v3},
+		{name: "cluster-v3", files: []string{"v3"}, settings: v3, nodes: 3, skip: []string{"the v1 and v2 calls that 3.x refuses"}},
 		{name: "v3-console", settings: v3, console: "v3-console"},
 		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},     // which connections go is arbitrary
 		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}}, // which of several changes go together is a matter of time

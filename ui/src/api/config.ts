@@ -96,7 +96,7 @@ export function matching({ namespaceId: _, pageNo: _page, pageSize: _size, sort:
 
 export interface Gray {
   name: string;
-  kind: 'beta' | 'tag';
+  kind: 'beta' | 'tag' | 'labels';
   rule: string;
   addresses?: string[] | string;
   tag?: string;

@@ -52,7 +52,7 @@ function GrayCard({ config, gray }: { config: ConfigFull; gray: Gray }) {
       }
     >
       <div className="mb-4">
-        <Facts items={[[t.gray.meant, gray.kind === 'beta' ? addressesOf(gray) : gray.tag], [t.configs.changed, <Time key="at" at={gray.modified} />]]} />
+        <Facts items={[[t.gray.meant, gray.kind === 'beta' ? addressesOf(gray) : gray.tag ?? (JSON.parse(gray.rule) as { expr: string }).expr], [t.configs.changed, <Time key="at" at={gray.modified} />]]} />
       </div>
       <CodeDiff before={config.content} after={gray.content} type={config.type ?? 'text'} beforeTitle={t.gray.formal} afterTitle={gray.name} className="h-80" />
       <Confirm open={asking === 'promote'} onClose={close} title={t.gray.promoteTitle(gray.name)} submit={t.gray.promote} busy={promote.isPending} why={consent.why} extra={consent.fields} onConfirm={() => promote.mutate()}>

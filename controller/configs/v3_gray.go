@@ -1,0 +1,103 @@
+package configs
+
+import (
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// configGray is a gray copy.
+type configGray struct {
+	configFull
+	Name string `json:"grayName"`
+	Rule string `json:"grayRule"`
+}
+
+func (a *configs) betaV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	return a.showGray(q, &f, "beta")
+}
+
+func (a *configs) getGray(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	return a.showGray(q, &f, f.FullText("grayName"))
+}
+
+func (a *configs) showGray(q *middleware.Request, f *form.Form, name string) (any, error) {
+	k, err := f.CheckedConfigKey()
+	if err != nil {
+		return nil, err
+	}
+	g, err := a.Config.Gray(q.Context(), k, name)
+	if err != nil || g == nil {
+		return nil, err
+	}
+	out := configGray{Name: g.Name, Rule: g.Rule}
+	out.configBasic = configBasic{
+		ID: itoa(g.ID), Namespace: service.NamespaceID(k.Tenant), Group: k.Group, DataID: k.DataID, MD5: &g.MD5, AppName: g.AppName, Modified: g.Modified.UnixMilli(),
+	}
+	out.Content = form.Secrets(q, a.Masker).Show(k, g.Content)
+	if c := a.Config.Cache().Get(k); c != nil && c.Formal != nil { // a gray copy has no type of its own
+		out.Type = &c.Formal.Type
+	}
+	return out, nil
+}
+
+// untyped drops the type of a gray copy, which the admin API does not show.
+func untyped(do middleware.Handler) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		v, err := do(q)
+		if g, ok := v.(configGray); ok {
+			g.Type = nil
+			return g, err
+		}
+		return v, err
+	}
+}
+
+// publishGray publishes a copy for the clients that a rule selects, by default by their labels.
+func (a *configs) publishGray(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	p := config.Publish{
+		Key: f.ConfigKeyV3(), Content: f.FullText("content"), AppName: f.TextOrNil("appName"), EncryptedKey: f.Text("encryptedDataKey"),
+		CASMD5: q.Header("Casmd5"), By: form.Author(q, "srcUser"),
+	}
+	name, expr := f.FullText("grayName"), f.Optional("grayMatchRuleExp", "")
+	if expr == "" {
+		expr = f.Field("grayRuleExp", "String")
+	}
+	rule := config.GrayRule{ // the rule outlives the request
+		Type: f.Optional("grayType", "tagv2"), Version: f.Field("grayVersion", "String"), Expr: strings.Clone(expr), Priority: int64(f.Integer("grayPriority", 0)),
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	q.Before = a.Config.MD5(p.Key, name)
+	if err := a.Config.PublishGray(q.Context(), p, strings.Clone(name), rule); err != nil {
+		return nil, err
+	}
+	q.After = a.Config.MD5(p.Key, name)
+	return true, nil
+}
+
+func (a *configs) stopBetaV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	return a.stopGray(q, &f, "beta")
+}
+
+func (a *configs) removeGray(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	return a.stopGray(q, &f, f.FullText("grayName"))
+}
+
+func (a *configs) stopGray(q *middleware.Request, f *form.Form, name string) (any, error) {
+	k, err := f.CheckedConfigKey()
+	if err != nil {
+		return nil, err
+	}
+	q.Before = a.Config.MD5(k, name)
+	return true, a.Config.RemoveGray(q.Context(), k, name, "", form.Author(q, "srcUser"))
+}

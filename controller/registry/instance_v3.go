@@ -1,0 +1,143 @@
+package registry
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// instanceMissing is the code that makes a client register again.
+const instanceMissing = 21003
+
+// registerOrRenew registers an instance or, with heartBeat=true, takes its heartbeat.
+func (a *instances) registerOrRenew(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	renews := f.Flag("heartBeat", false)
+	r := registrationV2Of(q, &f, a.Naming.Switches().DefaultEphemeral)
+	switch {
+	case f.Err != nil:
+		return nil, f.Err
+	case !renews:
+		return okV2(a.Naming.Register(q.Context(), &r))
+	case a.Naming.Renew(r.Key, r.IP, r.Port):
+		return "ok", nil
+	}
+	return dialect.NewResult(instanceMissing, "instance not found", nil), nil
+}
+
+// renewsHere reports whether a request is a heartbeat that this node may answer although
+// another one is the owner.
+func (a *instances) renewsHere(q *middleware.Request) bool {
+	f := form.Of(q)
+	if !f.Flag("heartBeat", false) {
+		return false
+	}
+	r := registrationV2Of(q, &f, true)
+	return f.Err != nil || a.Naming.Answers(r.Key, r.IP, r.Port)
+}
+
+// clusterOf returns the clusters of a list for programs: the default one, as in Nacos 3.0, or
+// "" for all if the parameter is there and empty, as SDKs of later versions send it.
+func clusterOf(f *form.Form) string {
+	if name := f.OrNil("clusterName"); name != nil {
+		return strings.TrimSpace(*name)
+	}
+	return naming.DefaultCluster
+}
+
+// discover lists the instances that a consumer may call.
+func (a *instances) discover(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	l := naming.List{Key: f.ServiceKeyV2(), Clusters: clusterOf(&f)}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	if err := a.Naming.Known(l.Key); err != nil {
+		return nil, err
+	}
+	head := append(q.Scratch(), envelopeHead...)
+	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: head, Body: a.Naming.List(l).Hosts, Tail: []byte(envelopeTail)}), nil
+}
+
+// registered returns the instances of a cluster, or of all for "", as operators see them:
+// disabled ones too, and with their true health.
+func (a *instances) registered(f *form.Form, cluster string) (*naming.View, []*naming.Instance, error) {
+	k, healthy := f.ServiceKeyV2(), f.Flag("healthyOnly", false)
+	if f.Err != nil {
+		return nil, nil, f.Err
+	}
+	v, err := existingV3(a.Naming, k)
+	if err != nil {
+		return nil, nil, err
+	}
+	all := slices.DeleteFunc(slices.Clone(v.Instances), func(in *naming.Instance) bool { return cluster != "" && in.Cluster != cluster })
+	if len(all) == 0 && cluster != "" {
+		return nil, nil, dialect.NotFoundV3("cluster " + naming.Quote(cluster) + " is not found!")
+	}
+	return v, slices.DeleteFunc(all, func(in *naming.Instance) bool { return healthy && !in.Healthy }), nil
+}
+
+func (a *instances) listAll(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	v, all, err := a.registered(&f, clusterOf(&f))
+	if err != nil {
+		return nil, err
+	}
+	return v.List(all), nil
+}
+
+// listV3 is listAll in pages.
+func (a *instances) listV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	pageNo, size := f.Integer("pageNo", 1), min(max(f.Integer("pageSize", form.DefaultRows), 1), form.MaxRows)
+	v, all, err := a.registered(&f, f.Optional("clusterName", naming.DefaultCluster))
+	if err != nil {
+		return nil, err
+	}
+	from, to := dialect.Window(len(all), pageNo, size)
+	return dialect.NewPage(len(all), pageNo, size, v.List(all[from:to])), nil
+}
+
+func (a *instances) instanceV3(q *middleware.Request) (any, error) {
+	r, err := a.registrationV2(q)
+	if err != nil {
+		return nil, err
+	}
+	in, err := a.Naming.Find(r.Key, r.IP, r.Port, r.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	return a.Naming.View(r.Key).JSON(in), nil
+}
+
+// updateV3 is updateV2 with persistent instances as the default.
+func (a *instances) updateV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r := registrationV2Of(q, &f, false)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return okV2(a.Naming.Update(q.Context(), &r, saidOf(q, &f, "enabled")))
+}
+
+// patchV3 changes only what the request names. Nacos resets weight and enabled otherwise.
+func (a *instances) patchV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r := registrationV2Of(q, &f, true)
+	if err := cmp.Or(f.Err, naming.CheckWeight(r.Weight)); err != nil {
+		return nil, err
+	}
+	p := naming.Patch{By: q.User, Key: r.Key, IP: r.IP, Port: r.Port, Cluster: r.Cluster, Enabled: f.FlagOrNil("enabled")}
+	if saidOf(q, &f).Weight {
+		p.Weight = &r.Weight
+	}
+	if strings.TrimSpace(r.Metadata) != "" {
+		p.Metadata = &r.Metadata
+	}
+	return okV2(a.Naming.Patch(q.Context(), &p))
+}

@@ -1,0 +1,178 @@
+package registry
+
+import (
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// quotedService returns a service as the reference writes it in its errors.
+func quotedService(k naming.Key, ephemeral bool) string {
+	return "Service{namespace='" + naming.Quote(k.Namespace) + "', group='" + naming.Quote(k.Group) + "', name='" + naming.Quote(k.Service) +
+		"', ephemeral=" + strconv.FormatBool(ephemeral) + ", revision=0}"
+}
+
+func (a *services) updateV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	s := specV2Of(q, &f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	err := a.Naming.UpdateService(q.Context(), &s)
+	if service.Is(err, service.ServiceMissing) {
+		missing := dialect.WireOf(service.ServiceMissing)
+		missing.Status = http.StatusNotFound
+		return nil, dialect.Coded(missing, "service "+quotedService(s.Key, true)+" is not exist.")
+	}
+	return okV2(err)
+}
+
+// serviceDetailV3 is a service as v3 shows it.
+type serviceDetailV3 struct {
+	Namespace string                     `json:"namespaceId"`
+	Name      string                     `json:"serviceName"`
+	Group     string                     `json:"groupName"`
+	Clusters  map[string]clusterDetailV3 `json:"clusterMap"`
+	Metadata  *naming.Metadata           `json:"metadata"`
+	Threshold service.Float              `json:"protectThreshold"`
+	Selector  naming.Selector            `json:"selector"`
+	Ephemeral bool                       `json:"ephemeral"`
+}
+
+type clusterDetailV3 struct {
+	Name            string           `json:"clusterName"`
+	Checker         naming.Checker   `json:"healthChecker"`
+	CheckPort       int              `json:"healthyCheckPort"`
+	UseInstancePort bool             `json:"useInstancePortForCheck"`
+	Metadata        *naming.Metadata `json:"metadata"`
+	Hosts           *string          `json:"hosts"` // always null
+}
+
+// existingV3 returns the view of a service, or the error of v3 if it does not exist.
+func existingV3(n *naming.Service, k naming.Key) (*naming.View, error) {
+	v := n.View(k)
+	if !v.Exists {
+		return nil, dialect.NotFoundV3("service " + naming.Quote(v.Grouped) + " is not found!")
+	}
+	return v, nil
+}
+
+// serviceV3 shows a service. existing has the error for one that does not exist.
+func (a *services) serviceV3(existing func(naming.Key) (*naming.View, error)) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		f := form.Of(q)
+		k := f.ServiceKeyV2()
+		if f.Err != nil {
+			return nil, f.Err
+		}
+		v, err := existing(k)
+		if err != nil {
+			return nil, err
+		}
+		out := serviceDetailV3{
+			k.Namespace, k.Service, k.Group, map[string]clusterDetailV3{}, dialect.Metadata(v.Metadata()), service.Float(v.Threshold()), v.Selector(), v.Ephemeral,
+		}
+		for _, name := range v.Clusters() {
+			c, _ := v.Meta.Cluster(name)
+			out.Clusters[name] = clusterDetailV3{Name: name, Checker: c.Checker, CheckPort: c.CheckPort, UseInstancePort: c.UseInstancePort, Metadata: dialect.Metadata(c.Metadata)}
+		}
+		return out, nil
+	}
+}
+
+func (a *services) removeV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k := f.ServiceKeyV2()
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return okV2(a.Naming.DeleteService(q.Context(), k))
+}
+
+// listV3 lists services. detailed shows one with its instances.
+func (a *services) listV3(detailed func(*naming.View) any) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		f := form.Of(q)
+		pageNo, size := f.Page()
+		full := f.Flag("withInstances", false)
+		all := a.found(q, &f, "ignoreEmptyService")
+		if f.Err != nil {
+			return nil, f.Err
+		}
+		from, to := dialect.Window(len(all), pageNo, size)
+		return dialect.PageOf(int64(len(all)), pageNo, size, all[from:to], func(v **naming.View) any {
+			if full {
+				return detailed(*v)
+			}
+			return rowOf(*v)
+		}), nil
+	}
+}
+
+// withHosts shows a service with its instances as the admin API does, which leaves most other
+// members at their defaults.
+func withHosts(v *naming.View) any {
+	hosts := map[string][]json.RawMessage{}
+	for _, in := range v.Instances {
+		hosts[in.Cluster] = append(hosts[in.Cluster], v.JSON(in))
+	}
+	clusters := map[string]any{}
+	for name, all := range hosts {
+		clusters[name] = map[string]any{"clusterName": nil, "healthChecker": nil, "healthyCheckPort": 80, "useInstancePortForCheck": true, "metadata": nil, "hosts": all}
+	}
+	return map[string]any{
+		"namespaceId": nil, "serviceName": v.Key.Service, "groupName": v.Key.Group, "clusterMap": clusters, "metadata": dialect.Metadata(v.Metadata()),
+		"protectThreshold": service.Float(0), "selector": nil, "ephemeral": nil,
+	}
+}
+
+// subscriberV3 is a subscriber of a service.
+type subscriberV3 struct {
+	Namespace string `json:"namespaceId"`
+	Group     string `json:"groupName"`
+	Service   string `json:"serviceName"`
+	IP        string `json:"ip"`
+	Port      uint16 `json:"port"`
+	Agent     string `json:"agent"`
+	App       string `json:"appName"`
+	Address   string `json:"address"`
+}
+
+func (a *services) subscribersV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k := f.ServiceKeyV2()
+	pageNo, size := f.Page()
+	everywhere := f.IsTrue("aggregation", true)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	all := slices.DeleteFunc(a.Naming.SubscribersLike(q.Context(), k, everywhere), func(s naming.Subscriber) bool { return s.Key != k })
+	from, to := dialect.Window(len(all), pageNo, size)
+	rows := []subscriberV3{}
+	for _, s := range all[from:to] {
+		rows = append(rows, subscriberV3{k.Namespace, k.Group, k.Service, s.IP, s.Port, s.Agent, s.App, naming.Address(s.IP, s.Port)})
+	}
+	return dialect.NewPage(len(all), pageNo, size, rows), nil
+}
+
+func selectorTypesV3(*middleware.Request) (any, error) { return []string{"label", "none"}, nil }
+
+func (a *services) updateClusterV3(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r := naming.ClusterSpec{Key: f.ServiceKeyV2(), Cluster: f.Field("clusterName", "String")}
+	f.Field("checkPort", "Integer")
+	f.Field("useInstancePort4Check", "Boolean")
+	r.CheckPort, r.UseInstancePort = f.Integer("checkPort", 0), f.Flag("useInstancePort4Check", false)
+	r.Checker, r.Metadata = f.Field("healthChecker", "String"), f.Optional("metadata", "")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return okV2(a.Naming.UpdateCluster(q.Context(), &r))
+}

@@ -1,0 +1,92 @@
+package v3api
+
+import (
+	"cmp"
+	"encoding/json"
+	"math"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// sent is a request that the console of Nacos 3.1 sent while a browser visited all its pages.
+type sent struct {
+	Method, Path, Body string
+	Query, Headers     map[string]string
+}
+
+// turn orders the requests so that none takes away what a later one needs.
+func (s sent) turn() int {
+	if s.Method == http.MethodPut && s.Path == "v3/auth/user" { // a new password ends the token
+		return math.MaxInt
+	}
+	return slices.Index([]string{"GET", "POST", "PUT", "DELETE"}, s.Method)
+}
+
+// expected returns a part of the answer.
+func (s sent) expected() string {
+	if strings.HasPrefix(s.Path, "v3/console/ai/") {
+		return "not supported"
+	}
+	return cmp.Or(map[string]string{
+		"GET v3/console/server/state":               `"ai_enabled":"false"`,
+		"POST v3/auth/user/login":                   `"accessToken"`,
+		"POST v3/auth/user/admin":                   "have admin user",
+		"GET v3/console/cs/config/export2":          "DEFAULT_GROUP/app.yaml",
+		"POST v3/console/cs/config/import":          `"code":100005`, // the archive is empty
+		"POST v3/console/core/cluster/server/leave": "not supported", // Nacos has no such route
+		"DELETE v3/console/ns/service":              "is not empty",
+		"DELETE v3/console/core/namespace":          "2 configs", // those of the clone
+	}[s.Method+" "+s.Path], `{"code":0,`)
+}
+
+func TestRequestsOfTheConsole(t *testing.T) {
+	t.Parallel()
+	port := strconv.Itoa(server.FreePort(t))
+	c := start(t, map[string]string{"nacos.console.port": port})
+	c.base = "http://127.0.0.1:" + port
+	for i, id := range strings.Fields("app.yaml b.json app.yaml app.yaml app.yaml app.yaml app.yaml") { // the pages name version 7
+		c.ok("POST /v3/admin/cs/config?groupName=DEFAULT_GROUP&dataId=" + id + "&content=" + strconv.Itoa(i))
+	}
+	c.ok("POST /v3/admin/core/namespace?namespaceId=dev&namespaceName=dev")
+	c.ok("POST /v3/auth/user?username=bob&password=bob")
+	c.ok("POST /v3/auth/role?role=dev&username=bob")
+	for _, s := range recorded(t, c.token) {
+		c.ok("POST /v3/client/ns/instance?serviceName=order&ip=10.0.0.1&port=8080")
+		if s.Headers["casmd5"] != "" {
+			c.ok("POST /v3/admin/cs/config?groupName=DEFAULT_GROUP&dataId=app.yaml&content=x")
+			s.Headers["casmd5"] = "9dd4e461268c8034f5c8564e155c67a6"
+		}
+		query := url.Values{}
+		for k, v := range s.Query {
+			query.Set(k, v)
+		}
+		request := s.Method + " /" + s.Path + "?" + query.Encode()
+		if status, body := c.send(request, s.Headers, s.Body); !strings.Contains(body, s.expected()) {
+			t.Errorf("%s %s: %d %s\nwant %s", request, s.Body, status, body, s.expected())
+		}
+	}
+}
+
+func recorded(t *testing.T, token string) (all []sent) {
+	t.Helper()
+	b, err := os.ReadFile("testdata/console-requests-3.1.jsonl")
+	if err != nil || len(b) == 0 {
+		t.Fatal("no requests:", err)
+	}
+	for line := range strings.Lines(strings.ReplaceAll(string(b), "<JWT>", token)) {
+		var s sent
+		if err := json.Unmarshal([]byte(line), &s); err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, s)
+	}
+	slices.SortStableFunc(all, func(a, b sent) int { return cmp.Compare(a.turn(), b.turn()) })
+	return all
+}
