@@ -36,6 +36,9 @@ func (d *DB) Blank(ctx context.Context) (bool, error) {
 	if zones, err := d.Zones(ctx); err != nil || len(zones) > 0 {
 		return false, err
 	}
+	if leases, err := d.Leases(ctx); err != nil || len(leases) > 0 {
+		return false, err
+	}
 	n, err := d.Naming(ctx)
 	return err == nil && len(n.Services)+len(n.Instances)+len(n.Overlays)+len(n.Switches) == 0, err
 }

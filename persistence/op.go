@@ -89,7 +89,7 @@ func (r Refusal) Error() string {
 // LogVersion tells the other nodes which ops this one knows. It goes up with each
 // release that adds an op. The new op is proposed only once all members have that
 // version, since a node that finds an unknown op in the log has to stop.
-const LogVersion = 3
+const LogVersion = 4
 
 // since has the ops that came after the first version, with the version of each. A new
 // op is added to decoders, to this table and to LogVersion in the same change.
@@ -100,6 +100,10 @@ var since = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opPublishGrayIf: 2,
 	opRemoveGrayIf:  2,
 	opPutZone:       3,
+	opAcquireLock:   4,
+	opRenewLock:     4,
+	opReleaseLock:   4,
+	opPurgeLocks:    4,
 }
 
 // Since returns the first LogVersion that had op.
@@ -128,7 +132,7 @@ type opCode uint16
 
 // decoders is the table of all ops. Codes are written to the Raft log and are
 // only ever added; each part of the product has a range of its own: naming from
-// 100, config from 200, namespaces from 300, auth from 400, DNS from 500.
+// 100, config from 200, namespaces from 300, auth from 400, DNS from 500, locks from 600.
 var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals // a table
 	opPutService:     decode[PutService],
 	opRemoveService:  decode[RemoveService],
@@ -175,6 +179,11 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opPutPreference:    decode[PutPreference],
 
 	opPutZone: decode[PutZone],
+
+	opAcquireLock: decode[AcquireLock],
+	opRenewLock:   decode[RenewLock],
+	opReleaseLock: decode[ReleaseLock],
+	opPurgeLocks:  decode[PurgeLocks],
 }
 
 // decode decodes one type of op.

@@ -24,6 +24,7 @@ func ops() []persistence.Op {
 	w := writer("ann")
 	q := &persistence.Quotas{Cluster: 1, Group: 2, Tenant: 3, Percent: 4}
 	of := persistence.EnsureCapacity{Of: persistence.CapacityOf{Tenant: true, Name: "dev"}, Quotas: *q, Time: now}
+	claim := persistence.LockClaim{LockKey: persistence.LockKey{Kind: "REENTRANT", Name: "job"}, Owner: "ann", Now: now, Origin: "o", Serial: 7}
 	return []persistence.Op{
 		persistence.PublishConfig{
 			ConfigKey: k, Writer: w, Content: "a: <1>\n", MD5: digest("a: <1>\n"), EncryptedDataKey: "key", AppName: new("app"), Tags: new("x,y"), Type: new("yaml"),
@@ -63,6 +64,10 @@ func ops() []persistence.Op {
 		persistence.PutPreference{User: "u", Name: "views", Value: "[]", Bounds: persistence.PreferenceBounds{Names: 1, Bytes: 2, Rows: 3}},
 		persistence.PutPolicy{Tenant: "dev", Policy: `{"protected":true}`, Rows: 9},
 		persistence.PutZone{Zone: persistence.Zone{Name: "corp.example.", Serial: 7, Body: "{}"}, Rows: 9},
+		persistence.AcquireLock{LockClaim: claim, Expires: now.Add(time.Minute), Reentrant: true, Rows: 9},
+		persistence.RenewLock{LockClaim: claim, Expires: now.Add(time.Hour)},
+		persistence.ReleaseLock{LockClaim: claim},
+		persistence.PurgeLocks{Now: now},
 	}
 }
 

@@ -18,7 +18,7 @@ type Resource struct {
 
 	Namespace string // "" is the public one
 	Group     string // "" is any
-	Kind      string // Naming, Config or Reveal
+	Kind      string // Naming, Config, Lock or Reveal
 	Name      string // of the service or the dataId; "" is any
 }
 
@@ -26,6 +26,7 @@ type Resource struct {
 const (
 	Naming = "naming" // services
 	Config = "config"
+	Lock   = "lock" // all are in the public namespace
 )
 
 // Reveal is the kind for the secrets of configs. Only a permission that names it grants

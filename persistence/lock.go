@@ -1,0 +1,221 @@
+package persistence
+
+import (
+	"context"
+	"database/sql"
+	"time"
+)
+
+// The codes of ops on locks. They are only ever added.
+const (
+	opAcquireLock opCode = 600
+	opRenewLock   opCode = 601
+	opReleaseLock opCode = 602
+	opPurgeLocks  opCode = 603
+)
+
+// The first lock creates the tables, not a migration: until then a node of an earlier
+// version can open this file and its snapshots. Locks are always in the embedded database.
+const (
+	createLocks = "CREATE TABLE IF NOT EXISTS pharos_locks (kind TEXT NOT NULL, name TEXT NOT NULL, owner TEXT NOT NULL, origin TEXT NOT NULL, " +
+		"serial INTEGER NOT NULL, holds INTEGER NOT NULL, token INTEGER NOT NULL, expires INTEGER NOT NULL, PRIMARY KEY (kind, name)) WITHOUT ROWID"
+	createFence = "CREATE TABLE IF NOT EXISTS pharos_lock_fence (id INTEGER PRIMARY KEY, token INTEGER NOT NULL)"
+)
+
+// LockKey names a lock.
+type LockKey struct{ Kind, Name string }
+
+// LockClaim is what all ops on one lock have. Their Result has the fencing token as ID, and
+// as N how often the owner holds the lock afterwards.
+type LockClaim struct {
+	LockKey
+
+	Owner string
+	Now   time.Time // decides whether a lease has ended
+
+	// Origin names the process that proposes the op, and Serial counts its ops. They make it
+	// safe to send an op twice: neither a repetition of the last op on a held lock nor a copy
+	// that a later op has overtaken changes the holds.
+	Origin string
+	Serial int64
+}
+
+// lockRow is a lock; the zero value is a free one.
+type lockRow struct {
+	owner, origin                 string
+	serial, holds, token, expires int64
+}
+
+func (r lockRow) result() Result { return Result{ID: r.token, N: r.holds} }
+
+func (c LockClaim) repeats(r lockRow) bool   { return c.Origin == r.origin && c.Serial == r.serial }
+func (c LockClaim) overtaken(r lockRow) bool { return c.Origin == r.origin && c.Serial < r.serial }
+
+func lockTables(tx *txn) error {
+	if tx.lay.mysql {
+		return ErrUnsupported
+	}
+	if _, err := tx.exec(createLocks); err != nil {
+		return err
+	}
+	_, err := tx.exec(createFence)
+	return err
+}
+
+// read returns the lock, or ErrConflict if another owner holds it.
+func (c LockClaim) read(tx *txn) (r lockRow, err error) {
+	if err := lockTables(tx); err != nil {
+		return r, err
+	}
+	held, err := tx.one("SELECT owner, origin, serial, holds, token, expires FROM pharos_locks WHERE kind = ? AND name = ? AND expires > ?",
+		[]any{c.Kind, c.Name, c.Now.UnixMilli()}, &r.owner, &r.origin, &r.serial, &r.holds, &r.token, &r.expires)
+	if held && r.owner != c.Owner {
+		err = ErrConflict
+	}
+	return r, err
+}
+
+// own is read with ErrNotFound for a free lock.
+func (c LockClaim) own(tx *txn) (lockRow, error) {
+	r, err := c.read(tx)
+	if err == nil && r.holds == 0 {
+		err = ErrNotFound
+	}
+	return r, err
+}
+
+func (c LockClaim) write(tx *txn, r lockRow) (_ Result, err error) {
+	if r.holds == 0 {
+		_, err = tx.exec("DELETE FROM pharos_locks WHERE kind = ? AND name = ?", c.Kind, c.Name)
+	} else {
+		_, err = tx.exec("INSERT OR REPLACE INTO pharos_locks (kind, name, owner, origin, serial, holds, token, expires) VALUES (?,?,?,?,?,?,?,?)",
+			c.Kind, c.Name, c.Owner, r.origin, r.serial, r.holds, r.token, r.expires)
+	}
+	return r.result(), err
+}
+
+// AcquireLock takes a lock. It is refused with ErrConflict if the lock is held, and with
+// ErrTooMany if Rows others are.
+type AcquireLock struct {
+	LockClaim
+
+	Expires   time.Time
+	Reentrant bool // the owner may take it again
+	Rows      int64
+}
+
+func (AcquireLock) code() opCode { return opAcquireLock }
+
+func (o AcquireLock) run(tx *txn) (Result, error) {
+	r, err := o.read(tx)
+	switch {
+	case err != nil:
+	case r.holds == 0:
+		if err = o.makeRoom(tx); err == nil {
+			r.token, err = nextToken(tx, o.Now)
+		}
+	case o.repeats(r):
+		return r.result(), nil
+	case !o.Reentrant, o.overtaken(r):
+		err = ErrConflict
+	}
+	if err != nil {
+		return Result{}, err
+	}
+	r.origin, r.serial, r.holds, r.expires = o.Origin, o.Serial, r.holds+1, max(r.expires, o.Expires.UnixMilli())
+	return o.write(tx, r)
+}
+
+func (o AcquireLock) makeRoom(tx *txn) error {
+	var rows int64
+	if _, err := tx.one("SELECT COUNT(*) FROM pharos_locks", nil, &rows); err != nil || rows < o.Rows {
+		return err
+	}
+	purged, err := PurgeLocks{o.Now}.run(tx)
+	if err == nil && rows-purged.N >= o.Rows {
+		return ErrTooMany
+	}
+	return err
+}
+
+// nextToken returns a fencing token above all earlier ones. The time is its floor, so that
+// tokens go on growing after an older backup was restored.
+func nextToken(tx *txn, now time.Time) (token int64, err error) {
+	if _, err := tx.one("SELECT token FROM pharos_lock_fence", nil, &token); err != nil {
+		return 0, err
+	}
+	token = max(token+1, now.UnixMicro())
+	_, err = tx.exec("INSERT OR REPLACE INTO pharos_lock_fence (id, token) VALUES (1, ?)", token)
+	return token, err
+}
+
+// RenewLock extends a lease, and never shortens it. It is refused with ErrNotFound if the
+// lock is free, and with ErrConflict if another owner holds it.
+type RenewLock struct {
+	LockClaim
+
+	Expires time.Time
+}
+
+func (RenewLock) code() opCode { return opRenewLock }
+
+func (o RenewLock) run(tx *txn) (Result, error) {
+	r, err := o.own(tx)
+	if err != nil {
+		return Result{}, err
+	}
+	r.expires = max(r.expires, o.Expires.UnixMilli())
+	return o.write(tx, r)
+}
+
+// ReleaseLock undoes one AcquireLock. It is refused like RenewLock.
+type ReleaseLock struct{ LockClaim }
+
+func (ReleaseLock) code() opCode { return opReleaseLock }
+
+func (o ReleaseLock) run(tx *txn) (Result, error) {
+	r, err := o.own(tx)
+	switch {
+	case err != nil:
+		return Result{}, err
+	case o.overtaken(r):
+		return Result{}, ErrConflict
+	case o.repeats(r):
+		return r.result(), nil
+	}
+	r.origin, r.serial, r.holds = o.Origin, o.Serial, r.holds-1
+	return o.write(tx, r)
+}
+
+// PurgeLocks removes the locks whose leases have ended, and counts them in N.
+type PurgeLocks struct{ Now time.Time }
+
+func (PurgeLocks) code() opCode { return opPurgeLocks }
+
+func (o PurgeLocks) run(tx *txn) (Result, error) {
+	if err := lockTables(tx); err != nil {
+		return Result{}, err
+	}
+	n, err := tx.exec("DELETE FROM pharos_locks WHERE expires <= ?", o.Now.UnixMilli())
+	return Result{N: n}, err
+}
+
+// Leases returns when the lease of each lock ends, or has ended if it is not purged yet.
+func (d *DB) Leases(ctx context.Context) (map[LockKey]time.Time, error) {
+	s, err := d.source(live)
+	if err != nil || s.lay.mysql {
+		return nil, err
+	}
+	if found, err := s.one(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_locks'", nil, new(int)); !found {
+		return nil, err
+	}
+	all := map[LockKey]time.Time{}
+	err = s.each(ctx, "SELECT kind, name, expires FROM pharos_locks", nil, func(r *sql.Rows) error {
+		var k LockKey
+		var end time.Time
+		err := r.Scan(&k.Kind, &k.Name, stamp{&end})
+		all[k] = end
+		return err
+	})
+	return all, err
+}
