@@ -20,13 +20,13 @@ type Cache struct {
 	lags   *Lags
 
 	switches atomic.Pointer[Switches] // from the config that sets them
-	changed  func(Key)                // nil if there is no observer
+	changed  []func(Key)              // the observers
 	replaced func(was, now *Item)     // nil if there is no observer
 }
 
 // OnChange registers fn to be called with the key of each changed config. fn must not
 // block. Call OnChange before anything changes.
-func (c *Cache) OnChange(fn func(Key)) { c.changed = fn }
+func (c *Cache) OnChange(fn func(Key)) { c.changed = append(c.changed, fn) }
 
 type shard struct {
 	mu      sync.RWMutex // guards the following fields, and all of every entry
@@ -74,6 +74,17 @@ func (c *Cache) Len() int {
 	n := 0
 	c.each(func(*entry) { n++ })
 	return n
+}
+
+// Keys returns the configs that match and have a formal copy, in no order. match is called
+// under a lock.
+func (c *Cache) Keys(match func(Key) bool) (all []Key) {
+	c.each(func(e *entry) {
+		if e.item.Formal != nil && match(e.key) {
+			all = append(all, e.key)
+		}
+	})
+	return all
 }
 
 // each calls fn with every entry that has a config, shard by shard and with its lock
@@ -124,8 +135,8 @@ func (c *Cache) update(k Key, change func(*Item) (*Item, bool)) {
 	if c.replaced != nil {
 		c.replaced(old, it)
 	}
-	if c.changed != nil {
-		c.changed(k)
+	for _, fn := range c.changed {
+		fn(k)
 	}
 }
 

@@ -1,0 +1,60 @@
+package fuzzy
+
+import (
+	"strings"
+
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+// Name names a config or a service. The default namespace is "public" for both.
+type Name struct{ Namespace, Group, Name string }
+
+// Resource returns n as permissions name it; kind is auth.Config or auth.Naming.
+func (n Name) Resource(kind string) auth.Resource {
+	return auth.Resource{Namespace: n.Namespace, Group: n.Group, Kind: kind, Name: n.Name}
+}
+
+// Pattern matches names of one namespace. SDKs match notifications against their patterns
+// once more, so the rules are exactly those of Nacos.
+type Pattern struct {
+	Parts Name // as they were written
+
+	group, name glob
+}
+
+// Parse reads "namespace>>group>>name". Any other text is a pattern that matches nothing.
+func Parse(text string) Pattern {
+	p := strings.SplitN(text, ">>", 4)
+	if len(p) < 3 {
+		return Pattern{}
+	}
+	return Pattern{Name{p[0], p[1], p[2]}, newGlob(p[1]), newGlob(p[2])}
+}
+
+// Match reports whether n is one of the pattern's names.
+func (p Pattern) Match(n Name) bool {
+	return n.Namespace == p.Parts.Namespace && p.group.match(n.Group) && p.name.match(n.Name)
+}
+
+// glob is a text that may have "*" at either end. The zero value matches nothing.
+type glob struct {
+	text string
+	test func(s, text string) bool
+}
+
+func newGlob(p string) glob {
+	g := glob{text: strings.ReplaceAll(p, "*", "")}
+	switch before, after := strings.HasPrefix(p, "*"), strings.HasSuffix(p, "*"); {
+	case before && after:
+		g.test = strings.Contains
+	case before:
+		g.test = strings.HasSuffix
+	case after:
+		g.test = strings.HasPrefix
+	case g.text == p:
+		g.test = func(s, text string) bool { return s == text }
+	}
+	return g
+}
+
+func (g glob) match(s string) bool { return g.test != nil && g.test(s, g.text) }

@@ -1,0 +1,79 @@
+package fuzzy
+
+import (
+	"cmp"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// source is what owns the names. It has the changes of all nodes.
+type source interface {
+	has(n Name) bool
+	list(p Pattern) []Name
+	// certain returns an error while n may exist although has denies it.
+	certain(n Name) error
+}
+
+// Configs returns the Hub of configs. Call it before any config changes.
+func Configs(c *config.Cache, l Limits) *Hub {
+	h := newHub(configs{c}, auth.Config, l)
+	c.OnChange(func(k config.Key) { h.changed(OfConfig(k)) })
+	return h
+}
+
+// OfConfig returns the name of a config.
+func OfConfig(k config.Key) Name {
+	return Name{cmp.Or(k.Tenant, naming.DefaultNamespace), k.Group, k.DataID}
+}
+
+// configs are those with a formal copy.
+type configs struct{ cache *config.Cache }
+
+func (s configs) has(n Name) bool {
+	it := s.cache.Get(config.Key{Tenant: config.Namespace(n.Namespace), Group: n.Group, DataID: n.Name})
+	return it != nil && it.Formal != nil
+}
+
+func (s configs) list(p Pattern) (all []Name) {
+	for _, k := range s.cache.Keys(func(k config.Key) bool { return p.Match(OfConfig(k)) }) {
+		all = append(all, OfConfig(k))
+	}
+	return all
+}
+
+func (configs) certain(Name) error { return nil }
+
+// Services returns the Hub of services. Call it before s runs.
+func Services(s *naming.Service, l Limits) *Hub {
+	h := newHub(services{s}, auth.Naming, l)
+	s.Observe(func(_ string, keys []naming.Key) {
+		for _, k := range keys {
+			h.changed(ofService(k))
+		}
+	})
+	return h
+}
+
+func ofService(k naming.Key) Name { return Name{k.Namespace, k.Group, k.Service} }
+
+func (n Name) service() naming.Key {
+	return naming.Key{Namespace: n.Namespace, Group: n.Group, Service: n.Name}
+}
+
+// services are those with an instance, healthy or not.
+type services struct{ naming *naming.Service }
+
+func (s services) has(n Name) bool { return len(s.naming.View(n.service()).Instances) > 0 }
+
+func (s services) list(p Pattern) (all []Name) {
+	for _, v := range s.naming.Shown(func(k naming.Key) bool { return p.Match(ofService(k)) }) {
+		if len(v.Instances) > 0 {
+			all = append(all, ofService(v.Key))
+		}
+	}
+	return all
+}
+
+func (s services) certain(n Name) error { return s.naming.Known(n.service()) }
