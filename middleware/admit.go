@@ -18,6 +18,10 @@ type Call struct {
 	Resource auth.Resource            // that it is about
 	Header   func(name string) string // returns a header by its case-insensitive name, "" if there is none
 	Remote   string                   // the address of the socket, with its port
+
+	// Filtered is set if the handler leaves out what the caller may not read. A permission to
+	// read any part of the namespace is enough then.
+	Filtered bool
 }
 
 // Admit decides about a call as Authorize does about a request. It returns the caller, ""
@@ -31,6 +35,9 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		if user, err = g.identifyCall(ctx, mode, c); err != nil || c.Access.Self {
 			return err
 		}
+		if c.Filtered && g.o.Auth.Reach(user, c.Resource.Namespace).Reads {
+			return nil
+		}
 		return g.o.Auth.Authorize(user, c.Resource, action(c.Access.Action))
 	})
 	if err != nil {
@@ -39,6 +46,15 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		})
 	}
 	return user, err
+}
+
+// Viewer returns a caller that Admit has let in, for services that leave out what it may not
+// see.
+func (g *Guard) Viewer(a *Access, user string) auth.Viewer {
+	if user == "" || g.mode(a) != Enforce {
+		return auth.Viewer{}
+	}
+	return g.o.Auth.Viewer(&user)
 }
 
 // identifyCall returns the user whose credentials the headers of a call have.

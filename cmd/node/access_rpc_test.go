@@ -18,6 +18,7 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // typeRule is what a type of request over gRPC asks of its caller. It is written
@@ -38,6 +39,7 @@ func typeRules() map[string]typeRule {
 		return `{"namespace":"public","groupName":"G","serviceName":"s"` + rest + `}`
 	}
 	const one, config = `{"ip":"192.0.2.1","port":80}`, `"dataId":"d","group":"G","tenant":""`
+	const watch = `{"groupKeyPattern":"public>>G>>*","watchType":"WATCH"}`
 	return map[string]typeRule{
 		"ServerCheckRequest":        {public, `{}`},
 		"HealthCheckRequest":        {public, `{}`},
@@ -50,6 +52,9 @@ func typeRules() map[string]typeRule {
 		"ConfigQueryRequest":        {readsConfig, `{` + config + `}`},
 		"ConfigBatchListenRequest":  {readsConfig, `{"listen":true,"configListenContexts":[{` + config + `,"md5":""}]}`},
 		"ConfigPublishRequest":      {writesConfig, `{` + config + `,"content":"x"}`},
+		"ConfigFuzzyWatchRequest":   {readsConfig, watch},
+		"NamingFuzzyWatchRequest":   {reads, watch},
+		"LockOperationRequest":      {to(middleware.Write, auth.Lock), `{"lockOperationEnum":"RELEASE","lockInstance":{"key":"k","lockType":"NACOS_LOCK"}}`},
 		"ConfigRemoveRequest":       {writesConfig, `{` + config + `}`},
 	}
 }

@@ -59,7 +59,7 @@ func TestClasses(t *testing.T) {
 // expected reports whether a caller may pass the guard of a route. It repeats the rules,
 // independently of the guard's code.
 func expected(a middleware.Access, caller string) bool {
-	byName := a.Resource == middleware.NamingResource || a.Resource == middleware.ConfigResource
+	byName := a.Resource == middleware.NamingResource || a.Resource == middleware.ConfigResource || a.Resource == "lock"
 	switch {
 	case a.Class == middleware.Public, caller == "admin":
 		return true

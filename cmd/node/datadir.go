@@ -28,7 +28,7 @@ func openDataDir(dir string) (io.Closer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the data directory cannot be written: %w; %s", err, cure)
 	}
-	err = lock(f)
+	err = lockFile(f)
 	if errors.Is(err, errHeld) {
 		err = fmt.Errorf("the data directory %s is in use by %s; stop it, or choose another with --data", dir, holder(f))
 	}

@@ -4,8 +4,8 @@ package node
 
 import "os"
 
-// lock does nothing: the database's own lock has to suffice.
-func lock(*os.File) error { return nil }
+// lockFile does nothing: the database's own lock has to suffice.
+func lockFile(*os.File) error { return nil }
 
 // openFiles returns a number of files that any system allows.
 func openFiles() int { return 8192 }

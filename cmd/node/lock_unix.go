@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// lock locks f for this process, or returns errHeld if another one has it. It succeeds on
+// lockFile locks f for this process, or returns errHeld if another one has it. It succeeds on
 // a file system without locks, as some network ones are.
-func lock(f *os.File) error {
+func lockFile(f *os.File) error {
 	err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	switch {
 	case errors.Is(err, syscall.EWOULDBLOCK):

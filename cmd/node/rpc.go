@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
@@ -11,6 +12,8 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/fuzzy"
+	"github.com/pharos-registry/pharos/service/lock"
 )
 
 // leaveTime is how long clients of gRPC have to connect to another server when this one
@@ -33,14 +36,38 @@ func (n *Node) openRPC(requests *middleware.Metrics) error {
 	}
 	var err error
 	n.listens = rpc.NewConfigs(n.config, n.guard, n.log)
-	if n.rpc, err = rpc.New(o, n.listens.Types()...); err != nil {
+	watches, locks := n.openFuzzy(), n.openLocks()
+	if n.rpc, err = rpc.New(o, slices.Concat(n.listens.Types(), watches.Types(), locks.Types())...); err != nil {
 		return err
 	}
 	n.rpc.OnClosed(n.listens.Closed)
+	n.rpc.OnClosed(watches.Closed)
+	n.rpc.OnClosed(locks.Closed)
 	n.reg.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "pharos_grpc_connections", Help: "Connections of SDKs over gRPC.",
 	}, func() float64 { return float64(n.rpc.Count()) }))
 	return nil
+}
+
+// openFuzzy builds the fuzzy watches.
+func (n *Node) openFuzzy() rpc.Fuzzy {
+	const serviceBatch = 10 // Nacos has no setting for it
+	c, s := n.set.Config, n.set.Naming
+	f := rpc.Fuzzy{
+		Configs:  fuzzy.Configs(n.config.Cache(), fuzzy.Limits{Patterns: c.FuzzyPatterns, Matches: c.FuzzyMatches, Batch: c.PushBatch}),
+		Services: fuzzy.Services(n.naming, fuzzy.Limits{Patterns: s.FuzzyPatterns, Matches: s.FuzzyMatches, Batch: serviceBatch}),
+		Guard:    n.guard,
+	}
+	n.loops = append(n.loops, f.Configs.Run, f.Services.Run)
+	return f
+}
+
+// openLocks builds the locks. They are in the embedded database, also beside a MySQL.
+func (n *Node) openLocks() rpc.Locks {
+	set := n.set.Locks
+	s := lock.New(lock.Options{DB: n.db, Write: n.writer(n.db), Leads: n.leads, Log: n.log, Lease: set.Lease, MaxLease: set.MaxLease, Max: set.Max})
+	n.loops = append(n.loops, s.Run)
+	return rpc.Locks{Service: s}
 }
 
 // listenRPC opens the port of gRPC.

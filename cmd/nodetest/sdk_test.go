@@ -53,6 +53,13 @@ type sdk struct {
 // dial opens a connection to a node and says what it is for.
 func dial(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) *sdk {
 	t.Helper()
+	s, _ := dialAs(t, l, m, module, `"clientVersion":"Nacos-Java-Client:v2.5.1","abilityTable":{}`)
+	return s
+}
+
+// dialAs is dial with members of the setup. It returns the server's abilities, too.
+func dialAs(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module, setup string) (*sdk, rpc.Payload) {
+	t.Helper()
 	host, _, err := net.SplitHostPort(m.Addr())
 	if err != nil {
 		t.Fatal(err)
@@ -73,12 +80,13 @@ func dial(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) *sdk
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.say("ConnectionSetupRequest", `{"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"source":"sdk","module":"`+module+`","AppName":"test"},"abilityTable":{}}`)
+	s.say("ConnectionSetupRequest", `{"labels":{"source":"sdk","module":"`+module+`","AppName":"test"},`+setup+`}`)
 	go s.listen()
-	if p := s.next(); p.Type != "SetupAckRequest" {
+	p := s.next()
+	if p.Type != "SetupAckRequest" {
 		t.Fatalf("the first push is %s", p.Type)
 	}
-	return s
+	return s, p
 }
 
 func (s *sdk) say(kind, body string) {

@@ -93,9 +93,9 @@ func (c *Config) watchKeys() []key {
 	return []key{
 		{name: "nacos.config.push.maxRetryTime", inert: true, doc: "tries to tell a gRPC listener", value: number(&c.PushMaxRetry, 0, 10_000)},
 		{name: "nacos.config.push.timeout", inert: true, doc: "wait for a gRPC listener's answer, ms", value: millis(&c.PushTimeout, time.Millisecond, time.Hour)},
-		{name: "nacos.config.push.batchSize", inert: true, doc: "keys in one fuzzy-watch message", value: number(&c.PushBatch, 1, 10_000)},
-		{name: "nacos.config.fuzzy.watch.max.pattern.count", inert: true, doc: "patterns that can be watched at once", value: number(&c.FuzzyPatterns, 1, 1<<20)},
-		{name: "nacos.config.fuzzy.watch.max.pattern.match.config.count", inert: true, doc: "configs that one pattern can match", value: number(&c.FuzzyMatches, 1, 1<<20)},
+		{name: "nacos.config.push.batchSize", doc: "keys in one fuzzy-watch message", value: number(&c.PushBatch, 1, 10_000)},
+		{name: "nacos.config.fuzzy.watch.max.pattern.count", doc: "different patterns that can be watched on one node at once", value: number(&c.FuzzyPatterns, 1, 1<<20)},
+		{name: "nacos.config.fuzzy.watch.max.pattern.match.config.count", doc: "configs that one pattern can match", value: number(&c.FuzzyMatches, 1, 1<<20)},
 		{name: "pharos.config.listen.parked", doc: "long polls that may wait at once; 0 is no limit but that of connections", value: number(&c.MaxParked, 0, 1<<30)},
 		{name: "notifyConnectTimeout", inert: true, doc: "shown by server/state, ms", value: number(&c.NotifyConnectTimeout, 0, 1<<30)},
 		{name: "notifySocketTimeout", inert: true, doc: "shown by server/state, ms", value: number(&c.NotifySocketTimeout, 0, 1<<30)},

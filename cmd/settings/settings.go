@@ -19,6 +19,7 @@ type Settings struct {
 	Naming  Naming
 	DNS     DNS
 	Config  Config
+	Locks   Locks
 	Auth    Auth
 	Log     Log
 	Metrics Metrics
@@ -41,6 +42,7 @@ func Default() Settings {
 		Naming:  defaultNaming(),
 		DNS:     defaultDNS(),
 		Config:  defaultConfig(),
+		Locks:   defaultLocks(),
 		Auth:    defaultAuth(),
 		Log:     defaultLog(),
 		Metrics: defaultMetrics(),
@@ -68,6 +70,7 @@ func (s *Settings) sections() []section {
 		{"Service discovery", s.Naming.keys()},
 		{"DNS", s.DNS.keys()},
 		{"Configuration centre", s.Config.keys()},
+		{"Locks", s.Locks.keys()},
 		{"Authentication and authorization", s.Auth.keys()},
 		{"LDAP", s.Auth.LDAP.keys()},
 		{"Logging", s.Log.keys()},

@@ -52,6 +52,15 @@ type RefusalError struct {
 // Error implements error.
 func (r *RefusalError) Error() string { return r.Msg }
 
+// refused converts the failure of a service to a RefusalError. Internal ones stay as they
+// are, for the log.
+func refused(err error, fields any) error {
+	if e, ok := errors.AsType[*service.Error](err); ok && e.Code != service.Internal {
+		return &RefusalError{Code: numberOf(e.Code), Msg: e.Msg, Fields: fields}
+	}
+	return err
+}
+
 // ThrownError is a failure that is answered as an ErrorResponse, as what a handler of Nacos
 // throws: SDKs retry it up to three times.
 type ThrownError struct {
@@ -153,7 +162,7 @@ func statusOf(err error) int {
 		return http.StatusNotFound
 	case codeConflict, codeUnregistered, codeDisconnected:
 		return http.StatusConflict
-	case codeOver:
+	case codeOver, codePatterns, codeMatches:
 		return http.StatusTooManyRequests
 	case codeUnimplemented:
 		return http.StatusNotImplemented

@@ -150,7 +150,7 @@ func (s *Configs) query(ctx context.Context, c *Call, r *configQuery) (any, erro
 	if v.EncryptedKey != "" || v.Gray == "" {
 		f.EncryptedKey = &v.EncryptedKey
 	}
-	if f.Type == "" && v.Gray == "" {
+	if f.Type == "" && (v.Gray == "" || c.Conn.v3) {
 		f.Type = "text"
 	}
 	return f, nil

@@ -36,6 +36,7 @@ type Conn struct {
 	server    *Server
 	transport *transport
 	detach    func()
+	v3        bool // the client is answered as by Nacos 3.x, where that differs
 
 	active  atomic.Int64 // unix ms of the last sign of life
 	blocked atomic.Int64 // unix ms since when one message is being sent, 0: none
@@ -107,7 +108,7 @@ func (c *Conn) send(m push.Message, wait time.Duration, done func(error)) {
 		done(err)
 		return
 	}
-	if err := c.write(wire(m.Wire(c.server.pack))); err != nil {
+	if err := c.write(c.spellPush(m.Type, m.Wire(c.server.pack))); err != nil {
 		c.settle(id, errClosed)
 	}
 }

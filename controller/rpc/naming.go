@@ -145,14 +145,14 @@ func lost(c *Call, err error) error {
 // the answer omits the names that the request omits.
 func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any, error) {
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
-		return nameless(&r.serviceName, string(r.Cluster)), nil
+		return c.Conn.spell(nameless(&r.serviceName, string(r.Cluster))), nil
 	}
 	if err := s.naming.Known(r.key()); err != nil {
 		return nil, err
 	}
-	return serviceInfo(s.naming.Info(naming.List{
+	return c.Conn.spell(serviceInfo(s.naming.Info(naming.List{
 		Key: r.key(), Clusters: string(r.Cluster), HealthyOnly: bool(r.HealthyOnly), Consumer: c.Conn.ClientIP,
-	}, false)), nil
+	}, false))), nil
 }
 
 // nameless returns the answer about a service that has no full name.
@@ -178,11 +178,13 @@ func serviceInfo(a *naming.Answer) Raw {
 	return append(naming.AppendHead(b, time.Now()), a.Body...)
 }
 
+const typeNotify = "NotifySubscriberRequest"
+
 // Notify returns the notification of a service: the type and the fields for Conn.Push.
 func Notify(info []byte) (kind string, fields []byte) {
 	const head, tail = `,"serviceInfo":`, `,"module":"naming"`
 	b := make([]byte, 0, len(head)+len(info)+len(tail))
-	return "NotifySubscriberRequest", append(append(append(b, head...), info...), tail...)
+	return typeNotify, append(append(append(b, head...), info...), tail...)
 }
 
 // names is the answer with a list of services.
@@ -240,5 +242,5 @@ func (s *Naming) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any
 		return nil, err
 	}
 	info := s.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, unsaid)
-	return Done{Message: "success", Fields: serviceInfo(info)}, nil
+	return Done{Message: "success", Fields: c.Conn.spell(serviceInfo(info))}, nil
 }

@@ -3,118 +3,21 @@ package rpc
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"strconv"
-	"strings"
-	"unicode/utf8"
-)
 
-// SDKs of all languages send what Jackson takes: a number as a text, a text as a
-// number, null for anything. These types read it so.
+	"github.com/pharos-registry/pharos/controller/rpc/message"
+)
 
 // Text is a text that may come as a number or a boolean, and as null.
-type Text string
+type Text = message.Text
 
 // Int is a whole number that may come as a text.
-type Int int64
+type Int = message.Int
 
 // Float is a number that may come as a text.
-type Float float64
+type Float = message.Float
 
 // Bool may come as a text.
-type Bool bool
-
-var (
-	errScalar   = errors.New("not a value of that kind")
-	errEncoding = errors.New("a text that is not UTF-8")
-)
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (t *Text) UnmarshalJSON(b []byte) error {
-	switch b[0] {
-	case '"':
-		if !utf8.Valid(b) { // otherwise characters would be replaced silently
-			return errEncoding
-		}
-		return json.Unmarshal(b, (*string)(t))
-	case 'n':
-	case '{', '[':
-		return errScalar
-	default:
-		*t = Text(b)
-	}
-	return nil
-}
-
-// scalar returns the text of a number or a boolean, "" for null.
-func scalar(b []byte) (s string, err error) {
-	switch b[0] {
-	case '"':
-		err = json.Unmarshal(b, &s)
-		return strings.TrimSpace(s), err
-	case 'n':
-		return "", nil
-	case '{', '[':
-		return "", errScalar
-	default:
-		return string(b), nil
-	}
-}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (i *Int) UnmarshalJSON(b []byte) error {
-	s, err := scalar(b)
-	if err != nil || s == "" {
-		*i = 0
-		return err
-	}
-	n, err := strconv.ParseInt(s, 10, 64)
-	if err != nil { // Jackson cuts fractions off
-		f, ferr := strconv.ParseFloat(s, 64)
-		if ferr != nil || f < -1<<53 || f > 1<<53 {
-			return errScalar
-		}
-		n = int64(f)
-	}
-	*i = Int(n)
-	return nil
-}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (f *Float) UnmarshalJSON(b []byte) error {
-	s, err := scalar(b)
-	if err != nil || s == "" {
-		*f = 0
-		return err
-	}
-	n, err := strconv.ParseFloat(s, 64)
-	if err != nil || n != n || n > 1e300 || n < -1e300 { // JSON has no infinity to answer with
-		return errScalar
-	}
-	*f = Float(n)
-	return nil
-}
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (v *Bool) UnmarshalJSON(b []byte) error {
-	s, err := scalar(b)
-	if err != nil {
-		return err
-	}
-	switch s {
-	case "true", "True", "TRUE":
-		*v = true
-	case "false", "False", "FALSE", "":
-		*v = false
-	default:
-		n, err := strconv.ParseFloat(s, 64)
-		if err != nil {
-			return errScalar
-		}
-		*v = n != 0
-	}
-	return nil
-}
+type Bool = message.Bool
 
 // decode reads the JSON value at the start of body into v. What follows it is
 // ignored, as by Jackson.

@@ -146,7 +146,7 @@ func (x *reader) setUp(p *Payload) bool {
 // tellAbilities sends what this server can do beyond the first 2.x. Without it an SDK that
 // has asked would give the connection up.
 func (x *reader) tellAbilities(c *Conn) {
-	body := `{"headers":{},"abilityTable":` + abilities + `,"module":"internal"}`
+	body := `{"headers":{},"abilityTable":` + x.server.abilities(c) + `,"module":"internal"}`
 	ack := &Payload{Type: typeSetupAck, ClientIP: x.server.o.Self, Body: []byte(body)}
 	c.sending.Lock()
 	defer c.sending.Unlock()
@@ -155,15 +155,13 @@ func (x *reader) tellAbilities(c *Conn) {
 	}
 }
 
-// abilities are what Nacos 2.5 can do.
-const abilities = `{"supportPersistentInstanceByGrpc":true}`
-
 func (x *reader) newConn(p *Payload, r *setup) *Conn {
 	c := &Conn{
 		ID: x.transport.id, Remote: x.transport.remote.String(), ClientIP: bounded(p.ClientIP),
 		Version: bounded(string(r.Version)), Tenant: bounded(string(r.Tenant)), Labels: map[string]string{}, Created: time.Now(),
 		server: x.server, transport: x.transport, stream: x.stream, end: x.end,
 	}
+	c.v3 = r.v3()
 	for k, v := range r.Labels {
 		if len(c.Labels) < maxLabels {
 			c.Labels[bounded(k)] = bounded(string(v))

@@ -67,7 +67,7 @@ func (s *Server) call(ctx context.Context, t *Type, p *Payload) (any, error) {
 		return nil, err
 	}
 	if t == &noType {
-		return nil, errNoHandler
+		return nil, unserved(p.Type)
 	}
 	tr := transportOf(ctx)
 	if tr == nil {
@@ -112,8 +112,13 @@ func (s *Server) guarded(ctx context.Context, c *Call) (v any, err error) {
 
 // admit asks whether the client may do to r what its request is for.
 func (c *Call) admit(ctx context.Context, g *middleware.Guard, r auth.Resource) (err error) {
-	c.User, err = g.Admit(ctx, &middleware.Call{Name: c.Type.Name, Access: &c.Type.Access, Resource: r, Header: c.Header, Remote: c.Conn.Remote})
+	c.User, err = g.Admit(ctx, c.about(r))
 	return err
+}
+
+// about returns c as a Guard needs it.
+func (c *Call) about(r auth.Resource) *middleware.Call {
+	return &middleware.Call{Name: c.Type.Name, Access: &c.Type.Access, Resource: r, Header: c.Header, Remote: c.Conn.Remote}
 }
 
 // forbidden returns the refusal of a caller without permission. It has the request's own

@@ -35,6 +35,7 @@ type suite struct {
 	files    []string          // recordings in testdata, one after another
 	settings map[string]string // as the README of the recordings says
 	talk     string            // a recording of gRPC conversations, in testdata/grpc; there are no files then
+	sdk      string            // the version that the clients of talk give; "" is the recorded one
 	console  string            // a recording of the console's own port, replayed last
 	mariadb  bool              // configs live in MariaDB
 	shards   int               // scenarios are dealt out to so many servers; they keep to their own names
@@ -75,6 +76,9 @@ func suites() []suite {
 		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},     // which connections go is arbitrary
 		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}}, // which of several changes go together is a matter of time
 		{name: "grpc-config", talk: "config", shards: 3},
+		{name: "grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3},
+		{name: "cluster-grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3, nodes: 3},
+		{name: "cluster-grpc-v3-mariadb", talk: "v3", sdk: "3.0.3", settings: v3, mariadb: true, nodes: 3, skip: []string{"v01 ", "v02 ", "v03 ", "v04 ", "v06 ", "v07 "}},
 	}
 }
 
@@ -235,6 +239,9 @@ func (s suite) replay(t *testing.T, shard, shards int) []conformance.Result {
 		talks := slices.DeleteFunc(loadTalks(t, filepath.Join("testdata", "grpc", s.talk+".jsonl")),
 			func(talk conformance.Talk) bool { return !s.wants(talk.Title) })
 		for i := range talks { // servers of ours have a port and a language of their own for each other
+			if s.sdk != "" {
+				talks[i].AsSDK(s.sdk)
+			}
 			turns := talks[i].Turns
 			if at := slices.IndexFunc(turns, func(u conformance.Turn) bool { return u.Do.Do == "cluster" }); at >= 0 {
 				talks[i].Turns = turns[:at]

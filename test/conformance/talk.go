@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -127,7 +128,8 @@ func (t *Talk) add(l Line) error {
 		if last < 0 {
 			return fmt.Errorf("%s before anything was done", l.kind())
 		}
-		t.Turns[last].Heard = append(t.Turns[last].Heard, l)
+		u := &t.Turns[t.cause(&l)]
+		u.Heard = append(u.Heard, l)
 	case "wait":
 		if last < 0 {
 			return errors.New("a wait before anything was done")
@@ -139,6 +141,34 @@ func (t *Talk) add(l Line) error {
 		t.Turns = append(t.Turns, Turn{Do: l, step: Step{Scenario: t.Title, Method: strconv.Itoa(last + 2), URL: what}})
 	}
 	return nil
+}
+
+// cause returns the turn that a heard line belongs to: the last one, or for the batch of a
+// fuzzy watch the one that asked for its pattern. Nacos sends that a second later, when the
+// client may have gone on.
+func (t *Talk) cause(l *Line) int {
+	same := func(o Line, member string) bool {
+		return o.Conn == l.Conn && pick(o.JSON, member) == pick(l.JSON, member)
+	}
+	batch := func(o Line) bool { return strings.HasSuffix(o.Type, "FuzzyWatchSyncRequest") }
+	answered := func(o Line) bool { return batch(o) && same(o, "requestId") }
+	for i, u := range slices.Backward(t.Turns) {
+		if batch(*l) && same(u.Do, "groupKeyPattern") || l.Auto && slices.ContainsFunc(u.Heard, answered) {
+			return i
+		}
+	}
+	return len(t.Turns) - 1
+}
+
+// AsSDK makes the recorder's clients, which call themselves 2.5.1 whatever they send, give
+// another version.
+func (t *Talk) AsSDK(version string) {
+	const java = "Nacos-Java-Client:v"
+	for i := range t.Turns {
+		if l := &t.Turns[i].Do; l.Type == "ConnectionSetupRequest" {
+			l.JSON = bytes.Replace(l.JSON, []byte(java+"2.5.1"), []byte(java+version), 1)
+		}
+	}
 }
 
 // Steps are the turns as differences.txt names them: "[scenario] number what".

@@ -209,8 +209,11 @@ func (c *caller) replyTo(m *Payload) (kind string, body []byte, ok bool) {
 	if l, set := c.replies[m.Type]; set {
 		return l.AnswerType, []byte(strings.ReplaceAll(string(l.JSON), `"{{requestId}}"`, string(id))), true
 	}
-	return strings.TrimSuffix(m.Type, "Request") + "Response",
-		fmt.Appendf(nil, `{"resultCode":200,"errorCode":0,"requestId":%s,"success":true}`, id), true
+	kind = strings.TrimSuffix(m.Type, "Request") + "Response"
+	if m.Type == "NamingFuzzyWatchSyncRequest" { // as the Java SDK
+		kind = "NamingFuzzyWatchChangeNotifyResponse"
+	}
+	return kind, fmt.Appendf(nil, `{"resultCode":200,"errorCode":0,"requestId":%s,"success":true}`, id), true
 }
 
 // watchedConn tells when the other side has closed it.

@@ -24,23 +24,27 @@ const (
 // machines are busy.
 const late = 4 * time.Second
 
-// ReplayTalks plays the conversations in order against the server whose HTTP
-// port is that of o.Bases[0], and compares what it says. It ends early only
-// with ctx.
+// ReplayTalks plays the conversations in order against the servers whose HTTP
+// ports are those of o.Bases, each connection to the next one, and compares what
+// they say. It ends early only with ctx.
 func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error) {
 	p := &player{opts: o, client: &http.Client{Timeout: answerLimit}}
 	defer p.client.CloseIdleConnections()
-	base, err := url.Parse(o.Bases[0])
-	if err != nil {
-		return nil, errBase
-	}
-	port, err := strconv.Atoi(base.Port())
-	if err != nil {
-		return nil, errBase
+	var nodes []endpoint
+	for _, b := range o.Bases {
+		base, err := url.Parse(b)
+		if err != nil {
+			return nil, errBase
+		}
+		port, err := strconv.Atoi(base.Port())
+		if err != nil {
+			return nil, errBase
+		}
+		nodes = append(nodes, endpoint{base.Hostname(), port})
 	}
 	var out []Result
 	for i := range talks {
-		t := &talker{player: p, host: base.Hostname(), port: port, callers: map[string]*caller{}}
+		t := &talker{player: p, nodes: nodes, callers: map[string]*caller{}}
 		p.saved = map[string]string{}
 		for j := range talks[i].Turns {
 			turn := &talks[i].Turns[j]
@@ -61,11 +65,17 @@ func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error)
 // compared reports whether anything must come of the turn.
 func (t *Turn) compared() bool { return t.Do.Answer != nil || len(t.Heard) > 0 || t.Waits > 0 }
 
+// endpoint is the HTTP port of a server.
+type endpoint struct {
+	host string
+	port int
+}
+
 // talker plays one conversation.
 type talker struct {
 	*player
-	host    string
-	port    int
+	nodes   []endpoint
+	opened  int // connections
 	callers map[string]*caller
 }
 
@@ -124,11 +134,13 @@ func (t *talker) do(ctx context.Context, l *Line) []string {
 	case "http":
 		return t.http(ctx, l)
 	case "open", "cluster":
-		port := t.port + sdkOffset
+		node := t.nodes[t.opened%len(t.nodes)]
+		t.opened++
+		port := node.port + sdkOffset
 		if l.Do == "cluster" {
-			port = t.port + clusterOffset
+			port = node.port + clusterOffset
 		}
-		c, err := dial(ctx, net.JoinHostPort(t.host, strconv.Itoa(port)), l.ClientIP)
+		c, err := dial(ctx, net.JoinHostPort(node.host, strconv.Itoa(port)), l.ClientIP)
 		if err != nil {
 			return []string{err.Error()}
 		}

@@ -1,0 +1,210 @@
+package nodetest_test
+
+import (
+	"encoding/json"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+func carries(t *testing.T, p rpc.Payload, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if all := p.Type + " " + string(p.Body); !strings.Contains(all, text) {
+			t.Errorf("%s lacks %s", all, text)
+		}
+	}
+}
+
+func (s *sdk) lock(operation, owner string) rpc.Payload {
+	s.t.Helper()
+	return s.ask("LockOperationRequest", `{"lockOperationEnum":"`+operation+`","lockInstance":{"key":"job","lockType":"REENTRANT","owner":"`+owner+
+		`","expiredTime":600000,"waitTime":9223372036854775807}}`)
+}
+
+// fence returns the token of an answer, 0 if the lock was refused.
+func fence(t *testing.T, p rpc.Payload) int64 {
+	t.Helper()
+	var a struct {
+		Success    bool
+		LockResult struct{ FencingToken int64 }
+	}
+	if err := json.Unmarshal(p.Body, &a); err != nil || !a.Success {
+		t.Errorf("%s: %v", p.Body, err)
+	}
+	return a.LockResult.FencingToken
+}
+
+func (s *sdk) fuzzy(of, pattern, known string) rpc.Payload {
+	s.t.Helper()
+	return s.ask(of+"FuzzyWatchRequest", `{"watchType":"WATCH","groupKeyPattern":"`+pattern+`","receivedGroupKeys":[`+known+`]}`)
+}
+
+func TestAbilitiesByVersion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 1)
+		for _, c := range []struct{ setup, more, flag string }{
+			{`"clientVersion":"Nacos-Java-Client:v3.0.3","abilityTable":{}`, `,"fuzzyWatch":true,"lock":true`, `"allIps"`},
+			{`"clientVersion":"repackaged","abilityTable":{"lock":true}`, `,"fuzzyWatch":true,"lock":true`, `"allIps"`},
+			{`"clientVersion":"Nacos-Java-Client:v2.5.1","abilityTable":{}`, ``, `"allIPs"`},
+		} {
+			s, ack := dialAs(t, l, l.Nodes[0], "naming", c.setup)
+			carries(t, ack, `{"supportPersistentInstanceByGrpc":true`+c.more+`}`)
+			carries(t, s.ask("SubscribeServiceRequest", inService("s", `"subscribe":true`)), c.flag)
+			carries(t, s.next(), c.flag)
+			carries(t, s.ask("QueryMcpServerRequest", `{}`), `"errorCode":302`, "not supported")
+			s.close()
+		}
+	})
+}
+
+// Three clients on three nodes race for a lock, and the losers hear of its release.
+func TestLockHasOneHolder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		var clients [3]*sdk
+		for i, m := range l.Nodes {
+			clients[i] = dial(t, l, m, "lock")
+			defer clients[i].close()
+		}
+		var last int64
+		for range 5 {
+			var tokens [3]int64
+			var race sync.WaitGroup
+			for i, s := range clients {
+				race.Go(func() { tokens[i] = fence(t, s.lock("ACQUIRE", strconv.Itoa(i))) })
+			}
+			race.Wait()
+			won := max(tokens[0], tokens[1], tokens[2])
+			if won <= last || won != tokens[0]+tokens[1]+tokens[2] {
+				t.Fatalf("tokens %v after %d", tokens, last)
+			}
+			last = won
+			for i, s := range clients {
+				carries(t, s.lock("RELEASE", strconv.Itoa(i)), `"result":`+strconv.FormatBool(tokens[i] == won))
+			}
+			for i, s := range clients {
+				if tokens[i] != won {
+					s.until(`"lockKey":"job","lockType":"REENTRANT","owner":"` + strconv.Itoa(i) + `","notificationType":"AVAILABLE"`)
+				}
+			}
+		}
+	})
+}
+
+func TestLockOutlivesNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.New(t, 3)
+		on := func(m *nodetest.Member, operation, owner string) rpc.Payload {
+			s := dial(t, l, m, "lock")
+			defer s.close()
+			return s.lock(operation, owner)
+		}
+		first := l.Nodes[0]
+		first.Tune(func(s *settings.Settings) { s.Cluster.Standalone = true })
+		first.Start()
+		synctest.Wait()
+		token := fence(t, on(first, "ACQUIRE", "a"))
+		first.Tune(nil)
+		held := func(when string) {
+			for _, m := range l.Nodes {
+				if m.Node != nil && (fence(t, on(m, "ACQUIRE", "b")) != 0 || fence(t, on(m, "RENEW", "a")) != token) {
+					t.Fatalf("%s: the lock is lost on %s", when, m.Addr())
+				}
+			}
+		}
+		// The data of a standalone server reaches the other members as a snapshot.
+		for _, when := range []string{"after a snapshot", "after a restart"} {
+			for _, m := range l.Nodes {
+				m.Stop()
+			}
+			for _, m := range l.Nodes {
+				m.Start()
+			}
+			l.Ready()
+			held(when)
+			l.Nodes[leader(t, l)].Crash()
+			leader(t, l)
+			faketime.Pass(time.Second)
+			held(when + " and a change of leader")
+		}
+		m := l.Nodes[leader(t, l)]
+		on(m, "RELEASE", "a")
+		if next := fence(t, on(m, "ACQUIRE", "b")); next <= token {
+			t.Errorf("token %d after %d", next, token)
+		}
+		for _, other := range l.Nodes {
+			if other != m && other.Node != nil {
+				other.Crash()
+			}
+		}
+		faketime.Pass(10 * time.Second)
+		carries(t, on(m, "RENEW", "b"), "ErrorResponse", "no leader")
+	})
+}
+
+func TestFuzzyWatchResumesOnAnotherNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		old, next, w := dial(t, l, l.Nodes[0], "naming"), dial(t, l, l.Nodes[0], "naming"), dial(t, l, l.Nodes[1], "naming")
+		defer next.close()
+		w.fuzzy("Naming", "public>>*>>*", "")
+		old.register("old", "10.2.0.1")
+		carries(t, w.next(), `"ADD_SERVICE"`, `"public@@DEFAULT_GROUP@@old"`)
+		w.close()
+		old.close()
+		next.register("next", "10.2.0.2")
+		l.Eventually(time.Minute, func() bool { return hosts(t, l.Nodes[2], "old") == 0 && hosts(t, l.Nodes[2], "next") == 1 })
+
+		w = dial(t, l, l.Nodes[2], "naming")
+		defer w.close()
+		w.fuzzy("Naming", "public>>*>>*", `"public@@DEFAULT_GROUP@@old"`)
+		carries(t, w.next(), "DIFF_SYNC", `"ADD_SERVICE","serviceKey":"public@@DEFAULT_GROUP@@next"`, `"DELETE_SERVICE","serviceKey":"public@@DEFAULT_GROUP@@old"`)
+		carries(t, w.next(), "NamingFuzzyWatchChangeNotifyRequest", "DELETE_SERVICE", "@@old")
+	})
+}
+
+func TestPermissionsAndLimitsOfWatchesAndLocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.New(t, 1)
+		m := l.Nodes[0]
+		m.Tune(func(s *settings.Settings) {
+			s.Auth.Enabled, s.Auth.AdminPassword, s.Config.FuzzyPatterns, s.Config.FuzzyMatches = settings.Yes, "the-first-one", 1, 1
+		})
+		m.Start()
+		l.Ready()
+		token := login(t, m, "nacos", "the-first-one")
+		post(t, m, "/v1/auth/users", token, url.Values{"username": {"ann"}, "password": {"password-ann"}})
+		post(t, m, "/v1/auth/roles", token, url.Values{"username": {"ann"}, "role": {"R"}})
+		post(t, m, "/v1/auth/permissions", token, url.Values{"role": {"R"}, "resource": {":g:config/mine"}, "action": {"r"}})
+		ann, admin := dial(t, l, m, "config"), dial(t, l, m, "config")
+		defer admin.close()
+		ann.header, admin.header = map[string]string{"accessToken": login(t, m, "ann", "password-ann")}, map[string]string{"accessToken": token}
+
+		carries(t, ann.fuzzy("Config", "dev>>*>>*", ""), `"errorCode":403`)
+		carries(t, ann.fuzzy("Config", "public>>*>>*", ""), `"errorCode":0`)
+		for _, id := range []string{"hidden", "mine"} {
+			admin.ok("ConfigPublishRequest", `{"dataId":"`+id+`","group":"g","content":"x"}`)
+		}
+		carries(t, ann.next(), `"mine+g+public"`)
+
+		carries(t, ann.lock("ACQUIRE", "a"), "LockOperationResponse", `"errorCode":403`)
+		post(t, m, "/v1/auth/permissions", token, url.Values{"role": {"R"}, "resource": {"public:*:lock/job*"}, "action": {"w"}})
+		carries(t, ann.lock("ACQUIRE", "a"), `"result":true`)
+		carries(t, admin.lock("RELEASE", "a"), `"result":false`)
+
+		carries(t, admin.fuzzy("Config", "public>>g>>*", ""), "ConfigFuzzyWatchResponse", `"errorCode":50310`)
+		ann.close()
+		faketime.Pass(time.Second)
+		carries(t, admin.fuzzy("Config", "public>>g>>*", ""), "ConfigFuzzyWatchResponse", `"errorCode":50311`)
+	})
+}

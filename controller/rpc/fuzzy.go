@@ -1,0 +1,189 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/fuzzy"
+)
+
+const (
+	typeFuzzyConfigs  = "ConfigFuzzyWatchRequest"
+	typeFuzzyServices = "NamingFuzzyWatchRequest"
+
+	watchBegin  = "WATCH"
+	watchCancel = "CANCEL_WATCH"
+
+	codePatterns = 50310
+	codeMatches  = 50311
+)
+
+// Fuzzy serves fuzzy watches. Its Types go to New, and its Closed to OnClosed.
+type Fuzzy struct {
+	Configs, Services *fuzzy.Hub
+	Guard             *middleware.Guard
+}
+
+// Types returns the rows of the table of requests.
+func (s Fuzzy) Types() []Type {
+	reads := func(kind string) middleware.Access {
+		return middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: kind, Each: true}
+	}
+	return []Type{
+		Handle(Type{Name: typeFuzzyConfigs, Answer: "ConfigFuzzyWatchResponse", Module: middleware.Config, Access: reads(auth.Config)},
+			watcher{s.Configs, s.Guard, parseConfigName, sendConfigs}.watch),
+		Handle(Type{Name: typeFuzzyServices, Answer: "NamingFuzzyWatchResponse", Module: middleware.Naming, Access: reads(auth.Naming)},
+			watcher{s.Services, s.Guard, parseServiceName, sendServices}.watch),
+	}
+}
+
+// Closed ends the watches of a connection that is closed.
+func (s Fuzzy) Closed(c *Conn) {
+	s.Configs.Disconnect(c.ID)
+	s.Services.Disconnect(c.ID)
+}
+
+type fuzzyRequest struct {
+	Head
+
+	Pattern *Text  `json:"groupKeyPattern"`
+	Known   []Text `json:"receivedGroupKeys"`
+	Type    Text   `json:"watchType"`
+	Initial Bool   `json:"initializing"`
+}
+
+// resource leaves the kind to the row.
+func (r *fuzzyRequest) resource() auth.Resource {
+	return fuzzy.Parse(textOf(r.Pattern)).Parts.Resource("")
+}
+
+// watcher has what differs between configs and services.
+type watcher struct {
+	hub   *fuzzy.Hub
+	guard *middleware.Guard
+	parse func(key string) (fuzzy.Name, bool)
+	send  func(*Conn, fuzzy.Message) error
+}
+
+func (w watcher) watch(ctx context.Context, c *Call, r *fuzzyRequest) (_ any, err error) {
+	call := c.about(r.resource())
+	call.Resource.Kind, call.Filtered = c.Type.Access.Resource, true
+	if c.User, err = w.guard.Admit(ctx, call); err != nil {
+		return nil, forbidden(c.Type, err)
+	}
+	switch {
+	case r.Pattern == nil:
+		err = fault(codeInternal, "")
+	case r.Type == watchBegin:
+		err = w.begin(c.Conn, r, w.guard.Viewer(call.Access, c.User))
+	case r.Type == watchCancel:
+		w.hub.Cancel(c.Conn.ID, string(*r.Pattern))
+	case c.Type.Module == middleware.Naming: // for configs Nacos ignores other types
+		err = unsupported(r.Type)
+	}
+	return nil, err
+}
+
+func (w watcher) begin(c *Conn, r *fuzzyRequest, v auth.Viewer) error {
+	q := fuzzy.Request{
+		Client: c.ID, Pattern: string(*r.Pattern), Viewer: v, Initial: bool(r.Initial),
+		Send: func(m fuzzy.Message) error { return w.send(c, m) },
+	}
+	for _, key := range r.Known {
+		if n, ok := w.parse(string(key)); ok {
+			q.Known = append(q.Known, n)
+		}
+	}
+	switch err := w.hub.Watch(q); {
+	case c.isClosed(): // Closed may have run already
+		w.hub.Disconnect(c.ID)
+		return errUnregistered
+	case errors.Is(err, fuzzy.ErrPatterns):
+		return &RefusalError{Code: codePatterns, Msg: err.Error()}
+	case errors.Is(err, fuzzy.ErrMatches):
+		return &RefusalError{Code: codeMatches, Msg: err.Error()}
+	default:
+		return refused(err, nil)
+	}
+}
+
+func parseConfigName(key string) (fuzzy.Name, bool) {
+	k, ok := config.ParseGroupKey(key)
+	return fuzzy.OfConfig(k), ok
+}
+
+func parseServiceName(key string) (fuzzy.Name, bool) {
+	namespace, rest, _ := strings.Cut(key, "@@")
+	group, service, ok := strings.Cut(rest, "@@")
+	return fuzzy.Name{Namespace: namespace, Group: group, Name: service}, ok
+}
+
+// object is a push, or a part of one.
+type object map[string]any
+
+// batchOf returns a message that is not of the kind Changed, without its names.
+func batchOf(m fuzzy.Message, module string) object {
+	kind := [...]string{
+		fuzzy.Initial: "FUZZY_WATCH_INIT_NOTIFY", fuzzy.Finished: "FINISH_FUZZY_WATCH_INIT_NOTIFY", fuzzy.Difference: "FUZZY_WATCH_DIFF_SYNC_NOTIFY",
+	}[m.Kind]
+	return object{"syncType": kind, "groupKeyPattern": m.Pattern, "currentBatch": m.Batch, "totalBatch": m.Batches, "module": module}
+}
+
+func sendConfigs(c *Conn, m fuzzy.Message) error {
+	var contexts []object
+	for _, x := range m.Changes {
+		key := config.GroupKey(config.Key{Tenant: x.Name.Namespace, Group: x.Name.Group, DataID: x.Name.Name})
+		alone, batched := "CONFIG_CHANGED", "ADD_CONFIG"
+		if x.Gone {
+			alone, batched = "DELETE_CONFIG", "DELETE_CONFIG"
+		}
+		if m.Kind == fuzzy.Changed {
+			return c.deliver("ConfigFuzzyWatchChangeNotifyRequest", object{"groupKey": key, "changeType": alone, "module": moduleConfig})
+		}
+		contexts = append(contexts, object{"groupKey": key, "changedType": batched})
+	}
+	batch := batchOf(m, moduleConfig)
+	if contexts != nil {
+		batch["contexts"] = contexts
+	}
+	return c.deliver("ConfigFuzzyWatchSyncRequest", batch)
+}
+
+func sendServices(c *Conn, m fuzzy.Message) (err error) {
+	contexts := make([]object, len(m.Changes))
+	for i, x := range m.Changes {
+		contexts[i] = object{"serviceKey": x.Name.Namespace + "@@" + x.Name.Group + "@@" + x.Name.Name, "changedType": "ADD_SERVICE"}
+		if x.Gone {
+			contexts[i]["changedType"] = "DELETE_SERVICE"
+		}
+	}
+	if m.Kind != fuzzy.Changed {
+		m.Batch, m.Batches = max(m.Batch, 1), max(m.Batches, 1)
+		batch := batchOf(m, moduleNaming)
+		batch["contexts"] = contexts
+		err = c.deliver("NamingFuzzyWatchSyncRequest", batch)
+	}
+	for i, x := range contexts {
+		// The Java SDK ignores the removals in a batch, so they follow one by one.
+		if err == nil && (m.Kind == fuzzy.Changed || m.Changes[i].Gone) {
+			x["syncType"], x["module"] = "FUZZY_WATCH_RESOURCE_CHANGED", moduleNaming
+			err = c.deliver("NamingFuzzyWatchChangeNotifyRequest", x)
+		}
+	}
+	return err
+}
+
+// deliver is Push that waits for the acknowledgement.
+func (c *Conn) deliver(kind string, o object) error {
+	fields, err := members(o)
+	if err != nil {
+		return err
+	}
+	done := make(chan error, 1)
+	c.Push(kind, fields, c.server.o.AckTimeout, func(err error) { done <- err })
+	return <-done
+}

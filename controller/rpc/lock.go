@@ -1,0 +1,131 @@
+package rpc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/lock"
+	"github.com/pharos-registry/pharos/service/push"
+)
+
+const (
+	typeLock = "LockOperationRequest"
+
+	lockAcquire = "ACQUIRE"
+	lockRenew   = "RENEW"
+)
+
+// Locks serves distributed locks. Its Types go to New, and its Closed to OnClosed.
+type Locks struct{ Service *lock.Service }
+
+// Types returns the rows of the table of requests.
+func (s Locks) Types() []Type {
+	writes := middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: auth.Lock}
+	return []Type{Handle(Type{Name: typeLock, Answer: "LockOperationResponse", Access: writes, Failed: lockAnswer{}}, s.operate)}
+}
+
+// Closed ends the waits of a connection that is closed.
+func (s Locks) Closed(c *Conn) { s.Service.Disconnect(c.ID) }
+
+type lockRequest struct {
+	Head
+
+	Operation Text `json:"lockOperationEnum"`
+	Lock      struct {
+		Key   Text `json:"key"`
+		Kind  Text `json:"lockType"`
+		Lease *Int `json:"expiredTime"`
+		Owner Text `json:"owner"`    // of the 3.3 SDK
+		Wait  *Int `json:"waitTime"` // which that always sends
+	} `json:"lockInstance"`
+}
+
+func (r *lockRequest) resource() auth.Resource { return lock.Resource(string(r.Lock.Key)) }
+
+type lockAnswer struct {
+	Result bool        `json:"result"`
+	Detail *lockDetail `json:"lockResult,omitempty"`
+}
+
+type lockDetail struct {
+	Success  bool   `json:"success"`
+	Holds    int64  `json:"reentrantCount"`
+	Position int    `json:"waitPosition"` // from 0; -1: the caller does not wait
+	Error    string `json:"errorMessage,omitempty"`
+	Token    int64  `json:"fencingToken,omitempty"` // Nacos has none
+}
+
+func (s Locks) operate(ctx context.Context, c *Call, r *lockRequest) (_ any, err error) {
+	if r.Lock.Lease == nil && (r.Operation == lockAcquire || r.Operation == lockRenew) {
+		return nil, fault(codeInternal, "Param 'lockInstance.expiredTime' is missing")
+	}
+	q, out := r.request(c.Conn, c.User), lock.Outcome{Done: true}
+	switch r.Operation {
+	case lockAcquire:
+		if out, err = s.Service.Acquire(ctx, q); c.Conn.isClosed() { // Closed may have run already
+			s.Service.CancelWait(q)
+		}
+	case lockRenew:
+		out, err = s.Service.Renew(ctx, q)
+	case "RELEASE":
+		out, err = s.Service.Release(ctx, q)
+	case "CANCEL_WAIT":
+		s.Service.CancelWait(q)
+	case "", "EXPIRE", "CLEANUP_CONNECTION":
+		err = &RefusalError{Msg: "There is no Handler of such operations!", Fields: lockAnswer{}}
+	default:
+		err = errBody
+	}
+	if service.Is(err, service.Unavailable) && (r.Operation == lockRenew || !errors.Is(err, lock.ErrUnknown)) {
+		return nil, err // SDKs retry it, which is safe
+	}
+	return r.answer(out), refused(err, lockAnswer{})
+}
+
+func (r *lockRequest) answer(out lock.Outcome) lockAnswer {
+	a := lockAnswer{Result: out.Done}
+	if r.Lock.Owner != "" || r.Lock.Wait != nil {
+		a.Detail = &lockDetail{Success: out.Done, Holds: out.Holds, Position: out.Place - 1, Token: out.Token}
+		if !out.Done && r.Operation != lockAcquire {
+			a.Detail.Error = "the lock has expired, or has another owner"
+		}
+	}
+	return a
+}
+
+func (r *lockRequest) request(c *Conn, user string) lock.Request {
+	k, owner := lock.Key{Kind: string(r.Lock.Kind), Name: string(r.Lock.Key)}, string(r.Lock.Owner)
+	unnamed := c.ID
+	if k.Kind == lock.Simple { // its holder has to be able to release it over a later connection
+		unnamed = cmp.Or(c.ClientIP, hostOf(c.Remote))
+	}
+	return lock.Request{
+		Key: k, User: user, Owner: cmp.Or(owner, unnamed), Lease: millis(r.Lock.Lease),
+		Client: c.ID, Wait: millis(r.Lock.Wait), Notify: func() { c.lockIsFree(k, owner) },
+	}
+}
+
+// millis converts without overflow: Java says "for ever" with Long.MAX_VALUE.
+func millis(n *Int) time.Duration {
+	if n == nil {
+		return 0
+	}
+	return time.Duration(min(max(*n, -1), 1<<40)) * time.Millisecond
+}
+
+// lockIsFree queues the notification of a waiter.
+func (c *Conn) lockIsFree(k lock.Key, owner string) {
+	b := appendString(Raw(`,"lockKey":`), k.Name)
+	b = appendString(append(b, `,"lockType":`...), k.Kind)
+	if owner != "" {
+		b = appendString(append(b, `,"owner":`...), owner)
+	}
+	b = append(b, `,"notificationType":"AVAILABLE","module":"lock"`...)
+	hub := c.server.o.Hub
+	hub.Tell(c.ID, push.Message{Key: string(b), Content: hub.Content("LockNotificationRequest", b)})
+}
