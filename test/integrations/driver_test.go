@@ -1,0 +1,255 @@
+package integrations
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Upper limits, generous for busy machines and for products that poll.
+const (
+	startLimit = 4 * time.Minute
+	stepLimit  = 90 * time.Second
+	stopLimit  = 3 * time.Second
+)
+
+// report is what a driver has printed: the rest of its lines, by their first word.
+type report map[string][]string
+
+// driver is the running program of one product.
+type driver struct {
+	*product
+
+	site    *site
+	work    string // its home directory
+	env     []string
+	stdin   io.WriteCloser
+	kill    context.CancelFunc
+	ended   chan struct{}
+	changed int   // how often its peers and configs were changed
+	err     error // the first failure, after which it takes no further part
+
+	mu   sync.Mutex // guards the following field
+	said report
+}
+
+func (d *driver) log() string { return d.work + ".log" }
+
+// lines returns the rest of all lines that began with a word.
+func (d *driver) lines(word string) []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.said[word])
+}
+
+// last returns the newest of lines, or "".
+func (d *driver) last(word string) string {
+	if all := d.lines(word); len(all) > 0 {
+		return all[len(all)-1]
+	}
+	return ""
+}
+
+// launch starts the process. Its output goes to the log, and its lines with "@ " also to said.
+func (d *driver) launch(ctx context.Context) error {
+	if err := errors.Join(os.RemoveAll(d.work), os.MkdirAll(d.work, 0o755)); err != nil {
+		return err
+	}
+	log, err := os.Create(d.log())
+	if err != nil {
+		return err
+	}
+	ctx, d.kill = context.WithCancel(ctx)
+	cmd := d.command(ctx, d.Run, d.env...)
+	r, w := io.Pipe()
+	cmd.Stdout, cmd.Stderr = io.MultiWriter(log, w), log
+	if d.stdin, err = cmd.StdinPipe(); err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		return errors.Join(err, log.Close())
+	}
+	d.ended = make(chan struct{})
+	go func() {
+		_ = cmd.Wait()
+		_ = cmd.Cancel() // the children that it left
+		_, _ = fmt.Fprintf(log, "[%v]\n", cmd.ProcessState)
+		_, _ = log.Close(), w.Close()
+	}()
+	go d.read(bufio.NewReader(r))
+	return nil
+}
+
+func (d *driver) read(r *bufio.Reader) {
+	defer close(d.ended)
+	for {
+		line, err := r.ReadString('\n')
+		if err != nil {
+			return
+		}
+		if line, ok := strings.CutPrefix(strings.TrimSpace(line), "@ "); ok {
+			word, rest, _ := strings.Cut(line, " ")
+			d.mu.Lock()
+			d.said[word] = append(d.said[word], rest)
+			d.mu.Unlock()
+		}
+	}
+}
+
+func (d *driver) stop() {
+	if d.ended == nil {
+		return
+	}
+	_ = d.stdin.Close()
+	select {
+	case <-d.ended:
+	case <-time.After(stopLimit):
+	}
+	d.kill()
+	<-d.ended
+}
+
+// within runs a step with a context that ends after limit, or when the process does.
+func (d *driver) within(ctx context.Context, limit time.Duration, step func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() {
+		select {
+		case <-ctx.Done():
+		case <-d.ended:
+			cancel(errors.New("the driver has exited"))
+		case <-time.After(limit):
+			cancel(fmt.Errorf("after %v", limit))
+		}
+	}()
+	return step(ctx)
+}
+
+// awaitReady provides the peers and configs that the driver asks for until it is ready.
+func (d *driver) awaitReady(ctx context.Context) error {
+	provided := 0
+	err := eventually(ctx, func() error {
+		ready := len(d.lines("ready")) > 0
+		if asked := len(d.lines("watching")) + len(d.lines("listening")); asked > provided {
+			if err := d.provide(ctx); err != nil {
+				return err
+			}
+			provided = asked
+		}
+		if !ready {
+			return errors.New(`no line "@ ready"`)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for word, needed := range map[string]bool{
+		"version": true, "registered": d.does("register"), "watching": d.does("discover"), "listening": d.does("config"),
+	} {
+		if needed && d.last(word) == "" {
+			return fmt.Errorf(`no line "@ %s" before "@ ready"`, word)
+		}
+	}
+	return nil
+}
+
+// fields splits a line into a group, a name and the rest.
+func fields(line string) (group, name, rest string) {
+	group, rest, _ = strings.Cut(line, " ")
+	name, rest, _ = strings.Cut(rest, " ")
+	return group, name, rest
+}
+
+// wanted returns what the product has to see now. Each change adds a peer and removes one.
+func (d *driver) wanted() (ports []int, config string) {
+	return d.site.ports[d.changed : d.changed+2], strconv.Itoa(d.changed + 1)
+}
+
+// provide writes what is wanted to the server.
+func (d *driver) provide(ctx context.Context) error {
+	var errs []error
+	ports, config := d.wanted()
+	for _, line := range d.lines("watching") {
+		group, name, metadata := fields(line)
+		for _, port := range ports {
+			errs = append(errs, d.site.register(ctx, peer{service{group, name}, port}, cmp.Or(metadata, "{}")))
+		}
+		for _, port := range d.site.ports[:d.changed] {
+			errs = append(errs, d.site.deregister(ctx, peer{service{group, name}, port}))
+		}
+	}
+	for _, line := range d.lines("listening") {
+		group, id, template := fields(line)
+		content := strings.NewReplacer(`\n`, "\n", "%d", config).Replace(cmp.Or(template, "%d"))
+		errs = append(errs, d.site.write(ctx, http.MethodPost, "/v1/cs/configs", "group", group, "dataId", id, "content", content))
+	}
+	return errors.Join(errs...)
+}
+
+// follows changes the peers and the configs, and waits until the product has seen that.
+func (d *driver) follows(ctx context.Context) error {
+	d.changed++
+	if err := d.provide(ctx); err != nil {
+		return err
+	}
+	ports, config := d.wanted()
+	instances := fmt.Sprintf("%d,%d", ports[0], ports[1])
+	return eventually(ctx, func() error {
+		if got := d.last("instances"); d.does("discover") && got != instances {
+			return fmt.Errorf("it sees the instances %q, want %q", got, instances)
+		}
+		if got := d.last("config"); d.does("config") && got != config {
+			return fmt.Errorf("it has the config %q, want %q", got, config)
+		}
+		return nil
+	})
+}
+
+// registered waits until every living node has a healthy instance of the product's services.
+func (d *driver) registered(ctx context.Context) error {
+	return eventually(ctx, func() error {
+		for _, line := range d.lines("registered") {
+			group, name, _ := fields(line)
+			for _, node := range d.site.alive() {
+				if _, healthy, err := d.site.count(ctx, node, service{group, name}); err != nil {
+					return err
+				} else if healthy == 0 {
+					return fmt.Errorf("%s has no healthy instance of %s", node.Addr(), line)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// passes has the driver run its own checks.
+func (d *driver) passes(ctx context.Context) error {
+	earlier := len(d.lines("ok"))
+	if _, err := io.WriteString(d.stdin, "check\n"); err != nil {
+		return fmt.Errorf("the driver has exited: %w", err)
+	}
+	err := eventually(ctx, func() error {
+		results := append(d.lines("ok")[earlier:], d.lines("failed")...)
+		for _, name := range d.Checks {
+			if !slices.ContainsFunc(results, func(r string) bool { return r == name || strings.HasPrefix(r, name+":") }) {
+				return fmt.Errorf("no result of the check %q", name)
+			}
+		}
+		return nil
+	})
+	for _, line := range d.lines("failed") {
+		err = errors.Join(err, errors.New(line))
+	}
+	return err
+}

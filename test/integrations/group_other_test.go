@@ -1,0 +1,7 @@
+//go:build !unix
+
+package integrations
+
+import "os/exec"
+
+func inGroup(*exec.Cmd) {}

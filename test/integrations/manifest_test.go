@@ -1,0 +1,136 @@
+package integrations
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// product is an entry of a products.json. README.md describes the fields.
+type product struct {
+	ID, Product, Kind, Speaks, Note string
+	Prepare, Run                    string
+	Does, Checks                    []string
+	CI, Admin, Single, Replay       bool
+
+	dir string // of the manifest, relative to this package
+}
+
+func (p *product) does(ability string) bool { return slices.Contains(p.Does, ability) }
+
+// out is the directory for what the product's preparation builds.
+func (p *product) out() string { return filepath.Join(server.Root(), ".bin", "integrations", p.dir) }
+
+// command returns a script of the manifest, ready to run.
+func (p *product) command(ctx context.Context, script string, env ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "bash", "-eo", "pipefail", "-c", script)
+	cmd.Dir = p.dir
+	cmd.Env = append(append(cmd.Environ(), "OUT="+p.out()), env...)
+	cmd.WaitDelay = time.Second
+	inGroup(cmd)
+	return cmd
+}
+
+// products reads all manifests.
+func products(t *testing.T) []*product {
+	t.Helper()
+	var all []*product
+	for _, pattern := range []string{"*/products.json", "*/*/products.json"} {
+		files, _ := filepath.Glob(pattern) // the patterns are valid
+		for _, file := range files {
+			text, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			var list []*product
+			dec := json.NewDecoder(bytes.NewReader(text))
+			dec.DisallowUnknownFields()
+			if err := dec.Decode(&list); err != nil {
+				t.Errorf("%s: %v", file, err)
+				continue
+			}
+			for _, p := range list {
+				p.dir = filepath.Dir(file)
+			}
+			all = append(all, list...)
+		}
+	}
+	return all
+}
+
+// selected returns the products that PHAROS_PRODUCTS names, and skips the test if it is unset.
+func selected(t *testing.T) []*product {
+	t.Helper()
+	which := os.Getenv("PHAROS_PRODUCTS")
+	if which == "" {
+		t.Skip("make integrations runs it")
+	}
+	all := products(t)
+	switch which {
+	case "all":
+		return all
+	case "ci":
+		return slices.DeleteFunc(all, func(p *product) bool { return !p.CI })
+	}
+	ids := strings.Split(which, ",")
+	for _, id := range ids {
+		if !slices.ContainsFunc(all, func(p *product) bool { return p.ID == id }) {
+			t.Fatalf("no products.json has the id %q", id)
+		}
+	}
+	return slices.DeleteFunc(all, func(p *product) bool { return !slices.Contains(ids, p.ID) })
+}
+
+func kinds() []string { return []string{"SDK", "Framework", "Gateway", "Tool"} }
+
+func TestManifests(t *testing.T) {
+	validID, seen := regexp.MustCompile(`^[a-z0-9-]+$`), map[string]bool{"all": true, "ci": true}
+	unknown := func(a string) bool { return a != "register" && a != "discover" && a != "config" }
+	for _, p := range products(t) {
+		for problem, found := range map[string]bool{
+			"the id is not of a-z, 0-9 and -":   !validID.MatchString(p.ID),
+			"the id is taken":                   seen[p.ID],
+			"product, speaks or run is missing": p.Product == "" || p.Speaks == "" || p.Run == "",
+			"unknown kind":                      !slices.Contains(kinds(), p.Kind),
+			"unknown ability":                   slices.ContainsFunc(p.Does, unknown),
+			"nothing is checked":                len(p.Does)+len(p.Checks) == 0,
+		} {
+			if found {
+				t.Errorf("%s/products.json, %q: %s", p.dir, p.ID, problem)
+			}
+		}
+		seen[p.ID] = true
+	}
+}
+
+// TestPrepare downloads and builds, so that TestProducts needs no network.
+func TestPrepare(t *testing.T) {
+	done := map[[2]string]bool{}
+	for _, p := range selected(t) {
+		key := [2]string{p.dir, p.Prepare}
+		if done[key] {
+			continue
+		}
+		done[key] = true
+		t.Run(p.ID, func(t *testing.T) {
+			if err := os.MkdirAll(p.out(), 0o755); err != nil {
+				t.Fatal(err)
+			}
+			if out, err := p.command(t.Context(), p.Prepare).CombinedOutput(); err != nil {
+				t.Errorf("%s: %v\n%s", p.Prepare, err, tail(out))
+			}
+		})
+	}
+}
+
+func tail(output []byte) []byte { return output[max(0, len(output)-6000):] }

@@ -1,0 +1,170 @@
+package integrations
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// changes is how often the scenario changes what a product follows.
+const changes = 4
+
+// result is how a product did on one topology.
+type result struct {
+	version string
+	passed  bool
+}
+
+// TestProducts runs the scenario for the selected products on one node and on three.
+func TestProducts(t *testing.T) {
+	all, seed := selected(t), rand.Uint64()
+	if given := os.Getenv("PHAROS_SEED"); given != "" {
+		var err error
+		if seed, err = strconv.ParseUint(given, 10, 64); err != nil {
+			t.Fatalf("PHAROS_SEED: %v", err)
+		}
+	}
+	t.Logf("PHAROS_SEED=%d", seed)
+	topologies, ok := map[string][]int{"": {1, 3}, "1": {1}, "3": {3}}[os.Getenv("PHAROS_NODES")]
+	if !ok {
+		t.Fatal("PHAROS_NODES is neither 1 nor 3")
+	}
+	var results []map[string]result
+	for _, nodes := range topologies {
+		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
+			results = append(results, judge(t, scenario(t, all, nodes, rand.New(rand.NewPCG(seed, 0)))))
+		})
+	}
+	if os.Getenv("PHAROS_PRODUCTS") == "all" && len(results) == 2 {
+		if err := os.WriteFile(pagePath, []byte(page(all, results[0], results[1])), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// judge reports each product as a subtest.
+func judge(t *testing.T, drivers []*driver) map[string]result {
+	t.Helper()
+	results := map[string]result{}
+	for _, d := range drivers {
+		results[d.ID] = result{d.last("version"), d.err == nil}
+		t.Run(d.ID, func(t *testing.T) {
+			t.Log(d.last("version"))
+			if d.err != nil {
+				out, _ := os.ReadFile(d.log()) // none if it did not start
+				t.Errorf("%v\nthe end of %s:\n%s", d.err, d.log(), tail(out))
+			}
+		})
+	}
+	return results
+}
+
+// scenario takes all products through a fault of the same servers, and returns their ended drivers.
+func scenario(t *testing.T, all []*product, nodes int, random *rand.Rand) []*driver {
+	t.Helper()
+	s := startSite(t, nodes)
+	drivers := newDrivers(t, s, all, random)
+	defer each(drivers, (*driver).stop)
+	starting := make(chan struct{}, runtime.GOMAXPROCS(0)+1)
+	each(drivers, func(d *driver) {
+		starting <- struct{}{}
+		d.err = d.launch(t.Context())
+		d.take(t, "at the start", startLimit, d.awaitReady)
+		<-starting
+		// A product may see the first change by its first read. The second it has to follow.
+		d.take(t, "before the fault", stepLimit, d.registered, d.follows, d.follows, d.passes)
+	})
+	if !slices.ContainsFunc(drivers, func(d *driver) bool { return d.err == nil }) {
+		return drivers
+	}
+
+	s.fault(t, random)
+	witness := peer{service{"DEFAULT_GROUP", "witness"}, s.ports[0]}
+	ctx, cancel := context.WithTimeout(t.Context(), stepLimit)
+	defer cancel()
+	if err := s.register(ctx, witness, "{}"); err != nil {
+		t.Fatal(err)
+	}
+	s.keepAlive(witness, false)
+	awaitCount(t, s, witness.service, 1)
+	each(drivers, func(d *driver) { d.take(t, "right after the fault", stepLimit, d.follows) })
+
+	// A restarted server recalls its instances, and replicas outlive their node. Without their client
+	// both stay healthy for about 15 s. The witness, silent since the fault, is removed after 30 s:
+	// what is healthy then, the product itself has confirmed.
+	awaitCount(t, s, witness.service, 0)
+	each(drivers, func(d *driver) { d.take(t, "after the fault", stepLimit, d.follows, d.passes, d.registered) })
+	return drivers
+}
+
+func newDrivers(t *testing.T, s *site, all []*product, random *rand.Rand) []*driver {
+	t.Helper()
+	var drivers []*driver
+	port := 12000
+	for _, p := range all {
+		port = freeBlock(t, port+portBlock)
+		work := filepath.Join(server.Root(), ".bin", "integrations", "run", fmt.Sprintf("%s.%d", p.ID, len(s.nodes)))
+		user := application
+		if p.Admin {
+			user = administrator
+		}
+		drivers = append(drivers, &driver{product: p, site: s, work: work, said: report{}, env: []string{
+			"NACOS_ADDR=" + s.addresses(p, random), "NACOS_USERNAME=" + user, "NACOS_PASSWORD=" + password,
+			"NAME=" + p.ID, "PORT=" + strconv.Itoa(port), "WORK=" + work, "HOME=" + work,
+		}})
+	}
+	return drivers
+}
+
+// take runs steps, each within limit, until one fails.
+func (d *driver) take(t *testing.T, when string, limit time.Duration, steps ...func(context.Context) error) {
+	t.Helper()
+	for _, step := range steps {
+		if d.err != nil {
+			return
+		}
+		if err := d.within(t.Context(), limit, step); err != nil {
+			d.err = fmt.Errorf("%s: %w", when, err)
+			t.Logf("%s: %v", d.ID, d.err)
+			d.kill() // so that its log ends with the failure
+		}
+	}
+}
+
+// each runs fn for all drivers at once.
+func each(drivers []*driver, fn func(*driver)) {
+	var wg sync.WaitGroup
+	for _, d := range drivers {
+		wg.Go(func() { fn(d) })
+	}
+	wg.Wait()
+}
+
+// awaitCount waits until a service has that many instances on every living node.
+func awaitCount(t *testing.T, s *site, of service, want int) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), stepLimit)
+	defer cancel()
+	for _, node := range s.alive() {
+		err := eventually(ctx, func() error {
+			got, _, err := s.count(ctx, node, of)
+			if err == nil && got != want {
+				err = fmt.Errorf("%s has %d instances of %s, want %d", node.Addr(), got, of.name, want)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
