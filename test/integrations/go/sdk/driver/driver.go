@@ -1,0 +1,91 @@
+// Package driver reads the harness's environment and speaks its line protocol.
+package driver
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"log"
+	"net/netip"
+	"os"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Env is what the harness tells a driver.
+type Env struct {
+	Name, Username, Password, Work string
+	Port                           uint64
+	Servers                        []netip.AddrPort
+}
+
+// Checks are a product's own checks by name. Each must be repeatable.
+type Checks map[string]func() error
+
+// Run reports the linked version of the SDK's module, calls start and serves its checks until stdin ends.
+func Run(sdk string, start func(Env) Checks) {
+	env := Env{
+		Name: os.Getenv("NAME"), Work: os.Getenv("WORK"),
+		Username: os.Getenv("NACOS_USERNAME"), Password: os.Getenv("NACOS_PASSWORD"),
+		Port: Must(strconv.ParseUint(os.Getenv("PORT"), 10, 16)),
+	}
+	for addr := range strings.SplitSeq(os.Getenv("NACOS_ADDR"), ",") {
+		env.Servers = append(env.Servers, Must(netip.ParseAddrPort(addr)))
+	}
+	if build, ok := debug.ReadBuildInfo(); ok {
+		for _, module := range build.Deps {
+			if module.Path == sdk {
+				Say("version", "nacos-sdk-go", strings.TrimPrefix(module.Version, "v"))
+			}
+		}
+	}
+	checks := start(env)
+	Say("ready")
+	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
+		if in.Text() == "check" {
+			checks.run()
+		}
+	}
+}
+
+func (c Checks) run() {
+	for name, check := range c {
+		if err := check(); err != nil {
+			Say("failed", name+":", strings.ReplaceAll(err.Error(), "\n", " "))
+		} else {
+			Say("ok", name)
+		}
+	}
+}
+
+// Say prints one line for the harness.
+func Say(words ...string) {
+	Must(fmt.Fprintln(os.Stdout, "@", strings.Join(words, " ")))
+}
+
+// Eventually repeats a read until it succeeds, and returns its last error after 20 seconds.
+func Eventually(read func() error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	// The SDK allows five reads of a config per second.
+	for tick := time.Tick(250 * time.Millisecond); ; <-tick {
+		if err := read(); err == nil || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// Must returns value, or exits on an error.
+func Must[T any](value T, err error) T {
+	ExitOn(err)
+	return value
+}
+
+// ExitOn exits if there is an error.
+func ExitOn(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
