@@ -11,6 +11,7 @@ SCHEDULES ?= 3000
 FAULTS    ?= 200
 FILES     ?= 1
 BENCH     ?= .
+PRODUCTS  ?= all
 BIN       := $(CURDIR)/.bin
 LINT_AT   := v2.15.0
 LINT      := $(BIN)/golangci-lint-$(LINT_AT)
@@ -27,7 +28,7 @@ LDFLAGS   := -s -w -X main.stamped=$(VERSION)
 export GOFLAGS := $(GOFLAGS) -tags=nomsgpack -trimpath
 export CGO_ENABLED := 0
 
-.PHONY: help modules run build test race lint vuln fix fuzz bench e2e restarts crash schedules faults upgrade ui ui-check ui-lock e2e-ui
+.PHONY: help modules run build test race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults upgrade ui ui-check ui-lock e2e-ui
 
 help: ## list the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## /\1\t/p' $(MAKEFILE_LIST)
@@ -99,6 +100,12 @@ upgrade: modules ## roll a cluster of the earlier build OLD, a commit or tag, to
 e2e: ## real SDKs of Java, Go, Node and Python against the built server
 	PHAROS_SDK=1 go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m
 	PHAROS_SDK=1 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -count=1 -v -timeout 20m
+
+integrations: integrations-prepare ## PRODUCTS (all, ci, or ids) through faults of one node and of three; all writes docs/compatibility.md
+	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^TestProducts$$' -count=1 -v -timeout 40m
+
+integrations-prepare: modules ## only download and build PRODUCTS
+	PHAROS_PRODUCTS=$(PRODUCTS) go test ./test/integrations -run '^TestPrepare$$' -count=1 -v -timeout 60m
 
 restarts: modules ## real SDKs and Dubbo while the server, or three at once, is killed and started ten times
 	PHAROS_SDK=1 go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m

@@ -19,7 +19,7 @@ import (
 // product is an entry of a products.json. README.md describes the fields.
 type product struct {
 	ID, Product, Kind, Speaks, Note string
-	Prepare, Run                    string
+	Prepare, Run, Verdict           string
 	Does, Checks                    []string
 	CI, Admin, Single, Replay       bool
 

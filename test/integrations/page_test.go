@@ -19,7 +19,7 @@ Products that speak to Nacos, and how they do against Pharos. 'make integrations
 [differences.md](differences.md) lists where answers differ from those of Nacos.
 
 Each product is a published release, unmodified, used by a [small program](../test/integrations/README.md). Authorization is on.
-A row marked *replay* is weaker evidence: the product itself did not run. A script sends the requests found in its source and judges the answers by its rules.
+A row marked *replay* is weaker evidence: the product itself did not run. A program makes the calls found in its source and judges the answers by its rules.
 
 | Term | Meaning |
 |---|---|
@@ -52,7 +52,7 @@ func page(all []*product, one, three map[string]result) string {
 }
 
 func row(p *product, one, three result) string {
-	verdict := map[bool]string{true: "works", false: "**fails**"}
+	verdict := map[bool]string{true: cmp.Or(p.Verdict, "works"), false: "**fails**"}
 	name, cluster, note := fmt.Sprintf("[%s](../test/integrations/%s %q)", p.Product, p.dir, p.ID), verdict[three.passed], p.Note
 	if p.Replay {
 		name += " (*replay*)"

@@ -57,6 +57,7 @@ func startSite(t *testing.T, n int) *site {
 	s, settings := &site{beating: map[peer]bool{}}, map[string]string{
 		"nacos.core.auth.enabled":          "true",
 		"nacos.prometheus.metrics.enabled": "true",
+		"nacos.inetutils.ip-address":       "127.0.0.1",
 	}
 	if n == 1 {
 		s.nodes = []*server.Server{server.Start(t, server.Options{Settings: settings})}
