@@ -1,4 +1,4 @@
-module drivers
+module github.com/pharos-registry/pharos/test/integrations/go/sdk
 
 go 1.26
 

@@ -5,7 +5,6 @@ import (
 	"bufio"
 	"context"
 	"fmt"
-	"log"
 	"net/netip"
 	"os"
 	"runtime/debug"
@@ -86,6 +85,12 @@ func Must[T any](value T, err error) T {
 // ExitOn exits if there is an error.
 func ExitOn(err error) {
 	if err != nil {
-		log.Fatal(err)
+		Log(err)
+		os.Exit(1)
 	}
+}
+
+// Log writes an error to the log of the driver.
+func Log(err error) {
+	fmt.Fprintln(os.Stderr, err)
 }

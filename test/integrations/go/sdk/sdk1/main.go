@@ -2,13 +2,11 @@
 package main
 
 import (
-	"log"
-
 	"github.com/nacos-group/nacos-sdk-go/clients"
 	"github.com/nacos-group/nacos-sdk-go/common/constant"
 	"github.com/nacos-group/nacos-sdk-go/vo"
 
-	"drivers/driver"
+	"github.com/pharos-registry/pharos/test/integrations/go/sdk/driver"
 )
 
 func main() {
@@ -27,7 +25,7 @@ func kratosConfig(env driver.Env) driver.Checks {
 	driver.Say("listening", source.Group, source.DataId)
 	// The harness may not have published yet.
 	if content, err := client.GetConfig(source); err != nil {
-		log.Print(err)
+		driver.Log(err)
 	} else if content != "" {
 		driver.Say("config", content)
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/nacos-group/nacos-sdk-go/v2/model"
 	"github.com/nacos-group/nacos-sdk-go/v2/vo"
 
-	"drivers/driver"
+	"github.com/pharos-registry/pharos/test/integrations/go/sdk/driver"
 )
 
 type configs struct{ config_client.IConfigClient }

@@ -8,7 +8,7 @@ import (
 	"github.com/nacos-group/nacos-sdk-go/v2/common/constant"
 	"github.com/nacos-group/nacos-sdk-go/v2/vo"
 
-	"drivers/driver"
+	"github.com/pharos-registry/pharos/test/integrations/go/sdk/driver"
 )
 
 const dubboInterface = "check.GoGreeter"

@@ -3,12 +3,12 @@
 package main
 
 import (
-	"log"
+	"fmt"
 
 	"github.com/nacos-group/nacos-sdk-go/v2/common/constant"
 	"github.com/nacos-group/nacos-sdk-go/v2/vo"
 
-	"drivers/driver"
+	"github.com/pharos-registry/pharos/test/integrations/go/sdk/driver"
 )
 
 const (
@@ -23,7 +23,7 @@ func main() {
 	driver.Run("github.com/nacos-group/nacos-sdk-go/v2", func(env driver.Env) driver.Checks {
 		start, ok := products[env.Name]
 		if !ok {
-			log.Fatalf("unknown product %q", env.Name)
+			driver.ExitOn(fmt.Errorf("unknown product %q", env.Name))
 		}
 		return start(env)
 	})

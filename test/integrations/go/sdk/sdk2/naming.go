@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"log"
 	"maps"
 	"math"
 	"slices"
@@ -17,7 +16,7 @@ import (
 	"github.com/nacos-group/nacos-sdk-go/v2/model"
 	"github.com/nacos-group/nacos-sdk-go/v2/vo"
 
-	"drivers/driver"
+	"github.com/pharos-registry/pharos/test/integrations/go/sdk/driver"
 )
 
 type naming struct{ naming_client.INamingClient }
@@ -56,7 +55,7 @@ func ports(instances []model.Instance) string {
 
 func report(instances []model.Instance, err error) {
 	if err != nil {
-		log.Print(err)
+		driver.Log(err)
 		return
 	}
 	driver.Say("instances", ports(instances))

@@ -5,7 +5,7 @@ import (
 	"github.com/nacos-group/nacos-sdk-go/v2/model"
 	"github.com/nacos-group/nacos-sdk-go/v2/vo"
 
-	"drivers/driver"
+	"github.com/pharos-registry/pharos/test/integrations/go/sdk/driver"
 )
 
 // kratos replays contrib/registry/nacos of Kratos 3.0.0. The scheme is part of a service's name,
