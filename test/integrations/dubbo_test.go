@@ -2,9 +2,12 @@
 package integrations
 
 import (
+	"encoding/json"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -46,8 +49,11 @@ func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
 	consumer, call := start("@list"), regexp.MustCompile(`(?m)^@.*\n`)
 	calls := func() []string { return call.FindAllString(consumer.Output(), -1) }
 	listsVictim := func() bool { all := calls(); return strings.Contains(all[len(all)-1], dying) }
+	var former []string
 	for round := range restarts {
-		time.Sleep(8 * time.Second) // clients reconnect, subscribe and register again
+		former = append(former, awaitDubboClients(t, nodes, former)...)
+		made := len(calls())
+		server.Until(t, time.Minute, "the consumer has made 20 more calls", true, func() bool { return len(calls()) >= made+20 })
 		if !listsVictim() {
 			t.Fatalf("a live provider is missing before restart %d", round+1)
 		}
@@ -72,4 +78,38 @@ func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
 			t.Fatalf("call %d: %s", i, c)
 		}
 	}
+}
+
+// awaitDubboClients waits until both providers have registered and the consumer has subscribed, and returns
+// their client ids. Former ids do not count, as a restarted server recalls what those had registered.
+func awaitDubboClients(t *testing.T, nodes []*server.Server, former []string) []string {
+	t.Helper()
+	var ids []string
+	server.Until(t, time.Minute, "new clients of the service", 3, func() int {
+		ids = nil
+		for _, n := range nodes {
+			ids = append(ids, clientsOf(t, n, "provider")...)
+		}
+		slices.Sort(ids)
+		ids = slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return slices.Contains(former, id) })
+		return len(ids)
+	})
+	return ids
+}
+
+// clientsOf returns the ids of the clients that publish a service or subscribe to it.
+func clientsOf(t *testing.T, node *server.Server, name string) []string {
+	t.Helper()
+	get := func(path string, form ...string) []byte {
+		body, _ := new(site).call(t.Context(), node, http.MethodGet, "/v2/ns/client/"+path, form...) // a client may have left
+		return body
+	}
+	var all struct{ Data []string }
+	if err := json.Unmarshal(get("list"), &all); err != nil {
+		t.Fatal(err)
+	}
+	return slices.DeleteFunc(all.Data, func(id string) bool {
+		services := string(get("publish/list", "clientId", id)) + string(get("subscribe/list", "clientId", id))
+		return !strings.Contains(services, `"serviceName":"`+name+`"`)
+	})
 }

@@ -1,0 +1,30 @@
+<?xml version="1.0" encoding="UTF-8"?>
+<project xmlns="http://maven.apache.org/POM/4.0.0">
+  <modelVersion>4.0.0</modelVersion>
+  <parent>
+    <groupId>pharos.test</groupId>
+    <artifactId>drivers</artifactId>
+    <version>1</version>
+  </parent>
+  <artifactId>seata</artifactId>
+  <properties>
+    <driver>Seata</driver>
+  </properties>
+  <dependencies>
+    <dependency>
+      <groupId>org.apache.seata</groupId>
+      <artifactId>seata-all</artifactId>
+      <version>2.6.0</version>
+    </dependency>
+    <dependency>
+      <groupId>com.alibaba.nacos</groupId>
+      <artifactId>nacos-client</artifactId>
+      <version>1.4.6</version>
+    </dependency>
+    <dependency>
+      <groupId>org.slf4j</groupId>
+      <artifactId>slf4j-simple</artifactId>
+      <version>2.0.17</version>
+    </dependency>
+  </dependencies>
+</project>

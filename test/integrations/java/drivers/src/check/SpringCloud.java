@@ -1,0 +1,96 @@
+package check;
+
+import static check.Driver.*;
+
+import com.alibaba.nacos.api.NacosFactory;
+import com.alibaba.nacos.api.naming.pojo.Instance;
+import jakarta.servlet.http.HttpServletRequest;
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.springframework.beans.factory.annotation.Value;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.SpringBootConfiguration;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+import org.springframework.cloud.client.ServiceInstance;
+import org.springframework.cloud.client.discovery.DiscoveryClient;
+import org.springframework.cloud.client.loadbalancer.LoadBalanced;
+import org.springframework.cloud.context.config.annotation.RefreshScope;
+import org.springframework.context.annotation.Bean;
+import org.springframework.stereotype.Component;
+import org.springframework.web.bind.annotation.GetMapping;
+import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.client.RestTemplate;
+
+/** Two instances of a Spring Cloud Alibaba application. The first calls both through the load balancer. */
+@SpringBootConfiguration(proxyBeanMethods = false)
+@EnableAutoConfiguration
+public class SpringCloud {
+  public static void main(String[] args) {
+    drive(SpringCloud::start);
+  }
+
+  private static void start() throws Exception {
+    sayVersions("spring-cloud-starter-alibaba-nacos-discovery");
+    say("listening", GROUP, NAME + ".properties", "check.number=%d");
+    say("watching", GROUP, PEER);
+    var first = SpringApplication.run(SpringCloud.class, "--server.port=" + PORT);
+    // The second only answers calls, and need not follow the config.
+    SpringApplication.run(SpringCloud.class, "--server.port=" + (PORT + 1), "--spring.cloud.nacos.config.refresh-enabled=false");
+    say("registered", GROUP, NAME);
+    var discovery = first.getBean(DiscoveryClient.class);
+    var consumer = first.getBean(RestTemplate.class);
+    poll("instances", () -> ports(discovery.getInstances(PEER), ServiceInstance::getPort));
+    poll("config", first.getBean(Refreshed.class)::number);
+
+    check("service list", () -> until("both are listed", true, () -> discovery.getServices().containsAll(List.of(NAME, PEER))));
+    check("load-balanced calls", () -> until("who answers", Set.of(PORT, PORT + 1), () -> Set.copyOf(calls(consumer))));
+    var operator = NacosFactory.createMaintainService(settings());
+    check("weights", () -> {
+      for (int heavy : List.of(PORT, PORT + 1)) {
+        for (ServiceInstance provider : discovery.getInstances(NAME)) {
+          Instance instance = new Instance();
+          instance.setIp(provider.getHost());
+          instance.setPort(provider.getPort());
+          instance.setWeight(provider.getPort() == heavy ? 9 : 1);
+          operator.updateInstance(NAME, instance);
+        }
+        until("at 9:1, " + heavy + " gets 80 to 99 of 100 calls", true, () -> {
+          int share = Collections.frequency(calls(consumer), heavy);
+          return share >= 80 && share < 100;
+        });
+      }
+    });
+  }
+
+  /** Returns the ports that answered 100 calls. */
+  private static List<Integer> calls(RestTemplate consumer) {
+    return Stream.generate(() -> consumer.getForObject("http://" + NAME + "/port", Integer.class)).limit(100).toList();
+  }
+
+  @Bean
+  @LoadBalanced
+  RestTemplate consumer() {
+    return new RestTemplate();
+  }
+
+  @RestController
+  static class Provider {
+    @GetMapping("/port")
+    int port(HttpServletRequest request) {
+      return request.getLocalPort();
+    }
+  }
+
+  @Component
+  @RefreshScope
+  static class Refreshed {
+    @Value("${check.number:0}")
+    private String number;
+
+    public String number() {
+      return number;
+    }
+  }
+}
