@@ -137,7 +137,7 @@ func (s *Configs) query(ctx context.Context, c *Call, r *configQuery) (any, erro
 		return nil, &RefusalError{Code: codeInternal, Msg: m + " is missing", Fields: noConfig{}}
 	}
 	k := r.key()
-	v, err := s.config.Read(ctx, k, c.Conn.ClientIP, string(r.Tag), "")
+	v, err := s.config.ReadAs(ctx, k, c.Conn.viewer, string(r.Tag))
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (s *Configs) query(ctx context.Context, c *Call, r *configQuery) (any, erro
 		return nil, &RefusalError{Code: codeNoConfig, Msg: "config data not exist", Fields: noConfig{Tag: string(r.Tag)}}
 	}
 	f := found{
-		Content: string(v.Content), Type: v.Type, MD5: v.MD5, Modified: v.Modified, Tag: v.Tag(), Beta: v.Gray != "" && v.Tag() == "",
+		Content: string(v.Content), Type: v.Type, MD5: v.MD5, Modified: v.Modified, Tag: v.Tag(), Beta: v.Gray == "beta",
 	}
 	if v.EncryptedKey != "" || v.Gray == "" {
 		f.EncryptedKey = &v.EncryptedKey

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/push"
 )
 
@@ -33,6 +34,7 @@ type Conn struct {
 	Labels   map[string]string
 	Created  time.Time
 
+	viewer    config.Viewer // decides which gray copies it reads
 	server    *Server
 	transport *transport
 	detach    func()

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unique"
 
 	"github.com/pharos-registry/pharos/service/config"
 )
@@ -22,7 +23,6 @@ const (
 type follower struct {
 	conn   *Conn
 	count  *atomic.Int64
-	viewer config.Viewer
 	client config.Client
 
 	mu      sync.Mutex // guards the following fields, and those of every following
@@ -33,23 +33,26 @@ type follower struct {
 }
 
 // name is a config as a client spells it. A notification does not distinguish a missing
-// tenant from an empty one.
-type name struct{ dataID, group, tenant string }
+// tenant from an empty one. The instances of an application listen to the same configs, and share
+// their names.
+type name = unique.Handle[spelling]
+
+type spelling struct{ dataID, group, tenant string }
 
 func (x *listenContext) name() name {
-	return name{string(x.DataID), string(x.Group), textOf(x.Tenant)}
+	return unique.Make(spelling{string(x.DataID), string(x.Group), textOf(x.Tenant)})
 }
 
 // following is one config that a client listens to.
 type following struct {
 	of     *follower
 	waiter config.Waiter
-	fields Raw                    // of a notification
+	name   name
 	held   atomic.Pointer[string] // the digest that the client has reported
 
 	gone   bool
 	queued bool
-	change uint64 // counts the changes
+	change uint32 // counts the changes
 	tries  int    // to notify of the last change
 	again  *time.Timer
 }
@@ -58,7 +61,7 @@ type following struct {
 func (w *following) Changed(*config.Key) { w.of.changed(w) }
 
 // Viewer implements config.Listener.
-func (w *following) Viewer() config.Viewer { return w.of.viewer }
+func (w *following) Viewer() config.Viewer { return w.of.conn.viewer }
 
 // Client implements config.Follower.
 func (w *following) Client() *config.Client { return &w.of.client }
@@ -82,7 +85,7 @@ func (f *follower) follow(cache *config.Cache, x *listenContext) (known, ok bool
 	if len(f.all) >= maxListened || f.count.Load() >= maxFollowed {
 		return false, false
 	}
-	w := &following{of: f, fields: notice(x)}
+	w := &following{of: f, name: n}
 	w.held.Store(&md5)
 	f.all[n] = w
 	f.count.Add(1)
@@ -92,11 +95,11 @@ func (f *follower) follow(cache *config.Cache, x *listenContext) (known, ok bool
 
 // notice returns the notification of a change of x, which has no content. A tenant that was
 // spelled "" is left out, as by Nacos.
-func notice(x *listenContext) Raw {
-	b := appendString(Raw(`,"dataId":`), string(x.DataID))
-	b = appendString(append(b, `,"group":`...), string(x.Group))
-	if t := textOf(x.Tenant); t != "" {
-		b = appendString(append(b, `,"tenant":`...), t)
+func notice(x spelling) Raw {
+	b := appendString(Raw(`,"dataId":`), x.dataID)
+	b = appendString(append(b, `,"group":`...), x.group)
+	if x.tenant != "" {
+		b = appendString(append(b, `,"tenant":`...), x.tenant)
 	}
 	return append(b, `,"module":"config"`...)
 }
@@ -175,13 +178,13 @@ func (f *follower) notify() {
 		w.tries++
 		change := w.change
 		f.mu.Unlock()
-		f.conn.Push("ConfigChangeNotifyRequest", w.fields, notifyWait, func(err error) { f.notified(w, change, err) })
+		f.conn.Push("ConfigChangeNotifyRequest", notice(w.name.Value()), notifyWait, func(err error) { f.notified(w, change, err) })
 	}
 }
 
 // notified handles the result of a notification. An unacknowledged one is retried with backoff;
 // after the last try the connection counts as dead.
-func (f *follower) notified(w *following, change uint64, err error) {
+func (f *follower) notified(w *following, change uint32, err error) {
 	if err == nil || errors.Is(err, errClosed) {
 		return
 	}

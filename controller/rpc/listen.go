@@ -18,7 +18,7 @@ import (
 const (
 	maxContexts = 10_000    // of one request
 	maxListened = 100_000   // of one connection
-	maxFollowed = 4_000_000 // of all connections, at some 300 bytes each
+	maxFollowed = 4_000_000 // of all connections, at some 150 bytes each
 )
 
 // listenRequest has the configs that a client listens to, with its digest of each.
@@ -100,7 +100,7 @@ func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, e
 		}
 		k := x.key()
 		switch {
-		case cache.Get(k).MD5(f.viewer) != string(x.MD5):
+		case cache.Get(k).MD5(c.Conn.viewer) != string(x.MD5):
 			answer.Changed = append(answer.Changed, x.spelled())
 			if known { // one that starts is behind nothing yet
 				lags.Told(f.client, k, string(x.MD5))
@@ -180,8 +180,8 @@ func (a *followers) get(c *Conn) *follower {
 	defer a.mu.Unlock()
 	f := a.of[c]
 	if f == nil && !c.isClosed() { // what closes it comes here afterwards
-		client := config.Client{Address: c.Remote, IP: c.ClientIP, App: c.App, Agent: c.Version, Transport: "grpc"}
-		f = &follower{conn: c, count: &a.count, viewer: config.Viewer{IP: c.ClientIP}, client: client, all: map[name]*following{}}
+		client := config.Client{Address: c.Remote, IP: c.ClientIP, App: c.App, Agent: c.Version, Labels: c.viewer.Labels, Transport: "grpc"}
+		f = &follower{conn: c, count: &a.count, client: client, all: map[name]*following{}}
 		a.of[c] = f
 	}
 	return f

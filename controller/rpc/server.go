@@ -46,6 +46,16 @@ const (
 // client waits with more. SDKs send some hundreds.
 const maxStreams = 1024
 
+// Sizes in bytes.
+const (
+	// readBuffer stays with each connection. Most requests fit; larger frames bypass it.
+	readBuffer = 1 << 10
+	// writeBuffer comes from a pool, but in a fan-out all connections hold one at once.
+	writeBuffer = 4 << 10
+	// flowWindow is fixed, as that of Nacos. To adapt it, gRPC would follow each request by a ping.
+	flowWindow = 1 << 20
+)
+
 // Options are what a Server needs. All but Off are required unless noted otherwise.
 type Options struct {
 	Naming *naming.Service
@@ -107,6 +117,9 @@ func New(o Options, more ...Type) (*Server, error) {
 		grpc.ForceServerCodecV2(codec{}),
 		grpc.MaxRecvMsgSize(o.MaxMessage),
 		grpc.MaxConcurrentStreams(maxStreams),
+		grpc.ReadBufferSize(readBuffer),
+		grpc.WriteBufferSize(writeBuffer),
+		grpc.StaticConnWindowSize(flowWindow),
 		grpc.ConnectionTimeout(handshake),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: o.KeepAliveTime, Timeout: o.KeepAliveTimeout}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: o.PermitKeepAlive, PermitWithoutStream: true}),
@@ -242,10 +255,15 @@ func (s *Server) ended(t *transport) {
 	s.tasks.Go(func() {
 		s.mu.Lock()
 		delete(s.conns, c.ID)
+		open := len(s.conns)
 		s.mu.Unlock()
 		c.abandon()
 		c.detach()
-		s.o.Naming.Disconnect(c.ID, s.stopping.Load())
+		if s.stopping.Load() {
+			s.o.Naming.Disconnect(c.ID, true)
+		} else {
+			s.o.Naming.Lose(c.ID, open)
+		}
 		for _, fn := range s.closed {
 			fn(c)
 		}

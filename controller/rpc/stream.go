@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
+
+	"github.com/pharos-registry/pharos/service/config"
 )
 
 const (
@@ -167,6 +169,7 @@ func (x *reader) newConn(p *Payload, r *setup) *Conn {
 			c.Labels[bounded(k)] = bounded(string(v))
 		}
 	}
+	c.viewer = config.Viewer{IP: c.ClientIP, Labels: config.LabelsOf(c.Labels, c.Version)}
 	if c.App = c.Labels["AppName"]; c.App == "" {
 		c.App = "-"
 	}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
@@ -78,7 +80,7 @@ func (s *Server) call(ctx context.Context, t *Type, p *Payload) (any, error) {
 		return serverCheck(tr)
 	}
 	if c.Conn == nil {
-		return nil, errUnregistered
+		return nil, unregistered(ctx, t)
 	}
 	var err error
 	if c.request, err = t.parse(p.Body); err != nil {
@@ -169,4 +171,15 @@ func (s *Server) record(c *Call, err error) {
 	if e := s.o.Audit.Append(rec); e != nil {
 		s.o.Log.Error("the audit log cannot be written", "error", e)
 	}
+}
+
+// unregistered returns the error for a request on a connection that was not set up. The Python SDK 2.x
+// ignores the end of its stream, and takes a health check that fails with 3xx for a success: after
+// a restart between two of its checks it would never connect again.
+func unregistered(ctx context.Context, t *Type) error {
+	agent := metadata.ValueFromIncomingContext(ctx, "user-agent")
+	if t.Name == "HealthCheckRequest" && len(agent) > 0 && strings.HasPrefix(agent[0], "grpc-python-asyncio") {
+		return fault(codeInternal, "Connection is unregistered.")
+	}
+	return errUnregistered
 }

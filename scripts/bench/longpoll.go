@@ -23,16 +23,20 @@ func publish(ctx context.Context, host, id, content string) error {
 // poll is a long poll of configs that all have this content, or are missing
 // when it is "".
 func poll(host, content string, ids ...string) []byte {
-	sum := ""
-	if content != "" {
-		d := md5.Sum([]byte(content))
-		sum = hex.EncodeToString(d[:])
-	}
 	var keys strings.Builder
 	for _, id := range ids {
-		keys.WriteString(id + "\x02G\x02" + sum + "\x01")
+		keys.WriteString(id + "\x02G\x02" + digest(content) + "\x01")
 	}
 	return post(host, "/v1/cs/configs/listener", url.Values{"Listening-Configs": {keys.String()}}, pollTimeout)
+}
+
+// digest returns the digest of a content, "" for a missing config.
+func digest(content string) string {
+	if content == "" {
+		return ""
+	}
+	d := md5.Sum([]byte(content))
+	return hex.EncodeToString(d[:])
 }
 
 // dialAll opens n connections.

@@ -36,6 +36,7 @@ type bench struct {
 	rounds  int           // rounds of which the median counts
 	n       int           // size of a fan-out; 0 is the measure's own
 	wait    time.Duration // how long a fan-out is waited for
+	hold    time.Duration // how long a fleet rests
 }
 
 // measure is one thing that can be asked for on the command line.
@@ -51,6 +52,8 @@ func measures() []measure {
 		{"longpoll", "a publish until 2,000 parked long polls are answered", func(b *bench, ctx context.Context) error { return b.longPoll(ctx, 2000) }},
 		{"listeners", "the same with 10,000", func(b *bench, ctx context.Context) error { return b.longPoll(ctx, 10000) }},
 		{"parked", "memory of 5,000 parked long polls of three keys each", (*bench).parked},
+		{"grpc", "10,000 gRPC connections: memory and CPU at rest, fan-out, and all reconnecting at once", func(b *bench, ctx context.Context) error { return b.connections(ctx, true) }},
+		{"polls", "the same with long polls", func(b *bench, ctx context.Context) error { return b.connections(ctx, false) }},
 		{"udp", "a change until 1,000 UDP subscribers are told", (*bench).udp},
 		{"notice", "a change until one subscriber and one listener are told, as an SDK is", (*bench).notice},
 		{"beats", "100,000 instances of 10,000 services that beat every 5 s: memory and CPU", (*bench).beats},
@@ -88,6 +91,7 @@ func run(ctx context.Context, args []string) error {
 	f.IntVar(&b.rounds, "rounds", 3, "rounds of which the median counts")
 	f.IntVar(&b.n, "n", 0, "size of a fan-out; 0 is the measure's own")
 	f.DurationVar(&b.wait, "wait", 20*time.Second, "how long a fan-out is waited for")
+	f.DurationVar(&b.hold, "hold", 10*time.Minute, "how long the connections of the measures grpc and polls rest")
 	f.Usage = func() { usage(f) }
 	if err := f.Parse(args); err != nil {
 		return fmt.Errorf("arguments: %w", err)

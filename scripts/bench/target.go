@@ -25,6 +25,7 @@ type target struct {
 	name  string
 	base  string // http://host:port/nacos
 	host  string // host:port
+	port  int
 	pid   int
 	ready time.Duration // from its start to the first ready answer
 	stop  func()        // ends it; its data stay
@@ -59,6 +60,11 @@ func (b *bench) openOn(ctx context.Context, dir string) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
+	return b.openAt(ctx, dir, port)
+}
+
+// openAt is openOn with a given port.
+func (b *bench) openAt(ctx context.Context, dir string, port int) (*target, error) {
 	args := append([]string{"--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--data", filepath.Join(dir, "data")}, strings.Fields(b.args)...)
 	return launch(ctx, "pharos", port, filepath.Join(dir, "log"), b.pharos, args...)
 }
@@ -122,7 +128,7 @@ func launch(ctx context.Context, name string, port int, log, program string, arg
 		close(ended)
 	}()
 	host := "127.0.0.1:" + strconv.Itoa(port)
-	t := &target{name: name, host: host, base: "http://" + host + "/nacos", pid: cmd.Process.Pid}
+	t := &target{name: name, host: host, port: port, base: "http://" + host + "/nacos", pid: cmd.Process.Pid}
 	t.stop = func() {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		select {

@@ -19,11 +19,15 @@ import (
 // published.
 const returnTime = 15 * time.Second
 
-// former counts the connections of the last run that still publish instances.
+// returnGap extends returnTime while clients keep coming back: a large fleet takes longer.
+const returnGap = 3 * time.Second
+
+// former counts the connections of the last run, or of a mass loss, that still publish instances.
 type former struct {
 	clients atomic.Int64 // that are still shown
 	unknown atomic.Bool  // the instances of the last run are unknown
-	until   int64        // unix ms; 0 if their time has not begun; used by Run alone
+	until   atomic.Int64 // unix ms; 0 if their time has not begun
+	losses  losses
 }
 
 // Recall shows the instances in the file. It is for a standalone server, and is called
@@ -168,6 +172,9 @@ func (s *Service) dismiss(k Key, which func(e *entry, i int) bool) {
 	}
 	e.mu.Unlock()
 	now := time.Now().UnixMilli()
+	if until := s.former.until.Load(); len(all) > 0 && until != 0 {
+		s.former.until.CompareAndSwap(until, max(until, now+returnGap.Milliseconds()))
+	}
 	for _, c := range all {
 		c.mu.Lock()
 		some := s.withdraw(c, k, 0, now)
@@ -228,9 +235,9 @@ func (s *Service) allKnown() {
 func (s *Service) partFormer(now time.Time) {
 	switch ms := now.UnixMilli(); {
 	case s.former.clients.Load() == 0 && !s.former.unknown.Load() || !s.Ready():
-	case s.former.until == 0:
-		s.former.until = ms + returnTime.Milliseconds()
-	case ms > s.former.until:
+	case s.former.until.Load() == 0:
+		s.former.until.Store(ms + returnTime.Milliseconds())
+	case ms > s.former.until.Load():
 		s.allKnown()
 		s.each(func(c *client) {
 			if !c.former.Load() {

@@ -1,0 +1,32 @@
+package nodetest_test
+
+import (
+	"net/http"
+	"testing"
+	"testing/synctest"
+
+	"github.com/pharos-registry/pharos/cmd/nodetest"
+)
+
+// An SDK reads and listens to the gray copy that the labels of its connection select.
+func TestGrayByLabels(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 1)
+		m := l.Nodes[0]
+		const name = `"dataId":"a","group":"G","tenant":""`
+		plain := dial(t, l, m, "config")
+		defer plain.close()
+		canary, _ := dialAs(t, l, m, "config", `"abilityTable":{},"labels":{"app_ring":"canary"}`)
+		defer canary.close()
+		carries(t, plain.ask("ConfigPublishRequest", `{`+name+`,"content":"x"}`), `"success":true`)
+		gray := query("dataId", "a", "groupName", "G", "content", "y", "grayName", "first", "grayVersion", "1.1.0", "grayRuleExp", "ring=canary&&AppName=test")
+		if status, body := m.Post("/v3/admin/cs/config/gray", gray); status != http.StatusOK {
+			t.Fatal(status, body)
+		}
+		const hasX = `{"configListenContexts":[{` + name + `,"md5":"9dd4e461268c8034f5c8564e155c67a6"}]}`
+		carries(t, plain.ask("ConfigBatchListenRequest", hasX), `"changedConfigs":[]`)
+		carries(t, canary.ask("ConfigBatchListenRequest", hasX), `"dataId":"a"`)
+		carries(t, plain.ask("ConfigQueryRequest", `{`+name+`}`), `"content":"x"`)
+		carries(t, canary.ask("ConfigQueryRequest", `{`+name+`}`), `"content":"y"`, `"beta":false`)
+	})
+}

@@ -1,0 +1,59 @@
+package naming_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+func TestLoss(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		open, lost int
+		apart      time.Duration
+		kept       bool
+	}{
+		{"all of a small fleet", 99, 99, 0, false},
+		{"one of many", 500, 1, 0, false},
+		{"a fifth", 600, 120, 0, false},
+		{"one after the other", 300, 300, 50 * time.Millisecond, false},
+		{"a third at once", 600, 200, 0, true},
+		{"all within two seconds", 400, 400, 5 * time.Millisecond, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := begin(t, filepath.Join(t.TempDir(), "instances"))
+				defer r.kill()
+				after := func(d time.Duration, want int) {
+					t.Helper()
+					time.Sleep(d)
+					if got := len(r.View(keyOf("s")).Instances); got != want {
+						t.Errorf("%d instances after a further %v, want %d", got, d, want)
+					}
+				}
+				at := func(i int) *naming.Registration { return reg("s", fmt.Sprintf("10.0.%d.%d", i/250, i%250), 1) }
+				for i := range c.open {
+					r.publish(t, strconv.Itoa(i), "s", at(i))
+				}
+				after(time.Minute, c.open)
+				for i := range c.lost {
+					time.Sleep(c.apart)
+					r.Lose(strconv.Itoa(i), c.open-i-1)
+				}
+				if !c.kept {
+					after(101*time.Millisecond, c.open-c.lost)
+					return
+				}
+				after(10*time.Second, c.open)
+				r.publish(t, "back", "s", at(0))
+				after(0, c.open)
+				after(7*time.Second, c.open-c.lost+1)
+			})
+		})
+	}
+}
