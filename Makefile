@@ -52,8 +52,11 @@ test: modules $(COREDNS) ## all tests but those with other languages' SDKs
 	go vet ./...
 	$(ALONE) go test -timeout 20m ./test/... ./... # the long ones first
 
-race: modules $(COREDNS) ## the same under the race detector
-	CGO_ENABLED=1 $(ALONE) go test -race -timeout 40m ./...
+# The insides of bcrypt's cipher and of SQLite are not instrumented: they would take most of the
+# time, and only their instrumented callers can share them.
+race: modules $(if $(PACKAGES),,$(COREDNS)) ## the same, or PACKAGES, under the race detector
+	CGO_ENABLED=1 $(ALONE) go test -race -gcflags=golang.org/x/crypto/blowfish=-race=false -gcflags=github.com/ncruces/go-sqlite3-wasm/...=-race=false \
+		-count=1 -timeout 40m $(or $(PACKAGES),./...)
 
 lint: $(LINT) ## what CI refuses
 	$(LINT) run ./...

@@ -20,7 +20,7 @@ func TestGrayByLabels(t *testing.T) {
 		defer canary.close()
 		carries(t, plain.ask("ConfigPublishRequest", `{`+name+`,"content":"x"}`), `"success":true`)
 		gray := query("dataId", "a", "groupName", "G", "content", "y", "grayName", "first", "grayVersion", "1.1.0", "grayRuleExp", "ring=canary&&AppName=test")
-		if status, body := m.Post("/v3/admin/cs/config/gray", gray); status != http.StatusOK {
+		if status, body := m.Call(http.MethodPost, "/v3/admin/cs/config/gray", gray); status != http.StatusOK {
 			t.Fatal(status, body)
 		}
 		const hasX = `{"configListenContexts":[{` + name + `,"md5":"9dd4e461268c8034f5c8564e155c67a6"}]}`

@@ -19,6 +19,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/server"
 )
 
 // bench is one run of the program: where to measure and how long.
@@ -99,6 +101,16 @@ func run(ctx context.Context, args []string) error {
 	if f.NArg() == 0 {
 		usage(f)
 		return nil
+	}
+	dir, err := os.MkdirTemp("", "pharos-programs-")
+	if err != nil {
+		return fmt.Errorf("directory for the programs: %w", err)
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	for _, program := range []*string{&b.pharos, &b.rnacos, &b.coredns} {
+		if path, err := server.Install(*program, dir); err == nil { // a missing one fails where it is needed
+			*program = path
+		}
 	}
 	return b.all(ctx, f.Args())
 }

@@ -350,26 +350,11 @@ func TestStartIsFastAndSmall(t *testing.T) {
 	t.Logf("ready after %v, %d KiB resident", best, least>>10)
 }
 
-// installed is a copy of the program as it is shipped, written page by page. Of a file that was
-// written in larger pieces, as by a linker, the system maps such pieces as a whole,
-// and all of each counts as resident, used or not.
+// installed returns a copy of the program as it is shipped.
 func installed(t *testing.T) string {
 	t.Helper()
-	b, err := os.ReadFile(server.Static(t))
+	path, err := server.Install(server.Static(t), t.TempDir())
 	if err != nil {
-		t.Fatal(err)
-	}
-	path := filepath.Join(t.TempDir(), "pharos")
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY, 0o700)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for page := range slices.Chunk(b, os.Getpagesize()) {
-		if _, err = f.Write(page); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := f.Close(); err != nil {
 		t.Fatal(err)
 	}
 	return path
