@@ -26,6 +26,7 @@ public final class Dubbo {
 
   private final Where remote;
   private final DynamicConfiguration centre;
+  private int nextPort = PORT + 2;
 
   public record Here(int port) implements Where {}
 
@@ -115,8 +116,9 @@ public final class Dubbo {
 
   /** Another application adds itself to the interface's mapping by compare-and-set, and the consumer follows. */
   private void newApplication() throws Exception {
-    DubboBootstrap added = provider(fresh("added"), PORT + 2);
-    until("who answers with a new application", Set.of(PORT, PORT + 1, PORT + 2), () -> answering(null));
+    int port = nextPort++; // the framework model keeps the port of a destroyed application
+    DubboBootstrap added = provider(fresh("added"), port);
+    until("who answers with a new application", Set.of(PORT, PORT + 1, port), () -> answering(null));
     added.destroy();
     until("who answers after its shutdown", Set.of(PORT, PORT + 1), () -> answering(null));
   }
