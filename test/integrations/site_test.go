@@ -241,7 +241,9 @@ func eventually(ctx context.Context, try func() error) error {
 		case <-ctx.Done():
 			return fmt.Errorf("%w (%w)", err, context.Cause(ctx))
 		case <-time.After(200 * time.Millisecond):
-			err = try()
+			if next := try(); ctx.Err() == nil { // an interrupted try says less than the one before
+				err = next
+			}
 		}
 	}
 	return nil
