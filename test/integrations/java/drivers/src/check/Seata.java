@@ -24,6 +24,8 @@ public final class Seata {
       var registry = RegistryFactory.getInstance();
       registry.register(new InetSocketAddress(HOST, PORT));
       say("registered", GROUP, "seata-server");
+      // Its first lookup reads and then subscribes, and misses a change in between.
+      until("peers at the start", List.of(), () -> lookup("peers"));
       say("watching", GROUP, "seata-server");
       poll("instances", () -> ports(lookup("peers"), InetSocketAddress::getPort));
       String key = "client.rm.lock.retryTimes";
