@@ -76,7 +76,7 @@ func (s *scale) settle(ctx context.Context, joins int64) (time.Duration, error) 
 	lacks := func(a *app) bool { return s.grpc && (a.sees[0].Load() != hosts || a.sees[1].Load() != hosts) }
 	for f.ready.Load() < n || f.joins.Load() < joins+n || slices.ContainsFunc(f.apps, lacks) {
 		if time.Since(began) > settleLimit || !pause(ctx, 50*time.Millisecond) {
-			return 0, fmt.Errorf("%w: not settled, %d of %d are ready", errScale, f.ready.Load(), n)
+			return 0, fmt.Errorf("%w: not settled, %d of %d are ready after %d joins", errScale, f.ready.Load(), n, f.joins.Load()-joins)
 		}
 	}
 	return time.Since(began), nil
