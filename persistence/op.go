@@ -104,6 +104,7 @@ var since = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opRenewLock:     4,
 	opReleaseLock:   4,
 	opPurgeLocks:    4,
+	opPutDocument:   4,
 }
 
 // Since returns the first LogVersion that had op.
@@ -184,6 +185,8 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opRenewLock:   decode[RenewLock],
 	opReleaseLock: decode[ReleaseLock],
 	opPurgeLocks:  decode[PurgeLocks],
+
+	opPutDocument: decode[PutDocument],
 }
 
 // decode decodes one type of op.

@@ -68,6 +68,7 @@ func ops() []persistence.Op {
 		persistence.RenewLock{LockClaim: claim, Expires: now.Add(time.Hour)},
 		persistence.ReleaseLock{LockClaim: claim},
 		persistence.PurgeLocks{Now: now},
+		persistence.PutDocument{Document: persistence.Document{Kind: "card", Key: "k", Modified: 7, Author: "u", Body: "{}"}, History: 2, Rows: 9},
 	}
 }
 

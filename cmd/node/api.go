@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -82,6 +83,10 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 	listening := listeners.New(n.config, n.others, n.auth)
 	spaces := namespace.New(n.rows, n.writer(n.rows), n.confirm(n.rows), n.servicesIn)
 	on := n.switchedOn(listening)
+	cards, err := n.openCards(context.Background(), on)
+	if err != nil {
+		return nil, err
+	}
 	state := n.openNodes(on)
 	n.monitor = n.openMonitor(on, state, spaces, masker, requests)
 	acts := bulk.NewActs(on.config, on.listeners, on.naming, func(ip string, port uint16) bool {
@@ -93,11 +98,12 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		Events: n.monitor.Events, ContextPath: n.set.Server.ContextPath, SetUp: n.mayStart,
 	}
 	names := registry.Deps{
-		Naming: n.naming, Nodes: state, Ops: n.ops, Pushes: n.pushes, Owner: n.owner,
+		Naming: n.naming, Nodes: state, Ops: n.ops, Pushes: n.pushes, Owner: n.owner, Queries: n.queries,
 		MaxMetadata: n.set.Naming.MaxMetadataLength, NoParamCheck: !n.set.Naming.ParamCheck,
 	}
 	conf := configs.Deps{
-		Config: n.config, Listeners: listening, Namespaces: spaces, Peers: n.others, Masker: masker, Lot: n.lot, Log: n.log, NoParamCheck: !n.set.Naming.ParamCheck,
+		Queries: n.queries,
+		Config:  n.config, Listeners: listening, Namespaces: spaces, Peers: n.others, Masker: masker, Lot: n.lot, Log: n.log, NoParamCheck: !n.set.Naming.ParamCheck,
 	}
 	all := [][]middleware.Route{
 		system.Routes(system.Deps{
@@ -111,6 +117,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 			Naming: n.naming, Nodes: state, MaxMetadata: names.MaxMetadata, NoParamCheck: names.NoParamCheck,
 			Peers: n.others, Auth: n.auth, Listeners: on.listeners, Acts: acts, Causes: causes.New(n.naming, n.prober, n.others, n.owner),
 		}),
+		cards,
 		registry.PluginRoutes(names),
 		domains.Routes(n.domains),
 		configs.Routes(conf),

@@ -31,6 +31,7 @@ import (
 	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/health"
@@ -39,6 +40,7 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Options has what New gets from its caller, and what tests replace.
@@ -68,6 +70,8 @@ type Node struct {
 
 	others  *peers.Nodes  // as the console asks them
 	monitor *live.Monitor // what the console shows
+	cards   *card.Service
+	queries *usage.Queries
 
 	naming  *naming.Service
 	memory  *naming.Memory // of its instances, for the next start
@@ -115,6 +119,7 @@ type Node struct {
 // does.
 func New(set settings.Settings, o Options) (_ *Node, err error) {
 	n := &Node{set: set, log: o.Log, reg: prometheus.NewRegistry(), version: o.Version, network: o.Network, loaded: o.Loaded}
+	n.queries = usage.NewQueries()
 	n.budget = conn.NewBudget(connections(set.Limits))
 	if n.network == nil {
 		n.network = peer.TCP{}

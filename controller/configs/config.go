@@ -80,7 +80,12 @@ func (a *configs) read(q *middleware.Request, k config.Key, tag string) (*config
 			return nil, err
 		}
 	}
-	return a.Config.Read(q.Context(), k, form.ClientIP(q), tag, q.Header("Vipserver-Tag"))
+	ip := form.ClientIP(q)
+	c, err := a.Config.Read(q.Context(), k, ip, tag, q.Header("Vipserver-Tag"))
+	if c != nil {
+		a.Queries.Config(k, ip, q.Header("Client-Appname"))
+	}
+	return c, err
 }
 
 // rendered returns a copy as v1 answers it, made when it is first asked for.

@@ -20,6 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Deps are what the handlers need.
@@ -31,6 +32,7 @@ type Deps struct {
 	Masker     *mask.Masker // hides secrets at the console; nil: they are shown
 	Lot        *park.Lot    // where long polls wait
 	Log        *slog.Logger
+	Queries    *usage.Queries
 
 	NoParamCheck bool // names and lengths are not checked
 }

@@ -91,7 +91,7 @@ func (a *handlers) lookup(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	found := a.Resolver.Resolve(resolve.Question{Name: name, Type: dns.StringToType[kind], Client: client.Unmap().WithZone(""), Room: maxLines})
+	found := a.Resolver.Resolve(resolve.Question{Name: name, Type: dns.StringToType[kind], Client: client.Unmap().WithZone(""), Room: maxLines, Trial: true})
 	if found.Foreign != "" && len(found.Records) == 0 {
 		found.Rcode = dns.RcodeRefused
 	}

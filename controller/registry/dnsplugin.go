@@ -72,6 +72,7 @@ func (p *plugin) hosts(q *middleware.Request) (any, error) {
 	if f.Keep(p.Naming.Known(k)); f.Err != nil {
 		return nil, f.Err
 	}
+	p.queried(q, k, f.Optional("clientIP", ""), "")
 	v := p.Naming.View(k)
 	selected, _ := v.Select(clusters, healthyOnly, f.Optional("clientIP", ""), p.Naming.Labels())
 	hosts := []pluginHost{}

@@ -112,8 +112,17 @@ func (a *instances) list(q *middleware.Request) (any, error) {
 	}), nil
 }
 
-// subscribe subscribes the caller of a list to notifications over UDP.
+// queried records a query for a service. ip is the address that its parameters name, if any.
+func (d *Deps) queried(q *middleware.Request, k naming.Key, ip, app string) {
+	if ip == "" {
+		ip = form.ClientIP(q)
+	}
+	d.Queries.Service(k, ip, app)
+}
+
+// subscribe records the caller of a list, and subscribes it to notifications over UDP.
 func (a *instances) subscribe(q *middleware.Request, l *naming.List, port int, app string) {
+	a.queried(q, l.Key, l.Consumer, app)
 	if port > 0 && port <= 65535 && l.Consumer != "" {
 		a.Naming.Subscribe(naming.Subscriber{
 			Key: l.Key, IP: l.Consumer, Port: uint16(port), Clusters: l.Clusters, App: app, Agent: form.Agent(q),

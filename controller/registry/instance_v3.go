@@ -60,6 +60,7 @@ func (a *instances) discover(q *middleware.Request) (any, error) {
 	if err := a.Naming.Known(l.Key); err != nil {
 		return nil, err
 	}
+	a.queried(q, l.Key, "", f.Optional("app", ""))
 	head := append(q.Scratch(), envelopeHead...)
 	return q.Reply(middleware.Raw{ContentType: middleware.JSON, Head: head, Body: a.Naming.List(l).Hosts, Tail: []byte(envelopeTail)}), nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/ops"
 	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Deps are what the handlers need.
@@ -22,6 +23,8 @@ type Deps struct {
 	Ops    *ops.Service
 	Pushes *push.Stats             // to SDKs
 	Owner  func(tag string) string // returns the node that owns a client, by its address
+
+	Queries *usage.Queries
 
 	MaxMetadata  int  // characters of an instance's metadata
 	NoParamCheck bool // names and lengths are not checked

@@ -144,6 +144,7 @@ func (s *Configs) query(ctx context.Context, c *Call, r *configQuery) (any, erro
 	if v == nil {
 		return nil, &RefusalError{Code: codeNoConfig, Msg: "config data not exist", Fields: noConfig{Tag: string(r.Tag)}}
 	}
+	c.Conn.server.o.Queries.Config(k, c.Conn.ClientIP, c.Conn.App)
 	f := found{
 		Content: string(v.Content), Type: v.Type, MD5: v.MD5, Modified: v.Modified, Tag: v.Tag(), Beta: v.Gray != "" && v.Tag() == "",
 	}

@@ -150,6 +150,7 @@ func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any,
 	if err := s.naming.Known(r.key()); err != nil {
 		return nil, err
 	}
+	c.Conn.server.o.Queries.Service(r.key(), c.Conn.ClientIP, c.app())
 	return c.Conn.spell(serviceInfo(s.naming.Info(naming.List{
 		Key: r.key(), Clusters: string(r.Cluster), HealthyOnly: bool(r.HealthyOnly), Consumer: c.Conn.ClientIP,
 	}, false))), nil

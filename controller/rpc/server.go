@@ -21,6 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Times of the protocol: contract §3.4.
@@ -48,6 +49,8 @@ const maxStreams = 1024
 
 // Options are what a Server needs. All but Off are required unless noted otherwise.
 type Options struct {
+	Queries *usage.Queries
+
 	Naming *naming.Service
 	Hub    *push.Hub
 	Stats  *push.Stats

@@ -35,6 +35,8 @@ type GraphEdge struct {
 	From, To    GraphNode
 	Subscribers int
 	Inferred    bool // derived from addresses, not declared by clients
+	Queries     int64
+	LastSeen    int64 // unix ms; 0 in a graph of the present
 }
 
 // Graph is a graph of dependencies.
@@ -61,6 +63,12 @@ func (g *Graph) Put(n GraphNode) {
 
 // Add adds n subscribers of the node to that belong to the node from.
 func (g *Graph) Add(from, to GraphNode, n int, inferred bool) {
+	g.Merge(GraphEdge{From: from, To: to, Subscribers: n, Inferred: inferred})
+}
+
+// Merge adds an edge, or its numbers to the edge between the same nodes.
+func (g *Graph) Merge(more GraphEdge) {
+	from, to, n := more.From, more.To, more.Subscribers
 	g.Put(from)
 	g.Put(to)
 	if from == to { // most services subscribe to themselves, which is no dependency
@@ -74,7 +82,9 @@ func (g *Graph) Add(from, to GraphNode, n int, inferred bool) {
 		set(g.in, to, from, e)
 	}
 	e.Subscribers += n
-	e.Inferred = e.Inferred && inferred
+	e.Inferred = e.Inferred && more.Inferred
+	e.Queries += more.Queries
+	e.LastSeen = max(e.LastSeen, more.LastSeen)
 }
 
 func set(m map[GraphNode]map[GraphNode]*GraphEdge, a, b GraphNode, e *GraphEdge) {
@@ -215,7 +225,9 @@ func (g *Graph) mapped(to func(GraphNode) (GraphNode, bool)) *Graph {
 		}
 		for n, e := range all {
 			if b, ok := to(n); ok {
-				out.Add(a, b, e.Subscribers, e.Inferred)
+				moved := *e
+				moved.From, moved.To = a, b
+				out.Merge(moved)
 			}
 		}
 	}

@@ -36,7 +36,8 @@ type Options struct {
 	Source    Source
 	Zones     *zones.Service
 	Labels    naming.Labels
-	Servers   func() []netip.Addr // the addresses of the name servers
+	Servers   func() []netip.Addr          // the addresses of the name servers
+	Asked     func(naming.Key, netip.Addr) // is told of each question for a service, and must not block
 
 	TTL       int      // seconds, of the records of services
 	Answers   int      // records of a service in one answer; 0 is all
@@ -63,6 +64,7 @@ type Question struct {
 	Type   uint16
 	Client netip.Addr // without a zone, and not IPv4-mapped
 	Room   int        // more records than these need not be built; 0 is no limit
+	Trial  bool       // an operator asks what Client would get
 
 	Scratch *Scratch // may be nil
 }

@@ -59,7 +59,7 @@ test('a weight and a switch reach a program that subscribes; it is among the sub
   await row.getByText('4.5').waitFor();
   await page.getByRole('tab', { name: /Subscribers/ }).click();
   await page.getByRole('row', { name: /Nacos-Go-Client/ }).waitFor();
-  await page.goto(at('/ns/public/topology'));
+  await page.goto(at('/ns/public/topology?days=now'));
   await page.locator('[data-edge$=" service:DEFAULT_GROUP@@weighed"]').waitFor({ state: 'attached' });
   await watcher.stop();
   await page.locator('[data-edge$=" service:DEFAULT_GROUP@@weighed"]').waitFor({ state: 'detached' });

@@ -41,7 +41,7 @@ test('a program that subscribes is drawn, without a reload', { skip }, async () 
   const program = await startProgram(`127.0.0.1:${on.server.port}`, { service: 'gateway', dataId: 'gateway.yaml', port: 5001, uses: ['payment-service'] });
   ends.push(program.stop);
   await program.until((told) => told.hosts?.length === 1);
-  await page.locator(`[data-edge$=" ${id('payment-service')}"]`).waitFor({ state: 'attached' });
+  await page.locator(`[data-edge$=" ${id('payment-service')}"]`).first().waitFor({ state: 'attached' });
   await page.locator(`[data-node="${id('gateway')}"]`).waitFor();
   await done(page);
 });

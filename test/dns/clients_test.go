@@ -12,11 +12,17 @@ import (
 )
 
 // page writes the files that a page of the docs shows into a new directory, and returns its
-// commands, each with its output behind it.
+// commands, each with its output behind it. A name such as page.md#Heading selects one section.
 func page(t *testing.T, name string) (dir string, commands []string) {
 	t.Helper()
 	dir = t.TempDir()
-	for _, block := range regexp.MustCompile("(?s)```\\w*(\n.*?)```").FindAllStringSubmatch(read(server.Root(), "docs/"+name), -1) {
+	name, heading, section := strings.Cut(name, "#")
+	doc := read(server.Root(), "docs/"+name)
+	if section {
+		_, doc, _ = strings.Cut(doc, "## "+heading+"\n")
+		doc, _, _ = strings.Cut(doc, "\n## ")
+	}
+	for _, block := range regexp.MustCompile("(?s)```\\w*(\n.*?)```").FindAllStringSubmatch(doc, -1) {
 		if rest, ok := strings.CutPrefix(block[1], "\n# "); ok {
 			file, text, _ := strings.Cut(rest, "\n")
 			write(t, dir, file, text)

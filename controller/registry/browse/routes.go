@@ -32,7 +32,6 @@ const (
 	askClients  = "clients"
 	askClient   = "client"
 	askHappened = "happened"
-	askUses     = "uses"
 )
 
 // Routes returns the rows for dialect.ExtRows. It registers answers for the other nodes, so
@@ -45,7 +44,6 @@ func Routes(d Deps) []middleware.Route {
 	})
 	peers.Handle(d.Peers, askClient, func(q clientQuestion) clientDetail { return a.clientHere(q.ID, d.Auth.Viewer(q.User)) })
 	peers.Handle(d.Peers, askHappened, func(q happenedQuestion) happened { return a.happenedHere(q.Service) })
-	peers.Handle(d.Peers, askUses, func(q usesQuestion) peers.Rows[use] { return a.usesHere(&q.Topology, d.Auth.Viewer(q.User)) })
 	writeEach := middleware.ManageEach(middleware.Write, middleware.NamingResource)
 	readEach := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return []middleware.Route{
@@ -54,7 +52,6 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/instances", Access: readEach, Do: a.instances},
 		{Method: post, Path: "/instances/batch", Access: writeEach, Do: a.changeInstances},
 		{Method: get, Path: "/clients", Access: readEach, Do: a.clients},
-		{Method: get, Path: "/topology", Access: readEach, Do: a.topology},
 		{Method: get, Path: "/client", Access: readEach, Do: a.client},
 		{Method: post, Path: "/client/move", Access: middleware.Manage(middleware.Write, "/v1/core/cluster"), Do: a.moveClient},
 	}

@@ -1,3 +1,4 @@
+import type { Lifecycle } from './cards';
 import type { Answering } from './types';
 import { get } from './http';
 
@@ -12,6 +13,7 @@ export interface TopologyNode {
   subscribers: number;
   self: number;
   members: number;
+  lifecycle?: Lifecycle;
 }
 
 export interface TopologyEdge {
@@ -19,6 +21,8 @@ export interface TopologyEdge {
   to: string;
   subscribers: number;
   inferred: boolean;
+  queries?: number;
+  lastSeen?: number;
 }
 
 /** Who uses what. */
@@ -35,6 +39,7 @@ interface TopologyQuery {
   namespaceId: string;
   focus?: string | undefined;
   depth?: string | undefined;
+  days?: number | undefined;
   groupBy?: string | undefined;
 }
 

@@ -1,5 +1,6 @@
 import {
   Activity,
+  BookUser,
   Boxes,
   Cable,
   Code,
@@ -59,6 +60,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string)
       title: t.nav.discovery,
       items: [
         ...item(naming, `${at}/services`, t.nav.services, Boxes, 's'),
+        ...item(naming, `${at}/catalog`, t.cards.catalog, BookUser),
         ...item(naming, `${at}/instances`, t.nav.instances, Workflow, 'i'),
         ...item(naming, `${at}/clients`, t.nav.clients, Cable),
         ...item(naming, `${at}/topology`, t.nav.topology, Waypoints, 't'),

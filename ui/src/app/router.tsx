@@ -47,6 +47,8 @@ const tree = root.addChildren([
   page('/ns/$ns/recycle'),
   page('/ns/$ns/services'),
   page('/ns/$ns/services/$group/$name'),
+  page('/ns/$ns/catalog'),
+  page('/ns/$ns/catalog/$group/$name'),
   page('/ns/$ns/instances'),
   page('/ns/$ns/clients'),
   page('/ns/$ns/clients/$name'),

@@ -1,4 +1,5 @@
 import { admin } from './en/admin';
+import { cards } from './en/cards';
 import { common } from './en/common';
 import { configs } from './en/configs';
 import { dns } from './en/dns';
@@ -7,4 +8,4 @@ import { lint } from './en/lint';
 import { naming } from './en/naming';
 import { shell } from './en/shell';
 
-export const en = { ...common, ...shell, ...configs, ...naming, ...dns, ...flow, ...lint, ...admin };
+export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...admin };

@@ -1,5 +1,6 @@
 import type { Dictionary } from './dictionary';
 import { admin } from './zh/admin';
+import { cards } from './zh/cards';
 import { common } from './zh/common';
 import { configs } from './zh/configs';
 import { dns } from './zh/dns';
@@ -8,4 +9,4 @@ import { lint } from './zh/lint';
 import { naming } from './zh/naming';
 import { shell } from './zh/shell';
 
-export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...dns, ...flow, ...lint, ...admin };
+export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...admin };

@@ -72,7 +72,7 @@ export const flow = {
     metadata: 'metadata',
   },
   topology: {
-    text: 'Who uses which service: whoever subscribes stands to the left of what it is told of.',
+    text: 'Who uses which service: whoever subscribes, queries or asks DNS stands to the left of what it asks for.',
     find: 'Find in the drawing',
     groupBy: 'Put together',
     by: { application: 'By application', client: 'Every address', group: 'Groups of services' },

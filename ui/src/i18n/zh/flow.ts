@@ -71,7 +71,7 @@ export const flow: Pick<Dictionary, 'bulk' | 'activity' | 'topology'> = {
     metadata: '元数据',
   },
   topology: {
-    text: '谁在使用哪个服务：订阅者位于其订阅服务的左侧。',
+    text: '谁在使用哪个服务：订阅、查询或通过 DNS 解析的一方位于该服务的左侧。',
     find: '在图中查找',
     groupBy: '合并方式',
     by: { application: '按应用', client: '按地址', group: '按服务分组' },

@@ -18,6 +18,9 @@ import { MetadataChips } from '../../ui/metadata';
 import { Card, Facts, PageHead, Tabs } from '../../ui/page';
 import { Blank, Loaded } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
+import { CardTab } from '../catalog/card';
+import { DependenciesTab } from '../catalog/dependencies';
+import { LifecycleStrips } from '../catalog/parts';
 import { NamesTab } from '../dns/names';
 import { Samples } from '../samples/samples';
 import { ActivityTab } from './activity';
@@ -106,6 +109,8 @@ function Body({ service }: { service: ServiceDetail }) {
   const tabs = [
     { key: 'instances', title: t.nav.instances, content: () => <Card flush><InstanceTable ns={ns} of={{ group, service: name }} clusters={clusters} /></Card> },
     { key: 'subscribers', title: <>{t.services.subscribers} {row && <span className="text-fg-3 tabular-nums">{row.subscribers}</span>}</>, content: () => <Subscribers /> },
+    { key: 'card', title: t.cards.card, content: () => <CardTab /> },
+    { key: 'dependencies', title: t.usage.title, content: () => <DependenciesTab /> },
     { key: 'clusters', title: t.services.clustersAndChecks, content: () => <ClustersTab service={service} why={refused} /> },
     { key: 'activity', title: t.activity.title, content: () => <ActivityTab /> },
     { key: 'details', title: t.services.details, content: () => <Details service={service} /> },
@@ -140,6 +145,7 @@ function Body({ service }: { service: ServiceDetail }) {
         }
       />
       {row && <ProtectedStrip row={row} />}
+      <LifecycleStrips />
       <Tabs label={name} value={tab} onChange={(next) => change({ tab: next === 'instances' ? undefined : next, q: undefined, meta: undefined, page: undefined }, true)} tabs={tabs} />
       {editing && <ServiceForm ns={ns} service={service} onClose={() => setEditing(false)} />}
       <Confirm open={deleting} onClose={() => setDeleting(false)} title={t.services.deleteTitle(name)} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate()}>

@@ -3,8 +3,11 @@ import { useEffect, useMemo, useRef, useState, type PointerEvent } from 'react';
 import type { Topology, TopologyNode } from '../../api/topology';
 import { useT } from '../../i18n';
 import { below, curve, layOut, type Layout } from '../../lib/layers';
+import { relative } from '../../lib/time';
 import { IconButton } from '../../ui/button';
 import { cx } from '../../ui/cx';
+import { isEnding } from '../catalog/parts';
+import { crowded } from './shortcuts';
 import { facts, levelOf, nameOf } from './words';
 
 const size = { width: 184, height: 44, across: 96, down: 14 };
@@ -47,7 +50,7 @@ function Box({ node, x, y, on, faint, onClick, onHover }: { node: TopologyNode; 
     >
       <title>{`${nameOf(t, node)}\n${facts(t, node)}`}</title>
       {node.members > 1 && <rect x={4} y={4} width={size.width} height={size.height} rx={service ? 8 : 22} className="fill-surface stroke-line" />}
-      <rect width={size.width} height={size.height} rx={service ? 8 : 22} strokeWidth={on ? 2 : 1} className={cx(service ? 'fill-surface' : 'fill-sunken', on ? 'stroke-accent' : 'stroke-line-strong')} />
+      <rect width={size.width} height={size.height} rx={service ? 8 : 22} strokeWidth={on ? 2 : 1} className={cx(service ? 'fill-surface' : 'fill-sunken', on ? 'stroke-accent' : isEnding(node.lifecycle) ? 'stroke-warn' : 'stroke-line-strong')} />
       <Shape node={node} />
       <text x={32} y={19} className="fill-fg text-[12px] font-medium">{short(nameOf(t, node))}</text>
       <text x={32} y={34} className="fill-fg-3 text-[10.5px]">{facts(t, node)}</text>
@@ -148,7 +151,7 @@ export function Graph({ data, focus, fits, onFocus }: { data: Topology; focus: s
         data-testid="topology"
         onPointerDown={view.down}
         onPointerMove={view.move}
-        className={cx('block min-h-96 w-full cursor-grab touch-none select-none active:cursor-grabbing', focus ? 'h-[calc(100dvh-25rem)]' : 'h-[calc(100dvh-19rem)]')}
+        className={cx('block min-h-96 w-full cursor-grab touch-none select-none active:cursor-grabbing', focus || data.nodes.length > crowded ? 'h-[calc(100dvh-25rem)]' : 'h-[calc(100dvh-19rem)]')}
       >
         <defs>
           {Object.entries(ends).map(([name, tint]) => (
@@ -166,12 +169,12 @@ export function Graph({ data, focus, fits, onFocus }: { data: Topology; focus: s
                 key={`${edge.from} ${edge.to}`}
                 data-edge={`${edge.from} ${edge.to}`}
                 d={curve(layout.lines[i] ?? [])}
-                strokeWidth={Math.min(1.25 + Math.log2(edge.subscribers), 6)}
+                strokeWidth={Math.min(1.25 + Math.log2(edge.subscribers || 1), 6)}
                 strokeDasharray={down ? '7 4' : edge.inferred ? '2 4' : undefined}
                 markerEnd={`url(#end-${on ? 'on' : down ? 'down' : 'plain'})`}
                 className={cx('fill-none transition-opacity', on ? 'stroke-accent' : down ? 'stroke-bad' : 'stroke-line-strong', hover && !on && 'opacity-20')}
               >
-                <title>{t.topology.edge(edge.subscribers)}</title>
+                <title>{[t.topology.edge(edge.subscribers), edge.lastSeen && t.usage.seen(edge.queries ?? 0, relative(edge.lastSeen))].filter(Boolean).join('\n')}</title>
               </path>
             );
           })}

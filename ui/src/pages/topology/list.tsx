@@ -45,7 +45,7 @@ export function NodeList({ ns, data, fits, onFocus }: { ns: string; data: Topolo
             </span>
           ),
         },
-        { key: 'state', title: t.common.state, width: '11rem', wide: true, cell: (node) => <State level={levelOf(node)}>{facts(t, node)}</State> },
+        { key: 'state', title: t.common.state, width: '14rem', wide: true, cell: (node) => <State level={levelOf(node)}>{facts(t, node)}</State> },
         { key: 'by', title: t.topology.usedBy, width: '25%', cell: (node) => <Ends t={t} label={t.topology.usedBy} end="from" names={names} edges={data.edges.filter((edge) => edge.to === node.id)} /> },
         { key: 'uses', title: t.topology.uses, width: '25%', cell: (node) => <Ends t={t} label={t.topology.uses} end="to" names={names} edges={data.edges.filter((edge) => edge.from === node.id)} /> },
         { key: 'focus', title: t.topology.focus, quiet: true, width: '3.5rem', align: 'end', cell: (node) => node.kind !== 'rest' && <IconButton label={t.topology.focusOn(node.name)} icon={Crosshair} onClick={() => onFocus(node.id)} /> },

@@ -1,4 +1,5 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { Link } from '@tanstack/react-router';
 import { Download, Waypoints, X } from 'lucide-react';
 import { getTopology, topologyKeys, type Topology, type TopologyNode } from '../../api/topology';
 import { useAddress, usePath, useTyped } from '../../app/query';
@@ -8,13 +9,16 @@ import { saveFile } from '../../lib/save';
 import { Button } from '../../ui/button';
 import { CopyButton } from '../../ui/copybutton';
 import { SearchInput, Select } from '../../ui/field';
-import { ServiceLink } from '../../ui/link';
+import { linkLook, ServiceLink } from '../../ui/link';
 import { Card, PageHead, Tabs } from '../../ui/page';
 import { Blank, Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
+import { Findings, Period, useDays } from '../catalog/dependencies';
+import { ExportButton } from '../catalog/parts';
 import { Partial } from '../config/listenerstab';
 import { Graph } from './graph';
 import { NodeList } from './list';
+import { Shortcuts } from './shortcuts';
 import { facts, levelOf, nameOf } from './words';
 
 const refetch = 10_000; // no event announces that a client has unsubscribed
@@ -41,6 +45,7 @@ function Focus({ ns, node, impact, onClear }: { ns: string; node: TopologyNode; 
         <State level={levelOf(node)}>{facts(t, node)}</State>
         {node.self > 0 && <span className="text-fg-2">{t.topology.itself(node.self)}</span>}
         {impact && <span className="text-fg-2">{t.topology.impact(impact.services, impact.subscribers)}</span>}
+        {node.kind === 'service' && <Link to="/ns/$ns/catalog/$group/$name" params={{ ns, group: node.groupName, name: node.name }} search={{ tab: 'dependencies' }} className={linkLook}>{t.usage.title}</Link>}
         <Button icon={X} onClick={onClear} className="ml-auto">
           {t.topology.everything}
         </Button>
@@ -57,22 +62,25 @@ function Body({ data }: { data: Topology }) {
   const fits = (node: TopologyNode) => !q || nameOf(t, node).toLowerCase().includes(q) || node.groupName.toLowerCase().includes(q);
   const focusOn = (focus: string) => change({ focus, q: undefined }, true);
   const focused = data.nodes.find((node) => node.id === search.focus);
-  if (!data.nodes.length) return <Card><Blank icon={Waypoints} title={data.alone ? t.topology.nobody : t.services.none} text={data.alone ? t.topology.alone(data.alone) : t.services.noneText} /></Card>;
+  const blank = !data.nodes.length && <Card><Blank icon={Waypoints} title={data.alone ? t.topology.nobody : t.services.none} text={data.alone ? t.topology.alone(data.alone) : t.services.noneText} /></Card>;
+  const graph = search.view !== 'findings';
   return (
     <div className="flex flex-col gap-4">
-      <Partial nodes={data.answered} />
-      {data.truncated && <Strip tone="info">{t.topology.truncated}</Strip>}
-      {focused && <Focus ns={ns} node={focused} impact={data.impact} onClear={() => change({ focus: undefined, depth: undefined }, true)} />}
+      {graph && <Partial nodes={data.answered} />}
+      {graph && <Shortcuts data={data} onFocus={focusOn} />}
+      {graph && data.truncated && <Strip tone="info">{t.topology.truncated}</Strip>}
+      {graph && focused && <Focus ns={ns} node={focused} impact={data.impact} onClear={() => change({ focus: undefined, depth: undefined }, true)} />}
       <Tabs
         label={t.nav.topology}
-        value={search.view === 'list' ? 'list' : 'drawing'}
-        onChange={(view) => change({ view: view === 'list' ? 'list' : undefined })}
+        value={search.view === 'list' || search.view === 'findings' ? search.view : 'drawing'}
+        onChange={(view) => change({ view: view === 'drawing' ? undefined : view })}
         tabs={[
-          { key: 'drawing', title: t.topology.asDrawing, content: () => <Card flush className="overflow-hidden"><Graph data={data} focus={search.focus} fits={fits} onFocus={focusOn} /></Card> },
-          { key: 'list', title: t.topology.asList, content: () => <Card flush><NodeList ns={ns} data={data} fits={fits} onFocus={focusOn} /></Card> },
+          { key: 'drawing', title: t.topology.asDrawing, content: () => blank || <Card flush className="overflow-hidden"><Graph data={data} focus={search.focus} fits={fits} onFocus={focusOn} /></Card> },
+          { key: 'list', title: t.topology.asList, content: () => blank || <Card flush><NodeList ns={ns} data={data} fits={fits} onFocus={focusOn} /></Card> },
+          { key: 'findings', title: t.usage.findings, content: () => <Findings /> },
         ]}
       />
-      {data.alone > 0 && <p className="text-xs text-fg-3">{t.topology.alone(data.alone)}</p>}
+      {graph && !blank && data.alone > 0 && <p className="text-xs text-fg-3">{t.topology.alone(data.alone)}</p>}
     </div>
   );
 }
@@ -83,7 +91,9 @@ export function TopologyPage() {
   const { ns } = usePath();
   const [search, change] = useAddress();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined }));
-  const asked = { namespaceId: ns, focus: search.focus, depth: search.focus && search.depth, groupBy: search.groupBy };
+  const days = useDays();
+  const graph = search.view !== 'findings';
+  const asked = { namespaceId: ns, focus: search.focus, depth: search.focus && search.depth, groupBy: search.groupBy, days: search.days === 'now' ? undefined : days };
   const query = useQuery({ queryKey: topologyKeys.one(asked), queryFn: ({ signal }) => getTopology(asked, signal), placeholderData: keepPreviousData, refetchInterval: refetch });
   return (
     <>
@@ -93,6 +103,7 @@ export function TopologyPage() {
         actions={
           <>
             <CopyButton data-key="c" text={() => location.href} label={t.common.copyLink} />
+            <ExportButton what="dependency" format="json" asked={{ namespaceId: ns, days }} />
             <Button icon={Download} why={!query.data?.nodes.length && t.topology.nobody} onClick={() => saveFile(`${ns}.dot`, dot(t, query.data!), 'text/vnd.graphviz;charset=utf-8')}>
               DOT
             </Button>
@@ -100,15 +111,16 @@ export function TopologyPage() {
         }
       />
       <div className="mb-4 flex flex-wrap gap-2">
-        <SearchInput data-filter label={t.topology.find} value={q} onChange={setQ} className="w-full sm:w-64" />
-        <Select aria-label={t.topology.groupBy} value={search.groupBy ?? 'application'} onChange={(event) => change({ groupBy: event.target.value === 'application' ? undefined : event.target.value, focus: undefined, depth: undefined })} className="w-auto">
+        <SearchInput disabled={!graph} data-filter label={t.topology.find} value={q} onChange={setQ} className="w-full sm:w-64" />
+        <Select disabled={!graph} aria-label={t.topology.groupBy} value={search.groupBy ?? 'application'} onChange={(event) => change({ groupBy: event.target.value === 'application' ? undefined : event.target.value, focus: undefined, depth: undefined })} className="w-auto">
           {(['application', 'client', 'group'] as const).map((by) => (
             <option key={by} value={by}>
               {t.topology.by[by]}
             </option>
           ))}
         </Select>
-        {search.focus && (
+        {(!graph || search.groupBy !== 'client') && <Period now={graph} />}
+        {graph && search.focus && (
           <Select aria-label={t.topology.depth} value={search.depth ?? '1'} onChange={(event) => change({ depth: event.target.value === '1' ? undefined : event.target.value })} className="w-auto">
             {['1', '2', '3', '4', '5'].map((depth) => (
               <option key={depth} value={depth}>

@@ -12,7 +12,10 @@ export const nameOf = (t: Dictionary, node: TopologyNode): string => (node.kind 
 
 /** What there is to say of a node, in a few words. */
 export function facts(t: Dictionary, node: TopologyNode): string {
-  if (node.kind === 'service') return node.instances ? t.topology.healthy(node.healthy, node.instances) : t.services.empty;
+  if (node.kind === 'service') {
+    const health = node.instances ? t.topology.healthy(node.healthy, node.instances) : t.services.empty;
+    return node.lifecycle && node.lifecycle !== 'live' ? `${health} · ${t.cards.lifecycles[node.lifecycle]}` : health;
+  }
   if (node.kind === 'group' || node.kind === 'rest') return t.topology.members(node.members);
   return t.topology.kinds[node.kind];
 }

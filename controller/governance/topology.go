@@ -1,6 +1,7 @@
-package browse
+package governance
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/controller/form"
@@ -10,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/usage"
 )
 
 // Limits of the dependency graph.
@@ -51,6 +53,7 @@ type topologyNode struct {
 	Subscribers int    `json:"subscribers"`
 	Self        int    `json:"self"` // that are its own
 	Members     int    `json:"members"`
+	Lifecycle   string `json:"lifecycle,omitempty"` // of its saved card
 }
 
 type topologyEdge struct {
@@ -58,6 +61,8 @@ type topologyEdge struct {
 	To          string `json:"to"`
 	Subscribers int    `json:"subscribers"`
 	Inferred    bool   `json:"inferred"`
+	Queries     int64  `json:"queries,omitempty"`
+	LastSeen    int64  `json:"lastSeen,omitempty"`
 }
 
 // topologyView is the dependency graph.
@@ -84,7 +89,7 @@ type use struct {
 }
 
 // usesHere returns the subscriptions on this node.
-func (a *browser) usesHere(f *topologyFilter, who auth.Viewer) (out peers.Rows[use]) {
+func (a *handlers) usesHere(f *topologyFilter, who auth.Viewer) (out peers.Rows[use]) {
 	uses := a.Naming.Uses(func(k naming.Key) bool {
 		return k.Namespace == f.Namespace && who.Sees(k.Resource())
 	}, f.ByAddress)
@@ -98,9 +103,9 @@ func (a *browser) usesHere(f *topologyFilter, who auth.Viewer) (out peers.Rows[u
 	return out
 }
 
-func (a *browser) topology(q *middleware.Request) (any, error) {
+func (a *handlers) topology(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	filter := topologyFilter{Namespace: f.Namespace()}
+	filter := topologyFilter{Namespace: namespaceOf(&f)}
 	by, focus, depth := f.Optional("groupBy", byApplication), f.Text("focus"), f.Integer("depth", 1)
 	if by != byApplication && by != byClient && by != byGroup {
 		f.Fail(service.BadParam, "groupBy must be application, client or group")
@@ -113,10 +118,11 @@ func (a *browser) topology(q *middleware.Request) (any, error) {
 	}
 	filter.ByAddress = by == byClient
 	who := q.Viewer()
-	all := a.usesHere(&filter, who)
-	view := topologyView{Answered: peers.Ask(q.Context(), a.Peers, askUses, usesQuestion{who.User, filter}, all.Add)}
-	view.Truncated = all.Total > len(all.Rows)
-	g := graphOf(all.Rows)
+	var view topologyView
+	g, err := a.graph(q, &f, filter, &view)
+	if err != nil {
+		return nil, err
+	}
 	lone := a.loneServices(g, filter.Namespace, who)
 	if focus == "" && g.Len()+len(lone) > maxDrawn && by != byGroup {
 		view.Alone = len(lone)
@@ -142,7 +148,49 @@ func (a *browser) topology(q *middleware.Request) (any, error) {
 	return view, nil
 }
 
-// graphOf builds the dependency graph.
+// graph returns the recorded dependencies if a request names days, else the present
+// subscribers. Only of those are all addresses known.
+func (a *handlers) graph(q *middleware.Request, f *form.Form, filter topologyFilter, view *topologyView) (*live.Graph, error) {
+	if who := q.Viewer(); f.Optional("days", "") == "" || filter.ByAddress {
+		all := a.usesHere(&filter, who)
+		view.Answered = peers.Ask(q.Context(), a.Peers, askUses, usesQuestion{who.User, filter}, all.Add)
+		view.Truncated = all.Total > len(all.Rows)
+		return graphOf(all.Rows), nil
+	}
+	r, err := a.report(q, f)
+	if err != nil {
+		return nil, err
+	}
+	view.Answered = r.Answered
+	g := live.NewGraph()
+	for _, e := range slices.Concat(r.Edges, r.Loops) {
+		if e.To.Kind == usage.KindService && e.To.Namespace == filter.Namespace {
+			g.Merge(live.GraphEdge{
+				From: callerNode(e.From, filter.Namespace), To: serviceNode(e.To.Key()),
+				Subscribers: int(e.Clients), Inferred: e.Inferred, Queries: e.Queries, LastSeen: e.Last,
+			})
+		}
+	}
+	return g, nil
+}
+
+// callerNode returns a caller in the graph of a namespace.
+func callerNode(p usage.Party, ns string) live.GraphNode {
+	switch {
+	case p.Kind == usage.KindOthers:
+		return live.GraphNode{Kind: live.RestNode, Name: live.ClientNode}
+	case p.Kind == usage.KindClient:
+		return live.GraphNode{Kind: live.ClientNode, Name: p.Name}
+	case p.Kind == usage.KindApplication:
+		return live.GraphNode{Kind: live.ApplicationNode, Name: p.Name}
+	case p.Namespace != ns:
+		return live.GraphNode{Kind: live.ApplicationNode, Name: p.Namespace + "/" + p.Name}
+	default:
+		return serviceNode(p.Key())
+	}
+}
+
+// graphOf builds the graph of the present subscribers.
 func graphOf(uses []use) *live.Graph {
 	g := live.NewGraph()
 	for i := range uses {
@@ -174,7 +222,7 @@ func nodeOf(id string) live.GraphNode {
 }
 
 // loneServices returns those that have no part in g.
-func (a *browser) loneServices(g *live.Graph, ns string, who auth.Viewer) (lone []live.GraphNode) {
+func (a *handlers) loneServices(g *live.Graph, ns string, who auth.Viewer) (lone []live.GraphNode) {
 	for _, k := range a.Naming.Names(ns) {
 		if n := serviceNode(k); !g.Has(n) && who.Sees(k.Resource()) {
 			lone = append(lone, n)
@@ -205,12 +253,16 @@ const (
 )
 
 // draw adds the nodes and edges of g to view.
-func (a *browser) draw(view *topologyView, g *live.Graph, ns string) {
+func (a *handlers) draw(view *topologyView, g *live.Graph, ns string) {
 	view.Nodes, view.Edges = []topologyNode{}, []topologyEdge{}
 	for _, n := range g.Nodes() {
 		t := topologyNode{ID: n.ID(), Kind: n.Kind, Group: n.Group, Name: n.Name, Health: healthUnknown, Subscribers: g.Subscribers(n), Self: g.Self(n), Members: g.Members(n)}
 		if n.Kind == live.ServiceNode {
-			v := a.Naming.View(naming.Key{Namespace: ns, Group: n.Group, Service: n.Name})
+			k := naming.Key{Namespace: ns, Group: n.Group, Service: n.Name}
+			if saved := a.Cards.Saved(k); saved != nil {
+				t.Lifecycle = saved.Lifecycle
+			}
+			v := a.Naming.View(k)
 			t.Instances, t.Healthy = len(v.Instances), v.Healthy()
 			t.Health = healthOf(t.Healthy, t.Instances)
 		}
@@ -221,7 +273,7 @@ func (a *browser) draw(view *topologyView, g *live.Graph, ns string) {
 			view.Truncated = true
 			break
 		}
-		view.Edges = append(view.Edges, topologyEdge{e.From.ID(), e.To.ID(), e.Subscribers, e.Inferred})
+		view.Edges = append(view.Edges, topologyEdge{e.From.ID(), e.To.ID(), e.Subscribers, e.Inferred, e.Queries, e.LastSeen})
 	}
 }
 

@@ -1,0 +1,56 @@
+package node
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/cmd/settings"
+)
+
+const governanceAPI = "/nacos/v3/admin/governance"
+
+func TestGovernanceRequests(t *testing.T) {
+	t.Parallel()
+	g := newGuarded(t)
+	call := func(who, method, path string, want int) string {
+		t.Helper()
+		w := g.call(method, path, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+g.tokens[who]) })
+		if w.Code != want {
+			t.Errorf("%s %s by %s: %d %s", method, path, who, w.Code, w.Body)
+		}
+		return w.Body.String()
+	}
+	call("admin", "PUT", governanceAPI+"/card?serviceName=hidden&lifecycle=retired", 200)
+	call("admin", "GET", "/nacos/v1/ns/instance/list?serviceName=hidden", 200)
+	if log := call("admin", "GET", ext+"/audit", 200); !strings.Contains(log, `"lifecycle":"retired"`) {
+		t.Errorf("audit log: %s", log)
+	}
+	for _, path := range []string{
+		governanceAPI + "/card/list", governanceAPI + "/card/export", governanceAPI + "/findings",
+		governanceAPI + "/dependency/export?format=dot", ext + "/topology?days=1",
+	} {
+		for _, who := range []string{"wrong namespace", "write only", "read only"} {
+			if body := call(who, "GET", path, 200); strings.Contains(body, "hidden") != (who == "read only") {
+				t.Errorf("%s for %s: %s", path, who, body)
+			}
+		}
+	}
+	call("anonymous", "GET", governanceAPI+"/dependency/export", 403)
+	for bad := range strings.FieldsSeq(`GET/card PUT/card?serviceName=a&revision=-1 PUT/card?serviceName=G@@a@@b PUT/card?serviceName=a&groupName=a/b
+		GET/card/list?lifecycle=dead GET/card/list?namespaceId=a/b GET/card/export?format=dot GET/findings?days=91`) {
+		call("admin", bad[:3], governanceAPI+bad[3:], 400)
+	}
+}
+
+func TestUnusedConfigsWithoutNaming(t *testing.T) {
+	t.Parallel()
+	g := fresh(t, func(s *settings.Settings) { s.Server.Function = settings.FunctionConfig })
+	for _, step := range [][2]string{{"POST", `"unused":{"total":1,`}, {"GET", `"unused":{"total":0,`}} {
+		g.call(step[0], "/nacos/v1/cs/configs?dataId=d&group=G&content=a", nil)
+		w := g.call("GET", governanceAPI+"/findings", func(r *http.Request) { r.RemoteAddr, r.Host = "127.0.0.1:1", "localhost" })
+		if !strings.Contains(w.Body.String(), step[1]) {
+			t.Errorf("after %s: %s", step[0], w.Body)
+		}
+	}
+}

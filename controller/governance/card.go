@@ -1,0 +1,166 @@
+package governance
+
+import (
+	"cmp"
+	"encoding/json"
+	"io"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/controller/legal"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+func namespaceOf(f *form.Form) string {
+	ns := f.Namespace()
+	f.Keep(legal.NamespaceID(ns))
+	return ns
+}
+
+// keyOf reads a service, whose name may include its group.
+func keyOf(f *form.Form) naming.Key {
+	k := f.ServiceKey()
+	f.Keep(legal.NamespaceID(k.Namespace))
+	if strings.Count(f.Optional("serviceName", ""), "@@") > 1 { // permissions would be checked for another name
+		f.Fail(service.BadParam, "serviceName must be name or group@@name")
+	}
+	return k
+}
+
+func refOf(q *middleware.Request, f *form.Form) card.Ref {
+	ref := card.Ref{Key: keyOf(f), Revision: card.AnyRevision, Author: q.User}
+	if text := f.Optional("revision", ""); text != "" {
+		var err error
+		if ref.Revision, err = strconv.ParseInt(text, 10, 64); err != nil || ref.Revision < 0 {
+			f.Fail(service.BadParam, "revision must be the number that the card had when it was read")
+		}
+	}
+	return ref
+}
+
+// maxWarnings limits the calls that come with a card; the findings have more.
+const maxWarnings = 20
+
+// cardView is a card with the consequences of life cycles.
+type cardView struct {
+	*card.Entry
+
+	UsesDeprecated []card.Call `json:"usesDeprecated,omitempty"`
+	StillCalledBy  []card.Call `json:"stillCalledBy,omitempty"`
+	Callers        int         `json:"stillCalledByCount,omitempty"`
+}
+
+func viewOf(e *card.Entry, warnings map[naming.Key][]card.Call) cardView {
+	v, k := cardView{Entry: e}, naming.Key{Namespace: e.Namespace, Group: e.Group, Service: e.Service}
+	for _, c := range warnings[k] {
+		list := &v.UsesDeprecated
+		if c.To.Key() == k {
+			list, v.Callers = &v.StillCalledBy, v.Callers+1
+		}
+		if len(*list) < maxWarnings {
+			*list = append(*list, c)
+		}
+	}
+	return v
+}
+
+func (a *handlers) card(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k := keyOf(&f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return viewOf(a.Cards.Get(k), a.Cards.Warnings(q.Context(), k.Namespace, q.Viewer())), nil
+}
+
+func (a *handlers) saveCard(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ref, change := refOf(q, &f), card.Change{}
+	for _, field := range card.Fields() {
+		if text := f.TextOrNil(field); text != nil {
+			change[field] = *text
+		}
+	}
+	if f.Err == nil && !a.Naming.View(ref.Key).Exists { // with the checks of names switched off, any may be registered
+		f.Keep(cmp.Or(legal.Group(ref.Key.Group), legal.ServiceName(ref.Key.Service)))
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	revision, err := a.Cards.Save(q.Context(), ref, change)
+	return map[string]int64{"revision": revision}, err
+}
+
+func (a *handlers) removeCard(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ref := refOf(q, &f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.Cards.Remove(q.Context(), ref)
+}
+
+func (a *handlers) cardHistory(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k := keyOf(&f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Cards.History(q.Context(), k)
+}
+
+// matching returns the entries that a request selects.
+func (a *handlers) matching(q *middleware.Request, f *form.Form) ([]*card.Entry, error) {
+	filter := card.Filter{
+		Namespace: namespaceOf(f), Text: f.Search("q"), Unowned: f.Strict("unowned"), Team: f.Optional("team", ""), Tag: f.Optional("tag", ""),
+		Lifecycle: f.Optional("lifecycle", ""), Criticality: f.Optional("criticality", ""),
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Cards.List(filter, q.Viewer())
+}
+
+func (a *handlers) listCards(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	pageNo, size := f.Page()
+	all, err := a.matching(q, &f)
+	if err != nil {
+		return nil, err
+	}
+	warnings, rows := a.Cards.Warnings(q.Context(), f.Namespace(), q.Viewer()), []cardView{}
+	from, to := dialect.Window(len(all), pageNo, size)
+	for _, e := range all[from:to] {
+		rows = append(rows, viewOf(e, warnings))
+	}
+	return dialect.NewPage(len(all), pageNo, size, rows), nil
+}
+
+// formatOf reads the format of an export: JSON, or one other.
+func formatOf(f *form.Form, other string) string {
+	format := f.Optional("format", "json")
+	if format != "json" && format != other {
+		f.Fail(service.BadParam, "format must be json or %s", other)
+	}
+	return format
+}
+
+func (a *handlers) exportCards(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	format := formatOf(&f, "csv")
+	all, err := a.matching(q, &f)
+	if err != nil {
+		return nil, err
+	}
+	return dialect.Download(q, a.Log, "catalog."+format, func(w io.Writer) error {
+		if format == "csv" {
+			return card.WriteCSV(w, all)
+		}
+		return json.NewEncoder(w).Encode(all)
+	})
+}

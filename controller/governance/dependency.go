@@ -1,0 +1,82 @@
+package governance
+
+import (
+	"encoding/json"
+	"io"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/usage"
+)
+
+// report returns the dependencies of the namespace and the period that a request names.
+func (a *handlers) report(q *middleware.Request, f *form.Form) (*usage.Report, error) {
+	ns, days := namespaceOf(f), f.Integer("days", usage.DefaultDays)
+	if days < 1 || days > usage.MaxDays {
+		f.Fail(service.BadParam, "days must be from 1 to %d", usage.MaxDays)
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Usage.Report(q.Context(), ns, days, q.Viewer()), nil
+}
+
+func bounded[T any](all []T) peers.Rows[T] {
+	return peers.Rows[T]{Total: len(all), Rows: all[:min(len(all), peers.MaxRows)]}
+}
+
+func (a *handlers) dependencies(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	p := usage.OfService(keyOf(&f))
+	r, err := a.report(q, &f)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		usage.Coverage
+
+		UsedBy peers.Rows[usage.Edge]     `json:"usedBy"`
+		Uses   peers.Rows[usage.Edge]     `json:"uses"`
+		Impact peers.Rows[usage.Affected] `json:"impact"`
+	}{
+		r.Coverage,
+		bounded(r.Where(func(e *usage.Edge) bool { return e.To == p })),
+		bounded(r.Where(func(e *usage.Edge) bool { return e.From == p })),
+		bounded(r.Impact(p)),
+	}, nil
+}
+
+func (a *handlers) findings(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r, err := a.report(q, &f)
+	if err != nil {
+		return nil, err
+	}
+	return struct {
+		usage.Coverage
+
+		Deprecated peers.Rows[card.Call]     `json:"deprecatedCalls"`
+		Cycles     peers.Rows[[]usage.Party] `json:"cycles"`
+		Unused     peers.Rows[usage.Party]   `json:"unused"`
+	}{r.Coverage, bounded(a.Cards.DeprecatedCalls(r.Edges)), bounded(r.Cycles()), bounded(a.Usage.Unused(r))}, nil
+}
+
+func (a *handlers) exportDependencies(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	format := formatOf(&f, "dot")
+	r, err := a.report(q, &f)
+	if err != nil {
+		return nil, err
+	}
+	return dialect.Download(q, a.Log, "dependencies."+format, func(w io.Writer) error {
+		if format == "dot" {
+			_, err := w.Write(r.DOT())
+			return err
+		}
+		return json.NewEncoder(w).Encode(r)
+	})
+}

@@ -1,0 +1,58 @@
+// Package governance is the HTTP interface of service cards and dependencies.
+package governance
+
+import (
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/usage"
+)
+
+// Deps are what the handlers need.
+type Deps struct {
+	Cards  *card.Service
+	Usage  *usage.Service
+	Naming *naming.Service
+	Peers  *peers.Nodes
+	Auth   *auth.Service
+	Log    *slog.Logger
+}
+
+type handlers struct{ Deps }
+
+// askUses asks another node for its present subscribers.
+const askUses = "uses"
+
+// Routes returns the routes below /v3/admin/governance, and the console's graph. It registers
+// an answer for the other nodes, so call it before the node serves.
+func Routes(d Deps) []middleware.Route {
+	const get, put, del = http.MethodGet, http.MethodPut, http.MethodDelete
+	const base = "/v3/admin/governance"
+	a := &handlers{d}
+	peers.Handle(d.Peers, askUses, func(q usesQuestion) peers.Rows[use] { return a.usesHere(&q.Topology, d.Auth.Viewer(q.User)) })
+	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
+	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
+	return slices.Concat(
+		dialect.V3Rows(middleware.Naming, []middleware.Route{
+			{Method: get, Path: base + "/card", Access: read, Do: a.card},
+			{Method: put, Path: base + "/card", Access: write, Do: a.saveCard},
+			{Method: del, Path: base + "/card", Access: write, Do: a.removeCard},
+			{Method: get, Path: base + "/card/history", Access: read, Do: a.cardHistory},
+			{Method: get, Path: base + "/card/list", Access: each, Do: a.listCards},
+			{Method: get, Path: base + "/card/export", Access: each, Do: a.exportCards},
+			{Method: get, Path: base + "/dependency", Access: read, Do: a.dependencies},
+		}),
+		dialect.V3Rows(middleware.Core, []middleware.Route{ // of services, configs or both
+			{Method: get, Path: base + "/findings", Access: each, Do: a.findings},
+			{Method: get, Path: base + "/dependency/export", Access: each, Do: a.exportDependencies},
+		}),
+		dialect.ExtRows(middleware.Naming, []middleware.Route{{Method: get, Path: "/topology", Access: each, Do: a.topology}}),
+	)
+}

@@ -1,0 +1,190 @@
+// Package card keeps what people say about services: what each is, who owns it, and where it
+// is in its life cycle.
+package card
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// The stages of the life cycle.
+const (
+	Planned    = "planned"
+	Live       = "live"
+	Deprecated = "deprecated"
+	Retired    = "retired"
+)
+
+// Limits of a card; lengths are in characters.
+const (
+	maxDescription = 2000
+	maxName        = 128
+	maxSuccessor   = 642 // a group, @@ and a service
+	maxURL         = 1000
+	maxItems       = 20
+	maxBytes       = 16 << 10
+)
+
+// Card describes a service. Its slices are shared: replace them, do not change them.
+type Card struct {
+	Description string   `json:"description,omitempty"`
+	Owner       string   `json:"owner,omitempty"`
+	Team        string   `json:"team,omitempty"`
+	Contacts    []string `json:"contacts,omitempty"`
+	Links       []Link   `json:"links,omitempty"`
+	Tags        []string `json:"tags,omitempty"`
+	Criticality string   `json:"criticality,omitempty"`
+	Lifecycle   string   `json:"lifecycle"`
+	Sunset      string   `json:"sunset,omitempty"`    // the day on which it ends
+	Successor   string   `json:"successor,omitempty"` // group@@service, in the same namespace
+}
+
+// Link is a web page about a service.
+type Link struct {
+	Title string `json:"title,omitempty"`
+	URL   string `json:"url"`
+}
+
+// Fields returns the names of the fields of a card.
+func Fields() []string {
+	return []string{"description", "owner", "team", "contacts", "links", "tags", "criticality", "lifecycle", "sunset", "successor"}
+}
+
+// texts returns the fields as set reads them, in the order of Fields.
+func (c *Card) texts() []string {
+	links := make([]string, len(c.Links))
+	for i, l := range c.Links {
+		links[i] = strings.TrimSpace(l.Title + " " + l.URL)
+	}
+	return []string{
+		c.Description, c.Owner, c.Team, strings.Join(c.Contacts, ", "), strings.Join(links, "\n"), strings.Join(c.Tags, ", "),
+		c.Criticality, c.Lifecycle, c.Sunset, c.Successor,
+	}
+}
+
+// Ending reports whether callers should leave the service.
+func (c *Card) Ending() bool { return c.Lifecycle == Deprecated || c.Lifecycle == Retired }
+
+// Change has new texts for some Fields. A blank one clears its field.
+type Change map[string]string
+
+// with returns the card of k after a change.
+func (c Card) with(k naming.Key, change Change) (Card, error) {
+	for _, field := range Fields() {
+		if text, ok := change[field]; ok {
+			if err := c.set(field, text); err != nil {
+				return c, err
+			}
+		}
+	}
+	if !c.Ending() {
+		if strings.TrimSpace(change["sunset"]+change["successor"]) != "" {
+			return c, invalid("sunset and successor need the lifecycle deprecated or retired")
+		}
+		c.Sunset, c.Successor = "", ""
+	}
+	if c.Successor == "" {
+		return c, nil
+	}
+	if !strings.Contains(c.Successor, "@@") {
+		c.Successor = k.Group + "@@" + c.Successor
+	}
+	if _, _, err := naming.ParseGrouped(c.Successor); err != nil || c.Successor == k.Grouped() || strings.Count(c.Successor, "@@") > 1 {
+		return c, invalid("successor must be another service, as name or group@@name")
+	}
+	return c, nil
+}
+
+func (c *Card) set(field, text string) (err error) {
+	switch text = strings.TrimSpace(text); field {
+	case "description":
+		c.Description, err = text, checkText(field, text, maxDescription, "\r\n\t")
+	case "owner":
+		c.Owner, err = text, checkText(field, text, maxName, "")
+	case "team":
+		c.Team, err = text, checkText(field, text, maxName, "")
+	case "contacts":
+		c.Contacts, err = parseList(field, text)
+	case "links":
+		c.Links, err = parseLinks(text)
+	case "tags":
+		c.Tags, err = parseList(field, text)
+	case "criticality":
+		c.Criticality, err = text, checkChoice(field, text, "critical", "high", "medium", "low")
+	case "lifecycle":
+		c.Lifecycle, err = cmp.Or(text, Live), checkChoice(field, text, Planned, Live, Deprecated, Retired)
+	case "sunset":
+		c.Sunset = text
+		if _, bad := time.Parse(time.DateOnly, text); bad != nil && text != "" {
+			err = invalid("sunset must be a date such as 2030-12-31")
+		}
+	case "successor":
+		c.Successor, err = text, checkText(field, text, maxSuccessor, "")
+	}
+	return err
+}
+
+func invalid(format string, args ...any) error {
+	return service.Errorf(service.BadParam, format, args...)
+}
+
+func checkText(what, text string, limit int, controls string) error {
+	switch {
+	case utf8.RuneCountInString(text) > limit:
+		return invalid("%s may have %d characters: shorten it", what, limit)
+	case !utf8.ValidString(text), strings.ContainsFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune(controls, r) }):
+		return invalid("%s must be UTF-8 without control characters", what)
+	}
+	return nil
+}
+
+func checkChoice(field, text string, choices ...string) error {
+	if text != "" && !slices.Contains(choices, text) {
+		return invalid("%s must be one of %s", field, strings.Join(choices, ", "))
+	}
+	return nil
+}
+
+func parseList(field, text string) (items []string, _ error) {
+	for item := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == '，' }) {
+		if item = strings.TrimSpace(item); item == "" || slices.Contains(items, item) {
+			continue
+		}
+		if err := checkText("each of "+field, item, maxName, ""); err != nil {
+			return nil, err
+		}
+		if items = append(items, item); len(items) > maxItems {
+			return nil, invalid("a card may have %d %s: remove some", maxItems, field)
+		}
+	}
+	return items, nil
+}
+
+// parseLinks reads a link from each line: an optional title, then the URL.
+func parseLinks(text string) (links []Link, _ error) {
+	for line := range strings.Lines(text) {
+		words := strings.Fields(line)
+		if len(words) == 0 {
+			continue
+		}
+		l := Link{strings.Join(words[:len(words)-1], " "), words[len(words)-1]}
+		if u, err := url.Parse(l.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+			return nil, invalid("link %d must end with a URL that begins with http:// or https://", len(links)+1)
+		}
+		if err := cmp.Or(checkText("the title of a link", l.Title, maxName, ""), checkText("a URL", l.URL, maxURL, "")); err != nil {
+			return nil, err
+		}
+		if links = append(links, l); len(links) > maxItems {
+			return nil, invalid("a card may have %d links: remove some", maxItems)
+		}
+	}
+	return links, nil
+}

@@ -1,0 +1,92 @@
+package card
+
+import (
+	"cmp"
+	"encoding/csv"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// Entry is a service with its card: the saved one, or else the one that its metadata suggests.
+type Entry struct {
+	Namespace string `json:"namespaceId"`
+	Group     string `json:"groupName"`
+	Service   string `json:"serviceName"`
+	Version
+
+	Derived    []string `json:"derivedFrom,omitempty"` // keys of metadata
+	Registered bool     `json:"registered"`            // the registry knows the service
+	Instances  int      `json:"instances"`
+}
+
+// Get returns the entry of a service as this node has it. Any name has one, as a card may be
+// written before its service runs.
+func (s *Service) Get(k naming.Key) *Entry {
+	v := s.o.Naming.View(k)
+	e := &Entry{Namespace: k.Namespace, Group: k.Group, Service: k.Service, Registered: v.Exists, Instances: len(v.Instances)}
+	if saved := s.Saved(k); saved != nil {
+		e.Version = *saved
+	} else {
+		e.Card, e.Derived = derive(v)
+	}
+	return e
+}
+
+// Filter selects entries of a namespace. Blank fields match all.
+type Filter struct {
+	Namespace                         string
+	Text                              service.Search // in the names and in every field
+	Lifecycle, Criticality, Team, Tag string
+	Unowned                           bool // it has neither an owner nor a team
+}
+
+func (f *Filter) match(e *Entry) bool {
+	is := func(want, have string) bool { return want == "" || want == have }
+	return is(f.Lifecycle, e.Lifecycle) && is(f.Criticality, e.Criticality) && is(f.Team, e.Team) &&
+		(f.Tag == "" || slices.Contains(e.Tags, f.Tag)) && (!f.Unowned || e.Owner+e.Team == "") &&
+		(f.Text.Blank() || slices.ContainsFunc(append(e.texts(), e.Service, e.Group), f.Text.Match))
+}
+
+// List returns the entries of the services that are registered or have a card, by name.
+func (s *Service) List(f Filter, who auth.Viewer) ([]*Entry, error) {
+	var probe Card
+	if err := cmp.Or(probe.set("lifecycle", f.Lifecycle), probe.set("criticality", f.Criticality)); err != nil {
+		return nil, err
+	}
+	keys := append(s.o.Naming.Names(f.Namespace), s.keys(func(k naming.Key, _ *Version) bool { return k.Namespace == f.Namespace })...)
+	slices.SortFunc(keys, func(a, b naming.Key) int {
+		return cmp.Or(strings.Compare(a.Service, b.Service), strings.Compare(a.Group, b.Group))
+	})
+	all := []*Entry{}
+	for _, k := range slices.Compact(keys) {
+		if !who.Sees(k.Resource()) {
+			continue
+		}
+		if e := s.Get(k); f.match(e) {
+			all = append(all, e)
+		}
+	}
+	return all, nil
+}
+
+// WriteCSV writes entries for a spreadsheet.
+func WriteCSV(w io.Writer, entries []*Entry) error {
+	// Without a byte order mark Excel does not take the file for UTF-8.
+	rows := [][]string{append([]string{"\ufeffnamespaceId", "groupName", "serviceName", "instances"}, Fields()...)}
+	for _, e := range entries {
+		row := append([]string{e.Namespace, e.Group, e.Service, strconv.Itoa(e.Instances)}, e.texts()...)
+		for i, cell := range row {
+			if strings.IndexAny(cell, "=+-@\t\r") == 0 { // it would be run as a formula
+				row[i] = "'" + cell
+			}
+		}
+		rows = append(rows, row)
+	}
+	return csv.NewWriter(w).WriteAll(rows)
+}

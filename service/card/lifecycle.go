@@ -1,0 +1,101 @@
+package card
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/usage"
+)
+
+// Call is a dependency on a service that is deprecated or retired.
+type Call struct {
+	usage.Edge
+
+	Lifecycle string `json:"lifecycle"`
+	Sunset    string `json:"sunset,omitempty"`
+	Successor string `json:"successor,omitempty"`
+}
+
+// DeprecatedCalls returns those of the edges that lead to a deprecated or retired service.
+func (s *Service) DeprecatedCalls(edges []usage.Edge) []Call {
+	calls := []Call{}
+	for i := range edges {
+		e := &edges[i]
+		if v := s.Saved(e.To.Key()); v != nil && v.Ending() && e.To.Kind == usage.KindService {
+			calls = append(calls, Call{*e, v.Lifecycle, v.Sunset, v.Successor})
+		}
+	}
+	return calls
+}
+
+// Warnings returns the DeprecatedCalls of the last days in a namespace, by the services at both
+// their ends. Other nodes are asked only if a service of the namespace is deprecated or retired.
+func (s *Service) Warnings(ctx context.Context, namespace string, who auth.Viewer) map[naming.Key][]Call {
+	if len(s.keys(func(k naming.Key, v *Version) bool { return k.Namespace == namespace && v.Ending() })) == 0 {
+		return nil
+	}
+	of := map[naming.Key][]Call{}
+	for _, c := range s.DeprecatedCalls(s.o.Usage.Report(ctx, namespace, usage.DefaultDays, who).Edges) {
+		of[c.To.Key()] = append(of[c.To.Key()], c)
+		if c.From.Kind == usage.KindService {
+			of[c.From.Key()] = append(of[c.From.Key()], c)
+		}
+	}
+	return of
+}
+
+const (
+	watchEvery = 5 * time.Second
+	maxLogged  = 20 // instances and callers in a warning
+)
+
+// Run logs a warning when a retired service has new instances, until ctx ends. It polls, so
+// that a registration does no work for it.
+func (s *Service) Run(ctx context.Context) error {
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	var warned map[instance]bool
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			warned = s.warn(ctx, warned)
+		}
+	}
+}
+
+type instance struct {
+	service naming.Key
+	ip      string
+	port    uint16
+}
+
+// warn returns the instances of retired services, and logs those that are not in warned.
+func (s *Service) warn(ctx context.Context, warned map[instance]bool) map[instance]bool {
+	present, calls := map[instance]bool{}, map[string]map[naming.Key][]Call{}
+	for _, k := range s.keys(func(_ naming.Key, v *Version) bool { return v.Lifecycle == Retired }) {
+		var added, callers []string
+		for _, in := range s.o.Naming.View(k).Instances {
+			at := instance{k, in.IP, in.Port}
+			if present[at] = true; !warned[at] {
+				added = append(added, naming.Address(in.IP, in.Port))
+			}
+		}
+		if len(added) == 0 {
+			continue
+		}
+		if calls[k.Namespace] == nil {
+			calls[k.Namespace] = s.Warnings(ctx, k.Namespace, auth.Viewer{})
+		}
+		for _, c := range slices.DeleteFunc(calls[k.Namespace][k], func(c Call) bool { return c.To.Key() != k }) {
+			callers = append(callers, c.From.String())
+		}
+		s.o.Log.Warn("a retired service is registered: stop its instances, or change its card", "namespace", k.Namespace, "service", k.Grouped(),
+			"instances", added[:min(len(added), maxLogged)], "callers", callers[:min(len(callers), maxLogged)])
+	}
+	return present
+}

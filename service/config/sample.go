@@ -1,0 +1,27 @@
+package config
+
+// EachListener calls fn for each client here and existing config that it listens to, with no
+// lock held and no allocation per call. fn must not change its arguments.
+func (c *Cache) EachListener(fn func(*Key, *Client)) {
+	type listening struct {
+		key    *Key
+		client *Client
+	}
+	var all []listening
+	for i := range c.shards {
+		s := &c.shards[i]
+		all = all[:0]
+		s.mu.RLock()
+		for _, e := range s.entries {
+			for w := e.first; w != nil && e.item != nil; w = w.next {
+				if f, ok := w.listener.(Follower); ok && f.Client() != nil {
+					all = append(all, listening{&e.key, f.Client()})
+				}
+			}
+		}
+		s.mu.RUnlock()
+		for _, l := range all {
+			fn(l.key, l.client)
+		}
+	}
+}

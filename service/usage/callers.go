@@ -1,0 +1,68 @@
+package usage
+
+import (
+	"cmp"
+	"hash/maphash"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// callers gives names to addresses.
+type callers struct {
+	naming *naming.Service // may be nil
+	seed   maphash.Seed
+	index  []resident // by address: a fraction of the size of a map, and reused
+	built  time.Time  // zero: index is built when it is next needed
+}
+
+// resident is the service at an address.
+type resident struct {
+	address uint64      // hashed
+	service *naming.Key // nil if there are several
+}
+
+func (c *callers) build() {
+	clear(c.index[:cap(c.index)]) // a key keeps its service in memory
+	all := c.index[:0]
+	c.naming.EachAddress(func(ip string, k *naming.Key) { all = append(all, resident{maphash.String(c.seed, ip), k}) })
+	slices.SortFunc(all, func(a, b resident) int { return cmp.Compare(a.address, b.address) })
+	c.index, c.built = all[:0], time.Now()
+	for _, r := range all {
+		if n := len(c.index) - 1; n < 0 || c.index[n].address != r.address {
+			c.index = append(c.index, r)
+		} else if c.index[n].service != r.service {
+			c.index[n].service = nil
+		}
+	}
+}
+
+// at returns the only service with instances at an address, else nil.
+func (c *callers) at(ip []byte) *naming.Key {
+	if c.naming == nil {
+		return nil
+	}
+	if c.built.IsZero() {
+		c.build()
+	}
+	i, ok := slices.BinarySearchFunc(c.index, maphash.Bytes(c.seed, ip), func(r resident, address uint64) int { return cmp.Compare(r.address, address) })
+	if !ok {
+		return nil
+	}
+	return c.index[i].service
+}
+
+// append appends the caller's part of a key: the service at its address, else its
+// application, else the address.
+func (c *callers) append(b, ip, app []byte) (_ []byte, inferred bool) {
+	if k := c.at(ip); k != nil {
+		return OfService(*k).append(b), true
+	}
+	kind, name := KindApplication, app
+	if len(app) == 0 || string(app) == "unknown" || string(app) == "-" { // values of clients that have no name
+		kind, name = KindClient, ip
+	}
+	b = append(append(b, kind...), "\n\n\n"...)
+	return append(append(b, name...), '\n'), false
+}

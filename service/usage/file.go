@@ -1,0 +1,76 @@
+package usage
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/pharos-registry/pharos/persistence/notes"
+)
+
+// headKey is the note about the table itself: First is its since, Last its lost.
+const headKey = "table"
+
+func (s *Seen) encode(b []byte) []byte {
+	var flags int64
+	if s.Inferred {
+		flags = 1
+	}
+	for _, n := range [...]int64{s.First, s.Last, s.Queries, flags} {
+		b = binary.AppendVarint(b, n)
+	}
+	return b
+}
+
+func decodeSeen(b []byte) (_ Seen, ok bool) {
+	var f [4]int64
+	for i := range f {
+		n, size := binary.Varint(b)
+		if size <= 0 {
+			return Seen{}, false
+		}
+		f[i], b = n, b[size:]
+	}
+	return Seen{First: f[0], Last: f[1], Queries: f[2], Inferred: f[3]&1 != 0}, true
+}
+
+func (t *table) load(path string) error {
+	file, err := notes.Read(path)
+	for key, value := range file.All {
+		switch s, ok := decodeSeen(value); {
+		case !ok:
+		case key != headKey:
+			put(t.partOf(key), []byte(key), s)
+		case !file.Torn: // else edges are missing, and the record is whole only from now on
+			t.since, t.lost = s.First, s.Last
+		}
+	}
+	return err
+}
+
+// note is an edge on its way to the file or to another node.
+type note struct {
+	Seen
+
+	Key string `json:"key"`
+}
+
+func (t *table) notes() []note {
+	all := append(make([]note, 0, 1+len(t.named)+len(t.others)), note{Seen{First: t.since, Last: t.lost}, headKey})
+	for key, s := range t.all {
+		all = append(all, note{*s, key})
+	}
+	return all
+}
+
+func write(path string, all []note) error {
+	file := notes.New(path)
+	err := file.Rewrite(func(yield func(string, []byte) bool) {
+		var b []byte
+		for i := range all {
+			if b = all[i].encode(b[:0]); !yield(all[i].Key, b) {
+				return
+			}
+		}
+	})
+	return errors.Join(err, file.Close())
+}

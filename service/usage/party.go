@@ -1,0 +1,104 @@
+// Package usage records who asks for which service and config, and answers what follows from
+// it. Each node keeps a bounded table of its own; a question merges those of all nodes.
+package usage
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// The kinds of parties.
+const (
+	KindService     = "service"
+	KindConfig      = "config"
+	KindApplication = "application"
+	KindClient      = "client" // an address
+	KindOthers      = "others" // callers that the table has no room for, or the viewer may not see
+)
+
+// The ways of using something.
+const (
+	ViaSubscription = "subscription"
+	ViaListener     = "listener"
+	ViaQuery        = "query"
+	ViaDNS          = "dns"
+)
+
+// Party is an end of an edge.
+type Party struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespaceId,omitempty"`
+	Group     string `json:"groupName,omitempty"`
+	Name      string `json:"name"`
+}
+
+// OfService returns a service as a Party.
+func OfService(k naming.Key) Party { return Party{KindService, k.Namespace, k.Group, k.Service} }
+
+// OfConfig returns a config as a Party.
+func OfConfig(k config.Key) Party {
+	return Party{KindConfig, cmp.Or(k.Tenant, naming.DefaultNamespace), k.Group, k.DataID}
+}
+
+// Key returns the key of a party that is a service.
+func (p Party) Key() naming.Key {
+	return naming.Key{Namespace: p.Namespace, Group: p.Group, Service: p.Name}
+}
+
+// String returns a name that no other party has.
+func (p Party) String() string {
+	if p.Namespace == "" {
+		return p.Kind + ":" + p.Name
+	}
+	return p.Kind + ":" + p.Namespace + "/" + p.Group + "@@" + p.Name
+}
+
+func (p Party) compare(o Party) int {
+	return cmp.Or(strings.Compare(p.Name, o.Name), strings.Compare(p.Group, o.Group), strings.Compare(p.Namespace, o.Namespace), strings.Compare(p.Kind, o.Kind))
+}
+
+func (p Party) seenBy(who auth.Viewer) bool {
+	switch p.Kind {
+	case KindService:
+		return who.Sees(p.Key().Resource())
+	case KindConfig:
+		return who.Sees(config.Resource(config.Key{Tenant: tenantOf(p.Namespace), Group: p.Group, DataID: p.Name}))
+	default:
+		return true
+	}
+}
+
+func tenantOf(namespace string) string {
+	if namespace == naming.DefaultNamespace {
+		return ""
+	}
+	return namespace
+}
+
+// The key of an edge is a text, which can be looked up without allocating and is the same in
+// memory, on disk and between nodes: the way, the target and the caller, a field on each line.
+const (
+	keyFields = 9
+	othersKey = KindOthers + "\n\n\n\n"
+)
+
+func appendField(b []byte, s string) []byte { return append(append(b, s...), '\n') }
+
+func (p Party) append(b []byte) []byte {
+	return appendField(appendField(appendField(appendField(b, p.Kind), p.Namespace), p.Group), p.Name)
+}
+
+// appendTarget appends the part of a key before the caller.
+func appendTarget(b []byte, via string, to Party) []byte { return to.append(appendField(b, via)) }
+
+func parseKey(key string) (via string, from, to Party) {
+	var f [keyFields]string
+	for i := range f {
+		f[i], key, _ = strings.Cut(key, "\n")
+	}
+	return f[0], Party{f[5], f[6], f[7], f[8]}, Party{f[1], f[2], f[3], f[4]}
+}

@@ -1,0 +1,137 @@
+package usage
+
+import (
+	"hash/maphash"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+const (
+	stripes     = 16
+	stripeRows  = 768
+	stripeBytes = 96 << 10
+	maxCaller   = 128 // bytes of an address, and of the name of an application
+	maxTarget   = 768 // bytes of the names of a service or a config together
+)
+
+// Queries counts requests until a Service moves them to its table. A request never waits: if
+// its stripe is busy or full it takes the next one. The stripes grow to a fixed size and are
+// reused, so that recording makes no garbage. A nil Queries records nothing.
+type Queries struct {
+	seed    maphash.Seed
+	filling chan struct{} // a stripe is half full
+	dropped atomic.Bool   // a request found no stripe
+	stripes [stripes]stripe
+}
+
+type stripe struct {
+	mu   sync.Mutex       // guards the following fields
+	at   map[uint64]int32 // rows by their hashes
+	rows []query
+	text []byte
+}
+
+// query is a target, an address and an application, as their ends in the text of a stripe.
+type query struct{ target, ip, app, count int32 }
+
+// NewQueries returns an empty Queries.
+func NewQueries() *Queries {
+	return &Queries{seed: maphash.MakeSeed(), filling: make(chan struct{}, 1)}
+}
+
+// Service records a query for the instances of a service.
+func (q *Queries) Service(k naming.Key, ip, app string) { q.record(ViaQuery, OfService(k), ip, app) }
+
+// Config records that a config was read.
+func (q *Queries) Config(k config.Key, ip, app string) { q.record(ViaQuery, OfConfig(k), ip, app) }
+
+// DNS records a DNS question for a service.
+func (q *Queries) DNS(k naming.Key, client netip.Addr) {
+	if q != nil {
+		var ip [48]byte
+		add(q, maphash.Comparable(q.seed, client.As16()), ViaDNS, OfService(k), client.AppendTo(ip[:0]), "")
+	}
+}
+
+func (q *Queries) record(via string, to Party, ip, app string) {
+	if q != nil {
+		add(q, q.mix(maphash.String(q.seed, ip), app), via, to, ip, app)
+	}
+}
+
+func (q *Queries) mix(hash uint64, s string) uint64 {
+	return hash*0x9e3779b97f4a7c15 + maphash.String(q.seed, s)
+}
+
+// add counts a request. hash is that of the caller.
+func add[T string | []byte](q *Queries, hash uint64, via string, to Party, ip T, app string) {
+	if len(to.Namespace)+len(to.Group)+len(to.Name) > maxTarget {
+		return
+	}
+	hash = q.mix(q.mix(q.mix(q.mix(hash, to.Kind), to.Namespace), to.Group), to.Name)
+	for i := range uint64(stripes) {
+		s := &q.stripes[(hash+i)%stripes]
+		if !s.mu.TryLock() {
+			continue
+		}
+		if row, ok := s.at[hash]; ok {
+			s.rows[row].count++
+			s.mu.Unlock()
+			return
+		}
+		room := len(s.rows) < stripeRows && len(s.text) < stripeBytes
+		if room {
+			insert(s, hash, via, to, ip, app)
+		}
+		filling := len(s.rows) > stripeRows/2 || len(s.text) > stripeBytes/2
+		s.mu.Unlock()
+		if filling {
+			select {
+			case q.filling <- struct{}{}:
+			default:
+			}
+		}
+		if room {
+			return
+		}
+	}
+	q.dropped.Store(true)
+}
+
+//nolint:gosec // stripeBytes and stripeRows bound the lengths
+func insert[T string | []byte](s *stripe, hash uint64, via string, to Party, ip T, app string) {
+	if s.at == nil {
+		s.at = map[uint64]int32{}
+	}
+	s.at[hash] = int32(len(s.rows))
+	s.text = appendTarget(s.text, via, to)
+	row := query{target: int32(len(s.text)), count: 1}
+	s.text = append(s.text, clipped(ip)...)
+	row.ip = int32(len(s.text))
+	s.text = append(s.text, clipped(app)...)
+	row.app = int32(len(s.text))
+	s.rows = append(s.rows, row)
+}
+
+func clipped[T string | []byte](name T) T { return name[:min(len(name), maxCaller)] }
+
+// drain empties the stripes into fn, which must not keep the slices. A stripe is locked
+// meanwhile, which holds up no request.
+func (q *Queries) drain(fn func(target, ip, app []byte, count int64)) {
+	for i := range q.stripes {
+		s := &q.stripes[i]
+		s.mu.Lock()
+		var start int32
+		for _, r := range s.rows {
+			fn(s.text[start:r.target], s.text[r.target:r.ip], s.text[r.ip:r.app], int64(r.count))
+			start = r.app
+		}
+		clear(s.at)
+		s.rows, s.text = s.rows[:0], s.text[:0]
+		s.mu.Unlock()
+	}
+}

@@ -1,0 +1,205 @@
+package usage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+// DefaultDays is how far back a question looks unless it says otherwise.
+const DefaultDays = 7
+
+// Edge is the dependency of one party on another.
+type Edge struct {
+	Seen
+
+	From Party    `json:"from"`
+	To   Party    `json:"to"`
+	Via  []string `json:"via"`
+}
+
+// Coverage says how far the absence of an edge can be trusted.
+type Coverage struct {
+	Since    int64          `json:"since"` // unix ms since when all nodes that answered have been recording
+	Lossy    bool           `json:"lossy"` // a node had no room for some use in the period
+	Answered []peers.Answer `json:"answered"`
+}
+
+// Report has the edges of all nodes with an end in one namespace, as one user may see them.
+type Report struct {
+	Coverage
+
+	Edges []Edge `json:"edges"` // by caller and target
+	Loops []Edge `json:"-"`     // most services subscribe to themselves, which is no dependency
+
+	namespace string
+	who       auth.Viewer
+}
+
+// Report returns what was seen in the last days.
+func (s *Service) Report(ctx context.Context, namespace string, days int, who auth.Viewer) *Report {
+	r := &Report{Edges: []Edge{}, namespace: namespace, who: who}
+	merged := map[[2]Party]*Edge{}
+	take := func(a answer) {
+		r.Since, r.Lossy = max(r.Since, a.Since), r.Lossy || a.Lost
+		for _, n := range a.Edges {
+			r.merge(merged, n)
+		}
+	}
+	q := question{namespace, days}
+	take(s.here(q))
+	r.Answered = peers.Ask(ctx, s.o.Peers, askUsage, q, take)
+	for _, e := range merged {
+		if slices.Sort(e.Via); e.From == e.To {
+			r.Loops = append(r.Loops, *e)
+		} else {
+			r.Edges = append(r.Edges, *e)
+		}
+	}
+	slices.SortFunc(r.Edges, func(a, b Edge) int { return cmp.Or(a.From.compare(b.From), a.To.compare(b.To)) })
+	return r
+}
+
+func (r *Report) merge(into map[[2]Party]*Edge, n note) {
+	via, from, to := parseKey(n.Key)
+	if !from.seenBy(r.who) {
+		from, n.Inferred = Party{Kind: KindOthers}, false
+	}
+	if !to.seenBy(r.who) || to.Namespace != r.namespace && from.Namespace != r.namespace {
+		return
+	}
+	e := into[[2]Party{from, to}]
+	if e == nil {
+		into[[2]Party{from, to}] = &Edge{n.Seen, from, to, []string{via}}
+		return
+	}
+	if e.add(n.Seen); !slices.Contains(e.Via, via) {
+		e.Via = append(e.Via, via)
+	}
+}
+
+// Where returns the edges that match.
+func (r *Report) Where(match func(*Edge) bool) []Edge {
+	out := []Edge{}
+	for i := range r.Edges {
+		if match(&r.Edges[i]) {
+			out = append(out, r.Edges[i])
+		}
+	}
+	return out
+}
+
+// Unused returns the services and configs in the namespace of r that nobody else has asked for.
+func (s *Service) Unused(r *Report) []Party {
+	all := []Party{}
+	if s.o.Naming != nil {
+		for _, k := range s.o.Naming.Names(r.namespace) {
+			all = append(all, OfService(k))
+		}
+	}
+	if tenant := tenantOf(r.namespace); s.o.Config != nil {
+		for _, k := range s.o.Config.Cache().Keys(func(k config.Key) bool { return k.Tenant == tenant }) {
+			all = append(all, OfConfig(k))
+		}
+	}
+	callers := r.callers()
+	all = slices.DeleteFunc(all, func(p Party) bool { return callers[p] != nil || !p.seenBy(r.who) })
+	slices.SortFunc(all, func(a, b Party) int { return cmp.Or(strings.Compare(b.Kind, a.Kind), a.compare(b)) }) // services first
+	return all
+}
+
+func (r *Report) callers() map[Party][]Party {
+	of := map[Party][]Party{}
+	for i := range r.Edges {
+		e := &r.Edges[i]
+		of[e.To] = append(of[e.To], e.From)
+	}
+	return of
+}
+
+// Affected is a party that depends on another.
+type Affected struct {
+	Party
+
+	Distance int `json:"distance"` // 1: directly
+}
+
+// Impact returns who is affected if p is taken away, the nearest first.
+func (r *Report) Impact(p Party) []Affected {
+	callers, seen, all := r.callers(), map[Party]bool{p: true}, []Affected{{p, 0}}
+	for i := 0; i < len(all); i++ {
+		for _, c := range callers[all[i].Party] {
+			if !seen[c] {
+				seen[c] = true
+				all = append(all, Affected{c, all[i].Distance + 1})
+			}
+		}
+	}
+	return all[1:]
+}
+
+// Cycles returns the sets of services in which each depends on each, directly or not: the
+// strongly connected components, by Tarjan's algorithm.
+func (r *Report) Cycles() [][]Party {
+	callers, cycles := r.callers(), [][]Party{}
+	place := map[Party]int{} // on the stack, from 1; beyond any stack once its component is found
+	var stack []Party
+	var visit func(Party) int
+	visit = func(p Party) int {
+		if at := place[p]; at > 0 {
+			return at
+		}
+		stack = append(stack, p)
+		at := len(stack)
+		place[p] = at
+		low := at
+		for _, c := range callers[p] {
+			low = min(low, visit(c))
+		}
+		if low < at {
+			return low
+		}
+		members := stack[at-1:]
+		for _, m := range members {
+			place[m] = len(r.Edges) + 2
+		}
+		if len(members) > 1 {
+			cycles = append(cycles, slices.SortedFunc(slices.Values(members), Party.compare))
+		}
+		stack = stack[:at-1]
+		return low
+	}
+	for p := range callers {
+		visit(p)
+	}
+	slices.SortFunc(cycles, func(a, b []Party) int { return a[0].compare(b[0]) })
+	return cycles
+}
+
+// DOT returns the edges in the language of Graphviz.
+func (r *Report) DOT() []byte {
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+	quote := func(s string) string { return `"` + escape.Replace(s) + `"` }
+	shapes := map[string]string{KindService: "box", KindConfig: "note"}
+	b, declared := []byte("digraph dependencies {\n  rankdir=LR;\n"), map[Party]bool{}
+	for i := range r.Edges {
+		e, style := &r.Edges[i], "solid"
+		for _, p := range []Party{e.From, e.To} {
+			if !declared[p] {
+				declared[p] = true
+				b = fmt.Appendf(b, "  %s [label=%s, shape=%s];\n", quote(p.String()), quote(cmp.Or(p.Name, p.Kind)), cmp.Or(shapes[p.Kind], "oval"))
+			}
+		}
+		if e.Inferred {
+			style = "dashed"
+		}
+		b = fmt.Appendf(b, "  %s -> %s [label=%s, style=%s];\n", quote(e.From.String()), quote(e.To.String()), quote(strings.Join(e.Via, ", ")), style)
+	}
+	return append(b, "}\n"...)
+}

@@ -1,0 +1,184 @@
+package usage
+
+import (
+	"context"
+	"errors"
+	"hash/maphash"
+	"io/fs"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+const (
+	sampleEvery = time.Minute
+	saveEvery   = 10 * time.Minute
+	// A question takes a new sample, unless the last one was both this large and this recent.
+	largeSample = 20_000
+	recent      = 15 * time.Second
+
+	askUsage = "usage"
+)
+
+// Options are what a Service needs.
+type Options struct {
+	Queries *Queries
+	Naming  *naming.Service // nil: switched off
+	Config  *config.Service // nil: switched off
+	Peers   *peers.Nodes
+	File    string // keeps the table over restarts
+	Log     *slog.Logger
+}
+
+// Service keeps the table of a node. Requests of clients never take its lock, which comes
+// before those of the stripes, the registry and the configs.
+type Service struct {
+	o Options
+
+	mu                      sync.Mutex // guards the following fields
+	table                   table
+	callers                 callers
+	sampled                 time.Time
+	size                    int    // of the last sample
+	target, caller, ip, app []byte // scratch
+}
+
+// New loads the table. It registers an answer for the other nodes, so call it before the node
+// serves.
+func New(o Options) *Service {
+	s := &Service{
+		o: o, callers: callers{naming: o.Naming, seed: maphash.MakeSeed()},
+		table: table{named: map[string]*Seen{}, others: map[string]*Seen{}, since: time.Now().UnixMilli()},
+	}
+	if err := s.table.load(o.File); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		o.Log.Warn("the recorded dependencies cannot be read: recording begins anew", "file", o.File, "error", err)
+	}
+	peers.Handle(o.Peers, askUsage, s.here)
+	return s
+}
+
+// Run samples and saves until ctx ends, and once more then.
+func (s *Service) Run(ctx context.Context) error {
+	sample, save := time.NewTicker(sampleEvery), time.NewTicker(saveEvery)
+	defer sample.Stop()
+	defer save.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			s.locked(s.sample)
+			s.save()
+			return nil
+		case <-s.o.Queries.filling:
+			s.locked(s.drain)
+		case <-sample.C:
+			s.locked(s.table.trim)
+			s.locked(s.sample)
+		case <-save.C:
+			s.save()
+		}
+	}
+}
+
+func (s *Service) locked(do func(now time.Time)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do(time.Now())
+}
+
+func (s *Service) save() {
+	s.mu.Lock()
+	all := s.table.notes()
+	s.mu.Unlock()
+	if len(all) == 1 { // the head alone: an idle server writes nothing
+		return
+	}
+	if err := write(s.o.File, all); err != nil {
+		s.o.Log.Warn("the recorded dependencies cannot be saved", "file", s.o.File, "error", err)
+	}
+}
+
+// drain moves the queries to the table. s.mu is held.
+func (s *Service) drain(now time.Time) {
+	if now.Sub(s.callers.built) > recent {
+		s.callers.built = time.Time{}
+	}
+	ms := now.UnixMilli()
+	s.o.Queries.drain(func(target, ip, app []byte, count int64) {
+		s.add(target, ip, app, Seen{First: ms, Last: ms, Queries: count})
+	})
+	if s.o.Queries.dropped.Swap(false) {
+		s.table.lost = ms
+	}
+}
+
+func (s *Service) add(target, ip, app []byte, seen Seen) {
+	s.caller, seen.Inferred = s.callers.append(s.caller[:0], ip, app)
+	s.table.add(target, s.caller, seen)
+}
+
+// sample brings the table up to date with queries, subscriptions and listeners. s.mu is held.
+func (s *Service) sample(now time.Time) {
+	s.sampled, s.size, s.callers.built = now, 0, time.Time{}
+	s.drain(now)
+	for _, seen := range s.table.all {
+		seen.Clients = 0
+	}
+	one := Seen{First: now.UnixMilli(), Last: now.UnixMilli(), Clients: 1}
+	count := func(via string, to Party, own []*naming.Key, ip, app string) {
+		s.size++
+		s.target = appendTarget(s.target[:0], via, to)
+		for _, k := range own {
+			s.caller = OfService(*k).append(s.caller[:0])
+			s.table.add(s.target, s.caller, one)
+		}
+		if len(own) == 0 {
+			s.ip, s.app = append(s.ip[:0], clipped(ip)...), append(s.app[:0], clipped(app)...)
+			s.add(s.target, s.ip, s.app, one)
+		}
+	}
+	if s.o.Naming != nil {
+		s.o.Naming.EachSubscription(func(to *naming.Key, own []*naming.Key, ip, app string) {
+			count(ViaSubscription, OfService(*to), own, ip, app)
+		})
+	}
+	if s.o.Config != nil {
+		s.o.Config.Cache().EachListener(func(k *config.Key, c *config.Client) { count(ViaListener, OfConfig(*k), nil, c.IP, c.App) })
+	}
+	if s.callers.built.IsZero() { // nobody needed it
+		s.callers.index = nil
+	}
+	s.size += len(s.callers.index)
+}
+
+// question asks a node for the edges with an end in a namespace.
+type question struct {
+	Namespace string `json:"namespace"`
+	Days      int    `json:"days"`
+}
+
+type answer struct {
+	Edges []note `json:"edges"`
+	Since int64  `json:"since"`
+	Lost  bool   `json:"lost"`
+}
+
+func (s *Service) here(q question) answer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	if s.size < largeSample || now.Sub(s.sampled) > recent {
+		s.sample(now)
+	}
+	start := now.Add(-time.Duration(q.Days) * day).UnixMilli()
+	a := answer{Since: s.table.since, Lost: s.table.lost >= start}
+	for key, seen := range s.table.all {
+		if _, from, to := parseKey(key); seen.Last >= start && (to.Namespace == q.Namespace || from.Namespace == q.Namespace) {
+			a.Edges = append(a.Edges, note{*seen, key})
+		}
+	}
+	return a
+}

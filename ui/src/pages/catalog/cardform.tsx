@@ -1,0 +1,80 @@
+import { useState, type ChangeEvent } from 'react';
+import { cardKeys, criticalities, getCard, lifecycles, saveCard, type CardRef, type CardVersion } from '../../api/cards';
+import { ApiError } from '../../api/errors';
+import { client } from '../../app/client';
+import { useAct } from '../../app/mutate';
+import { useT } from '../../i18n';
+import type { Dictionary } from '../../i18n/dictionary';
+import { FormDialog } from '../../ui/dialog';
+import { Area, Field, Input, Select } from '../../ui/field';
+import { Strip } from '../../ui/states';
+import { Refusal } from '../dns/write';
+import { isEnding } from './parts';
+
+export type FieldName = keyof Dictionary['cards']['fields'];
+
+/** The fields of a card as the server takes them. */
+export const textsOf = (card: Partial<CardVersion>): Record<FieldName, string> => ({
+  description: card.description ?? '',
+  owner: card.owner ?? '',
+  team: card.team ?? '',
+  contacts: card.contacts?.join(', ') ?? '',
+  links: card.links?.map((link) => `${link.title ?? ''} ${link.url}`.trim()).join('\n') ?? '',
+  tags: card.tags?.join(', ') ?? '',
+  criticality: card.criticality ?? '',
+  lifecycle: card.lifecycle ?? '',
+  sunset: card.sunset ?? '',
+  successor: card.successor ?? '',
+});
+
+const isConflict = (error: unknown) => error instanceof ApiError && error.conflict;
+const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ block: 'nearest' });
+
+/** Edits a card. Without one it plans a service, and asks for its name. */
+export function CardForm({ at, card, onClose }: { at: CardRef; card?: CardVersion; onClose: () => void }) {
+  const t = useT();
+  const { fields } = t.cards;
+  const [ref, setRef] = useState(at);
+  const [base, setBase] = useState<CardVersion>(card ?? { lifecycle: 'planned', revision: 0 });
+  const [edits, setEdits] = useState<Partial<Record<FieldName, string>>>({});
+  const draft = { ...textsOf(base), ...edits };
+  const ending = isEnding(draft.lifecycle);
+  const run = async () => {
+    try {
+      await saveCard(ref, { ...edits, lifecycle: draft.lifecycle, ...(!ending && { sunset: '', successor: '' }), revision: base.revision });
+    } catch (error) {
+      if (card && isConflict(error)) setBase(await getCard(ref));
+      throw error;
+    }
+    await client.invalidateQueries({ queryKey: cardKeys.all }); // before the dialog closes: the next one needs the new revision
+  };
+  const act = useAct({ run, done: t.common.saved, stale: [['topology']], then: onClose, fail: () => true });
+  const bind = (name: FieldName) => ({ value: draft[name], onChange: (event: ChangeEvent<HTMLElement & { value: string }>) => setEdits({ ...edits, [name]: event.target.value }) });
+  const line = (name: FieldName, hint?: string, type = 'text') => <Field label={fields[name]} hint={hint}>{(props) => <Input {...props} {...bind(name)} type={type} />}</Field>;
+  return (
+    <FormDialog open sticky={Object.keys(edits).length > 0} onClose={onClose} title={card ? t.cards.editTitle(at.serviceName) : t.cards.plan} submit={t.common.save} why={!ref.serviceName.trim() && t.cards.needsName} busy={act.isPending} onSubmit={() => act.mutate()}>
+      <div className="grid gap-3 sm:grid-cols-2">
+        {!card && <Field label={t.services.name}>{(props) => <Input {...props} autoFocus value={ref.serviceName} onChange={(event) => setRef({ ...ref, serviceName: event.target.value })} />}</Field>}
+        {!card && <Field label={t.common.group}>{(props) => <Input {...props} value={ref.groupName} onChange={(event) => setRef({ ...ref, groupName: event.target.value })} />}</Field>}
+        <Field label={fields.description} className="sm:col-span-2">{(props) => <Area {...props} {...bind('description')} autoFocus={Boolean(card)} rows={2} />}</Field>
+        {line('owner')}
+        {line('team')}
+        {line('contacts', t.cards.commas)}
+        {line('tags', t.cards.commas)}
+        <Field label={fields.links} hint={t.cards.linksHint} className="sm:col-span-2">{(props) => <Area {...props} {...bind('links')} rows={2} />}</Field>
+        <Field label={fields.criticality}>
+          {(props) => (
+            <Select {...props} {...bind('criticality')}>
+              <option value="">–</option>
+              {criticalities.map((one) => <option key={one} value={one}>{t.cards.criticalities[one]}</option>)}
+            </Select>
+          )}
+        </Field>
+        <Field label={fields.lifecycle}>{(props) => <Select {...props} {...bind('lifecycle')}>{lifecycles.map((one) => <option key={one} value={one}>{t.cards.lifecycles[one]}</option>)}</Select>}</Field>
+        {ending && line('sunset', undefined, 'date')}
+        {ending && line('successor', t.cards.successorHint)}
+      </div>
+      {isConflict(act.error) ? <div role="alert" ref={reveal}><Strip>{card ? t.cards.conflict : t.cards.exists}</Strip></div> : <Refusal error={act.error} />}
+    </FormDialog>
+  );
+}
