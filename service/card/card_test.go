@@ -27,7 +27,7 @@ type lab struct {
 	log     strings.Builder
 }
 
-func inLab(t *testing.T, test func(*testing.T, *lab)) {
+func inLab(t *testing.T, test func(*lab)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		l := &lab{Cluster: st.New(t, 1), t: t, queries: usage.NewQueries()}
@@ -36,7 +36,7 @@ func inLab(t *testing.T, test func(*testing.T, *lab)) {
 		var err error
 		l.Service, err = card.New(t.Context(), card.Options{DB: l.DB, Write: l.DB.Apply, Naming: n.Naming, Usage: used, Log: log})
 		st.Must(t, err)
-		test(t, l)
+		test(l)
 	})
 }
 
@@ -48,7 +48,8 @@ func (l *lab) save(name string, change card.Change) error {
 }
 
 func TestDerivedUntilSaved(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	inLab(t, func(l *lab) {
+		t := l.t
 		l.Nodes[0].Register(key("a"), "10.1.0.1", func(r *naming.Registration) {
 			r.Metadata = `{"owner":"bo","a8r.io/owner":"second","organization":"shop","preserved.register.source":"SPRING_CLOUD","dubbo":"2.0.2",
 				"app.kubernetes.io/part-of":"store","criticality":"very","runbook":"javascript:x","a8r.io/repository":"https://git.example/a"}`
@@ -77,7 +78,8 @@ func TestDerivedUntilSaved(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	inLab(t, func(l *lab) {
+		t := l.t
 		for name, change := range map[string]card.Change{
 			"long":           {"description": strings.Repeat("长", 2001)},
 			"control":        {"owner": "a\nb"},
@@ -97,7 +99,8 @@ func TestRefusals(t *testing.T) {
 }
 
 func TestCatalog(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	inLab(t, func(l *lab) {
+		t := l.t
 		l.Nodes[0].Register(key("a"), "10.1.0.1")
 		l.Nodes[0].Register(key("b"), "10.1.0.2")
 		var writers sync.WaitGroup // none of them may undo another
@@ -123,7 +126,8 @@ func TestCatalog(t *testing.T) {
 }
 
 func TestConsequences(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	inLab(t, func(l *lab) {
+		t := l.t
 		l.Nodes[0].Register(key("web"), "10.1.0.1")
 		l.queries.Service(key("old"), "10.1.0.1", "")
 		l.queries.Service(key("new"), "10.1.0.1", "")
