@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/domains"
 	"github.com/pharos-registry/pharos/controller/registry"
 	"github.com/pharos-registry/pharos/controller/system"
+	"github.com/pharos-registry/pharos/controller/traffic"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/bulk"
 	"github.com/pharos-registry/pharos/service/causes"
@@ -28,6 +29,7 @@ import (
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/preference"
+	"github.com/pharos-registry/pharos/service/rules"
 )
 
 // openAPI builds the HTTP interface, for clients and for requests that other nodes forward.
@@ -115,6 +117,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		domains.Routes(n.domains),
 		configs.Routes(conf),
 		configs.ConsoleRoutes(conf),
+		traffic.Routes(traffic.Deps{Rules: rules.New(n.config), Config: n.config, Namespaces: spaces, Masker: masker, NoParamCheck: conf.NoParamCheck}),
 		console.Routes(console.Deps{Monitor: n.monitor, Auth: n.auth, Guard: n.guard, SetUp: n.mayStart, Closing: n.lot.Closing(), About: n.about()}),
 		console.BulkRoutes(console.BulkDeps{
 			Acts: acts, Config: on.config, Listeners: on.listeners, Naming: on.naming, Namespaces: spaces, Masker: masker, Audit: n.audit,

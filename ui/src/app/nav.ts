@@ -14,6 +14,7 @@ import {
   ServerCog,
   Signpost,
   SlidersHorizontal,
+  Split,
   Trash2,
   Waypoints,
   Workflow,
@@ -50,6 +51,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string)
       title: t.nav.configuration,
       items: [
         ...item(config, `${at}/configs`, t.nav.configs, FileCog, 'c'),
+        ...item(config, `${at}/rules`, t.rules.title, Split),
         ...item(config, `${at}/releases`, t.nav.releases, History, 'r'),
         ...item(config, `${at}/listeners`, t.nav.listeners, Radio, 'l'),
         ...item(config, `${at}/recycle`, t.nav.recycle, Trash2),

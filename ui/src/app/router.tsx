@@ -42,6 +42,8 @@ const tree = root.addChildren([
   page('/ns/$ns/configs/$group/$name'),
   page('/ns/$ns/configs/$group/$name/edit'),
   page('/ns/$ns/import'),
+  page('/ns/$ns/rules'),
+  page('/ns/$ns/rules/$group/$name'),
   page('/ns/$ns/releases'),
   page('/ns/$ns/listeners'),
   page('/ns/$ns/recycle'),

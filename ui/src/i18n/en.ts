@@ -5,6 +5,7 @@ import { dns } from './en/dns';
 import { flow } from './en/flow';
 import { lint } from './en/lint';
 import { naming } from './en/naming';
+import { rules } from './en/rules';
 import { shell } from './en/shell';
 
-export const en = { ...common, ...shell, ...configs, ...naming, ...dns, ...flow, ...lint, ...admin };
+export const en = { ...common, ...shell, ...configs, ...naming, ...dns, ...flow, ...lint, ...rules, ...admin };

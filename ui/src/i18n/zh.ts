@@ -6,6 +6,7 @@ import { dns } from './zh/dns';
 import { flow } from './zh/flow';
 import { lint } from './zh/lint';
 import { naming } from './zh/naming';
+import { rules } from './zh/rules';
 import { shell } from './zh/shell';
 
-export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...dns, ...flow, ...lint, ...admin };
+export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...dns, ...flow, ...lint, ...rules, ...admin };

@@ -130,6 +130,8 @@ export const common = {
     not_found: 'It does not exist, or no longer.',
     conflict: 'Somebody else changed this in the meantime.',
     unconfirmed: 'The namespace is protected: its ID has to be typed first.',
+    last_caller: 'This is the only allowed caller, and an empty list admits all. Allow another caller instead.',
+    rule_disabled: 'The existing rule is disabled, so this would have no effect. Enable or delete it first.',
     note_required: 'Changes in this namespace need a note that says what they are for.',
     masked: 'The text still has ___MASKED___ where secrets were hidden. Put the values in their places.',
   },

@@ -132,6 +132,8 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'states' | 'errors' |
     not_found: '它不存在，或已不再存在。',
     conflict: '其他人在此期间修改了它。',
     unconfirmed: '命名空间受保护：请先输入其 ID。',
+    last_caller: '这是白名单中唯一的调用方，而空名单会放行所有调用。请改为允许其他调用方。',
+    rule_disabled: '现有规则已停用，此操作不会生效。请先启用或删除该规则。',
     note_required: '此命名空间中的变更需要填写原因说明。',
     masked: '文本中仍有 ___MASKED___，那里的值被隐藏了。请填入实际的值。',
   },

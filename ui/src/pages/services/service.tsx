@@ -6,7 +6,7 @@ import { deleteService, getService, listSubscribers, namingKeys, queryServices }
 import type { ServiceDetail } from '../../api/types';
 import { useAct } from '../../app/mutate';
 import { useAddress, usePaging, usePath } from '../../app/query';
-import { may, useMe } from '../../app/server';
+import { may, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Button } from '../../ui/button';
@@ -19,6 +19,7 @@ import { Card, Facts, PageHead, Tabs } from '../../ui/page';
 import { Blank, Loaded } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { NamesTab } from '../dns/names';
+import { Rules } from '../rules/rules';
 import { Samples } from '../samples/samples';
 import { ActivityTab } from './activity';
 import { ClustersTab } from './clusters';
@@ -102,6 +103,7 @@ function Body({ service }: { service: ServiceDetail }) {
   const at = { ns, group, service: name };
   const remove = useAct({ run: () => deleteService(at), done: t.services.deleted(name), stale: [['services', ns]], then: () => void navigate({ to: '/ns/$ns/services', params: { ns } }) });
   const refused = !may(me, ns, 'naming', 'w') && t.configs.mayNot;
+  const hasRules = useServer().modules.config && may(me, ns, 'config', 'r');
   const clusters = Object.keys(service.clusterMap ?? {});
   const tabs = [
     { key: 'instances', title: t.nav.instances, content: () => <Card flush><InstanceTable ns={ns} of={{ group, service: name }} clusters={clusters} /></Card> },
@@ -109,6 +111,7 @@ function Body({ service }: { service: ServiceDetail }) {
     { key: 'clusters', title: t.services.clustersAndChecks, content: () => <ClustersTab service={service} why={refused} /> },
     { key: 'activity', title: t.activity.title, content: () => <ActivityTab /> },
     { key: 'details', title: t.services.details, content: () => <Details service={service} /> },
+    ...(hasRules ? [{ key: 'rules', title: t.rules.tab, content: () => <Rules /> }] : []),
     { key: 'dns', title: t.nav.dns, content: () => <NamesTab /> },
     { key: 'code', title: t.config.code, content: () => <Samples query={{ namespaceId: ns, groupName: group, serviceName: name }} /> },
   ];

@@ -1,0 +1,42 @@
+// Package traffic is the HTTP interface of the rules that Sentinel, Dubbo and Spring Cloud Gateway obey.
+package traffic
+
+import (
+	"net/http"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/namespace"
+	"github.com/pharos-registry/pharos/service/rules"
+)
+
+// Deps are what the handlers need.
+type Deps struct {
+	Rules        *rules.Service
+	Config       *config.Service
+	Namespaces   *namespace.Service
+	Masker       *mask.Masker // nil if secrets are shown
+	NoParamCheck bool
+}
+
+type handlers struct{ Deps }
+
+// Routes are the routes below /v3/admin/governance/rule. A rule has the permissions of its config.
+func Routes(d Deps) []middleware.Route {
+	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
+	const base, resource = "/v3/admin/governance/rule", middleware.ConfigResource
+	const encoded = 3*rules.MaxBytes + 16384 // each byte may be percent-encoded
+	a := &handlers{d}
+	read, write := middleware.Manage(middleware.Read, resource), middleware.Manage(middleware.Write, resource)
+	readEach := middleware.ManageEach(middleware.Read, resource)
+	return dialect.V3Rows(middleware.Config, []middleware.Route{
+		{Method: get, Path: base + "/kinds", Access: readEach, Do: a.kinds},
+		{Method: get, Path: base + "/list", Access: readEach, Do: a.list},
+		{Method: get, Path: base, Access: read, Do: a.rule},
+		{Method: post, Path: base + "/preview", Access: read, MaxBody: encoded, Do: a.preview},
+		{Method: post, Path: base, Access: write, MaxBody: encoded, Do: a.publish},
+		{Method: del, Path: base, Access: write, Do: a.remove},
+	})
+}

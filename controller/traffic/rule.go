@@ -1,0 +1,111 @@
+package traffic
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/controller/legal"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/rules"
+)
+
+func (a *handlers) kinds(*middleware.Request) (any, error) { return a.Rules.Catalog(), nil }
+
+func (a *handlers) list(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	search, viewer := f.Search("q"), q.Viewer()
+	pageNo, size := f.Page()
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	all, err := a.Rules.List(q.Context(), form.Tenant(q), func(k config.Key) bool {
+		return search.Match(k.DataID) && viewer.Sees(config.Resource(k))
+	})
+	if err != nil {
+		return nil, err
+	}
+	from, to := dialect.Window(len(all), pageNo, size)
+	err = a.Rules.Inspect(q.Context(), all[from:to])
+	return dialect.NewPage(len(all), pageNo, size, all[from:to]), err
+}
+
+func (a *handlers) ref(q *middleware.Request, f *form.Form) rules.Ref {
+	k, err := f.CheckedConfigKey()
+	if err == nil && !a.NoParamCheck {
+		err = cmp.Or(legal.NamespaceID(k.Tenant), legal.DataID(k.DataID), legal.Group(k.Group))
+	}
+	f.Keep(err)
+	return rules.Ref{Key: k, Kind: f.Text("kind"), Secrets: form.Secrets(q, a.Masker)}
+}
+
+func (a *handlers) rule(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ref := a.ref(q, &f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	r, err := a.Rules.Get(q.Context(), ref)
+	return struct {
+		*rules.Rule
+		May string `json:"may"`
+	}{r, q.Rights(config.Resource(ref.Key))}, err
+}
+
+// change reads the value from the parameter content, of which the audit log keeps only the digest.
+func (a *handlers) change(q *middleware.Request) (c rules.Change, err error) {
+	f := form.Of(q)
+	c = rules.Change{Ref: a.ref(q, &f), Preset: f.Text("preset"), Expect: strings.ToLower(f.Text("expect"))}
+	c.Value, err = rules.ParseValue(f.FullText("content"))
+	return c, cmp.Or(f.Err, err)
+}
+
+func (a *handlers) preview(q *middleware.Request) (any, error) {
+	c, err := a.change(q)
+	if err != nil {
+		return nil, err
+	}
+	return a.Rules.Preview(q.Context(), c)
+}
+
+func (a *handlers) consent(q *middleware.Request, k config.Key) error {
+	in := []string{k.Tenant}
+	return a.Namespaces.Check(q.Context(), form.Consent(q), in, in)
+}
+
+func (a *handlers) publish(q *middleware.Request) (any, error) {
+	c, err := a.change(q)
+	if err != nil {
+		return nil, err
+	}
+	if c.Expect == "" && c.Preset == "" {
+		return nil, service.Errorf(service.ParamMissing, "content replaces all rules of the config: set expect to the md5 that you read, to absent or to any")
+	}
+	// A refusal tells something of what the config holds, so the writer must be a reader too.
+	if err = cmp.Or(q.May(config.Resource(c.Key), auth.Read), a.consent(q, c.Key)); err != nil {
+		return nil, err
+	}
+	q.Before = a.Config.MD5(c.Key, "")
+	out, err := a.Rules.Publish(q.Context(), c, form.Signed(q))
+	if err == nil {
+		q.After = out.MD5
+	}
+	return out, err
+}
+
+func (a *handlers) remove(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ref, expect := a.ref(q, &f), strings.ToLower(f.FullText("expect"))
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	if err := a.consent(q, ref.Key); err != nil {
+		return nil, err
+	}
+	q.Before = a.Config.MD5(ref.Key, "")
+	return true, a.Rules.Remove(q.Context(), ref, expect, form.Signed(q))
+}

@@ -1,0 +1,120 @@
+package rules
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const maxProblems = 100
+
+// Problem is a reason for which the client would drop or misread a rule.
+type Problem struct {
+	Path    string `json:"path"` // such as /0/count
+	Key     string `json:"key"`  // of its text in the console
+	Detail  string `json:"detail"`
+	Message string `json:"message"`
+}
+
+// place is where in a rule the validation is.
+type place struct {
+	path     string
+	target   string // the data id without the kind's suffix
+	root     any
+	problems *[]Problem
+}
+
+func (p place) in(name string) place { p.path += "/" + name; return p }
+
+func (p place) item(i int) place { return p.in(strconv.Itoa(i)) }
+
+// fail records a problem. The detail follows the message in every language.
+func (p place) fail(key, message string, detail ...string) {
+	if d := strings.Join(detail, ", "); len(*p.problems) < maxProblems {
+		*p.problems = append(*p.problems, Problem{p.path, key, d, strings.TrimSpace(message + " " + d)})
+	}
+}
+
+func validate(f Field, target string, v any) []Problem {
+	problems := []Problem{}
+	place{target: target, root: v, problems: &problems}.value(f, v)
+	return problems
+}
+
+func (p place) value(f Field, v any) {
+	s, isText := v.(string)
+	if v == nil || isText && (f.Type == Text || f.Type == Code) && strings.TrimSpace(s) == "" {
+		if f.Required {
+			p.fail("required", "is required")
+		}
+		return
+	}
+	if isText && f.Short != nil {
+		p.value(*f.Short, v)
+		return
+	}
+	if !f.Type.holds(v) {
+		p.fail("type", "must be of the type", string(f.Type))
+		return
+	}
+	p.bounds(f, v)
+	for _, c := range f.active(v) {
+		p.in(c.Name).value(c, member(v, c.Name))
+	}
+	for i, item := range items(v) {
+		p.item(i).value(*f.Item, item)
+	}
+	if f.check != nil {
+		f.check(p, v)
+	}
+}
+
+func (t Type) holds(v any) bool {
+	n, isNumber := numeric(v)
+	switch t {
+	case List:
+		return items(v) != nil
+	case Object, Map:
+		return members(v) != nil
+	case Integer:
+		return isNumber && n == math.Trunc(n)
+	case Number:
+		return isNumber
+	case Flag:
+		return str(v) == "true" || str(v) == "false"
+	default:
+		return items(v) == nil && members(v) == nil
+	}
+}
+
+func (p place) bounds(f Field, v any) {
+	var allowed []string
+	for _, o := range f.Options {
+		allowed = append(allowed, str(o.Value))
+	}
+	switch n, _ := numeric(v); {
+	case allowed != nil && !slices.Contains(allowed, str(v)):
+		p.fail("choice", "must be one of", allowed...)
+	case f.Range != nil && n < float64(f.Range[0]):
+		p.fail("least", "must be at least", strconv.FormatInt(f.Range[0], 10))
+	case f.Range != nil && n > float64(f.Range[1]):
+		p.fail("most", "must be at most", strconv.FormatInt(f.Range[1], 10))
+	case f.Required && (f.Type == List || f.Type == Map) && len(items(v))+len(members(v)) == 0:
+		p.fail("empty", "needs at least one entry")
+	}
+}
+
+// unique checks a list in which the client keeps one item per value of a field.
+func unique(name string) func(place, any) {
+	return func(at place, v any) {
+		seen := map[string]bool{}
+		for i, item := range items(v) {
+			id := word(item, name)
+			if id != "" && seen[id] {
+				at.item(i).in(name).fail("duplicate", "is used by an earlier entry, and the client keeps only one")
+			}
+			seen[id] = true
+		}
+	}
+}

@@ -1,0 +1,160 @@
+package rules
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Lists are required: on an empty one Dubbo 3.3 may keep the rule that it had.
+
+func dubbo(id, suffix, target string, root Field, start record) *Kind {
+	k := &Kind{ID: "dubbo-" + id, Product: "Dubbo", Group: "dubbo", Suffixes: []string{suffix}, Target: target, Format: formatYAML, Root: root}
+	if root.Type == Object {
+		k.start = func(name string) any {
+			scope, key := scopeOf(name)
+			v := record{"configVersion": "v3.0", "key": key, "enabled": true}
+			if target != "application" {
+				v["scope"] = scope
+			}
+			maps.Copy(v, start)
+			return v
+		}
+	}
+	return k
+}
+
+func dubboKinds() []*Kind {
+	script := object("rule",
+		text("configVersion").advanced(), ruleKey(), flag("enabled", false).required(), flag("force", false),
+		text("type").as("language").or("javascript"), field("script", Code).required(),
+	)
+	return []*Kind{
+		dubbo("tag", ".tag-router", "application", tagRule(), nil),
+		dubbo("condition", ".condition-router", "applicationOrInterface", conditionRule(), record{"runtime": true}),
+		dubbo("configurator", ".configurators", "applicationOrInterface", configuratorRule(), nil),
+		// A script is code that every consumer runs, so it takes an explicit enabled: true.
+		dubbo("script", ".script-router", "application", script, record{"enabled": false, "type": "javascript"}),
+		dubbo("mesh", ".MESHAPPRULE", "application", list("rules", meshRule()).required(), nil),
+	}
+}
+
+// scopeOf returns the scope and key that belong to a data id. That names a service
+// interface:version:group, whereas the key has group/interface:version.
+func scopeOf(target string) (scope, key string) {
+	parts := strings.Split(target, ":")
+	if len(parts) != 3 {
+		return "application", target
+	}
+	return "service", strings.Trim(parts[2]+"/"+parts[0]+":"+parts[1], "/:")
+}
+
+func ruleKey() Field { return text("key").as("ruleKey").required().advanced() }
+
+func ruleScope() Field {
+	return oneOf("scope", "application", "service").advanced().checked(func(at place, v any) {
+		if scope, _ := scopeOf(at.target); scope != str(v) {
+			at.fail("scope", "does not fit the data ID: Dubbo looks for the rule of a service under interface:version:group, with both colons")
+		}
+	})
+}
+
+func stringMatch(name string) Field {
+	return object(name, text("exact"), text("prefix"), text("regex"), text("wildcard")).checked(func(at place, v any) {
+		if len(members(v)) == 0 {
+			at.fail("empty", "needs at least one entry")
+		}
+	})
+}
+
+func paramMatches(name string) Field {
+	return list(name, object("condition", text("key").as("parameter").required().like("env"), stringMatch("value").required())).as("paramMatches")
+}
+
+func addresses(name string) Field { return list(name, text("address").like("10.0.0.1:20880")) }
+
+// checkMatch finds a match that Dubbo would skip.
+func checkMatch(at place, v any) {
+	if len(items(v))+len(members(v)) > 0 && !strings.HasPrefix(word(at.root, "configVersion"), "v3.0") {
+		at.fail("version", "is read only with configVersion", "v3.0")
+	}
+}
+
+func tagRule() Field {
+	tag := object("tag", text("name").required().like("gray"), paramMatches("match").checked(checkMatch), addresses("addresses")).checked(func(at place, v any) {
+		if (len(items(member(v, "match"))) == 0) == (len(items(member(v, "addresses"))) == 0) {
+			at.fail("either", "needs either parameters to match or addresses, not both")
+		}
+	})
+	return object("rule", text("configVersion").advanced(), ruleKey(), flag("enabled", true), flag("force", false),
+		list("tags", tag).required().checked(unique("name")))
+}
+
+func conditionRule() Field {
+	const token = `\s*[^&!=,\s]+\s*`
+	const term = token + `(!?=` + token + `(,` + token + `)*)+`
+	grammar := regexp.MustCompile(`^\s*(|true|false|` + term + `(&` + term + `)*)\s*$`)
+	expression := func(name, example string) Field {
+		sides := strings.Count(example, "=>") + 1
+		return text(name).as("condition").like(example).checked(func(at place, v any) {
+			parts := strings.Split(str(v), "=>")
+			if len(parts) > sides || slices.ContainsFunc(parts, func(s string) bool { return !grammar.MatchString(s) }) {
+				at.fail("syntax", "must look like", example)
+			}
+		})
+	}
+	weighted := object("route",
+		object("from", expression("match", "method=get,list & zone=a")),
+		list("to", object("destination", expression("match", "env=gray"), integer("weight", 0).or(100))),
+	)
+	return object("rule",
+		oneOf("configVersion", "v2.7", "v3.0", "v3.1").or("v2.7"), ruleScope(), ruleKey(), flag("enabled", true), flag("force", false), flag("runtime", true).advanced(),
+		list("conditions", expression("condition", "method=get,list & zone=a => env!=gray")).required().when("configVersion", "v2.7", "v3.0"),
+		list("conditions", weighted).as("routes").required().when("configVersion", "v3.1"),
+	)
+}
+
+func configuratorRule() Field {
+	address := func(name string) Field { return object(name, text("exact"), text("wildcard"), text("cird")) } // Dubbo's spelling
+	anyOf := func(name string) Field { return object(name, list("oneof", stringMatch("condition"))) }
+	override := object("override",
+		oneOf("side", "consumer", "provider").required().or("consumer"), field("parameters", Map).required().checked(checkParameters),
+		object("match", address("address"), address("providerAddress"), anyOf("service").as("interface"), anyOf("app").as("application"), paramMatches("param")).
+			advanced().checked(checkMatch),
+		addresses("addresses").advanced(), addresses("providerAddresses").advanced(),
+		list("applications", text("application")).advanced(), list("services", text("interface")).advanced(),
+	)
+	key := ruleKey().checked(func(at place, v any) {
+		if _, want := scopeOf(at.target); str(v) != want {
+			at.fail("key", "must name the same as the data ID:", want)
+		}
+	})
+	return object("rule", text("configVersion").advanced(), ruleScope().required(), key, flag("enabled", true), list("configs", override).required())
+}
+
+// checkParameters finds what breaks the URL into which Dubbo joins parameters without escaping them.
+func checkParameters(at place, v any) {
+	for _, name := range slices.Sorted(maps.Keys(members(v))) {
+		if value := word(v, name); value == "" || strings.Contains(name+value, "&") {
+			at.fail("parameter", "needs a plain value without & for", name)
+		}
+	}
+}
+
+func meshRule() Field {
+	const version = "service.dubbo.apache.org/v1alpha1"
+	detail := object("route", text("name"),
+		list("match", object("condition", field("sourceLabels", Map), object("method", stringMatch("name_match").as("name")))),
+		list("route", object("destination", object("destination", text("host"), text("subset").required()).required(), integer("weight", 0))).as("to").required(),
+	)
+	return object("rule",
+		text("apiVersion").as("configVersion").required().or(version).advanced(),
+		oneOf("kind", "DestinationRule", "VirtualService").required().or("DestinationRule"), field("metadata", Map).advanced(),
+		object("spec", text("host"), list("subsets", object("subset", text("name").required(), field("labels", Map))).required().checked(unique("name"))).
+			as("instances").required().when("kind", "DestinationRule"),
+		object("spec", list("hosts", text("host")), list("dubbo", object("rule",
+			text("name"), list("services", stringMatch("interface")), list("routedetail", detail).as("routes").required(),
+		)).as("rules").required()).as("routing").required().when("kind", "VirtualService"),
+	)
+}

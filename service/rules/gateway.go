@@ -1,0 +1,50 @@
+package rules
+
+import (
+	"math"
+	"net/url"
+	"strings"
+)
+
+func gatewayKinds() []*Kind {
+	routes := list("routes", object("route",
+		text("id").like("orders"), text("uri").required().like("lb://orders").checked(checkURI), integer("order", math.MinInt32).or(0),
+		list("predicates", factory("predicate", "Path=/orders/**", true)).required(),
+		list("filters", factory("filter", "StripPrefix=1", false)), field("metadata", Map).advanced(),
+	)).checked(unique("id"))
+	kind := func(id, path string) *Kind {
+		return &Kind{
+			ID: id, Product: "Spring Cloud Gateway", Group: "DEFAULT_GROUP", Suffixes: []string{".yaml", ".yml"}, Target: "application",
+			Format: formatYAML, Path: path, Root: routes,
+		}
+	}
+	return []*Kind{
+		kind("gateway-webflux", "spring.cloud.gateway.server.webflux.routes"),
+		kind("gateway-webmvc", "spring.cloud.gateway.server.webmvc.routes"),
+		kind("gateway-classic", "spring.cloud.gateway.routes"),
+	}
+}
+
+// factory is a predicate or a filter, expanded or as a shortcut. Any name may exist: applications add their own.
+func factory(name, example string, needsArgs bool) Field {
+	short := text(name).required().like(example).checked(func(at place, v any) {
+		called, _, hasArgs := strings.Cut(str(v), "=")
+		if !strings.HasPrefix(called, "${") && (called == "" || strings.ContainsAny(called, " /:,") || needsArgs && !hasArgs) {
+			at.fail("syntax", "must look like", example)
+		}
+	})
+	f := object(name, text("name").required(), field("args", Map).as("parameters"))
+	f.Short = &short
+	return f
+}
+
+func checkURI(at place, v any) {
+	if strings.Contains(str(v), "${") { // Spring resolves it first
+		return
+	}
+	// To Java a name with an underscore is no host, and host:port has the scheme "host".
+	u, err := url.Parse(str(v))
+	if err != nil || u.Scheme == "" || strings.Contains(u.Host, "_") || u.Host+u.Path+strings.Trim(u.Opaque, "0123456789") == "" {
+		at.fail("uri", "needs a scheme and a host without underscores, such as", "lb://orders", "http://10.0.0.1:8080")
+	}
+}

@@ -1,0 +1,90 @@
+package rules
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+// jsonNumber tags a number of JSON, in which 5.0 and 5 mean the same.
+const jsonNumber = "!number"
+
+// ParseValue returns the value of a caller's JSON.
+func ParseValue(content string) (any, error) {
+	v, err := (&Kind{Format: formatJSON}).read(content)
+	if err != nil {
+		return nil, service.Errorf(service.BadParam, "content must be JSON, also for rules that are stored as YAML: %v", err)
+	}
+	return v, nil
+}
+
+// parseJSON returns the same tree as for YAML, which keeps the order of keys and the spelling of numbers.
+func parseJSON(content string) (*yaml.Node, error) {
+	if err := json.Unmarshal([]byte(content), new(json.RawMessage)); err != nil {
+		return nil, err
+	}
+	d := json.NewDecoder(strings.NewReader(content))
+	d.UseNumber()
+	return nextJSON(d)
+}
+
+func nextJSON(d *json.Decoder) (*yaml.Node, error) {
+	token, err := d.Token()
+	if err != nil {
+		return nil, err
+	}
+	switch t := token.(type) {
+	case json.Number:
+		return &yaml.Node{Kind: yaml.ScalarNode, Tag: jsonNumber, Value: t.String()}, nil
+	case json.Delim:
+		n := &yaml.Node{Kind: yaml.SequenceNode}
+		if t == '{' {
+			n.Kind = yaml.MappingNode
+		}
+		for d.More() {
+			c, failed := nextJSON(d)
+			if failed != nil {
+				return nil, failed
+			}
+			n.Content = append(n.Content, c)
+		}
+		_, err = d.Token()
+		return n, err
+	}
+	return scalar(token), nil
+}
+
+func printJSON(n *yaml.Node) (string, error) {
+	var flat, out bytes.Buffer
+	writeJSON(&flat, n)
+	err := json.Indent(&out, flat.Bytes(), "", "  ")
+	return out.String() + "\n", err
+}
+
+func writeJSON(b *bytes.Buffer, n *yaml.Node) {
+	brackets, separators := "[]", ",,"
+	switch {
+	case n.Tag == "!!str":
+		e := json.NewEncoder(b)
+		e.SetEscapeHTML(false)
+		_ = e.Encode(n.Value) // a string always encodes
+		return
+	case n.Kind == yaml.ScalarNode:
+		b.WriteString(n.Value)
+		return
+	case n.Kind == yaml.MappingNode:
+		brackets, separators = "{}", ",:"
+	}
+	b.WriteByte(brackets[0])
+	for i, c := range n.Content {
+		if i > 0 {
+			b.WriteByte(separators[i%2])
+		}
+		writeJSON(b, c)
+	}
+	b.WriteByte(brackets[1])
+}

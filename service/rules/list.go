@@ -1,0 +1,97 @@
+package rules
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// maxScanned bounds the digests that are remembered, so that a list need not read every YAML config again.
+const maxScanned = 50_000
+
+// Summary is a rule in a list.
+type Summary struct {
+	Kind     string `json:"kind"`
+	Group    string `json:"groupName"`
+	DataID   string `json:"dataId"`
+	Modified int64  `json:"modified"`
+	Gray     bool   `json:"gray"`
+	Disabled bool   `json:"disabled"`
+	Problems int    `json:"problems"`
+
+	kind  *Kind
+	found config.Found
+}
+
+// List returns the rules among the configs of a namespace that match, by name. Inspect completes them.
+func (s *Service) List(ctx context.Context, tenant string, match func(config.Key) bool) ([]Summary, error) {
+	c, out := s.catalog(), []Summary{}
+	add := func(x config.Found, k *Kind) {
+		if k != nil {
+			out = append(out, Summary{
+				Kind: k.ID, Group: x.Key.Group, DataID: x.Key.DataID, Modified: x.Item.Formal.Modified, Gray: len(x.Item.Grays()) > 0, kind: k, found: x,
+			})
+		}
+	}
+	var unread []config.Found
+	for _, x := range s.configs.Configs(&tenant) {
+		if !match(*x.Key) {
+			continue
+		}
+		k, known := c.byName(x.Key.DataID), true
+		if k == nil && isYAML(x) {
+			k, known = s.recall(x.Item.Formal.MD5)
+		}
+		if !known {
+			unread = append(unread, x)
+		}
+		add(x, k)
+	}
+	err := s.configs.EachText(ctx, unread, func(x config.Found, content []byte) {
+		k := c.byContent(string(content))
+		s.remember(x.Item.Formal.MD5, k)
+		add(x, k)
+	})
+	slices.SortFunc(out, func(a, b Summary) int { return cmp.Or(cmp.Compare(a.DataID, b.DataID), cmp.Compare(a.Group, b.Group)) })
+	return out, err
+}
+
+// Inspect reads the rules of one page of a List, and sets Disabled and Problems.
+func (s *Service) Inspect(ctx context.Context, page []Summary) error {
+	found, rows := make([]config.Found, len(page)), map[config.Key]*Summary{}
+	for i := range page {
+		found[i], rows[*page[i].found.Key] = page[i].found, &page[i]
+	}
+	return s.configs.EachText(ctx, found, func(x config.Found, content []byte) {
+		row := rows[*x.Key]
+		r := Rule{Content: string(content), kind: row.kind}
+		r.parse(row.kind.target(row.DataID))
+		row.Disabled, row.Problems = word(r.Value, "enabled") == "false", len(r.Problems)
+		if r.Unreadable != "" {
+			row.Problems = 1
+		}
+	})
+}
+
+func isYAML(x config.Found) bool {
+	return x.Item.Formal.Type == formatYAML || strings.HasSuffix(x.Key.DataID, ".yaml") || strings.HasSuffix(x.Key.DataID, ".yml")
+}
+
+func (s *Service) recall(md5 string) (*Kind, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k, ok := s.scanned[md5]
+	return k, ok
+}
+
+func (s *Service) remember(md5 string, k *Kind) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.scanned) >= maxScanned {
+		clear(s.scanned)
+	}
+	s.scanned[md5] = k
+}

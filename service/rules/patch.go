@@ -1,0 +1,136 @@
+package rules
+
+import (
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// patch returns a tree for v that shares what is unchanged with old, and so its comments, order
+// and spelling. old may be nil. New keys come in the order of f.
+func patch(old *yaml.Node, v any, f Field) *yaml.Node {
+	switch {
+	case old == nil:
+		old = &yaml.Node{}
+	case reflect.DeepEqual(valueOf(old), v):
+		return old
+	}
+	n := &yaml.Node{Kind: yaml.DocumentNode}
+	switch {
+	case old.Kind == yaml.DocumentNode:
+		n.Content = []*yaml.Node{patch(old.Content[0], v, f)}
+	case members(v) != nil:
+		n = patchRecord(old, members(v), f)
+	case items(v) != nil:
+		n = patchList(old, items(v), f)
+	default:
+		n = scalar(v)
+	}
+	if len(old.Content) > 0 && old.Kind == n.Kind {
+		n.Style = old.Style
+	}
+	n.HeadComment, n.LineComment, n.FootComment = old.HeadComment, old.LineComment, old.FootComment
+	return n
+}
+
+func patchRecord(old *yaml.Node, v record, f Field) *yaml.Node {
+	n, left, fields := &yaml.Node{Kind: yaml.MappingNode}, maps.Clone(v), f.active(v)
+	add := func(key, was *yaml.Node) {
+		value, ok := left[key.Value]
+		if !ok {
+			return
+		}
+		delete(left, key.Value)
+		var of Field
+		if i := slices.IndexFunc(fields, func(c Field) bool { return c.Name == key.Value }); i >= 0 {
+			of = fields[i]
+		}
+		n.Content = append(n.Content, entry(*key, *patch(was, value, of))...)
+	}
+	for i := 0; old.Kind == yaml.MappingNode && i < len(old.Content); i += 2 {
+		add(old.Content[i], old.Content[i+1])
+	}
+	for _, c := range fields {
+		add(scalar(c.Name), nil)
+	}
+	for _, name := range slices.Sorted(maps.Keys(left)) {
+		add(scalar(name), nil)
+	}
+	return n
+}
+
+// entry puts the comment of a line where the encoder needs it: on the key of a block, else on the value.
+func entry(key, value yaml.Node) []*yaml.Node {
+	comment := strings.TrimSpace(key.LineComment + " " + value.LineComment)
+	key.LineComment, value.LineComment = "", comment
+	if len(value.Content) > 0 && value.Style&yaml.FlowStyle == 0 {
+		key.LineComment, value.LineComment = comment, ""
+	}
+	return []*yaml.Node{&key, &value}
+}
+
+func patchList(old *yaml.Node, v []any, f Field) *yaml.Node {
+	var item Field
+	if f.Item != nil {
+		item = *f.Item
+	}
+	n := &yaml.Node{Kind: yaml.SequenceNode, Content: make([]*yaml.Node, len(v))}
+	if old.Kind == yaml.SequenceNode {
+		n.Content = origins(old.Content, v)
+	}
+	for i, was := range n.Content {
+		n.Content[i] = patch(was, v[i], item)
+	}
+	return n
+}
+
+// origins returns the old item that each new one stems from, or nil: an equal one, else one of
+// the same name, else the one in its place.
+func origins(old []*yaml.Node, v []any) []*yaml.Node {
+	out, taken := make([]*yaml.Node, len(v)), map[*yaml.Node]bool{}
+	for _, identity := range []func(any) string{
+		func(x any) string { b, _ := json.Marshal(x); return string(b) },
+		func(x any) string { return word(x, "id") + word(x, "name") + word(x, "resource") },
+	} {
+		free := map[string][]*yaml.Node{}
+		for _, n := range old {
+			if !taken[n] {
+				id := identity(valueOf(n))
+				free[id] = append(free[id], n)
+			}
+		}
+		for i, x := range v {
+			if id := identity(x); out[i] == nil && len(free[id]) > 0 {
+				out[i], free[id] = free[id][0], free[id][1:]
+				taken[out[i]] = true
+			}
+		}
+	}
+	for i, n := range old[:min(len(old), len(v))] {
+		if out[i] == nil && !taken[n] {
+			out[i] = n
+		}
+	}
+	return out
+}
+
+func scalar(v any) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.ScalarNode, Value: str(v)}
+	switch v := v.(type) {
+	case nil:
+		n.Tag, n.Value = "!!null", "null"
+	case bool:
+		n.Tag = "!!bool"
+	case string:
+		n.Tag = "!!str"
+		// Java reads YAML 1.1, in which these are booleans and 10:30 is a number.
+		if slices.Contains([]string{"yes", "no", "on", "off"}, strings.ToLower(v)) || strings.Trim(v, "0123456789:") == "" {
+			n.Style = yaml.DoubleQuotedStyle
+		}
+	}
+	return n
+}

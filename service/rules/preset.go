@@ -1,0 +1,159 @@
+package rules
+
+import (
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+// Preset is a common change of rules, made from a few inputs. Applied again, it replaces what it
+// made before.
+type Preset struct {
+	ID     string `json:"id"`
+	Kind   string `json:"kind"`
+	Target string `json:"target"` // as of a Kind, or interface
+	Inputs Field  `json:"inputs"`
+
+	apply func(rules, in any) (any, error) // may change rules
+}
+
+func presets() []*Preset {
+	inputs := func(fields ...Field) Field { return object("rule", fields...).required() }
+	token := func(name, example string) Field {
+		return text(name).required().like(example).checked(func(at place, v any) {
+			if strings.ContainsAny(str(v), "&!=, \t\n") {
+				at.fail("syntax", "must look like", example)
+			}
+		})
+	}
+	who := caller("caller").required().like("billing")
+	return []*Preset{
+		{"allow-callers", "sentinel-authority", "application", inputs(resource(), callers("callers")), allowCallers},
+		{"block-caller", "sentinel-authority", "application", inputs(resource(), who), blockCaller},
+		{"limit-caller", "sentinel-flow", "application", inputs(resource(), who, number("qps", 0).required()), limitCaller},
+		{"shift", "dubbo-condition", "applicationOrInterface", inputs(
+			token("parameter", "env"), token("stable", "prod"), token("canary", "gray"), integer("percent", 0).within(0, 100).required().or(10),
+		), shift},
+		{"keep-zone", "dubbo-condition", "applicationOrInterface", inputs(token("parameter", "zone").or("zone")), keepZone},
+		{"mock", "dubbo-configurator", "interface", inputs(text("result").required().or("null"), flag("always", false)), mock},
+	}
+}
+
+// upsert returns the list and its first record that matches, which is appended if there is none.
+func upsert(list any, match func(any) bool) ([]any, record) {
+	for _, item := range items(list) {
+		if members(item) != nil && match(item) {
+			return items(list), members(item)
+		}
+	}
+	added := record{}
+	return append(items(list), added), added
+}
+
+func authorityOf(rules, in any) ([]any, record) {
+	out, r := upsert(rules, func(r any) bool { return word(r, "resource") == word(in, "resource") })
+	r["resource"] = word(in, "resource")
+	return out, r
+}
+
+func allowCallers(rules, in any) (any, error) {
+	out, r := authorityOf(rules, in)
+	r["strategy"], r["limitApp"] = 0.0, word(in, "callers")
+	return out, nil
+}
+
+// blockCaller changes the rule that a resource has, as Sentinel would ignore a second one.
+func blockCaller(rules, in any) (any, error) {
+	out, r := authorityOf(rules, in)
+	who, listed := word(in, "caller"), service.Items(word(r, "limitApp"))
+	if len(listed) > 0 && numberOr(r, "strategy", 0) == 0 {
+		listed = slices.DeleteFunc(listed, func(name string) bool { return name == who })
+	} else if r["strategy"] = 1.0; !slices.Contains(listed, who) {
+		listed = append(listed, who)
+	}
+	if len(listed) == 0 {
+		return nil, service.Errorf(service.BadParam, "this is the only allowed caller, and an empty list admits all: allow another caller instead").Keyed("last_caller")
+	}
+	r["limitApp"] = strings.Join(listed, ",")
+	return out, nil
+}
+
+func limitCaller(rules, in any) (any, error) {
+	out, r := upsert(rules, func(r any) bool {
+		return word(r, "resource") == word(in, "resource") && word(r, "limitApp") == word(in, "caller") && numberOr(r, "grade", 1) == 1 && numberOr(r, "strategy", 0) == 0
+	})
+	r["resource"], r["limitApp"], r["grade"], r["count"] = word(in, "resource"), word(in, "caller"), 1.0, numberOr(in, "qps", 0)
+	return out, nil
+}
+
+// weightedCondition returns a condition of v3.0 in the form of v3.1.
+func weightedCondition(condition string) record {
+	from, to, ok := strings.Cut(strings.NewReplacer("consumer.", "", "provider.", "").Replace(condition), "=>")
+	if !ok {
+		from, to = "", from
+	}
+	destinations := []any{}
+	if to = strings.TrimSpace(to); to != "" && to != "false" {
+		destinations = append(destinations, record{"match": to})
+	}
+	return record{"from": record{"match": strings.TrimSpace(from)}, "to": destinations}
+}
+
+// shift names both versions: to Dubbo a provider without the parameter does not match env!=gray either.
+func shift(rules, in any) (any, error) {
+	rule, prefix, percent := members(rules), word(in, "parameter")+"=", numberOr(in, "percent", 0)
+	conditions := items(rule["conditions"])
+	for i, c := range conditions {
+		if s, ok := c.(string); ok {
+			conditions[i] = weightedCondition(s)
+		}
+	}
+	conditions, c := upsert(conditions, func(c any) bool {
+		to := items(member(c, "to"))
+		return word(member(c, "from"), "match") == "" && len(to) == 2 && strings.HasPrefix(word(to[0], "match"), prefix) && strings.HasPrefix(word(to[1], "match"), prefix)
+	})
+	// Dubbo gives the first destination one unit of weight too much: so units are small, and a weight of 0 is never first.
+	to := []any{
+		record{"match": prefix + word(in, "stable"), "weight": 100 * (100 - percent)},
+		record{"match": prefix + word(in, "canary"), "weight": 100 * percent},
+	}
+	if percent == 100 {
+		slices.Reverse(to)
+	}
+	c["from"], c["to"] = record{"match": ""}, to
+	rule["configVersion"], rule["conditions"] = "v3.1", conditions
+	return rule, nil
+}
+
+func keepZone(rules, in any) (any, error) {
+	rule, name := members(rules), word(in, "parameter")
+	var c any = "=> " + name + "=$" + name
+	if word(rule, "configVersion") == "v3.1" {
+		c = weightedCondition(str(c))
+	}
+	if all := items(rule["conditions"]); !slices.ContainsFunc(all, func(other any) bool { return reflect.DeepEqual(c, other) }) {
+		rule["conditions"] = append(all, c)
+	}
+	return rule, nil
+}
+
+func mock(rules, in any) (any, error) {
+	rule, mode := members(rules), "fail"
+	if word(rule, "scope") != "service" {
+		return nil, service.Errorf(service.BadParam, "a mock is for one service: dataId must be interface:version:group.configurators")
+	}
+	if word(in, "always") == "true" {
+		mode = "force"
+	}
+	configs, c := upsert(rule["configs"], func(c any) bool { // one for all consumers
+		return len(members(c)) == 2 && word(c, "side") == "consumer" && members(member(c, "parameters")) != nil
+	})
+	if len(c) == 0 {
+		c["side"], c["parameters"] = "consumer", record{}
+	}
+	members(c["parameters"])["mock"] = mode + ":return " + word(in, "result")
+	rule["configs"] = configs
+	return rule, nil
+}

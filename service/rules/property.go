@@ -1,0 +1,156 @@
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// property is how far the path of a Spring property leads in an application's YAML.
+type property struct {
+	key, value *yaml.Node // no key: the top level
+	missing    string     // the rest of the path
+	inline     bool       // the key is between braces
+}
+
+// descend returns p and all that lies on its path below it. A key may have several parts of the path.
+func (p property) descend() []property {
+	out := []property{p}
+	for i := 0; p.missing != "" && p.value.Kind == yaml.MappingNode && i < len(p.value.Content); i += 2 {
+		key := p.value.Content[i]
+		if rest, ok := strings.CutPrefix(p.missing+".", key.Value+"."); ok {
+			next := property{key, p.value.Content[i+1], strings.TrimSuffix(rest, "."), p.value.Style&yaml.FlowStyle != 0}
+			out = append(out, next.descend()...)
+		}
+	}
+	return out
+}
+
+// findProperty returns a property, or else its nearest parent in the first document: the others
+// usually belong to profiles.
+func findProperty(content, path string) (property, error) {
+	best := property{value: scalar(nil), missing: path}
+	docs, err := parseYAML(content)
+	for i, doc := range docs {
+		if doc.Content[0].Kind != yaml.MappingNode {
+			return best, errors.New("it is not the YAML of an application")
+		}
+		for _, p := range (property{value: doc.Content[0], missing: path}).descend() {
+			if p.missing == "" && best.missing == "" {
+				return best, fmt.Errorf("it has %s more than once", path)
+			}
+			if p.missing == "" || i == 0 && len(p.missing) <= len(best.missing) {
+				best = p
+			}
+		}
+	}
+	return best, err
+}
+
+// setProperty rewrites the lines of one property, and leaves all others as they are.
+func setProperty(content, path string, v any, f Field) (string, error) {
+	p, err := findProperty(content, path)
+	if err != nil {
+		return "", err
+	}
+	// The parser counts these as line breaks too, so its line numbers would not be ours.
+	if p.inline || strings.ContainsAny(strings.ReplaceAll(content, "\r\n", ""), "\r\u0085\u2028\u2029") {
+		return "", errLayout
+	}
+	newline := "\n"
+	if strings.Contains(content, "\r\n") {
+		newline = "\r\n"
+	}
+	if content != "" && !strings.HasSuffix(content, "\n") {
+		content += newline
+	}
+	lines := slices.Collect(strings.Lines(content))
+	from, to, indent := p.span(lines)
+	var n *yaml.Node
+	if p.missing == "" {
+		// Read again without what follows, whose comments the parser would attach to the last item.
+		if p, err = findProperty(strings.Join(lines[:to], ""), path); err != nil || p.missing != "" {
+			return "", errLayout
+		}
+		p.key.HeadComment = ""
+		n = &yaml.Node{Kind: yaml.MappingNode, Content: entry(*p.key, *patch(p.value, v, f))}
+	} else {
+		n = patch(nil, v, f)
+		for _, name := range slices.Backward(strings.Split(p.missing, ".")) {
+			n = &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalar(name), n}}
+		}
+	}
+	printed, err := printYAML(n)
+	var block []string
+	for line := range strings.Lines(printed) {
+		if line = strings.TrimSuffix(line, "\n"); line != "" {
+			line = strings.Repeat(" ", indent) + line
+		}
+		block = append(block, line+newline)
+	}
+	return strings.Join(slices.Replace(lines, from, to, block...), ""), err
+}
+
+// span returns the lines that the property has, or the place for it, and its indentation.
+func (p property) span(lines []string) (from, to, indent int) {
+	switch {
+	case p.missing == "":
+		return p.key.Line - 1, endOf(p.key, lines), p.key.Column - 1
+	case p.value.Kind == yaml.MappingNode && len(p.value.Content) > 0:
+		last := p.value.Content[len(p.value.Content)-2]
+		end := endOf(last, lines)
+		return end, end, last.Column - 1
+	case p.key != nil:
+		return p.key.Line, p.key.Line, p.key.Column + 1
+	}
+	return len(lines), len(lines), 0
+}
+
+// endOf returns the index after the last line of a key's value, without trailing comments.
+func endOf(key *yaml.Node, lines []string) int {
+	end := key.Line
+	for i := end; i < len(lines); i++ {
+		rest := strings.TrimSpace(lines[i])
+		column := strings.Index(lines[i], rest) + 1
+		switch {
+		case rest == "" || rest[0] == '#':
+		case column > key.Column, column == key.Column && (strings.HasPrefix(rest+" ", "- ") || rest[0] == ']'):
+			end = i + 1
+		default:
+			return end
+		}
+	}
+	return end
+}
+
+// otherSettings returns the values of all but one property, in their order.
+func otherSettings(content, path string) (values []string) {
+	var skipped *yaml.Node
+	var walk func(n *yaml.Node)
+	walk = func(n *yaml.Node) {
+		if n == skipped {
+			return
+		}
+		if n.Value != "" {
+			values = append(values, n.Value)
+		}
+		for i, c := range n.Content {
+			if n.Kind != yaml.MappingNode || i%2 == 1 {
+				walk(c)
+			}
+		}
+	}
+	docs, _ := parseYAML(content) // the caller has read it before
+	for _, doc := range docs {
+		for _, p := range (property{value: doc.Content[0], missing: path}).descend() {
+			if p.missing == "" {
+				skipped = p.value
+			}
+		}
+		walk(doc)
+	}
+	return values
+}

@@ -1,0 +1,221 @@
+// Package rules reads, validates and edits the traffic rules of Sentinel, Dubbo and Spring Cloud
+// Gateway. It stores nothing itself: a rule is the config that its client reads.
+package rules
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mask"
+)
+
+// Service gives typed access to the configs that are rules. It is safe for concurrent use.
+type Service struct {
+	configs *config.Service
+	catalog func() *Catalog
+
+	mu      sync.Mutex       // guards the following field
+	scanned map[string]*Kind // by the digest of a YAML config; nil: it has no rules
+}
+
+// New returns the rules among these configs.
+func New(configs *config.Service) *Service {
+	return &Service{configs: configs, catalog: sync.OnceValue(newCatalog), scanned: map[string]*Kind{}}
+}
+
+// Catalog returns the kinds and presets.
+func (s *Service) Catalog() *Catalog { return s.catalog() }
+
+// Ref names a rule, and how its reader sees secrets.
+type Ref struct {
+	Key     config.Key
+	Kind    string // "": known by the config's name or content
+	Secrets mask.Viewer
+}
+
+// Rule is a config as rules of one kind.
+type Rule struct {
+	Kind       string    `json:"kind"`
+	MD5        string    `json:"md5"` // config.ExpectAbsent if there is no config yet
+	Content    string    `json:"content"`
+	Value      any       `json:"value"`
+	Problems   []Problem `json:"problems"`
+	Unreadable string    `json:"unreadable,omitempty"` // why there is no Value
+
+	kind   *Kind
+	stored string // Content with its secrets
+}
+
+// Get returns a rule, or the start of a new one.
+func (s *Service) Get(ctx context.Context, ref Ref) (*Rule, error) {
+	row, err := s.configs.Detail(ctx, ref.Key)
+	if err != nil {
+		return nil, err
+	}
+	r := &Rule{MD5: config.ExpectAbsent, Problems: []Problem{}}
+	if row != nil {
+		r.MD5, r.stored, r.Content = row.MD5, row.Content, ref.Secrets.Show(ref.Key, row.Content)
+	}
+	if r.kind, err = s.kindOf(ref, r.stored); err != nil {
+		return nil, err
+	}
+	r.Kind = r.kind.ID
+	r.parse(r.kind.target(ref.Key.DataID))
+	return r, nil
+}
+
+func (r *Rule) parse(target string) {
+	switch v, err := r.kind.read(r.Content); {
+	case err != nil:
+		r.Unreadable = err.Error()
+	case v == nil:
+		r.Value = r.kind.blank(target)
+	case !r.kind.Root.Type.holds(v):
+		r.Unreadable = "the client expects the type " + string(r.kind.Root.Type)
+	default:
+		r.Value, r.Problems = v, validate(r.kind.Root, target, v)
+	}
+}
+
+func (s *Service) kindOf(ref Ref, content string) (*Kind, error) {
+	c, id := s.catalog(), ref.Key.DataID
+	if ref.Kind == "" {
+		if k := cmp.Or(c.byName(id), c.byContent(content)); k != nil {
+			return k, nil
+		}
+	}
+	var known []string
+	for _, k := range c.Kinds {
+		switch {
+		case k.ID != ref.Kind:
+			known = append(known, k.ID)
+		case k.Product == "Dubbo" && !strings.HasSuffix(id, k.Suffixes[0]): // the other clients are told their data id
+			return nil, service.Errorf(service.BadParam, "Dubbo reads this kind only from a dataId that ends in %s", k.Suffixes[0])
+		default:
+			return k, nil
+		}
+	}
+	return nil, service.Errorf(service.BadParam, "kind must be one of %s", strings.Join(known, ", "))
+}
+
+// Change is a new value of a rule, or a preset to apply to it.
+type Change struct {
+	Ref
+	Value  any // from ParseValue: all rules of the config, or the inputs of the preset
+	Preset string
+	Expect string // a digest, config.ExpectAbsent, or config.ExpectAny, which "" means too
+}
+
+// Draft is what a change would publish. With problems it has no Content.
+type Draft struct {
+	Rule
+	Before string `json:"before"`
+}
+
+// Preview returns the result of a change. It works on the text that the reader sees, so it cannot
+// reveal a secret.
+func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
+	preset, err := s.presetOf(&c)
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.Get(ctx, c.Ref)
+	switch {
+	case err != nil:
+		return nil, err
+	case c.Expect != "" && c.Expect != config.ExpectAny && c.Expect != r.MD5:
+		return nil, &config.OvertakenError{}
+	case r.Unreadable != "":
+		return nil, onlyAsText(errors.New(r.Unreadable))
+	case c.Value == nil:
+		return nil, service.Errorf(service.BadParam, "content must be a JSON array or object")
+	}
+	d := &Draft{*r, r.Content}
+	d.Content, d.Value = "", c.Value
+	if preset != nil {
+		if d.Problems = validate(preset.Inputs, "", c.Value); len(d.Problems) > 0 {
+			return d, nil
+		}
+		if word(r.Value, "enabled") == "false" {
+			return nil, service.Errorf(service.BadParam, "the rule is disabled, so the preset would have no effect: enable or delete it first").Keyed("rule_disabled")
+		}
+		if d.Value, err = preset.apply(r.Value, c.Value); err != nil {
+			return nil, err
+		}
+	}
+	if mask.Holds(fmt.Sprint(d.Value)) {
+		return nil, service.Errorf(service.BadParam, "the rule still has %s where secrets were hidden: put the values in their places", mask.Token).Keyed("masked")
+	}
+	if d.Problems = validate(r.kind.Root, r.kind.target(c.Key.DataID), d.Value); len(d.Problems) > 0 {
+		return d, nil
+	}
+	if d.Content, err = r.kind.write(d.Before, d.Value); err != nil {
+		return nil, onlyAsText(err)
+	}
+	return d, nil
+}
+
+// presetOf returns the preset of a change, if it has one, and gives the change its kind.
+func (s *Service) presetOf(c *Change) (p *Preset, err error) {
+	all := s.catalog().Presets
+	i := slices.IndexFunc(all, func(p *Preset) bool { return p.ID == c.Preset })
+	if i < 0 {
+		if c.Preset != "" {
+			err = service.Errorf(service.BadParam, "there is no such preset: rule/kinds lists them")
+		}
+		return nil, err
+	}
+	p = all[i]
+	if named := s.catalog().byName(c.Key.DataID); c.Kind == "" && named != nil {
+		c.Kind = named.ID
+	}
+	if c.Kind = cmp.Or(c.Kind, p.Kind); c.Kind != p.Kind {
+		return nil, service.Errorf(service.BadParam, "the preset %s is for rules of the kind %s", p.ID, p.Kind)
+	}
+	return p, nil
+}
+
+func onlyAsText(why error) error {
+	return service.Errorf(service.BadParam, "edit this config as text: %v", why)
+}
+
+// Publish applies a change that has no problems. It always compares and sets, as it writes back
+// what it has read.
+func (s *Service) Publish(ctx context.Context, c Change, by config.Author) (*config.Published, error) {
+	d, err := s.Preview(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if len(d.Problems) > 0 {
+		var all []string
+		for _, p := range d.Problems {
+			all = append(all, cmp.Or(p.Path, "content")+" "+p.Message)
+		}
+		return nil, service.Errorf(service.BadParam, "%s", strings.Join(all, "; "))
+	}
+	if d.stored != d.Before {
+		if d.Content, err = d.kind.write(d.stored, d.Value); err != nil {
+			return nil, onlyAsText(errLayout) // the parser's error may quote a secret
+		}
+	}
+	return s.configs.PublishExpecting(ctx, config.Publish{Key: c.Key, Content: d.Content, NewType: d.kind.Format, By: by}, d.MD5)
+}
+
+// Remove removes the config of a rule, unless that is the config of a whole application.
+func (s *Service) Remove(ctx context.Context, ref Ref, expect string, by config.Author) error {
+	r, err := s.Get(ctx, ref)
+	if err != nil {
+		return err
+	}
+	if r.kind.Path != "" {
+		return service.Errorf(service.BadParam, "the config holds more than routes: publish an empty list instead")
+	}
+	return s.configs.RemoveExpecting(ctx, ref.Key, expect, by)
+}

@@ -1,0 +1,134 @@
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// A value is a rule as encoding/json decodes it: nil, bool, float64, string, []any or record.
+type record = map[string]any
+
+// Limits of a value, with aliases expanded.
+const (
+	MaxBytes = 1 << 20
+	maxNodes = 100_000
+	maxDepth = 40
+	maxExact = 1 << 53 // larger integers do not fit a float64
+)
+
+var errTooLarge = errors.New("it exceeds 1 MiB, 100,000 values or 40 levels")
+
+func members(v any) record { m, _ := v.(record); return m }
+
+func member(v any, name string) any { return members(v)[name] }
+
+func items(v any) []any { l, _ := v.([]any); return l }
+
+// str returns a scalar as text, and "" for anything else.
+func str(v any) string {
+	switch v := v.(type) {
+	case float64:
+		return strconv.FormatFloat(v, 'f', -1, 64)
+	case string, bool, int:
+		return fmt.Sprint(v)
+	}
+	return ""
+}
+
+func word(v any, name string) string { return str(member(v, name)) }
+
+// numeric accepts numbers in quotes too, as the clients do.
+func numeric(v any) (float64, bool) {
+	n, err := strconv.ParseFloat(str(v), 64)
+	return n, err == nil && !math.IsNaN(n)
+}
+
+func numberOr(v any, name string, assumed float64) float64 {
+	if n, ok := numeric(member(v, name)); ok {
+		return n
+	}
+	return assumed
+}
+
+// budget bounds what a tree expands to: aliases may repeat or contain themselves.
+type budget struct{ nodes, bytes int }
+
+func (b *budget) fits(n *yaml.Node, depth int) bool {
+	b.nodes++
+	b.bytes += len(n.Value)
+	if b.nodes > maxNodes || b.bytes > MaxBytes || depth > maxDepth {
+		return false
+	}
+	for _, c := range n.Content {
+		if !b.fits(c, depth+1) {
+			return false
+		}
+	}
+	return n.Alias == nil || b.fits(n.Alias, depth+1)
+}
+
+func boundedValue(n *yaml.Node) (any, error) {
+	if !new(budget).fits(n, 0) {
+		return nil, errTooLarge
+	}
+	return valueOf(n), nil
+}
+
+// valueOf returns the value of a tree that boundedValue has accepted.
+func valueOf(n *yaml.Node) any {
+	switch n.Kind {
+	case yaml.DocumentNode:
+		return valueOf(n.Content[0])
+	case yaml.AliasNode:
+		return valueOf(n.Alias)
+	case yaml.SequenceNode:
+		out := make([]any, len(n.Content))
+		for i, c := range n.Content {
+			out[i] = valueOf(c)
+		}
+		return out
+	case yaml.MappingNode:
+		return recordOf(n)
+	default:
+		return scalarOf(n)
+	}
+}
+
+func recordOf(n *yaml.Node) record {
+	out := record{}
+	for i := 0; i < len(n.Content); i += 2 {
+		key, v := n.Content[i], valueOf(n.Content[i+1])
+		if key.Tag != "!!merge" {
+			out[key.Value] = v
+			continue
+		}
+		for _, base := range append(items(v), v) {
+			for name, inherited := range members(base) {
+				if _, own := out[name]; !own {
+					out[name] = inherited
+				}
+			}
+		}
+	}
+	return out
+}
+
+// scalarOf returns numbers that a browser would alter as text: 64-bit ids, and YAML's version 1.10.
+func scalarOf(n *yaml.Node) any {
+	switch n.Tag {
+	case "!!null":
+		return nil
+	case "!!bool":
+		b, _ := strconv.ParseBool(n.Value)
+		return b
+	case "!!int", "!!float", jsonNumber:
+		if f, ok := numeric(n.Value); ok && math.Abs(f) < maxExact && (n.Tag == jsonNumber || str(f) == n.Value) {
+			return f
+		}
+	}
+	return n.Value
+}

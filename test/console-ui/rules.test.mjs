@@ -1,0 +1,164 @@
+// Rules: the forms publish what clients read, and lose nothing that others wrote.
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { on as each, once } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { createInterface } from 'node:readline';
+import { test } from 'node:test';
+import { accessibilityInThemes, settled, visit } from './browser.mjs';
+import { api } from './seed.mjs';
+import { root } from './server.mjs';
+import { done, password, stage } from './stage.mjs';
+
+const rule = 'v3/admin/governance/rule';
+const group = 'SENTINEL_GROUP';
+const examples = readFileSync(`${root}/service/rules/testdata/examples.txt`, 'utf8').split('\n-- ').slice(1).map((text) => /^\S+ (?<dataId>\S+)\n(?<content>.*)/s.exec(text).groups);
+const loggedIn = async (server, username) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username, password })).accessToken);
+
+const on = stage({
+  settings: { 'nacos.core.auth.enabled': 'true', 'pharos.console.mask': 'true' },
+  fill: async (server) => {
+    await api(server.local).post('v1/auth/users/admin', { password });
+    const to = await loggedIn(server, 'nacos');
+    for (const example of examples) await to.post('v1/cs/configs', { group: 'G', ...example });
+    await to.post('v1/console/namespaces', { customNamespaceId: 'live', namespaceName: 'live' });
+    await to.put('v3/console/ext/namespace/policy', { namespaceId: 'live', protected: true });
+    await to.post('v1/ns/service', { namespaceId: 'live', serviceName: 'orders' });
+    return to;
+  },
+});
+const { skip, at } = on;
+
+async function enter(path, options) {
+  const page = await on.open(options);
+  await page.request.post(`${on.server.outside}v3/console/ext/session`, { headers: { 'X-Console': '1' }, form: { username: 'nacos', password }, failOnStatusCode: true });
+  await visit(page, at(path));
+  return [page, page.getByRole('dialog')];
+}
+
+const press = (within, name) => within.getByRole('button', { name, exact: true }).click();
+const stored = async (dataId, tenant = '') => JSON.parse(await on.to.get('v1/cs/configs', { tenant, group, dataId }));
+
+async function fill(within, fields) {
+  for (const [name, value] of Object.entries(fields)) await within.getByRole('textbox', { name, exact: true }).fill(value);
+}
+
+test('from the page of a service to limiting who calls it, in a protected namespace', { skip }, async () => {
+  const [page, dialog] = await enter('/ns/live/services/DEFAULT_GROUP/orders');
+  await page.getByRole('tab', { name: 'Traffic rules' }).click();
+  await page.getByRole('button', { name: 'Limit who calls orders' }).click();
+  await fill(dialog, { Resource: '/orders', Callers: 'web, billing' });
+  await press(dialog, 'Review and publish');
+  await dialog.getByText('Remove the spaces').waitFor();
+  await fill(dialog, { Callers: 'web,billing' });
+  await press(dialog, 'Review and publish');
+  await dialog.locator('input[required]').fill('live');
+  await press(dialog, 'Publish');
+  await page.getByRole('link', { name: 'Raw text' }).waitFor();
+  assert.deepEqual(await stored('orders-authority-rules', 'live'), [{ resource: '/orders', strategy: 0, limitApp: 'web,billing' }]);
+  await assert.rejects(on.to.post(rule, { namespaceId: 'live', groupName: group, dataId: 'orders-authority-rules', content: '[]', expect: 'any' }), /protected/);
+  await press(page, 'Delete');
+  await dialog.locator('input[required]').fill('live');
+  await press(dialog, 'Delete');
+  await page.getByText('No rules yet').waitFor();
+  assert.deepEqual(await accessibilityInThemes(page), []);
+  await done(page);
+});
+
+test('a new rule is checked, published, and does not overwrite the change of another', { skip }, async () => {
+  const [page, dialog] = await enter('/ns/public/rules', { allow: [/^409 /] });
+  await press(page, 'New rule');
+  await dialog.getByLabel('Kind').selectOption('sentinel-degrade');
+  await fill(dialog, { Application: 'cart' });
+  await press(dialog, 'Continue');
+  await page.getByLabel('Break on').selectOption('1');
+  await fill(page, { Resource: 'pay', 'Error ratio (0–1)': '50' });
+  await press(page, 'Review and publish');
+  await page.getByText('Must be at most 1').waitFor();
+  await page.getByLabel('Resource', { exact: true }).hover();
+  await settled(page);
+  assert.deepEqual(await accessibilityInThemes(page), []);
+  await fill(page, { 'Error ratio (0–1)': '' });
+  await page.keyboard.type('0.05');
+  await press(page, 'Review and publish');
+  await press(dialog, 'Publish');
+  await dialog.waitFor({ state: 'detached' });
+  assert.deepEqual(await stored('cart-degrade-rules'), [{ resource: 'pay', grade: 1, count: 0.05, timeWindow: 10 }]);
+
+  await fill(page, { Resource: 'mine' });
+  await press(page, 'Review and publish');
+  await dialog.waitFor();
+  await on.to.post('v1/cs/configs', { group, dataId: 'cart-degrade-rules', content: '[]' });
+  await press(dialog, 'Publish');
+  await dialog.getByText('Somebody else changed').waitFor();
+  await press(dialog, 'Cancel');
+  await press(page, 'Discard my changes');
+  await page.getByRole('group', { name: 'Rule 1' }).waitFor({ state: 'detached' });
+  assert.deepEqual(await stored('cart-degrade-rules'), []);
+  await done(page);
+});
+
+const leaves = (value, path = '') => (value && typeof value === 'object' ? Object.entries(value).flatMap(([key, one]) => leaves(one, `${path}/${key}`)) : [`${path}=${JSON.stringify(value)}`]);
+
+test('every form changes one field and keeps the others, in Chinese on a phone', { skip }, async () => {
+  const [page] = await enter('/ns/public/rules', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 360, height: 740 } });
+  for (const { dataId } of examples) {
+    await page.getByRole('link', { name: dataId, exact: true }).click();
+    await page.getByRole('heading', { name: dataId }).waitFor();
+    await page.locator('main input:not([value=""])').first().fill(dataId.includes('condition') ? '=> a=7' : '7');
+    assert.ok(await page.evaluate(() => [document.documentElement, document.querySelector('main')].every((one) => one.scrollWidth <= one.clientWidth)), `${dataId} fits`);
+    const [answer] = await Promise.all([page.waitForResponse(/rule\/preview/), page.locator('main button:has(.lucide-send)').click()]);
+    const after = leaves((await answer.json()).data.value);
+    const before = leaves(JSON.parse(await on.to.get(rule, { groupName: 'G', dataId })).data.value);
+    assert.deepEqual([after.length, before.filter((leaf) => !after.includes(leaf)).length], [before.length, 1], dataId);
+    await press(page.getByRole('dialog'), '发布');
+    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    await page.goBack();
+  }
+  await done(page);
+});
+
+test('a rule has the permissions and the masking of its config', { skip }, async () => {
+  await on.to.post('v1/auth/users', { username: 'team', password });
+  await on.to.post('v1/auth/roles', { role: 'team', username: 'team' });
+  await on.to.post('v1/auth/permissions', { role: 'team', resource: 'public:TEAM:*', action: 'r' });
+  await on.to.post('v1/auth/permissions', { role: 'team', resource: 'public:G:*', action: 'w' });
+  await on.to.post('v1/cs/configs', { group: 'TEAM', dataId: 'own.yaml', content: 'password: hunter2\nspring.cloud.gateway.routes: []\n' });
+  const team = await loggedIn(on.server, 'team');
+  const own = { groupName: 'TEAM', dataId: 'own.yaml', content: '[]', expect: 'any' };
+  assert.deepEqual(JSON.parse(await team.get(`${rule}/list`, {})).data.pageItems.map((row) => row.dataId), ['own.yaml']);
+  assert.doesNotMatch((await team.get(rule, own)) + (await team.post(`${rule}/preview`, own)), /hunter2/);
+  await assert.rejects(team.post(rule, own), /403/);
+  await assert.rejects(team.post(rule, { ...own, groupName: 'G', dataId: 'edge.yaml' }), /403/);
+  await assert.rejects(team.get(rule, { group: 'TEAM', groupName: 'G', dataId: 'edge.yaml' }), /40[03]/);
+  await assert.rejects(on.to.post(rule, { ...own, expect: '' }), /set expect/);
+});
+
+const built = `${root}/.bin/integrations/java/rules`;
+const unbuilt = !existsSync(`${built}/sentinel/built`) && 'make integrations-prepare PRODUCTS=rules-sentinel builds the application';
+
+test('a Sentinel application obeys the editor within two seconds', { skip: skip || unbuilt }, async (t) => {
+  const work = mkdtempSync(`${tmpdir()}/sentinel-`);
+  const env = { ...process.env, OUT: built, WORK: work, NAME: 'real', PORT: '0', RESOURCE: 'pay', NACOS_ADDR: new URL(on.server.local).host, NACOS_USERNAME: 'nacos', NACOS_PASSWORD: password };
+  const java = spawn('./run', ['sentinel', 'SentinelRules'], { cwd: `${root}/test/integrations/java/rules`, env, stdio: ['pipe', 'pipe', 'ignore'] });
+  const ended = once(java, 'exit');
+  t.after(async () => {
+    java.kill('SIGKILL');
+    await ended;
+    rmSync(work, { recursive: true });
+  });
+  const lines = each(createInterface(java.stdout), 'line', { signal: AbortSignal.timeout(180_000) });
+  const says = async (line) => (await lines.next()).value[0] === line || says(line);
+  await says('@ calls passed');
+  const [page, dialog] = await enter(`/ns/public/rules/${group}/real-flow-rules`);
+  await fill(page, { Resource: 'pay', Threshold: '3' });
+  await press(page, 'Review and publish');
+  await press(dialog, 'Publish');
+  const start = Date.now();
+  await says('@ calls FlowException');
+  const took = Date.now() - start;
+  t.diagnostic(`obeyed after ${took} ms`);
+  assert.ok(took < 2000);
+  await done(page);
+});

@@ -1,0 +1,26 @@
+// Package rules runs the example of the documentation of rules against the built server.
+package rules
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func TestDocumentedExample(t *testing.T) {
+	server.Need(t, "curl")
+	page, err := os.ReadFile("../../docs/governance.md")
+	example := regexp.MustCompile("(?s)## Rules\n.*?```sh\n(.*?)```\n\n```json\n(.*?)```").FindStringSubmatch(string(page))
+	if example == nil {
+		t.Fatalf("no example with its output: %v", err)
+	}
+	s := server.Start(t, server.Options{})
+	cmd := exec.CommandContext(t.Context(), "sh", "-ec", strings.ReplaceAll(example[1], "localhost:8848", s.Addr()))
+	if out, err := cmd.CombinedOutput(); err != nil || string(out) != example[2] {
+		t.Errorf("%v:\n%s\nwant\n%s", err, out, example[2])
+	}
+}

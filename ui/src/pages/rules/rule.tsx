@@ -1,0 +1,109 @@
+import { useQuery } from '@tanstack/react-query';
+import { Link, useBlocker, useNavigate } from '@tanstack/react-router';
+import { Send, Trash2 } from 'lucide-react';
+import { useState } from 'react';
+import { absent, catalogQuery, deleteRule, getRule, ruleKeys, type Rule, type RuleKind, type RuleRef } from '../../api/rules';
+import { useConsent } from '../../app/consent';
+import { useAct } from '../../app/mutate';
+import { useAddress, usePath } from '../../app/query';
+import { useT } from '../../i18n';
+import { Button } from '../../ui/button';
+import { Confirm } from '../../ui/confirm';
+import { FormDialog } from '../../ui/dialog';
+import { ConfigLink, linkLook } from '../../ui/link';
+import { Card, PageHead } from '../../ui/page';
+import { Loaded, Strip } from '../../ui/states';
+import { Badge } from '../../ui/status';
+import { RuleForm } from './form';
+import { useReview } from './review';
+import { initial, membersOf, wordFor } from './values';
+
+function Crumbs() {
+  const t = useT();
+  const { ns, group } = usePath();
+  return <><Link to="/ns/$ns/rules" params={{ ns }} className={linkLook}>{t.rules.title}</Link><span aria-hidden>/</span><span>{group}</span></>;
+}
+
+function Delete({ at, md5, onClose }: { at: RuleRef; md5: string; onClose: () => void }) {
+  const t = useT();
+  const ns = at.namespaceId;
+  const consent = useConsent(ns);
+  const navigate = useNavigate();
+  const remove = useAct({ run: () => deleteRule(at, md5, consent.said), stale: [ruleKeys.all(ns)], then: () => void navigate({ to: '/ns/$ns/rules', params: { ns }, ignoreBlocker: true }) });
+  return (
+    <FormDialog open danger title={t.rules.deleteTitle(at.dataId)} description={t.rules.deleteText} submit={t.common.delete} why={consent.why} busy={remove.isPending} onClose={onClose} onSubmit={() => remove.mutate()}>
+      {consent.fields}
+    </FormDialog>
+  );
+}
+
+// A new rule opens with one entry to fill in.
+function startOf(kind: RuleKind, rule: Rule): unknown {
+  if (rule.md5 !== absent) return rule.value;
+  return kind.root.item ? initial(kind.root) : { ...membersOf(initial(kind.root)), ...membersOf(rule.value) };
+}
+
+function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule }) {
+  const t = useT();
+  // Until the first edit the form follows the server.
+  const [edit, setEdit] = useState<{ md5: string; value: unknown }>();
+  const [deleting, setDeleting] = useState('');
+  const discard = () => {
+    setEdit(undefined);
+    review.forget();
+  };
+  const review = useReview(kind, discard);
+  const guard = useBlocker({ shouldBlockFn: () => Boolean(edit), enableBeforeUnload: () => Boolean(edit), withResolver: true });
+  const { md5, value } = edit ?? { md5: rule.md5, value: startOf(kind, rule) };
+  const problems = review.problems ?? rule.problems;
+  const exists = rule.md5 !== absent;
+  const refused = !rule.may?.includes('w') && t.configs.mayNot;
+  const outdated = md5 !== rule.md5 && t.errors.conflict;
+  const link = (text: string, tab = '') => <ConfigLink ns={at.namespaceId} group={at.groupName} dataId={at.dataId} tab={tab} className="py-1">{text}</ConfigLink>;
+  return (
+    <>
+      <PageHead
+        title={at.dataId}
+        crumbs={<Crumbs />}
+        badges={<Badge level="info">{kind.product} · {wordFor(t.rules.kinds, kind.id)}</Badge>}
+        text={wordFor(t.rules.reads, kind.product)}
+        actions={
+          <>
+            {exists && !kind.path && <Button writes icon={Trash2} why={refused} onClick={() => setDeleting(rule.md5)}>{t.common.delete}</Button>}
+            <Button writes look="primary" icon={Send} busy={review.busy} why={refused || outdated || (exists && !edit && t.rules.unchanged)} onClick={() => review.start({ ...at, expect: md5, content: JSON.stringify(value) })}>{t.edit.review}</Button>
+          </>
+        }
+      />
+      <div className="flex flex-col gap-3">
+        {exists && <div className="flex flex-wrap gap-x-5 text-sm">{link(t.rules.raw)}{link(t.rules.history, 'history')}{link(t.rules.whoHasIt, 'listeners')}{link(t.rules.gray, 'gray')}</div>}
+        {refused && <Strip tone="info">{refused}</Strip>}
+        {outdated && !review.dialog && <Strip action={<Button onClick={discard}>{t.rules.discard}</Button>}>{outdated}</Strip>}
+        {problems.length > 0 && <Strip tone="bad">{t.rules.ignored}</Strip>}
+        {rule.unreadable ? (
+          <Strip tone="bad">{t.rules.unreadable} {rule.unreadable}</Strip>
+        ) : (
+          <Card><RuleForm schema={kind.root} value={value} path="" problems={problems} onChange={(next) => refused || setEdit({ md5, value: next })} /></Card>
+        )}
+      </div>
+      {review.dialog}
+      {deleting && <Delete at={at} md5={deleting} onClose={() => setDeleting('')} />}
+      <Confirm local open={guard.status === 'blocked'} onClose={() => guard.reset?.()} title={t.edit.leaveTitle} submit={t.edit.leave} onConfirm={() => guard.proceed?.()}>
+        <p>{t.rules.leaveText}</p>
+      </Confirm>
+    </>
+  );
+}
+
+/** The editor of one config's rules. */
+export function RulePage() {
+  const { ns, group, name } = usePath();
+  const at = { namespaceId: ns, groupName: group, dataId: name, kind: useAddress()[0].kind };
+  const catalog = useQuery(catalogQuery);
+  const query = useQuery({ queryKey: ruleKeys.one(at), queryFn: () => getRule(at) });
+  const head = { title: name, crumbs: <Crumbs /> };
+  return (
+    <Loaded query={catalog} {...head}>
+      {({ kinds }) => <Loaded query={query} {...head}>{(rule) => <Editor key={JSON.stringify(at)} at={at} kind={kinds.find((kind) => kind.id === rule.kind)!} rule={rule} />}</Loaded>}
+    </Loaded>
+  );
+}

@@ -1,0 +1,109 @@
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { Link } from '@tanstack/react-router';
+import { Plus, Split } from 'lucide-react';
+import { useState } from 'react';
+import { catalogQuery, listRules, ruleKeys, type Preset, type RuleKind, type RuleRow } from '../../api/rules';
+import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
+import { may, useMe } from '../../app/server';
+import { useT } from '../../i18n';
+import { Button } from '../../ui/button';
+import { SearchInput } from '../../ui/field';
+import { linkLook } from '../../ui/link';
+import { Listing } from '../../ui/listing';
+import { Card, PageHead } from '../../ui/page';
+import { Blank, Loaded } from '../../ui/states';
+import { Badge } from '../../ui/status';
+import { Time } from '../../ui/time';
+import { NewRule, PresetDialog } from './start';
+import { wordFor } from './values';
+
+function Presets({ kinds, presets, service }: { kinds: RuleKind[]; presets: Preset[]; service: string }) {
+  const t = useT();
+  const [chosen, setChosen] = useState<Preset>();
+  const kindOf = (preset: Preset) => kinds.find((kind) => kind.id === preset.kind)!;
+  const titleOf = (preset: Preset) => (service && preset.id === 'allow-callers' ? t.rules.whoCalls(service) : wordFor(t.rules.presets, preset.id));
+  return (
+    <div role="group" aria-label={t.rules.common} className="mb-4 grid gap-2 sm:grid-cols-2 xl:grid-cols-3">
+      {presets.map((preset) => (
+        <button key={preset.id} type="button" onClick={() => setChosen(preset)} className="flex min-w-0 flex-col gap-1 rounded-xl border border-line bg-surface px-4 py-3 text-left wrap-anywhere transition-colors hover:border-line-strong">
+          <span className="flex w-full items-start justify-between gap-2 text-sm font-medium">
+            {titleOf(preset)} <span className="shrink-0"><Badge>{kindOf(preset).product}</Badge></span>
+          </span>
+          <span className="text-xs text-fg-2 max-sm:hidden">{wordFor(t.rules.presetTexts, preset.id)}</span>
+        </button>
+      ))}
+      {chosen && <PresetDialog preset={chosen} kind={kindOf(chosen)} title={titleOf(chosen)} service={service} onClose={() => setChosen(undefined)} />}
+    </div>
+  );
+}
+
+function RuleList({ kinds, service, writes }: { kinds: RuleKind[]; service: string; writes: boolean }) {
+  const t = useT();
+  const { ns } = usePath();
+  const [search, change] = useAddress();
+  const [q, setQ] = useTyped(search.q ?? '', (text) => change({ q: text, page: undefined }));
+  const [creating, setCreating] = useState(false);
+  const { page, size } = usePaging();
+  const asked = { q: service || search.q, pageNo: page, pageSize: size };
+  const query = useQuery({ queryKey: ruleKeys.list(ns, asked), queryFn: () => listRules(ns, asked), placeholderData: keepPreviousData });
+  const name = (row: RuleRow) => (
+    <div className="flex flex-wrap items-center gap-x-2">
+      <Link to="/ns/$ns/rules/$group/$name" params={{ ns, group: row.groupName, name: row.dataId }} className={`${linkLook} font-medium wrap-anywhere`}>{row.dataId}</Link>
+      {row.problems > 0 && <Badge level="bad">{t.rules.problemCount(row.problems)}</Badge>}
+      {row.disabled && <Badge>{t.common.off}</Badge>}
+      {row.gray && <Badge level="gray">{t.config.gray}</Badge>}
+    </div>
+  );
+  return (
+    <Card flush>
+      <div className="gutter flex flex-wrap items-center justify-between gap-2 border-b border-line py-3">
+        {service ? <h2 className="min-w-0 text-sm font-semibold wrap-anywhere">{t.rules.named(service)}</h2> : <SearchInput data-filter label={t.rules.find} value={q} onChange={setQ} className="flex-1 sm:max-w-80" />}
+        <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.configs.mayNot} onClick={() => setCreating(true)}>{t.rules.newRule}</Button>
+      </div>
+      <Listing
+        label={t.rules.title}
+        query={query}
+        needs="config"
+        filtered={Boolean(search.q)}
+        onClear={() => setQ('')}
+        empty={<Blank icon={Split} title={t.rules.none} text={t.rules.noneText} />}
+        rowKey={(row) => `${row.groupName}/${row.dataId}`}
+        columns={[
+          { key: 'name', title: t.rules.dataId, cell: name },
+          { key: 'kind', title: t.rules.labels.kind, width: '34%', cell: (row) => `${kinds.find((kind) => kind.id === row.kind)?.product ?? ''} · ${wordFor(t.rules.kinds, row.kind)}` },
+          { key: 'group', title: t.common.group, width: '18%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.groupName}</span> },
+          { key: 'modified', title: t.rules.changed, width: '9rem', wide: true, cell: (row) => <Time at={row.modified} /> },
+        ]}
+      />
+      {creating && <NewRule kinds={kinds} service={service} onClose={() => setCreating(false)} />}
+    </Card>
+  );
+}
+
+/** The presets and the rules of the namespace, or of the service in the address. */
+export function Rules() {
+  const { ns, name } = usePath();
+  const writes = may(useMe(), ns, 'config', 'w');
+  const query = useQuery(catalogQuery);
+  const service = name.replace(/^(providers|consumers):/, ''); // as Dubbo registers an interface
+  return (
+    <Loaded query={query}>
+      {(catalog) => (
+        <>
+          {writes && <Presets {...catalog} service={service} />}
+          <RuleList kinds={catalog.kinds} service={service} writes={writes} />
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+export function RulesPage() {
+  const t = useT();
+  return (
+    <>
+      <PageHead title={t.rules.title} text={t.rules.text} />
+      <Rules />
+    </>
+  );
+}
