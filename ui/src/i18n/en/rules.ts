@@ -16,6 +16,7 @@ export const rules = {
     nameFirst: 'Name the application or interface first.',
     interfaceHint: 'With its version and group, if it has them: com.example.Orders:1.0:eu',
     add: (name: string) => `Add ${name.toLowerCase()}`,
+    example: (text: string) => `e.g. ${text}`,
     addExpanded: 'With named arguments',
     moveUp: (name: string) => `Move up ${name}`,
     showMore: (count: number) => `Show more (${count} left)`,

@@ -18,6 +18,7 @@ export const rules: Pick<Dictionary, 'rules'> = {
     nameFirst: '请先填写应用或接口。',
     interfaceHint: '如有版本和分组，请一并填写：com.example.Orders:1.0:eu',
     add: (name) => `添加${name}`,
+    example: (text) => `例如 ${text}`,
     addExpanded: '使用具名参数',
     moveUp: (name) => `上移${name}`,
     showMore: (count) => `显示更多（还有 ${count} 条）`,

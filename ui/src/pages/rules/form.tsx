@@ -62,7 +62,7 @@ function Scalar(props: Props) {
               {options.map((one) => <option key={one.text} value={String(one.value)}>{one.text}</option>)}
             </Select>
           ) : (
-            <Box {...field} aria-required={schema.required} autoCapitalize="none" className={cx('min-w-0 font-mono', schema.type === 'code' && 'h-56')} placeholder={schema.example ?? textOf(assumed)} value={numberOf(typed) === value ? typed : textOf(value)} onChange={(event) => type(event.target.value)} />
+            <Box {...field} aria-required={schema.required} autoCapitalize="none" className={cx('min-w-0 font-mono', schema.type === 'code' && 'h-56')} placeholder={schema.example ? t.rules.example(schema.example) : textOf(assumed)} value={numberOf(typed) === value ? typed : textOf(value)} onChange={(event) => type(event.target.value)} />
           )}
           {actions}
         </div>
