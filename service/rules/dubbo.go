@@ -92,8 +92,8 @@ func tagRule() Field {
 }
 
 func conditionRule() Field {
-	const token = `\s*[^&!=,\s]+\s*`
-	const term = token + `(!?=` + token + `(,` + token + `)*)+`
+	const atom = `\s*[^&!=,\s]+\s*`
+	const term = atom + `(!?=` + atom + `(,` + atom + `)*)+`
 	grammar := regexp.MustCompile(`^\s*(|true|false|` + term + `(&` + term + `)*)\s*$`)
 	expression := func(name, example string) Field {
 		sides := strings.Count(example, "=>") + 1

@@ -101,9 +101,12 @@ test('a new rule is checked, published, and does not overwrite the change of ano
 
 const leaves = (value, path = '') => (value && typeof value === 'object' ? Object.entries(value).flatMap(([key, one]) => leaves(one, `${path}/${key}`)) : [`${path}=${JSON.stringify(value)}`]);
 
-test('every form changes one field and keeps the others, in Chinese on a phone', { skip }, async () => {
+// These have every type of field between them. ALL_RULES=1 takes all kinds.
+const varied = ['shop-flow-rules', 'com.example.Orders::.configurators', 'shop.script-router', 'shop.MESHAPPRULE', 'edge.yaml'];
+
+test('a form changes one field and keeps the others, in Chinese on a phone', { skip }, async () => {
   const [page] = await enter('/ns/public/rules', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 360, height: 740 } });
-  for (const { dataId } of examples) {
+  for (const dataId of process.env.ALL_RULES ? examples.map((one) => one.dataId) : varied) {
     await page.getByRole('link', { name: dataId, exact: true }).click();
     await page.getByRole('heading', { name: dataId }).waitFor();
     await page.locator('main input:not([value=""])').first().fill(dataId.includes('condition') ? '=> a=7' : '7');
