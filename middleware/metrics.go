@@ -3,6 +3,7 @@ package middleware
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -39,10 +40,13 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 // per route; the metric of a status is looked up once.
 func (m *Metrics) Observer(method, uri string) func(status int, since time.Time) {
 	var byStatus sync.Map // status to prometheus.Observer
-	ok := m.seconds.WithLabelValues(method, uri, "200")
+	var ok prometheus.Observer
+	if !strings.Contains(uri, "/v3/admin/") { // these are many, and most are never called
+		ok = m.seconds.WithLabelValues(method, uri, "200")
+	}
 	return func(status int, since time.Time) {
 		o := ok
-		if status != 200 {
+		if status != 200 || o == nil {
 			v, found := byStatus.Load(status)
 			if !found {
 				v, _ = byStatus.LoadOrStore(status, m.seconds.WithLabelValues(method, uri, strconv.Itoa(status)))

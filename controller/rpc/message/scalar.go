@@ -1,6 +1,7 @@
 package message
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"strconv"
@@ -35,7 +36,10 @@ func (t *Text) UnmarshalJSON(b []byte) error {
 		if !utf8.Valid(b) { // otherwise characters would be replaced silently
 			return errEncoding
 		}
-		return json.Unmarshal(b, (*string)(t))
+		if len(b) < 2 || bytes.IndexByte(b, '\\') >= 0 {
+			return json.Unmarshal(b, (*string)(t))
+		}
+		*t = Text(b[1 : len(b)-1]) // the decoder has checked it
 	case 'n':
 	case '{', '[':
 		return errScalar

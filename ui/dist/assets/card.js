@@ -1,0 +1,1 @@
+export{t as CardPage,n as CardTab}from"./card2.js";

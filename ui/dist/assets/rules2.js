@@ -1,0 +1,1 @@
+export{t as Rules,n as RulesPage}from"./rules.js";
