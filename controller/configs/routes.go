@@ -233,7 +233,7 @@ func programRoutes(d Deps) []middleware.Route {
 		{Method: post, Path: cs + "config/gray", Access: write, Do: c.publishGray},
 		{Method: del, Path: cs + "config/gray", Access: write, Do: c.removeGray},
 		{Method: get, Path: cs + "config/export", Access: readEach, Do: ar.exportV3},
-		{Method: post, Path: cs + "config/import", Access: writeEach, Do: ar.importV3},
+		{Method: post, Path: cs + "config/import", Access: writeEach, Do: ar.importAsAdmin},
 		{Method: post, Path: cs + "config/clone", Access: writeEach, Do: ar.cloneAsAdmin},
 		{Method: get, Path: cs + "config/listener", Access: read, Do: w.listenersV3},
 		{Method: get, Path: cs + "listener", Access: watchRead, Do: w.listenedByIPV3},

@@ -29,6 +29,18 @@ func (a *archives) importV3(q *middleware.Request) (any, error) {
 	return importedV3(a.importLooking(q, whole))
 }
 
+// importAsAdmin is importV3 with the English texts that only the admin API has.
+func (a *archives) importAsAdmin(q *middleware.Request) (any, error) {
+	v, err := a.importV3(q)
+	if out, ok := v.(*config.Imported); ok {
+		english := strings.NewReplacer("未在元数据中找到: ", "Item not found in metadata: ", "未在文件中找到: ", "Item not found in file: ")
+		for i := range out.Unrecognized {
+			out.Unrecognized[i].Name = english.Replace(out.Unrecognized[i].Name)
+		}
+	}
+	return v, err
+}
+
 func (a *archives) cloneV3(q *middleware.Request) (any, error) {
 	target, ok := q.Params.Lookup("targetNamespaceId")
 	if !ok {
@@ -56,10 +68,6 @@ func importedV3(v any, err error) (any, error) {
 		return v, err
 	}
 	if out, ok := r.Data.(*config.Imported); ok {
-		english := strings.NewReplacer("未在元数据中找到: ", "Item not found in metadata: ", "未在文件中找到: ", "Item not found in file: ")
-		for i := range out.Unrecognized {
-			out.Unrecognized[i].Name = english.Replace(out.Unrecognized[i].Name)
-		}
 		return out, err
 	}
 	const noSpace = 100001

@@ -86,11 +86,11 @@ func (s *scale) settle(ctx context.Context, joins int64) (time.Duration, error) 
 func (s *scale) rest(ctx context.Context, empty float64) {
 	const parts = 10
 	step, joins := s.hold/parts, s.fleet.joins.Load()
-	for i := range time.Duration(parts) {
+	for i := range parts {
 		before := s.server.cpu()
 		pause(ctx, step)
 		rss := s.server.rss()
-		s.printf("  after %6v: RSS %.0f MB, %.1f KB each, %.3f cores, %d reconnected", (i+1)*step, rss, (rss-empty)*1024/float64(len(s.fleet.apps)),
+		s.printf("  after %6v: RSS %.0f MB, %.1f KB each, %.3f cores, %d reconnected", time.Duration(i+1)*step, rss, (rss-empty)*1024/float64(len(s.fleet.apps)),
 			float64(s.server.cpu()-before)/float64(step), s.fleet.joins.Load()-joins)
 	}
 }

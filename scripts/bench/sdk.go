@@ -80,8 +80,14 @@ func (s *sdk) open(path string) uint32 {
 	s.next += 2
 	s.block.Reset()
 	for _, h := range [][2]string{
-		{":method", "POST"}, {":scheme", "http"}, {":path", path}, {":authority", "pharos"}, {"content-type", "application/grpc"}, {"te", "trailers"},
-		{"user-agent", "grpc-java-netty/1.64.2"}, {"grpc-accept-encoding", "gzip"},
+		{":method", "POST"},
+		{":scheme", "http"},
+		{":path", path},
+		{":authority", "pharos"},
+		{"content-type", "application/grpc"},
+		{"te", "trailers"},
+		{"user-agent", "grpc-java-netty/1.64.2"},
+		{"grpc-accept-encoding", "gzip"},
 	} {
 		_ = s.headers.WriteField(hpack.HeaderField{Name: h[0], Value: h[1]})
 	}

@@ -132,6 +132,11 @@ func (s *Service) Clone(ctx context.Context, tenant string, chosen []Chosen, pol
 	if err := s.mustExist(ctx, tenant); err != nil {
 		return nil, err
 	}
+	if s.o.Current != nil { // another node may have just published one of them
+		if err := s.o.Current(ctx); err != nil {
+			return nil, service.Stored(err)
+		}
+	}
 	ids := make([]int64, len(chosen))
 	byID := map[int64]Chosen{}
 	for i, c := range chosen {
