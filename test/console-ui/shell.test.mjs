@@ -250,7 +250,7 @@ test('a server of another build says so, and the page goes on until it is reload
   await login(page);
   await page.getByText('A newer console is on the server.').waitFor();
   await page.goto(`${server.outside}#/ns/public/configs`);
-  await page.locator('tbody').getByRole('link', { name: 'order.yaml', exact: true }).waitFor();
+  await page.locator('tbody').getByRole('link', { name: 'order.yaml', exact: true }).and(page.locator(':not([href*="tab=history"])')).waitFor(); // not the links of the overview, which may still be shown
   await page.getByText('A newer console is on the server.').waitFor();
   await page.unroute(about);
   const again = page.waitForResponse(about);
