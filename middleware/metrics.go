@@ -3,7 +3,6 @@ package middleware
 import (
 	"net/http"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,13 +39,10 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 // per route; the metric of a status is looked up once.
 func (m *Metrics) Observer(method, uri string) func(status int, since time.Time) {
 	var byStatus sync.Map // status to prometheus.Observer
-	var ok prometheus.Observer
-	if !strings.Contains(uri, "/v3/admin/") { // these are many, and most are never called
-		ok = m.seconds.WithLabelValues(method, uri, "200")
-	}
+	ok := m.seconds.WithLabelValues(method, uri, "200")
 	return func(status int, since time.Time) {
 		o := ok
-		if status != 200 || o == nil {
+		if status != 200 {
 			v, found := byStatus.Load(status)
 			if !found {
 				v, _ = byStatus.LoadOrStore(status, m.seconds.WithLabelValues(method, uri, strconv.Itoa(status)))

@@ -2,10 +2,8 @@ package accounts
 
 import (
 	"bytes"
-	"encoding/csv"
 	"encoding/json"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/form"
@@ -58,7 +56,6 @@ func auditQuery(q *middleware.Request) (audit.Query, error) {
 
 func auditCSV(q *middleware.Request, all []audit.Record) (any, error) {
 	var b bytes.Buffer
-	w := csv.NewWriter(&b)
 	rows := [][]string{{"time", "user", "address", "method", "path", "resource", "outcome", "error", "before", "after", "params"}}
 	for _, r := range all {
 		params, err := json.Marshal(r.Params)
@@ -66,24 +63,13 @@ func auditCSV(q *middleware.Request, all []audit.Record) (any, error) {
 			return nil, err
 		}
 		row := []string{r.Time.Format(time.RFC3339Nano), r.User, r.Address, r.Method, r.Path, r.Resource, r.Outcome, r.Error, r.Before, r.After, string(params)}
-		for i := range row {
-			row[i] = inert(row[i])
-		}
 		rows = append(rows, row)
 	}
-	if err := w.WriteAll(rows); err != nil {
+	if err := service.WriteCSV(&b, rows); err != nil {
 		return nil, err
 	}
 	q.Gin.Writer.Header().Set("Content-Disposition", `attachment; filename="audit.csv"`)
 	return middleware.Raw{ContentType: []string{"text/csv;charset=UTF-8"}, Body: b.Bytes()}, nil
-}
-
-// inert keeps a spreadsheet from taking a text for a formula.
-func inert(s string) string {
-	if s != "" && strings.ContainsRune("=+-@\t\r", rune(s[0])) {
-		return "'" + s
-	}
-	return s
 }
 
 // auditPage is a part of the audit log that goes on at Next.

@@ -2,7 +2,6 @@ package card
 
 import (
 	"cmp"
-	"encoding/csv"
 	"io"
 	"slices"
 	"strconv"
@@ -81,12 +80,7 @@ func WriteCSV(w io.Writer, entries []*Entry) error {
 	rows := [][]string{append([]string{"\ufeffnamespaceId", "groupName", "serviceName", "instances"}, Fields()...)}
 	for _, e := range entries {
 		row := append([]string{e.Namespace, e.Group, e.Service, strconv.Itoa(e.Instances)}, e.texts()...)
-		for i, cell := range row {
-			if strings.IndexAny(cell, "=+-@\t\r") == 0 { // it would be run as a formula
-				row[i] = "'" + cell
-			}
-		}
 		rows = append(rows, row)
 	}
-	return csv.NewWriter(w).WriteAll(rows)
+	return service.WriteCSV(w, rows)
 }

@@ -41,10 +41,9 @@ type suite struct {
 	shards   int               // scenarios are dealt out to so many servers; they keep to their own names
 	skip     []string          // beginnings of the titles of scenarios that do not bind here
 	nodes    int               // of a cluster, of which each request goes to one at random; 0 is a server that stands alone
-	off      string            // why the suite is not replayed yet; PHAROS_SUITES=name replays it all the same
 }
 
-// suites is every recording. To switch one on, delete its "off".
+// suites is every recording.
 func suites() []suite {
 	auth := map[string]string{
 		"nacos.core.auth.enabled":                           "true",
@@ -102,7 +101,7 @@ type scoreboard struct {
 // TestConformance replays the recorded answers of real Nacos servers.
 //
 //	PHAROS_ONLY=text        only scenarios whose title holds text
-//	PHAROS_SUITES=a,b       only these suites, also those that are off
+//	PHAROS_SUITES=a,b       only these suites
 //	PHAROS_BASE=http://…    against servers that run (several with commas: one cluster)
 //	PHAROS_CONSOLE=http://… their console port, for the recording of the console
 //	PHAROS_REPORT=file      write the table there, too
@@ -124,9 +123,6 @@ func TestConformance(t *testing.T) {
 				continue
 			}
 			t.Run(s.name, func(t *testing.T) {
-				if s.off != "" && len(wanted) == 0 {
-					t.Skip(s.off)
-				}
 				if testing.Short() {
 					t.Skip("-short: a replay takes its waits")
 				}

@@ -37,7 +37,7 @@ func (p *product) command(ctx context.Context, script string, env ...string) *ex
 	cmd.Dir = p.dir
 	cmd.Env = append(append(cmd.Environ(), "OUT="+p.out()), env...)
 	cmd.WaitDelay = time.Second
-	inGroup(cmd)
+	server.InGroup(cmd)
 	return cmd
 }
 

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/server"
 )
 
 // finding is what a program reported of one check.
@@ -40,7 +42,7 @@ func (p *program) run(ctx context.Context, t *testing.T, command []string) ([]fi
 	defer func() { _ = log.Close() }()
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Env, cmd.Dir, cmd.Stderr = p.env, t.TempDir(), log
-	inGroup(cmd)
+	server.InGroup(cmd)
 	cmd.WaitDelay = 5 * time.Second
 	in, err := cmd.StdinPipe()
 	if err != nil {

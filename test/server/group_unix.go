@@ -1,15 +1,15 @@
 //go:build unix
 
-package sdk
+package server
 
 import (
 	"os/exec"
 	"syscall"
 )
 
-// inGroup makes the program and its children one group, which ends together
+// InGroup makes the program and its children one group, which ends together
 // when the time is up: an SDK's own child processes would live on.
-func inGroup(cmd *exec.Cmd) {
+func InGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 }
