@@ -114,7 +114,7 @@ func (d *Distro) Forward() Middleware {
 			return next
 		}
 		return func(q *Request) (any, error) {
-			if err := d.outdated(q); err != nil {
+			if err := d.Outdated(q.Context()); err != nil {
 				return nil, err
 			}
 			if q.FromPeer || !d.o.On() {
@@ -133,16 +133,16 @@ func (d *Distro) Forward() Middleware {
 	}
 }
 
-// outdated refuses a write whose caller does not wait any more. It may have sent the
+// Outdated refuses a write whose caller does not wait any more. It may have sent the
 // opposite to another node since, successfully.
-func (d *Distro) outdated(q *Request) error {
-	if q.FromPeer {
-		if f, ok := peer.ForwardedFrom(q.Context()); ok && f.Late() {
+func (d *Distro) Outdated(ctx context.Context) error {
+	if f, ok := peer.ForwardedFrom(ctx); ok {
+		if f.Late() {
 			return service.Errorf(service.Unavailable, "this came too late: nothing was done")
 		}
 		return nil
 	}
-	if d.o.Skipped() && conn.HungUp(q.Context()) {
+	if d.o.Skipped() && conn.HungUp(ctx) {
 		return service.Errorf(service.Unavailable, "the caller has hung up: nothing was done")
 	}
 	return nil
@@ -157,7 +157,7 @@ func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) 
 	defer cancel()
 	owner := distro.Owner(v, tag)
 	for again := false; ; {
-		if err := d.outdated(q); err != nil {
+		if err := d.Outdated(q.Context()); err != nil {
 			return nil, err
 		}
 		raw, late, err := d.ask(ctx, q, v, owner)
@@ -175,7 +175,7 @@ func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) 
 			return d.gaveUp(err)
 		}
 		if owner, again = distro.Owner(v, tag), true; owner == v.Self {
-			if err := d.outdated(q); err != nil {
+			if err := d.Outdated(q.Context()); err != nil {
 				return nil, err
 			}
 			return next(q)

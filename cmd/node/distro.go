@@ -24,15 +24,15 @@ func (n *Node) openDistro() error {
 	if n.syncer, err = distro.New(distro.Options{Peer: n.peer, Members: n.members, Store: n.naming.Registry, Logger: n.log, Recall: n.memory.Rejoin}); err != nil {
 		return err
 	}
-	n.naming.Replicate(naming.Spread{
-		Syncer: n.syncer, Ring: distro.NewRing(n.members), Members: n.members, Peer: n.peer, Ready: n.namingReady(),
-	})
 	pulse := conn.NewPulse()
 	n.crew = append(n.crew, pulse.Run)
 	n.distro = middleware.NewDistro(middleware.DistroOptions{
 		Members: n.members, Peer: n.peer, Clock: n.syncer.Clock(), Reg: n.reg, Skipped: pulse.Skipped,
 		On:      func() bool { return n.naming.Switches().Distro },
 		Leaving: func() bool { return n.bring.Load() == &errStopping },
+	})
+	n.naming.Replicate(naming.Spread{
+		Syncer: n.syncer, Ring: distro.NewRing(n.members), Members: n.members, Peer: n.peer, Ready: n.namingReady(), Outdated: n.distro.Outdated,
 	})
 	warm := make(chan struct{})
 	n.crew = append(n.crew, n.syncer.Run, func(ctx context.Context) error {

@@ -1,6 +1,8 @@
 package naming_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -205,6 +207,33 @@ func TestDeregistrationWins(t *testing.T) {
 		}
 		l.net.HealAll()
 		l.all("y", "", 15*time.Second)
+	})
+}
+
+// stallKey has for how long a process stands still just after it has found that the caller waits.
+type stallKey struct{}
+
+func standStill(ctx context.Context) error {
+	d, _ := ctx.Value(stallKey{}).(time.Duration)
+	time.Sleep(d)
+	return nil
+}
+
+func TestStalledRegistrationLosesToLaterDeregistration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t, 3)
+		ip, done := l.ownedBy(0), make(chan error)
+		for _, name := range []string{"gone", "kept"} {
+			go func() {
+				done <- l.nodes[0].s.Register(context.WithValue(t.Context(), stallKey{}, 3*time.Second), reg(name, ip, 80))
+			}()
+		}
+		time.Sleep(time.Second)
+		if err := errors.Join(l.nodes[2].s.Deregister(t.Context(), reg("gone", ip, 80)), <-done, <-done); err != nil {
+			t.Fatal(err)
+		}
+		l.all("kept", ip, time.Second)
+		l.all("gone", "", time.Second)
 	})
 }
 

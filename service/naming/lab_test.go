@@ -109,7 +109,7 @@ func (l *lab) start(i int) *node {
 	if n.syncer, err = distro.New(o); err != nil {
 		l.tb.Fatal(err)
 	}
-	n.s.Replicate(naming.Spread{Syncer: n.syncer, Ring: distro.NewRing(m), Members: m, Peer: p})
+	n.s.Replicate(naming.Spread{Syncer: n.syncer, Ring: distro.NewRing(m), Members: m, Peer: p, Outdated: standStill})
 	n.s.Observe(func(string, []naming.Key) {
 		n.told.Add(1)
 		select {

@@ -161,23 +161,30 @@ func (s *Service) Register(ctx context.Context, r *Registration) error {
 	if !r.Ephemeral {
 		return s.registerPersistent(ctx, r.Key, in, r.By)
 	}
-	return s.publishEphemeral(r.Key, &in, r.By)
+	return s.publishEphemeral(ctx, r.Key, &in, r.By)
 }
 
-func (s *Service) publishEphemeral(k Key, in *Instance, by string) error {
+func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, by string) error {
 	var buf [64]byte
 	now := time.Now().UnixMilli()
+	if s.spread != nil && s.spread.Outdated != nil { // after now was read: see backdate
+		if err := s.spread.Outdated(ctx); err != nil {
+			return err
+		}
+	}
 	c := s.lockClient(appendClientID(buf[:0], in.IP, in.Port, true))
 	c.used.Store(now)
 	var old *Instance
+	var rev uint64
 	if g := c.registration(k); g != nil {
-		old = g.sent
+		old, rev = g.sent, g.rev
 	}
 	changed, err := s.publish(c, k, in, now, false)
 	if g := c.registration(k); changed && g != nil {
 		s.published(g.entry.key, old, g.sent, by)
 	}
 	if err == nil {
+		s.backdate(c, k, rev, now)
 		s.tombs.lift(c.id, k)
 		s.wheel.scheduleClient(c, now+idleClient.Milliseconds())
 	}

@@ -1,6 +1,7 @@
 package naming
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"time"
@@ -22,6 +23,8 @@ type Spread struct {
 	Members *cluster.Membership
 	Peer    *peer.Node
 	Ready   func() bool // whether this node has the records of the others
+	// Outdated returns an error if the caller of a request does not wait any more. It may be nil.
+	Outdated func(context.Context) error
 }
 
 // spread connects the registry with the other nodes.
@@ -93,6 +96,20 @@ func (r *Registry) acted(g *registration) {
 func (r *Registry) actedAt(g *registration, ms int64) {
 	g.rev = r.spread.Syncer.Clock().At(g.rev, time.UnixMilli(ms))
 	r.spread.Syncer.Changed(g.id)
+}
+
+// stall is less than any client waits for an answer.
+const stall = 500 * time.Millisecond
+
+// backdate gives a registration the revision of the time when it began, in unix ms, if the process
+// has stood still since: its client may have given up and deregistered at another node. rev is the
+// revision before it.
+func (r *Registry) backdate(c *client, k Key, rev uint64, began int64) {
+	if r.spread != nil && time.Now().UnixMilli()-began > stall.Milliseconds() {
+		g := c.registration(k)
+		g.rev = rev
+		r.actedAt(g, began)
+	}
 }
 
 // quieted replicates a change of g that this node made because of its silence.

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
@@ -87,7 +88,11 @@ func (s *standing) client(ctx context.Context, number int, r *rand.Rand) {
 			method, path = http.MethodPut, "/v1/ns/instance/beat"
 			form.Set("beat", fmt.Sprintf(`{"serviceName":"DEFAULT_GROUP@@%s","cluster":"DEFAULT","ip":"%s","port":%d,"weight":1,"scheduled":true}`, i.service, i.ip, i.port))
 		}
-		answered := by.callFor(background, time.Duration(1+r.IntN(3))*time.Second, method, path, form).ok()
+		patience := time.Duration(2+r.IntN(3)) * time.Second
+		if by != s.still { // one that runs, however slowly, may serve what its client has given up
+			patience = time.Minute
+		}
+		answered := by.callFor(background, patience, method, path, form).ok()
 		asked := time.Now()
 		for !s.awake[r.IntN(len(s.awake))].call(background, http.MethodDelete, "/v1/ns/instance", i.form()).ok() {
 			rest(50 * time.Millisecond)
