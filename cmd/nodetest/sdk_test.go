@@ -57,8 +57,8 @@ func dial(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) *sdk
 	return s
 }
 
-// dialAs is dial with members of the setup. It returns the server's abilities, too.
-func dialAs(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module, setup string) (*sdk, rpc.Payload) {
+// connect opens a connection without its stream.
+func connect(t *testing.T, l *nodetest.Lab, m *nodetest.Member) *sdk {
 	t.Helper()
 	host, _, err := net.SplitHostPort(m.Addr())
 	if err != nil {
@@ -76,6 +76,14 @@ func dialAs(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module, setup str
 	if p := s.ask("ServerCheckRequest", `{}`); p.Type != "ServerCheckResponse" {
 		t.Fatalf("ServerCheck was answered with %s %s", p.Type, p.Body)
 	}
+	return s
+}
+
+// dialAs is dial with members of the setup. It returns the server's abilities, too.
+func dialAs(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module, setup string) (*sdk, rpc.Payload) {
+	t.Helper()
+	s := connect(t, l, m)
+	var err error
 	s.stream, err = s.conn.NewStream(context.WithoutCancel(t.Context()), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
 	if err != nil {
 		t.Fatal(err)

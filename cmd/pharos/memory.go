@@ -15,9 +15,9 @@ const smallHeap = 64 << 20
 // live heap is large: while that is small, the server may collect rarely; when it is
 // large, a multiple of it in garbage would only waste memory.
 const (
-	mostGarbage  = 24 << 20
+	mostGarbage  = 16 << 20
 	firstPercent = 400
-	leastPercent = 50
+	leastPercent = 35
 )
 
 // tuneMemory releases the memory of the start, and lets the collector run rarely while

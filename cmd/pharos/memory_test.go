@@ -13,12 +13,12 @@ func TestPercent(t *testing.T) {
 		want int
 	}{
 		{0, 400},        // no collection yet
-		{5 * mega, 400}, // small: seldom
-		{6 * mega, 400}, // the last size for it
-		{12 * mega, 200},
-		{24 * mega, 100}, // as Go's own
-		{40 * mega, 60},
-		{1 << 40, 50},
+		{3 * mega, 400}, // small: seldom
+		{4 * mega, 400}, // the last size for it
+		{8 * mega, 200},
+		{16 * mega, 100}, // as Go's own
+		{40 * mega, 40},
+		{1 << 40, 35},
 	} {
 		if got := percent(tt.live); got != tt.want {
 			t.Errorf("percent(%d MiB) = %d, want %d", tt.live/mega, got, tt.want)

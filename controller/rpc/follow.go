@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,7 @@ const (
 	notifyWait = 3 * time.Second // for its acknowledgement
 	notifyStep = 2 * time.Second // by which the wait before a further try grows
 	maxNotify  = 50              // tries, after which the connection is given up
+	maxRemind  = 3               // notifications of one change for a client that acknowledges and does not fetch
 )
 
 // follower is a connection whose client listens to configs.
@@ -22,6 +24,7 @@ const (
 // Lock order: mu, then the locks of config.Cache.
 type follower struct {
 	conn   *Conn
+	cache  *config.Cache
 	count  *atomic.Int64
 	client config.Client
 
@@ -71,7 +74,7 @@ func (w *following) Held() string { return *w.held.Load() }
 
 // follow records the client's digest of a config and subscribes it to changes. It reports
 // whether it was subscribed before, and ok unless there are too many.
-func (f *follower) follow(cache *config.Cache, x *listenContext) (known, ok bool) {
+func (f *follower) follow(x *listenContext) (known, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	n, md5 := x.name(), string(x.MD5)
@@ -89,7 +92,7 @@ func (f *follower) follow(cache *config.Cache, x *listenContext) (known, ok bool
 	w.held.Store(&md5)
 	f.all[n] = w
 	f.count.Add(1)
-	cache.WatchAny(&w.waiter, x.key(), w)
+	f.cache.WatchAny(&w.waiter, x.key(), w)
 	return false, true
 }
 
@@ -159,7 +162,7 @@ func (f *follower) enqueue(w *following) {
 	}
 	if !f.telling {
 		f.telling = true
-		go f.notify() // ends when nothing is left, or with the connection
+		f.conn.server.notices.Go(f.notify) // ends when nothing is left, or with the connection
 	}
 }
 
@@ -184,21 +187,25 @@ func (f *follower) notify() {
 
 // notified handles the result of a notification. An unacknowledged one is retried with backoff;
 // after the last try the connection counts as dead.
+//
+// The Go SDK (2.3.5) acknowledges and then forgets a notification that arrives during its own listen
+// request, and stays stale for five minutes. It is reminded until it reports the present digest.
 func (f *follower) notified(w *following, change uint32, err error) {
-	if err == nil || errors.Is(err, errClosed) {
+	if err == nil && !strings.HasPrefix(f.conn.Version, "Nacos-Go-Client") || errors.Is(err, errClosed) {
 		return
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
 	case w.gone || w.change != change: // a newer one is on its way
+	case err == nil && w.tries >= maxRemind:
 	case w.tries >= maxNotify:
 		go f.conn.Close() // which comes back here
 	default:
 		w.again = time.AfterFunc(time.Duration(w.tries)*notifyStep, func() {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			if !w.gone && w.change == change {
+			if !w.gone && w.change == change && (err != nil || f.cache.Get(w.waiter.Key()).MD5(f.conn.viewer) != w.Held()) {
 				f.enqueue(w)
 			}
 		})

@@ -84,17 +84,17 @@ func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, e
 	if err != nil {
 		return nil, forbidden(c.Type, err)
 	}
-	f := s.followers.get(c.Conn)
+	cache, lags := s.config.Cache(), s.config.Lags()
+	f := s.followers.get(c.Conn, cache)
 	if f == nil {
 		return nil, errUnregistered
 	}
-	cache, lags := s.config.Cache(), s.config.Lags()
 	for _, x := range contexts {
 		if r.Listen != nil && !*r.Listen {
 			f.forget(x)
 			continue
 		}
-		known, ok := f.follow(cache, x)
+		known, ok := f.follow(x)
 		if !ok {
 			return nil, &RefusalError{Code: codeOver, Msg: "too many clients listen here, try another server", Fields: answer}
 		}
@@ -175,13 +175,13 @@ type followers struct {
 }
 
 // get returns the follower of a connection, nil if that is closed.
-func (a *followers) get(c *Conn) *follower {
+func (a *followers) get(c *Conn, cache *config.Cache) *follower {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	f := a.of[c]
 	if f == nil && !c.isClosed() { // what closes it comes here afterwards
 		client := config.Client{Address: c.Remote, IP: c.ClientIP, App: c.App, Agent: c.Version, Labels: c.viewer.Labels, Transport: "grpc"}
-		f = &follower{conn: c, count: &a.count, client: client, all: map[name]*following{}}
+		f = &follower{conn: c, cache: cache, count: &a.count, client: client, all: map[name]*following{}}
 		a.of[c] = f
 	}
 	return f

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -18,6 +19,8 @@ type transport struct {
 	remote address
 	server *Server
 	once   sync.Once
+
+	refused atomic.Int64 // unix ms of the first health check before its setup
 
 	mu   sync.Mutex // guards the following fields
 	conn *Conn      // nil: not registered

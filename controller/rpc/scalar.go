@@ -3,6 +3,7 @@ package rpc
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 
 	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
@@ -25,7 +26,11 @@ func decode(body []byte, v any) error {
 	if lead := bytes.TrimLeft(body, " \t\r\n"); bytes.HasPrefix(lead, []byte("null")) {
 		return errNull
 	}
-	if json.NewDecoder(bytes.NewReader(body)).Decode(v) != nil {
+	err := json.Unmarshal(body, v)
+	if _, ok := errors.AsType[*json.SyntaxError](err); ok { // a Decoder copies the body, so it is the second choice
+		err = json.NewDecoder(bytes.NewReader(body)).Decode(v)
+	}
+	if err != nil {
 		return errBody
 	}
 	return nil

@@ -96,6 +96,7 @@ type Server struct {
 
 	stopping atomic.Bool
 	tasks    sync.WaitGroup // goroutines that clean up after connections
+	notices  push.Pacer     // of changed configs
 	closed   []func(*Conn)
 
 	mu    sync.Mutex // guards conns

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
 
+	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/config"
 )
 
@@ -127,7 +128,9 @@ func (x *reader) setUp(p *Payload) bool {
 		s.o.Log.Debug("a client's setup request cannot be read", "address", x.transport.remote.String(), "error", err)
 		return true
 	}
-	if err := s.starting(); err != nil || s.stopping.Load() {
+	// The Go SDK registers and subscribes again only once, right after it has connected.
+	early := r.Labels["module"] == moduleNaming && s.o.Off != middleware.Naming && !s.o.Naming.Ready()
+	if early || s.starting() != nil || s.stopping.Load() {
 		s.close(x.transport)
 		return false
 	}

@@ -80,7 +80,7 @@ func (s *Server) call(ctx context.Context, t *Type, p *Payload) (any, error) {
 		return serverCheck(tr)
 	}
 	if c.Conn == nil {
-		return nil, unregistered(ctx, t)
+		return nil, unregistered(ctx, t, tr)
 	}
 	var err error
 	if c.request, err = t.parse(p.Body); err != nil {
@@ -173,12 +173,17 @@ func (s *Server) record(c *Call, err error) {
 	}
 }
 
-// unregistered returns the error for a request on a connection that was not set up. The Python SDK 2.x
-// ignores the end of its stream, and takes a health check that fails with 3xx for a success: after
-// a restart between two of its checks it would never connect again.
-func unregistered(ctx context.Context, t *Type) error {
-	agent := metadata.ValueFromIncomingContext(ctx, "user-agent")
-	if t.Name == "HealthCheckRequest" && len(agent) > 0 && strings.HasPrefix(agent[0], "grpc-python-asyncio") {
+// unregistered returns the error for a request on a connection that was not set up. The SDKs of
+// Python (2.x) and Go (2.3.5) can miss the end of their stream, and take a health check that fails
+// with 3xx for a success: after a restart they would never connect again. Python's is known by its
+// agent, Go's by asking again.
+func unregistered(ctx context.Context, t *Type, over *transport) error {
+	if t.Name != "HealthCheckRequest" {
+		return errUnregistered
+	}
+	now, agent := time.Now().UnixMilli(), metadata.ValueFromIncomingContext(ctx, "user-agent")
+	over.refused.CompareAndSwap(0, now)
+	if now-over.refused.Load() > resetWait.Milliseconds() || len(agent) > 0 && strings.HasPrefix(agent[0], "grpc-python-asyncio") {
 		return fault(codeInternal, "Connection is unregistered.")
 	}
 	return errUnregistered

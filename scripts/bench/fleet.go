@@ -113,6 +113,7 @@ func (a *app) overGRPC(ctx context.Context, host string) error {
 		return err
 	}
 	defer a.hold(ctx, s.conn)()
+	held := a.of.content.Load()
 	if err := a.introduce(s); err != nil {
 		return err
 	}
@@ -122,7 +123,11 @@ func (a *app) overGRPC(ctx context.Context, host string) error {
 		case <-s.answers:
 			return net.ErrClosed
 		case <-time.After(wait):
-			_, err = s.call("HealthCheckRequest", `{"module":"internal"}`)
+			if now := a.of.content.Load(); now != held { // it reports the new digest
+				held, err = now, a.listen(s, 1)
+			} else {
+				_, err = s.call("HealthCheckRequest", `{"module":"internal"}`)
+			}
 		}
 	}
 	return err
@@ -142,8 +147,13 @@ func (a *app) introduce(s *sdk) error {
 		}
 		a.countEmpty(list)
 	}
+	return a.listen(s, listened)
+}
+
+// listen listens to the first n configs.
+func (a *app) listen(s *sdk, n int) error {
 	var contexts []string
-	for _, c := range a.configs() {
+	for _, c := range a.configs()[:n] {
 		contexts = append(contexts, fmt.Sprintf(`{"group":"G","tenant":"","dataId":%q,"md5":%q}`, c[0], c[1]))
 	}
 	_, err := s.call("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[`+strings.Join(contexts, ",")+`]}`)

@@ -92,6 +92,7 @@ func (b *bench) openRnacos(ctx context.Context) (*target, error) {
 		stop()
 		_ = os.RemoveAll(dir)
 	}
+	pause(ctx, 2*time.Second) // its Raft node starts after its port opens
 	return t, nil
 }
 

@@ -58,7 +58,7 @@ type Hub struct {
 	o     Options
 	seq   sequence
 	wake  chan struct{}
-	tasks sync.WaitGroup // goroutines that send on attached connections
+	tasks Pacer // goroutines that send on attached connections
 
 	mu     sync.Mutex // guards the following fields
 	topics map[Topic]*topic

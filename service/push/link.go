@@ -1,6 +1,8 @@
 package push
 
-import "sync"
+import (
+	"sync"
+)
 
 // maxPending limits the messages that wait for one connection. A connection subscribes to
 // each topic once, so one with this many waiting does not read any more: it is closed,
@@ -15,6 +17,7 @@ type link struct {
 	conn Conn
 
 	mu      sync.Mutex // guards the following fields
+	first   Message    // waits before all in order; mostly the only one, which then needs no map
 	order   []any
 	waiting map[any]*Content
 	busy    bool
@@ -29,6 +32,15 @@ func (l *link) put(m Message) bool {
 	if l.closed {
 		return false
 	}
+	if !l.busy {
+		l.first, l.busy = m, true
+		l.hub.tasks.Go(l.drain)
+		return true
+	}
+	if l.first.Content != nil && l.first.Key == m.Key {
+		l.first = m
+		return true
+	}
 	if _, ok := l.waiting[m.Key]; !ok {
 		if len(l.order) >= maxPending {
 			return false
@@ -39,10 +51,6 @@ func (l *link) put(m Message) bool {
 		l.waiting = map[any]*Content{}
 	}
 	l.waiting[m.Key] = m.Content
-	if !l.busy {
-		l.busy = true
-		l.hub.tasks.Go(l.drain)
-	}
 	return true
 }
 
@@ -60,6 +68,10 @@ func (l *link) drain() {
 func (l *link) next() (Message, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if m := l.first; m.Content != nil && !l.closed {
+		l.first = Message{}
+		return m, true
+	}
 	if len(l.order) == 0 || l.closed {
 		l.busy, l.order, l.waiting = false, nil, nil // an idle connection holds no buffers
 		return Message{}, false

@@ -1,0 +1,46 @@
+package nodetest_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestGoSDKIsRemindedOfAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 1)
+		for id, c := range map[string]struct {
+			version, holds string
+			reminders      int
+		}{
+			"forgets": {"Nacos-Go-Client:v2.3.5", "", 2},
+			"fetches": {"Nacos-Go-Client:v2.3.5", md5OfOne, 0},
+			"java":    {"Nacos-Java-Client:v2.5.1", "", 0},
+		} {
+			s, _ := dialAs(t, l, l.Nodes[0], "config", `"clientVersion":"`+c.version+`","abilityTable":{}`)
+			listen := func(md5 string) {
+				s.ok("ConfigBatchListenRequest", `{"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":"`+md5+`"}]}`)
+			}
+			listen("")
+			s.ok("ConfigPublishRequest", `{"dataId":"`+id+`","group":"G","content":"1"}`)
+			s.until(id)
+			listen(c.holds)
+			time.Sleep(15 * time.Second)
+			if got := len(s.pushes); got != c.reminders {
+				t.Errorf("%s: %d reminders, want %d", id, got, c.reminders)
+			}
+			s.close()
+		}
+	})
+}
+
+func TestRepeatedHealthCheckWithoutSetupFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 1)
+		s := connect(t, l, l.Nodes[0])
+		defer func() { _ = s.conn.Close() }()
+		carries(t, s.ask("HealthCheckRequest", `{}`), `"errorCode":301`)
+		time.Sleep(5 * time.Second)
+		carries(t, s.ask("HealthCheckRequest", `{}`), `"errorCode":500`)
+	})
+}

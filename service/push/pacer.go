@@ -1,0 +1,52 @@
+package push
+
+import (
+	"runtime"
+	"sync"
+)
+
+// stride is how many sends a Pacer starts before it lets them run.
+const stride = 16
+
+// Pacer starts the sends of a fan-out a few at a time. Started at once, thousands would each need
+// a stack and a buffer, and gRPC would flush the first only after the last had run. Each has its
+// own goroutine, so one that blocks delays no other. The zero value is ready for use.
+type Pacer struct {
+	running sync.WaitGroup
+
+	mu    sync.Mutex // guards the following fields
+	queue []func()
+	busy  bool
+}
+
+// Go runs send in a goroutine, soon. It does not block.
+func (p *Pacer) Go(send func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.queue = append(p.queue, send)
+	if !p.busy {
+		p.busy = true
+		p.running.Go(p.start)
+	}
+}
+
+// Wait waits until all sends have returned.
+func (p *Pacer) Wait() { p.running.Wait() }
+
+func (p *Pacer) start() {
+	for sends := p.take(); sends != nil; sends = p.take() {
+		for i, send := range sends {
+			p.running.Go(send)
+			if i%stride == 0 {
+				runtime.Gosched()
+			}
+		}
+	}
+}
+
+func (p *Pacer) take() (sends []func()) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	sends, p.queue, p.busy = p.queue, nil, p.queue != nil
+	return sends
+}
