@@ -50,12 +50,12 @@ build: ## one static binary, ./bin/pharos
 
 test: modules $(COREDNS) ## all tests but those with other languages' SDKs
 	go vet ./...
-	$(ALONE) go test -timeout 20m ./test/... ./... # the long ones first
+	$(ALONE) go test -vet=off -timeout 20m ./test/... ./... # the long ones first
 
 # The insides of bcrypt's cipher and of SQLite are not instrumented: they would take most of the
 # time, and only their instrumented callers can share them.
 race: modules $(if $(PACKAGES),,$(COREDNS)) ## the same, or PACKAGES, under the race detector
-	CGO_ENABLED=1 $(ALONE) go test -race -gcflags=golang.org/x/crypto/blowfish=-race=false -gcflags=github.com/ncruces/go-sqlite3-wasm/...=-race=false \
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(ALONE) go test -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false -gcflags=github.com/ncruces/go-sqlite3-wasm/...=-race=false \
 		-count=1 -timeout 40m $(or $(PACKAGES),./...)
 
 lint: $(LINT) ## what CI refuses
@@ -78,7 +78,7 @@ fuzz: modules ## every fuzz target for FUZZTIME
 	@for dir in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u); do \
 		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' $$dir/*_test.go); do \
 			echo "== $$dir $$target"; \
-			$(ALONE) go test -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) $$dir || exit 1; \
+			$(ALONE) go test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) $$dir || exit 1; \
 		done; \
 	done
 
@@ -105,7 +105,7 @@ e2e: ## real SDKs of Java, Go, Node and Python against the built server
 	PHAROS_SDK=1 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -count=1 -v -timeout 20m
 
 integrations: integrations-prepare ## PRODUCTS (all, ci, or ids) through faults of one node and of three; all writes docs/compatibility.md
-	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^TestProducts$$' -count=1 -v -timeout 40m
+	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^TestProducts$$' -count=1 $(if $(CI),,-v) -timeout 40m
 
 integrations-prepare: modules ## only download and build PRODUCTS
 	PHAROS_PRODUCTS=$(PRODUCTS) go test ./test/integrations -run '^TestPrepare$$' -count=1 -v -timeout 60m

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/pharos-registry/pharos/cmd/nodetest"
 )
 
 func TestGoSDKIsRemindedOfAChange(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -92,7 +93,13 @@ func (b *bench) openRnacos(ctx context.Context) (*target, error) {
 		stop()
 		_ = os.RemoveAll(dir)
 	}
-	pause(ctx, 2*time.Second) // its Raft node starts after its port opens
+	// After some starts 0.8.8 accepts publishes and stores nothing, which would flatter its figures.
+	pause(ctx, 2*time.Second)
+	read := query(t.host, http.MethodGet, "/v1/cs/configs", url.Values{"dataId": {"bench-0"}, "group": {"DEFAULT_GROUP"}})
+	if err := errors.Join(seedConfigs(ctx, t.host, 1), once(ctx, t.host, read)); err != nil {
+		t.stop()
+		return nil, fmt.Errorf("r-nacos stores no config; run again: %w", err)
+	}
 	return t, nil
 }
 
