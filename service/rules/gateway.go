@@ -22,6 +22,7 @@ func gatewayKinds() []*Kind {
 		kind("gateway-webflux", "spring.cloud.gateway.server.webflux.routes"),
 		kind("gateway-webmvc", "spring.cloud.gateway.server.webmvc.routes"),
 		kind("gateway-classic", "spring.cloud.gateway.routes"),
+		kind("gateway-mvc", "spring.cloud.gateway.mvc.routes"),
 	}
 }
 

@@ -77,6 +77,7 @@ export const rules = {
       'dubbo-mesh': 'Mesh routing',
       'gateway-webflux': 'Routes (WebFlux)',
       'gateway-webmvc': 'Routes (Web MVC)',
+      'gateway-mvc': 'Routes (MVC, before 4.3)',
       'gateway-classic': 'Routes (before 4.3)',
     },
     problems: {

@@ -79,6 +79,7 @@ export const rules: Pick<Dictionary, 'rules'> = {
       'dubbo-mesh': 'Mesh 路由',
       'gateway-webflux': '路由（WebFlux）',
       'gateway-webmvc': '路由（Web MVC）',
+      'gateway-mvc': '路由（MVC，4.3 之前）',
       'gateway-classic': '路由（4.3 之前）',
     },
     problems: {
