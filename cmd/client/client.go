@@ -59,8 +59,13 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// ErrNotFound is returned for something that does not exist.
-var ErrNotFound = errors.New("not found")
+// The reasons of a refusal that a caller can act on.
+var (
+	ErrNotFound    = errors.New("not found")
+	ErrConflict    = errors.New("changed by somebody else")
+	ErrDenied      = errors.New("not allowed")
+	ErrUnavailable = errors.New("unavailable")
+)
 
 // Error is a refusal of the server.
 type Error struct {
@@ -77,10 +82,18 @@ func (e *Error) Error() string {
 	return e.Msg
 }
 
-// Unwrap returns ErrNotFound if that is the reason.
+// Unwrap returns the reason, if it is one of the errors of this package.
 func (e *Error) Unwrap() error {
-	if e.Status == http.StatusNotFound {
+	const conflict, serviceExists, noService, noNamespace, namespaceExists = 20005, 21007, 21008, 22001, 22002
+	switch {
+	case e.Status == http.StatusNotFound, e.Code == noService, e.Code == noNamespace:
 		return ErrNotFound
+	case e.Status == http.StatusConflict, e.Code == conflict, e.Code == serviceExists, e.Code == namespaceExists:
+		return ErrConflict
+	case e.Status == http.StatusUnauthorized, e.Status == http.StatusForbidden:
+		return ErrDenied
+	case e.Status == http.StatusTooManyRequests, e.Status >= http.StatusBadGateway:
+		return ErrUnavailable
 	}
 	return nil
 }
@@ -95,11 +108,25 @@ type request struct {
 	header       http.Header
 }
 
+// Do calls a route that has no method here, such as "/v3/admin/core/state", and decodes the
+// data of its answer into a T.
+func Do[T any](ctx context.Context, c *Client, method, path string, params url.Values) (T, error) {
+	return call[T](ctx, c, request{method: method, path: path, params: params})
+}
+
+// Download returns the answer of a route that serves a file.
+func (c *Client) Download(ctx context.Context, path string, params url.Values) ([]byte, error) {
+	return c.do(ctx, &request{method: http.MethodGet, path: path, params: params})
+}
+
+// extPath is where the routes are that Nacos does not have.
+const extPath = "/v3/console/ext"
+
 // call makes a request and decodes the data of its answer into a T.
 func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	body, err := c.do(ctx, &r)
 	if err != nil {
-		return out, fmt.Errorf("%s %s: %w", r.method, r.path, err)
+		return out, err
 	}
 	var envelope struct {
 		Code    int             `json:"code"`
@@ -110,7 +137,7 @@ func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 		return out, fmt.Errorf("%s %s: the answer is not that of a v3 API: %w", r.method, r.path, err)
 	}
 	if envelope.Code != 0 && envelope.Code != http.StatusOK {
-		return out, fmt.Errorf("%s %s: %w", r.method, r.path, &Error{http.StatusOK, envelope.Code, textOf(envelope.Data, envelope.Message)})
+		return out, &Error{Status: http.StatusOK, Code: envelope.Code, Msg: textOf(envelope.Data, envelope.Message)}
 	}
 	if err := json.Unmarshal(envelope.Data, &out); err != nil {
 		return out, fmt.Errorf("%s %s: the data of the answer: %w", r.method, r.path, err)
@@ -149,6 +176,9 @@ func (c *Client) send(ctx context.Context, r *request, token string) (_ []byte, 
 	maps.Copy(req.Header, r.header)
 	if form {
 		req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	}
+	if strings.HasPrefix(r.path, extPath) {
+		req.Header.Set("X-Console", "1")
 	}
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)

@@ -34,6 +34,6 @@ func runAgent(ctx context.Context, in invocation) error {
 	if err != nil {
 		return err
 	}
-	err = agent.Run(ctx, f, agent.Options{Password: environment(in.environment, "PHAROS_PASSWORD"), Log: log.Logger})
+	err = agent.Run(ctx, f, agent.Options{Password: in.process().Getenv("PHAROS_PASSWORD"), Log: log.Logger})
 	return errors.Join(err, log.Close())
 }

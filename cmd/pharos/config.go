@@ -11,7 +11,7 @@ import (
 // about the configs of a running server.
 func config(ctx context.Context, in invocation) error {
 	if len(in.args) > 0 && !strings.HasPrefix(in.args[0], "-") {
-		return nouns()["config"].run(ctx, "config", in)
+		return remote(ctx, "config", in)
 	}
 	l, err := settings.Load(in.args, in.environment)
 	if err != nil {

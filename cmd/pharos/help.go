@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 
+	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
@@ -22,7 +23,7 @@ func help(_ context.Context, in invocation) error {
   pharos help              print this
 
 Commands for a running server, with the flags --server, --user, --namespace, --group and -o json:
-`+nounHelp()+`
+`+cli.Help()+`
 Flags of the server:
 `+settings.FlagHelp()+`
 Every key is also an environment variable: upper case, . as _, without -.

@@ -6,13 +6,14 @@ import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
 	"io"
 	"os"
 	"os/signal"
 	"strings"
 	"syscall"
 	_ "time/tzdata" // an image made from scratch has no zones, and JDBC URLs and TZ name them
+
+	"github.com/pharos-registry/pharos/cmd/cli"
 )
 
 // invocation is how the process was called.
@@ -31,10 +32,22 @@ func main() {
 	if errors.Is(err, flag.ErrHelp) {
 		err = help(ctx, in)
 	}
-	if err != nil {
-		_, _ = in.stderr.WriteString("pharos: " + strings.ReplaceAll(err.Error(), "\n", "; ") + "\n")
-		os.Exit(1)
+	if err != nil && !errors.Is(err, cli.ErrFindings) {
+		_, _ = in.stderr.WriteString("pharos: " + cli.Printable(strings.ReplaceAll(err.Error(), "\n", "; ")) + "\n")
 	}
+	os.Exit(cli.ExitCode(err))
+}
+
+func (in invocation) process() cli.Process {
+	return cli.Process{Env: in.environment, Stdin: in.stdin, Stdout: in.stdout, Stderr: in.stderr}
+}
+
+// remote runs a command for a running server.
+func remote(ctx context.Context, name string, in invocation) error {
+	if !cli.Has(name) {
+		return cli.Usagef("there is no command %q; pharos help lists them", name)
+	}
+	return cli.Run(ctx, append([]string{name}, in.args...), in.process())
 }
 
 // command removes the subcommand from the arguments and returns it; the default is serve.
@@ -48,8 +61,6 @@ func command(in *invocation) func(context.Context, invocation) error {
 		return serve
 	case "config":
 		return config
-	case "service", "instance", "namespace":
-		return func(ctx context.Context, in invocation) error { return nouns()[name].run(ctx, name, in) }
 	case "agent":
 		return runAgent
 	case "migrate":
@@ -63,8 +74,6 @@ func command(in *invocation) func(context.Context, invocation) error {
 	case "help":
 		return help
 	default:
-		return func(context.Context, invocation) error {
-			return fmt.Errorf("there is no command %q; allowed are serve, config, service, instance, namespace, agent, migrate, cluster, recover, version and help", name)
-		}
+		return func(ctx context.Context, in invocation) error { return remote(ctx, name, in) }
 	}
 }

@@ -1,0 +1,13 @@
+package cli
+
+import "slices"
+
+// commands returns all commands, in the order of the help.
+func commands() []*Command {
+	return slices.Concat(
+		configCommands(),
+		serviceCommands(),
+		instanceCommands(),
+		namespaceCommands(),
+	)
+}

@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+// The exit statuses. Scripts rely on their numbers.
+const (
+	ExitFailure     = 1 // any other failure
+	ExitUsage       = 2 // wrong arguments or flags
+	ExitNotFound    = 3
+	ExitConflict    = 4 // changed by somebody else, or exists already
+	ExitDenied      = 5 // no login, or no permission
+	ExitUnavailable = 6 // no answer, or no leader; worth another try
+	ExitFindings    = 7 // the command worked, and has printed differences or problems
+)
+
+// ErrFindings ends a command with [ExitFindings] and without a message.
+var ErrFindings = errors.New("there are findings")
+
+type exitError struct {
+	error
+
+	code int
+}
+
+func (e exitError) Unwrap() error { return e.error }
+
+// Exitf returns an error with an exit status.
+func Exitf(code int, format string, args ...any) error {
+	return exitError{fmt.Errorf(format, args...), code}
+}
+
+// Usagef returns an error about the arguments or flags.
+func Usagef(format string, args ...any) error { return Exitf(ExitUsage, format, args...) }
+
+// ExitCode returns the exit status for an error.
+func ExitCode(err error) int {
+	if e, ok := errors.AsType[exitError](err); ok {
+		return e.code
+	}
+	request, unanswered := errors.AsType[*url.Error](err)
+	switch {
+	case err == nil:
+		return 0
+	case errors.Is(err, ErrFindings):
+		return ExitFindings
+	case errors.Is(err, client.ErrNotFound):
+		return ExitNotFound
+	case errors.Is(err, client.ErrConflict):
+		return ExitConflict
+	case errors.Is(err, client.ErrDenied):
+		return ExitDenied
+	case errors.Is(err, client.ErrUnavailable), unanswered && request.Op != "parse" && !errors.Is(err, context.Canceled):
+		return ExitUnavailable
+	}
+	return ExitFailure
+}
+
+// withHint adds what to do to the refusals whose texts mislead.
+func withHint(err error) error {
+	e, ok := errors.AsType[*client.Error](err)
+	switch {
+	case ok && e.Status == http.StatusForbidden && e.Msg == "user not found!": // also without a login, and for a wrong password
+		return fmt.Errorf("%w (check --user or PHAROS_USER, and PHAROS_PASSWORD)", err)
+	case ok && e.Status == http.StatusNotFound && e.Code == 0:
+		return Exitf(ExitFailure, "%w (the server's address needs its context path, such as /nacos)", err)
+	}
+	return err
+}

@@ -1,0 +1,116 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"unicode"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Print prints v, by its JSON tags, in the format of -o. Without -o it calls human, or prints
+// YAML if that is nil.
+func (c *Call) Print(v any, human func() error) error {
+	switch format := Flag[string](c, "o"); {
+	case format == "json":
+		e := json.NewEncoder(c.Stdout)
+		e.SetIndent("", "  ")
+		e.SetEscapeHTML(false)
+		return e.Encode(v)
+	case format == "" && human != nil:
+		return human()
+	}
+	text, err := toYAML(v)
+	if err != nil {
+		return err
+	}
+	return c.Printf("%s", text)
+}
+
+// Table prints rows under titles, which tabs separate, or in the format of -o.
+func Table[T any](c *Call, rows []T, titles string, columns func(T) []any) error {
+	if rows == nil {
+		rows = []T{} // not null
+	}
+	return c.Print(rows, func() error {
+		w := tabwriter.NewWriter(c.Stdout, 0, 0, 2, ' ', 0)
+		_, _ = fmt.Fprintln(w, titles) // the error comes with Flush
+		for _, row := range rows {
+			var cells []string
+			for _, cell := range columns(row) {
+				cells = append(cells, Printable(fmt.Sprint(cell)))
+			}
+			_, _ = fmt.Fprintln(w, strings.Join(cells, "\t"))
+		}
+		return w.Flush()
+	})
+}
+
+// Printable returns a text of users in one line, without control characters, which a terminal
+// would obey.
+func Printable(s string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, s)
+}
+
+// toYAML returns v with the names and the order that its JSON has.
+func toYAML(v any) (string, error) {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return "", err
+	}
+	d := json.NewDecoder(bytes.NewReader(b))
+	d.UseNumber()
+	n, err := yamlNode(d)
+	if err != nil {
+		return "", err
+	}
+	var out strings.Builder
+	e := yaml.NewEncoder(&out)
+	e.SetIndent(2)
+	if err := e.Encode(n); err != nil {
+		return "", err
+	}
+	err = e.Close()
+	return out.String(), err
+}
+
+// yamlNode converts the next JSON value.
+func yamlNode(d *json.Decoder) (*yaml.Node, error) {
+	token, err := d.Token()
+	if err != nil {
+		return nil, err
+	}
+	n := &yaml.Node{Kind: yaml.SequenceNode}
+	switch t := token.(type) {
+	case json.Number:
+		return &yaml.Node{Kind: yaml.ScalarNode, Value: t.String()}, nil
+	case json.Delim:
+		if t == '{' {
+			n.Kind = yaml.MappingNode
+		}
+	case string:
+		if strings.IndexFunc(t, unicode.IsSpace) == 0 { // as a block, it would not be read back as it is
+			return &yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: t}, nil
+		}
+		return n, n.Encode(t)
+	default:
+		return n, n.Encode(t)
+	}
+	for d.More() {
+		child, err := yamlNode(d)
+		if err != nil {
+			return nil, err
+		}
+		n.Content = append(n.Content, child)
+	}
+	_, err = d.Token()
+	return n, err
+}
