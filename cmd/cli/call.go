@@ -1,16 +1,13 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 )
@@ -51,9 +48,11 @@ func (cmd *Command) newCall(p Process) *Call {
 	f.SetOutput(io.Discard) // main prints the error
 	c := &Call{Process: p, flags: f}
 	f.StringVar(&c.Server, "server", "", "the `address` of the server; PHAROS_SERVER")
-	f.String("user", p.Getenv("PHAROS_USER"), "the `name` of the user; PHAROS_USER, with the password in PHAROS_PASSWORD")
+	f.String("user", "", "the `name` of the user; PHAROS_USER, with the password in PHAROS_PASSWORD")
+	f.String("profile", p.Getenv("PHAROS_PROFILE"), "the `name` of a profile that pharos login has saved; PHAROS_PROFILE")
+	f.String("ca", "", "a PEM `file` with the certificates to trust; PHAROS_CA")
 	f.Duration("timeout", client.Timeout, "how long one request may take")
-	f.StringVar(&c.Namespace, "namespace", p.Getenv("PHAROS_NAMESPACE"), "the `id` of the namespace; PHAROS_NAMESPACE")
+	f.StringVar(&c.Namespace, "namespace", "", "the `id` of the namespace; PHAROS_NAMESPACE")
 	f.StringVar(&c.Group, "group", "", "the `name` of the group")
 	f.Var(f.Lookup("namespace").Value, "n", "short for --namespace `id`")
 	f.Var(f.Lookup("group").Value, "g", "short for --group `name`")
@@ -117,11 +116,8 @@ func (c *Call) Notef(format string, args ...any) {
 	_, _ = fmt.Fprintln(c.Stderr, Printable(fmt.Sprintf(format, args...)))
 }
 
-func (c *Call) connect() (err error) {
-	c.Server = cmp.Or(c.Server, c.Getenv("PHAROS_SERVER"), defaultServer)
-	c.Client, err = client.New(client.Options{
-		Server: c.Server, User: Flag[string](c, "user"), Password: c.Getenv("PHAROS_PASSWORD"),
-		HTTP: &http.Client{Timeout: Flag[time.Duration](c, "timeout")},
-	})
-	return err
+// given reports whether a flag is on the command line.
+func (c *Call) given(name string) (found bool) {
+	c.flags.Visit(func(f *flag.Flag) { found = found || f.Name == name })
+	return found
 }

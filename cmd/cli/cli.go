@@ -99,5 +99,19 @@ func summaries(all []*Command) string {
 	return b.String()
 }
 
-// Help returns an overview of the commands.
-func Help() string { return summaries(commands()) }
+// Help returns an overview of the commands: a line for each noun, and for each other command.
+func Help() string {
+	var lines []*Command
+	for _, cmd := range commands() {
+		noun, verb, _ := strings.Cut(cmd.Name, " ")
+		switch last := len(lines) - 1; {
+		case verb == "":
+			lines = append(lines, cmd)
+		case last >= 0 && lines[last].Name == noun && lines[last].Run == nil:
+			lines[last].Summary += ", " + verb
+		default:
+			lines = append(lines, &Command{Name: noun, Args: "...", Summary: verb})
+		}
+	}
+	return summaries(lines)
+}

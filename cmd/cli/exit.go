@@ -2,10 +2,12 @@ package cli
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 )
@@ -66,9 +68,18 @@ func ExitCode(err error) int {
 // withHint adds what to do to the refusals whose texts mislead.
 func withHint(err error) error {
 	e, ok := errors.AsType[*client.Error](err)
+	untrusted, _ := errors.AsType[*tls.CertificateVerificationError](err)
 	switch {
+	case untrusted != nil:
+		return Exitf(ExitFailure, "%w (see --ca)", err)
+	case ok && e.Key == "unconfirmed":
+		return fmt.Errorf("%w (add --confirm with its id)", err)
+	case ok && e.Key == "note_required":
+		return fmt.Errorf("%w (add --note)", err)
+	case ok && (e.Key == "login" || e.Status == http.StatusForbidden && strings.HasPrefix(e.Msg, "token ")):
+		return fmt.Errorf("%w (run pharos login)", err)
 	case ok && e.Status == http.StatusForbidden && e.Msg == "user not found!": // also without a login, and for a wrong password
-		return fmt.Errorf("%w (check --user or PHAROS_USER, and PHAROS_PASSWORD)", err)
+		return fmt.Errorf("%w (run pharos login, or check --user or PHAROS_USER, and PHAROS_PASSWORD)", err)
 	case ok && e.Status == http.StatusNotFound && e.Code == 0:
 		return Exitf(ExitFailure, "%w (the server's address needs its context path, such as /nacos)", err)
 	}

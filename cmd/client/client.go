@@ -3,6 +3,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,7 @@ type Options struct {
 	Server   string // such as http://127.0.0.1:8848/nacos
 	User     string // "" calls without a login
 	Password string
+	Token    string       // of an earlier login; used if there is no User
 	LoginV1  bool         // logs in as servers before Nacos 3 expect it
 	HTTP     *http.Client // nil is one with a timeout of Timeout
 
@@ -72,6 +74,7 @@ type Error struct {
 	Status int    // of HTTP
 	Code   int    // Nacos's number, 0 if there is none
 	Msg    string // what the server says
+	Key    string // the kind of refusal, on the routes that Nacos does not have
 }
 
 // Error returns the text of the server.
@@ -106,6 +109,8 @@ type request struct {
 	method, path string
 	params       url.Values
 	header       http.Header
+	body         []byte // if not nil, params go into the query
+	progress     bool   // the answer is the last of several lines
 }
 
 // Do calls a route that has no method here, such as "/v3/admin/core/state", and decodes the
@@ -122,17 +127,41 @@ func (c *Client) Download(ctx context.Context, path string, params url.Values) (
 // extPath is where the routes are that Nacos does not have.
 const extPath = "/v3/console/ext"
 
+// answer is the envelope of the v3 API.
+type answer struct {
+	Code    int             `json:"code"`
+	Message string          `json:"message"`
+	Data    json.RawMessage `json:"data"`
+	Error   any             `json:"error"` // an object with a key, or Spring's text
+}
+
+// write makes a request whose answer has nothing of interest.
+func (c *Client) write(ctx context.Context, method, path string, params url.Values) error {
+	_, err := Do[any](ctx, c, method, path, params)
+	return err
+}
+
+// unansweredError is a request without an answer. Its text leaves out the route and the query.
+type unansweredError struct {
+	host  string
+	cause *url.Error
+}
+
+func (e unansweredError) Error() string {
+	return "no answer from " + e.host + ": " + e.cause.Err.Error()
+}
+func (e unansweredError) Unwrap() error { return e.cause }
+
 // call makes a request and decodes the data of its answer into a T.
 func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
 	body, err := c.do(ctx, &r)
 	if err != nil {
 		return out, err
 	}
-	var envelope struct {
-		Code    int             `json:"code"`
-		Message string          `json:"message"`
-		Data    json.RawMessage `json:"data"`
+	if r.progress {
+		body = body[bytes.LastIndexByte(bytes.TrimSpace(body), '\n')+1:]
 	}
+	var envelope answer
 	if err := json.Unmarshal(body, &envelope); err != nil {
 		return out, fmt.Errorf("%s %s: the answer is not that of a v3 API: %w", r.method, r.path, err)
 	}
@@ -155,7 +184,7 @@ func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
 		}
 		body, err := c.send(ctx, r, token)
 		e, ok := errors.AsType[*Error](err)
-		if !ok || again || token == "" || e.Status != http.StatusForbidden && e.Status != http.StatusUnauthorized {
+		if !ok || again || c.o.User == "" || e.Status != http.StatusForbidden && e.Status != http.StatusUnauthorized {
 			return body, err
 		}
 	}
@@ -163,7 +192,10 @@ func (c *Client) do(ctx context.Context, r *request) ([]byte, error) {
 
 func (c *Client) send(ctx context.Context, r *request, token string) (_ []byte, err error) {
 	target, body := c.o.Server+r.path, io.Reader(http.NoBody)
-	form := r.method == http.MethodPost || r.method == http.MethodPut
+	if r.body != nil {
+		body = bytes.NewReader(r.body)
+	}
+	form := r.body == nil && (r.method == http.MethodPost || r.method == http.MethodPut)
 	if form {
 		body = strings.NewReader(r.params.Encode())
 	} else if len(r.params) > 0 {
@@ -184,26 +216,33 @@ func (c *Client) send(ctx context.Context, r *request, token string) (_ []byte, 
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	resp, err := c.http.Do(req)
-	if err != nil {
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		return nil, unansweredError{req.URL.Host, e}
+	} else if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, resp.Body.Close()) }()
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	if err != nil || resp.StatusCode < http.StatusBadRequest {
-		return b, err
+	if err != nil {
+		return nil, fmt.Errorf("%w: the answer was cut off: %w", ErrUnavailable, err)
 	}
+	if resp.StatusCode < http.StatusBadRequest {
+		return b, nil
+	}
+	return nil, refusal(resp, b)
+}
+
+func refusal(resp *http.Response, b []byte) *Error {
 	e := &Error{Status: resp.StatusCode}
-	var envelope struct {
-		Code    int             `json:"code"`
-		Message string          `json:"message"`
-		Data    json.RawMessage `json:"data"`
-	}
+	var envelope answer
 	if json.Unmarshal(b, &envelope) == nil {
 		e.Code, e.Msg = envelope.Code, textOf(envelope.Data, envelope.Message)
+		about, _ := envelope.Error.(map[string]any)
+		e.Key, _ = about["key"].(string)
 	} else if !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") { // a page of some proxy says nothing
 		e.Msg = strings.TrimSpace(string(b))
 	}
-	return nil, e
+	return e
 }
 
 // textOf returns data if it is a text, else message. Nacos has the reason in either.
@@ -218,10 +257,18 @@ func textOf(data json.RawMessage, message string) string {
 // renewBefore is how long before its end a token is replaced.
 const renewBefore = 30 * time.Second
 
-// login returns a valid token, "" without a user.
+// Token logs in if it has to, and returns the token for [Options] and when that expires.
+func (c *Client) Token(ctx context.Context) (string, time.Time, error) {
+	token, err := c.login(ctx, false)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return token, c.expires, err
+}
+
+// login returns a valid token, or without a user that of the options.
 func (c *Client) login(ctx context.Context, again bool) (string, error) {
 	if c.o.User == "" {
-		return "", nil
+		return c.o.Token, nil
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

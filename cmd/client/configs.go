@@ -31,6 +31,8 @@ type Config struct {
 	Desc     string `json:"desc"`
 	Tags     string `json:"configTags"` // joined by commas
 	Modified int64  `json:"modifyTime"` // unix ms
+
+	DataKey string `json:"encryptedDataKey,omitempty"` // of a content that a client has encrypted
 }
 
 // Config reads a config. It returns ErrNotFound if there is none.

@@ -39,3 +39,8 @@ func (c *Client) RemoveNamespace(ctx context.Context, id string) error {
 	_, err := call[bool](ctx, c, request{method: http.MethodDelete, path: namespacePath, params: url.Values{"namespaceId": {id}}})
 	return err
 }
+
+// UpdateNamespace changes the name and the description of a namespace.
+func (c *Client) UpdateNamespace(ctx context.Context, n Namespace) error {
+	return c.write(ctx, http.MethodPut, namespacePath, url.Values{"namespaceId": {n.ID}, "namespaceName": {n.Name}, "namespaceDesc": {n.Desc}})
+}

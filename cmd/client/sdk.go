@@ -22,10 +22,10 @@ func (c *Client) SDK() SDK { return SDK{c} }
 // call makes a request, and decodes its answer into out unless that is nil.
 func (s SDK) call(ctx context.Context, r request, out any) ([]byte, error) {
 	b, err := s.c.do(ctx, &r)
-	if err == nil && out != nil {
-		err = json.Unmarshal(b, out)
+	if err != nil || out == nil {
+		return b, err
 	}
-	if err != nil {
+	if err := json.Unmarshal(b, out); err != nil {
 		return nil, fmt.Errorf("%s %s: %w", r.method, r.path, err)
 	}
 	return b, nil

@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"net/http"
@@ -87,8 +89,9 @@ func (c *Client) instancesIn(ctx context.Context, k ServiceKey, cluster string) 
 
 // InstanceChange is what is set for an instance. What is nil stays as it is.
 type InstanceChange struct {
-	Enabled *bool
-	Weight  *float64
+	Enabled  *bool
+	Weight   *float64
+	Metadata *map[string]string
 }
 
 // SetInstance changes an instance, as Instances has returned it. It sends only what changes,
@@ -105,9 +108,74 @@ func (c *Client) SetInstance(ctx context.Context, k ServiceKey, in Instance, cha
 	if change.Enabled != nil {
 		params.Set("enabled", strconv.FormatBool(*change.Enabled))
 	}
+	if change.Metadata != nil {
+		params.Set("metadata", jsonOf(*change.Metadata))
+	}
 	if change.Weight != nil {
 		params.Set("weight", strconv.FormatFloat(*change.Weight, 'g', -1, 64))
 	}
 	_, err := call[string](ctx, c, request{method: http.MethodPut, path: instancePath, params: params})
 	return err
+}
+
+// AddInstance registers a persistent instance.
+func (c *Client) AddInstance(ctx context.Context, k ServiceKey, in Instance) error {
+	params := instanceParams(k, in)
+	params.Set("ephemeral", "false")
+	params.Set("enabled", strconv.FormatBool(in.Enabled))
+	params.Set("weight", strconv.FormatFloat(in.Weight, 'g', -1, 64))
+	params.Set("metadata", jsonOf(in.Metadata))
+	return c.write(ctx, http.MethodPost, "/v3/admin/ns/instance", params)
+}
+
+// RemoveInstance removes an instance, as Instances has returned it.
+func (c *Client) RemoveInstance(ctx context.Context, k ServiceKey, in Instance) error {
+	params := instanceParams(k, in)
+	params.Set("ephemeral", strconv.FormatBool(in.Ephemeral))
+	return c.write(ctx, http.MethodDelete, instancePath, params)
+}
+
+// ServiceSpec has the settings of a service.
+type ServiceSpec struct {
+	Ephemeral bool              `json:"ephemeral" yaml:"ephemeral"` // fixed when it is created
+	Threshold float64           `json:"protectThreshold" yaml:"protectThreshold"`
+	Metadata  map[string]string `json:"metadata" yaml:"metadata"`
+	Selector  Selector          `json:"selector" yaml:"selector"`
+}
+
+// Selector chooses the instances that a consumer gets.
+type Selector struct {
+	Type       string `json:"type"` // none or label
+	Expression string `json:"expression,omitempty"`
+}
+
+// Service reads the settings of a service.
+func (c *Client) Service(ctx context.Context, k ServiceKey) (ServiceSpec, error) {
+	return Do[ServiceSpec](ctx, c, http.MethodGet, servicePath, k.params())
+}
+
+// PutService creates a service, or replaces its settings.
+func (c *Client) PutService(ctx context.Context, k ServiceKey, s ServiceSpec, create bool) error {
+	params, method := k.params(), http.MethodPut
+	if create {
+		method = http.MethodPost
+	}
+	params.Set("ephemeral", strconv.FormatBool(s.Ephemeral))
+	params.Set("protectThreshold", strconv.FormatFloat(s.Threshold, 'g', -1, 64))
+	params.Set("metadata", jsonOf(s.Metadata))
+	params.Set("selector", jsonOf(map[string]string{"type": cmp.Or(s.Selector.Type, "none"), "expression": s.Selector.Expression}))
+	return c.write(ctx, method, servicePath, params)
+}
+
+// RemoveService removes a service that has no instances.
+func (c *Client) RemoveService(ctx context.Context, k ServiceKey) error {
+	return c.write(ctx, http.MethodDelete, servicePath, k.params())
+}
+
+func jsonOf(m map[string]string) string {
+	if m == nil {
+		return "{}"
+	}
+	b, _ := json.Marshal(m) // texts cannot fail
+	return string(b)
 }

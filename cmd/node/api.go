@@ -123,6 +123,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		registry.PluginRoutes(names),
 		domains.Routes(n.domains),
 		configs.Routes(conf),
+		configs.ApplyRoutes(conf, n.applier),
 		configs.ConsoleRoutes(conf),
 		traffic.Routes(traffic.Deps{Rules: rules.New(n.config), Config: n.config, Namespaces: spaces, Masker: masker, NoParamCheck: conf.NoParamCheck}),
 		console.Routes(console.Deps{Monitor: n.monitor, Auth: n.auth, Guard: n.guard, SetUp: n.mayStart, Closing: n.lot.Closing(), About: n.about()}),

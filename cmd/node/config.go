@@ -30,7 +30,12 @@ func (n *Node) openConfig() (err error) {
 	if err = n.config.Load(context.Background()); err != nil {
 		return err
 	}
-	n.loops = append(n.loops, n.config.Run)
+	keys, err := Keys(set)
+	if err != nil {
+		return err
+	}
+	n.applier = config.NewApplier(n.config, config.Journal{DB: n.db, Write: n.writer(n.db), Current: n.confirm(n.db), Keys: keys})
+	n.loops = append(n.loops, n.config.Run, n.applier.Run)
 	n.lot, err = park.New(park.Options{
 		Log: n.log, Max: set.MaxParked, Idle: n.set.Limits.IdleTimeout,
 		Closed: func(c net.Conn) { n.config.Lags().Closed(c.RemoteAddr().String()) },

@@ -90,6 +90,7 @@ type Node struct {
 	listens *rpc.Configs // the listeners over gRPC
 	code    string       // one-time, for creating the first administrator from another machine
 	config  *config.Service
+	applier *config.Applier
 	lot     *park.Lot                    // where long polls wait
 	access  *middleware.AccessLog        // nil is none
 	site    controller.Site              // nil: no console

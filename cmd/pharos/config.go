@@ -10,7 +10,7 @@ import (
 // config prints every setting with its value and where that came from. With a verb it is
 // about the configs of a running server.
 func config(ctx context.Context, in invocation) error {
-	if len(in.args) > 0 && !strings.HasPrefix(in.args[0], "-") {
+	if len(in.args) > 0 && (!strings.HasPrefix(in.args[0], "-") || in.args[0] == "-h" || in.args[0] == "--help") {
 		return remote(ctx, "config", in)
 	}
 	l, err := settings.Load(in.args, in.environment)

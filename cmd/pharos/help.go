@@ -3,10 +3,18 @@ package main
 import (
 	"context"
 	"io"
+	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
+
+// complete prints the candidates for the last argument, for the scripts of "pharos completion".
+func complete(ctx context.Context, in invocation) error {
+	local := []string{"serve", "agent", "migrate", "cluster status", "cluster remove", "recover", "version", "help"}
+	_, err := io.WriteString(in.stdout, strings.Join(append(cli.Complete(ctx, in.args, local, in.process()), ""), "\n"))
+	return err
+}
 
 // help prints the commands and flags.
 func help(_ context.Context, in invocation) error {
@@ -22,7 +30,7 @@ func help(_ context.Context, in invocation) error {
   pharos version           print the version
   pharos help              print this
 
-Commands for a running server, with the flags --server, --user, --namespace, --group and -o json:
+Commands for a running server, each with its own -h:
 `+cli.Help()+`
 Flags of the server:
 `+settings.FlagHelp()+`

@@ -71,6 +71,8 @@ func command(in *invocation) func(context.Context, invocation) error {
 		return rescue
 	case "version":
 		return version
+	case "__complete":
+		return complete
 	case "help":
 		return help
 	default:

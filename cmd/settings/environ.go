@@ -135,6 +135,9 @@ func (k key) ownVariables() []string {
 // Kubernetes sets for a service named pharos.
 func (e environ) unknown(keys []key) []string {
 	known := map[string]bool{pharosPrefix + "CONFIG": true}
+	for _, name := range []string{"SERVER", "USER", "PASSWORD", "NAMESPACE", "PROFILE", "CA"} { // of the command line and the agent
+		known[pharosPrefix+name] = true
+	}
 	for _, k := range keys {
 		for _, v := range k.ownVariables() {
 			known[v] = true

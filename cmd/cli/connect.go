@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+// parallel is how many requests a command has in flight.
+const parallel = 8
+
+// connect makes the client.
+func (c *Call) connect() error {
+	all, err := loadProfiles(c.Process)
+	if err != nil {
+		return err
+	}
+	name := Flag[string](c, "profile")
+	if name != "" && all.Profiles[name] == nil {
+		return noProfile(name)
+	}
+	return dial(c, resolve(c, all.Profiles[cmp.Or(name, all.Current)], name != ""), c.Getenv("PHAROS_PASSWORD"))
+}
+
+// resolve returns whom to call, and as whom. Flags come first, then a profile that was named or
+// else the variables, then the current profile. A profile, which may be nil, counts only for its
+// own server, so that its token goes to no other.
+func resolve(c *Call, saved *profile, named bool) profile {
+	named = named && saved != nil
+	setting := func(name, def string) string {
+		switch {
+		case c.given(name), name == "namespace" && c.given("n"):
+			return Flag[string](c, name)
+		case named:
+			return def
+		}
+		return cmp.Or(c.Getenv("PHAROS_"+strings.ToUpper(name)), def)
+	}
+	p := *cmp.Or(saved, &profile{Server: defaultServer})
+	if server := strings.TrimRight(setting("server", p.Server), "/"); server != p.Server {
+		p = profile{Server: server}
+	}
+	if user := setting("user", p.User); user != p.User {
+		p.User, p.Token = user, ""
+	}
+	if !named && c.Getenv("PHAROS_USER") != "" && c.Getenv("PHAROS_PASSWORD") != "" { // unlike a token, they do not expire
+		p.Token = ""
+	}
+	p.Namespace, p.CA = setting("namespace", p.Namespace), setting("ca", p.CA)
+	return p
+}
+
+func dial(c *Call, p profile, password string) (err error) {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.MaxIdleConnsPerHost = parallel
+	if p.CA != "" {
+		roots := x509.NewCertPool()
+		if pem, err := os.ReadFile(p.CA); !roots.AppendCertsFromPEM(pem) {
+			return fmt.Errorf("--ca: %w", cmp.Or(err, errors.New(p.CA+" has no certificate in PEM")))
+		}
+		transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+	}
+	o := client.Options{Server: p.Server, Token: p.Token, HTTP: &http.Client{Transport: transport, Timeout: Flag[time.Duration](c, "timeout")}}
+	if p.Token == "" && password != "" { // an empty one would count as a failed login
+		o.User, o.Password = p.User, password
+	}
+	c.Server, c.Namespace = p.Server, p.Namespace
+	if c.Client, err = client.New(o); err != nil {
+		return Usagef("%w", err)
+	}
+	return nil
+}

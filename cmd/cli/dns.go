@@ -1,0 +1,170 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+func dnsCommands() []*Command {
+	n := noun{name: "dns", args: "ZONE", what: "a zone file", open: openZone}
+	list := &Command{Name: "dns list", Summary: "list managed zones", Run: listZones}
+	get := &Command{Name: "dns get", Args: "ZONE", Summary: "list the records of a zone", Run: listRecords}
+	export := n.get()
+	export.Name = "dns export"
+	return []*Command{
+		list, get,
+		{Name: "dns create", Args: "ZONE", Summary: "create a zone", Run: func(ctx context.Context, c *Call) error {
+			return c.Client.DNS().Create(ctx, c.Args[0])
+		}},
+		{Name: "dns set", Args: "ZONE NAME TYPE VALUE", Summary: "create or change the record of a name and type", Run: setRecord, Flags: func(f *flag.FlagSet) {
+			f.Bool("add", false, "keep the other records of this name and type")
+			f.String("ttl", "", "`seconds`; empty is that of the zone")
+			f.String("weight", "", "its `share` of first places")
+			f.String("networks", "", "the `networks` of the clients that get it")
+			f.String("check", "", "a health `check`: tcp:PORT or http:PORT/PATH")
+		}},
+		n.edit(),
+		n.verb("diff", " FILE", "compare the records of a zone with %s", nil, diffZone),
+		{Name: "dns delete", Args: "ZONE [NAME] [TYPE] [VALUE]", Summary: "remove records, or a whole zone", Flags: yesFlag, Run: deleteRecords},
+		watching("", get, list), export,
+		{Name: "dns import", Args: "ZONE FILE", Summary: "store all records of a zone file, or none", Run: importZone, Flags: func(f *flag.FlagSet) {
+			f.Bool("prune", false, "delete the records that the file lacks")
+		}},
+	}
+}
+
+func listZones(ctx context.Context, c *Call) error {
+	rows, err := c.Client.DNS().Zones(ctx)
+	if err != nil {
+		return err
+	}
+	return Table(c, rows, "ZONE\tTTL\tRECORDS\tFAILING", func(z client.Zone) []any { return []any{z.Name, z.TTL, z.Count, z.Failing} })
+}
+
+func listRecords(ctx context.Context, c *Call) error {
+	z, err := c.Client.DNS().Zone(ctx, c.Args[0])
+	if err != nil {
+		return err
+	}
+	return Table(c, z.Records, "NAME\tTYPE\tVALUE\tTTL\tWEIGHT\tNETWORKS\tFAILING", func(r client.Record) []any {
+		ttl := "-"
+		if r.TTL != nil {
+			ttl = strconv.Itoa(*r.TTL)
+		}
+		return []any{r.Name, r.Type, r.Value, ttl, r.Weight, cmp.Or(strings.Join(r.Networks, ","), "-"), r.Failing}
+	})
+}
+
+func openZone(ctx context.Context, c *Call) (*document, error) {
+	dns := c.Client.DNS()
+	z, err := dns.Zone(ctx, c.Args[0]) // first, so that its serial is not newer than the file
+	if err != nil {
+		return nil, err
+	}
+	file, err := dns.Export(ctx, z.Name)
+	store := func(ctx context.Context, text string, dry bool) error {
+		_, err := dns.Import(ctx, z, client.ZoneImport{File: text, Replace: true, DryRun: dry})
+		return err
+	}
+	return &document{
+		text: string(file), value: z, suffix: ".zone",
+		parse: func(ctx context.Context, text string) (string, error) { return text, store(ctx, text, true) },
+		write: func(ctx context.Context, text string) error { return store(ctx, text, false) },
+	}, err
+}
+
+// diffZone lets the server decide whether the records differ: one zone has many spellings.
+func diffZone(ctx context.Context, c *Call, d *document) error {
+	text, err := readFile(ctx, c, c.Args[1])
+	if err != nil {
+		return err
+	}
+	n, err := c.Client.DNS().Import(ctx, client.Zone{Name: c.Args[0]}, client.ZoneImport{File: text, Replace: true, DryRun: true})
+	if err != nil {
+		return err
+	}
+	if n.Added+n.Changed+n.Removed == 0 {
+		text = d.text
+	}
+	return reportDiff(c, unified(c.Args[0], d.text, text))
+}
+
+func importZone(ctx context.Context, c *Call) error {
+	text, err := readFile(ctx, c, c.Args[1])
+	if err != nil {
+		return err
+	}
+	n, err := c.Client.DNS().Import(ctx, client.Zone{Name: c.Args[0]}, client.ZoneImport{File: text, Replace: Flag[bool](c, "prune")})
+	if err != nil {
+		return err
+	}
+	return c.Print(n, func() error {
+		return c.Printf("%d added, %d changed, %d removed, %d unchanged\n", n.Added, n.Changed, n.Removed, n.Unchanged)
+	})
+}
+
+// matching returns the records with a name and, as far as they are given, a type and a value.
+func matching(z client.Zone, words []string) []client.Record {
+	name := strings.ToLower(strings.TrimSuffix(words[0], "."))
+	if name == z.Name {
+		name = "@"
+	}
+	name = strings.TrimSuffix(name, "."+z.Name)
+	return slices.DeleteFunc(slices.Clone(z.Records), func(r client.Record) bool {
+		return !strings.EqualFold(r.Name, name) || len(words) > 1 && !strings.EqualFold(r.Type, words[1]) ||
+			len(words) > 2 && !slices.Contains([]string{words[2], words[2] + ".", `"` + words[2] + `"`}, r.Value)
+	})
+}
+
+func setRecord(ctx context.Context, c *Call) error {
+	z, err := c.Client.DNS().Zone(ctx, c.Args[0])
+	if err != nil {
+		return err
+	}
+	fields := map[string]string{"name": c.Args[1], "type": c.Args[2], "value": c.Args[3]}
+	for _, name := range []string{"ttl", "weight", "networks", "check"} {
+		if c.given(name) {
+			fields[name] = Flag[string](c, name)
+		}
+	}
+	found := matching(z, c.Args[1:3])
+	same := matching(z, c.Args[1:])
+	switch {
+	case len(found) == 0 || Flag[bool](c, "add"):
+		return c.Client.DNS().PutRecord(ctx, z, "", fields)
+	case len(same) == 1:
+		found = same
+	case len(found) > 1:
+		return Usagef("%s has %d records of this type: use --add, or pharos dns edit", c.Args[1], len(found))
+	}
+	return c.Client.DNS().PutRecord(ctx, z, found[0].ID, fields)
+}
+
+func deleteRecords(ctx context.Context, c *Call) error {
+	z, err := c.Client.DNS().Zone(ctx, c.Args[0])
+	if err != nil {
+		return err
+	}
+	if len(c.Args) == 1 {
+		if err := approve(ctx, c, "Delete "+z.Name+" with all its records?"); err != nil {
+			return err
+		}
+		return c.Client.DNS().Remove(ctx, z)
+	}
+	found := matching(z, c.Args[1:])
+	if len(found) == 0 {
+		return Exitf(ExitNotFound, "there is no such record; see pharos dns get %s", z.Name)
+	}
+	for _, r := range found {
+		if err := c.Client.DNS().RemoveRecord(ctx, z.Name, r.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,185 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime"
+	"strings"
+	"unicode"
+
+	"github.com/aymanbagabas/go-udiff"
+)
+
+// document is something on the server, at one moment, as a text that people can change.
+type document struct {
+	text    string // of a missing one: what an editor starts with
+	value   any    // what -o prints
+	suffix  string // of its file, for the editor's highlighting
+	missing error  // why it cannot be read; it can be written all the same
+
+	// parse checks a new text, and returns it as the server would show it.
+	parse func(ctx context.Context, text string) (string, error)
+	// write stores what parse has returned, unless the document has changed since it was read.
+	write func(ctx context.Context, text string) error
+}
+
+// stored returns the text that the server has.
+func (d *document) stored() string {
+	if d.missing != nil {
+		return ""
+	}
+	return d.text
+}
+
+// noun derives the verbs that all kinds of documents share.
+type noun struct {
+	name       string
+	args       string // those that name a document
+	what       string // in summaries
+	flags      func(*flag.FlagSet)
+	writeFlags func(*flag.FlagSet)
+	open       func(context.Context, *Call) (*document, error)
+}
+
+func (n noun) verb(name, args, summary string, flags func(*flag.FlagSet), run func(context.Context, *Call, *document) error) *Command {
+	return &Command{
+		Name: n.name + " " + name, Args: n.args + args, Summary: fmt.Sprintf(summary, n.what), Flags: allOf(n.flags, flags),
+		Run: func(ctx context.Context, c *Call) error {
+			d, err := n.open(ctx, c)
+			if err != nil {
+				return err
+			}
+			return run(ctx, c, d)
+		},
+	}
+}
+
+func (n noun) get() *Command {
+	return n.verb("get", "", "print %s", nil, func(_ context.Context, c *Call, d *document) error {
+		if d.missing != nil {
+			return d.missing
+		}
+		return c.Print(d.value, func() error { return c.Printf("%s", d.text) })
+	})
+}
+
+func (n noun) set() *Command {
+	return n.verb("set", " FILE", "write %s from YAML or JSON", n.writeFlags, func(ctx context.Context, c *Call, d *document) error {
+		text, err := d.parseFile(ctx, c, c.Args[len(c.Args)-1])
+		if err != nil || text == d.stored() {
+			return err
+		}
+		return d.write(ctx, text)
+	})
+}
+
+func (n noun) diff() *Command {
+	return n.verb("diff", " FILE", "compare %s with a file", nil, func(ctx context.Context, c *Call, d *document) error {
+		text, err := d.parseFile(ctx, c, c.Args[len(c.Args)-1])
+		if err != nil {
+			return err
+		}
+		return reportDiff(c, unified(c.Args[0], d.stored(), text))
+	})
+}
+
+func (n noun) edit() *Command {
+	return n.verb("edit", "", "change %s in $EDITOR", allOf(yesFlag, n.writeFlags), edit)
+}
+
+func (d *document) parseFile(ctx context.Context, c *Call, name string) (string, error) {
+	text, err := readFile(ctx, c, name)
+	if err != nil {
+		return "", err
+	}
+	return d.parse(ctx, text)
+}
+
+// edit keeps the file if its changes do not reach the server.
+func edit(ctx context.Context, c *Call, d *document) error {
+	f, err := os.CreateTemp("", "pharos-*"+d.suffix)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(d.text)
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = runEditor(ctx, c, f.Name())
+	}
+	text, unread := readFile(context.WithoutCancel(ctx), c, f.Name())
+	if err = cmp.Or(err, unread); err == nil {
+		err = save(ctx, c, d, text)
+	}
+	if err != nil && text != d.text {
+		return fmt.Errorf("%w; your text is kept in %s", err, f.Name())
+	}
+	return errors.Join(err, os.Remove(f.Name()))
+}
+
+func save(ctx context.Context, c *Call, d *document, text string) (err error) {
+	if text != d.text {
+		if text, err = d.parse(ctx, text); err != nil {
+			return err
+		}
+	}
+	if text == d.text {
+		c.Notef("No changes.")
+		return nil
+	}
+	if err := printDiff(c, unified(c.Args[0], d.stored(), text)); err != nil {
+		return err
+	}
+	if err := approve(ctx, c, "Write to "+c.Server+"?"); err != nil {
+		return err
+	}
+	return d.write(ctx, text)
+}
+
+// runEditor lets the shell read the editor's command, as Git does, so that it may have arguments.
+func runEditor(ctx context.Context, c *Call, file string) error {
+	editor := strings.TrimSpace(cmp.Or(c.Getenv("VISUAL"), c.Getenv("EDITOR")))
+	args := []string{"sh", "-c", cmp.Or(editor, "vi") + ` "$1"`, "sh", file}
+	if runtime.GOOS == "windows" {
+		args = append(strings.Fields(cmp.Or(editor, "notepad")), file)
+	}
+	cmd := exec.CommandContext(context.WithoutCancel(ctx), args[0], args[1:]...) //nolint:gosec // the user's editor, which handles Ctrl-C itself
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Env, c.Stdin, c.Stdout, c.Stderr
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("the editor (VISUAL or EDITOR): %w; nothing was written", err)
+	}
+	return nil
+}
+
+// unified returns a unified diff, "" for equal texts.
+func unified(name, before, after string) string {
+	return udiff.Unified("a/"+name, "b/"+name, before, after)
+}
+
+// visible spells out the characters that a terminal would obey or hide.
+func visible(text string) string {
+	var b strings.Builder
+	for _, r := range text {
+		if unicode.IsControl(r) && r != '\n' && r != '\t' || r == '\ufeff' || unicode.Is(unicode.Bidi_Control, r) {
+			b.WriteString(strings.Trim(fmt.Sprintf("%+q", r), "'"))
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
+}
+
+func printDiff(c *Call, diff string) error {
+	return c.Print(map[string]string{"diff": diff}, func() error { return c.Printf("%s", visible(diff)) })
+}
+
+// reportDiff prints a diff, and returns ErrFindings unless it is empty.
+func reportDiff(c *Call, diff string) error {
+	if err := printDiff(c, diff); err != nil || diff == "" {
+		return err
+	}
+	return ErrFindings
+}

@@ -1,0 +1,157 @@
+package cli
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+// maxInput limits a file, and all files of a tree together, in bytes.
+const maxInput = 256 << 20
+
+var errTooLarge = fmt.Errorf("the input has more than %d MiB", maxInput>>20)
+
+// interruptible stops waiting for a read when ctx ends. The read itself ends with the process.
+func interruptible(ctx context.Context, read func() ([]byte, error)) ([]byte, error) {
+	var b []byte
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		b, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return b, err
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// readFile reads a file, or the standard input for "-".
+func readFile(ctx context.Context, c *Call, name string) (string, error) {
+	from := c.Stdin
+	if name != "-" {
+		f, err := os.Open(name) //nolint:gosec // the file that the user names
+		if err != nil {
+			return "", err
+		}
+		defer func() { _ = f.Close() }()
+		from = f
+	}
+	b, err := interruptible(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(from, maxInput+1)) })
+	if len(b) > maxInput {
+		return "", errTooLarge
+	}
+	return string(b), err
+}
+
+// checkContent refuses what the server would refuse, or store as other bytes.
+func checkContent(text string) error {
+	switch {
+	case strings.TrimSpace(text) == "":
+		return errors.New("a config cannot be empty")
+	case !utf8.ValidString(text):
+		return errors.New("the text is not UTF-8: save it in that encoding")
+	}
+	return nil
+}
+
+// writeFile replaces a file atomically with one that only the user may read.
+func writeFile(name string, content []byte) error {
+	f, err := os.CreateTemp(filepath.Dir(name), ".pharos-*")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(f.Name()) }()
+	_, err = f.Write(content)
+	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(f.Name(), name)
+}
+
+func readLine(ctx context.Context, c *Call) (string, error) {
+	b, err := interruptible(ctx, func() ([]byte, error) {
+		lines := bufio.NewScanner(c.Stdin)
+		lines.Scan()
+		return lines.Bytes(), lines.Err()
+	})
+	return string(b), err
+}
+
+// terminal returns the descriptor of the standard input if that is a terminal.
+func terminal(c *Call) (int, bool) {
+	f, ok := c.Stdin.(*os.File)
+	return int(f.Fd()), ok && term.IsTerminal(int(f.Fd()))
+}
+
+// readPassword asks at the terminal, without an echo, or reads a line of the standard input.
+func readPassword(ctx context.Context, c *Call, prompt string) (string, error) {
+	fd, ok := terminal(c)
+	if !ok {
+		line, err := readLine(ctx, c)
+		if line == "" {
+			err = cmp.Or(err, Usagef("give the password on the standard input"))
+		}
+		return line, err
+	}
+	state, err := term.GetState(fd)
+	if err != nil {
+		return "", err
+	}
+	_, _ = io.WriteString(c.Stderr, prompt+": ")
+	b, err := interruptible(ctx, func() ([]byte, error) { return term.ReadPassword(fd) })
+	c.Notef("")
+	return string(b), errors.Join(err, term.Restore(fd, state))
+}
+
+func yesFlag(f *flag.FlagSet) { f.Bool("yes", false, "do not ask") }
+
+// approve asks the user, unless --yes is given.
+func approve(ctx context.Context, c *Call, question string) error {
+	if Flag[bool](c, "yes") {
+		return nil
+	}
+	_, _ = io.WriteString(c.Stderr, Printable(question)+" [y/N] ")
+	answer, err := readLine(ctx, c)
+	if _, echoed := terminal(c); !echoed {
+		c.Notef("")
+	}
+	if answer = strings.ToLower(strings.TrimSpace(answer)); answer == "y" || answer == "yes" {
+		return err
+	}
+	return cmp.Or(err, errors.New("nothing was written: answer y, or add --yes"))
+}
+
+func consentFlags(f *flag.FlagSet) {
+	f.String("confirm", "", "the `id` of the namespace, if it is protected")
+	f.String("note", "", "a `text` for the history")
+}
+
+func consent(c *Call) client.Consent {
+	return client.Consent{Confirm: Flag[string](c, "confirm"), Note: Flag[string](c, "note")}
+}
+
+// allOf joins declarations of flags, which may be nil.
+func allOf(all ...func(*flag.FlagSet)) func(*flag.FlagSet) {
+	return func(f *flag.FlagSet) {
+		for _, declare := range all {
+			if declare != nil {
+				declare(f)
+			}
+		}
+	}
+}

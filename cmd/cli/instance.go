@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+func instanceCommands() []*Command {
+	cluster := func(f *flag.FlagSet) { f.String("cluster", "", "the `name` of the cluster; all if it is not given") }
+	n := noun{name: "instance", args: "SERVICE IP:PORT", what: "an instance's settings", flags: cluster, open: openInstance}
+	list := &Command{Name: "instance list", Args: "SERVICE", Summary: "list the instances of a service", Flags: cluster, Run: listInstances}
+	enabled := func(on bool) func(context.Context, *Call) error {
+		return func(ctx context.Context, c *Call) error {
+			return changeInstance(ctx, c, client.InstanceChange{Enabled: &on})
+		}
+	}
+	return []*Command{
+		list, n.get(), n.set(), n.edit(), n.diff(),
+		{Name: "instance delete", Args: n.args, Summary: "deregister an instance", Flags: cluster, Run: deleteInstance},
+		watching("service", list, nil),
+		{Name: "instance enable", Args: n.args, Summary: "send traffic to an instance", Flags: cluster, Run: enabled(true)},
+		{Name: "instance disable", Args: n.args, Summary: "send no traffic to an instance", Flags: cluster, Run: enabled(false)},
+		{Name: "instance weight", Args: n.args + " WEIGHT", Summary: "change the share of an instance", Flags: cluster, Run: weighInstance},
+	}
+}
+
+func addressOf(in client.Instance) string {
+	return net.JoinHostPort(strings.Trim(in.IP, "[]"), strconv.Itoa(in.Port)) // clients may register IPv6 in brackets
+}
+
+func listInstances(ctx context.Context, c *Call) error {
+	rows, err := c.Client.Instances(ctx, serviceKey(c), Flag[string](c, "cluster"))
+	if err != nil {
+		return err
+	}
+	return Table(c, rows, "ADDRESS\tCLUSTER\tHEALTHY\tENABLED\tWEIGHT\tEPHEMERAL", func(in client.Instance) []any {
+		return []any{addressOf(in), in.Cluster, in.Healthy, in.Enabled, in.Weight, in.Ephemeral}
+	})
+}
+
+func findInstance(ctx context.Context, c *Call) (in client.Instance, err error) {
+	rows, err := c.Client.Instances(ctx, serviceKey(c), Flag[string](c, "cluster"))
+	rows = slices.DeleteFunc(rows, func(in client.Instance) bool { return addressOf(in) != c.Args[1] })
+	switch {
+	case err != nil:
+		return in, err
+	case len(rows) == 0:
+		return in, fmt.Errorf("%w: %s has no instance %s; see pharos instance list %[2]s", client.ErrNotFound, c.Args[0], c.Args[1])
+	case rows[0].Cluster != rows[len(rows)-1].Cluster:
+		return in, Usagef("%s is in several clusters of %s; choose one with --cluster", c.Args[1], c.Args[0])
+	}
+	return rows[0], nil
+}
+
+func changeInstance(ctx context.Context, c *Call, change client.InstanceChange) error {
+	in, err := findInstance(ctx, c)
+	if err != nil {
+		return err
+	}
+	return c.Client.SetInstance(ctx, serviceKey(c), in, change)
+}
+
+func weighInstance(ctx context.Context, c *Call) error {
+	w, err := strconv.ParseFloat(c.Args[2], 64)
+	if err != nil {
+		return Usagef("the weight must be a number, not %q", c.Args[2])
+	}
+	return changeInstance(ctx, c, client.InstanceChange{Weight: &w})
+}
+
+func deleteInstance(ctx context.Context, c *Call) error {
+	in, err := findInstance(ctx, c)
+	if err != nil {
+		return err
+	}
+	if in.Ephemeral {
+		c.Notef("A running client keeps its instance or registers it again; pharos instance disable takes it out of traffic.")
+	}
+	return c.Client.RemoveInstance(ctx, serviceKey(c), in)
+}
+
+type instanceSpec struct {
+	Enabled  bool              `json:"enabled" yaml:"enabled"`
+	Weight   float64           `json:"weight" yaml:"weight"`
+	Metadata map[string]string `json:"metadata" yaml:"metadata"`
+}
+
+func openInstance(ctx context.Context, c *Call) (*document, error) {
+	host, digits, _ := net.SplitHostPort(c.Args[1])
+	port, err := strconv.Atoi(digits)
+	if err != nil {
+		return nil, Usagef("an instance is IP:PORT, not %q", c.Args[1])
+	}
+	return record[instanceSpec]{
+		fresh: instanceSpec{Enabled: true, Weight: 1, Metadata: map[string]string{}},
+		read: func(ctx context.Context) (instanceSpec, error) {
+			in, err := findInstance(ctx, c)
+			return instanceSpec{in.Enabled, in.Weight, in.Metadata}, err
+		},
+		write: func(ctx context.Context, old *instanceSpec, next instanceSpec) error {
+			if old == nil {
+				return c.Client.AddInstance(ctx, serviceKey(c), client.Instance{
+					IP: host, Port: port, Cluster: Flag[string](c, "cluster"), Enabled: next.Enabled, Weight: next.Weight, Metadata: next.Metadata,
+				})
+			}
+			var change client.InstanceChange // only what differs, as it overrides the client from then on
+			if next.Enabled != old.Enabled {
+				change.Enabled = &next.Enabled
+			}
+			if next.Weight != old.Weight {
+				change.Weight = &next.Weight
+			}
+			if !maps.Equal(next.Metadata, old.Metadata) {
+				change.Metadata = &next.Metadata
+			}
+			return changeInstance(ctx, c, change)
+		},
+	}.open(ctx)
+}

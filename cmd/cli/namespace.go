@@ -1,0 +1,111 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+const publicNamespace = "public"
+
+func namespaceCommands() []*Command {
+	n := noun{name: "namespace", args: "ID", what: "a namespace's name and description", open: openNamespace}
+	return []*Command{
+		{Name: "namespace list", Summary: "list namespaces", Run: listNamespaces},
+		n.get(),
+		{Name: "namespace create", Args: "ID [NAME]", Summary: "create a namespace", Run: createNamespace},
+		n.set(), n.edit(),
+		{Name: "namespace diff", Args: "ID ID", Summary: "compare the configs of two namespaces", Run: diffNamespaces},
+		{Name: "namespace delete", Args: "ID", Summary: "remove an empty namespace", Run: deleteNamespace},
+		n.export(func(ctx context.Context, c *Call) ([]item[any], error) {
+			all, err := c.Client.Namespaces(ctx)
+			all = slices.DeleteFunc(all, func(x client.Namespace) bool { return isPublic(x.ID) })
+			return mapped(all, func(x client.Namespace) item[any] { return item[any]{Name: x.ID} }), err
+		}),
+		n.importAll(),
+	}
+}
+
+func isPublic(id string) bool { return id == "" || id == publicNamespace }
+
+func listNamespaces(ctx context.Context, c *Call) error {
+	rows, err := c.Client.Namespaces(ctx)
+	if err != nil {
+		return err
+	}
+	return Table(c, rows, "ID\tNAME\tCONFIGS\tDESCRIPTION", func(n client.Namespace) []any { return []any{n.ID, n.Name, n.Configs, n.Desc} })
+}
+
+// namespaceExists keeps a mistyped namespace from looking like an empty one. It uses the list,
+// which needs no permission on namespaces.
+func namespaceExists(ctx context.Context, c *Call, id string) error {
+	if isPublic(id) {
+		return nil
+	}
+	all, err := c.Client.Namespaces(ctx)
+	if err == nil && !slices.ContainsFunc(all, func(n client.Namespace) bool { return n.ID == id }) {
+		err = fmt.Errorf("namespace %s: %w; see pharos namespace list", id, client.ErrNotFound)
+	}
+	return err
+}
+
+type namespaceSpec struct {
+	Name string `json:"name" yaml:"name"`
+	Desc string `json:"description" yaml:"description"`
+}
+
+func openNamespace(ctx context.Context, c *Call) (*document, error) {
+	id := c.Args[0]
+	return record[namespaceSpec]{
+		fresh: namespaceSpec{Name: id},
+		read: func(ctx context.Context) (namespaceSpec, error) {
+			n, err := c.Client.Namespace(ctx, id)
+			return namespaceSpec{n.Name, n.Desc}, err
+		},
+		write: func(ctx context.Context, old *namespaceSpec, next namespaceSpec) error {
+			n := client.Namespace{ID: id, Name: next.Name, Desc: next.Desc}
+			switch {
+			case isPublic(id):
+				return errors.New("the public namespace cannot be changed")
+			case old == nil:
+				return c.Client.CreateNamespace(ctx, n)
+			}
+			return c.Client.UpdateNamespace(ctx, n)
+		},
+	}.open(ctx)
+}
+
+func createNamespace(ctx context.Context, c *Call) error {
+	if c.Args[0] == "" {
+		return Usagef("a namespace needs an ID")
+	}
+	return c.Client.CreateNamespace(ctx, client.Namespace{ID: c.Args[0], Name: cmp.Or(c.Arg(1), c.Args[0])})
+}
+
+func diffNamespaces(ctx context.Context, c *Call) (err error) {
+	sides := make([]tree, len(c.Args))
+	for i, id := range c.Args {
+		sides[i], err = readNamespace(ctx, c, id)
+		if err = cmp.Or(err, namespaceExists(ctx, c, id)); err != nil {
+			return err
+		}
+	}
+	diffs := mapped(pathsOf(sides[0], sides[1]), func(name string) string { return unified(name, sides[0][name], sides[1][name]) })
+	return reportDiff(c, strings.Join(diffs, ""))
+}
+
+// deleteNamespace refuses the ids for which the server would do nothing and report success.
+func deleteNamespace(ctx context.Context, c *Call) error {
+	if isPublic(c.Args[0]) {
+		return errors.New("the public namespace cannot be removed")
+	}
+	if _, err := c.Client.Namespace(ctx, c.Args[0]); err != nil {
+		return err
+	}
+	return c.Client.RemoveNamespace(ctx, c.Args[0])
+}

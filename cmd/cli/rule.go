@@ -1,0 +1,153 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+func ruleCommands() []*Command {
+	n := noun{name: "rule", args: "NAME", what: "a traffic rule", writeFlags: consentFlags, open: openRule, flags: func(f *flag.FlagSet) {
+		f.String("kind", "", "the `kind` of rule, if its name does not tell it")
+	}}
+	presets := n
+	presets.flags = allOf(n.flags, func(f *flag.FlagSet) { f.String("preset", "", "FILE has the inputs of the preset with this `name`") })
+	list := &Command{Name: "rule list", Args: "[NAME]", Summary: "list traffic rules whose names contain NAME", Run: listRules}
+	return []*Command{
+		list, n.get(), presets.set(), n.edit(), presets.diff(),
+		{Name: "rule delete", Args: "NAME", Summary: "remove a traffic rule", Flags: allOf(n.flags, consentFlags), Run: deleteRule},
+		watching("config", n.get(), list),
+		n.export(func(ctx context.Context, c *Call) ([]item[any], error) {
+			all, err := findRules(ctx, c)
+			return mapped(all, func(r client.ListedRule) item[any] { return item[any]{Name: r.DataID, Group: r.Group, Kind: r.Kind} }), err
+		}),
+		n.importAll(),
+	}
+}
+
+func findRules(ctx context.Context, c *Call) ([]client.ListedRule, error) {
+	all, err := c.Client.Rules().List(ctx, c.Namespace, c.Arg(0))
+	return slices.DeleteFunc(all, func(r client.ListedRule) bool { return c.Group != "" && r.Group != c.Group }), err
+}
+
+func listRules(ctx context.Context, c *Call) error {
+	rows, err := findRules(ctx, c)
+	if err != nil {
+		return err
+	}
+	return Table(c, rows, "NAME\tGROUP\tKIND\tENABLED\tPROBLEMS", func(r client.ListedRule) []any {
+		return []any{r.DataID, r.Group, r.Kind, !r.Disabled, r.Problems}
+	})
+}
+
+// readRule finds the group of a rule if none is given. There is no default: in a group that its
+// client does not read, a rule would silently have no effect.
+func readRule(ctx context.Context, c *Call) (k client.RuleKey, r client.Rule, err error) {
+	k = client.RuleKey{ConfigKey: configKey(c, c.Args[0]), Kind: Flag[string](c, "kind")}
+	if c.Group == "" {
+		all, err := c.Client.Rules().List(ctx, c.Namespace, "")
+		switch all = slices.DeleteFunc(all, func(r client.ListedRule) bool { return r.DataID != k.DataID }); {
+		case len(all) == 0:
+			return k, r, cmp.Or(err, fmt.Errorf("rule %s: %w; a new one needs --group, such as SENTINEL_GROUP or dubbo", k.DataID, client.ErrNotFound))
+		case len(all) > 1:
+			return k, r, Usagef("%s is in several groups; choose one with --group", k.DataID)
+		}
+		k.Group = all[0].Group
+	}
+	r, err = c.Client.Rules().Get(ctx, k)
+	return k, r, err
+}
+
+func missingRule(k client.RuleKey, r client.Rule) error {
+	if r.MD5 != client.Absent {
+		return nil
+	}
+	return fmt.Errorf("rule %s in group %s: %w", k.DataID, k.Group, client.ErrNotFound)
+}
+
+func openRule(ctx context.Context, c *Call) (*document, error) {
+	k, now, err := readRule(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if now.Unreadable != "" {
+		return nil, fmt.Errorf("%s: %s; use pharos config edit", k.DataID, now.Unreadable)
+	}
+	preset := ""
+	if c.given("preset") {
+		preset = Flag[string](c, "preset")
+	}
+	var next client.Rule
+	text, err := toYAML(now.Value)
+	return &document{
+		text: text, value: now.Value, suffix: ".yaml", missing: missingRule(k, now),
+		parse: func(ctx context.Context, text string) (string, error) {
+			value, err := toJSON(text)
+			if err == nil {
+				next, err = c.Client.Rules().Preview(ctx, k, value, preset)
+			}
+			for _, p := range next.Problems {
+				err = errors.Join(err, errors.New(p.Path+": "+p.Message))
+			}
+			if err != nil {
+				return "", err
+			}
+			return toYAML(next.Value)
+		},
+		write: func(ctx context.Context, _ string) error {
+			return c.Client.Rules().Publish(ctx, k, next.Value, now.MD5, consent(c))
+		},
+	}, err
+}
+
+func deleteRule(ctx context.Context, c *Call) error {
+	k, now, err := readRule(ctx, c)
+	if err = cmp.Or(err, missingRule(k, now)); err != nil {
+		return err
+	}
+	return c.Client.Rules().Remove(ctx, k, now.MD5, consent(c))
+}
+
+// toJSON converts YAML, and returns JSON as it is.
+func toJSON(text string) (json.RawMessage, error) {
+	if json.Valid([]byte(text)) {
+		return json.RawMessage(text), nil
+	}
+	if err := decode(text, new(any)); err != nil { // refuses cycles and floods of aliases
+		return nil, err
+	}
+	var v literal
+	if err := decode(text, &v); err != nil {
+		return nil, err
+	}
+	return json.Marshal(v)
+}
+
+// literal is a value of YAML whose numbers and dates keep their spelling: version 1.10 is not 1.1.
+type literal struct{ v any }
+
+func (l literal) MarshalJSON() ([]byte, error) { return json.Marshal(l.v) }
+
+func (l *literal) UnmarshalYAML(n *yaml.Node) error {
+	switch tag := n.ShortTag(); {
+	case n.Kind == yaml.MappingNode:
+		l.v = new(map[string]*literal)
+	case n.Kind == yaml.SequenceNode:
+		l.v = new([]*literal)
+	case tag == "!!bool":
+		l.v = new(bool)
+	case (tag == "!!int" || tag == "!!float") && json.Valid([]byte(n.Value)):
+		l.v = new(json.Number)
+	default:
+		l.v = new(string)
+	}
+	return n.Decode(l.v)
+}

@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"context"
+	"errors"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+func serviceCommands() []*Command {
+	n := noun{name: "service", args: "NAME", what: "a service's settings", open: openService}
+	list := &Command{Name: "service list", Args: "[NAME]", Summary: "list services whose names contain NAME", Run: listServices}
+	return []*Command{
+		list, n.get(), n.set(), n.edit(), n.diff(),
+		{Name: "service delete", Args: "NAME", Summary: "remove a service without instances", Run: func(ctx context.Context, c *Call) error {
+			return c.Client.RemoveService(ctx, serviceKey(c))
+		}},
+		watching("service", list, nil),
+		n.export(func(ctx context.Context, c *Call) ([]item[any], error) {
+			all, err := c.Client.Services(ctx, serviceKey(c))
+			return mapped(all, func(s client.Service) item[any] { return item[any]{Name: s.Name, Group: s.Group} }), err
+		}),
+		n.importAll(),
+	}
+}
+
+func serviceKey(c *Call) client.ServiceKey {
+	return client.ServiceKey{Namespace: c.Namespace, Group: c.Group, Name: c.Arg(0)}
+}
+
+func listServices(ctx context.Context, c *Call) error {
+	rows, err := c.Client.Services(ctx, serviceKey(c))
+	if err != nil {
+		return err
+	}
+	return Table(c, rows, "NAME\tGROUP\tCLUSTERS\tINSTANCES\tHEALTHY", func(s client.Service) []any {
+		return []any{s.Name, s.Group, s.Clusters, s.Instances, s.Healthy}
+	})
+}
+
+func openService(ctx context.Context, c *Call) (*document, error) {
+	return record[client.ServiceSpec]{
+		// Ephemeral, as the instances of SDKs are, which a persistent service refuses.
+		fresh: client.ServiceSpec{Ephemeral: true, Metadata: map[string]string{}, Selector: client.Selector{Type: "none"}},
+		read:  func(ctx context.Context) (client.ServiceSpec, error) { return c.Client.Service(ctx, serviceKey(c)) },
+		write: func(ctx context.Context, old *client.ServiceSpec, next client.ServiceSpec) error {
+			switch {
+			case old != nil && old.Ephemeral != next.Ephemeral:
+				return errors.New("ephemeral cannot change: delete the service first")
+			case next.Threshold < 0 || next.Threshold > 1:
+				return errors.New("protectThreshold must be from 0 to 1")
+			}
+			return c.Client.PutService(ctx, serviceKey(c), next, old == nil)
+		},
+	}.open(ctx)
+}

@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+func userCommands() []*Command {
+	n := noun{name: "user", args: "NAME", what: "a user's roles", open: openUser}
+	return []*Command{
+		{Name: "user list", Summary: "list users with their roles", Run: listUsers},
+		n.get(),
+		{Name: "user create", Args: "NAME", Summary: "create a user; asks for the password", Run: withNewPassword(client.Users.Create)},
+		n.set(), n.edit(), n.diff(),
+		{Name: "user delete", Args: "NAME", Summary: "remove a user", Run: deleteUser},
+		{Name: "user password", Args: "NAME", Summary: "change a password", Run: withNewPassword(client.Users.SetPassword)},
+		{Name: "user permissions", Args: "[ROLE]", Summary: "list the permissions of roles", Run: listPermissions},
+		{Name: "user grant", Args: "ROLE RESOURCE r|w|rw", Summary: "give a role a permission", Run: func(ctx context.Context, c *Call) error {
+			return c.Client.Users().SetPermission(ctx, permissionOf(c), true)
+		}},
+		{Name: "user revoke", Args: "ROLE RESOURCE r|w|rw", Summary: "take a permission from a role", Run: revoke},
+	}
+}
+
+func listUsers(ctx context.Context, c *Call) error {
+	rows, err := c.Client.Users().List(ctx)
+	if err != nil {
+		return err
+	}
+	return Table(c, rows, "NAME\tROLES", func(u client.User) []any { return []any{u.Name, strings.Join(u.Roles, ",")} })
+}
+
+type userSpec struct {
+	Roles []string `json:"roles" yaml:"roles"`
+}
+
+func findUser(ctx context.Context, c *Call) (userSpec, error) {
+	all, err := c.Client.Users().List(ctx)
+	for _, u := range all {
+		if u.Name == c.Args[0] {
+			return userSpec{u.Roles}, err
+		}
+	}
+	// Not ErrNotFound, for which set would create one: a user needs a password.
+	return userSpec{}, cmp.Or(err, Exitf(ExitNotFound, "there is no user %s; see pharos user create", c.Args[0]))
+}
+
+func openUser(ctx context.Context, c *Call) (*document, error) {
+	d, err := record[userSpec]{
+		read: func(ctx context.Context) (userSpec, error) { return findUser(ctx, c) },
+		write: func(ctx context.Context, old *userSpec, next userSpec) error {
+			for _, role := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Roles, next.Roles)))) {
+				if has := slices.Contains(next.Roles, role); has != slices.Contains(old.Roles, role) {
+					if err := c.Client.Users().SetRole(ctx, c.Args[0], role, has); err != nil {
+						return fmt.Errorf("role %s: %w", role, err)
+					}
+				}
+			}
+			return nil
+		},
+	}.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return d, d.missing
+}
+
+func deleteUser(ctx context.Context, c *Call) error {
+	if _, err := findUser(ctx, c); err != nil {
+		return err
+	}
+	return c.Client.Users().Remove(ctx, c.Args[0])
+}
+
+func withNewPassword(do func(u client.Users, ctx context.Context, name, password string) error) func(context.Context, *Call) error {
+	return func(ctx context.Context, c *Call) error {
+		password, err := readPassword(ctx, c, "New password")
+		if err != nil {
+			return err
+		}
+		if _, typed := terminal(c); typed {
+			if again, err := readPassword(ctx, c, "Again"); err != nil || again != password {
+				return cmp.Or(err, errors.New("the passwords differ"))
+			}
+		}
+		return do(c.Client.Users(), ctx, c.Args[0], password)
+	}
+}
+
+func listPermissions(ctx context.Context, c *Call) error {
+	rows, err := c.Client.Users().Permissions(ctx, c.Arg(0))
+	if err != nil {
+		return err
+	}
+	return Table(c, rows, "ROLE\tRESOURCE\tACTION", func(p client.Permission) []any { return []any{p.Role, p.Resource, p.Action} })
+}
+
+func permissionOf(c *Call) client.Permission {
+	return client.Permission{Role: c.Args[0], Resource: c.Args[1], Action: c.Args[2]}
+}
+
+// revoke refuses a permission that the role lacks: a typing error must not look like a success.
+func revoke(ctx context.Context, c *Call) error {
+	p := permissionOf(c)
+	if has, err := c.Client.Users().Permissions(ctx, p.Role); !slices.Contains(has, p) {
+		return cmp.Or(err, Exitf(ExitNotFound, "%s has no such permission; see pharos user permissions", p.Role))
+	}
+	return c.Client.Users().SetPermission(ctx, p, false)
+}

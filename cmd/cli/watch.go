@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"flag"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+const (
+	pollEvery = time.Second      // also limits the rate if each answer comes from another node
+	longPoll  = 10 * time.Second // bounds the delay of a change without an event
+)
+
+// watching returns the verb that follows the output of one, or without an argument that of all,
+// which may be nil. kind is that of the server's events; with "" it polls.
+func watching(kind string, one, all *Command) *Command {
+	cmd := &Command{Name: strings.Fields(one.Name)[0] + " watch", Args: one.Args, Summary: "follow the output of " + one.Name}
+	if all != nil {
+		cmd.Args, cmd.Summary = "["+one.Args+"]", cmd.Summary+", or of "+all.Name
+	}
+	cmd.Flags = allOf(one.Flags, func(f *flag.FlagSet) { f.Uint("count", 0, "end after this `number` of states, the first included") })
+	cmd.Run = func(ctx context.Context, c *Call) error {
+		w := watcher{c: c, of: one}
+		if len(c.Args) == 0 {
+			w.of = cmp.Or(all, one)
+		}
+		if kind != "" {
+			w.topic = kind + "/" + url.PathEscape(cmp.Or(c.Namespace, publicNamespace)) + "/*"
+		}
+		if err := w.run(ctx); ctx.Err() == nil {
+			return err
+		}
+		return nil
+	}
+	return cmd
+}
+
+type watcher struct {
+	c      *Call
+	of     *Command
+	topic  string
+	cursor client.Cursor
+	last   string
+	states uint // that were printed
+}
+
+func (w *watcher) run(ctx context.Context) error {
+	tick := time.NewTicker(pollEvery)
+	defer tick.Stop()
+	for lost := false; ; {
+		err := w.look(ctx)
+		if err != nil && (w.states == 0 || ctx.Err() != nil || ExitCode(err) != ExitUnavailable) {
+			return err
+		}
+		if err != nil && !lost {
+			w.c.Notef("pharos: %v; trying again", err)
+		}
+		if lost = err != nil; w.states == Flag[uint](w.c, "count") {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+	}
+}
+
+// look takes the cursor before it reads, so that no change falls between the two.
+func (w *watcher) look(ctx context.Context) (err error) {
+	if w.topic != "" {
+		if w.cursor, err = w.c.Client.Await(ctx, w.topic, w.cursor, min(longPoll, Flag[time.Duration](w.c, "timeout")/2)); err != nil {
+			return err
+		}
+	}
+	var out strings.Builder
+	captured := *w.c
+	captured.Stdout = &out
+	if err = w.of.Run(ctx, &captured); err != nil && ExitCode(withHint(err)) != ExitNotFound {
+		return err
+	}
+	if w.states > 0 && out.String() == w.last {
+		return nil
+	}
+	if err != nil {
+		w.c.Notef("pharos: %v; waiting for it", err)
+	}
+	err = w.print(out.String())
+	w.last = out.String()
+	w.states++
+	return err
+}
+
+func (w *watcher) print(state string) error {
+	switch format := Flag[string](w.c, "o"); {
+	case format == "json":
+		var line bytes.Buffer
+		if err := json.Compact(&line, []byte(cmp.Or(state, "null"))); err != nil {
+			return err
+		}
+		return w.c.Printf("%s\n", &line)
+	case format == "yaml":
+		return w.c.Printf("---\n%s", cmp.Or(state, "null\n"))
+	case w.states == 0:
+		return w.c.Printf("%s\n", visible(strings.TrimSuffix(state, "\n")))
+	}
+	return w.c.Printf("# %s\n%s", time.Now().Format(time.RFC3339), visible(unified(cmp.Or(w.c.Arg(0), "list"), w.last, state)))
+}

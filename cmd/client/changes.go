@@ -1,0 +1,108 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"mime/multipart"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Absent is the digest of a config that does not exist.
+const Absent = "absent"
+
+// Consent is what the policy of a namespace may ask of a write.
+type Consent struct {
+	Confirm string // the id of the namespace
+	Note    string // for the history
+}
+
+func (c Consent) with(params url.Values) url.Values {
+	params.Set("confirm", c.Confirm)
+	params.Set("note", c.Note)
+	return params
+}
+
+// ReplaceConfig writes a config that has the digest expect, else it returns ErrConflict.
+func (c *Client) ReplaceConfig(ctx context.Context, p Config, expect string, consent Consent) error {
+	params := consent.with(p.params())
+	params.Set("content", p.Content)
+	params.Set("expect", expect)
+	if p.Type != "" {
+		params.Set("type", p.Type)
+	}
+	return c.write(ctx, http.MethodPost, extPath+"/config/publish", params)
+}
+
+// Change publishes or removes a config that has the digest Expect.
+type Change struct {
+	Group   string `json:"groupName"`
+	DataID  string `json:"dataId"`
+	Expect  string `json:"expect"`
+	Content string `json:"content,omitempty"`
+	Type    string `json:"type,omitempty"` // of a new config
+	Remove  bool   `json:"remove,omitempty"`
+}
+
+// Apply has the server check all changes, then make them, whatever becomes of the caller. It
+// describes those that were refused after the check.
+func (c *Client) Apply(ctx context.Context, namespace string, changes []Change, consent Consent) (skipped []string, err error) {
+	b, err := json.Marshal(changes)
+	if err != nil {
+		return nil, err
+	}
+	params := consent.with(url.Values{"namespaceId": {namespace}, "content": {string(b)}})
+	out, err := Do[struct{ Skipped []string }](ctx, c, http.MethodPost, extPath+"/config/apply", params)
+	return out.Skipped, err
+}
+
+// ExportConfigs returns the configs of a group, "" is all, as a zip file in the format of Nacos.
+func (c *Client) ExportConfigs(ctx context.Context, namespace, group string) ([]byte, error) {
+	return c.Download(ctx, configPath+"/export2", url.Values{"namespaceId": {namespace}, "groupName": {group}})
+}
+
+// Imported is the result of ImportConfigs.
+type Imported struct {
+	Written      int `json:"succCount"`
+	Skipped      int `json:"skipCount"`
+	Unrecognized int `json:"unrecognizedCount"`
+}
+
+// ImportConfigs publishes the configs of a zip file. It skips or overwrites those that exist.
+func (c *Client) ImportConfigs(ctx context.Context, namespace string, zip []byte, overwrite bool, consent Consent) (Imported, error) {
+	var body bytes.Buffer
+	w := multipart.NewWriter(&body)
+	file, err := w.CreateFormFile("file", "configs.zip")
+	if err == nil {
+		_, err = file.Write(zip)
+	}
+	if err = errors.Join(err, w.Close()); err != nil {
+		return Imported{}, err
+	}
+	params := consent.with(url.Values{"namespaceId": {namespace}, "policy": {"SKIP"}})
+	if overwrite {
+		params.Set("policy", "OVERWRITE")
+	}
+	return call[Imported](ctx, c, request{
+		method: http.MethodPost, path: extPath + "/config/import", params: params,
+		header: http.Header{"Content-Type": {w.FormDataContentType()}}, body: body.Bytes(), progress: true,
+	})
+}
+
+// Cursor is a position in the events of a node.
+type Cursor struct {
+	Epoch string `json:"epoch"`
+	Seq   uint64 `json:"seq"`
+}
+
+// Await returns as soon as a topic has an event after the cursor, or after wait. It returns at
+// once for a cursor that the node does not know, such as the zero one.
+func (c *Client) Await(ctx context.Context, topic string, after Cursor, wait time.Duration) (Cursor, error) {
+	return Do[Cursor](ctx, c, http.MethodGet, extPath+"/changes", url.Values{
+		"topics": {topic}, "epoch": {after.Epoch}, "seq": {strconv.FormatUint(after.Seq, 10)}, "wait": {strconv.Itoa(int(wait.Seconds()))},
+	})
+}

@@ -1,0 +1,77 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+)
+
+const rulePath = "/v3/admin/governance/rule"
+
+// Rules makes the calls about traffic rules.
+type Rules struct{ c *Client }
+
+// Rules returns the calls about traffic rules.
+func (c *Client) Rules() Rules { return Rules{c} }
+
+// RuleKey names the config that holds a rule.
+type RuleKey struct {
+	ConfigKey
+
+	Kind string // "" if the name tells it
+}
+
+func (k RuleKey) expecting(md5 string) url.Values {
+	params := k.params()
+	params.Set("kind", k.Kind)
+	params.Set("expect", md5)
+	return params
+}
+
+// ListedRule is a rule in a list.
+type ListedRule struct {
+	DataID   string `json:"dataId"`
+	Group    string `json:"groupName"`
+	Kind     string `json:"kind"`
+	Disabled bool   `json:"disabled"`
+	Problems int    `json:"problems"`
+}
+
+// Rule is a config, read as rules.
+type Rule struct {
+	MD5        string // Absent if there is no config
+	Value      json.RawMessage
+	Unreadable string // why there is no Value
+	Problems   []struct{ Path, Message string }
+}
+
+// List lists the rules of a namespace whose names contain a text.
+func (r Rules) List(ctx context.Context, namespace, text string) ([]ListedRule, error) {
+	return all[ListedRule](ctx, r.c, rulePath+"/list", url.Values{"namespaceId": {namespace}, "q": {text}})
+}
+
+// Get reads a rule.
+func (r Rules) Get(ctx context.Context, k RuleKey) (Rule, error) {
+	return Do[Rule](ctx, r.c, http.MethodGet, rulePath, k.expecting(""))
+}
+
+// Preview checks a value, or the inputs of a preset, and returns the rule that would result.
+func (r Rules) Preview(ctx context.Context, k RuleKey, value json.RawMessage, preset string) (Rule, error) {
+	params := k.expecting("")
+	params.Set("content", string(value))
+	params.Set("preset", preset)
+	return Do[Rule](ctx, r.c, http.MethodPost, rulePath+"/preview", params)
+}
+
+// Publish replaces a rule that has the digest expect.
+func (r Rules) Publish(ctx context.Context, k RuleKey, value json.RawMessage, expect string, consent Consent) error {
+	params := consent.with(k.expecting(expect))
+	params.Set("content", string(value))
+	return r.c.write(ctx, http.MethodPost, rulePath, params)
+}
+
+// Remove removes a rule that has the digest expect.
+func (r Rules) Remove(ctx context.Context, k RuleKey, expect string, consent Consent) error {
+	return r.c.write(ctx, http.MethodDelete, rulePath, consent.with(k.expecting(expect)))
+}

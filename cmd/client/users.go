@@ -1,0 +1,93 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+)
+
+const (
+	userPath       = "/v3/auth/user"
+	rolePath       = "/v3/auth/role"
+	permissionPath = "/v3/auth/permission"
+)
+
+// Users makes the calls about users, roles and permissions.
+type Users struct{ c *Client }
+
+// Users returns the calls about users.
+func (c *Client) Users() Users { return Users{c} }
+
+// User is a user.
+type User struct {
+	Name  string   `json:"username"`
+	Roles []string `json:"roles"`
+}
+
+// List lists the users with their roles.
+func (u Users) List(ctx context.Context) ([]User, error) {
+	users, err := all[User](ctx, u.c, userPath+"/list", url.Values{})
+	if err != nil {
+		return nil, err
+	}
+	bindings, err := all[struct{ Role, Username string }](ctx, u.c, rolePath+"/list", url.Values{})
+	roles := map[string][]string{}
+	for _, b := range bindings {
+		roles[b.Username] = append(roles[b.Username], b.Role)
+	}
+	for i := range users {
+		users[i].Roles = append([]string{}, roles[users[i].Name]...)
+		slices.Sort(users[i].Roles)
+	}
+	return users, err
+}
+
+// Create creates a user without roles.
+func (u Users) Create(ctx context.Context, name, password string) error {
+	return u.c.write(ctx, http.MethodPost, userPath, url.Values{"username": {name}, "password": {password}})
+}
+
+// SetPassword changes a password, which ends the user's tokens.
+func (u Users) SetPassword(ctx context.Context, name, password string) error {
+	return u.c.write(ctx, http.MethodPut, userPath, url.Values{"username": {name}, "newPassword": {password}})
+}
+
+// Remove removes a user.
+func (u Users) Remove(ctx context.Context, name string) error {
+	return u.c.write(ctx, http.MethodDelete, userPath, url.Values{"username": {name}})
+}
+
+// Logout ends all tokens of the caller.
+func (u Users) Logout(ctx context.Context) error {
+	return u.c.write(ctx, http.MethodPost, userPath+"/logout", nil)
+}
+
+// SetRole gives a user a role, or takes it away.
+func (u Users) SetRole(ctx context.Context, name, role string, has bool) error {
+	return u.c.write(ctx, addOrRemove(has), rolePath, url.Values{"username": {name}, "role": {role}})
+}
+
+// Permission allows a role an action on a resource.
+type Permission struct {
+	Role     string `json:"role"`
+	Resource string `json:"resource"` // such as dev:*:*
+	Action   string `json:"action"`   // r, w or rw
+}
+
+// Permissions lists the permissions of a role, "" is all.
+func (u Users) Permissions(ctx context.Context, role string) ([]Permission, error) {
+	return all[Permission](ctx, u.c, permissionPath+"/list", url.Values{"role": {role}})
+}
+
+// SetPermission grants or revokes a permission.
+func (u Users) SetPermission(ctx context.Context, p Permission, has bool) error {
+	return u.c.write(ctx, addOrRemove(has), permissionPath, url.Values{"role": {p.Role}, "resource": {p.Resource}, "action": {p.Action}})
+}
+
+func addOrRemove(add bool) string {
+	if add {
+		return http.MethodPost
+	}
+	return http.MethodDelete
+}

@@ -1,0 +1,62 @@
+package configs
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/controller/legal"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// changeSets applies several changes together.
+type changeSets struct {
+	Deps
+
+	applier *config.Applier
+}
+
+// ApplyRoutes returns the route of change sets.
+func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
+	const encoded = 3*config.MaxChangeSetLen + 16384 // each byte may be percent-encoded
+	a := &changeSets{d, applier}
+	return dialect.ExtRows(middleware.Config, []middleware.Route{
+		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach, MaxBody: encoded, Do: a.apply},
+	})
+}
+
+// apply reads the steps from the parameter content, of which the audit log keeps only the digest.
+func (a *changeSets) apply(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	set, content := config.ChangeSet{Tenant: form.Tenant(q), By: form.Signed(q)}, f.FullText("content")
+	var steps [config.MaxSteps + 1]*config.Step // an array bounds what is decoded
+	if len(content) > config.MaxChangeSetLen {
+		f.Fail(service.TooLarge, "the changes have more than %d MiB: apply one group at a time", config.MaxChangeSetLen>>20)
+	} else if json.Unmarshal([]byte(content), &steps) != nil {
+		f.Fail(service.BadParam, "content must be a JSON array of changes")
+	}
+	if steps[config.MaxSteps] != nil {
+		f.Fail(service.TooLarge, "there are more than %d changes: apply one group at a time", config.MaxSteps)
+	}
+	for _, s := range &steps {
+		if s == nil {
+			continue
+		}
+		set.Steps = append(set.Steps, *s)
+		if f.Keep(whole(s.Content)); !a.NoParamCheck && cmp.Or(legal.Group(s.Group), legal.DataID(s.DataID)) != nil {
+			f.Fail(service.BadParam, "%.400q is too long for a config's name, or has characters other than letters, digits and _-.:", s.Group+"/"+s.DataID)
+		}
+	}
+	if err := cmp.Or(f.Err, a.consent(q, set.Tenant)); err != nil {
+		return nil, err
+	}
+	t := a.Config.Touched()
+	out, err := a.applier.Apply(q.Context(), &set, t.Watch(form.Permit(q, auth.Write)))
+	q.Before, q.After = t.Before(), t.After()
+	return out, err
+}
