@@ -111,17 +111,30 @@ func openInstance(ctx context.Context, c *Call) (*document, error) {
 					IP: host, Port: port, Cluster: Flag[string](c, "cluster"), Enabled: next.Enabled, Weight: next.Weight, Metadata: next.Metadata,
 				})
 			}
-			var change client.InstanceChange // only what differs, as it overrides the client from then on
-			if next.Enabled != old.Enabled {
-				change.Enabled = &next.Enabled
-			}
-			if next.Weight != old.Weight {
-				change.Weight = &next.Weight
-			}
-			if !maps.Equal(next.Metadata, old.Metadata) {
-				change.Metadata = &next.Metadata
-			}
-			return changeInstance(ctx, c, change)
+			return override(ctx, c, *old, next)
 		},
 	}.open(ctx)
+}
+
+func override(ctx context.Context, c *Call, old, next instanceSpec) error {
+	var change client.InstanceChange // only what differs, as it overrides the client from then on
+	if next.Enabled != old.Enabled {
+		change.Enabled = &next.Enabled
+	}
+	if next.Weight != old.Weight {
+		change.Weight = &next.Weight
+	}
+	if !maps.Equal(next.Metadata, old.Metadata) {
+		change.Metadata = &next.Metadata
+	}
+	if err := changeInstance(ctx, c, change); err != nil || change.Metadata == nil {
+		return err
+	}
+	now, err := findInstance(ctx, c)
+	for _, key := range slices.Sorted(maps.Keys(now.Metadata)) {
+		if _, wanted := next.Metadata[key]; !wanted {
+			c.Notef("The key %s stays: the instance was registered with it.", key)
+		}
+	}
+	return err
 }

@@ -100,8 +100,9 @@ func changing(change func(ctx context.Context, c *Call, all *profiles, name stri
 }
 
 func login(ctx context.Context, c *Call, all *profiles, name string) (err error) {
-	p, password := resolve(c, all.Profiles[name], true), c.Getenv("PHAROS_PASSWORD")
-	if old := all.Profiles[name]; old != nil && old.Server != p.Server && c.Arg(0) == "" && !c.given("profile") {
+	named := cmp.Or(c.Arg(0), Flag[string](c, "profile")) != ""
+	p, password := resolve(c, all.Profiles[name], named), c.Getenv("PHAROS_PASSWORD")
+	if old := all.Profiles[name]; old != nil && old.Server != p.Server && !named {
 		return Usagef("the profile %s is for %s: name the profile for this server, as in pharos login PROFILE", name, old.Server)
 	}
 	p.Token, p.Expires = "", ""

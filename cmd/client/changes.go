@@ -74,23 +74,26 @@ type Imported struct {
 
 // ImportConfigs publishes the configs of a zip file. It skips or overwrites those that exist.
 func (c *Client) ImportConfigs(ctx context.Context, namespace string, zip []byte, overwrite bool, consent Consent) (Imported, error) {
-	var body bytes.Buffer
-	w := multipart.NewWriter(&body)
-	file, err := w.CreateFormFile("file", "configs.zip")
-	if err == nil {
-		_, err = file.Write(zip)
-	}
-	if err = errors.Join(err, w.Close()); err != nil {
-		return Imported{}, err
-	}
 	params := consent.with(url.Values{"namespaceId": {namespace}, "policy": {"SKIP"}})
 	if overwrite {
 		params.Set("policy", "OVERWRITE")
 	}
-	return call[Imported](ctx, c, request{
-		method: http.MethodPost, path: extPath + "/config/import", params: params,
-		header: http.Header{"Content-Type": {w.FormDataContentType()}}, body: body.Bytes(), progress: true,
-	})
+	return upload[Imported](ctx, c, request{path: extPath + "/config/import", params: params, progress: true}, zip)
+}
+
+// upload posts a file.
+func upload[T any](ctx context.Context, c *Client, r request, file []byte) (out T, err error) {
+	var body bytes.Buffer
+	w := multipart.NewWriter(&body)
+	part, err := w.CreateFormFile("file", "file")
+	if err == nil {
+		_, err = part.Write(file)
+	}
+	if err = errors.Join(err, w.Close()); err != nil {
+		return out, err
+	}
+	r.method, r.header, r.body = http.MethodPost, http.Header{"Content-Type": {w.FormDataContentType()}}, body.Bytes()
+	return call[T](ctx, c, r)
 }
 
 // Cursor is a position in the events of a node.

@@ -88,10 +88,9 @@ type ZoneChanges struct {
 // Import stores all records of a zone file, or none. It creates the zone if there is none.
 func (d DNS) Import(ctx context.Context, z Zone, in ZoneImport) (ZoneChanges, error) {
 	params := z.params()
-	params.Set("content", in.File)
 	params.Set("replace", strconv.FormatBool(in.Replace))
 	params.Set("dryRun", strconv.FormatBool(in.DryRun))
-	return Do[ZoneChanges](ctx, d.c, http.MethodPost, dnsPath+"/zone/import", params)
+	return upload[ZoneChanges](ctx, d.c, request{path: dnsPath + "/zone/import", params: params}, []byte(in.File))
 }
 
 // PutRecord changes some fields of a record, or adds one if id is "".

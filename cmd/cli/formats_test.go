@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestYAMLKeepsTexts(t *testing.T) {
+	for _, text := range []string{"", "no", "1.10", "null", "<<", "2030-01-01", "\n a\n", "\ta\nb", "a\r\nb\r\n", "a: 1\n\n", "配置\x1b", "\ufeffa\n"} {
+		out, err := toYAML([]map[string]string{{"k": text}})
+		var back []map[string]any
+		if err != nil || decode(out, &back) != nil || back[0]["k"] != text {
+			t.Errorf("%q is written as %q: %v", text, out, err)
+		}
+	}
+}
+
+func TestToJSON(t *testing.T) {
+	for text, want := range map[string]string{
+		"{v: 1.10, d: 2030-01-01, 7: [007, true, null]}": `{"7":["007",true,null],"d":"2030-01-01","v":1.10}`,
+		"[&a {x: 1}, {<<: *a, z: 2}]":                    `[{"x":1},{"x":1,"z":2}]`,
+		"&a [*a]":                                        "contains itself",
+	} {
+		if got, err := toJSON(text); !strings.Contains(fmt.Sprint(string(got), err), want) {
+			t.Errorf("%s: %s, %v", text, got, err)
+		}
+	}
+}
+
+func TestOverlay(t *testing.T) {
+	for text, want := range map[string]string{
+		"\ufeffweight: 2\r\n---\r\n": "{true 2 map[a:1]} <nil>",
+		"metadata: {b: 1.10}":        "{true 1 map[b:1.10]} <nil>",
+		"weight:":                    "weight has no value",
+		"weight: 2\n---\nweight: 3":  "several",
+		"# nothing":                  "empty",
+	} {
+		if got := fmt.Sprint(overlay(instanceSpec{true, 1, map[string]string{"a": "1"}}, text)); !strings.Contains(got, want) {
+			t.Errorf("%q: %s", text, got)
+		}
+	}
+}
+
+func TestTreeRefusals(t *testing.T) {
+	for want, files := range map[string]tree{
+		"same config": {"a": "1", "DEFAULT_GROUP/a": "2"}, "too deep": {"a/b/c": "1"}, "not UTF-8": {"a": "\xff\xfea\x00"}, "empty": {"a": "\n"},
+	} {
+		if _, err := files.configs(""); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%q: %v", files, err)
+		}
+	}
+	if err := (tree{"../a": "1"}).write(t.TempDir() + "/out"); err == nil {
+		t.Error("a config of the group .. was exported")
+	}
+}

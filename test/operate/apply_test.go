@@ -1,0 +1,94 @@
+package operate
+
+import (
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func (d *desk) spawn(line string) *server.Program {
+	return server.Spawn(d.t, d.home, "env", slices.Concat([]string{"-i"}, d.env(), strings.Fields(line))...)
+}
+
+func clientOf(t *testing.T, s *server.Server) *client.Client {
+	t.Helper()
+	c, err := client.New(client.Options{Server: s.URL("")})
+	must(t, err)
+	return c
+}
+
+// interrupt calls kill once the first config of an apply is there, and expects all on survivor.
+func (d *desk) interrupt(group string, survivor *server.Server, kill func(*server.Program)) {
+	const files = 500
+	for i := range files {
+		d.write(fmt.Sprintf("conf/%s/%03d", group, i), "a")
+	}
+	count := func() int {
+		all, _ := clientOf(d.t, survivor).Configs(d.t.Context(), client.ConfigKey{Group: group})
+		return len(all)
+	}
+	p := d.spawn("pharos config apply conf --yes --timeout 2m -g " + group)
+	server.Until(d.t, time.Minute, "begun", true, func() bool { return count() > 0 })
+	kill(p)
+	d.t.Logf("%s: %d of %d after the kill", group, count(), files)
+	server.Until(d.t, 2*time.Minute, "configs", files, count)
+}
+
+// TestJournal of service/config stops at each write; here real processes die.
+func TestApplySurvivesKill(t *testing.T) {
+	t.Parallel()
+	for victim, kill := range map[string]func(*server.Server, *server.Program){
+		"command": func(_ *server.Server, p *server.Program) { p.End(os.Kill) },
+		"server":  func(s *server.Server, _ *server.Program) { s.Kill(); s.Restart() },
+	} {
+		s := server.Start(t, server.Options{})
+		newDesk(t, s).interrupt(victim, s, func(p *server.Program) { kill(s, p) })
+	}
+}
+
+func TestApplyObeysPolicy(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t, server.Start(t, server.Options{}))
+	_, err := client.Do[bool](t.Context(), clientOf(t, d.server), http.MethodPut, "/v3/console/ext/namespace/policy",
+		url.Values{"namespaceId": {"public"}, "protected": {"true"}, "noteRequired": {"true"}})
+	must(t, err)
+	d.write("conf/a", "1")
+	d.play(`
+$ ! pharos config apply conf --yes >/dev/null
+pharos: … (add --confirm with its id)
+$ ! pharos config apply conf --yes --confirm public >/dev/null
+pharos: … (add --note)
+$ pharos config apply conf --yes --confirm public --note why >/dev/null
+Applied.`)
+}
+
+func TestWatchOutlastsRestart(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t, server.Start(t, server.Options{}))
+	prints := func(p *server.Program, text string) {
+		t.Helper()
+		server.Until(t, time.Minute, text, true, func() bool { return strings.Contains(p.Output(), text) })
+	}
+	text, lines := d.spawn("pharos config watch a"), d.spawn("pharos service watch -o json")
+	prints(text, "waiting for it")
+	prints(lines, "[]\n")
+	d.play("$ echo one | pharos config set a -\n$ echo '{ephemeral: false}' | pharos service set orders -")
+	prints(text, "+one\n")
+	prints(lines, `[{"name":"orders"`)
+	d.server.Kill()
+	prints(text, "trying again")
+	d.server.Restart()
+	d.play("$ echo two | pharos config set a -")
+	prints(text, "-one\n+two\n")
+	if code := text.End(os.Interrupt); code != 0 {
+		t.Errorf("status %d after Ctrl-C", code)
+	}
+}

@@ -1,0 +1,98 @@
+package operate
+
+import (
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// desk is a user's home directory, with pharos in the path.
+type desk struct {
+	t      *testing.T
+	server *server.Server
+	home   string
+}
+
+const password = "first password"
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func newDesk(t *testing.T, s *server.Server) *desk {
+	t.Helper()
+	server.Need(t, "bash")
+	d := &desk{t, s, t.TempDir()}
+	must(t, os.Symlink(server.Binary(t), filepath.Join(d.home, "pharos")))
+	d.write(".gitconfig", "[user]\nname = Ann\nemail = ann@example.com\n[init]\ndefaultBranch = main\n[maintenance]\nauto = false\n")
+	return d
+}
+
+// guarded returns a desk for a server that needs a login.
+func guarded(t *testing.T) *desk {
+	t.Helper()
+	server.Need(t, "git")
+	s := server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true", "pharos.console.mask": "true"}})
+	resp, err := http.PostForm(s.URL("/v3/auth/user/admin"), url.Values{"password": {password}})
+	must(t, err)
+	must(t, resp.Body.Close())
+	return newDesk(t, s)
+}
+
+func (d *desk) write(name, text string) {
+	name = filepath.Join(d.home, name)
+	must(d.t, os.MkdirAll(filepath.Dir(name), 0o700))
+	must(d.t, os.WriteFile(name, []byte(text), 0o600))
+}
+
+func (d *desk) env() []string {
+	return []string{"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"), "PASSWORD=" + password, "PHAROS_SERVER=" + d.server.URL("")}
+}
+
+// play runs the commands of a transcript, each of which must succeed and print the lines behind
+// it. There, … is any text within a line.
+func (d *desk) play(transcript string) {
+	d.t.Helper()
+	transcript = regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(transcript, "")
+	commands := strings.Split("\n"+strings.ReplaceAll(transcript, "127.0.0.1:8848", d.server.Addr()), "\n$ ")[1:]
+	if len(commands) == 0 {
+		d.t.Fatal("there are no commands")
+	}
+	for _, c := range commands {
+		line, want, _ := strings.Cut(strings.TrimSpace(c), "\n")
+		cmd := exec.CommandContext(d.t.Context(), "bash", "-c", line)
+		cmd.Dir, cmd.Env = d.home, d.env()
+		out, err := cmd.CombinedOutput()
+		if like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "\n?$"); err != nil || !like.Match(out) {
+			d.t.Errorf("$ %s: %v\n%s\nwant\n%s", line, err, out, want)
+		}
+	}
+}
+
+func TestCommandManual(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/cli.md"))
+	must(t, err)
+	var all strings.Builder
+	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllSubmatch(page, -1) {
+		all.Write(block[1])
+	}
+	guarded(t).play(all.String())
+}
+
+func TestCommandEdgeCases(t *testing.T) {
+	t.Parallel()
+	transcript, err := os.ReadFile("testdata/edges.txt")
+	must(t, err)
+	guarded(t).play(string(transcript))
+}
