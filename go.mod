@@ -32,6 +32,7 @@ require (
 )
 
 require (
+	github.com/aymanbagabas/go-udiff v0.4.2
 	github.com/miekg/dns v1.1.73
 	golang.org/x/net v0.60.0
 	golang.org/x/text v0.43.0

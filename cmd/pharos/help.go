@@ -3,16 +3,30 @@ package main
 import (
 	"context"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
 
+// commandNames returns the commands that the help lists.
+func commandNames(ctx context.Context) []string {
+	var text strings.Builder
+	_ = help(ctx, invocation{stdout: &text}) // to memory
+	names := []string{"serve"}
+	for _, m := range regexp.MustCompile(`(?m)^  pharos ([a-z]+( [a-z]+)?)`).FindAllStringSubmatch(text.String(), -1) {
+		if !slices.Contains(names, m[1]) {
+			names = append(names, m[1])
+		}
+	}
+	return names
+}
+
 // complete prints the candidates for the last argument, for the scripts of "pharos completion".
 func complete(ctx context.Context, in invocation) error {
-	local := []string{"serve", "agent", "migrate", "cluster status", "cluster remove", "recover", "version", "help"}
-	_, err := io.WriteString(in.stdout, strings.Join(append(cli.Complete(ctx, in.args, local, in.process()), ""), "\n"))
+	_, err := io.WriteString(in.stdout, strings.Join(append(cli.Complete(ctx, in.args, commandNames(ctx), in.process()), ""), "\n"))
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"flag"
+	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -45,7 +46,7 @@ func (in invocation) process() cli.Process {
 // remote runs a command for a running server.
 func remote(ctx context.Context, name string, in invocation) error {
 	if !cli.Has(name) {
-		return cli.Usagef("there is no command %q; pharos help lists them", name)
+		return fmt.Errorf("there is no command %q; allowed are %s", name, strings.Join(commandNames(ctx), ", "))
 	}
 	return cli.Run(ctx, append([]string{name}, in.args...), in.process())
 }

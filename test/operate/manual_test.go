@@ -22,13 +22,6 @@ type desk struct {
 
 const password = "first password"
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func newDesk(t *testing.T, s *server.Server) *desk {
 	t.Helper()
 	server.Need(t, "bash")
