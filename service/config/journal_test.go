@@ -45,7 +45,12 @@ func TestJournal(t *testing.T) {
 			meanwhile string
 			want      string
 		}{
-			{0, "", "- old old"}, {1, "", "new! new! -"}, {2, "", "new! new! -"}, {3, "", "new! new! -"}, {4, "", "new! new! -"}, {5, "", "new! new! -"},
+			{0, "", "- old old"},
+			{1, "", "new! new! -"},
+			{2, "", "new! new! -"},
+			{3, "", "new! new! -"},
+			{4, "", "new! new! -"},
+			{5, "", "new! new! -"},
 			{1, "theirs", "new! theirs -"},
 		} {
 			group := strconv.Itoa(i)
