@@ -3,9 +3,32 @@ package main
 import (
 	"context"
 	"io"
+	"regexp"
+	"slices"
+	"strings"
 
+	"github.com/pharos-registry/pharos/cmd/cli"
 	"github.com/pharos-registry/pharos/cmd/settings"
 )
+
+// commandNames returns the commands that the help lists.
+func commandNames(ctx context.Context) []string {
+	var text strings.Builder
+	_ = help(ctx, invocation{stdout: &text}) // to memory
+	names := []string{"serve"}
+	for _, m := range regexp.MustCompile(`(?m)^  pharos ([a-z]+( [a-z]+)?)`).FindAllStringSubmatch(text.String(), -1) {
+		if !slices.Contains(names, m[1]) {
+			names = append(names, m[1])
+		}
+	}
+	return names
+}
+
+// complete prints the candidates for the last argument, for the scripts of "pharos completion".
+func complete(ctx context.Context, in invocation) error {
+	_, err := io.WriteString(in.stdout, strings.Join(append(cli.Complete(ctx, in.args, commandNames(ctx), in.process()), ""), "\n"))
+	return err
+}
 
 // help prints the commands and flags.
 func help(_ context.Context, in invocation) error {
@@ -21,8 +44,8 @@ func help(_ context.Context, in invocation) error {
   pharos version           print the version
   pharos help              print this
 
-Commands for a running server, with the flags --server, --user, --namespace, --group and -o json:
-`+nounHelp()+`
+Commands for a running server, each with its own -h:
+`+cli.Help()+`
 Flags of the server:
 `+settings.FlagHelp()+`
 Every key is also an environment variable: upper case, . as _, without -.
