@@ -107,17 +107,19 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		Queries: n.queries,
 		Config:  n.config, Listeners: listening, Namespaces: spaces, Peers: n.others, Masker: masker, Lot: n.lot, Log: n.log, NoParamCheck: !n.set.Naming.ParamCheck,
 	}
+	why := causes.New(n.naming, n.prober, n.others, n.owner)
 	all := [][]middleware.Route{
 		system.Routes(system.Deps{
 			Ops: n.ops, Nodes: state, Agreement: n.agreement, Namespaces: spaces, Probed: n.probed, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}),
 			SetUp: n.setUp(), ContextPath: n.set.Server.ContextPath,
 		}),
+		openDiagnosis(n, on, state, why),
 		accounts.Routes(account),
 		accounts.ConsoleRoutes(account),
 		registry.Routes(names),
 		registry.ConsoleRoutes(registry.ConsoleDeps{
 			Naming: n.naming, Nodes: state, MaxMetadata: names.MaxMetadata, NoParamCheck: names.NoParamCheck,
-			Peers: n.others, Auth: n.auth, Listeners: on.listeners, Acts: acts, Causes: causes.New(n.naming, n.prober, n.others, n.owner),
+			Peers: n.others, Auth: n.auth, Listeners: on.listeners, Acts: acts, Causes: why,
 		}),
 		cards,
 		registry.PluginRoutes(names),

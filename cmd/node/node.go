@@ -31,6 +31,7 @@ import (
 	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/egress"
@@ -97,6 +98,10 @@ type Node struct {
 	open    atomic.Pointer[func() int64] // connections of the HTTP port
 	loaded  *settings.Loaded             // nil: not known, as in tests
 
+	cert     *certificate // for clients; nil: without TLS
+	drained  atomic.Bool
+	warnings bundle.Tail
+
 	// Of a member of a cluster; all nil on a standalone server.
 	id        string
 	peer      *peer.Node
@@ -119,6 +124,7 @@ type Node struct {
 // does.
 func New(set settings.Settings, o Options) (_ *Node, err error) {
 	n := &Node{set: set, log: o.Log, reg: prometheus.NewRegistry(), version: o.Version, network: o.Network, loaded: o.Loaded}
+	n.log = n.warnings.Tee(o.Log)
 	n.queries = usage.NewQueries()
 	n.budget = conn.NewBudget(connections(set.Limits))
 	if n.network == nil {

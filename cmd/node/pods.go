@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service/drain"
 )
 
 // podLoads is how often the pods are looked up, a second apart, before the start fails:
@@ -72,6 +74,9 @@ func (n *Node) seeUncreated(ctx context.Context) {
 // StatefulSet only when this one is ready, so a node that waits for members that do not
 // exist reports that it is. Clients still get 503 from it.
 func (n *Node) probed() error {
+	if n.drained.Load() {
+		return drain.ErrDrained
+	}
 	err := n.ready()
 	if errors.Is(err, errUnfounded) && n.uncreated.Load() {
 		return nil

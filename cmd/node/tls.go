@@ -63,6 +63,7 @@ func (n *Node) openTLS() error {
 	if err := c.load(); err != nil {
 		return fmt.Errorf("pharos.tls.cert and pharos.tls.key: %w", err)
 	}
+	n.cert = c
 	n.loops = append(n.loops, c.follow)
 	n.rpcTLS = &tls.Config{
 		MinVersion:     tls.VersionTLS12,

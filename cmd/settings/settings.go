@@ -23,6 +23,7 @@ type Settings struct {
 	Auth    Auth
 	Log     Log
 	Metrics Metrics
+	Doctor  Doctor
 }
 
 // Default returns the settings of a server with nothing set.
@@ -46,6 +47,7 @@ func Default() Settings {
 		Auth:    defaultAuth(),
 		Log:     defaultLog(),
 		Metrics: defaultMetrics(),
+		Doctor:  defaultDoctor(),
 	}
 }
 
@@ -75,6 +77,7 @@ func (s *Settings) sections() []section {
 		{"LDAP", s.Auth.LDAP.keys()},
 		{"Logging", s.Log.keys()},
 		{"Metrics", s.Metrics.keys()},
+		{"Doctor", s.Doctor.keys()},
 	}
 }
 

@@ -75,6 +75,8 @@ type Options struct {
 	Ready func() error      // why configs are not served yet; nil: they are
 	Off   middleware.Module // switched off; Core: none
 
+	Drained *atomic.Bool // while it is set, new connections are closed; nil: never
+
 	MaxMessage       int // bytes
 	MaxMetadata      int // characters of the metadata of one instance
 	NoParamCheck     bool
@@ -198,6 +200,8 @@ func (s *Server) sendAway(ctx context.Context) {
 	}
 }
 
+func (s *Server) drained() bool { return s.o.Drained != nil && s.o.Drained.Load() }
+
 // starting returns why nothing is served yet.
 func (s *Server) starting() error {
 	if s.o.Naming.Ready() || s.o.Ready == nil {
@@ -262,9 +266,12 @@ func (s *Server) ended(t *transport) {
 		s.mu.Unlock()
 		c.abandon()
 		c.detach()
-		if s.stopping.Load() {
+		switch {
+		case s.stopping.Load():
 			s.o.Naming.Disconnect(c.ID, true)
-		} else {
+		case s.drained():
+			s.o.Naming.Moving(c.ID)
+		default:
 			s.o.Naming.Lose(c.ID, open)
 		}
 		for _, fn := range s.closed {

@@ -47,6 +47,16 @@ func (b *Budget) Limit(l net.Listener, refusal string) (_ net.Listener, open fun
 	return x, x.count
 }
 
+// Open counts the open connections of all listeners.
+func (b *Budget) Open() (n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, l := range b.all {
+		n += l.open
+	}
+	return n
+}
+
 // take counts one more connection of l, unless that is one too many. Each other
 // listener takes from the budget what it has open, or what is kept for it if that is
 // more.

@@ -84,3 +84,29 @@ func (s *Service) settleLosses() {
 		}
 	}
 }
+
+// Moving is Disconnect for a client that was sent to another node. Its instances stay until it
+// has published them there, or for returnTime: SDKs close the old connection first.
+func (s *Service) Moving(id string) {
+	c, err := s.connection(id)
+	if err != nil {
+		return
+	}
+	c.open = false
+	now := time.Now()
+	s.unsubscribeAll(c)
+	if len(c.regs) > 0 {
+		s.former.until.Store(now.Add(returnTime).UnixMilli())
+		s.recognize(c)
+	} else {
+		s.disconnect(c, now.UnixMilli())
+	}
+	keys := make([]Key, len(c.regs))
+	for i, g := range c.regs {
+		keys[i] = g.entry.key
+	}
+	c.mu.Unlock()
+	for _, k := range keys { // it may have published them there already
+		s.succeed(k)
+	}
+}

@@ -20,6 +20,7 @@ export const titles: Record<string, string> = {
   LDAP: 'LDAP',
   Logging: '日志',
   Metrics: '监控指标',
+  Doctor: '诊断',
 };
 
 /** What the server derived from the settings. */
@@ -225,6 +226,8 @@ export const docs: Record<string, string> = {
   'pharos.log.max-total': '日志文件及其轮转文件的总大小；最旧的会被删除',
   'pharos.log.access': '每个请求记录一行',
   'pharos.log.access.file': '写到何处；为空即数据目录中的 access.log',
+  'pharos.doctor.min-free-disk': '数据目录的可用空间低于此值时，诊断给出警告',
+  'pharos.doctor.skip': '已接受、不再报告的检查项',
   'pharos.metrics.enabled': '提供 /actuator/prometheus',
   'nacos.prometheus.metrics.enabled': '提供 /prometheus，把实例作为抓取目标告知 Prometheus',
 };

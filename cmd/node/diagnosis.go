@@ -1,0 +1,165 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/controller/diagnosis"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/bundle"
+	"github.com/pharos-registry/pharos/service/causes"
+	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/drain"
+	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/nodes"
+)
+
+// openDiagnosis builds the doctor, explanations, drains and bundles, and returns their routes.
+func openDiagnosis(n *Node, on modules, state *nodes.Service, why *causes.Service) []middleware.Route {
+	self := n.ops.Address()
+	p := &vitals{n: n, self: self}
+	if t := n.set.Cluster.TLS; n.peer != nil && t.CertFile != "" {
+		pair, _ := tls.LoadX509KeyPair(t.CertFile, t.KeyFile) // trust has just read them
+		p.peerCert = pair.Leaf
+	}
+	p.observe()
+	d := diagnosis.Deps{Log: n.log}
+	d.Doctor = doctor.New(doctor.Options{
+		Self: self, Version: n.version, Skip: n.set.Doctor.Skip, Shared: sharedSettings(&n.set), Now: time.Now, Local: p.examine,
+		Auth: n.auth, Naming: on.naming, Config: on.config, Cards: n.cards,
+		Members: n.members, Peer: n.peer, Log: n.raft, Dial: n.egress.Dialer(lookTime).DialContext,
+	})
+	d.Explain = explain.New(explain.Options{
+		Naming: n.naming, Causes: why, Config: n.config, Auth: n.auth, Enforced: n.set.Auth.Client() == settings.AuthEnforce, Peers: n.others,
+	})
+	d.Drain = drain.New(drain.Options{Self: self, On: &n.drained, Ready: n.ready, Clients: n.rpc, Logger: n.log, Members: n.members, Peer: n.peer, Log: n.raft})
+	d.Bundle = bundle.New(bundle.Options{
+		Self: self, Version: n.version, Doctor: d.Doctor, Nodes: state, Metrics: n.reg, Warnings: &n.warnings, Settings: p.settings, Members: n.members, Peer: n.peer,
+	})
+	n.loops = append(n.loops, d.Drain.Run)
+	return diagnosis.Routes(d)
+}
+
+// sharedSettings returns those that make nodes answer differently if they differ.
+func sharedSettings(set *settings.Settings) map[string]string {
+	digest := func(secret string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(secret))) }
+	return map[string]string{
+		"server.servlet.contextPath":                    set.Server.ContextPath,
+		"nacos.functionMode":                            set.Server.Function,
+		"spring.sql.init.platform":                      strconv.FormatBool(set.Storage.External()),
+		"nacos.core.auth.enabled":                       string(set.Auth.Client()),
+		"nacos.core.auth.system.type":                   set.Auth.SystemType,
+		"nacos.core.auth.plugin.nacos.token.secret.key": digest(set.Auth.TokenSecret),
+		"pharos.config.encryption.key":                  digest(set.Config.EncryptionKey),
+	}
+}
+
+// machineOf returns what a server with these settings needs of its machine, but for certificates.
+func machineOf(set *settings.Settings, node, dir string) *doctor.Machine {
+	m := &doctor.Machine{Node: node, Dir: dir, NetworkFS: networkFS(dir), MinFree: uint64(max(set.Doctor.MinFree, 0))}
+	if runtime.GOOS != "windows" {
+		m.OpenFiles = openFiles()
+	}
+	return m
+}
+
+// vitals reads the state of a node's parts for the doctor, bundles and alerts.
+type vitals struct {
+	n        *Node
+	self     string
+	peerCert *x509.Certificate // nil: nodes trust each other by a secret
+}
+
+func (p *vitals) certificates() (all []doctor.Certificate) {
+	if c := p.n.cert; c != nil {
+		all = append(all, doctor.Certificate{Use: "clients", File: c.certFile, KeyFile: c.keyFile, Served: c.now.Load().Leaf})
+	}
+	if t := &p.n.set.Cluster.TLS; p.peerCert != nil {
+		all = append(all, doctor.Certificate{Use: "peers", File: t.CertFile, KeyFile: t.KeyFile, Served: p.peerCert})
+	}
+	return all
+}
+
+func (p *vitals) examine(ctx context.Context) (found doctor.Findings) {
+	n := p.n
+	m := machineOf(&n.set, p.self, n.set.Data.Dir)
+	m.Certificates = p.certificates()
+	found.Machine(m)
+	found.Load(p.self, n.budget.Open(), connections(n.set.Limits))
+	p.examineData(ctx, &found)
+	if err := n.ready(); err != nil {
+		found.Add("not_ready", p.self, "error", err.Error())
+	} else if !n.auth.Settled() && n.set.Auth.Management() != settings.AuthOff {
+		found.Add("no_admin", "")
+	}
+	if n.auth.HasShippedPassword() {
+		found.Add("default_password", "")
+	}
+	if n.set.Auth.Client() != settings.AuthEnforce {
+		found.Add("auth_open", "")
+	}
+	if n.drained.Load() {
+		found.Add("drained", p.self)
+	}
+	if n.loaded != nil && len(n.loaded.Ignored) > 0 {
+		found.Add("settings_ignored", p.self, "keys", strings.Join(n.loaded.Ignored, ", "))
+	}
+	if n.log.Enabled(ctx, slog.LevelDebug) {
+		found.Add("debug_log", p.self)
+	}
+	return found
+}
+
+// lasting is the age from which a difference between nodes should have been repaired.
+const lasting = 30 * time.Second
+
+func (p *vitals) examineData(ctx context.Context, found *doctor.Findings) {
+	n := p.n
+	for _, s := range n.rows.Health(ctx) {
+		if s.Down != nil {
+			found.Add("database_down", p.self, "host", cmp.Or(s.Host, databaseFile), "error", s.Down.Error())
+		}
+	}
+	if n.rows != n.db {
+		left, err := n.db.Contents(ctx)
+		if moved, unknown := n.db.MovedAt(ctx); err == nil && unknown == nil && moved.IsZero() && !left.Empty() {
+			found.Add("rows_left_behind", p.self, "configs", fmt.Sprint(left.Configs), "users", fmt.Sprint(left.Users))
+		}
+	}
+	if n.agreement == nil {
+		return
+	}
+	keys := map[string]bool{}
+	for _, d := range n.agreement.Report().Differences {
+		if time.Since(d.Since) > lasting {
+			keys[d.Key] = true
+		}
+	}
+	if len(keys) > 0 {
+		found.Add("data_differs", p.self, "count", strconv.Itoa(len(keys)))
+	}
+}
+
+func (p *vitals) settings() (text string, secrets []string) {
+	if p.n.loaded == nil {
+		return "", nil
+	}
+	var b strings.Builder
+	p.n.loaded.Each(func(s settings.Shown) {
+		if strings.Contains(s.Value, "://") { // a JDBC URL may have spaces, at which Scrub would stop
+			s.Value = strings.NewReplacer(" ", "", "\t", "", `"`, "", `\`, "").Replace(s.Value)
+		}
+		fmt.Fprintf(&b, "%s = %s (%s)\n", s.Key, s.Value, s.Source)
+	})
+	return b.String(), p.n.loaded.Secrets()
+}

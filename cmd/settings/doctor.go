@@ -1,0 +1,49 @@
+package settings
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service/doctor"
+)
+
+// Doctor has the settings of pharos doctor.
+type Doctor struct {
+	MinFree int64    // pharos.doctor.min-free-disk: bytes
+	Skip    []string // pharos.doctor.skip
+}
+
+func defaultDoctor() Doctor { return Doctor{MinFree: 512 << 20} }
+
+func (d *Doctor) keys() []key {
+	return []key{
+		{name: "pharos.doctor.min-free-disk", doc: "free space in the data directory below which the doctor warns", value: size(&d.MinFree, 0, 1<<50)},
+		{name: "pharos.doctor.skip", doc: "checks whose findings are accepted, and not reported", value: checks(&d.Skip)},
+	}
+}
+
+func checks(at *[]string) value {
+	f, _ := list(at).(field[[]string])
+	words := f.parse
+	f.parse = func(s string) ([]string, error) {
+		all, err := words(s)
+		if err == nil && slices.ContainsFunc(all, func(id string) bool { return !doctor.Known(id) }) {
+			err = errIll
+		}
+		return all, err
+	}
+	f.allowed = "a list of checks as the doctor names them, such as auth_open"
+	return f
+}
+
+// Secrets returns the values of secret keys, and of a command, whose arguments may have one:
+// for removing them from a text.
+func (l *Loaded) Secrets() []string {
+	all := []string{l.Settings.Naming.CheckCommand}
+	for _, k := range flatten(l.all) {
+		if k.secret {
+			all = append(append(all, k.value.String()), strings.Split(k.value.String(), ",")...)
+		}
+	}
+	return all
+}

@@ -1,0 +1,81 @@
+package diagnosis
+
+import (
+	"net"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/controller/legal"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// maxText limits each parameter of a question, in bytes.
+const maxText = 1024
+
+func text(f *form.Form, name string) string {
+	v := f.Optional(name, "")
+	if len(v) > maxText {
+		f.Fail(service.BadParam, "%s may have at most %d bytes", name, maxText)
+		return ""
+	}
+	return v
+}
+
+// clientOf reads whom a question is about. What another user may do is not for everybody to know.
+func clientOf(q *middleware.Request, f *form.Form) explain.Client {
+	c := explain.Client{IP: text(f, "clientIp"), User: text(f, "clientUser")}
+	if c.IP != "" && net.ParseIP(c.IP) == nil {
+		f.Fail(service.BadParam, "the client must be an IP address without a port")
+	}
+	if c.User != "" && c.User != q.User {
+		f.Keep(q.May(auth.Resource{Fixed: "console/permissions"}, auth.Read))
+	}
+	return c
+}
+
+func (a *handlers) explainInstances(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	asked := explain.InstanceQuestion{Key: f.ServiceKey(), Client: clientOf(q, &f), Clusters: text(&f, "clusters"), HealthyOnly: f.Flag("healthyOnly", false)}
+	f.Keep(legal.NamespaceID(asked.Key.Namespace))
+	if strings.Count(text(&f, "serviceName"), "@@") > 1 { // permissions would be checked for another name
+		f.Fail(service.BadParam, "serviceName must be name or group@@name")
+	}
+	if at := text(&f, "instance"); at != "" {
+		ip, port, err := net.SplitHostPort(at)
+		if err != nil {
+			f.Fail(service.BadParam, "the instance must be IP:PORT")
+		}
+		asked.Instance = naming.Address(ip, f.ParsePort(port))
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Explain.Instances(q.Context(), asked, q.Viewer())
+}
+
+func (a *handlers) explainConfig(q *middleware.Request) (_ any, err error) {
+	f := form.Of(q)
+	asked := explain.ConfigQuestion{Client: clientOf(q, &f), MD5: strings.ToLower(text(&f, "md5")), Tag: text(&f, "tag"), Labels: labelsOf(&f)}
+	if asked.Key, err = f.CheckedConfigKey(); err != nil {
+		return nil, err
+	}
+	return a.Explain.Config(q.Context(), asked, q.Viewer())
+}
+
+// labelsOf reads labels as an SDK is given them, and as it would send them.
+func labelsOf(f *form.Form) config.Labels {
+	sent := map[string]string{}
+	for pair := range strings.FieldsFuncSeq(text(f, "labels"), func(r rune) bool { return r == ',' }) {
+		key, value, ok := strings.Cut(strings.TrimSpace(pair), "=")
+		if !ok {
+			f.Fail(service.BadParam, "labels must be key=value, separated by commas")
+		}
+		sent["app_"+key] = value
+	}
+	return config.LabelsOf(sent, "")
+}

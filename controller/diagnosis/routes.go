@@ -1,0 +1,77 @@
+// Package diagnosis is the HTTP interface for troubleshooting and maintenance: the doctor,
+// explanations, drains and the support bundle.
+package diagnosis
+
+import (
+	"io"
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/bundle"
+	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/drain"
+	"github.com/pharos-registry/pharos/service/explain"
+)
+
+// Deps are what the handlers need.
+type Deps struct {
+	Doctor  *doctor.Service
+	Explain *explain.Service
+	Drain   *drain.Service
+	Bundle  *bundle.Service
+	Log     *slog.Logger
+}
+
+type handlers struct{ Deps }
+
+// Routes returns the routes.
+func Routes(d Deps) []middleware.Route {
+	const get, core = http.MethodGet, "/v3/admin/core/"
+	a := &handlers{d}
+	read, write := middleware.Manage(middleware.Read, "nacos/admin"), middleware.Manage(middleware.Write, "nacos/admin")
+	return slices.Concat(
+		dialect.V3Rows(middleware.Core, []middleware.Route{
+			{Method: get, Path: core + "doctor", Access: read, Do: a.doctor},
+			// Logs name what they like, so only administrators may: no permission grants console/ resources.
+			{Method: get, Path: core + "bundle", Access: middleware.Manage(middleware.Read, "console/audit"), Session: middleware.Alone, Do: a.bundle},
+			{Method: get, Path: core + "drain", Access: read, Do: a.drainStatus},
+			{Method: http.MethodPut, Path: core + "drain", Access: write, Do: a.drain},
+			{Method: http.MethodDelete, Path: core + "drain", Access: write, Do: a.undrain},
+		}),
+		dialect.V3Rows(middleware.Naming, []middleware.Route{
+			{Method: get, Path: "/v3/admin/ns/explain", Access: middleware.Manage(middleware.Read, middleware.NamingResource), Do: a.explainInstances},
+		}),
+		dialect.V3Rows(middleware.Config, []middleware.Route{
+			{Method: get, Path: "/v3/admin/cs/explain", Access: middleware.Manage(middleware.Read, middleware.ConfigResource), Do: a.explainConfig},
+		}),
+	)
+}
+
+func (a *handlers) doctor(q *middleware.Request) (any, error) {
+	return a.Doctor.Examine(q.Context(), q.Viewer()), nil
+}
+
+func (a *handlers) bundle(q *middleware.Request) (any, error) {
+	return dialect.Download(q, a.Log, "pharos-bundle.zip", func(w io.Writer) error { return a.Bundle.Write(q.Context(), w, q.Viewer()) })
+}
+
+func (a *handlers) drainStatus(q *middleware.Request) (any, error) {
+	return a.Drain.Status(q.Context(), q.Params.Get("node"))
+}
+
+func (a *handlers) drain(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	force := f.Flag("force", false)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Drain.Start(q.Context(), q.Params.Get("node"), force)
+}
+
+func (a *handlers) undrain(q *middleware.Request) (any, error) {
+	return a.Drain.Undo(q.Context(), q.Params.Get("node"))
+}

@@ -1,0 +1,49 @@
+package bundle
+
+import (
+	"bytes"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// Limits of a Tail.
+const (
+	maxLines = 200
+	maxLine  = 2048 // bytes
+)
+
+// Tail keeps the last warnings and errors of a log, wherever that is written to. Lower levels
+// are left out: one of their records has the code for creating the first administrator.
+type Tail struct {
+	mu    sync.Mutex // guards lines
+	lines []string
+}
+
+// Tee returns a logger that writes to log and to t.
+func (t *Tail) Tee(log *slog.Logger) *slog.Logger {
+	return slog.New(slog.NewMultiHandler(log.Handler(), slog.NewTextHandler(t, &slog.HandlerOptions{Level: slog.LevelWarn})))
+}
+
+// Write takes one record.
+func (t *Tail) Write(p []byte) (int, error) {
+	line := string(p)
+	if len(p) > maxLine { // at a space, as half a secret would not be recognized
+		line = string(p[:bytes.LastIndexByte(p[:maxLine], ' ')+1]) + "…\n"
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.lines) == maxLines {
+		t.lines = slices.Delete(t.lines, 0, 1)
+	}
+	t.lines = append(t.lines, line)
+	return len(p), nil
+}
+
+// String returns the records, the oldest first.
+func (t *Tail) String() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return strings.Join(t.lines, "")
+}

@@ -1,0 +1,32 @@
+package config
+
+// Candidate is a gray copy, and whether its rule matches a viewer.
+type Candidate struct {
+	*Copy
+
+	Rule    string // as stored
+	Matches bool
+}
+
+// Candidates returns the gray copies in the order in which View tries them.
+func (it *Item) Candidates(v Viewer) []Candidate {
+	if it == nil {
+		return nil
+	}
+	out := make([]Candidate, len(it.grays))
+	for i := range it.grays {
+		g := &it.grays[i]
+		out[i] = Candidate{g.Copy, g.source, g.matches(v)}
+	}
+	return out
+}
+
+// Keys returns the keys of the configs that match, in no order. match must not use the cache.
+func (c *Cache) Keys(match func(Key) bool) (keys []Key) {
+	c.each(func(e *entry) {
+		if match(e.key) {
+			keys = append(keys, e.key)
+		}
+	})
+	return keys
+}

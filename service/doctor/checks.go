@@ -1,0 +1,81 @@
+package doctor
+
+// Check is a kind of finding. Names in braces stand for the parameters of a finding.
+type Check struct {
+	ID       string
+	Severity Severity
+	Text     string
+	Cure     string
+}
+
+// Checks returns all kinds of findings, causes before their effects.
+func Checks() []Check { return checks[:] }
+
+//nolint:gochecknoglobals // a table
+var checks = [...]Check{
+	// From where the command runs.
+	{"server_name", Bad, "The name {host} does not resolve here.", "Correct --server, or add the name to DNS or /etc/hosts."},
+	{
+		"server_down", Bad, "No server answers: {error}.",
+		"Start the server, or give another node as --server. If it does not start, run `pharos preflight` with its flags on its machine. If it runs, check its --bind and the firewall.",
+	},
+	{"wrong_port", Bad, "The port is open, but does not answer HTTP.", "Use the HTTP port, 8848 by default. gRPC is 1000 above it, and the port between nodes 1000 below."},
+	{"wrong_scheme", Bad, "The port does not speak {scheme}.", "Begin the address with {other}://."},
+	{"wrong_path", Bad, "There is no API below {path}: status {status}.", "End the address with the server's context path, /nacos by default. Behind a proxy, check its routes and backends."},
+	{"tls_refused", Bad, "TLS fails: {error}.", "Use a name that the certificate has, renew it, or trust its authority with SSL_CERT_FILE. A server with pharos.tls.client-cert needs a client certificate."},
+	{"connections_refused", Bad, "The server refuses further connections.", "Raise pharos.limits.connections and the limit of open files, or add a node."},
+	{"not_examined", Warn, "The server was examined only from outside: {error}.", "Log in as an administrator. Without a login, `pharos cluster status` shows the nodes to whoever has the cluster's secret."},
+	{"client_clock", Warn, "The clock of this machine differs from the server's by {offset}.", "Synchronize both with NTP: `timedatectl set-ntp true`."},
+
+	// Before a start.
+	{"settings_invalid", Bad, "The server refuses its settings: {error}.", "Correct that setting. `pharos config` prints each one with its source."},
+	{"port_taken", Bad, "The {use} port {port} cannot be opened: {error}.", "Stop the program that `ss -lntup sport = :{port}` shows, or change --port or --bind. gRPC is always 1000 above --port, and the port between nodes 1000 below."},
+	{"data_in_use", Bad, "The data directory {dir} is in use by {holder}.", "If that is this server, run `pharos doctor`. Otherwise give each server its own --data."},
+	{"database_damaged", Bad, "{file} is not an SQLite database.", "Move the data directory away. A member of a cluster then gets its data from the others; restore a standalone server from a backup."},
+
+	// Between nodes.
+	{"member_name", Bad, "The name of this member does not resolve on {from}.", "Correct the list of members, or add the name to DNS or /etc/hosts on every node."},
+	{"ports_overlap", Bad, "This member and {other} both need the port {port}.", "List HTTP ports only. A node also uses the ports 1000 above and below, so those of one machine must not differ by 1000 or 2000."},
+	{"address_loopback", Warn, "This member has a loopback address, which {other} cannot reach from another machine.", "Set nacos.inetutils.ip-address, and its entry in the list of members, to an address that all nodes reach."},
+	{"secret_mismatch", Bad, "This node and {from} do not trust each other.", "Give all nodes the same pharos.cluster.secret, or valid certificates of one authority, and restart those that you change."},
+	{"peer_port_closed", Bad, "Its HTTP port is open, but {from} cannot connect to its port {port}.", "Open TCP port {port} between the nodes, and check that this one was started with --mode cluster."},
+	{"node_hangs", Bad, "It accepts connections on port {port}, but does not answer {from}.", "Check whether its process is stopped, swapping or short of CPU. Restart it if it stays so."},
+	{"node_down", Bad, "It cannot be reached from {from}.", "Start it; `pharos preflight` on its machine says what prevents that. If it is gone for good: `pharos cluster remove {node}`."},
+	{"link_broken", Bad, "It runs, but cannot be reached from {from}.", "Check routes and firewalls between them for TCP port {port}, in both directions."},
+	{"grpc_port_closed", Bad, "Its gRPC port {port} cannot be reached from {from}. SDKs from 2.0 on need it.", "Open or forward TCP port {port}: SDKs add 1000 to the HTTP port, also behind a proxy or a port mapping."},
+	{"no_quorum", Bad, "The cluster has no leader, so durable writes are refused. {up} of {all} nodes answer.", "Bring back the missing nodes with their data. Only if a majority is lost for good, stop the rest and run `pharos recover`."},
+	{"no_reserve", Warn, "{up} of {all} voters answer. Writes stop if one more fails.", "Bring back the missing nodes before you restart another one."},
+	{"even_voters", Note, "{all} voters tolerate no more failures than one fewer would.", "Run three or five voters. Start further nodes with pharos.cluster.learner=true."},
+	{"clock_skew", Warn, "Its clock differs from that of {other} by {offset}. Leases and tokens end at the wrong time.", "Synchronize all nodes with NTP: `timedatectl set-ntp true`."},
+	{"versions_differ", Warn, "The nodes run different versions: {groups}.", "Finish the upgrade, one node at a time. New kinds of writes are refused until then."},
+	{"settings_differ", Bad, "The nodes differ in {key}: {groups}.", "Give {key} the same value on all nodes, and restart those that you change."},
+	{"node_silent", Warn, "It runs, but did not report on itself.", "Upgrade it if it is older than the others. Otherwise run `pharos doctor` with it as --server."},
+
+	// On each node.
+	{"data_unwritable", Bad, "The data directory {dir} cannot be written: {error}.", "Free space, mount it read-write, and give it to the server's user; or choose another --data."},
+	{"disk_low", Warn, "Only {free} are free in {dir}.", "Enlarge the volume, or lower nacos.config.retention.days, pharos.audit.max-total and pharos.log.max-total."},
+	{"network_disk", Warn, "The data directory is on {type}, whose locks are unreliable.", "Stop the server, and move the directory to a local disk or a block volume."},
+	{"database_down", Bad, "The database {host} does not answer: {error}.", "Start the database, or correct db.url, db.user and db.password. The server connects again by itself."},
+	{"rows_left_behind", Warn, "The embedded database has {configs} configs and {users} users that are not served while MySQL is.", "Stop the server and run `pharos migrate` with the same settings."},
+	{"certificate_invalid", Bad, "The certificate {file} is valid only from {from} until {until}.", "Renew it, and check the clock. One for clients is read again within 10 seconds; one between nodes needs a restart."},
+	{"certificate_expiring", Warn, "The certificate {file} expires on {until}.", "Renew it. One for clients is read again within 10 seconds; one between nodes needs a restart."},
+	{"certificate_files", Bad, "The certificate {file} cannot be loaded, so the next start fails: {error}.", "Install a certificate and its own key, as PEM files that the server's user may read."},
+	{"open_files", Warn, "The process may open only {limit} files, and each client needs one.", "Set LimitNOFILE=65536 in its systemd unit, or `ulimit -n 65536`, and restart it."},
+	{"connections_high", Warn, "{open} of {limit} connections are in use.", "Raise pharos.limits.connections and the limit of open files, or add a node."},
+	{"memory_high", Warn, "The process uses {used}, and its limit is {limit}.", "Raise the memory limit of its container or unit, and GOMEMLIMIT if that is set."},
+	{"not_ready", Bad, "It is not ready: {error}.", "Resolve the other findings first. If this one stays, read the node's log."},
+	{"node_behind", Warn, "The cluster has a leader, but this node cannot catch up with it.", "Check the speed of its disk and its link to the leader."},
+	{"data_differs", Warn, "{count} configs or services have differed from other nodes for over 30 seconds.", "Compare the nodes on the console's page Nodes, and restart the one that differs from the rest."},
+	{"drained", Warn, "It is drained, and accepts no SDKs over gRPC.", "Restart it, or run `pharos drain {node} --undo`."},
+	{"settings_ignored", Note, "These settings have no effect: {keys}.", "Correct their spelling, or remove them."},
+	{"debug_log", Note, "The log level is debug.", "Set pharos.log.level=info."},
+
+	// Access, switches and clients.
+	{"no_admin", Warn, "There is no administrator.", "Create one in the console, or start with pharos.auth.admin.password."},
+	{"default_password", Bad, "A user has the password that Nacos 1.x ships.", "Change it on the console's page Access. The server's log names the user."},
+	{"auth_open", Note, "Clients can read and write without a login.", "Give the clients accounts, then set nacos.core.auth.enabled=true."},
+	{"switch_off", Warn, "The switch {name} is off.", "Turn it on again on the console's page Switches."},
+	{"status_overridden", Bad, "The status is overridden as {status}, so requests of service discovery are refused.", "Clear overriddenServerStatus on the console's page Switches."},
+	{"old_clients", Note, "Clients use the protocols of Nacos 1.x, which are deprecated: {clients}.", "Upgrade their SDKs to 2.x or 3.x. Pharos goes on serving them."},
+	{"deprecated_service", Warn, "The deprecated or retired service {service} was called in the last 7 days by {clients}.", "Move the callers to the successor on its card."},
+}

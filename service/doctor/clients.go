@@ -1,0 +1,80 @@
+package doctor
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// maxOld limits the old clients that one node reports.
+const maxOld = 10_000
+
+// oldClients returns the SDKs that subscribe here by UDP, or listen by long polls.
+func (s *Service) oldClients(who auth.Viewer) []string {
+	old := map[string]bool{}
+	add := func(ip, agent string) {
+		if name := ip + " (" + agent + ")"; len(old) < maxOld && len(name) < maxParam {
+			old[name] = true
+		}
+	}
+	if s.o.Naming != nil {
+		for _, sub := range s.o.Naming.FindSubscribers(func(k naming.Key) bool { return who.Sees(k.Resource()) }) {
+			if sub.Port != 0 {
+				add(sub.IP, sub.Agent)
+			}
+		}
+	}
+	if s.o.Config != nil {
+		eachPoller(s.o.Config.Cache(), who, add)
+	}
+	return slices.Collect(maps.Keys(old))
+}
+
+// eachPoller leaves out programs that are no SDK, such as scripts and the agent: they have
+// nothing to upgrade.
+func eachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string)) {
+	for k := range cache.Watching() {
+		if !who.Sees(config.Resource(k)) {
+			continue
+		}
+		for _, w := range cache.WatchersOf(k) {
+			if c := w.Client; c != nil && c.Transport == "" && (strings.HasPrefix(c.Agent, "Nacos-") || strings.HasPrefix(c.Agent, "1.")) {
+				fn(c.IP, c.Agent)
+			}
+		}
+	}
+}
+
+// maxDeprecated limits the deprecated services that are reported.
+const maxDeprecated = 50
+
+func (s *Service) deprecatedServices(ctx context.Context, found *Findings, who auth.Viewer) {
+	if s.o.Cards == nil {
+		return
+	}
+	callers := map[string][]string{}
+	for _, c := range s.o.Cards.AllDeprecatedCalls(ctx, who) {
+		name := c.To.Namespace + "/" + c.To.Key().Grouped()
+		callers[name] = append(callers[name], c.From.Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(callers))[:min(len(callers), maxDeprecated)] {
+		found.Add("deprecated_service", "", "service", name, "clients", some(callers[name]))
+	}
+}
+
+// switches adds those that are set during an incident, and then forgotten.
+func (all *Findings) switches(sw *naming.Switches) {
+	for name, on := range map[string]bool{"pushEnabled": sw.Push, "healthCheckEnabled": sw.Check, "distroEnabled": sw.Distro} {
+		if !on {
+			all.Add("switch_off", "", "name", name)
+		}
+	}
+	if st := sw.OverriddenStatus; st != nil && *st != "" && *st != "UP" {
+		all.Add("status_overridden", "", "status", *st)
+	}
+}

@@ -1,0 +1,153 @@
+package doctor
+
+import (
+	"cmp"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// maxSkew is how far the clocks of two nodes may differ.
+const maxSkew = time.Second
+
+// judgeCluster compares what the nodes have found. The first exam is that of this node.
+func (s *Service) judgeCluster(found *Findings, exams []exam) {
+	alive := map[string]bool{}
+	for i := range exams {
+		alive[exams[i].Node] = true
+		for _, l := range exams[i].Links {
+			alive[l.To] = alive[l.To] || l.Answers
+		}
+	}
+	members := []string{s.o.Self}
+	for _, l := range exams[0].Links {
+		members = append(members, l.To)
+		if l.Answers && !slices.ContainsFunc(exams, func(e exam) bool { return e.Node == l.To }) {
+			found.Add("node_silent", l.To)
+		}
+	}
+	found.Addresses(members)
+	found.links(exams, alive)
+	found.clocks(&exams[0])
+	found.differences(exams)
+	if s.o.Log == nil {
+		return
+	}
+	var voters []string
+	for _, x := range s.o.Log.Stats().Servers {
+		if x.Voter {
+			voters = append(voters, shifted(x.Addr, portOffset))
+		}
+	}
+	if len(voters) == 0 { // the cluster has never formed
+		voters = members
+	}
+	found.quorum(exams, voters, alive)
+}
+
+// Addresses adds what is wrong with a list of members.
+func (all *Findings) Addresses(members []string) {
+	loopback := func(member string) bool {
+		host, _ := split(member)
+		return host == "localhost" || net.ParseIP(host).IsLoopback()
+	}
+	remote := slices.IndexFunc(members, func(m string) bool { return !loopback(m) })
+	for _, m := range members {
+		if remote >= 0 && loopback(m) {
+			all.Add("address_loopback", m, "other", members[remote])
+		}
+		for _, other := range []string{shifted(m, portOffset), shifted(m, 2*portOffset)} {
+			if slices.Contains(members, other) {
+				all.Add("ports_overlap", other, "other", m, "port", portAt(m, portOffset))
+			}
+		}
+	}
+}
+
+// links adds one finding for each fault of a node, with all nodes that see it.
+func (all *Findings) links(exams []exam, alive map[string]bool) {
+	from := map[link][]string{}
+	for i := range exams {
+		for _, l := range exams[i].Links {
+			if alive[l.To] && (l.Fault == "node_down" || l.Fault == "node_hangs") {
+				l.Fault = "link_broken"
+			}
+			if k := (link{To: l.To, Fault: l.Fault}); Known(l.Fault) {
+				from[k] = append(from[k], exams[i].Node)
+			}
+		}
+	}
+	for l, nodes := range from {
+		offset := -portOffset
+		if l.Fault == "grpc_port_closed" {
+			offset = portOffset
+		}
+		all.Add(l.Fault, l.To, "from", some(nodes), "port", portAt(l.To, offset))
+	}
+}
+
+// clocks compares with the median, so that the odd node is blamed even if it is this one.
+func (all *Findings) clocks(own *exam) {
+	read := slices.DeleteFunc(append([]link{{To: own.Node, Answers: true}}, own.Links...), func(l link) bool { return !l.Answers })
+	slices.SortStableFunc(read, func(a, b link) int { return cmp.Compare(a.Ahead, b.Ahead) })
+	median := read[len(read)/2]
+	for _, l := range read {
+		if d := (l.Ahead - median.Ahead).Abs(); d > maxSkew {
+			all.Add("clock_skew", l.To, "other", median.To, "offset", d.Round(maxSkew/10).String())
+		}
+	}
+}
+
+func (all *Findings) differences(exams []exam) {
+	versions, settings := map[string][]string{}, map[string]map[string][]string{}
+	for i := range exams {
+		e := &exams[i]
+		versions[e.Version] = append(versions[e.Version], e.Node+" ("+e.Version+")")
+		for key, value := range e.Shared {
+			if settings[key] == nil {
+				settings[key] = map[string][]string{}
+			}
+			settings[key][value] = append(settings[key][value], e.Node)
+		}
+	}
+	if len(versions) > 1 {
+		all.Add("versions_differ", "", "groups", groups(versions))
+	}
+	for key, nodes := range settings {
+		if len(nodes) > 1 {
+			all.Add("settings_differ", "", "key", key, "groups", groups(nodes))
+		}
+	}
+}
+
+// groups says which nodes agree, without the values: some are digests of secrets.
+func groups(byValue map[string][]string) string {
+	var texts []string
+	for nodes := range maps.Values(byValue) {
+		texts = append(texts, some(nodes))
+	}
+	slices.Sort(texts)
+	return strings.Join(texts, " ≠ ")
+}
+
+func (all *Findings) quorum(exams []exam, voters []string, alive map[string]bool) {
+	up := len(slices.DeleteFunc(slices.Clone(voters), func(v string) bool { return !alive[v] }))
+	counts := []string{"up", strconv.Itoa(up), "all", strconv.Itoa(len(voters))}
+	switch {
+	case !slices.ContainsFunc(exams, func(e exam) bool { return e.Current }):
+		all.Add("no_quorum", "", counts...)
+		return
+	case up < len(voters) && up <= len(voters)/2+1:
+		all.Add("no_reserve", "", counts...)
+	case len(voters)%2 == 0:
+		all.Add("even_voters", "", counts...)
+	}
+	for i := range exams {
+		if !exams[i].Current {
+			all.Add("node_behind", exams[i].Node)
+		}
+	}
+}

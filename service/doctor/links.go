@@ -1,0 +1,101 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/consistency/peer"
+	"github.com/pharos-registry/pharos/service/egress"
+)
+
+// portOffset is how far the port of gRPC is above that of HTTP, and that of peers below.
+const portOffset = 1000
+
+// link is another member as one node reaches it.
+type link struct {
+	To      string        `json:"to"`
+	Answers bool          `json:"answers"`
+	Fault   string        `json:"fault"` // a check, "" if there is none
+	Ahead   time.Duration `json:"ahead"` // its clock, at least
+}
+
+// probeAll probes all other members, also those that are known to be down: to find out why.
+func (s *Service) probeAll(ctx context.Context) []link {
+	v := s.o.Members.View()
+	others := slices.DeleteFunc(slices.Clone(v.Members), func(m cluster.Member) bool { return m.Addr == v.Self })
+	links := make([]link, len(others))
+	var wg sync.WaitGroup
+	for i := range others {
+		wg.Go(func() { links[i] = s.probe(ctx, &others[i]) })
+	}
+	wg.Wait()
+	return links
+}
+
+func (s *Service) probe(ctx context.Context, m *cluster.Member) link {
+	call, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	sent := s.o.Now()
+	theirs, err := peer.Call[struct{}, time.Time](call, s.o.Peer, m.PeerAddr(), callClock, struct{}{})
+	l := link{To: m.Addr, Answers: err == nil || errors.Is(err, peer.ErrNoHandler)}
+	if err == nil {
+		l.Ahead = outside(theirs, sent, s.o.Now())
+	}
+	switch {
+	case l.Answers:
+		if err := Knock(ctx, s.o.Dial, shifted(m.Addr, portOffset)); err != nil && egress.Refused(err) == nil {
+			l.Fault = "grpc_port_closed"
+		}
+	case is[*net.DNSError](err):
+		l.Fault = "member_name"
+	case errors.Is(err, peer.ErrUnauthenticated):
+		l.Fault = "secret_mismatch"
+	case Knock(ctx, s.o.Dial, m.Addr) != nil:
+		l.Fault = "node_down"
+	case Knock(ctx, s.o.Dial, m.PeerAddr()) != nil:
+		l.Fault = "peer_port_closed"
+	default:
+		l.Fault = "node_hangs"
+	}
+	return l
+}
+
+// outside returns how far t is after an interval, or negative, before it. A clock that is read
+// during a call is right if it is anywhere within the call, so a slow answer is never a skew.
+func outside(t, from, to time.Time) time.Duration { return min(t.Sub(from), 0) + max(t.Sub(to), 0) }
+
+// Knock returns an error unless a TCP port accepts a connection. It sends nothing.
+func Knock(ctx context.Context, dial Dial, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	c, err := dial(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	return c.Close()
+}
+
+func is[E error](err error) bool { return errors.As(err, new(E)) }
+
+// split returns the parts of a valid address.
+func split(address string) (host string, port int) {
+	host, text, _ := net.SplitHostPort(address)
+	port, _ = strconv.Atoi(text)
+	return host, port
+}
+
+func portAt(address string, offset int) string {
+	_, port := split(address)
+	return strconv.Itoa(port + offset)
+}
+
+func shifted(address string, offset int) string {
+	host, _ := split(address)
+	return net.JoinHostPort(host, portAt(address, offset))
+}

@@ -1,0 +1,115 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	reachTime     = 10 * time.Second
+	maxClientSkew = 30 * time.Second
+	notReady      = "server is not ready: " // precedes the reason in the answer to a probe
+)
+
+// FromOutside examines the way from this machine to a server, and adds the report that ask
+// gets from it. If the server is down or refuses, it reports what a client can see of that.
+func FromOutside(ctx context.Context, c *http.Client, server *url.URL, ask func(context.Context) (Report, error)) Report {
+	r := Report{At: time.Now().UnixMilli(), Examined: []string{}, Skipped: []string{}}
+	var found Findings
+	if unready, reached := found.reach(ctx, c, server); reached {
+		if inside, err := ask(ctx); err == nil {
+			r, found = inside, append(found, inside.Findings...)
+		} else {
+			found.Add("not_examined", server.Host, "error", strings.TrimRight(err.Error(), ".!"))
+			if unready != "" {
+				found.Add("not_ready", server.Host, "error", unready)
+			}
+		}
+	}
+	r.Findings = found.Sorted(r.Skipped)
+	return r
+}
+
+// reach sends the probe of readiness, which needs no login.
+func (all *Findings) reach(ctx context.Context, c *http.Client, server *url.URL) (unready string, reached bool) {
+	sent := time.Now()
+	a, err := get(ctx, c, server.JoinPath("v1/console/health/readiness").String())
+	_, unready, _ = strings.Cut(a.body, notReady)
+	switch {
+	case err != nil:
+		all.unreachable(server, err)
+	case a.status == http.StatusBadRequest && strings.Contains(a.body, "HTTPS"): // Go and nginx say so
+		all.Add("wrong_scheme", server.Host, "scheme", "plain HTTP", "other", "https")
+	case a.status == http.StatusTooManyRequests:
+		all.Add("connections_refused", server.Host)
+	case a.status >= http.StatusBadGateway && unready == "":
+		all.Add("server_down", server.Host, "error", "a proxy answers with status "+strconv.Itoa(a.status))
+	case a.body != "OK" && unready == "":
+		all.Add("wrong_path", server.Host, "path", cmp.Or(server.Path, "/"), "status", strconv.Itoa(a.status))
+	default:
+		if d := outside(a.date, sent, time.Now()).Abs(); !a.date.IsZero() && d > maxClientSkew {
+			all.Add("client_clock", server.Host, "offset", d.Round(time.Second).String())
+		}
+		// An address without a port is an ingress for people, which SDKs do not use.
+		if server.Port() != "" && Knock(ctx, new(net.Dialer).DialContext, shifted(server.Host, portOffset)) != nil {
+			host, _ := os.Hostname()
+			all.Add("grpc_port_closed", server.Host, "port", portAt(server.Host, portOffset), "from", cmp.Or(host, "here"))
+		}
+		return strings.TrimRight(unready, ";\n"), true
+	}
+	return "", false
+}
+
+func (all *Findings) unreachable(server *url.URL, err error) {
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		err = e.Err
+	}
+	var op string
+	if e, ok := errors.AsType[*net.OpError](err); ok {
+		op = e.Op
+	}
+	switch {
+	case is[*net.DNSError](err):
+		all.Add("server_name", server.Host, "host", server.Hostname())
+	case errors.Is(err, http.ErrSchemeMismatch):
+		all.Add("wrong_scheme", server.Host, "scheme", "TLS", "other", "http")
+	case is[*tls.CertificateVerificationError](err), op == "remote error":
+		all.Add("tls_refused", server.Host, "error", err.Error())
+	case op == "dial", op == "proxyconnect", errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		all.Add("server_down", server.Host, "error", err.Error())
+	default:
+		all.Add("wrong_port", server.Host)
+	}
+}
+
+type answer struct {
+	status int
+	body   string
+	date   time.Time // zero if there is none
+}
+
+func get(ctx context.Context, c *http.Client, address string) (answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, reachTime)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
+	if err != nil {
+		return answer{}, err
+	}
+	resp, err := c.Do(req)
+	if err != nil {
+		return answer{}, err
+	}
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxParam)) // a refusal may end with a reset
+	date, _ := http.ParseTime(resp.Header.Get("Date"))
+	return answer{resp.StatusCode, string(body), date}, resp.Body.Close()
+}

@@ -1,0 +1,172 @@
+package explain
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+// ConfigQuestion asks which version of a config a client gets.
+type ConfigQuestion struct {
+	Client
+
+	Key    config.Key
+	MD5    string        // of the version that it should get; "" is any
+	Tag    string        // that it asks for
+	Labels config.Labels // "" is those with which it listens
+}
+
+// Config answers the question. It names other configs only if who may see them, and shows no content.
+func (s *Service) Config(ctx context.Context, q ConfigQuestion, who auth.Viewer) (Explanation, error) {
+	var e Explanation
+	if !s.permitted(&e, q.User, config.Resource(q.Key)) {
+		return e, nil
+	}
+	it := s.o.Config.Cache().Get(q.Key)
+	known := s.listening(ctx, &e, &q, it)
+	v := config.Viewer{IP: q.IP, Tag: cmp.Or(q.Tag, known.Tag), Labels: cmp.Or(q.Labels, known.Labels)}
+	got, err := s.o.Config.ReadAs(ctx, q.Key, v, q.Tag)
+	if err != nil {
+		return e, err
+	}
+	digests := e.copies(it, v, q.Tag, got)
+	if q.MD5 != "" && !slices.Contains(digests, q.MD5) {
+		e.add(no, "not_current", "version", "%s is not published now: look for it in the history", q.MD5)
+	}
+	if it == nil {
+		var names []string
+		for _, k := range s.o.Config.Cache().Keys(func(k config.Key) bool {
+			return strings.EqualFold(k.DataID, q.Key.DataID) && who.Sees(config.Resource(k))
+		}) {
+			names = append(names, service.NamespaceID(k.Tenant)+"/"+k.Group+"/"+k.DataID)
+		}
+		e.namesakes(names)
+	}
+	switch {
+	case got == nil:
+		e.Summary = "The client gets no config."
+	case q.MD5 != "" && got.MD5 != q.MD5:
+		e.Summary = "The client gets the " + nameOf(got.Copy) + " (" + got.MD5 + "), not " + q.MD5 + "."
+	default:
+		e.Gets, e.Summary = true, "The client gets the "+nameOf(got.Copy)+" ("+got.MD5+")."
+	}
+	return e, nil
+}
+
+func nameOf(c *config.Copy) string {
+	if c.Gray == "" {
+		return "main version"
+	}
+	return "gray release " + c.Gray
+}
+
+// copies adds a step for each copy of a config, and returns their digests.
+func (e *Explanation) copies(it *config.Item, v config.Viewer, tag string, got *config.Text) (digests []string) {
+	first := it.View(v)
+	for _, c := range it.Candidates(v) {
+		digests = append(digests, c.MD5)
+		var rule struct{ Expr string }
+		if json.Unmarshal([]byte(c.Rule), &rule) != nil {
+			rule.Expr = c.Rule
+		}
+		switch {
+		case !c.Matches:
+			e.add(no, "no_match", nameOf(c.Copy), "is for %q; the client has %s", rule.Expr, attributes(v))
+		case c.Copy != first:
+			e.add(no, "outranked", nameOf(c.Copy), "matches, but the %s comes first", nameOf(first))
+		default:
+			e.add(yes, "match", nameOf(c.Copy), "is for %q; the client has %s", rule.Expr, attributes(v))
+		}
+	}
+	const main = "main version"
+	switch {
+	case it == nil || it.Formal == nil:
+		e.add(no, "missing", main, "does not exist")
+		return digests
+	case first != it.Formal:
+		e.add(no, "outranked", main, "the %s comes first", nameOf(first))
+	case got != nil:
+		e.add(yes, "main", main, "no gray release applies")
+	case tag != "":
+		e.add(no, "tag_missing", main, "is not given to a client that asks for the tag %q", tag)
+	default:
+		e.add(no, "blank", main, "is only white space, which clients get as a missing config")
+	}
+	return append(digests, it.Formal.MD5)
+}
+
+func attributes(v config.Viewer) string {
+	has := []string{cmp.Or(v.IP, "no address")}
+	if v.Tag != "" {
+		has = append(has, "the tag "+v.Tag)
+	}
+	return strings.Join(append(has, strings.Fields(string(v.Labels))...), ", ")
+}
+
+// askListeners asks another node for the listeners of one address.
+const askListeners = "explain.listeners"
+
+type listenersQuestion struct {
+	Key config.Key `json:"key"`
+	IP  string     `json:"ip"`
+}
+
+type listener struct {
+	Node    string        `json:"node"`
+	Address string        `json:"address"` // of its connection
+	Viewer  config.Viewer `json:"viewer"`
+	MD5     string        `json:"md5"`
+	Behind  bool          `json:"behind"`
+}
+
+func (s *Service) listenersHere(q listenersQuestion) (out []listener) {
+	add := func(l listener) {
+		if l.Viewer.IP == q.IP && len(out) < maxClients && !slices.ContainsFunc(out, func(x listener) bool { return x.Address == l.Address }) {
+			out = append(out, l)
+		}
+	}
+	self := s.o.Peers.Self()
+	for _, l := range s.o.Config.Lags().Of(q.Key) {
+		add(listener{self, l.Client.Address, config.Viewer{IP: l.Client.IP, Tag: l.Client.Tag, Labels: l.Client.Labels}, l.MD5, true})
+	}
+	for _, w := range s.o.Config.Cache().WatchersOf(q.Key) {
+		if w.Client != nil {
+			add(listener{self, w.Client.Address, w.Viewer, w.MD5, false})
+		}
+	}
+	return out
+}
+
+// listening adds a step for each listener at the client's address, and returns the first one.
+func (s *Service) listening(ctx context.Context, e *Explanation, q *ConfigQuestion, it *config.Item) config.Viewer {
+	if q.IP == "" {
+		return config.Viewer{}
+	}
+	asked := listenersQuestion{q.Key, q.IP}
+	all := s.listenersHere(asked)
+	for _, node := range peers.Ask(ctx, s.o.Peers, askListeners, asked, func(more []listener) { all = append(all, more...) }) {
+		if !node.OK {
+			e.add(note, "node_silent", node.Address, "did not say who listens there")
+		}
+	}
+	if len(all) == 0 {
+		e.add(note, "not_listening", q.IP, "does not listen: it sees changes only when it asks")
+		return config.Viewer{}
+	}
+	slices.SortFunc(all, func(a, b listener) int { return cmp.Compare(a.Address, b.Address) })
+	for _, l := range all {
+		if l.Behind {
+			e.add(note, "behind", l.Address, "was notified by %s, but has not fetched the change: it has %s", l.Node, cmp.Or(l.MD5, "nothing"))
+		} else {
+			e.add(note, "listening", l.Address, "listens at %s, and gets %s", l.Node, cmp.Or(it.MD5(l.Viewer), "nothing"))
+		}
+	}
+	return all[0].Viewer
+}
