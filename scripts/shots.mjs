@@ -59,6 +59,7 @@ const pages = {
   'dns-zone': '/dns/corp.example',
   'dns-service': '/ns/public/services/DEFAULT_GROUP/order-service?tab=dns',
   nodes: '/cluster/nodes',
+  doctor: '/cluster/doctor',
   switches: '/cluster/switches',
   namespaces: '/namespaces',
   compare: '/compare?left=public&right=staging',

@@ -9,5 +9,6 @@ func commands() []*Command {
 		serviceCommands(),
 		instanceCommands(),
 		namespaceCommands(),
+		diagnosisCommands(),
 	)
 }

@@ -8,12 +8,14 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"net"
 	"runtime"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/controller/diagnosis"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/bundle"
@@ -37,7 +39,7 @@ func openDiagnosis(n *Node, on modules, state *nodes.Service, why *causes.Servic
 	d.Doctor = doctor.New(doctor.Options{
 		Self: self, Version: n.version, Skip: n.set.Doctor.Skip, Shared: sharedSettings(&n.set), Now: time.Now, Local: p.examine,
 		Auth: n.auth, Naming: on.naming, Config: on.config, Cards: n.cards,
-		Members: n.members, Peer: n.peer, Log: n.raft, Dial: n.egress.Dialer(lookTime).DialContext,
+		Members: n.members, Peer: n.peer, Log: n.raft, Dial: p.dial,
 	})
 	d.Explain = explain.New(explain.Options{
 		Naming: n.naming, Causes: why, Config: n.config, Auth: n.auth, Enforced: n.set.Auth.Client() == settings.AuthEnforce, Peers: n.others,
@@ -78,6 +80,13 @@ type vitals struct {
 	n        *Node
 	self     string
 	peerCert *x509.Certificate // nil: nodes trust each other by a secret
+}
+
+func (p *vitals) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if _, tcp := p.n.network.(peer.TCP); !tcp { // the network in memory
+		return p.n.network.Dial(ctx, address)
+	}
+	return p.n.egress.Dialer(lookTime).DialContext(ctx, network, address)
 }
 
 func (p *vitals) certificates() (all []doctor.Certificate) {

@@ -67,6 +67,8 @@ func command(in *invocation) func(context.Context, invocation) error {
 		return migrate
 	case "cluster":
 		return cluster
+	case "preflight":
+		return preflight
 	case "recover":
 		return rescue
 	case "version":

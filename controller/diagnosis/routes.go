@@ -36,7 +36,7 @@ func Routes(d Deps) []middleware.Route {
 	return slices.Concat(
 		dialect.V3Rows(middleware.Core, []middleware.Route{
 			{Method: get, Path: core + "doctor", Access: read, Do: a.doctor},
-			// Logs name what they like, so only administrators may: no permission grants console/ resources.
+			// Its logs are not filtered by permissions, so it is for administrators, as the audit log.
 			{Method: get, Path: core + "bundle", Access: middleware.Manage(middleware.Read, "console/audit"), Session: middleware.Alone, Do: a.bundle},
 			{Method: get, Path: core + "drain", Access: read, Do: a.drainStatus},
 			{Method: http.MethodPut, Path: core + "drain", Access: write, Do: a.drain},

@@ -3,7 +3,7 @@ package doctor
 // Check is a kind of finding. Names in braces stand for the parameters of a finding.
 type Check struct {
 	ID       string
-	Severity Severity
+	Severity string
 	Text     string
 	Cure     string
 }
@@ -22,9 +22,10 @@ var checks = [...]Check{
 	{"wrong_port", Bad, "The port is open, but does not answer HTTP.", "Use the HTTP port, 8848 by default. gRPC is 1000 above it, and the port between nodes 1000 below."},
 	{"wrong_scheme", Bad, "The port does not speak {scheme}.", "Begin the address with {other}://."},
 	{"wrong_path", Bad, "There is no API below {path}: status {status}.", "End the address with the server's context path, /nacos by default. Behind a proxy, check its routes and backends."},
-	{"tls_refused", Bad, "TLS fails: {error}.", "Use a name that the certificate has, renew it, or trust its authority with SSL_CERT_FILE. A server with pharos.tls.client-cert needs a client certificate."},
+	{"tls_refused", Bad, "TLS fails: {error}.", "Use a name that the certificate has, renew it, or trust its authority with --ca. A server with pharos.tls.client-cert needs a client certificate."},
 	{"connections_refused", Bad, "The server refuses further connections.", "Raise pharos.limits.connections and the limit of open files, or add a node."},
 	{"not_examined", Warn, "The server was examined only from outside: {error}.", "Log in as an administrator. Without a login, `pharos cluster status` shows the nodes to whoever has the cluster's secret."},
+	{"grpc_unreachable", Warn, "The gRPC port {port} cannot be reached from here. SDKs from 2.0 on need it.", "If SDKs use this address, forward TCP port {port} too: they add 1000 to the HTTP port, also behind a proxy or a port mapping."},
 	{"client_clock", Warn, "The clock of this machine differs from the server's by {offset}.", "Synchronize both with NTP: `timedatectl set-ntp true`."},
 
 	// Before a start.
@@ -42,7 +43,7 @@ var checks = [...]Check{
 	{"node_hangs", Bad, "It accepts connections on port {port}, but does not answer {from}.", "Check whether its process is stopped, swapping or short of CPU. Restart it if it stays so."},
 	{"node_down", Bad, "It cannot be reached from {from}.", "Start it; `pharos preflight` on its machine says what prevents that. If it is gone for good: `pharos cluster remove {node}`."},
 	{"link_broken", Bad, "It runs, but cannot be reached from {from}.", "Check routes and firewalls between them for TCP port {port}, in both directions."},
-	{"grpc_port_closed", Bad, "Its gRPC port {port} cannot be reached from {from}. SDKs from 2.0 on need it.", "Open or forward TCP port {port}: SDKs add 1000 to the HTTP port, also behind a proxy or a port mapping."},
+	{"grpc_port_closed", Bad, "Its gRPC port {port} cannot be reached from {from}. SDKs from 2.0 on need it.", "Open TCP port {port} in its firewall: SDKs add 1000 to the HTTP port."},
 	{"no_quorum", Bad, "The cluster has no leader, so durable writes are refused. {up} of {all} nodes answer.", "Bring back the missing nodes with their data. Only if a majority is lost for good, stop the rest and run `pharos recover`."},
 	{"no_reserve", Warn, "{up} of {all} voters answer. Writes stop if one more fails.", "Bring back the missing nodes before you restart another one."},
 	{"even_voters", Note, "{all} voters tolerate no more failures than one fewer would.", "Run three or five voters. Start further nodes with pharos.cluster.learner=true."},

@@ -68,13 +68,14 @@ func (s *Service) deprecatedServices(ctx context.Context, found *Findings, who a
 }
 
 // switches adds those that are set during an incident, and then forgotten.
-func (all *Findings) switches(sw *naming.Switches) {
+func (all *Findings) switches(n *naming.Service) {
+	sw := n.Switches()
 	for name, on := range map[string]bool{"pushEnabled": sw.Push, "healthCheckEnabled": sw.Check, "distroEnabled": sw.Distro} {
 		if !on {
 			all.Add("switch_off", "", "name", name)
 		}
 	}
-	if st := sw.OverriddenStatus; st != nil && *st != "" && *st != "UP" {
+	if st := sw.OverriddenStatus; st != nil && *st == n.Status() && *st != "UP" {
 		all.Add("status_overridden", "", "status", *st)
 	}
 }

@@ -118,7 +118,7 @@ func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
 		s.judgeCluster(&found, exams)
 	}
 	if s.o.Naming != nil {
-		found.switches(s.o.Naming.Switches())
+		found.switches(s.o.Naming)
 		s.deprecatedServices(ctx, &found, who)
 	}
 	slices.Sort(r.Examined)

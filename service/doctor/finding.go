@@ -8,20 +8,17 @@ import (
 	"unicode"
 )
 
-// Severity is how urgent a finding is.
-type Severity string
-
 // The severities.
 const (
-	Bad  Severity = "error"   // something does not work
-	Warn Severity = "warning" // something is at risk
-	Note Severity = "note"    // it may be intended
+	Bad  = "error"   // something does not work
+	Warn = "warning" // something is at risk
+	Note = "note"    // it may be intended
 )
 
 // Finding is a fault with its cure.
 type Finding struct {
 	Check    string            `json:"check"`
-	Severity Severity          `json:"severity"`
+	Severity string            `json:"severity"`
 	Node     string            `json:"node,omitempty"` // "" is the whole cluster
 	Text     string            `json:"text"`
 	Cure     string            `json:"cure"`
@@ -52,7 +49,7 @@ func (all *Findings) Add(check, node string, pairs ...string) {
 // Sorted returns the findings but those of the checks to skip, the most urgent first.
 func (all *Findings) Sorted(skip []string) Findings {
 	out := slices.DeleteFunc(append(Findings{}, *all...), func(f Finding) bool { return slices.Contains(skip, f.Check) })
-	rank := func(s Severity) int { return slices.Index([]Severity{Bad, Warn, Note}, s) }
+	rank := func(s string) int { return slices.Index([]string{Bad, Warn, Note}, s) }
 	slices.SortFunc(out, func(a, b Finding) int {
 		return cmp.Or(rank(a.Severity)-rank(b.Severity), position(a.Check)-position(b.Check), cmp.Compare(a.Node, b.Node), cmp.Compare(a.Text, b.Text))
 	})

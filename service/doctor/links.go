@@ -49,16 +49,16 @@ func (s *Service) probe(ctx context.Context, m *cluster.Member) link {
 	}
 	switch {
 	case l.Answers:
-		if err := Knock(ctx, s.o.Dial, shifted(m.Addr, portOffset)); err != nil && egress.Refused(err) == nil {
+		if err := knock(ctx, s.o.Dial, shifted(m.Addr, portOffset)); err != nil && egress.Refused(err) == nil {
 			l.Fault = "grpc_port_closed"
 		}
 	case is[*net.DNSError](err):
 		l.Fault = "member_name"
 	case errors.Is(err, peer.ErrUnauthenticated):
 		l.Fault = "secret_mismatch"
-	case Knock(ctx, s.o.Dial, m.Addr) != nil:
+	case knock(ctx, s.o.Dial, m.Addr) != nil:
 		l.Fault = "node_down"
-	case Knock(ctx, s.o.Dial, m.PeerAddr()) != nil:
+	case knock(ctx, s.o.Dial, m.PeerAddr()) != nil:
 		l.Fault = "peer_port_closed"
 	default:
 		l.Fault = "node_hangs"
@@ -70,8 +70,8 @@ func (s *Service) probe(ctx context.Context, m *cluster.Member) link {
 // during a call is right if it is anywhere within the call, so a slow answer is never a skew.
 func outside(t, from, to time.Time) time.Duration { return min(t.Sub(from), 0) + max(t.Sub(to), 0) }
 
-// Knock returns an error unless a TCP port accepts a connection. It sends nothing.
-func Knock(ctx context.Context, dial Dial, address string) error {
+// knock returns an error unless a TCP port accepts a connection. It sends nothing.
+func knock(ctx context.Context, dial Dial, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
 	c, err := dial(ctx, "tcp", address)

@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -61,9 +60,8 @@ func (all *Findings) reach(ctx context.Context, c *http.Client, server *url.URL)
 			all.Add("client_clock", server.Host, "offset", d.Round(time.Second).String())
 		}
 		// An address without a port is an ingress for people, which SDKs do not use.
-		if server.Port() != "" && Knock(ctx, new(net.Dialer).DialContext, shifted(server.Host, portOffset)) != nil {
-			host, _ := os.Hostname()
-			all.Add("grpc_port_closed", server.Host, "port", portAt(server.Host, portOffset), "from", cmp.Or(host, "here"))
+		if server.Port() != "" && knock(ctx, new(net.Dialer).DialContext, shifted(server.Host, portOffset)) != nil {
+			all.Add("grpc_unreachable", server.Host, "port", portAt(server.Host, portOffset))
 		}
 		return strings.TrimRight(unready, ";\n"), true
 	}

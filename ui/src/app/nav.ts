@@ -16,6 +16,7 @@ import {
   Signpost,
   SlidersHorizontal,
   Split,
+  Stethoscope,
   Trash2,
   Waypoints,
   Workflow,
@@ -74,6 +75,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string)
       title: t.nav.cluster,
       items: [
         ...item(mayGlobal(me, 'cluster', 'r'), '/cluster/nodes', t.nav.nodes, Network, 'n'),
+        ...item(mayGlobal(me, 'settings', 'r'), '/cluster/doctor', t.doctor.title, Stethoscope),
         ...item(has.modules.naming && mayGlobal(me, 'switches', 'r'), '/cluster/switches', t.nav.switches, SlidersHorizontal),
       ],
     },

@@ -32,6 +32,7 @@ export const pages = [
   page('/dns', () => import('../pages/dns/dns'), 'DnsPage'),
   page('/dns/$name', () => import('../pages/dns/zone'), 'ZonePage'),
   page('/cluster/nodes', () => import('../pages/cluster/nodes'), 'NodesPage'),
+  page('/cluster/doctor', () => import('../pages/cluster/doctor'), 'DoctorPage'),
   page('/cluster/switches', () => import('../pages/cluster/switches'), 'SwitchesPage'),
   page('/namespaces', () => import('../pages/namespaces/namespaces'), 'NamespacesPage'),
   page('/compare', () => import('../pages/namespaces/compare'), 'ComparePage'),

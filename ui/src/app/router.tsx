@@ -59,6 +59,7 @@ const tree = root.addChildren([
   page('/dns'),
   page('/dns/$name'),
   page('/cluster/nodes'),
+  page('/cluster/doctor'),
   page('/cluster/switches'),
   page('/namespaces'),
   page('/compare'),

@@ -100,6 +100,17 @@ export const admin = {
     asTable: (name: string) => `${name} as a table`,
     asChart: (name: string) => `${name} as a chart`,
   },
+  doctor: {
+    title: 'Doctor',
+    text: 'Checks ports, names, clocks, disks, databases, the quorum, certificates, limits and clients of all nodes.',
+    again: 'Examine again',
+    bundle: 'Support bundle',
+    sound: 'No findings',
+    cure: 'What to do',
+    severities: { error: 'Error', warning: 'Warning', note: 'Note' },
+    examined: (nodes: string) => `Examined: ${nodes}`,
+    skipped: (checks: string) => `Skipped by pharos.doctor.skip: ${checks}`,
+  },
   nodes: {
     alone: 'This server runs alone.',
     self: 'this one',

@@ -1,6 +1,6 @@
 import type { Dictionary } from '../dictionary';
 
-export const admin: Pick<Dictionary, 'overview' | 'nodes' | 'switches' | 'compare' | 'namespaces' | 'policy' | 'access' | 'audit' | 'server' | 'settings'> = {
+export const admin: Pick<Dictionary, 'overview' | 'doctor' | 'nodes' | 'switches' | 'compare' | 'namespaces' | 'policy' | 'access' | 'audit' | 'server' | 'settings'> = {
   overview: {
     levels: { ok: '健康', warn: '需要关注', bad: '有故障' },
     allWell: '所有节点、服务与客户端一切正常。',
@@ -96,6 +96,17 @@ export const admin: Pick<Dictionary, 'overview' | 'nodes' | 'switches' | 'compar
     },
     asTable: (name) => `以表格显示${name}`,
     asChart: (name) => `以图表显示${name}`,
+  },
+  doctor: {
+    title: '诊断',
+    text: '检查所有节点的端口、域名、时钟、磁盘、数据库、多数派、证书、系统限制和客户端。',
+    again: '重新诊断',
+    bundle: '支持包',
+    sound: '未发现问题',
+    cure: '处理方法',
+    severities: { error: '错误', warning: '警告', note: '提示' },
+    examined: (nodes) => `已检查：${nodes}`,
+    skipped: (checks) => `已按 pharos.doctor.skip 跳过：${checks}`,
   },
   nodes: {
     alone: '此服务器为单机运行。',

@@ -1,0 +1,201 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/doctor"
+)
+
+func diagnosisCommands() []*Command {
+	who := func(f *flag.FlagSet) {
+		f.String("client", "", "the IP `address` of the client")
+		f.String("as", "", "the `user` that the client logs in as")
+	}
+	return []*Command{
+		{Name: "doctor", Summary: "say what is wrong with the cluster, and what to do", Run: runDoctor},
+		{
+			Name: "explain instance", Args: "SERVICE [IP:PORT]", Summary: "say why a client does or does not get an instance", Run: explainInstance,
+			Flags: func(f *flag.FlagSet) {
+				who(f)
+				f.String("cluster", "", "the `names` of the clusters that it asks for; by default those of its subscription")
+				f.Bool("healthy", false, "it asks for healthy instances only")
+			},
+		},
+		{
+			Name: "explain config", Args: "NAME [MD5]", Summary: "say why a client does or does not get a version of a config", Run: explainConfig,
+			Flags: func(f *flag.FlagSet) {
+				who(f)
+				f.String("tag", "", "the `tag` that it asks for")
+				f.String("labels", "", "its labels, `key=value,...`; by default those of its connection")
+			},
+		},
+		{
+			Name: "drain", Args: "HOST:PORT", Summary: "move clients and leadership off a node before it is stopped", Run: drainNode,
+			Flags: func(f *flag.FlagSet) {
+				f.Bool("undo", false, "put the node back into traffic")
+				f.Bool("force", false, "also if the other nodes are no majority")
+				f.Duration("wait", 2*time.Minute, "how long clients have to leave")
+			},
+		},
+		{Name: "bundle", Args: "[FILE]", Summary: "write a support bundle without secrets; - is standard output", Run: writeBundle},
+	}
+}
+
+func runDoctor(ctx context.Context, c *Call) error {
+	server, err := url.Parse(c.Server)
+	if err != nil {
+		return err
+	}
+	ops := c.Client.Operations()
+	r := doctor.FromOutside(ctx, ops.HTTP(), server, func(ctx context.Context) (doctor.Report, error) {
+		d, err := ops.Doctor(ctx)
+		if errors.Is(err, client.ErrDenied) {
+			err = errors.New("the login is missing, wrong, or lacks the permission")
+		}
+		r := doctor.Report{At: d.At, Examined: d.Examined, Skipped: d.Skipped}
+		for _, f := range d.Findings {
+			r.Findings = append(r.Findings, doctor.Finding(f))
+		}
+		return r, err
+	})
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return cmp.Or(c.Print(r, func() error {
+		err := PrintFindings(c.Stdout, r.Findings)
+		if len(r.Examined) > 0 {
+			err = errors.Join(err, c.Printf("Examined: %s\n", Printable(strings.Join(r.Examined, ", "))))
+		}
+		if len(r.Skipped) > 0 {
+			err = errors.Join(err, c.Printf("Skipped: %s\n", Printable(strings.Join(r.Skipped, ", "))))
+		}
+		return err
+	}), Verdict(r.Findings))
+}
+
+// PrintFindings prints those of the doctor for people.
+func PrintFindings(w io.Writer, all doctor.Findings) error {
+	var b strings.Builder
+	for _, f := range all {
+		head := strings.TrimSpace(strings.ToUpper(f.Severity) + " " + f.Check + " " + f.Node)
+		fmt.Fprintf(&b, "%s\n  %s\n  Cure: %s\n", Printable(head), Printable(f.Text), Printable(f.Cure))
+	}
+	_, err := io.WriteString(w, cmp.Or(b.String(), "No findings.\n"))
+	return err
+}
+
+// Verdict returns [ErrFindings] if the doctor has more than notes.
+func Verdict(all doctor.Findings) error {
+	if slices.ContainsFunc(all, func(f doctor.Finding) bool { return f.Severity != doctor.Note }) {
+		return ErrFindings
+	}
+	return nil
+}
+
+func explainInstance(ctx context.Context, c *Call) error {
+	q := client.Question{Instance: c.Arg(1), Clusters: Flag[string](c, "cluster"), HealthyOnly: Flag[bool](c, "healthy")}
+	return explainBy(ctx, c, &q, c.Client.Operations().ExplainInstances)
+}
+
+func explainConfig(ctx context.Context, c *Call) error {
+	q := client.Question{MD5: c.Arg(1), Tag: Flag[string](c, "tag"), Labels: Flag[string](c, "labels")}
+	return explainBy(ctx, c, &q, c.Client.Operations().ExplainConfig)
+}
+
+func explainBy(ctx context.Context, c *Call, q *client.Question, ask func(context.Context, *client.Question) (client.Explanation, error)) error {
+	q.Namespace, q.Group, q.Name = c.Namespace, cmp.Or(c.Group, defaultGroup), c.Arg(0)
+	q.ClientIP, q.ClientUser = Flag[string](c, "client"), Flag[string](c, "as")
+	e, err := ask(ctx, q)
+	if err != nil {
+		return err
+	}
+	err = c.Print(e, func() error {
+		w := tabwriter.NewWriter(c.Stdout, 0, 0, 2, ' ', 0)
+		_, _ = fmt.Fprintln(w, Printable(e.Summary)) // the error comes with Flush
+		for _, s := range e.Steps {
+			_, _ = fmt.Fprintf(w, "  %s\t%s\t%s\n", Printable(s.Outcome), Printable(s.Subject), Printable(s.Text))
+		}
+		return w.Flush()
+	})
+	if err == nil && !e.Gets {
+		return ErrFindings
+	}
+	return err
+}
+
+func drainNode(ctx context.Context, c *Call) error {
+	ops, node := c.Client.Operations(), c.Arg(0)
+	if node == "" { // an unset variable of a script must not drain whichever node answers
+		return Usagef("name the node as HOST:PORT")
+	}
+	if Flag[bool](c, "undo") {
+		st, err := ops.Undrain(ctx, node)
+		if err != nil {
+			return err
+		}
+		return c.Print(st, func() error { return c.Printf("%s takes clients again.\n", node) })
+	}
+	end, said := time.After(Flag[time.Duration](c, "wait")), 0
+	st, err := ops.Drain(ctx, node, Flag[bool](c, "force"))
+	for ; err == nil && !st.Done; st, err = ops.DrainStatus(ctx, node) {
+		if !st.Draining {
+			return Exitf(ExitConflict, "the drain of %s was undone, or the node was restarted", node)
+		}
+		if st.Connections != said {
+			said = st.Connections
+			c.Notef("connections left: %d", said)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-end:
+			return unfinishedDrain(st)
+		case <-time.After(time.Second / 2):
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return c.Print(st, func() error { return c.Printf("%s is drained.\n", node) })
+}
+
+func unfinishedDrain(st client.DrainStatus) error {
+	why := fmt.Sprintf("has %d connections, whose SDKs may know no other server", st.Connections)
+	if st.Leader {
+		why = "leads, as no other node has taken over"
+	}
+	return fmt.Errorf("%s still %s; it goes on draining until a restart or --undo", st.Node, why)
+}
+
+func writeBundle(ctx context.Context, c *Call) error {
+	zip, err := c.Client.Operations().Bundle(ctx)
+	if err != nil {
+		return err
+	}
+	name := cmp.Or(c.Arg(0), time.Now().UTC().Format("pharos-bundle-20060102-150405.zip"))
+	if name == "-" {
+		_, err = c.Stdout.Write(zip)
+		return err
+	}
+	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) //nolint:gosec // the user names it
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(zip)
+	if err = errors.Join(err, f.Close()); err != nil {
+		return errors.Join(err, os.Remove(name))
+	}
+	return c.Print(map[string]string{"file": name}, func() error { return c.Printf("%s\n", name) })
+}

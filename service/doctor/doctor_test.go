@@ -1,0 +1,87 @@
+package doctor
+
+import (
+	"context"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/fstest"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/naming"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+func texts(all Findings) string {
+	return st.Join(all, func(f Finding) string { return f.Node + "|" + f.Text })
+}
+
+// doctors starts a cluster. A node for which tune returns false has no doctor, as in older versions.
+func doctors(t *testing.T, tune func(i int, o *Options) bool) (c *st.Cluster, all []*Service) {
+	t.Helper()
+	c = st.New(t, 3)
+	for i, n := range c.Nodes {
+		o := Options{
+			Self: n.Address, Version: "1", Now: time.Now, Local: func(context.Context) Findings { return nil },
+			Auth: c.Auth, Naming: n.Naming, Members: n.Members, Peer: n.Peer,
+			Dial: func(context.Context, string, string) (net.Conn, error) { return nil, &egress.RefusalError{} },
+		}
+		if tune(i, &o) {
+			all = append(all, New(o))
+		}
+	}
+	c.Start()
+	return c, all
+}
+
+func TestClocks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var ahead, delay atomic.Int64
+		_, all := doctors(t, func(i int, o *Options) bool {
+			if i == 1 {
+				o.Now = func() time.Time {
+					time.Sleep(time.Duration(delay.Load()))
+					return time.Now().Add(time.Duration(ahead.Load()))
+				}
+			}
+			return true
+		})
+		for _, d := range []time.Duration{time.Minute, -time.Minute} {
+			ahead.Store(int64(d))
+			for _, s := range all {
+				got := st.Join(s.Examine(t.Context(), auth.Viewer{}).Findings, func(f Finding) string { return f.Check + " " + f.Node + " " + f.Params["offset"] })
+				st.Equal(t, "asked at "+s.o.Self, got, "clock_skew 10.0.0.1:8848 1m0s")
+			}
+		}
+		ahead.Store(0)
+		delay.Store(int64(2500 * time.Millisecond))
+		st.Equal(t, "a slow node", texts(all[0].Examine(t.Context(), auth.Viewer{}).Findings), "")
+	})
+}
+
+func TestDuringAnUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, all := doctors(t, func(i int, o *Options) bool {
+			o.Version = []string{"3", "2", "1"}[i]
+			return i < 2
+		})
+		for ns, ip := range map[string]string{"dev": "10.1.0.1", "hidden": "10.1.0.2"} {
+			c.Nodes[1].Naming.Subscribe(naming.Subscriber{Key: st.Service(ns, "s"), IP: ip, Port: 5000, Agent: "Nacos-Java-Client:v1.4.1\x1b{node}"})
+		}
+		st.Equal(t, "findings", texts(all[0].Examine(t.Context(), c.User("r", "dev:*:*")).Findings),
+			"|The nodes run different versions: 10.0.0.0:8848 (3) ≠ 10.0.0.1:8848 (2)., 10.0.0.2:8848|It runs, but did not report on itself., "+
+				"|Clients use the protocols of Nacos 1.x, which are deprecated: 10.1.0.1 (Nacos-Java-Client:v1.4.1 {node}).")
+	})
+}
+
+func TestCgroupLimit(t *testing.T) {
+	st.Equal(t, "limit", cgroupLimit(fstest.MapFS{
+		"proc/self/cgroup":               {Data: []byte("0::/a/b/c\n")},
+		"sys/fs/cgroup/a/b/c/memory.max": {Data: []byte("max\n")},
+		"sys/fs/cgroup/a/b/memory.max":   {Data: []byte("200\n")},
+		"sys/fs/cgroup/a/memory.max":     {Data: []byte("100\n")},
+	}), 100)
+}

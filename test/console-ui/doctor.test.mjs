@@ -1,0 +1,42 @@
+// The doctor: a fault is shown with its cure until it is cured, in both languages.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { accessibility, visit } from './browser.mjs';
+import { api } from './seed.mjs';
+import { done, password, stage } from './stage.mjs';
+
+const on = stage({
+  settings: { 'nacos.core.auth.enabled': 'true', 'pharos.auth.admin.password': password, 'pharos.doctor.skip': 'disk_low,network_disk,open_files,settings_ignored' },
+  fill: async (server) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken),
+});
+const { skip, at } = on;
+const push = (value) => on.to.put('v1/ns/operator/switches', { entry: 'pushEnabled', value });
+
+async function enter(options) {
+  await push('false');
+  const page = await on.open(options);
+  await page.request.post(`${on.server.outside}v3/console/ext/session`, { headers: { 'X-Console': '1' }, form: { username: 'nacos', password }, failOnStatusCode: true });
+  await visit(page, at('/cluster/doctor'));
+  return page;
+}
+
+test('a finding goes when it is cured, and the bundle is a download', { skip }, async () => {
+  const page = await enter();
+  await page.getByText('The switch pushEnabled is off.').waitFor();
+  await page.getByText('Turn it on again').waitFor();
+  assert.deepEqual(await accessibility(page), []);
+  await push('true');
+  await page.getByRole('button', { name: 'Examine again' }).click();
+  await page.getByText('No findings').waitFor();
+  const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Support bundle' }).click()]);
+  assert.match(readFileSync(await download.path(), 'latin1'), /^PK.*doctor\.json/s);
+  await done(page);
+});
+
+test('findings are in Chinese, and fit a phone', { skip }, async () => {
+  const page = await enter({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
+  await page.getByText('开关 pushEnabled 已关闭。').waitFor();
+  assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+  await done(page);
+});

@@ -1,0 +1,148 @@
+// Package doctor_test plants faults and asks the doctor, and tests the rest of docs/operations.md.
+// Faults between nodes are planted in fake time, so the load of the machine does not matter.
+package doctor_test
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/controller/rpc"
+	"github.com/pharos-registry/pharos/service/doctor"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+// plain is a node without a login, on a disk that may be full.
+func plain(s *settings.Settings) { s.Doctor = settings.Doctor{Skip: []string{"auth_open"}} }
+
+func start(t *testing.T, size int, tune func(*settings.Settings)) *nodetest.Lab {
+	t.Helper()
+	l := nodetest.New(t, size)
+	for _, m := range l.Nodes {
+		m.Tune(tune)
+		m.Start()
+	}
+	l.Ready()
+	return l
+}
+
+// try makes a request such as "GET /path?query".
+func try(m *nodetest.Member, request string, header ...string) (status int, body string) {
+	method, target, _ := strings.Cut(request, " ")
+	path, query, _ := strings.Cut(target, "?")
+	params, _ := url.ParseQuery(query)
+	return m.Call(method, path, params, header...)
+}
+
+func do(t *testing.T, m *nodetest.Member, request string, header ...string) string {
+	t.Helper()
+	status, body := try(m, request, header...)
+	if status != http.StatusOK {
+		t.Fatalf("%s: %d %s", request, status, body)
+	}
+	return body
+}
+
+func data[T any](t *testing.T, m *nodetest.Member, request string, header ...string) T {
+	t.Helper()
+	var answer struct{ Data T }
+	st.Must(t, json.Unmarshal([]byte(do(t, m, request, header...)), &answer))
+	return answer.Data
+}
+
+// expect fails unless these checks and no others are found, the first with that cure.
+func expect(t *testing.T, found doctor.Findings, checks, cure string) {
+	t.Helper()
+	if got := checksOf(found); got != checks || checks != "" && !strings.Contains(found[0].Cure, cure) {
+		t.Errorf("found %q, want %q with the cure %q:\n%+v", got, checks, cure, found)
+	}
+	for _, f := range found {
+		if strings.Contains(f.Text+f.Cure, "{") {
+			t.Errorf("a parameter is missing: %+v", f)
+		}
+	}
+}
+
+func checksOf(found doctor.Findings) string {
+	var ids []string
+	for _, f := range found {
+		ids = append(ids, f.Check)
+	}
+	return strings.Join(slices.Compact(ids), " ")
+}
+
+type codec struct{}
+
+func (codec) Name() string                  { return "proto" }
+func (codec) Marshal(v any) ([]byte, error) { return v.(*rpc.Payload).Append(nil), nil }
+
+func (codec) Unmarshal(b []byte, v any) (err error) {
+	*v.(*rpc.Payload), err = rpc.ParsePayload(b)
+	return err
+}
+
+// sdk is a client of gRPC at sdkIP, with the label zone=east.
+type sdk struct {
+	*grpc.ClientConn
+
+	t      *testing.T
+	stream grpc.ClientStream
+}
+
+const sdkIP = "10.1.0.1"
+
+// connect returns nil if the node does not accept the client.
+func connect(t *testing.T, l *nodetest.Lab, m *nodetest.Member, module string) *sdk {
+	t.Helper()
+	return connectBy(t, l.Net.Host(sdkIP+":5000").Dial, strings.Replace(m.Addr(), "8848", "9848", 1), module)
+}
+
+func connectBy(t *testing.T, dial func(context.Context, string) (net.Conn, error), address, module string) *sdk {
+	t.Helper()
+	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})), grpc.WithContextDialer(dial))
+	st.Must(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	s := &sdk{ClientConn: conn, t: t}
+	if s.stream, err = conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream"); err != nil {
+		return nil
+	}
+	setup := `{"clientVersion":"Nacos-Java-Client:v2.5.1","abilityTable":{},"labels":{"source":"sdk","AppName":"shop","app_zone":"east","module":"` + module + `"}}`
+	st.Must(t, s.stream.SendMsg(&rpc.Payload{Type: "ConnectionSetupRequest", ClientIP: sdkIP, Body: []byte(setup)}))
+	s.await("SetupAckRequest")
+	return s
+}
+
+func (s *sdk) await(kind string) {
+	s.t.Helper()
+	for p := new(rpc.Payload); p.Type != kind; {
+		st.Must(s.t, s.stream.RecvMsg(p))
+	}
+}
+
+func (s *sdk) ask(kind, body string) string {
+	s.t.Helper()
+	var p rpc.Payload
+	st.Must(s.t, s.Invoke(s.t.Context(), "/Request/request", &rpc.Payload{Type: kind, ClientIP: sdkIP, Body: []byte(body)}, &p))
+	contains(s.t, string(p.Body), `"resultCode":200`)
+	return string(p.Body)
+}
+
+func contains(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is missing in:\n%.3000s", part, text)
+		}
+	}
+}

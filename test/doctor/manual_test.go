@@ -1,0 +1,154 @@
+package doctor_test
+
+import (
+	"archive/zip"
+	"context"
+	"encoding/base64"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/doctor"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const manual = "../../docs/operations.md"
+
+func read(t *testing.T, path string) string {
+	t.Helper()
+	b, err := os.ReadFile(path)
+	st.Must(t, err)
+	return string(b)
+}
+
+func fetch(t *testing.T, method, address string) string {
+	t.Helper()
+	req, err := http.NewRequest(method, address, http.NoBody)
+	st.Must(t, err)
+	resp, err := http.DefaultClient.Do(req)
+	st.Must(t, err)
+	defer func() { _ = resp.Body.Close() }()
+	b, err := io.ReadAll(resp.Body)
+	st.Must(t, err)
+	return string(b)
+}
+
+func TestManualNamesAllChecks(t *testing.T) {
+	page := read(t, manual)
+	for _, c := range doctor.Checks() {
+		contains(t, page, "`"+c.ID+"`")
+	}
+}
+
+func TestManual(t *testing.T) {
+	t.Parallel()
+	server.Need(t, "curl")
+	cert := certify(t, 100)
+	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: keys{
+		minFree: "0", "nacos.remote.server.rpc.tls.enableTls": "true", "pharos.tls.cert": cert, "pharos.tls.key": cert,
+	}})
+	slices.SortFunc(c.Nodes, func(a, b *server.Server) int { return strings.Compare(a.Addr(), b.Addr()) })
+	first, dir := c.Nodes[0], t.TempDir()
+	st.Must(t, os.Symlink(server.Binary(t), filepath.Join(dir, "pharos")))
+	// A busy machine may cause an election at any time, so each command may be repeated.
+	run := func(command, want string) {
+		t.Helper()
+		server.Until(t, patience, command, want, func() string {
+			cmd := exec.Command("sh", "-c", command)
+			cmd.Dir, cmd.Env = dir, append(server.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "PHAROS_SERVER="+first.URL(""))
+			out, _ := cmd.CombinedOutput()
+			got := strings.TrimSpace(string(out))
+			if got != want {
+				time.Sleep(300 * time.Millisecond)
+			}
+			return got
+		})
+	}
+	page := strings.NewReplacer(local(8848), first.Addr(), local(8858), c.Nodes[1].Addr(), local(8868), c.Nodes[2].Addr(),
+		"&port=80", `&port=80&metadata={"preserved.heart.beat.timeout":"900000","preserved.ip.delete.timeout":"900000"}`).Replace(read(t, manual))
+	for _, block := range regexp.MustCompile("(?s)```console(\n.*?)\n```").FindAllStringSubmatch(page, -1) {
+		for _, step := range strings.Split(block[1], "\n$ ")[1:] {
+			command, want, _ := strings.Cut(step, "\n")
+			run(command, want)
+		}
+	}
+	contains(t, read(t, filepath.Join(dir, "support.zip")), "doctor.json")
+	t.Run("monitoring", func(t *testing.T) {
+		dialTCP(t, first).ask("HealthCheckRequest", "{}")
+		queriesHaveData(t, fetch(t, http.MethodGet, first.URL("/actuator/prometheus")))
+	})
+}
+
+func dialTCP(t *testing.T, s *server.Server) *sdk {
+	t.Helper()
+	return connectBy(t, func(_ context.Context, address string) (net.Conn, error) { return net.Dial("tcp", address) }, local(s.Port+1000), "naming")
+}
+
+func TestDrainThatDoesNotEnd(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Settings: keys{"nacos.inetutils.ip-address": "127.0.0.1"}})
+	_, out := server.Run(t, nil, "drain", s.Addr(), "--server", s.URL(""))
+	contains(t, out, "no majority")
+	dialTCP(t, s)
+	code, out := server.Run(t, nil, "drain", s.Addr(), "--server", s.URL(""), "--force", "--wait", "0")
+	contains(t, out, "still has 1 connections")
+	st.Equal(t, "exit status", code, 1)
+}
+
+// A cluster with logins and no skipped check: sound, bundled, and then without a quorum.
+func TestSecuredCluster(t *testing.T) {
+	t.Parallel()
+	key := base64.StdEncoding.EncodeToString([]byte("0f3a9c1e7b5d2486a1c3e5f70b9d8642"))
+	silent := local(server.FreePort(t))
+	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: keys{
+		minFree: "0", "nacos.core.auth.enabled": "true", "pharos.auth.admin.password": password,
+		"pharos.cluster.secret": "canary-of-the-cluster", "nacos.core.auth.ldap.password": "canary",
+		"nacos.core.auth.plugin.nacos.token.secret.key": key, "pharos.config.encryption.key": key,
+		"pharos.naming.cmdb.url": "http://" + silent + "/canary?key=canary", // also in a warning
+		"db.url.0":               "jdbc:mysql://(host=db, password = canary)/nacos",
+	}})
+	first := c.Nodes[0].URL("")
+	admin := []string{"PHAROS_USER=nacos", "PHAROS_PASSWORD=" + password, "PHAROS_SERVER=" + first}
+	st.Equal(t, "exit status", finds(t, first, "", "", admin...), 0)
+	finds(t, first, "not_examined", "Log in")
+
+	content := write(t, filepath.Join(t.TempDir(), "content"), "canary")
+	server.Until(t, patience, "a config is published", 0, func() int {
+		code, _ := server.Run(t, admin, "config", "set", "app", content)
+		return code
+	})
+	var all string
+	server.Until(t, patience, "nodes whose warning is in the bundle", true, func() bool {
+		_, out := server.Run(t, admin, "bundle", "-")
+		z, err := zip.NewReader(strings.NewReader(out), int64(len(out)))
+		st.Must(t, err)
+		var b strings.Builder
+		warned := 0
+		for _, f := range z.File {
+			text, err := fs.ReadFile(z, f.Name)
+			st.Must(t, err)
+			b.Write(text)
+			warned += min(strings.Count(string(text), "labels of addresses cannot be read"), 1)
+		}
+		all = b.String()
+		return warned == 3
+	})
+	contains(t, all, "pharos.cluster.secret = ******", "http://"+silent+"/******", "pharos_raft_term", "drain.(*Service).Run", `"findings"`)
+	st.Equal(t, "secrets", slices.DeleteFunc(strings.Split(all, "\n"), func(line string) bool {
+		return !strings.Contains(line, "canary") && !strings.Contains(line, key) && !strings.Contains(line, password)
+	}), []string{})
+
+	c.Nodes[1].Kill()
+	c.Nodes[2].Kill()
+	finds(t, first, "node_down no_quorum", "Start it", admin...)
+}

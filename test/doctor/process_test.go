@@ -1,0 +1,256 @@
+package doctor_test
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/doctor"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const (
+	password = "A-long-pass-42"
+	patience = 2 * time.Minute
+	minFree  = "pharos.doctor.min-free-disk"
+)
+
+// noName has a label that is too long, so it fails to resolve without a query.
+var noName = strings.Repeat("x", 64) + ".invalid"
+
+type keys = map[string]string
+
+// with returns the settings of a server without a login, on a disk that may be full, and more.
+func with(more keys) keys {
+	set := keys{minFree: "0", "pharos.doctor.skip": "auth_open,no_admin"}
+	maps.Copy(set, more)
+	return set
+}
+
+// finds runs pharos doctor until it finds these checks, and returns its exit status.
+func finds(t *testing.T, address, checks, cure string, env ...string) int {
+	t.Helper()
+	for end := time.Now().Add(patience); ; time.Sleep(300 * time.Millisecond) {
+		code, out := server.Run(t, env, "doctor", "--server", address, "--timeout", "20s", "-o", "json")
+		var r doctor.Report
+		if err := json.Unmarshal([]byte(out), &r); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		if checksOf(r.Findings) == checks || time.Now().After(end) {
+			expect(t, r.Findings, checks, cure)
+			return code
+		}
+	}
+}
+
+func write(t *testing.T, path, content string) string {
+	t.Helper()
+	st.Must(t, os.WriteFile(path, []byte(content), 0o700))
+	return path
+}
+
+func local(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
+
+func listen(t *testing.T, port int) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", local(port))
+	st.Must(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	return l
+}
+
+func TestTheWayToAServer(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Settings: with(nil)})
+	st.Equal(t, "exit status", finds(t, s.URL(""), "", ""), 0)
+	st.Equal(t, "exit status", finds(t, s.Base()+"/other", "wrong_path", "context path"), 7)
+	finds(t, "https://"+s.Addr()+"/nacos", "wrong_scheme", "http://")
+	finds(t, "http://"+local(s.Port+1000)+"/nacos", "wrong_port", "1000 above")
+	finds(t, "http://"+noName+"/nacos", "server_name", "DNS", "NO_PROXY=*")
+
+	port := server.FreePort(t)
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr()})
+	forward.ModifyResponse = func(r *http.Response) error {
+		r.Header.Set("Date", time.Now().Add(time.Hour).UTC().Format(http.TimeFormat))
+		return nil
+	}
+	proxy := &httptest.Server{Listener: listen(t, port), Config: &http.Server{Handler: forward}}
+	proxy.Start()
+	defer proxy.Close()
+	finds(t, proxy.URL+"/nacos", "grpc_unreachable client_clock", "forward TCP port "+strconv.Itoa(port+1000))
+
+	s.Kill()
+	finds(t, s.URL(""), "server_down", "pharos preflight")
+}
+
+// certify writes a certificate that is valid for a year, until some days from now, and its key.
+func certify(t *testing.T, days int) string {
+	t.Helper()
+	public, private, err := ed25519.GenerateKey(nil)
+	st.Must(t, err)
+	c := &x509.Certificate{NotBefore: time.Now().AddDate(-1, 0, days), NotAfter: time.Now().AddDate(0, 0, days), IPAddresses: []net.IP{{127, 0, 0, 1}}}
+	der, err := x509.CreateCertificate(rand.Reader, c, c, public, private)
+	st.Must(t, err)
+	key, err := x509.MarshalPKCS8PrivateKey(private)
+	st.Must(t, err)
+	return write(t, filepath.Join(t.TempDir(), "tls.pem"),
+		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))+string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+}
+
+func TestCertificates(t *testing.T) {
+	t.Parallel()
+	file := certify(t, 5)
+	s := server.New(t, server.Options{Settings: with(keys{"pharos.tls.enabled": "true", "pharos.tls.cert": file, "pharos.tls.key": file})})
+	s.Launch()
+	finds(t, s.URL(""), "wrong_scheme", "https://")
+	finds(t, "https://"+s.Addr()+"/nacos", "tls_refused", "--ca", "SSL_CERT_FILE="+certify(t, 5), "SSL_CERT_DIR="+t.TempDir())
+	finds(t, "https://"+s.Addr()+"/nacos", "certificate_expiring", "Renew", "SSL_CERT_FILE="+file, "SSL_CERT_DIR="+t.TempDir())
+
+	file = certify(t, -1)
+	s = server.Start(t, server.Options{Settings: with(keys{"nacos.remote.server.rpc.tls.enableTls": "true", "pharos.tls.cert": file, "pharos.tls.key": file})})
+	finds(t, s.URL(""), "certificate_invalid", "Renew")
+	write(t, file, "half a renewal")
+	finds(t, s.URL(""), "certificate_invalid certificate_files", "Renew")
+}
+
+// wrapped returns a program that runs the server behind a shell command. Tests that call it are
+// not parallel: a process that another one forks meanwhile would keep the file busy.
+func wrapped(t *testing.T, command string) string {
+	t.Helper()
+	return write(t, filepath.Join(t.TempDir(), "pharos"), fmt.Sprintf("#!/bin/sh\n%s %q \"$@\"\n", command, server.Binary(t)))
+}
+
+func TestSmallDisk(t *testing.T) {
+	dir := t.TempDir()
+	mount := `exec unshare -rm sh -c 'mount -t tmpfs -o size=32m none "$0" && exec "$@"' ` + dir
+	if out, err := exec.Command("sh", "-c", mount+" true").CombinedOutput(); err != nil {
+		t.Skipf("no file system can be mounted here: %v: %s", err, out)
+	}
+	set := with(nil)
+	delete(set, minFree)
+	finds(t, server.Start(t, server.Options{Binary: wrapped(t, mount), Dir: dir, Settings: set}).URL(""), "disk_low", "Enlarge")
+}
+
+func TestLimits(t *testing.T) {
+	s := server.Start(t, server.Options{Binary: wrapped(t, "ulimit -n 612 && exec"), Settings: with(nil)}) // leaves 100 connections
+	finds(t, s.URL(""), "open_files", "LimitNOFILE")
+	occupy := func(n int) {
+		for range n {
+			c, err := net.Dial("tcp", s.Addr())
+			st.Must(t, err)
+			t.Cleanup(func() { _ = c.Close() })
+			_, _ = c.Write([]byte("GET /nacos/actuator/health HTTP/1.1\r\nHost: x\r\n\r\n")) // the last ones are refused
+		}
+	}
+	occupy(75)
+	finds(t, s.URL(""), "open_files connections_high", "LimitNOFILE")
+	occupy(25)
+	finds(t, s.URL(""), "connections_refused", "pharos.limits.connections")
+}
+
+func TestCarelessSettings(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Env: []string{"PHAROS_LOG_LEVL=info", "GOMEMLIMIT=12MiB"}, Settings: with(keys{"pharos.log.level": "debug", "nacos.functionMode": "naming"})})
+	finds(t, s.URL(""), "memory_high settings_ignored debug_log", "GOMEMLIMIT")
+}
+
+func TestOldClient(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Settings: with(keys{"nacos.functionMode": "config"})})
+	c, err := net.Dial("tcp", s.Addr())
+	st.Must(t, err)
+	defer func() { _ = c.Close() }()
+	_, err = c.Write([]byte("POST /nacos/v1/cs/configs/listener?Listening-Configs=d%02G%02%01 HTTP/1.1\r\nHost: x\r\n" +
+		"Long-Pulling-Timeout: 120000\r\nClient-Version: 1.4.1\r\nUser-Agent: Java/1.8.0\r\nContent-Length: 0\r\n\r\n"))
+	st.Must(t, err)
+	st.Equal(t, "exit status for a note", finds(t, s.URL(""), "old_clients", "Upgrade"), 0)
+}
+
+func TestDatabase(t *testing.T) {
+	t.Parallel()
+	db, dir := mariadb.Start(t, mariadb.Plain()...), t.TempDir()
+	embedded, err := persistence.Open(filepath.Join(dir, "pharos.db"))
+	st.Must(t, err)
+	_, err = embedded.Apply(t.Context(), persistence.CreateUser{Name: "nacos", Password: "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu"})
+	st.Must(t, err)
+	st.Must(t, embedded.Close())
+	s := server.Start(t, server.Options{Dir: dir, Settings: with(nil)})
+	finds(t, s.URL(""), "default_password", "Change it")
+
+	set := with(db.Settings(db.Create("doctor")))
+	contains(t, preflight(t, set), "No findings.")
+	s.Change(func(o *server.Options) { o.Settings = set })
+	s.Restart()
+	finds(t, s.URL(""), "rows_left_behind", "pharos migrate")
+	set["db.password.0"] = "wrong"
+	contains(t, preflight(t, set), "ERROR database_down", "Access denied")
+	db.Kill()
+	finds(t, s.URL(""), "database_down rows_left_behind", "Start the database")
+}
+
+func TestClusterThatNeverForms(t *testing.T) {
+	t.Parallel()
+	port, frozen := server.FreePort(t), server.FreePort(t)
+	listen(t, frozen) // the kernel accepts for a stopped process, too
+	listen(t, frozen-1000)
+	s := server.New(t, server.Options{Port: port, Settings: with(keys{
+		"nacos.member.list": local(port) + "," + local(frozen) + "," + noName, "pharos.cluster.secret": password,
+	})})
+	s.Launch()
+	finds(t, s.URL(""), "member_name node_hangs no_quorum not_ready address_loopback", "/etc/hosts")
+	finds(t, s.URL(""), "not_ready not_examined", "log", "PHAROS_USER=nacos", "PHAROS_PASSWORD="+password)
+}
+
+func preflight(t *testing.T, more keys) string {
+	t.Helper()
+	set := with(keys{"server.port": strconv.Itoa(server.FreePort(t)), "pharos.server.bind": "127.0.0.1"})
+	maps.Copy(set, more)
+	args := []string{"preflight"}
+	for k, v := range set {
+		args = append(args, "--set", k+"="+v)
+	}
+	code, out := server.Run(t, nil, args...)
+	st.Equal(t, "fails with "+out, code != 0, strings.Contains(out, "ERROR"))
+	return out
+}
+
+func TestPreflight(t *testing.T) {
+	t.Parallel()
+	const data = "pharos.data.dir"
+	dir, port := t.TempDir(), server.FreePort(t)
+	contains(t, preflight(t, keys{data: dir + "/new/data"}), "No findings.")
+	left, _ := os.ReadDir(dir)
+	st.Equal(t, "files left", len(left), 0)
+
+	s := server.Start(t, server.Options{})
+	contains(t, preflight(t, keys{data: s.Dir}), "ERROR data_in_use", "process "+strconv.Itoa(s.PID()))
+	s.Stop()
+	contains(t, preflight(t, keys{data: s.Dir}), "No findings.")
+	file := write(t, filepath.Join(s.Dir, "pharos.db"), "overwritten")
+	contains(t, preflight(t, keys{data: s.Dir}), "ERROR database_damaged", "backup")
+	contains(t, preflight(t, keys{data: file}), "ERROR data_unwritable", "--data")
+	contains(t, preflight(t, keys{"pharos.doctor.skip": "nonsense"}), "ERROR settings_invalid")
+	listen(t, port+1000)
+	contains(t, preflight(t, keys{"server.port": strconv.Itoa(port)}), "ERROR port_taken", "gRPC port "+strconv.Itoa(port+1000))
+	contains(t, preflight(t, keys{"nacos.member.list": local(port) + "," + local(port+1000) + "," + noName}),
+		"a cluster needs a secret", "ERROR ports_overlap "+local(port+1000), "ERROR member_name "+noName)
+}

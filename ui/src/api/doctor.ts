@@ -1,0 +1,14 @@
+import { get } from './http';
+
+export interface Finding {
+  check: string;
+  severity: 'error' | 'warning' | 'note';
+  node?: string;
+  text: string;
+  cure: string;
+  params: Record<string, string>;
+}
+
+export const examine = () => get<{ at: number; examined: string[]; skipped: string[]; findings: Finding[] }>('v3/admin/core/doctor');
+
+export const bundleAddress = 'v3/admin/core/bundle';

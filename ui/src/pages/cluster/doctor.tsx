@@ -1,0 +1,77 @@
+import { useQuery } from '@tanstack/react-query';
+import { CircleCheck, Download, RefreshCw } from 'lucide-react';
+import { bundleAddress, examine, type Finding } from '../../api/doctor';
+import { mayGlobal, useMe } from '../../app/server';
+import { useT } from '../../i18n';
+import { follow } from '../../lib/save';
+import { settings } from '../../lib/settings';
+import { useStore } from '../../lib/store';
+import { Button } from '../../ui/button';
+import { Card, PageHead } from '../../ui/page';
+import { Blank, Failure, Loaded } from '../../ui/states';
+import { Badge, State } from '../../ui/status';
+import { Time } from '../../ui/time';
+import { checks } from './doctor.zh';
+
+const levels = { error: 'bad', warning: 'warn', note: 'info' } as const;
+
+function FindingCard({ finding }: { finding: Finding }) {
+  const t = useT();
+  const translated = useStore(settings).language === 'zh' ? checks[finding.check] : undefined;
+  const [text = finding.text, cure = finding.cure] = translated?.map((one) => one.replace(/\{(\w+)\}/g, (_, name: string) => finding.params[name] ?? '')) ?? [];
+  return (
+    <Card
+      title={
+        <span className="flex flex-wrap items-center gap-x-3">
+          <State level={levels[finding.severity]}>{t.doctor.severities[finding.severity]}</State>
+          {finding.node && <span className="font-mono text-xs wrap-anywhere">{finding.node}</span>}
+        </span>
+      }
+      actions={<Badge><code className="font-mono">{finding.check}</code></Badge>}
+    >
+      <p className="text-sm wrap-anywhere">{text}</p>
+      <p className="mt-1.5 text-sm wrap-anywhere text-fg-2">
+        <span className="mr-2 font-medium text-fg">{t.doctor.cure}</span>{' '}
+        {cure.split('`').map((part, i) => (i % 2 ? <code key={i} className="rounded bg-tag px-1 font-mono text-xs">{part}</code> : part))}
+      </p>
+    </Card>
+  );
+}
+
+/** What is wrong with the cluster, and what to do about it. */
+export function DoctorPage() {
+  const t = useT();
+  const me = useMe();
+  const query = useQuery({ queryKey: ['doctor'], queryFn: examine, refetchOnWindowFocus: false, gcTime: 0 });
+  const again = () => void query.refetch();
+  return (
+    <>
+      <PageHead
+        title={t.doctor.title}
+        text={t.doctor.text}
+        actions={
+          <>
+            {mayGlobal(me, 'audit', 'r') && <Button icon={Download} onClick={() => follow(bundleAddress)}>{t.doctor.bundle}</Button>}
+            <Button icon={RefreshCw} busy={query.isFetching} onClick={again}>{t.doctor.again}</Button>
+          </>
+        }
+      />
+      <Loaded query={query}>
+        {(data) =>
+          query.isError ? ( // an earlier "no findings" must not stand for a server that has stopped answering
+            <Failure error={query.error} onRetry={again} />
+          ) : (
+            <div className="flex flex-col gap-3">
+              {!data.findings.length && <Card><Blank icon={CircleCheck} title={t.doctor.sound} /></Card>}
+              {data.findings.map((one) => <FindingCard key={`${one.node} ${one.text}`} finding={one} />)}
+              <p className="text-xs wrap-anywhere text-fg-3">
+                {t.doctor.examined(data.examined.join(', '))} · <Time at={data.at} />
+                {data.skipped.length > 0 && <span className="block">{t.doctor.skipped(data.skipped.join(', '))}</span>}
+              </p>
+            </div>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}
