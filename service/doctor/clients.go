@@ -35,15 +35,14 @@ func (s *Service) oldClients(who auth.Viewer) []string {
 	return slices.Collect(maps.Keys(old))
 }
 
-// eachPoller leaves out programs that are no SDK, such as scripts and the agent: they have
-// nothing to upgrade.
+// eachPoller leaves out our own agent and command line, which have no SDK to upgrade.
 func eachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string)) {
 	for k := range cache.Watching() {
 		if !who.Sees(config.Resource(k)) {
 			continue
 		}
 		for _, w := range cache.WatchersOf(k) {
-			if c := w.Client; c != nil && c.Transport == "" && (strings.HasPrefix(c.Agent, "Nacos-") || strings.HasPrefix(c.Agent, "1.")) {
+			if c := w.Client; c != nil && c.Transport == "" && !strings.HasPrefix(c.Agent, "Go-http-client/") {
 				fn(c.IP, c.Agent)
 			}
 		}

@@ -46,7 +46,7 @@ func (all *Findings) reach(ctx context.Context, c *http.Client, server *url.URL)
 	_, unready, _ = strings.Cut(a.body, notReady)
 	switch {
 	case err != nil:
-		all.unreachable(server, err)
+		all.unreachable(ctx, server, err)
 	case a.status == http.StatusBadRequest && strings.Contains(a.body, "HTTPS"): // Go and nginx say so
 		all.Add("wrong_scheme", server.Host, "scheme", "plain HTTP", "other", "https")
 	case a.status == http.StatusTooManyRequests:
@@ -68,7 +68,7 @@ func (all *Findings) reach(ctx context.Context, c *http.Client, server *url.URL)
 	return "", false
 }
 
-func (all *Findings) unreachable(server *url.URL, err error) {
+func (all *Findings) unreachable(ctx context.Context, server *url.URL, err error) {
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		err = e.Err
 	}
@@ -79,15 +79,31 @@ func (all *Findings) unreachable(server *url.URL, err error) {
 	switch {
 	case is[*net.DNSError](err):
 		all.Add("server_name", server.Host, "host", server.Hostname())
-	case errors.Is(err, http.ErrSchemeMismatch):
-		all.Add("wrong_scheme", server.Host, "scheme", "TLS", "other", "http")
 	case is[*tls.CertificateVerificationError](err), op == "remote error":
 		all.Add("tls_refused", server.Host, "error", err.Error())
 	case op == "dial", op == "proxyconnect", errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		all.Add("server_down", server.Host, "error", err.Error())
+	case turnsAway(ctx, server):
+		all.Add("connections_refused", server.Host)
+	case errors.Is(err, http.ErrSchemeMismatch):
+		all.Add("wrong_scheme", server.Host, "scheme", "TLS", "other", "http")
 	default:
 		all.Add("wrong_port", server.Host)
 	}
+}
+
+// turnsAway reports whether a server is at its limit of connections. It says so without TLS and
+// before any request, which an HTTP client may take for another protocol.
+func turnsAway(ctx context.Context, server *url.URL) bool {
+	const refusal = "HTTP/1.1 429"
+	c, err := (&net.Dialer{Timeout: probeTime}).DialContext(ctx, "tcp", net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), server.Scheme)))
+	if err != nil {
+		return false
+	}
+	defer func() { _ = c.Close() }()
+	_ = c.SetDeadline(time.Now().Add(time.Second))
+	greeting, _ := io.ReadAll(io.LimitReader(c, int64(len(refusal))))
+	return string(greeting) == refusal
 }
 
 type answer struct {

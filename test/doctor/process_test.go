@@ -52,7 +52,7 @@ func finds(t *testing.T, address, checks, cure string, env ...string) int {
 	for end := time.Now().Add(patience); ; time.Sleep(300 * time.Millisecond) {
 		code, out := server.Run(t, env, "doctor", "--server", address, "--timeout", "20s", "-o", "json")
 		var r doctor.Report
-		if err := json.Unmarshal([]byte(out), &r); err != nil {
+		if err := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{\n"), 0):])).Decode(&r); err != nil { // net/http may log
 			t.Fatalf("%v: %s", err, out)
 		}
 		if checksOf(r.Findings) == checks || time.Now().After(end) {
