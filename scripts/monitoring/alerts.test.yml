@@ -6,133 +6,59 @@ tests:
     input_series:
       - {series: 'up{job="pharos", instance="sound"}', values: 1+0x40}
       - {series: 'up{job="pharos", instance="faulty"}', values: 0+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosNodeDown", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_ready{job="pharos", instance="sound"}', values: 1+0x28 0 0}
       - {series: 'pharos_ready{job="pharos", instance="faulty"}', values: 0+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosNotReady", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_raft_has_leader{job="pharos", instance="sound"}', values: 1+0x29 0}
       - {series: 'pharos_raft_has_leader{job="pharos", instance="faulty"}', values: 0+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosNoLeader", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_members{job="pharos", instance="sound", state="DOWN"}', values: 0+0x27 1 1 1}
       - {series: 'pharos_members{job="pharos", instance="faulty", state="DOWN"}', values: 1+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosMemberUnreachable", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_raft_term{job="pharos", instance="sound"}', values: 1+0x18 2 3 4+0x20}
       - {series: 'pharos_raft_term{job="pharos", instance="faulty"}', values: 1+1x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosFrequentElections", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_raft_lag_entries{job="pharos", instance="sound"}', values: 20+0x40}
       - {series: 'pharos_raft_lag_entries{job="pharos", instance="faulty"}', values: 2000+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosLogBehind", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_distro_lag_seconds{job="pharos", instance="sound"}', values: 0.1+0x40}
       - {series: 'pharos_distro_lag_seconds{job="pharos", instance="faulty"}', values: 20+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosReplicationSlow", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_divergence_seconds{job="pharos", instance="sound"}', values: 10+0x40}
       - {series: 'pharos_divergence_seconds{job="pharos", instance="faulty"}', values: 0+60x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosDataDiffers", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_databases_down{job="pharos", instance="sound"}', values: 0+0x40}
       - {series: 'pharos_databases_down{job="pharos", instance="faulty"}', values: 1+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosDatabaseDown", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_data_free_bytes{job="pharos", instance="sound"}', values: 600000000+0x40}
       - {series: 'pharos_data_free_bytes{job="pharos", instance="faulty"}', values: 500000000+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosDiskLow", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_certificate_expiry_timestamp_seconds{job="pharos", instance="sound"}', values: 1300000+0x40}
       - {series: 'pharos_certificate_expiry_timestamp_seconds{job="pharos", instance="faulty"}', values: 1200000+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosCertificateExpiring", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_connections_used_ratio{job="pharos", instance="sound"}', values: 0.5+0x40}
       - {series: 'pharos_connections_used_ratio{job="pharos", instance="faulty"}', values: 0.8+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosConnectionsHigh", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'http_server_requests_seconds_count{job="pharos", instance="sound", status="200"}', values: 0+100x40}
       - {series: 'http_server_requests_seconds_count{job="pharos", instance="faulty", status="200"}', values: 0+100x40}
       - {series: 'http_server_requests_seconds_count{job="pharos", instance="sound", status="503"}', values: 0+1x40}
       - {series: 'http_server_requests_seconds_count{job="pharos", instance="faulty", status="503"}', values: 0+10x40}
       - {series: 'http_server_requests_seconds_count{job="pharos", instance="sound", status="500", uri="/v1/console/health/readiness"}', values: 0+20x40}
       - {series: 'http_server_requests_seconds_count{job="pharos", instance="faulty", status="500", uri="/v1/console/health/readiness"}', values: 0+0x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosHTTPErrors", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_pushes_total{job="pharos", instance="sound"}', values: 0+100x40}
       - {series: 'pharos_pushes_total{job="pharos", instance="faulty"}', values: 0+100x40}
       - {series: 'pharos_pushes_failed_total{job="pharos", instance="sound"}', values: 0+1x40}
       - {series: 'pharos_pushes_failed_total{job="pharos", instance="faulty"}', values: 0+20x40}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosPushesFail", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_instances{job="pharos", instance="sound"}', values: 100+0x25 80+0x10}
       - {series: 'pharos_instances{job="pharos", instance="faulty"}', values: 100+0x25 40+0x10}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosInstancesLost", instance="faulty"}', value: 1}]
-  - interval: 1m
-    input_series:
       - {series: 'pharos_drained{job="pharos", instance="sound"}', values: 0+0x10 1+0x30}
       - {series: 'pharos_drained{job="pharos", instance="faulty"}', values: 1+0x40}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 30m
-        exp_samples: [{labels: '{alertname="PharosLeftDrained", instance="faulty"}', value: 1}]
+        exp_samples:
+          - {labels: '{alertname="PharosNodeDown", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosNotReady", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosNoLeader", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosMemberUnreachable", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosFrequentElections", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosLogBehind", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosReplicationSlow", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosDataDiffers", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosDatabaseDown", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosDiskLow", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosCertificateExpiring", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosConnectionsHigh", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosHTTPErrors", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosPushesFail", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosInstancesLost", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosLeftDrained", instance="faulty"}', value: 1}

@@ -20,13 +20,3 @@ func (it *Item) Candidates(v Viewer) []Candidate {
 	}
 	return out
 }
-
-// Keys returns the keys of the configs that match, in no order. match must not use the cache.
-func (c *Cache) Keys(match func(Key) bool) (keys []Key) {
-	c.each(func(e *entry) {
-		if match(e.key) {
-			keys = append(keys, e.key)
-		}
-	})
-	return keys
-}

@@ -79,7 +79,7 @@ func TestFaultsOfACluster(t *testing.T) {
 			{"peer_port_closed", c.Addr(), "Open TCP port 7848", drop("7848"), l.Net.HealAll},
 			{"link_broken", c.Addr(), "routes and firewalls", drop("7848", "8848"), l.Net.HealAll},
 			{"data_unwritable", c.Addr(), "read-write", move(c.Dir(), c.Dir()+".gone"), move(c.Dir()+".gone", c.Dir())},
-			{"switch_off", "healthCheckEnabled", "Turn it on", call(switches + "healthCheckEnabled&value=false"), call(switches + "healthCheckEnabled&value=true")},
+			{"switch_off", "healthCheckEnabled", "Turn it on", call(switches + "check&value=false"), call(switches + "check&value=true")},
 			{"drained", c.Addr(), "pharos drain " + c.Addr() + " --undo", call("PUT" + drained), call("DELETE" + drained)},
 			{"deprecated_service", "by shop", "successor", call(card+"deprecated", "GET /v1/ns/instance/list?serviceName=old&app=shop"), call(card + "live")},
 			{
