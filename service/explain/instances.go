@@ -79,6 +79,7 @@ func (s *Service) delivery(ctx context.Context, e *Explanation, q *InstanceQuest
 	for _, x := range subs[:min(len(subs), maxClients)] {
 		e.add(note, "subscribed", q.IP, "subscribes with %s; clusters: %s", x.Agent, cmp.Or(x.Clusters, "all"))
 	}
+	e.Steps = slices.Compact(e.Steps) // several processes of one host
 }
 
 // judge adds a step for each instance that q concerns, and counts them.

@@ -163,13 +163,16 @@ func TestLimits(t *testing.T) {
 	}
 	occupy(75)
 	finds(t, s.URL(""), "open_files connections_high", "LimitNOFILE")
-	occupy(25)
-	finds(t, s.URL(""), "connections_refused", "pharos.limits.connections")
+	server.Until(t, patience, "connections_refused with its cure", true, func() bool {
+		occupy(25) // each time: the server may have freed that of the last doctor since
+		_, out := server.Run(t, nil, "doctor", "--server", s.URL(""))
+		return strings.Contains(out, "ERROR connections_refused") && strings.Contains(out, "Raise pharos.limits.connections")
+	})
 }
 
 func TestCarelessSettings(t *testing.T) {
 	t.Parallel()
-	s := server.Start(t, server.Options{Env: []string{"PHAROS_LOG_LEVL=info", "GOMEMLIMIT=12MiB"}, Settings: with(keys{"pharos.log.level": "debug", "nacos.functionMode": "naming"})})
+	s := server.Start(t, server.Options{Env: []string{"PHAROS_LOG_LEVL=info", "GOMEMLIMIT=4MiB"}, Settings: with(keys{"pharos.log.level": "debug", "nacos.functionMode": "naming"})})
 	finds(t, s.URL(""), "memory_high settings_ignored debug_log", "GOMEMLIMIT")
 }
 
@@ -197,6 +200,7 @@ func TestDatabase(t *testing.T) {
 	finds(t, s.URL(""), "default_password", "Change it")
 
 	set := with(db.Settings(db.Create("doctor")))
+	set["db.url.0"], _, _ = strings.Cut(set["db.url.0"], "?") // without its short timeouts
 	contains(t, preflight(t, set), "No findings.")
 	s.Change(func(o *server.Options) { o.Settings = set })
 	s.Restart()
