@@ -142,7 +142,7 @@ func (p *vitals) examineData(ctx context.Context, found *doctor.Findings) {
 	if n.rows != n.db {
 		left, err := n.db.Contents(ctx)
 		if moved, unknown := n.db.MovedAt(ctx); err == nil && unknown == nil && moved.IsZero() && !left.Empty() {
-			found.Add("rows_left_behind", p.self, "configs", fmt.Sprint(left.Configs), "users", fmt.Sprint(left.Users))
+			found.Add("rows_left_behind", p.self, "configs", strconv.FormatInt(left.Configs, 10), "users", strconv.FormatInt(left.Users, 10))
 		}
 	}
 	if n.agreement == nil {
