@@ -14,5 +14,6 @@ func commands() []*Command {
 		dnsCommands(),
 		userCommands(),
 		namespaceCommands(),
+		diagnosisCommands(),
 	)
 }
