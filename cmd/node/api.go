@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/console"
 	"github.com/pharos-registry/pharos/controller/domains"
 	"github.com/pharos-registry/pharos/controller/registry"
+	"github.com/pharos-registry/pharos/controller/reliability"
 	"github.com/pharos-registry/pharos/controller/system"
 	"github.com/pharos-registry/pharos/controller/traffic"
 	"github.com/pharos-registry/pharos/middleware"
@@ -95,6 +96,9 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		return n.owner(naming.Address(ip, port)) == n.ops.Address()
 	})
 
+	if n.reliability.Deps, err = openReliability(context.Background(), n); err != nil {
+		return nil, err
+	}
 	account := accounts.Deps{
 		Auth: n.auth, Guard: n.guard, Audit: n.audit, Namespaces: spaces, Preferences: preference.New(n.rows, n.writer(n.rows)), Peers: n.others,
 		Events: n.monitor.Events, ContextPath: n.set.Server.ContextPath, SetUp: n.mayStart,
@@ -124,6 +128,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		domains.Routes(n.domains),
 		configs.Routes(conf),
 		configs.ConsoleRoutes(conf),
+		reliability.Routes(n.reliability.Deps),
 		traffic.Routes(traffic.Deps{Rules: rules.New(n.config), Config: n.config, Namespaces: spaces, Masker: masker, NoParamCheck: conf.NoParamCheck}),
 		console.Routes(console.Deps{Monitor: n.monitor, Auth: n.auth, Guard: n.guard, SetUp: n.mayStart, Closing: n.lot.Closing(), About: n.about()}),
 		console.BulkRoutes(console.BulkDeps{

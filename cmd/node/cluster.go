@@ -113,6 +113,7 @@ func (n *Node) follow() {
 		if n.rows == n.db {
 			err = errors.Join(err, n.config.Load(ctx), n.auth.Reload(ctx))
 		}
+		err = errors.Join(err, n.reliability.SLA.Reload(ctx), n.reliability.Alarms.Reload(ctx))
 		if err != nil {
 			n.log.Error("what a snapshot brought cannot be read and is tried again", "error", err)
 			n.config.Reload()

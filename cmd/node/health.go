@@ -6,6 +6,7 @@ import (
 	"net"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -30,6 +31,9 @@ func (n *Node) openHealth() error {
 		Services: n.checkedServices,
 		Targets:  n.checkTargets,
 		Report: func(ctx context.Context, t health.Target, healthy bool) error {
+			if _, since := n.prober.Cause(t.Key, t.IP, t.Port, healthy); !healthy && !since.IsZero() {
+				n.reliability.timings.Detected(naming.Key(t.Key), time.Since(since))
+			}
 			return n.naming.SetHealth(ctx, naming.Key(t.Key), t.IP, t.Port, healthy)
 		},
 		Owns:     n.checks,

@@ -23,7 +23,7 @@ func (n *Node) servicesIn(namespace string) int {
 func (n *Node) openNaming() (err error) {
 	set := n.set.Naming
 	n.naming, err = naming.New(naming.Options{
-		DB: n.db, Write: n.writer(n.db), Log: n.log, Labels: n.openLabels(), Leads: n.leads, Current: n.confirmNaming(),
+		DB: n.db, Write: n.writer(n.db), Log: n.log, Labels: n.openLabels(), Leads: n.leads, Current: n.confirmNaming(), Detected: n.reliability.timings.Detected,
 		Expire: set.ExpireInstance, ClientExpired: set.ClientExpired,
 		CleanEmptyInterval: set.CleanEmptyInterval, CleanEmptyAfter: set.CleanEmptyAfter,
 		CleanMetaInterval: set.CleanMetaInterval, CleanMetaAfter: set.CleanMetaAfter,

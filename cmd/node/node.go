@@ -97,6 +97,8 @@ type Node struct {
 	open    atomic.Pointer[func() int64] // connections of the HTTP port
 	loaded  *settings.Loaded             // nil: not known, as in tests
 
+	reliability reliabilityParts
+
 	// Of a member of a cluster; all nil on a standalone server.
 	id        string
 	peer      *peer.Node

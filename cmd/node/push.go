@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -27,6 +28,7 @@ func (n *Node) openPush() {
 		Empty:       func(body []byte) bool { return bytes.Contains(body, []byte(`"hosts":[]`)) }, // quotes inside texts are escaped
 		Peer:        server.Peer,
 		Enabled:     func() bool { return n.naming.Switches().Push },
+		Notified:    func(t push.Topic, took time.Duration) { n.reliability.timings.Notified(naming.Key(t), took) },
 		Stats:       n.pushes,
 		Log:         n.log,
 	})

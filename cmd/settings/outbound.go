@@ -7,7 +7,7 @@ import (
 )
 
 // Outbound limits which addresses the server connects to on behalf of clients: for health
-// checks and their hook, UDP pushes, and an address server.
+// checks and their hook, UDP pushes, alarms, and an address server.
 type Outbound struct {
 	Allow []string // pharos.outbound.allow: networks, addresses or words of service/egress
 	Deny  []string // pharos.outbound.deny: the same; it outranks Allow
@@ -19,7 +19,7 @@ func defaultOutbound() Outbound {
 
 func (o *Outbound) keys() []key {
 	return []key{
-		{name: egress.AllowKey, doc: "networks that health checks, UDP pushes and an address server may reach", value: networks(&o.Allow)},
+		{name: egress.AllowKey, doc: "networks that health checks, UDP pushes, alarms and an address server may reach", value: networks(&o.Allow)},
 		{name: egress.DenyKey, doc: "networks that they never reach, also where they are allowed", value: networks(&o.Deny)},
 	}
 }

@@ -3,6 +3,8 @@ package udp
 import (
 	"net/netip"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/push"
 )
 
 // entry is a datagram that was sent and not acknowledged yet.
@@ -14,6 +16,7 @@ type entry struct {
 	sent   time.Time // the first time
 	due    time.Time // when it is sent again or given up
 	stale  bool      // something newer about the same was sent
+	change *push.Change
 
 	line       *line // where it waits; nil: nowhere
 	prev, next *entry

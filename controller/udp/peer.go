@@ -64,7 +64,7 @@ func (p *peer) expect(m push.Message, packet []byte) (e *entry, dropped bool) {
 	e = &entry{peer: p, seq: m.Seq, key: m.Key, packet: packet, sent: now}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p.notified = now
+	p.notified, e.change = now, m.Change
 	if len(p.open) == maxOpen {
 		s.forget(p.open[0])
 		dropped = true

@@ -140,6 +140,7 @@ func (s *Server) acked(id ackID) bool {
 	if e == nil {
 		return false
 	}
+	e.change.Arrived()
 	s.stats.Acked(time.Since(e.sent))
 	return true
 }

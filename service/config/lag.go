@@ -39,6 +39,9 @@ type Lag struct {
 	back   bool      // it has come back, and is kept to distinguish it from others of its host
 }
 
+// Connected reports whether the client is still there.
+func (l *Lag) Connected() bool { return l.closed.IsZero() }
+
 // polls reports whether the client sends a request for each poll, possibly each over
 // another connection.
 func (l *Lag) polls() bool { return l.Client.Transport == "" }

@@ -141,12 +141,14 @@ func (c *client) forget(g *registration) {
 type entry struct {
 	key     Key
 	grouped string
+	feed    *Feed
 
 	view atomic.Pointer[View] // nil: to be built
 
 	mu        sync.Mutex // guards the following fields
 	gone      bool       // removed from the registry; look it up again
 	exists    bool
+	queued    bool // in the feed
 	ephemeral bool
 	changed   int64           // unix ms of the last change of the set of publishers
 	regs      []*registration // sorted by order
@@ -156,9 +158,9 @@ type entry struct {
 	last      *View // the last one that was built, whose rendered JSON is used again
 }
 
-func newEntry(k Key) *entry {
+func newEntry(k Key, feed *Feed) *entry {
 	k = k.clone()
-	return &entry{key: k, grouped: k.Grouped()}
+	return &entry{key: k, grouped: k.Grouped(), feed: feed}
 }
 
 // order is the order of hosts in every list.
@@ -196,4 +198,5 @@ func (e *entry) show(g *registration) {
 	}
 	g.now.Store(shown)
 	e.view.Store(nil)
+	e.touch()
 }

@@ -128,6 +128,9 @@ func (s *Service) judge(g *registration, now time.Time) (changed bool) {
 		s.set(g, &in, ms)
 		s.happened(Unhealthy, e.key, &in, "")
 		s.quieted(g)
+		if s.o.Detected != nil {
+			s.o.Detected(e.key, time.Duration(ms-g.heard())*time.Millisecond)
+		}
 		changed = true
 	case silent > deletion: // it may not expire
 		s.wheel.later(g, now.Add(5*time.Second))

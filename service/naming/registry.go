@@ -29,6 +29,7 @@ type Registry struct {
 	interner *interner
 	spread   *spread // nil if this node is alone
 	journal  journal
+	feed     Feed
 	former   former
 	served   int64 // unix ms since when clients are served; used by Run alone
 
@@ -113,7 +114,7 @@ func (r *Registry) lockEntry(k Key) *entry {
 			s := r.entryShard(k)
 			s.Lock()
 			if e = s.m[k]; e == nil {
-				e = newEntry(k)
+				e = newEntry(k, &r.feed)
 				s.m[e.key] = e
 			}
 			s.Unlock()
@@ -282,6 +283,7 @@ func (r *Registry) remove(c *client, g *registration, now int64) {
 	e.changed = now
 	r.expireOverlay(e, g.overlayKey(), now)
 	e.view.Store(nil)
+	e.touch()
 	e.mu.Unlock()
 }
 

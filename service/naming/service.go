@@ -31,6 +31,9 @@ type Options struct {
 	// unhealthy and is registered as healthy again; it returns false if there are no
 	// checks. nil: there are none.
 	Recheck func(k Key, ip string, port uint16) bool
+	// Detected gets how long an instance had been silent when it was marked as unhealthy. It
+	// must not block, and may be nil.
+	Detected func(k Key, silent time.Duration)
 
 	Expire             bool          // remove instances whose beats stop
 	ClientExpired      time.Duration // idle limit of an HTTP client

@@ -45,6 +45,8 @@ type Options struct {
 	// Enabled reports whether pushes are sent now; nil: they are. Changes in the meantime
 	// are pushed afterwards.
 	Enabled func() bool
+	// Notified gets the time from a change to each acknowledgement of it; it may be nil.
+	Notified func(t Topic, took time.Duration)
 	// Stats counts pushes; connections add the acknowledgements.
 	Stats *Stats
 	Log   *slog.Logger

@@ -41,6 +41,8 @@ type Content struct {
 	// Seq is unique in this process and grows: subscribers return it to acknowledge the
 	// message. It fits into 53 bits, the limit of a JavaScript client.
 	Seq int64
+	// Change is what caused the push; nil for a greeting or a repetition.
+	Change *Change
 	// Empty is set if nothing is listed.
 	Empty bool
 

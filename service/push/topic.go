@@ -15,6 +15,8 @@ type topic struct {
 	late    map[string]struct{}
 	due     bool        // the subscribers in late are due
 	waiting *time.Timer // until due
+
+	next, current *Change // of the next fan-out, and of the one in progress; nil: none caused it
 }
 
 func (t *topic) stop() {
@@ -34,6 +36,9 @@ func (h *Hub) Changed(t Topic) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if s := h.topic(t); s != nil {
+		if !s.dirty {
+			s.next = &Change{t, time.Now(), h.o.Notified}
+		}
 		s.dirty = true
 		h.offer(t, s)
 	}
@@ -122,6 +127,7 @@ func (h *Hub) work(ctx context.Context) {
 			began := time.Now()
 			told := 0
 			if only == nil || len(only) > 0 {
+				f.change = s.current
 				told = f.out(h, t, only)
 			}
 			h.settle(t, s, h.window(told, time.Since(began)))
@@ -157,6 +163,7 @@ func (h *Hub) take() (t Topic, s *topic, only map[string]struct{}, ok bool) {
 		s.waiting = nil
 	}
 	s.dirty, s.due, s.late = false, false, nil
+	s.current, s.next = s.next, nil
 	return t, s, only, true
 }
 
@@ -195,6 +202,7 @@ func (h *Hub) settle(t Topic, s *topic, window time.Duration) {
 
 // fan has the buffers of one worker.
 type fan struct {
+	change   *Change
 	subs     []Subscriber
 	messages map[view]Message
 }
@@ -248,6 +256,7 @@ func (f *fan) message(h *Hub, t Topic, v view) Message {
 		kind, body := h.o.Render(t, Subscriber{Clusters: v.clusters, Consumer: v.consumer, Unsaid: v.unsaid}, v.form)
 		m = Message{Key: news{t, v.clusters}, Content: h.Content(kind, body)}
 		m.Empty = h.o.Empty != nil && h.o.Empty(body)
+		m.Change = f.change
 		f.messages[v] = m
 	}
 	return m

@@ -1,10 +1,12 @@
 import {
   Activity,
+  Bell,
   BookUser,
   Boxes,
   Cable,
   Code,
   FileCog,
+  Gauge,
   GitCompareArrows,
   History,
   KeyRound,
@@ -47,7 +49,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string)
   const item = (shown: boolean, to: string, text: string, icon: LucideIcon, letter?: string): NavItem[] =>
     shown ? [{ to, text, icon, ...(letter ? { letter } : {}) }] : [];
   const groups: NavGroup[] = [
-    { title: '', items: item(true, '/overview', t.nav.overview, Activity, 'o') },
+    { title: '', items: [...item(true, '/overview', t.nav.overview, Activity, 'o'), ...item(true, '/alarms', t.alarms.title, Bell)] },
     {
       title: t.nav.configuration,
       items: [
@@ -63,6 +65,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string)
       items: [
         ...item(naming, `${at}/services`, t.nav.services, Boxes, 's'),
         ...item(naming, `${at}/catalog`, t.cards.catalog, BookUser),
+        ...item(naming, `${at}/sla`, t.sla.title, Gauge),
         ...item(naming, `${at}/instances`, t.nav.instances, Workflow, 'i'),
         ...item(naming, `${at}/clients`, t.nav.clients, Cable),
         ...item(naming, `${at}/topology`, t.nav.topology, Waypoints, 't'),

@@ -10,6 +10,8 @@ const page = <P extends string>(path: P, load: Page['load'], name: string) => ({
 /** Every page. This file imports none of them, and nothing else. */
 export const pages = [
   page('/overview', () => import('../pages/overview/overview'), 'OverviewPage'),
+  page('/alarms', () => import('../pages/alarms/alarms'), 'AlarmsPage'),
+  page('/ns/$ns/sla', () => import('../pages/sla/board'), 'BoardPage'),
   page('/ns/$ns/configs', () => import('../pages/configs/configs'), 'ConfigsPage'),
   page('/ns/$ns/configs/new', () => import('../pages/edit/edit'), 'NewConfigPage'),
   page('/ns/$ns/configs/$group/$name', () => import('../pages/config/config'), 'ConfigPage'),

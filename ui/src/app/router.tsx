@@ -37,6 +37,8 @@ const page = <P extends Path>(path: P) => {
 const tree = root.addChildren([
   home,
   page('/overview'),
+  page('/alarms'),
+  page('/ns/$ns/sla'),
   page('/ns/$ns/configs'),
   page('/ns/$ns/configs/new'),
   page('/ns/$ns/configs/$group/$name'),

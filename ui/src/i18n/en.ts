@@ -6,7 +6,8 @@ import { dns } from './en/dns';
 import { flow } from './en/flow';
 import { lint } from './en/lint';
 import { naming } from './en/naming';
+import { reliability } from './en/reliability';
 import { rules } from './en/rules';
 import { shell } from './en/shell';
 
-export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...rules, ...admin };
+export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...admin };

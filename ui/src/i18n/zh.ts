@@ -7,7 +7,8 @@ import { dns } from './zh/dns';
 import { flow } from './zh/flow';
 import { lint } from './zh/lint';
 import { naming } from './zh/naming';
+import { reliability } from './zh/reliability';
 import { rules } from './zh/rules';
 import { shell } from './zh/shell';
 
-export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...rules, ...admin };
+export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...admin };

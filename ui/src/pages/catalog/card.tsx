@@ -14,6 +14,7 @@ import { Card, Facts, PageHead, Tabs } from '../../ui/page';
 import { Loaded } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
+import { SlaTab } from '../sla/report';
 import { CardForm, textsOf, type FieldName } from './cardform';
 import { DependenciesTab } from './dependencies';
 import { isEnding, LifecycleBadge, LifecycleStrips, Successor, useCard, useCardRef } from './parts';
@@ -119,9 +120,9 @@ export function CardPage() {
       <LifecycleStrips />
       <Tabs
         label={name}
-        value={search.tab === 'dependencies' ? search.tab : 'card'}
+        value={search.tab === 'dependencies' || search.tab === 'sla' ? search.tab : 'card'}
         onChange={(tab) => change({ tab: tab === 'card' ? undefined : tab }, true)}
-        tabs={[{ key: 'card', title: t.cards.card, content: () => <CardTab /> }, { key: 'dependencies', title: t.usage.title, content: () => <DependenciesTab /> }]}
+        tabs={[{ key: 'card', title: t.cards.card, content: () => <CardTab /> }, { key: 'dependencies', title: t.usage.title, content: () => <DependenciesTab /> }, { key: 'sla', title: t.sla.title, content: () => <SlaTab /> }]}
       />
     </>
   );

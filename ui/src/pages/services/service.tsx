@@ -24,6 +24,7 @@ import { LifecycleStrips } from '../catalog/parts';
 import { NamesTab } from '../dns/names';
 import { Rules } from '../rules/rules';
 import { Samples } from '../samples/samples';
+import { SlaTab } from '../sla/report';
 import { ActivityTab } from './activity';
 import { ClustersTab } from './clusters';
 import { isOffline, levelOf, Protected, ProtectedStrip } from './health';
@@ -113,6 +114,7 @@ function Body({ service }: { service: ServiceDetail }) {
     { key: 'subscribers', title: <>{t.services.subscribers} {row && <span className="text-fg-3 tabular-nums">{row.subscribers}</span>}</>, content: () => <Subscribers /> },
     { key: 'card', title: t.cards.card, content: () => <CardTab /> },
     { key: 'dependencies', title: t.usage.title, content: () => <DependenciesTab /> },
+    { key: 'sla', title: t.sla.title, content: () => <SlaTab /> },
     { key: 'clusters', title: t.services.clustersAndChecks, content: () => <ClustersTab service={service} why={refused} /> },
     { key: 'activity', title: t.activity.title, content: () => <ActivityTab /> },
     { key: 'details', title: t.services.details, content: () => <Details service={service} /> },

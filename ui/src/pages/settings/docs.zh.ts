@@ -153,7 +153,7 @@ export const docs: Record<string, string> = {
   'pharos.naming.cmdb.file': '地址标签文件，供标签选择器使用',
   'pharos.naming.cmdb.url': '提供此类标签的 URL',
   'nacos.cmdb.dumpTaskInterval': '重新读取标签的间隔，秒',
-  'pharos.outbound.allow': '健康检查、UDP 推送和地址服务器可以访问的网络',
+  'pharos.outbound.allow': '健康检查、UDP 推送、告警通知和地址服务器可以访问的网络',
   'pharos.outbound.deny': '它们始终不得访问的网络，即使已被允许',
   'pharos.naming.check.command': '自定义健康检查的程序；为空则不允许',
   'pharos.naming.check.hook': '自定义健康检查所请求的 URL；为空则不允许',

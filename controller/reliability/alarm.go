@@ -1,0 +1,72 @@
+package reliability
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/notify"
+)
+
+func (a *handlers) alarms(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ended, language := f.Strict("ended"), f.Optional("language", "en")
+	f.Keep(alarm.CheckLanguage(language))
+	pageNo, size := f.Page()
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	all := a.Alarms.List(ended, language, q.Viewer())
+	from, to := dialect.Window(len(all), pageNo, size)
+	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
+}
+
+func (a *handlers) receivers(*middleware.Request) (any, error) { return a.Alarms.Receivers(), nil }
+
+func (a *handlers) saveReceiver(q *middleware.Request) (any, error) {
+	text := func(name string) string { return strings.TrimSpace(q.Params.Get(name)) }
+	list := func(name string) (all []string) {
+		for item := range strings.SplitSeq(text(name), ",") {
+			if item = strings.TrimSpace(item); item != "" {
+				all = append(all, item)
+			}
+		}
+		return all
+	}
+	return true, a.Alarms.SaveReceiver(q.Context(), alarm.Receiver{
+		Name: text("name"), Language: cmp.Or(text("language"), "en"), Conditions: list("conditions"), Namespaces: list("namespaces"), Teams: list("teams"),
+		// The logs hide parameters with "secret" in their name.
+		Target: notify.Target{Type: text("type"), URL: text("secretUrl"), Secret: q.Params.Get("secret"), User: text("user"), From: text("from"), To: list("to")},
+	})
+}
+
+func (a *handlers) removeReceiver(q *middleware.Request) (any, error) {
+	return true, a.Alarms.RemoveReceiver(q.Context(), q.Params.Get("name"))
+}
+
+func (a *handlers) testReceiver(q *middleware.Request) (any, error) {
+	return a.Alarms.Test(q.Context(), q.Params.Get("name"))
+}
+
+func (a *handlers) silences(*middleware.Request) (any, error) { return a.Alarms.Silences(), nil }
+
+func (a *handlers) addSilence(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	length, err := time.ParseDuration(f.Optional("duration", ""))
+	if err != nil {
+		return nil, service.Errorf(service.BadParam, "duration must be a length of time such as 30m or 2h")
+	}
+	return a.Alarms.AddSilence(q.Context(), alarm.Silence{
+		Condition: f.Optional("condition", ""), Namespace: f.Optional("namespaceId", ""), Group: f.Optional("groupName", ""), Name: f.Optional("name", ""),
+		Comment: f.Optional("comment", ""), Author: q.User,
+	}, length)
+}
+
+func (a *handlers) removeSilence(q *middleware.Request) (any, error) {
+	return true, a.Alarms.RemoveSilence(q.Context(), q.Params.Get("id"))
+}

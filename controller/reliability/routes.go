@@ -1,0 +1,48 @@
+// Package reliability is the HTTP interface of availability, objectives and alarms.
+package reliability
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/sla"
+)
+
+// Deps are what the handlers need.
+type Deps struct {
+	SLA    *sla.Service
+	Alarms *alarm.Service
+}
+
+type handlers struct{ Deps }
+
+// Routes returns the routes below /v3/admin/governance/sla and /alarm.
+func Routes(d Deps) []middleware.Route {
+	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
+	const base, resource = "/v3/admin/governance", "console/alarms"
+	a := &handlers{d}
+	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
+	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
+	inspect, manage := middleware.Manage(middleware.Read, resource), middleware.Manage(middleware.Write, resource)
+	return slices.Concat(
+		dialect.V3Rows(middleware.Naming, []middleware.Route{
+			{Method: get, Path: base + "/sla", Access: read, Do: a.report},
+			{Method: get, Path: base + "/sla/list", Access: each, Do: a.board},
+			{Method: put, Path: base + "/sla/objective", Access: write, Do: a.setObjective},
+			{Method: del, Path: base + "/sla/objective", Access: write, Do: a.resetObjective},
+		}),
+		dialect.V3Rows(middleware.Core, []middleware.Route{
+			{Method: get, Path: base + "/alarm/list", Access: each, Do: a.alarms},
+			{Method: get, Path: base + "/alarm/receiver/list", Access: inspect, Do: a.receivers},
+			{Method: put, Path: base + "/alarm/receiver", Access: manage, Do: a.saveReceiver},
+			{Method: del, Path: base + "/alarm/receiver", Access: manage, Do: a.removeReceiver},
+			{Method: post, Path: base + "/alarm/receiver/test", Access: manage, Do: a.testReceiver},
+			{Method: get, Path: base + "/alarm/silence/list", Access: inspect, Do: a.silences},
+			{Method: post, Path: base + "/alarm/silence", Access: manage, Do: a.addSilence},
+			{Method: del, Path: base + "/alarm/silence", Access: manage, Do: a.removeSilence},
+		}),
+	)
+}

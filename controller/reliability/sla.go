@@ -1,0 +1,70 @@
+package reliability
+
+import (
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/controller/legal"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/sla"
+)
+
+func keyOf(q *middleware.Request) (naming.Key, error) {
+	f := form.Of(q)
+	k := f.ServiceKey()
+	f.Keep(legal.NamespaceID(k.Namespace))
+	if strings.Count(f.Optional("serviceName", ""), "@@") > 1 { // permissions would be checked for another name
+		f.Fail(service.BadParam, "serviceName must be name or group@@name")
+	}
+	return k, f.Err
+}
+
+func (a *handlers) report(q *middleware.Request) (any, error) {
+	k, err := keyOf(q)
+	if err != nil {
+		return nil, err
+	}
+	return a.SLA.Report(q.Context(), k), nil
+}
+
+func (a *handlers) board(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ns, search := f.Namespace(), f.Search("q")
+	f.Keep(legal.NamespaceID(ns))
+	pageNo, size := f.Page()
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	b := a.SLA.Board(q.Context(), ns, search, q.Viewer())
+	from, to := dialect.Window(len(b.Keys), pageNo, size)
+	return struct {
+		sla.Board
+		dialect.Page[sla.Summary]
+	}{b, dialect.NewPage(len(b.Keys), pageNo, size, a.SLA.Summaries(q.Context(), b.Keys[from:to]))}, nil
+}
+
+func (a *handlers) setObjective(q *middleware.Request) (any, error) {
+	k, err := keyOf(q)
+	if err != nil {
+		return nil, err
+	}
+	return true, a.SLA.SetObjective(q.Context(), k, func(o *sla.Objective) error {
+		f := form.Of(q)
+		o.Target, o.Days, o.MinShare = f.Double("target", o.Target), f.Int("days", o.Days), f.Double("minShare", o.MinShare)
+		if f.Err != nil {
+			return service.Errorf(service.BadParam, "target and minShare must be numbers such as 99.9, and days a whole number")
+		}
+		return nil
+	})
+}
+
+func (a *handlers) resetObjective(q *middleware.Request) (any, error) {
+	k, err := keyOf(q)
+	if err != nil {
+		return nil, err
+	}
+	return true, a.SLA.ResetObjective(q.Context(), k)
+}

@@ -1,0 +1,113 @@
+package alarm
+
+import (
+	"cmp"
+	"crypto/rand"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/sla"
+)
+
+const (
+	// resolveAfter is how long a condition has to be over.
+	resolveAfter = 30 * time.Second
+	// unknownFor is how long an alarm fires for a service of which this node has no record.
+	unknownFor = 24 * time.Hour
+)
+
+// judge opens and ends alarms.
+func (s *Service) judge(w *world) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, firing, counts := time.Now().UnixMilli(), s.firing(), map[string]int{}
+	maps.DeleteFunc(s.pending, func(c Cause, _ int64) bool { return w.findings[c] == Finding{} })
+	maps.DeleteFunc(s.absent, func(c Cause, _ int64) bool { return firing[c] == nil })
+	for c, e := range firing {
+		counts[c.Condition]++
+		s.revise(e, w)
+	}
+	for c, f := range w.findings {
+		f.Since = cmp.Or(f.Since, s.pending[c], now)
+		if firing[c] != nil || counts[c.Condition] >= maxFiring {
+			continue
+		}
+		if s.pending[c] = f.Since; age(f.Since) < hold(c.Condition) {
+			continue
+		}
+		s.ledger.edit(&entry{Alarm: Alarm{ID: rand.Text(), State: Firing, Finding: f, Fired: now}}, func(e *entry) {
+			if c.Subject.Kind == ofService {
+				e.Owner, e.Team = s.o.Owner(c.key())
+			}
+		})
+		if counts[c.Condition]++; counts[c.Condition] == maxFiring {
+			s.o.Log.Warn("too many alarms fire: further ones wait until some have ended", "condition", c.Condition, "count", maxFiring)
+		}
+	}
+}
+
+// firing returns the alarms that fire. Of two with one cause, from the sides of a partition, the
+// earlier one stays.
+func (s *Service) firing() map[Cause]*entry {
+	all := map[Cause]*entry{}
+	for _, e := range slices.Collect(maps.Values(s.ledger.active)) {
+		if e.State != Firing {
+			continue
+		}
+		if twin := all[e.Cause]; twin != nil {
+			if twin.Fired < e.Fired {
+				e, twin = twin, e
+			}
+			s.ledger.edit(e, func(e *entry) {
+				for name, at := range twin.Told {
+					e.Told[name] = max(e.Told[name], at)
+				}
+			})
+			s.ledger.edit(twin, drop)
+		}
+		all[e.Cause] = e
+	}
+	return all
+}
+
+func drop(e *entry) { e.State, e.Ended, e.Told = Dropped, time.Now().UnixMilli(), nil }
+
+// revise updates or ends an alarm that fires.
+func (s *Service) revise(e *entry, w *world) {
+	since := cmp.Or(s.absent[e.Cause], time.Now().UnixMilli())
+	delete(s.absent, e.Cause)
+	if f, ok := w.findings[e.Cause]; ok {
+		if f.Facts != e.Facts {
+			s.ledger.edit(e, func(e *entry) { e.Facts = f.Facts })
+		}
+		return
+	}
+	switch state := s.outcome(e, w); {
+	case state == Dropped:
+		s.ledger.edit(e, drop)
+	case state == Firing:
+	case age(since) < resolveAfter:
+		s.absent[e.Cause] = since
+	default:
+		s.ledger.edit(e, func(e *entry) { e.State, e.Ended = Resolved, since })
+	}
+}
+
+// outcome returns the state of an alarm that has no finding, which is not always good news.
+func (s *Service) outcome(e *entry, w *world) string {
+	if e.Condition == CertificateExpiring && slices.Contains(w.silent, e.Subject.Name) {
+		return Firing
+	}
+	if e.Subject.Kind != ofService {
+		return Resolved
+	}
+	switch state := s.o.SLA.Status(e.key()).State; {
+	case state == sla.Gone, state == sla.Unknown && age(e.Since) > unknownFor && !s.o.SLA.Settling():
+		return Dropped
+	case state == sla.Unknown, state == sla.Down:
+		return Firing
+	default:
+		return Resolved
+	}
+}

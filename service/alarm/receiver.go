@@ -1,0 +1,120 @@
+package alarm
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/notify"
+)
+
+const (
+	maxReceivers = 50
+	maxFilter    = 50
+	maxText      = 512
+)
+
+// Receiver is a target with the alarms that it wants. An empty filter matches all.
+type Receiver struct {
+	Name string `json:"name"`
+	notify.Target
+
+	Language   string   `json:"language"`
+	Conditions []string `json:"conditions,omitempty"`
+	Namespaces []string `json:"namespaces,omitempty"`
+	Teams      []string `json:"teams,omitempty"` // of service cards
+}
+
+func (r *Receiver) wants(a *Alarm) bool {
+	in := func(filter []string, value string) bool { return len(filter) == 0 || slices.Contains(filter, value) }
+	return in(r.Conditions, a.Condition) && in(r.Namespaces, a.Subject.Namespace) && in(r.Teams, a.Team)
+}
+
+func checkTexts(what string, all ...string) error {
+	if len(all) > maxFilter {
+		return service.Errorf(service.BadParam, "%s may have %d items", what, maxFilter)
+	}
+	if slices.ContainsFunc(all, func(s string) bool {
+		return len(s) > maxText || !utf8.ValidString(s) || strings.ContainsAny(s, "\x00\r\n")
+	}) {
+		return service.Errorf(service.BadParam, "%s must be one line of at most %d bytes", what, maxText)
+	}
+	return nil
+}
+
+func checkConditions(all ...string) error {
+	if slices.ContainsFunc(all, func(c string) bool { return !slices.Contains(Conditions(), c) }) {
+		return service.Errorf(service.BadParam, "a condition must be one of %s", strings.Join(Conditions(), ", "))
+	}
+	return checkTexts("conditions", all...)
+}
+
+// CheckLanguage refuses a language that alarms have no words in.
+func CheckLanguage(language string) error {
+	if language != "en" && language != "zh" {
+		return service.Errorf(service.BadParam, "language must be en or zh")
+	}
+	return nil
+}
+
+// SaveReceiver creates or replaces a receiver. Without a URL it keeps the stored one, and the
+// stored secret unless it has one. A stored secret never goes to a new URL.
+func (s *Service) SaveReceiver(ctx context.Context, r Receiver) error {
+	if r.Name == "" {
+		return service.Errorf(service.BadParam, "a receiver needs a name")
+	}
+	if err := cmp.Or(
+		checkTexts("name", r.Name), CheckLanguage(r.Language), checkConditions(r.Conditions...), checkTexts("namespaces", r.Namespaces...), checkTexts("teams", r.Teams...),
+	); err != nil {
+		return err
+	}
+	return s.receivers.Update(ctx, r.Name, func(old *Receiver) (*Receiver, error) {
+		next := r
+		if old != nil && r.URL == "" && r.Type == old.Type {
+			next.URL, next.Secret = old.URL, cmp.Or(r.Secret, old.Secret)
+		}
+		return &next, next.Check()
+	})
+}
+
+// RemoveReceiver removes a receiver.
+func (s *Service) RemoveReceiver(ctx context.Context, name string) error {
+	return s.receivers.Remove(ctx, name)
+}
+
+// ReceiverView is a receiver without its URL and secret.
+type ReceiverView struct {
+	Receiver
+
+	Origin    string   `json:"origin"`
+	HasSecret bool     `json:"hasSecret"`
+	Last      Delivery `json:"lastDelivery,omitzero"`
+}
+
+// Receivers returns the receivers by name.
+func (s *Service) Receivers() []ReceiverView {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := []ReceiverView{}
+	for _, r := range s.receivers.All() {
+		v := ReceiverView{*r, r.Origin(), r.Secret != "", s.deliveries[r.Name]}
+		v.URL, v.Secret = "", ""
+		all = append(all, v)
+	}
+	return all
+}
+
+// Test sends a test message from this node.
+func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
+	r := s.receivers.Get(name)
+	if r == nil {
+		return Delivery{}, service.Errorf(service.NotFound, "there is no such receiver")
+	}
+	w := wording(r.Language)
+	m := w.message(nil, s.o.Peers.Self(), false, r.MaxText())
+	m.Title = w.of("[Pharos] Test message", "[Pharos] 测试消息")
+	return s.send(ctx, r, m, true), nil
+}

@@ -1,0 +1,224 @@
+package alarm
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/notes"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/notify"
+	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/sla"
+)
+
+const (
+	every = 5 * time.Second
+	// vacancy is after how many rounds without an acting node another one takes over.
+	vacancy = 3
+
+	askStatus  = "alarms"
+	tellLedger = "alarms.changed"
+)
+
+// Options are what a Service needs.
+type Options struct {
+	SLA          *sla.Service
+	Lags         *config.Lags
+	Certificates func() []*x509.Certificate // those that this node uses
+	Self         func() nodes.State         // Raft and Distro of this node
+	Members      func() []nodes.State       // as this node sees them; nil: alone
+	Removed      func() bool                // whether this node has left its cluster; nil: alone
+	Owner        func(naming.Key) (owner, team string)
+	Send         func(context.Context, *notify.Target, notify.Message) error
+	Store        doctable.Store
+	Peers        *peers.Nodes
+	File         string // keeps the ledger over restarts
+	Log          *slog.Logger
+}
+
+// Service has the alarms, their receivers and the silences.
+type Service struct {
+	o         Options
+	receivers *doctable.Table[Receiver]
+	silences  *doctable.Table[Silence]
+
+	// Of Run alone.
+	vacant  int             // rounds
+	commit  uint64          // the highest one of the last round
+	pending map[Cause]int64 // since when findings hold
+	absent  map[Cause]int64 // since when those of firing alarms do not
+
+	mu         sync.Mutex // guards the following fields; taken before the locks of other services
+	ledger     ledger
+	acting     bool
+	deliveries map[string]Delivery // by receiver
+}
+
+// New loads receivers, silences and alarms. It registers answers for the other nodes, so call it
+// before the node serves.
+func New(ctx context.Context, o Options) (*Service, error) {
+	s := &Service{
+		o: o, receivers: doctable.New[Receiver](o.Store, "receiver", maxReceivers), silences: doctable.New[Silence](o.Store, "silence", maxSilences),
+		pending: map[Cause]int64{}, absent: map[Cause]int64{}, deliveries: map[string]Delivery{},
+		ledger: ledger{all: map[string]*entry{}, active: map[string]*entry{}, unsaved: map[string]*entry{}},
+	}
+	s.load()
+	peers.Handle(o.Peers, askStatus, s.status)
+	peers.Handle(o.Peers, tellLedger, func(changed []*entry) bool {
+		s.learn(&status{Entries: changed})
+		return true
+	})
+	return s, s.Reload(ctx)
+}
+
+// Reload reads receivers and silences again, after a snapshot has replaced the database.
+func (s *Service) Reload(ctx context.Context) error {
+	return errors.Join(s.receivers.Reload(ctx), s.silences.Reload(ctx))
+}
+
+// Run evaluates and notifies until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	file := notes.New(s.o.File)
+	defer func() { _ = file.Close() }()
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			s.save(file)
+			return nil
+		case <-tick.C:
+			s.round(ctx)
+			s.save(file)
+		}
+	}
+}
+
+// question asks a node for its status.
+type question struct {
+	Digest   digest
+	Findings bool
+}
+
+type status struct {
+	Ready, Acting bool
+	Node          nodes.State         `json:",omitzero"`
+	Findings      []Finding           `json:",omitempty"` // that only this node can make
+	Entries       []*entry            `json:",omitempty"`
+	Deliveries    map[string]Delivery `json:",omitempty"`
+}
+
+func (s *Service) status(q question) *status {
+	st := &status{Ready: !s.o.SLA.Settling() && (s.o.Removed == nil || !s.o.Removed())}
+	if q.Findings {
+		st.Node, st.Findings = s.o.Self(), append(s.lateConfigs(), s.expiring()...)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	st.Acting, st.Entries, st.Deliveries = s.acting, s.ledger.differing(q.Digest), maps.Clone(s.deliveries)
+	return st
+}
+
+func (s *Service) learn(st *status) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ledger.merge(st.Entries...)
+	for name, d := range st.Deliveries {
+		if d.At >= s.deliveries[name].At {
+			s.deliveries[name] = d
+		}
+	}
+	maps.DeleteFunc(s.deliveries, func(name string, _ Delivery) bool { return s.receivers.Get(name) == nil })
+}
+
+func (s *Service) round(ctx context.Context) {
+	s.mu.Lock()
+	q := question{s.ledger.digest, s.acting || s.o.Members == nil}
+	s.mu.Unlock()
+	all := map[string]*status{s.o.Peers.Self(): s.status(q)}
+	for _, a := range peers.Each[question, *status](ctx, s.o.Peers, askStatus, q) {
+		if a.Err == nil {
+			all[a.Address] = a.Value
+			s.learn(a.Value)
+		}
+	}
+	acting := s.elect(all)
+	s.mu.Lock()
+	s.acting = acting
+	s.mu.Unlock()
+	// A node that takes over waits for a round, in which it would see a rival.
+	if !acting || !q.Findings || ctx.Err() != nil {
+		clear(s.pending)
+		clear(s.absent)
+		return
+	}
+	w := s.survey(all)
+	s.judge(w)
+	s.deliver(ctx, w.minority())
+	s.announce(ctx)
+}
+
+// elect reports whether this node acts. One that does goes on, so that a node that returns
+// causes no handover; among equals the lowest address wins.
+func (s *Service) elect(all map[string]*status) bool {
+	self := s.o.Peers.Self()
+	me, taken, lowest := all[self], false, true
+	for address, st := range all {
+		taken = taken || st.Acting
+		if address < self && (st.Acting || st.Ready && !me.Acting) {
+			lowest = false
+		}
+	}
+	if s.vacant++; taken {
+		s.vacant = 0
+	}
+	return me.Ready && lowest && (me.Acting || s.vacant >= vacancy || s.o.Members == nil)
+}
+
+// announce tells the others at once what they would learn in their next round: this node may be
+// gone by then.
+func (s *Service) announce(ctx context.Context) {
+	s.mu.Lock()
+	changed := s.ledger.changed
+	s.ledger.changed = nil
+	s.mu.Unlock()
+	if len(changed) > 0 {
+		peers.Each[[]*entry, bool](context.WithoutCancel(ctx), s.o.Peers, tellLedger, changed)
+	}
+}
+
+// List returns the alarms that a user may see: those that fire, the most urgent first, or those
+// that have ended, the last first.
+func (s *Service) List(ended bool, language string, who auth.Viewer) []View {
+	s.mu.Lock()
+	all := slices.Collect(maps.Values(s.ledger.all))
+	s.mu.Unlock()
+	all = slices.DeleteFunc(all, func(e *entry) bool { return (e.State == Firing) == ended || !who.Sees(e.resource()) })
+	slices.SortFunc(all, func(a, b *entry) int { return cmp.Or(cmp.Compare(b.Ended, a.Ended), byUrgency(a, b)) })
+	out, silenced := make([]View, len(all)), s.silencer()
+	for i, e := range all {
+		out[i] = wording(language).view(&e.Alarm)
+		out[i].Silenced = !ended && silenced(&e.Cause)
+	}
+	return out
+}
+
+func byUrgency(a, b *entry) int {
+	order := Conditions()
+	return cmp.Or(
+		strings.Compare(a.State, b.State), slices.Index(order, a.Condition)-slices.Index(order, b.Condition),
+		cmp.Compare(b.Fired, a.Fired), strings.Compare(a.Subject.Name, b.Subject.Name), strings.Compare(a.ID, b.ID),
+	)
+}

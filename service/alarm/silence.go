@@ -1,0 +1,78 @@
+package alarm
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+const (
+	maxSilences    = 200
+	longestSilence = 90 * 24 * time.Hour
+)
+
+// Silence keeps the alarms that it matches from being sent. Blank fields match all.
+type Silence struct {
+	ID        string `json:"id"`
+	Condition string `json:"condition,omitempty"`
+	Namespace string `json:"namespaceId,omitempty"`
+	Group     string `json:"groupName,omitempty"`
+	Name      string `json:"name,omitempty"` // * stands for any text
+	Until     int64  `json:"until"`
+	Comment   string `json:"comment,omitempty"`
+	Author    string `json:"author,omitempty"`
+}
+
+func (x *Silence) over() bool { return age(x.Until) >= 0 }
+
+func (x *Silence) matches(c *Cause) bool {
+	is := func(want, have string) bool { return want == "" || want == have }
+	return is(x.Condition, c.Condition) && is(x.Namespace, c.Subject.Namespace) && is(x.Group, c.Subject.Group) &&
+		(is(x.Name, c.Subject.Name) || strings.Contains(x.Name, "*") && service.SearchFor(x.Name).Match(c.Subject.Name))
+}
+
+// Silences returns those in force, the one that ends next first.
+func (s *Service) Silences() []*Silence {
+	all := slices.DeleteFunc(s.silences.All(), (*Silence).over)
+	slices.SortStableFunc(all, func(a, b *Silence) int { return cmp.Compare(a.Until, b.Until) })
+	return all
+}
+
+func (s *Service) silencer() func(*Cause) bool {
+	all := s.Silences()
+	return func(c *Cause) bool { return slices.ContainsFunc(all, func(x *Silence) bool { return x.matches(c) }) }
+}
+
+// AddSilence starts a silence and returns it with its id and end.
+func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duration) (*Silence, error) {
+	err := checkTexts("each field", x.Namespace, x.Group, x.Name, x.Comment)
+	switch {
+	case length < time.Minute || length > longestSilence:
+		err = service.Errorf(service.BadParam, "duration must be from 1m to %.0fh, such as 30m or 2h", longestSilence.Hours())
+	case x.Condition+x.Namespace+x.Group+x.Name == "":
+		err = service.Errorf(service.BadParam, "say what to silence; the name * silences everything")
+	case x.Condition != "":
+		err = cmp.Or(err, checkConditions(x.Condition))
+	}
+	if err != nil {
+		return nil, err
+	}
+	all := s.silences.All()
+	if i := slices.IndexFunc(all, (*Silence).over); i >= 0 { // makes room
+		if err := s.RemoveSilence(ctx, all[i].ID); err != nil && !service.Is(err, service.NotFound) {
+			return nil, err
+		}
+	}
+	x.ID, x.Until = rand.Text(), time.Now().Add(length).UnixMilli()
+	return &x, s.silences.Update(ctx, x.ID, func(*Silence) (*Silence, error) { return &x, nil })
+}
+
+// RemoveSilence ends a silence.
+func (s *Service) RemoveSilence(ctx context.Context, id string) error {
+	return s.silences.Remove(ctx, id)
+}

@@ -1,0 +1,154 @@
+package alarm
+
+import (
+	"crypto/x509"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/sla"
+)
+
+const (
+	// expiryNotice is shorter than the 30 days at which certificates are usually renewed.
+	expiryNotice = 14 * 24 * time.Hour
+	// maxQueue is how many changes of instances may wait to be sent to a node.
+	maxQueue = 1000
+)
+
+// How a node lags.
+const (
+	lagUnreachable = "unreachable"
+	lagLog         = "log"
+	lagInstances   = "instances"
+)
+
+// findings are by their cause. A Since of 0 stands for when the finding was first made.
+type findings map[Cause]Finding
+
+// add sums up the findings of one cause.
+func (all findings) add(f Finding) {
+	if old, ok := all[f.Cause]; ok {
+		f.Count, f.Since = f.Count+old.Count, min(f.Since, old.Since)
+	}
+	all[f.Cause] = f
+}
+
+func nodeFinding(condition, address string, facts Facts) Finding {
+	return Finding{Cause: Cause{condition, service.Subject{Kind: ofNode, Name: address}}, Facts: facts}
+}
+
+func (s *Service) lateConfigs() []Finding {
+	if !s.o.Lags.Any() {
+		return nil
+	}
+	all := findings{}
+	for _, l := range s.o.Lags.All() {
+		if l.Connected() {
+			subject := service.Subject{Kind: ofConfig, Namespace: service.NamespaceID(l.Key.Tenant), Group: l.Key.Group, Name: l.Key.DataID}
+			all.add(Finding{Cause{ConfigBehind, subject}, Facts{Count: 1}, l.Since.UnixMilli()})
+		}
+	}
+	return slices.Collect(maps.Values(all))
+}
+
+// expiring finds the certificate that ends first, if that is soon. For a short-lived one, soon is
+// the last fifth of its life.
+func (s *Service) expiring() []Finding {
+	var first *x509.Certificate
+	for _, c := range s.o.Certificates() {
+		if time.Until(c.NotAfter) < min(expiryNotice, c.NotAfter.Sub(c.NotBefore)/5) && (first == nil || c.NotAfter.Before(first.NotAfter)) {
+			first = c
+		}
+	}
+	if first == nil {
+		return nil
+	}
+	name := first.Subject.CommonName
+	if name == "" && len(first.DNSNames) > 0 {
+		name = first.DNSNames[0]
+	}
+	return []Finding{nodeFinding(CertificateExpiring, s.o.Peers.Self(), Facts{Detail: name, Expires: first.NotAfter.UnixMilli()})}
+}
+
+// world is what one round has found.
+type world struct {
+	findings
+
+	members, down int
+	silent        []string // members that have not answered
+}
+
+func (w *world) minority() bool { return w.down > 0 && 2*w.down >= w.members }
+
+func (s *Service) survey(all map[string]*status) *world {
+	w := &world{findings: findings{}}
+	for k, st := range s.o.SLA.Troubled() {
+		subject := service.Subject{Kind: ofService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+		switch st.State {
+		case sla.Down:
+			w.add(Finding{Cause: Cause{ServiceDown, subject}, Since: st.DownSince})
+		case sla.Shrunk:
+			w.add(Finding{Cause: Cause{ServiceShrunk, subject}, Facts: Facts{Count: int64(st.Serving), Usual: int64(st.Usual)}})
+		}
+		if st.Flaps {
+			w.add(Finding{Cause: Cause{ServiceFlapping, subject}})
+		}
+	}
+	for _, st := range all {
+		for _, f := range st.Findings {
+			w.add(f)
+		}
+		w.addQueues(st.Node.Distro)
+	}
+	if s.o.Members != nil {
+		s.surveyNodes(w, all)
+	}
+	return w
+}
+
+func (w *world) lags(address, how string) {
+	w.add(nodeFinding(NodeLagging, address, Facts{Detail: how}))
+}
+
+func (w *world) addQueues(d *nodes.Distro) {
+	if d == nil {
+		return
+	}
+	for _, p := range d.Peers {
+		if p.Queue > maxQueue {
+			w.lags(p.Address, lagInstances)
+		}
+	}
+}
+
+func (s *Service) surveyNodes(w *world, all map[string]*status) {
+	led, commit := false, uint64(0)
+	for _, m := range s.o.Members() {
+		w.members++
+		st := all[m.Address]
+		if st == nil {
+			w.silent = append(w.silent, m.Address)
+			if m.State == cluster.Down.String() { // else it may be of a release without alarms
+				w.down++
+				w.lags(m.Address, lagUnreachable)
+			}
+			continue
+		}
+		if d := st.Node.Distro; d != nil && !d.Ready {
+			w.lags(m.Address, lagInstances)
+		}
+		if r := st.Node.Raft; r != nil {
+			led, commit = led || r.Leader != "", max(commit, r.Commit)
+			if r.Failure != "" || r.Applied < s.commit { // behind by a round, at any rate of writes
+				w.lags(m.Address, lagLog)
+			}
+		}
+	}
+	if s.commit = commit; !led {
+		w.add(nodeFinding(NoLeader, "", Facts{}))
+	}
+}

@@ -1,0 +1,171 @@
+// Package notify sends a message to a webhook, a chat or a mailbox.
+package notify
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/mail"
+	"net/textproto"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/egress"
+)
+
+// The types of a Target.
+const (
+	Webhook  = "webhook"
+	DingTalk = "dingtalk"
+	WeCom    = "wecom"
+	Feishu   = "feishu"
+	Slack    = "slack"
+	Mail     = "mail"
+)
+
+const (
+	timeout       = 10 * time.Second
+	maxURL        = 2048
+	maxField      = 256
+	maxRecipients = 20
+)
+
+// Target is where messages go. Its URL is a secret too: that of a chat contains a token.
+type Target struct {
+	Type   string   `json:"type"`
+	URL    string   `json:"url,omitempty"`
+	Secret string   `json:"secret,omitempty"` // the signing key, or the password for mail
+	User   string   `json:"user,omitempty"`   // this and the following are for mail
+	From   string   `json:"from,omitempty"`
+	To     []string `json:"to,omitempty"`
+}
+
+// Origin returns the part of the URL that may be shown.
+func (t *Target) Origin() string {
+	u, err := url.Parse(t.URL)
+	if err != nil {
+		return ""
+	}
+	return u.Scheme + "://" + u.Host
+}
+
+// MaxText returns how many bytes the text of a message may have.
+func (t *Target) MaxText() int {
+	switch t.Type {
+	case WeCom:
+		return 1900 // of 2,048 with the title
+	case Webhook, Mail:
+		return 64 << 10
+	default:
+		return 3800
+	}
+}
+
+// Check returns what is wrong with a target.
+func (t *Target) Check() error {
+	types, scheme := []string{Webhook, DingTalk, WeCom, Feishu, Slack, Mail}, "http"
+	if t.Type == Mail {
+		scheme = "smtp"
+	}
+	switch u, err := url.Parse(t.URL); {
+	case !slices.Contains(types, t.Type):
+		return service.Errorf(service.BadParam, "type must be one of %s", strings.Join(types, ", "))
+	case err != nil || len(t.URL) > maxURL || u.Hostname() == "" || u.Scheme != scheme && u.Scheme != scheme+"s":
+		return service.Errorf(service.BadParam, "the URL must begin with %s:// or %[1]ss:// and a host, and have at most %d bytes", scheme, maxURL)
+	case len(t.Secret) > maxField || len(t.User) > maxField:
+		return service.Errorf(service.BadParam, "secret and user may have %d bytes each", maxField)
+	case t.Secret != "" && (t.Type == WeCom || t.Type == Slack):
+		return service.Errorf(service.BadParam, "%s has no signatures, its URL is the credential: leave the secret out", t.Type)
+	case t.Type == Mail:
+		return t.checkMail()
+	case t.User+t.From != "" || len(t.To) > 0:
+		return service.Errorf(service.BadParam, "user, from and to are for mail: leave them out")
+	}
+	return nil
+}
+
+func (t *Target) checkMail() error {
+	if len(t.To) == 0 || len(t.To) > maxRecipients {
+		return service.Errorf(service.BadParam, "to must have 1 to %d addresses, separated by commas", maxRecipients)
+	}
+	for _, text := range append([]string{t.From}, t.To...) {
+		if a, err := mail.ParseAddress(text); err != nil || a.Address != text || len(text) > maxField {
+			return service.Errorf(service.BadParam, "from and to must be plain addresses such as ops@example.com")
+		}
+	}
+	return nil
+}
+
+// Message is a notification in plain text. A webhook gets all of it as JSON.
+type Message struct {
+	Title  string `json:"title"`
+	Text   string `json:"text"`
+	Alarms any    `json:"alarms"`
+}
+
+// Sender sends messages to the networks that its rule allows.
+type Sender struct {
+	Rule  egress.Rule
+	Roots *x509.CertPool // nil: those of the system
+}
+
+// Send makes one attempt. Its error may be shown and logged: it has no part of the URL's path or
+// query, and nothing of the answer but numbers.
+func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	send := s.post
+	if t.Type == Mail {
+		send = s.mail
+	}
+	u, err := url.Parse(t.URL)
+	if err == nil {
+		err = send(ctx, t, u, m)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return plainError("no answer in time")
+	default:
+		return redact(err)
+	}
+}
+
+func (s Sender) tls(u *url.URL) *tls.Config {
+	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots, ServerName: u.Hostname()}
+}
+
+// plainError is a failure in this package's own words.
+type plainError string
+
+func (e plainError) Error() string { return string(e) }
+
+func redact(err error) error {
+	if e, ok := errors.AsType[plainError](err); ok {
+		return e
+	}
+	if e := egress.Refused(err); e != nil {
+		return e
+	}
+	if e, ok := errors.AsType[*os.SyscallError](err); ok {
+		return e.Err
+	}
+	if e, ok := errors.AsType[*net.DNSError](err); ok {
+		return e
+	}
+	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return e
+	}
+	if e, ok := errors.AsType[*textproto.Error](err); ok {
+		return fmt.Errorf("the mail server answered %d: check the user, the password and the addresses", e.Code)
+	}
+	return plainError("the answer was cut off or of another protocol: check the scheme and the port")
+}

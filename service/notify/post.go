@@ -1,0 +1,106 @@
+package notify
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const maxAnswer = 16 << 10
+
+func sign(key, text string) []byte {
+	h := hmac.New(sha256.New, []byte(key))
+	h.Write([]byte(text))
+	return h.Sum(nil)
+}
+
+// payload returns the body for a type of target, and adds to u what belongs there.
+func payload(t *Target, u *url.URL, m Message, now time.Time) any {
+	type object = map[string]any
+	// Even in plain text, chats take angle brackets for mentions and links.
+	text := strings.NewReplacer("<", "(", ">", ")").Replace(m.Title + "\n" + m.Text)
+	switch t.Type {
+	case DingTalk, WeCom:
+		if t.Secret != "" {
+			stamp, q := strconv.FormatInt(now.UnixMilli(), 10), u.Query()
+			q.Set("timestamp", stamp)
+			q.Set("sign", base64.StdEncoding.EncodeToString(sign(t.Secret, stamp+"\n"+t.Secret)))
+			u.RawQuery = q.Encode()
+		}
+		return object{"msgtype": "text", "text": object{"content": text}}
+	case Feishu:
+		body := object{"msg_type": "text", "content": object{"text": text}}
+		if t.Secret != "" { // what DingTalk signs is the key here, and the message is empty
+			stamp := strconv.FormatInt(now.Unix(), 10)
+			body["timestamp"], body["sign"] = stamp, base64.StdEncoding.EncodeToString(sign(stamp+"\n"+t.Secret, ""))
+		}
+		return body
+	case Slack:
+		return object{"text": strings.ReplaceAll(text, "&", "&amp;"), "mrkdwn": false}
+	default:
+		return m
+	}
+}
+
+func (s Sender) post(ctx context.Context, t *Target, u *url.URL, m Message) error {
+	now := time.Now()
+	body, err := json.Marshal(payload(t, u, m, now))
+	if err != nil {
+		return err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, u.String(), bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json; charset=utf-8")
+	if t.Type == Webhook && t.Secret != "" {
+		stamp := strconv.FormatInt(now.Unix(), 10)
+		req.Header.Set("X-Pharos-Timestamp", stamp)
+		req.Header.Set("X-Pharos-Signature", "sha256="+hex.EncodeToString(sign(t.Secret, stamp+"."+string(body))))
+	}
+	client := http.Client{
+		Transport: &http.Transport{
+			DialContext: s.Rule.Dialer(timeout).DialContext, TLSClientConfig: s.tls(u), TLSHandshakeTimeout: timeout,
+			DisableKeepAlives: true, MaxResponseHeaderBytes: maxAnswer,
+		},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	switch {
+	case resp.StatusCode/100 != 2:
+		return plainError(fmt.Sprintf("the receiver answered HTTP %d", resp.StatusCode))
+	case t.Type == Webhook || t.Type == Slack:
+		return nil
+	default:
+		return verdict(resp.Body)
+	}
+}
+
+// verdict reads the answer of a chat that refuses with HTTP 200 and a code.
+func verdict(body io.Reader) error {
+	var answer struct{ ErrCode, Code, StatusCode *int }
+	err := json.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(&answer)
+	switch code := cmp.Or(answer.ErrCode, answer.Code, answer.StatusCode); {
+	case err != nil || code == nil:
+		return plainError("the answer is not that of a chat bot: check the type and the URL")
+	case *code != 0:
+		return plainError(fmt.Sprintf("the receiver answered code %d: check the URL, the secret and the bot's security settings", *code))
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package sla
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"iter"
+
+	"github.com/pharos-registry/pharos/persistence/notes"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+const (
+	saveEvery = minute // what a crash loses counts as not observed
+	clockNote = "clock"
+)
+
+type note struct {
+	Key    naming.Key
+	Record record
+}
+
+func (s *Service) load() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	file, err := notes.Read(s.o.File)
+	var was clock
+	if err == nil {
+		err = json.Unmarshal(file.All[clockNote], &was)
+	}
+	if err == nil && was.Now > s.clock.Now+hour {
+		err = errors.New("it was written in the future")
+	}
+	if err != nil {
+		if !errors.Is(err, fs.ErrNotExist) {
+			s.o.Log.Warn("the recorded availability cannot be read: recording begins anew", "file", s.o.File, "error", err)
+		}
+		return
+	}
+	delete(file.All, clockNote)
+	for _, b := range file.All {
+		var n note
+		if json.Unmarshal(b, &n) == nil {
+			s.records[n.Key] = new(n.Record)
+		}
+	}
+	was.skip(max(was.Now, s.clock.Now))
+	s.clock, s.settled, s.resync = was, was.Now+settleTime, true
+}
+
+// save needs no lock, as it is called by the only writer.
+func (s *Service) save(file *notes.File) {
+	if s.saved = s.clock.Now; len(s.records) == 0 { // an idle server writes nothing
+		return
+	}
+	if err := file.SaveJSON(s.notes); err != nil {
+		s.o.Log.Warn("the recorded availability cannot be saved", "file", s.o.File, "error", err)
+	}
+	s.unsaved = map[naming.Key]*record{}
+}
+
+// notes returns the clock and the records. One that has not changed stays valid, as time is
+// booked lazily.
+func (s *Service) notes(all bool) iter.Seq2[string, any] {
+	records := s.unsaved
+	if all {
+		records = s.records
+	}
+	return func(yield func(string, any) bool) {
+		more := yield(clockNote, s.clock)
+		for k, r := range records {
+			more = more && yield(documentKey(k), note{k, *r})
+		}
+	}
+}

@@ -1,0 +1,121 @@
+package sla
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+const askRecords = "sla"
+
+// question asks a node for the records of some services, or else for just the downtime in a
+// namespace, which is all that ranks its services.
+type question struct {
+	Namespace string
+	Keys      []naming.Key
+	Instances bool
+}
+
+// excerpt is a copy of a record, or of those of several nodes.
+type excerpt struct {
+	Key         naming.Key
+	Status      Status
+	Days        calendar
+	LastHour    Seconds    // downtime
+	Subscribers int        `json:",omitempty"`
+	Outages     []Outage   `json:",omitempty"`
+	Instances   []Instance `json:",omitempty"`
+}
+
+func (s *Service) here(q question) (all []excerpt) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, k := range q.Keys {
+		if r := s.records[k]; r != nil {
+			x := s.excerpt(k, r, q.Instances)
+			x.Subscribers = s.o.Naming.SubscriberCount(k)
+			all = append(all, x)
+		}
+	}
+	if len(q.Keys) > 0 {
+		return all
+	}
+	for k, r := range s.records {
+		if k.Namespace == q.Namespace && r.Trouble != nil && (r.suspect(s.clock.Now) || len(r.Trouble.Outages) > 0) {
+			x := s.excerpt(k, r, false)
+			x.Days = slices.DeleteFunc(x.Days, func(d run) bool { return d.Down == 0 })
+			all = append(all, x)
+		}
+	}
+	return all
+}
+
+func (s *Service) excerpt(k naming.Key, r *record, detail bool) excerpt {
+	c, booked := &s.clock, *r
+	booked.Days = slices.Clone(r.Days)
+	booked.book(c)
+	x := excerpt{Key: k, Status: s.status(k), Days: booked.Days}
+	var outages []Outage
+	if r.Trouble != nil {
+		outages = slices.Clone(r.Trouble.Outages)
+	}
+	if r.down() {
+		o := r.outage(c)
+		o.Ongoing = x.Status.State == Down
+		outages = append(outages, o)
+	}
+	for _, o := range outages {
+		x.LastHour += c.observed(max(narrow(o.Start/1000), c.Now-hour), narrow(o.End/1000))
+	}
+	if !detail {
+		return x
+	}
+	x.Outages = slices.DeleteFunc(outages, func(o Outage) bool { return o.Down == 0 || o.End < millis(c.firstDay(MaxDays)*day) })
+	first := c.firstDay(s.Objective(k).Days)
+	for i := range r.Instances {
+		if in := r.Instances[i].report(c, first); in.State != Gone || in.Observed > 0 {
+			x.Instances = append(x.Instances, in)
+		}
+	}
+	x.Instances = worst(x.Instances)
+	return x
+}
+
+// gather asks all nodes. The status is that of this one, if it knows it.
+func (s *Service) gather(ctx context.Context, q question) (map[naming.Key]excerpt, []peers.Answer) {
+	all := map[naming.Key]excerpt{}
+	take := func(more []excerpt) {
+		for _, x := range more {
+			if have, ok := all[x.Key]; ok {
+				if have.Status.State != Unknown {
+					x.Status = have.Status
+				}
+				x.LastHour, x.Subscribers = max(x.LastHour, have.LastHour), x.Subscribers+have.Subscribers
+				x.Days, x.Outages, x.Instances = append(x.Days, have.Days...), append(x.Outages, have.Outages...), append(x.Instances, have.Instances...)
+			}
+			all[x.Key] = x
+		}
+	}
+	take(s.here(q))
+	return all, peers.Ask(ctx, s.o.Peers, askRecords, q, take)
+}
+
+// union joins the outages that overlap, as several nodes saw them, and returns the last first.
+func union(all []Outage) []Outage {
+	slices.SortFunc(all, func(a, b Outage) int { return cmp.Compare(a.Start, b.Start) })
+	out := []Outage{}
+	for _, o := range all {
+		if len(out) == 0 || o.Start > out[len(out)-1].End {
+			out = append(out, o)
+			continue
+		}
+		p := &out[len(out)-1]
+		p.End, p.Down, p.Ongoing = max(p.End, o.End), max(p.Down, o.Down), p.Ongoing || o.Ongoing
+	}
+	out = last(out, maxOutages)
+	slices.Reverse(out)
+	return out
+}

@@ -1,0 +1,120 @@
+package sla
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+const (
+	// returnWithin is up to how long the absence of an address counts as its downtime. After
+	// that the address is a new instance.
+	returnWithin = hour
+	// Something flaps from its flapDrops-th drop within flapWindow, for another flapWindow.
+	flapDrops  = 4
+	flapWindow = 10 * minute
+)
+
+// instance is an address of a service. It takes 32 bytes until its first drop.
+type instance struct {
+	IP    string // shared with the registry
+	Port  uint16
+	First Seconds
+	Past  *past `json:",omitempty"`
+}
+
+type past struct {
+	Since  Seconds // from when it is unhealthy or away; 0: it is healthy
+	Left   Seconds // 0: it is registered
+	Recent drops
+	Days   []badDay
+}
+
+type badDay struct {
+	Date, Drops uint32
+	Down        Seconds
+}
+
+// drops are the times of the last drops, the oldest first.
+type drops [flapDrops - 1]Seconds
+
+func (d *drops) add(now Seconds) (flaps bool) {
+	flaps = now-d[0] <= flapWindow
+	copy(d[:], d[1:])
+	d[len(d)-1] = now
+	return flaps
+}
+
+func (p *past) at(date uint32) *badDay {
+	if n := len(p.Days); n == 0 || p.Days[n-1].Date < date {
+		p.Days = append(last(p.Days, MaxDays-1), badDay{Date: date})
+	}
+	return &p.Days[len(p.Days)-1]
+}
+
+func (in *instance) compare(ip string, port uint16) int {
+	return cmp.Or(strings.Compare(in.IP, ip), cmp.Compare(in.Port, port))
+}
+
+func (in *instance) healthy() bool { return in.Past == nil || in.Past.Since == 0 }
+
+func (in *instance) left() Seconds {
+	if in.Past == nil {
+		return 0
+	}
+	return in.Past.Left
+}
+
+// heal books the downtime of an instance that is healthy again.
+func (in *instance) heal(c *clock) {
+	c.eachDay(in.Past.Since, func(date uint32, n Seconds) { in.Past.at(date).Down += n })
+	in.Past.Since = 0
+}
+
+// Instance is the availability of an address.
+type Instance struct {
+	IP           string   `json:"ip"`
+	Port         uint16   `json:"port"`
+	State        string   `json:"state"` // Up, Down or Gone
+	Availability *float64 `json:"availability"`
+	Observed     Seconds  `json:"observedSeconds"`
+	Down         Seconds  `json:"downSeconds"`
+	Drops        uint32   `json:"drops"`
+}
+
+func (in *instance) report(c *clock, firstDay uint32) Instance {
+	from, to := max(in.First, firstDay*day), cmp.Or(in.left(), c.Now)
+	out := Instance{IP: in.IP, Port: in.Port, State: Up, Observed: c.observed(from, to)}
+	if !in.healthy() {
+		out.State, out.Down = Down, c.observed(max(from, in.Past.Since), to)
+	}
+	if in.left() != 0 {
+		out.State = Gone
+	}
+	if in.Past != nil {
+		for _, d := range in.Past.Days {
+			if d.Date >= firstDay {
+				out.Down, out.Drops = out.Down+d.Down, out.Drops+d.Drops
+			}
+		}
+	}
+	out.Availability = availability(out.Observed, out.Down)
+	return out
+}
+
+// maxReported limits the instances in a report.
+const maxReported = 200
+
+// worst returns the instances with the most downtime, each address once.
+func worst(all []Instance) []Instance {
+	slices.SortFunc(all, func(a, b Instance) int {
+		return cmp.Or(cmp.Compare(b.Down, a.Down), strings.Compare(a.IP, b.IP), cmp.Compare(a.Port, b.Port), cmp.Compare(b.Observed, a.Observed))
+	})
+	out, seen := []Instance{}, map[Instance]bool{}
+	for _, in := range all {
+		if at := (Instance{IP: in.IP, Port: in.Port}); !seen[at] && len(out) < maxReported {
+			out, seen[at] = append(out, in), true
+		}
+	}
+	return out
+}

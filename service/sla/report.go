@@ -1,0 +1,163 @@
+package sla
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+// Summary is how a service has done in the window of its objective.
+type Summary struct {
+	Namespace string `json:"namespaceId"`
+	Group     string `json:"groupName"`
+	Service   string `json:"serviceName"`
+	Status
+	Tally
+
+	Objective    Objective `json:"objective"`
+	Availability *float64  `json:"availability"`  // percent; nil: nothing was observed
+	Budget       float64   `json:"budgetSeconds"` // the downtime that the objective allows
+	BudgetLeft   float64   `json:"budgetLeft"`    // percent; negative if it is overspent
+	BurnRate     float64   `json:"burnRate"`      // of the last hour; at 1 the budget lasts for just the window
+	Subscribers  int       `json:"subscribers"`
+	Days         []Day     `json:"daily"` // the oldest first
+}
+
+// Day is the tally of a UTC day.
+type Day struct {
+	Date string `json:"date"`
+	Tally
+}
+
+func round(x float64) float64 { return math.Round(x*1e6) / 1e6 }
+
+func availability(observed, down Seconds) *float64 {
+	if observed == 0 {
+		return nil
+	}
+	return new(round(100 - 100*float64(down)/float64(observed)))
+}
+
+// summarize includes the tallies of the last days.
+func (s *Service) summarize(k naming.Key, x excerpt, days int) Summary {
+	o := s.Objective(k)
+	sum := Summary{Namespace: k.Namespace, Group: k.Group, Service: k.Service, Status: x.Status, Objective: o, Subscribers: x.Subscribers}
+	sum.State = cmp.Or(sum.State, Unknown)
+	today := narrow(time.Now().Unix()) / day
+	var ago [MaxDays]Tally
+	for _, r := range x.Days {
+		for date := max(r.First, today+1-MaxDays); date <= min(r.Last, today); date++ {
+			ago[today-date].merge(r.Tally)
+		}
+	}
+	for _, t := range ago[:o.Days] {
+		sum.add(t)
+	}
+	for i, t := range slices.Backward(ago[:days]) {
+		sum.Days = append(sum.Days, Day{time.UnixMilli(millis(today*day)).UTC().AddDate(0, 0, -i).Format(time.DateOnly), t})
+	}
+	allowed := 1 - o.Target/100
+	sum.Availability, sum.Budget = availability(sum.Observed, sum.Down), round(allowed*float64(o.Days)*float64(day))
+	sum.BudgetLeft, sum.BurnRate = round(100-100*float64(sum.Down)/sum.Budget), round(float64(x.LastHour)/float64(hour)/allowed)
+	return sum
+}
+
+// Report is all that is known of the availability of a service.
+type Report struct {
+	Summary
+
+	Recent    []Outage       `json:"recentOutages"`
+	Instances []Instance     `json:"instances"`
+	Answered  []peers.Answer `json:"answered"`
+}
+
+// Report returns the report of a service. Any name has one.
+func (s *Service) Report(ctx context.Context, k naming.Key) Report {
+	all, answered := s.gather(ctx, question{Keys: []naming.Key{k}, Instances: true})
+	x := all[k]
+	return Report{s.summarize(k, x, MaxDays), union(x.Outages), worst(x.Instances), answered}
+}
+
+// Board ranks the services of a namespace.
+type Board struct {
+	Keys     []naming.Key   `json:"-"` // the worst first
+	Counts   Counts         `json:"counts"`
+	Settling bool           `json:"settling"`
+	Lossy    bool           `json:"lossy"` // there are more services than a node records
+	Answered []peers.Answer `json:"answered"`
+}
+
+// Counts are numbers of services. Each counts once, for the first that applies.
+type Counts struct {
+	Down      int `json:"down"`
+	Degraded  int `json:"degraded"` // shrunk or flapping
+	Burning   int `json:"burning"`  // with a burn rate above 1
+	Overspent int `json:"overspent"`
+	Fine      int `json:"fine"`
+}
+
+// add counts a service and returns its rank.
+func (c *Counts) add(s *Summary) int {
+	counters := [...]*int{&c.Down, &c.Degraded, &c.Burning, &c.Overspent, &c.Fine}
+	i := slices.Index([]bool{s.State == Down, s.State == Shrunk || s.State == Flapping, s.BurnRate > 1, s.BudgetLeft < 0, s.State == Up}, true)
+	if i < 0 || s.State == Gone {
+		return len(counters)
+	}
+	*counters[i]++
+	return i
+}
+
+// Board returns the services of a namespace that match and that a user may see.
+func (s *Service) Board(ctx context.Context, ns string, search service.Search, who auth.Viewer) (b Board) {
+	all, answered := s.gather(ctx, question{Namespace: ns})
+	s.mu.RLock()
+	for k := range s.records {
+		if _, ok := all[k]; !ok && k.Namespace == ns {
+			all[k] = excerpt{Status: s.status(k)}
+		}
+	}
+	b.Lossy = s.full
+	s.mu.RUnlock()
+	b.Settling, b.Answered = s.Settling(), answered
+	type ranked struct {
+		naming.Key
+
+		rank int
+		left float64
+	}
+	var rows []ranked
+	for k, x := range all {
+		if search.Match(k.Service) && who.Sees(k.Resource()) {
+			sum := s.summarize(k, x, 0)
+			rows = append(rows, ranked{k, b.Counts.add(&sum), sum.BudgetLeft})
+		}
+	}
+	slices.SortFunc(rows, func(x, y ranked) int {
+		return cmp.Or(x.rank-y.rank, cmp.Compare(x.left, y.left), strings.Compare(x.Service, y.Service), strings.Compare(x.Group, y.Group))
+	})
+	for _, r := range rows {
+		b.Keys = append(b.Keys, r.Key)
+	}
+	return b
+}
+
+// listedDays is how many days come with each of Summaries.
+const listedDays = 30
+
+// Summaries returns the summaries of some services, such as a page of a Board.
+func (s *Service) Summaries(ctx context.Context, keys []naming.Key) []Summary {
+	all, _ := s.gather(ctx, question{Keys: keys})
+	out := make([]Summary, len(keys))
+	for i, k := range keys {
+		out[i] = s.summarize(k, all[k], listedDays)
+	}
+	return out
+}

@@ -1,0 +1,278 @@
+// Package sla measures the availability of services and instances against objectives.
+//
+// Each node has all instances, so each keeps a record of its own and nothing is replicated but
+// the objectives. A report merges the records of all nodes.
+package sla
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/notes"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+const (
+	// settleTime is how long clients get to come back after this node was away.
+	settleTime = minute
+	// maxPause between two samples shows that the process was suspended and has missed beats.
+	maxPause Seconds = 15
+	// abandonAfter is when a service without instances and without an objective is out of use.
+	abandonAfter         = day
+	reviewEvery  Seconds = 5
+	maxServices          = 100_000
+)
+
+// Options are what a Service needs.
+type Options struct {
+	Naming   *naming.Service
+	Timings  *Timings
+	Store    doctable.Store
+	Peers    *peers.Nodes
+	Exempt   func(naming.Key) bool // whether a service is not meant to run
+	Majority func() bool           // whether this node reaches most nodes
+	File     string                // keeps the record over restarts
+	Log      *slog.Logger
+}
+
+// Service keeps the record of a node. Requests of clients never take its lock, which comes
+// before those of the registry.
+type Service struct {
+	o          Options
+	objectives *doctable.Table[Objective]
+
+	// Of Run alone.
+	reviewed, saved Seconds
+	minority        bool
+	resync          bool // the records are from the file, and may be of services that have vanished
+	unsaved         map[naming.Key]*record
+
+	mu      sync.RWMutex // guards the following fields, which only Run writes
+	clock   clock
+	settled Seconds // nothing is sampled before
+	records map[naming.Key]*record
+	watched map[naming.Key]*record // those that lack instances or flap
+	full    bool                   // a service was left out
+}
+
+// New loads the objectives. It registers an answer for the other nodes, so call it before the
+// node serves.
+func New(ctx context.Context, o Options) (*Service, error) {
+	now := narrow(time.Now().Unix())
+	s := &Service{
+		o: o, objectives: doctable.New[Objective](o.Store, "objective", maxObjectives), clock: clock{Now: now}, saved: now,
+		records: map[naming.Key]*record{}, watched: map[naming.Key]*record{}, unsaved: map[naming.Key]*record{},
+	}
+	peers.Handle(o.Peers, askRecords, s.here)
+	return s, s.Reload(ctx)
+}
+
+// Reload reads the objectives again, after a snapshot has replaced the database.
+func (s *Service) Reload(ctx context.Context) error { return s.objectives.Reload(ctx) }
+
+// Run samples the services that have changed once a second, until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	s.load()
+	file := notes.New(s.o.File)
+	defer func() { _ = file.Close() }()
+	defer s.save(file)
+	feed := naming.OpenFeed(s.o.Naming.Registry)
+	defer feed.Close()
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		}
+		if ctx.Err() != nil { // connections that end with the server are no outage
+			return nil //nolint:nilerr // the orderly end
+		}
+		s.sample(feed)
+		if s.clock.Now-s.saved >= saveEvery {
+			s.save(file)
+		}
+	}
+}
+
+// advance moves the clock, and reports whether the registry can be believed.
+func (s *Service) advance(now Seconds) bool {
+	minority := !s.o.Majority()
+	away := now-s.clock.Now > maxPause || s.minority && !minority || !s.o.Naming.Ready()
+	if s.minority = minority; away && len(s.records) > 0 {
+		s.settled = now + settleTime
+	}
+	// A node that is cut off loses the clients of the others. It goes on sampling for the
+	// alarms, as it may be the last one alive, but books nothing.
+	if now < s.settled || minority {
+		s.clock.skip(now)
+	}
+	s.clock.Now = now
+	return now >= s.settled
+}
+
+func (s *Service) sample(feed *naming.Feed) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before, timings := s.clock.Now, s.o.Timings.take()
+	now := max(narrow(time.Now().Unix()), before) // the wall clock may step back
+	if !s.advance(now) {
+		return
+	}
+	var scratch []instance
+	feed.Drain(func(k naming.Key, shown []*naming.Instance) { scratch = s.update(k, shown, scratch) })
+	if s.resync {
+		s.resync = false
+		for k, r := range s.records {
+			if r.Booked < now {
+				scratch = s.update(k, nil, scratch)
+			}
+		}
+	}
+	for k, t := range timings {
+		if r := s.records[k]; r != nil {
+			r.book(&s.clock).add(*t)
+			s.unsaved[k] = r
+		}
+	}
+	if now-s.reviewed >= reviewEvery {
+		s.review()
+	}
+	if now/hour != before/hour {
+		s.trim()
+	}
+}
+
+func (s *Service) update(k naming.Key, shown []*naming.Instance, scratch []instance) []instance {
+	r := s.records[k]
+	switch {
+	case r != nil:
+	case !slices.ContainsFunc(shown, serves):
+		return scratch
+	case len(s.records) >= maxServices:
+		s.full = true
+		return scratch
+	default:
+		r = &record{Booked: s.clock.Now}
+		s.records[k] = r
+	}
+	down := r.down()
+	scratch = r.update(&s.clock, shown, scratch)
+	if r.down() && !down && s.o.Exempt(k) {
+		if today := r.book(&s.clock); today.Outages > 0 {
+			today.Outages--
+		}
+		r.end(&s.clock)
+	}
+	s.unsaved[k] = r
+	if r.suspect(s.clock.Now) {
+		s.watched[k] = r
+	}
+	return scratch
+}
+
+func (r *record) flaps(now Seconds) bool { return r.Trouble != nil && r.Trouble.FlapUntil > now }
+
+func (r *record) suspect(now Seconds) bool {
+	return !r.Ended && (r.down() || r.flaps(now) || r.Serving < r.usual(now))
+}
+
+func (r *record) end(c *clock) {
+	r.book(c)
+	r.endOutage(c)
+	r.Ended = true
+}
+
+// review ends the measuring of services that are out of use.
+func (s *Service) review() {
+	now := s.clock.Now
+	s.reviewed = now
+	for k, r := range s.watched {
+		if r.down() && (s.o.Exempt(k) || r.Present == 0 && now-r.Trouble.DownSince >= abandonAfter && !s.Objective(k).Saved) {
+			r.end(&s.clock)
+			s.unsaved[k] = r
+		}
+		if !r.suspect(now) {
+			delete(s.watched, k)
+		}
+	}
+}
+
+func (s *Service) trim() {
+	for k, r := range s.records {
+		if r.trim(&s.clock); r.Ended && (len(r.Days) == 0 || s.full) {
+			delete(s.records, k)
+		}
+	}
+	s.full = s.full && len(s.records) >= maxServices
+}
+
+// The states of a service, the worst first.
+const (
+	Down     = "down"   // no instance serves
+	Shrunk   = "shrunk" // less than the minimum share does
+	Flapping = "flapping"
+	Up       = "up"
+	Unknown  = "unknown" // it has never served, or this node is settling
+	Gone     = "gone"    // out of use
+)
+
+// Status is the present state of a service.
+type Status struct {
+	State     string `json:"state"`
+	Flaps     bool   `json:"flaps"`
+	Serving   uint32 `json:"serving"`
+	Usual     uint32 `json:"usual"`
+	DownSince int64  `json:"downSince,omitempty"` // unix ms
+}
+
+func (s *Service) status(k naming.Key) Status {
+	r, now := s.records[k], s.clock.Now
+	if r == nil || now < s.settled {
+		return Status{State: Unknown}
+	}
+	st := Status{State: Up, Flaps: r.flaps(now), Serving: r.Serving, Usual: r.usual(now)}
+	switch {
+	case r.Ended:
+		return Status{State: Gone}
+	case r.down():
+		st.State, st.DownSince = Down, millis(r.Trouble.DownSince)
+	case st.Serving < st.Usual && float64(st.Serving)*100 < s.Objective(k).MinShare*float64(st.Usual):
+		st.State = Shrunk
+	case st.Flaps:
+		st.State = Flapping
+	}
+	return st
+}
+
+// Status returns the state of a service as this node sees it.
+func (s *Service) Status(k naming.Key) Status {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.status(k)
+}
+
+// Troubled returns the services that are meant to run and are down, shrunk or flapping.
+func (s *Service) Troubled() map[naming.Key]Status {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	all := map[naming.Key]Status{}
+	for k := range s.watched {
+		if st := s.status(k); (st.State == Down || st.State == Shrunk || st.Flaps) && !s.o.Exempt(k) {
+			all[k] = st
+		}
+	}
+	return all
+}
+
+// Settling reports whether this node waits for clients to come back after it was away.
+func (s *Service) Settling() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.clock.Now < s.settled
+}

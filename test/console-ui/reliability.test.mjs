@@ -1,0 +1,90 @@
+// The SLA pages, alarms, receivers and silences.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import http from 'node:http';
+import { test } from 'node:test';
+import { accessibility, settled } from './browser.mjs';
+import { api } from './seed.mjs';
+import { done, stage } from './stage.mjs';
+
+const markup = '<img src=x onerror=alert(1)>';
+
+// billing is up; orders has lost its instance.
+async function fill(server) {
+  const to = api(server.local);
+  const register = (name, more) => to.register(name, '127.0.0.11', 80, { metadata: 'owner=ann,preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000', ...more });
+  const counted = async (text) => {
+    while (!(await to.get('v3/admin/governance/sla/list', {})).includes(text)) await new Promise((next) => setTimeout(next, 100));
+  };
+  for (const name of ['billing', 'orders']) await register(name);
+  await counted('"fine":2');
+  await register('orders', { healthy: false });
+  await counted('"down":1');
+  return to;
+}
+
+const on = stage({ fill });
+const { skip, at } = on;
+
+test('what is down comes first, and gets an objective: in Chinese, dark, on a phone', { skip }, async () => {
+  const page = await on.open({ allow: [/^400 PUT/], settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
+  await page.goto(at('/ns/public/sla'));
+  await page.getByRole('row', { name: /orders.*不可用/ }).waitFor();
+  assert.deepEqual(await page.getByRole('table').getByRole('link').allTextContents(), ['orders', 'billing']);
+  await settled(page);
+  assert.deepEqual(await accessibility(page), []);
+  await page.getByRole('link', { name: 'orders' }).click();
+  await page.getByRole('img', { name: /90 天中有 [12] 天发生中断/ }).waitFor();
+  await settled(page);
+  assert.deepEqual(await accessibility(page), []);
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
+  await page.getByRole('button', { name: '设置目标' }).click();
+  for (const [target, shown] of [['100', 'from 50 to 99.999'], ['99.5', '目标：30 天内 99.5 %']]) {
+    await page.getByLabel('可用性（%）').fill(target);
+    await page.getByRole('button', { name: '保存' }).click();
+    await page.getByText(shown).waitFor();
+  }
+  await done(page);
+});
+
+test('a receiver is added, edited and tested, and an alarm silenced', { skip }, async (t) => {
+  const paths = new Set();
+  const bot = http.createServer((request, response) => {
+    paths.add(request.url.replace(/(sign|timestamp)=[^&]+/g, '$1'));
+    response.end('{"errcode":0}');
+  });
+  await once(bot.listen(0, '127.0.0.1'), 'listening');
+  t.after(() => bot.close());
+  const page = await on.open();
+  const dialog = page.getByRole('dialog');
+  const click = (name) => page.getByRole('button', { name, exact: true }).click();
+  await page.goto(at('/alarms'));
+  await click('Add receiver');
+  await dialog.getByLabel('Name', { exact: true }).fill('on-call');
+  await dialog.getByLabel('Type').selectOption('DingTalk');
+  await dialog.getByLabel('URL').fill(`http://127.0.0.1:${bot.address().port}/send?access_token=abc`);
+  await dialog.getByLabel('Signing secret').fill('SEC1');
+  await dialog.getByRole('checkbox', { name: 'Service down' }).click(); // so that only the test is sent
+  await click('Save');
+  await click('Edit');
+  await dialog.getByLabel('Teams').fill('Checkout');
+  await click('Save');
+  await page.getByText('Checkout').waitFor();
+  await click('Send a test');
+  await page.getByText('Delivered').waitFor();
+  assert.deepEqual([...paths], ['/send?access_token=abc&sign&timestamp']);
+
+  await page.getByRole('tab', { name: 'Firing' }).click();
+  await page.getByRole('row', { name: /Firing.*orders has no serving instance.*Start or enable.*ann/ }).waitFor({ timeout: 120_000 });
+  await settled(page);
+  assert.deepEqual(await accessibility(page), []);
+  await click('Silence this alarm');
+  await dialog.getByLabel('Reason').fill(markup);
+  await click('Save');
+  await page.getByRole('row', { name: /Silenced.*orders/ }).waitFor();
+  await page.getByRole('tab', { name: 'Silences' }).click();
+  await page.getByText(markup).waitFor();
+  await click('End now');
+  await page.getByText('Nothing is silenced').waitFor();
+  await done(page);
+});

@@ -1,0 +1,159 @@
+package reliability
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/alarm"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+const (
+	services, replicas = 500, 10
+
+	day, slot = 86_400, 3 * 3600 // seconds; a service has at most one incident in a slot
+)
+
+// truth is what the generator has done to a service.
+type truth struct {
+	Down      [7]int // by day
+	Outages   int
+	Instances map[string][2]int // downtime, drops
+	Alarms    []string
+}
+
+type event struct {
+	at int
+	do func()
+}
+
+// fleet generates events, and knows what they amount to.
+type fleet struct {
+	*rand.Rand
+	*lab
+
+	events []event
+	truth  map[string]*truth
+}
+
+// fail makes some instances unhealthy or takes them away, for some seconds.
+func (f *fleet) fail(name string, from, to, at, length int) {
+	how := []health{unhealthy, away}[f.IntN(2)]
+	f.events = append(f.events, event{at, func() { f.set(name, from, to, how) }}, event{at + length, func() { f.set(name, from, to, healthy) }})
+	t := f.truth[name]
+	for n := from; n < to; n++ {
+		t.Instances[ip(n)] = [2]int{t.Instances[ip(n)][0] + length, t.Instances[ip(n)][1] + 1}
+	}
+	if to-from == replicas {
+		t.Outages++
+		t.Down[at/day] += length
+	}
+}
+
+// incident adds an incident, and returns the condition that has to fire, if any.
+func (f *fleet) incident(name string, at int) string {
+	switch f.IntN(7) {
+	case 0:
+		f.fail(name, 0, replicas, at, 20+f.IntN(900))
+		return alarm.ServiceDown
+	case 1: // too short for an alarm, but an outage
+		f.fail(name, 0, replicas, at, 1+f.IntN(9))
+	case 2:
+		f.fail(name, 0, 6+f.IntN(4), at, 70+f.IntN(900))
+		return alarm.ServiceShrunk
+	case 3: // too short
+		f.fail(name, 0, 6+f.IntN(4), at, 1+f.IntN(59))
+	case 4: // too few
+		f.fail(name, 0, 1+f.IntN(5), at, 1+f.IntN(900))
+	case 5: // a rolling restart
+		for n := range replicas {
+			f.fail(name, n, n+1, at+30*n, 5+f.IntN(50))
+		}
+	default:
+		n, times, period := f.IntN(replicas), 2+f.IntN(5), 30+f.IntN(250)
+		for i := range times {
+			f.fail(name, n, n+1, at+period*i, 1+f.IntN(25))
+		}
+		if times >= 4 && 3*period <= 600 {
+			return alarm.ServiceFlapping
+		}
+	}
+	return ""
+}
+
+// restart takes the server away for 100 seconds. It comes back empty, and clients take up to 50 more.
+func (f *fleet) restart(at int) {
+	f.events = append(f.events, event{at, func() {
+		f.stop()
+		for name := range f.truth {
+			f.set(name, 0, replicas, away)
+		}
+		faketime.Pass(99 * time.Second)
+		f.start()
+		f.freeze()
+	}})
+	for i := range services {
+		f.events = append(f.events, event{at + 101 + f.IntN(50), func() { f.set(fmt.Sprint("s", i), 0, replicas, healthy) }})
+	}
+}
+
+// A week of 500 services and 5,000 instances: no outage or alarm is missing or made up.
+func TestFleet(t *testing.T) {
+	run(t, func(t *testing.T, l *lab) {
+		f, began := &fleet{Rand: rand.New(rand.NewPCG(17, 2)), lab: l, truth: map[string]*truth{}}, time.Now()
+		l.freeze()
+		for i := range services {
+			name, want := fmt.Sprint("s", i), &truth{Instances: map[string][2]int{}}
+			f.truth[name] = want
+			l.set(name, 0, replicas, healthy)
+			for at := 0; at < 7*day; at += slot {
+				if f.IntN(8) > 0 {
+					continue
+				}
+				if condition := f.incident(name, at+300+f.IntN(7200)); condition != "" {
+					want.Alarms = append(want.Alarms, "firing "+condition, "resolved "+condition)
+				}
+			}
+		}
+		const restarts, end = 3, 7*day - 1
+		for i := range restarts {
+			f.restart((2*i+1)*day + slot)
+		}
+		slices.SortStableFunc(f.events, func(a, b event) int { return a.at - b.at })
+		for _, e := range append(f.events, event{end, func() {}}) {
+			faketime.Pass(time.Until(began.Add(time.Duration(e.at) * time.Second)))
+			e.do()
+		}
+
+		told, messages, outages, alarms := map[string][]string{}, l.take(), 0, 0
+		for _, m := range messages {
+			for _, a := range m.Alarms {
+				told[a.Subject.Name] = append(told[a.Subject.Name], a.State+" "+a.Condition)
+			}
+		}
+		for name, want := range f.truth {
+			r := l.report(name)
+			got := &truth{Outages: int(r.Outages), Instances: map[string][2]int{}, Alarms: told[name]}
+			for i, d := range r.Days[len(r.Days)-7:] {
+				got.Down[i] = int(d.Down)
+			}
+			for _, in := range r.Instances {
+				if in.Down+in.Drops > 0 {
+					got.Instances[in.IP] = [2]int{int(in.Down), int(in.Drops)}
+				}
+			}
+			st.Equal(t, name, got, want)
+			// Not observed: the first second, and each restart until the sample a minute after it.
+			st.Equal(t, "observed, instances, listed outages", fmt.Sprint(r.Observed, len(r.Instances), len(r.Recent)), fmt.Sprint(end-1-restarts*159, replicas, want.Outages))
+			if outages, alarms = outages+want.Outages, alarms+len(want.Alarms)/2; t.Failed() {
+				return
+			}
+		}
+		st.Equal(t, "alarms in the history", len(l.alarms.List(true, "en", anyone)), 500)
+		t.Logf("%d events, %d outages, %d alarms in %d messages", len(f.events), outages, alarms, len(messages))
+	})
+}

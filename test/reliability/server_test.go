@@ -1,0 +1,136 @@
+package reliability
+
+import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/cmd/settings"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// until waits for a text like want, in which … stands for anything within a line.
+func until(t *testing.T, what, want string, get func() string) {
+	t.Helper()
+	like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
+	server.Until(t, 3*time.Minute, what, want, func() string {
+		if got := get(); !like.MatchString(got) {
+			<-time.After(500 * time.Millisecond) // each attempt is a process
+			return got
+		}
+		return want
+	})
+}
+
+// shell starts a server, and returns a function that repeats a command until it has an output.
+func shell(t *testing.T) (*server.Server, func(line, want string)) {
+	t.Helper()
+	server.Need(t, "curl")
+	s := server.Start(t, server.Options{})
+	return s, func(line, want string) {
+		t.Helper()
+		until(t, line, want, func() string {
+			out, _ := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(line, "localhost:8848", s.Addr())).CombinedOutput()
+			return strings.TrimSpace(string(out))
+		})
+	}
+}
+
+const curl = "curl -s localhost:8848/nacos"
+
+func TestDocumentedExamples(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/governance.md")
+	examples := regexp.MustCompile("(?s)## SLA\n.*?```console(.*?)\n```.*?## Alarms\n.*?```console(.*?)\n```.*?```text\n(.*?)\n```").FindStringSubmatch(string(page))
+	if examples == nil {
+		t.Fatalf("no examples: %v", err)
+	}
+	b, hook := webhook(t)
+	s, run := shell(t)
+	for _, command := range strings.Split(examples[1]+examples[2], "\n$ ")[1:] {
+		line, want, _ := strings.Cut(strings.ReplaceAll(command, "http://localhost:9000", hook), "\n")
+		run(line, want)
+	}
+	got := st.Join(b.take(), func(m message) string { return m.Title + "\n" + m.Text })
+	until(t, "the message", examples[3], func() string { return got })
+
+	run(curl+api+"/alarm/list", `…"silenced":true…`)
+	for _, path := range []string{api + "/alarm/receiver/list", "/v3/console/ext/audit"} {
+		run(curl+path+` | grep '"ops"' | grep -vc -e s3cret -e /hook`, "1")
+	}
+	if strings.Contains(s.Log(), "s3cret") || strings.Contains(s.Log(), "/hook") {
+		t.Error(s.Log())
+	}
+	for _, bad := range []string{
+		"/sla", "/sla -G -d serviceName=G@@a@@b", "/sla/list -G -d namespaceId=a/b", "/sla/objective -X PUT -d serviceName=a -d target=high",
+		"/alarm/list -G -d language=fr", "/alarm/receiver -X PUT -d name=x -d type=slack", "/alarm/silence -d name=a -d duration=1s",
+	} {
+		run(curl+api+bad+" -o /dev/null -w '%{http_code}'", "400")
+	}
+}
+
+// An instance fails its health check, and a subscriber acknowledges the push.
+func TestTimings(t *testing.T) {
+	t.Parallel()
+	app, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	st.Must(t, err)
+	subscriber, err := net.ListenPacket("udp", "127.0.0.1:0")
+	st.Must(t, err)
+	t.Cleanup(func() { _, _ = app.Close(), subscriber.Close() })
+	go func() {
+		for b := make([]byte, 64<<10); ; {
+			n, from, err := subscriber.ReadFrom(b)
+			if err != nil {
+				return
+			}
+			var push struct{ LastRefTime int64 }
+			_ = json.Unmarshal(b[:n], &push)
+			_, _ = subscriber.WriteTo(fmt.Appendf(nil, `{"type":"push-ack","lastRefTime":"%d"}`, push.LastRefTime), from)
+		}
+	}()
+	port := func(a net.Addr) string { return strings.TrimPrefix(a.String(), "127.0.0.1:") }
+	_, run := shell(t)
+	report, db := curl+api+"/sla -G -d serviceName=db", curl+"/v1/ns/instance -d 'serviceName=db&ephemeral=false&ip=127.0.0.1&port="+port(app.Addr())+"'"
+	run(db, "ok")
+	run(report, `…"serviceName":"db","state":"up"…`)
+	subscribe := curl + "/v1/ns/instance/list -G -A Nacos-Java-Client:v1.4.6 -d 'serviceName=db&clientIP=127.0.0.1&udpPort=" + port(subscriber.LocalAddr()) + "'"
+	run(subscribe+" >/dev/null; "+db+" -X PUT -d metadata=pid=$$; "+report, `ok…"timeToNotify":{"count":…`)
+	st.Must(t, app.Close())
+	run(report, `…"state":"down"…"timeToDetect":{"count":…`)
+}
+
+func TestCertificateInConfigMode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		public, private, err := ed25519.GenerateKey(nil)
+		st.Must(t, err)
+		template := &x509.Certificate{DNSNames: []string{"pharos.test"}, NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(0, 0, 3)}
+		cert, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+		st.Must(t, err)
+		der, err := x509.MarshalPKCS8PrivateKey(private)
+		st.Must(t, err)
+		file := filepath.Join(t.TempDir(), "tls.pem")
+		st.Must(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})...), 0o600))
+		m := nodetest.New(t, 1).Nodes[0]
+		m.Tune(func(s *settings.Settings) {
+			s.Cluster.Standalone, s.Server.FunctionMode, s.TLS.Enabled, s.TLS.CertFile, s.TLS.KeyFile = true, "config", true, file, file
+		})
+		m.Start()
+		until(t, "alarms", `…The certificate \"pharos.test\" of 10.0.0.1:8848 is valid until 2000-01-04…`, func() string {
+			return strings.TrimSpace(call(t, m, "GET", api+"/alarm/list", ""))
+		})
+	})
+}

@@ -1,0 +1,114 @@
+import type { CardRef } from './cards';
+import { del, get, post, put, type Params } from './http';
+import type { Answering, Page } from './types';
+
+export type ServiceState = 'down' | 'shrunk' | 'flapping' | 'up' | 'unknown' | 'gone';
+export type Timing = Record<'count' | 'meanMillis' | 'maxMillis', number>;
+export type Objective = Record<'target' | 'days' | 'minShare', number> & { saved: boolean };
+
+interface Tally {
+  observedSeconds: number;
+  downSeconds: number;
+  outages: number;
+  drops: number;
+  timeToDetect?: Timing;
+  timeToNotify?: Timing;
+}
+
+export interface Summary extends Tally, CardRef {
+  state: ServiceState;
+  serving: number;
+  usual: number;
+  subscribers: number;
+  objective: Objective;
+  /** Percent; null if nothing was observed. */
+  availability: number | null;
+  budgetSeconds: number;
+  /** Percent; negative if it is overspent. */
+  budgetLeft: number;
+  burnRate: number;
+  daily: (Tally & { date: string })[];
+}
+
+export interface Report extends Summary {
+  recentOutages: { start: number; downSeconds: number; ongoing?: boolean }[];
+  instances: { ip: string; port: number; state: ServiceState; availability: number | null; downSeconds: number; drops: number }[];
+  answered: Answering[];
+}
+
+export interface Board extends Page<Summary> {
+  counts: Record<'down' | 'degraded' | 'burning' | 'overspent' | 'fine', number>;
+  settling: boolean;
+  lossy: boolean;
+  answered: Answering[];
+}
+
+export const conditions = ['service_down', 'service_shrunk', 'service_flapping', 'config_behind', 'node_lagging', 'no_leader', 'certificate_expiring'] as const;
+export type Condition = (typeof conditions)[number];
+
+export interface Alarm {
+  id: string;
+  state: 'firing' | 'resolved' | 'dropped';
+  condition: Condition;
+  subject: { kind: 'service' | 'config' | 'node'; namespaceId?: string; groupName?: string; name: string };
+  summary: string;
+  advice: string;
+  owner?: string;
+  team?: string;
+  since: number;
+  notified?: number;
+  ended?: number;
+  silenced?: boolean;
+}
+
+interface Delivery {
+  at: number;
+  error?: string;
+}
+
+export interface Receiver {
+  name: string;
+  type: 'webhook' | 'dingtalk' | 'wecom' | 'feishu' | 'slack' | 'mail';
+  language: string;
+  /** Scheme and host: the rest of the URL is a secret. */
+  origin: string;
+  hasSecret: boolean;
+  user?: string;
+  from?: string;
+  to?: string[];
+  conditions?: Condition[];
+  namespaces?: string[];
+  teams?: string[];
+  lastDelivery?: Delivery;
+}
+
+export interface Silence {
+  id: string;
+  condition?: Condition;
+  namespaceId?: string;
+  groupName?: string;
+  name?: string;
+  until: number;
+  comment?: string;
+  author?: string;
+}
+
+const sla = 'v3/admin/governance/sla';
+const alarm = 'v3/admin/governance/alarm';
+
+export const slaKey = ['sla'];
+export const alarmsKey = ['alarms'];
+
+export const getBoard = (asked: Params, signal: AbortSignal) => get<Board>(`${sla}/list`, asked, signal);
+export const getReport = (ref: CardRef) => get<Report>(sla, ref);
+export const saveObjective = (fields: Params) => put(`${sla}/objective`, fields);
+export const resetObjective = (ref: CardRef) => del(`${sla}/objective`, ref);
+
+export const listAlarms = (asked: Params) => get<Page<Alarm>>(`${alarm}/list`, asked);
+export const receiversQuery = { queryKey: [...alarmsKey, 'receivers'], queryFn: () => get<Receiver[]>(`${alarm}/receiver/list`) };
+export const saveReceiver = (fields: Params) => put(`${alarm}/receiver`, fields);
+export const deleteReceiver = (name: string) => del(`${alarm}/receiver`, { name });
+export const testReceiver = (name: string) => post<Delivery>(`${alarm}/receiver/test`, { name });
+export const silencesQuery = { queryKey: [...alarmsKey, 'silences'], queryFn: () => get<Silence[]>(`${alarm}/silence/list`) };
+export const addSilence = (fields: Params) => post(`${alarm}/silence`, fields);
+export const endSilence = (id: string) => del(`${alarm}/silence`, { id });

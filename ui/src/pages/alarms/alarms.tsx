@@ -1,0 +1,106 @@
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import { Link } from '@tanstack/react-router';
+import { Bell, BellOff, Plus } from 'lucide-react';
+import { useState } from 'react';
+import { alarmsKey, listAlarms, receiversQuery, type Alarm } from '../../api/reliability';
+import { useAddress, usePaging } from '../../app/query';
+import { useMe } from '../../app/server';
+import { useT } from '../../i18n';
+import { settings } from '../../lib/settings';
+import { useStore } from '../../lib/store';
+import { duration } from '../../lib/time';
+import { Button, IconButton } from '../../ui/button';
+import { ConfigLink, linkLook } from '../../ui/link';
+import { Listing } from '../../ui/listing';
+import { Card, PageHead, Tabs } from '../../ui/page';
+import { Blank, Strip } from '../../ui/states';
+import { State } from '../../ui/status';
+import { Time } from '../../ui/time';
+import { ReportLink, useRefresh } from '../sla/parts';
+import { ReceiverForm, Receivers } from './receivers';
+import { SilenceForm, Silences } from './silences';
+
+function What({ alarm }: { alarm: Alarm }) {
+  const { kind, namespaceId: ns = '', groupName: group = '', name } = alarm.subject;
+  return (
+    <div className="py-1.5 wrap-anywhere">
+      {kind === 'service' && <ReportLink ns={ns} group={group} name={name}>{alarm.summary}</ReportLink>}
+      {kind === 'config' && <ConfigLink ns={ns} group={group} dataId={name} tab="listeners" className="font-medium">{alarm.summary}</ConfigLink>}
+      {kind === 'node' && <Link to="/cluster/nodes" className={`${linkLook} font-medium`}>{alarm.summary}</Link>}
+      {!alarm.ended && <div className="text-xs text-fg-2">{alarm.advice}</div>}
+    </div>
+  );
+}
+
+function AlarmState({ alarm }: { alarm: Alarm }) {
+  const state = alarm.silenced ? 'silenced' : alarm.state;
+  const urgent = alarm.condition === 'service_down' || alarm.condition === 'no_leader';
+  const levels = { firing: urgent ? 'bad' : 'warn', silenced: 'unknown', resolved: 'ok', dropped: 'unknown' } as const;
+  return <State level={levels[state]}>{useT().alarms.states[state]}</State>;
+}
+
+function Alarms({ ended }: { ended: boolean }) {
+  const t = useT();
+  const { admin } = useMe();
+  const { page, size } = usePaging();
+  const [silencing, setSilencing] = useState<Alarm>();
+  const asked = { ended, language: useStore(settings).language, pageNo: page, pageSize: size };
+  const query = useQuery({ queryKey: [...alarmsKey, asked], queryFn: () => listAlarms(asked), placeholderData: keepPreviousData, refetchInterval: useRefresh() });
+  return (
+    <Card flush>
+      <Listing
+        label={t.alarms.title}
+        query={query}
+        rowKey={(alarm) => alarm.id}
+        columns={[
+          { key: 'state', title: t.common.state, width: '7rem', narrow: '5.75rem', cell: (alarm) => <AlarmState alarm={alarm} /> },
+          { key: 'what', title: t.alarms.what, cell: (alarm) => <What alarm={alarm} /> },
+          { key: 'owner', title: t.cards.fields.owner, width: '13%', wide: true, cell: (alarm) => <span className="wrap-anywhere">{[alarm.owner, alarm.team].filter(Boolean).join(' · ') || '–'}</span> },
+          { key: 'since', title: t.alarms.since, width: '7rem', wide: true, cell: (alarm) => <Time at={alarm.since} /> },
+          { key: 'notified', title: t.alarms.notified, width: '7.5rem', wide: true, cell: (alarm) => (alarm.notified ? duration((alarm.notified - alarm.since) / 1000) : '–') },
+          ended
+            ? { key: 'lasted', title: t.alarms.lasted, width: '8rem', narrow: '5rem', align: 'end', cell: (alarm) => duration((alarm.ended! - alarm.since) / 1000) }
+            : { key: 'act', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (alarm) => admin && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} /> },
+        ]}
+        empty={<Blank icon={Bell} title={ended ? t.alarms.noneEnded : t.alarms.none} text={t.alarms.noneText} />}
+      />
+      {silencing && <SilenceForm alarm={silencing} onClose={() => setSilencing(undefined)} />}
+    </Card>
+  );
+}
+
+/** What is wrong in all namespaces, and who is told. */
+export function AlarmsPage() {
+  const t = useT();
+  const { admin } = useMe();
+  const [search, change] = useAddress();
+  const [adding, setAdding] = useState<'receiver' | 'silence'>();
+  const receivers = useQuery({ ...receiversQuery, enabled: admin, refetchInterval: useRefresh() }).data;
+  const failing = receivers?.filter((one) => one.lastDelivery?.error).map((one) => one.name).join(', ');
+  const warning = receivers?.length === 0 ? t.alarms.nobody : failing && t.alarms.failing(failing);
+  const tabs = [
+    { key: 'firing', title: t.alarms.states.firing, content: () => <Alarms ended={false} /> },
+    { key: 'ended', title: t.alarms.ended, content: () => <Alarms ended /> },
+    ...(admin ? [{ key: 'silences', title: t.alarms.silences, content: () => <Silences /> }, { key: 'receivers', title: t.alarms.receivers, content: () => <Receivers /> }] : []),
+  ];
+  const tab = tabs.find((one) => one.key === search.tab)?.key ?? 'firing';
+  const show = (next: string) => change({ tab: next === 'firing' ? undefined : next, page: undefined }, true);
+  return (
+    <>
+      <PageHead
+        title={t.alarms.title}
+        text={t.alarms.text}
+        actions={admin && (
+          <>
+            <Button writes icon={BellOff} onClick={() => { show('silences'); setAdding('silence'); }}>{t.alarms.addSilence}</Button>
+            <Button writes data-key="n" look="primary" icon={Plus} onClick={() => { show('receivers'); setAdding('receiver'); }}>{t.alarms.addReceiver}</Button>
+          </>
+        )}
+      />
+      {warning && <div className="mb-4"><Strip tone={failing ? 'bad' : 'info'}>{warning}</Strip></div>}
+      <Tabs label={t.alarms.title} value={tab} onChange={show} tabs={tabs} />
+      {adding === 'receiver' && <ReceiverForm onClose={() => setAdding(undefined)} />}
+      {adding === 'silence' && <SilenceForm onClose={() => setAdding(undefined)} />}
+    </>
+  );
+}
