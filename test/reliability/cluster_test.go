@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/cmd/settings"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/test/faketime"
@@ -39,6 +40,17 @@ func webhook(t *testing.T) (*inbox, string) {
 	return b, s.URL
 }
 
+func cluster(t *testing.T) *nodetest.Lab {
+	t.Helper()
+	l := nodetest.New(t, 3)
+	for _, m := range l.Nodes {
+		m.Tune(func(s *settings.Settings) { s.Naming.ClientExpired = time.Hour })
+		m.Start()
+	}
+	l.Ready()
+	return l
+}
+
 func call(t *testing.T, m *nodetest.Member, method, path, query string) string {
 	t.Helper()
 	form, err := url.ParseQuery(query)
@@ -60,7 +72,7 @@ func reportOf(t *testing.T, m *nodetest.Member, name string) sla.Report {
 func TestCluster(t *testing.T) {
 	b, hook := webhook(t)
 	synctest.Test(t, func(t *testing.T) {
-		l := nodetest.Cluster(t, 3)
+		l := cluster(t)
 		// Which alarms share a message depends on the phases of the nodes.
 		expect := func(within time.Duration, want ...string) (last message) {
 			t.Helper()
@@ -136,7 +148,7 @@ func TestCluster(t *testing.T) {
 func TestPartition(t *testing.T) {
 	b, hook := webhook(t)
 	synctest.Test(t, func(t *testing.T) {
-		l := nodetest.Cluster(t, 3)
+		l := cluster(t)
 		lone := l.Nodes[0]
 		call(t, lone, http.MethodPut, api+"/alarm/receiver", "name=ops&type=webhook&conditions=service_down&secretUrl="+hook)
 		call(t, lone, http.MethodPost, "/v1/ns/instance", instance+"a")

@@ -114,7 +114,7 @@ func TestFleet(t *testing.T) {
 				if f.IntN(8) > 0 {
 					continue
 				}
-				if condition := f.incident(name, at+300+f.IntN(7200)); condition != "" {
+				if condition := f.incident(name, at+300+f.IntN(900)); condition != "" {
 					want.Alarms = append(want.Alarms, "firing "+condition, "resolved "+condition)
 				}
 			}

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,6 +30,13 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/test/faketime"
 )
+
+// Fake time wakes goroutines a million times, which is much cheaper on one thread.
+func TestMain(m *testing.M) {
+	runtime.GOMAXPROCS(1)
+	debug.SetGCPercent(400)
+	m.Run()
+}
 
 type message struct {
 	Title, Text string

@@ -126,7 +126,7 @@ func TestCertificateInConfigMode(t *testing.T) {
 		st.Must(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})...), 0o600))
 		m := nodetest.New(t, 1).Nodes[0]
 		m.Tune(func(s *settings.Settings) {
-			s.Cluster.Standalone, s.Server.FunctionMode, s.TLS.Enabled, s.TLS.CertFile, s.TLS.KeyFile = true, "config", true, file, file
+			s.Cluster.Standalone, s.Server.Function, s.TLS.Enabled, s.TLS.CertFile, s.TLS.KeyFile = true, settings.FunctionConfig, true, file, file
 		})
 		m.Start()
 		until(t, "alarms", `…The certificate \"pharos.test\" of 10.0.0.1:8848 is valid until 2000-01-04…`, func() string {

@@ -4,7 +4,7 @@ export const reliability = {
     text: 'A service is available while at least one instance is healthy and in traffic. The worst come first.',
     states: { down: 'Down', shrunk: 'Shrunk', flapping: 'Flapping', up: 'Up', unknown: 'Unknown', gone: 'Gone' },
     counts: { down: 'Down', degraded: 'Degraded', burning: 'Burning', overspent: 'Over budget', fine: 'Fine' },
-    countNotes: { down: 'No instance serves', degraded: 'Shrunk or flapping', burning: 'Burn rate above 1', overspent: 'Objective missed', fine: 'Up and within budget' },
+    countNotes: { down: 'No instance serves', degraded: 'Shrunk or flapping', burning: 'Up, burn rate above 1', overspent: 'Up, objective missed', fine: 'Up and within budget' },
     legend: { fine: 'No downtime', within: 'Within a day’s budget', missed: 'Over a day’s budget', unobserved: 'Not observed' },
     settling: 'This node has just come back. It measures again in a minute, when clients have reconnected.',
     lossy: 'There are more services than a node records: some are missing.',

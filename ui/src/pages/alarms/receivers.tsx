@@ -94,8 +94,9 @@ function ReceiverCard({ receiver }: { receiver: Receiver }) {
 
 export function Receivers() {
   const { alarms } = useT();
+  const query = useQuery(receiversQuery);
   return (
-    <Loaded query={useQuery(receiversQuery)}>
+    <Loaded query={query}>
       {(all) => all.length
         ? <div className="grid gap-4 lg:grid-cols-2">{all.map((one) => <ReceiverCard key={one.name} receiver={one} />)}</div>
         : <Card flush><Blank icon={Send} title={alarms.noReceivers} text={Object.values(alarms.types).join(' · ')} /></Card>}
