@@ -91,7 +91,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		if ctx.Err() != nil { // connections that end with the server are no outage
-			return nil //nolint:nilerr // the orderly end
+			return nil
 		}
 		s.sample(feed)
 		if s.clock.Now-s.saved >= saveEvery {

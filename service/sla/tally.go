@@ -21,7 +21,7 @@ const (
 	day            = 24 * hour
 )
 
-func narrow[T int | int64](n T) uint32 { return uint32(n) } //nolint:gosec // counts, and times before 2106
+func narrow[T int | int64](n T) uint32 { return uint32(n) }
 
 func millis(at Seconds) int64 { return int64(at) * 1000 }
 

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/service/alarm"
@@ -103,7 +104,8 @@ func (f *fleet) restart(at int) {
 
 // A week of 500 services and 5,000 instances: no outage or alarm is missing or made up.
 func TestFleet(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		f, began := &fleet{Rand: rand.New(rand.NewPCG(17, 2)), lab: l, truth: map[string]*truth{}}, time.Now()
 		l.freeze()
 		for i := range services {

@@ -15,7 +15,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -98,18 +97,16 @@ type lab struct {
 	retired, unreachable atomic.Bool
 }
 
-// run runs a test in fake time, half a second off the ticks.
-func run(t *testing.T, test func(*testing.T, *lab)) {
+// newLab returns half a second off the ticks. Call it in fake time.
+func newLab(t *testing.T) *lab {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		registry, err := naming.New(naming.Options{})
-		st.Must(t, err)
-		l := &lab{t: t, dir: t.TempDir(), naming: registry, lags: new(config.Lags), tune: func(*alarm.Options) {}}
-		l.start()
-		defer func() { l.stop() }()
-		l.receiver(alarm.Receiver{Name: "ops", Language: "en"}, notify.Webhook)
-		test(t, l)
-	})
+	registry, err := naming.New(naming.Options{})
+	st.Must(t, err)
+	l := &lab{t: t, dir: t.TempDir(), naming: registry, lags: new(config.Lags), tune: func(*alarm.Options) {}}
+	l.start()
+	t.Cleanup(func() { l.stop() })
+	l.receiver(alarm.Receiver{Name: "ops", Language: "en"}, notify.Webhook)
+	return l
 }
 
 func (l *lab) receiver(r alarm.Receiver, kind string) {

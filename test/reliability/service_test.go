@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -28,7 +29,8 @@ func (l *lab) objective(name string, o sla.Objective) error {
 }
 
 func TestBudgetAndRanking(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		for _, bad := range []sla.Objective{{Target: 100, Days: 1}, {Target: math.NaN(), Days: 1}, {Target: 99, Days: 91}, {Target: 99}, {Target: 99, Days: 1, MinShare: -1}} {
 			st.Refused(t, fmt.Sprint(bad), l.objective("a", bad), service.BadParam)
 		}
@@ -60,7 +62,8 @@ func TestBudgetAndRanking(t *testing.T) {
 }
 
 func TestRestart(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		l.each(healthy, "down", "recovers", "vanishes")
 		l.each(away, "down", "recovers")
 		l.expect(t, 20*time.Second, "firing service_down down, firing service_down recovers")
@@ -77,7 +80,8 @@ func TestRestart(t *testing.T) {
 }
 
 func TestOutOfUse(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		st.Must(t, l.objective("promised", sla.Objective{Target: 99, Days: 1}))
 		l.freeze()
 		l.each(healthy, "abandoned", "promised", "retired")
@@ -97,7 +101,8 @@ func TestOutOfUse(t *testing.T) {
 }
 
 func TestWorseIsNotResolved(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		l.set("a", 0, 3, healthy)
 		l.set("a", 1, 3, unhealthy)
 		l.expect(t, 2*time.Minute, "firing service_shrunk a")
@@ -109,7 +114,8 @@ func TestWorseIsNotResolved(t *testing.T) {
 }
 
 func TestSilenceAndRetry(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		for _, bad := range []alarm.Silence{{}, {Condition: "fire"}, {Name: strings.Repeat("a", 513)}} {
 			_, err := l.alarms.AddSilence(t.Context(), bad, time.Hour)
 			st.Refused(t, fmt.Sprint(bad), err, service.BadParam)
@@ -138,7 +144,8 @@ func TestSilenceAndRetry(t *testing.T) {
 }
 
 func TestGroupingAndRouting(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		l.receiver(alarm.Receiver{Name: "ops", Language: "zh"}, notify.WeCom)
 		l.receiver(alarm.Receiver{Name: "team", Language: "en", Teams: []string{"team-s7"}}, notify.Slack)
 		l.receiver(alarm.Receiver{Name: "dev", Language: "en", Namespaces: []string{"dev"}}, notify.Slack)
@@ -167,7 +174,8 @@ func TestGroupingAndRouting(t *testing.T) {
 }
 
 func TestStoredSecretStaysWithItsURL(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		for _, c := range []struct{ url, secret, want string }{
 			{"http://localhost:1/token", "s", "http://localhost:1 true"}, {"", "", "http://localhost:1 true"}, {"http://localhost:2", "", "http://localhost:2 false"},
 		} {
@@ -179,7 +187,8 @@ func TestStoredSecretStaysWithItsURL(t *testing.T) {
 }
 
 func TestConfigBehind(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		n := st.New(t, 1).Nodes[0]
 		l.stop()
 		l.lags = n.Config.Lags()
@@ -199,7 +208,8 @@ func TestConfigBehind(t *testing.T) {
 }
 
 func TestLogAndCertificate(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		var behind atomic.Uint64
 		var cert atomic.Pointer[x509.Certificate]
 		cert.Store(&x509.Certificate{NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(0, 0, 14).Add(10 * time.Minute)})
