@@ -97,8 +97,6 @@ type Node struct {
 	open    atomic.Pointer[func() int64] // connections of the HTTP port
 	loaded  *settings.Loaded             // nil: not known, as in tests
 
-	reliability reliabilityParts
-
 	// Of a member of a cluster; all nil on a standalone server.
 	id        string
 	peer      *peer.Node
@@ -112,6 +110,8 @@ type Node struct {
 	warmUp    []func(context.Context) error // run before the node is ready, once the log is caught up
 	handover  []func(context.Context)       // run after the last request, before the node announces that it leaves
 	crew      []func(context.Context) error // loops that outlive the requests; ended before the log
+
+	reliability reliabilityParts
 
 	loops   []func(context.Context) error // started by Run, ended by its context
 	closers []func() error                // run backwards
