@@ -117,6 +117,8 @@ type Node struct {
 	handover  []func(context.Context)       // run after the last request, before the node announces that it leaves
 	crew      []func(context.Context) error // loops that outlive the requests; ended before the log
 
+	reliability reliabilityParts
+
 	loops   []func(context.Context) error // started by Run, ended by its context
 	closers []func() error                // run backwards
 }
