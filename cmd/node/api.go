@@ -89,6 +89,10 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 	if err != nil {
 		return nil, err
 	}
+	steering, err := openSteering(context.Background(), n, on, spaces)
+	if err != nil {
+		return nil, err
+	}
 	state := n.openNodes(on)
 	n.monitor = n.openMonitor(on, state, spaces, masker, requests)
 	acts := bulk.NewActs(on.config, on.listeners, on.naming, func(ip string, port uint16) bool {
@@ -100,7 +104,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		Events: n.monitor.Events, ContextPath: n.set.Server.ContextPath, SetUp: n.mayStart,
 	}
 	names := registry.Deps{
-		Naming: n.naming, Nodes: state, Ops: n.ops, Pushes: n.pushes, Owner: n.owner, Queries: n.queries,
+		Naming: n.naming, Nodes: state, Ops: n.ops, Pushes: n.pushes, Owner: n.owner, Queries: n.queries, Intentions: n.intentions,
 		MaxMetadata: n.set.Naming.MaxMetadataLength, NoParamCheck: !n.set.Naming.ParamCheck,
 	}
 	conf := configs.Deps{
@@ -121,6 +125,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		}),
 		cards,
 		registry.PluginRoutes(names),
+		steering,
 		domains.Routes(n.domains),
 		configs.Routes(conf),
 		configs.ConsoleRoutes(conf),

@@ -109,7 +109,7 @@ func (n *Node) follow() {
 	n.db.ObserveRestore(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), reloadTime)
 		defer cancel()
-		err := errors.Join(n.naming.Reload(ctx), n.domains.Zones.Reload(ctx), n.cards.Reload(ctx))
+		err := errors.Join(n.naming.Reload(ctx), n.domains.Zones.Reload(ctx), n.cards.Reload(ctx), n.intentions.Reload(ctx), n.plans.Reload(ctx))
 		if n.rows == n.db {
 			err = errors.Join(err, n.config.Load(ctx), n.auth.Reload(ctx))
 		}

@@ -42,7 +42,7 @@ func (n *Node) openDNS(ctx context.Context) (err error) {
 	})
 	n.domains.Resolver = resolve.New(resolve.Options{
 		Directory: directory, Source: source, Zones: n.domains.Zones, Labels: n.naming.Labels(), Servers: n.nameServers,
-		TTL: set.TTL, Answers: set.Answers, ZoneLabel: set.ZoneLabel, TXT: set.TXT, Bare: set.Bare, Asked: n.queries.DNS,
+		TTL: set.TTL, Answers: set.Answers, ZoneLabel: set.ZoneLabel, TXT: set.TXT, Bare: set.Bare, Asked: n.queries.DNS, Hidden: n.intentions.HidesFrom,
 	})
 	o := dns.Options{
 		Resolver: n.domains.Resolver, RateLimit: set.RateLimit, LogEvery: set.LogEvery, Log: n.log,

@@ -35,11 +35,13 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/ops"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
@@ -72,6 +74,9 @@ type Node struct {
 	monitor *live.Monitor // what the console shows
 	cards   *card.Service
 	queries *usage.Queries
+
+	intentions *intention.Gate
+	plans      *rollout.Service
 
 	naming  *naming.Service
 	memory  *naming.Memory // of its instances, for the next start
@@ -149,7 +154,7 @@ func New(set settings.Settings, o Options) (_ *Node, err error) {
 		return nil, err
 	}
 	n.openPush()
-	if err = n.openHealth(); err != nil {
+	if err = errors.Join(openIntentions(context.Background(), n), n.openHealth()); err != nil {
 		return nil, err
 	}
 	if err = n.openDNS(context.Background()); err != nil {

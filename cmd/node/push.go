@@ -61,18 +61,28 @@ func (n *Node) subscribers(t push.Topic, into []push.Subscriber) []push.Subscrib
 	if n.naming.Known(naming.Key(t)) != nil {
 		return into // they are notified once the instances are known
 	}
+	covered := n.intentions.Covers(naming.Key(t))
 	n.naming.Followers(naming.Key(t), func(f naming.Follower) {
-		into = append(into, push.Subscriber{ID: f.ClientID, Clusters: f.Clusters, Unsaid: f.Unsaid, Consumer: f.Consumer})
+		hidden := covered && n.intentions.Hides(naming.Key(t), f.By)
+		into = append(into, push.Subscriber{ID: f.ClientID, Clusters: f.Clusters, Unsaid: f.Unsaid, Consumer: f.Consumer, Hidden: hidden})
 	})
 	return into
 }
 
 // renderPush returns the payload of a push to a subscriber of t.
 func (n *Node) renderPush(t push.Topic, s push.Subscriber, f push.Form) (kind string, body []byte) {
-	if f == push.Stream {
-		return rpc.Notify(n.naming.StreamData(naming.Key(t), s.Clusters, s.Consumer, s.Unsaid))
+	switch k := naming.Key(t); {
+	case s.Hidden:
+		body = naming.EmptyPush(k, s.Clusters, f == push.Stream, s.Unsaid, n.naming.Switches().PushCacheMillis)
+	case f == push.Stream:
+		body = n.naming.StreamData(k, s.Clusters, s.Consumer, s.Unsaid)
+	default:
+		body = n.naming.PushData(k, s.Clusters, s.Consumer)
 	}
-	return "", n.naming.PushData(naming.Key(t), s.Clusters, s.Consumer)
+	if f == push.Stream {
+		return rpc.Notify(body)
+	}
+	return "", body
 }
 
 // observePush registers the counters of pushes.

@@ -1,4 +1,4 @@
-// Package governance is the HTTP interface of service cards and dependencies.
+// Package governance is the HTTP interface of service cards, dependencies, traffic plans and intentions.
 package governance
 
 import (
@@ -10,8 +10,11 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
@@ -55,4 +58,33 @@ func Routes(d Deps) []middleware.Route {
 		}),
 		dialect.ExtRows(middleware.Naming, []middleware.Route{{Method: get, Path: "/topology", Access: each, Do: a.topology}}),
 	)
+}
+
+// SteeringDeps are what the handlers of plans and intentions need.
+type SteeringDeps struct {
+	Plans      *rollout.Service
+	Intentions *intention.Service
+	Namespaces *namespace.Service
+}
+
+type steering struct{ SteeringDeps }
+
+// SteeringRoutes returns the routes of plans and intentions, which have the permissions of their service.
+func SteeringRoutes(d SteeringDeps) []middleware.Route {
+	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
+	const base = "/v3/admin/governance"
+	a := &steering{d}
+	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
+	return dialect.V3Rows(middleware.Naming, []middleware.Route{
+		{Method: get, Path: base + "/plan", Access: read, Do: a.plan},
+		{Method: post, Path: base + "/plan", Access: write, Do: a.startPlan},
+		{Method: get, Path: base + "/plan/list", Access: read, Do: a.listPlans},
+		{Method: get, Path: base + "/plan/preview", Access: read, Do: a.previewPlan},
+		{Method: post, Path: base + "/plan/undo", Access: write, Do: a.undoPlan},
+		{Method: get, Path: base + "/intention", Access: read, Do: a.intentions},
+		{Method: put, Path: base + "/intention", Access: write, Do: a.saveIntentions},
+		{Method: del, Path: base + "/intention", Access: write, Do: a.removeIntentions},
+		{Method: get, Path: base + "/intention/denied", Access: read, Do: a.denied},
+		{Method: get, Path: base + "/intention/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource), Do: a.listIntentions},
+	})
 }

@@ -37,7 +37,7 @@ func fromPlugin(q *middleware.Request) bool {
 func (p *plugin) names(q *middleware.Request) (any, error) {
 	doms, count := map[string][]string{}, 0
 	for _, k := range p.Naming.Names("") {
-		if k.Group == naming.DefaultGroup && q.Sees(k.Resource()) {
+		if k.Group == naming.DefaultGroup && q.Sees(k.Resource()) && !p.hides(q, k) {
 			doms[k.Namespace] = append(doms[k.Namespace], k.Service)
 			count++
 		}
@@ -69,6 +69,7 @@ func (p *plugin) hosts(q *middleware.Request) (any, error) {
 	k := naming.Key{Namespace: f.Namespace(), Group: naming.DefaultGroup, Service: f.Required("dom")}
 	clusters, healthyOnly := f.Optional("clusters", ""), f.IsTrue("healthyOnly", false)
 	f.Keep(q.May(k.Resource(), auth.Read))
+	p.admit(q, &f, k)
 	if f.Keep(p.Naming.Known(k)); f.Err != nil {
 		return nil, f.Err
 	}

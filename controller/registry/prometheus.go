@@ -15,11 +15,11 @@ import (
 func PrometheusRoutes(d Deps) []middleware.Route {
 	read := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Each: true, Basic: true}
 	rows := []middleware.Route{
-		{Path: "/prometheus", Do: targets(d.Naming, func(*middleware.Request, naming.Key) bool { return true })},
-		{Path: "/prometheus/namespaceId/:ns", Do: targets(d.Naming, func(q *middleware.Request, k naming.Key) bool {
+		{Path: "/prometheus", Do: targets(d, func(*middleware.Request, naming.Key) bool { return true })},
+		{Path: "/prometheus/namespaceId/:ns", Do: targets(d, func(q *middleware.Request, k naming.Key) bool {
 			return k.Namespace == q.Gin.Param("ns")
 		})},
-		{Path: "/prometheus/namespaceId/:ns/service/:svc", Do: targets(d.Naming, func(q *middleware.Request, k naming.Key) bool {
+		{Path: "/prometheus/namespaceId/:ns/service/:svc", Do: targets(d, func(q *middleware.Request, k naming.Key) bool {
 			return k.Namespace == q.Gin.Param("ns") && k.Service == q.Gin.Param("svc")
 		})},
 	}
@@ -36,10 +36,10 @@ type target struct {
 }
 
 // targets lists the instances of the services that match and that the caller may read.
-func targets(n *naming.Service, match func(*middleware.Request, naming.Key) bool) middleware.Handler {
+func targets(d Deps, match func(*middleware.Request, naming.Key) bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		all := []target{}
-		for _, v := range n.Views(func(k naming.Key) bool { return match(q, k) && q.Sees(k.Resource()) }) {
+		for _, v := range d.Naming.Views(func(k naming.Key) bool { return match(q, k) && q.Sees(k.Resource()) && !d.hides(q, k) }) {
 			for _, i := range v.Instances {
 				all = append(all, targetOf(i))
 			}

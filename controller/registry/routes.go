@@ -9,6 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/ops"
@@ -24,7 +25,8 @@ type Deps struct {
 	Pushes *push.Stats             // to SDKs
 	Owner  func(tag string) string // returns the node that owns a client, by its address
 
-	Queries *usage.Queries
+	Queries    *usage.Queries
+	Intentions *intention.Gate
 
 	MaxMetadata  int  // characters of an instance's metadata
 	NoParamCheck bool // names and lengths are not checked

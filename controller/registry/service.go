@@ -84,6 +84,7 @@ func (a *services) existing(k naming.Key) (*naming.View, error) {
 func (a *services) service(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.DeclaredServiceKey()
+	a.admit(q, &f, k)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -117,8 +118,8 @@ func namesWindow(total, pageNo, size int) (from, to int, err error) {
 
 // namesPage returns one page of the names of a group's services, and how many there are in
 // all.
-func (a *services) namesPage(namespace, group string, pageNo, size int) (int, []string, error) {
-	names := a.Naming.NamesIn(namespace, group)
+func (a *services) namesPage(q *middleware.Request, namespace, group string, pageNo, size int) (int, []string, error) {
+	names := a.Intentions.Visible(namespace, group, a.Naming.NamesIn(namespace, group), callerOf(q))
 	from, to, err := namesWindow(len(names), pageNo, size)
 	if err != nil {
 		return 0, nil, err
@@ -133,7 +134,7 @@ func (a *services) list(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	count, names, err := a.namesPage(namespace, group, pageNo, size)
+	count, names, err := a.namesPage(q, namespace, group, pageNo, size)
 	return struct {
 		Count int      `json:"count"`
 		Doms  []string `json:"doms"`
@@ -152,7 +153,7 @@ func (a *services) names(q *middleware.Request) (any, error) {
 	}
 	count := 0
 	for _, k := range a.Naming.Names(namespace) {
-		if g := k.Grouped(); re.MatchString(g) && q.Sees(k.Resource()) {
+		if g := k.Grouped(); re.MatchString(g) && q.Sees(k.Resource()) && !a.hides(q, k) {
 			names[k.Namespace] = append(names[k.Namespace], g)
 			count++
 		}

@@ -59,6 +59,7 @@ type clusterDetail struct {
 func (a *services) serviceV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.BoundServiceKey()
+	a.admit(q, &f, k)
 	if f.Err != nil {
 		return nil, f.Err
 	}
@@ -89,7 +90,7 @@ func (a *services) listV2(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	count, names, err := a.namesPage(namespace, group, pageNo, size)
+	count, names, err := a.namesPage(q, namespace, group, pageNo, size)
 	if err != nil {
 		return nil, err
 	}

@@ -90,6 +90,7 @@ func (c *Conn) Send(m push.Message) error {
 		switch {
 		case err == nil:
 			s.o.Stats.Acked(time.Since(sent))
+			m.Acked(c.ID)
 		case errors.Is(err, errNoAck), errors.Is(err, errRefused):
 			s.o.Stats.Failed()
 			s.o.Hub.Again(c.ID, m)

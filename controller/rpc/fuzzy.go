@@ -9,6 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/fuzzy"
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 const (
@@ -79,7 +80,7 @@ func (w watcher) watch(ctx context.Context, c *Call, r *fuzzyRequest) (_ any, er
 	case r.Pattern == nil:
 		err = fault(codeInternal, "")
 	case r.Type == watchBegin:
-		err = w.begin(c.Conn, r, w.guard.Viewer(call.Access, c.User))
+		err = w.begin(c, r, w.guard.Viewer(call.Access, c.User))
 	case r.Type == watchCancel:
 		w.hub.Cancel(c.Conn.ID, string(*r.Pattern))
 	case c.Type.Module == middleware.Naming: // for configs Nacos ignores other types
@@ -88,10 +89,14 @@ func (w watcher) watch(ctx context.Context, c *Call, r *fuzzyRequest) (_ any, er
 	return nil, err
 }
 
-func (w watcher) begin(c *Conn, r *fuzzyRequest, v auth.Viewer) error {
+func (w watcher) begin(call *Call, r *fuzzyRequest, v auth.Viewer) error {
+	c := call.Conn
 	q := fuzzy.Request{
 		Client: c.ID, Pattern: string(*r.Pattern), Viewer: v, Initial: bool(r.Initial),
 		Send: func(m fuzzy.Message) error { return w.send(c, m) },
+	}
+	if by := call.caller(); call.Type.Module == middleware.Naming {
+		q.Hidden = func(k naming.Key) bool { return c.server.o.Intentions.Hides(k, by) }
 	}
 	for _, key := range r.Known {
 		if n, ok := w.parse(string(key)); ok {

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strconv"
@@ -147,7 +148,7 @@ func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any,
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
 		return c.Conn.spell(nameless(&r.serviceName, string(r.Cluster))), nil
 	}
-	if err := s.naming.Known(r.key()); err != nil {
+	if err := cmp.Or(c.mayDiscover(r.key()), s.naming.Known(r.key())); err != nil {
 		return nil, err
 	}
 	c.Conn.server.o.Queries.Service(r.key(), c.Conn.ClientIP, c.app())
@@ -194,12 +195,12 @@ type names struct {
 	Names []string `json:"serviceNames"`
 }
 
-func (s *Naming) listServices(_ context.Context, _ *Call, r *listRequest) (any, error) {
+func (s *Naming) listServices(_ context.Context, c *Call, r *listRequest) (any, error) {
 	k := r.key()
 	if k.Group == "" {
 		return names{Names: []string{}}, nil
 	}
-	all := s.naming.NamesIn(k.Namespace, k.Group)
+	all := c.Conn.server.o.Intentions.Visible(k.Namespace, k.Group, s.naming.NamesIn(k.Namespace, k.Group), c.caller())
 	out := names{Count: len(all)}
 	size, page := max(int64(r.PageSize), 0), max(int64(r.PageNo), 1)-1
 	from := int64(len(all))
@@ -218,6 +219,21 @@ func (c *Call) app() string {
 	return "unknown"
 }
 
+// caller returns the client as intentions know it.
+func (c *Call) caller() naming.Caller {
+	return naming.Caller{Address: hostOf(c.Conn.Remote), User: c.User, App: cmp.Or(c.Header("app"), c.Conn.Labels["AppName"])}
+}
+
+// mayDiscover returns the refusal of a client that the intentions of a service deny.
+func (c *Call) mayDiscover(k naming.Key) error {
+	if gate := c.Conn.server.o.Intentions; gate.Covers(k) {
+		if err := gate.Admit(k, c.caller()); err != nil {
+			return &RefusalError{Code: codeForbidden, Msg: service.Text(err), Fields: c.Type.Failed}
+		}
+	}
+	return nil
+}
+
 // subscribe subscribes the connection to a service, or unsubscribes it, and returns the
 // current instances.
 func (s *Naming) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
@@ -230,8 +246,11 @@ func (s *Naming) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any
 		clusters = string(*r.Clusters)
 	}
 	if r.Subscribe {
+		if err = c.mayDiscover(k); err != nil {
+			return nil, err
+		}
 		err = s.naming.Follow(c.Conn.ID, naming.Subscriber{
-			Key: k, Clusters: clusters, Unsaid: unsaid, App: c.app(), Agent: c.Conn.Version,
+			Key: k, Clusters: clusters, Unsaid: unsaid, App: c.app(), Agent: c.Conn.Version, By: c.caller(),
 		})
 	} else {
 		err = s.naming.Unfollow(c.Conn.ID, k)
@@ -241,6 +260,9 @@ func (s *Naming) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any
 	}
 	if err := s.naming.Known(k); err != nil && r.Subscribe {
 		return nil, err
+	}
+	if !bool(r.Subscribe) && c.Conn.server.o.Intentions.Hides(k, c.caller()) {
+		return Done{Message: "success", Fields: c.Conn.spell(nameless(&r.serviceName, clusters))}, nil
 	}
 	info := s.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, unsaid)
 	return Done{Message: "success", Fields: c.Conn.spell(serviceInfo(info))}, nil

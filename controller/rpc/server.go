@@ -18,6 +18,7 @@ import (
 
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/push"
@@ -60,6 +61,8 @@ const (
 // Options are what a Server needs. All but Off are required unless noted otherwise.
 type Options struct {
 	Queries *usage.Queries
+	// Intentions say who may see a service.
+	Intentions *intention.Gate
 
 	Naming *naming.Service
 	Hub    *push.Hub

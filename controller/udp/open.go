@@ -3,13 +3,15 @@ package udp
 import (
 	"net/netip"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/push"
 )
 
 // entry is a datagram that was sent and not acknowledged yet.
 type entry struct {
 	peer   *peer
 	seq    int64
-	key    any // what it is about
+	about  push.Message
 	packet []byte
 	sent   time.Time // the first time
 	due    time.Time // when it is sent again or given up

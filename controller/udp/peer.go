@@ -13,6 +13,7 @@ import (
 // peer is one subscriber. Its fields are guarded by the server's lock.
 type peer struct {
 	server  *Server
+	id      string
 	addr    netip.AddrPort
 	refused bool // this server may not reach it
 
@@ -61,7 +62,7 @@ func (p *peer) Send(m push.Message) error {
 func (p *peer) expect(m push.Message, packet []byte) (e *entry, dropped bool) {
 	s := p.server
 	now := time.Now()
-	e = &entry{peer: p, seq: m.Seq, key: m.Key, packet: packet, sent: now}
+	e = &entry{peer: p, seq: m.Seq, about: m, packet: packet, sent: now}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p.notified = now
@@ -70,7 +71,7 @@ func (p *peer) expect(m push.Message, packet []byte) (e *entry, dropped bool) {
 		dropped = true
 	}
 	for _, old := range p.open {
-		old.stale = old.stale || old.key == m.Key
+		old.stale = old.stale || old.about.Key == m.Key
 	}
 	p.open = append(p.open, e)
 	s.open[ackID{p.addr, e.seq}] = e

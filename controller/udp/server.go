@@ -141,6 +141,7 @@ func (s *Server) acked(id ackID) bool {
 		return false
 	}
 	s.stats.Acked(time.Since(e.sent))
+	e.about.Acked(e.peer.id)
 	return true
 }
 
@@ -247,7 +248,7 @@ func (s *Server) Peer(id string) push.Conn {
 	if !ok {
 		return nil
 	}
-	p := &peer{server: s, addr: addr, notified: time.Now()}
+	p := &peer{server: s, id: id, addr: addr, notified: time.Now()}
 	if err := s.rule.Judge(addr.Addr()); err != nil {
 		p.refused = true
 		s.logRefused(p, err)

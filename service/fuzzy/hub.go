@@ -14,6 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 // The limits that Watch reports, in the words of Nacos.
@@ -129,9 +130,10 @@ func (h *Hub) update(n Name) {
 type Request struct {
 	Client  string
 	Pattern string
-	Viewer  auth.Viewer // names that it does not see do not exist for the client
-	Known   []Name      // what the client has, perhaps from another node
-	Initial bool        // the client waits for Finished
+	Viewer  auth.Viewer           // names that it does not see do not exist for the client
+	Hidden  func(naming.Key) bool // nor do these services; may be nil
+	Known   []Name                // what the client has, perhaps from another node
+	Initial bool                  // the client waits for Finished
 
 	// Send returns nil once the client has acknowledged a message. After an error it is
 	// called again, until the watch ends.
@@ -162,6 +164,7 @@ func (h *Hub) Watch(r Request) error {
 		w = &watch{hub: h, topic: t, send: r.Send, ended: make(chan struct{}), known: maps.Clone(known)}
 		t.watches[r.Client] = w
 	}
+	w.hidden = r.Hidden
 	w.viewer, w.reported, w.initial = r.Viewer, known, w.initial || r.Initial
 	w.start()
 	if w.overflows() {
@@ -178,7 +181,7 @@ func (h *Hub) reported(r Request) (names, error) {
 		if !p.Match(n) {
 			continue
 		}
-		sees := r.Viewer.Sees(n.Resource(h.kind))
+		sees := r.Viewer.Sees(n.Resource(h.kind)) && (r.Hidden == nil || !r.Hidden(n.service()))
 		if err := h.source.certain(n); sees && err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"unique"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 const (
@@ -52,6 +53,7 @@ type watch struct {
 	ended chan struct{}
 
 	viewer   auth.Viewer
+	hidden   func(naming.Key) bool
 	known    names // what the client has once the messages under way have arrived
 	reported names // of a Request that is not answered yet; nil if there is none
 	initial  bool  // of that Request
@@ -185,7 +187,7 @@ func (w *watch) compare(all bool) (changes []Change) {
 
 // shows reports whether a name exists for the client.
 func (w *watch) shows(id unique.Handle[Name]) bool {
-	return w.topic.names[id] && w.viewer.Sees(id.Value().Resource(w.hub.kind))
+	return w.topic.names[id] && w.viewer.Sees(id.Value().Resource(w.hub.kind)) && (w.hidden == nil || !w.hidden(id.Value().service()))
 }
 
 // overflows reports whether more names exist for the client than it may get.

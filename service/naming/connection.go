@@ -99,7 +99,7 @@ func (s *Service) withdraw(c *client, k Key, from int, now int64) (some bool) {
 // Follow subscribes a connection to the instances of k in the clusters that sub names. It
 // replaces an earlier subscription.
 func (s *Service) Follow(id string, sub Subscriber) error {
-	if len(sub.Clusters)+len(sub.App)+len(sub.Agent) > maxSubscription {
+	if len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscription {
 		return service.Errorf(service.BadParam, "the names of a subscription are longer than %d bytes together", maxSubscription)
 	}
 	c, err := s.connection(id)
@@ -109,6 +109,7 @@ func (s *Service) Follow(id string, sub Subscriber) error {
 	fresh := false
 	if i := slices.IndexFunc(c.subs, func(b *subscription) bool { return b.entry.key == sub.Key }); i >= 0 {
 		b := c.subs[i]
+		b.renew(sub.By)
 		b.entry.mu.Lock()
 		b.clusters, b.unsaid = strings.Clone(sub.Clusters), sub.Unsaid
 		b.entry.mu.Unlock()

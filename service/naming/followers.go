@@ -17,6 +17,7 @@ type Follower struct {
 	Clusters string // as requested
 	Unsaid   bool   // see Subscriber
 	Consumer string // its address if its list depends on that, else ""
+	By       Caller
 }
 
 // Followers calls fn for each subscription to k. It must not block.
@@ -33,6 +34,19 @@ func (r *Registry) Followers(k Key, fn func(Follower)) {
 		if personal {
 			consumer = b.client.ip
 		}
-		fn(Follower{b.client.id, b.clusters, b.unsaid, consumer})
+		fn(Follower{b.client.id, b.clusters, b.unsaid, consumer, b.by.Value()})
 	}
+}
+
+// Caller is who asks for a service.
+type Caller struct {
+	Address string `json:"address"`        // of its socket
+	User    string `json:"user,omitempty"` // authenticated
+	App     string `json:"app,omitempty"`  // as it calls itself
+}
+
+// EmptyPush is StreamData, or PushData, for a subscriber that may not see the instances.
+func EmptyPush(k Key, clusters string, stream, unsaid bool, cacheMillis int64) []byte {
+	v := View{Key: k, Grouped: k.Grouped()}
+	return v.answer(question{clusters: clusters, push: true, stream: stream, unsaid: unsaid, cache: cacheMillis}, "", nil).Body
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unique"
 )
 
 // Subscriber is a subscriber of a service.
@@ -17,6 +18,8 @@ type Subscriber struct {
 	App      string
 	Agent    string
 	Unsaid   bool // the request had no member for clusters, which happens only over a connection
+
+	By Caller `json:"-"` // who subscribes; only Followers returns it
 }
 
 // maxSubscriptions limits the services that one client may subscribe to.
@@ -33,6 +36,17 @@ type subscription struct {
 
 	clusters, app, agent string // clusters is written with both locks held
 	unsaid               bool
+
+	by unique.Handle[Caller] // written with both locks held
+}
+
+// renew notes who has asked last, as a client may log in later. Its client's lock is held.
+func (b *subscription) renew(by Caller) {
+	if b.by.Value() != by {
+		b.entry.mu.Lock()
+		defer b.entry.mu.Unlock()
+		b.by = unique.Make(by)
+	}
 }
 
 func (b *subscription) subscriber() Subscriber {
@@ -51,7 +65,7 @@ func (s *Service) OnSubscribe(fn func(Subscriber)) { s.subscribers = append(s.su
 // off, or for an agent that does not understand them.
 func (s *Service) Subscribe(sub Subscriber) {
 	sw := s.switches.Load()
-	if sub.Port == 0 || !sw.Push || !sw.understands(sub.Agent) || len(sub.Clusters)+len(sub.App)+len(sub.Agent) > maxSubscription {
+	if sub.Port == 0 || !sw.Push || !sw.understands(sub.Agent) || len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscription {
 		return
 	}
 	if _, err := netip.ParseAddr(sub.IP); err != nil { // a host name cannot be sent to
@@ -75,6 +89,7 @@ func (s *Service) Subscribe(sub Subscriber) {
 func (s *Service) subscribe(c *client, sub *Subscriber) bool {
 	for _, b := range c.subs {
 		if b.entry.key == sub.Key && b.clusters == sub.Clusters {
+			b.renew(sub.By)
 			return false
 		}
 	}
@@ -84,7 +99,7 @@ func (s *Service) subscribe(c *client, sub *Subscriber) bool {
 	e := s.lockEntry(sub.Key)
 	defer e.mu.Unlock()
 	b := &subscription{
-		client: c, entry: e,
+		client: c, entry: e, by: unique.Make(sub.By),
 		clusters: strings.Clone(sub.Clusters), app: strings.Clone(sub.App), agent: strings.Clone(sub.Agent), unsaid: sub.Unsaid,
 	}
 	c.subs = append(c.subs, b)

@@ -65,6 +65,8 @@ type Hub struct {
 	ready  []Topic // each at most once
 	ended  bool
 
+	receipts sync.Map // by Topic; replaced with mu held
+
 	links sync.RWMutex // guards conns
 	conns map[string]*link
 }

@@ -18,6 +18,7 @@ type Subscriber struct {
 	Clusters string // as requested, comma separated; "" is all
 	Unsaid   bool   // the request had no member for clusters
 	Consumer string // its address if its list depends on that, else ""
+	Hidden   bool   // it may not see the instances
 }
 
 // Form is the format of a push.
@@ -43,6 +44,8 @@ type Content struct {
 	Seq int64
 	// Empty is set if nothing is listed.
 	Empty bool
+
+	receipts *receipts // nil: nobody asks who has acknowledged it
 
 	once sync.Once
 	wire []byte

@@ -197,12 +197,13 @@ func (h *Hub) settle(t Topic, s *topic, window time.Duration) {
 type fan struct {
 	subs     []Subscriber
 	messages map[view]Message
+	receipts *receipts
 }
 
 // view identifies subscribers of a topic that get the same content.
 type view struct {
 	clusters, consumer string
-	unsaid             bool
+	unsaid, hidden     bool
 	form               Form
 }
 
@@ -222,6 +223,7 @@ func (f *fan) out(h *Hub, t Topic, only map[string]struct{}) (told int) {
 	if f.messages == nil {
 		f.messages = map[view]Message{}
 	}
+	f.receipts = h.receiptsOf(t) // before anything is rendered
 	for _, s := range f.subs {
 		if only != nil {
 			if _, ok := only[s.ID]; !ok {
@@ -229,10 +231,10 @@ func (f *fan) out(h *Hub, t Topic, only map[string]struct{}) (told int) {
 			}
 		}
 		if l := h.link(s.ID); l != nil {
-			h.put(l, f.message(h, t, view{s.Clusters, s.Consumer, s.Unsaid, Stream}))
+			h.put(l, f.message(h, t, view{s.Clusters, s.Consumer, s.Unsaid, s.Hidden, Stream}))
 			told++
 		} else if c := h.peer(s.ID); c != nil {
-			h.send(s.ID, c, f.message(h, t, view{s.Clusters, s.Consumer, false, Datagram}))
+			h.send(s.ID, c, f.message(h, t, view{s.Clusters, s.Consumer, false, s.Hidden, Datagram}))
 			told++
 		}
 	}
@@ -245,8 +247,9 @@ func (f *fan) out(h *Hub, t Topic, only map[string]struct{}) (told int) {
 func (f *fan) message(h *Hub, t Topic, v view) Message {
 	m, ok := f.messages[v]
 	if !ok {
-		kind, body := h.o.Render(t, Subscriber{Clusters: v.clusters, Consumer: v.consumer, Unsaid: v.unsaid}, v.form)
+		kind, body := h.o.Render(t, Subscriber{Clusters: v.clusters, Consumer: v.consumer, Unsaid: v.unsaid, Hidden: v.hidden}, v.form)
 		m = Message{Key: news{t, v.clusters}, Content: h.Content(kind, body)}
+		m.receipts = f.receipts
 		m.Empty = h.o.Empty != nil && h.o.Empty(body)
 		f.messages[v] = m
 	}

@@ -39,6 +39,10 @@ type Options struct {
 	Servers   func() []netip.Addr          // the addresses of the name servers
 	Asked     func(naming.Key, netip.Addr) // is told of each question for a service, and must not block
 
+	// Hidden reports whether a client may not see a service; lookup is false if the client has not
+	// asked for it by name. It may be nil, and must not block.
+	Hidden func(k naming.Key, client netip.Addr, lookup bool) bool
+
 	TTL       int      // seconds, of the records of services
 	Answers   int      // records of a service in one answer; 0 is all
 	ZoneLabel string   // the label, or key of metadata, by which instances are near a client
@@ -222,7 +226,7 @@ func (r *Resolver) reverse(q *Question, name string) (a Answer, ok bool) {
 	ttl := uint32(math.MaxUint32)
 	for _, l := range r.o.Directory.at(addr) {
 		p, err := r.poolFor(q, &target{listing: l, key: l.key, address: addr})
-		if err == nil && len(p.endpoints) > 0 {
+		if err == nil && len(p.endpoints) > 0 && (r.o.Hidden == nil || !r.o.Hidden(l.key, q.Client, false)) {
 			names, ttl = append(names, addressLabel(addr)+"."+r.o.Directory.hostDomain(l.key)), min(ttl, p.ttl)
 		}
 	}

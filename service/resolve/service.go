@@ -97,6 +97,9 @@ func (r *Resolver) poolFor(q *Question, t *target) (*pool, error) {
 // service answers for a service. Without an instance that receives traffic its name does not
 // exist, as in Nacos 3.3.
 func (r *Resolver) service(q *Question, t target) Answer {
+	if r.o.Hidden != nil && r.o.Hidden(t.key, q.Client, !q.Trial) {
+		return Answer{Rcode: dns.RcodeNameError}
+	}
 	if r.o.Asked != nil && !q.Trial {
 		r.o.Asked(t.key, q.Client)
 	}

@@ -1,6 +1,6 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useNavigate } from '@tanstack/react-router';
-import { Boxes, FileCog, FilePlus, FileText, Globe, Layers, Pause, Play, SunMoon, Upload, Users, Workflow, type LucideIcon } from 'lucide-react';
+import { Boxes, FileCog, FilePlus, FileText, Globe, Layers, Pause, Play, ShieldCheck, SunMoon, Upload, Users, Workflow, type LucideIcon } from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
 import { search, type Found } from '../api/session';
 import { useT } from '../i18n';
@@ -40,6 +40,9 @@ function place(found: Found): string {
   }
 }
 
+// "limit who calls orders", "谁能调用 orders"
+const whoCalls = /(?:\bwho (?:may |can )?calls? |谁.{0,2}调用)\s*([^\s?？]+)/i;
+
 /** One field that finds pages, things in all namespaces, and contents. */
 export function Palette({ groups, onClose }: { groups: NavGroup[]; onClose: () => void }) {
   const t = useT();
@@ -55,7 +58,8 @@ export function Palette({ groups, onClose }: { groups: NavGroup[]; onClose: () =
     const timer = setTimeout(() => setAsked(typed.trim()), 120);
     return () => clearTimeout(timer);
   }, [typed]);
-  const names = useQuery({ queryKey: ['search', asked, 'names'], queryFn: ({ signal }) => search(asked, '', signal), enabled: asked !== '', placeholderData: keepPreviousData });
+  const called = whoCalls.exec(asked)?.[1];
+  const names = useQuery({ queryKey: ['search', called ?? asked, 'names'], queryFn: ({ signal }) => search(called ?? asked, '', signal), enabled: asked !== '', placeholderData: keepPreviousData });
   const contents = useQuery({ queryKey: ['search', asked, 'content'], queryFn: ({ signal }) => search(asked, 'content', signal), enabled: asked.length > 2 && Boolean(has.features.contentSearch) });
 
   const wanted = typed.trim().toLowerCase();
@@ -83,7 +87,14 @@ export function Palette({ groups, onClose }: { groups: NavGroup[]; onClose: () =
     act('zh', `${t.nav.language}: 中文`, Globe, () => change({ language: 'zh' })),
     act('en', `${t.nav.language}: English`, Globe, () => change({ language: 'en' })),
   ].filter((entry) => wanted && entry.title.toLowerCase().includes(wanted));
-  const entries = [...(asked ? things(t.palette.things, names.data?.items) : []), ...pages, ...acts, ...(asked ? things(t.palette.contents, contents.data?.items) : [])];
+  const services = called ? (names.data?.items ?? []).filter((found) => found.kind === 'service') : [];
+  const limits = things(t.intentions.title, services).map((entry, i) => ({
+    ...entry,
+    title: t.intentions.limit(entry.title),
+    icon: ShieldCheck,
+    run: () => void navigate({ to: place(services[i]!), search: { tab: 'intentions' } as never }),
+  }));
+  const entries = [...limits, ...(asked ? things(t.palette.things, names.data?.items) : []), ...pages, ...acts, ...(asked ? things(t.palette.contents, contents.data?.items) : [])];
   const active = Math.min(at, entries.length - 1);
 
   const choose = (entry?: Entry) => {

@@ -8,5 +8,6 @@ import { lint } from './en/lint';
 import { naming } from './en/naming';
 import { rules } from './en/rules';
 import { shell } from './en/shell';
+import { steering } from './en/steering';
 
-export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...rules, ...admin };
+export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...rules, ...steering, ...admin };

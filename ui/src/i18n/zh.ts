@@ -9,5 +9,6 @@ import { lint } from './zh/lint';
 import { naming } from './zh/naming';
 import { rules } from './zh/rules';
 import { shell } from './zh/shell';
+import { steering } from './zh/steering';
 
-export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...rules, ...admin };
+export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...rules, ...steering, ...admin };

@@ -24,6 +24,8 @@ import { LifecycleStrips } from '../catalog/parts';
 import { NamesTab } from '../dns/names';
 import { Rules } from '../rules/rules';
 import { Samples } from '../samples/samples';
+import { IntentionsTab } from '../steering/intentions';
+import { PlansTab } from '../steering/plans';
 import { ActivityTab } from './activity';
 import { ClustersTab } from './clusters';
 import { isOffline, levelOf, Protected, ProtectedStrip } from './health';
@@ -111,6 +113,8 @@ function Body({ service }: { service: ServiceDetail }) {
   const tabs = [
     { key: 'instances', title: t.nav.instances, content: () => <Card flush><InstanceTable ns={ns} of={{ group, service: name }} clusters={clusters} /></Card> },
     { key: 'subscribers', title: <>{t.services.subscribers} {row && <span className="text-fg-3 tabular-nums">{row.subscribers}</span>}</>, content: () => <Subscribers /> },
+    { key: 'intentions', title: t.intentions.title, content: () => <IntentionsTab why={refused} /> },
+    { key: 'plans', title: t.plans.title, content: () => <PlansTab why={refused} /> },
     { key: 'card', title: t.cards.card, content: () => <CardTab /> },
     { key: 'dependencies', title: t.usage.title, content: () => <DependenciesTab /> },
     { key: 'clusters', title: t.services.clustersAndChecks, content: () => <ClustersTab service={service} why={refused} /> },

@@ -105,6 +105,11 @@ public final class DubboRules {
     until("the first rule, while the client may be reconnecting", "prod", () -> answers(null));
     route("method=env => env=gray");
     obeys("condition", "gray", () -> answers(null));
+    Rules.intend("mode=enforce&default=deny&allow=app:web,app:cart&deny=&dubbo=" + PROVIDER);
+    obeys("an intention that allows others", "failed", () -> answers(null));
+    Rules.intend("allow=app:web,app:" + NAME + "-consumer");
+    obeys("an intention that allows this consumer", "gray", () -> answers(null));
+    Rules.intend("mode=observe");
     remove(OF_SERVICE);
   }
 
@@ -132,6 +137,9 @@ public final class DubboRules {
     obeys("a tenth shifted", true, () -> answers(null).contains("prod"));
     long gray = Stream.generate(remote::env).limit(1000).filter("gray"::equals).count();
     expect(gray + " of 1000 is within five standard deviations of 100", true, Math.abs(gray - 100) < 50);
+    Rules.intend("mode=enforce&default=allow&deny=app:" + NAME + "-consumer&dubbo=" + PROVIDER);
+    obeys("an intention among weighted conditions", "failed", () -> answers(null));
+    Rules.intend("mode=observe");
     remove(OF_APPLICATION);
   }
 

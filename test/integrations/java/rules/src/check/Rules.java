@@ -26,8 +26,16 @@ record Rules(String group, String dataId) {
   }
 
   void call(String method, String more, String json) throws Exception {
-    String url = "http://%s/nacos/v3/admin/governance/rule?expect=any&username=%s&password=%s&groupName=%s&dataId=%s&content=%s%s".formatted(
-        livingNode(), USERNAME, URLEncoder.encode(PASSWORD, UTF_8), group, dataId, URLEncoder.encode(json.replace('\'', '"'), UTF_8), more);
+    send(method, "rule?expect=any&groupName=%s&dataId=%s&content=%s%s".formatted(group, dataId, URLEncoder.encode(json.replace('\'', '"'), UTF_8), more));
+  }
+
+  /** Changes the intentions of a service that nobody discovers, so that only the rules can reject a call. */
+  static void intend(String fields) throws Exception {
+    send("PUT", "intention?serviceName=" + NAME + "-intended&" + fields);
+  }
+
+  private static void send(String method, String target) throws Exception {
+    String url = "http://%s/nacos/v3/admin/governance/%s&username=%s&password=%s".formatted(livingNode(), target, USERNAME, URLEncoder.encode(PASSWORD, UTF_8));
     var request = (HttpURLConnection) URI.create(url).toURL().openConnection();
     request.setRequestMethod(method);
     if (request.getResponseCode() != 200) {

@@ -90,5 +90,9 @@ public final class SentinelRules {
     AUTHORITY.preset("block-caller", "{'resource':'%s','caller':'web'}".formatted(resource));
     obeys("a blocked caller", "AuthorityException", () -> calls(resource, "web"));
     expect("the other allowed caller", PASSED, calls(resource, "billing"));
+    String intended = resource + "-intended";
+    Rules.intend("mode=enforce&allow=app:web&sentinelApp=" + NAME + "&sentinelResources=" + intended);
+    obeys("an intention", "AuthorityException", () -> calls(intended, "batch"));
+    expect("the intended caller", PASSED, calls(intended, "web"));
   }
 }

@@ -1,0 +1,76 @@
+package governance
+
+import (
+	"cmp"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/intention"
+)
+
+func (a *steering) intentions(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k := keyOf(&f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Intentions.Get(q.Context(), k, q.Viewer()), nil
+}
+
+func (a *steering) denied(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k := keyOf(&f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Intentions.Denied(q.Context(), k), nil
+}
+
+func (a *steering) listIntentions(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ns := namespaceOf(&f)
+	pageNo, size := f.Page()
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	all := a.Intentions.List(ns, q.Viewer())
+	from, to := dialect.Window(len(all), pageNo, size)
+	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
+}
+
+// policyRef asks for each rule what its own editor would.
+func (a *steering) policyRef(q *middleware.Request, f *form.Form) intention.Ref {
+	by := form.Signed(q)
+	by.User = q.User // not a name that a parameter claims
+	return intention.Ref{Key: keyOf(f), Revision: f.IntegerOrNil("revision"), By: by, Permit: func(k config.Key) error {
+		r := config.Resource(k)
+		return cmp.Or(q.May(r, auth.Read), q.May(r, auth.Write), a.Namespaces.Check(q.Context(), form.Consent(q), nil, []string{k.Tenant}))
+	}}
+}
+
+func (a *steering) saveIntentions(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ref, change := a.policyRef(q, &f), intention.Change{}
+	for _, field := range intention.Fields() {
+		if text := f.TextOrNil(field); text != nil {
+			change[field] = *text
+		}
+	}
+	if err := a.confirmed(q, &f); err != nil {
+		return nil, err
+	}
+	revision, err := a.Intentions.Save(q.Context(), ref, change)
+	return map[string]int64{"revision": revision}, err
+}
+
+func (a *steering) removeIntentions(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	ref := a.policyRef(q, &f)
+	if err := a.confirmed(q, &f); err != nil {
+		return nil, err
+	}
+	return true, a.Intentions.Remove(q.Context(), ref)
+}

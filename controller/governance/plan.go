@@ -1,0 +1,68 @@
+package governance
+
+import (
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/rollout"
+)
+
+// confirmed returns the error of a form, or that of a write to a protected namespace.
+func (a *steering) confirmed(q *middleware.Request, f *form.Form) error {
+	if f.Err != nil {
+		return f.Err
+	}
+	return a.Namespaces.Check(q.Context(), form.Consent(q), []string{form.Tenant(q)}, nil)
+}
+
+func planOf(f *form.Form) rollout.Request {
+	r := rollout.Defaults(f.Required("kind"))
+	r.Instances, r.Weight, r.Force = f.Required("instances"), f.Decimal("weight", 0), f.Flag("force", false)
+	r.Seconds, r.Timeout, r.Grace = f.Integer("seconds", r.Seconds), f.Integer("timeout", r.Timeout), f.Integer("grace", r.Grace)
+	return r
+}
+
+func (a *steering) listPlans(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k := keyOf(&f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Plans.List(k), nil
+}
+
+func (a *steering) plan(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k, id := keyOf(&f), f.Long("id")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Plans.Get(q.Context(), k, id)
+}
+
+func (a *steering) previewPlan(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k, r := keyOf(&f), planOf(&f)
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Plans.Preview(k, r)
+}
+
+func (a *steering) startPlan(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k, r := keyOf(&f), planOf(&f)
+	if err := a.confirmed(q, &f); err != nil {
+		return nil, err
+	}
+	p, err := a.Plans.Start(q.Context(), k, r, q.User)
+	return map[string]int64{"id": p.ID}, err
+}
+
+func (a *steering) undoPlan(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	k, id, force := keyOf(&f), f.Long("id"), f.Flag("force", false)
+	if err := a.confirmed(q, &f); err != nil {
+		return nil, err
+	}
+	return true, a.Plans.Undo(q.Context(), k, id, force, q.User)
+}

@@ -1,0 +1,153 @@
+package intention
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/servicedoc"
+)
+
+// maxDenials limits the callers that are remembered, and reported, for one service.
+const maxDenials = 100
+
+// Denial is a caller that a policy denies, or would deny.
+type Denial struct {
+	naming.Caller
+
+	Lookups    int64 `json:"lookups"`
+	Subscribed bool  `json:"subscribed"`
+	Last       int64 `json:"lastSeen"` // unix ms
+}
+
+// Gate applies the policies for all protocols. A nil Gate admits everybody.
+type Gate struct {
+	policies *servicedoc.Table[Policy]
+
+	mu     sync.Mutex // guards the following field
+	denied map[naming.Key]*denials
+}
+
+type denials struct {
+	callers []Denial // the most recent last
+	lossy   bool     // some were evicted
+}
+
+// NewGate loads the policies. changed is told of a service whose subscribers may see something
+// else now, and must not block.
+func NewGate(ctx context.Context, store servicedoc.Store, changed func(naming.Key)) (*Gate, error) {
+	g := &Gate{denied: map[naming.Key]*denials{}}
+	g.policies = servicedoc.New[Policy](store, "intentions", func(k naming.Key) {
+		g.forgetAllowed(k)
+		changed(k)
+	})
+	return g, g.Reload(ctx)
+}
+
+// Reload reads the policies again, after a snapshot has replaced the database.
+func (g *Gate) Reload(ctx context.Context) error { return g.policies.Reload(ctx) }
+
+func (g *Gate) policy(k naming.Key) *Policy {
+	if g == nil {
+		return nil
+	}
+	return g.policies.All()[k].Value
+}
+
+// Covers reports whether a service has a policy. If not, a hot path need not identify its caller.
+func (g *Gate) Covers(k naming.Key) bool { return g.policy(k) != nil }
+
+// Hides reports whether a service is left out of the lists and pushes for a caller.
+func (g *Gate) Hides(k naming.Key, c naming.Caller) bool {
+	p := g.policy(k)
+	return p != nil && p.Mode == Enforce && p.denies(c)
+}
+
+// Visible removes the hidden services from the names of a group.
+func (g *Gate) Visible(namespace, group string, names []string, c naming.Caller) []string {
+	return slices.DeleteFunc(names, func(name string) bool {
+		return g.Hides(naming.Key{Namespace: namespace, Group: group, Service: name}, c)
+	})
+}
+
+// Admit decides about a lookup, and records it if it is denied or would be.
+func (g *Gate) Admit(k naming.Key, c naming.Caller) error {
+	p := g.policy(k)
+	if p == nil || !p.denies(c) {
+		return nil
+	}
+	c = reported(c)
+	if g.record(k, c); p.Mode != Enforce {
+		return nil
+	}
+	return service.Errorf(service.Forbidden, "the intentions of %s deny this caller (app %s, user %s, address %s): ask its owner",
+		k.Grouped(), cmp.Or(c.App, "-"), cmp.Or(c.User, "-"), c.Address)
+}
+
+// HidesFrom decides for DNS, which knows only an address. A lookup is recorded as by Admit.
+func (g *Gate) HidesFrom(k naming.Key, client netip.Addr, lookup bool) bool {
+	if !g.Covers(k) {
+		return false
+	}
+	c := naming.Caller{Address: client.String()}
+	if lookup {
+		return g.Admit(k, c) != nil
+	}
+	return g.Hides(k, c)
+}
+
+// reported bounds the name that a caller gives itself.
+func reported(c naming.Caller) naming.Caller {
+	c.App = strings.ToValidUTF8(c.App[:min(len(c.App), maxName)], "")
+	return c
+}
+
+func (g *Gate) record(k naming.Key, c naming.Caller) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	all := g.denied[k]
+	if all == nil { // the policy was removed meanwhile
+		return
+	}
+	var d Denial
+	if i := slices.IndexFunc(all.callers, func(d Denial) bool { return d.Caller == c }); i >= 0 {
+		d = all.callers[i]
+		all.callers = slices.Delete(all.callers, i, i+1)
+	} else { // its texts share the memory of a request
+		d.Caller = naming.Caller{Address: strings.Clone(c.Address), User: strings.Clone(c.User), App: strings.Clone(c.App)}
+	}
+	if len(all.callers) == maxDenials {
+		all.callers, all.lossy = slices.Delete(all.callers, 0, 1), true
+	}
+	d.Lookups, d.Last = d.Lookups+1, time.Now().UnixMilli()
+	all.callers = append(all.callers, d)
+}
+
+func (g *Gate) forgetAllowed(k naming.Key) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch p, all := g.policy(k), g.denied[k]; {
+	case p == nil:
+		delete(g.denied, k)
+	case all == nil:
+		g.denied[k] = &denials{}
+	default:
+		all.callers = slices.DeleteFunc(all.callers, func(d Denial) bool { return !p.denies(d.Caller) })
+		all.lossy = all.lossy && len(all.callers) > 0
+	}
+}
+
+func (g *Gate) recorded(k naming.Key) (r Report) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if all := g.denied[k]; all != nil {
+		r.Callers, r.Lossy = slices.Clone(all.callers), all.lossy
+	}
+	return r
+}

@@ -1,0 +1,187 @@
+// Package intention decides who may discover a service, and writes the same decision into the
+// rules by which Sentinel and Dubbo reject calls.
+package intention
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/netip"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/rules"
+)
+
+// The modes of a policy, and its defaults.
+const (
+	Observe = "observe" // only records who would be denied
+	Enforce = "enforce"
+
+	Allow = "allow"
+	Deny  = "deny"
+)
+
+const (
+	maxSources = 100
+	maxTargets = 20
+	maxName    = 200 // bytes
+)
+
+// Policy has the intentions of a service. Deny takes precedence over Allow, and both over Default.
+type Policy struct {
+	Mode    string  `json:"mode"`
+	Default string  `json:"default"`
+	Allow   Sources `json:"allow"`
+	Deny    Sources `json:"deny"`
+
+	// Where an enforced policy is written for clients.
+	SentinelApp       string   `json:"sentinelApp,omitempty"`
+	SentinelResources []string `json:"sentinelResources,omitempty"`
+	Dubbo             []string `json:"dubbo,omitempty"` // applications, or interface:version:group
+}
+
+func (p *Policy) denies(c naming.Caller) bool {
+	address, _ := netip.ParseAddr(c.Address) // an invalid one is in no network
+	address = address.Unmap().WithZone("")
+	return p.Deny.match(c, address) || p.Default == Deny && !p.Allow.match(c, address)
+}
+
+// Sources is a list of callers, each written app:NAME, user:NAME or address:NETWORK.
+type Sources struct {
+	texts, apps, users []string
+	networks           egress.Networks
+}
+
+func (s *Sources) match(c naming.Caller, address netip.Addr) bool {
+	return slices.Contains(s.apps, c.App) || slices.Contains(s.users, c.User) || s.networks.Contains(address)
+}
+
+func parseSources(texts []string) (s Sources, err error) {
+	var networks []string
+	for _, text := range texts {
+		switch kind, name, _ := strings.Cut(text, ":"); {
+		case kind == "app" && isName(name):
+			s.apps = append(s.apps, name)
+		case kind == "user" && name != "" && name == strings.TrimSpace(name):
+			s.users = append(s.users, name)
+		case kind == "address":
+			networks = append(networks, name)
+		default:
+			return s, service.Errorf(service.BadParam, "%q must look like app:web, user:ann or address:10.0.0.0/8, without wildcards", text)
+		}
+	}
+	if s.networks, err = egress.Parse(networks); err != nil {
+		return s, service.Errorf(service.BadParam, "%v: write it like 10.0.0.7 or 10.0.0.0/8", err)
+	}
+	s.texts = texts
+	return s, nil
+}
+
+// isName reports whether a name is valid in a data ID, and is no expression to Dubbo.
+func isName(name string) bool {
+	return name != "" && len(name) <= maxName && !strings.ContainsFunc(name, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_.:", r)
+	})
+}
+
+// MarshalJSON writes a list of texts.
+func (s Sources) MarshalJSON() ([]byte, error) { return json.Marshal(append([]string{}, s.texts...)) }
+
+// UnmarshalJSON reads a list of texts.
+func (s *Sources) UnmarshalJSON(b []byte) (err error) {
+	var texts []string
+	if err = json.Unmarshal(b, &texts); err == nil {
+		*s, err = parseSources(texts)
+	}
+	return err
+}
+
+// Change has new values for some of the Fields of a policy; lists are separated by commas.
+type Change map[string]string
+
+// Fields returns the names that a Change may have.
+func Fields() []string {
+	return []string{"mode", "default", "allow", "deny", "sentinelApp", "sentinelResources", "dubbo"}
+}
+
+// over returns the changed policy. A new one observes, and would deny everybody.
+func (c Change) over(old *Policy) (*Policy, error) {
+	p := *cmp.Or(old, &Policy{Mode: Observe, Default: Deny})
+	p.Mode, p.Default = cmp.Or(c["mode"], p.Mode), cmp.Or(c["default"], p.Default)
+	if app, ok := c["sentinelApp"]; ok {
+		p.SentinelApp = strings.TrimSpace(app)
+	}
+	return &p, cmp.Or(c.sources("allow", &p.Allow), c.sources("deny", &p.Deny),
+		c.list("sentinelResources", maxTargets, &p.SentinelResources), c.list("dubbo", maxTargets, &p.Dubbo), p.check())
+}
+
+func (c Change) sources(field string, s *Sources) (err error) {
+	if err = c.list(field, maxSources, &s.texts); err == nil {
+		*s, err = parseSources(s.texts)
+	}
+	return err
+}
+
+func (c Change) list(field string, most int, into *[]string) error {
+	text, ok := c[field]
+	if !ok {
+		return nil
+	}
+	all := slices.Compact(slices.Sorted(slices.Values(service.Items(text))))
+	if len(all) > most || slices.ContainsFunc(all, func(s string) bool {
+		return len(s) > maxName || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl)
+	}) {
+		return service.Errorf(service.BadParam, "%s takes up to %d entries, each one line of up to %d bytes", field, most, maxName)
+	}
+	*into = all
+	return nil
+}
+
+func (p *Policy) check() error {
+	var problem string
+	switch {
+	case p.Mode != Observe && p.Mode != Enforce:
+		problem = "mode must be observe or enforce"
+	case p.Default != Allow && p.Default != Deny:
+		problem = "default must be allow or deny"
+	case (p.SentinelApp != "" || len(p.SentinelResources) > 0) && (!isName(p.SentinelApp) || len(p.SentinelResources) == 0):
+		problem = "Sentinel needs both the name of an application in sentinelApp and its resources in sentinelResources"
+	case slices.ContainsFunc(p.Dubbo, func(s string) bool { return !isName(s) || strings.Contains(s, ":") && strings.Count(s, ":") != 2 }):
+		problem = "dubbo takes names of applications, or interface:version:group with both colons"
+	case p.Default == Deny && len(p.access().Callers) == 0 && len(p.configs("")) > 0:
+		problem = "Sentinel and Dubbo know callers only by application, and an empty list admits all: allow at least one application"
+	default:
+		return nil
+	}
+	return service.Errorf(service.BadParam, "%s", problem)
+}
+
+// access returns the part of a policy that clients can enforce.
+func (p *Policy) access() rules.Access {
+	a := rules.Access{Allow: p.Default == Deny, Callers: p.Deny.apps, Resources: p.SentinelResources}
+	if a.Allow {
+		a.Callers = slices.DeleteFunc(slices.Clone(p.Allow.apps), func(app string) bool { return slices.Contains(p.Deny.apps, app) })
+	}
+	return a
+}
+
+// configs returns what a policy, which may be nil, writes into which config.
+func (p *Policy) configs(tenant string) map[config.Key]rules.Access {
+	all := map[config.Key]rules.Access{}
+	if p == nil || p.Mode != Enforce {
+		return all
+	}
+	if p.SentinelApp != "" {
+		all[rules.SentinelAccess(tenant, p.SentinelApp)] = p.access()
+	}
+	for _, target := range p.Dubbo {
+		all[rules.DubboAccess(tenant, target)] = p.access()
+	}
+	return all
+}

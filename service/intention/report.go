@@ -1,0 +1,54 @@
+package intention
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+const askDenied = "denied"
+
+// Report has the callers that the present policy of a service denies, or would deny.
+type Report struct {
+	Callers  []Denial       `json:"callers"`
+	Lossy    bool           `json:"lossy"` // there are more
+	Answered []peers.Answer `json:"answered"`
+}
+
+// Denied returns the report of all nodes.
+func (s *Service) Denied(ctx context.Context, k naming.Key) Report {
+	r := s.deniedHere(k)
+	answered := peers.Ask(ctx, s.peers, askDenied, k, func(other Report) {
+		r.Callers, r.Lossy = append(r.Callers, other.Callers...), r.Lossy || other.Lossy
+	})
+	r.Answered = answered
+	return r.merged()
+}
+
+// deniedHere includes subscribers: those that came before the policy may never ask again.
+func (s *Service) deniedHere(k naming.Key) Report {
+	r, p, now := s.gate.recorded(k), s.gate.policy(k), time.Now().UnixMilli()
+	s.naming.Followers(k, func(f naming.Follower) {
+		if p != nil && p.denies(f.By) {
+			r.Callers = append(r.Callers, Denial{Caller: reported(f.By), Subscribed: true, Last: now})
+		}
+	})
+	return r.merged()
+}
+
+func (r Report) merged() Report {
+	sums := map[naming.Caller]Denial{}
+	for _, d := range r.Callers {
+		sum := sums[d.Caller]
+		sums[d.Caller] = Denial{d.Caller, sum.Lookups + d.Lookups, sum.Subscribed || d.Subscribed, max(sum.Last, d.Last)}
+	}
+	all := slices.SortedFunc(maps.Values(sums), func(a, b Denial) int {
+		return cmp.Or(cmp.Compare(a.App, b.App), cmp.Compare(a.User, b.User), cmp.Compare(a.Address, b.Address))
+	})
+	return Report{append([]Denial{}, all[:min(len(all), maxDenials)]...), r.Lossy || len(all) > maxDenials, r.Answered}
+}

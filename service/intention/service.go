@@ -1,0 +1,159 @@
+package intention
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/rules"
+)
+
+// Service reads and changes the policies of a Gate.
+type Service struct {
+	gate   *Gate
+	naming *naming.Service
+	rules  *rules.Service
+	peers  *peers.Nodes
+}
+
+// New returns a Service; r is nil on a server without configs. Call it before the node serves.
+func New(g *Gate, n *naming.Service, r *rules.Service, others *peers.Nodes) *Service {
+	s := &Service{g, n, r, others}
+	peers.Handle(others, askDenied, s.deniedHere)
+	return s
+}
+
+// Entry is a service with its policy, if it has one.
+type Entry struct {
+	*Policy
+
+	Group    string       `json:"groupName"`
+	Service  string       `json:"serviceName"`
+	Revision int64        `json:"revision"`
+	Modified int64        `json:"modified,omitempty"`
+	Author   string       `json:"author,omitempty"`
+	Rules    []ClientRule `json:"rules,omitempty"`
+}
+
+// ClientRule is a config that a policy is written into.
+type ClientRule struct {
+	Group  string `json:"groupName"`
+	DataID string `json:"dataId"`
+	InSync bool   `json:"inSync"` // else saving the policy writes it again
+}
+
+func (s *Service) entry(k naming.Key) Entry {
+	d := s.gate.policies.All()[k]
+	return Entry{d.Value, k.Group, k.Service, d.Revision, d.Modified, d.Author, nil}
+}
+
+// List returns the policies of a namespace, without their Rules.
+func (s *Service) List(namespace string, viewer auth.Viewer) []Entry {
+	all := []Entry{}
+	for k := range s.gate.policies.All() {
+		if k.Namespace == namespace && viewer.Sees(k.Resource()) {
+			all = append(all, s.entry(k))
+		}
+	}
+	slices.SortFunc(all, func(a, b Entry) int { return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Service, b.Service)) })
+	return all
+}
+
+// Get returns the policy of a service.
+func (s *Service) Get(ctx context.Context, k naming.Key, viewer auth.Viewer) Entry {
+	e := s.entry(k)
+	written := e.configs(tenantOf(k))
+	for _, c := range sortedKeys(written) {
+		if s.rules != nil && viewer.Sees(config.Resource(c)) {
+			commit, err := s.rules.PrepareAccess(ctx, c, written[c], written[c])
+			e.Rules = append(e.Rules, ClientRule{c.Group, c.DataID, err == nil && commit == nil})
+		}
+	}
+	return e
+}
+
+func tenantOf(k naming.Key) string { return config.Namespace(k.Namespace) }
+
+func sortedKeys(m map[config.Key]rules.Access) []config.Key {
+	return slices.SortedFunc(maps.Keys(m), func(a, b config.Key) int { return cmp.Compare(a.DataID, b.DataID) })
+}
+
+// Ref names the policy of a change, and who makes it.
+type Ref struct {
+	Key      naming.Key
+	Revision *int64 // the change is refused with Conflict if the policy has another one
+	By       config.Author
+	Permit   config.Permit // for each config that the policy is or was written into
+}
+
+// Save changes a policy and returns its revision. The service need not exist.
+func (s *Service) Save(ctx context.Context, ref Ref, c Change) (int64, error) {
+	return s.replace(ctx, ref, c.over)
+}
+
+// Remove removes a policy, and what it has written into rules.
+func (s *Service) Remove(ctx context.Context, ref Ref) error {
+	_, err := s.replace(ctx, ref, func(old *Policy) (_ *Policy, err error) {
+		if old == nil {
+			err = service.Errorf(service.NotFound, "%s has no intentions", ref.Key.Grouped())
+		}
+		return nil, err
+	})
+	return err
+}
+
+// replace stores the policy last. Configs may be in another database, so there is no transaction;
+// but the old policy says which rules are ours, and so a failed call can be repeated.
+func (s *Service) replace(ctx context.Context, ref Ref, edit func(*Policy) (*Policy, error)) (int64, error) {
+	old, err := s.gate.policies.Latest(ctx, ref.Key)
+	if err != nil {
+		return 0, err
+	}
+	if ref.Revision != nil && *ref.Revision != old.Revision {
+		return 0, service.Errorf(service.Conflict, "the intentions of %s have changed since they were read: read them again", ref.Key.Grouped())
+	}
+	next, err := edit(old.Value)
+	if err != nil {
+		return 0, err
+	}
+	commits, err := s.prepare(ctx, ref, old.Value, next)
+	if err != nil {
+		return 0, err
+	}
+	for _, commit := range commits {
+		if err := commit(ctx, ref.By); err != nil {
+			return 0, err
+		}
+	}
+	return s.gate.policies.Put(ctx, ref.Key, old.Revision, ref.By.User, next)
+}
+
+func (s *Service) prepare(ctx context.Context, ref Ref, old, next *Policy) (commits []rules.Commit, err error) {
+	was, now := old.configs(tenantOf(ref.Key)), next.configs(tenantOf(ref.Key))
+	if s.rules == nil {
+		if len(now) > 0 {
+			err = service.Errorf(service.BadParam, "this server has no configs: leave sentinelApp, sentinelResources and dubbo empty")
+		}
+		return nil, err
+	}
+	both := maps.Clone(was)
+	maps.Copy(both, now)
+	for _, k := range sortedKeys(both) {
+		if err := ref.Permit(k); err != nil {
+			return nil, err
+		}
+		switch commit, err := s.rules.PrepareAccess(ctx, k, was[k], now[k]); {
+		case err != nil:
+			return nil, err
+		case commit != nil:
+			commits = append(commits, commit)
+		}
+	}
+	return commits, nil
+}

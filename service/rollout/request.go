@@ -1,0 +1,119 @@
+package rollout
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+const (
+	maxSteps    = 20
+	maxSeconds  = 86_400
+	maxSelector = 4096 // bytes
+	minWeight   = 0.01 // as Nacos has it
+)
+
+// Request says what a plan is to do.
+type Request struct {
+	Kind      string  `json:"kind"`
+	Instances string  `json:"instances"`        // ip:port, cluster=NAME or KEY=VALUE of metadata, separated by commas
+	Weight    float64 `json:"weight,omitempty"` // to rise to; 0 is that of each instance
+	Seconds   int     `json:"seconds"`          // over which weights change
+	Timeout   int     `json:"timeout"`          // seconds to wait for subscribers; 0 is no limit
+	Grace     int     `json:"grace"`            // seconds from then until instances are disabled
+	Force     bool    `json:"force,omitempty"`  // go on even if no healthy instance is left
+}
+
+// Defaults returns the usual request of a kind.
+func Defaults(kind string) Request {
+	r := Request{Kind: kind, Timeout: 60, Grace: 10}
+	if kind == Ramp {
+		r.Seconds = 300
+	}
+	return r
+}
+
+func (r *Request) check() error {
+	switch {
+	case !slices.Contains([]string{Ramp, Drain, Swap, Zone}, r.Kind):
+		return service.Errorf(service.BadParam, "kind must be ramp, drain, swap or zone")
+	case min(r.Seconds, r.Timeout, r.Grace) < 0 || max(r.Seconds, r.Timeout, r.Grace) > maxSeconds:
+		return service.Errorf(service.BadParam, "seconds, timeout and grace must be from 0 to %d", maxSeconds)
+	case len(r.Instances) > maxSelector || len(service.Items(r.Instances)) == 0:
+		return service.Errorf(service.BadParam, "instances must look like 10.0.0.7:80, cluster=east or version=2, in at most %d bytes", maxSelector)
+	case r.Weight != 0 && (r.Weight < minWeight || naming.CheckWeight(r.Weight) != nil):
+		return service.Errorf(service.BadParam, "weight must be from %v to %v", minWeight, naming.MaxWeight)
+	}
+	return nil
+}
+
+func matches(term string, in *naming.Instance) bool {
+	key, want, labelled := strings.Cut(term, "=")
+	if !labelled {
+		return term == naming.Address(in.IP, in.Port)
+	}
+	if key == "cluster" {
+		return in.Cluster == want
+	}
+	value, ok := in.Metadata.Get(key)
+	return ok && value == want
+}
+
+// choose returns for each instance whether the request names it. Every term has to match: in a
+// swap, a typing error would drain what was meant to stay.
+func (r *Request) choose(v *naming.View) (map[naming.At]bool, error) {
+	chosen := map[naming.At]bool{}
+	for _, term := range service.Items(r.Instances) {
+		found := false
+		for _, in := range v.Instances {
+			at, match := addressOf(in), matches(term, in)
+			chosen[at], found = chosen[at] || match, found || match
+		}
+		if !found {
+			return nil, service.Errorf(service.BadParam, "no instance of %s matches %q: use ip:port, cluster=NAME or KEY=VALUE of metadata", v.Grouped, term)
+		}
+	}
+	return chosen, nil
+}
+
+func (r *Request) targets(n *naming.Service, v *naming.View) (all []Target, err error) {
+	chosen, err := r.choose(v)
+	for _, in := range v.Instances {
+		named, first := chosen[addressOf(in)]
+		delete(chosen, addressOf(in)) // two connections may publish one address
+		up := named && (r.Kind == Ramp || r.Kind == Swap)
+		down := in.Enabled && r.Kind != Ramp && named == (r.Kind == Drain)
+		if !first || !up && !down {
+			continue
+		}
+		if d, ok := n.DetailOf(v.Key, addressOf(in)); ok {
+			all = append(all, r.target(d, up))
+		}
+	}
+	return all, err
+}
+
+func (r *Request) target(d naming.Detail, up bool) Target {
+	in := d.Shown
+	t := Target{IP: in.IP, Port: in.Port, Cluster: in.Cluster, Up: up}
+	if d.Set != nil {
+		t.Before = Setting{d.Set.Weight, d.Set.Enabled}
+	}
+	if in.Enabled && r.Kind != Ramp {
+		t.From = in.Weight
+	}
+	if !up { // once disabled it gets its weight back, for whoever enables it again
+		t.After = Setting{t.Before.Weight, new(false)}
+		return t
+	}
+	if t.To = cmp.Or(r.Weight, max(in.Weight, 0), d.Sent.Weight, 1); t.To != d.Sent.Weight {
+		t.After.Weight = new(t.To)
+	}
+	if !d.Sent.Enabled {
+		t.After.Enabled = new(true)
+	}
+	return t
+}

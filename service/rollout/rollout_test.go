@@ -1,0 +1,212 @@
+package rollout_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/rollout"
+	"github.com/pharos-registry/pharos/service/servicedoc"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+func orders() naming.Key { return st.Service("public", "orders") }
+
+// lab is two nodes with the instances blue, in the cluster east, and green, which is disabled.
+type lab struct {
+	*st.Cluster
+
+	t       *testing.T
+	plans   []*rollout.Service
+	leader  atomic.Int32
+	crashes atomic.Bool // the leader dies between writing a step and recording it
+	pushes  inbox
+}
+
+type inbox chan push.Message
+
+func (in inbox) Send(m push.Message) error { in <- m; return nil }
+func (inbox) Close()                       {}
+
+func run(t *testing.T, test func(*testing.T, *lab)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		l := &lab{Cluster: st.New(t, 2), t: t, pushes: make(inbox, 100)}
+		var loops sync.WaitGroup
+		t.Cleanup(loops.Wait)
+		for i, n := range l.Nodes {
+			hub := push.New(push.Options{
+				Stats:       &push.Stats{},
+				Subscribers: func(push.Topic, []push.Subscriber) []push.Subscriber { return []push.Subscriber{{ID: "web"}} },
+				Followed:    func(t push.Topic) bool { return n.Naming.Followed(naming.Key(t)) },
+				Render:      func(push.Topic, push.Subscriber, push.Form) (string, []byte) { return "", nil },
+			})
+			hub.Attach("web", l.pushes)
+			s, err := rollout.New(t.Context(), rollout.Options{
+				Store:  servicedoc.Store{DB: l.DB, Write: l.write, Log: slog.New(slog.DiscardHandler)},
+				Naming: n.Naming, Hub: hub, Peers: n.Peers, Leads: func() bool { return int(l.leader.Load()) == i },
+			})
+			st.Must(t, err)
+			l.plans = append(l.plans, s)
+			loops.Go(func() { _ = s.Run(t.Context()) })
+			loops.Go(func() { _ = hub.Run(t.Context()) })
+		}
+		l.Start()
+		l.register("blue", east)
+		l.register("green", st.Disabled)
+		test(t, l)
+	})
+}
+
+func east(r *naming.Registration) { r.Cluster, r.Metadata = "east", "version=1" }
+
+func (l *lab) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+	if l.crashes.Swap(false) {
+		l.leader.Store(-1)
+		return persistence.Result{}, errors.New("crashed")
+	}
+	return l.DB.Apply(ctx, op)
+}
+
+func (l *lab) register(host string, changes ...func(*naming.Registration)) {
+	for _, n := range l.Nodes {
+		n.Register(orders(), host, changes...)
+	}
+}
+
+func (l *lab) try(r rollout.Request) error {
+	_, err := l.plans[1].Start(l.t.Context(), orders(), r, "ann")
+	synctest.Wait()
+	return err
+}
+
+func (l *lab) start(r rollout.Request) { l.t.Helper(); st.Must(l.t, l.try(r)) }
+
+func (l *lab) undo(id int64, force bool) error {
+	return l.plans[1].Undo(l.t.Context(), orders(), id, force, "bob")
+}
+
+// after expects the state of the last plan and all weights after some seconds.
+func (l *lab) after(seconds time.Duration, want string) {
+	l.t.Helper()
+	<-time.After(seconds * time.Second)
+	synctest.Wait()
+	p := l.plans[1].List(orders())[0]
+	if p.Held != "" {
+		p.State = "held " + p.Held
+	}
+	st.Equal(l.t, "plan", p.State+": "+st.Join(l.Nodes[1].Naming.View(orders()).Instances, func(in *naming.Instance) string {
+		return fmt.Sprint(in.IP, " ", in.Weight, map[bool]string{false: " off"}[in.Enabled])
+	}), want)
+}
+
+func TestRampWaitsForHealthAndYieldsToOperators(t *testing.T) {
+	run(t, func(t *testing.T, l *lab) {
+		t.Helper()
+		l.start(rollout.Request{Kind: rollout.Ramp, Instances: "green:80", Weight: 8, Seconds: 3})
+		l.after(0, "shifting: blue 1, green 2")
+		l.register("green", st.Disabled, st.Unhealthy)
+		l.after(5, "held unhealthy: blue 1, green 2")
+		l.register("green", st.Disabled)
+		l.after(1, "shifting: blue 1, green 4")
+		l.after(2, "done: blue 1, green 8")
+		st.Must(t, l.undo(1, false))
+		l.after(1, "undone: blue 1, green 1 off")
+
+		l.start(rollout.Request{Kind: rollout.Ramp, Instances: "green:80", Seconds: 3})
+		st.Must(t, l.Nodes[0].Naming.Patch(t.Context(), &naming.Patch{Key: orders(), IP: "green", Port: 80, Cluster: "DEFAULT", Weight: new(7.0)}))
+		l.after(4, "done: blue 1, green 7")
+		st.Must(t, l.undo(2, false))
+		l.after(1, "undone: blue 1, green 7")
+	})
+}
+
+func TestDrainWaitsForSubscribersOfOtherNodes(t *testing.T) {
+	run(t, func(t *testing.T, l *lab) {
+		t.Helper()
+		l.register("green")
+		l.Nodes[1].Naming.Connect("web", "10.1.0.1")
+		st.Must(t, l.Nodes[1].Naming.Follow("web", naming.Subscriber{Key: orders(), By: naming.Caller{Address: "10.1.0.1"}}))
+		l.start(rollout.Request{Kind: rollout.Drain, Instances: "version=1", Grace: 2})
+		l.after(3, "confirming: blue 0, green 1")
+		pushed := <-l.pushes
+		pushed.Acked("web")
+		l.after(1, "settling: blue 0, green 1")
+		l.register("green", st.Unhealthy)
+		l.after(2, "held last: blue 0, green 1")
+		l.register("green")
+		l.after(1, "done: blue 1 off, green 1")
+		st.Must(t, l.undo(1, false))
+		l.after(1, "undone: blue 1, green 1")
+
+		l.start(rollout.Request{Kind: rollout.Zone, Instances: "cluster=east", Timeout: 3})
+		l.after(1, "confirming: blue 1, green 0")
+		pushed.Acked("web") // of the earlier weights
+		l.after(1, "confirming: blue 1, green 0")
+		l.after(2, "done: blue 1, green 1 off")
+		st.Equal(t, "delivery", l.plans[0].List(orders())[0].Delivery, rollout.Delivery{Subscribers: 1, Pending: 1, Addresses: []string{"10.1.0.1"}})
+	})
+}
+
+func TestNextLeaderFinishesOrUndoesAnUnrecordedStep(t *testing.T) {
+	run(t, func(t *testing.T, l *lab) {
+		t.Helper()
+		crash := func() {
+			l.leader.Store(0)
+			l.start(rollout.Request{Kind: rollout.Swap, Instances: "green:80", Seconds: 3})
+			l.crashes.Store(true)
+			l.after(3, "shifting: blue 0.5, green 0.5")
+		}
+		crash()
+		st.Must(t, l.undo(1, false))
+		l.leader.Store(1)
+		l.after(1, "undone: blue 1, green 1 off")
+		crash()
+		l.leader.Store(1)
+		l.after(4, "done: blue 1 off, green 1")
+
+		l.register("blue", east, st.Unhealthy)
+		st.Refused(t, "going back to a dead instance", l.undo(2, false), service.BadParam)
+		st.Must(t, l.undo(2, true))
+		l.after(1, "undone: blue 1, green 1 off")
+	})
+}
+
+func TestRefusalsAndBounds(t *testing.T) {
+	run(t, func(t *testing.T, l *lab) {
+		t.Helper()
+		for what, r := range map[string]rollout.Request{
+			"an unknown kind":   {Kind: "x", Instances: "blue:80"},
+			"no instances":      {Kind: rollout.Zone, Instances: ",", Force: true},
+			"a typing error":    {Kind: rollout.Swap, Instances: "green:80,bleu:80"},
+			"a negative time":   {Kind: rollout.Ramp, Instances: "green:80", Seconds: -1},
+			"no number":         {Kind: rollout.Ramp, Instances: "green:80", Weight: math.NaN()},
+			"the last instance": {Kind: rollout.Drain, Instances: "blue:80"},
+			"nothing to do":     {Kind: rollout.Drain, Instances: "green:80"},
+		} {
+			st.Refused(t, what, l.try(r), service.BadParam)
+		}
+		l.register("green")
+		l.start(rollout.Request{Kind: rollout.Drain, Instances: "blue:80", Seconds: 1000})
+		st.Refused(t, "draining the other one too", l.try(rollout.Request{Kind: rollout.Drain, Instances: "green:80"}), service.BadParam)
+		st.Refused(t, "a second plan", l.try(rollout.Request{Kind: rollout.Ramp, Instances: "blue:80"}), service.Conflict)
+		for range 20 {
+			l.start(rollout.Request{Kind: rollout.Ramp, Instances: "green:80"})
+			l.after(1, "done: blue 0.95, green 1")
+		}
+		st.Refused(t, "a plan that has made room", l.undo(2, false), service.NotFound)
+		st.Refused(t, "a superseded plan", l.undo(3, false), service.Conflict)
+		st.Must(t, l.undo(1, false))
+	})
+}

@@ -1,0 +1,141 @@
+package rollout
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+const (
+	tick      = 250 * time.Millisecond
+	stepTime  = 10 * time.Second // also keeps a leader that was frozen from writing an old step
+	workers   = 8
+	retention = 7 * 24 * time.Hour // of the plans of a service, after the last has ended
+)
+
+// Run carries out plans while this node leads, until ctx ends.
+func (s *Service) Run(ctx context.Context) error {
+	for {
+		wait, wake := time.Hour, s.wake
+		if s.round(ctx) {
+			wait, wake = tick, nil
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-wake:
+		case <-time.After(wait):
+		}
+	}
+}
+
+// round does what is due, and reports whether any plan runs.
+func (s *Service) round(ctx context.Context) (busy bool) {
+	var g errgroup.Group
+	g.SetLimit(workers)
+	for k, d := range s.plans.All() {
+		running := slices.ContainsFunc(*d.Value, Plan.running)
+		busy = busy || running
+		switch {
+		case !s.o.Leads() || !s.o.Naming.Ready() || s.o.Naming.Known(k) != nil:
+		case slices.ContainsFunc(*d.Value, Plan.due):
+			g.Go(func() error { return s.advanceAll(ctx, k) })
+		case !running && time.Since(time.UnixMilli(d.Modified)) > retention:
+			g.Go(func() error {
+				_, err := s.plans.Put(ctx, k, d.Revision, "", nil)
+				return err
+			})
+		}
+	}
+	if err := g.Wait(); err != nil && ctx.Err() == nil && !errors.Is(err, persistence.ErrConflict) {
+		s.o.Store.Log.Warn("a step of a traffic plan has failed and is tried again", "error", err)
+	}
+	return busy
+}
+
+func (p Plan) due() bool {
+	return p.State == Confirming || p.running() && time.Now().UnixMilli() >= p.Due
+}
+
+func (s *Service) advanceAll(ctx context.Context, k naming.Key) error {
+	ctx, cancel := context.WithTimeout(ctx, stepTime)
+	defer cancel()
+	d, err := s.plans.Latest(ctx, k)
+	if err != nil {
+		return err
+	}
+	plans := plansOf(d)
+	delivery := s.delivery(ctx, k, plans)
+	for i := range plans {
+		switch p := &plans[i]; {
+		case !p.due():
+		case p.State == Confirming:
+			p.confirm(delivery)
+		case p.State == Undoing:
+			p.State, err = Undone, s.steer(ctx, k, p, 0, p.UndoneBy)
+		default:
+			if p.Held = p.obstacle(s.o.Naming.View(k), plans); p.Held == "" {
+				err = s.steer(ctx, k, p, p.Step+1, p.Author)
+				p.stepped(d.Revision + 1)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if !reflect.DeepEqual(plans, plansOf(d)) {
+		_, err = s.plans.Put(ctx, k, d.Revision, "", &plans)
+	}
+	return err
+}
+
+func after(seconds float64) int64 { return time.Now().UnixMilli() + int64(seconds*1000) }
+
+// stepped counts from now, so that a plan that was held up does not jump to catch up.
+func (p *Plan) stepped(revision int64) {
+	switch p.Step++; {
+	case p.Step < p.Steps:
+		p.Due = after(float64(p.Seconds) / float64(p.Steps-1))
+	case p.Step == p.Steps && p.has(false):
+		p.State, p.Shifted, p.Due = Confirming, revision, after(float64(p.Timeout))
+	default:
+		p.State, p.Due = Done, 0
+	}
+}
+
+func (p *Plan) confirm(d Delivery) {
+	if p.Delivery = d; d.Pending+d.SilentNodes == 0 || p.Timeout > 0 && time.Now().UnixMilli() >= p.Due {
+		p.State, p.Due = Settling, after(float64(p.Grace))
+	}
+}
+
+// steer writes the overlays of a step, and releases the targets that others have changed.
+func (s *Service) steer(ctx context.Context, k naming.Key, p *Plan, step int, by string) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	p.Targets = slices.Clone(p.Targets)
+	at := make([]naming.At, len(p.Targets))
+	for i, t := range p.Targets {
+		at[i] = t.at()
+	}
+	return s.o.Naming.Steer(ctx, k, at, by, func(i int, o *naming.Overlay) bool {
+		if !s.o.Leads() { // Steer has waited for the log, maybe through an election
+			cancel()
+		}
+		t := &p.Targets[i]
+		next := t.setting(step, p.Steps)
+		if next.is(o) {
+			return false
+		}
+		t.Released = !p.owns(t, o)
+		o.Weight, o.Enabled = next.Weight, next.Enabled
+		return !t.Released
+	})
+}

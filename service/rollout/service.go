@@ -1,0 +1,202 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/servicedoc"
+)
+
+// Limits of the plans of one service together. Finished plans make room.
+const (
+	maxPlans   = 20
+	maxTargets = 1000
+)
+
+// attempts limits how often a change is tried that others overtake.
+const attempts = 32
+
+// Options are what a Service needs.
+type Options struct {
+	Store  servicedoc.Store
+	Naming *naming.Service
+	Hub    *push.Hub
+	Peers  *peers.Nodes
+	Leads  func() bool
+}
+
+// Service has the plans of all services.
+type Service struct {
+	o     Options
+	plans *servicedoc.Table[[]Plan] // the newest first
+	wake  chan struct{}
+}
+
+// New loads the plans. Call it before the node serves.
+func New(ctx context.Context, o Options) (*Service, error) {
+	s := &Service{o: o, wake: make(chan struct{}, 1)}
+	s.plans = servicedoc.New[[]Plan](o.Store, "plans", func(naming.Key) {
+		select {
+		case s.wake <- struct{}{}:
+		default:
+		}
+	})
+	peers.Handle(o.Peers, askDelivery, s.deliveryHere)
+	return s, s.Reload(ctx)
+}
+
+// Reload reads the plans again, after a snapshot has replaced the database.
+func (s *Service) Reload(ctx context.Context) error { return s.plans.Reload(ctx) }
+
+// plansOf returns a copy that shares only the Targets.
+func plansOf(d servicedoc.Doc[[]Plan]) []Plan { return slices.Clone(*cmp.Or(d.Value, &[]Plan{})) }
+
+// List returns the plans of a service, the newest first, to be read only.
+func (s *Service) List(k naming.Key) []Plan { return plansOf(s.plans.All()[k]) }
+
+// Get returns a plan, even if another node has only just started it.
+func (s *Service) Get(ctx context.Context, k naming.Key, id int64) (p Plan, err error) {
+	err = s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
+		i, err := find(plans, id)
+		if err == nil {
+			p = plans[i]
+		}
+		return nil, err
+	})
+	return p, err
+}
+
+func find(plans []Plan, id int64) (i int, err error) {
+	if i = slices.IndexFunc(plans, func(p Plan) bool { return p.ID == id }); i < 0 {
+		err = service.Errorf(service.NotFound, "the service has no plan %d: plan/list has those that are kept", id)
+	}
+	return i, err
+}
+
+// Preview returns the plan that Start would make, or its refusal.
+func (s *Service) Preview(k naming.Key, r Request) (Plan, error) {
+	plans, err := s.add(k, s.List(k), r)
+	if err != nil {
+		return Plan{}, err
+	}
+	return plans[0], nil
+}
+
+// Start stores a plan for the leader to carry out.
+func (s *Service) Start(ctx context.Context, k naming.Key, r Request, by string) (p Plan, err error) {
+	err = s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
+		plans, err := s.add(k, plans, r)
+		if err == nil {
+			plans[0].Author = by
+			p = plans[0]
+		}
+		return plans, err
+	})
+	return p, err
+}
+
+func (s *Service) add(k naming.Key, plans []Plan, r Request) (_ []Plan, err error) {
+	if err = r.check(); err != nil {
+		return nil, err
+	}
+	v := s.o.Naming.View(k)
+	p := Plan{ID: 1, State: Shifting, Steps: min(r.Seconds+1, maxSteps), Request: r, Started: time.Now().UnixMilli()}
+	if p.Targets, err = r.targets(s.o.Naming, v); err != nil {
+		return nil, err
+	}
+	if len(p.Targets) == 0 {
+		return nil, service.Errorf(service.BadParam, "there is nothing to do: no enabled instance would be drained").Keyed("plan_empty")
+	}
+	for _, other := range plans {
+		if p.ID = max(p.ID, other.ID+1); other.running() && p.overlaps(other) {
+			return nil, service.Errorf(service.Conflict, "plan %d is changing one of these instances: wait for it, or undo it", other.ID).Keyed("plan_running")
+		}
+	}
+	plans = slices.Insert(plans, 0, p)
+	if p.has(false) && p.obstacle(v, plans) != "" { // a ramp may wait for its instance to become healthy
+		return nil, unsafeError()
+	}
+	return trimmed(plans)
+}
+
+func unsafeError() error {
+	return service.Errorf(service.BadParam, "the instances that would be left are missing or not healthy: repair them, or set force=true").Keyed("plan_unsafe")
+}
+
+func trimmed(plans []Plan) ([]Plan, error) {
+	targets := 0
+	for _, p := range plans {
+		targets += len(p.Targets)
+	}
+	for i := len(plans) - 1; len(plans) > maxPlans || targets > maxTargets; i-- {
+		if i < 0 {
+			return nil, service.Errorf(service.TooLarge, "a service may run %d plans with %d instances in all: choose fewer, or wait", maxPlans, maxTargets)
+		}
+		if !plans[i].running() {
+			targets -= len(plans[i].Targets)
+			plans = slices.Delete(plans, i, i+1)
+		}
+	}
+	return plans, nil
+}
+
+// Undo stops a plan, or takes back a finished one: the leader restores its instances in one write.
+func (s *Service) Undo(ctx context.Context, k naming.Key, id int64, force bool, by string) error {
+	return s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
+		i, err := find(plans, id)
+		if err != nil || plans[i].State == Undoing || plans[i].State == Undone {
+			return nil, err
+		}
+		p := &plans[i]
+		for _, later := range plans[:i] {
+			if later.State != Undone && p.overlaps(later) {
+				return nil, service.Errorf(service.Conflict, "plan %d has changed these instances since: undo it first", later.ID).Keyed("plan_superseded")
+			}
+		}
+		p.State, p.Held, p.Due, p.UndoneBy = Undoing, "", 0, by
+		if !force && s.undoStrands(k, p, plans) {
+			return nil, unsafeError()
+		}
+		return plans, nil
+	})
+}
+
+// undoStrands reports whether undoing p takes away the last instances that serve, as after a
+// swap whose old instances were shut down.
+func (s *Service) undoStrands(k naming.Key, p *Plan, plans []Plan) bool {
+	all, own, leaving := s.o.Naming.View(k).Instances, p.targets(), draining(plans)
+	return slices.ContainsFunc(all, serves) && !slices.ContainsFunc(all, func(in *naming.Instance) bool {
+		after := *in
+		if t := own[addressOf(in)]; t != nil {
+			if d, ok := s.o.Naming.DetailOf(k, t.at()); ok && p.owns(t, cmp.Or(d.Set, &naming.Overlay{})) {
+				after.Weight, after.Enabled = *cmp.Or(t.Before.Weight, &d.Sent.Weight), *cmp.Or(t.Before.Enabled, &d.Sent.Enabled)
+			}
+		}
+		return serves(&after) && !leaving[addressOf(in)]
+	})
+}
+
+// change stores what edit makes of the latest plans, unless that is nil.
+func (s *Service) change(ctx context.Context, k naming.Key, edit func([]Plan) ([]Plan, error)) error {
+	for attempt := 1; ; attempt++ {
+		d, err := s.plans.Latest(ctx, k)
+		if err != nil {
+			return err
+		}
+		plans, err := edit(plansOf(d))
+		if err != nil || plans == nil {
+			return err
+		}
+		if _, err = s.plans.Put(ctx, k, d.Revision, "", &plans); !errors.Is(err, persistence.ErrConflict) || attempt == attempts {
+			return err
+		}
+	}
+}

@@ -1,0 +1,125 @@
+package rules
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// Access is an allow list or a deny list of applications. Without Callers it is no rule.
+type Access struct {
+	Allow     bool
+	Callers   []string
+	Resources []string // of Sentinel
+}
+
+// SentinelAccess returns the config with the authority rules of an application.
+func SentinelAccess(tenant, app string) config.Key {
+	return config.Key{Tenant: tenant, Group: "SENTINEL_GROUP", DataID: app + "-authority-rules"}
+}
+
+// DubboAccess returns the config with the conditions of an application or of interface:version:group.
+func DubboAccess(tenant, target string) config.Key {
+	return config.Key{Tenant: tenant, Group: "dubbo", DataID: target + ".condition-router"}
+}
+
+// Commit publishes a prepared change, unless its config has changed since.
+type Commit func(context.Context, config.Author) error
+
+// PrepareAccess checks the replacement of one Access by another in one of these configs, whose
+// other rules stay. The Commit is nil if the config needs no change.
+func (s *Service) PrepareAccess(ctx context.Context, k config.Key, was, next Access) (commit Commit, err error) {
+	r, err := s.Get(ctx, Ref{Key: k})
+	if err != nil {
+		return nil, err
+	}
+	if r.Unreadable != "" {
+		return nil, service.Errorf(service.BadParam, "%s cannot be read as rules: repair or delete it first", k.DataID)
+	}
+	var before, after []any
+	c := Change{Ref: Ref{Key: k}, Value: r.Value, Expect: r.MD5}
+	switch rule := members(r.Value); {
+	case rule == nil:
+		before = items(r.Value)
+		after, err = authorities(before, k, was, next)
+		c.Value = after
+	case word(rule, "enabled") == "false" && len(next.Callers) > 0:
+		err = service.Errorf(service.BadParam, "%s is disabled: enable or delete it first", k.DataID)
+	default:
+		before, after = items(rule["conditions"]), blockers(rule, r.kind.target(k.DataID), was, next)
+		if rule["conditions"] = after; len(after) == 0 && len(before) > 0 { // Dubbo ignores an empty list
+			return func(ctx context.Context, by config.Author) error { return s.Remove(ctx, c.Ref, c.Expect, by) }, nil
+		}
+	}
+	if err != nil || reflect.DeepEqual(before, after) {
+		return nil, err
+	}
+	if d, err := s.Preview(ctx, c); err != nil || len(d.Problems) > 0 { // the cause may quote a secret
+		return nil, service.Wrap(service.BadParam, err, k.DataID+" has problems: open it under Rules and repair it first")
+	}
+	return func(ctx context.Context, by config.Author) error {
+		_, err := s.Publish(ctx, c, by)
+		return err
+	}, nil
+}
+
+func (a Access) covers(resource string) bool {
+	return len(a.Callers) > 0 && slices.Contains(a.Resources, resource)
+}
+
+// authorities edits Sentinel's rules. A resource has only one, and that of another author is not replaced.
+func authorities(all []any, k config.Key, was, next Access) ([]any, error) {
+	strategy, callers := 1.0, strings.Join(next.Callers, ",")
+	if next.Allow {
+		strategy = 0
+	}
+	all = slices.DeleteFunc(slices.Clone(all), func(r any) bool { return was.covers(word(r, "resource")) && !next.covers(word(r, "resource")) })
+	for _, resource := range next.Resources {
+		rule := record{"resource": resource, "strategy": strategy, "limitApp": callers}
+		switch i := slices.IndexFunc(all, func(r any) bool { return word(r, "resource") == resource }); {
+		case callers == "":
+		case i < 0:
+			all = append(all, rule)
+		case word(all[i], "limitApp") == callers && numberOr(all[i], "strategy", 0) == strategy:
+		case was.covers(resource):
+			all[i] = rule
+		default:
+			return nil, service.Errorf(service.BadParam, "%s already has another rule for %s: delete that first", k.DataID, resource)
+		}
+	}
+	return all, nil
+}
+
+// blockers edits Dubbo's conditions.
+func blockers(rule record, target string, was, next Access) []any {
+	old, added := was.blocker(rule, target), next.blocker(rule, target)
+	all := slices.DeleteFunc(slices.Clone(items(rule["conditions"])), func(c any) bool { return reflect.DeepEqual(c, old) && !reflect.DeepEqual(c, added) })
+	if added != nil && !slices.ContainsFunc(all, func(c any) bool { return reflect.DeepEqual(c, added) }) {
+		all = append(all, added)
+	}
+	return all
+}
+
+// blocker returns the condition that leaves denied consumers without providers, or nil. An
+// application also applies its rule to the calls that it makes, so it is never among them.
+func (a Access) blocker(rule record, target string) any {
+	callers, operator := slices.DeleteFunc(slices.Clone(a.Callers), func(name string) bool { return name == target }), "="
+	if a.Allow && len(a.Callers) > 0 {
+		operator = "!="
+		if scope, _ := scopeOf(target); scope == "application" {
+			callers = append(callers, target)
+		}
+	}
+	switch c := "application" + operator + strings.Join(callers, ",") + " =>"; {
+	case len(callers) == 0:
+		return nil
+	case word(rule, "configVersion") == "v3.1":
+		return weightedCondition(c)
+	default:
+		return c
+	}
+}

@@ -1,0 +1,15 @@
+package dns
+
+import "testing"
+
+func TestPageOfPlans(t *testing.T) {
+	if isolated(t, "curl") {
+		runPage(t, "governance.md#Traffic plans")
+	}
+}
+
+func TestPageOfIntentions(t *testing.T) {
+	if isolated(t, "curl") {
+		runPage(t, "governance.md#Who may call")
+	}
+}

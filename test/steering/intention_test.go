@@ -1,0 +1,99 @@
+package steering
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// lookups returns, for each way to learn of orders, whether it does.
+func lookups(n node, s *subscriber) map[string]bool {
+	seen := map[string]bool{}
+	for _, path := range []string{
+		"/v1/ns/instance", "/v1/ns/instance/list", "/v1/ns/service", "/v1/ns/service/list", "/v1/ns/service/names", "/v1/ns/api/allDomNames", "/v1/ns/api/srvIPXT",
+		"/v2/ns/instance", "/v2/ns/instance/list", "/v2/ns/service", "/v2/ns/service/list", "/v3/client/ns/instance/list", "/prometheus",
+	} {
+		params := "?namespaceId=public&serviceName=orders&dom=orders&pageNo=1&pageSize=9&app=batch"
+		if strings.HasSuffix(path, "/instance") {
+			params += "&ip=10.0.0.7&port=80"
+		}
+		answer := n.call("GET", path+params)
+		seen[path] = !strings.HasPrefix(answer, "403") && (strings.Contains(answer, "orders") || strings.Contains(answer, "10.0.0.7"))
+	}
+	seen["query"] = strings.Contains(s.ask("ServiceQueryRequest", orders), "10.0.0.7")
+	seen["list"] = strings.Contains(s.ask("ServiceListRequest", orders+`,"pageNo":1,"pageSize":9`), "orders")
+	for _, on := range []string{"true", "false"} {
+		seen["subscribe "+on] = strings.Contains(s.ask("SubscribeServiceRequest", orders+`,"subscribe":`+on), "10.0.0.7")
+	}
+	const watch = `"groupKeyPattern":"public>>DEFAULT_GROUP>>*","initializing":true,"watchType":`
+	from := len(s.all())
+	s.ask("NamingFuzzyWatchRequest", watch+`"WATCH"`)
+	until(n.t, "FINISH", func() string { s.acknowledge(); return s.all()[from:] })
+	seen["fuzzy watch"] = strings.Contains(s.all()[from:], `"serviceKey"`)
+	s.ask("NamingFuzzyWatchRequest", watch+`"CANCEL_WATCH"`)
+	return seen
+}
+
+func TestIntentionsOverAllProtocols(t *testing.T) {
+	t.Parallel()
+	port := strconv.Itoa(server.FreePort(t))
+	admin := node{t: t, Server: server.Start(t, server.Options{Settings: map[string]string{
+		"nacos.core.auth.enabled": "true", "nacos.prometheus.metrics.enabled": "true", "pharos.dns.port": port, "nacos.naming.dns.bind-address": "127.0.0.2",
+	}})}
+	const password, policy = "password=A-long-pass-42", governance + "/intention?serviceName=orders&"
+	logIn := func(user string) node {
+		return node{admin.Server, t, node{admin.Server, t, ""}.until("POST", "/v1/auth/users/login?"+password+"&username="+user, `"accessToken":"([^"]+)`)[1]}
+	}
+	admin.ok("POST", "/v1/auth/users/admin?"+password)
+	admin = logIn("nacos")
+	admin.ok("POST", "/v1/auth/users?username=ann&"+password)
+	admin.ok("POST", "/v1/auth/roles?username=ann&role=team")
+	admin.ok("POST", "/v1/auth/permissions?role=team&resource=public:*:naming/*&action=rw")
+	admin.register("ip=10.0.0.7")
+	ann := logIn("ann")
+	asker, stream, allowed := ann.overGRPC("batch"), ann.overGRPC("batch"), admin.overGRPC("web")
+	datagrams, poll := ann.overUDP("batch")
+
+	for _, c := range []struct {
+		change         string
+		sees, resolves bool
+	}{
+		{"allow=app:web,address:10.1.0.1", true, true}, // the address that all callers claim
+		{"mode=enforce", false, false},
+		{"allow=app:web,user:ann", true, false},
+		{"default=allow&deny=app:batch", false, true},
+		{"default=deny&deny=&allow=address:127.0.0.0/8", true, true},
+		{"deny=user:ann", false, true},
+	} {
+		poll()
+		admin.ok("PUT", policy+c.change)
+		hosts := map[bool]string{true: "10.0.0.7", false: `"hosts":\[\]`}[c.sees]
+		until(t, hosts, func() string { poll(); datagrams.acknowledge(); return datagrams.last() })
+		until(t, hosts, stream.last)
+		for way, sees := range lookups(ann, asker) {
+			if sees != c.sees {
+				t.Errorf("after %s, %s shows the service: %t", c.change, way, sees)
+			}
+		}
+		for name, kind := range map[string]uint16{"orders.nacos.": dns.TypeA, "7.0.0.10.in-addr.arpa.": dns.TypePTR} {
+			server.Until(t, patience, name+" after "+c.change, fmt.Sprint(c.resolves, nil), func() string {
+				m, err := dns.Exchange(new(dns.Msg).SetQuestion(name, kind), "127.0.0.2:"+port)
+				return fmt.Sprint(err == nil && len(m.Answer) > 0, err)
+			})
+		}
+	}
+	if until(t, "10.0.0.7", allowed.last); strings.Contains(allowed.all(), `"hosts":[]`) {
+		t.Error("an allowed subscriber was sent an empty list")
+	}
+	admin.until("GET", governance+"/intention/denied?serviceName=orders", `"address":"127.0.0.1","user":"ann","app":"batch","lookups":\d+,"subscribed":true`)
+	ann.until("PUT", policy+"allow=app:web&dubbo=orders", "^403") // she may not write configs
+
+	admin.Kill()
+	admin.Restart()
+	logIn("ann").until("GET", "/v1/ns/instance/list?serviceName=orders", "^403.*intentions")
+}

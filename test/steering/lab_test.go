@@ -1,0 +1,197 @@
+// Package steering tests traffic plans and intentions on built servers, over all protocols.
+package steering
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/pharos-registry/pharos/controller/rpc/message"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const (
+	patience   = 2 * time.Minute
+	governance = "/v3/admin/governance"
+	orders     = `"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"orders"`
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// until waits for a text that matches.
+func until(t *testing.T, pattern string, get func() string) (match []string) {
+	t.Helper()
+	re := regexp.MustCompile(pattern)
+	server.Until(t, patience, "a match", pattern, func() string {
+		text := get()
+		if match = re.FindStringSubmatch(text); match != nil {
+			return pattern
+		}
+		return text
+	})
+	return match
+}
+
+// node is a server as one user calls it.
+type node struct {
+	*server.Server
+
+	t     *testing.T
+	token string
+}
+
+// call returns the status and the body.
+func (n node) call(method, target string) string {
+	req, _ := http.NewRequestWithContext(n.t.Context(), method, n.URL(target), http.NoBody)
+	req.Header = http.Header{"User-Agent": {"Nacos-Java-Client:v1.4.6"}, "Accesstoken": {n.token}, "X-Forwarded-For": {"10.1.0.1"}}
+	res, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err.Error()
+	}
+	defer func() { _ = res.Body.Close() }()
+	b, _ := io.ReadAll(res.Body)
+	return fmt.Sprintf("%d %s", res.StatusCode, b)
+}
+
+func (n node) until(method, target, pattern string) []string {
+	n.t.Helper()
+	return until(n.t, pattern, func() string { return n.call(method, target) })
+}
+
+func (n node) ok(method, target string) { n.t.Helper(); n.until(method, target, "^200") }
+
+// register registers an instance of orders that needs no beats for an hour.
+func (n node) register(params string) {
+	n.t.Helper()
+	n.ok("POST", "/v1/ns/instance?serviceName=orders&port=80&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000&"+params)
+}
+
+// subscriber keeps its pushes, and acknowledges them only when told to.
+type subscriber struct {
+	ask func(kind, fields string) string // over gRPC
+
+	mu     sync.Mutex
+	pushes []string
+	ack    func()
+}
+
+func (s *subscriber) got(push string, ack func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pushes, s.ack = append(s.pushes, push), ack
+}
+
+func (s *subscriber) all() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return strings.Join(s.pushes, "\n")
+}
+
+func (s *subscriber) last() string {
+	all := s.all()
+	return all[strings.LastIndex(all, "\n")+1:]
+}
+
+func (s *subscriber) acknowledge() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.ack != nil {
+		s.ack()
+	}
+}
+
+// overUDP subscribes as an SDK of 1.x. poll renews the subscription.
+func (n node) overUDP(app string) (s *subscriber, poll func() string) {
+	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	must(n.t, err)
+	n.t.Cleanup(func() { _ = c.Close() })
+	s = &subscriber{}
+	go func() {
+		for b := make([]byte, 1<<16); ; {
+			size, from, err := c.ReadFrom(b)
+			if err != nil {
+				return
+			}
+			var p struct {
+				Data string `json:"data"`
+				Seq  int64  `json:"lastRefTime"`
+			}
+			_ = json.NewDecoder(unzipped(b[:size])).Decode(&p)
+			s.got(p.Data, func() { _, _ = c.WriteTo(fmt.Appendf(nil, `{"type":"push-ack","lastRefTime":%d}`, p.Seq), from) })
+		}
+	}()
+	_, port, _ := net.SplitHostPort(c.LocalAddr().String())
+	poll = func() string {
+		return n.call("GET", "/v1/ns/instance/list?serviceName=orders&clientIP=127.0.0.1&udpPort="+port+"&app="+app)
+	}
+	until(n.t, "^200", poll)
+	return s, poll
+}
+
+func unzipped(b []byte) io.Reader {
+	if r, err := gzip.NewReader(bytes.NewReader(b)); err == nil {
+		return r
+	}
+	return bytes.NewReader(b)
+}
+
+type codec struct{}
+
+func (codec) Name() string                  { return "proto" }
+func (codec) Marshal(v any) ([]byte, error) { return v.(*message.Payload).Append(nil), nil }
+
+func (codec) Unmarshal(b []byte, v any) (err error) {
+	*v.(*message.Payload), err = message.ParsePayload(bytes.Clone(b))
+	return err
+}
+
+// overGRPC subscribes as an SDK of 2.x.
+func (n node) overGRPC(app string) *subscriber {
+	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", n.Port+1000),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))
+	must(n.t, err)
+	n.t.Cleanup(func() { _ = conn.Close() })
+	payload := func(kind, fields string) *message.Payload {
+		return &message.Payload{Type: kind, ClientIP: "10.1.0.1", Headers: map[string]string{"app": app, "accessToken": n.token}, Body: []byte("{" + fields + "}")}
+	}
+	s := &subscriber{ask: func(kind, fields string) string {
+		var p message.Payload
+		must(n.t, conn.Invoke(n.t.Context(), "/Request/request", payload(kind, fields), &p))
+		return string(p.Body)
+	}}
+	stream, err := conn.NewStream(n.t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
+	must(n.t, err)
+	must(n.t, stream.SendMsg(payload("ConnectionSetupRequest", `"clientVersion":"Nacos-Java-Client:v2.5.1","labels":{"source":"sdk","module":"naming"}`)))
+	go func() {
+		id := regexp.MustCompile(`"requestId":"\d+"`)
+		for p := new(message.Payload); stream.RecvMsg(p) == nil; {
+			answer := payload("NotifySubscriberResponse", `"resultCode":200,`+string(id.Find(p.Body)))
+			if p.Type != "ClientDetectionRequest" {
+				s.got(string(p.Body), func() { _ = stream.SendMsg(answer) })
+				continue
+			}
+			s.mu.Lock()
+			_ = stream.SendMsg(answer)
+			s.mu.Unlock()
+		}
+	}()
+	until(n.t, `"resultCode":200`, func() string { return s.ask("SubscribeServiceRequest", orders+`,"subscribe":true`) })
+	return s
+}

@@ -1,0 +1,60 @@
+import type { CardRef } from './cards';
+import { del, get, post, put, type Params } from './http';
+import type { Answering } from './types';
+
+export const planKinds = ['ramp', 'drain', 'swap', 'zone'] as const;
+export type PlanKind = (typeof planKinds)[number];
+
+export interface Plan {
+  id: number;
+  kind: PlanKind;
+  instances: string;
+  state: 'shifting' | 'confirming' | 'settling' | 'done' | 'undoing' | 'undone';
+  held?: 'unhealthy' | 'last';
+  step: number;
+  steps: number;
+  targets: { ip: string; port: number; clusterName: string; up: boolean; from: number; to: number; released?: boolean }[];
+  delivery: { subscribers: number; pending: number; addresses?: string[]; silentNodes?: number };
+  author?: string;
+  started: number;
+}
+
+export const callerKinds = ['app', 'user', 'address'] as const;
+
+/** Without intentions a service has only the revision 0. */
+export interface Intentions {
+  revision: number;
+  mode?: 'observe' | 'enforce';
+  default?: 'allow' | 'deny';
+  /** kind:name */
+  allow?: string[];
+  deny?: string[];
+  sentinelApp?: string;
+  sentinelResources?: string[];
+  dubbo?: string[];
+  rules?: { groupName: string; dataId: string; inSync: boolean }[];
+  modified?: number;
+  author?: string;
+}
+
+export interface Denial {
+  address: string;
+  user?: string;
+  app?: string;
+  lookups: number;
+  subscribed: boolean;
+  lastSeen: number;
+}
+
+const root = 'v3/admin/governance';
+
+export const steeringKeys = { all: ['steering'] as const, of: (what: string, asked: Params) => ['steering', what, asked] as const };
+
+export const listPlans = (ref: CardRef) => get<Plan[]>(`${root}/plan/list`, ref);
+export const previewPlan = (asked: Params) => get<Plan>(`${root}/plan/preview`, asked);
+export const startPlan = (asked: Params) => post(`${root}/plan`, asked);
+export const undoPlan = (asked: Params) => post(`${root}/plan/undo`, asked);
+export const getIntentions = (ref: CardRef) => get<Intentions>(`${root}/intention`, ref);
+export const saveIntentions = (asked: Params) => put(`${root}/intention`, asked);
+export const deleteIntentions = (asked: Params) => del(`${root}/intention`, asked);
+export const getDenied = (ref: CardRef) => get<{ callers: Denial[]; lossy: boolean; answered: Answering[] }>(`${root}/intention/denied`, ref);

@@ -1,0 +1,78 @@
+import { useQuery } from '@tanstack/react-query';
+import { useState } from 'react';
+import { namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
+import { previewPlan, startPlan, type Plan, type PlanKind } from '../../api/steering';
+import { useConsent } from '../../app/consent';
+import { useT } from '../../i18n';
+import { Checkbox } from '../../ui/choice';
+import { FormDialog } from '../../ui/dialog';
+import { Field, Input, Select } from '../../ui/field';
+import { Badge } from '../../ui/status';
+import { useCardRef } from '../catalog/parts';
+import { isUnsafe, Refusal, useWrite } from './write';
+
+const shownTargets = 12;
+
+export function Targets({ plan }: { plan: Plan }) {
+  const t = useT();
+  const more = plan.targets.length - shownTargets;
+  return (
+    <ul aria-label={t.plans.targets} className="flex flex-wrap gap-x-6 gap-y-1.5 text-xs">
+      {plan.targets.slice(0, shownTargets).map((one, i) => (
+        <li key={i} className="flex flex-wrap items-center gap-x-2">
+          <span className="font-mono wrap-anywhere">{one.ip}:{one.port}</span>
+          {one.released ? <Badge level="warn">{t.plans.released}</Badge> : <Badge level={one.up ? 'ok' : 'unknown'}>{one.up ? t.plans.rises(one.from, one.to) : t.plans.falls(one.from)}</Badge>}
+        </li>
+      ))}
+      {more > 0 && <li className="text-fg-3">{t.plans.more(more)}</li>}
+    </ul>
+  );
+}
+
+/** The clusters and entries of metadata that tell instances apart. */
+function labelsOf(rows: InstanceRow[]): string[] {
+  const counts = new Map<string, number>();
+  for (const row of rows) {
+    for (const [key, value] of Object.entries({ ...row.metadata, cluster: row.clusterName })) counts.set(`${key}=${value}`, (counts.get(`${key}=${value}`) ?? 0) + 1);
+  }
+  return [...counts].filter(([label, count]) => count < rows.length && !label.includes(',')).map(([label]) => label).sort();
+}
+
+export function PlanForm({ kind, onClose }: { kind: PlanKind; onClose: () => void }) {
+  const t = useT();
+  const ref = useCardRef();
+  const consent = useConsent(ref.namespaceId, { notes: false });
+  const [instances, setInstances] = useState('');
+  const [force, setForce] = useState(false);
+  const [times, setTimes] = useState({ seconds: kind === 'ramp' ? '300' : '0', timeout: '60', grace: '10' });
+  const page = { ...ref, pageNo: 1, pageSize: 500 };
+  const rows = useQuery({ queryKey: namingKeys.instances(page), queryFn: ({ signal }) => queryInstances(page, signal) }).data?.pageItems ?? [];
+  const asked = { ...ref, kind, instances, force };
+  const preview = useQuery({ queryKey: ['plan preview', asked], queryFn: () => previewPlan(asked), enabled: instances !== '', retry: false, gcTime: 0 });
+  const act = useWrite(() => startPlan({ ...asked, ...times, ...consent.said }), onClose);
+  const error = act.error ?? preview.error;
+  const groups = [[t.plans.labels, labelsOf(rows)], [t.plans.addresses, [...new Set(rows.map((row) => `${row.ip}:${row.port}`))]]] as const;
+  const time = (name: keyof typeof times) => (
+    <Field label={t.plans.times[name]} hint={t.plans.hints[name]}>
+      {(props) => <Input {...props} type="number" min={0} max={86400} value={times[name]} onChange={(event) => setTimes({ ...times, [name]: event.target.value })} />}
+    </Field>
+  );
+  return (
+    <FormDialog open onClose={onClose} title={t.plans.kinds[kind]} description={t.plans.texts[kind]} submit={t.plans.start} why={(!instances && t.plans.chooseFirst) || consent.why} busy={act.isPending} onSubmit={() => act.mutate()}>
+      <Field label={t.plans.chosen[kind]}>
+        {(props) => (
+          <Select {...props} autoFocus value={instances} onChange={(event) => { setInstances(event.target.value); setForce(false); act.reset(); }}>
+            <option value="">–</option>
+            {groups.map(([label, all]) => all.length > 0 && <optgroup key={label} label={label}>{all.map((one) => <option key={one}>{one}</option>)}</optgroup>)}
+          </Select>
+        )}
+      </Field>
+      {preview.data && <Targets plan={preview.data} />}
+      {time('seconds')}
+      {kind !== 'ramp' && <div className="grid gap-3 sm:grid-cols-2">{time('timeout')}{time('grace')}</div>}
+      {consent.fields}
+      <Refusal error={error} />
+      {(force || isUnsafe(error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
+    </FormDialog>
+  );
+}

@@ -1,0 +1,83 @@
+import { useQuery } from '@tanstack/react-query';
+import { ArrowLeftRight, MapPin, TrendingDown, TrendingUp, Undo2 } from 'lucide-react';
+import { useState } from 'react';
+import { listPlans, planKinds, steeringKeys, undoPlan, type Plan, type PlanKind } from '../../api/steering';
+import { useConsent } from '../../app/consent';
+import { useT } from '../../i18n';
+import { Button } from '../../ui/button';
+import { Checkbox } from '../../ui/choice';
+import { FormDialog } from '../../ui/dialog';
+import { Card } from '../../ui/page';
+import { Progress } from '../../ui/progress';
+import { Blank, Loaded, Strip } from '../../ui/states';
+import { State } from '../../ui/status';
+import { Time } from '../../ui/time';
+import { useCardRef, usePolling } from '../catalog/parts';
+import { PlanForm, Targets } from './planform';
+import { isUnsafe, Refusal, useWrite } from './write';
+
+const icons = { ramp: TrendingUp, drain: TrendingDown, swap: ArrowLeftRight, zone: MapPin };
+const runs = (plan: Plan) => plan.state !== 'done' && plan.state !== 'undone';
+
+function UndoForm({ plan, onClose }: { plan: Plan; onClose: () => void }) {
+  const t = useT();
+  const ref = useCardRef();
+  const consent = useConsent(ref.namespaceId, { notes: false });
+  const [force, setForce] = useState(false);
+  const act = useWrite(() => undoPlan({ ...ref, id: plan.id, force, ...consent.said }), onClose);
+  return (
+    <FormDialog open onClose={onClose} title={t.plans.undoTitle(plan.id)} submit={t.plans.undo} why={consent.why} busy={act.isPending} onSubmit={() => act.mutate()}>
+      <p className="text-sm">{t.plans.undoText}</p>
+      {consent.fields}
+      <Refusal error={act.error} />
+      {(force || isUnsafe(act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
+    </FormDialog>
+  );
+}
+
+function PlanCard({ plan, why }: { plan: Plan; why: string | false }) {
+  const t = useT();
+  const [undoing, setUndoing] = useState(false);
+  const { subscribers, pending, addresses = [], silentNodes } = plan.delivery;
+  const stands = plan.state !== 'undoing' && plan.state !== 'undone';
+  return (
+    <Card
+      title={<span className="wrap-anywhere">#{plan.id} {t.plans.kinds[plan.kind]} <span className="font-mono text-xs font-normal text-fg-2">{plan.instances}</span></span>}
+      actions={stands && <Button writes icon={Undo2} why={why} onClick={() => setUndoing(true)}>{t.plans.undo}</Button>}
+    >
+      <div className="flex flex-col gap-3 text-sm">
+        <div className="flex flex-wrap gap-x-4 gap-y-1">
+          <span role="status"><State level={plan.held ? 'warn' : runs(plan) ? 'info' : stands ? 'ok' : 'unknown'}>{t.plans.states[plan.state]}</State></span>
+          {subscribers > 0 && <span>{t.plans.acknowledged(subscribers - pending, subscribers)}</span>}
+          <span className="text-fg-3 wrap-anywhere">{plan.author} <Time at={plan.started} /></span>
+        </div>
+        {stands && runs(plan) && <Progress done={plan.step} of={plan.steps + Number(plan.targets.some((one) => !one.up))} />}
+        {plan.held && <Strip>{t.plans.held[plan.held]}</Strip>}
+        {stands && pending > 0 && <Strip>{t.plans.pending(addresses.join(', '))}</Strip>}
+        {stands && silentNodes && <Strip>{t.plans.silent}</Strip>}
+        <Targets plan={plan} />
+      </div>
+      {undoing && <UndoForm plan={plan} onClose={() => setUndoing(false)} />}
+    </Card>
+  );
+}
+
+/** The traffic plans of the page's service. why says why the user may not change them. */
+export function PlansTab({ why }: { why: string | false }) {
+  const t = useT();
+  const ref = useCardRef();
+  const polling = usePolling();
+  const [kind, setKind] = useState<PlanKind>();
+  const query = useQuery({ queryKey: steeringKeys.of('plans', ref), queryFn: () => listPlans(ref), refetchInterval: ({ state }) => (polling && state.data?.some(runs) ? 1000 : polling) });
+  return (
+    <div className="flex flex-col gap-4">
+      <div className="flex flex-wrap gap-2">
+        {planKinds.map((one) => <Button key={one} writes icon={icons[one]} why={why} onClick={() => setKind(one)}>{t.plans.kinds[one]}</Button>)}
+      </div>
+      <Loaded query={query}>
+        {(plans) => (plans.length ? plans.map((plan) => <PlanCard key={plan.id} plan={plan} why={why} />) : <Card flush><Blank icon={ArrowLeftRight} title={t.plans.none} text={t.plans.noneText} /></Card>)}
+      </Loaded>
+      {kind && <PlanForm kind={kind} onClose={() => setKind(undefined)} />}
+    </div>
+  );
+}
