@@ -43,6 +43,7 @@ func openDiagnosis(n *Node, on modules, state *nodes.Service, why *causes.Servic
 	})
 	d.Explain = explain.New(explain.Options{
 		Naming: n.naming, Causes: why, Config: n.config, Auth: n.auth, Enforced: n.set.Auth.Client() == settings.AuthEnforce, Peers: n.others,
+		Intentions: n.intentions,
 	})
 	d.Drain = drain.New(drain.Options{Self: self, On: &n.drained, Ready: n.ready, Clients: n.rpc, Logger: n.log, Members: n.members, Peer: n.peer, Log: n.raft})
 	d.Bundle = bundle.New(bundle.Options{

@@ -11,7 +11,7 @@ import (
 type entry struct {
 	peer   *peer
 	seq    int64
-	key    any // what it is about
+	about  push.Message
 	packet []byte
 	sent   time.Time // the first time
 	due    time.Time // when it is sent again or given up

@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/causes"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
 )
@@ -22,6 +23,8 @@ type Options struct {
 	Auth     *auth.Service
 	Enforced bool // clients have to log in
 	Peers    *peers.Nodes
+
+	Intentions *intention.Gate
 }
 
 // Service explains.

@@ -31,7 +31,11 @@ func (s *Service) Instances(ctx context.Context, q InstanceQuestion, who auth.Vi
 	if err := s.o.Naming.Known(q.Key); err != nil {
 		return e, err
 	}
-	s.delivery(ctx, &e, &q)
+	if by := s.delivery(ctx, &e, &q); s.o.Intentions.Hides(q.Key, by) {
+		e.add(no, "intentions", "intentions", "deny a caller with the address %q, the user %q and the application %q", by.Address, by.User, by.App)
+		e.Summary = "The intentions of the service hide it from the client."
+		return e, nil
+	}
 	v := s.o.Naming.View(q.Key)
 	listed, all := s.judge(ctx, &e, &q, v)
 	if all == 0 {
@@ -59,8 +63,10 @@ func (q *InstanceQuestion) concerns(in *naming.Instance) bool {
 	return q.Instance == "" || q.Instance == naming.Address(in.IP, in.Port)
 }
 
-// delivery says how changes reach the client, and completes q from its first subscription.
-func (s *Service) delivery(ctx context.Context, e *Explanation, q *InstanceQuestion) {
+// delivery says how changes reach the client, and completes q from its first subscription. It
+// returns the client as intentions know it.
+func (s *Service) delivery(ctx context.Context, e *Explanation, q *InstanceQuestion) naming.Caller {
+	by := naming.Caller{Address: q.IP, User: q.User}
 	if refusal := s.o.Naming.Gate(false); refusal != "" {
 		e.add(note, "status", "server", "its status is %s: queries of the HTTP API are refused", s.o.Naming.Status())
 	}
@@ -68,18 +74,19 @@ func (s *Service) delivery(ctx context.Context, e *Explanation, q *InstanceQuest
 		e.add(note, "push_off", "server", "the switch pushEnabled is off: subscribers may have an older list")
 	}
 	if q.IP == "" {
-		return
+		return by
 	}
 	subs := slices.DeleteFunc(s.o.Naming.SubscribersLike(ctx, q.Key, true), func(x naming.Subscriber) bool { return x.Key != q.Key || x.IP != q.IP })
 	if len(subs) == 0 {
 		e.add(note, "not_subscribed", q.IP, "has no subscription: it sees changes only when it asks")
-		return
+		return by
 	}
 	q.Clusters = cmp.Or(q.Clusters, subs[0].Clusters)
 	for _, x := range subs[:min(len(subs), maxClients)] {
 		e.add(note, "subscribed", q.IP, "subscribes with %s; clusters: %s", x.Agent, cmp.Or(x.Clusters, "all"))
 	}
 	e.Steps = slices.Compact(e.Steps) // several processes of one host
+	return cmp.Or(subs[0].By, by)
 }
 
 // judge adds a step for each instance that q concerns, and counts them.

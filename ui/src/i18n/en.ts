@@ -9,5 +9,6 @@ import { naming } from './en/naming';
 import { reliability } from './en/reliability';
 import { rules } from './en/rules';
 import { shell } from './en/shell';
+import { steering } from './en/steering';
 
-export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...admin };
+export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };

@@ -10,5 +10,6 @@ import { naming } from './zh/naming';
 import { reliability } from './zh/reliability';
 import { rules } from './zh/rules';
 import { shell } from './zh/shell';
+import { steering } from './zh/steering';
 
-export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...admin };
+export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };
