@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"time"
 
@@ -116,9 +117,13 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		Config:  n.config, Listeners: listening, Namespaces: spaces, Peers: n.others, Masker: masker, Lot: n.lot, Log: n.log, NoParamCheck: !n.set.Naming.ParamCheck,
 	}
 	why := causes.New(n.naming, n.prober, n.others, n.owner)
+	var metrics http.Handler
+	if n.set.Metrics.Enabled {
+		metrics = promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{})
+	}
 	all := [][]middleware.Route{
 		system.Routes(system.Deps{
-			Ops: n.ops, Nodes: state, Agreement: n.agreement, Namespaces: spaces, Probed: n.probed, Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}),
+			Ops: n.ops, Nodes: state, Agreement: n.agreement, Namespaces: spaces, Probed: n.probed, Metrics: metrics,
 			SetUp: n.setUp(), ContextPath: n.set.Server.ContextPath,
 		}),
 		openDiagnosis(n, on, state, why),

@@ -118,6 +118,7 @@ func TestMaskURL(t *testing.T) {
 		"jdbc:mysql://u:p@h:1/d":                            "jdbc:mysql://******@h:1/d",
 		"jdbc:mysql://u:p@x@h:1/d?trustStorePassword=s":     "jdbc:mysql://******@h:1/d?trustStorePassword=******",
 		"jdbc:mysql://h/d":                                  "jdbc:mysql://h/d",
+		"jdbc:mysql://(host=h,password=p)/d":                "jdbc:mysql://(host=h,password=******)/d",
 	} {
 		if got := maskURL(in); got != want {
 			t.Errorf("maskURL(%q) = %q, want %q", in, got, want)

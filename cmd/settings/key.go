@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -82,6 +83,9 @@ func relaxed(name string) string {
 // maskURL hides the passwords that a JDBC URL can carry.
 func maskURL(raw string) string {
 	head, query, found := strings.Cut(raw, "?")
+	if strings.Contains(head, "(") { // (host=db,password=x)
+		head = regexp.MustCompile(`(?i)(password\d?\s*=)[^,)]*`).ReplaceAllString(head, "${1}******")
+	}
 	if at := strings.LastIndexByte(head, '@'); at >= 0 {
 		if slashes := strings.Index(head, "//"); slashes >= 0 && slashes < at {
 			head = head[:slashes+2] + "******" + head[at:]

@@ -89,7 +89,6 @@ func (c *Conn) Send(m push.Message) error {
 	c.send(m, s.o.AckTimeout, func(err error) {
 		switch {
 		case err == nil:
-			m.Change.Arrived()
 			s.o.Stats.Acked(time.Since(sent))
 			m.Acked(c.ID)
 		case errors.Is(err, errNoAck), errors.Is(err, errRefused):

@@ -16,7 +16,6 @@ type entry struct {
 	sent   time.Time // the first time
 	due    time.Time // when it is sent again or given up
 	stale  bool      // something newer about the same was sent
-	change *push.Change
 
 	line       *line // where it waits; nil: nowhere
 	prev, next *entry

@@ -65,7 +65,7 @@ func (p *peer) expect(m push.Message, packet []byte) (e *entry, dropped bool) {
 	e = &entry{peer: p, seq: m.Seq, about: m, packet: packet, sent: now}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p.notified, e.change = now, m.Change
+	p.notified = now
 	if len(p.open) == maxOpen {
 		s.forget(p.open[0])
 		dropped = true

@@ -140,7 +140,6 @@ func (s *Server) acked(id ackID) bool {
 	if e == nil {
 		return false
 	}
-	e.change.Arrived()
 	s.stats.Acked(time.Since(e.sent))
 	e.about.Acked(e.peer.id)
 	return true

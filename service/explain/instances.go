@@ -86,7 +86,8 @@ func (s *Service) delivery(ctx context.Context, e *Explanation, q *InstanceQuest
 		e.add(note, "subscribed", q.IP, "subscribes with %s; clusters: %s", x.Agent, cmp.Or(x.Clusters, "all"))
 	}
 	e.Steps = slices.Compact(e.Steps) // several processes of one host
-	return cmp.Or(subs[0].By, by)
+	by.App = subs[0].App
+	return by
 }
 
 // judge adds a step for each instance that q concerns, and counts them.

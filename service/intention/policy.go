@@ -133,7 +133,13 @@ func (c Change) list(field string, most int, into *[]string) error {
 	if !ok {
 		return nil
 	}
-	all := slices.Compact(slices.Sorted(slices.Values(service.Items(text))))
+	var all []string
+	for item := range strings.SplitSeq(text, ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			all = append(all, item)
+		}
+	}
+	all = slices.Compact(slices.Sorted(slices.Values(all)))
 	if len(all) > most || slices.ContainsFunc(all, func(s string) bool {
 		return len(s) > maxName || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl)
 	}) {

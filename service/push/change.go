@@ -1,6 +1,8 @@
 package push
 
-import "time"
+import (
+	"time"
+)
 
 // Change is the first change of a topic that a fan-out includes. It times the acknowledgements.
 type Change struct {
@@ -9,7 +11,7 @@ type Change struct {
 	notified func(Topic, time.Duration)
 }
 
-// Arrived is called by a connection whose subscriber has acknowledged the change. c may be nil.
+// Arrived records an acknowledgement of the change. c may be nil.
 func (c *Change) Arrived() {
 	if c != nil && c.notified != nil {
 		c.notified(c.topic, time.Since(c.at))

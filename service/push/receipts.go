@@ -47,6 +47,7 @@ func (h *Hub) receiptsOf(t Topic) *receipts {
 
 // Acked is called by a connection whose subscriber has acknowledged m.
 func (m Message) Acked(id string) {
+	m.Change.Arrived()
 	if n, ok := m.Key.(news); ok && m.receipts != nil {
 		m.receipts.acked.Store(receipt{id, n.clusters}, nil)
 	}

@@ -69,7 +69,7 @@ func (r *Request) choose(v *naming.View) (map[naming.At]bool, error) {
 	for _, term := range service.Items(r.Instances) {
 		found := false
 		for _, in := range v.Instances {
-			at, match := addressOf(in), matches(term, in)
+			at, match := addressOf(in), matches(strings.TrimSpace(term), in)
 			chosen[at], found = chosen[at] || match, found || match
 		}
 		if !found {

@@ -202,6 +202,7 @@ func TestRefusalsAndBounds(t *testing.T) {
 		st.Refused(t, "draining the other one too", l.try(rollout.Request{Kind: rollout.Drain, Instances: "green:80"}), service.BadParam)
 		st.Refused(t, "a second plan", l.try(rollout.Request{Kind: rollout.Ramp, Instances: "blue:80"}), service.Conflict)
 		for range 20 {
+			l.register("green") // in place of a heartbeat
 			l.start(rollout.Request{Kind: rollout.Ramp, Instances: "green:80"})
 			l.after(1, "done: blue 0.95, green 1")
 		}

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/test/server"
 )
 

@@ -10,7 +10,7 @@ const on = stage({
   fill: async (server) => {
     const to = api(server.local);
     await to.post('v1/console/namespaces', { customNamespaceId: 'live', namespaceName: 'live' });
-    await to.put('v3/console/ext/namespace/policy', { namespaceId: 'live', protected: true });
+    await fetch(`${server.local}v3/console/ext/namespace/policy?namespaceId=live&protected=true`, { method: 'PUT', headers: { 'X-Console': '1' } });
     for (const [ip, color] of [['10.0.0.7', 'blue'], ['10.0.0.8', 'green']]) {
       await to.post('v1/ns/instance', { ...orders, ip, port: 80, enabled: color === 'blue', metadata: `color=${color},preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000` });
     }

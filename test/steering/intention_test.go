@@ -75,6 +75,7 @@ func TestIntentionsOverAllProtocols(t *testing.T) {
 		hosts := map[bool]string{true: "10.0.0.7", false: `"hosts":\[\]`}[c.sees]
 		until(t, hosts, func() string { poll(); datagrams.acknowledge(); return datagrams.last() })
 		until(t, hosts, stream.last)
+		admin.until("GET", "/v3/admin/ns/explain?serviceName=orders&clientIp=127.0.0.1&clientUser=ann", fmt.Sprintf(`"gets":%t`, c.sees))
 		for way, sees := range lookups(ann, asker) {
 			if sees != c.sees {
 				t.Errorf("after %s, %s shows the service: %t", c.change, way, sees)

@@ -60,7 +60,10 @@ type node struct {
 // call returns the status and the body.
 func (n node) call(method, target string) string {
 	req, _ := http.NewRequestWithContext(n.t.Context(), method, n.URL(target), http.NoBody)
-	req.Header = http.Header{"User-Agent": {"Nacos-Java-Client:v1.4.6"}, "Accesstoken": {n.token}, "X-Forwarded-For": {"10.1.0.1"}}
+	req.Header = http.Header{"User-Agent": {"Nacos-Java-Client:v1.4.6"}, "Accesstoken": {n.token}}
+	if n.token != "" { // the first administrator is not made through a proxy
+		req.Header.Set("X-Forwarded-For", "10.1.0.1")
+	}
 	res, err := http.DefaultClient.Do(req)
 	if err != nil {
 		return err.Error()

@@ -68,7 +68,7 @@ export function Tabs({ value, onChange, label, tabs }: TabsProps) {
   }, [value]);
   return (
     <R.Root value={value} onValueChange={onChange}>
-      <R.List ref={list} aria-label={label} className="relative mb-4 flex gap-1 overflow-x-auto border-b border-line">
+      <R.List ref={list} aria-label={label} className="relative mb-4 flex gap-1 overflow-x-auto border-b border-line lg:flex-wrap">
         {tabs.map((tab) => (
           <R.Trigger key={tab.key} value={tab.key} data-key={tab.letter} className="-mb-px h-9 shrink-0 border-b-2 border-transparent px-3 text-sm text-fg-2 -outline-offset-2 hover:text-fg data-[state=active]:border-accent data-[state=active]:font-medium data-[state=active]:text-fg">
             {tab.title}

@@ -1,0 +1,21 @@
+package doctor
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func TestMetricsCanBeSwitchedOff(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.metrics.enabled": "false"}})
+	req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL("/actuator/prometheus"), http.NoBody)
+	res, err := http.DefaultClient.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _ = res.Body.Close(); res.StatusCode != http.StatusNotFound {
+		t.Errorf("status %d, want 404", res.StatusCode)
+	}
+}
