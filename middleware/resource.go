@@ -46,6 +46,11 @@ func eachService(q *Request, a *Access, name string, fn func(auth.Resource) erro
 	case ok && a.Bare:
 		name = g
 	case ok:
+		if second, _, more := strings.Cut(s, "@@"); more { // most handlers ignore a third part
+			if err := eachService(q, a, g+"@@"+second, fn); err != nil {
+				return err
+			}
+		}
 		inName, name = g, s
 	}
 	if group == "" && inName == "" && name != "" {

@@ -42,7 +42,7 @@ func (a *handlers) explainInstances(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	asked := explain.InstanceQuestion{Key: f.ServiceKey(), Client: clientOf(q, &f), Clusters: text(&f, "clusters"), HealthyOnly: f.Flag("healthyOnly", false)}
 	f.Keep(legal.NamespaceID(asked.Key.Namespace))
-	if strings.Count(text(&f, "serviceName"), "@@") > 1 { // permissions would be checked for another name
+	if strings.Count(text(&f, "serviceName"), "@@") > 1 {
 		f.Fail(service.BadParam, "serviceName must be name or group@@name")
 	}
 	if at := text(&f, "instance"); at != "" {

@@ -26,7 +26,7 @@ func namespaceOf(f *form.Form) string {
 func keyOf(f *form.Form) naming.Key {
 	k := f.ServiceKey()
 	f.Keep(legal.NamespaceID(k.Namespace))
-	if strings.Count(f.Optional("serviceName", ""), "@@") > 1 { // permissions would be checked for another name
+	if strings.Count(f.Optional("serviceName", ""), "@@") > 1 {
 		f.Fail(service.BadParam, "serviceName must be name or group@@name")
 	}
 	return k

@@ -16,7 +16,7 @@ func keyOf(q *middleware.Request) (naming.Key, error) {
 	f := form.Of(q)
 	k := f.ServiceKey()
 	f.Keep(legal.NamespaceID(k.Namespace))
-	if strings.Count(f.Optional("serviceName", ""), "@@") > 1 { // permissions would be checked for another name
+	if strings.Count(f.Optional("serviceName", ""), "@@") > 1 {
 		f.Fail(service.BadParam, "serviceName must be name or group@@name")
 	}
 	return k, f.Err

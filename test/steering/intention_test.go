@@ -45,17 +45,14 @@ func TestIntentionsOverAllProtocols(t *testing.T) {
 	admin := node{t: t, Server: server.Start(t, server.Options{Settings: map[string]string{
 		"nacos.core.auth.enabled": "true", "nacos.prometheus.metrics.enabled": "true", "pharos.dns.port": port, "nacos.naming.dns.bind-address": "127.0.0.2",
 	}})}
-	const password, policy = "password=A-long-pass-42", governance + "/intention?serviceName=orders&"
-	logIn := func(user string) node {
-		return node{admin.Server, t, node{admin.Server, t, ""}.until("POST", "/v1/auth/users/login?"+password+"&username="+user, `"accessToken":"([^"]+)`)[1]}
-	}
-	admin.ok("POST", "/v1/auth/users/admin?"+password)
-	admin = logIn("nacos")
-	admin.ok("POST", "/v1/auth/users?username=ann&"+password)
+	const policy = governance + "/intention?serviceName=orders&"
+	admin.ok("POST", "/v1/auth/users/admin?password="+password)
+	admin = logIn(t, admin.Server, "nacos")
+	admin.ok("POST", "/v1/auth/users?username=ann&password="+password)
 	admin.ok("POST", "/v1/auth/roles?username=ann&role=team")
 	admin.ok("POST", "/v1/auth/permissions?role=team&resource=public:*:naming/*&action=rw")
 	admin.register("ip=10.0.0.7")
-	ann := logIn("ann")
+	ann := logIn(t, admin.Server, "ann")
 	asker, stream, allowed := ann.overGRPC("batch"), ann.overGRPC("batch"), admin.overGRPC("web")
 	datagrams, poll := ann.overUDP("batch")
 
@@ -96,5 +93,5 @@ func TestIntentionsOverAllProtocols(t *testing.T) {
 
 	admin.Kill()
 	admin.Restart()
-	logIn("ann").until("GET", "/v1/ns/instance/list?serviceName=orders", "^403.*intentions")
+	logIn(t, admin.Server, "ann").until("GET", "/v1/ns/instance/list?serviceName=orders", "^403.*intentions")
 }

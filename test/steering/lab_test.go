@@ -24,6 +24,7 @@ import (
 
 const (
 	patience   = 2 * time.Minute
+	password   = "A-long-pass-42"
 	governance = "/v3/admin/governance"
 	orders     = `"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"orders"`
 )
@@ -55,6 +56,11 @@ type node struct {
 
 	t     *testing.T
 	token string
+}
+
+func logIn(t *testing.T, s *server.Server, user string) node {
+	t.Helper()
+	return node{s, t, node{s, t, ""}.until("POST", "/v1/auth/users/login?password="+password+"&username="+user, `"accessToken":"([^"]+)`)[1]}
 }
 
 // call returns the status and the body.
