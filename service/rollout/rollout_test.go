@@ -98,9 +98,9 @@ func (l *lab) undo(id int64, force bool) error {
 }
 
 // after expects the state of the last plan and all weights after some seconds.
-func (l *lab) after(seconds time.Duration, want string) {
+func (l *lab) after(seconds int, want string) {
 	l.t.Helper()
-	<-time.After(seconds * time.Second)
+	<-time.After(time.Duration(seconds) * time.Second)
 	synctest.Wait()
 	p := l.plans[1].List(orders())[0]
 	if p.Held != "" {
