@@ -16,7 +16,8 @@ const dubboInterface = "check.GoGreeter"
 // dubbo replays registry/nacos, config_center/nacos and metadata/report/nacos of dubbo-go at 08a4387b7.
 func dubbo(env driver.Env) driver.Checks {
 	names := newNaming(env, constant.ClientConfig{NotLoadCacheAtStart: true, UpdateCacheWhenEmpty: true})
-	// Each further instance of an application sends the whole batch again.
+	// dubbo-go sends the growing batch after each instance. Here only the last is sent: right after it
+	// connects, the SDK repeats its cached batch in the background, which can overtake a newer one.
 	batch := vo.BatchRegisterInstanceParam{GroupName: group, ServiceName: env.Name}
 	for _, port := range []uint64{env.Port, env.Port + 1} {
 		self := instance(env.Name, port)
@@ -25,8 +26,8 @@ func dubbo(env driver.Env) driver.Checks {
 			"dubbo.endpoints": fmt.Sprintf(`[{"port":%d,"protocol":"tri"}]`, port),
 		}
 		batch.Instances = append(batch.Instances, self)
-		driver.ExitOn(accepted(names.BatchRegisterInstance(batch)))
 	}
+	driver.ExitOn(accepted(names.BatchRegisterInstance(batch)))
 	driver.Say("registered", group, env.Name)
 	names.watch(env.Name + "-peer")
 	configs := newConfigs(env)
