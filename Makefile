@@ -10,6 +10,7 @@ COUNT     ?= 10
 SCHEDULES ?= 3000
 FAULTS    ?= 200
 FILES     ?= 1
+PAGES     ?= test/console-ui/*.test.mjs
 BENCH     ?= .
 PRODUCTS  ?= all
 BIN       := $(CURDIR)/.bin
@@ -28,7 +29,7 @@ LDFLAGS   := -s -w -X main.stamped=$(VERSION)
 export GOFLAGS := $(GOFLAGS) -tags=nomsgpack -trimpath
 export CGO_ENABLED := 0
 
-.PHONY: help modules run build test race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults upgrade ui ui-check ui-lock e2e-ui
+.PHONY: help modules run build test race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults upgrade ui ui-check ui-lock e2e-ui timed
 
 help: ## list the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## /\1\t/p' $(MAKEFILE_LIST)
@@ -76,9 +77,10 @@ fix: $(LINT) ## mend what lint can mend
 
 fuzz: modules ## every fuzz target for FUZZTIME
 	@for dir in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u); do \
+		go test -vet=off -ldflags '-s -w' -c -fuzz . -o $(BIN)/fuzz.test $$dir || exit 1; \
 		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' $$dir/*_test.go); do \
 			echo "== $$dir $$target"; \
-			$(ALONE) go test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) $$dir || exit 1; \
+			(cd $$dir && $(ALONE) $(BIN)/fuzz.test -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir $(BIN)/fuzz/$$dir) || exit 1; \
 		done; \
 	done
 
@@ -124,9 +126,13 @@ ui-check: ## whether ui/dist belongs to the sources, and how large it is
 
 e2e-ui: ui/node_modules/.stamp ## the console in Debian's Chromium, against the built binary, FILES test files at a time
 	mkdir -p $(BIN)
-	go build -o $(BIN)/pharos-console-test ./cmd/pharos
+	go build -ldflags '-s -w' -o $(BIN)/pharos-console-test ./cmd/pharos
 	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"
-	PHAROS_BIN=$(BIN)/pharos-console-test ALONE_INTERFACE=eth0 $(ALONE) node --test --test-concurrency=$(FILES) --test-timeout=900000 test/console-ui/*.test.mjs
+	PHAROS_BIN=$(BIN)/pharos-console-test ALONE_INTERFACE=eth0 $(ALONE) node --test --test-concurrency=$(FILES) --test-timeout=900000 $(PAGES)
+
+timed: ## on an idle machine: how fast the console reacts, and how soon clients obey rules
+	TIMED=1 $(MAKE) integrations PRODUCTS=rules-sentinel,rules-dubbo,rules-gateway
+	TIMED=1 $(MAKE) e2e-ui PAGES="--test-name-pattern=^speed: $$(grep -l "'speed:" test/console-ui/*.test.mjs | xargs)"
 
 ui-lock: ## the lock file of the console after a change of ui/package.json
 	cd ui && npm install --package-lock-only && node scripts/lock-complete.mjs

@@ -26,6 +26,9 @@ const patience = 60_000; // milliseconds
 // How many times slower than it is the processor seems to the pages: SLOWED=8 finds what only a busy machine shows.
 const slowed = Number(process.env.SLOWED ?? 1);
 
+/** Whether durations are judged: `make timed` asks for it. Beside other tests they measure the machine's load. */
+export const timed = Boolean(process.env.TIMED);
+
 /** The pages that were opened, for who looks at what a failed test leaves behind. */
 export const opened = [];
 

@@ -1,6 +1,7 @@
 // Configurations in a real browser: find, edit, two writers, history, import.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { timed } from './browser.mjs';
 import { api } from './seed.mjs';
 import { done, stage, write } from './stage.mjs';
 
@@ -224,7 +225,7 @@ test('text is data: markup in names and fields does nothing', { skip }, async ()
   await done(page);
 });
 
-test('twelve thousand configs: the table is there at once and draws few rows', { skip }, async () => {
+test('speed: twelve thousand configs: the table is there at once and draws few rows', { skip }, async () => {
   const zips = api(on.server.local);
   await zips.post('v1/console/namespaces', { customNamespaceId: 'many', namespaceName: 'many' });
   const work = Array.from({ length: 12_000 }, (_, i) => i);
@@ -242,15 +243,14 @@ test('twelve thousand configs: the table is there at once and draws few rows', {
   };
   // The best of three, so that what else the machine does at one moment does not count.
   let [many, few] = [Infinity, Infinity];
-  for (let i = 0; i < 3; i++) {
+  for (let i = 0; i < (timed ? 3 : 1); i++) {
     few = Math.min(few, await shown('/ns/public/configs', 'evil.txt'));
     many = Math.min(many, await shown('/ns/many/configs?size=500', 'config-00000'));
   }
   const drawn = await page.locator('tbody tr').count();
   console.log(`first rows of 12,000 after ${many} ms, of few after ${few} ms, ${drawn} rows drawn`);
   assert.ok(drawn > 10 && drawn < 80, `${drawn} rows drawn`);
-  // A second is what is asked of a machine that does nothing else. A busy one takes longer for a short list, too.
-  assert.ok(many < Number(process.env.TABLE_LIMIT ?? Math.max(1000, 5 * few)), `${many} ms, and ${few} ms for a short list`);
+  if (timed) assert.ok(many < Math.max(1000, 5 * few), `${many} ms, and ${few} ms for a short list`);
   await page.getByText('of 12,000').waitFor();
   await done(page);
 });

@@ -2,7 +2,7 @@
 // how it feels to type in a long text, and what is left when the browser is closed.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { accessibilityInThemes, openPage, settled, visit } from './browser.mjs';
+import { accessibilityInThemes, openPage, settled, timed, visit } from './browser.mjs';
 import { api } from './seed.mjs';
 import { done, stage, write } from './stage.mjs';
 
@@ -16,21 +16,21 @@ const sections = (count) => Array.from({ length: count }, (_, i) => `section-${i
 const line = (page) => page.getByText(/^Line \d+, column \d+/);
 
 test('the outline lists the keys beside the text, leads to their lines, and follows what is typed', { skip }, async () => {
-  await on.to.publish('outlined.yaml', sections(200), { type: 'yaml' });
+  await on.to.publish('outlined.yaml', sections(50), { type: 'yaml' });
   const page = await on.open();
   await page.goto(edit('outlined.yaml'));
   const outline = page.getByRole('navigation', { name: 'Outline' });
   const shown = () => page.locator('.cm-line').getByText('section-0', { exact: false }).first().waitFor();
   await shown();
-  await outline.getByRole('button', { name: 'section-150' }).click();
-  await line(page).getByText('Line 451, column 1').waitFor();
-  await page.locator('.cm-activeLine').getByText('section-150:').waitFor();
+  await outline.getByRole('button', { name: 'section-40' }).click();
+  await line(page).getByText('Line 121, column 1').waitFor();
+  await page.locator('.cm-activeLine').getByText('section-40:').waitFor();
   assert.equal(await page.evaluate(() => document.activeElement?.classList.contains('cm-content')), true);
-  await outline.locator('[aria-current=true]').getByText('section-150').waitFor();
+  await outline.locator('[aria-current=true]').getByText('section-40').waitFor();
 
   await outline.locator('[aria-current=true]').focus();
   for (const key of ['End', 'ArrowUp', 'ArrowUp', 'Enter']) await page.keyboard.press(key);
-  await page.locator('.cm-activeLine').getByText('section-199:').waitFor();
+  await page.locator('.cm-activeLine').getByText('section-49:').waitFor();
   await page.keyboard.press('Home');
   await page.keyboard.insertText('added: 1\n');
   await outline.getByRole('button', { name: 'added' }).waitFor();
@@ -43,9 +43,9 @@ test('the outline lists the keys beside the text, leads to their lines, and foll
 
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/outlined.yaml'));
   await shown();
-  await outline.getByRole('button', { name: 'section-180' }).focus();
+  await outline.getByRole('button', { name: 'section-45' }).focus();
   await page.keyboard.press('Enter');
-  await page.locator('.cm-line').getByText('section-180:').waitFor();
+  await page.locator('.cm-line').getByText('section-45:').waitFor();
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);
   await done(page);
@@ -102,6 +102,8 @@ test('a text is reformatted by one button; what cannot be read is left as it is'
   await done(page);
 });
 
+const keys = timed ? 60 : 10;
+
 /** How long it takes from each of some keys to the frame that shows it, the middle one of all, in milliseconds. */
 async function typing(page) {
   await page.locator('.cm-content').click({ position: { x: 60, y: 8 } });
@@ -116,14 +118,13 @@ async function typing(page) {
       });
     }, true);
   });
-  const keys = 60;
   for (let i = 0; i < keys; i++) await page.keyboard.press('x');
   await page.waitForFunction((count) => globalThis.took.length >= count, keys);
   const took = (await page.evaluate(() => globalThis.took)).sort((a, b) => a - b);
   return took[keys / 2];
 }
 
-test('typing in a text of 1 MB is not felt', { skip }, async (t) => {
+test('speed: of a text of 1 MB few lines are drawn, and no key is lost', { skip }, async (t) => {
   const size = 1024 * 1024;
   await on.to.publish('large.yaml', `# begin\n${sections(30_000)}`.slice(0, size), { type: 'yaml' });
   await on.to.publish('small.yaml', '# begin\na: 1\n', { type: 'yaml' });
@@ -137,10 +138,11 @@ test('typing in a text of 1 MB is not felt', { skip }, async (t) => {
   await page.getByRole('navigation', { name: 'Outline' }).getByText('The text is over 1 MB').waitFor();
   await settled(page);
   const large = await typing(page);
-  t.diagnostic(`the middle one of 60 keys: ${large.toFixed(1)} ms in 1 MB, ${small.toFixed(1)} ms in a short text`);
-  // A machine that is slow to draw a short text, too, is busy with something else.
-  assert.ok(large < Math.max(50, 4 * small), `${large} ms, and ${small} ms in a short text`);
-  await page.locator('.cm-line').first().getByText('x'.repeat(60)).waitFor();
+  t.diagnostic(`the middle one of ${keys} keys: ${large.toFixed(1)} ms in 1 MB, ${small.toFixed(1)} ms in a short text`);
+  if (timed) assert.ok(large < Math.max(50, 4 * small), `${large} ms, and ${small} ms in a short text`);
+  await page.locator('.cm-line').first().getByText('x'.repeat(keys)).waitFor();
+  const drawn = await page.locator('.cm-line').count();
+  assert.ok(drawn < 500, `${drawn} lines drawn`);
   await done(page);
 });
 

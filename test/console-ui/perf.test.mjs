@@ -1,15 +1,15 @@
-// How fast and how frugal the pages are. The machine may be busy: each time is judged
-// against what this machine needs for the same kind of thing in the same minute, and the
-// best of a few tries counts.
+// How fast and how frugal the pages are. `make timed` judges each duration against what
+// this machine needs for the same kind of thing in the same minute; the best of a few tries counts.
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { after, test } from 'node:test';
-import { settled, visit } from './browser.mjs';
+import { settled, timed, visit } from './browser.mjs';
 import { follow } from './life.mjs';
 import { done, stage } from './stage.mjs';
 
 const on = stage();
 const { skip, at } = on;
+const untimed = skip || (!timed && 'make timed runs it');
 const moving = { reducedMotion: 'no-preference' }; // as most people have it
 const ends = []; // of programs that go on
 after(() => ends.forEach((end) => end()));
@@ -37,7 +37,7 @@ const work = (page) => page.evaluate(() => {
   return performance.now() - from;
 });
 
-test('on a processor a quarter as fast the table of configs is there within 2.5 s', { skip }, async () => {
+test('speed: on a processor a quarter as fast the table of configs is there within 2.5 s', { skip: untimed }, async () => {
   const page = await on.open(moving);
   await page.goto('about:blank');
   const devtools = await page.context().newCDPSession(page);
@@ -54,7 +54,7 @@ test('on a processor a quarter as fast the table of configs is there within 2.5 
   await done(page);
 });
 
-test('the palette is there within 100 ms of the key', { skip }, async () => {
+test('speed: the palette is there within 100 ms of the key', { skip: untimed }, async () => {
   const page = await on.open(moving);
   await visit(page, at('/overview'));
   const usual = 100; // milliseconds that the work takes on a machine of these days
@@ -128,7 +128,7 @@ test('half an hour of live updates leaves nothing behind', { skip }, async () =>
   proxy.close();
 });
 
-test('of two thousand services as many are drawn as one can look at, and they follow the hand', { skip }, async () => {
+test('speed: of two thousand services as many are drawn as one can look at, and they follow the hand', { skip }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'town', namespaceName: 'Town' });
   const waiting = Array.from({ length: 2000 }, (_, i) => `town-${i}`);
   await Promise.all(Array.from({ length: 16 }, async () => {
@@ -160,7 +160,7 @@ test('of two thousand services as many are drawn as one can look at, and they fo
   const place = () => drawing.locator('> g').getAttribute('transform');
   const box = await drawing.boundingBox();
   const from = await place();
-  await best(5, async () => median(await frames(box.x + 5, box.y + 5)), (time) => time <= 2 * Math.max(empty, 1000 / 60));
+  await best(5, async () => median(await frames(box.x + 5, box.y + 5)), (time) => !timed || time <= 2 * Math.max(empty, 1000 / 60));
   assert.notEqual(await place(), from);
   await done(page);
 });

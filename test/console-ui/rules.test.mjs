@@ -6,7 +6,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { accessibilityInThemes, settled, visit } from './browser.mjs';
+import { accessibilityInThemes, settled, timed, visit } from './browser.mjs';
 import { api } from './seed.mjs';
 import { root } from './server.mjs';
 import { done, password, stage } from './stage.mjs';
@@ -141,7 +141,7 @@ test('a rule has the permissions and the masking of its config', { skip }, async
 const built = `${root}/.bin/integrations/java/rules`;
 const unbuilt = !existsSync(`${built}/sentinel/built`) && 'make integrations-prepare PRODUCTS=rules-sentinel builds the application';
 
-test('a Sentinel application obeys the editor within two seconds', { skip: skip || unbuilt }, async (t) => {
+test('speed: a Sentinel application obeys the editor', { skip: skip || unbuilt }, async (t) => {
   const work = mkdtempSync(`${tmpdir()}/sentinel-`);
   const env = { ...process.env, OUT: built, WORK: work, NAME: 'real', PORT: '0', RESOURCE: 'pay', NACOS_ADDR: new URL(on.server.local).host, NACOS_USERNAME: 'nacos', NACOS_PASSWORD: password };
   const java = spawn('./run', ['sentinel', 'SentinelRules'], { cwd: `${root}/test/integrations/java/rules`, env, stdio: ['pipe', 'pipe', 'ignore'] });
@@ -162,6 +162,6 @@ test('a Sentinel application obeys the editor within two seconds', { skip: skip 
   await says('@ calls FlowException');
   const took = Date.now() - start;
   t.diagnostic(`obeyed after ${took} ms`);
-  assert.ok(took < 2000);
+  if (timed) assert.ok(took < 2000);
   await done(page);
 });

@@ -131,7 +131,7 @@ const everything = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAU
 async function overPhone(page) {
   const size = page.viewportSize();
   await page.setViewportSize({ width: 320, height: 640 });
-  const fits = await page.waitForFunction(() => innerWidth === 320 && document.documentElement.scrollWidth <= 320, undefined, { timeout: 10_000 }).catch(() => false); // charts follow a little later
+  const fits = await page.waitForFunction(() => innerWidth === 320 && document.documentElement.scrollWidth <= 320).catch(() => false); // charts follow a little later
   const wide = await page.evaluate(() => document.documentElement.scrollWidth);
   await page.setViewportSize(size);
   return fits ? [] : [`it is ${wide} px wide on a phone`];

@@ -10,8 +10,8 @@ import java.util.concurrent.Callable;
 
 /** A config that is changed through the API of the rule editors. JSON is written with ' for ". */
 record Rules(String group, String dataId) {
-  // While all products compete for the processors, the time says nothing about the server.
-  private static final long LIMIT_MILLIS = "all".equals(System.getenv("PHAROS_PRODUCTS")) ? LIMIT_SECONDS * 1000 : 2000;
+  // Beside other tests the time says nothing about the server: only "make timed" judges it.
+  private static final long LIMIT_MILLIS = System.getenv("TIMED") == null ? LIMIT_SECONDS * 1000 : 2000;
 
   void publish(String json) throws Exception {
     call("POST", "", json);
