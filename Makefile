@@ -53,11 +53,11 @@ test: modules $(COREDNS) ## all tests but those with other languages' SDKs
 	go vet ./...
 	$(ALONE) go test -vet=off -timeout 20m ./test/... ./... # the long ones first
 
-# The insides of bcrypt's cipher and of SQLite are not instrumented: they would take most of the
-# time, and only their instrumented callers can share them.
+# The insides of ciphers, of Raft's encoding and of SQLite are not instrumented: they would take most
+# of the time, and only their instrumented callers can share them.
+race: PLAIN = golang.org/x/crypto/blowfish $(addprefix crypto/internal/fips140/,edwards25519 mlkem nistec) github.com/hashicorp/go-msgpack github.com/ncruces/go-sqlite3-wasm
 race: modules $(if $(PACKAGES),,$(COREDNS)) ## the same, or PACKAGES, under the race detector
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(ALONE) go test -vet=off -race -gcflags=golang.org/x/crypto/blowfish=-race=false -gcflags=github.com/ncruces/go-sqlite3-wasm/...=-race=false \
-		-count=1 -timeout 40m $(or $(PACKAGES),./...)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(ALONE) go test -vet=off -race $(PLAIN:%=-gcflags=%/...=-race=false) -count=1 -timeout 40m $(or $(PACKAGES),./...)
 
 lint: $(LINT) ## what CI refuses
 	$(LINT) run ./...

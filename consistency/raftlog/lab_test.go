@@ -2,7 +2,6 @@ package raftlog_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -237,7 +236,7 @@ func (n *node) propose(within time.Duration, o op) (raftlog.Answer, error) {
 func propose(n *raftlog.Node, within time.Duration, o op) (raftlog.Answer, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
-	b, err := json.Marshal(o)
+	b, err := o.encode()
 	if err != nil {
 		return raftlog.Answer{}, err
 	}

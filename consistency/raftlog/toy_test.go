@@ -65,7 +65,7 @@ func (d *disk) Apply(cmds []raftlog.Command) ([]raftlog.Answer, error) {
 			return nil, fmt.Errorf("entry %d after %d", c.Index, d.state.Applied)
 		}
 		var o op
-		if err := json.Unmarshal(c.Data, &o); err != nil {
+		if err := o.decode(c.Data); err != nil {
 			return nil, err
 		}
 		if o.Poison {
@@ -144,3 +144,18 @@ func (d *disk) lose(pick func(int) int) {
 }
 
 var errDisk = errors.New("no space left on device")
+
+// encode keeps the value out of the JSON, where megabytes are slow under the race detector.
+func (o *op) encode() ([]byte, error) {
+	head := *o
+	head.Value = ""
+	b, err := json.Marshal(head)
+	return append(append(b, '\n'), o.Value...), err
+}
+
+func (o *op) decode(data []byte) error {
+	head, value, _ := bytes.Cut(data, []byte("\n"))
+	err := json.Unmarshal(head, o)
+	o.Value += string(value)
+	return err
+}
