@@ -31,7 +31,7 @@ const (
 // passwords checks passwords against bcrypt hashes.
 type passwords struct {
 	secret []byte // key for remembering right passwords; never stored
-	proven *otter.Cache[[sha256.Size]byte, struct{}]
+	proven service.Cache[[sha256.Size]byte, struct{}]
 	slots  chan struct{} // limits how many are hashed at once
 }
 

@@ -73,7 +73,7 @@ type Service struct {
 	passwords *passwords
 	guard     *guard
 	dir       atomic.Pointer[directory]
-	tokens    *otter.Cache[string, Token] // with verified signatures; expiry and cut-off are checked each time
+	tokens    service.Cache[string, Token] // with verified signatures; expiry and cut-off are checked each time
 
 	known atomic.Bool // the tables were read
 	admin atomic.Bool // there has been an administrator since the start

@@ -45,14 +45,20 @@ const (
 // changes: a text cannot appear with the digest of another.
 type texts struct {
 	db    *persistence.DB
-	cache *otter.Cache[*Copy, *Text]
+	cache service.Cache[*Copy, *Text]
+	share func(context.Context, *Copy, textReader) (*Text, error) // reads once for all callers, and caches
 }
 
+type textReader func(context.Context, *Copy) (*Text, error)
+
 func newTexts(db *persistence.DB, most int64) texts {
-	return texts{db, otter.Must(&otter.Options[*Copy, *Text]{
+	cache := otter.Must(&otter.Options[*Copy, *Text]{
 		MaximumWeight: uint64(max(most, textOver)),
 		Weigher:       func(_ *Copy, t *Text) uint32 { return uint32(len(t.Content) + textOver) }, //nolint:gosec // a content has less than a gigabyte
-	})}
+	})
+	return texts{db, cache, func(ctx context.Context, c *Copy, read textReader) (*Text, error) {
+		return cache.Get(ctx, c, otter.LoaderFunc[*Copy, *Text](read))
+	}}
 }
 
 // put stores the content of a copy that was just written or read.
@@ -64,7 +70,7 @@ func (t texts) of(ctx context.Context, k Key, c *Copy) (*Text, error) {
 	if x, ok := t.cache.GetIfPresent(c); ok {
 		return x, nil
 	}
-	return t.cache.Get(ctx, c, otter.LoaderFunc[*Copy, *Text](func(ctx context.Context, c *Copy) (*Text, error) {
+	return t.share(ctx, c, func(ctx context.Context, c *Copy) (*Text, error) {
 		// Other callers may still wait for it when the first one has left.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), textWait)
 		defer cancel()
@@ -73,7 +79,7 @@ func (t texts) of(ctx context.Context, k Key, c *Copy) (*Text, error) {
 			return nil, err
 		}
 		return newText(c, content), nil
-	}))
+	})
 }
 
 // replaced forgets the texts of copies that do not exist any more.

@@ -8,6 +8,8 @@ import (
 
 	"github.com/maypok86/otter/v2"
 	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/service"
 )
 
 const (
@@ -27,7 +29,7 @@ type cached struct {
 	failed atomic.Int64 // unix ns when it could last not be renewed
 }
 
-func newCache(bytes int64) *otter.Cache[string, *cached] {
+func newCache(bytes int64) service.Cache[string, *cached] {
 	return otter.Must(&otter.Options[string, *cached]{
 		MaximumWeight: uint64(max(bytes, 1)),
 		Weigher:       func(key string, c *cached) uint32 { return uint32(len(key) + cap(c.wire) + overhead) }, //nolint:gosec // a message is small

@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/maypok86/otter/v2"
 	"github.com/miekg/dns"
 	"golang.org/x/sync/singleflight"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
@@ -66,7 +66,7 @@ type Options struct {
 type Forwarder struct {
 	o      Options
 	groups map[string]*group // by zone
-	cache  *otter.Cache[string, *cached]
+	cache  service.Cache[string, *cached]
 	// Equal questions share one exchange. That also ends every loop: a question that comes
 	// back waits for itself until its time is over, and is not sent again.
 	flights singleflight.Group
