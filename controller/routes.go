@@ -41,6 +41,7 @@ type Options struct {
 	Audit    *audit.Log
 	Requests *middleware.Metrics // nil: none
 	Site     Site                // the front-end; nil: none
+	Observer middleware.Observer
 	Log      *slog.Logger
 }
 
@@ -86,7 +87,7 @@ func (a *API) around() []middleware.Middleware {
 			return next
 		}
 	}
-	mw := []middleware.Middleware{middleware.Recover(o.Log)}
+	mw := []middleware.Middleware{o.Observer.Watch, middleware.Recover(o.Log)}
 	if o.Distro != nil {
 		mw = append(mw, o.Distro.Arrive())
 	}
@@ -121,7 +122,7 @@ func (a *API) add(r *middleware.Route, around []middleware.Middleware) error {
 	if a.o.Requests != nil {
 		observe = a.o.Requests.Observer(r.Method, path)
 	}
-	h := middleware.Serve(r, middleware.Chain(r, r.Do, around...), observe)
+	h := a.o.Observer.Trace(path, middleware.Serve(r, middleware.Chain(r, r.Do, around...), observe))
 	for _, m := range methods(r.Method) {
 		a.engine.Handle(m, path, h)
 	}

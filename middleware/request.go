@@ -26,6 +26,9 @@ type Request struct {
 	// never forwarded again. Only the peer listener sets it.
 	FromPeer bool
 
+	// LongPoll is set by a handler that waits for a change, which does not make it slow.
+	LongPoll bool
+
 	// User is the authenticated caller, "" if no login is needed.
 	User string
 

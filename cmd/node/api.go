@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/configs"
 	"github.com/pharos-registry/pharos/controller/console"
 	"github.com/pharos-registry/pharos/controller/domains"
+	"github.com/pharos-registry/pharos/controller/openapi"
 	"github.com/pharos-registry/pharos/controller/registry"
 	"github.com/pharos-registry/pharos/controller/reliability"
 	"github.com/pharos-registry/pharos/controller/system"
@@ -61,6 +62,7 @@ func (n *Node) openAPI() error {
 		Distro:      n.distro,
 		Audit:       n.audit,
 		Requests:    requests,
+		Observer:    n.observer,
 		Site:        n.site,
 		Log:         n.log,
 	}, routes...)
@@ -148,6 +150,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 			Acts: acts, Config: on.config, Listeners: on.listeners, Naming: on.naming, Namespaces: spaces, Masker: masker, Audit: n.audit,
 		}),
 	}
+	all = append(all, openapi.Routes(openapi.Deps{Table: func() []*middleware.Route { return n.api.Routes() }, Version: n.version, ContextPath: n.set.Server.ContextPath}))
 	if n.set.Metrics.Discovery {
 		all = append(all, registry.PrometheusRoutes(names))
 	}

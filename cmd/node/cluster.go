@@ -66,7 +66,7 @@ func (n *Node) openCluster(ctx context.Context) error {
 	n.peer, err = peer.New(peer.Options{
 		Self:        peer.Ident{ID: n.id, Member: addr},
 		Listen:      net.JoinHostPort(s.Bind, strconv.Itoa(s.PeerPort())),
-		Credentials: credentials, Transport: n.network, Logger: n.log,
+		Credentials: credentials, Transport: n.network, Logger: n.log, Tracer: peerTracer(n.observer.Tracer),
 	})
 	if err != nil {
 		return err

@@ -107,6 +107,7 @@ type Node struct {
 	cert     *certificate // for clients; nil: without TLS
 	drained  atomic.Bool
 	warnings bundle.Tail
+	observer middleware.Observer
 
 	// Of a member of a cluster; all nil on a standalone server.
 	id        string
@@ -152,6 +153,7 @@ func New(set settings.Settings, o Options) (_ *Node, err error) {
 	if err = n.openData(context.Background()); err != nil {
 		return nil, err
 	}
+	openTelemetry(context.Background(), n)
 	if o.Level == nil {
 		o.Level = new(slog.LevelVar)
 	}

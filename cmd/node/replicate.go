@@ -111,6 +111,7 @@ func (n *Node) writer(db *persistence.DB) func(context.Context, persistence.Op) 
 	if n.raft == nil || db != n.db {
 		write = db.Apply
 	}
+	write = tracedWriter(n.observer.Tracer, write)
 	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		if name, most := persistence.TooLong(op); name != "" {
 			return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, most)

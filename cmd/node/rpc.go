@@ -25,7 +25,7 @@ func (n *Node) openRPC(requests *middleware.Metrics) error {
 	set := n.set.GRPC
 	o := rpc.Options{
 		Naming: n.naming, Hub: n.hub, Stats: n.pushes, Guard: n.guard, Audit: n.audit, Log: n.log,
-		Metrics: rpc.NewMetrics(n.reg), Requests: requests, Queries: n.queries, Intentions: n.intentions,
+		Metrics: rpc.NewMetrics(n.reg), Requests: requests, Observer: n.observer, Queries: n.queries, Intentions: n.intentions,
 		Self: n.self, Ready: n.ready, Drained: &n.drained, Off: off(n.set.Server),
 		MaxMessage: int(set.MaxMessage), MaxMetadata: n.set.Naming.MaxMetadataLength, NoParamCheck: !n.set.Naming.ParamCheck,
 		AckTimeout: n.set.Naming.PushTimeout, Leave: min(leaveTime, n.set.Limits.Drain),

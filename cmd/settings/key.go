@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service/egress"
 )
 
 // key is one thing that an operator can set, bound to its field.
@@ -48,6 +50,8 @@ func (k key) shown() string {
 		return ""
 	case k.secret:
 		return "******"
+	case k.masked && strings.HasPrefix(strings.ToLower(s), "http"):
+		return egress.HideURL(s)
 	case k.masked:
 		return maskURL(s)
 	default:

@@ -1,6 +1,9 @@
 package settings
 
-import "log/slog"
+import (
+	"log/slog"
+	"time"
+)
 
 // Log formats of Log.Format.
 const (
@@ -18,6 +21,8 @@ type Log struct {
 	MaxTotal int64      // pharos.log.max-total: bytes of a log and all its rotated files
 	Access   bool       // pharos.log.access: a line for each request
 	AccessTo string     // pharos.log.access.file; "" is access.log in the data directory
+
+	Slow time.Duration // pharos.log.slow; 0 is off
 }
 
 func defaultLog() Log {
@@ -33,6 +38,7 @@ func (l *Log) keys() []key {
 		{name: "pharos.log.max-total", doc: "size of a log file and all its rotated ones; the oldest go", value: size(&l.MaxTotal, 1<<20, 1<<50)},
 		{name: "pharos.log.access", env: []string{"TOMCAT_ACCESSLOG_ENABLED"}, doc: "log a line for each request", value: boolean(&l.Access)},
 		{name: "pharos.log.access.file", doc: "where to; empty is access.log in the data directory", value: text(&l.AccessTo)},
+		{name: "pharos.log.slow", doc: "log requests over HTTP and gRPC that take this long, ms; 0 is off", value: millis(&l.Slow, 0, time.Hour)},
 	}
 }
 

@@ -68,9 +68,9 @@ func (n *Naming) keys() []key {
 		{name: "nacos.naming.fuzzy.watch.max.pattern.count", doc: "different patterns that can be watched on one node at once", value: number(&n.FuzzyPatterns, 1, 1<<20)},
 		{name: "nacos.naming.fuzzy.watch.max.pattern.match.service.count", doc: "services that one pattern can match", value: number(&n.FuzzyMatches, 1, 1<<20)},
 		{name: "pharos.naming.cmdb.file", doc: "file with labels of addresses, for label selectors", value: text(&n.CMDBFile)},
-		{name: "pharos.naming.cmdb.url", doc: "URL that answers such labels", value: webURL(&n.CMDBURL)},
+		{name: "pharos.naming.cmdb.url", masked: true, doc: "URL that answers such labels", value: webURL(&n.CMDBURL)},
 		{name: "nacos.cmdb.dumpTaskInterval", doc: "how often the labels are read again, s", value: seconds(&n.CMDBInterval, time.Second, 30*day)},
 		{name: "pharos.naming.check.command", doc: "program of the user-defined health check; empty allows none", value: text(&n.CheckCommand)},
-		{name: "pharos.naming.check.hook", doc: "URL asked by the user-defined health check; empty allows none", value: webURL(&n.CheckHook)},
+		{name: "pharos.naming.check.hook", masked: true, doc: "URL asked by the user-defined health check; empty allows none", value: webURL(&n.CheckHook)},
 	}
 }

@@ -81,7 +81,7 @@ func (c *conn) dead() bool {
 
 // call sends one request and waits for its answer. sent is false if the request certainly
 // did not leave this node.
-func (c *conn) call(ctx context.Context, kind string, body []byte) (out []byte, sent bool, err error) {
+func (c *conn) call(ctx context.Context, kind, parent string, body []byte) (out []byte, sent bool, err error) {
 	ch := make(chan answer, 1)
 	began := time.Now()
 	c.mu.Lock()
@@ -95,7 +95,11 @@ func (c *conn) call(ctx context.Context, kind string, body []byte) (out []byte, 
 	c.mu.Unlock()
 
 	deadline, _ := ctx.Deadline() // Call sets one
-	if !c.out.send(ctx, encodeRequest(id, time.Until(deadline), kind, body)) {
+	frames := encodeRequest(id, time.Until(deadline), kind, body)
+	if parent != "" {
+		frames = append(encodeFrame(frameTrace, id, []byte(parent)), frames...)
+	}
+	if !c.out.send(ctx, frames) {
 		c.forget(id)
 		if ctx.Err() != nil {
 			return nil, false, &Error{Code: Unreachable, Msg: "connection to peer is congested", Err: ctx.Err()}

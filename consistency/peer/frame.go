@@ -22,6 +22,7 @@ const (
 	frameAnswer  frameType = 2 // body
 	frameError   frameType = 3 // see encodeError
 	frameCancel  frameType = 4 // nothing: the caller no longer waits
+	frameTrace   frameType = 5 // the traceparent of the request that follows; earlier versions skip it
 )
 
 var errFrame = errors.New("ill-formed frame")

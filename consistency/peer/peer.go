@@ -91,7 +91,8 @@ type Options struct {
 	Credentials Credentials // from SharedSecret or MutualTLS
 	Transport   Transport   // nil is TCP
 	Logger      *slog.Logger
-	MaxFrame    int // bytes; 0 is DefaultMaxFrame
+	MaxFrame    int    // bytes; 0 is DefaultMaxFrame
+	Tracer      Tracer // nil is none
 }
 
 // Handler answers one kind of call. It owns body. An *Error reaches the caller with its

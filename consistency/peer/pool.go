@@ -60,6 +60,16 @@ func (n *Node) Forget(addr string) {
 // Call sends body to the peer at addr and returns its answer. A context without
 // a deadline gets DefaultTimeout.
 func (n *Node) Call(ctx context.Context, addr, kind string, body []byte) ([]byte, error) {
+	if n.opt.Tracer == nil {
+		return n.call(ctx, addr, kind, "", body)
+	}
+	parent, end := n.opt.Tracer.Send(ctx, kind, addr)
+	out, err := n.call(ctx, addr, kind, parent, body)
+	end(err)
+	return out, err
+}
+
+func (n *Node) call(ctx context.Context, addr, kind, parent string, body []byte) ([]byte, error) {
 	if lengthBytes+frameHeader+maxKind+len(body) > n.opt.MaxFrame {
 		return nil, Errorf(TooLarge, "request of %d bytes", len(body))
 	}
@@ -77,7 +87,7 @@ func (n *Node) Call(ctx context.Context, addr, kind string, body []byte) ([]byte
 		if err != nil {
 			return nil, err
 		}
-		out, sent, err := c.call(ctx, kind, body)
+		out, sent, err := c.call(ctx, kind, parent, body)
 		if err != nil && !sent && !fresh && ctx.Err() == nil {
 			continue // the pooled connection had ended, but the peer may be back
 		}

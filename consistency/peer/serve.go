@@ -90,14 +90,18 @@ func (n *Node) serveCalls(sc *secureConn) {
 	var wg sync.WaitGroup
 	wg.Go(s.out.run)
 	r := bufio.NewReaderSize(sc, 64<<10)
+	parent := ""
 	for {
 		f, err := readFrame(r, n.opt.MaxFrame)
 		if err != nil {
 			break
 		}
 		switch f.typ {
+		case frameTrace:
+			parent = string(f.payload)
 		case frameRequest:
-			s.request(f, &wg)
+			s.request(f, parent, &wg)
+			parent = ""
 		case frameCancel:
 			s.cancel(f.id)
 		default: // a frame of a newer peer, which the protocol version allows to skip
@@ -120,7 +124,7 @@ func (s *session) cancel(id uint64) {
 
 // request starts one request, or refuses it if the node is overloaded: reading must never
 // stop, as cancellations arrive on the same connection.
-func (s *session) request(f frame, wg *sync.WaitGroup) {
+func (s *session) request(f frame, parent string, wg *sync.WaitGroup) {
 	timeout, kind, body, err := decodeRequest(f.payload)
 	if err != nil {
 		s.out.send(s.ctx, encodeFrame(frameError, f.id, encodeError(Errorf(BadRequest, "ill-formed request"))))
@@ -147,7 +151,7 @@ func (s *session) request(f frame, wg *sync.WaitGroup) {
 	}
 	wg.Go(func() {
 		defer cancel()
-		out := s.answer(ctx, f.id, h, body)
+		out := s.answer(ctx, f.id, s.n.traced(kind, parent, h), body)
 		s.n.served.Add(-size)
 		s.mu.Lock()
 		delete(s.serving, f.id)

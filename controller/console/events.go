@@ -199,6 +199,7 @@ func (a *pages) changes(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
+	q.LongPoll = true
 	end := time.NewTimer(time.Duration(min(max(wait, 0), maxWait)) * time.Second)
 	defer end.Stop()
 	for {

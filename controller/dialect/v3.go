@@ -125,15 +125,15 @@ func Saying(v any, do middleware.Handler) middleware.Handler {
 	}
 }
 
-// extPath is the path of the API that only the console of Pharos uses: docs/console-api.md.
-const extPath = "/v3/console/ext"
+// ExtPath is the path of the API that only the console of Pharos uses: docs/console-api.md.
+const ExtPath = "/v3/console/ext"
 
 // ExtRows completes rows of the API of the console of Pharos.
 func ExtRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	var out []middleware.Route
 	for i := range rows {
 		for _, r := range rows[i].PerPath() {
-			r.Path, r.Ours = extPath+r.Path, true
+			r.Path, r.Ours = ExtPath+r.Path, true
 			out = append(out, r)
 		}
 	}

@@ -72,6 +72,7 @@ type Options struct {
 	Audit    *audit.Log
 	Metrics  *Metrics
 	Requests *middleware.Metrics // counts all requests, whatever they came by
+	Observer middleware.Observer
 	Log      *slog.Logger
 
 	Self  string            // the address that others know this server by

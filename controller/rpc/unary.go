@@ -87,7 +87,18 @@ func (s *Server) call(ctx context.Context, t *Type, p *Payload) (any, error) {
 		return nil, err
 	}
 	c.Conn.touch()
+	if s.o.Observer.On() {
+		return s.observed(ctx, c)
+	}
 	return s.guarded(ctx, c)
+}
+
+// observed is guarded with a span and the slow log.
+func (s *Server) observed(ctx context.Context, c *Call) (any, error) {
+	ctx, end := s.o.Observer.Call(ctx, c.about(c.request.resource()))
+	v, err := s.guarded(ctx, c)
+	end(c.User, statusOf(err))
+	return v, err
 }
 
 // guarded checks the parameters and the caller, runs the handler, and writes the audit log.

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/egress"
 )
 
 const (
@@ -156,7 +158,7 @@ func (l *Labels) fetch(ctx context.Context) ([]byte, error) {
 	}
 	resp, err := l.client.Do(req)
 	if err != nil {
-		return nil, err
+		return nil, egress.WithoutURL(err)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {

@@ -112,7 +112,7 @@ func Hook(url string, rule egress.Rule) Probe {
 		req.Header.Set("User-Agent", "pharos-health")
 		resp, err := c.Do(req)
 		if err != nil {
-			return Result{Unknown, err}
+			return Result{Unknown, egress.WithoutURL(err)}
 		}
 		_ = resp.Body.Close() // the body is not needed
 		switch {

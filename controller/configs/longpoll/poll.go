@@ -296,6 +296,7 @@ func (a *polls) hang(q *middleware.Request, p *poll, all []interest, d time.Dura
 	if a.held.Load()+int64(len(all)) > maxHeld {
 		return nil, service.Errorf(service.Unavailable, "too many clients wait here, try another server")
 	}
+	q.LongPoll = true
 	err := a.Lot.Reserve(q.Gin.Writer, q.HTTP(), &p.spot, p)
 	switch {
 	case err == nil:

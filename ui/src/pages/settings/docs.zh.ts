@@ -224,6 +224,7 @@ export const docs: Record<string, string> = {
   'pharos.log.file': '日志文件；为空即标准错误输出',
   'pharos.log.max-size': '日志文件达到此大小时轮转',
   'pharos.log.max-total': '日志文件及其轮转文件的总大小；最旧的会被删除',
+  'pharos.log.slow': '记录耗时达到此值的 HTTP 和 gRPC 请求，毫秒；0 为关闭',
   'pharos.log.access': '每个请求记录一行',
   'pharos.log.access.file': '写到何处；为空即数据目录中的 access.log',
   'pharos.doctor.min-free-disk': '数据目录的可用空间低于此值时，诊断给出警告',

@@ -1,0 +1,120 @@
+package telemetry
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetricgrpc"
+	"go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	"go.opentelemetry.io/otel/sdk/metric"
+	"go.opentelemetry.io/otel/sdk/trace"
+	"google.golang.org/grpc"
+
+	"github.com/pharos-registry/pharos/service/egress"
+)
+
+// signal is a kind of telemetry, as the names of variables have it.
+type signal string
+
+const (
+	traces  signal = "TRACES"
+	metrics signal = "METRICS"
+)
+
+// defaultTimeout is that of the specification.
+const defaultTimeout = 10 * time.Second
+
+// option returns an option of the signal's exporter, or else of all exporters.
+func (s signal) option(name string) string {
+	const prefix = "OTEL_EXPORTER_OTLP_"
+	return strings.TrimSpace(cmp.Or(os.Getenv(prefix+string(s)+"_"+name), os.Getenv(prefix+name)))
+}
+
+func (s signal) on() bool {
+	exporters := cmp.Or(strings.ToLower(os.Getenv("OTEL_"+string(s)+"_EXPORTER")), "otlp")
+	return s.option("ENDPOINT") != "" && strings.Contains(exporters, "otlp") && !strings.EqualFold(os.Getenv("OTEL_SDK_DISABLED"), "true")
+}
+
+func spanExporter(ctx context.Context, rule egress.Rule) (trace.SpanExporter, error) {
+	switch c, err := traces.client(rule); {
+	case err != nil:
+		return nil, err
+	case c.http != nil:
+		return otlptracehttp.New(ctx, otlptracehttp.WithHTTPClient(c.http))
+	default:
+		return otlptracegrpc.New(ctx, otlptracegrpc.WithDialOption(c.grpc))
+	}
+}
+
+func metricExporter(ctx context.Context, rule egress.Rule) (metric.Exporter, error) {
+	switch c, err := metrics.client(rule); {
+	case err != nil:
+		return nil, err
+	case c.http != nil:
+		return otlpmetrichttp.New(ctx, otlpmetrichttp.WithHTTPClient(c.http))
+	default:
+		return otlpmetricgrpc.New(ctx, otlpmetricgrpc.WithDialOption(c.grpc))
+	}
+}
+
+// client connects to allowed networks only, by one of two protocols.
+type client struct {
+	http *http.Client
+	grpc grpc.DialOption
+}
+
+func (s signal) client(rule egress.Rule) (client, error) {
+	// The SDK would fall back to localhost.
+	if u, err := url.Parse(s.option("ENDPOINT")); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return client{}, errors.New("OTEL_EXPORTER_OTLP_ENDPOINT must be a URL that begins with http:// or https://")
+	}
+	dial := rule.Dialer(defaultTimeout).DialContext
+	switch strings.ToLower(s.option("PROTOCOL")) {
+	case "grpc":
+		return client{grpc: grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) })}, nil
+	case "", "http/protobuf": // the SDK applies neither timeout nor certificates to a client that it is given
+		ms, _ := strconv.Atoi(s.option("TIMEOUT"))
+		config, err := s.tls()
+		return client{http: &http.Client{
+			Timeout:       cmp.Or(time.Duration(max(ms, 0))*time.Millisecond, defaultTimeout),
+			Transport:     &http.Transport{DialContext: dial, TLSClientConfig: config, IdleConnTimeout: 30 * time.Second},
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the headers are for this host
+		}}, err
+	default:
+		return client{}, errors.New("OTEL_EXPORTER_OTLP_PROTOCOL must be http/protobuf or grpc")
+	}
+}
+
+func (s signal) tls() (*tls.Config, error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12}
+	if file := s.option("CERTIFICATE"); file != "" {
+		pem, err := os.ReadFile(file) //nolint:gosec // the operator names it
+		if err != nil {
+			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CERTIFICATE: %w", err)
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, errors.New("OTEL_EXPORTER_OTLP_CERTIFICATE must be a file with certificates in PEM")
+		}
+	}
+	if file := s.option("CLIENT_CERTIFICATE"); file != "" {
+		pair, err := tls.LoadX509KeyPair(file, s.option("CLIENT_KEY"))
+		if err != nil {
+			return nil, fmt.Errorf("OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE and its key: %w", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}

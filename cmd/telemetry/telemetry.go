@@ -1,0 +1,133 @@
+// Package telemetry sets up the OpenTelemetry SDK from the standard OTEL_* variables.
+//
+// Platforms set these for all their programs, so a value that cannot be used is logged and
+// does not keep the server from starting.
+package telemetry
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"os"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-logr/logr"
+	"github.com/prometheus/client_golang/prometheus"
+	bridge "go.opentelemetry.io/contrib/bridges/prometheus"
+	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/sdk/metric"
+	"go.opentelemetry.io/otel/sdk/resource"
+	"go.opentelemetry.io/otel/sdk/trace"
+
+	"github.com/pharos-registry/pharos/service/bundle"
+	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/service/tracing"
+)
+
+// flushTime is how long the last export of a signal may delay the end of the server.
+const flushTime = 2 * time.Second
+
+// Options are what Open needs.
+type Options struct {
+	Version string
+	Port    int // tells the nodes of one machine apart
+	Metrics prometheus.Gatherer
+	Egress  egress.Rule
+	Log     *slog.Logger
+}
+
+// SDK exports the signals of one server.
+type SDK struct {
+	Tracer *tracing.Tracer // nil: traces are off
+
+	o        Options
+	resource *resource.Resource
+	spans    *trace.TracerProvider
+	warned   atomic.Int64 // when, in Unix seconds
+}
+
+// Open starts to export traces. It returns nil if all signals are off.
+func Open(ctx context.Context, o Options) *SDK {
+	if !traces.on() && !metrics.on() {
+		return nil
+	}
+	s := &SDK{o: o}
+	otel.SetErrorHandler(otel.ErrorHandlerFunc(s.warn))
+	otel.SetLogger(logr.FromSlogHandler(withoutValues{o.Log.Handler()}))
+	host, _ := os.Hostname() // the port remains
+	var err error
+	s.resource, err = resource.New(ctx, resource.WithAttributes(
+		attribute.String("service.name", "pharos"),
+		attribute.String("service.version", o.Version),
+		attribute.String("service.instance.id", net.JoinHostPort(host, strconv.Itoa(o.Port))),
+	), resource.WithTelemetrySDK(), resource.WithFromEnv())
+	s.warn(err)
+	if !traces.on() {
+		return s
+	}
+	if e, err := spanExporter(ctx, o.Egress); s.announce(traces, err) {
+		s.spans = trace.NewTracerProvider(trace.WithBatcher(e), trace.WithResource(s.resource))
+		s.Tracer = tracing.New(s.spans)
+	}
+	return s
+}
+
+// Run exports metrics until ctx ends.
+func (s *SDK) Run(ctx context.Context) error {
+	if !metrics.on() {
+		return nil
+	}
+	if e, err := metricExporter(ctx, s.o.Egress); s.announce(metrics, err) {
+		reader := metric.NewPeriodicReader(e, metric.WithProducer(bridge.NewMetricProducer(bridge.WithGatherer(s.o.Metrics))))
+		p := metric.NewMeterProvider(metric.WithReader(reader), metric.WithResource(s.resource))
+		<-ctx.Done()
+		s.flush(context.WithoutCancel(ctx), p.Shutdown)
+	}
+	return nil
+}
+
+// Close exports the remaining spans.
+func (s *SDK) Close() error {
+	if s.spans != nil {
+		s.flush(context.Background(), s.spans.Shutdown)
+	}
+	return nil
+}
+
+func (s *SDK) flush(ctx context.Context, shutdown func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(ctx, flushTime)
+	defer cancel()
+	s.warn(shutdown(ctx))
+}
+
+// announce logs and reports whether a signal is exported.
+func (s *SDK) announce(sig signal, err error) bool {
+	if err != nil {
+		s.o.Log.Warn("OpenTelemetry is off", "signal", sig, "error", err)
+		return false
+	}
+	s.o.Log.Info("OpenTelemetry is on", "signal", sig)
+	return true
+}
+
+// warn logs at most one error a minute: while a collector is down, every export fails.
+func (s *SDK) warn(err error) {
+	if now, last := time.Now().Unix(), s.warned.Load(); err != nil && now-last >= 60 && s.warned.CompareAndSwap(last, now) {
+		s.o.Log.Warn("OpenTelemetry has failed", "error", bundle.Scrub(err.Error(), nil))
+	}
+}
+
+// withoutValues logs only the messages of the SDK's errors: their values quote ill-formed
+// headers, which are credentials.
+type withoutValues struct{ slog.Handler }
+
+// Enabled implements slog.Handler.
+func (withoutValues) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelError }
+
+// Handle implements slog.Handler.
+func (h withoutValues) Handle(ctx context.Context, r slog.Record) error {
+	return h.Handler.Handle(ctx, slog.NewRecord(r.Time, slog.LevelWarn, "OpenTelemetry: "+r.Message, r.PC))
+}

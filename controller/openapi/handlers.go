@@ -1,0 +1,61 @@
+package openapi
+
+import (
+	_ "embed"
+	"reflect"
+	"slices"
+)
+
+//go:embed handlers.json
+var inferred []byte
+
+// Schema is a JSON Schema.
+type Schema = map[string]any
+
+// Handlers is the content of handlers.json.
+type Handlers struct {
+	Routes  map[string]*Handler `json:"routes"` // by method and path, as their row has them
+	Schemas map[string]Schema   `json:"schemas"`
+}
+
+// Handler is what the handler of a route reads and returns.
+type Handler struct {
+	Params   map[string]Schema `json:"params,omitempty"`
+	Required []string          `json:"required,omitempty"`
+	Headers  []string          `json:"headers,omitempty"`
+	Files    []string          `json:"files,omitempty"`
+	Body     Schema            `json:"body,omitzero"` // in JSON
+
+	Values []Schema            `json:"values,omitempty"` // which the dialect writes
+	Raw    map[string][]Schema `json:"raw,omitempty"`    // whole answers, by media type
+}
+
+// AnyOf returns the schema of values that match one of these.
+func AnyOf(all ...Schema) Schema {
+	var distinct []Schema
+	for _, s := range all {
+		if !slices.ContainsFunc(distinct, func(d Schema) bool { return reflect.DeepEqual(d, s) }) {
+			distinct = append(distinct, s)
+		}
+	}
+	switch len(distinct) {
+	case 0:
+		return Schema{}
+	case 1:
+		return distinct[0]
+	default:
+		return Schema{"anyOf": distinct}
+	}
+}
+
+// Typed returns the schema of all values of a JSON type.
+func Typed(name string) Schema { return Schema{"type": name} }
+
+// Object returns the schema of an object.
+func Object(properties map[string]Schema, required ...string) Schema {
+	s := Schema{"type": "object", "properties": properties}
+	if len(required) > 0 {
+		s["required"] = required
+	}
+	return s
+}

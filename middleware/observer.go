@@ -1,0 +1,124 @@
+package middleware
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/trace"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/slowlog"
+	"github.com/pharos-registry/pharos/service/tracing"
+)
+
+// Observer traces requests and logs the slow ones. Of what a client has sent, it records
+// only the name of the resource. The zero value does nothing.
+type Observer struct {
+	Tracer *tracing.Tracer // nil: none
+	Slow   *slowlog.Log    // nil: none
+}
+
+// On reports whether there is anything to do.
+func (o Observer) On() bool { return o.Tracer != nil || o.Slow != nil }
+
+// Trace returns the handler of a path inside a span.
+func (o Observer) Trace(path string, h gin.HandlerFunc) gin.HandlerFunc {
+	if o.Tracer == nil {
+		return h
+	}
+	return func(c *gin.Context) {
+		r := c.Request
+		ctx, span := o.Tracer.Serve(r.Context(), r.Method+" "+path, r.Header.Get)
+		o.Tracer.Inject(ctx, r.Header) // Distro forwards the headers
+		c.Request = r.WithContext(ctx)
+		h(c)
+		status := c.Writer.Status()
+		span.SetAttributes(attribute.String("http.request.method", r.Method), attribute.String("http.route", path), attribute.Int("http.response.status_code", status))
+		endSpan(span, status)
+	}
+}
+
+// Watch is the Middleware that describes a request to its span and to the slow log.
+func (o Observer) Watch(r *Route, next Handler) Handler {
+	if !o.On() {
+		return next
+	}
+	return func(q *Request) (any, error) {
+		v, err := next(q)
+		took := time.Since(q.Arrived)
+		if _, streamed := v.(Answered); streamed || q.LongPoll {
+			took = 0 // the client decides how long these take
+		}
+		if span := trace.SpanFromContext(q.Context()); span.IsRecording() || o.Slow.Slow(took) {
+			o.describe(span, &served{q.HTTP().Method + " " + r.Path, q.Asks(), q.Address(), q.User, took, err != nil})
+		}
+		return v, err
+	}
+}
+
+// Call begins a request over gRPC. end takes the status that its answer would have over HTTP.
+func (o Observer) Call(ctx context.Context, c *Call) (_ context.Context, end func(user string, status int)) {
+	began, span := time.Now(), trace.SpanFromContext(ctx)
+	if o.Tracer != nil {
+		ctx, span = o.Tracer.Serve(ctx, c.Name, func(name string) string {
+			return cmp.Or(c.Header(name), strings.Join(metadata.ValueFromIncomingContext(ctx, name), ","))
+		})
+	}
+	return ctx, func(user string, status int) {
+		took := time.Since(began)
+		if !span.IsRecording() && !o.Slow.Slow(took) {
+			return
+		}
+		s := &served{request: c.Name, user: user, took: took, failed: status != http.StatusOK}
+		s.client, _, _ = net.SplitHostPort(c.Remote)
+		if c.Resource != (auth.Resource{}) {
+			s.resource = c.Resource.String()
+		}
+		o.describe(span, s)
+		span.SetAttributes(attribute.String("rpc.system.name", "grpc"), attribute.String("rpc.method", c.Name), attribute.Int("pharos.status", status))
+		endSpan(span, status)
+	}
+}
+
+// served is a request of either protocol that has its answer.
+type served struct {
+	request, resource, client, user string
+
+	took   time.Duration
+	failed bool
+}
+
+func (o Observer) describe(span trace.Span, s *served) {
+	const maxResource = 512
+	// OTLP refuses a whole batch for one string that is not UTF-8.
+	resource := strings.Clone(strings.ToValidUTF8(s.resource[:min(len(s.resource), maxResource)], "\uFFFD"))
+	span.SetAttributes(attribute.String("client.address", s.client))
+	if resource != "" {
+		span.SetAttributes(attribute.String("pharos.resource", resource))
+	}
+	if !o.Slow.Slow(s.took) {
+		return
+	}
+	args := []any{"request", s.request, "ms", s.took.Milliseconds(), "resource", resource, "client", s.client, "user", s.user, "failed", s.failed}
+	if id := span.SpanContext(); id.IsSampled() {
+		args = append(args, "trace_id", id.TraceID().String())
+	}
+	o.Slow.Add(args...)
+}
+
+func endSpan(span trace.Span, status int) {
+	if status >= http.StatusInternalServerError {
+		span.SetAttributes(attribute.String("error.type", strconv.Itoa(status)))
+		span.SetStatus(codes.Error, "")
+	}
+	span.End()
+}

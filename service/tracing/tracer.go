@@ -1,0 +1,81 @@
+// Package tracing records OpenTelemetry spans of requests, and of the writes and the calls
+// between nodes that they cause. Spans have no texts of errors, which can quote a content.
+package tracing
+
+import (
+	"context"
+	"net/http"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/trace"
+)
+
+// The headers of W3C Trace Context.
+const (
+	parentHeader = "traceparent"
+	stateHeader  = "tracestate"
+)
+
+// Tracer starts spans. It is safe for concurrent use.
+type Tracer struct {
+	spans trace.Tracer
+	w3c   propagation.TraceContext
+}
+
+// New returns a Tracer whose spans go to p.
+func New(p trace.TracerProvider) *Tracer {
+	return &Tracer{spans: p.Tracer("github.com/pharos-registry/pharos")}
+}
+
+// Serve starts the span of a request, in the caller's trace if its headers name one.
+func (t *Tracer) Serve(ctx context.Context, name string, header func(string) string) (context.Context, trace.Span) {
+	ctx = t.w3c.Extract(ctx, propagation.MapCarrier{parentHeader: header(parentHeader), stateHeader: header(stateHeader)})
+	return t.spans.Start(ctx, name, trace.WithSpanKind(trace.SpanKindServer))
+}
+
+// Inject names the span of ctx in the headers of a request.
+func (t *Tracer) Inject(ctx context.Context, h http.Header) {
+	t.w3c.Inject(ctx, propagation.HeaderCarrier(h))
+}
+
+// Step starts a span for a part of a request. Background work has none.
+func (t *Tracer) Step(ctx context.Context, name string, o ...trace.SpanStartOption) (_ context.Context, end func(error)) {
+	if !sampled(ctx) {
+		return ctx, func(error) {}
+	}
+	ctx, span := t.spans.Start(ctx, name, o...)
+	return ctx, func(err error) {
+		if err != nil {
+			span.SetStatus(codes.Error, "")
+		}
+		span.End()
+	}
+}
+
+// Send implements peer.Tracer.
+func (t *Tracer) Send(ctx context.Context, kind, addr string) (parent string, end func(error)) {
+	ctx, end = t.Step(ctx, kind, trace.WithSpanKind(trace.SpanKindClient), trace.WithAttributes(attribute.String("pharos.peer", addr)))
+	if !sampled(ctx) {
+		return "", end
+	}
+	headers := propagation.MapCarrier{}
+	t.w3c.Inject(ctx, headers)
+	return headers[parentHeader], end
+}
+
+// Receive implements peer.Tracer.
+func (t *Tracer) Receive(ctx context.Context, kind, parent string) (_ context.Context, end func(error)) {
+	return t.Step(t.w3c.Extract(ctx, propagation.MapCarrier{parentHeader: parent}), kind, trace.WithSpanKind(trace.SpanKindServer))
+}
+
+// Join implements peer.Tracer.
+func (*Tracer) Join(ctx, request context.Context) context.Context {
+	if sampled(ctx) || !sampled(request) {
+		return ctx
+	}
+	return trace.ContextWithSpanContext(ctx, trace.SpanContextFromContext(request))
+}
+
+func sampled(ctx context.Context) bool { return trace.SpanContextFromContext(ctx).IsSampled() }

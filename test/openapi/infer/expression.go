@@ -1,0 +1,189 @@
+package infer
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"maps"
+	"slices"
+)
+
+// list evaluates expressions, or one with several results.
+func (f *frame) list(all []ast.Expr) (values []value) {
+	for _, e := range all {
+		tuple, ok := f.info.TypeOf(e).(*types.Tuple)
+		if !ok {
+			values = append(values, f.eval(e))
+			continue
+		}
+		results := make([]value, tuple.Len())
+		if call, ok := e.(*ast.CallExpr); ok {
+			copy(results, f.call(call))
+		} else {
+			results[0] = f.untyped(e)
+		}
+		for i, v := range results {
+			values = append(values, v.as(tuple.At(i).Type()))
+		}
+	}
+	return values
+}
+
+func (f *frame) eval(e ast.Expr) value {
+	switch known := f.info.Types[e]; {
+	case known.IsNil():
+		return null()
+	case known.Value != nil, known.IsType():
+		return value{{typ: known.Type, constant: known.Value}}
+	default:
+		return f.untyped(e).as(f.info.TypeOf(e))
+	}
+}
+
+func (f *frame) untyped(e ast.Expr) value {
+	switch e := ast.Unparen(e).(type) {
+	case *ast.Ident:
+		return f.object(f.info.Uses[e], nil)
+	case *ast.SelectorExpr:
+		if f.info.Types[e.X].IsValue() {
+			return f.object(f.info.Uses[e.Sel], f.eval(e.X))
+		}
+		return f.object(f.info.Uses[e.Sel], nil)
+	case *ast.FuncLit:
+		return value{{function: &function{literal: e, outer: f}}}
+	case *ast.CompositeLit:
+		return value{f.literal(e)}
+	case *ast.CallExpr:
+		return append(f.call(e), nil)[0]
+	case *ast.UnaryExpr:
+		if v := f.eval(e.X); e.Op == token.AND {
+			return v
+		}
+	case *ast.StarExpr:
+		return f.eval(e.X)
+	case *ast.SliceExpr:
+		return f.eval(e.X)
+	case *ast.IndexExpr:
+		if f.eval(e.Index); f.info.Types[e.Index].IsType() { // of a generic function
+			return f.eval(e.X)
+		}
+		return f.eval(e.X).element()
+	case *ast.BinaryExpr:
+		return f.binary(e)
+	case *ast.TypeAssertExpr:
+		return f.assertion(e)
+	}
+	return nil
+}
+
+func (f *frame) objectOf(e ast.Expr) types.Object {
+	if s, ok := e.(*ast.SelectorExpr); ok {
+		e = s.Sel
+	}
+	name, _ := e.(*ast.Ident)
+	return f.info.Uses[name]
+}
+
+// object returns a variable or a function, or a field or a method of owner.
+func (f *frame) object(o types.Object, owner value) value {
+	switch fn, ok := o.(*types.Func); {
+	case ok && fn.Pkg() != nil:
+		prefix := fn.Pkg().Name()
+		if recv := fn.Signature().Recv(); recv != nil {
+			prefix = nameOf(recv.Type())
+		}
+		return value{{function: &function{name: prefix + "." + fn.Name(), object: fn, decl: f.funcs[fn.Origin()], receiver: owner}}}
+	case owner != nil:
+		return owner.field(o.Name())
+	case f.globals[o] != nil:
+		return f.eval(f.globals[o])
+	default:
+		return f.scope(o).vars[o]
+	}
+}
+
+func (f *frame) binary(e *ast.BinaryExpr) value {
+	x := f.eval(e.X)
+	if e.Op == token.LAND || e.Op == token.LOR {
+		f.maybe(func() { f.eval(e.Y) })
+		return nil
+	}
+	if a, b := x.texts(), f.eval(e.Y).texts(); e.Op == token.ADD && len(a) == 1 && len(b) == 1 {
+		return text(a[0] + b[0])
+	}
+	return nil
+}
+
+// assertion evaluates x.(T). A handler that asks for an envelope replaces it, so x is none afterwards.
+func (f *frame) assertion(e *ast.TypeAssertExpr) value {
+	x, o := f.eval(e.X), f.objectOf(e.X)
+	if e.Type == nil || o == nil || !isEnvelope(f.info.TypeOf(e.Type)) {
+		return nil
+	}
+	matches := func(a *atom) bool { return types.Identical(a.typ, f.info.TypeOf(e.Type)) }
+	f.scope(o).vars[o] = slices.DeleteFunc(slices.Clone(x), matches)
+	never := value{{fields: map[string]value{"Data": {}}}}
+	return never.or(slices.DeleteFunc(slices.Clone(x), func(a *atom) bool { return !matches(a) }))
+}
+
+func (f *frame) literal(e *ast.CompositeLit) *atom {
+	a := &atom{typ: f.info.TypeOf(e), fields: map[string]value{}}
+	if isEnvelope(a.typ) {
+		a.fields["Data"] = null()
+	}
+	s, isStruct := pointee(a.typ).Underlying().(*types.Struct)
+	for i, element := range e.Elts {
+		switch pair, keyed := element.(*ast.KeyValueExpr); {
+		case isStruct && keyed:
+			a.fields[types.ExprString(pair.Key)] = f.eval(pair.Value)
+		case isStruct:
+			a.fields[s.Field(i).Name()] = f.eval(element)
+		case keyed:
+			v := f.eval(pair.Value)
+			for _, key := range f.eval(pair.Key).texts() {
+				a.fields[key] = v
+			}
+		default:
+			a.elements = append(a.elements, f.eval(element))
+		}
+	}
+	if nameOf(a.typ) == "middleware.Route" {
+		f.rows = append(f.rows, maps.Clone(a.fields))
+	}
+	return a
+}
+
+func (f *frame) call(e *ast.CallExpr) []value {
+	callee, args := f.info.Types[e.Fun], f.list(e.Args)
+	if callee.IsType() {
+		return args
+	}
+	sig, ok := callee.Type.Underlying().(*types.Signature)
+	if ok && sig.Variadic() && !e.Ellipsis.IsValid() {
+		n := sig.Params().Len() - 1
+		args = append(args[:n:n], value{{elements: args[n:]}})
+	}
+	if callee.IsBuiltin() && types.ExprString(e.Fun) == "append" {
+		return []value{{{elements: []value{args[0].element(), args[1].element()}}}}
+	}
+	return f.apply(f.eval(e.Fun), args)
+}
+
+// apply calls each function that callee may be.
+func (f *frame) apply(callee value, args []value) (results []value) {
+	was := f.optional
+	f.optional = was || len(callee) > 1
+	for _, a := range callee {
+		if a.function == nil {
+			continue
+		}
+		for i, v := range f.enter(a.function, args) {
+			if i == len(results) {
+				results = append(results, nil)
+			}
+			results[i] = results[i].or(v)
+		}
+	}
+	f.optional = was
+	return results
+}

@@ -1,0 +1,210 @@
+package infer
+
+import (
+	"go/ast"
+	"go/constant"
+	"go/types"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/openapi"
+)
+
+const mediaJSON = "application/json"
+
+// run is the analysis of one handler, or of the route tables.
+type run struct {
+	*program
+
+	active   map[*ast.BlockStmt]bool // the call stack
+	optional bool                    // a request can succeed without getting here
+	rows     []map[string]value
+
+	handler  openapi.Handler
+	set      map[string]bool // parameters that the handler sets itself, and whether it always does
+	rendered schema          // the declared one of its raw answers
+}
+
+func (p *program) newRun() *run {
+	return &run{
+		program: p, active: map[*ast.BlockStmt]bool{}, set: map[string]bool{},
+		handler: openapi.Handler{Params: map[string]schema{}, Raw: map[string][]schema{}},
+	}
+}
+
+// describe analyses a handler. It returns nil if do is not a known function.
+func (p *program) describe(do value) *openapi.Handler {
+	r := p.newRun()
+	results := (&frame{run: r}).apply(do, []value{nil})
+	if results == nil {
+		return nil
+	}
+	h := &r.handler
+	for _, a := range results[0] {
+		switch nameOf(a.typ) {
+		case "middleware.Answered":
+			h.Raw["*/*"] = []schema{}
+		case "middleware.Raw":
+			r.raw(a)
+		case "dialect.Result": // not wrapped again
+			add(&h.Values, r.schemas(a.fields["Data"].as(types.NewInterfaceType(nil, nil)))...)
+		default:
+			add(&h.Values, r.schemas(value{a})...)
+		}
+	}
+	if len(h.Raw)+len(h.Values) > 1 { // it writes the same by itself, later or in parts
+		delete(h.Raw, "*/*")
+	}
+	return h
+}
+
+// raw records a middleware.Raw.
+func (r *run) raw(a *atom) {
+	if s := a.fields["Status"]; len(s) == 1 && s[0].constant != nil && s[0].constant.String() != "200" {
+		return
+	}
+	all := a.fields["ContentType"].element().texts()
+	if all == nil {
+		all = []string{"*/*"}
+	}
+	for _, media := range all {
+		media, _, _ = strings.Cut(media, ";")
+		schemas := append([]schema{}, r.handler.Raw[media]...)
+		switch body := a.fields["Body"]; {
+		case len(body) == 1 && body[0].encoded != nil:
+			add(&schemas, r.schemas(body[0].encoded)...)
+		case media == mediaJSON && r.rendered != nil:
+			add(&schemas, r.rendered)
+		case media == mediaJSON:
+			add(&schemas, schema{})
+		case strings.HasPrefix(media, "text/"):
+			add(&schemas, openapi.Typed("string"))
+		}
+		r.handler.Raw[media] = schemas
+	}
+}
+
+// enter calls a function, or stands in for one whose meaning is known.
+func (f *frame) enter(fn *function, args []value) []value {
+	if s := f.declared.Handlers[fn.name]; s != nil {
+		f.rendered = s
+	}
+	switch {
+	case f.reads(fn, args):
+		return nil
+	case fn.name == "middleware.Request.Reply":
+		return args
+	case fn.name == "dialect.JSON", fn.name == "json.Marshal":
+		return []value{{{encoded: args[0]}}}
+	case fn.name == "middleware.Below":
+		return []value{{{function: &function{bases: args[0].element().texts()}}}}
+	case fn.bases != nil:
+		paths := &atom{}
+		for _, base := range fn.bases {
+			paths.elements = append(paths.elements, text(base+strings.Join(args[0].texts(), "")))
+		}
+		return []value{{paths}}
+	case fn.decl == nil && fn.literal == nil:
+		for _, callback := range args {
+			f.maybe(func() { f.callBack(callback) })
+		}
+	}
+	return f.invoke(fn, args)
+}
+
+// callBack runs a function literal that is passed to unknown code.
+func (r *run) callBack(v value) {
+	for _, a := range v {
+		if a.function != nil && a.function.literal != nil {
+			r.invoke(a.function, nil)
+		}
+	}
+}
+
+// reads records a call that reads a part of the request, and reports whether it is one.
+func (r *run) reads(fn *function, args []value) bool {
+	switch fn.name {
+	case "middleware.Params.Get", "middleware.Params.Lookup", "middleware.Params.Joined", "middleware.Params.Fold", "middleware.Params.Both":
+		r.param(args[0], openapi.Typed("string"), false)
+	case "middleware.Params.File":
+		add(&r.handler.Files, args[0].texts()...)
+	case "middleware.Params.Set":
+		for _, name := range args[0].texts() {
+			r.set[name] = r.set[name] || !r.optional
+		}
+	case "middleware.Request.Header":
+		add(&r.handler.Headers, slices.DeleteFunc(args[0].texts(), generalHeader)...)
+	case "form.ReadJSON":
+		r.handler.Body = r.input(pointee(args[1][0].typ))
+	case "form.Values.Port":
+		r.param(text("port"), schema{"type": "integer", "minimum": 0, "maximum": 65535}, true)
+	default:
+		if !strings.HasPrefix(fn.name, "form.Values.") {
+			return false
+		}
+		r.reader(fn.object, args)
+	}
+	return true
+}
+
+// generalHeader reports whether clients and proxies send a header by themselves.
+func generalHeader(name string) bool {
+	return strings.HasPrefix(name, "Accept") || strings.HasPrefix(name, "X-Forwarded") ||
+		slices.Contains([]string{"Authorization", "Accesstoken", "Content-Type", "User-Agent", "Client-Version", "X-Real-Ip", "X-Console"}, name)
+}
+
+// reader records a call of a method of form.Values.
+func (r *run) reader(fn *types.Func, args []value) {
+	sig, named := fn.Signature(), map[string]value{}
+	for i, v := range args[len(args)-sig.Params().Len():] {
+		named[sig.Params().At(i).Name()] = v
+	}
+	if named["name"] == nil {
+		return
+	}
+	s, result := openapi.Typed("string"), pointee(sig.Results().At(0).Type())
+	if b, ok := result.(*types.Basic); ok {
+		s = basic(b)
+	} else if nameOf(result) == "time.Time" {
+		s = basic(types.Typ[types.Int64])
+	}
+	if def := named["def"]; len(def) == 1 && def[0].constant != nil && def[0].constant.String() != `""` {
+		s["default"] = constant.Val(def[0].constant)
+		if def[0].constant.Kind() == constant.Float {
+			s["default"], _ = constant.Float64Val(def[0].constant)
+		}
+	}
+	required := []string{"Required", "Declared", "Present", "Field", "FullText", "DeclaredInt", "PrimitiveInt", "Long", "IDs"}
+	r.param(named["name"], s, slices.Contains(required, fn.Name()))
+	r.param(named["other"], openapi.Typed("string"), false)
+}
+
+// param records a parameter. Of several readings the most precise one counts.
+func (r *run) param(names value, s schema, required bool) {
+	for _, name := range names.texts() {
+		always, set := r.set[name]
+		if always || name == "" {
+			continue
+		}
+		old := r.handler.Params[name]
+		if old != nil && r.optional && s["type"] != "string" { // it was tested for: without it nothing changes
+			delete(s, "default")
+		}
+		if old == nil || old["type"] == "string" && (len(old) == 1 || s["type"] != "string") {
+			r.handler.Params[name] = s
+		}
+		if required && !set && !r.optional && len(names) == 1 {
+			add(&r.handler.Required, name)
+		}
+	}
+}
+
+// add appends the items that a list does not have yet.
+func add[T any](list *[]T, items ...T) {
+	for _, item := range items {
+		if !slices.ContainsFunc(*list, func(x T) bool { return reflect.DeepEqual(x, item) }) {
+			*list = append(*list, item)
+		}
+	}
+}

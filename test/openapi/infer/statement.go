@@ -1,0 +1,198 @@
+package infer
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+)
+
+// frame is one call of a function.
+type frame struct {
+	*run
+
+	outer   *frame
+	vars    map[types.Object]value
+	results []value
+	fails   bool // the last result is an error
+	failing bool // this is a branch that handles an error
+	left    bool // an earlier branch may have returned without an error
+}
+
+// invoke runs a function and returns its results, nil if they are unknown.
+func (r *run) invoke(fn *function, args []value) []value {
+	f, code := &frame{run: r, outer: fn.outer, vars: map[types.Object]value{}}, fn.literal
+	if d := fn.decl; d != nil {
+		code = &ast.FuncLit{Type: d.Type, Body: d.Body}
+		if d.Recv != nil {
+			if fn.receiver != nil {
+				args = append([]value{fn.receiver}, args...)
+			}
+			args = f.bind(d.Recv, args)
+		}
+	}
+	if code == nil || r.active[code.Body] {
+		return nil
+	}
+	f.bind(code.Type.Params, args)
+	if out := code.Type.Results; out != nil {
+		f.results, f.fails = slices.Repeat([]value{{}}, out.NumFields()), isError(r.info.TypeOf(out.List[len(out.List)-1].Type))
+	}
+	optional := r.optional
+	r.active[code.Body] = true
+	f.walk(code.Body)
+	r.active[code.Body], r.optional = false, optional
+	return f.results
+}
+
+// bind sets parameters, and returns the remaining arguments.
+func (f *frame) bind(params *ast.FieldList, args []value) []value {
+	for _, p := range params.List {
+		for i := 0; i < max(len(p.Names), 1) && len(args) > 0; i++ {
+			if p.Names != nil {
+				f.vars[f.info.Defs[p.Names[i]]] = args[0]
+			}
+			args = args[1:]
+		}
+	}
+	return args
+}
+
+// walk runs statements: each branch, and the body of a loop once.
+func (f *frame) walk(n ast.Node) {
+	if n == nil {
+		return
+	}
+	ast.Inspect(n, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.AssignStmt:
+			for i, v := range f.list(n.Rhs) {
+				f.assign(n.Lhs[i], v)
+			}
+		case *ast.ReturnStmt:
+			f.leave(n)
+		case *ast.IfStmt:
+			f.walk(n.Init)
+			f.eval(n.Cond)
+			f.branch(f.testsError(n.Cond), n.Body)
+			f.branch(false, n.Else)
+		case *ast.CaseClause:
+			f.maybe(func() { f.list(n.List) })
+			f.branch(len(n.List) == 1 && f.testsError(n.List[0]), &ast.BlockStmt{List: n.Body})
+		case *ast.RangeStmt:
+			f.iterate(n)
+		case ast.Expr:
+			f.eval(n)
+		default:
+			return true
+		}
+		return false
+	})
+}
+
+func (f *frame) branch(failing bool, body ast.Node) {
+	was := f.failing
+	f.failing = was || failing
+	f.maybe(func() { f.walk(body) })
+	f.failing = was
+}
+
+// maybe runs code that not every successful request reaches.
+func (f *frame) maybe(code func()) {
+	was := f.optional
+	f.optional = true
+	code()
+	f.optional = was || f.left
+}
+
+func (f *frame) iterate(loop *ast.RangeStmt) {
+	elements := f.eval(loop.X).element()
+	if elements == nil || loop.Value == nil {
+		f.branch(false, loop.Body)
+		return
+	}
+	for _, e := range elements {
+		f.assign(loop.Value, value{e})
+		f.branch(false, loop.Body)
+	}
+}
+
+// assign adds v to what a variable, a field or an entry of a map may be.
+func (f *frame) assign(to ast.Expr, v value) {
+	var (
+		owner value
+		names []string
+	)
+	switch to := to.(type) {
+	case *ast.Ident:
+		if o := f.info.Defs[to]; o != nil {
+			f.vars[o] = v
+		} else if o := f.info.Uses[to]; o != nil {
+			f.scope(o).vars[o] = f.eval(to).or(v)
+		}
+	case *ast.SelectorExpr:
+		owner, names = f.eval(to.X), []string{to.Sel.Name}
+	case *ast.IndexExpr:
+		owner, names = f.eval(to.X), f.eval(to.Index).texts()
+	}
+	for _, a := range owner {
+		for _, name := range names {
+			if a.fields != nil {
+				a.fields[name] = a.fields[name].or(v)
+			}
+		}
+	}
+}
+
+// scope returns the frame that has a variable, or else f.
+func (f *frame) scope(o types.Object) *frame {
+	for s := f; s != nil; s = s.outer {
+		if _, ok := s.vars[o]; ok {
+			return s
+		}
+	}
+	return f
+}
+
+// leave adds to the results, unless the statement returns an error for certain.
+func (f *frame) leave(s *ast.ReturnStmt) {
+	results := f.list(s.Results)
+	if n := len(s.Results); f.fails && n == len(f.results) {
+		if last := s.Results[n-1]; !f.info.Types[last].IsNil() && (f.failing || f.makesError(last)) {
+			return
+		}
+	}
+	f.left = f.left || !f.failing
+	for i, v := range results {
+		f.results[i] = f.results[i].or(v)
+	}
+}
+
+// testsError recognizes err != nil, errors.Is and service.Is.
+func (f *frame) testsError(cond ast.Expr) bool {
+	switch e := cond.(type) {
+	case *ast.BinaryExpr:
+		return e.Op == token.NEQ && isError(f.info.TypeOf(e.X))
+	case *ast.CallExpr:
+		return len(e.Args) == 2 && isError(f.info.TypeOf(e.Args[0]))
+	default:
+		return false
+	}
+}
+
+// makesError recognizes a literal, a sentinel, and a constructor: a function that is not a
+// method and takes neither an error nor anything to act on.
+func (f *frame) makesError(e ast.Expr) bool {
+	if !isError(f.info.TypeOf(e)) {
+		return true
+	}
+	call, ok := e.(*ast.CallExpr)
+	if !ok {
+		o := f.objectOf(e)
+		return o != nil && o.Parent() == o.Pkg().Scope()
+	}
+	fn, ok := f.objectOf(call.Fun).(*types.Func)
+	return ok && fn.Signature().Recv() == nil && (fn.Pkg().Name() == "service" || !slices.ContainsFunc(call.Args, func(arg ast.Expr) bool {
+		return types.IsInterface(f.info.TypeOf(arg)) || nameOf(f.info.TypeOf(arg)) == "middleware.Request"
+	}))
+}

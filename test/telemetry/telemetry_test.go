@@ -1,0 +1,165 @@
+package telemetry_test
+
+import (
+	"encoding/pem"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/conformance"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const (
+	traceID  = "4bf92f3577b34da6a3ce929d0e0e4736"
+	callerID = "00f067aa0ba902b7"
+	parent   = "00-" + traceID + "-" + callerID + "-01"
+)
+
+func send(t *testing.T, s *server.Server, method, target string) string {
+	t.Helper()
+	r, err := http.NewRequest(method, s.URL(target), http.NoBody)
+	st.Must(t, err)
+	r.Header.Set("Traceparent", parent)
+	resp, err := http.DefaultClient.Do(r)
+	st.Must(t, err)
+	defer func() { _ = resp.Body.Close() }()
+	b, err := io.ReadAll(resp.Body)
+	st.Must(t, err)
+	return string(b)
+}
+
+// await waits until the text has all of these parts.
+func await(t *testing.T, text func() string, parts ...string) {
+	t.Helper()
+	server.Until(t, time.Minute, "what is missing", "", func() string {
+		got := text()
+		for _, part := range parts {
+			if !strings.Contains(got, part) {
+				time.Sleep(50 * time.Millisecond)
+				return fmt.Sprintf("%s in %.2000s", part, got)
+			}
+		}
+		return ""
+	})
+}
+
+func lacks(t *testing.T, text, part string) {
+	t.Helper()
+	if i := strings.Index(text, part); i >= 0 {
+		t.Errorf("found %s in %.400q", part, text[max(i-200, 0):])
+	}
+}
+
+func connect(t *testing.T, s *server.Server) *grpc.ClientConn {
+	t.Helper()
+	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", s.Port+1000),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(conformance.PayloadCodec{})))
+	st.Must(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
+	st.Must(t, err)
+	st.Must(t, stream.SendMsg(&conformance.Payload{Type: "ConnectionSetupRequest", Body: []byte(`{"labels":{"source":"sdk","module":"config"}}`)}))
+	return conn
+}
+
+func TestTraceCrossesNodes(t *testing.T) {
+	t.Parallel()
+	c := newCollector(t)
+	c.Start()
+	nodes := server.StartCluster(t, 3, server.ClusterOptions{Env: c.env("OTEL_METRICS_EXPORTER=none", "OTEL_TRACES_SAMPLER=parentbased_always_off")}).Nodes
+	await(t, func() string {
+		for _, s := range nodes { // two are not the owner, and two not the leader
+			send(t, s, "POST", "/v1/ns/instance?serviceName=orders&ip=127.0.0.1&port=80&metadata=k=canary")
+			send(t, s, "POST", "/v1/cs/configs?dataId=app&group=G&content=canary")
+		}
+		return c.chains()
+	},
+		"caller > POST /nacos/v1/ns/instance > POST /nacos/v1/ns/instance",
+		"caller > POST /nacos/v1/cs/configs > write PublishConfig > raft.propose > raft.propose")
+	for _, part := range []string{"canary", "readiness", "go_goroutines"} {
+		lacks(t, c.text(), part)
+	}
+}
+
+func TestProtocols(t *testing.T) {
+	t.Parallel()
+	for _, protocol := range []string{"http/protobuf", "grpc"} {
+		t.Run(protocol, func(t *testing.T) {
+			c, ca := newCollector(t), filepath.Join(t.TempDir(), "ca.pem")
+			c.StartTLS()
+			st.Must(t, os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Certificate().Raw}), 0o600))
+			s := server.Start(t, server.Options{Env: c.env("OTEL_EXPORTER_OTLP_PROTOCOL="+protocol, "OTEL_EXPORTER_OTLP_CERTIFICATE="+ca, "OTEL_SERVICE_NAME=registry-eu")})
+			conn, body := connect(t, s), []byte(`{"dataId":"app","group":"G","content":"canary"}`)
+			await(t, func() string {
+				st.Must(t, conn.Invoke(t.Context(), "/Request/request",
+					&conformance.Payload{Type: "ConfigPublishRequest", Headers: map[string]string{"traceparent": parent}, Body: body}, &conformance.Payload{}))
+				st.Must(t, conn.Invoke(metadata.AppendToOutgoingContext(t.Context(), "traceparent", parent), "/Request/request",
+					&conformance.Payload{Type: "ConfigQueryRequest", Body: body}, &conformance.Payload{}))
+				return c.chains()
+			}, "caller > ConfigPublishRequest > write PublishConfig", "caller > ConfigQueryRequest")
+			send(t, s, "GET", "/v1/cs/configs?dataId=bad%ff&group=G&accessToken=canary")
+			await(t, c.text, "registry-eu", "G:config/app", "G:config/bad\uFFFD", "http_server_requests_seconds", "pharos_grpc_requests_seconds")
+			s.Stop()
+			lacks(t, c.text()+s.Log(), "canary")
+		})
+	}
+}
+
+func TestServesWithoutCollector(t *testing.T) {
+	t.Parallel()
+	c := newCollector(t)
+	c.Start()
+	for logged, env := range map[string][]string{
+		"must be http/protobuf or grpc": {"OTEL_EXPORTER_OTLP_PROTOCOL=http/json"},
+		"must be a URL":                 {"OTEL_EXPORTER_OTLP_ENDPOINT=" + c.Listener.Addr().String()},
+		"(pharos.outbound.deny)":        {"PHAROS_OUTBOUND_DENY=loopback"},
+		"401 Unauthorized":              {"OTEL_EXPORTER_OTLP_HEADERS=Bearer canary", "OTEL_EXPORTER_OTLP_ENDPOINT=" + c.URL + "/canary"},
+	} {
+		s := server.Start(t, server.Options{Env: c.env(env...)})
+		await(t, s.Log, logged)
+		s.Stop()
+		lacks(t, s.Log(), "canary")
+	}
+	server.Start(t, server.Options{Env: c.env("OTEL_SDK_DISABLED=true")}).Stop()
+	st.Equal(t, "received", c.text(), "")
+}
+
+func TestSlowLog(t *testing.T) {
+	t.Parallel()
+	c := newCollector(t)
+	c.Start()
+	s := server.Start(t, server.Options{Env: c.env("OTEL_METRICS_EXPORTER=none"), Settings: map[string]string{"pharos.log.slow": "1"}})
+	const poll = "/v3/console/ext/changes?topics=cluster&wait=1&epoch="
+	epoch := regexp.MustCompile(`"epoch":"([^"]+)"`).FindStringSubmatch(send(t, s, "GET", poll))
+	send(t, s, "GET", poll+epoch[1])
+	await(t, func() string {
+		send(t, s, "POST", "/v1/auth/login?username=ann&password=canary") // bcrypt is made to be slow
+		return s.Log()
+	}, `"request":"POST /v1/auth/login"`, traceID)
+	lacks(t, s.Log(), "ext/changes")
+	lacks(t, s.Log(), "canary")
+}
+
+func TestTokensInURLsAreHidden(t *testing.T) {
+	t.Parallel()
+	host := fmt.Sprint("127.0.0.1:", server.FreePort(t))
+	address := "http://canary@" + host + "/canary?key=canary"
+	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.naming.cmdb.url": address, "pharos.naming.check.hook": address}})
+	await(t, s.Log, "labels of addresses cannot be read")
+	shown := send(t, s, "GET", "/v3/console/ext/settings")
+	st.Equal(t, "hosts", strings.Count(shown, "http://"+host+"/******"), 2)
+	_, refusal := server.Run(t, nil, "config", "--set", "pharos.naming.check.hook=x"+address)
+	lacks(t, shown+s.Log()+refusal, "canary")
+}
