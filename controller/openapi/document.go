@@ -146,10 +146,13 @@ func (h *Handler) forms() object {
 	return content
 }
 
-func (h *Handler) answers(envelope bool) object {
-	byMedia, values := map[string][]Schema{}, h.Values
-	if envelope && len(values) > 0 {
-		values = []Schema{Envelope(AnyOf(values...))}
+func (h *Handler) answers(wrapped bool) object {
+	byMedia, values, data := map[string][]Schema{}, h.Values, h.Data
+	if wrapped {
+		values, data = nil, slices.Concat(values, data)
+	}
+	if len(data) > 0 {
+		byMedia[mediaJSON] = []Schema{envelope(AnyOf(data...))}
 	}
 	for _, s := range values {
 		media := mediaJSON
@@ -168,8 +171,8 @@ func (h *Handler) answers(envelope bool) object {
 	return content
 }
 
-// Envelope returns the schema of a dialect.Result around data.
-func Envelope(data Schema) Schema {
+// envelope returns the schema of a dialect.Result around data.
+func envelope(data Schema) Schema {
 	return Object(map[string]Schema{"code": Typed("integer"), "message": Typed("string"), "data": data}, "code", "message", "data")
 }
 

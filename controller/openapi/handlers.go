@@ -27,6 +27,7 @@ type Handler struct {
 	Body     Schema            `json:"body,omitzero"` // in JSON
 
 	Values []Schema            `json:"values,omitempty"` // which the dialect writes
+	Data   []Schema            `json:"data,omitempty"`   // of an envelope that the handler makes itself
 	Raw    map[string][]Schema `json:"raw,omitempty"`    // whole answers, by media type
 }
 

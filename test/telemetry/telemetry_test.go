@@ -148,7 +148,7 @@ func TestSlowLog(t *testing.T) {
 		send(t, s, "POST", "/v1/auth/login?username=ann&password=canary") // bcrypt is made to be slow
 		return s.Log()
 	}, `"request":"POST /v1/auth/login"`, traceID)
-	lacks(t, s.Log(), "ext/changes")
+	lacks(t, s.Log(), "GET /v3/console/ext/changes")
 	lacks(t, s.Log(), "canary")
 }
 

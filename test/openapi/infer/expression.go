@@ -64,10 +64,7 @@ func (f *frame) untyped(e ast.Expr) value {
 	case *ast.SliceExpr:
 		return f.eval(e.X)
 	case *ast.IndexExpr:
-		if f.eval(e.Index); f.info.Types[e.Index].IsType() { // of a generic function
-			return f.eval(e.X)
-		}
-		return f.eval(e.X).element()
+		return f.index(e)
 	case *ast.BinaryExpr:
 		return f.binary(e)
 	case *ast.TypeAssertExpr:
@@ -100,6 +97,17 @@ func (f *frame) object(o types.Object, owner value) value {
 	default:
 		return f.scope(o).vars[o]
 	}
+}
+
+func (f *frame) index(e *ast.IndexExpr) value {
+	x, key := f.eval(e.X), f.eval(e.Index)
+	if f.info.Types[e.Index].IsType() { // of a generic function
+		return x
+	}
+	if nameOf(f.info.TypeOf(e.X)) == "http.Header" {
+		f.header(key)
+	}
+	return x.element()
 }
 
 func (f *frame) binary(e *ast.BinaryExpr) value {
@@ -166,7 +174,11 @@ func (f *frame) call(e *ast.CallExpr) []value {
 	if callee.IsBuiltin() && types.ExprString(e.Fun) == "append" {
 		return []value{{{elements: []value{args[0].element(), args[1].element()}}}}
 	}
-	return f.apply(f.eval(e.Fun), args)
+	results := f.apply(f.eval(e.Fun), args)
+	if name, ok := e.Fun.(*ast.Ident); ok && results != nil {
+		results[0] = results[0].instantiated(f.info.Instances[name].TypeArgs)
+	}
+	return results
 }
 
 // apply calls each function that callee may be.

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/controller/openapi"
+	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/intention"
 )
 
 const mediaJSON = "application/json"
@@ -21,9 +23,8 @@ type run struct {
 	optional bool                    // a request can succeed without getting here
 	rows     []map[string]value
 
-	handler  openapi.Handler
-	set      map[string]bool // parameters that the handler sets itself, and whether it always does
-	rendered schema          // the declared one of its raw answers
+	handler openapi.Handler
+	set     map[string]bool // parameters that the handler sets itself, and whether it always does
 }
 
 func (p *program) newRun() *run {
@@ -35,25 +36,29 @@ func (p *program) newRun() *run {
 
 // describe analyses a handler. It returns nil if do is not a known function.
 func (p *program) describe(do value) *openapi.Handler {
+	p.rendered = nil
 	r := p.newRun()
 	results := (&frame{run: r}).apply(do, []value{nil})
 	if results == nil {
 		return nil
 	}
 	h := &r.handler
+	for _, name := range h.Required {
+		delete(h.Params[name], "default")
+	}
 	for _, a := range results[0] {
 		switch nameOf(a.typ) {
 		case "middleware.Answered":
 			h.Raw["*/*"] = []schema{}
 		case "middleware.Raw":
 			r.raw(a)
-		case "dialect.Result": // not wrapped again
-			add(&h.Values, r.schemas(a.fields["Data"].as(types.NewInterfaceType(nil, nil)))...)
+		case "dialect.Result":
+			add(&h.Data, r.schemas(a.fields["Data"].as(types.NewInterfaceType(nil, nil)))...)
 		default:
 			add(&h.Values, r.schemas(value{a})...)
 		}
 	}
-	if len(h.Raw)+len(h.Values) > 1 { // it writes the same by itself, later or in parts
+	if len(h.Raw)+len(h.Values)+len(h.Data) > 1 { // it writes the same by itself, later or in parts
 		delete(h.Raw, "*/*")
 	}
 	return h
@@ -87,7 +92,7 @@ func (r *run) raw(a *atom) {
 
 // enter calls a function, or stands in for one whose meaning is known.
 func (f *frame) enter(fn *function, args []value) []value {
-	if s := f.declared.Handlers[fn.name]; s != nil {
+	if s := f.declared.Functions[fn.name]; s != nil {
 		f.rendered = s
 	}
 	switch {
@@ -99,12 +104,12 @@ func (f *frame) enter(fn *function, args []value) []value {
 		return []value{{{encoded: args[0]}}}
 	case fn.name == "middleware.Below":
 		return []value{{{function: &function{bases: args[0].element().texts()}}}}
+	case fn.name == "card.Fields":
+		return []value{stringSlice(card.Fields(), "")}
+	case fn.name == "intention.Fields":
+		return []value{stringSlice(intention.Fields(), "")}
 	case fn.bases != nil:
-		paths := &atom{}
-		for _, base := range fn.bases {
-			paths.elements = append(paths.elements, text(base+strings.Join(args[0].texts(), "")))
-		}
-		return []value{{paths}}
+		return []value{stringSlice(fn.bases, strings.Join(args[0].texts(), ""))}
 	case fn.decl == nil && fn.literal == nil:
 		for _, callback := range args {
 			f.maybe(func() { f.callBack(callback) })
@@ -133,8 +138,8 @@ func (r *run) reads(fn *function, args []value) bool {
 		for _, name := range args[0].texts() {
 			r.set[name] = r.set[name] || !r.optional
 		}
-	case "middleware.Request.Header":
-		add(&r.handler.Headers, slices.DeleteFunc(args[0].texts(), generalHeader)...)
+	case "middleware.Request.Header", "http.Header.Get":
+		r.header(args[0])
 	case "form.ReadJSON":
 		r.handler.Body = r.input(pointee(args[1][0].typ))
 	case "form.Values.Port":
@@ -146,6 +151,10 @@ func (r *run) reads(fn *function, args []value) bool {
 		r.reader(fn.object, args)
 	}
 	return true
+}
+
+func (r *run) header(names value) {
+	add(&r.handler.Headers, slices.DeleteFunc(names.texts(), generalHeader)...)
 }
 
 // generalHeader reports whether clients and proxies send a header by themselves.
@@ -169,6 +178,9 @@ func (r *run) reader(fn *types.Func, args []value) {
 	} else if nameOf(result) == "time.Time" {
 		s = basic(types.Typ[types.Int64])
 	}
+	if slices.Contains(named["kind"].texts(), "int") {
+		s["type"] = "integer"
+	}
 	if def := named["def"]; len(def) == 1 && def[0].constant != nil && def[0].constant.String() != `""` {
 		s["default"] = constant.Val(def[0].constant)
 		if def[0].constant.Kind() == constant.Float {
@@ -188,7 +200,7 @@ func (r *run) param(names value, s schema, required bool) {
 			continue
 		}
 		old := r.handler.Params[name]
-		if old != nil && r.optional && s["type"] != "string" { // it was tested for: without it nothing changes
+		if old != nil && r.optional { // it was tested for: without it nothing changes
 			delete(s, "default")
 		}
 		if old == nil || old["type"] == "string" && (len(old) == 1 || s["type"] != "string") {

@@ -40,7 +40,8 @@ type program struct {
 	globals  map[types.Object]ast.Expr
 	tables   []*ast.FuncDecl // exported functions that return routes
 
-	declared struct{ Types, Handlers map[string]schema }
+	declared struct{ Types, Functions map[string]schema }
+	rendered schema // of raw JSON in the present handler: as declared for a function that it calls
 	found    openapi.Handlers
 	named    map[string]types.Type // what each name in found.Schemas stands for
 }
@@ -48,7 +49,10 @@ type program struct {
 // Handlers analyses the module in root.
 func Handlers(ctx context.Context, root string) (*openapi.Handlers, error) {
 	p := &program{
-		info:    &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{}},
+		info: &types.Info{
+			Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
+			Instances: map[*ast.Ident]types.Instance{},
+		},
 		checked: map[string]*types.Package{}, funcs: map[types.Object]*ast.FuncDecl{}, globals: map[types.Object]ast.Expr{}, named: map[string]types.Type{},
 	}
 	if err := json.Unmarshal(declarations, &p.declared); err != nil {

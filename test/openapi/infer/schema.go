@@ -32,7 +32,7 @@ func (p *program) schemas(v value) (all []schema) {
 				properties[key] = openapi.AnyOf(p.schemas(a.fields[key].as(m.Elem()))...)
 			}
 			add(&all, openapi.Object(properties))
-		case a.typ == t: // a slice that began as a literal is no other schema than one that grew
+		case a.typ == t: // not the address of a literal, which is never nil
 			add(&all, p.schema(t))
 		default:
 			add(&all, p.present(t))
@@ -61,6 +61,8 @@ func (p *program) present(t types.Type) schema {
 	switch name := nameOf(t); {
 	case p.declared.Types[name] != nil && p.named[name] == nil:
 		return reference(name)
+	case name == "json.RawMessage" && p.rendered != nil:
+		return maps.Clone(p.rendered)
 	case hasMethod(t, "MarshalJSON"):
 		return schema{}
 	case hasMethod(t, "MarshalText"), name == "[]byte":

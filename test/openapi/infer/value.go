@@ -38,6 +38,28 @@ func text(s string) value {
 	return value{{typ: types.Typ[types.String], constant: constant.MakeString(s)}}
 }
 
+func stringSlice(all []string, suffix string) value {
+	slice := &atom{}
+	for _, s := range all {
+		slice.elements = append(slice.elements, text(s+suffix))
+	}
+	return value{slice}
+}
+
+// instantiated replaces Page[T] in the result of a generic function by what T is in a call.
+func (v value) instantiated(args *types.TypeList) value {
+	v = slices.Clone(v)
+	for i, a := range v {
+		if n, ok := a.typ.(*types.Named); ok && n.TypeArgs().Len() == 1 {
+			if p, ok := n.TypeArgs().At(0).(*types.TypeParam); ok && p.Index() < args.Len() {
+				t, _ := types.Instantiate(nil, n.Origin(), []types.Type{args.At(p.Index())}, false) // fails only if it validates
+				v[i] = &atom{typ: t}
+			}
+		}
+	}
+	return v
+}
+
 func (v value) or(w value) value {
 	all := append(value{}, v...)
 	for _, a := range w {
