@@ -32,7 +32,7 @@ func (d Deps) render() ([]byte, error) {
 		if strings.Contains(r.Path, "*") { // OpenAPI has no wildcards; these refuse what Pharos lacks
 			continue
 		}
-		h := cmp.Or(known.Routes[r.Method+" "+r.Path], known.Routes[r.Method+" "+strings.TrimPrefix(r.Path, dialect.ExtPath)])
+		h := known.Of(r.Method, r.Path)
 		method := strings.ToLower(strings.Replace(r.Method, middleware.Any, http.MethodGet, 1))
 		path, variables := template(r.Path)
 		if paths[path] == nil {

@@ -1,9 +1,14 @@
 package openapi
 
 import (
+	"cmp"
 	_ "embed"
+	"maps"
 	"reflect"
 	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
 )
 
 //go:embed handlers.json
@@ -29,6 +34,24 @@ type Handler struct {
 	Values []Schema            `json:"values,omitempty"` // which the dialect writes
 	Data   []Schema            `json:"data,omitempty"`   // of an envelope that the handler makes itself
 	Raw    map[string][]Schema `json:"raw,omitempty"`    // whole answers, by media type
+}
+
+// Of returns the handler of a route, nil if it is unknown. One under "* /ending" wraps the
+// handler of the path without that ending: it reads what both read, and has its own answers.
+func (all *Handlers) Of(method, path string) *Handler {
+	if h := cmp.Or(all.Routes[method+" "+path], all.Routes[method+" "+strings.TrimPrefix(path, dialect.ExtPath)]); h != nil || path == "" {
+		return h
+	}
+	cut := strings.LastIndexByte(path, '/')
+	inner, outer := all.Of(method, path[:cut]), all.Routes["* "+path[cut:]]
+	if inner == nil || outer == nil {
+		return nil
+	}
+	h := *inner
+	h.Params, h.Values, h.Data, h.Raw = map[string]Schema{}, outer.Values, outer.Data, outer.Raw
+	maps.Copy(h.Params, outer.Params)
+	maps.Copy(h.Params, inner.Params)
+	return &h
 }
 
 // AnyOf returns the schema of values that match one of these.

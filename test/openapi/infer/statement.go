@@ -66,6 +66,7 @@ func (f *frame) walk(n ast.Node) {
 	ast.Inspect(n, func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.AssignStmt:
+			f.derivedRow(n)
 			for i, v := range f.list(n.Rhs) {
 				f.assign(n.Lhs[i], v)
 			}
@@ -141,6 +142,19 @@ func (f *frame) assign(to ast.Expr, v value) {
 				a.fields[name] = a.fields[name].or(v)
 			}
 		}
+	}
+}
+
+// derivedRow records r.Path, r.Do = r.Path+"/ending", wrap(r.Do) as the route "* /ending".
+func (f *frame) derivedRow(s *ast.AssignStmt) {
+	fields := map[string]ast.Expr{}
+	for i, from := range s.Rhs {
+		if to, ok := s.Lhs[i].(*ast.SelectorExpr); ok && f.info.Types[to.X].IsValue() && nameOf(f.info.TypeOf(to.X)) == "middleware.Route" {
+			fields[to.Sel.Name] = from
+		}
+	}
+	if path, ok := fields["Path"].(*ast.BinaryExpr); ok && fields["Do"] != nil {
+		f.rows = append(f.rows, map[string]value{"Method": text("*"), "Path": f.eval(path.Y), "Do": f.eval(fields["Do"])})
 	}
 }
 
