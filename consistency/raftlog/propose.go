@@ -242,7 +242,7 @@ func (n *Node) commit(ctx context.Context, pack []*proposal) {
 	for _, p := range pack {
 		if p.ctx.Err() == nil { // its caller still waits
 			live, items = append(live, p), append(items, p.item)
-			ctx = n.opt.Peer.OnBehalf(ctx, p.ctx) //nolint:contextcheck,fatcontext // only the first traced one wraps it
+			ctx = n.opt.Peer.OnBehalf(ctx, p.ctx) //nolint:fatcontext // only the first traced one wraps it
 		}
 	}
 	if len(live) == 0 {
