@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"github.com/ncruces/go-sqlite3/gormlite"
 	"gorm.io/gorm"
@@ -199,6 +200,9 @@ func writeFile(path string, r io.Reader) error {
 }
 
 func syncDir(dir string) error {
+	if runtime.GOOS == "windows" { // it refuses to flush a handle that is open for reading
+		return nil
+	}
 	d, err := os.Open(dir) //nolint:gosec // the directory of the database
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	"github.com/hashicorp/raft"
 )
@@ -98,6 +99,9 @@ func (f files) write(path string, data []byte) error {
 }
 
 func syncDir(dir string) error {
+	if runtime.GOOS == "windows" { // it refuses to flush a handle that is open for reading
+		return nil
+	}
 	d, err := os.Open(dir) //nolint:gosec // in the log's own folder
 	if err != nil {
 		return err

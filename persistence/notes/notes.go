@@ -56,34 +56,30 @@ func New(path string) *File { return &File{path: path} }
 // Size returns the size of the file, in bytes.
 func (f *File) Size() int64 { return f.size }
 
-// Rewrite makes all the content of the file. The old file stays in place until Rewrite
-// returns without an error.
-func (f *File) Rewrite(all iter.Seq2[string, []byte]) (err error) {
+// Rewrite makes all the content of the file. The old file stays in place until the new
+// one is complete.
+func (f *File) Rewrite(all iter.Seq2[string, []byte]) error {
 	beside := f.path + ".new"
 	file, err := os.OpenFile(beside, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the directory is a setting
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, file.Close(), os.Remove(beside))
-		}
-	}()
 	head := append([]byte(mark), version)
-	if _, err = file.Write(head); err != nil {
-		return err
+	var size int64
+	if _, err = file.Write(head); err == nil {
+		size, err = write(file, all)
 	}
-	size, err := write(file, all)
+	// Windows renames no file that is open.
+	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
+		err = f.Close()
+	}
+	if err == nil {
+		err = os.Rename(beside, f.path)
+	}
 	if err != nil {
-		return err
+		return errors.Join(err, os.Remove(beside))
 	}
-	if err = file.Sync(); err != nil {
-		return err
-	}
-	if err = f.Close(); err != nil {
-		return err
-	}
-	if err = os.Rename(beside, f.path); err != nil {
+	if file, err = os.OpenFile(f.path, os.O_APPEND|os.O_WRONLY, 0); err != nil {
 		return err
 	}
 	f.file, f.size = file, int64(len(head))+size
