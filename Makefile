@@ -48,6 +48,19 @@ run: ## run a server with its data in ./data
 build: ## one static binary, ./bin/pharos
 	go build -ldflags "$(LDFLAGS)" -o bin/pharos ./cmd/pharos
 
+.PHONY: packages packages-check packages-trial
+packages: ## all files of a release, in ./dist
+	scripts/package
+
+packages-check: ## pack the built server; run the image, a compose file and the chart's pods; needs root
+	test/packages/prepare short
+	PHAROS_PACKAGES=short $(ALONE) go test -vet=off ./test/packages -count=1
+
+packages-trial: modules ## build all packages; install, upgrade and remove each in a clean root; needs root
+	test/packages/prepare full
+	@for os in darwin windows; do GOOS=$$os go list -deps ./cmd/pharos >/dev/null; done
+	PHAROS_PACKAGES=full $(ALONE) go test ./test/packages -count=1 -v -timeout 90m
+
 test: modules $(COREDNS) ## all tests but those with other languages' SDKs
 	go vet ./...
 	$(ALONE) go test -vet=off -timeout 20m ./test/... ./... # the long ones first

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/settings"
+)
+
+// ready is the health check of an image without curl. It takes the server's flags, and every
+// failure has the exit status 1, as Docker requires.
+func ready(ctx context.Context, in invocation) error {
+	l, err := settings.Load(in.args, in.environment)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, readinessURL(&l.Settings), nil)
+	if err != nil {
+		return err
+	}
+	direct := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}} //nolint:gosec // certificates rarely name loopback, and no secret is sent
+	resp, err := direct.RoundTrip(req)
+	if err != nil {
+		return fmt.Errorf("the server does not answer: %w", err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		reason, _ := io.ReadAll(io.LimitReader(resp.Body, 512)) // the status suffices
+		return fmt.Errorf("the server is not ready: %s: %s", resp.Status, reason)
+	}
+	return nil
+}
+
+func readinessURL(set *settings.Settings) string {
+	scheme, host := "http", set.Server.Bind
+	if set.TLS.Enabled {
+		scheme = "https"
+	}
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	return scheme + "://" + net.JoinHostPort(host, strconv.Itoa(set.Server.Port)) + set.Server.ContextPath + "/v1/console/health/readiness"
+}

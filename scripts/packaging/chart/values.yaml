@@ -1,0 +1,57 @@
+image:
+  repository: pharos
+  tag: "" # default: the version of the chart
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# Before you lower it, run "pharos cluster remove" for each pod that goes.
+replicas: 3
+podManagementPolicy: Parallel # or OrderedReady
+clusterDomain: cluster.local
+
+# A Secret with the keys admin-password and cluster-secret. Without one they are generated.
+# Name one if you render the chart without a cluster, as Argo CD does: each run would generate others.
+existingSecret: ""
+
+# Any setting, by its variable, such as NACOS_AUTH_ENABLE: true. Put secret ones in envFrom.
+env: {}
+envFrom: []
+contextPath: /nacos
+probeScheme: HTTP # HTTPS with PHAROS_TLS_ENABLED
+dns: false # answer DNS on port 53 of the service
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+storage:
+  size: 10Gi
+  className: "" # default: that of the cluster; not NFS
+
+# For namespaces that deny traffic by default. Only the nodes may then reach the peer port.
+networkPolicy:
+  enabled: false
+  from: [] # the clients; empty is everybody
+  egress: [{}] # besides the nodes and DNS: health checks, UDP pushes, MySQL, webhooks
+
+resources:
+  requests: {cpu: 100m, memory: 256Mi}
+  limits: {memory: 1Gi}
+
+# Set the three ids to null where the platform assigns them.
+podSecurityContext:
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  runAsNonRoot: true
+  seccompProfile: {type: RuntimeDefault}
+
+podAnnotations: {}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+affinity: {} # default: prefer different machines
+volumes: []
+volumeMounts: []

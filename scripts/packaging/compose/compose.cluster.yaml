@@ -1,0 +1,35 @@
+# Three nodes. Their ports are open to this machine only, unless LISTEN names another address.
+name: pharos-cluster
+x-node: &node
+  image: pharos:@VERSION@
+  restart: unless-stopped
+  stop_grace_period: 30s
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  environment:
+    MODE: cluster
+    PREFER_HOST_MODE: hostname
+    NACOS_SERVERS: pharos1:8848 pharos2:8848 pharos3:8848
+    NACOS_AUTH_ADMIN_PASSWORD: ${PHAROS_PASSWORD:?choose the password of the administrator}
+    PHAROS_CLUSTER_SECRET: ${PHAROS_CLUSTER_SECRET:?choose a long random secret for the nodes}
+services:
+  pharos1:
+    <<: *node
+    hostname: pharos1
+    ports: ["${LISTEN:-127.0.0.1}:8848:8848", "${LISTEN:-127.0.0.1}:9848:9848"]
+    volumes: ["data1:/home/nacos/data"]
+  pharos2:
+    <<: *node
+    hostname: pharos2
+    ports: ["${LISTEN:-127.0.0.1}:8858:8848", "${LISTEN:-127.0.0.1}:9858:9848"]
+    volumes: ["data2:/home/nacos/data"]
+  pharos3:
+    <<: *node
+    hostname: pharos3
+    ports: ["${LISTEN:-127.0.0.1}:8868:8848", "${LISTEN:-127.0.0.1}:9868:9848"]
+    volumes: ["data3:/home/nacos/data"]
+volumes:
+  data1:
+  data2:
+  data3:

@@ -1,0 +1,128 @@
+package packages
+
+import (
+	"bytes"
+	"fmt"
+	"net"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+)
+
+// image is an unpacked image.
+type image struct {
+	root, tag  string
+	Entrypoint []string
+	Env        []string
+	Check      []string
+	User, Dir  string
+}
+
+func unpack(t *testing.T, r release) image {
+	t.Helper()
+	i := image{root: t.TempDir()}
+	sh := host(t).in(r).with("T="+t.TempDir(), "ROOT="+i.root)
+	sh.decode(`tar -xf $LINUX.image.tar -C "$T"; cd "$T"; chmod 755 "$ROOT"
+		tar --numeric-owner -xzf $(jq -r '.[0].Layers[0]' manifest.json) -C "$ROOT"
+		jq '.config | {entrypoint: .Entrypoint, env: .Env, check: .Healthcheck.Test[1:], user: .User, dir: .WorkingDir}' $(jq -r '.[0].Config' manifest.json)`, &i)
+	i.tag = sh.run(`jq -r '.[0].RepoTags[0]' "$T/manifest.json"`)
+	return i
+}
+
+const (
+	subnet  = "198.51.100."
+	gateway = subnet + "1"
+)
+
+// network is a bridge with a name server. It gives no address twice.
+type network struct {
+	names sync.Map // the address of each running container
+	used  int
+}
+
+func newNetwork(t *testing.T) *network {
+	t.Helper()
+	// Without an address of its own a bridge takes that of a port, and changes it when that goes.
+	host(t).run("ip link add pods address 02:00:00:00:00:01 type bridge; ip address add " + gateway + "/24 dev pods; ip link set pods up")
+	t.Cleanup(func() { host(t).run("ip link delete pods") })
+	conn, err := net.ListenPacket("udp", gateway+":53")
+	must(t, err)
+	t.Cleanup(func() { _ = conn.Close() })
+	n := &network{used: 1}
+	go func() { _ = dns.ActivateAndServe(nil, conn, n) }()
+	return n
+}
+
+func (n *network) ServeDNS(w dns.ResponseWriter, query *dns.Msg) {
+	q, answer := query.Question[0], new(dns.Msg).SetReply(query)
+	answer.Authoritative = true
+	if ip, ok := n.names.Load(strings.TrimSuffix(q.Name, ".")); !ok {
+		answer.Rcode = dns.RcodeNameError
+	} else if q.Qtype == dns.TypeA {
+		answer.Answer = []dns.RR{&dns.A{Hdr: dns.RR_Header{Name: q.Name, Rrtype: dns.TypeA, Class: dns.ClassINET}, A: net.ParseIP(ip.(string))}}
+	}
+	_ = w.WriteMsg(answer)
+}
+
+// container is an image that runs in namespaces, with a read-only root.
+type container struct {
+	image          image
+	name           string // in DNS; the first label is the host name
+	env            []string
+	volume, target string // a directory, made from the image if it is missing, and where it is mounted
+
+	// start sets these.
+	ip   string
+	pid  string // a shell expression for the id of the server's process
+	exec string // the start of a line that runs a command in it
+	stop func(syscall.Signal)
+}
+
+func (n *network) start(t *testing.T, c *container) {
+	t.Helper()
+	n.used++
+	c.ip = fmt.Sprint(subnet, n.used)
+	root := t.TempDir() + "/root"
+	name, _, _ := strings.Cut(c.name, ".")
+	uid, gid, _ := strings.Cut(c.image.User, ":")
+	inside := slices.Concat(c.image.Env, c.env, []string{"/usr/bin/unshare", "--root", root, "--wd", c.image.Dir, "--setuid", uid, "--setgid", gid})
+	cmd := exec.Command("testdata/contain", slices.Concat(inside, c.image.Entrypoint)...)
+	cmd.Env = host(t).with("IMAGE="+c.image.root, "ROOT="+root, "VOLUME="+c.volume, "TARGET="+c.target,
+		"NAME="+name, "FQDN="+c.name, "IP="+c.ip, "GATEWAY="+gateway).env
+	cmd.SysProcAttr = &syscall.SysProcAttr{
+		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL,
+	}
+	var log bytes.Buffer
+	cmd.Stderr = &log
+	proceed, err := cmd.StdinPipe()
+	must(t, err)
+	must(t, cmd.Start())
+	c.pid = fmt.Sprintf("$(pgrep -P %d)", cmd.Process.Pid)
+	c.exec = fmt.Sprintf("nsenter -m -n -u -p -t %d env -i '%s' ", cmd.Process.Pid, strings.Join(inside, "' '"))
+	c.stop = func(sig syscall.Signal) {
+		if cmd.ProcessState != nil {
+			return
+		}
+		_ = cmd.Process.Signal(sig) // Wait tells if it has ended before
+		defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
+		if err := cmd.Wait(); err != nil && sig != syscall.SIGKILL {
+			t.Errorf("%s: %v", c.name, err)
+		}
+		n.names.Delete(c.name)
+	}
+	t.Cleanup(func() {
+		if c.stop(syscall.SIGKILL); t.Failed() {
+			t.Logf("%s at %s:\n%s", c.name, c.ip, log.Bytes()[max(0, log.Len()-2500):])
+		}
+	})
+	host(t).run(fmt.Sprintf("ip link add port%d up master pods type veth peer name eth0 netns %d", cmd.Process.Pid, cmd.Process.Pid))
+	n.names.Store(c.name, c.ip)
+	_, err = fmt.Fprintln(proceed)
+	must(t, err)
+}

@@ -1,0 +1,126 @@
+package packages
+
+import (
+	"flag"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// engine stands in for the docker commands of the manual.
+type engine struct {
+	t       *testing.T
+	net     *network
+	files   map[string]image // what can be loaded
+	images  map[string]image // by tag
+	volumes string
+	running []*container
+	proxies []*http.Server
+}
+
+// service has the arguments of docker run.
+type service struct {
+	Name, Image, Volume string
+	Env, Ports          []string
+}
+
+func (e *engine) command(sh shell, args []string) {
+	switch line := strings.Join(args, " "); {
+	case strings.HasPrefix(line, "load -i "):
+		e.images[e.files[args[2]].tag] = e.files[args[2]]
+	case args[0] == "run":
+		var s service
+		flags := flag.NewFlagSet("run", flag.ContinueOnError)
+		flags.Bool("d", false, "")
+		flags.Bool("read-only", false, "")
+		flags.StringVar(&s.Name, "name", "", "")
+		flags.StringVar(&s.Volume, "v", "", "")
+		flags.Func("e", "", func(v string) error { s.Env = append(s.Env, v); return nil })
+		flags.Func("p", "", func(v string) error { s.Ports = append(s.Ports, v); return nil })
+		must(e.t, flags.Parse(args[1:]))
+		s.Image = flags.Arg(0)
+		e.run(s)
+	case args[0] == "compose" && strings.HasSuffix(line, " up -d"):
+		var all []service
+		sh.decode("docker-compose -f "+args[2]+` config --format json | jq '.services | to_entries | map({name: .key} + (.value | {image,
+			volume: (.volumes[0] | "\(.source):\(.target)"), env: (.environment | to_entries | map("\(.key)=\(.value)")),
+			ports: (.ports | map("\(.host_ip):\(.published):\(.target)"))}))'`, &all)
+		for _, s := range all {
+			e.run(s)
+		}
+	case line == "stop pharos", line == "rm pharos", args[0] == "compose" && strings.HasSuffix(line, " down"):
+		e.down()
+	default:
+		e.t.Fatal("the stand-in does not know docker", line)
+	}
+}
+
+func (e *engine) run(s service) {
+	img, ok := e.images[s.Image]
+	if !ok {
+		e.t.Fatalf("the image %s is not loaded", s.Image)
+	}
+	volume, target, _ := strings.Cut(s.Volume, ":")
+	c := &container{image: img, name: s.Name, env: s.Env, volume: filepath.Join(e.volumes, volume), target: target}
+	e.net.start(e.t, c)
+	e.running = append(e.running, c)
+	for _, port := range s.Ports {
+		colon := strings.LastIndexByte(port, ':')
+		l, err := net.Listen("tcp", port[:colon])
+		must(e.t, err)
+		proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: c.ip + port[colon:]})
+		proxy.Transport, proxy.ErrorLog = &http.Transport{DisableKeepAlives: true}, slog.NewLogLogger(slog.DiscardHandler, 0)
+		srv := &http.Server{Handler: proxy}
+		e.proxies = append(e.proxies, srv)
+		go func() { _ = srv.Serve(l) }()
+		host(e.t).await(": </dev/tcp/" + c.ip + "/" + port[colon+1:])
+	}
+}
+
+func (e *engine) down() {
+	for _, c := range e.running {
+		c.stop(syscall.SIGTERM)
+	}
+	for _, p := range e.proxies {
+		_ = p.Close()
+	}
+	e.running, e.proxies = nil, nil
+}
+
+// testDocker follows the manual for a compose file, or without one for the image.
+func testDocker(t *testing.T, n *network, file string, last, next release) {
+	t.Helper()
+	page := manual(t, "Image", 2)
+	if file != "" {
+		page = manual(t, "Compose", 2)
+		host(t).in(next).refuses("PHAROS_PASSWORD= docker-compose -f "+file+" config", "choose")
+	}
+	e := &engine{t: t, net: n, files: map[string]image{}, images: map[string]image{}, volumes: t.TempDir()}
+	defer e.down()
+	for i, r := range []release{last, next} {
+		e.files["pharos_"+r.version+"_linux_amd64.image.tar"] = r.image
+		sh := host(t).in(r).with("PHAROS_CLUSTER_SECRET=the secret of this test")
+		sh.docker = e.command
+		sh.play(strings.ReplaceAll(page[0], "compose.yaml", file))
+		if i == 0 {
+			sh.write()
+		}
+		sh.read()
+		for _, c := range e.running {
+			sh.runs(c.pid, r)
+			sh.prints("stat -c %u /proc/"+c.pid, "65532")
+			sh.refuses("touch /proc/"+c.pid+"/root/probe", "Read-only")
+			sh.await("curl -fsS -m 30 '" + c.ip + ":8848/nacos/v1/cs/configs?dataId=app&group=DEFAULT_GROUP'")
+			if i > 0 {
+				sh.await(c.exec + strings.Join(c.image.Check, " "))
+			}
+		}
+		sh.play(page[1])
+	}
+}

@@ -1,0 +1,81 @@
+package packages
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func testFiles(t *testing.T, r release) {
+	t.Helper()
+	sh := host(t).in(r).with("T=" + t.TempDir())
+	sh.play(manual(t, "Files", 1)[0])
+	sh.prints("cut -c67- SHA256SUMS | sort", sh.run("ls | grep -v SHA256SUMS | sort"))
+
+	const query = `rpm --dbpath "$T/db" -qp $LINUX.rpm `
+	sum := sh.run("jq -r '.metadata.component.hashes[0].content' $LINUX.cdx.json")
+	sh.run(`tar -xzf $LINUX.tar.gz -C "$T"; dpkg-deb -R $LINUX.deb "$T/deb"`)
+	sh.prints(`sha256sum "$T/$LINUX/pharos" {"$T/deb",`+r.image.root+`}/usr/bin/pharos | cut -c-64 | uniq`, sum)
+	sh.prints(query+`--dump | awk '$1 == "/usr/bin/pharos" { print $4 }'`, sum)
+	sh.prints(`dpkg-deb -f $LINUX.deb Version; `+query+`--qf '%{EVR}'`, "1.0.0~rc.10-1\n1.0.0~rc.10-1")
+	sh.prints(query+"--configfiles", sh.run(`cat "$T/deb/DEBIAN/conffiles"`))
+	// The examples of the packaged settings name keys that exist.
+	sh.run(`"$T/$LINUX/pharos" config >"$T/keys"
+		keys=$(grep -oP '^#\K[^ =]+' "$T/deb/etc/pharos/application.properties")
+		for key in $keys; do grep -F "$key" "$T/keys"; done`)
+
+	sh.prints(`jq -r '.components[] | select(.purl | startswith("pkg:golang")).name' $LINUX.cdx.json | grep -vx stdlib | sort`,
+		sh.run(`awk '/^======== [a-z]/ { print $2 }' "$T/$LINUX/THIRD-PARTY.txt" | sort`))
+	sh.run(`grep pkg:npm/react@ $LINUX.cdx.json; grep 'Mozilla Public License' "$T/$LINUX/THIRD-PARTY.txt"`)
+}
+
+// testVersions makes releases of a tiny program in a repository of its own.
+func testVersions(t *testing.T) {
+	t.Helper()
+	sh := host(t).with("FROM="+server.Root(), "LEVEL=1", "VERSION=", "OUT=", "BINARY=", "GIT_CONFIG_GLOBAL=/dev/null")
+	sh.dir = t.TempDir()
+	sh.run(`mkdir -p cmd/pharos docs ui/dist scripts; cp -r "$FROM"/scripts/{package,packaging,monitoring} scripts
+		touch LICENSE README.md ui/dist/third-party.txt; echo /dist >.gitignore; go mod init example.test/tiny
+		echo 'package main; var stamped string; func main() { println(stamped) }' >cmd/pharos/main.go
+		printf '## Unreleased\nsoon\n## 1.2.3\nnew\n## 1.2.2\nold\n' >CHANGELOG.md
+		git init -q; git config user.name Ann; git config user.email ann@example.com; git config maintenance.auto false
+		git add .; git commit -qm One; git tag v1.2.3`)
+	sh.prints(`cat "$(scripts/package linux/amd64)/RELEASE-NOTES.md"`, "# Pharos 1.2.3\nnew")
+	sh.prints("tar -xzf dist/1.2.3/*.tar.gz -C dist; dist/pharos_1.2.3_linux_amd64/pharos 2>&1", "v1.2.3")
+	sh.refuses("scripts/package linux/amd64", "is not empty")
+	sh.refuses("scripts/package plan9/amd64", "allowed are")
+	sh.refuses("VERSION=latest scripts/package linux/amd64", "like 1.2.3")
+	sh.refuses("VERSION=1.3.0 scripts/package linux/amd64", "CHANGELOG.md has no section")
+	sh.refuses("OUT=dist/arm BINARY=dist/pharos_1.2.3_linux_amd64/pharos scripts/package linux/arm64", "not a static program for linux/arm64")
+	if !full {
+		return
+	}
+	sh.run("umask 077; OUT=dist/again scripts/package linux/amd64; diff dist/{1.2.3,again}/SHA256SUMS")
+	commit := sh.run("git commit -qm Two --allow-empty; git rev-parse --short=7 HEAD")
+	sh.prints(`cat "$(scripts/package linux/amd64)/RELEASE-NOTES.md"`, "# Pharos 1.2.4-dev.2.g"+commit+"\nsoon")
+}
+
+// testPlatforms has other tools read the files, and runs the program for arm64.
+func testPlatforms(t *testing.T, r release) {
+	t.Helper()
+	dir := t.TempDir()
+	sh := host(t).in(r).with("T="+dir, "P=pharos_"+r.version, "SYFT_CHECK_FOR_APP_UPDATE=false")
+	sh.run(`for f in *.tar.gz; do tar -xzf $f -C "$T"; done; unzip -q *.zip -d "$T"`)
+	for platform := range strings.FieldsSeq("linux_amd64 linux_arm64 darwin_amd64 darwin_arm64 windows_amd64") {
+		sh.prints(`go version -m -json "$T/$P"_`+platform+`/pharos* | jq -r '.Settings | from_entries | .GOOS + "_" + .GOARCH'`, platform)
+	}
+	for arch, cpu := range map[string]string{"amd64": "x86_64", "arm64": "aarch64"} {
+		sh := sh.with("F=pharos_" + r.version + "_linux_" + arch)
+		sh.prints(`dpkg-deb -f $F.deb Architecture; rpm --dbpath "$T/db" -qp $F.rpm --qf '%{ARCH}'`, arch+"\n"+cpu)
+		sh.prints(`for as in oci docker; do
+			skopeo --insecure-policy copy -q $as-archive:$F.image.tar "dir:$T/copy"; skopeo inspect "dir:$T/copy" | jq -r .Architecture
+		done`, arch+"\n"+arch)
+	}
+	const modules = " -o purls | grep ^pkg:golang | grep -v /pharos | sort -u"
+	sh.prints("syft -q convert $LINUX.cdx.json"+modules, sh.run("syft -q oci-archive:$LINUX.image.tar"+modules))
+
+	server.Spawn(t, dir, "qemu-aarch64-static", "pharos_"+r.version+"_linux_arm64/pharos", "--set", "pharos.auth.admin.password="+password)
+	sh.write()
+	sh.read()
+}

@@ -1,0 +1,56 @@
+package packages
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func allValues() string { return " -f '" + server.Root() + "/test/packages/testdata/values.yaml'" }
+
+func testValues(t *testing.T, r release) {
+	t.Helper()
+	sh := host(t).in(r)
+	sh.run("helm lint --strict *.tgz")
+	sh.run("helm template *.tgz" + allValues() + ` | grep '"20000000"'`)
+	sh.refuses("helm template *.tgz --set replicaCount=5", "replicaCount")
+}
+
+// testHelm uses a real API server, for its schemas and its admission of pods.
+func testHelm(t *testing.T, last, next release) {
+	t.Helper()
+	dir := t.TempDir()
+	page, sh := manual(t, "Helm", 2), host(t).in(next).with("HOME="+dir, "KUBECONFIG="+dir+"/config")
+	sh.run(`cd; openssl genrsa -out key; echo test,test,1,system:masters >tokens
+		kubectl config set-cluster test --server https://127.0.0.1:6443 --certificate-authority apiserver.crt
+		kubectl config set-credentials test --token test
+		kubectl config set-context test --cluster test --user test; kubectl config use-context test`)
+	server.Spawn(t, dir, "etcd")
+	server.Spawn(t, dir, "kube-apiserver", strings.Fields(`--etcd-servers http://127.0.0.1:2379 --cert-dir . --token-auth-file tokens
+		--bind-address 127.0.0.1 --advertise-address `+gateway+` --service-cluster-ip-range 203.0.113.0/24
+		--service-account-issuer test --service-account-key-file key --service-account-signing-key-file key`)...)
+	sh.await("curl -fsS --cacert ~/apiserver.crt --oauth2-bearer test https://127.0.0.1:6443/readyz")
+	sh.await("kubectl label namespace default pod-security.kubernetes.io/enforce=restricted")
+	sh.run("kubectl create serviceaccount default")
+
+	first := sh.in(last).play(page[0])
+	if upgraded := sh.play(page[0]); len(first) != 24 || upgraded != first {
+		t.Errorf("the password is %q, and %q after the upgrade", first, upgraded)
+	}
+	sh.prints("kubectl get statefulset pharos -o 'jsonpath={..image}'", "registry.test/"+next.image.tag)
+	long := strings.Repeat("a", 53)
+	sh.run("helm template " + long + " *.tgz" + allValues() + " | kubectl create --validate=strict --warnings-as-errors -f -")
+	admit := func(change string) string {
+		return `kubectl get statefulsets -o json | jq '.items[] | .spec.template * {apiVersion: "v1", kind: "Pod", metadata: {name: .metadata.name}}
+			| .spec.volumes += [{name: "data", persistentVolumeClaim: {claimName: "data"}}] | ` + change + `' | kubectl create --dry-run=server -f -`
+	}
+	sh.prints(admit(".")+" | wc -l", "2")
+	sh.refuses(admit("del(.spec.securityContext)"), "violates PodSecurity")
+
+	sh.play(page[1])
+	sh.prints("kubectl get all,pdb,secret -l app.kubernetes.io/instance=pharos -o name", "secret/pharos")
+	if again := sh.play(page[0]); again != first {
+		t.Errorf("the password is %q after a new installation, want %q", again, first)
+	}
+}

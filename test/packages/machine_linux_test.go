@@ -1,0 +1,102 @@
+package packages
+
+import (
+	"os/exec"
+	"syscall"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// boot starts systemd in a clean Debian that sees the files of the releases, and returns
+// root's shell there.
+func boot(t *testing.T, last, next release) shell {
+	t.Helper()
+	server.Need(t, "bwrap")
+	outside := host(t).with("T="+t.TempDir(), "DEBIAN="+prepared("debian"), "LAST="+last.dir, "NEXT="+next.dir)
+	outside = outside.with("CGROUP=" + outside.run(`mktemp -d "$(findmnt -fnt cgroup2 -o TARGET)$(sed -n 's/^0:://p' /proc/self/cgroup)/pharos-test.XXXXXX"`))
+	cmd := exec.CommandContext(t.Context(), "testdata/boot")
+	cmd.Env, cmd.SysProcAttr = outside.env, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	cmd.Stderr = t.Output()
+	must(t, cmd.Start())
+	t.Cleanup(func() {
+		_ = cmd.Wait() // killed
+		outside.await(`find "$CGROUP" -depth -type d -delete`)
+	})
+	// Until it runs systemd, the process may still have this machine's root.
+	const pid = `jq '."child-pid"' "$T/info"`
+	outside.await(`grep -x systemd "/proc/$(` + pid + `)/comm"`)
+	sh := shell{
+		t: t, dir: "/", enter: []string{"nsenter", "--all", "--root", "--target", outside.run(pid)},
+		env: []string{"PATH=/usr/sbin:/usr/bin", "HOME=/root", "DEBIAN_FRONTEND=noninteractive"},
+	}
+	sh.await("systemctl is-active multi-user.target")
+	return sh
+}
+
+func testArchive(t *testing.T, last, next release) {
+	t.Helper()
+	page, machine := manual(t, "Archive", 2), boot(t, last, next)
+	for i, r := range []release{last, next} {
+		sh := machine.in(r)
+		sh.play(page[0])
+		if i == 0 {
+			sh.write()
+		}
+		sh.read()
+		sh.runs("$(cat ~/pharos-data/pharos.lock)", r)
+		sh.play(page[1])
+	}
+	machine.refuses(curl, "connect")
+	machine.prints("rm -r ~/pharos; find / -xdev -path /tmp -prune -o -name '*pharos*' -print -prune | sort", "/root/pharos-data\n/root/pharos.log")
+}
+
+// The formats, in the order of their commands in the manual.
+const (
+	deb = iota
+	rpm
+)
+
+func testService(t *testing.T, format int, last, next release) {
+	t.Helper()
+	const pid = "$(systemctl show -P MainPID pharos)"
+	page, sh := manual(t, "Debian and rpm", 5), boot(t, last, next).in(next)
+	install, start, remove := page[format], page[2], page[3+format]
+	defer func() {
+		if t.Failed() {
+			t.Log(sh.run("journalctl -n 40"))
+		}
+	}()
+	if format == rpm { // its database does not know what Debian has installed
+		sh.run(`cd /root; printf '%s\n' 'Name: base' 'Version: 1' 'Release: 1' 'Summary: base' 'License: none' \
+			'Provides: /bin/sh /usr/sbin/useradd /usr/sbin/groupadd' %description %files >base.spec
+			rpmbuild -bb base.spec; rpm -i rpmbuild/RPMS/*/base*.rpm`)
+	}
+	sh.in(last).play(install)
+	sh.refuses("systemctl is-active pharos", "inactive")
+	sh.prints("systemd-analyze verify pharos.service 2>&1", "")
+	sh.play(start)
+	sh.write()
+	sh.runs(pid, last)
+
+	sh.run("echo PHAROS_DNS_PORT=53 >/etc/pharos/environment")
+	sh.play(install)
+	sh.read()
+	sh.runs(pid, next)
+	sh.run(`systemctl is-enabled pharos; grep "$PHAROS_PASSWORD" /etc/pharos/application.properties; : </dev/tcp/127.0.0.1/53`)
+	sh.prints("stat -c '%U:%G %a' /proc/"+pid+" /etc/pharos /var/lib/pharos", "pharos:pharos 555\nroot:pharos 750\npharos:pharos 700")
+	sh.refuses("nsenter -m -t "+pid+" touch /var/probe", "Read-only")
+	sh.run("pharos doctor --user nacos")
+
+	sh.run("rm /etc/pharos/environment; kill -9 " + pid)
+	sh.read()
+
+	sh.play(remove)
+	sh.refuses(curl, "connect")
+	sh.prints("find /usr /etc/systemd -name '*pharos*'", "")
+	sh.run("test ! -e /etc/pharos/application.properties")
+
+	sh.play(install)
+	sh.run("systemctl start pharos")
+	sh.read()
+}

@@ -1,0 +1,233 @@
+package packages
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const (
+	patience = 2 * time.Minute
+	password = "a first password"
+)
+
+var full = os.Getenv("PHAROS_PACKAGES") == "full"
+
+func TestPackages(t *testing.T) {
+	if os.Getenv("PHAROS_PACKAGES") == "" {
+		t.Skip("run make packages-check or make packages-trial")
+	}
+	if os.Geteuid() != 0 || runtime.GOARCH != "amd64" || host(t).run("ip route show default") != "" {
+		t.Fatal("this needs root's rights on amd64, and the network of scripts/alone")
+	}
+	t.Setenv("PATH", prepared("short/bin")+":"+os.Getenv("PATH")+":"+prepared("full/bin"))
+	next := build(t, "1.0.0-rc.10", server.Static(t))
+	last := next
+	if full {
+		older, is := server.Older(t)
+		t.Log("the last release is", is)
+		last = build(t, "1.0.0-rc.9", older)
+	}
+	net := newNetwork(t)
+	try := func(name string, short bool, test func(*testing.T)) {
+		if short || full {
+			t.Run(name, test)
+		}
+	}
+	try("files", true, func(t *testing.T) { testFiles(t, next) })
+	try("versions", true, testVersions)
+	try("archive", false, func(t *testing.T) { testArchive(t, last, next) })
+	try("deb", false, func(t *testing.T) { testService(t, deb, last, next) })
+	try("rpm", false, func(t *testing.T) { testService(t, rpm, last, next) })
+	try("image", true, func(t *testing.T) { testDocker(t, net, "", last, next) })
+	try("compose", true, func(t *testing.T) { testDocker(t, net, "compose.yaml", last, next) })
+	try("compose-cluster", false, func(t *testing.T) { testDocker(t, net, "compose.cluster.yaml", last, next) })
+	try("values", true, func(t *testing.T) { testValues(t, next) })
+	try("pods-ordered", true, func(t *testing.T) { testPods(t, net, "OrderedReady", next, next) })
+	try("pods-parallel", false, func(t *testing.T) { testPods(t, net, "Parallel", last, next) })
+	try("scale", false, func(t *testing.T) { testScale(t, net, next) })
+	try("helm", false, func(t *testing.T) { testHelm(t, last, next) })
+	try("platforms", false, func(t *testing.T) { testPlatforms(t, build(t, next.version, "")) })
+}
+
+func prepared(name string) string { return filepath.Join(server.Root(), ".bin/packages", name) }
+
+// release is the output of one run of scripts/package.
+type release struct {
+	version, dir string
+	stamp        string // what its program prints as its version
+	image        image
+}
+
+// build packs a program, or builds for all platforms if binary is empty.
+func build(t *testing.T, version, binary string) release {
+	t.Helper()
+	r := release{version: version, dir: t.TempDir(), stamp: "v" + version}
+	sh := host(t).with("VERSION="+version, "OUT="+r.dir, "BINARY="+binary, "LEVEL=1")
+	if binary == "" {
+		sh.run("scripts/package")
+	} else {
+		sh.run("scripts/package linux/amd64")
+		r.stamp = strings.Fields(sh.run(`"$BINARY" version`))[1]
+	}
+	r.image = unpack(t, r)
+	return r
+}
+
+// shell runs command lines.
+type shell struct {
+	t      *testing.T
+	dir    string
+	env    []string
+	enter  []string                      // the command that leads into another root
+	docker func(sh shell, args []string) // takes the place of that command in play
+}
+
+func host(t *testing.T) shell {
+	t.Helper()
+	return shell{t: t, dir: server.Root(), env: server.Environ()}
+}
+
+func (s shell) with(env ...string) shell {
+	s.env = append(s.env[:len(s.env):len(s.env)], env...)
+	return s
+}
+
+// in returns the shell of a user who follows the manual for a release.
+func (s shell) in(r release) shell {
+	s.dir = r.dir
+	return s.with("VERSION="+r.version, "PHAROS_PASSWORD="+password, "REGISTRY=registry.test", "LINUX=pharos_"+r.version+"_linux_amd64")
+}
+
+// try returns the standard output of a line. The error has its standard error.
+func (s shell) try(line string) (string, error) {
+	args := append(s.enter[:len(s.enter):len(s.enter)], "bash", "-eo", "pipefail", "-c", `cd "$0"; `+line, s.dir)
+	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), args[0], args[1:]...) // cleanups run lines too
+	var stderr bytes.Buffer
+	cmd.Env, cmd.Stderr = s.env, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("$ %s: %w\n%s%s", line, err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out)), err
+}
+
+func (s shell) run(line string) string {
+	s.t.Helper()
+	out, err := s.try(line)
+	must(s.t, err)
+	return out
+}
+
+func (s shell) prints(line, want string) {
+	s.t.Helper()
+	if got := s.run(line); got != want {
+		s.t.Fatalf("$ %s\n%s\nwant\n%s", line, got, want)
+	}
+}
+
+func (s shell) refuses(line, reason string) {
+	s.t.Helper()
+	if out, err := s.try("exec 2>&1; " + line); err == nil || !strings.Contains(out, reason) {
+		s.t.Fatalf("$ %s\n%s\nwant a failure with %q", line, out, reason)
+	}
+}
+
+func (s shell) await(line string) {
+	s.t.Helper()
+	eventually(s.t, func() error { _, err := s.try(line); return err })
+}
+
+// decode reads the JSON or YAML that a line prints.
+func (s shell) decode(line string, into any) {
+	s.t.Helper()
+	must(s.t, yaml.Unmarshal([]byte(s.run(line)), into))
+}
+
+// play runs a transcript, compares the outputs that it shows, and returns the last one.
+func (s shell) play(transcript string) (out string) {
+	s.t.Helper()
+	for _, command := range strings.Split("\n"+strings.ReplaceAll(transcript, "\\\n", ""), "\n$ ")[1:] {
+		line, want, _ := strings.Cut(strings.TrimSpace(command), "\n")
+		if args, ok := strings.CutPrefix(line, "docker "); ok {
+			s.docker(s, strings.Split(s.run(`printf '%s\n' `+args), "\n"))
+		} else if out = s.run(line); want != "" && out != want {
+			s.t.Fatalf("$ %s\n%s\nwant\n%s", line, out, want)
+		}
+	}
+	return out
+}
+
+// manual returns the transcripts of a section. Their count is checked, so that none goes untested.
+func manual(t *testing.T, heading string, count int) (blocks []string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/install.md"))
+	must(t, err)
+	_, section, _ := strings.Cut(string(page), "\n## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, m := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(section, -1) {
+		blocks = append(blocks, m[1])
+	}
+	if len(blocks) != count {
+		t.Fatalf("%s has %d transcripts, want %d", heading, len(blocks), count)
+	}
+	return blocks
+}
+
+const (
+	curl     = "curl -fsS -m 30 127.0.0.1:8848/nacos"
+	instance = "/v1/ns/instance -d 'serviceName=orders&ip=127.0.0.1&port=8848&ephemeral=false'"
+)
+
+// write stores a config and a persistent instance.
+func (s shell) write() {
+	s.t.Helper()
+	s.play(manual(s.t, "First use", 2)[0])
+	s.await(curl + instance)
+}
+
+// read finds what write has stored, the administrator and the console.
+func (s shell) read() {
+	s.t.Helper()
+	s.play(manual(s.t, "First use", 2)[1])
+	s.await(curl + instance + " -G | grep orders")
+	s.await(curl + `/v1/auth/login -d username=nacos --data-urlencode "password=$PHAROS_PASSWORD" | grep accessToken`)
+	s.run(curl + "/ | grep '<script'")
+}
+
+// runs checks the version of a process.
+func (s shell) runs(pid any, r release) {
+	s.t.Helper()
+	s.prints(fmt.Sprintf("/proc/%v/exe version | cut -d' ' -f2", pid), r.stamp)
+}
+
+// eventually polls less often than server.Until, as most tries start processes.
+func eventually(t *testing.T, try func() error) {
+	t.Helper()
+	for end := time.Now().Add(patience); ; <-time.After(300 * time.Millisecond) {
+		if err := try(); err == nil {
+			return
+		} else if time.Now().After(end) {
+			t.Fatal(err)
+		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,187 @@
+package packages
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// manifest has what the tests need of a StatefulSet or a Service.
+type manifest struct {
+	Kind     string
+	Metadata struct{ Name, Namespace string }
+	Spec     struct {
+		ClusterIP                        string
+		PublishNotReadyAddresses         bool
+		ServiceName, PodManagementPolicy string
+		Replicas                         int
+		Template                         struct{ Spec podSpec }
+	}
+}
+
+type podSpec struct {
+	SecurityContext struct{ RunAsUser, RunAsGroup, FSGroup int }
+	Containers      []struct {
+		Image string
+		Args  []string
+		Env   []struct {
+			Name, Value string
+			ValueFrom   struct {
+				FieldRef     struct{ FieldPath string }
+				SecretKeyRef struct{ Name, Key string }
+			}
+		}
+		VolumeMounts                                []struct{ MountPath string }
+		StartupProbe, LivenessProbe, ReadinessProbe probe
+	}
+}
+
+type probe struct {
+	HTTPGet struct {
+		Scheme, Path string
+		Port         int
+	}
+}
+
+func (p probe) line(c *container) string {
+	return fmt.Sprintf("curl -sS --fail-with-body -m 30 %s://%s:%d%s", p.HTTPGet.Scheme, c.ip, p.HTTPGet.Port, p.HTTPGet.Path)
+}
+
+// statefulSet stands in for the controller and the kubelets.
+type statefulSet struct {
+	manifest
+
+	t       *testing.T
+	net     *network
+	volumes string
+	release release
+	pods    [3]*container
+	written int // configs
+}
+
+func (s *statefulSet) render(r release, values string) {
+	s.release = r
+	var published []string
+	for doc := range strings.SplitSeq(host(s.t).in(r).run("helm template shop pharos-$VERSION.tgz -n prod --set existingSecret=own,"+values), "\n---\n") {
+		var tree any
+		must(s.t, yaml.Unmarshal([]byte(doc), &tree))
+		text, err := json.Marshal(tree) // unlike YAML, JSON matches the names of fields in any case
+		must(s.t, err)
+		var m manifest
+		must(s.t, json.Unmarshal(text, &m))
+		if m.Kind == "StatefulSet" {
+			s.manifest = m
+		} else if m.Spec.ClusterIP == "None" && m.Spec.PublishNotReadyAddresses {
+			published = append(published, m.Metadata.Name)
+		}
+	}
+	if !slices.Contains(published, s.Spec.ServiceName) {
+		s.t.Fatalf("no headless service %q gives names to pods that are not ready", s.Spec.ServiceName)
+	}
+	if got := s.Spec.Template.Spec.Containers[0].Image; got != r.image.tag {
+		s.t.Fatalf("the image is %s, want %s", got, r.image.tag)
+	}
+}
+
+func (s *statefulSet) create(i int) {
+	spec, ids := s.Spec.Template.Spec.Containers[0], s.Spec.Template.Spec.SecurityContext
+	name := fmt.Sprint(s.Metadata.Name, "-", i)
+	c := &container{
+		image: s.release.image, name: name + "." + s.Spec.ServiceName + "." + s.Metadata.Namespace + ".svc.cluster.local",
+		volume: filepath.Join(s.volumes, name), target: spec.VolumeMounts[0].MountPath,
+	}
+	c.image.User, c.image.Entrypoint = fmt.Sprint(ids.RunAsUser, ":", ids.RunAsGroup), slices.Concat(c.image.Entrypoint, spec.Args)
+	fields := map[string]string{"metadata.name": name}
+	secrets := map[string]string{"own/admin-password": password, "own/cluster-secret": "the secret of this test"}
+	var earlier []string
+	for _, e := range spec.Env {
+		secret := e.ValueFrom.SecretKeyRef
+		value := strings.NewReplacer(earlier...).Replace(e.Value) + fields[e.ValueFrom.FieldRef.FieldPath] + secrets[secret.Name+"/"+secret.Key]
+		c.env, earlier = append(c.env, e.Name+"="+value), append(earlier, "$("+e.Name+")", value)
+	}
+	host(s.t).run(fmt.Sprintf("install -d -m 2775 -g %d '%s'", ids.FSGroup, c.volume))
+	s.net.start(s.t, c)
+	s.pods[i] = c
+}
+
+func (s *statefulSet) awaitReady(i int) {
+	spec := s.Spec.Template.Spec.Containers[0]
+	for _, p := range []probe{spec.StartupProbe, spec.LivenessProbe, spec.ReadinessProbe} {
+		host(s.t).await(p.line(s.pods[i]))
+	}
+}
+
+// createFrom creates the pods from an ordinal on, as the policy says.
+func (s *statefulSet) createFrom(first int) {
+	for i := first; i < s.Spec.Replicas; i++ {
+		if s.create(i); s.Spec.PodManagementPolicy == "OrderedReady" {
+			s.awaitReady(i)
+		}
+	}
+	s.check()
+}
+
+// roll replaces the first count pods, the last one first.
+func (s *statefulSet) roll(count int) {
+	for i := count - 1; i >= 0; i-- {
+		s.pods[i].stop(syscall.SIGTERM)
+		s.create(i)
+		s.check()
+		host(s.t).runs(s.pods[i].pid, s.release)
+	}
+}
+
+// check writes a config, and finds all configs so far on each pod, and no other members than the pods.
+func (s *statefulSet) check() {
+	sh, pods := host(s.t), s.pods[:s.Spec.Replicas]
+	s.written++
+	sh.await(fmt.Sprintf("curl -fsS -m 30 %s:8848/nacos/v1/cs/configs -d 'group=G&content=x&dataId=%d'", pods[s.written%len(pods)].ip, s.written))
+	var members strings.Builder
+	for i, c := range pods {
+		s.awaitReady(i)
+		sh.await(fmt.Sprintf("curl -fsS --fail-early -m 30 '%s:8848/nacos/v1/cs/configs?group=G&dataId=[1-%d]'", c.ip, s.written))
+		members.WriteString(c.name + ":8848 UP\n")
+	}
+	sh.with("WANT=" + members.String()).await(pods[0].exec + `pharos cluster status | awk 'NR > 1 { print $2, $3 }' | sort | diff - <(printf %s "$WANT")`)
+}
+
+func testPods(t *testing.T, n *network, policy string, last, next release) {
+	t.Helper()
+	s := &statefulSet{t: t, net: n, volumes: t.TempDir()}
+	s.render(last, "podManagementPolicy="+policy)
+	s.createFrom(0)
+	if full {
+		s.render(next, "podManagementPolicy="+policy)
+		s.roll(3)
+	}
+	for _, c := range s.pods {
+		c.stop(syscall.SIGKILL)
+	}
+	s.createFrom(0)
+	host(t).await("curl -fsS -m 30 " + s.pods[2].ip + ":8848/nacos/v1/auth/login -d 'username=nacos&password=" + password + "'")
+}
+
+func testScale(t *testing.T, n *network, r release) {
+	t.Helper()
+	s := &statefulSet{t: t, net: n, volumes: t.TempDir()}
+	s.render(r, "replicas=1")
+	s.createFrom(0)
+	for range 2 { // the second time, the name of a removed member returns
+		before := s.Spec.Replicas
+		s.render(r, "replicas=3")
+		s.createFrom(before)
+		s.roll(before)
+
+		host(t).await(s.pods[0].exec + "pharos cluster remove " + s.pods[2].name + ":8848")
+		s.render(r, "replicas=2")
+		s.pods[2].stop(syscall.SIGTERM)
+		host(t).run("rm -r '" + s.pods[2].volume + "'")
+		s.roll(2)
+	}
+}
