@@ -52,7 +52,7 @@ build: ## one static binary, ./bin/pharos
 packages: ## all files of a release, in ./dist
 	scripts/package
 
-packages-check: ## pack the built server; run the image, a compose file and the chart's pods; needs root
+packages-check: ## pack the built server; run its image by a compose file and by the chart; needs root
 	test/packages/prepare short
 	PHAROS_PACKAGES=short $(ALONE) go test -vet=off ./test/packages -count=1
 

@@ -48,9 +48,6 @@ func testVersions(t *testing.T) {
 	sh.refuses("VERSION=latest scripts/package linux/amd64", "like 1.2.3")
 	sh.refuses("VERSION=1.3.0 scripts/package linux/amd64", "CHANGELOG.md has no section")
 	sh.refuses("OUT=dist/arm BINARY=dist/pharos_1.2.3_linux_amd64/pharos scripts/package linux/arm64", "not a static program for linux/arm64")
-	if !full {
-		return
-	}
 	sh.run("umask 077; OUT=dist/again scripts/package linux/amd64; diff dist/{1.2.3,again}/SHA256SUMS")
 	commit := sh.run("git commit -qm Two --allow-empty; git rev-parse --short=7 HEAD")
 	sh.prints(`cat "$(scripts/package linux/amd64)/RELEASE-NOTES.md"`, "# Pharos 1.2.4-dev.2.g"+commit+"\nsoon")

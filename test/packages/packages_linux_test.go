@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,25 +42,23 @@ func TestPackages(t *testing.T) {
 		last = build(t, "1.0.0-rc.9", older)
 	}
 	net := newNetwork(t)
-	try := func(name string, short bool, test func(*testing.T)) {
-		if short || full {
-			t.Run(name, test)
-		}
+	t.Run("files", func(t *testing.T) { testFiles(t, next) })
+	t.Run("compose", func(t *testing.T) { testDocker(t, net, "compose.yaml", last, next) })
+	t.Run("values", func(t *testing.T) { testValues(t, next) })
+	t.Run("pods-ordered", func(t *testing.T) { testPods(t, net, "OrderedReady", next, next) })
+	if !full {
+		return
 	}
-	try("files", true, func(t *testing.T) { testFiles(t, next) })
-	try("versions", true, testVersions)
-	try("archive", false, func(t *testing.T) { testArchive(t, last, next) })
-	try("deb", false, func(t *testing.T) { testService(t, deb, last, next) })
-	try("rpm", false, func(t *testing.T) { testService(t, rpm, last, next) })
-	try("image", true, func(t *testing.T) { testDocker(t, net, "", last, next) })
-	try("compose", true, func(t *testing.T) { testDocker(t, net, "compose.yaml", last, next) })
-	try("compose-cluster", false, func(t *testing.T) { testDocker(t, net, "compose.cluster.yaml", last, next) })
-	try("values", true, func(t *testing.T) { testValues(t, next) })
-	try("pods-ordered", true, func(t *testing.T) { testPods(t, net, "OrderedReady", next, next) })
-	try("pods-parallel", false, func(t *testing.T) { testPods(t, net, "Parallel", last, next) })
-	try("scale", false, func(t *testing.T) { testScale(t, net, next) })
-	try("helm", false, func(t *testing.T) { testHelm(t, last, next) })
-	try("platforms", false, func(t *testing.T) { testPlatforms(t, build(t, next.version, "")) })
+	t.Run("versions", testVersions)
+	t.Run("archive", func(t *testing.T) { testArchive(t, last, next) })
+	t.Run("deb", func(t *testing.T) { testService(t, deb, last, next) })
+	t.Run("rpm", func(t *testing.T) { testService(t, rpm, last, next) })
+	t.Run("image", func(t *testing.T) { testDocker(t, net, "", last, next) })
+	t.Run("compose-cluster", func(t *testing.T) { testDocker(t, net, "compose.cluster.yaml", last, next) })
+	t.Run("pods-parallel", func(t *testing.T) { testPods(t, net, "Parallel", last, next) })
+	t.Run("scale", func(t *testing.T) { testScale(t, net, next) })
+	t.Run("helm", func(t *testing.T) { testHelm(t, last, next) })
+	t.Run("platforms", func(t *testing.T) { testPlatforms(t, build(t, next.version, "")) })
 }
 
 func prepared(name string) string { return filepath.Join(server.Root(), ".bin/packages", name) }
@@ -101,7 +100,7 @@ func host(t *testing.T) shell {
 }
 
 func (s shell) with(env ...string) shell {
-	s.env = append(s.env[:len(s.env):len(s.env)], env...)
+	s.env = slices.Concat(s.env, env)
 	return s
 }
 
@@ -113,7 +112,7 @@ func (s shell) in(r release) shell {
 
 // try returns the standard output of a line. The error has its standard error.
 func (s shell) try(line string) (string, error) {
-	args := append(s.enter[:len(s.enter):len(s.enter)], "bash", "-eo", "pipefail", "-c", `cd "$0"; `+line, s.dir)
+	args := append(slices.Clip(s.enter), "bash", "-eo", "pipefail", "-c", `cd "$0"; `+line, s.dir)
 	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), args[0], args[1:]...) // cleanups run lines too
 	var stderr bytes.Buffer
 	cmd.Env, cmd.Stderr = s.env, &stderr
