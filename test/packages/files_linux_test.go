@@ -16,7 +16,7 @@ func testFiles(t *testing.T, r release) {
 	const query = `rpm --dbpath "$T/db" -qp $LINUX.rpm `
 	sum := sh.run("jq -r '.metadata.component.hashes[0].content' $LINUX.cdx.json")
 	sh.run(`tar -xzf $LINUX.tar.gz -C "$T"; dpkg-deb -R $LINUX.deb "$T/deb"`)
-	sh.prints(`sha256sum "$T/$LINUX/pharos" {"$T/deb",`+r.image.root+`}/usr/bin/pharos | cut -c-64 | uniq`, sum)
+	sh.run(`for root in "$T/deb" ` + r.image.root + `; do cmp "$T/$LINUX/pharos" "$root/usr/bin/pharos"; done`)
 	sh.prints(query+`--dump | awk '$1 == "/usr/bin/pharos" { print $4 }'`, sum)
 	sh.prints(`dpkg-deb -f $LINUX.deb Version; `+query+`--qf '%{EVR}'`, "1.0.0~rc.10-1\n1.0.0~rc.10-1")
 	sh.prints(query+"--configfiles", sh.run(`cat "$T/deb/DEBIAN/conffiles"`))
