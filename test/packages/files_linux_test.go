@@ -38,7 +38,7 @@ func testVersions(t *testing.T) {
 	sh.run(`mkdir -p cmd/pharos docs ui/dist scripts; cp -r "$FROM"/scripts/{package,packaging,monitoring} scripts
 		touch LICENSE README.md ui/dist/third-party.txt; echo /dist >.gitignore; go mod init example.test/tiny
 		echo 'package main; var stamped string; func main() { println(stamped) }' >cmd/pharos/main.go
-		printf '## Unreleased\nsoon\n## 1.2.3\nnew\n## 1.2.2\nold\n' >CHANGELOG.md
+		printf '## Unreleased\nsoon\n## 1.2.3\nnew\n## 1.2.2\nold\n' >docs/changelog.md
 		git init -q; git config user.name Ann; git config user.email ann@example.com; git config maintenance.auto false
 		git add .; git commit -qm One; git tag v1.2.3`)
 	sh.prints(`cat "$(scripts/package linux/amd64)/RELEASE-NOTES.md"`, "# Pharos 1.2.3\nnew")
@@ -46,7 +46,7 @@ func testVersions(t *testing.T) {
 	sh.refuses("scripts/package linux/amd64", "is not empty")
 	sh.refuses("scripts/package plan9/amd64", "allowed are")
 	sh.refuses("VERSION=latest scripts/package linux/amd64", "like 1.2.3")
-	sh.refuses("VERSION=1.3.0 scripts/package linux/amd64", "CHANGELOG.md has no section")
+	sh.refuses("VERSION=1.3.0 scripts/package linux/amd64", "docs/changelog.md has no section")
 	sh.refuses("OUT=dist/arm BINARY=dist/pharos_1.2.3_linux_amd64/pharos scripts/package linux/arm64", "not a static program for linux/arm64")
 	sh.run("umask 077; OUT=dist/again scripts/package linux/amd64; diff dist/{1.2.3,again}/SHA256SUMS")
 	commit := sh.run("git commit -qm Two --allow-empty; git rev-parse --short=7 HEAD")
