@@ -94,6 +94,14 @@ schedules: modules ## SCHEDULES random faults in each cluster in memory, under f
 crash: modules ## kill a publishing process 1,000 times and look at what it left
 	PHAROS_CRASH_ROUNDS=1000 $(ALONE) go test ./persistence -run '^TestCrash$$' -count=1 -v -timeout 60m
 
+.PHONY: backup-kills backup-s3
+backup-kills: modules ## kill backups and restores 20 times each and look at what they left
+	PHAROS_KILLS=20 $(ALONE) go test ./test/backup -run '^Test(Kills|MySQL)$$' -count=1 -v -timeout 30m
+
+backup-s3: modules ## backups against SeaweedFS: the program WEED, or one that micromamba installs
+	$(if $(WEED),,test -x $(BIN)/seaweedfs/bin/weed || micromamba create -q -y -p $(BIN)/seaweedfs -c conda-forge seaweedfs)
+	PHAROS_WEED=$(or $(WEED),$(BIN)/seaweedfs/bin/weed) $(ALONE) go test ./test/backup -run '^TestSeaweedFS$$' -count=1 -v
+
 faults: modules ## break three real nodes FAULTS times under load and look at what clients get
 	PHAROS_FAULTS=$(FAULTS) $(ALONE) go test ./test/cluster -run '^TestFaults$$' -count=1 -v -timeout 24h
 

@@ -7,6 +7,7 @@ ignore ./ui/node_modules
 require (
 	github.com/DeRuina/timberjack v1.4.9
 	github.com/anishathalye/porcupine v1.3.1
+	github.com/aws/smithy-go/aws-http-auth v1.2.2
 	github.com/gin-gonic/gin v1.12.0
 	github.com/go-ldap/ldap/v3 v3.4.15
 	github.com/go-sql-driver/mysql v1.10.1

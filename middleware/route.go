@@ -72,11 +72,14 @@ func ManageEach(do Action, resource string) Access {
 }
 
 // lasting reports whether a write takes effect beyond the time without an administrator:
-// one to users, roles or permissions.
+// one to users, roles or permissions. So does any access to the files of backups.
 func (a *Access) lasting() bool {
 	return a.Action == Write && (a.Resource == "console/users" || a.Resource == "console/roles" || a.Resource == "console/permissions" ||
-		a.Resource == "console/user/password")
+		a.Resource == "console/user/password") || a.Resource == BackupFiles
 }
+
+// BackupFiles is the resource of the files of backups, which have secrets that no other route answers.
+const BackupFiles = "console/backups/file"
 
 // Variant is the access of a route if a parameter has a certain value: Nacos
 // distinguishes handlers of one path in that way.

@@ -141,7 +141,7 @@ func (e *external) connect(ctx context.Context, s *dataSource) (*connected, erro
 	lay, made, err := mysqlLayout(ctx, s.g, s.loc)
 	if !made || err != nil { // it is empty, or another node may be creating the tables
 		err = locked(ctx, s.g, func(g *gorm.DB) error {
-			if lay, made, err = mysqlLayout(ctx, g, s.loc); made || err != nil {
+			if lay, made, err = mysqlLayout(ctx, g, s.loc); made && err == nil || err != nil && !halfMade(ctx, g) {
 				return err
 			}
 			if err := createSchema(ctx, g); err != nil {

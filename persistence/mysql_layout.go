@@ -275,3 +275,15 @@ func (e *external) migrateLegacy(ctx context.Context, s *dataSource, lay *layout
 }
 
 var errNoDatabase = errors.New("no database was named: db.num and db.url.0 are needed")
+
+// halfMade reports whether createSchema was interrupted: the database has its first tables, no
+// others, and no config. MySQL cannot create them in one transaction.
+func halfMade(ctx context.Context, g *gorm.DB) bool {
+	text, _ := schemas.ReadFile("schema/mysql-001-nacos.sql") // embedded
+	tables := strings.Split(string(text), "CREATE TABLE IF NOT EXISTS ")[1:]
+	has, err := columns(ctx, g)
+	if err != nil || len(has) >= len(tables) || slices.ContainsFunc(tables[:len(has)], func(t string) bool { return has[strings.Fields(t)[0]] == nil }) {
+		return false
+	}
+	return runQuery(ctx, g.Statement.ConnPool, "SELECT encrypted_data_key FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return errEnough }) == nil
+}

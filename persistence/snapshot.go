@@ -21,35 +21,46 @@ func (l Log) Snapshot() (io.ReadCloser, error) {
 		defer close(s.done)
 		s.file, s.err = l.copyTo(path)
 	}()
-	// VACUUM INTO reads in one transaction, which has begun when its first page is written.
+	if awaitCopy(path, s.done) && s.err != nil {
+		return nil, s.err
+	}
+	return s, nil
+}
+
+// awaitCopy waits until the state of a copy is fixed, and reports whether the copy has ended too.
+// VACUUM INTO reads in one transaction, which has begun when its first page is written.
+func awaitCopy(path string, done <-chan struct{}) (ended bool) {
 	look := time.NewTicker(5 * time.Millisecond)
 	defer look.Stop()
 	for {
 		select {
-		case <-s.done:
-			if s.err != nil {
-				return nil, s.err
-			}
-			return s, nil
+		case <-done:
+			return true
 		case <-look.C:
 			if info, err := os.Stat(path); err == nil && info.Size() > 0 {
-				return s, nil
+				return false
 			}
 		}
 	}
 }
 
-// copyTo copies the database and opens the copy. Its name is removed: the open file stays
-// readable until it is closed, and nothing is left behind if the process is killed.
-func (l Log) copyTo(path string) (*os.File, error) {
-	f := l.db.file
+func (f *file) vacuumInto(path string) error {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	if f.read == nil {
-		return nil, ErrClosed
+		return ErrClosed
 	}
 	if err := f.read.Exec("VACUUM INTO ?", fileURI(path, "")).Error; err != nil {
-		return nil, errors.Join(f.lay.translate(err), os.RemoveAll(path))
+		return errors.Join(f.lay.translate(err), os.RemoveAll(path))
+	}
+	return nil
+}
+
+// copyTo copies the database and opens the copy. Its name is removed: the open file stays
+// readable until it is closed, and nothing is left behind if the process is killed.
+func (l Log) copyTo(path string) (*os.File, error) {
+	if err := l.db.file.vacuumInto(path); err != nil {
+		return nil, err
 	}
 	r, err := os.Open(path) //nolint:gosec // a file that was made just before
 	return r, errors.Join(err, os.Remove(path))

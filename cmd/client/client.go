@@ -109,8 +109,9 @@ type request struct {
 	method, path string
 	params       url.Values
 	header       http.Header
-	body         []byte // if not nil, params go into the query
-	progress     bool   // the answer is the last of several lines
+	body         []byte    // if not nil, params go into the query
+	into         io.Writer // if not nil, it gets a successful answer
+	progress     bool      // the answer is the last of several lines
 }
 
 // Do calls a route that has no method here, such as "/v3/admin/core/state", and decodes the
@@ -222,6 +223,10 @@ func (c *Client) send(ctx context.Context, r *request, token string) (_ []byte, 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, resp.Body.Close()) }()
+	if r.into != nil && resp.StatusCode == http.StatusOK {
+		_, err = io.Copy(r.into, resp.Body)
+		return nil, err
+	}
 	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	if err != nil {
 		return nil, fmt.Errorf("%w: the answer was cut off: %w", ErrUnavailable, err)

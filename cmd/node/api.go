@@ -127,6 +127,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 			SetUp: n.setUp(), ContextPath: n.set.Server.ContextPath,
 		}),
 		openDiagnosis(n, on, state, why),
+		openTimeMachine(n, spaces, masker),
 		accounts.Routes(account),
 		accounts.ConsoleRoutes(account),
 		registry.Routes(names),

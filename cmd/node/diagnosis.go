@@ -140,6 +140,9 @@ func (p *vitals) examineData(ctx context.Context, found *doctor.Findings) {
 			found.Add("database_down", p.self, "host", cmp.Or(s.Host, databaseFile), "error", s.Down.Error())
 		}
 	}
+	if b := n.backups.Schedule(); b.Error != "" {
+		found.Add("backup_failing", p.self, "target", b.Target, "error", b.Error)
+	}
 	if n.rows != n.db {
 		left, err := n.db.Contents(ctx)
 		if moved, unknown := n.db.MovedAt(ctx); err == nil && unknown == nil && moved.IsZero() && !left.Empty() {

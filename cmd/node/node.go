@@ -31,6 +31,7 @@ import (
 	"github.com/pharos-registry/pharos/service/agreement"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/bundle"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/config"
@@ -73,6 +74,7 @@ type Node struct {
 
 	others  *peers.Nodes  // as the console asks them
 	monitor *live.Monitor // what the console shows
+	backups *backup.Service
 	cards   *card.Service
 	queries *usage.Queries
 
@@ -177,7 +179,7 @@ func New(set settings.Settings, o Options) (_ *Node, err error) {
 	}
 	n.openShared()
 	n.openAgreement()
-	if err = n.openAccessLog(); err != nil {
+	if err = errors.Join(openBackups(n), n.openAccessLog()); err != nil {
 		return nil, err
 	}
 	if err = n.openTLS(); err != nil {

@@ -30,6 +30,9 @@ func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, 
 			err = errors.Join(err, held.Close())
 		}
 	}()
+	if err = unfinishedRestore(set.Data.Dir); err != nil {
+		return nil, nil, err
+	}
 	if fs := networkFS(set.Data.Dir); fs != "" {
 		log.Warn("the data directory is on a network file system, where locks and the database's log are not to be relied on: "+
 			"use a local disk, or a volume that one machine at a time mounts", "data", set.Data.Dir, "type", fs)

@@ -42,6 +42,7 @@ func help(_ context.Context, in invocation) error {
   pharos cluster status    ask all nodes of the cluster how they are
   pharos cluster remove A  take the member with the address A out of the cluster
   pharos recover [flags]   make this node a cluster of its own, after the majority was lost
+  pharos restore BACKUP    fill the storage of a new server, named by its flags, from a backup
   pharos version           print the version
   pharos help              print this
 

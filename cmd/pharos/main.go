@@ -72,6 +72,8 @@ func command(in *invocation) func(context.Context, invocation) error {
 		return preflight
 	case "recover":
 		return rescue
+	case "restore":
+		return restore
 	case "version":
 		return version
 	case "__complete":

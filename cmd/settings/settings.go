@@ -12,6 +12,7 @@ type Settings struct {
 	Limits  Limits
 	Data    Data
 	Storage Storage
+	Backup  Backup
 	Cluster Cluster
 
 	Outbound Outbound
@@ -36,6 +37,7 @@ func Default() Settings {
 		Limits:  defaultLimits(),
 		Data:    Data{Dir: "data"},
 		Storage: defaultStorage(),
+		Backup:  defaultBackup(),
 		Cluster: defaultCluster(),
 
 		Outbound: defaultOutbound(),
@@ -67,6 +69,7 @@ func (s *Settings) sections() []section {
 		{"Limits", s.Limits.keys()},
 		{"Data directory", s.Data.keys()},
 		{"Database", s.Storage.keys()},
+		{"Backups", s.Backup.keys()},
 		{"Cluster", s.Cluster.keys()},
 		{"Outgoing connections", s.Outbound.keys()},
 		{"Service discovery", s.Naming.keys()},

@@ -22,6 +22,9 @@ tests:
       - {series: 'pharos_divergence_seconds{job="pharos", instance="faulty"}', values: 0+60x40}
       - {series: 'pharos_databases_down{job="pharos", instance="sound"}', values: 0+0x40}
       - {series: 'pharos_databases_down{job="pharos", instance="faulty"}', values: 1+0x40}
+      - {series: 'pharos_backup_interval_seconds{job="pharos", instance="sound"}', values: 3600+0x40}
+      - {series: 'pharos_backup_interval_seconds{job="pharos", instance="faulty"}', values: 60+0x40}
+      - {series: 'pharos_backup_last_success_timestamp_seconds{job="pharos", instance="sound"}', values: 1+0x40}
       - {series: 'pharos_data_free_bytes{job="pharos", instance="sound"}', values: 600000000+0x40}
       - {series: 'pharos_data_free_bytes{job="pharos", instance="faulty"}', values: 500000000+0x40}
       - {series: 'pharos_certificate_expiry_timestamp_seconds{job="pharos", instance="sound"}', values: 1300000+0x40}
@@ -55,6 +58,7 @@ tests:
           - {labels: '{alertname="PharosReplicationSlow", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosDataDiffers", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosDatabaseDown", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosBackupOverdue", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosDiskLow", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosCertificateExpiring", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosConnectionsHigh", instance="faulty"}', value: 1}

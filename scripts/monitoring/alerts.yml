@@ -65,6 +65,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} cannot reach a MySQL.'
           description: Run pharos doctor for the error of the database.
+      - alert: PharosBackupOverdue
+        expr: 2 * (pharos_backup_interval_seconds > 0) < on (job) group_left time() - max by (job) (pharos_backup_last_success_timestamp_seconds)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'No node has made a scheduled backup for two intervals.'
+          description: Run pharos doctor, and try pharos backup create.
       - alert: PharosDiskLow
         expr: pharos_data_free_bytes < 512 * 1024 * 1024
         for: 5m

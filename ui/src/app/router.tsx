@@ -65,6 +65,8 @@ const tree = root.addChildren([
   page('/cluster/switches'),
   page('/namespaces'),
   page('/compare'),
+  page('/timemachine'),
+  page('/backups'),
   page('/access/$name'),
   page('/audit'),
   page('/server'),

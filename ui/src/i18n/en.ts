@@ -1,4 +1,5 @@
 import { admin } from './en/admin';
+import { backups } from './en/backups';
 import { cards } from './en/cards';
 import { common } from './en/common';
 import { configs } from './en/configs';
@@ -11,4 +12,4 @@ import { rules } from './en/rules';
 import { shell } from './en/shell';
 import { steering } from './en/steering';
 
-export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };
+export const en = { ...common, ...shell, ...configs, ...naming, ...backups, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };

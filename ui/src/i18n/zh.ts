@@ -1,5 +1,6 @@
 import type { Dictionary } from './dictionary';
 import { admin } from './zh/admin';
+import { backups } from './zh/backups';
 import { cards } from './zh/cards';
 import { common } from './zh/common';
 import { configs } from './zh/configs';
@@ -12,4 +13,4 @@ import { rules } from './zh/rules';
 import { shell } from './zh/shell';
 import { steering } from './zh/steering';
 
-export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };
+export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...backups, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };

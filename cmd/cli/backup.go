@@ -1,0 +1,200 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"flag"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/backup"
+)
+
+func backupCommands() []*Command {
+	slow := func(f *flag.FlagSet) {
+		timeout := f.Lookup("timeout")
+		timeout.DefValue = backup.Timeout.String()
+		_ = timeout.Value.Set(timeout.DefValue)
+	}
+	from := allOf(slow, func(f *flag.FlagSet) { f.String("from", "", "the `name` of a stored backup") })
+	past := allOf(from, func(f *flag.FlagSet) {
+		f.String("at", "", "a `time` in the history of configs: 2006-01-02T15:04:05Z, '2006-01-02 15:04' (local), or 90m (ago)")
+	})
+	return []*Command{
+		{Name: "backup save", Args: "FILE", Summary: "download a new backup, or a stored one", Flags: from, Run: saveBackup},
+		{Name: "backup create", Summary: "make a backup in the store of the server", Flags: slow, Run: createBackup},
+		{Name: "backup list", Summary: "list the stored backups", Run: listBackups},
+		{Name: "backup verify", Args: "[FILE]", Summary: "check a file, or a stored backup", Flags: from, Run: verifyBackup},
+		{Name: "backup delete", Args: "BACKUP", Summary: "delete a stored backup", Run: func(ctx context.Context, c *Call) error {
+			return backupsOf(c).Delete(ctx, c.Arg(0))
+		}},
+		{Name: "backup show", Args: "[NAME]", Summary: "list a namespace as it was, or print one of its configs", Flags: past, Run: showPast},
+		{
+			Name: "backup restore", Args: "[NAME]", Summary: "take a namespace back, or one config or service", Run: restorePast,
+			Flags: allOf(past, yesFlag, consentFlags, func(f *flag.FlagSet) {
+				f.Bool("prune", false, "also delete what was added since")
+				f.Bool("dry-run", false, "only print what would be undone; the status is 7 if there is something")
+			}),
+		},
+	}
+}
+
+func backupsOf(c *Call) client.Backups { return c.Client.Operations().Backups() }
+
+func createBackup(ctx context.Context, c *Call) error {
+	b, err := backupsOf(c).Create(ctx)
+	if err != nil {
+		return err
+	}
+	return c.Print(b, func() error { return c.Printf("%s\n", Printable(b.Name)) })
+}
+
+func listBackups(ctx context.Context, c *Call) error {
+	all, err := backupsOf(c).List(ctx)
+	if err != nil {
+		return err
+	}
+	return Table(c, all, "NAME\tCREATED\tBYTES", func(b client.Backup) []any { return []any{b.Name, b.Created.Format(time.RFC3339), b.Size} })
+}
+
+func checkBackup(ctx context.Context, file, temp string) (backup.Manifest, error) {
+	a, err := backup.Open(ctx, file, temp, nil)
+	if err != nil {
+		return backup.Manifest{}, err
+	}
+	return a.Manifest, a.Close()
+}
+
+func saveBackup(ctx context.Context, c *Call) error {
+	file := c.Arg(0)
+	if file == "" || file == "-" {
+		return Usagef("name a file: the backup is checked after the download")
+	}
+	if _, err := os.Lstat(file); err == nil {
+		return Exitf(ExitConflict, "%s exists already", file)
+	}
+	var m backup.Manifest
+	err := backup.WriteFile(file, func(f *os.File) (err error) {
+		if err = backupsOf(c).Save(ctx, f, Flag[string](c, "from")); err == nil {
+			m, err = checkBackup(ctx, f.Name(), filepath.Dir(file)) // a container may have no other writable place
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return c.Print(m, func() error { return c.Printf("Saved: %s\n", &m) })
+}
+
+func verifyBackup(ctx context.Context, c *Call) (err error) {
+	var m backup.Manifest
+	switch name := Flag[string](c, "from"); {
+	case (name == "") == (c.Arg(0) == ""):
+		return Usagef("name either a file, or a stored backup with --from")
+	case name == "":
+		m, err = checkBackup(ctx, c.Arg(0), "")
+	default:
+		var stored client.BackupManifest
+		stored, err = backupsOf(c).Verify(ctx, name)
+		m = backup.Manifest(stored)
+	}
+	if err != nil {
+		return err
+	}
+	return c.Print(m, func() error { return c.Printf("Intact: %s\n", &m) })
+}
+
+func pastOf(c *Call) (p client.Past, err error) {
+	p = client.Past{Namespace: c.Namespace, Backup: Flag[string](c, "from"), Group: c.Group, Name: c.Arg(0)}
+	if p.Name != "" {
+		p.Group = cmp.Or(p.Group, defaultGroup)
+	}
+	switch at := Flag[string](c, "at"); {
+	case len(c.Args) > 0 && p.Name == "": // an unset variable of a script must not select everything
+		err = Usagef("the name is empty")
+	case (at == "") == (p.Backup == ""):
+		err = Usagef("give either --from with a backup, or --at with a time")
+	case at != "":
+		p.At, err = parseMoment(at)
+	}
+	return p, err
+}
+
+func parseMoment(s string) (time.Time, error) {
+	if ago, err := time.ParseDuration(s); err == nil {
+		return time.Now().Add(-ago.Abs()), nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, s, time.Local); err == nil {
+			return t, nil
+		}
+	}
+	return time.Time{}, Usagef("--at must be like 2006-01-02T15:04:05Z, '2006-01-02 15:04' or 90m, not %q", s)
+}
+
+func printPast(c *Call, all []client.PastEntry) error {
+	return Table(c, all, "KIND\tGROUP\tNAME\tSINCE THEN", func(e client.PastEntry) []any {
+		return []any{e.Kind, e.Group, strings.TrimSpace(e.Name + " " + e.Part), e.Since}
+	})
+}
+
+func showPast(ctx context.Context, c *Call) error {
+	p, err := pastOf(c)
+	if err != nil {
+		return err
+	}
+	if p.Name != "" {
+		content, err := backupsOf(c).Content(ctx, p)
+		if err != nil {
+			return err
+		}
+		return c.Print(map[string]string{"content": content}, func() error { return c.Printf("%s", content) })
+	}
+	all, _, err := backupsOf(c).View(ctx, p)
+	if err != nil {
+		return err
+	}
+	return printPast(c, all)
+}
+
+func restorePast(ctx context.Context, c *Call) error {
+	p, err := pastOf(c)
+	if err != nil {
+		return err
+	}
+	all, seen, err := backupsOf(c).View(ctx, p)
+	if err != nil {
+		return err
+	}
+	if len(all) == 0 && p.Group != "" {
+		return Exitf(ExitNotFound, "nothing has that group and name, then or now")
+	}
+	prune := Flag[bool](c, "prune")
+	if !prune && slices.ContainsFunc(all, func(e client.PastEntry) bool { return e.Since == "added" }) {
+		c.Notef("What was added since is kept; see --prune.")
+	}
+	all = slices.DeleteFunc(all, func(e client.PastEntry) bool { return e.Since == "same" || e.Since == "added" && !prune })
+	if len(all) == 0 {
+		return c.Print(all, func() error { return c.Printf("Nothing to restore.\n") })
+	}
+	if err := printPast(c, all); err != nil || Flag[bool](c, "dry-run") {
+		return cmp.Or(err, ErrFindings)
+	}
+	if err := approve(ctx, c, "Undo this in "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
+		return err
+	}
+	skipped, err := backupsOf(c).Restore(ctx, p, seen, prune, consent(c))
+	switch {
+	case ExitCode(err) == ExitUnavailable, err != nil && ctx.Err() != nil:
+		c.Notef("The server makes all of these changes or none; --dry-run shows which.")
+	case len(skipped) > 0:
+		return Exitf(ExitConflict, "restored, except for %s", strings.Join(skipped, "; "))
+	case err == nil:
+		c.Notef("Restored.")
+	}
+	return err
+}

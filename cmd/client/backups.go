@@ -1,0 +1,125 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Backups are the calls for backups and the time machine. Large data needs a longer timeout
+// than the default.
+type Backups struct{ c *Client }
+
+// Backups returns the calls for backups and the time machine.
+func (o Operations) Backups() Backups { return Backups(o) }
+
+// Backup is a backup in the store of the server.
+type Backup struct {
+	Name      string    `json:"name"`
+	Size      int64     `json:"size"`
+	Created   time.Time `json:"created"`
+	Scheduled bool      `json:"scheduled"`
+}
+
+// BackupManifest describes the contents of a backup.
+type BackupManifest struct {
+	Format  int              `json:"format"`
+	Created time.Time        `json:"created"`
+	Version string           `json:"version"`
+	Node    string           `json:"node"`
+	SHA256  string           `json:"sha256"`
+	Rows    map[string]int64 `json:"rows"` // by table
+}
+
+// List returns the stored backups, newest first.
+func (b Backups) List(ctx context.Context) ([]Backup, error) {
+	out, err := Do[struct{ Backups []Backup }](ctx, b.c, http.MethodGet, extPath+"/backups", nil)
+	return out.Backups, err
+}
+
+// Create makes and stores a backup.
+func (b Backups) Create(ctx context.Context) (Backup, error) {
+	return Do[Backup](ctx, b.c, http.MethodPost, extPath+"/backups", nil)
+}
+
+// Delete removes a stored backup.
+func (b Backups) Delete(ctx context.Context, name string) error {
+	return b.c.write(ctx, http.MethodDelete, extPath+"/backups", url.Values{"backup": {name}})
+}
+
+// Verify has the server check a stored backup.
+func (b Backups) Verify(ctx context.Context, name string) (BackupManifest, error) {
+	return Do[BackupManifest](ctx, b.c, http.MethodGet, extPath+"/backups/verify", url.Values{"backup": {name}})
+}
+
+// Save streams a stored backup to w, or without a name a new one.
+func (b Backups) Save(ctx context.Context, w io.Writer, name string) error {
+	_, err := b.c.do(ctx, &request{method: http.MethodGet, path: extPath + "/backups/file", params: url.Values{"backup": {name}}, into: w})
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return errors.Join(ErrUnavailable, errors.New("the download was cut off"))
+	}
+	return err
+}
+
+// Past names an earlier state of a namespace, by a backup or by a time.
+type Past struct {
+	Namespace   string
+	Backup      string
+	At          time.Time
+	Group, Name string // of configs and services; "" is all
+}
+
+func (p Past) params() url.Values {
+	v := url.Values{"namespaceId": {p.Namespace}, "backup": {p.Backup}, "groupName": {p.Group}, "name": {p.Name}}
+	if !p.At.IsZero() {
+		v.Set("at", strconv.FormatInt(p.At.UnixMilli(), 10))
+	}
+	return v
+}
+
+// PastEntry is an item that a namespace had or has.
+type PastEntry struct {
+	Kind  string `json:"kind"`
+	Group string `json:"groupName"`
+	Name  string `json:"name"`
+	Part  string `json:"part"`
+	Since string `json:"since"` // same, changed, deleted, added or unknown
+}
+
+// View compares the past with the present. The digest is for Restore.
+func (b Backups) View(ctx context.Context, p Past) (_ []PastEntry, digest string, _ error) {
+	out, err := Do[struct {
+		Entries []PastEntry
+		Digest  string
+	}](ctx, b.c, http.MethodGet, extPath+"/timemachine", p.params())
+	return out.Entries, out.Digest, err
+}
+
+// Content returns that of the config with the group and name of p.
+func (b Backups) Content(ctx context.Context, p Past) (string, error) {
+	out, err := Do[struct{ Past *struct{ Content string } }](ctx, b.c, http.MethodGet, extPath+"/timemachine/item", p.params())
+	if err != nil {
+		return "", err
+	}
+	if out.Past == nil {
+		return "", fmt.Errorf("%s/%s at that time: %w", p.Group, p.Name, ErrNotFound)
+	}
+	return out.Past.Content, nil
+}
+
+// Restore takes a namespace back, unless a digest is given and no longer that of its View.
+// With prune it deletes what was added since.
+func (b Backups) Restore(ctx context.Context, p Past, digest string, prune bool, consent Consent) (skipped []string, _ error) {
+	v := p.params()
+	v.Set("expect", digest)
+	v.Set("prune", strconv.FormatBool(prune))
+	v.Set("confirm", consent.Confirm)
+	v.Set("note", consent.Note)
+	out, err := Do[struct{ Skipped []string }](ctx, b.c, http.MethodPost, extPath+"/timemachine/restore", v)
+	return out.Skipped, err
+}

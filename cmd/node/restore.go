@@ -1,0 +1,120 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/backup"
+)
+
+// restoreMark is in the data directory, with the checksum of the backup, while only one of the
+// MySQL and the embedded database may have been restored.
+const restoreMark = "restore.pending"
+
+// unfinishedRestore keeps a server from starting with half of its data.
+func unfinishedRestore(dir string) error {
+	if exists(filepath.Join(dir, restoreMark)) {
+		return fmt.Errorf("a restore into %s did not finish: run the same \"pharos restore\" again", dir)
+	}
+	return nil
+}
+
+// Restore fills the data directory of a new server, and its MySQL, from a backup.
+type Restore struct {
+	Settings    *settings.Settings
+	From        string // a file, or the name of a backup in the store of the settings
+	KeepMySQL   bool   // restore only what is not in the MySQL
+	WithoutKeys bool   // accept contents that cannot be decrypted
+}
+
+// Run restores. It overwrites no data, and can be repeated after an interruption.
+func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
+	dir := r.Settings.Data.Dir
+	held, err := openDataDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, held.Close()) }()
+	if err := r.check(); err != nil {
+		return nil, err
+	}
+	a, err := r.open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, a.Close()) }()
+	if !r.WithoutKeys && !r.KeepMySQL {
+		if err := a.CheckKeys(ctx); err != nil {
+			return nil, fmt.Errorf("%w; if it is lost, add --without-keys", err)
+		}
+	}
+	if r.Settings.Storage.External() {
+		if err := r.loadMySQL(ctx, a); err != nil {
+			return nil, fmt.Errorf("the MySQL: %w", err)
+		}
+		if err := a.Image.DropShared(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if err := a.Image.Install(filepath.Join(dir, databaseFile)); err != nil {
+		return nil, err
+	}
+	return &a.Manifest, os.RemoveAll(filepath.Join(dir, restoreMark))
+}
+
+func (r Restore) check() error {
+	dir := r.Settings.Data.Dir
+	if r.KeepMySQL && !r.Settings.Storage.External() {
+		return errors.New("--keep-mysql needs the settings of a server with a MySQL")
+	}
+	for _, name := range []string{databaseFile, raftDir} {
+		if exists(filepath.Join(dir, name)) && unfinishedRestore(dir) == nil {
+			return fmt.Errorf("%s has data already: move it away, or name a new directory with --data", dir)
+		}
+	}
+	return nil
+}
+
+func (r Restore) open(ctx context.Context) (*backup.Archive, error) {
+	keys, err := Keys(r.Settings.Config)
+	if err != nil {
+		return nil, err
+	}
+	temp := filepath.Join(r.Settings.Data.Dir, tempDir)
+	if exists(r.From) || r.From != filepath.Base(r.From) {
+		return backup.Open(ctx, r.From, temp, keys)
+	}
+	store, err := backupStore(r.Settings)
+	if err != nil {
+		return nil, err
+	}
+	return backup.Fetch(ctx, store, r.From, temp, keys)
+}
+
+func (r Restore) loadMySQL(ctx context.Context, a *backup.Archive) error {
+	o, err := MySQL(*r.Settings)
+	if err != nil || r.KeepMySQL {
+		return err
+	}
+	to, err := persistence.OpenMySQL(ctx, o)
+	if err != nil {
+		return err
+	}
+	mark := filepath.Join(r.Settings.Data.Dir, restoreMark)
+	begun, _ := os.ReadFile(mark) //nolint:gosec // the directory is a setting
+	err = a.Image.Load(ctx, to, string(begun) == a.Manifest.SHA256, func() error {
+		return backup.WriteFile(mark, func(f *os.File) error {
+			_, err := f.WriteString(a.Manifest.SHA256)
+			return err
+		})
+	})
+	if err == persistence.ErrExists { //nolint:errorlint // a wrapped one is a duplicate key
+		err = errors.New("it has data already: name an empty database, or add --keep-mysql to restore only what is not in it")
+	}
+	return errors.Join(err, to.Close())
+}

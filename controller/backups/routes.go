@@ -1,0 +1,107 @@
+// Package backups is the HTTP interface of backups and of the time machine.
+package backups
+
+import (
+	"cmp"
+	"io"
+	"log/slog"
+	"net/http"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/controller/legal"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/namespace"
+	"github.com/pharos-registry/pharos/service/timemachine"
+)
+
+// Deps are what the handlers need.
+type Deps struct {
+	Backups     *backup.Service
+	TimeMachine *timemachine.Service
+	Namespaces  *namespace.Service
+	Masker      *mask.Masker
+	Log         *slog.Logger
+}
+
+type handlers struct{ Deps }
+
+// Routes returns the routes, all of which are for administrators.
+func Routes(d Deps) []middleware.Route {
+	const get, post = http.MethodGet, http.MethodPost
+	a := &handlers{d}
+	read, write := middleware.Manage(middleware.Read, "console/backups"), middleware.Manage(middleware.Write, "console/backups")
+	file := middleware.Manage(middleware.Read, middleware.BackupFiles)
+	return dialect.ExtRows(middleware.Core, []middleware.Route{
+		{Method: get, Path: "/backups", Access: read, Do: a.list},
+		{Method: post, Path: "/backups", Access: write, Do: a.create},
+		{Method: http.MethodDelete, Path: "/backups", Access: middleware.Manage(middleware.Write, middleware.BackupFiles), Do: a.remove},
+		{Method: get, Path: "/backups/verify", Access: read, Do: a.verify},
+		{Method: get, Path: "/backups/file", Access: file, Audited: true, Session: middleware.Alone, Do: a.download},
+		{Method: get, Path: "/timemachine", Access: read, Do: a.view},
+		{Method: get, Path: "/timemachine/item", Access: read, Do: a.item},
+		{Method: post, Path: "/timemachine/restore", Access: write, Do: a.restore},
+	})
+}
+
+func (a *handlers) list(q *middleware.Request) (any, error) {
+	all, err := a.Backups.List(q.Context())
+	return struct {
+		Schedule backup.Schedule `json:"schedule"`
+		Backups  []backup.File   `json:"backups"`
+	}{a.Backups.Schedule(), all}, err
+}
+
+func (a *handlers) create(q *middleware.Request) (any, error) {
+	return a.Backups.Create(q.Context())
+}
+
+func (a *handlers) remove(q *middleware.Request) (any, error) {
+	return true, a.Backups.Delete(q.Context(), q.Params.Get("backup"))
+}
+
+func (a *handlers) verify(q *middleware.Request) (any, error) {
+	return a.Backups.Verify(q.Context(), q.Params.Get("backup"))
+}
+
+func (a *handlers) download(q *middleware.Request) (any, error) {
+	name := q.Params.Get("backup")
+	return dialect.Download(q, a.Log, cmp.Or(name, "pharos-backup.zip"), func(w io.Writer) error { return a.Backups.Download(q.Context(), w, name) })
+}
+
+func queryOf(q *middleware.Request) (timemachine.Query, error) {
+	f := form.Of(q)
+	past := timemachine.Query{
+		Tenant: form.Tenant(q), Backup: q.Params.Get("backup"), At: f.Moment("at"), Group: q.Params.Get("groupName"), Name: q.Params.Get("name"),
+	}
+	return past, cmp.Or(f.Err, legal.NamespaceID(past.Tenant))
+}
+
+func (a *handlers) view(q *middleware.Request) (any, error) {
+	past, err := queryOf(q)
+	if err != nil {
+		return nil, err
+	}
+	return a.TimeMachine.View(q.Context(), &past)
+}
+
+func (a *handlers) item(q *middleware.Request) (any, error) {
+	past, err := queryOf(q)
+	f := form.Of(q)
+	if past.Name = f.Required("name"); err != nil || f.Err != nil {
+		return nil, cmp.Or(err, f.Err)
+	}
+	return a.TimeMachine.Item(q.Context(), &past, f.Optional("kind", "config"), q.Params.Get("part"), form.Secrets(q, a.Masker).Show)
+}
+
+func (a *handlers) restore(q *middleware.Request) (any, error) {
+	past, err := queryOf(q)
+	f, in := form.Of(q), []string{past.Tenant}
+	r := timemachine.Request{Query: past, Prune: f.Flag("prune", false), Expect: q.Params.Get("expect"), By: form.Signed(q)}
+	if err := cmp.Or(err, f.Err, a.Namespaces.Check(q.Context(), form.Consent(q), in, in)); err != nil {
+		return nil, err
+	}
+	return a.TimeMachine.Restore(q.Context(), &r)
+}

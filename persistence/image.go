@@ -1,0 +1,134 @@
+package persistence
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"os"
+	"path/filepath"
+
+	"gorm.io/gorm"
+
+	"github.com/pharos-registry/pharos/persistence/seal"
+)
+
+// Image is a working copy of all durable data, in one SQLite file with the embedded schema,
+// wherever the data came from. Sealed contents stay sealed.
+type Image struct{ DB *DB }
+
+// WriteImage copies the state of one moment to a new file while writes go on. rows is the
+// embedded database itself, or the MySQL beside it.
+func WriteImage(ctx context.Context, path string, embedded, rows *DB) error {
+	if rows.ext == nil {
+		return embedded.file.vacuumInto(path)
+	}
+	return rows.ext.writeImage(ctx, path, embedded.file)
+}
+
+// OpenImage checks the structure of an image and migrates it to the current schema.
+func OpenImage(path string, keys *seal.Keyring) (Image, error) {
+	if err := checkFile(path); err != nil {
+		return Image{}, err
+	}
+	db, err := OpenFile(path, Options{Keys: keys})
+	return Image{db}, err
+}
+
+// Counts returns the number of rows of each table.
+func (m Image) Counts(ctx context.Context) (map[string]int64, error) {
+	s := m.source()
+	tables, err := list(ctx, s, "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB '*[^a-z0-9_]*'", nil, scanText)
+	if err != nil {
+		return nil, err
+	}
+	return s.counts(ctx, tables)
+}
+
+func scanText(r *sql.Rows, s *string) error { return r.Scan(s) }
+
+func (s source) counts(ctx context.Context, tables []string) (map[string]int64, error) {
+	counts := map[string]int64{}
+	for _, table := range tables {
+		var n int64
+		if _, err := s.one(ctx, "SELECT COUNT(*) FROM "+table, nil, &n); err != nil {
+			return nil, err
+		}
+		counts[table] = n
+	}
+	return counts, nil
+}
+
+func (m Image) source() source {
+	return source{run: m.DB.file.query, lay: m.DB.file.lay, ring: m.DB.ring}
+}
+
+// Unreadable counts the configs and gray copies that the keys do not open.
+func (m Image) Unreadable(ctx context.Context) (n int, err error) {
+	const cols = "SELECT tenant_id, group_id, data_id, content FROM "
+	s := m.source()
+	err = s.each(ctx, cols+"config_info UNION ALL "+cols+"config_info_gray", nil, func(r *sql.Rows) error {
+		var k ConfigKey
+		var stored string
+		if err := r.Scan(&k.Tenant, &k.Group, &k.DataID, &stored); err != nil {
+			return err
+		}
+		if _, err := s.open(k, stored); err != nil {
+			n++
+		}
+		return nil
+	})
+	return n, err
+}
+
+func (m Image) transact(fn func(*txn) error) error {
+	f := m.DB.file
+	return f.between(func() error {
+		return f.write.Transaction(func(g *gorm.DB) error { return fn(&txn{g, f.lay, nil}) })
+	})
+}
+
+// DropShared removes the rows that belong into a MySQL if there is one.
+func (m Image) DropShared(ctx context.Context) error {
+	err := m.transact(func(tx *txn) error {
+		for _, table := range sharedTables() {
+			if _, err := tx.exec("DELETE FROM " + table); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return m.DB.file.wipe(ctx)
+}
+
+// Install closes the image and atomically makes it the database at path, which belongs to no
+// Raft log yet.
+func (m Image) Install(path string) error {
+	err := m.transact(func(tx *txn) error {
+		_, err := tx.exec("UPDATE pharos_meta SET applied = 0, moved = 0")
+		return err
+	})
+	// SQLite would replay the write-ahead log of an earlier database into this one.
+	if err := errors.Join(err, m.DB.file.between(m.DB.file.checkpoint), m.DB.Close(), os.RemoveAll(path+"-wal"), os.RemoveAll(path+"-shm")); err != nil {
+		return err
+	}
+	return Rename(m.DB.file.path, path)
+}
+
+// Rename gives a complete file its final name, so that a power failure leaves all of it or nothing.
+func Rename(from, to string) error {
+	f, err := os.OpenFile(from, os.O_RDWR, 0) //nolint:gosec // the caller has just written it
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(from, to); err != nil {
+		return err
+	}
+	_ = syncDir(filepath.Dir(to)) // Windows and some network file systems cannot
+	return nil
+}

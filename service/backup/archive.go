@@ -1,0 +1,178 @@
+package backup
+
+import (
+	"archive/zip"
+	"compress/flate"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/service"
+)
+
+// A backup is a zip file with a manifest and an image. Every release reads all earlier formats.
+// The schema of the image has its own version, so a migration needs no new format.
+const (
+	format       = 1
+	manifestFile = "manifest.json"
+	imageFile    = "pharos.db"
+	maxManifest  = 1 << 20
+	maxImage     = 256 << 30
+)
+
+// Manifest describes a backup.
+type Manifest struct {
+	Format  int              `json:"format"`
+	Created time.Time        `json:"created"`
+	Version string           `json:"version"` // of Pharos
+	Node    string           `json:"node"`
+	SHA256  string           `json:"sha256"` // of the image
+	Rows    map[string]int64 `json:"rows"`   // by table
+}
+
+// String returns a summary for people.
+func (m *Manifest) String() string {
+	return fmt.Sprintf("%s; configs: %d, namespaces: %d, users: %d, persistent instances: %d", m.Created.Format(time.RFC3339),
+		m.Rows["config_info"], m.Rows["tenant_info"]+1, m.Rows["users"], m.Rows["pharos_instance"])
+}
+
+// pack checks an image, completes its manifest, and writes both.
+func pack(ctx context.Context, w io.Writer, path string, m Manifest) error {
+	image, err := persistence.OpenImage(path, nil) //nolint:contextcheck // a file is opened as a whole
+	if err != nil {
+		return err
+	}
+	m.Rows, err = image.Counts(ctx)
+	if err = errors.Join(err, image.DB.Close()); err != nil {
+		return err
+	}
+	f, err := os.Open(path) //nolint:gosec // a temporary file
+	if err != nil {
+		return err
+	}
+	defer release(f)
+	z := zip.NewWriter(w)
+	z.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) { return flate.NewWriter(w, flate.BestSpeed) })
+	if w, err = z.CreateHeader(&zip.FileHeader{Name: imageFile, Method: zip.Deflate, Modified: m.Created}); err != nil {
+		return err
+	}
+	if m.SHA256, err = copyHashed(ctx, w, f); err != nil {
+		return err
+	}
+	if w, err = z.CreateHeader(&zip.FileHeader{Name: manifestFile, Modified: m.Created}); err != nil {
+		return err
+	}
+	return errors.Join(json.NewEncoder(w).Encode(m), z.Close())
+}
+
+// copyHashed copies until ctx ends, and returns the SHA-256 in hex.
+func copyHashed(ctx context.Context, w io.Writer, r io.Reader) (string, error) {
+	h := sha256.New()
+	for w = io.MultiWriter(w, h); ctx.Err() == nil; {
+		if _, err := io.CopyN(w, r, 1<<20); errors.Is(err, io.EOF) {
+			return hex.EncodeToString(h.Sum(nil)), nil
+		} else if err != nil {
+			return "", err
+		}
+	}
+	return "", ctx.Err()
+}
+
+// release closes what was only read, or is thrown away.
+func release(c io.Closer) { _ = c.Close() }
+
+// Archive is a backup that has been unpacked and checked.
+type Archive struct {
+	Manifest Manifest
+	Image    persistence.Image
+
+	dir string
+}
+
+// Open unpacks a backup file below temp, and checks its checksum and structure.
+func Open(ctx context.Context, file, temp string, keys *seal.Keyring) (_ *Archive, err error) {
+	a := &Archive{}
+	if a.dir, err = os.MkdirTemp(temp, "backup-"); err != nil {
+		return nil, err
+	}
+	path := filepath.Join(a.dir, imageFile)
+	if err = a.unpack(ctx, file, path); err == nil {
+		a.Image, err = persistence.OpenImage(path, keys) //nolint:contextcheck // a file is opened as a whole
+	}
+	if err != nil {
+		return nil, errors.Join(service.Errorf(service.BadParam, "the backup cannot be used: %v", err), os.RemoveAll(a.dir))
+	}
+	return a, nil
+}
+
+func (a *Archive) unpack(ctx context.Context, file, path string) error {
+	z, err := zip.OpenReader(file)
+	if err != nil {
+		return err
+	}
+	defer release(z)
+	if err := a.readManifest(z); err != nil {
+		return fmt.Errorf("it has no readable manifest: %w", err)
+	}
+	if a.Manifest.Format != format {
+		return fmt.Errorf("it has format %d, this version reads up to %d: use a newer version", a.Manifest.Format, format)
+	}
+	r, err := z.Open(imageFile)
+	if err != nil {
+		return err
+	}
+	defer release(r)
+	w, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) //nolint:gosec // a temporary file
+	if err != nil {
+		return err
+	}
+	sum, err := copyHashed(ctx, w, io.LimitReader(r, maxImage))
+	if err == nil && sum != a.Manifest.SHA256 {
+		err = errors.New("the checksum of its data is wrong")
+	}
+	return errors.Join(err, w.Close())
+}
+
+func (a *Archive) readManifest(z *zip.ReadCloser) error {
+	r, err := z.Open(manifestFile)
+	if err != nil {
+		return err
+	}
+	defer release(r)
+	b, err := io.ReadAll(io.LimitReader(r, maxManifest))
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(b, &a.Manifest)
+}
+
+// Fetch is Open for a backup in a store.
+func Fetch(ctx context.Context, from Store, name, temp string, keys *seal.Keyring) (*Archive, error) {
+	f, err := os.CreateTemp(temp, "backup-")
+	if err != nil {
+		return nil, err
+	}
+	defer discard(f)
+	if _, err := download(ctx, f, from, name); err != nil {
+		return nil, err
+	}
+	return Open(ctx, f.Name(), temp, keys)
+}
+
+// discard removes a temporary file.
+func discard(f *os.File) {
+	release(f)
+	_ = os.Remove(f.Name())
+}
+
+// Close removes the unpacked files.
+func (a *Archive) Close() error { return errors.Join(a.Image.DB.Close(), os.RemoveAll(a.dir)) }

@@ -1,0 +1,138 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+)
+
+// Store keeps files by name. It is safe for concurrent use.
+type Store interface {
+	// Put stores all of a file or nothing.
+	Put(ctx context.Context, name string, r *io.SectionReader, sha256 []byte) error
+	// Get fails with fs.ErrNotExist if there is no such file.
+	Get(ctx context.Context, name string) (io.ReadCloser, error)
+	List(ctx context.Context) ([]File, error)
+	Delete(ctx context.Context, name string) error
+	// String returns the location, without credentials.
+	String() string
+}
+
+// File is a backup in a store.
+type File struct {
+	Name      string    `json:"name"`
+	Size      int64     `json:"size"`
+	Created   time.Time `json:"created"`
+	Scheduled bool      `json:"scheduled"` // and so subject to retention
+}
+
+// The names of backups, as layouts of their times in UTC.
+const (
+	manualName    = "pharos-20060102-150405.000.zip"
+	scheduledName = "pharos-20060102-150405.000-auto.zip"
+)
+
+// plain reports whether s needs no escaping in a path or a URL.
+func plain(s string) bool {
+	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+	return s != "" && s[0] != '.' && len(s) <= 200 && strings.Trim(s, allowed) == ""
+}
+
+func checkName(name string) error {
+	if !plain(name) || !strings.HasSuffix(name, ".zip") {
+		return service.Errorf(service.BadParam, "the name of a backup has up to 200 letters, digits and ._- and ends with .zip")
+	}
+	return nil
+}
+
+func missing(in Store, name string) error {
+	return service.Errorf(service.NotFound, "there is no backup %s in %s", name, in)
+}
+
+// download copies a backup to w and returns its SHA-256.
+func download(ctx context.Context, w io.Writer, from Store, name string) (string, error) {
+	if err := checkName(name); err != nil {
+		return "", err
+	}
+	r, err := from.Get(ctx, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", missing(from, name)
+	} else if err != nil {
+		return "", err
+	}
+	defer release(r)
+	return copyHashed(ctx, w, r)
+}
+
+// Directory is a Store in the file system. It is created when first needed.
+type Directory string
+
+// partial is the pattern of a file that is being written.
+const partial = ".pharos-*.part"
+
+// Put implements Store.
+func (d Directory) Put(_ context.Context, name string, r *io.SectionReader, _ []byte) error {
+	if err := os.MkdirAll(string(d), 0o700); err != nil {
+		return err
+	}
+	return WriteFile(filepath.Join(string(d), name), func(f *os.File) error {
+		_, err := io.Copy(f, r)
+		return err
+	})
+}
+
+// WriteFile creates a file that only its owner may read, and that has its name only once write
+// has succeeded. It also removes what killed processes have left in that directory.
+func WriteFile(path string, write func(*os.File) error) error {
+	dir := filepath.Dir(path)
+	left, _ := fs.Glob(os.DirFS(dir), partial)
+	for _, name := range left {
+		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && time.Since(info.ModTime()) > Timeout {
+			_ = os.Remove(filepath.Join(dir, name))
+		}
+	}
+	f, err := os.CreateTemp(dir, partial)
+	if err != nil {
+		return err
+	}
+	defer discard(f)
+	if err := errors.Join(write(f), f.Close()); err != nil {
+		return err
+	}
+	return persistence.Rename(f.Name(), path)
+}
+
+// Get implements Store.
+func (d Directory) Get(_ context.Context, name string) (io.ReadCloser, error) {
+	return os.DirFS(string(d)).Open(name)
+}
+
+// List implements Store.
+func (d Directory) List(context.Context) (all []File, _ error) {
+	entries, err := os.ReadDir(string(d))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if info, err := e.Info(); err == nil && info.Mode().IsRegular() {
+			all = append(all, File{Name: e.Name(), Size: info.Size(), Created: info.ModTime().UTC()})
+		}
+	}
+	return all, err
+}
+
+// Delete implements Store.
+func (d Directory) Delete(_ context.Context, name string) error {
+	return os.Remove(filepath.Join(string(d), name))
+}
+
+// String implements Store.
+func (d Directory) String() string { return string(d) }

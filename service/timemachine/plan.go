@@ -1,0 +1,172 @@
+package timemachine
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+)
+
+const (
+	maxPlan     = 64 << 20 // bytes of ops, which are held in memory
+	cardHistory = 20       // revisions, as service/card keeps
+)
+
+// plan has the writes of a restore. It is stored in the journal.
+type plan struct {
+	Tenant string
+	Steps  []step
+}
+
+// step is one write, which takes an item from one digest to another.
+type step struct {
+	Key      Key
+	From, To string
+	Op       []byte
+}
+
+func tooLarge() error {
+	return service.Errorf(service.TooLarge, "the changes are too large for one restore: nothing was written, restore one group at a time").Keyed("backup")
+}
+
+// steps returns the writes that undo the differences, and the differences that none can undo.
+// Removals come last, so that no service is empty in between.
+func (c *comparison) steps(ctx context.Context, entries []Entry, prune bool, by persistence.Writer) (puts []step, left []string, _ error) {
+	var removals []step
+	size := 0
+	for _, e := range entries {
+		switch {
+		case e.Since == same, e.Since == added && !prune:
+			continue
+		case e.Since == unknown:
+			left = append(left, e.String()+": its history does not reach back to that time")
+			continue
+		case e.Since == added && e.Kind == kindCluster:
+			if c.since(Key{Kind: kindService, Group: e.Group, Name: e.Name}) != added {
+				left = append(left, e.String()+": a cluster is deleted only with its service")
+			}
+			continue
+		}
+		s, err := c.step(ctx, e.Key, by)
+		switch size += len(s.Op); {
+		case err != nil:
+			return nil, nil, err
+		case size > maxPlan:
+			return nil, nil, tooLarge()
+		case s.To == "":
+			removals = append(removals, s)
+		default:
+			puts = append(puts, s)
+		}
+	}
+	slices.Reverse(removals)
+	return append(puts, removals...), left, nil
+}
+
+func (c *comparison) step(ctx context.Context, k Key, by persistence.Writer) (step, error) {
+	then, now := c.then[k], c.now[k]
+	content, err := then.content(ctx, c.past)
+	if err != nil {
+		return step{}, err
+	}
+	op := removal(now.row, by)
+	if then.row != nil {
+		if op, err = put(then.row, now.row, content, by); err != nil {
+			return step{}, service.Wrap(service.BadParam, err, k.String()+" is damaged")
+		}
+	}
+	b, err := persistence.Marshal(op)
+	return step{k, now.digest, then.digest, b}, err
+}
+
+// orZero returns a row, or an empty one for none.
+func orZero[T any](row any) *T {
+	r, _ := row.(*T)
+	return cmp.Or(r, new(T))
+}
+
+// put returns the op that replaces now by then; a compare-and-set where the kind has one.
+func put(then, now any, content string, by persistence.Writer) (persistence.Op, error) {
+	switch r := then.(type) {
+	case *persistence.Tenant:
+		return persistence.CreateTenant{ID: r.ID, Name: r.Name, Desc: r.Desc, Time: by.Time}, nil
+	case *persistence.Policy:
+		return persistence.PutPolicy{Tenant: r.Tenant, Policy: r.Policy, Rows: math.MaxInt32}, nil
+	case *persistence.ConfigInfo:
+		return persistence.PublishConfig{
+			ConfigKey: r.ConfigKey, Writer: by, Content: content, MD5: r.MD5, EncryptedDataKey: r.EncryptedDataKey, AppName: &r.AppName,
+			Tags: new(text(r.Tags)), Type: r.Type, Desc: r.Desc, Use: r.Use, Effect: r.Effect, Schema: r.Schema,
+			CAS: orZero[persistence.ConfigInfo](now).MD5, InsertOnly: now == nil, UpdateOnly: now != nil,
+		}, nil
+	case *persistence.Gray:
+		rule, err := persistence.ParseGrayRule(r.Rule)
+		return persistence.PublishGray{
+			ConfigKey: r.ConfigKey, Writer: by, Name: r.Name, Rule: rule, Content: content, MD5: r.MD5, EncryptedDataKey: r.EncryptedDataKey, AppName: r.AppName,
+			CAS: orZero[persistence.Gray](now).MD5, InsertOnly: now == nil, UpdateOnly: now != nil,
+		}, err
+	case *persistence.Service:
+		return persistence.PutService{Service: *r}, nil
+	case *persistence.Cluster:
+		return persistence.PutCluster{Cluster: *r, New: persistence.Service{ServiceKey: r.ServiceKey, Metadata: "{}"}}, nil
+	case *persistence.Instance:
+		op := persistence.PutInstance{Instance: *r}
+		if in, ok := now.(*persistence.Instance); ok {
+			op.Healthy = in.Healthy
+		}
+		return op, nil
+	case *persistence.ServiceOverlay:
+		return persistence.PutOverlays{ServiceKey: r.ServiceKey, Overlays: []persistence.Overlay{r.Overlay}}, nil
+	default:
+		d := *orZero[persistence.Document](then)
+		d.Revision = orZero[persistence.Document](now).Revision
+		return putDocument(d, by), nil
+	}
+}
+
+func removal(now any, by persistence.Writer) persistence.Op {
+	switch r := now.(type) {
+	case *persistence.ConfigInfo:
+		return persistence.RemoveConfig{ConfigKey: r.ConfigKey, Writer: by, CAS: r.MD5, Grays: true}
+	case *persistence.Gray:
+		return persistence.RemoveGray{ConfigKey: r.ConfigKey, Writer: by, Name: r.Name, CAS: r.MD5}
+	case *persistence.Service:
+		return persistence.RemoveService{ServiceKey: r.ServiceKey}
+	case *persistence.Instance:
+		return persistence.RemoveInstance{ServiceKey: r.ServiceKey, IP: r.IP, Port: r.Port}
+	case *persistence.ServiceOverlay:
+		return persistence.RemoveOverlays{ServiceKey: r.ServiceKey, Overlays: []persistence.Overlay{r.Overlay}}
+	default:
+		d := *orZero[persistence.Document](now)
+		d.Body = ""
+		return putDocument(d, by)
+	}
+}
+
+func putDocument(d persistence.Document, by persistence.Writer) persistence.Op {
+	d.Modified, d.Author = by.Time.UnixMilli(), text(by.SrcUser)
+	return persistence.PutDocument{Document: d, History: cardHistory, Rows: math.MaxInt32}
+}
+
+// stamped gives a write of a config the present time: the history must say when it took effect,
+// which after an interruption is long after the plan.
+func stamped(op persistence.Op) persistence.Op {
+	switch o := op.(type) {
+	case persistence.PublishConfig:
+		o.Time = time.Now()
+		return o
+	case persistence.RemoveConfig:
+		o.Time = time.Now()
+		return o
+	case persistence.PublishGray:
+		o.Time = time.Now()
+		return o
+	case persistence.RemoveGray:
+		o.Time = time.Now()
+		return o
+	}
+	return op
+}

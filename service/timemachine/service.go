@@ -1,0 +1,234 @@
+// Package timemachine shows a namespace as it was, and restores it. The past comes from a backup
+// or, for configs, from their history.
+package timemachine
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+// Options are what a Service needs.
+type Options struct {
+	Backups                  *backup.Service
+	Embedded, Rows           *persistence.DB // the same one without a MySQL
+	WriteEmbedded, WriteRows config.Writer
+	Keys                     *seal.Keyring
+	Current                  func(context.Context) error // waits for the writes of other nodes
+	Leads                    func() bool
+	Peers                    *peers.Nodes
+	Log                      *slog.Logger
+
+	Configs, Naming            bool // the modules that are on
+	RetentionDays, HistoryKeep int  // as in config.Options
+}
+
+// Service is the time machine.
+type Service struct {
+	o         Options
+	restoring atomic.Bool  // on this node
+	pending   atomic.Bool  // the journal may have a restore
+	revision  atomic.Int64 // the journal's last one that was observed
+}
+
+// New returns a Service. Call it before the node serves.
+func New(o Options) *Service {
+	s := &Service{o: o}
+	s.pending.Store(true)
+	o.Embedded.ObserveRestore(func() { s.pending.Store(true) })
+	o.Embedded.Observe(func(op persistence.Op, res persistence.Result) {
+		if put, ok := op.(persistence.PutDocument); ok && put.Kind == journalKind {
+			s.revision.Store(res.ID)
+			s.pending.Store(true)
+		}
+	})
+	peers.Handle(o.Peers, askRestoring, func(struct{}) bool { return s.restoring.Load() })
+	return s
+}
+
+// Query names a past state of a namespace, by a backup or by a time.
+type Query struct {
+	Tenant      string
+	Backup      string
+	At          time.Time
+	Group, Name string // of configs and services; "" is all
+}
+
+// What has happened to an item since.
+const (
+	same    = "same"
+	changed = "changed"
+	deleted = "deleted"
+	added   = "added"
+	unknown = "unknown"
+)
+
+// Entry is an item that existed then or exists now.
+type Entry struct {
+	Key
+
+	Since string `json:"since"`
+}
+
+// View is a namespace as it was, compared with the present.
+type View struct {
+	Entries []Entry `json:"entries"`
+	Digest  string  `json:"digest"` // of the differences, for Restore
+}
+
+// comparison has the selected items at both times.
+type comparison struct {
+	then, now state
+	past      *persistence.DB // has the contents of then
+}
+
+// compare lends fn the comparison that a query names.
+func (s *Service) compare(ctx context.Context, q *Query, fn func(*comparison) error) error {
+	if err := s.check(ctx, q); err != nil {
+		return err
+	}
+	with := func(past *persistence.DB) error {
+		c, err := s.load(ctx, q, past)
+		if err != nil {
+			return err
+		}
+		if q.Tenant != "" && len(c.then) == 0 { // with prune, the wrong backup would empty the namespace
+			return service.Errorf(service.NotFound, "nothing is known of the namespace %s at that time", q.Tenant)
+		}
+		c.narrow(q)
+		return fn(c)
+	}
+	if q.Backup == "" {
+		return service.Stored(with(s.o.Rows))
+	}
+	return service.Stored(s.o.Backups.Read(ctx, q.Backup, with))
+}
+
+func (s *Service) check(ctx context.Context, q *Query) error {
+	switch {
+	case q.At.IsZero() == (q.Backup == ""):
+		return service.Errorf(service.BadParam, "name either a backup or a time")
+	case q.Backup != "":
+	case !s.o.Configs:
+		return service.Errorf(service.BadParam, "only configs have a history, and they are switched off: name a backup")
+	case time.Until(q.At) > time.Minute:
+		return service.Errorf(service.BadParam, "that time is in the future")
+	case q.At.Before(time.Now().AddDate(0, 0, -s.o.RetentionDays)):
+		return service.Errorf(service.BadParam, "the history is kept for %d days: name a backup for an earlier time", s.o.RetentionDays)
+	}
+	return s.o.Current(ctx)
+}
+
+func (s *Service) load(ctx context.Context, q *Query, past *persistence.DB) (c *comparison, err error) {
+	c = &comparison{past: past}
+	if c.now, err = s.read(ctx, s.o.Embedded, s.o.Rows, q.Tenant); err != nil {
+		return nil, err
+	}
+	if q.Backup != "" {
+		c.then, err = s.read(ctx, past, past, q.Tenant)
+		return c, err
+	}
+	maps.DeleteFunc(c.now, func(k Key, _ item) bool { return k.Kind != kindConfig && k.Kind != kindNamespace })
+	c.then = maps.Clone(c.now)
+	return c, c.then.rewind(ctx, persistence.Scope{DB: past, Tenant: q.Tenant}, q.At, s.o.HistoryKeep)
+}
+
+// narrow leaves what a query selects. A namespace that exists keeps its name and its policy, so
+// that a restore never lifts a protection.
+func (c *comparison) narrow(q *Query) {
+	exists := c.now[Key{Kind: kindNamespace, Name: q.Tenant}].row != nil
+	other := func(k Key, _ item) bool {
+		if k.Kind == kindNamespace || k.Kind == kindPolicy {
+			return exists
+		}
+		return q.Group != "" && k.Group != q.Group || q.Name != "" && k.Name != q.Name
+	}
+	maps.DeleteFunc(c.then, other)
+	maps.DeleteFunc(c.now, other)
+}
+
+func (c *comparison) since(k Key) string {
+	switch then, now := c.then[k], c.now[k]; {
+	case then.unknown:
+		return unknown
+	case then.digest == now.digest:
+		return same
+	case now.row == nil:
+		return deleted
+	case then.row != nil, k.Kind == kindOverride && c.then[Key{kindInstance, k.Group, k.Name, k.Part}].row != nil:
+		return changed // a new override is a change of its instance
+	}
+	return added
+}
+
+func (c *comparison) view() View {
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(c.then)), maps.Keys(c.now))
+	slices.SortFunc(keys, compareKeys)
+	entries := []Entry{}
+	var differences strings.Builder
+	for _, k := range slices.Compact(keys) {
+		if entries = append(entries, Entry{k, c.since(k)}); c.since(k) != same {
+			fmt.Fprintln(&differences, k, c.then[k].digest, c.now[k].digest)
+		}
+	}
+	return View{entries, digest(differences.String())}
+}
+
+// View lists the items of a namespace.
+func (s *Service) View(ctx context.Context, q *Query) (v View, err error) {
+	err = s.compare(ctx, q, func(c *comparison) error {
+		v = c.view()
+		return nil
+	})
+	return v, err
+}
+
+// Version is an item at one time.
+type Version struct {
+	Attributes string `json:"attributes"`
+	Content    string `json:"content"`
+	Type       string `json:"type"` // of the content
+}
+
+// Versions are an item at both times; nil where it is absent.
+type Versions struct {
+	Past    *Version `json:"past"`
+	Present *Version `json:"present"`
+}
+
+// Item returns the item of a kind with the query's group and name. Its contents go through show.
+func (s *Service) Item(ctx context.Context, q *Query, kind, part string, show func(config.Key, string) string) (v Versions, err error) {
+	version := func(it item, db *persistence.DB) (out *Version, _ error) {
+		content, err := it.content(ctx, db)
+		if it.row != nil {
+			out = &Version{Attributes: attributes(it.row), Content: show(config.Key{Tenant: q.Tenant, Group: q.Group, DataID: q.Name}, content)}
+		}
+		if c, ok := it.row.(*persistence.ConfigInfo); ok {
+			out.Type = text(c.Type)
+		}
+		return out, err
+	}
+	err = s.compare(ctx, q, func(c *comparison) (err error) {
+		k := Key{kind, q.Group, q.Name, part}
+		if c.then[k].unknown {
+			return service.Errorf(service.NotFound, "the history of %s does not reach back to that time: name a backup", q.Name)
+		}
+		if v.Past, err = version(c.then[k], c.past); err == nil {
+			v.Present, err = version(c.now[k], s.o.Rows)
+		}
+		return err
+	})
+	return v, err
+}

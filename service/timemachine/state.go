@@ -1,0 +1,278 @@
+package timemachine
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+)
+
+// The kinds of items, besides those of documents.
+const (
+	kindNamespace = "namespace"
+	kindPolicy    = "policy"
+	kindConfig    = "config"
+	kindGray      = "gray"
+	kindService   = "service"
+	kindCluster   = "cluster"
+	kindInstance  = "instance"
+	kindOverride  = "override"
+)
+
+// documentKinds returns the documents that describe a service. Traffic plans are not among them:
+// a restored one would run again.
+func documentKinds() []string { return []string{"card", "intentions", "objective"} }
+
+// Key names an item of a namespace.
+type Key struct {
+	Kind  string `json:"kind"`
+	Group string `json:"groupName"`
+	Name  string `json:"name"` // of a config or service
+	Part  string `json:"part"` // its gray release, cluster or instance
+}
+
+// String returns the key for people.
+func (k Key) String() string {
+	return strings.TrimSpace(k.Kind + " " + strings.TrimPrefix(k.Group+"/"+k.Name, "/") + " " + k.Part)
+}
+
+// compareKeys puts an item after those that it needs. An override precedes its instance, so that
+// a disabled instance never gets traffic.
+func compareKeys(a, b Key) int {
+	order := []string{kindInstance, kindOverride, kindCluster, kindService, kindGray, kindConfig, kindPolicy, kindNamespace}
+	return cmp.Or(slices.Index(order, b.Kind)-slices.Index(order, a.Kind),
+		cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Group, b.Group), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Part, b.Part))
+}
+
+// item is a row of persistence. The zero value is an absent one.
+type item struct {
+	row     any
+	digest  string // of its attributes and content
+	nid     int64  // of the history row with its content; 0: it is in its own row
+	unknown bool   // the history does not reach back far enough
+}
+
+// state is a namespace at one time.
+type state map[Key]item
+
+func newItem(row any) item { return item{row: row, digest: digest(attributes(row))} }
+
+func digest(text string) string { return fmt.Sprintf("%.16x", sha256.Sum256([]byte(text))) }
+
+// attributes returns what counts in a comparison, as lines for people. Times, authors and health do not.
+func attributes(row any) string {
+	switch r := row.(type) {
+	case *persistence.Tenant:
+		return lines("name", r.Name, "description", text(r.Desc))
+	case *persistence.Policy:
+		return lines("policy", r.Policy)
+	case *persistence.ConfigInfo:
+		return lines("md5", r.MD5, "type", text(r.Type), "application", r.AppName, "tags", text(r.Tags), "description", text(r.Desc),
+			"use", text(r.Use), "effect", text(r.Effect), "schema", text(r.Schema))
+	case *persistence.Gray:
+		rule, _ := persistence.ParseGrayRule(r.Rule) // a restore reports a broken one
+		return lines("md5", r.MD5, "application", r.AppName, "rule", rule.Type+" "+rule.Expr, "priority", rule.Priority)
+	case *persistence.Service:
+		return lines("protectThreshold", r.Threshold, "metadata", r.Metadata, "selector", r.Selector)
+	case *persistence.Cluster:
+		return lines("healthChecker", r.Checker, "checkPort", r.CheckPort, "useInstancePort", r.UseInstancePort, "metadata", r.Metadata)
+	case *persistence.Instance:
+		return lines("cluster", r.Cluster, "weight", r.Weight, "enabled", r.Enabled, "metadata", r.Metadata)
+	case *persistence.ServiceOverlay:
+		return lines("cluster", r.Cluster, "weight", text(r.Weight), "enabled", text(r.Enabled), "metadata", r.Metadata)
+	case *persistence.Document:
+		b, _ := json.MarshalIndent(json.RawMessage(r.Body), "", "  ")
+		return cmp.Or(string(b), r.Body) + "\n"
+	}
+	return ""
+}
+
+// lines leaves out blank values, and the spaces that the history does not keep.
+func lines(pairs ...any) string {
+	var b strings.Builder
+	for pair := range slices.Chunk(pairs, 2) {
+		if v := strings.TrimSpace(fmt.Sprint(pair[1])); v != "" {
+			fmt.Fprintf(&b, "%s: %s\n", pair[0], v)
+		}
+	}
+	return b.String()
+}
+
+func text[T any](p *T) string {
+	if p == nil {
+		return ""
+	}
+	return fmt.Sprint(*p)
+}
+
+func configKey(k persistence.ConfigKey) Key {
+	return Key{Kind: kindConfig, Group: k.Group, Name: k.DataID}
+}
+
+// read returns a namespace as these databases have it.
+func (s *Service) read(ctx context.Context, embedded, rows *persistence.DB, tenant string) (state, error) {
+	st, id := state{}, service.NamespaceID(tenant)
+	err := st.addNamespace(ctx, rows, tenant)
+	if err == nil && s.o.Configs {
+		err = st.addConfigs(ctx, rows, tenant)
+	}
+	if err == nil && s.o.Naming {
+		err = cmp.Or(st.addServices(ctx, embedded, id), st.addDocuments(ctx, embedded, id))
+	}
+	return st, err
+}
+
+func (st state) addNamespace(ctx context.Context, db *persistence.DB, tenant string) error {
+	t, err := db.Tenant(ctx, tenant)
+	if t == nil {
+		return err
+	}
+	st[Key{Kind: kindNamespace, Name: tenant}] = newItem(t)
+	all, err := db.Policies(ctx)
+	for _, p := range all {
+		if p.Tenant == tenant {
+			st[Key{Kind: kindPolicy, Name: tenant}] = newItem(&p)
+		}
+	}
+	return err
+}
+
+func (st state) addConfigs(ctx context.Context, db *persistence.DB, tenant string) error {
+	configs, grays, err := persistence.Scope{DB: db, Tenant: tenant}.Configs(ctx)
+	for i := range configs {
+		st[configKey(configs[i].ConfigKey)] = newItem(&configs[i])
+	}
+	for _, g := range grays {
+		st[Key{kindGray, g.Group, g.DataID, g.Name}] = newItem(&g)
+	}
+	return err
+}
+
+func (st state) addServices(ctx context.Context, db *persistence.DB, namespace string) error {
+	all, err := db.Naming(ctx)
+	add := func(kind string, k persistence.ServiceKey, part string, row any) {
+		if k.Namespace == namespace {
+			st[Key{kind, k.Group, k.Name, part}] = newItem(row)
+		}
+	}
+	for _, r := range all.Services {
+		add(kindService, r.ServiceKey, "", &r)
+	}
+	for _, r := range all.Clusters {
+		add(kindCluster, r.ServiceKey, r.Cluster, &r)
+	}
+	for _, r := range all.Instances {
+		add(kindInstance, r.ServiceKey, net.JoinHostPort(r.IP, strconv.Itoa(int(r.Port))), &r)
+	}
+	for _, r := range all.Overlays { // those of ephemeral instances end with them
+		address := net.JoinHostPort(r.IP, strconv.Itoa(int(r.Port)))
+		if in, ok := st[Key{kindInstance, r.Group, r.Name, address}].row.(*persistence.Instance); ok && in.Cluster == r.Cluster {
+			add(kindOverride, r.ServiceKey, address, &r)
+		}
+	}
+	return err
+}
+
+func (st state) addDocuments(ctx context.Context, db *persistence.DB, namespace string) error {
+	for _, kind := range documentKinds() {
+		all, err := db.Documents(ctx, kind)
+		if err != nil {
+			return err
+		}
+		for _, d := range all {
+			if rest, ok := strings.CutPrefix(d.Key, namespace+"\n"); ok {
+				group, name, _ := strings.Cut(rest, "\n")
+				st[Key{Kind: kind, Group: group, Name: name}] = newItem(&d)
+			}
+		}
+	}
+	return nil
+}
+
+// rewind undoes the changes of configs after t. st was read earlier, so the history covers all that it has.
+func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, keep int) error {
+	changes, err := in.FirstChanges(ctx, t)
+	if err != nil {
+		return err
+	}
+	for k, it := range st { // a row that was imported or edited by SQL has no history
+		if c, ok := it.row.(*persistence.ConfigInfo); ok && c.Modified.After(t) {
+			st[k] = item{unknown: true}
+		}
+	}
+	for i := range changes {
+		if h := &changes[i]; strings.TrimSpace(h.Op) == "I" {
+			delete(st, configKey(h.ConfigKey))
+		} else if st[configKey(h.ConfigKey)], err = before(ctx, in.DB, h); err != nil {
+			return err
+		}
+	}
+	trimmed, err := in.Trimmed(ctx, t, keep)
+	for _, k := range trimmed {
+		st[configKey(k)] = item{unknown: true}
+	}
+	return err
+}
+
+// before returns a config as it was before an update or a removal.
+func before(ctx context.Context, db *persistence.DB, h *persistence.History) (item, error) {
+	var ext map[string]*string
+	_ = json.Unmarshal([]byte(text(h.ExtInfo)), &ext) // the content is of use without it
+	c := &persistence.ConfigInfo{
+		Type: ext["type"], Tags: ext["config_tags"], Desc: ext["c_desc"], Use: ext["c_use"], Effect: ext["effect"], Schema: ext["c_schema"],
+	}
+	if ext == nil { // Nacos before 2.5 records no attributes: the present ones stay
+		now, err := db.LiveConfig(ctx, h.ConfigKey)
+		if err != nil {
+			return item{}, err
+		}
+		c = cmp.Or(now, c)
+	}
+	c.ConfigKey, c.MD5, c.AppName, c.EncryptedDataKey, c.Content = h.ConfigKey, h.MD5, h.AppName, h.EncryptedDataKey, ""
+	it := newItem(c)
+	it.nid = h.NID
+	return it, nil
+}
+
+// content reads that of a config or gray release; other items have none.
+func (it item) content(ctx context.Context, db *persistence.DB) (string, error) {
+	gone := service.Errorf(service.Conflict, "a config has just been changed: try again")
+	if it.nid != 0 {
+		h, err := db.History(ctx, it.nid)
+		if h == nil {
+			return "", cmp.Or[error](err, gone)
+		}
+		return h.Content, unreadable(h.DataID, h.Err)
+	}
+	switch r := it.row.(type) {
+	case *persistence.ConfigInfo:
+		c, err := db.LiveConfig(ctx, r.ConfigKey)
+		if c == nil || c.MD5 != r.MD5 {
+			return "", cmp.Or[error](err, gone)
+		}
+		return c.Content, unreadable(c.DataID, c.Err)
+	case *persistence.Gray:
+		g, err := db.Gray(ctx, r.ConfigKey, r.Name)
+		if g == nil {
+			return "", cmp.Or[error](err, gone)
+		}
+		return g.Content, unreadable(g.DataID, g.Err)
+	}
+	return "", nil
+}
+
+func unreadable(name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return service.Wrap(service.BadParam, err, name+" cannot be decrypted: add its key to pharos.config.encryption.old-keys")
+}

@@ -1,0 +1,101 @@
+package backup
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// delays returns how long after the first sign of work each round kills. Any outcome is valid
+// that is whole.
+func delays() (all []time.Duration) {
+	rounds, _ := strconv.Atoi(os.Getenv("PHAROS_KILLS"))
+	for i := range max(rounds, 1) {
+		all = append(all, time.Duration(i*i%400)*time.Millisecond/2)
+	}
+	return all
+}
+
+func present(dir, pattern string) bool {
+	found, _ := filepath.Glob(filepath.Join(dir, pattern))
+	return len(found) > 0
+}
+
+// interrupt kills the server during a request, starts it again, and reports whether the request was cut off.
+func (s *site) interrupt(request string, delay time.Duration, begun func() bool) bool {
+	answered := make(chan int, 1)
+	go func() {
+		status, _ := s.try(request)
+		answered <- status
+	}()
+	await(s.t, request, func() bool { return len(answered) > 0 || begun() })
+	time.Sleep(delay)
+	s.Kill()
+	defer s.Restart()
+	return <-answered == 0
+}
+
+func killBackups(t *testing.T, s *site) {
+	t.Helper()
+	for _, delay := range delays() {
+		t.Log("backup cut off:", s.interrupt("POST "+ext+"/backups", delay, func() bool { return present(s.Dir, "pharos.tmp/*/pharos.db") }))
+		same(t, present(s.Dir, "pharos.tmp/backup-*"), false)
+		all, err := s.backups.List(t.Context())
+		st.Must(t, err)
+		for _, b := range all {
+			s.do("GET "+ext+"/backups/verify?backup="+b.Name, "DELETE "+ext+"/backups?backup="+b.Name)
+		}
+		s.Restart() // which drops what was unpacked
+	}
+}
+
+func killNamespaceRestores(t *testing.T, s *site) {
+	t.Helper()
+	const configs = 40
+	write := func(content string) {
+		for i := range configs {
+			s.do(fmt.Sprintf("POST%sk%d&content=%s", config, i, content))
+		}
+		s.do("POST" + first + "3&metadata=is=" + content)
+	}
+	write("good")
+	undo := "POST " + ext + "/timemachine/restore?namespaceId=shop&confirm=shop&backup=" + s.create()
+	for _, delay := range delays() {
+		write("bad")
+		t.Log("restore of a namespace cut off:", s.interrupt(undo, delay/20, func() bool { return s.do("GET"+config+"k0") == "good" }))
+		await(t, "the rest of the restore", func() bool {
+			return strings.Count(s.read(config+"k*&search=blur&pageNo=1&pageSize=99", first+"3"), `"good"`) == configs+1
+		})
+		contains(t, s.do(undo), `"done":0`)
+	}
+}
+
+func TestKills(t *testing.T) {
+	t.Parallel()
+	s := restored(t, keys{"nacos.config.retention.days": "36500"}, sample())
+	s.ballast()
+	file, facts := s.save(), s.facts()
+	killBackups(t, s)
+	killNamespaceRestores(t, s)
+	for _, delay := range delays() {
+		dir := t.TempDir()
+		p := server.Spawn(t, dir, server.Binary(t), flags(dir, sealed(), "restore", file)...)
+		await(t, "the restore", func() bool { return present(dir, "pharos.tmp/*/pharos.db") || present(dir, "pharos.db") })
+		time.Sleep(delay)
+		p.End(os.Kill)
+		if t.Log("restore cut off:", !present(dir, "pharos.db")); !present(dir, "pharos.db") {
+			restore(t, "Restored", dir, sealed(), file)
+		}
+		s.Dir = dir
+		s.Restart()
+		same(t, s.facts(), facts)
+		s.Stop()
+	}
+}

@@ -1,0 +1,231 @@
+// Package backup tests backups, restores and the time machine from outside.
+package backup
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const (
+	patience = 2 * time.Minute
+	password = "first password"
+	sealKey  = "pharos.config.encryption.key"
+	ext      = "/v3/console/ext"
+)
+
+type keys = map[string]string
+
+// sealed returns settings with encryption at rest.
+func sealed(more ...keys) keys {
+	key := base64.StdEncoding.EncodeToString([]byte("the key of the sample of backups"))
+	all := keys{sealKey: key, "nacos.core.auth.plugin.nacos.token.secret.key": key}
+	for _, m := range more {
+		maps.Copy(all, m)
+	}
+	return all
+}
+
+// site is a server with its administrator logged in.
+type site struct {
+	*server.Server
+
+	t       *testing.T
+	token   string
+	backups client.Backups
+}
+
+func enter(t *testing.T, s *server.Server) *site {
+	t.Helper()
+	c, err := client.New(client.Options{Server: s.URL(""), User: "nacos", Password: password, HTTP: http.DefaultClient})
+	st.Must(t, err)
+	token, _, err := c.Token(t.Context())
+	st.Must(t, err)
+	return &site{s, t, token, c.Operations().Backups()}
+}
+
+func start(t *testing.T, set keys) *site {
+	t.Helper()
+	return enter(t, server.Start(t, server.Options{Settings: sealed(set, keys{"pharos.auth.admin.password": password})}))
+}
+
+// try makes a request such as "GET /path?a=b".
+func (s *site) try(line string) (int, string) {
+	method, path, _ := strings.Cut(line, " ")
+	form := ""
+	if method == http.MethodPost || method == http.MethodPut {
+		path, form, _ = strings.Cut(path, "?")
+	}
+	req, _ := http.NewRequest(method, s.URL(path), strings.NewReader(form))
+	req.Header = http.Header{"Authorization": {"Bearer " + s.token}, "X-Console": {"1"}, "Content-Type": {"application/x-www-form-urlencoded"}}
+	req.Close = true // servers are killed
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer func() { _ = resp.Body.Close() }()
+	b, _ := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(b)
+}
+
+// do makes requests that must succeed, if need be after an election, and returns the last answer.
+func (s *site) do(lines ...string) (body string) {
+	s.t.Helper()
+	for _, line := range lines {
+		status, end := 0, time.Now().Add(patience)
+		for status, body = s.try(line); status == http.StatusServiceUnavailable && time.Now().Before(end); status, body = s.try(line) {
+			time.Sleep(100 * time.Millisecond)
+		}
+		if status != http.StatusOK {
+			s.t.Fatalf("%.200s: %d %s", line, status, body)
+		}
+	}
+	return body
+}
+
+const (
+	config = " /v1/cs/configs?tenant=shop&group=G&dataId="
+	orders = "?namespaceId=shop&serviceName=orders"
+	first  = " /v1/ns/instance" + orders + "&ephemeral=false&ip=127.0.0.1&port=1"
+)
+
+// fill writes one of everything.
+func (s *site) fill() *site {
+	s.t.Helper()
+	s.do("PUT /v1/ns/operator/switches?entry=healthCheckEnabled&value=false",
+		"POST /v1/console/namespaces?customNamespaceId=shop&namespaceName=Shop&namespaceDesc=商店",
+		"POST"+config+"app&content=old",
+		"POST"+config+"app&content=canary: 秘密&type=yaml&appName=web&config_tags=b,a&desc=2030-01-02T03:04:05Z",
+		"POST"+config+"app&content=gray&tag=blue",
+		"POST"+config+"cipher-aes-db&content=AAAA&encryptedDataKey=wrapped",
+		"POST /v1/cs/configs?group=G&dataId=app&content=public",
+		"POST /v1/cs/capacity?tenant=shop&quota=7777",
+		"POST /v1/ns/service"+orders+"&protectThreshold=0.3&metadata=team=a",
+		"POST"+first+"&weight=2&metadata=zone=a",
+		"PUT"+first+"&weight=3",
+		"PUT /v1/ns/cluster"+orders+`&clusterName=DEFAULT&checkPort=9&useInstancePort4Check=false&healthChecker={"type":"NONE"}`,
+		"PUT /v3/admin/governance/card"+orders+"&owner=ann",
+		"PUT /v3/admin/governance/intention"+orders+"&allow=app:web",
+		"POST /v3/admin/dns/zone?zone=corp.example",
+		"POST /v3/admin/dns/record?zone=corp.example&name=db&type=TXT&value=hello",
+		"POST /v1/auth/users?username=ann&password=second password",
+		"POST /v1/auth/roles?username=ann&role=dev",
+		"POST /v1/auth/permissions?role=dev&resource=shop:*:*&action=r",
+		"PUT "+ext+"/namespace/policy?namespaceId=shop&protected=true")
+	return s
+}
+
+// shop returns what clients get of that namespace, without ids and times.
+func (s *site) shop() string {
+	s.t.Helper()
+	all := s.read(config+"app&show=all", config+"app&tag=blue", config+"cipher-aes-db&show=all", " /v1/ns/service"+orders, first,
+		" /v3/admin/governance/intention"+orders, " /v1/console/namespaces?show=all&namespaceId=shop")
+	return regexp.MustCompile(`"(id|\w+Time|createUser|revision|modified\w*)":[^,}]*`).ReplaceAllString(all, "")
+}
+
+// facts returns all that fill has written, with ids, and with times to the second, as a MySQL keeps them.
+func (s *site) facts() string {
+	s.t.Helper()
+	const page = "?search=accurate&pageNo=1&pageSize=99"
+	all := s.shop() + s.read(config+"app&show=all", " /v1/cs/configs?group=G&dataId=app", " /v1/cs/history"+page+"&tenant=shop&group=G&dataId=app",
+		" /v1/cs/history?nid=1&tenant=shop&group=G&dataId=app", " /v1/ns/operator/switches", " /v3/admin/governance/card/history"+orders,
+		" /v3/admin/dns/zone/export?zone=corp.example", " /v1/auth/roles"+page+"&username=ann", " /v1/auth/permissions"+page, " "+ext+"/namespace/policies")
+	contains(s.t, s.do("GET /v1/cs/capacity?tenant=shop"), "7777")
+	return regexp.MustCompile(`(:\d{10}|:\d\d\.)\d{3}`).ReplaceAllString(all, "$1")
+}
+
+func (s *site) read(paths ...string) string {
+	s.t.Helper()
+	var all strings.Builder
+	for _, path := range paths {
+		fmt.Fprintln(&all, s.do("GET"+path))
+	}
+	return all.String()
+}
+
+// ballast adds data that takes a while to copy.
+func (s *site) ballast() {
+	b := make([]byte, 1<<19)
+	_, _ = rand.Read(b)
+	s.do(fmt.Sprintf("POST /v1/cs/configs?group=G&dataId=ballast&content=%x", b))
+}
+
+func (s *site) save() string {
+	s.t.Helper()
+	file := filepath.Join(s.t.TempDir(), "saved.zip")
+	st.Must(s.t, os.WriteFile(file, []byte(s.do("GET "+ext+"/backups/file")), 0o600))
+	return file
+}
+
+func (s *site) create() string {
+	s.t.Helper()
+	var answer struct{ Data client.Backup }
+	st.Must(s.t, json.Unmarshal([]byte(s.do("POST "+ext+"/backups")), &answer))
+	return answer.Data.Name
+}
+
+func flags(dir string, set keys, args ...string) []string {
+	for k, v := range set {
+		args = append(args, "--set", k+"="+v)
+	}
+	return append(args, "--data", dir)
+}
+
+// restore runs pharos restore, which must print want.
+func restore(t *testing.T, want, dir string, set keys, args ...string) {
+	t.Helper()
+	code, out := server.Run(t, nil, append([]string{"restore"}, flags(dir, set, args...)...)...)
+	if !strings.Contains(out, want) || (code == 0) != (want == "Restored") {
+		t.Fatalf("restore: status %d, %s; want %q", code, out, want)
+	}
+}
+
+// restored returns a new server with the data of a backup.
+func restored(t *testing.T, set keys, args ...string) *site {
+	t.Helper()
+	dir := t.TempDir()
+	restore(t, "Restored", dir, sealed(set), args...)
+	return enter(t, server.Start(t, server.Options{Dir: dir, Settings: sealed(set)}))
+}
+
+func same[T any](t *testing.T, got, want T) {
+	t.Helper()
+	if d := cmp.Diff(want, got); d != "" {
+		t.Error(d)
+	}
+}
+
+func contains(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is not in %s", part, text)
+		}
+	}
+}
+
+// await polls often, so that a kill follows closely.
+func await(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for began := time.Now(); !holds(); time.Sleep(min(time.Millisecond+time.Since(began)/10, time.Second/4)) {
+		if time.Since(began) > patience {
+			t.Fatal("waited in vain for " + what)
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package backup
+
+import (
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// blocks returns the code of a language in the manual.
+func blocks(t *testing.T, language string) string {
+	t.Helper()
+	page, err := os.ReadFile(server.Root() + "/docs/backup.md")
+	st.Must(t, err)
+	var all strings.Builder
+	for _, block := range regexp.MustCompile("(?s)```"+language+"(\n.*?)\n```").FindAllSubmatch(page, -1) {
+		all.Write(block[1])
+	}
+	return all.String()
+}
+
+const mistakes = `
+$ pharos backup save monday.zip; echo $?
+pharos: monday.zip exists already
+4
+$ pharos backup save x.zip --from ../pharos.db; ls -A | grep 'x.zip\|part'
+pharos: the name of a backup has …
+$ pharos backup show --from gone.zip; echo $?
+pharos: there is no backup gone.zip …
+3
+$ pharos backup show --at 9999h
+pharos: the history is kept for 30 days…
+$ pharos backup restore --at 1h --prune --dry-run >/dev/null; echo $?
+7
+$ cp monday.zip "$DATA/backups" && pharos backup restore --from monday.zip
+Nothing to restore.
+$ pharos backup restore --from monday.zip -n other --prune --yes
+pharos: nothing is known of the namespace other at that time
+$ grep -q '"backup":""' "$DATA/audit.log" && echo audited
+audited`
+
+func TestManual(t *testing.T) {
+	t.Parallel()
+	s, home := server.Start(t, server.Options{Settings: keys{"nacos.functionMode": "config"}}), t.TempDir()
+	st.Must(t, os.Symlink(server.Binary(t), home+"/pharos"))
+	play := func(transcript string) {
+		for _, step := range strings.Split(transcript, "\n$ ")[1:] {
+			line, want, _ := strings.Cut(step, "\n")
+			cmd := exec.CommandContext(t.Context(), "sh", "-c", line)
+			cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "PATH=" + home + ":" + os.Getenv("PATH"), "DATA=" + s.Dir}
+			out, _ := cmd.CombinedOutput()
+			if !regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "\n?$").Match(out) {
+				t.Errorf("$ %s\n%s\nwant\n%s", line, out, want)
+			}
+		}
+	}
+	play("\n$ pharos backup save anonymous.zip --server " + s.URL("") + "; echo $?\n…\n5")
+	(&site{Server: s, t: t}).do("POST /v3/auth/user/admin?password=" + password)
+	play("\n$ echo '" + password + "' | pharos login local --user nacos --server " + s.URL("") + "\n…" + blocks(t, "console") + mistakes)
+}

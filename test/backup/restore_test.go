@@ -1,0 +1,169 @@
+package backup
+
+import (
+	"archive/zip"
+	"bytes"
+	"flag"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"os"
+	"regexp"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// underLoad saves a backup while writers count up, each in a config, then in an instance, then in
+// another config. check fails unless a server has the state of one moment during the backup.
+func underLoad(t *testing.T, s *site) (file string, check func(*site)) {
+	t.Helper()
+	const counter, instance = " /v1/cs/configs?group=load&dataId=", " /v1/ns/instance?ephemeral=false&ip=127.0.0.1&port=1&serviceName=s"
+	facts := s.facts()
+	var acked [3]atomic.Int64
+	var before [3]int64
+	var stop atomic.Bool
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer stop.Store(true)
+	for w := range acked {
+		writers.Go(func() {
+			for n := int64(1); !stop.Load(); n = acked[w].Add(1) + 1 {
+				for _, line := range []string{counter + "a%d&content=n%d", instance + "%d&metadata=at=n%d", counter + "b%d&content=n%d"} {
+					if status, body := s.try(fmt.Sprintf("POST"+line, w, n)); status != http.StatusOK {
+						t.Errorf("a write during the backup: %d %s", status, body)
+						return
+					}
+				}
+			}
+		})
+	}
+	for w := range acked {
+		await(t, "the load", func() bool { before[w] = acked[w].Load(); return before[w] > 2 })
+	}
+	return s.save(), func(r *site) {
+		same(t, r.facts(), facts)
+		for w := range acked {
+			read := func(path string) int64 {
+				n, _ := strconv.ParseInt(regexp.MustCompile(`(?:\bn|"totalCount":)(\d+)`).FindStringSubmatch(r.do("GET" + path + strconv.Itoa(w)))[1], 10, 64)
+				return n
+			}
+			a, in, b, versions := read(counter+"a"), read(instance), read(counter+"b"), read(" /v1/cs/history?search=accurate&group=load&dataId=a")
+			if a < in || in < b || b < a-1 || b < before[w] || versions != a {
+				t.Errorf("no moment had %d (%d versions), %d, %d; %d was acknowledged before", a, versions, in, b, before[w])
+			}
+		}
+	}
+}
+
+// damageAndRestore changes all of a namespace, then deletes it, and restores it each time.
+func damageAndRestore(t *testing.T, s *site) {
+	t.Helper()
+	want, undo := s.shop(), "POST "+ext+"/timemachine/restore?namespaceId=shop&backup="+s.create()
+	s.do("POST"+config+"app&content=bad&type=text&config_tags=c&desc=x&use=y", "POST"+config+"app&content=bad&tag=blue", "POST"+config+"new&content=x",
+		"DELETE"+config+"cipher-aes-db", "PUT"+first+"&weight=9", "POST"+first+"2", "PUT /v1/ns/service"+orders+"&protectThreshold=1",
+		"PUT /v3/admin/governance/intention"+orders+"&allow=app:other", "POST /v1/cs/configs?group=G&dataId=app&content=stays")
+	_, refusal := s.try(undo)
+	contains(t, refusal, "protected")
+	_, refusal = s.try(undo + "&confirm=shop&expect=stale")
+	contains(t, refusal, "nothing was written")
+	contains(t, s.do(undo+"&confirm=shop"), `{"done":6,"skipped":[]}`)
+	s.do("GET"+config+"new", "GET"+first+"2")
+	contains(t, s.do(undo+"&confirm=shop&prune=true"), `{"done":2,"skipped":[]}`)
+	same(t, s.shop(), want)
+
+	s.do("DELETE"+config+"app", "DELETE"+config+"cipher-aes-db", "DELETE"+first, "DELETE /v1/ns/service"+orders, "DELETE /v3/admin/governance/card"+orders,
+		"DELETE /v1/console/namespaces?namespaceId=shop", undo)
+	same(t, s.shop(), want)
+	contains(t, s.read(" "+ext+"/namespace/policies", " /v3/admin/governance/card"+orders, " /v1/cs/configs?group=G&dataId=app"), `"protected":true`, `"ann"`, "stays")
+}
+
+func TestEmbedded(t *testing.T) {
+	t.Parallel()
+	s := start(t, nil).fill()
+	file, check := underLoad(t, s)
+	damageAndRestore(t, s)
+	s.Stop()
+	restore(t, "has data already", s.Dir, sealed(), file)
+	if bytes.Contains(member(t, file, "pharos.db"), []byte("canary")) {
+		t.Error("the backup has a sealed content in plain text")
+	}
+
+	c := server.NewCluster(t, 3, server.ClusterOptions{Settings: sealed(newBucket(t).settings())})
+	restore(t, "Restored", c.Nodes[2].Dir, c.Settings, file)
+	for _, i := range []int{2, 1} { // two empty nodes would be a majority by themselves
+		c.Nodes[i].Launch()
+	}
+	c.Nodes[1].WaitReady(patience)
+	c.Nodes[0].Launch()
+	var nodes []*site
+	for _, n := range c.Nodes {
+		n.WaitReady(patience)
+		nodes = append(nodes, enter(t, n))
+		check(nodes[len(nodes)-1])
+	}
+	name := nodes[0].create()
+	check(restored(t, nil, nodes[1].save()))
+	nodes[1].do("DELETE" + config + "app")
+	await(t, "a restore on another node", func() bool {
+		status, _ := nodes[2].try("POST " + ext + "/timemachine/restore?namespaceId=shop&confirm=shop&backup=" + name)
+		_, content := nodes[1].try("GET" + config + "app&tag=blue")
+		return status == http.StatusOK && content == "gray"
+	})
+}
+
+func member(t *testing.T, file, name string) []byte {
+	t.Helper()
+	z, err := zip.OpenReader(file)
+	st.Must(t, err)
+	b, err := fs.ReadFile(z, name)
+	st.Must(t, err)
+	st.Must(t, z.Close())
+	return b
+}
+
+var newSample = flag.String("sample", "", "write a backup of this version to that file")
+
+// The samples are never replaced: a new format adds one.
+func TestSamplesOfAllFormats(t *testing.T) {
+	t.Parallel()
+	if *newSample != "" {
+		s := start(t, keys{"nacos.inetutils.ip-address": "127.0.0.1"}).fill()
+		st.Must(t, os.WriteFile(*newSample, []byte(s.do("GET "+ext+"/backups/file")), 0o600))
+	}
+	s := restored(t, keys{"nacos.config.retention.days": "36500"}, sample())
+	contains(t, s.facts(), "canary: 秘密", "\ngray\n", `"content":"old"`, "wrapped", `"weight":3`, `"owner":"ann"`, "hello", "shop:*:*", "商店", `"protected":true`)
+}
+
+func sample() string { return server.Root() + "/test/backup/testdata/format-1.zip" }
+
+func TestUnusableBackups(t *testing.T) {
+	t.Parallel()
+	image, manifest := member(t, sample(), "pharos.db"), member(t, sample(), "manifest.json")
+	pack := func(image, manifest []byte) []byte {
+		var b bytes.Buffer
+		z := zip.NewWriter(&b)
+		for name, data := range map[string][]byte{"pharos.db": image, "manifest.json": manifest} {
+			w, _ := z.CreateHeader(&zip.FileHeader{Name: name})
+			_, _ = w.Write(data)
+		}
+		st.Must(t, z.Close())
+		return b.Bytes()
+	}
+	dir, file := t.TempDir(), t.TempDir()+"/bad.zip"
+	for want, data := range map[string][]byte{
+		"not a valid zip":      pack(image, manifest)[:len(image)],
+		"checksum":             pack(bytes.ReplaceAll(image, []byte("hello"), []byte("jello")), manifest),
+		"use a newer version":  pack(image, []byte(`{"format":99}`)),
+		"no readable manifest": pack(image, nil),
+		"key is missing for 4": pack(image, manifest),
+	} {
+		st.Must(t, os.WriteFile(file, data, 0o600))
+		restore(t, want, dir, nil, file)
+	}
+	restore(t, "Restored", dir, nil, sample(), "--without-keys") // so none has left anything
+}

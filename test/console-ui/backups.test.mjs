@@ -1,0 +1,68 @@
+// A backup is made, a namespace is restored from it, and the time machine reads the history.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { accessibility, visit } from './browser.mjs';
+import { api } from './seed.mjs';
+import { done, password, stage } from './stage.mjs';
+
+const on = stage({
+  settings: { 'pharos.auth.admin.password': password, 'pharos.console.mask': 'true' },
+  fill: async (server) => api(server.local),
+});
+const { skip, at } = on;
+const publish = (dataId, content) => on.to.post('v1/cs/configs', { dataId, group: 'G', type: 'yaml', content });
+
+async function enter(path, options) {
+  const page = await on.open(options);
+  await page.request.post(`${on.server.outside}v3/console/ext/session`, { headers: { 'X-Console': '1' }, form: { username: 'nacos', password }, failOnStatusCode: true });
+  await visit(page, at(path));
+  return page;
+}
+
+test('a backup is made, downloaded and restored from', { skip }, async () => {
+  await publish('app.yaml', 'port: 80\npassword: hunter2');
+  const page = await enter('/backups');
+  const dialog = page.getByRole('dialog');
+  const press = (name, within = page) => within.getByRole('button', { name, exact: true }).click();
+  await press('Back up now');
+  const [download] = await Promise.all([page.waitForEvent('download'), press('Download')]);
+  assert.match(readFileSync(await download.path(), 'latin1'), /^PK.*"config_info":1/s);
+  await press('Verify');
+  await page.getByText('The backup is intact.').waitFor();
+
+  await publish('app.yaml', 'port: 0\npassword: hunter2');
+  await publish('debug.yaml', 'on: true');
+  await press('Open in the time machine');
+  await page.getByRole('row', { name: /app\.yaml.*Changed/ }).getByRole('button').click();
+  await dialog.getByText('port: 80').waitFor();
+  assert.doesNotMatch(await dialog.innerText(), /hunter2/);
+  await press('Close', dialog);
+  await press('Restore namespace');
+  await dialog.getByRole('checkbox', { name: 'Also delete what was added since (1)' }).click();
+  await press('Restore', dialog);
+  await page.getByText('Nothing has changed since then').waitFor();
+  assert.equal(await (await fetch(`${on.server.local}v1/cs/configs?dataId=app.yaml&group=G`)).text(), 'port: 80\npassword: hunter2');
+
+  await publish('late.yaml', 'a: 1');
+  await page.getByLabel('Source').selectOption('');
+  await page.getByRole('row', { name: /late\.yaml.*Added/ }).waitFor();
+  await done(page);
+});
+
+test('both pages are in Chinese, accessible, and fit a phone', { skip }, async () => {
+  const page = await enter('/timemachine', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
+  const check = async () => {
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));
+    assert.deepEqual(await accessibility(page), []);
+  };
+  await page.getByRole('row', { name: /app\.yaml.*新增/ }).waitFor();
+  await check();
+  await page.goto(at('/backups'));
+  await page.getByRole('button', { name: '校验' }).waitFor();
+  await check();
+  await page.getByRole('button', { name: '删除' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: '删除' }).click();
+  await page.getByText('还没有备份').waitFor();
+  await done(page);
+});

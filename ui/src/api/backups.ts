@@ -1,0 +1,37 @@
+import { address, del, get, post } from './http';
+import type { Said } from './policy';
+
+const root = 'v3/console/ext';
+
+export interface Backup {
+  name: string;
+  size: number;
+  created: string;
+  scheduled: boolean;
+}
+
+interface Schedule {
+  node: string;
+  target: string;
+  intervalSeconds: number;
+  keep: number;
+  error?: string;
+}
+
+export const backupsQuery = { queryKey: ['backups'], queryFn: () => get<{ schedule: Schedule; backups: Backup[] }>(`${root}/backups`) };
+export const createBackup = () => post<Backup>(`${root}/backups`, {});
+export const deleteBackup = (backup: string) => del(`${root}/backups`, { backup });
+export const verifyBackup = (backup: string) => get(`${root}/backups/verify`, { backup });
+export const backupAddress = (backup: string) => address(`${root}/backups/file`, { backup });
+
+/** A namespace in a backup or at a time, or one name in it. */
+export type Past = { namespaceId: string; backup?: string; at?: number; groupName?: string; name?: string };
+
+export type Entry = { kind: string; groupName: string; name: string; part: string; since: 'same' | 'changed' | 'deleted' | 'added' | 'unknown' };
+
+type Version = { attributes: string; content: string; type: string } | null;
+
+export const viewPast = (past: Past) => get<{ entries: Entry[]; digest: string }>(`${root}/timemachine`, past);
+export const getVersions = (past: Past, entry: Entry) => get<{ past: Version; present: Version }>(`${root}/timemachine/item`, { ...past, ...entry, masked: true });
+export const restorePast = (past: Past, expect: string, prune: boolean, said: Said) =>
+  post<{ done: number; skipped: string[] }>(`${root}/timemachine/restore`, { ...past, expect, prune, ...said });

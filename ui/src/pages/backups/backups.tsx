@@ -1,0 +1,88 @@
+import { useQuery } from '@tanstack/react-query';
+import { useNavigate } from '@tanstack/react-router';
+import { DatabaseBackup, Download, Rewind, ShieldCheck, Trash2 } from 'lucide-react';
+import { useState } from 'react';
+import { backupAddress, backupsQuery, createBackup, deleteBackup, verifyBackup, type Backup } from '../../api/backups';
+import { useAct } from '../../app/mutate';
+import { useServer } from '../../app/server';
+import { useT } from '../../i18n';
+import { follow } from '../../lib/save';
+import { bytes, duration, millis } from '../../lib/time';
+import { Button, IconButton } from '../../ui/button';
+import { Confirm } from '../../ui/confirm';
+import { Card, Facts, PageHead } from '../../ui/page';
+import { Blank, Loaded, Strip } from '../../ui/states';
+import { Table } from '../../ui/table';
+import { Time } from '../../ui/time';
+
+const stale = [backupsQuery.queryKey];
+
+function BackupTable({ rows }: { rows: Backup[] }) {
+  const t = useT();
+  const navigate = useNavigate();
+  const locked = useServer().auth.setupNeeded;
+  const [doomed, setDoomed] = useState('');
+  const verify = useAct({ run: verifyBackup, done: t.backups.intact });
+  const remove = useAct({ run: deleteBackup, stale, then: () => setDoomed('') });
+  const actions = ({ name }: Backup) => (
+    <span className="flex justify-end">
+      <IconButton label={t.backups.browse} icon={Rewind} onClick={() => void navigate({ to: '/timemachine', search: { backup: name } })} />
+      <IconButton label={t.backups.verify} icon={ShieldCheck} disabled={verify.isPending} onClick={() => verify.mutate(name)} />
+      <IconButton label={t.backups.download} icon={Download} disabled={locked} onClick={() => follow(backupAddress(name))} />
+      <IconButton label={t.common.delete} icon={Trash2} disabled={locked} onClick={() => setDoomed(name)} />
+    </span>
+  );
+  return (
+    <>
+      <Table
+        label={t.backups.title}
+        rows={rows}
+        rowKey={(row) => row.name}
+        columns={[
+          { key: 'name', title: t.timeMachine.name, cell: (row) => <span className="font-mono text-xs wrap-anywhere">{row.name}</span> },
+          { key: 'made', title: t.backups.made, width: '10rem', wide: true, cell: (row) => <Time at={millis(row.created)} /> },
+          { key: 'kind', title: t.backups.kind, width: '8rem', wide: true, cell: (row) => (row.scheduled ? t.backups.scheduled : t.backups.manual) },
+          { key: 'size', title: t.backups.size, width: '7rem', wide: true, align: 'end', cell: (row) => bytes(row.size) },
+          { key: 'acts', title: t.common.actions, quiet: true, width: '10rem', align: 'end', cell: actions },
+        ]}
+      />
+      {locked && <p className="gutter border-t border-line py-3 text-xs text-fg-2">{t.backups.needsAdmin}</p>}
+      <Confirm open={Boolean(doomed)} local onClose={() => setDoomed('')} title={t.backups.remove} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate(doomed)}>
+        {doomed}
+      </Confirm>
+    </>
+  );
+}
+
+/** The stored backups and their schedule. */
+export function BackupsPage() {
+  const t = useT();
+  const query = useQuery({ ...backupsQuery, refetchInterval: 30_000 });
+  const create = useAct({ run: createBackup, done: t.backups.created, stale });
+  return (
+    <>
+      <PageHead
+        title={t.backups.title}
+        text={t.backups.text}
+        actions={<Button writes look="primary" icon={DatabaseBackup} busy={create.isPending} onClick={() => create.mutate()}>{t.backups.create}</Button>}
+      />
+      <Loaded query={query}>
+        {({ schedule, backups }) => (
+          <div className="flex flex-col gap-4">
+            {schedule.error && <Strip tone="bad"><span className="wrap-anywhere">{t.backups.failing(schedule.error)}</span></Strip>}
+            <Card>
+              <Facts
+                items={[
+                  [t.backups.target, schedule.target],
+                  !schedule.target.startsWith('s3://') && [t.backups.node, schedule.node],
+                  [t.backups.schedule, schedule.intervalSeconds ? t.backups.every(duration(schedule.intervalSeconds), schedule.keep) : t.backups.unscheduled],
+                ]}
+              />
+            </Card>
+            <Card flush>{backups.length ? <BackupTable rows={backups} /> : <Blank icon={DatabaseBackup} title={t.backups.none} />}</Card>
+          </div>
+        )}
+      </Loaded>
+    </>
+  );
+}
