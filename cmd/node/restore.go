@@ -107,13 +107,15 @@ func (r Restore) loadMySQL(ctx context.Context, a *backup.Archive) error {
 	}
 	mark := filepath.Join(r.Settings.Data.Dir, restoreMark)
 	begun, _ := os.ReadFile(mark) //nolint:gosec // the directory is a setting
+	empty := false
 	err = a.Image.Load(ctx, to, string(begun) == a.Manifest.SHA256, func() error {
+		empty = true
 		return backup.WriteFile(mark, func(f *os.File) error {
 			_, err := f.WriteString(a.Manifest.SHA256)
 			return err
 		})
 	})
-	if err == persistence.ErrExists { //nolint:errorlint // a wrapped one is a duplicate key
+	if errors.Is(err, persistence.ErrExists) && !empty {
 		err = errors.New("it has data already: name an empty database, or add --keep-mysql to restore only what is not in it")
 	}
 	return errors.Join(err, to.Close())

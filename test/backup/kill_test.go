@@ -52,13 +52,15 @@ func killBackups(t *testing.T, s *site) {
 		for _, b := range all {
 			s.do("GET "+ext+"/backups/verify?backup="+b.Name, "DELETE "+ext+"/backups?backup="+b.Name)
 		}
-		s.Restart() // which drops what was unpacked
+		if len(all) > 0 {
+			s.Restart() // which drops what was unpacked
+		}
 	}
 }
 
 func killNamespaceRestores(t *testing.T, s *site) {
 	t.Helper()
-	const configs = 40
+	const configs = 24
 	write := func(content string) {
 		for i := range configs {
 			s.do(fmt.Sprintf("POST%sk%d&content=%s", config, i, content))

@@ -161,7 +161,7 @@ func (s *site) read(paths ...string) string {
 
 // ballast adds data that takes a while to copy.
 func (s *site) ballast() {
-	b := make([]byte, 1<<19)
+	b := make([]byte, len(delays())<<16)
 	_, _ = rand.Read(b)
 	s.do(fmt.Sprintf("POST /v1/cs/configs?group=G&dataId=ballast&content=%x", b))
 }

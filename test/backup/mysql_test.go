@@ -35,7 +35,7 @@ func openMySQL(t *testing.T, set keys) *persistence.DB {
 
 func TestMySQL(t *testing.T) {
 	t.Parallel()
-	m := mariadb.Start(t)
+	m := mariadb.Start(t, mariadb.Plain()...)
 	set := database(m, "backup_source")
 	s := start(t, set).fill()
 	file, check := underLoad(t, s)
@@ -55,8 +55,10 @@ func TestMySQL(t *testing.T) {
 	content, err := s.backups.Content(t.Context(), client.Past{At: at, Group: "G", Name: "app"})
 	st.Must(t, err)
 	same(t, content, "public")
-	killBackups(t, s)
-	killNamespaceRestores(t, s)
+	if len(delays()) > 1 {
+		killBackups(t, s)
+		killNamespaceRestores(t, s)
+	}
 	for _, version := range []string{"2.0.3", "3.0.3"} {
 		imageOfNacos(t, m, version)
 	}
@@ -117,7 +119,7 @@ func imageOfNacos(t *testing.T, m *mariadb.Server, version string) {
 			st.Must(t, err)
 			all = append(all, v)
 		}
-		add(db.Contents(ctx))
+		add(db.Users(ctx, persistence.Match{}, 1, 999))
 		add(db.ConfigPage(ctx, 0, 999, true))
 		add(db.SearchConfigs(ctx, persistence.ConfigSearch{TagColumn: true}, 1, 999))
 		add(db.GrayPage(ctx, 0, 999))

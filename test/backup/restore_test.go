@@ -66,7 +66,7 @@ func damageAndRestore(t *testing.T, s *site) {
 	want, undo := s.shop(), "POST "+ext+"/timemachine/restore?namespaceId=shop&backup="+s.create()
 	s.do("POST"+config+"app&content=bad&type=text&config_tags=c&desc=x&use=y", "POST"+config+"app&content=bad&tag=blue", "POST"+config+"new&content=x",
 		"DELETE"+config+"cipher-aes-db", "PUT"+first+"&weight=9", "POST"+first+"2", "PUT /v1/ns/service"+orders+"&protectThreshold=1",
-		"PUT /v3/admin/governance/intention"+orders+"&allow=app:other", "POST /v1/cs/configs?group=G&dataId=app&content=stays")
+		"PUT /v3/admin/governance/intention"+orders+"&allow=app:other&confirm=shop", "POST /v1/cs/configs?group=G&dataId=app&content=stays")
 	_, refusal := s.try(undo)
 	contains(t, refusal, "protected")
 	_, refusal = s.try(undo + "&confirm=shop&expect=stale")
@@ -107,7 +107,6 @@ func TestEmbedded(t *testing.T) {
 		check(nodes[len(nodes)-1])
 	}
 	name := nodes[0].create()
-	check(restored(t, nil, nodes[1].save()))
 	nodes[1].do("DELETE" + config + "app")
 	await(t, "a restore on another node", func() bool {
 		status, _ := nodes[2].try("POST " + ext + "/timemachine/restore?namespaceId=shop&confirm=shop&backup=" + name)

@@ -55,12 +55,12 @@ func TestSchedule(t *testing.T) {
 			return s.Schedule()
 		}
 		run(20*time.Minute, dir, false, "")
-		run(time.Hour, dir, true, "01:00 00:20")
-		run(30*time.Minute, dir, true, "01:00 00:20") // a restart repeats nothing
-		failed := run(11*time.Minute, rotten{dir}, true, "01:00 00:20")
+		run(time.Hour, dir, true, "01:00, 00:20")
+		run(30*time.Minute, dir, true, "01:00, 00:20") // a restart repeats nothing
+		failed := run(11*time.Minute, rotten{dir}, true, "01:00, 00:20")
 		contains(t, failed.Error, "the store has changed it")
 		same(t, failed.Failures, 3)
-		run(time.Minute, dir, true, "02:01 01:00")
+		run(time.Minute, dir, true, "02:01, 01:00")
 	})
 }
 
@@ -139,14 +139,14 @@ func TestLeaderCompletesARestore(t *testing.T) {
 			st.Refused(t, "the interrupted restore", err, service.Unavailable)
 		})
 		runFor(t, 3*time.Second, leader.Run)
-		same(t, since(t, leader, r.At), "a:same b:changed c:changed d:added")
+		same(t, since(t, leader, r.At), "a:same, b:changed, c:changed, d:added")
 		_, err := leader.Restore(t.Context(), r)
 		st.Refused(t, "a second restore", err, service.Conflict)
 		close(dies)
 		wg.Wait()
 		publish("c", "newer")
 		runFor(t, 3*time.Second, leader.Run)
-		same(t, since(t, leader, r.At), "a:same b:same c:changed")
+		same(t, since(t, leader, r.At), "a:same, b:same, c:changed")
 		same(t, writes.Load(), 2)
 	})
 }
