@@ -92,6 +92,11 @@ func (s *Service) plan(ctx context.Context, r *Request) (p *plan, left []string,
 		p.Steps, left, err = c.steps(ctx, v.Entries, r.Prune, by)
 		return err
 	})
+	for _, st := range p.Steps {
+		if k := st.Key; err == nil && s.o.Gate != nil && (k.Kind == kindConfig || k.Kind == kindGray) {
+			err = s.o.Gate(config.Key{Tenant: r.Tenant, Group: k.Group, DataID: k.Name})
+		}
+	}
 	return p, left, err
 }
 

@@ -27,6 +27,7 @@ type Options struct {
 	WriteEmbedded, WriteRows config.Writer
 	Keys                     *seal.Keyring
 	Current                  func(context.Context) error // waits for the writes of other nodes
+	Gate                     config.Permit               // refuses a restore that would change such a config; nil refuses none
 	Leads                    func() bool
 	Peers                    *peers.Nodes
 	Log                      *slog.Logger
@@ -213,7 +214,7 @@ func (s *Service) Item(ctx context.Context, q *Query, kind, part string, show fu
 	version := func(it item, db *persistence.DB) (out *Version, _ error) {
 		content, err := it.content(ctx, db)
 		if it.row != nil {
-			out = &Version{Attributes: attributes(it.row), Content: show(config.Key{Tenant: q.Tenant, Group: q.Group, DataID: q.Name}, content)}
+			out = &Version{Attributes: withoutPassword(attributes(it.row)), Content: show(config.Key{Tenant: q.Tenant, Group: q.Group, DataID: q.Name}, content)}
 		}
 		if c, ok := it.row.(*persistence.ConfigInfo); ok {
 			out.Type = text(c.Type)

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -94,6 +95,11 @@ func attributes(row any) string {
 		return cmp.Or(string(b), r.Body) + "\n"
 	}
 	return ""
+}
+
+// withoutPassword hides that of a health check.
+func withoutPassword(s string) string {
+	return regexp.MustCompile(`"pwd":"(\\.|[^"\\])*"`).ReplaceAllString(s, `"pwd":"******"`)
 }
 
 // lines leaves out blank values, and the spaces that the history does not keep.

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -55,7 +56,11 @@ func enter(t *testing.T, s *server.Server) *site {
 	t.Helper()
 	c, err := client.New(client.Options{Server: s.URL(""), User: "nacos", Password: password, HTTP: http.DefaultClient})
 	st.Must(t, err)
-	token, _, err := c.Token(t.Context())
+	var token string
+	await(t, "a login", func() bool {
+		token, _, err = c.Token(t.Context())
+		return !errors.Is(err, client.ErrUnavailable)
+	})
 	st.Must(t, err)
 	return &site{s, t, token, c.Operations().Backups()}
 }

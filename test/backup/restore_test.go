@@ -10,6 +10,7 @@ import (
 	"os"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -67,11 +68,13 @@ func damageAndRestore(t *testing.T, s *site) {
 	s.do("POST"+config+"app&content=bad&type=text&config_tags=c&desc=x&use=y", "POST"+config+"app&content=bad&tag=blue", "POST"+config+"new&content=x",
 		"DELETE"+config+"cipher-aes-db", "PUT"+first+"&weight=9", "POST"+first+"2", "PUT /v1/ns/service"+orders+"&protectThreshold=1",
 		"PUT /v3/admin/governance/intention"+orders+"&allow=app:other&confirm=shop", "POST /v1/cs/configs?group=G&dataId=app&content=stays")
+	s.do("PUT /v1/ns/cluster" + orders + `&clusterName=DEFAULT&checkPort=9&useInstancePort4Check=false&healthChecker={"type":"REDIS","pwd":"a\"b"}`)
+	contains(t, s.do(strings.NewReplacer("POST", "GET", "restore", "item").Replace(undo)+"&kind=cluster&groupName=DEFAULT_GROUP&name=orders&part=DEFAULT"), `\"******\"}`)
 	_, refusal := s.try(undo)
 	contains(t, refusal, "protected")
 	_, refusal = s.try(undo + "&confirm=shop&expect=stale")
 	contains(t, refusal, "nothing was written")
-	contains(t, s.do(undo+"&confirm=shop"), `{"done":6,"skipped":[]}`)
+	contains(t, s.do(undo+"&confirm=shop"), `{"done":7,"skipped":[]}`)
 	s.do("GET"+config+"new", "GET"+first+"2")
 	contains(t, s.do(undo+"&confirm=shop&prune=true"), `{"done":2,"skipped":[]}`)
 	same(t, s.shop(), want)

@@ -68,6 +68,12 @@ func machine(c *st.Cluster, node int, write configs.Writer) *timemachine.Service
 	return timemachine.New(timemachine.Options{
 		Embedded: c.DB, Rows: c.DB, WriteEmbedded: c.DB.Apply, WriteRows: write, Current: current, Leads: func() bool { return node == 0 },
 		Peers: c.Nodes[node].Peers, Log: slog.New(slog.DiscardHandler), Configs: true, RetentionDays: 1, HistoryKeep: 6,
+		Gate: func(k configs.Key) error {
+			if k.DataID == "gated" {
+				return service.Errorf(service.Forbidden, "gated")
+			}
+			return nil
+		},
 	})
 }
 
@@ -147,6 +153,9 @@ func TestLeaderCompletesARestore(t *testing.T) {
 		publish("c", "newer")
 		runFor(t, 3*time.Second, leader.Run)
 		same(t, since(t, leader, r.At), "a:same, b:same, c:changed")
+		publish("gated", "x")
+		_, err = leader.Restore(t.Context(), r)
+		st.Refused(t, "a restore of a gated config", err, service.Forbidden)
 		same(t, writes.Load(), 2)
 	})
 }

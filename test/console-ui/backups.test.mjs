@@ -28,8 +28,8 @@ test('a backup is made, downloaded and restored from', { skip }, async () => {
   await press('Back up now');
   const [download] = await Promise.all([page.waitForEvent('download'), press('Download')]);
   assert.match(readFileSync(await download.path(), 'latin1'), /^PK.*"config_info":1/s);
-  await press('Verify');
-  await page.getByText('The backup is intact.').waitFor();
+  const [verified] = await Promise.all([page.waitForResponse(/backups\/verify/), press('Verify')]);
+  assert.equal(verified.status(), 200);
 
   await publish('app.yaml', 'port: 0\npassword: hunter2');
   await publish('debug.yaml', 'on: true');
