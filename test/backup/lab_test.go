@@ -113,7 +113,7 @@ const (
 // fill writes one of everything.
 func (s *site) fill() *site {
 	s.t.Helper()
-	s.do("PUT /v1/ns/operator/switches?entry=healthCheckEnabled&value=false",
+	s.do("PUT /v1/ns/operator/switches?entry=check&value=false",
 		"POST /v1/console/namespaces?customNamespaceId=shop&namespaceName=Shop&namespaceDesc=商店",
 		"POST"+config+"app&content=old",
 		"POST"+config+"app&content=canary: 秘密&type=yaml&appName=web&config_tags=b,a&desc=2030-01-02T03:04:05Z",
@@ -151,7 +151,7 @@ func (s *site) facts() string {
 	all := s.shop() + s.read(config+"app&show=all", " /v1/cs/configs?group=G&dataId=app", " /v1/cs/history"+page+"&tenant=shop&group=G&dataId=app",
 		" /v1/cs/history?nid=1&tenant=shop&group=G&dataId=app", " /v1/ns/operator/switches", " /v3/admin/governance/card/history"+orders,
 		" /v3/admin/dns/zone/export?zone=corp.example", " /v1/auth/roles"+page+"&username=ann", " /v1/auth/permissions"+page, " "+ext+"/namespace/policies")
-	contains(s.t, s.do("GET /v1/cs/capacity?tenant=shop"), "7777")
+	contains(s.t, all+s.do("GET /v1/cs/capacity?tenant=shop"), `"quota":7777`, `"healthCheckEnabled":false`)
 	return regexp.MustCompile(`(:\d{10}|:\d\d\.)\d{3}`).ReplaceAllString(all, "$1")
 }
 
