@@ -134,6 +134,19 @@ func writesOff(ctx context.Context, pool gorm.ConnPool) (off bool, err error) {
 // several values for "on".
 func switchedOn(value string) bool { return value != "0" && !strings.EqualFold(value, "OFF") }
 
+// ensureSchema creates the tables unless they exist. g holds the lock of the schema.
+func (e *external) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) (*layout, error) {
+	if lay, made, err := mysqlLayout(ctx, g, s.loc); made && err == nil || err != nil && !halfMade(ctx, g) {
+		return lay, err
+	}
+	if err := createSchema(ctx, g); err != nil {
+		return nil, err
+	}
+	e.db.log.Info("made Nacos's tables in an empty database", "database", s.name)
+	lay, _, err := mysqlLayout(ctx, g, s.loc)
+	return lay, err
+}
+
 // connect reads the schema of a source, and creates it in an empty database.
 func (e *external) connect(ctx context.Context, s *dataSource) (*connected, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
@@ -141,14 +154,7 @@ func (e *external) connect(ctx context.Context, s *dataSource) (*connected, erro
 	lay, made, err := mysqlLayout(ctx, s.g, s.loc)
 	if !made || err != nil { // it is empty, or another node may be creating the tables
 		err = locked(ctx, s.g, func(g *gorm.DB) error {
-			if lay, made, err = mysqlLayout(ctx, g, s.loc); made && err == nil || err != nil && !halfMade(ctx, g) {
-				return err
-			}
-			if err := createSchema(ctx, g); err != nil {
-				return err
-			}
-			e.db.log.Info("made Nacos's tables in an empty database", "database", s.name)
-			lay, _, err = mysqlLayout(ctx, g, s.loc)
+			lay, err = e.ensureSchema(ctx, g, s)
 			return err
 		})
 	}

@@ -93,7 +93,8 @@ func (s *site) try(line string) (int, string) {
 func (s *site) do(lines ...string) (body string) {
 	s.t.Helper()
 	for _, line := range lines {
-		status, end := 0, time.Now().Add(patience)
+		var status int
+		end := time.Now().Add(patience)
 		for status, body = s.try(line); status == http.StatusServiceUnavailable && time.Now().Before(end); status, body = s.try(line) {
 			time.Sleep(100 * time.Millisecond)
 		}
