@@ -74,6 +74,8 @@ func command(in *invocation) func(context.Context, invocation) error {
 		return rescue
 	case "ready":
 		return ready
+	case "restore":
+		return restore
 	case "version":
 		return version
 	case "__complete":
