@@ -20,7 +20,7 @@ func applyFlags(f *flag.FlagSet) {
 	f.Bool("prune", false, "delete the configs that have no file")
 	f.Bool("dry-run", false, "only print the plan; the status is 7 if it has changes")
 	yesFlag(f)
-	consentFlags(f)
+	proposalFlags(f)
 }
 
 // fetch reads the wanted configs of a namespace and of --group, by their paths. The others are

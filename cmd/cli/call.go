@@ -83,7 +83,7 @@ func (cmd *Command) run(ctx context.Context, args []string, p Process) error {
 			return err
 		}
 	}
-	return cmd.Run(ctx, c)
+	return drafted(c, cmd.Run(ctx, c))
 }
 
 // parse reads flags before, between and behind the other arguments, up to "--".

@@ -8,6 +8,7 @@ func commands() []*Command {
 		profileCommands(),
 		completionCommands(),
 		configCommands(),
+		draftCommands(),
 		serviceCommands(),
 		instanceCommands(),
 		ruleCommands(),

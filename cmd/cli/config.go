@@ -13,7 +13,7 @@ import (
 )
 
 func configCommands() []*Command {
-	n := noun{name: "config", args: "NAME", what: "a config", writeFlags: consentFlags, open: openConfig}
+	n := noun{name: "config", args: "NAME", what: "a config", writeFlags: proposalFlags, open: openConfig}
 	list := &Command{Name: "config list", Args: "[NAME]", Summary: "list configs; * in NAME is any text", Run: listConfigs}
 	return []*Command{
 		list, n.get(),
@@ -25,10 +25,11 @@ func configCommands() []*Command {
 		{Name: "config delete", Args: "NAME...", Summary: "remove configs", Run: deleteConfigs},
 		watching("config", n.get(), list),
 		{Name: "config export", Args: "DIR|FILE.zip", Summary: "write configs to a new directory for apply, or to an archive", Run: exportConfigs},
-		{Name: "config import", Args: "FILE.zip", Summary: "publish the configs of an archive", Run: importConfigs, Flags: allOf(consentFlags, func(f *flag.FlagSet) {
+		{Name: "config import", Args: "FILE.zip", Summary: "publish the configs of an archive", Run: importConfigs, Flags: allOf(proposalFlags, func(f *flag.FlagSet) {
 			f.Bool("overwrite", false, "replace existing configs instead of skipping them")
 		})},
 		{Name: "config apply", Args: "DIR", Summary: "make the configs equal to a directory or a Git tree: plan, ask, apply", Run: apply, Flags: applyFlags},
+		{Name: "config mirror", Args: "REPOSITORY", Summary: "commit every publish of a namespace to a Git repository", Run: runMirror, Flags: mirrorFlags},
 	}
 }
 

@@ -112,7 +112,7 @@ func edit(ctx context.Context, c *Call, d *document) error {
 	}
 	text, unread := readFile(context.WithoutCancel(ctx), c, f.Name())
 	if err = cmp.Or(err, unread); err == nil {
-		err = save(ctx, c, d, text)
+		err = drafted(c, save(ctx, c, d, text))
 	}
 	if err != nil && text != d.text {
 		return fmt.Errorf("%w; your text is kept in %s", err, f.Name())

@@ -74,6 +74,8 @@ func withHint(err error) error {
 		return Exitf(ExitFailure, "%w (see --ca)", err)
 	case ok && e.Key == "unconfirmed":
 		return fmt.Errorf("%w (add --confirm with its id)", err)
+	case ok && e.Key == "review_required":
+		return fmt.Errorf("%w (see pharos draft submit, or --draft)", err)
 	case ok && e.Key == "note_required":
 		return fmt.Errorf("%w (add --note)", err)
 	case ok && (e.Key == "login" || e.Status == http.StatusForbidden && strings.HasPrefix(e.Msg, "token ")):

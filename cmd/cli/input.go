@@ -142,7 +142,8 @@ func consentFlags(f *flag.FlagSet) {
 }
 
 func consent(c *Call) client.Consent {
-	return client.Consent{Confirm: Flag[string](c, "confirm"), Note: Flag[string](c, "note")}
+	draft := c.given("draft") && Flag[bool](c, "draft")
+	return client.Consent{Confirm: Flag[string](c, "confirm"), Note: Flag[string](c, "note"), Draft: draft}
 }
 
 // allOf joins declarations of flags, which may be nil.

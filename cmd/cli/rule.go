@@ -15,21 +15,22 @@ import (
 )
 
 func ruleCommands() []*Command {
-	n := noun{name: "rule", args: "NAME", what: "a traffic rule", writeFlags: consentFlags, open: openRule, flags: func(f *flag.FlagSet) {
+	n := noun{name: "rule", args: "NAME", what: "a traffic rule", writeFlags: proposalFlags, open: openRule, flags: func(f *flag.FlagSet) {
 		f.String("kind", "", "the `kind` of rule, if its name does not tell it")
 	}}
-	presets := n
+	presets, many := n, n
+	many.writeFlags = consentFlags // an import is a request for each rule
 	presets.flags = allOf(n.flags, func(f *flag.FlagSet) { f.String("preset", "", "FILE has the inputs of the preset with this `name`") })
 	list := &Command{Name: "rule list", Args: "[NAME]", Summary: "list traffic rules whose names contain NAME", Run: listRules}
 	return []*Command{
 		list, n.get(), presets.set(), n.edit(), presets.diff(),
-		{Name: "rule delete", Args: "NAME", Summary: "remove a traffic rule", Flags: allOf(n.flags, consentFlags), Run: deleteRule},
+		{Name: "rule delete", Args: "NAME", Summary: "remove a traffic rule", Flags: allOf(n.flags, proposalFlags), Run: deleteRule},
 		watching("config", n.get(), list),
 		n.export(func(ctx context.Context, c *Call) ([]item[any], error) {
 			all, err := findRules(ctx, c)
 			return mapped(all, func(r client.ListedRule) item[any] { return item[any]{Name: r.DataID, Group: r.Group, Kind: r.Kind} }), err
 		}),
-		n.importAll(),
+		many.importAll(),
 	}
 }
 

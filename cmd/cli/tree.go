@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 )
@@ -132,6 +133,7 @@ func readGit(ctx context.Context, dir, revision string) (tree, error) {
 func git(ctx context.Context, dir, stdin string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...) //nolint:gosec // on the user's repository
 	cmd.Stdin = strings.NewReader(stdin)
+	cmd.WaitDelay = time.Minute // for an ssh that outlives git
 	out, err := cmd.Output()
 	if e, ok := errors.AsType[*exec.ExitError](err); ok {
 		err = fmt.Errorf("git: %s", cmp.Or(strings.TrimSpace(string(e.Stderr)), e.Error()))

@@ -19,11 +19,15 @@ const Absent = "absent"
 type Consent struct {
 	Confirm string // the id of the namespace
 	Note    string // for the history
+	Draft   bool   // submits the write for review; the call then returns a *DraftedError
 }
 
 func (c Consent) with(params url.Values) url.Values {
 	params.Set("confirm", c.Confirm)
 	params.Set("note", c.Note)
+	if c.Draft {
+		params.Set(proposeParam, "true")
+	}
 	return params
 }
 
@@ -77,6 +81,9 @@ func (c *Client) ImportConfigs(ctx context.Context, namespace string, zip []byte
 	params := consent.with(url.Values{"namespaceId": {namespace}, "policy": {"SKIP"}})
 	if overwrite {
 		params.Set("policy", "OVERWRITE")
+	}
+	if consent.Draft {
+		return upload[Imported](ctx, c, request{path: configPath + "/import", params: params}, zip)
 	}
 	return upload[Imported](ctx, c, request{path: extPath + "/config/import", params: params, progress: true}, zip)
 }

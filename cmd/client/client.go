@@ -154,6 +154,9 @@ func (e unansweredError) Unwrap() error { return e.cause }
 
 // call makes a request and decodes the data of its answer into a T.
 func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
+	if r.params.Has(proposeParam) {
+		return out, propose(ctx, c, r)
+	}
 	body, err := c.do(ctx, &r)
 	if err != nil {
 		return out, err

@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/configs"
 	"github.com/pharos-registry/pharos/controller/console"
 	"github.com/pharos-registry/pharos/controller/domains"
+	"github.com/pharos-registry/pharos/controller/drafts"
 	"github.com/pharos-registry/pharos/controller/registry"
 	"github.com/pharos-registry/pharos/controller/reliability"
 	"github.com/pharos-registry/pharos/controller/system"
@@ -85,7 +86,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		n.others = peers.New(n.ops.Address(), n.members, n.peer)
 	}
 	listening := listeners.New(n.config, n.others, n.auth)
-	spaces := namespace.New(n.rows, n.writer(n.rows), n.confirm(n.rows), n.servicesIn)
+	spaces := namespace.New(n.rows, n.gate.KeepNamespaces(n.writer(n.rows)), n.confirm(n.rows), n.servicesIn)
 	on := n.switchedOn(listening)
 	cards, err := n.openCards(context.Background(), on)
 	if err != nil {
@@ -148,6 +149,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 			Acts: acts, Config: on.config, Listeners: on.listeners, Naming: on.naming, Namespaces: spaces, Masker: masker, Audit: n.audit,
 		}),
 	}
+	all = append(all, drafts.Routes(drafts.Deps{Drafts: n.drafts, Gate: n.gate, Namespaces: spaces, Masker: masker}, all))
 	if n.set.Metrics.Discovery {
 		all = append(all, registry.PrometheusRoutes(names))
 	}

@@ -110,6 +110,7 @@ func (n *Node) follow() {
 		ctx, cancel := context.WithTimeout(context.Background(), reloadTime)
 		defer cancel()
 		err := errors.Join(n.naming.Reload(ctx), n.domains.Zones.Reload(ctx), n.cards.Reload(ctx), n.intentions.Reload(ctx), n.plans.Reload(ctx))
+		err = errors.Join(err, n.drafts.Reload(ctx))
 		if n.rows == n.db {
 			err = errors.Join(err, n.config.Load(ctx), n.auth.Reload(ctx))
 		}

@@ -13,9 +13,12 @@ import (
 // long polls wait.
 func (n *Node) openConfig() (err error) {
 	set := n.set.Config
+	if err = openGate(context.Background(), n); err != nil {
+		return err
+	}
 	n.config = config.New(config.Options{
 		DB: n.rows, Write: n.writer(n.rows), Log: n.log, Leads: n.leads, Current: n.confirm(n.rows), Shared: n.rows != n.db,
-		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions,
+		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: n.gate.Admit,
 		Quotas: persistence.Quotas{
 			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota), Tenant: int64(set.TenantQuota), Percent: int64(set.ExpansionPercent),
 		},
@@ -36,6 +39,9 @@ func (n *Node) openConfig() (err error) {
 	}
 	n.applier = config.NewApplier(n.config, config.Journal{DB: n.db, Write: n.writer(n.db), Current: n.confirm(n.db), Keys: keys})
 	n.loops = append(n.loops, n.config.Run, n.applier.Run)
+	if err = openDrafts(context.Background(), n, keys); err != nil {
+		return err
+	}
 	n.lot, err = park.New(park.Options{
 		Log: n.log, Max: set.MaxParked, Idle: n.set.Limits.IdleTimeout,
 		Closed: func(c net.Conn) { n.config.Lags().Closed(c.RemoteAddr().String()) },

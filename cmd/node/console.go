@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/review"
 )
 
 // watch sends changes to the console, and answers its calls from other nodes.
@@ -27,6 +28,11 @@ func (n *Node) watch() {
 		case persistence.CreateUser, persistence.UpdatePassword, persistence.RemoveUser, persistence.AddRole, persistence.RemoveRole,
 			persistence.AddPermission, persistence.RemovePermission:
 			events.Changed(live.Topic{Kind: live.Access})
+		}
+	})
+	n.db.Observe(func(op persistence.Op, _ persistence.Result) {
+		if review.Concerns(op) {
+			events.Changed(live.Topic{Kind: live.Drafts})
 		}
 	})
 	n.config.Cache().OnChange(func(k config.Key) {

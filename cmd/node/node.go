@@ -42,6 +42,7 @@ import (
 	"github.com/pharos-registry/pharos/service/ops"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/service/review"
 	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/usage"
 )
@@ -97,6 +98,8 @@ type Node struct {
 	code    string       // one-time, for creating the first administrator from another machine
 	config  *config.Service
 	applier *config.Applier
+	gate    *review.Gate
+	drafts  *review.Service
 	lot     *park.Lot                    // where long polls wait
 	access  *middleware.AccessLog        // nil is none
 	site    controller.Site              // nil: no console

@@ -86,6 +86,9 @@ func (a *plans) apply(q *middleware.Request) (any, error) {
 	if err := a.Namespaces.Check(q.Context(), form.Consent(q), confirm, noted); err != nil {
 		return nil, err
 	}
+	if config.IsDryRun(q.Context()) {
+		return nil, a.Acts.DryRun(q.Context(), form.Actor(q, a.Masker), p.Pending())
+	}
 	ctx, done := context.WithTimeout(context.WithoutCancel(q.Context()), maxApply)
 	defer done()
 	err = a.Acts.Apply(ctx, form.Actor(q, a.Masker), p, func(r bulk.Record, how bulk.Outcome, msg string) { a.record(q, r, how, msg) })

@@ -57,6 +57,9 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, may Permit) (*Applied
 	if err := a.check(ctx, c, may); err != nil {
 		return nil, err
 	}
+	if IsDryRun(ctx) {
+		return &Applied{}, a.dryRun(ctx, c)
+	}
 	ctx = context.WithoutCancel(ctx)
 	revision, err := a.begin(ctx, c)
 	if err != nil {
@@ -69,6 +72,21 @@ func (a *Applier) Apply(ctx context.Context, c *ChangeSet, may Permit) (*Applied
 	return out, nil
 }
 
+// dryRun keeps the set out of the journal, from which it would be applied.
+func (a *Applier) dryRun(ctx context.Context, c *ChangeSet) (err error) {
+	for i := 0; i < len(c.Steps) && err == nil; i++ {
+		err = a.write(ctx, c, &c.Steps[i])
+	}
+	return err
+}
+
+func (a *Applier) write(ctx context.Context, c *ChangeSet, s *Step) error {
+	if s.Remove {
+		return a.s.RemoveExactly(ctx, c.key(s), s.Expect, c.By)
+	}
+	return a.s.Publish(ctx, c.publish(s))
+}
+
 func (a *Applier) check(ctx context.Context, c *ChangeSet, may Permit) error {
 	if len(c.Steps) == 0 || len(c.Steps) > MaxSteps {
 		return bad("a change set needs 1 to %d changes, not %d", MaxSteps, len(c.Steps))
@@ -76,7 +94,7 @@ func (a *Applier) check(ctx context.Context, c *ChangeSet, may Permit) error {
 	seen := map[Key]bool{}
 	for i := range c.Steps {
 		k := c.key(&c.Steps[i])
-		if err := cmp.Or(CheckKey(k), may(k)); err != nil {
+		if err := cmp.Or(CheckKey(k), may(k), a.s.o.admit(ctx, k)); err != nil {
 			return err
 		}
 		if seen[k] {
@@ -124,7 +142,7 @@ func (a *Applier) checkStep(ctx context.Context, c *ChangeSet, s *Step) error {
 // finish makes the steps of a set in the journal, and removes it from there. Several nodes may
 // do so at once: each step is a compare-and-set.
 func (a *Applier) finish(ctx context.Context, c *ChangeSet, revision int64) (*Applied, error) {
-	g, steps := errgroup.WithContext(ctx)
+	g, steps := errgroup.WithContext(Approved(ctx)) // the set has passed the gate as a whole
 	g.SetLimit(atOnce)
 	if a.s.o.CheckQuotas { // which are checked before the write
 		g.SetLimit(1)
@@ -150,13 +168,10 @@ func (a *Applier) finish(ctx context.Context, c *ChangeSet, revision int64) (*Ap
 // step makes a step unless it has been made. A write by somebody else since the check wins, as
 // it would have a moment later.
 func (a *Applier) step(ctx context.Context, c *ChangeSet, s *Step, revision int64) (err error) {
-	switch {
-	case a.ended(c.Tenant, revision): // by another node; the config may have been changed back since
+	if a.ended(c.Tenant, revision) { // by another node; the config may have been changed back since
 		err = &OvertakenError{}
-	case s.Remove:
-		err = a.s.RemoveExactly(ctx, c.key(s), s.Expect, c.By)
-	default:
-		err = a.s.Publish(ctx, c.publish(s))
+	} else {
+		err = a.write(ctx, c, s)
 	}
 	if !service.Is(err, service.Stale) && !service.Is(err, service.Conflict) {
 		return err

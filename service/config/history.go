@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -61,16 +62,30 @@ type After struct {
 // ReplacedBy returns what replaced the version h, which is an update: the next version,
 // or the current state. It is nil if that does not exist any more.
 func (s *Service) ReplacedBy(ctx context.Context, h *HistoryRow) (*After, error) {
-	next, err := s.db.HistoryNext(ctx, *h)
+	if next, err := nextVersion(ctx, s.db, h); next != nil || err != nil {
+		return next, err
+	}
+	now, err := currentVersion(ctx, s, h)
+	if err != nil {
+		return nil, err
+	}
+	next, err := nextVersion(ctx, s.db, h) // there may have been a publish between the two reads
+	return cmp.Or(next, now), err
+}
+
+func nextVersion(ctx context.Context, db *persistence.DB, h *HistoryRow) (*After, error) {
+	next, err := db.HistoryNext(ctx, *h)
 	if err == nil && next != nil {
 		err = next.Err
 	}
-	switch {
-	case err != nil:
+	if err != nil || next == nil {
 		return nil, service.Stored(err)
-	case next != nil:
-		return &After{next.MD5, next.Content, next.EncryptedDataKey, next.ExtInfo}, nil
-	case h.PublishType == "gray":
+	}
+	return &After{next.MD5, next.Content, next.EncryptedDataKey, next.ExtInfo}, nil
+}
+
+func currentVersion(ctx context.Context, s *Service, h *HistoryRow) (*After, error) {
+	if h.PublishType == "gray" {
 		g, err := s.Gray(ctx, h.ConfigKey, deref(h.GrayName))
 		if err != nil || g == nil {
 			return nil, err

@@ -134,7 +134,7 @@ func (s *Service) sweep(ctx context.Context) error {
 			continue
 		}
 		op.Time = time.Now()
-		if _, err := s.o.Write(ctx, op); absentIsFine(err) != nil {
+		if _, err := s.o.Write(Approved(ctx), op); absentIsFine(err) != nil {
 			return err
 		}
 	}

@@ -26,6 +26,9 @@ type many struct {
 // publishEach publishes configs in their order. Any error but that a config exists ends
 // it; what was published stays.
 func (s *Service) publishEach(ctx context.Context, keys []Key, policy Policy, tell func(done, of int), read func(i int) (*Publish, error)) (*Imported, error) {
+	if err := s.o.admit(ctx, keys...); err != nil {
+		return nil, err
+	}
 	if tell == nil {
 		tell = func(int, int) {}
 	}

@@ -29,6 +29,9 @@ type Options struct {
 	// always has.
 	Current func(context.Context) error
 
+	// Gate may refuse any change of a config, unless that is Approved; nil: none is refused.
+	Gate Permit
+
 	// Shared is set if other programs write to the same database, whose changes are
 	// noticed later.
 	Shared bool
@@ -85,6 +88,7 @@ func New(o Options) *Service {
 		o.Leads = func() bool { return true }
 	}
 	s := &Service{o: o, db: o.DB, cache: NewCache(), reload: make(chan struct{}, 1)}
+	s.o.Write = s.o.gated(o.Write)
 	s.texts = newTexts(o.DB, cmp.Or(o.Cache, defaultCache))
 	s.cache.replaced = s.texts.replaced
 	s.archives = semaphore.NewWeighted(archiveRoom)

@@ -26,6 +26,7 @@ const (
 	Access     = "access"
 	Nodes      = "nodes"
 	Switches   = "switches"
+	Drafts     = "drafts"
 	Configs    = "configs"
 	Config     = "config"
 	Services   = "services"

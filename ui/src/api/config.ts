@@ -330,7 +330,7 @@ export function importConfigs(ns: string, policy: Policy, file: Blob, said: Said
   const body = new FormData();
   body.set('policy', policy);
   body.set('file', file, 'import.zip');
-  return postFile(`${root}/config/import`, body, { namespaceId: ns, ...said }, tell);
+  return postFile(said.propose ? 'v3/console/cs/config/import/propose' : `${root}/config/import`, body, { namespaceId: ns, ...said }, tell);
 }
 
 export const exportAddress = (query: { namespaceId: string; ids?: string; dataId?: string; groupName?: string } | ({ namespaceId: string; query: true } & ReturnType<typeof matching>)) =>

@@ -87,7 +87,7 @@ async function renewing<T>(run: () => Promise<T>): Promise<T> {
 export const send = (call: Call): Promise<unknown> => (call.anonymous ? once(call) : renewing(() => once(call)));
 
 async function data<T>(call: Call): Promise<T> {
-  const answer = await send(call);
+  const answer = await send((call.form ?? call.query)?.propose ? { ...call, path: `${call.path}/propose` } : call);
   return (answer as { data: T }).data;
 }
 

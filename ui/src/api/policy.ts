@@ -19,6 +19,8 @@ export interface Policy {
 export interface Said {
   confirm?: string | undefined;
   note?: string | undefined;
+  /** Submits the write as a draft. */
+  propose?: true | undefined;
 }
 
 export const policiesKey = ['namespaces', 'policies'] as const;

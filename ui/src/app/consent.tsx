@@ -2,8 +2,9 @@ import { Lock } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import type { Said } from '../api/policy';
 import { useT } from '../i18n';
+import { Checkbox } from '../ui/choice';
 import { Field, Input } from '../ui/field';
-import { usePolicy } from './policy';
+import { usePolicy, useReviewPolicy } from './policy';
 
 const longest = 500; // letters of a note, as the server takes them
 
@@ -13,6 +14,8 @@ interface Consent {
   /** Why it cannot be done yet. */
   why: string | false;
   fields: ReactNode;
+  /** The text of the button if the write becomes a draft. */
+  submit?: string | undefined;
 }
 
 interface Options {
@@ -20,23 +23,31 @@ interface Options {
   notes?: boolean;
   /** A note may be given where none is wanted, too. */
   offer?: boolean;
+  /** The write can be submitted as a draft. */
+  drafts?: boolean;
 }
 
 /** What the policy of a namespace asks for before it is written to: its id, and what the change is for. */
-export function useConsent(ns: string | undefined, { notes = true, offer = false }: Options = {}): Consent {
+export function useConsent(ns: string | undefined, { notes = true, offer = false, drafts = false }: Options = {}): Consent {
   const t = useT();
   const policy = usePolicy(ns ?? '');
   const [typed, setTyped] = useState('');
   const [note, setNote] = useState('');
+  const review = useReviewPolicy(drafts ? ns : undefined);
+  const [direct, setDirect] = useState(false);
   if (ns === undefined) return { said: {}, why: false, fields: null };
   const id = policy.namespaceId;
   const wanted = notes && policy.noteRequired;
-  const shown = wanted || (notes && offer);
+  const shown = wanted || (notes && offer) || Boolean(review);
+  const propose = (review && !direct) || undefined;
   return {
-    said: { confirm: policy.protected ? typed : undefined, note: (shown && note.trim()) || undefined },
+    said: { confirm: policy.protected ? typed : undefined, note: (shown && note.trim()) || undefined, propose },
+    submit: propose && t.drafts.submit,
     why: (policy.protected && typed !== id && t.policy.typeFirst(id)) || (wanted && !note.trim() && t.policy.noteFirst),
     fields: (policy.protected || shown) && (
       <div className="flex flex-col gap-3">
+        {review && <p className="text-sm text-fg-2">{t.drafts.required}</p>}
+        {review?.exempt && <Checkbox checked={direct} onChange={setDirect} label={t.drafts.direct} />}
         {shown && <Field label={wanted ? t.policy.note : t.policy.noteOffered}>{(props) => <Input {...props} required={wanted} maxLength={longest} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>}
         {policy.protected && (
           <Field

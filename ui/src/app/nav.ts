@@ -8,6 +8,7 @@ import {
   FileCog,
   Gauge,
   GitCompareArrows,
+  GitPullRequest,
   History,
   KeyRound,
   Layers,
@@ -56,6 +57,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string)
       items: [
         ...item(config, `${at}/configs`, t.nav.configs, FileCog, 'c'),
         ...item(config, `${at}/rules`, t.rules.title, Split),
+        ...item(config, `${at}/drafts`, t.drafts.title, GitPullRequest),
         ...item(config, `${at}/releases`, t.nav.releases, History, 'r'),
         ...item(config, `${at}/listeners`, t.nav.listeners, Radio, 'l'),
         ...item(config, `${at}/recycle`, t.nav.recycle, Trash2),

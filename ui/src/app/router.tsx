@@ -46,6 +46,8 @@ const tree = root.addChildren([
   page('/ns/$ns/import'),
   page('/ns/$ns/rules'),
   page('/ns/$ns/rules/$group/$name'),
+  page('/ns/$ns/drafts'),
+  page('/ns/$ns/drafts/$name'),
   page('/ns/$ns/releases'),
   page('/ns/$ns/listeners'),
   page('/ns/$ns/recycle'),

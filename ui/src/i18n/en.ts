@@ -3,6 +3,7 @@ import { cards } from './en/cards';
 import { common } from './en/common';
 import { configs } from './en/configs';
 import { dns } from './en/dns';
+import { drafts } from './en/drafts';
 import { flow } from './en/flow';
 import { lint } from './en/lint';
 import { naming } from './en/naming';
@@ -11,4 +12,4 @@ import { rules } from './en/rules';
 import { shell } from './en/shell';
 import { steering } from './en/steering';
 
-export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };
+export const en = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...drafts, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };

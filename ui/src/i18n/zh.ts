@@ -4,6 +4,7 @@ import { cards } from './zh/cards';
 import { common } from './zh/common';
 import { configs } from './zh/configs';
 import { dns } from './zh/dns';
+import { drafts } from './zh/drafts';
 import { flow } from './zh/flow';
 import { lint } from './zh/lint';
 import { naming } from './zh/naming';
@@ -12,4 +13,4 @@ import { rules } from './zh/rules';
 import { shell } from './zh/shell';
 import { steering } from './zh/steering';
 
-export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };
+export const zh: Dictionary = { ...common, ...shell, ...configs, ...naming, ...cards, ...dns, ...drafts, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin };

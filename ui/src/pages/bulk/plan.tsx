@@ -111,7 +111,8 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
   const plan = later ?? query.data;
   const undoing = Boolean(plan?.undoes);
   const [guarded] = plan?.items.filter(asks) ?? [];
-  const consent = useConsent(guarded?.target.namespaceId, { notes: guarded?.target.kind === 'config' });
+  const ofConfigs = guarded?.target.kind === 'config';
+  const consent = useConsent(guarded?.target.namespaceId, { notes: ofConfigs, drafts: ofConfigs });
   const [expired, expire] = useExpiry(plan);
   const apply = useAct<Plan, Plan>({
     run: (one) => applyPlan(one.planId, consent.said),
@@ -179,7 +180,7 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
               {t.common.cancel}
             </Button>
             <Button writes look={danger && !undoing ? 'danger' : 'primary'} busy={apply.isPending || plan?.state === 'applying'} why={refused} onClick={() => plan && apply.mutate(plan)}>
-              {undoing ? t.bulk.takeBack : submit}
+              {consent.submit ?? (undoing ? t.bulk.takeBack : submit)}
             </Button>
           </>
         )

@@ -33,7 +33,7 @@ function GrayCard({ config, gray }: { config: ConfigFull; gray: Gray }) {
   const stale = useStale();
   const [asking, setAsking] = useState<'' | 'promote' | 'stop'>('');
   const close = () => setAsking('');
-  const consent = useConsent(ns);
+  const consent = useConsent(ns, { drafts: true });
   const promote = useAct({ run: () => promoteGray(at, gray.name, config.md5 ?? '', gray.md5, consent.said), done: t.gray.promoted, stale, then: close });
   const stop = useAct({ run: () => removeGray(at, gray.name, consent.said), done: t.gray.stopped, stale, then: close });
   const why = !config.may.includes('w') && t.configs.mayNot;
@@ -55,10 +55,10 @@ function GrayCard({ config, gray }: { config: ConfigFull; gray: Gray }) {
         <Facts items={[[t.gray.meant, gray.kind === 'beta' ? addressesOf(gray) : gray.tag ?? (JSON.parse(gray.rule) as { expr: string }).expr], [t.configs.changed, <Time key="at" at={gray.modified} />]]} />
       </div>
       <CodeDiff before={config.content} after={gray.content} type={config.type ?? 'text'} beforeTitle={t.gray.formal} afterTitle={gray.name} className="h-80" />
-      <Confirm open={asking === 'promote'} onClose={close} title={t.gray.promoteTitle(gray.name)} submit={t.gray.promote} busy={promote.isPending} why={consent.why} extra={consent.fields} onConfirm={() => promote.mutate()}>
+      <Confirm open={asking === 'promote'} onClose={close} title={t.gray.promoteTitle(gray.name)} submit={consent.submit ?? t.gray.promote} busy={promote.isPending} why={consent.why} extra={consent.fields} onConfirm={() => promote.mutate()}>
         <p>{t.gray.promoteText(config.listeners)}</p>
       </Confirm>
-      <Confirm open={asking === 'stop'} onClose={close} title={t.gray.stopTitle(gray.name)} submit={t.gray.stop} busy={stop.isPending} why={consent.why} extra={consent.fields} onConfirm={() => stop.mutate()}>
+      <Confirm open={asking === 'stop'} onClose={close} title={t.gray.stopTitle(gray.name)} submit={consent.submit ?? t.gray.stop} busy={stop.isPending} why={consent.why} extra={consent.fields} onConfirm={() => stop.mutate()}>
         <p>{t.gray.stopText}</p>
       </Confirm>
     </Card>
@@ -137,7 +137,7 @@ function StartDialog({ config, onClose }: { config: ConfigFull; onClose: () => v
   const [content, setContent] = useState(beta?.content ?? config.content);
   const existing = kind === 'beta' ? beta : config.gray.find((gray) => gray.tag === tag);
   const list = addresses.split(/[\s,]+/).filter(Boolean).join(',');
-  const consent = useConsent(ns, { offer: true });
+  const consent = useConsent(ns, { offer: true, drafts: true });
   const act = useAct({
     run: () => publish({ ns, group, dataId: name }, { ...consent.said, content, type: config.type ?? undefined, expect: existing?.md5 ?? 'absent', ...(kind === 'beta' ? { betaIps: list } : { tag }) }),
     done: t.gray.started,
@@ -163,7 +163,7 @@ function StartDialog({ config, onClose }: { config: ConfigFull; onClose: () => v
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
           <Button writes look="primary" why={why || consent.why} busy={act.isPending} onClick={() => act.mutate()}>
-            {t.gray.publish}
+            {consent.submit ?? t.gray.publish}
           </Button>
         </>
       }

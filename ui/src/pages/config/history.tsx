@@ -92,7 +92,7 @@ function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; ni
   const now = useQuery({ queryKey: configKeys.full(at), queryFn: () => getFull(at), refetchOnMount: 'always' });
   const config = now.data ?? known;
   const query = useQuery({ queryKey: configKeys.version(at, nid), queryFn: () => getVersion(at, nid), staleTime: Infinity });
-  const consent = useConsent(ns, { offer: true });
+  const consent = useConsent(ns, { offer: true, drafts: true });
   const act = useAct({
     run: () => restore(at, nid, config.md5 ?? 'absent', consent.said),
     done: t.history.restored(query.data?.version ?? ''),
@@ -114,7 +114,7 @@ function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; ni
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
           <Button look="primary" icon={RotateCcw} busy={act.isPending || now.isFetching} why={consent.why} onClick={() => act.mutate()}>
-            {t.history.restoreTo(config.listeners)}
+            {consent.submit ?? t.history.restoreTo(config.listeners)}
           </Button>
         </>
       }

@@ -86,7 +86,7 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const [policy, setPolicy] = useState<Policy>('SKIP');
   const [compared, setCompared] = useState<PlanItem>();
   const [step, setStep] = useState<Step>();
-  const consent = useConsent(ns);
+  const consent = useConsent(ns, { drafts: true });
   const act = useAct({
     run: () => importConfigs(ns, policy, file, consent.said, setStep),
     done: (result) => t.transfer.result(result.succCount, result.skipCount, result.failData?.length ?? 0),
@@ -109,7 +109,7 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
           <div className="flex gap-2">
             <Button why={act.isPending && t.common.loading} onClick={onAgain}>{t.transfer.otherFile}</Button>
             <Button writes look="primary" icon={Upload} busy={act.isPending} why={why} onClick={() => act.mutate()}>
-              {t.transfer.import(count)}
+              {consent.submit ?? t.transfer.import(count)}
             </Button>
           </div>
         </div>

@@ -24,7 +24,7 @@ function BringBack({ ns, version, onClose }: { ns: string; version: Version; onC
   const navigate = useNavigate();
   const at = { ns, group: version.groupName ?? '', dataId: version.dataId ?? '' };
   const query = useQuery({ queryKey: configKeys.version(at, version.nid), queryFn: () => getVersion(at, version.nid) });
-  const consent = useConsent(ns);
+  const consent = useConsent(ns, { drafts: true });
   const [current, setCurrent] = useState<Current>(); // there is one of this name again
   const act = useAct<string, Published>({
     run: (expect) => restore(at, version.nid, expect, consent.said),
@@ -49,7 +49,7 @@ function BringBack({ ns, version, onClose }: { ns: string; version: Version; onC
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
           <Button writes look={current ? 'danger' : 'primary'} icon={RotateCcw} busy={act.isPending} why={why} onClick={() => act.mutate(current ? current.md5 : 'absent')}>
-            {current ? t.recycle.replace : t.recycle.restore}
+            {consent.submit ?? (current ? t.recycle.replace : t.recycle.restore)}
           </Button>
         </>
       }

@@ -100,9 +100,12 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets }: 
     const guess = typeOf(value);
     if (guess) edit({ type: guess });
   };
-  const finish = () => {
+  const forget = () => {
     published.current = true;
     dropDraft(name.ns, name.group, name.dataId);
+  };
+  const finish = () => {
+    forget();
     void navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns: name.ns, group, name: dataId }, search: { tab: 'listeners' }, ignoreBlocker: true });
   };
   const back = () => void (fresh ? navigate({ to: '/ns/$ns/configs', params: { ns: name.ns } }) : navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns: name.ns, group, name: dataId } }));
@@ -196,6 +199,7 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets }: 
             edit({ content });
           }}
           onDone={finish}
+          onProposed={forget}
         />
       )}
       <Confirm local open={guard.status === 'blocked'} onClose={() => guard.reset?.()} title={t.edit.leaveTitle} submit={t.edit.leave} onConfirm={() => guard.proceed?.()}>

@@ -23,6 +23,7 @@ interface Props {
   onClose: () => void;
   onMerged: (content: string, on: Base) => void;
   onDone: () => void;
+  onProposed: () => void;
 }
 
 function Check({ level, children }: { level: 'ok' | 'warn' | 'bad'; children: ReactNode }) {
@@ -49,17 +50,18 @@ function changedFields(base: Base, written: Written, t: ReturnType<typeof useT>)
 }
 
 /** The last look before publishing: what changes, for whom, and whether somebody was faster. */
-export function Review({ name, base, latest, written, problems, onClose, onMerged, onDone }: Props) {
+export function Review({ name, base, latest, written, problems, onClose, onMerged, onDone, onProposed }: Props) {
   const t = useT();
   const [current, setCurrent] = useState<Base | undefined>(latest.md5 !== base.md5 ? latest : undefined);
   const [sure, setSure] = useState(false);
   const errors = problems.filter((problem) => problem.severity === 'error').length;
-  const consent = useConsent(name.ns, { offer: true });
+  const consent = useConsent(name.ns, { offer: true, drafts: true });
   const act = useAct({
     run: () => publish(name, { ...consent.said, content: written.content, type: written.type, desc: written.desc, appName: written.app, tags: written.tags, expect: base.exists ? base.md5 : 'absent' }),
     done: (result) => t.edit.done(result.version),
     stale: [['config', name.ns, name.group, name.dataId], ['configs', name.ns], ['releases', name.ns]],
     then: onDone,
+    proposed: onProposed,
     fail: (error) => {
       const now = error instanceof ApiError && error.conflict ? (error.data as { current?: Current } | null)?.current : undefined;
       if (now) setCurrent(asBase(base, now));
@@ -96,7 +98,7 @@ export function Review({ name, base, latest, written, problems, onClose, onMerge
         <>
           <Button onClick={onClose}>{t.edit.goOn}</Button>
           <Button writes look="primary" icon={Send} busy={act.isPending} why={(errors > 0 && !sure && t.edit.fixFirst) || consent.why} onClick={() => act.mutate()}>
-            {t.edit.publishTo(latest.listeners)}
+            {consent.submit ?? t.edit.publishTo(latest.listeners)}
           </Button>
         </>
       }

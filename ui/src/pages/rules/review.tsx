@@ -19,7 +19,7 @@ interface Props {
 
 function Review({ kind, change, draft, onClose, onPublished }: Props) {
   const t = useT();
-  const consent = useConsent(change.namespaceId, { offer: true });
+  const consent = useConsent(change.namespaceId, { offer: true, drafts: true });
   const publish = useAct({
     // Refreshes before the dialog closes: the next edit needs the new digest.
     run: () => publishRule(change, draft.md5, consent.said).finally(() => client.invalidateQueries({ queryKey: ruleKeys.all(change.namespaceId) })),
@@ -33,7 +33,7 @@ function Review({ kind, change, draft, onClose, onPublished }: Props) {
   });
   const same = draft.before === draft.content && t.rules.unchanged;
   return (
-    <FormDialog open size="large" title={t.edit.review} description={`${change.groupName} / ${change.dataId}`} submit={t.rules.publish} busy={publish.isPending} why={same || consent.why} onClose={onClose} onSubmit={() => publish.mutate()}>
+    <FormDialog open size="large" title={t.edit.review} description={`${change.groupName} / ${change.dataId}`} submit={consent.submit ?? t.rules.publish} busy={publish.isPending} why={same || consent.why} onClose={onClose} onSubmit={() => publish.mutate()}>
       {publish.isError && <div role="alert"><Strip tone="bad">{errorText(publish.error)}</Strip></div>}
       <CodeDiff before={draft.before} after={draft.content} type={kind.format} beforeTitle={draft.md5 === absent ? t.history.nothing : t.edit.publishedNow('')} afterTitle={t.edit.yours} className="h-80" />
       {consent.fields}

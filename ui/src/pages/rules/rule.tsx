@@ -27,11 +27,11 @@ function Crumbs() {
 function Delete({ at, md5, onClose }: { at: RuleRef; md5: string; onClose: () => void }) {
   const t = useT();
   const ns = at.namespaceId;
-  const consent = useConsent(ns);
+  const consent = useConsent(ns, { drafts: true });
   const navigate = useNavigate();
   const remove = useAct({ run: () => deleteRule(at, md5, consent.said), stale: [ruleKeys.all(ns)], then: () => void navigate({ to: '/ns/$ns/rules', params: { ns }, ignoreBlocker: true }) });
   return (
-    <FormDialog open danger title={t.rules.deleteTitle(at.dataId)} description={t.rules.deleteText} submit={t.common.delete} why={consent.why} busy={remove.isPending} onClose={onClose} onSubmit={() => remove.mutate()}>
+    <FormDialog open danger title={t.rules.deleteTitle(at.dataId)} description={t.rules.deleteText} submit={consent.submit ?? t.common.delete} why={consent.why} busy={remove.isPending} onClose={onClose} onSubmit={() => remove.mutate()}>
       {consent.fields}
     </FormDialog>
   );

@@ -1,0 +1,251 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+const (
+	// mirrorOverlap is how many known publishes end the search for new ones. One would not do: in
+	// MySQL a row may become visible after rows with higher ids.
+	mirrorOverlap  = 100
+	mirrorAttempts = 5 // of a round that others overtake
+)
+
+func mirrorFlags(f *flag.FlagSet) {
+	f.String("branch", "main", "the `name` of the branch")
+	f.Bool("once", false, "catch up, then end")
+	f.Bool("two-way", false, "also publish what others push to the branch")
+	f.Bool("prune", false, "with --two-way: delete the configs whose files are deleted")
+	f.Bool("secrets", false, "commit the secrets that the server would mask")
+	f.String("mail-domain", "pharos.invalid", "the `domain` of the authors' addresses")
+	f.String("confirm", "", "with --two-way: the `id` of the namespace, if it is protected")
+}
+
+// mirror keeps a branch equal to a namespace.
+type mirror struct {
+	c        *Call
+	branch   *branch
+	timeline client.Timeline
+	configs  map[string]client.Config // as last read, by path
+	skipped  map[string]bool          // configs that cannot be files
+	refusal  string                   // why the last round has not published what was pushed
+}
+
+func runMirror(ctx context.Context, c *Call) error {
+	switch {
+	case c.Group != "":
+		return Usagef("a namespace is mirrored with all its groups: leave out --group")
+	case c.Getenv("GIT_DIR") != "": // as in a hook
+		return Usagef("unset GIT_DIR: the mirror works in a repository of its own")
+	case strings.ContainsAny(Flag[string](c, "mail-domain"), "<>@ \n"):
+		return Usagef("--mail-domain must be a name such as example.com")
+	}
+	dir, err := os.MkdirTemp("", "pharos-mirror-*")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	b := &branch{dir: dir, remote: c.Args[0], ref: "refs/heads/" + Flag[string](c, "branch"), namespace: cmp.Or(c.Namespace, publicNamespace)}
+	if _, absent := os.Stat(b.remote); absent == nil {
+		b.remote, err = filepath.Abs(b.remote)
+	}
+	if _, failed := b.git(ctx, "init", "--quiet", "--template="); cmp.Or(err, failed) != nil {
+		return cmp.Or(err, failed)
+	}
+	if _, err := b.git(ctx, "check-ref-format", b.ref); err != nil {
+		return Usagef("--branch must be the name of a branch, such as main")
+	}
+	m := &mirror{c: c, branch: b, skipped: map[string]bool{}}
+	m.timeline = client.Timeline{Client: c.Client, Namespace: b.namespace, Masked: !Flag[bool](c, "secrets")}
+	if !Flag[bool](c, "once") {
+		return m.follow(ctx)
+	}
+	if err = m.sync(ctx); err == nil && m.refusal != "" {
+		return ErrFindings
+	}
+	return err
+}
+
+// follow outlasts any failure but that of the first round, which is likely a wrong argument.
+func (m *mirror) follow(ctx context.Context) error {
+	var cursor client.Cursor
+	topic, failure := "configs/"+url.PathEscape(m.branch.namespace), ""
+	for tick, first := time.Tick(pollEvery), true; ; first = false {
+		var err error
+		if cursor, err = m.c.Client.Await(ctx, topic, cursor, min(longPoll, Flag[time.Duration](m.c, "timeout")/2)); err == nil {
+			err = m.sync(ctx)
+		}
+		switch {
+		case err == nil, ctx.Err() != nil:
+			failure = ""
+		case first:
+			return err
+		case err.Error() != failure:
+			failure = err.Error()
+			m.c.Notef("pharos: %v; trying again", withHint(err))
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick:
+		}
+	}
+}
+
+// errPublished ends a round that has published: the next one commits that from the history.
+var errPublished = Exitf(ExitConflict, "others keep pushing to the branch: try again")
+
+func (m *mirror) sync(ctx context.Context) (err error) {
+	for range mirrorAttempts {
+		if err = m.round(ctx); ExitCode(err) != ExitConflict {
+			break
+		}
+	}
+	return err
+}
+
+// round reads the branch, the configs and the history, in this order: whatever changes in between
+// is in the history, which takes precedence.
+func (m *mirror) round(ctx context.Context) error {
+	b := m.branch
+	if err := cmp.Or(namespaceExists(ctx, m.c, m.c.Namespace), b.fetch(ctx)); err != nil {
+		return err
+	}
+	if err := m.readConfigs(ctx); err != nil {
+		return err
+	}
+	pending, err := m.pending(ctx)
+	if err != nil {
+		return err
+	}
+	if m.refusal, err = m.takePushed(ctx, pending); err != nil {
+		return err
+	}
+	err = m.reconcile(ctx, pending)
+	for i := 0; i < len(pending) && err == nil; i++ {
+		err = m.commitPublish(ctx, pending[i])
+	}
+	if err == nil {
+		err = b.push(ctx)
+	}
+	if err != nil || b.head == b.tip {
+		return err
+	}
+	if m.refusal != "" {
+		m.c.Notef("Reverted what was pushed: %s", m.refusal)
+	}
+	m.c.Notef("Pushed %.12s; new publishes: %d.", b.head, len(pending))
+	return nil
+}
+
+// readConfigs reads the contents that are not at hand. It also asks for each file that the list
+// lacks, as pages may miss a row while others are deleted.
+func (m *mirror) readConfigs(ctx context.Context) error {
+	listed, err := fetch(ctx, m.c, m.c.Namespace, func(*client.Config) bool { return false })
+	if err != nil {
+		return err
+	}
+	now := map[string]client.Config{}
+	for _, name := range pathsOf(listed, m.branch.files) {
+		group, dataID, _ := strings.Cut(name, "/")
+		switch row, known := listed[name], m.configs[name]; {
+		case !mirrored(name):
+			if !m.skipped[name] {
+				m.c.Notef("%s cannot be a file, and is left out.", name)
+			}
+			m.skipped[name] = true
+		case row != nil && known.MD5 != "" && row.MD5 == known.MD5 && known.Content == m.branch.files[name]:
+			now[name] = known
+		default:
+			if now[name], err = m.timeline.Current(ctx, group, dataID); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+		}
+	}
+	m.configs = now
+	return nil
+}
+
+// publishID has the time too, as numbers repeat after a restore from a backup.
+func publishID(e client.TimelineEntry) string { return fmt.Sprintf("h%s@%d", e.NID, e.At/1000) }
+
+// pending returns the publishes and removals without a commit, the oldest first.
+func (m *mirror) pending(ctx context.Context) (all []client.TimelineEntry, _ error) {
+	known := 0
+	for e, err := range m.timeline.Entries(ctx) {
+		switch {
+		case err != nil:
+			return nil, err
+		case m.branch.have[publishID(e)]:
+			known++
+		case !strings.HasPrefix(e.Kind, "gray") && mirrored(pathOf(e.ConfigKey)):
+			all = append(all, e)
+		}
+		if known == mirrorOverlap {
+			break
+		}
+	}
+	slices.Reverse(all)
+	return all, nil
+}
+
+// lastOf returns the last entry of each path.
+func lastOf(pending []client.TimelineEntry) map[string]*client.TimelineEntry {
+	last := map[string]*client.TimelineEntry{}
+	for i := range pending {
+		last[pathOf(pending[i].ConfigKey)] = &pending[i]
+	}
+	return last
+}
+
+// reconcile commits the differences that no pending publish explains: pushes that were refused,
+// and changes whose history has expired.
+func (m *mirror) reconcile(ctx context.Context, pending []client.TimelineEntry) error {
+	b, last, files := m.branch, lastOf(pending), tree{}
+	for _, name := range pathsOf(m.configs, b.files) {
+		want := m.configs[name].Content
+		if last[name] != nil {
+			if m.refusal == "" {
+				continue
+			}
+			want = b.base[name]
+		}
+		if have, ok := b.files[name]; have != want || ok && want == "" {
+			files[name] = want
+		}
+	}
+	if len(files) == 0 && (b.mine != "" || len(pending) > 0) { // else the branch needs its first trailer
+		return nil
+	}
+	message := "Match the namespace " + b.namespace
+	if m.refusal != "" {
+		message = "Revert what was not published\n\n" + m.refusal
+	}
+	return b.commit(ctx, mirrorCommitter, time.Now(), message, "", files)
+}
+
+func (m *mirror) commitPublish(ctx context.Context, e client.TimelineEntry) error {
+	name := pathOf(e.ConfigKey)
+	content, err := m.timeline.Content(ctx, e)
+	if err != nil && !errors.Is(err, client.ErrNotFound) {
+		return err
+	}
+	files := tree{}
+	if content != "" || e.Kind == "remove" { // else it has just expired
+		files[name] = content
+	}
+	verb := map[string]string{"create": "Create ", "publish": "Update ", "remove": "Delete "}[e.Kind]
+	return m.branch.commit(ctx, gitIdent(e.User, Flag[string](m.c, "mail-domain")), time.UnixMilli(e.At), cmp.Or(e.Note, verb+name), publishID(e), files)
+}

@@ -1,0 +1,167 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+	"time"
+	"unicode"
+)
+
+const (
+	mirrorCommitter = "Pharos <mirror@pharos.invalid>"
+	mirrorTrailer   = "Pharos-Mirror:" // then the namespace and, for a publish, its id
+	mirrorRef       = "refs/mirror/work"
+	gitTimeout      = 10 * time.Minute
+	maxImportScript = 16 << 20
+)
+
+// branch is a branch of a remote repository, seen through a scratch one. The mirror's only
+// durable state is in the trailers of its commits, and a push is a compare-and-set: so it may be
+// killed at any time, or run twice.
+type branch struct {
+	dir, remote, ref, namespace string
+
+	tip    string          // "" if there is no such branch yet
+	mine   string          // the mirror's last commit; "" if there is none
+	files  tree            // at tip
+	base   tree            // at mine
+	have   map[string]bool // the publishes that have a commit
+	head   string          // the parent of the script's first commit
+	script strings.Builder // for git fast-import
+}
+
+// mirrored reports whether a path is GROUP/NAME and can be a file. The mirror ignores all others.
+func mirrored(name string) bool {
+	return strings.Count(name, "/") == 1 && !hidden(name) && !strings.ContainsFunc(name, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/_-.:", r)
+	})
+}
+
+func (b *branch) git(ctx context.Context, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, gitTimeout)
+	defer cancel()
+	out, err := git(ctx, b.dir, "", append([]string{"-c", "gc.autoDetach=false", "-c", "log.showSignature=false"}, args...)...)
+	return strings.TrimSpace(out), err
+}
+
+func (b *branch) remoteTip(ctx context.Context) (string, error) {
+	refs, err := b.git(ctx, "ls-remote", "--", b.remote, b.ref)
+	for line := range strings.SplitSeq(refs, "\n") {
+		if id, ok := strings.CutSuffix(line, "\t"+b.ref); ok {
+			return id, err
+		}
+	}
+	return "", err
+}
+
+// fetch reads the branch if it has moved, and drops the commits that were not pushed.
+func (b *branch) fetch(ctx context.Context) error {
+	b.script.Reset()
+	b.head = b.tip
+	tip, err := b.remoteTip(ctx)
+	if err != nil || tip == b.tip {
+		return err
+	}
+	b.tip, b.head, b.mine, b.files, b.base, b.have = "", "", "", nil, nil, map[string]bool{}
+	if tip == "" {
+		return nil
+	}
+	if _, err = b.git(ctx, "fetch", "--quiet", "--no-tags", "--", b.remote, "+"+b.ref+":"+mirrorRef); err != nil {
+		return err
+	}
+	if err = b.readLog(ctx, tip); err != nil {
+		return err
+	}
+	b.files, err = b.read(ctx, tip)
+	if b.base = b.files; err == nil && b.mine != tip && b.mine != "" {
+		b.base, err = b.read(ctx, b.mine)
+	}
+	if err == nil {
+		b.tip, b.head = tip, tip
+	}
+	return err
+}
+
+func (b *branch) read(ctx context.Context, commit string) (tree, error) {
+	t, err := readGit(ctx, b.dir, commit)
+	maps.DeleteFunc(t, func(name, _ string) bool { return !mirrored(name) })
+	return t, err
+}
+
+// readLog looks only at the last line of a message, which no user's note can be.
+func (b *branch) readLog(ctx context.Context, tip string) error {
+	log, err := b.git(ctx, "log", "-z", "--topo-order", "--fixed-strings", "--committer="+mirrorCommitter, "--format=%H%n%B", tip, "--")
+	for entry := range strings.SplitSeq(log, "\x00") {
+		lines := strings.Split(strings.TrimSpace(entry), "\n")
+		trailer := strings.Fields(lines[len(lines)-1])
+		if len(trailer) < 2 || trailer[0] != mirrorTrailer {
+			continue
+		}
+		if trailer[1] != b.namespace {
+			return Usagef("the branch mirrors the namespace %s: choose another with --branch", trailer[1])
+		}
+		b.mine, b.have[trailer[len(trailer)-1]] = cmp.Or(b.mine, lines[0]), true
+	}
+	return err
+}
+
+// commit adds a commit that writes files, and deletes those without content.
+func (b *branch) commit(ctx context.Context, author string, at time.Time, message, id string, files tree) error {
+	first := b.script.Len() == 0
+	message = strings.TrimSpace(fmt.Sprintf("%s\n\n%s %s %s", visible(message), mirrorTrailer, b.namespace, id)) + "\n"
+	fmt.Fprintf(&b.script, "commit %s\nauthor %s %d +0000\ncommitter %s %d +0000\ndata %d\n%s",
+		mirrorRef, author, max(at.Unix(), 0), mirrorCommitter, time.Now().Unix(), len(message), message)
+	if first && b.head != "" {
+		fmt.Fprintf(&b.script, "from %s\n", b.head)
+	}
+	for name, content := range files {
+		if content == "" {
+			fmt.Fprintf(&b.script, "D %s\n", name)
+		} else {
+			fmt.Fprintf(&b.script, "M 100644 inline %s\ndata %d\n%s\n", name, len(content), content)
+		}
+	}
+	if b.script.Len() < maxImportScript {
+		return nil
+	}
+	return b.flush(ctx)
+}
+
+func (b *branch) flush(ctx context.Context) error {
+	if b.script.Len() == 0 {
+		return nil
+	}
+	_, err := git(ctx, b.dir, b.script.String(), "-c", "core.ignoreCase=false", "fast-import", "--quiet", "--force")
+	if b.script.Reset(); err == nil {
+		b.head, err = b.git(ctx, "rev-parse", mirrorRef)
+	}
+	return err
+}
+
+// push fails with ExitConflict if somebody else has pushed since fetch.
+func (b *branch) push(ctx context.Context) error {
+	if err := b.flush(ctx); err != nil || b.head == b.tip {
+		return err
+	}
+	_, err := b.git(ctx, "push", "--quiet", "--", b.remote, b.head+":"+b.ref)
+	if err != nil {
+		if tip, unknown := b.remoteTip(ctx); unknown == nil && tip != b.tip {
+			return Exitf(ExitConflict, "somebody else has pushed to the branch meanwhile")
+		}
+	}
+	return err
+}
+
+// gitIdent returns a user as the author of a commit.
+func gitIdent(user, domain string) string {
+	words := strings.FieldsFunc(user, func(r rune) bool { return r == '<' || r == '>' || unicode.IsSpace(r) || unicode.IsControl(r) })
+	name := cmp.Or(strings.Join(words, " "), "anonymous")
+	mail := strings.ReplaceAll(name, " ", ".")
+	if !strings.Contains(mail, "@") {
+		mail += "@" + domain
+	}
+	return name + " <" + mail + ">"
+}

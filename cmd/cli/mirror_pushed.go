@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+)
+
+// gitMark precedes the commit in the note of a publish that came from Git.
+const gitMark = " (Git "
+
+// takePushed publishes what others have pushed since the mirror's last commit, all of it or
+// none, and then returns errPublished. The mirror's own commits are never published, so there is
+// no loop.
+func (m *mirror) takePushed(ctx context.Context, pending []client.TimelineEntry) (refusal string, _ error) {
+	b := m.branch
+	if b.mine == b.tip {
+		return "", nil
+	}
+	if b.mine == "" {
+		return "", m.mayAdopt()
+	}
+	commits, err := b.git(ctx, "rev-list", b.mine+".."+b.tip, "--")
+	if err != nil {
+		return "", err
+	}
+	var changes []client.Change
+	last := lastOf(pending)
+	for _, name := range pathsOf(m.configs, b.base) {
+		now, want, base := m.configs[name], b.files[name], b.base[name]
+		ours := last[name] != nil && cameFrom(last[name].Note, commits)
+		if ours { // published by a round that could not push afterwards
+			base = now.Content
+		}
+		if want == base || want == now.Content || digest(want) == now.MD5 {
+			continue
+		}
+		if why := m.objection(name, now.Content != base || last[name] != nil && !ours); why != "" {
+			return name + ": " + why, nil
+		}
+		c := client.Change{Expect: cmp.Or(now.MD5, client.Absent), Content: want, Type: typeOf(name), Remove: want == ""}
+		c.Group, c.DataID, _ = strings.Cut(name, "/")
+		changes = append(changes, c)
+	}
+	return m.publish(ctx, changes)
+}
+
+// mayAdopt keeps a mirror that is pointed at the wrong repository from deleting its files.
+func (m *mirror) mayAdopt() error {
+	for _, name := range pathsOf(m.branch.files, tree{}) {
+		if m.configs[name].Content == "" {
+			return Usagef("the branch has %s, which is not a config: publish its files with pharos config apply, or choose another with --branch", name)
+		}
+	}
+	return nil
+}
+
+// cameFrom reports whether the note of a publish names one of the commits.
+func cameFrom(note, commits string) bool {
+	return slices.ContainsFunc(strings.Fields(commits), func(id string) bool { return strings.Contains(note, fmt.Sprintf("%s%.12s ", gitMark, id)) })
+}
+
+// objection returns why a pushed file is not published, "" if it is.
+func (m *mirror) objection(name string, conflict bool) string {
+	content, exists := m.branch.files[name]
+	switch invalid := checkContent(content); {
+	case !Flag[bool](m.c, "two-way"):
+		return "the mirror runs without --two-way"
+	case conflict:
+		return "it has changed on the server too, and the server wins"
+	case !exists && !Flag[bool](m.c, "prune"):
+		return "the mirror runs without --prune, so it deletes no config"
+	case exists && invalid != nil:
+		return invalid.Error()
+	}
+	return ""
+}
+
+func (m *mirror) publish(ctx context.Context, changes []client.Change) (refusal string, _ error) {
+	if len(changes) == 0 {
+		return "", nil
+	}
+	about, err := m.branch.git(ctx, "log", "-1", "--format=%an%n%s", m.branch.tip, "--")
+	if err != nil {
+		return "", err
+	}
+	author, subject, _ := strings.Cut(strings.ToValidUTF8(about, "?"), "\n")
+	note := fmt.Sprintf("%.300s%s%.12s by %.100s)", cmp.Or(subject, "Commit"), gitMark, m.branch.tip, author)
+	skipped, err := m.c.Client.Apply(ctx, m.c.Namespace, changes, client.Consent{Confirm: Flag[string](m.c, "confirm"), Note: note})
+	// Only a fault of the files reverts them. After any other failure they wait for the next round.
+	e, refused := errors.AsType[*client.Error](err)
+	switch {
+	case refused && slices.Contains([]string{"invalid", "masked", "too_large", "review_required"}, e.Key):
+		return e.Msg, nil
+	case err != nil:
+		return "", err
+	case len(skipped) == len(changes):
+		return strings.Join(skipped, "; "), nil
+	}
+	m.c.Notef("Published %.12s; changed configs: %d.", m.branch.tip, len(changes)-len(skipped))
+	return "", errPublished
+}

@@ -1,0 +1,113 @@
+package drafts
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/review"
+)
+
+func (a *handlers) actor(q *middleware.Request) review.Actor {
+	return review.Actor{Viewer: q.Viewer(), Secrets: form.Secrets(q, a.Masker), Address: q.Address()}
+}
+
+// audit describes a draft in the audit log, which outlives it.
+func audit(q *middleware.Request, d *review.Draft) {
+	const named = 20
+	if d != nil {
+		q.Params.Set("namespaceId", d.Namespace)
+		q.After = fmt.Sprintf("draft %s by %s is %s; %d configs: %v", d.ID, d.Author, d.State, len(d.Targets), d.Targets[:min(len(d.Targets), named)])
+	}
+}
+
+// propose returns a handler that saves as a draft what write would change.
+func (a *handlers) propose(write middleware.Handler) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		request := q.Gin.Request
+		defer func() { q.Gin.Request = request }()
+		d, err := a.Drafts.Propose(q.Context(), a.actor(q), form.Signed(q).Note, func(ctx context.Context) error {
+			q.Gin.Request = request.WithContext(ctx)
+			answer, err := write(q)
+			if r, ok := answer.(dialect.Result); ok && err == nil && r.Code != 0 { // how import and clone refuse
+				return service.Errorf(service.BadParam, "%s", r.Message)
+			}
+			return err
+		})
+		audit(q, d)
+		return d, err
+	}
+}
+
+func (a *handlers) list(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	pageNo, size := f.Page()
+	all := a.Drafts.List(a.actor(q), service.NamespaceID(form.Tenant(q)), f.Bool("closed", false))
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	from, to := dialect.Window(len(all), pageNo, size)
+	return dialect.NewPage(len(all), pageNo, size, all[from:to]), nil
+}
+
+func (a *handlers) get(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	id := f.FullText("draftId")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Drafts.Get(q.Context(), a.actor(q), id)
+}
+
+func (a *handlers) decide(to review.State) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		f := form.Of(q)
+		id := f.FullText("draftId")
+		if f.Err != nil {
+			return nil, f.Err
+		}
+		d, err := a.Drafts.Decide(q.Context(), a.actor(q), id, to, form.Signed(q).Note)
+		audit(q, d)
+		return d, err
+	}
+}
+
+func (a *handlers) policies(q *middleware.Request) (any, error) {
+	who := q.Viewer()
+	return slices.DeleteFunc(a.Gate.Policies(), func(p *review.Policy) bool { return !who.Knows(config.Namespace(p.Namespace)) }), nil
+}
+
+func (a *handlers) require(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	f.FullText("namespaceId")
+	space, err := a.Namespaces.Get(q.Context(), form.Tenant(q))
+	if f.Keep(err); f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.Gate.Require(q.Context(), a.actor(q), review.Policy{
+		Namespace: service.NamespaceID(space.ID), Approvers: items(f.Text("approvers")), Exempt: items(f.Text("exempt")),
+	})
+}
+
+func items(list string) (all []string) {
+	for item := range strings.SplitSeq(list, ",") {
+		if item = strings.TrimSpace(item); item != "" {
+			all = append(all, item)
+		}
+	}
+	return all
+}
+
+func (a *handlers) lift(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	if f.FullText("namespaceId"); f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.Gate.Lift(q.Context(), service.NamespaceID(form.Tenant(q)))
+}

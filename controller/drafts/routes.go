@@ -1,0 +1,72 @@
+// Package drafts is the HTTP interface of drafts and their review.
+package drafts
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/namespace"
+	"github.com/pharos-registry/pharos/service/review"
+)
+
+// Deps are what the handlers need.
+type Deps struct {
+	Drafts     *review.Service
+	Gate       *review.Gate
+	Namespaces *namespace.Service
+	Masker     *mask.Masker // nil if secrets are shown
+}
+
+type handlers struct{ Deps }
+
+// proposable lists the writes that can be submitted as drafts. Their handlers change nothing but
+// configs, and write no answer themselves.
+func proposable() []string {
+	return []string{
+		"POST /v3/console/ext/config/publish",
+		"DELETE /v3/console/ext/config",
+		"POST /v3/console/ext/config/restore",
+		"POST /v3/console/ext/config/apply",
+		"POST /v3/console/ext/config/gray/promote",
+		"DELETE /v3/console/ext/config/gray",
+		"POST /v3/console/ext/bulk/:id/apply",
+		"POST /v3/console/cs/config/import",
+		"POST /v3/console/cs/config/clone",
+		"POST /v3/admin/cs/config",
+		"POST /v3/admin/cs/config/gray",
+		"POST /v3/admin/governance/rule",
+		"DELETE /v3/admin/governance/rule",
+	}
+}
+
+// Routes returns the routes below /v3/admin/cs/draft and, for each proposable one of others, a
+// copy that ends in /propose. A parameter would not do: an older server would ignore it and publish.
+func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
+	const get, post, base = http.MethodGet, http.MethodPost, "/v3/admin/cs/draft"
+	a := &handlers{d}
+	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
+	admin := middleware.Manage(middleware.Write, "console/namespaces")
+	rows := dialect.V3Rows(middleware.Config, []middleware.Route{
+		{Method: get, Path: base, Access: read, Do: a.get},
+		{Method: get, Path: base + "/list", Access: read, Do: a.list},
+		{Method: post, Path: base + "/approve", Access: write, Do: a.decide(review.Approved)},
+		{Method: post, Path: base + "/reject", Access: write, Do: a.decide(review.Rejected)},
+		{Method: post, Path: base + "/withdraw", Access: write, Do: a.decide(review.Withdrawn)},
+		{Method: get, Path: base + "/policy/list", Access: read, Do: a.policies},
+		{Method: http.MethodPut, Path: base + "/policy", Access: admin, Do: a.require},
+		{Method: http.MethodDelete, Path: base + "/policy", Access: admin, Do: a.lift},
+	})
+	wanted := proposable()
+	for _, table := range others {
+		for _, r := range table {
+			if slices.Contains(wanted, r.Method+" "+r.Path) {
+				r.Path, r.Paths, r.Module, r.Do = r.Path+"/propose", nil, middleware.Config, a.propose(r.Do)
+				rows = append(rows, r)
+			}
+		}
+	}
+	return rows
+}

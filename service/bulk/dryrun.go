@@ -1,0 +1,24 @@
+package bulk
+
+import (
+	"context"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+// DryRun does acts on configs in a context of config.DryRun, up to the first error. Their plan
+// stays as it is.
+func (s *Acts) DryRun(ctx context.Context, who *Actor, acts []Act) error {
+	if len(configsOf(acts)) != len(acts) {
+		return service.Errorf(service.BadParam, "only changes of configs can be drafts")
+	}
+	for _, act := range acts {
+		if err := act.allowed(ctx, s, who, who.May); err != nil {
+			return err
+		}
+		if _, err := act.do(ctx, s, who); err != nil {
+			return err
+		}
+	}
+	return nil
+}

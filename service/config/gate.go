@@ -1,0 +1,99 @@
+package config
+
+import (
+	"context"
+	"slices"
+
+	"github.com/pharos-registry/pharos/persistence"
+)
+
+type (
+	approvedKey struct{}
+	dryRunKey   struct{}
+)
+
+// Approved returns a context whose writes pass Options.Gate.
+func Approved(ctx context.Context) context.Context {
+	return context.WithValue(ctx, approvedKey{}, true)
+}
+
+// DryRun returns a context whose changes of configs are validated as usual, then given to record
+// instead of the database. Several goroutines may call record.
+func DryRun(ctx context.Context, record Writer) context.Context {
+	return context.WithValue(ctx, dryRunKey{}, record)
+}
+
+// IsDryRun reports whether ctx comes from DryRun.
+func IsDryRun(ctx context.Context) bool { return ctx.Value(dryRunKey{}) != nil }
+
+// admit asks the gate. A call that writes several configs asks for all first, so that a refusal
+// leaves nothing half done.
+func (o *Options) admit(ctx context.Context, keys ...Key) error {
+	if o.Gate == nil {
+		return nil
+	}
+	for _, k := range keys {
+		if err := o.Gate(k); err != nil && ctx.Value(approvedKey{}) == nil && !IsDryRun(ctx) {
+			return err
+		}
+	}
+	return nil
+}
+
+// gated puts the gate before write. The service has no other way to the database.
+func (o *Options) gated(write Writer) Writer {
+	return func(ctx context.Context, op persistence.Op) (_ persistence.Result, err error) {
+		switch x := op.(type) {
+		case persistence.PublishConfig:
+			err = o.admit(ctx, x.ConfigKey)
+		case persistence.RemoveConfig:
+			err = o.admit(ctx, x.ConfigKey)
+		case persistence.UpdateMetadata:
+			err = o.admit(ctx, x.ConfigKey)
+		case persistence.PublishGray:
+			err = o.admit(ctx, x.ConfigKey)
+		case persistence.RemoveGray:
+			err = o.admit(ctx, x.ConfigKey)
+		case persistence.RemoveConfigs:
+			op, err = o.admitIDs(ctx, x)
+		default: // housekeeping
+			return write(ctx, op)
+		}
+		if err != nil {
+			return persistence.Result{}, err
+		}
+		if record, ok := ctx.Value(dryRunKey{}).(Writer); ok {
+			return record(ctx, op)
+		}
+		return write(ctx, op)
+	}
+}
+
+// admitIDs returns op without unknown ids: a new config could get one of them after the check.
+func (o *Options) admitIDs(ctx context.Context, op persistence.RemoveConfigs) (persistence.Op, error) {
+	if o.Current != nil {
+		if err := o.Current(ctx); err != nil {
+			return nil, err
+		}
+	}
+	known, err := o.knownIDs(ctx, slices.Compact(slices.Sorted(slices.Values(op.IDs))))
+	op.IDs = known
+	return op, err
+}
+
+// knownIDs admits the configs with these ids, and finds the unknown ones by bisection.
+func (o *Options) knownIDs(ctx context.Context, ids []int64) ([]int64, error) {
+	keys, err := o.DB.KeysByIDs(ctx, ids)
+	switch {
+	case err != nil, len(keys) == 0:
+		return nil, err
+	case len(keys) >= len(ids):
+		return ids, o.admit(ctx, keys...)
+	}
+	left, err := o.knownIDs(ctx, ids[:len(ids)/2])
+	if err != nil {
+		return nil, err
+	}
+	right, err := o.knownIDs(ctx, ids[len(ids)/2:])
+	return slices.Concat(left, right), err
+}

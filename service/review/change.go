@@ -1,0 +1,217 @@
+package review
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// Target is a config of a draft's namespace, or one of its gray copies.
+type Target struct {
+	Group  string `json:"groupName"`
+	DataID string `json:"dataId"`
+	Gray   string `json:"grayName,omitempty"`
+}
+
+// String returns GROUP/NAME, and the name of a gray copy behind it.
+func (t Target) String() string { return strings.TrimSpace(t.Group + "/" + t.DataID + " " + t.Gray) }
+
+// Attributes are all that a write can set beside the content.
+type Attributes struct {
+	Type    string `json:"type,omitempty"`
+	App     string `json:"appName,omitempty"`
+	Tags    string `json:"tags,omitempty"`
+	Desc    string `json:"desc,omitempty"`
+	Use     string `json:"use,omitempty"`
+	Effect  string `json:"effect,omitempty"`
+	Schema  string `json:"schema,omitempty"`
+	Rule    string `json:"grayRule,omitempty"`
+	DataKey string `json:"encryptedDataKey,omitempty"`
+}
+
+// Version is a state of a Target. The zero value is its absence.
+type Version struct {
+	Content    string     `json:"content"`
+	MD5        string     `json:"md5"`
+	Modified   int64      `json:"modified,omitempty"` // tells a version from a later one with the same content
+	Attributes Attributes `json:"attributes"`
+}
+
+func (v *Version) exists() bool { return *v != Version{} }
+
+// Change replaces one version by another.
+type Change struct {
+	Target
+
+	Before Version `json:"before,omitzero"`
+	After  Version `json:"after,omitzero"`
+
+	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // in a View: masked values change
+}
+
+func text(s *string) string { return *cmp.Or(s, new("")) }
+
+func read(ctx context.Context, configs *config.Service, k config.Key, gray string) (Version, error) {
+	if gray != "" {
+		g, err := configs.Gray(ctx, k, gray)
+		if g == nil {
+			return Version{}, err
+		}
+		return Version{g.Content, g.MD5, g.Modified.UnixMilli(), Attributes{App: g.AppName, Rule: g.Rule, DataKey: g.EncryptedDataKey}}, err
+	}
+	r, err := configs.Detail(ctx, k)
+	if r == nil {
+		return Version{}, err
+	}
+	return Version{r.Content, r.MD5, r.Modified.UnixMilli(), Attributes{
+		Type: text(r.Type), App: r.AppName, Tags: text(r.Tags), Desc: text(r.Desc), Use: text(r.Use), Effect: text(r.Effect), Schema: text(r.Schema),
+		DataKey: r.EncryptedDataKey,
+	}}, err
+}
+
+// write makes the change as a compare-and-set.
+func (c *Change) write(ctx context.Context, configs *config.Service, k config.Key, by config.Author) error {
+	if !c.After.exists() {
+		if c.Gray != "" {
+			return configs.RemoveGray(ctx, k, c.Gray, c.Before.MD5, by)
+		}
+		return configs.RemoveExactly(ctx, k, c.Before.MD5, by)
+	}
+	was, a := &c.Before.Attributes, &c.After.Attributes
+	p := config.Publish{
+		Key: k, Content: c.After.Content, EncryptedKey: a.DataKey, By: by, CASMD5: c.Before.MD5, Present: c.Before.exists(), Absent: !c.Before.exists(),
+		Type: changed(was.Type, a.Type), AppName: changed(was.App, a.App), Tags: changed(was.Tags, a.Tags), Desc: changed(was.Desc, a.Desc),
+		Use: changed(was.Use, a.Use), Effect: changed(was.Effect, a.Effect), Schema: changed(was.Schema, a.Schema),
+	}
+	if c.Gray == "" {
+		return configs.Publish(ctx, p)
+	}
+	rule, err := persistence.ParseGrayRule(a.Rule)
+	if err != nil {
+		return err
+	}
+	return configs.PublishGray(ctx, p, c.Gray, rule)
+}
+
+func changed(was, now string) *string {
+	if was == now {
+		return nil
+	}
+	return &now
+}
+
+// recorder turns the ops of a dry run into changes, and answers them as the database would.
+type recorder struct {
+	configs *config.Service
+
+	mu      sync.Mutex // guards the following fields
+	tenant  string
+	changes map[Target]Change
+	size    int
+}
+
+// intent is an op as a precondition and an effect.
+type intent struct {
+	key            config.Key
+	gray, cas      string
+	insert, update bool
+	after          func(before Version) Version // nil removes
+}
+
+func intentOf(op persistence.Op) (intent, bool) {
+	switch o := op.(type) {
+	case persistence.PublishConfig:
+		return intent{o.ConfigKey, "", o.CAS, o.InsertOnly, o.UpdateOnly, func(v Version) Version { return published(&o, &v) }}, true
+	case persistence.PublishGray:
+		return intent{o.ConfigKey, o.Name, o.CAS, o.InsertOnly, o.UpdateOnly, func(Version) Version {
+			return Version{Content: o.Content, MD5: o.MD5, Attributes: Attributes{App: o.AppName, Rule: o.Rule.String(), DataKey: o.EncryptedDataKey}}
+		}}, true
+	case persistence.UpdateMetadata:
+		return intent{key: o.ConfigKey, update: true, after: func(v Version) Version {
+			v.Attributes.Desc, v.Attributes.Tags = *cmp.Or(o.Desc, &v.Attributes.Desc), *cmp.Or(o.Tags, &v.Attributes.Tags)
+			return v
+		}}, true
+	case persistence.RemoveConfig:
+		return intent{key: o.ConfigKey, cas: o.CAS}, true
+	case persistence.RemoveGray:
+		return intent{key: o.ConfigKey, gray: o.Name, cas: o.CAS}, o.Name != ""
+	}
+	return intent{}, false
+}
+
+func published(o *persistence.PublishConfig, before *Version) Version {
+	a := before.Attributes
+	if !o.Keep || !before.exists() {
+		a = Attributes{Type: o.NewType, App: a.App, Tags: a.Tags}
+	}
+	return Version{Content: o.Content, MD5: o.MD5, Attributes: Attributes{
+		Type: *cmp.Or(o.Type, &a.Type), App: *cmp.Or(o.AppName, &a.App), Tags: *cmp.Or(o.Tags, &a.Tags), Desc: *cmp.Or(o.Desc, &a.Desc),
+		Use: *cmp.Or(o.Use, &a.Use), Effect: *cmp.Or(o.Effect, &a.Effect), Schema: *cmp.Or(o.Schema, &a.Schema), DataKey: o.EncryptedDataKey,
+	}}
+}
+
+func (r *recorder) record(ctx context.Context, op persistence.Op) (none persistence.Result, err error) {
+	in, ok := intentOf(op)
+	if !ok {
+		return none, service.Errorf(service.Unsupported, "this change cannot be a draft")
+	}
+	c := Change{Target: Target{in.key.Group, in.key.DataID, in.gray}}
+	c.Before, err = read(ctx, r.configs, in.key, in.gray)
+	switch exists := c.Before.exists(); {
+	case err != nil:
+		return none, err
+	case !exists && in.after == nil:
+		return none, persistence.ErrNotFound
+	case exists && in.insert:
+		return none, persistence.ErrExists
+	case !exists && in.update, exists && in.cas != "" && in.cas != c.Before.MD5:
+		return none, persistence.ErrConflict
+	case in.after != nil:
+		c.After = in.after(c.Before)
+	}
+	if c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes {
+		return none, nil
+	}
+	return none, r.add(in.key.Tenant, &c)
+}
+
+func (r *recorder) add(tenant string, c *Change) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.changes) > 0 && tenant != r.tenant {
+		return service.Errorf(service.BadParam, "a draft is for one namespace: submit one for each")
+	}
+	if r.size += len(c.Before.Content) + len(c.After.Content); r.size > maxBytes || len(r.changes) == maxChanges {
+		return tooLarge()
+	}
+	r.tenant, r.changes[c.Target] = tenant, *c
+	return nil
+}
+
+func tooLarge() error {
+	return service.Errorf(service.TooLarge, "a draft may change %d configs, with %d MiB of old and new contents: submit several", maxChanges, maxBytes>>20)
+}
+
+// draft returns what was recorded. A config comes before its gray copies, so that a promotion
+// publishes before it removes.
+func (r *recorder) draft(who Actor, note string) (*Draft, []Change) {
+	const idLength = 10
+	changes := slices.SortedFunc(maps.Values(r.changes), func(a, b Change) int { return cmp.Compare(a.String(), b.String()) })
+	d := &Draft{
+		ID: strings.ToLower(rand.Text()[:idLength]), Namespace: service.NamespaceID(r.tenant), State: saving,
+		Author: who.name(), Address: who.Address, Note: note, Created: time.Now().UnixMilli(),
+	}
+	for i := range changes {
+		d.Targets = append(d.Targets, changes[i].Target)
+	}
+	return d, changes
+}

@@ -1,0 +1,86 @@
+package review
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/doctable"
+)
+
+const contentKind = "draft content"
+
+// contents stores the changes of each draft as a document, encrypted if configs are.
+type contents struct {
+	store doctable.Store
+	keys  *seal.Keyring
+}
+
+func sealName(id string) []byte { return []byte(contentKind + " " + id) }
+
+func (c contents) encode(id string, changes []Change) (string, error) {
+	b, err := json.Marshal(changes)
+	switch {
+	case len(b) > maxBytes:
+		return "", tooLarge()
+	case err != nil || !c.keys.Seals():
+		return string(b), err
+	}
+	return c.keys.Seal(sealName(id), b)
+}
+
+func (c contents) put(ctx context.Context, id string, replaces int64, body string) error {
+	_, err := c.store.Write(ctx, persistence.PutDocument{Rows: 2 * maxDrafts, Document: persistence.Document{
+		Kind: contentKind, Key: id, Revision: replaces, Modified: time.Now().UnixMilli(), Body: body,
+	}})
+	return service.Stored(err)
+}
+
+// document has no body if there is none.
+func (c contents) document(ctx context.Context, id string) (persistence.Document, error) {
+	all, err := c.store.DB.DocumentHistory(ctx, contentKind, id)
+	if err != nil || len(all) == 0 {
+		return persistence.Document{}, service.Stored(err)
+	}
+	return all[0], nil
+}
+
+func (c contents) read(ctx context.Context, id string) (changes []Change, err error) {
+	d, err := c.document(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	b := []byte(d.Body)
+	if strings.HasPrefix(d.Body, seal.Prefix) {
+		b, err = c.keys.Open(sealName(id), d.Body)
+	}
+	if err = errors.Join(err, json.Unmarshal(b, &changes)); err != nil {
+		return nil, service.Wrap(service.NotFound, err, "the contents of the draft have expired, or the key that encrypted them is missing: submit it again")
+	}
+	return changes, nil
+}
+
+func (c contents) remove(ctx context.Context, id string) error {
+	d, err := c.document(ctx, id)
+	if d.Body == "" {
+		return err
+	}
+	return c.put(ctx, id, d.Revision, "")
+}
+
+// reseal stores contents with the current key. Those that no key opens stay as they are.
+func (c contents) reseal(ctx context.Context, id string) error {
+	d, err := c.document(ctx, id)
+	if d.Body == "" {
+		return err
+	}
+	if body, same, err := c.keys.Reseal(sealName(id), d.Body); err == nil && !same {
+		return c.put(ctx, id, d.Revision, body)
+	}
+	return nil
+}

@@ -1,0 +1,124 @@
+// Package review makes changes of configs wait for a second person's approval. The Gate refuses
+// direct writes to the namespaces that ask for it; the Service keeps drafts and applies them.
+package review
+
+import (
+	"cmp"
+	"context"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/namespace"
+)
+
+const (
+	policyKind  = "reviewed namespace"
+	maxPolicies = 1000
+	maxEntries  = 50  // of each list in a policy
+	maxEntry    = 400 // bytes
+	dubbo       = "dubbo"
+)
+
+// Policy says that the configs of a namespace change only through approved drafts.
+type Policy struct {
+	Namespace string   `json:"namespaceId"`
+	Approvers []string `json:"approvers,omitempty"` // users; none: all who may write the configs
+	Exempt    []string `json:"exempt,omitempty"`    // patterns GROUP/NAME, or "dubbo"
+}
+
+func (p *Policy) check() error {
+	long := func(s string) bool { return len(s) > maxEntry }
+	if max(len(p.Approvers), len(p.Exempt)) > maxEntries || slices.ContainsFunc(slices.Concat(p.Approvers, p.Exempt), long) {
+		return service.Errorf(service.BadParam, "approvers and exempt may each have %d entries of %d bytes", maxEntries, maxEntry)
+	}
+	for _, pattern := range p.Exempt {
+		if _, err := path.Match(pattern, ""); pattern != dubbo && (err != nil || strings.Count(pattern, "/") != 1) {
+			return service.Errorf(service.BadParam, "exempt takes GROUP/NAME, in which * is any text, or dubbo; not %q", pattern)
+		}
+	}
+	return nil
+}
+
+func (p *Policy) exempts(k config.Key) bool {
+	return slices.ContainsFunc(p.Exempt, func(pattern string) bool {
+		matches, _ := path.Match(pattern, k.Group+"/"+k.DataID)
+		return matches || pattern == dubbo && isDubboMetadata(k)
+	})
+}
+
+// isDubboMetadata recognizes what Dubbo publishes at each start: the applications of an
+// interface, an application's metadata under its revision, and service definitions. These share
+// their group with routing rules, which are not metadata.
+func isDubboMetadata(k config.Key) bool {
+	const revision, side = 32, 3 // hex digits; interface:version:group:side:application
+	parts := strings.Split(k.DataID, ":")
+	return k.Group == "mapping" ||
+		len(k.Group) == revision && strings.Trim(k.Group, "0123456789abcdef") == "" ||
+		len(parts) > side && (parts[side] == "provider" || parts[side] == "consumer")
+}
+
+// Gate has the policies in memory.
+type Gate struct {
+	policies *doctable.Table[Policy]
+	foldCase bool
+}
+
+// NewGate reads the policies. foldCase is for a database whose collation may take PROD for prod.
+func NewGate(ctx context.Context, store doctable.Store, foldCase bool) (*Gate, error) {
+	g := &Gate{doctable.New[Policy](store, policyKind, maxPolicies), foldCase}
+	return g, g.policies.Reload(ctx)
+}
+
+func (g *Gate) policy(tenant string) *Policy {
+	id := service.NamespaceID(config.Namespace(tenant))
+	if p := g.policies.Get(id); p != nil || !g.foldCase {
+		return p
+	}
+	for _, p := range g.policies.All() {
+		if strings.EqualFold(p.Namespace, id) {
+			return p
+		}
+	}
+	return nil
+}
+
+// Policies returns all policies.
+func (g *Gate) Policies() []*Policy { return g.policies.All() }
+
+// Require sets the policy of a namespace.
+func (g *Gate) Require(ctx context.Context, who Actor, p Policy) error {
+	if err := cmp.Or(who.known(), p.check()); err != nil {
+		return err
+	}
+	return g.policies.Update(ctx, p.Namespace, func(*Policy) (*Policy, error) { return &p, nil })
+}
+
+// Lift allows direct writes to a namespace again.
+func (g *Gate) Lift(ctx context.Context, id string) error {
+	return g.policies.Remove(ctx, id)
+}
+
+// Admit refuses a direct write of a config that needs a review.
+func (g *Gate) Admit(k config.Key) error {
+	p := g.policy(k.Tenant)
+	if p == nil || p.exempts(k) {
+		return nil
+	}
+	return service.Errorf(service.Forbidden, "changes in the namespace %s need a review: submit %s/%s as a draft", p.Namespace, k.Group, k.DataID).
+		Keyed("review_required", "namespaceId", p.Namespace)
+}
+
+// KeepNamespaces returns write, which now refuses to remove a namespace with a policy.
+func (g *Gate) KeepNamespaces(write namespace.Writer) namespace.Writer {
+	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		if x, ok := op.(persistence.RemoveTenant); ok && g.policy(x.ID) != nil {
+			return persistence.Result{}, service.Errorf(service.Forbidden, "changes in the namespace %s need a review: lift that before you delete it", x.ID)
+		}
+		return write(ctx, op)
+	}
+}

@@ -1,0 +1,250 @@
+package review_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/review"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+// lab has a reviewed namespace prod with the configs a and b, and two users who may write them.
+type lab struct {
+	*review.Service
+
+	t        *testing.T
+	c        *st.Cluster
+	o        review.Options
+	ann, bob review.Actor
+	stop     func()
+	writes   atomic.Int64 // until the node dies, after the commit of the last one
+	full     atomic.Bool  // b cannot be stored
+}
+
+func inLab(t *testing.T, test func(*testing.T, *lab)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		l, log := &lab{t: t, c: st.New(t, 0), stop: func() {}}, slog.New(slog.DiscardHandler)
+		store := doctable.Store{DB: l.c.DB, Write: l.write, Log: log}
+		gate, err := review.NewGate(t.Context(), store, false)
+		st.Must(t, err)
+		l.o = review.Options{Store: store, Gate: gate, Leads: func() bool { return true }}
+		l.o.Configs = config.New(config.Options{DB: l.c.DB, Write: l.write, Log: log, MaxContent: 16 << 20, Gate: gate.Admit})
+		l.ann, l.bob = l.user("rw", "prod:*:*"), l.user("rw", "prod:*:*")
+		l.restart()
+		st.Must(t, l.publish(t.Context(), "old", "a", "b"))
+		st.Must(t, gate.Require(t.Context(), l.ann, review.Policy{Namespace: "prod"}))
+		test(t, l)
+	})
+}
+
+func (l *lab) write(ctx context.Context, op persistence.Op) (res persistence.Result, err error) {
+	if p, ok := op.(persistence.PublishConfig); ok && p.DataID == "b" && l.full.Load() {
+		return res, persistence.ErrValue
+	}
+	left := l.writes.Add(-1)
+	if left >= 0 {
+		res, err = l.c.DB.Apply(ctx, op)
+	}
+	if left <= 0 {
+		err = persistence.ErrUnavailable
+	}
+	return res, err
+}
+
+func (l *lab) restart() {
+	l.stop()
+	l.writes.Store(1 << 30)
+	ctx, cancel := context.WithCancel(l.t.Context())
+	s, err := review.New(ctx, l.o)
+	st.Must(l.t, err)
+	var loop sync.WaitGroup
+	loop.Go(func() { _ = s.Run(ctx) })
+	l.Service, l.stop = s, func() { cancel(); loop.Wait() }
+	l.t.Cleanup(l.stop)
+	time.Sleep(time.Second)
+}
+
+func (l *lab) user(action string, resources ...string) review.Actor {
+	v := l.c.User(action, resources...)
+	return review.Actor{Viewer: v, Secrets: l.c.Masker.Viewer(v.Allows, false)}
+}
+
+func (l *lab) publish(ctx context.Context, content string, names ...string) (err error) {
+	for _, name := range names {
+		err = errors.Join(err, l.o.Configs.Publish(ctx, config.Publish{Key: st.Config("prod", name), Content: content}))
+	}
+	return err
+}
+
+func (l *lab) try(content string, names ...string) (*review.Draft, error) {
+	return l.Propose(l.t.Context(), l.ann, "", func(ctx context.Context) error { return l.publish(ctx, content, names...) })
+}
+
+func (l *lab) propose(content string, names ...string) string {
+	d, err := l.try(content, names...)
+	st.Must(l.t, err)
+	return d.ID
+}
+
+func (l *lab) decide(who review.Actor, id string, to review.State) error {
+	_, err := l.Decide(l.t.Context(), who, id, to, "")
+	return err
+}
+
+func (l *lab) get(who review.Actor, id string) review.View {
+	v, err := l.Get(l.t.Context(), who, id)
+	st.Must(l.t, err)
+	return v
+}
+
+// outcome returns the state of a draft, and of a and b the content and the number of versions.
+func (l *lab) outcome(id string) string {
+	return string(l.get(l.bob, id).State) + ": " + st.Join([]string{"a", "b"}, func(name string) string {
+		row, err := l.o.Configs.Detail(l.t.Context(), st.Config("prod", name))
+		st.Must(l.t, err)
+		history, err := l.o.Configs.History(l.t.Context(), row.ConfigKey, 1, 1)
+		st.Must(l.t, err)
+		return fmt.Sprint(row.Content, " ", history.Total)
+	})
+}
+
+func TestWhoDecides(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		id, partial := l.propose("new", "a", "b"), l.user("rw", "prod:G:config/a")
+		st.Refused(t, "the author", l.decide(l.ann, id, review.Approved), service.Forbidden)
+		st.Refused(t, "nobody", l.decide(review.Actor{}, id, review.Approved), service.BadParam)
+		st.Refused(t, "a reader", l.decide(l.user("r", "prod:*:*"), id, review.Rejected), service.Forbidden)
+		st.Refused(t, "a writer of one config", l.decide(partial, id, review.Approved), service.NotFound)
+		st.Equal(t, "their list", len(l.List(partial, "prod", true)), 0)
+		st.Refused(t, "withdrawn by another", l.decide(l.bob, id, review.Withdrawn), service.Forbidden)
+		lead := l.user("rw", "prod:*:*")
+		st.Must(t, l.o.Gate.Require(t.Context(), lead, review.Policy{Namespace: "prod", Approvers: []string{*lead.Viewer.User}}))
+		st.Refused(t, "no approver", l.decide(l.bob, id, review.Approved), service.Forbidden)
+		st.Must(t, l.decide(lead, id, review.Rejected))
+		st.Refused(t, "after a rejection", l.decide(lead, id, review.Approved), service.Conflict)
+		st.Equal(t, "outcome", l.outcome(id), "rejected: old 1, old 1")
+	})
+}
+
+func TestOneOfManyApprovalsWins(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		ids, won := []string{l.propose("new", "a", "b"), l.propose("new", "a", "b")}, make(chan string, 6)
+		var all sync.WaitGroup
+		for i := range cap(won) {
+			all.Go(func() {
+				if l.decide(l.bob, ids[i%2], review.Approved) == nil {
+					won <- ids[i%2]
+				}
+			})
+		}
+		all.Wait()
+		st.Equal(t, "winners", len(won), 1)
+		st.Equal(t, "outcome", l.outcome(<-won), "applied: new 2, new 2")
+	})
+}
+
+func TestBoundToItsVersions(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		id := l.propose("new", "a", "b")
+		st.Must(t, l.decide(l.bob, l.propose("other", "b"), review.Approved))
+		st.Must(t, l.decide(l.bob, l.propose("old", "b"), review.Approved))
+		st.Equal(t, "stale", l.get(l.bob, id).Stale, []string{"G/b"})
+		st.Refused(t, "changed and changed back", l.decide(l.bob, id, review.Approved), service.Conflict)
+		st.Equal(t, "outcome", l.outcome(id), "outdated: old 1, old 3")
+
+		id = l.propose("new", "a", "b")
+		l.full.Store(true)
+		st.Refused(t, "refused midway", l.decide(l.bob, id, review.Approved), service.Conflict)
+		st.Equal(t, "outcome", l.outcome(id), "failed: new 2, old 3")
+	})
+}
+
+func TestAppliedOnceAfterACrashAtEachWrite(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		for n := int64(1); n <= 5; n++ { // approved, applying, a, b, applied
+			id := l.propose(fmt.Sprint("v", n), "a", "b")
+			l.writes.Store(n)
+			_ = l.decide(l.bob, id, review.Approved)
+			st.Equal(t, "closed at the crash", l.get(l.bob, id).State.Closed(), n == 5)
+			l.restart()
+			st.Equal(t, "outcome", l.outcome(id), fmt.Sprintf("applied: v%d %d, v%[1]d %d", n, n+1))
+		}
+	})
+}
+
+func TestSecrets(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		use := func(secrets ...byte) {
+			var keys []seal.Key
+			for _, b := range secrets {
+				keys = append(keys, seal.KeyOf(bytes.Repeat([]byte{b}, 32)))
+			}
+			ring, err := seal.NewKeyring(keys, false)
+			st.Must(t, err)
+			l.o.Keys = ring
+			l.restart()
+		}
+		use(1)
+		st.Must(t, l.decide(l.bob, l.propose("password: one", "a"), review.Approved))
+		id := l.propose("password: two", "a")
+		stored, err := l.c.DB.DocumentHistory(t.Context(), "draft content", id)
+		st.Must(t, err)
+		st.Equal(t, "sealed", strings.HasPrefix(stored[0].Body, seal.Prefix), true)
+		use(2, 1)
+		use(2)
+		c := l.get(l.bob, id).Changes[0]
+		st.Equal(t, "masked", []any{c.Before.Content, c.After.Content, c.SecretsDiffer}, []any{"password: ___MASKED___", "password: ___MASKED___", true})
+		st.Equal(t, "revealed", l.get(l.user("r", "prod:*:*", "prod:*:reveal/*"), id).Changes[0].After.Content, "password: two")
+		st.Must(t, l.decide(l.bob, id, review.Approved))
+		st.Equal(t, "outcome", l.outcome(id), "applied: password: two 3, old 1")
+	})
+}
+
+func TestLimitsAndExpiry(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		_, err := l.try("old", "a")
+		st.Refused(t, "no change", err, service.BadParam)
+		_, err = l.try(strings.Repeat("x", 8<<20), "a")
+		st.Refused(t, "too large", err, service.TooLarge)
+		for range 50 {
+			l.propose("new", "a")
+		}
+		_, err = l.try("new", "a")
+		st.Refused(t, "too many", err, service.TooLarge)
+		l.stop()
+		time.Sleep(31 * 24 * time.Hour)
+		l.restart()
+		left, err := l.c.DB.Documents(t.Context(), "draft content")
+		st.Must(t, err)
+		st.Equal(t, "drafts and contents", len(l.List(l.ann, "prod", true))+len(left), 0)
+	})
+}
+
+func TestExemptions(t *testing.T) {
+	inLab(t, func(t *testing.T, l *lab) {
+		st.Must(t, l.o.Gate.Require(t.Context(), l.ann, review.Policy{Namespace: "public", Exempt: []string{"dubbo", "JOBS/state-*"}}))
+		for name, exempt := range map[string]bool{
+			"mapping/com.shop.Orders": true, "0cc175b9c0f1b6a831c399e269772661/orders": true, "JOBS/state-1": true,
+			"dubbo/com.shop.Orders:::provider:orders": true, "DEFAULT_GROUP/com.shop.Orders:1.0:eu:consumer:web": true,
+			"dubbo/com.shop.Orders:provider:.condition-router": false, "dubbo/dubbo.properties": false, "JOBS/plan": false, "cafe/a": false,
+		} {
+			group, dataID, _ := strings.Cut(name, "/")
+			st.Equal(t, name, l.o.Configs.Publish(t.Context(), config.Publish{Key: config.Key{Group: group, DataID: dataID}, Content: "x"}) == nil, exempt)
+		}
+	})
+}

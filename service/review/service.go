@@ -1,0 +1,247 @@
+package review
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/seal"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/doctable"
+)
+
+const (
+	draftKind = "draft"
+
+	maxDrafts  = 500
+	maxOpen    = 50 // of one author
+	maxChanges = 200
+	maxBytes   = 8 << 20
+	maxNote    = 500 // characters
+
+	awaitFor   = 20 * time.Second // below the timeout of clients
+	awaitEvery = 20 * time.Millisecond
+)
+
+// Options are what a Service needs.
+type Options struct {
+	Store   doctable.Store
+	Gate    *Gate
+	Configs *config.Service
+	Keys    *seal.Keyring // encrypts contents at rest; may be nil
+	Leads   func() bool
+}
+
+// Service keeps drafts. Their contents are read from the database when they are needed.
+type Service struct {
+	o        Options
+	drafts   *doctable.Table[Draft]
+	contents contents
+	wake     chan struct{} // for Run; room for one
+}
+
+// New reads the drafts. Run has to be called.
+func New(ctx context.Context, o Options) (*Service, error) {
+	if o.Store.Current == nil {
+		o.Store.Current = func(context.Context) error { return nil }
+	}
+	s := &Service{o, doctable.New[Draft](o.Store, draftKind, maxDrafts), contents{o.Store, o.Keys}, make(chan struct{}, 1)}
+	o.Store.DB.Observe(func(op persistence.Op, _ persistence.Result) {
+		if Concerns(op) {
+			select {
+			case s.wake <- struct{}{}:
+			default:
+			}
+		}
+	})
+	return s, s.drafts.Reload(ctx)
+}
+
+// Concerns reports whether an op changes a draft or a policy.
+func Concerns(op persistence.Op) bool {
+	put, ok := op.(persistence.PutDocument)
+	return ok && (put.Kind == draftKind || put.Kind == policyKind)
+}
+
+// Reload reads drafts and policies again, after a snapshot has replaced the database.
+func (s *Service) Reload(ctx context.Context) error {
+	return errors.Join(s.drafts.Reload(ctx), s.o.Gate.policies.Reload(ctx))
+}
+
+// Propose calls write as a dry run, and saves its changes of configs as a draft. write checks
+// the author's permissions, as it does for a real write.
+func (s *Service) Propose(ctx context.Context, who Actor, note string, write func(context.Context) error) (*Draft, error) {
+	if err := cmp.Or(who.known(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
+		return nil, err
+	}
+	r := &recorder{configs: s.o.Configs, changes: map[Target]Change{}}
+	if err := write(config.DryRun(ctx, r.record)); err != nil {
+		return nil, err
+	}
+	d, changes := r.draft(who, note)
+	if len(changes) == 0 {
+		return nil, service.Errorf(service.BadParam, "this changes nothing, so there is nothing to review").Keyed("review_empty")
+	}
+	body, err := s.contents.encode(d.ID, changes)
+	if err == nil {
+		err = s.makeRoom(ctx, who)
+	}
+	if err == nil { // the draft comes first, so that no contents are ever without an owner that expires
+		err = s.drafts.Update(ctx, d.ID, func(*Draft) (*Draft, error) { return d, nil })
+	}
+	if err == nil {
+		err = s.contents.put(ctx, d.ID, 0, body)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.advance(ctx, d, func(d *Draft) { d.State = Open })
+}
+
+// makeRoom removes the oldest closed draft of a full table.
+func (s *Service) makeRoom(ctx context.Context, who Actor) error {
+	all, open := s.drafts.All(), 0
+	var oldest *Draft
+	for _, d := range all {
+		if d.State == Open && who.is(d.Author) {
+			open++
+		}
+		if d.State.Closed() && (oldest == nil || d.Decided < oldest.Decided) {
+			oldest = d
+		}
+	}
+	switch {
+	case open >= maxOpen:
+		return service.Errorf(service.TooLarge, "you have %d open drafts: withdraw one, or have it reviewed", open)
+	case len(all) < maxDrafts:
+		return nil
+	case oldest == nil:
+		return service.Errorf(service.TooLarge, "the server has %d open drafts: review some first", len(all))
+	}
+	return s.remove(ctx, oldest.ID)
+}
+
+func (s *Service) remove(ctx context.Context, id string) error {
+	err := s.contents.remove(ctx, id)
+	if err == nil {
+		err = s.drafts.Remove(ctx, id)
+	}
+	if service.Is(err, service.NotFound) { // another node was first
+		return nil
+	}
+	return err
+}
+
+// advance changes a draft that is still in the state of d. Of several callers one succeeds.
+func (s *Service) advance(ctx context.Context, d *Draft, edit func(*Draft)) (*Draft, error) {
+	var next Draft
+	err := s.drafts.Update(ctx, d.ID, func(old *Draft) (*Draft, error) {
+		switch {
+		case old == nil:
+			return nil, missing()
+		case old.State != d.State:
+			return nil, decided(old)
+		}
+		next = *old
+		edit(&next)
+		return &next, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &next, nil
+}
+
+func missing() error {
+	return service.Errorf(service.NotFound, "there is no such draft, or you may not read all of its configs")
+}
+
+func decided(d *Draft) error {
+	return service.Errorf(service.Conflict, "the draft is %s already", d.State).Keyed("review_decided")
+}
+
+// List returns the drafts of a namespace that the actor may see, the newest first.
+func (s *Service) List(who Actor, namespace string, closedToo bool) []*Draft {
+	all := slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool {
+		return d.Namespace != namespace || d.State.Closed() && !closedToo || !who.sees(d)
+	})
+	slices.SortStableFunc(all, func(a, b *Draft) int { return cmp.Compare(b.Created, a.Created) })
+	return all
+}
+
+// View is a draft as one actor sees it.
+type View struct {
+	*Draft
+
+	Changes []Change `json:"changes"`
+	Stale   []string `json:"stale,omitempty"`   // of an open draft: the configs that have changed since
+	Refusal string   `json:"refusal,omitempty"` // the key of the error that an approval would get
+}
+
+func (s *Service) find(ctx context.Context, who Actor, id string) (*Draft, error) {
+	if err := s.o.Store.Current(ctx); err != nil {
+		return nil, err
+	}
+	if d := s.drafts.Get(id); who.sees(d) {
+		return d, nil
+	}
+	return nil, missing()
+}
+
+// Get returns a draft with its changes.
+func (s *Service) Get(ctx context.Context, who Actor, id string) (v View, err error) {
+	if v.Draft, err = s.find(ctx, who, id); err != nil {
+		return v, err
+	}
+	if v.Changes, err = s.contents.read(ctx, id); err == nil && v.State == Open {
+		v.Stale, err = s.stale(ctx, v.Draft, v.Changes)
+	}
+	if e := who.mayReview(v.Draft, s.o.Gate.policy(v.Namespace)); e != nil {
+		v.Refusal = e.Key
+	}
+	for i := range v.Changes {
+		who.hide(v.key(v.Changes[i].Target), &v.Changes[i])
+	}
+	return v, err
+}
+
+// Decide moves an open draft to Approved, Rejected or Withdrawn. After an approval it waits a
+// while for the outcome; the leader applies the draft whether or not anybody waits.
+func (s *Service) Decide(ctx context.Context, who Actor, id string, to State, comment string) (*Draft, error) {
+	d, err := s.find(ctx, who, id)
+	if err = cmp.Or(who.known(), checkNote(comment), err); err != nil {
+		return nil, err
+	}
+	switch refusal := who.mayReview(d, s.o.Gate.policy(d.Namespace)); {
+	case to == Withdrawn && !who.is(d.Author):
+		return nil, service.Errorf(service.Forbidden, "only its author can withdraw a draft: reject it instead")
+	case to != Withdrawn && refusal != nil:
+		return nil, refusal
+	case d.State != Open:
+		return nil, decided(d)
+	}
+	d, err = s.advance(ctx, d, func(d *Draft) {
+		d.State, d.Reviewer, d.Comment, d.Decided = to, who.name(), comment, time.Now().UnixMilli()
+	})
+	if err != nil {
+		return nil, err
+	}
+	if d = s.await(ctx, d); d.Problem != "" {
+		return d, service.Errorf(service.Conflict, "%s", d.Problem).Keyed("review_" + string(d.State))
+	}
+	return d, nil
+}
+
+func (s *Service) await(ctx context.Context, d *Draft) *Draft {
+	ctx, cancel := context.WithTimeout(ctx, awaitFor)
+	defer cancel()
+	for tick := time.Tick(awaitEvery); d.State.running() && ctx.Err() == nil; {
+		<-tick
+		d = cmp.Or(s.drafts.Get(d.ID), d)
+	}
+	return d
+}

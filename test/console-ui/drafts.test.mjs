@@ -1,0 +1,76 @@
+// A change waits for a second person.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { accessibilityInThemes, settled } from './browser.mjs';
+import { api } from './seed.mjs';
+import { done, password, stage, logIn, write } from './stage.mjs';
+
+const config = { group: 'G', dataId: 'app.yaml' };
+const on = stage({
+  settings: { 'pharos.console.mask': 'true' },
+  fill: async (server) => {
+    await api(server.local).post('v1/auth/users/admin', { password });
+    const to = api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken);
+    await to.post('v1/cs/configs', { ...config, type: 'yaml', content: 'port: 80\n' });
+    await to.post('v1/auth/users', { username: 'bob', password });
+    await to.post('v1/auth/roles', { username: 'bob', role: 'dev' });
+    await to.post('v1/auth/permissions', { role: 'dev', resource: 'public:*:*', action: 'rw' });
+    return to;
+  },
+});
+const { skip, at } = on;
+const allow = [/^401 GET .*ext\/me$/];
+
+const press = (within, name) => within.getByRole('button', { name, exact: true }).click();
+
+async function inspect(page) {
+  await page.getByRole('heading', { level: 1 }).hover();
+  await settled(page);
+  assert.deepEqual(await accessibilityInThemes(page), []);
+  assert.ok(await page.evaluate(() => [document.documentElement, document.querySelector('main')].every((one) => one.scrollWidth <= one.clientWidth)));
+}
+
+test('the editor submits a draft, and another user approves it in Chinese on a phone', { skip }, async () => {
+  const page = await on.open({ allow });
+  const dialog = page.getByRole('dialog');
+  await page.goto(at('/ns/public/drafts'));
+  await logIn(page);
+  await press(page, 'Review policy');
+  await dialog.getByText('Changes need an approval').click();
+  await press(dialog, 'Save');
+  await page.getByText('need a second person’s approval').waitFor();
+
+  await page.goto(at('/ns/public/configs/G/app.yaml/edit'));
+  await write(page, 'port: 81\npassword: hunter2\n');
+  await page.getByRole('button', { name: /^Review/ }).click();
+  await dialog.locator('input[maxlength]').fill('<b>Move');
+  await press(dialog, 'Submit for review');
+  await page.getByRole('button', { name: 'Withdraw' }).waitFor();
+  assert.equal(await on.to.get('v1/cs/configs', config), 'port: 80\n');
+
+  const phone = await on.open({ allow, settings: { language: 'zh', theme: 'dark' }, viewport: { width: 360, height: 740 } });
+  await phone.goto(at('/ns/public/drafts'));
+  await phone.getByLabel('用户名').fill('bob');
+  await phone.getByLabel('密码', { exact: true }).fill(password);
+  await press(phone, '登录');
+  await phone.getByRole('link', { name: '<b>Move' }).waitFor();
+  await inspect(phone);
+  await phone.getByRole('link', { name: '<b>Move' }).click();
+  await phone.getByText('被隐藏的敏感值也有变化').waitFor();
+  await phone.getByText('___MASKED___').waitFor();
+  await inspect(phone);
+  await press(phone, '批准并发布');
+  await press(phone.getByRole('dialog'), '批准并发布');
+  await page.getByText('Published', { exact: true }).waitFor();
+  assert.equal(await on.to.get('v1/cs/configs', config), 'port: 81\npassword: hunter2\n');
+  await done(phone);
+
+  await page.goto(at('/ns/public/configs/G/app.yaml'));
+  await page.getByRole('main').getByRole('button', { name: /^More/ }).click();
+  await page.getByRole('menuitem', { name: 'Delete' }).click();
+  await press(dialog, 'Submit for review');
+  await press(page, 'Withdraw');
+  await press(dialog, 'Withdraw');
+  await page.getByText('Withdrawn', { exact: true }).waitFor();
+  await done(page);
+});

@@ -1,0 +1,63 @@
+package review
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func TestManual(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.want("POST /v3/auth/user/admin?password="+password, "^200")
+	for _, block := range regexp.MustCompile("(?s)```console\n(.*?)```").FindAllStringSubmatch(read(t, "docs/review.md"), -1) {
+		d.play(block[1])
+	}
+	d.play(read(t, "test/review/testdata/drafts.txt"))
+}
+
+func TestMirrorEdgeCases(t *testing.T) {
+	t.Parallel()
+	newDesk(t).play(read(t, "test/review/testdata/mirror.txt"))
+}
+
+// Each publish is one commit with its own content: beyond a page of history, with two mirrors at
+// once, and through a restart of the server.
+func TestMirrorMissesNothing(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	var want []string
+	publish := func(n int) {
+		for range n {
+			d.want(fmt.Sprintf("POST /v1/cs/configs?group=G&dataId=c%d&content=v%d", len(want)%3, len(want)), "^200")
+			want = append(want, fmt.Sprint("+v", len(want)))
+		}
+	}
+	caughtUp := func() {
+		server.Until(t, patience, "the commits", fmt.Sprint(len(want)), func() string { return d.run("git -C r.git rev-list --count main") })
+	}
+	start := func() *server.Program {
+		return server.Spawn(t, d.home, "env", slices.Concat([]string{"-i"}, d.env(), strings.Fields("pharos config mirror r.git --two-way"))...)
+	}
+	d.play("$ git init -q --bare r.git")
+	publish(210)
+	first := start()
+	server.Until(t, patience, "the first round", true, func() bool { return strings.Contains(first.Output(), "Pushed") })
+	d.s.Kill()
+	d.s.Restart()
+	publish(5)
+	caughtUp()
+	second := start()
+	publish(30)
+	caughtUp()
+	second.End(os.Interrupt)
+	if code := first.End(os.Interrupt); code != 0 {
+		t.Errorf("status %d after Ctrl-C", code)
+	}
+	d.play("$ pharos config mirror r.git --once\n$ git -C r.git log --reverse -p | grep '^+v'\n" + strings.Join(want, "\n"))
+}

@@ -1,0 +1,154 @@
+// Package review tests approvals and the Git mirror on built servers.
+package review
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const (
+	patience = 2 * time.Minute
+	password = "A-long-pass-42"
+	ext      = "/v3/console/ext"
+	drafts   = "/v3/admin/cs/draft"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// caller is a server as one user calls it.
+type caller struct {
+	t     *testing.T
+	s     *server.Server
+	token string
+}
+
+// call sends "METHOD target", with a body behind a further space. It returns the status and the answer.
+func (c caller) call(request string) string {
+	parts := append(strings.SplitN(request, " ", 3), "")
+	req, err := http.NewRequestWithContext(c.t.Context(), parts[0], c.s.URL(parts[1]), strings.NewReader(parts[2]))
+	must(c.t, err)
+	req.Header.Set("Accesstoken", c.token)
+	if strings.HasPrefix(parts[2], "--") {
+		req.Header.Set("Content-Type", "multipart/form-data; boundary=BOUNDARY")
+	} else if parts[2] != "" {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	res, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err.Error()
+	}
+	defer func() { _ = res.Body.Close() }()
+	b, _ := io.ReadAll(res.Body)
+	return fmt.Sprintf("%d %s", res.StatusCode, b)
+}
+
+// want returns the last group of the pattern, which the answer must match.
+func (c caller) want(request, pattern string) string {
+	c.t.Helper()
+	answer := c.call(request)
+	match := regexp.MustCompile(pattern).FindStringSubmatch(answer)
+	if match == nil {
+		c.t.Fatalf("%.200q: %s, want %s", request, answer, pattern)
+	}
+	return match[len(match)-1]
+}
+
+// until is want with repetitions.
+func (c caller) until(request, pattern string) (last string) {
+	c.t.Helper()
+	server.Until(c.t, patience, request, pattern, func() string {
+		answer := c.call(request)
+		if match := regexp.MustCompile(pattern).FindStringSubmatch(answer); match != nil {
+			last, answer = match[len(match)-1], pattern
+		}
+		return answer
+	})
+	return last
+}
+
+func (c caller) logIn(user string) caller {
+	c.token = c.until("POST /v1/auth/users/login?password="+password+"&username="+user, `"accessToken":"([^"]+)`)
+	return c
+}
+
+// team creates the namespace prod, the administrator, and a user who may write there.
+func team(t *testing.T, s *server.Server) (admin, bob caller) {
+	t.Helper()
+	const done = "^200|exist|already" // an election may take the answer of a write that was made
+	admin = caller{t: t, s: s}
+	admin.until("POST /v3/auth/user/admin?password="+password, "^200|^409")
+	admin = admin.logIn("nacos")
+	admin.until("POST /v3/admin/core/namespace?namespaceId=prod&namespaceName=prod", done)
+	admin.until("POST /v3/auth/user?username=bob&password="+password, done)
+	admin.until("POST /v3/auth/role?username=bob&role=dev", done)
+	admin.until("POST /v3/auth/permission?role=dev&resource=prod:*:*&action=rw", done)
+	return admin, caller{t: t, s: s}.logIn("bob")
+}
+
+// desk is a user's home directory, with pharos in the path.
+type desk struct {
+	caller
+
+	home string
+}
+
+func newDesk(t *testing.T) desk {
+	t.Helper()
+	server.Need(t, "bash")
+	server.Need(t, "git")
+	d := desk{caller{t: t, s: server.Start(t, server.Options{Settings: map[string]string{"pharos.console.mask": "true"}})}, t.TempDir()}
+	must(t, os.Symlink(server.Binary(t), filepath.Join(d.home, "pharos")))
+	const config = "[user]\nname = Eve\nemail = eve@example.com\n[init]\ndefaultBranch = main\n[maintenance]\nauto = false\n[receive]\nautogc = false\n"
+	must(t, os.WriteFile(filepath.Join(d.home, ".gitconfig"), []byte(config), 0o600))
+	return d
+}
+
+func (d desk) env() []string {
+	return []string{"HOME=" + d.home, "TMPDIR=" + d.home, "PATH=" + d.home + ":" + os.Getenv("PATH"), "PASSWORD=" + password, "PHAROS_SERVER=" + d.s.URL("")}
+}
+
+func (d desk) run(line string) string {
+	cmd := exec.CommandContext(d.t.Context(), "bash", "-c", line)
+	cmd.Dir, cmd.Env = d.home, d.env()
+	out, err := cmd.CombinedOutput()
+	return strings.TrimSpace(fmt.Sprint(string(out), cmp.Or[any](err, "")))
+}
+
+// play runs the commands of a transcript. Each must print the lines behind it, in which … is any
+// text. A failure adds a line with the exit status.
+func (d desk) play(transcript string) {
+	d.t.Helper()
+	commands := strings.Split("\n"+regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(transcript, ""), "\n$ ")[1:]
+	if len(commands) == 0 {
+		d.t.Fatal("there are no commands")
+	}
+	for _, c := range commands {
+		line, want, _ := strings.Cut(strings.TrimSpace(c), "\n")
+		if out := d.run(line); !regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$").MatchString(out) {
+			d.t.Errorf("$ %s\n%s\nwant\n%s", line, out, want)
+		}
+	}
+}
+
+func read(t *testing.T, name string) string {
+	t.Helper()
+	b, err := os.ReadFile(filepath.Join(server.Root(), name))
+	must(t, err)
+	return string(b)
+}

@@ -1,0 +1,222 @@
+package review
+
+import (
+	"bytes"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/pharos-registry/pharos/controller/rpc/message"
+	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const (
+	v1      = "tenant=prod&group=G&dataId=a"
+	v2      = "namespaceId=prod&group=G&dataId=a"
+	v3      = "namespaceId=prod&groupName=G&dataId=a"
+	rule    = "/v3/admin/governance/rule?namespaceId=prod&groupName=SENTINEL_GROUP&dataId=web-flow-rules&expect=any"
+	policy  = drafts + "/policy?namespaceId=prod"
+	refused = "need a review"
+	draftID = `"draftId":"(\w+)`
+)
+
+// ways has a request for each way to change a config. prepare fills in the placeholders.
+func ways() []string {
+	return []string{
+		"POST /v1/cs/configs?content=new&" + v1,
+		"POST /v1/cs/configs?content=new&tag=u&" + v1,
+		"DELETE /v1/cs/configs?" + v1,
+		"DELETE /v1/cs/configs?tag=t&" + v1,
+		"DELETE /v1/cs/configs?beta=true&" + v1,
+		"DELETE /v1/cs/configs?delType=ids&ids=999999,{row}",
+		"POST /v1/cs/configs?clone=true&tenant=prod&policy=OVERWRITE CLONE",
+		"POST /v1/cs/configs?import=true&namespace=prod&policy=OVERWRITE ZIP",
+		"POST /v2/cs/config?content=new&" + v2,
+		"DELETE /v2/cs/config?" + v2,
+		"POST /v3/admin/cs/config?content=new&desc=d&" + v3,
+		"DELETE /v3/admin/cs/config?" + v3,
+		"DELETE /v3/admin/cs/config/batch?namespaceId=prod&ids={row}",
+		"DELETE /v3/admin/cs/config/beta?" + v3,
+		"POST /v3/admin/cs/config/gray?content=new&grayName=eu&grayRuleExp=zone=eu&grayVersion=1.0.0&" + v3,
+		"DELETE /v3/admin/cs/config/gray?grayName=tag_t&" + v3,
+		"PUT /v3/admin/cs/config/metadata?desc=new&" + v3,
+		"POST /v3/admin/cs/config/clone?namespaceId=prod&policy=OVERWRITE CLONE",
+		"POST /v3/admin/cs/config/import?namespaceId=prod&policy=OVERWRITE ZIP",
+		"POST /v3/console/cs/config?content=new&" + v3,
+		"DELETE /v3/console/cs/config?" + v3,
+		"DELETE /v3/console/cs/config/batchDelete?namespaceId=prod&ids={row}",
+		"DELETE /v3/console/cs/config/beta?" + v3,
+		"POST /v3/console/cs/config/clone?targetNamespaceId=prod&policy=OVERWRITE CLONE",
+		"POST /v3/console/cs/config/import?namespaceId=prod&policy=OVERWRITE ZIP",
+		"POST " + ext + "/config/import?namespaceId=prod&policy=OVERWRITE ZIP",
+		"POST " + ext + "/config/publish?content=new&expect=any&type=yaml&tags=x,y&" + v3,
+		"POST " + ext + "/config/publish?content=new&expect=any&betaIps=127.0.0.9&" + v3,
+		"DELETE " + ext + "/config?expect=any&" + v3,
+		"POST " + ext + "/config/restore?nid=NID&expect=any&" + v3,
+		"POST " + ext + "/config/gray/promote?name=tag_t&expect=any&" + v3,
+		"DELETE " + ext + "/config/gray?name=tag_t&" + v3,
+		"POST " + ext + "/config/apply?namespaceId=prod&content=" + url.QueryEscape(`[{"groupName":"G","dataId":"a","expect":"MD5","content":"new"}]`),
+		"POST " + ext + "/bulk/:id/apply?action=config.delete&namespaceId=prod",
+		"POST " + ext + "/bulk/:id/apply?action=config.label&namespaceId=prod&addTags=x",
+		"POST " + ext + "/bulk/:id/apply?action=config.clone&targetNamespaceId=prod&policy=OVERWRITE",
+		"POST " + rule + "&content=" + url.QueryEscape(`[{"resource":"r","count":1}]`),
+		"DELETE " + rule,
+		"PUT /v3/admin/governance/intention?namespaceId=prod&serviceName=web&mode=enforce",
+	}
+}
+
+// prepare resets the configs of prod, and completes a request.
+func prepare(c caller, way string) string {
+	c.t.Helper()
+	c.call("DELETE " + policy)
+	c.want("DELETE /v1/cs/configs?"+v1, "^200")
+	c.want("POST /v1/cs/configs?content=first&"+v1, "^200")
+	nid := c.want("GET "+ext+"/config/versions?"+v3, `"nid":"(\d+)`)
+	c.want("POST /v1/cs/configs?content=old&desc=old&"+v1, "^200")
+	c.want("POST /v1/cs/configs?content=gray&tag=t&"+v1, "^200")
+	c.want("POST "+rule+"&content=[]", "^200")
+	if _, plan, ok := strings.Cut(way, ":id/apply"); ok {
+		way = strings.Replace(way, ":id", c.want("POST "+ext+"/bulk/plan"+plan+"&query=true&groupName=G", `"planId":"([^"]+)`), 1)
+	}
+	source := c.want("GET /v3/admin/cs/config?groupName=G&dataId=a", `"id":"?(\d+)`)
+	return strings.NewReplacer(
+		"=NID", "="+nid, "MD5%22", c.want("GET /v3/admin/cs/config?"+v3, `"md5":"(\w+)`)+"%22",
+		"{row}", c.want("GET /v3/admin/cs/config?"+v3, `"id":"?(\d+)`),
+		" CLONE", fmt.Sprintf(` [{"cfgId":%s,"configId":%[1]s}]`, source),
+		" ZIP", " --BOUNDARY\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.zip\"\r\n\r\n"+
+			strings.TrimPrefix(c.call("GET /v3/console/cs/config/export2?groupName=G"), "200 ")+"\r\n--BOUNDARY--\r\n",
+	).Replace(way)
+}
+
+// state describes the configs of prod, without ids and times.
+func state(c caller) string {
+	all := c.call("GET "+ext+"/config?"+v3) + c.call("GET "+ext+"/configs?namespaceId=prod&sort=dataId")
+	return strings.Join(regexp.MustCompile(`"(content|md5|type|desc|tags|name|rule|expr)":("[^"]+"|\[[^]]+)`).FindAllString(all, -1), " ")
+}
+
+// Each way is refused. Where it can be proposed, the approved draft does what the write would have done.
+func TestNoWayAround(t *testing.T) {
+	t.Parallel()
+	admin, bob := team(t, server.Start(t, server.Options{}))
+	routes := read(t, "cmd/node/testdata/routes.txt")
+	admin.want("POST /v1/cs/configs?group=G&dataId=a&content=copy", "^200")
+	admin.want("PUT /v3/admin/governance/intention?namespaceId=prod&serviceName=web&default=deny&allow=app:x&dubbo=web", "^200")
+	proposed := map[string]bool{}
+	for _, way := range ways() {
+		request := prepare(admin, way)
+		before := state(admin)
+		admin.want("PUT "+policy, "^200")
+		admin.want(request, refused)
+		route, _, _ := strings.Cut(way, "?")
+		method, path, _ := strings.Cut(route, " ")
+		if now := state(admin); now != before {
+			t.Errorf("%s was refused, but left %s", way, now)
+		}
+		if regexp.MustCompile(`(?m)^` + path + `/propose +` + method).MatchString(routes) {
+			proposed[route] = true
+			compareWithDraft(admin, bob, way, before)
+		}
+	}
+	if len(proposed) != 13 || strings.Count(routes, "/propose ") != 13 {
+		t.Errorf("proposed only %v", proposed)
+	}
+	ask := overGRPC(admin)
+	for _, kind := range []string{"ConfigPublishRequest", "ConfigRemoveRequest"} {
+		server.Until(t, patience, kind, true, func() bool { // the connection is set up in the background
+			return strings.Contains(ask(kind, `{"tenant":"prod","group":"G","dataId":"a","content":"new"}`), refused)
+		})
+	}
+	admin.want("GET /v1/cs/configs?"+v1, "^200 old$")
+	admin.want("GET "+ext+"/audit?user=bob", `draft \w+ by nacos is applied`)
+
+	admin.want("POST /v3/admin/core/namespace?namespaceId=empty&namespaceName=empty", "^200")
+	admin.want("PUT "+drafts+"/policy?namespaceId=empty", "^200")
+	for _, path := range []string{"/v1/console/namespaces", "/v2/console/namespace", "/v3/admin/core/namespace", "/v3/console/core/namespace"} {
+		admin.want("DELETE "+path+"?namespaceId=empty", refused)
+	}
+	bob.want("DELETE "+policy, "^403")
+	bob.want("POST /v3/admin/cs/config/propose?groupName=G&dataId=a&content=x", "^403")
+	id := bob.want("POST /v3/admin/cs/config/propose?srcUser=nacos&content=x&"+v3, draftID)
+	bob.want("POST "+drafts+"/approve?srcUser=nacos&draftId="+id, "^403.*you wrote this draft")
+}
+
+func compareWithDraft(admin, bob caller, way, before string) {
+	admin.want(prepare(admin, way), "^200")
+	direct := state(admin)
+	request := strings.Replace(prepare(admin, way), "?", "/propose?", 1)
+	admin.want("PUT "+policy, "^200")
+	id := admin.want(request, draftID)
+	if now := state(admin); now != before {
+		admin.t.Errorf("%s was proposed, but left %s", way, now)
+	}
+	bob.want("POST "+drafts+"/approve?draftId="+id, "^200")
+	bob.until("GET "+drafts+"?draftId="+id, `"state":"applied"`)
+	if now := state(admin); now != direct || now == before {
+		admin.t.Errorf("%s\nbefore   %s\ndirectly %s\nby draft %s", way, before, direct, now)
+	}
+}
+
+func TestWaysAreComplete(t *testing.T) {
+	harmless := regexp.MustCompile(`/(propose|preview|repush)$|/draft/`)
+	for _, row := range regexp.MustCompile(`(?m)^(\S+) +(\S+) .*: write config`).FindAllStringSubmatch(read(t, "cmd/node/testdata/routes.txt"), -1) {
+		tried := regexp.MustCompile("^" + regexp.QuoteMeta(row[2]+" "+row[1]) + "[?&]")
+		if !harmless.MatchString(row[1]) && !slices.ContainsFunc(ways(), tried.MatchString) {
+			t.Errorf("%s %s writes configs: add it to ways", row[2], row[1])
+		}
+	}
+}
+
+// A policy and a draft are replicated, and outlive the node that took them.
+func TestClusterOnMySQL(t *testing.T) {
+	t.Parallel()
+	db := mariadb.Start(t)
+	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: db.Settings(db.Create("nacos"))}).Nodes
+	admin, bob := team(t, nodes[0])
+	admin.until("POST /v1/cs/configs?content=old&config_tags=y,x&"+v1, "^200")
+	admin.until("PUT "+policy, "^200")
+	id := admin.until("POST /v3/admin/cs/config/propose?content=new&"+v3, draftID)
+	nodes[0].Kill()
+	for _, s := range nodes[1:] {
+		bob.s = s
+		bob.until("POST "+drafts+"/approve?draftId="+id, "applied")
+		bob.until("POST /v1/cs/configs?content=direct&"+v1, refused)
+		bob.until("POST /v1/cs/configs?content=direct&tenant=PROD&group=G&dataId=a", refused)
+		bob.until("GET /v1/cs/configs?"+v1, "^200 new$")
+	}
+	if history := bob.until("GET "+ext+"/config/versions?"+v3, "^200.*"); strings.Count(history, "approved by bob") != 1 {
+		t.Errorf("history: %s", history)
+	}
+}
+
+type codec struct{}
+
+func (codec) Name() string                  { return "proto" }
+func (codec) Marshal(v any) ([]byte, error) { return v.(*message.Payload).Append(nil), nil }
+
+func (codec) Unmarshal(b []byte, v any) (err error) {
+	*v.(*message.Payload), err = message.ParsePayload(bytes.Clone(b))
+	return err
+}
+
+// overGRPC connects as an SDK of 2.x.
+func overGRPC(c caller) func(kind, body string) string {
+	conn, err := grpc.NewClient(fmt.Sprint("passthrough:///127.0.0.1:", c.s.Port+1000),
+		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy(), grpc.WithDefaultCallOptions(grpc.ForceCodec(codec{})))
+	must(c.t, err)
+	c.t.Cleanup(func() { _ = conn.Close() })
+	stream, err := conn.NewStream(c.t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/BiRequestStream/requestBiStream")
+	must(c.t, err)
+	must(c.t, stream.SendMsg(&message.Payload{Type: "ConnectionSetupRequest", Body: []byte(`{"labels":{"source":"sdk","module":"config"}}`)}))
+	return func(kind, body string) string {
+		var answer message.Payload
+		must(c.t, conn.Invoke(c.t.Context(), "/Request/request", &message.Payload{Type: kind, Body: []byte(body)}, &answer))
+		return string(answer.Body)
+	}
+}

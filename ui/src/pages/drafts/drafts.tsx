@@ -1,0 +1,86 @@
+import { useQuery } from '@tanstack/react-query';
+import { Link } from '@tanstack/react-router';
+import { GitPullRequest, ShieldCheck } from 'lucide-react';
+import { useState } from 'react';
+import { draftKeys, liftReview, listDrafts, requireReview, type ReviewPolicy } from '../../api/drafts';
+import { useAct } from '../../app/mutate';
+import { useReviewPolicy } from '../../app/policy';
+import { useAddress, usePath } from '../../app/query';
+import { useMe } from '../../app/server';
+import { useT } from '../../i18n';
+import { Button } from '../../ui/button';
+import { Checkbox } from '../../ui/choice';
+import { FormDialog } from '../../ui/dialog';
+import { Field, Input } from '../../ui/field';
+import { linkLook } from '../../ui/link';
+import { Card, PageHead } from '../../ui/page';
+import { Blank, Loaded, RowSkeleton } from '../../ui/states';
+import { Table } from '../../ui/table';
+import { Time } from '../../ui/time';
+import { DraftState, nameOf } from './parts';
+
+function PolicyForm({ ns, policy, onClose }: { ns: string; policy: ReviewPolicy | null; onClose: () => void }) {
+  const t = useT();
+  const [required, setRequired] = useState(Boolean(policy));
+  const [approvers, setApprovers] = useState(policy?.approvers?.join(', ') ?? '');
+  const [exempt, setExempt] = useState(policy?.exempt?.join(', ') ?? '');
+  const act = useAct({ run: async () => (required ? requireReview(ns, approvers, exempt) : policy && liftReview(ns)), done: t.common.saved, stale: [draftKeys.all], then: onClose });
+  return (
+    <FormDialog open onClose={onClose} title={t.drafts.policy} description={t.drafts.policyText} submit={t.common.save} busy={act.isPending} onSubmit={() => act.mutate()}>
+      <Checkbox checked={required} onChange={setRequired} label={t.drafts.require} />
+      {required && <Field label={t.drafts.approvers} hint={t.drafts.approversHint}>{(props) => <Input {...props} value={approvers} onChange={(event) => setApprovers(event.target.value)} />}</Field>}
+      {required && <Field label={t.drafts.exempt} hint={t.drafts.exemptHint}>{(props) => <Input {...props} value={exempt} onChange={(event) => setExempt(event.target.value)} />}</Field>}
+    </FormDialog>
+  );
+}
+
+/** The drafts of a namespace, and whether it requires them. */
+export function DraftsPage() {
+  const t = useT();
+  const me = useMe();
+  const { ns } = usePath();
+  const [search, change] = useAddress();
+  const [editing, setEditing] = useState(false);
+  const policy = useReviewPolicy(ns);
+  const closed = Boolean(search.closed);
+  const query = useQuery({ queryKey: [...draftKeys.all, 'list', ns, closed], queryFn: () => listDrafts(ns, closed) });
+  return (
+    <>
+      <PageHead
+        title={t.drafts.title}
+        text={policy === undefined ? t.common.loading : policy ? t.drafts.required : t.drafts.notRequired}
+        actions={me.admin && policy !== undefined && <Button writes icon={ShieldCheck} onClick={() => setEditing(true)}>{t.drafts.policy}</Button>}
+      />
+      <Card flush>
+        <div className="gutter border-b border-line py-3">
+          <Checkbox checked={closed} onChange={(on) => change({ closed: on ? '1' : undefined })} label={t.drafts.closedToo} />
+        </div>
+        <Loaded query={query} shape={<RowSkeleton />}>
+          {({ pageItems }) => pageItems?.length ? (
+            <Table
+              label={t.drafts.title}
+              rows={pageItems}
+              rowKey={(row) => row.draftId}
+              columns={[
+                {
+                  key: 'change',
+                  title: t.drafts.change,
+                  cell: (row) => (
+                    <div className="wrap-anywhere">
+                      <Link to="/ns/$ns/drafts/$name" params={{ ns, name: row.draftId }} className={`font-medium ${linkLook}`}>{row.note || t.drafts.one(row.draftId)}</Link>
+                      <span className="block text-xs text-fg-3">{row.configs.slice(0, 2).map(nameOf).join(', ')}{row.configs.length > 2 && ` +${row.configs.length - 2}`}</span>
+                    </div>
+                  ),
+                },
+                { key: 'state', title: t.drafts.state, width: '11rem', narrow: '1%', cell: (row) => <DraftState draft={row} /> },
+                { key: 'author', title: t.drafts.author, width: '16%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.author}</span> },
+                { key: 'created', title: t.drafts.created, width: '9rem', wide: true, cell: (row) => <Time at={row.created} /> },
+              ]}
+            />
+          ) : <Blank icon={GitPullRequest} title={t.drafts.none} text={t.drafts.noneText} />}
+        </Loaded>
+      </Card>
+      {editing && <PolicyForm ns={ns} policy={policy ?? null} onClose={() => setEditing(false)} />}
+    </>
+  );
+}

@@ -1,0 +1,12 @@
+import type { Draft, Target } from '../../api/drafts';
+import { useT } from '../../i18n';
+import { Badge } from '../../ui/status';
+
+const levels = { open: 'warn', approved: 'info', applying: 'info', applied: 'ok', failed: 'bad', outdated: 'unknown', rejected: 'bad', withdrawn: 'unknown' } as const;
+
+export const nameOf = ({ groupName, dataId, grayName }: Target) => `${groupName}/${dataId}${grayName ? ` (${grayName})` : ''}`;
+
+export function DraftState({ draft }: { draft: Draft }) {
+  const t = useT();
+  return <Badge level={levels[draft.state]}>{t.drafts.states[draft.state]}</Badge>;
+}
