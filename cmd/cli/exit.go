@@ -74,7 +74,7 @@ func withHint(err error) error {
 		return Exitf(ExitFailure, "%w (see --ca)", err)
 	case ok && e.Key == "unconfirmed":
 		return fmt.Errorf("%w (add --confirm with its id)", err)
-	case ok && e.Key == "review_required":
+	case ok && (e.Key == "review_required" || e.Status == http.StatusForbidden && strings.HasSuffix(e.Msg, " as a draft")): // the routes of Nacos have no keys
 		return fmt.Errorf("%w (see pharos draft submit, or --draft)", err)
 	case ok && e.Key == "note_required":
 		return fmt.Errorf("%w (add --note)", err)

@@ -26,6 +26,9 @@ func DryRun(ctx context.Context, record Writer) context.Context {
 // IsDryRun reports whether ctx comes from DryRun.
 func IsDryRun(ctx context.Context) bool { return ctx.Value(dryRunKey{}) != nil }
 
+// GatedWriter returns the writer of s, for a service that makes ops on configs itself.
+func GatedWriter(s *Service) Writer { return s.o.Write }
+
 // admit asks the gate. A call that writes several configs asks for all first, so that a refusal
 // leaves nothing half done.
 func (o *Options) admit(ctx context.Context, keys ...Key) error {

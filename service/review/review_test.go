@@ -226,18 +226,23 @@ func TestLimitsAndExpiry(t *testing.T) {
 		}
 		_, err = l.try("new", "a")
 		st.Refused(t, "too many", err, service.TooLarge)
-		l.stop()
-		time.Sleep(31 * 24 * time.Hour)
-		l.restart()
+		old := *l.List(l.ann, "prod", true)[0]
+		old.Created = time.Now().AddDate(0, 0, -31).UnixMilli()
+		table := doctable.New[review.Draft](l.o.Store, "draft", 100)
+		st.Must(t, table.Reload(t.Context()))
+		st.Must(t, table.Update(t.Context(), old.ID, func(*review.Draft) (*review.Draft, error) { return &old, nil }))
+		time.Sleep(time.Second)
 		left, err := l.c.DB.Documents(t.Context(), "draft content")
 		st.Must(t, err)
-		st.Equal(t, "drafts and contents", len(l.List(l.ann, "prod", true))+len(left), 0)
+		st.Equal(t, "drafts and contents", []int{len(l.List(l.ann, "prod", true)), len(left)}, []int{49, 49})
 	})
 }
 
 func TestExemptions(t *testing.T) {
 	inLab(t, func(t *testing.T, l *lab) {
 		st.Must(t, l.o.Gate.Require(t.Context(), l.ann, review.Policy{Namespace: "public", Exempt: []string{"dubbo", "JOBS/state-*"}}))
+		_, err := config.GatedWriter(l.o.Configs)(t.Context(), persistence.RemoveConfig{ConfigKey: st.Config("prod", "a")})
+		st.Refused(t, "an op of another service", err, service.Forbidden)
 		for name, exempt := range map[string]bool{
 			"mapping/com.shop.Orders": true, "0cc175b9c0f1b6a831c399e269772661/orders": true, "JOBS/state-1": true,
 			"dubbo/com.shop.Orders:::provider:orders": true, "DEFAULT_GROUP/com.shop.Orders:1.0:eu:consumer:web": true,

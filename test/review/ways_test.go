@@ -81,6 +81,7 @@ func prepare(c caller, way string) string {
 	nid := c.want("GET "+ext+"/config/versions?"+v3, `"nid":"(\d+)`)
 	c.want("POST /v1/cs/configs?content=old&desc=old&"+v1, "^200")
 	c.want("POST /v1/cs/configs?content=gray&tag=t&"+v1, "^200")
+	c.call("DELETE " + rule)
 	c.want("POST "+rule+"&content=[]", "^200")
 	if _, plan, ok := strings.Cut(way, ":id/apply"); ok {
 		way = strings.Replace(way, ":id", c.want("POST "+ext+"/bulk/plan"+plan+"&query=true&groupName=G", `"planId":"([^"]+)`), 1)
