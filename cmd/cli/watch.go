@@ -84,6 +84,7 @@ func (w *watcher) look(ctx context.Context) (err error) {
 	captured := *w.c
 	captured.Stdout = &out
 	if err = w.of.Run(ctx, &captured); err != nil && ExitCode(withHint(err)) != ExitNotFound {
+		w.cursor = client.Cursor{} // its event is used up: the next look must not wait for another
 		return err
 	}
 	if w.states > 0 && out.String() == w.last {

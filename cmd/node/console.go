@@ -31,8 +31,8 @@ func (n *Node) watch() {
 		}
 	})
 	n.db.Observe(func(op persistence.Op, _ persistence.Result) {
-		if review.Concerns(op) {
-			events.Changed(live.Topic{Kind: live.Drafts})
+		if topics := topicsOf(op); topics != nil {
+			events.Changed(topics...)
 		}
 	})
 	n.config.Cache().OnChange(func(k config.Key) {
@@ -60,6 +60,26 @@ func (n *Node) watch() {
 			events.Changed(live.Topic{Kind: live.Nodes}, live.Topic{Kind: live.Overview})
 		})
 	}
+}
+
+// topicsOf returns what a write to the embedded database changes without an event of the
+// registry, which reports instances but not the records of services.
+func topicsOf(op persistence.Op) []live.Topic {
+	var k persistence.ServiceKey
+	switch o := op.(type) {
+	case persistence.PutService:
+		k = o.ServiceKey
+	case persistence.RemoveService:
+		k = o.ServiceKey
+	case persistence.PutCluster:
+		k = o.ServiceKey
+	default:
+		if review.Concerns(op) {
+			return []live.Topic{{Kind: live.Drafts}}
+		}
+		return nil
+	}
+	return []live.Topic{{Kind: live.Service, Namespace: k.Namespace, Group: k.Group, Name: k.Name}, {Kind: live.Services, Namespace: k.Namespace}}
 }
 
 // memberStates returns all nodes, as this one sees them.
