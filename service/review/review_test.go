@@ -35,21 +35,19 @@ type lab struct {
 	full     atomic.Bool  // b cannot be stored
 }
 
-func inLab(t *testing.T, test func(*testing.T, *lab)) {
+func newLab(t *testing.T) *lab {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		l, log := &lab{t: t, c: st.New(t, 0), stop: func() {}}, slog.New(slog.DiscardHandler)
-		store := doctable.Store{DB: l.c.DB, Write: l.write, Log: log}
-		gate, err := review.NewGate(t.Context(), store, false)
-		st.Must(t, err)
-		l.o = review.Options{Store: store, Gate: gate, Leads: func() bool { return true }}
-		l.o.Configs = config.New(config.Options{DB: l.c.DB, Write: l.write, Log: log, MaxContent: 16 << 20, Gate: gate.Admit})
-		l.ann, l.bob = l.user("rw", "prod:*:*"), l.user("rw", "prod:*:*")
-		l.restart()
-		st.Must(t, l.publish(t.Context(), "old", "a", "b"))
-		st.Must(t, gate.Require(t.Context(), l.ann, review.Policy{Namespace: "prod"}))
-		test(t, l)
-	})
+	l, log := &lab{t: t, c: st.New(t, 0), stop: func() {}}, slog.New(slog.DiscardHandler)
+	store := doctable.Store{DB: l.c.DB, Write: l.write, Log: log}
+	gate, err := review.NewGate(t.Context(), store, false)
+	st.Must(t, err)
+	l.o = review.Options{Store: store, Gate: gate, Leads: func() bool { return true }}
+	l.o.Configs = config.New(config.Options{DB: l.c.DB, Write: l.write, Log: log, MaxContent: 16 << 20, Gate: gate.Admit})
+	l.ann, l.bob = l.user("rw", "prod:*:*"), l.user("rw", "prod:*:*")
+	l.restart()
+	st.Must(t, l.publish(t.Context(), "old", "a", "b"))
+	st.Must(t, gate.Require(t.Context(), l.ann, review.Policy{Namespace: "prod"}))
+	return l
 }
 
 func (l *lab) write(ctx context.Context, op persistence.Op) (res persistence.Result, err error) {
@@ -124,7 +122,8 @@ func (l *lab) outcome(id string) string {
 }
 
 func TestWhoDecides(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		id, partial := l.propose("new", "a", "b"), l.user("rw", "prod:G:config/a")
 		st.Refused(t, "the author", l.decide(l.ann, id, review.Approved), service.Forbidden)
 		st.Refused(t, "nobody", l.decide(review.Actor{}, id, review.Approved), service.BadParam)
@@ -142,7 +141,8 @@ func TestWhoDecides(t *testing.T) {
 }
 
 func TestOneOfManyApprovalsWins(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		ids, won := []string{l.propose("new", "a", "b"), l.propose("new", "a", "b")}, make(chan string, 6)
 		var all sync.WaitGroup
 		for i := range cap(won) {
@@ -159,7 +159,8 @@ func TestOneOfManyApprovalsWins(t *testing.T) {
 }
 
 func TestBoundToItsVersions(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		id := l.propose("new", "a", "b")
 		st.Must(t, l.decide(l.bob, l.propose("other", "b"), review.Approved))
 		st.Must(t, l.decide(l.bob, l.propose("old", "b"), review.Approved))
@@ -175,7 +176,8 @@ func TestBoundToItsVersions(t *testing.T) {
 }
 
 func TestAppliedOnceAfterACrashAtEachWrite(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		for n := int64(1); n <= 5; n++ { // approved, applying, a, b, applied
 			id := l.propose(fmt.Sprint("v", n), "a", "b")
 			l.writes.Store(n)
@@ -188,7 +190,8 @@ func TestAppliedOnceAfterACrashAtEachWrite(t *testing.T) {
 }
 
 func TestSecrets(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		use := func(secrets ...byte) {
 			var keys []seal.Key
 			for _, b := range secrets {
@@ -216,7 +219,8 @@ func TestSecrets(t *testing.T) {
 }
 
 func TestLimitsAndExpiry(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		_, err := l.try("old", "a")
 		st.Refused(t, "no change", err, service.BadParam)
 		_, err = l.try(strings.Repeat("x", 8<<20), "a")
@@ -239,7 +243,8 @@ func TestLimitsAndExpiry(t *testing.T) {
 }
 
 func TestExemptions(t *testing.T) {
-	inLab(t, func(t *testing.T, l *lab) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
 		st.Must(t, l.o.Gate.Require(t.Context(), l.ann, review.Policy{Namespace: "public", Exempt: []string{"dubbo", "JOBS/state-*"}}))
 		_, err := config.GatedWriter(l.o.Configs)(t.Context(), persistence.RemoveConfig{ConfigKey: st.Config("prod", "a")})
 		st.Refused(t, "an op of another service", err, service.Forbidden)

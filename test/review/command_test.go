@@ -5,6 +5,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -39,7 +40,7 @@ func TestMirrorMissesNothing(t *testing.T) {
 		}
 	}
 	caughtUp := func() {
-		server.Until(t, patience, "the commits", fmt.Sprint(len(want)), func() string { return d.run("git -C r.git rev-list --count main") })
+		server.Until(t, patience, "the commits", strconv.Itoa(len(want)), func() string { return d.run("git -C r.git rev-list --count main") })
 	}
 	start := func() *server.Program {
 		return server.Spawn(t, d.home, "env", slices.Concat([]string{"-i"}, d.env(), strings.Fields("pharos config mirror r.git --two-way"))...)
