@@ -16,6 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/configs"
 	"github.com/pharos-registry/pharos/controller/console"
 	"github.com/pharos-registry/pharos/controller/domains"
+	"github.com/pharos-registry/pharos/controller/drafts"
 	"github.com/pharos-registry/pharos/controller/openapi"
 	"github.com/pharos-registry/pharos/controller/registry"
 	"github.com/pharos-registry/pharos/controller/reliability"
@@ -87,7 +88,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		n.others = peers.New(n.ops.Address(), n.members, n.peer)
 	}
 	listening := listeners.New(n.config, n.others, n.auth)
-	spaces := namespace.New(n.rows, n.writer(n.rows), n.confirm(n.rows), n.servicesIn)
+	spaces := namespace.New(n.rows, n.gate.KeepNamespaces(n.writer(n.rows)), n.confirm(n.rows), n.servicesIn)
 	on := n.switchedOn(listening)
 	cards, err := n.openCards(context.Background(), on)
 	if err != nil {
@@ -152,6 +153,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		}),
 	}
 	all = append(all, openapi.Routes(openapi.Deps{Table: func() []*middleware.Route { return n.api.Routes() }, Version: n.version, ContextPath: n.set.Server.ContextPath}))
+	all = append(all, drafts.Routes(drafts.Deps{Drafts: n.drafts, Gate: n.gate, Namespaces: spaces, Masker: masker}, all))
 	if n.set.Metrics.Discovery {
 		all = append(all, registry.PrometheusRoutes(names))
 	}

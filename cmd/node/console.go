@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/review"
 )
 
 // watch sends changes to the console, and answers its calls from other nodes.
@@ -27,6 +28,11 @@ func (n *Node) watch() {
 		case persistence.CreateUser, persistence.UpdatePassword, persistence.RemoveUser, persistence.AddRole, persistence.RemoveRole,
 			persistence.AddPermission, persistence.RemovePermission:
 			events.Changed(live.Topic{Kind: live.Access})
+		}
+	})
+	n.db.Observe(func(op persistence.Op, _ persistence.Result) {
+		if topics := topicsOf(op); topics != nil {
+			events.Changed(topics...)
 		}
 	})
 	n.config.Cache().OnChange(func(k config.Key) {
@@ -54,6 +60,26 @@ func (n *Node) watch() {
 			events.Changed(live.Topic{Kind: live.Nodes}, live.Topic{Kind: live.Overview})
 		})
 	}
+}
+
+// topicsOf returns what a write to the embedded database changes without an event of the
+// registry, which reports instances but not the records of services.
+func topicsOf(op persistence.Op) []live.Topic {
+	var k persistence.ServiceKey
+	switch o := op.(type) {
+	case persistence.PutService:
+		k = o.ServiceKey
+	case persistence.RemoveService:
+		k = o.ServiceKey
+	case persistence.PutCluster:
+		k = o.ServiceKey
+	default:
+		if review.Concerns(op) {
+			return []live.Topic{{Kind: live.Drafts}}
+		}
+		return nil
+	}
+	return []live.Topic{{Kind: live.Service, Namespace: k.Namespace, Group: k.Group, Name: k.Name}, {Kind: live.Services, Namespace: k.Namespace}}
 }
 
 // memberStates returns all nodes, as this one sees them.

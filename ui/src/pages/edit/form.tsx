@@ -2,6 +2,7 @@ import { useBlocker, useNavigate } from '@tanstack/react-router';
 import { AlignLeft, Eye, ListTree, LockKeyhole, Maximize2, Minimize2, Send, WrapText } from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
 import { maskToken, type ConfigName } from '../../api/config';
+import { useReviewPolicy } from '../../app/policy';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { format } from '../../lib/lint/format';
@@ -57,6 +58,7 @@ interface Props {
 export function EditForm({ name, base: first, latest, fresh = false, secrets }: Props) {
   const t = useT();
   const has = useServer();
+  useReviewPolicy(name.ns); // ahead of the dialog, whose button depends on it
   const navigate = useNavigate();
   const { wrap } = useStore(settings);
   const editor = useRef<EditorHandle>(null);
@@ -100,9 +102,12 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets }: 
     const guess = typeOf(value);
     if (guess) edit({ type: guess });
   };
-  const finish = () => {
+  const forget = () => {
     published.current = true;
     dropDraft(name.ns, name.group, name.dataId);
+  };
+  const finish = () => {
+    forget();
     void navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns: name.ns, group, name: dataId }, search: { tab: 'listeners' }, ignoreBlocker: true });
   };
   const back = () => void (fresh ? navigate({ to: '/ns/$ns/configs', params: { ns: name.ns } }) : navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns: name.ns, group, name: dataId } }));
@@ -196,6 +201,7 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets }: 
             edit({ content });
           }}
           onDone={finish}
+          onProposed={forget}
         />
       )}
       <Confirm local open={guard.status === 'blocked'} onClose={() => guard.reset?.()} title={t.edit.leaveTitle} submit={t.edit.leave} onConfirm={() => guard.proceed?.()}>
