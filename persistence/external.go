@@ -47,6 +47,8 @@ type MySQLOptions struct {
 	OneGrayModel bool
 	// Keys seal content at rest, in the mirror too; nil stores it as it is.
 	Keys *seal.Keyring
+	// Foreign opens the database of another server: no tables are made, no rows are upgraded.
+	Foreign bool
 }
 
 // Pool limits the connections to one database. A zero is the driver's default.
@@ -67,6 +69,7 @@ type external struct {
 	mirror  *mirror // nil keeps none
 	order   order   // of notifications
 	oneGray bool    // see MySQLOptions.OneGrayModel
+	foreign bool    // see MySQLOptions.Foreign
 
 	now atomic.Pointer[connected] // nil while the database is unavailable
 	why atomic.Pointer[error]     // why it is unavailable
@@ -102,7 +105,7 @@ type connected struct {
 // the mirror.
 func OpenMySQL(ctx context.Context, o MySQLOptions) (*DB, error) {
 	d := &DB{log: Options{Log: o.Log}.logger(), ring: o.Keys}
-	e := &external{db: d, pool: o.Pool, oneGray: o.OneGrayModel, order: order{seed: maphash.MakeSeed()}, kick: make(chan struct{}, 1)}
+	e := &external{db: d, pool: o.Pool, oneGray: o.OneGrayModel, foreign: o.Foreign, order: order{seed: maphash.MakeSeed()}, kick: make(chan struct{}, 1)}
 	d.ext = e
 	if o.Pool.Max > 0 {
 		e.slots = make(chan struct{}, o.Pool.Max)

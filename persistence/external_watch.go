@@ -138,6 +138,9 @@ func switchedOn(value string) bool { return value != "0" && !strings.EqualFold(v
 func (e *external) connect(ctx context.Context, s *dataSource) (*connected, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
+	if e.foreign {
+		return connectForeign(ctx, s)
+	}
 	lay, made, err := mysqlLayout(ctx, s.g, s.loc)
 	if !made || err != nil { // it is empty, or another node may be creating the tables
 		err = locked(ctx, s.g, func(g *gorm.DB) error {

@@ -89,7 +89,7 @@ func (r Refusal) Error() string {
 // LogVersion tells the other nodes which ops this one knows. It goes up with each
 // release that adds an op. The new op is proposed only once all members have that
 // version, since a node that finds an unknown op in the log has to stop.
-const LogVersion = 4
+const LogVersion = 5
 
 // since has the ops that came after the first version, with the version of each. A new
 // op is added to decoders, to this table and to LogVersion in the same change.
@@ -105,6 +105,7 @@ var since = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opReleaseLock:   4,
 	opPurgeLocks:    4,
 	opPutDocument:   4,
+	opImportHistory: 5,
 }
 
 // Since returns the first LogVersion that had op.
@@ -157,6 +158,7 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opPublishGrayIf:  decode[PublishGray],
 	opRemoveGrayIf:   decode[RemoveGray],
 	opPurgeHistory:   decode[PurgeHistory],
+	opImportHistory:  decode[ImportHistory],
 	opEnsureCapacity: decode[EnsureCapacity],
 	opUpdateCapacity: decode[UpdateCapacity],
 	opCorrectUsage:   decode[CorrectUsage],

@@ -44,6 +44,7 @@ func ops() []persistence.Op {
 		persistence.RemoveGray{ConfigKey: k, Writer: w, Name: "tag_x"},
 		persistence.RemoveGray{ConfigKey: k, Writer: w, Name: "tag_y", CAS: digest("c")},
 		persistence.PurgeHistory{Before: now, Keep: 5, Limit: 1000},
+		persistence.ImportHistory{ConfigKey: persistence.ConfigKey{Group: "G", DataID: "moved"}, Rows: []persistence.History{{Content: "c", MD5: digest("c"), Op: "I", Modified: now}}},
 		of,
 		persistence.UpdateCapacity{EnsureCapacity: of, Quota: new(int64(1)), MaxSize: new(int64(2)), MaxAggrCount: new(int64(3)), MaxAggrSize: new(int64(4))},
 		persistence.CorrectUsage{Time: now},

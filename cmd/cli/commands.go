@@ -14,6 +14,7 @@ func commands() []*Command {
 		dnsCommands(),
 		userCommands(),
 		namespaceCommands(),
+		migrationCommands(),
 		diagnosisCommands(),
 	)
 }

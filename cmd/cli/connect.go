@@ -19,15 +19,24 @@ const parallel = 8
 
 // connect makes the client.
 func (c *Call) connect() error {
-	all, err := loadProfiles(c.Process)
+	p, err := c.target()
 	if err != nil {
 		return err
 	}
+	return dial(c, p, c.Getenv("PHAROS_PASSWORD"))
+}
+
+// target returns the server that flags, variables and profiles choose.
+func (c *Call) target() (profile, error) {
+	all, err := loadProfiles(c.Process)
+	if err != nil {
+		return profile{}, err
+	}
 	name := Flag[string](c, "profile")
 	if name != "" && all.Profiles[name] == nil {
-		return noProfile(name)
+		return profile{}, noProfile(name)
 	}
-	return dial(c, resolve(c, all.Profiles[cmp.Or(name, all.Current)], name != ""), c.Getenv("PHAROS_PASSWORD"))
+	return resolve(c, all.Profiles[cmp.Or(name, all.Current)], name != ""), nil
 }
 
 // resolve returns whom to call, and as whom. Flags come first, then a profile that was named or

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/logging"
@@ -13,14 +15,18 @@ import (
 )
 
 // migrate copies the configs, namespaces, users and history of the data directory to the
-// configured MySQL. The server that uses the directory must be stopped.
+// configured MySQL. The server that uses the directory must be stopped. With --from it is
+// the command that moves another server to a running one.
 func migrate(ctx context.Context, in invocation) (err error) {
+	if slices.ContainsFunc(in.args, regexp.MustCompile(`^--?(from|h|help)(=|$)`).MatchString) {
+		return remote(ctx, "migrate", in)
+	}
 	l, err := settings.Load(in.args, in.environment)
 	if err != nil {
 		return err
 	}
 	if !l.Settings.Storage.External() {
-		return errors.New("there is no MySQL to bring the rows to: give the settings that the server is to start with (spring.sql.init.platform=mysql and db.*)")
+		return errors.New("there is no MySQL to bring the rows to: give the settings that the server is to start with (spring.sql.init.platform=mysql and db.*); to move from another server, give --from")
 	}
 	if err := node.UseTemp(l.Settings); err != nil {
 		return err

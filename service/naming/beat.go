@@ -126,7 +126,7 @@ func (s *Service) touch(id []byte, k Key, now int64, by sign) (*Instance, bool) 
 	}
 	c.mu.Lock()
 	g := c.registration(k)
-	if g == nil || by.same && g.said != by.sum {
+	if g == nil || by.same && g.said != by.sum || isMirror(g.sent) {
 		c.mu.Unlock()
 		return nil, false
 	}

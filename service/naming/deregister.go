@@ -14,10 +14,16 @@ import (
 // address that is of the other kind or published over a connection. It is no error if
 // there is none.
 func (s *Service) Deregister(ctx context.Context, r *Registration) error {
-	if _, err := s.instance(r); err != nil {
+	in, err := s.instance(r)
+	if err != nil {
 		return err
 	}
-	ways := [...]func(context.Context, *Registration) (bool, error){s.deregisterEphemeral, s.deregisterPersistent, s.deregisterConnected}
+	if r.Ephemeral && isMirror(&in) {
+		s.deregisterEphemeral(r, true)
+		return nil
+	}
+	ephemeral := func(_ context.Context, r *Registration) (bool, error) { return s.deregisterEphemeral(r, false), nil }
+	ways := [...]func(context.Context, *Registration) (bool, error){ephemeral, s.deregisterPersistent, s.deregisterConnected}
 	if !r.Ephemeral {
 		ways[0], ways[1] = ways[1], ways[0]
 	}
@@ -30,15 +36,19 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 }
 
 // deregisterEphemeral removes what the client of an address publishes.
-func (s *Service) deregisterEphemeral(_ context.Context, r *Registration) (gone bool, err error) {
+func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (gone bool) {
 	var buf [64]byte
 	id := appendClientID(buf[:0], r.IP, r.Port, true)
 	if s.client(id) == nil && (s.spread == nil || !r.Ephemeral) {
-		return false, nil
+		return false
 	}
 	now := time.Now().UnixMilli()
 	c := s.lockClient(id) // also for an unknown one, which another node may have
 	g := c.registration(r.Key)
+	if mirrorOnly && (g == nil || !isMirror(g.sent)) {
+		s.releaseClient(c)
+		return false
+	}
 	if g != nil {
 		k := tombKey{c.id, g.entry.key}
 		s.tombs.add(k, now+grace.Milliseconds())
@@ -54,7 +64,7 @@ func (s *Service) deregisterEphemeral(_ context.Context, r *Registration) (gone 
 	if g != nil {
 		s.notify(c.id, g.entry.key)
 	}
-	return g != nil, nil
+	return g != nil
 }
 
 // askCurrent is for how long a deregistration that finds no ephemeral instance waits for

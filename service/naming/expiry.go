@@ -171,7 +171,7 @@ func (s *Service) lookClient(c *client, second int64, now time.Time) {
 	}
 	since, mine := s.owned(c)
 	idle := time.Duration(now.UnixMilli()-max(c.used.Load(), since)) * time.Millisecond
-	limit := s.o.ClientExpired
+	limit := max(s.o.ClientExpired, mirrorHold(c))
 	if len(c.regs) == 0 {
 		limit = min(limit, idleClient)
 		if len(c.subs) > 0 {

@@ -182,6 +182,10 @@ func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, by 
 	if g := c.registration(k); g != nil {
 		old, rev = g.sent, g.rev
 	}
+	if old != nil && isMirror(in) && old.Healthy && !isMirror(old) {
+		s.releaseClient(c)
+		return nil
+	}
 	changed, err := s.publish(c, k, in, now, false)
 	if g := c.registration(k); changed && g != nil {
 		s.published(g.entry.key, old, g.sent, by)

@@ -1,0 +1,143 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/remote"
+	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// run opens the link and compares, copies or follows.
+func (s *linkSpec) run(ctx context.Context, c *Call) (err error) {
+	s.MaxDeletions = cmp.Or(Flag[int](c, "max-deletions"), s.MaxDeletions)
+	if err := s.Settle(); err != nil {
+		return Usagef("%w", err)
+	} else if s.Timeout < time.Second || s.Timeout > time.Hour {
+		return Usagef("timeout must be from 1s to 1h")
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	from, err := s.open(ctx, c, s.From)
+	if err != nil {
+		return err
+	}
+	to, err := s.open(ctx, c, s.To)
+	if err != nil {
+		return err
+	} else if from.Name == to.Name {
+		return Usagef("both sides are %s: name two servers", to.Name)
+	}
+	var state *link.State
+	if !Flag[bool](c, "check") {
+		if state, err = link.OpenState(s.State, from.Name, to.Name); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, state.Close()) }()
+	}
+	l := link.New(from, to, s.Rules, state, slog.New(slog.NewTextHandler(c.Stderr, nil)))
+	c.Notef("from %s (%s) to %s (%s)", from.Name, from.Product, to.Name, to.Product)
+	for _, limit := range l.Limits() {
+		c.Notef("not carried: %s", limit)
+	}
+	if s.Mirror && state != nil {
+		return followLink(ctx, l, s.Listen)
+	}
+	if err := l.Once(ctx); err != nil {
+		return fmt.Errorf("%w; run the command again to go on", err)
+	}
+	status := l.Status()
+	if err := c.Print(status, func() error { return c.Printf("%s", linkReport(status, from.Name, to.Name)) }); err != nil || len(status.Differences) == 0 {
+		return err
+	}
+	return ErrFindings
+}
+
+func (s *linkSpec) open(ctx context.Context, c *Call, e remote.Endpoint) (*link.Side, error) {
+	e.Timeout = s.Timeout
+	for first := true; ; first = false {
+		side, err := remote.Open(ctx, e)
+		if !s.patient || !errors.Is(err, link.ErrDown) {
+			return side, err
+		} else if first {
+			c.Notef("waiting for %v", err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(s.Interval):
+		}
+	}
+}
+
+func linkReport(s link.Status, from, to string) string {
+	const shown = 50
+	var b strings.Builder
+	list := func(prefix string, all []link.Difference) {
+		for _, d := range all[:min(len(all), shown)] {
+			fmt.Fprintln(&b, Printable(prefix+d.What+": "+d.Why))
+		}
+		if len(all) > shown {
+			fmt.Fprintf(&b, "%sand %d more, which -o json lists\n", prefix, len(all)-shown)
+		}
+	}
+	list("kept: ", s.Kept)
+	list("", s.Differences)
+	var equal []string
+	for _, k := range append(transfer.Durable(), transfer.Ephemeral) {
+		if s.Equal[k] > 0 {
+			equal = append(equal, fmt.Sprint(k, " ", s.Equal[k]))
+		}
+	}
+	fmt.Fprintln(&b, "equal:", cmp.Or(strings.Join(equal, ", "), "nothing"))
+	if s.Providers != nil {
+		fmt.Fprintf(&b, "providers: %d at %s, %d at %s\n", s.Providers[from], from, s.Providers[to], to)
+	}
+	fmt.Fprintf(&b, "differences: %d\n", len(s.Differences))
+	return b.String()
+}
+
+// followLink runs a link until ctx ends, and serves its status if there is an address.
+func followLink(ctx context.Context, l *link.Link, address string) error {
+	if address != "" {
+		listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+		if err != nil {
+			return err
+		}
+		mux := http.NewServeMux()
+		serve := func(path, contentType string, render func(link.Status) string) {
+			mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Content-Type", contentType)
+				_, _ = w.Write([]byte(render(l.Status()))) // the caller has left
+			})
+		}
+		serve("/status", "application/json", func(s link.Status) string { return transfer.JSON(s) + "\n" })
+		serve("/metrics", "text/plain; version=0.0.4", linkMetrics)
+		server := &http.Server{Handler: mux, ReadTimeout: time.Minute, WriteTimeout: time.Minute}
+		go func() { _ = server.Serve(listener) }() // until Close
+		defer func() { _ = server.Close() }()
+	}
+	l.Run(ctx)
+	return nil
+}
+
+func linkMetrics(s link.Status) string {
+	var b strings.Builder
+	metric := func(name, kind, help string, v any) {
+		fmt.Fprintf(&b, "# HELP pharos_link_%s %s\n# TYPE pharos_link_%[1]s %[3]s\npharos_link_%[1]s %[4]v\n", name, help, kind, v)
+	}
+	metric("up", "gauge", "Whether both sides answered in the last round.", map[bool]int{true: 1}[s.Up])
+	metric("differences", "gauge", "Records and instances that differ.", len(s.Differences))
+	metric("compared_timestamp_seconds", "gauge", "When the last whole comparison began.", max(s.Compared.Unix(), 0))
+	metric("writes_total", "counter", "Writes to either side, without heartbeats.", s.Writes)
+	metric("conflicts_total", "counter", "Values that the conflict rule has overwritten.", s.Conflicts)
+	return b.String()
+}

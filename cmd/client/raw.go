@@ -1,0 +1,12 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+)
+
+// Raw calls a route of any version of the API and returns its answer as it is.
+func Raw(ctx context.Context, c *Client, method, path string, params url.Values, header http.Header) ([]byte, error) {
+	return c.do(ctx, &request{method: method, path: path, params: params, header: header})
+}

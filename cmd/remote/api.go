@@ -1,0 +1,142 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/link"
+)
+
+// api calls a server in its dialect.
+type api struct {
+	c      *client.Client
+	v3     bool // else v1
+	rust   bool // r-nacos, which has a part of v1
+	pharos bool
+}
+
+// either returns the path or name that the dialect has.
+func (a *api) either(v1, v3 string) string {
+	if a.v3 {
+		return v3
+	}
+	return v1
+}
+
+func (a *api) call(ctx context.Context, method, path string, p url.Values, h http.Header) ([]byte, error) {
+	b, err := client.Raw(ctx, a.c, method, path, p, h)
+	return b, classified(err)
+}
+
+// classified marks the errors that concern the whole server.
+func classified(err error) error {
+	const most = 300 // Nacos answers with stack traces
+	e, answered := errors.AsType[*client.Error](err)
+	if answered && len(e.Msg) > most {
+		err = &client.Error{Status: e.Status, Code: e.Code, Msg: strings.ToValidUTF8(e.Msg[:most], "")}
+	}
+	if err != nil && (!answered || errors.Is(err, client.ErrUnavailable)) {
+		return fmt.Errorf("%w: %w", link.ErrDown, err)
+	}
+	return err
+}
+
+func noRoute(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && (e.Status == http.StatusNotFound || e.Status == http.StatusGone || e.Status == http.StatusNotImplemented)
+}
+
+// missing reports whether the server itself has said that something does not exist; the 404 of
+// a proxy does not count. For services and clusters Nacos has only a text.
+func missing(err error) bool {
+	const noResource, noService = 20004, 21008
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && (e.Code == noResource || e.Code == noService || strings.Contains(e.Msg, " is not found!"))
+}
+
+// unwrapped returns the data of an answer that has an envelope, and other answers as they are.
+func unwrapped(b []byte) ([]byte, error) {
+	var e struct {
+		Code    *int
+		Message string
+		Data    json.RawMessage
+	}
+	if _ = json.Unmarshal(b, &e); e.Code == nil { // lists and plain texts have none
+		return b, nil
+	}
+	if *e.Code != 0 && *e.Code != http.StatusOK {
+		return nil, &client.Error{Status: http.StatusOK, Code: *e.Code, Msg: e.Message}
+	}
+	return e.Data, nil
+}
+
+var errEmpty = errors.New("the answer is empty")
+
+func get[T any](ctx context.Context, a *api, path string, p url.Values) (out T, _ error) {
+	b, err := a.call(ctx, http.MethodGet, path, p, nil)
+	if err != nil || len(b) == 0 {
+		return out, cmp.Or(err, errEmpty)
+	}
+	if b, err = unwrapped(b); err != nil {
+		return out, err
+	}
+	if err := json.Unmarshal(b, &out); err != nil {
+		return out, fmt.Errorf("the answer of %s: %w", path, err)
+	}
+	return out, nil
+}
+
+// write makes a call that the server has to confirm: Nacos refuses some with the status 200.
+func (a *api) write(ctx context.Context, method, path string, p url.Values, h http.Header) error {
+	b, err := a.call(ctx, method, path, p, h)
+	if err == nil {
+		b, err = unwrapped(b)
+	}
+	if text := strings.Trim(string(b), "\"\n"); err == nil && text != "true" && text != "ok" {
+		return fmt.Errorf("%s %s was not confirmed", method, path)
+	}
+	return err
+}
+
+type page[T any] struct {
+	TotalCount *int
+	PageItems  []T
+}
+
+// pages returns a whole list. It starts again if the list changes between two pages.
+func pages[T any](ctx context.Context, a *api, path string, p url.Values) ([]T, error) {
+	const size, attempts = 500, 3
+	var all []T
+	p.Set("pageSize", strconv.Itoa(size))
+	for no, total, failed := 1, 0, 0; failed < attempts; no++ {
+		p.Set("pageNo", strconv.Itoa(no))
+		got, err := get[page[T]](ctx, a, path, p)
+		if err != nil || got.TotalCount == nil {
+			return nil, cmp.Or(err, fmt.Errorf("the answer of %s is no list", path))
+		}
+		if no == 1 {
+			all, total = nil, *got.TotalCount
+		}
+		if all = append(all, got.PageItems...); total == *got.TotalCount && len(all) >= total {
+			return all, nil
+		} else if total != *got.TotalCount || len(got.PageItems) == 0 {
+			no, failed = 0, failed+1
+		}
+	}
+	return nil, fmt.Errorf("the list of %s is incomplete", path)
+}
+
+func with(p url.Values, fields map[string]string) url.Values {
+	for name, v := range fields {
+		p.Set(name, v)
+	}
+	return p
+}

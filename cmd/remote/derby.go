@@ -1,0 +1,138 @@
+package remote
+
+import (
+	"cmp"
+	"encoding/csv"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// readCSV reads a file that Derby has exported, with so many columns.
+func readCSV(name string, columns int) ([][]string, error) {
+	if info, err := os.Stat(name); err == nil && info.Size() > maxExport {
+		return nil, errExportSize
+	}
+	b, err := os.ReadFile(name)
+	if err != nil || !utf8.Valid(b) {
+		return nil, cmp.Or(err, errors.New("export it in UTF-8"))
+	}
+	// The reader drops a CR before an LF, which changes a content: within quotes, hide it
+	// as a byte that UTF-8 never has.
+	quoted := false
+	for i, c := range b {
+		if quoted = quoted != (c == '"'); quoted && c == '\r' {
+			b[i] = 0xff
+		}
+	}
+	r := csv.NewReader(strings.NewReader(string(b)))
+	r.FieldsPerRecord = columns
+	rows, err := r.ReadAll()
+	for _, row := range rows {
+		for i := range row {
+			row[i] = strings.ReplaceAll(row[i], "\xff", "\r")
+		}
+	}
+	return rows, err
+}
+
+// tableRow is a row by the names of its columns.
+type tableRow map[string]string
+
+func (r tableRow) key() transfer.Key {
+	return transfer.Key{Kind: transfer.Config, Namespace: config.Namespace(r["tenant_id"]), Group: r["group_id"], Name: r["data_id"]}
+}
+
+func (r tableRow) orNil(column string) *string {
+	if r[column] == "" {
+		return nil
+	}
+	return new(r[column])
+}
+
+// readDerby reads the tables of a directory, whose columns differ between versions of Nacos.
+func (e *export) readDerby(dir string) error {
+	described, err := readCSV(filepath.Join(dir, "columns.csv"), 2)
+	columns := map[string][]string{}
+	for _, c := range described {
+		columns[strings.ToLower(c[0])] = append(columns[strings.ToLower(c[0])], strings.ToLower(c[1]))
+	}
+	if err != nil || columns["config_info"] == nil {
+		return fmt.Errorf("columns.csv: %w", cmp.Or(err, errors.New("it does not describe the tables of Nacos")))
+	}
+	grays := "config_info_gray"
+	if columns[grays] == nil {
+		grays = "config_info_beta config_info_tag"
+	}
+	for table := range strings.FieldsSeq("tenant_info config_info config_tags_relation his_config_info users roles permissions " + grays) {
+		if err := e.readTable(dir, table, columns[table]); err != nil {
+			return fmt.Errorf("%s.csv: %w", table, err)
+		}
+	}
+	for _, versions := range e.history {
+		slices.SortFunc(versions, func(a, b *transfer.Version) int { return cmp.Compare(b.NID, a.NID) })
+	}
+	return nil
+}
+
+func (e *export) readTable(dir, table string, columns []string) error {
+	rows, err := readCSV(filepath.Join(dir, table+".csv"), len(columns))
+	for _, values := range rows {
+		r := tableRow{}
+		for i, name := range columns {
+			r[name] = values[i]
+		}
+		if err := e.add(table, r); err != nil {
+			return fmt.Errorf("%s: %w", r.key(), err)
+		}
+	}
+	return err
+}
+
+func (e *export) add(table string, r tableRow) error {
+	k, v := r.key(), transfer.Record{"content": r["content"], "encryptedDataKey": r["encrypted_data_key"]}
+	switch table {
+	case "tenant_info":
+		k, v = k.As(transfer.Namespace, ""), transfer.Record{"namespaceName": r["tenant_name"], "namespaceDesc": r["tenant_desc"]}
+	case "config_info":
+		v["type"], v["appName"], v["desc"], v["use"], v["effect"], v["schema"] = r["type"], r["app_name"], r["c_desc"], r["c_use"], r["effect"], r["c_schema"]
+		if r["md5"] != "" && r["md5"] != v.MD5() {
+			return errors.New("the content does not have its MD5: export it again")
+		} else if twin := e.records[k]; twin != nil && twin.MD5() != v.MD5() {
+			return errors.New(`it has one content in the namespace "" and another in "public": delete one`)
+		}
+	case "config_tags_relation":
+		if c := e.records[k]; c != nil && !slices.Contains(strings.Split(c["config_tags"], ","), r["tag_name"]) {
+			c["config_tags"] = strings.TrimPrefix(c["config_tags"]+","+r["tag_name"], ",")
+		}
+		return nil
+	case "his_config_info":
+		nid, errID := strconv.ParseInt(r["nid"], 10, 64)
+		at, err := parseTime(r["gmt_modified"])
+		e.history[k] = append(e.history[k], &transfer.Version{
+			NID: nid, Content: r["content"], EncryptedDataKey: r["encrypted_data_key"], AppName: r["app_name"], Op: r["op_type"], PublishType: r["publish_type"],
+			SrcIP: r.orNil("src_ip"), SrcUser: r.orNil("src_user"), GrayName: r.orNil("gray_name"), ExtInfo: r.orNil("ext_info"), Modified: at,
+		})
+		return errors.Join(errID, err)
+	case "config_info_gray":
+		k, v["rule"] = k.As(transfer.Gray, r["gray_name"]), r["gray_rule"]
+	case "config_info_beta":
+		k, v["rule"] = k.As(transfer.Gray, persistence.BetaName), persistence.BetaRule(r["beta_ips"]).String()
+	case "config_info_tag":
+		k, v["rule"] = k.As(transfer.Gray, persistence.TagPrefix+r["tag_id"]), persistence.TagRule(r["tag_id"]).String()
+	default:
+		a, kind := account{r["username"], r["password"], r["role"], r["resource"], r["action"]}, transfer.Kind(strings.TrimSuffix(table, "s"))
+		k, v = a.key(kind), a.record(kind)
+	}
+	e.records[k] = v
+	return nil
+}

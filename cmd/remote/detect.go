@@ -1,0 +1,77 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// useDatabase ends the limits of an API that its database does not have.
+const useDatabase = " (--from-db has them)"
+
+// detect fills in a side by the routes that its server has.
+func detect(ctx context.Context, a *api, side *link.Side) error {
+	type state struct {
+		Version  string
+		Function string `json:"function_mode"`
+	}
+	n := &nacos{api: a, registry: &registry{api: a}}
+	side.Source, side.Put, side.Registry, a.v3 = n, n.Put, n.registry, true
+	s, err := get[state](ctx, a, "/v3/admin/core/state", nil)
+	if noRoute(err) {
+		a.v3 = false
+		s, err = get[state](ctx, a, "/v1/console/server/state", nil)
+	}
+	if noRoute(err) {
+		return detectRust(ctx, a, side)
+	} else if err != nil {
+		return err
+	}
+	switch s.Function {
+	case "config":
+		side.Kinds, side.Registry = slices.DeleteFunc(side.Kinds, transfer.Kind.IsNaming), nil
+	case "naming":
+		side.Kinds = slices.DeleteFunc(side.Kinds, transfer.Kind.IsConfig)
+	}
+	p := &pharos{api: a, registry: n.registry}
+	if _, err := p.Namespaces(ctx); !noRoute(err) {
+		side.Source, side.Put, side.Product, side.Pharos, a.pharos = p, p.Put, "Pharos", true, true
+		side.Limits = []string{"cards, DNS zones, policies and other records that Nacos has no place for: a backup has them"}
+		return err
+	}
+	side.Product, side.BetaOnly, n.since25 = "Nacos "+s.Version, true, a.v3 || strings.HasPrefix(s.Version, "2.5")
+	side.Limits = []string{"gray releases other than beta" + useDatabase, "configs of namespaces that were never declared, unless --namespace names them" + useDatabase}
+	if a.v3 {
+		side.Lacks = []string{"use", "effect", "schema"}
+		side.Limits = append(side.Limits, "the fields use, effect and schema of configs")
+	}
+	users, err := n.accounts(ctx, transfer.Key{Kind: transfer.User})
+	if errors.Is(err, link.ErrDown) {
+		return err
+	}
+	if err != nil || len(users) > 0 && !slices.ContainsFunc(users, func(u account) bool { return strings.HasPrefix(u.Password, "$2") }) {
+		side.Kinds = slices.DeleteFunc(side.Kinds, transfer.Kind.IsAccount)
+		side.Limits = append(side.Limits, "users, roles and permissions: this login gets no password hashes"+useDatabase)
+	}
+	return nil
+}
+
+func detectRust(ctx context.Context, a *api, side *link.Side) error {
+	if _, err := a.call(ctx, http.MethodGet, "/health", nil, nil); noRoute(err) {
+		return errors.New("this is no Nacos, r-nacos or Pharos: the address needs its context path, such as /nacos, and the port of clients")
+	} else if err != nil {
+		return err
+	}
+	a.rust = true
+	side.Product, side.Beat = "r-nacos", 3*time.Second // it ignores the time-outs of an instance
+	side.Kinds = []transfer.Kind{transfer.Namespace, transfer.Config}
+	side.Lacks = []string{"namespaceDesc", "type", "appName", "desc", "config_tags", "use", "effect", "schema"}
+	side.Limits = []string{"history, types and descriptions, users, settings of services and persistent instances: its API does not show them all"}
+	return nil
+}

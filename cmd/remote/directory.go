@@ -1,0 +1,107 @@
+package remote
+
+import (
+	"archive/zip"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// maxExport limits a table, or the contents of all archives, in bytes: they are held in memory.
+const maxExport = 1 << 30
+
+var errExportSize = errors.New("it has more than 1 GB: move it in parts, or from the running server")
+
+// export is the records of a directory.
+type export struct {
+	records map[transfer.Key]transfer.Record
+	history map[transfer.Key][]*transfer.Version // newest first
+	size    int
+}
+
+func openDirectory(dir string) (*link.Side, error) {
+	e := &export{records: map[transfer.Key]transfer.Record{}, history: map[transfer.Key][]*transfer.Version{}}
+	side := &link.Side{Source: e, Name: "export", Partial: true, Limits: []string{noServices}}
+	if _, err := os.Stat(filepath.Join(dir, "columns.csv")); err == nil {
+		side.Product, side.Kinds = "Derby tables", slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming)
+		return side, e.readDerby(dir)
+	}
+	side.Product, side.Kinds = "zip files", []transfer.Kind{transfer.Namespace, transfer.Config}
+	side.Lacks = []string{"namespaceName", "namespaceDesc", "config_tags", "use", "effect", "schema"}
+	side.Limits = append(side.Limits, "history, gray releases, names of namespaces, users, roles and permissions: an export has none")
+	public, _ := fs.Glob(os.DirFS(dir), "*.zip") // the patterns are valid
+	others, _ := fs.Glob(os.DirFS(dir), "*/*.zip")
+	for _, name := range append(public, others...) {
+		namespace := ""
+		if path.Dir(name) != "." {
+			namespace = config.Namespace(path.Dir(name))
+		}
+		if err := e.readZip(filepath.Join(dir, name), namespace); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	if len(e.records) == 0 {
+		return nil, errors.New("the source must be http://HOST:8848/nacos, jdbc:mysql://HOST/DATABASE, or a directory with NAMESPACE/*.zip or exported Derby tables: see docs/migration.md")
+	}
+	return side, nil
+}
+
+func (e *export) readZip(name, namespace string) error {
+	z, err := zip.OpenReader(name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = z.Close() }() // it was only read
+	for _, f := range z.File {
+		if e.size += int(min(f.UncompressedSize64, maxExport)); e.size >= maxExport {
+			return errExportSize
+		}
+	}
+	all, err := config.ReadArchive(&z.Reader, namespace, maxExport)
+	for _, p := range all {
+		k, text := transfer.ConfigKey(p.Key), transfer.Text
+		r := transfer.Record{
+			"content": p.Content, "encryptedDataKey": p.EncryptedKey, "type": p.NewType, "appName": text(p.AppName), "desc": text(p.Desc),
+			"config_tags": text(p.Tags), "use": text(p.Use), "effect": text(p.Effect), "schema": text(p.Schema),
+		}
+		if old := e.records[k]; old != nil && old.Digest() != r.Digest() {
+			return fmt.Errorf("another file has another version of %s: keep one of them", k)
+		}
+		e.records[k] = r
+	}
+	if namespace != "" {
+		e.records[transfer.Key{Kind: transfer.Namespace, Namespace: namespace}] = transfer.Record{"namespaceName": namespace}
+	}
+	return err
+}
+
+func (e *export) Namespaces(context.Context) (all []string, _ error) {
+	for k := range e.records {
+		all = append(all, k.Namespace)
+	}
+	return all, nil
+}
+
+func (e *export) List(context.Context, []string, []transfer.Kind) (all []transfer.Entry, _ error) {
+	for k := range e.records {
+		all = append(all, transfer.Entry{Key: k, Stamp: "exported"})
+	}
+	return all, nil
+}
+
+func (e *export) Get(_ context.Context, k transfer.Key) (transfer.Record, error) {
+	return e.records[k], nil
+}
+
+func (e *export) History(_ context.Context, k transfer.Key) ([]transfer.Version, error) {
+	return transfer.Newest(e.history[k], func(v *transfer.Version) (*transfer.Version, error) { return v, nil })
+}

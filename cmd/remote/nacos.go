@@ -1,0 +1,142 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// nacos is a server with only the API of Nacos.
+type nacos struct {
+	*api
+
+	registry *registry
+	since25  bool // a publish can carry a data key, and a tag release is deleted by its name
+}
+
+func (n *nacos) declared(ctx context.Context) (map[string]transfer.Record, error) {
+	rows, err := get[[]struct{ Namespace, NamespaceShowName, NamespaceDesc string }](ctx, n.api, n.either("/v1/console/namespaces", "/v3/admin/core/namespace/list"), nil)
+	if len(rows) == 0 { // the public one is always there
+		return nil, cmp.Or(err, errEmpty)
+	}
+	all := map[string]transfer.Record{}
+	for _, r := range rows {
+		if config.Namespace(r.Namespace) != "" {
+			all[r.Namespace] = transfer.Record{"namespaceName": r.NamespaceShowName, "namespaceDesc": r.NamespaceDesc}
+		}
+	}
+	return all, err
+}
+
+func (n *nacos) Namespaces(ctx context.Context) (ids []string, _ error) {
+	all, err := n.declared(ctx)
+	for id := range all {
+		ids = append(ids, id)
+	}
+	return ids, err
+}
+
+func (n *nacos) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
+	all, err := n.registry.list(ctx, namespaces, kinds)
+	for _, kind := range kinds {
+		var more []transfer.Entry
+		switch {
+		case err != nil:
+		case kind == transfer.Config:
+			more, err = n.configs(ctx, namespaces)
+		case kind == transfer.Namespace:
+			var declared map[string]transfer.Record
+			declared, err = n.declared(ctx)
+			for id, r := range declared {
+				more = append(more, transfer.Entry{Key: transfer.Key{Kind: kind, Namespace: id}, Stamp: r.Digest()})
+			}
+		case kind.IsAccount():
+			var rows []account
+			rows, err = n.accounts(ctx, transfer.Key{Kind: kind})
+			for _, a := range rows {
+				more = append(more, transfer.Entry{Key: a.key(kind), Stamp: transfer.Sum(a)})
+			}
+		}
+		all = append(all, more...)
+	}
+	return all, err
+}
+
+func (n *nacos) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+	switch {
+	case k.Kind.IsNaming():
+		return n.registry.get(ctx, k)
+	case k.Kind.IsConfig():
+		return n.config(ctx, k)
+	case k.Kind == transfer.Namespace:
+		all, err := n.declared(ctx)
+		return all[k.Namespace], err
+	}
+	rows, err := n.accounts(ctx, k)
+	if i := slices.IndexFunc(rows, func(a account) bool { return a.key(k.Kind) == k }); i >= 0 {
+		return rows[i].record(k.Kind), nil
+	}
+	return nil, err
+}
+
+func (n *nacos) Put(ctx context.Context, c transfer.Change) error {
+	switch k := c.Key.Kind; {
+	case k.IsNaming():
+		return n.registry.put(ctx, c)
+	case k.IsConfig() && c.Record == nil:
+		return n.remove(ctx, c.Key)
+	case k.IsConfig():
+		return n.publish(ctx, c)
+	case k.IsAccount():
+		return errors.New("its API takes no password hashes")
+	}
+	method, p := http.MethodPut, with(url.Values{}, c.Record)
+	switch {
+	case c.Record == nil:
+		method = http.MethodDelete
+		p.Set("namespaceId", c.Key.Namespace)
+	case c.Expect == "":
+		method = http.MethodPost
+		p.Set(n.either("customNamespaceId", "namespaceId"), c.Key.Namespace)
+	default:
+		p.Set(n.either("namespace", "namespaceId"), c.Key.Namespace)
+		p.Set("namespaceShowName", c.Record["namespaceName"])
+	}
+	return n.write(ctx, method, n.either("/v1/console/namespaces", "/v3/admin/core/namespace"), p, nil)
+}
+
+// account is a row of users, roles or permissions.
+type account struct{ Username, Password, Role, Resource, Action string }
+
+func (a account) key(kind transfer.Kind) transfer.Key {
+	switch kind {
+	case transfer.User:
+		return transfer.Key{Kind: kind, Name: a.Username}
+	case transfer.Role:
+		return transfer.Key{Kind: kind, Name: a.Role, Part: a.Username}
+	default:
+		return transfer.Key{Kind: kind, Group: a.Role, Name: a.Resource, Part: a.Action}
+	}
+}
+
+func (a account) record(kind transfer.Kind) transfer.Record {
+	if kind == transfer.User {
+		return transfer.UserRecord(a.Password)
+	}
+	return transfer.Record{}
+}
+
+// accounts lists rows among which is that of a key, or all of its kind if it has no names.
+func (n *nacos) accounts(ctx context.Context, k transfer.Key) ([]account, error) {
+	p := url.Values{"search": {"accurate"}, "role": {k.Group}}
+	if k.Kind != transfer.Permission {
+		p.Set("username", cmp.Or(k.Part, k.Name))
+	}
+	return pages[account](ctx, n.api, n.either("/v1/auth/"+string(k.Kind)+"s", "/v3/auth/"+string(k.Kind)+"/list"), p)
+}

@@ -1,0 +1,184 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+const configsV1, configsV3 = "/v1/cs/configs", "/v3/admin/cs/config"
+
+// configRow is a config or a beta release in any version of the API.
+type configRow struct {
+	DataID, Group, GroupName, Content, MD5, EncryptedDataKey string
+	Type, AppName, Desc, ConfigTags, Use, Effect, Schema     string
+	BetaIps, GrayRule                                        string
+}
+
+func (n *nacos) params(k transfer.Key) url.Values {
+	if n.v3 {
+		return url.Values{"namespaceId": {service.NamespaceID(k.Namespace)}, "groupName": {k.Group}, "dataId": {k.Name}}
+	}
+	p := url.Values{"tenant": {k.Namespace}, "group": {k.Group}, "dataId": {k.Name}}
+	if n.rust && k.Name == "" {
+		return url.Values{"tenant": {k.Namespace}}
+	}
+	return p
+}
+
+func (n *nacos) search(ctx context.Context, k transfer.Key) ([]configRow, error) {
+	return pages[configRow](ctx, n.api, n.either(configsV1, configsV3+"/list"), with(n.params(k), map[string]string{"search": "accurate"}))
+}
+
+// configs lists each config and its possible beta release, of which Nacos has no list.
+func (n *nacos) configs(ctx context.Context, namespaces []string) (all []transfer.Entry, _ error) {
+	for _, id := range namespaces {
+		rows, err := n.search(ctx, transfer.Key{Namespace: id})
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range rows {
+			k := transfer.Key{Kind: transfer.Config, Namespace: id, Group: cmp.Or(r.Group, r.GroupName), Name: r.DataID}
+			all = append(all, transfer.Entry{Key: k, Stamp: transfer.Sum(r)}, transfer.Entry{Key: k.As(transfer.Gray, persistence.BetaName)})
+		}
+	}
+	return all, nil
+}
+
+func (n *nacos) row(ctx context.Context, k transfer.Key) (r *configRow, err error) {
+	switch {
+	case n.rust:
+		var rows []configRow
+		if rows, err = n.search(ctx, k); len(rows) > 0 {
+			r = &rows[0]
+		}
+	case k.Kind == transfer.Gray:
+		r, err = get[*configRow](ctx, n.api, n.either(configsV1, configsV3+"/beta"), with(n.params(k), map[string]string{"beta": "true"}))
+	default:
+		r, err = get[*configRow](ctx, n.api, n.either(configsV1, configsV3), with(n.params(k), map[string]string{"show": "all"}))
+		if !n.v3 && errors.Is(err, errEmpty) { // its way to say that there is none
+			err = nil
+		}
+	}
+	if missing(err) {
+		err = nil
+	}
+	return r, err
+}
+
+func (n *nacos) config(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+	r, err := n.row(ctx, k)
+	if r == nil || err != nil {
+		return nil, err
+	}
+	out := transfer.Record{"content": r.Content, "encryptedDataKey": r.EncryptedDataKey}
+	switch {
+	case r.DataID == "":
+		return nil, errors.New("the answer is not a config")
+	case r.DataID != k.Name || cmp.Or(r.Group, r.GroupName) != k.Group:
+		return nil, errors.New("its database ignores case, and has a config of a similar name: rename one")
+	case r.MD5 != "" && r.MD5 != out.MD5():
+		return nil, errors.New("the content does not have its MD5, as if it was decrypted, masked or edited in the database: use --from-db")
+	case k.Kind == transfer.Gray:
+		out["rule"] = cmp.Or(r.GrayRule, persistence.BetaRule(r.BetaIps).String())
+		return out, nil
+	}
+	out["type"], out["appName"], out["desc"], out["config_tags"] = r.Type, r.AppName, r.Desc, r.ConfigTags
+	out["use"], out["effect"], out["schema"] = r.Use, r.Effect, r.Schema
+	return out, nil
+}
+
+var errLabels = errors.New("only beta and tag releases can be written to Nacos")
+
+func (n *nacos) publish(ctx context.Context, c transfer.Change) error {
+	if c.Record["encryptedDataKey"] != "" && !n.since25 {
+		return errors.New("its API may drop the key of an encrypted content: publish this one with an SDK")
+	}
+	p, h := with(n.params(c.Key), c.Record), http.Header{}
+	p.Set(n.either("src_user", "srcUser"), "from "+c.Origin)
+	p.Set("configTags", c.Record["config_tags"])
+	switch rule, _ := persistence.ParseGrayRule(c.Record["rule"]); {
+	case c.Key.Kind == transfer.Config:
+		h.Set("Casmd5", c.Expect)
+	case strings.TrimSpace(rule.Expr) == "": // it would be published to all
+		return errLabels
+	case rule.Type == "beta":
+		h.Set("Betaips", rule.Expr)
+	case rule.Type == "tag":
+		p.Set("tag", rule.Expr)
+	default:
+		return errLabels
+	}
+	return n.write(ctx, http.MethodPost, n.either(configsV1, configsV3), p, h)
+}
+
+func (n *nacos) remove(ctx context.Context, k transfer.Key) error {
+	p, path := n.params(k), n.either(configsV1, configsV3)
+	switch tag, tagged := strings.CutPrefix(k.Part, persistence.TagPrefix); {
+	case k.Kind == transfer.Config:
+	case k.Part == persistence.BetaName:
+		path = n.either(path, path+"/beta")
+		p.Set("beta", "true")
+	case !tagged || tag == "":
+		return errLabels
+	case n.since25:
+		p.Set("tag", k.Part)
+	default:
+		p.Set("tag", tag)
+	}
+	return n.write(ctx, http.MethodDelete, path, p, nil)
+}
+
+// historyRow is a version in any version of the API.
+type historyRow struct {
+	ID                                                      json.Number
+	Content, EncryptedDataKey, AppName, OpType, PublishType string
+	SrcIP, SrcUser, GrayName, ExtInfo                       *string
+	LastModifiedTime, ModifyTime                            json.RawMessage
+}
+
+func (n *nacos) History(ctx context.Context, k transfer.Key) ([]transfer.Version, error) {
+	if n.rust {
+		return nil, nil
+	}
+	path := n.either("/v1/cs/history", "/v3/admin/cs/history")
+	list, err := get[page[historyRow]](ctx, n.api, n.either(path, path+"/list"),
+		with(n.params(k), map[string]string{"search": "accurate", "pageNo": "1", "pageSize": strconv.Itoa(transfer.MaxVersions)}))
+	if err != nil {
+		return nil, err
+	}
+	return transfer.Newest(list.PageItems, func(listed historyRow) (*transfer.Version, error) {
+		r, err := get[historyRow](ctx, n.api, path, with(n.params(k), map[string]string{"nid": listed.ID.String()}))
+		if err != nil {
+			return nil, err
+		}
+		at, err := parseTime(strings.Trim(cmp.Or(string(r.LastModifiedTime), string(r.ModifyTime)), `"`))
+		return &transfer.Version{
+			Content: r.Content, EncryptedDataKey: r.EncryptedDataKey, AppName: r.AppName, Op: r.OpType, PublishType: r.PublishType,
+			SrcIP: r.SrcIP, SrcUser: r.SrcUser, GrayName: r.GrayName, ExtInfo: r.ExtInfo, Modified: at,
+		}, err
+	})
+}
+
+// parseTime reads the times of all versions of Nacos, and of Derby, which are local.
+func parseTime(s string) (t time.Time, err error) {
+	if ms, err := strconv.ParseInt(s, 10, 64); err == nil {
+		return time.UnixMilli(ms), nil
+	}
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05-0700", time.DateTime} {
+		if t, err = time.ParseInLocation(layout, s, time.Local); err == nil {
+			break
+		}
+	}
+	return t, err
+}

@@ -1,0 +1,64 @@
+package remote
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"sync/atomic"
+
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+const transferPath = "/v3/admin/core/transfer/"
+
+// pharos is a server with the routes of controller/migration.
+type pharos struct {
+	*api
+
+	registry *registry
+	last     atomic.Pointer[transfer.Listing]
+}
+
+func keyParams(k transfer.Key) url.Values {
+	return url.Values{"kind": {string(k.Kind)}, "namespaceId": {k.Namespace}, "groupName": {k.Group}, "name": {k.Name}, "part": {k.Part}}
+}
+
+func (p *pharos) Namespaces(ctx context.Context) ([]string, error) {
+	return get[[]string](ctx, p.api, transferPath+"namespaces", nil)
+}
+
+func (p *pharos) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
+	p.last.CompareAndSwap(nil, &transfer.Listing{})
+	last := p.last.Load()
+	l, err := get[transfer.Listing](ctx, p.api, transferPath+"list", url.Values{"sum": {last.Sum}})
+	if err != nil {
+		return nil, err
+	}
+	if l.Sum == last.Sum {
+		l = *last
+	}
+	p.last.Store(&l)
+	services, err := p.registry.list(ctx, namespaces, kinds)
+	return append(services, l.Entries...), err
+}
+
+func (p *pharos) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+	if k.Kind.IsNaming() {
+		return p.registry.get(ctx, k)
+	}
+	return get[transfer.Record](ctx, p.api, transferPath+"record", keyParams(k))
+}
+
+func (p *pharos) History(ctx context.Context, k transfer.Key) ([]transfer.Version, error) {
+	return get[[]transfer.Version](ctx, p.api, transferPath+"history", keyParams(k))
+}
+
+func (p *pharos) Put(ctx context.Context, c transfer.Change) error {
+	path := "record"
+	if c.Key.Kind.IsNaming() {
+		return p.registry.put(ctx, c)
+	} else if c.Key.Kind.IsAccount() {
+		path = "account"
+	}
+	return p.write(ctx, http.MethodPost, transferPath+path, with(keyParams(c.Key), map[string]string{"content": transfer.JSON(c)}), nil)
+}

@@ -1,0 +1,203 @@
+package remote
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// registry reads instances from the catalog, which unlike the lists for consumers is not
+// changed by selectors and protection thresholds.
+type registry struct {
+	*api
+
+	kinds sync.Map // namespace → map[transfer.Key]bool: which hosts of the last v1 listing are ephemeral
+}
+
+type host struct {
+	IP, ClusterName                    string
+	Port                               int
+	Weight                             float64
+	Healthy, Valid, Enabled, Ephemeral bool
+	Metadata                           map[string]string
+}
+
+func (h *host) key(of transfer.Key) transfer.Key {
+	kind := transfer.Persistent
+	if h.Ephemeral {
+		kind = transfer.Ephemeral
+	}
+	return of.As(kind, h.ClusterName+"/"+net.JoinHostPort(h.IP, strconv.Itoa(h.Port)))
+}
+
+func serviceParams(k transfer.Key) url.Values {
+	cluster, address, _ := strings.Cut(k.Part, "/")
+	p := url.Values{"namespaceId": {service.NamespaceID(k.Namespace)}, "groupName": {k.Group}, "serviceName": {k.Name}, "clusterName": {cluster}}
+	if ip, port, err := net.SplitHostPort(address); err == nil {
+		with(p, map[string]string{"ip": ip, "port": port, "ephemeral": strconv.FormatBool(k.Kind == transfer.Ephemeral)})
+	}
+	return p
+}
+
+func (r *registry) params(k transfer.Key) url.Values {
+	return with(serviceParams(k), map[string]string{"serviceName": r.either(k.Group+"@@"+k.Name, k.Name)})
+}
+
+func onePage(p url.Values) url.Values {
+	return with(p, map[string]string{"pageNo": "1", "pageSize": "1000000"})
+}
+
+// hosts lists the instances in the cluster of a key.
+func (r *registry) hosts(ctx context.Context, k transfer.Key) (all []host, err error) {
+	if r.v3 {
+		all, err = get[[]host](ctx, r.api, "/v3/admin/ns/instance/list", r.params(k))
+	} else {
+		var a struct{ List []host }
+		a, err = get[struct{ List []host }](ctx, r.api, "/v1/ns/catalog/instances", onePage(r.params(k)))
+		all = a.List
+	}
+	if missing(err) {
+		return nil, nil
+	} else if all == nil {
+		return nil, cmp.Or(err, errEmpty)
+	}
+	return all, err
+}
+
+// catalog has the services of a namespace with their instances.
+type catalog map[transfer.Key][]host
+
+func (r *registry) catalog(ctx context.Context, namespace string) (_ catalog, err error) {
+	type row struct {
+		ServiceName, GroupName string
+		ClusterMap             map[string]struct{ Hosts []host }
+	}
+	var rows []row
+	p := url.Values{"namespaceId": {service.NamespaceID(namespace)}, "withInstances": {"true"}}
+	switch {
+	case namespace == service.NamespaceID(""): // only configs can be apart from those of ""
+	case r.rust:
+		return r.catalogRust(ctx, namespace, p)
+	case r.v3:
+		rows, err = pages[row](ctx, r.api, "/v3/admin/ns/service/list", p)
+	default:
+		rows, err = get[[]row](ctx, r.api, "/v1/ns/catalog/services", onePage(p))
+	}
+	all := catalog{}
+	for _, s := range rows {
+		k := transfer.Key{Kind: transfer.Service, Namespace: namespace, Group: s.GroupName, Name: s.ServiceName}
+		all[k] = nil
+		for name, c := range s.ClusterMap {
+			for _, h := range c.Hosts {
+				h.ClusterName = name
+				all[k] = append(all[k], h)
+			}
+		}
+	}
+	if err != nil || r.v3 {
+		return all, err
+	}
+	return all, r.addKinds(ctx, namespace, all)
+}
+
+// addKinds finds out which hosts are ephemeral. v1 says that only cluster by cluster, so it is
+// asked for new hosts alone.
+func (r *registry) addKinds(ctx context.Context, namespace string, all catalog) error {
+	stored, _ := r.kinds.Load(namespace)
+	old, _ := stored.(map[transfer.Key]bool)
+	now := map[transfer.Key]bool{}
+	for k, hosts := range all {
+		all[k] = nil
+		for _, h := range hosts {
+			at := h.key(k).As("", h.key(k).Part)
+			if ephemeral, ok := old[at]; ok {
+				now[at] = ephemeral
+			} else if err := r.learnKinds(ctx, at, now); err != nil {
+				return err
+			}
+			if ephemeral, ok := now[at]; ok {
+				h.Ephemeral = ephemeral
+				all[k] = append(all[k], h)
+			}
+		}
+	}
+	r.kinds.Store(namespace, now)
+	return nil
+}
+
+func (r *registry) learnKinds(ctx context.Context, at transfer.Key, ephemeral map[transfer.Key]bool) error {
+	if _, known := ephemeral[at]; known {
+		return nil
+	}
+	hosts, err := r.hosts(ctx, at)
+	for _, h := range hosts {
+		ephemeral[at.As("", h.key(at).Part)] = h.Ephemeral
+	}
+	return err
+}
+
+func (r *registry) catalogRust(ctx context.Context, namespace string, p url.Values) (catalog, error) {
+	type row struct{ Name, GroupName string }
+	a, err := get[struct{ ServiceList []row }](ctx, r.api, "/v1/ns/catalog/services", onePage(p))
+	if err != nil || a.ServiceList == nil {
+		return nil, cmp.Or(err, errEmpty)
+	}
+	all := catalog{}
+	for _, s := range a.ServiceList {
+		k := transfer.Key{Kind: transfer.Service, Namespace: namespace, Group: s.GroupName, Name: s.Name}
+		if all[k], err = r.hosts(ctx, k); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func (r *registry) Instances(ctx context.Context, namespace string) (out []link.Instance, _ error) {
+	all, err := r.catalog(ctx, namespace)
+	for k, hosts := range all {
+		for _, h := range hosts {
+			out = append(out, link.Instance{Key: h.key(k), Weight: h.Weight, Healthy: h.Healthy || h.Valid, Enabled: h.Enabled, Metadata: h.Metadata})
+		}
+	}
+	return out, err
+}
+
+const instanceV1 = "/v1/ns/instance"
+
+// instance writes an instance. The routes for clients keep mirrors out of the audit log.
+func (r *registry) instance(ctx context.Context, method string, k transfer.Key, fields transfer.Record) error {
+	path := "/v3/admin/ns/instance"
+	if k.Kind == transfer.Ephemeral {
+		path = "/v3/client/ns/instance"
+	}
+	return r.write(ctx, method, r.either(instanceV1, path), with(r.params(k), fields), nil)
+}
+
+func (r *registry) Register(ctx context.Context, in link.Instance) error {
+	return r.instance(ctx, http.MethodPost, in.Key, (&host{Weight: in.Weight, Enabled: true, Metadata: in.Metadata}).record())
+}
+
+// Deregister sends the mark, with which Pharos removes nothing but a mirror.
+func (r *registry) Deregister(ctx context.Context, in link.Instance) error {
+	mark := map[string]string{naming.MetaOrigin: in.Metadata[naming.MetaOrigin]}
+	return r.instance(ctx, http.MethodDelete, in.Key, transfer.Record{"metadata": transfer.JSON(mark)})
+}
+
+func (r *registry) Renew(ctx context.Context, in link.Instance) error {
+	if r.rust || r.pharos { // a beat would register a lost mirror without its mark; see also naming.MetaOrigin
+		return r.Register(ctx, in)
+	}
+	_, err := r.call(ctx, r.either(http.MethodPut, http.MethodPost), r.either(instanceV1+"/beat", "/v3/client/ns/instance"),
+		with(r.params(in.Key), map[string]string{"heartBeat": "true"}), nil)
+	return err
+}

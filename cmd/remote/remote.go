@@ -1,0 +1,168 @@
+// Package remote opens the sides of a link: a running Nacos, r-nacos or Pharos, the MySQL of
+// one, or a directory of exports.
+package remote
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// Endpoint says where a side is.
+type Endpoint struct {
+	Name    string `yaml:"name"`   // "" is its host and port
+	Address string `yaml:"server"` // a URL, a JDBC URL or a directory
+	User    string `yaml:"user"`
+	CA      string `yaml:"ca"`
+
+	Password, Token string        `yaml:"-"`
+	Database        jdbc.Source   `yaml:"-"` // of a server, to read from instead of its API
+	Timeout         time.Duration `yaml:"-"` // until an answer begins
+}
+
+// IsServer reports whether e is a running server.
+func (e Endpoint) IsServer() bool {
+	return strings.HasPrefix(e.Address, "http://") || strings.HasPrefix(e.Address, "https://")
+}
+
+const noServices = "services and instances: only a running server has them"
+
+// Open finds out what a side is. It stays open until ctx ends.
+func Open(ctx context.Context, e Endpoint) (*link.Side, error) {
+	switch {
+	case strings.HasPrefix(e.Address, "jdbc:"):
+		e.Database.URL = e.Address
+		return openDatabase(ctx, e.Database)
+	case !e.IsServer():
+		return openDirectory(e.Address)
+	}
+	side, err := openServer(ctx, e)
+	if err != nil || e.Database.URL == "" {
+		return side, err
+	}
+	db, err := openDatabase(ctx, e.Database)
+	if err != nil {
+		return nil, err
+	}
+	side.Source, side.Product = backed{db.Source, side.Source}, side.Product+" with its MySQL"
+	side.Kinds, side.BetaOnly, side.Pharos = slices.Concat(side.Kinds, db.Kinds), false, false
+	side.Limits = slices.DeleteFunc(side.Limits, func(s string) bool { return strings.HasSuffix(s, useDatabase) })
+	return side, nil
+}
+
+func openDatabase(ctx context.Context, s jdbc.Source) (*link.Side, error) {
+	targets, err := s.Targets()
+	if err != nil {
+		return nil, fmt.Errorf("the JDBC URL: %w", err)
+	}
+	db, err := persistence.OpenMySQL(ctx, persistence.MySQLOptions{
+		Sources: []jdbc.Source{s}, Pool: persistence.Pool{Max: 4, Idle: 4}, Foreign: true, Log: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { _ = db.Close() }) // it was only read
+	return &link.Side{
+		Source: transfer.Rows{DB: db}, Name: targets[0].Addr + "/" + targets[0].DBName, Product: "MySQL",
+		Kinds: slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming), Limits: []string{noServices},
+	}, nil
+}
+
+// backed reads from a server's database what that has, and the rest from the server.
+type backed struct {
+	link.Source
+
+	server link.Source
+}
+
+// Namespaces does not fail with the database, so that instances are still mirrored; List does.
+func (b backed) Namespaces(ctx context.Context) ([]string, error) {
+	stored, _ := b.Source.Namespaces(ctx)
+	declared, err := b.server.Namespaces(ctx)
+	return append(stored, declared...), err
+}
+
+func (b backed) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
+	stored, err := b.Source.List(ctx, namespaces, kinds)
+	if err != nil {
+		return nil, err
+	}
+	rest, err := b.server.List(ctx, namespaces, slices.DeleteFunc(slices.Clone(kinds), func(k transfer.Kind) bool { return !k.IsNaming() }))
+	return append(rest, stored...), err
+}
+
+func (b backed) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+	if k.Kind.IsNaming() {
+		return b.server.Get(ctx, k)
+	}
+	return b.Source.Get(ctx, k)
+}
+
+func openServer(ctx context.Context, e Endpoint) (*link.Side, error) {
+	u, err := url.Parse(e.Address)
+	if err != nil || u.User != nil || u.RawQuery != "" {
+		return nil, errors.New("a server must be an address such as http://old:8848/nacos, without a login in it")
+	}
+	side := &link.Side{Name: cmp.Or(e.Name, u.Host), Kinds: transfer.Durable(), Beat: 15 * time.Second, Anonymous: e.Password+e.Token == ""}
+	if len(side.Name) > transfer.MaxOrigin {
+		return nil, fmt.Errorf("the name of a server has at most %d bytes", transfer.MaxOrigin)
+	}
+	c, err := connect(ctx, e)
+	if err == nil {
+		err = detect(ctx, &api{c: c}, side)
+	}
+	if errors.Is(err, client.ErrDenied) {
+		err = fmt.Errorf("%w: give the user and password of an administrator", client.ErrDenied)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", side.Name, err)
+	}
+	return side, nil
+}
+
+// connect returns a client that logs in as the server expects it.
+func connect(ctx context.Context, e Endpoint) (*client.Client, error) {
+	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.MaxIdleConnsPerHost, t.ResponseHeaderTimeout, t.DialContext = 16, e.Timeout, (&net.Dialer{Timeout: e.Timeout / 2}).DialContext
+	if e.CA != "" {
+		roots := x509.NewCertPool()
+		if pem, err := os.ReadFile(e.CA); !roots.AppendCertsFromPEM(pem) {
+			return nil, cmp.Or(err, errors.New(e.CA+" has no certificate in PEM"))
+		}
+		t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+	}
+	o := client.Options{Server: e.Address, Token: e.Token, LoginV1: true, LoginPause: 10 * time.Second, HTTP: &http.Client{
+		Transport: t, Timeout: 6 * e.Timeout,
+		// A redirected write would become a GET, and succeed.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("it redirects: give the final address") },
+	}}
+	if e.Password != "" {
+		o.User, o.Password = e.User, e.Password
+	}
+	c, err := client.New(o)
+	if err != nil {
+		return nil, err
+	}
+	if _, _, err = c.Token(ctx); noRoute(err) {
+		o.LoginV1 = false
+		return client.New(o)
+	}
+	return c, classified(err)
+}

@@ -1,0 +1,138 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+func number(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
+
+func object[T any](m map[string]T) string {
+	if len(m) == 0 {
+		return ""
+	}
+	return transfer.JSON(m)
+}
+
+// record leaves out the health, which each server checks by itself.
+func (h *host) record() transfer.Record {
+	return transfer.Record{"weight": number(h.Weight), "enabled": strconv.FormatBool(h.Enabled), "metadata": object(h.Metadata)}
+}
+
+// list lists the persistent instances, and the settings that there may be.
+func (r *registry) list(ctx context.Context, namespaces []string, kinds []transfer.Kind) (out []transfer.Entry, _ error) {
+	if !slices.Contains(kinds, transfer.Persistent) {
+		return nil, nil
+	}
+	for _, id := range namespaces {
+		all, err := r.catalog(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		for k, hosts := range all {
+			out = append(out, transfer.Entry{Key: k})
+			for _, h := range slices.DeleteFunc(hosts, func(h host) bool { return h.Ephemeral }) {
+				out = append(out, transfer.Entry{Key: k.As(transfer.Cluster, h.ClusterName)}, transfer.Entry{Key: h.key(k), Stamp: h.record().Digest()})
+			}
+		}
+	}
+	return out, nil
+}
+
+type serviceSettings struct {
+	ProtectThreshold float64
+	Metadata         map[string]string
+	Selector         struct{ Type, Expression string }
+}
+
+// record returns nil for the defaults.
+func (s *serviceSettings) record() transfer.Record {
+	r := transfer.Record{"protectThreshold": number(s.ProtectThreshold), "metadata": object(s.Metadata)}
+	if s.Selector.Expression != "" {
+		r["selector"] = object(map[string]string{"type": s.Selector.Type, "expression": s.Selector.Expression})
+	} else if s.ProtectThreshold == 0 && len(s.Metadata) == 0 {
+		return nil
+	}
+	return r
+}
+
+// clusterSettings has the names of v1 and of v3.
+type clusterSettings struct {
+	Name                                     string
+	HealthChecker                            map[string]any
+	Metadata                                 map[string]string
+	DefaultCheckPort, HealthyCheckPort       int
+	UseIPPort4Check, UseInstancePortForCheck bool
+}
+
+// record returns nil for the defaults.
+func (c *clusterSettings) record() transfer.Record {
+	if c == nil {
+		return nil
+	}
+	own := c.UseIPPort4Check || c.UseInstancePortForCheck
+	if own && c.HealthChecker["type"] == "TCP" && len(c.Metadata) == 0 {
+		return nil
+	}
+	maps.DeleteFunc(c.HealthChecker, func(_ string, v any) bool { return v == nil || v == "" })
+	return transfer.Record{
+		"healthChecker": object(c.HealthChecker), "metadata": object(c.Metadata),
+		"checkPort": strconv.Itoa(max(c.DefaultCheckPort, c.HealthyCheckPort)), "useInstancePort4Check": strconv.FormatBool(own),
+	}
+}
+
+const serviceV3 = "/v3/admin/ns/service"
+
+func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, error) {
+	if k.Kind == transfer.Persistent {
+		hosts, err := r.hosts(ctx, k)
+		if i := slices.IndexFunc(hosts, func(h host) bool { return h.key(k) == k }); i >= 0 {
+			return hosts[i].record(), err
+		}
+		return nil, err
+	}
+	a, err := get[struct {
+		serviceSettings
+
+		ClusterMap map[string]*clusterSettings
+		Service    serviceSettings // of v1, as the next
+		Clusters   []clusterSettings
+	}](ctx, r.api, r.either("/v1/ns/catalog/service", serviceV3), r.params(k))
+	if missing(err) {
+		err = nil
+	}
+	switch i := slices.IndexFunc(a.Clusters, func(c clusterSettings) bool { return c.Name == k.Part }); {
+	case k.Kind == transfer.Service && r.v3:
+		return a.record(), err
+	case k.Kind == transfer.Service:
+		return a.Service.record(), err
+	case i >= 0:
+		return a.Clusters[i].record(), err
+	}
+	return a.ClusterMap[k.Part].record(), err
+}
+
+// put writes a persistent instance, or to a Pharos a setting.
+func (r *registry) put(ctx context.Context, c transfer.Change) error {
+	switch {
+	case c.Key.Kind.IsSetting():
+	case c.Record == nil:
+		return r.instance(ctx, http.MethodDelete, c.Key, nil)
+	default:
+		if err := r.instance(ctx, http.MethodPost, c.Key, c.Record); err != nil || c.Expect == "" {
+			return err
+		}
+		return r.instance(ctx, http.MethodPut, c.Key, c.Record) // an operator's values would hide the registered ones
+	}
+	if err := r.write(ctx, http.MethodPost, serviceV3, r.params(c.Key), nil); err != nil && !errors.Is(err, client.ErrConflict) {
+		return err
+	}
+	return r.write(ctx, http.MethodPut, "/v3/admin/ns/"+string(c.Key.Kind), with(r.params(c.Key), c.Record), nil)
+}

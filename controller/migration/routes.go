@@ -1,0 +1,82 @@
+// Package migration is the HTTP interface that pharos migrate and pharos replicate use.
+package migration
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// Deps are what the handlers need.
+type Deps struct {
+	Transfer *transfer.Server
+	MaxBody  int64 // of a publish
+}
+
+type handlers struct{ Deps }
+
+// Routes returns the routes. They are for administrators: a listing that permissions had
+// filtered would hide differences.
+func Routes(d Deps) []middleware.Route {
+	const get, post, base = http.MethodGet, http.MethodPost, "/v3/admin/core/transfer/"
+	a := &handlers{d}
+	read, write := middleware.Manage(middleware.Read, "console/transfer"), middleware.Manage(middleware.Write, "console/transfer")
+	return dialect.V3Rows(middleware.Core, []middleware.Route{
+		{Method: get, Path: base + "namespaces", Access: read, Do: a.namespaces},
+		{Method: get, Path: base + "list", Access: read, Do: a.list},
+		{Method: get, Path: base + "history", Access: read, Do: a.history},
+		{Method: get, Path: base + "record", Access: read, Do: a.get},
+		{Method: post, Path: base + "record", Access: write, MaxBody: d.MaxBody + 3*transfer.MaxHistoryBytes, Do: a.put(false)},
+		{Method: post, Path: base + "account", Access: middleware.Manage(middleware.Write, "console/users"), Do: a.put(true)},
+	})
+}
+
+func keyOf(q *middleware.Request) transfer.Key {
+	p := func(name string) string { return strings.Clone(q.Params.Get(name)) } // a key outlives the request
+	return transfer.Key{Kind: transfer.Kind(p("kind")), Namespace: p("namespaceId"), Group: p("groupName"), Name: p("name"), Part: p("part")}
+}
+
+func (a *handlers) namespaces(q *middleware.Request) (any, error) {
+	return a.Transfer.Namespaces(q.Context())
+}
+
+func (a *handlers) list(q *middleware.Request) (any, error) {
+	return a.Transfer.List(q.Context(), q.Params.Get("sum"))
+}
+
+func (a *handlers) history(q *middleware.Request) (any, error) {
+	return a.Transfer.History(q.Context(), keyOf(q))
+}
+
+func (a *handlers) get(q *middleware.Request) (any, error) {
+	return a.Transfer.Get(q.Context(), keyOf(q))
+}
+
+// put reads a change from the parameter content, of which the audit log keeps only the digest.
+func (a *handlers) put(account bool) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		var c struct {
+			transfer.Change
+
+			Versions [transfer.MaxVersions + 1]*transfer.Version `json:"history"` // an array bounds what is decoded
+		}
+		if json.Unmarshal([]byte(q.Params.Get("content")), &c) != nil {
+			return nil, service.Errorf(service.BadParam, "content must be JSON with record, expect and origin")
+		}
+		if c.Key = keyOf(q); c.Key.Kind.IsAccount() != account {
+			return nil, service.Errorf(service.BadParam, "users, roles and permissions go to transfer/account, the rest to transfer/record")
+		}
+		for _, v := range c.Versions {
+			if v != nil {
+				c.History = append(c.History, *v)
+			}
+		}
+		return true, a.Transfer.Put(q.Context(), c.Change, form.Author(q, "srcUser"))
+	}
+}

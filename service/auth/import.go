@@ -1,0 +1,52 @@
+package auth
+
+import (
+	"context"
+	"errors"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+)
+
+// Importer writes accounts as another server had them.
+type Importer struct{ To *Service }
+
+// User creates a user with a password hash, or replaces the hash. Their tokens become void.
+func (i Importer) User(ctx context.Context, name, hash string, replace bool) error {
+	const maxCost = 14 // each step doubles the time of a login
+	if cost, err := bcrypt.Cost([]byte(hash)); err != nil || cost > maxCost {
+		return service.Errorf(service.BadParam, "the password is no bcrypt hash with a cost up to %d: create this user by hand", maxCost)
+	}
+	if err := checkUser(name, hash); err != nil {
+		return err
+	}
+	if err := i.To.revoke(ctx, name); err != nil {
+		return err
+	}
+	if replace {
+		return stored(i.To.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
+	}
+	return i.add(ctx, persistence.CreateUser{Name: name, Password: hash})
+}
+
+// Role gives a user a role, which may be that of administrators.
+func (i Importer) Role(ctx context.Context, role, user string) error {
+	return i.add(ctx, persistence.AddRole{Role: role, User: user})
+}
+
+// Permission grants a permission to a role, which may have no users.
+func (i Importer) Permission(ctx context.Context, role, resource, action string) error {
+	if action != "r" && action != "w" && action != "rw" {
+		return service.Errorf(service.BadParam, "action must be r, w or rw")
+	}
+	return i.add(ctx, persistence.AddPermission{Role: role, Resource: resource, Action: action})
+}
+
+func (i Importer) add(ctx context.Context, op persistence.Op) error {
+	if err := i.To.commit(ctx, op); !errors.Is(err, persistence.ErrExists) {
+		return stored(err)
+	}
+	return nil
+}

@@ -1,0 +1,33 @@
+package config
+
+import (
+	"archive/zip"
+	"fmt"
+)
+
+// ReadArchive returns the configs of an export without a server. Unlike an import it refuses
+// an archive with entries that are not configs.
+func ReadArchive(z *zip.Reader, tenant string, maxContent int64) ([]*Publish, error) {
+	a := &archive{letters: maxContent, limit: maxContent}
+	if _, err := a.bounded(z.File); err != nil {
+		return nil, err
+	}
+	if err := a.read(entriesOf(z.File)); err != nil {
+		return nil, err
+	}
+	if len(a.unrecognized) > 0 {
+		return nil, fmt.Errorf("%s is not a config of the export: take it out", shortName(a.unrecognized[0]))
+	}
+	var all []*Publish
+	for _, m := range a.members {
+		content, err := a.text(&m)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, m.publish(m.key(tenant), content, Author{}))
+	}
+	return all, nil
+}
+
+// StoredType returns the type that a config has once it is published with typ.
+func StoredType(typ string) string { return validType(typ) }

@@ -1,0 +1,195 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"strconv"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// Instance is an instance of a service. The kind of its key says whether it is ephemeral.
+type Instance struct {
+	Key              transfer.Key
+	Weight           float64
+	Healthy, Enabled bool
+	Metadata         map[string]string
+}
+
+// Registry has the instances of a side.
+type Registry interface {
+	Instances(ctx context.Context, namespace string) ([]Instance, error)
+	Register(ctx context.Context, in Instance) error
+	Deregister(ctx context.Context, in Instance) error
+	Renew(ctx context.Context, in Instance) error
+}
+
+// census is the ephemeral instances of a side.
+type census struct {
+	own     map[transfer.Key]Instance // the healthy ones that its clients have registered
+	mirrors map[transfer.Key]Instance // of the other side
+}
+
+// step is a difference between instances, with the call that ends it, or nil if that has to wait.
+type step struct {
+	in  Instance
+	do  func(context.Context, Instance) error
+	why string
+}
+
+// mirrorer mirrors ephemeral instances. It needs no state on disk: the marks say what is its own.
+type mirrorer struct {
+	*Link
+
+	spaces  []string
+	heard   [2]time.Time                  // when a side was last listed
+	renewed [2]time.Time                  // when the mirrors at a side were
+	orphans [2]map[transfer.Key]time.Time // mirrors at a side, since when their origin does not list them
+}
+
+func newMirrorer(l *Link) *mirrorer {
+	return &mirrorer{Link: l, heard: [2]time.Time{time.Now(), time.Now()}}
+}
+
+func (m *mirrorer) round(ctx context.Context) outcome {
+	out := outcome{began: time.Now(), equal: map[transfer.Kind]int{}, providers: map[string]int{}}
+	spaces, errs := m.namespaces(ctx, m.spaces)
+	m.spaces = spaces
+	found, failed := both(m.Link, func(i int) (*census, error) {
+		if errs[i] != nil {
+			return nil, errs[i]
+		}
+		return m.list(ctx, i)
+	})
+	out.err = cmp.Or(errs[from], errs[to], failed[from], failed[to])
+	for side, here := range found {
+		if here == nil {
+			m.orphans[side] = nil
+			continue
+		}
+		out.providers[m.sides[side].Name] = len(here.own)
+		if side == from && m.rules.Services.Direction != Both {
+			continue
+		}
+		steps, same := m.plan(side, here, found[1-side])
+		out.equal[transfer.Ephemeral] += same
+		out.err = cmp.Or(out.err, m.apply(ctx, side, here, steps))
+		for _, s := range steps {
+			out.differences = append(out.differences, Difference{s.in.Key.String(), s.why})
+		}
+	}
+	return out
+}
+
+func (m *mirrorer) list(ctx context.Context, side int) (*census, error) {
+	c := &census{map[transfer.Key]Instance{}, map[transfer.Key]Instance{}}
+	for _, id := range m.spaces {
+		all, err := m.sides[side].Registry.Instances(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		for _, in := range all {
+			switch origin := in.Metadata[naming.MetaOrigin]; {
+			case in.Key.Kind != transfer.Ephemeral || !m.rules.selects(in.Key):
+			case origin == m.sides[1-side].Name:
+				c.mirrors[in.Key] = in
+			case origin == "" && in.Healthy:
+				c.own[in.Key] = in
+			}
+		}
+	}
+	m.heard[side] = time.Now()
+	return c, nil
+}
+
+// mirrorOf returns the mirror of an instance. Its long time-outs keep it when this process dies.
+func (m *mirrorer) mirrorOf(in Instance, origin int) Instance {
+	meta, hold := map[string]string{}, strconv.FormatInt(m.rules.Hold.Milliseconds(), 10)
+	maps.Copy(meta, in.Metadata)
+	meta[naming.MetaOrigin], meta["preserved.heart.beat.timeout"], meta["preserved.ip.delete.timeout"] = m.sides[origin].Name, hold, hold
+	in.Metadata = meta
+	return in
+}
+
+// plan returns the steps for the mirrors at a side, and how many are right. origin is nil if
+// the other side has not answered.
+func (m *mirrorer) plan(side int, here, origin *census) (steps []*step, same int) {
+	if origin == nil {
+		if time.Since(m.heard[1-side]) < m.rules.Hold {
+			m.orphans[side] = nil
+			return nil, 0
+		}
+		origin = &census{}
+	}
+	stale := maps.Clone(here.mirrors)
+	served := map[transfer.Key]bool{} // services that have an instance here without the stale mirrors
+	for k, in := range here.own {
+		if in.Enabled {
+			served[k.As(transfer.Service, "")] = true
+		}
+	}
+	for k, in := range origin.own {
+		if _, moved := here.own[k]; moved || !in.Enabled {
+			continue
+		}
+		delete(stale, k)
+		want, has := m.mirrorOf(in, 1-side), here.mirrors[k]
+		if has.Healthy && has.Enabled && float32(has.Weight) == float32(want.Weight) && maps.Equal(has.Metadata, want.Metadata) { // r-nacos keeps 32 bits
+			served[k.As(transfer.Service, "")] = true
+			same++
+			continue
+		}
+		steps = append(steps, &step{want, m.sides[side].Registry.Register, "not mirrored as it is at " + m.sides[1-side].Name})
+	}
+	return append(steps, m.retire(side, stale, served)...), same
+}
+
+// retire removes a mirror when the second listing in a row lacks its original. The last ones of
+// a service wait longer: a server that has restarted is empty until its clients return.
+func (m *mirrorer) retire(side int, stale map[transfer.Key]Instance, served map[transfer.Key]bool) (steps []*step) {
+	orphans := map[transfer.Key]time.Time{}
+	for k, in := range stale {
+		s := &step{in: in, why: "gone at " + m.sides[1-side].Name}
+		since, again := m.orphans[side][k]
+		if !again {
+			since = time.Now()
+		} else if served[k.As(transfer.Service, "")] || time.Since(since) >= m.rules.Grace {
+			s.do = m.sides[side].Registry.Deregister
+		}
+		orphans[k], steps = since, append(steps, s)
+	}
+	m.orphans[side] = orphans
+	return steps
+}
+
+// apply takes the steps at a side, and renews its other mirrors if they are due.
+func (m *mirrorer) apply(ctx context.Context, side int, here *census, steps []*step) error {
+	if m.state == nil {
+		return nil
+	}
+	dst, others := m.sides[side], maps.Clone(here.mirrors)
+	var due []*step
+	for _, s := range steps {
+		if s.do != nil {
+			due = append(due, s)
+			delete(others, s.in.Key)
+			m.count(&m.status.Writes)
+		}
+	}
+	if time.Since(m.renewed[side]) >= dst.Beat {
+		m.renewed[side] = time.Now()
+		for _, in := range others {
+			due = append(due, &step{in: in, do: dst.Registry.Renew})
+		}
+	}
+	return each(ctx, due, func(s *step) error {
+		err := s.do(ctx, s.in)
+		if err != nil {
+			s.why = dst.Name + ": " + err.Error()
+		}
+		return err
+	})
+}

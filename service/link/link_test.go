@@ -1,0 +1,262 @@
+package link
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+// memory is a server with faults. Tests change it between rounds.
+type memory struct {
+	mu        sync.Mutex // guards the maps
+	configs   map[string]string
+	instances map[transfer.Key]Instance
+
+	down, emptyList, emptyRead, lostAnswer, lostWrite bool
+}
+
+func failIf(b bool) error {
+	if b {
+		return ErrDown
+	}
+	return nil
+}
+
+func (m *memory) Namespaces(context.Context) ([]string, error) { return nil, failIf(m.down) }
+
+func (m *memory) History(context.Context, transfer.Key) ([]transfer.Version, error) { return nil, nil }
+
+func (m *memory) List(context.Context, []string, []transfer.Kind) (all []transfer.Entry, _ error) {
+	for name, v := range m.configs {
+		if !m.emptyList {
+			all = append(all, transfer.Entry{Key: transfer.Key{Kind: transfer.Config, Group: "G", Name: name}, Stamp: v})
+		}
+	}
+	return all, nil
+}
+
+func (m *memory) Get(_ context.Context, k transfer.Key) (r transfer.Record, _ error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if v, ok := m.configs[k.Name]; ok && !m.emptyRead {
+		r = transfer.Record{"content": v}
+	}
+	return r, nil
+}
+
+func (m *memory) set(name, v string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.configs[name] = v; v == "" {
+		delete(m.configs, name)
+	}
+}
+
+func (m *memory) put(_ context.Context, c transfer.Change) error {
+	if !m.lostWrite {
+		m.set(c.Key.Name, c.Record["content"])
+	}
+	return failIf(m.lostAnswer)
+}
+
+func (m *memory) Instances(context.Context, string) ([]Instance, error) {
+	return slices.Collect(maps.Values(m.instances)), nil
+}
+
+func (m *memory) Register(_ context.Context, in Instance) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.instances[in.Key] = in
+	return nil
+}
+
+func (m *memory) Deregister(_ context.Context, in Instance) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.instances, in.Key)
+	return nil
+}
+
+func (m *memory) Renew(context.Context, Instance) error { return nil }
+
+type pair struct {
+	*Link
+
+	t    *testing.T
+	a, b *memory
+}
+
+func linked(t *testing.T, direction, conflict string, fn func(pair)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		state, err := OpenState(filepath.Join(t.TempDir(), "state"), "a", "b")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = state.Close() }()
+		state.db.NoSync = true
+		side := func(name string) (*memory, *Side) {
+			m := &memory{configs: map[string]string{}, instances: map[transfer.Key]Instance{}}
+			return m, &Side{Source: m, Name: name, Put: m.put, Registry: m, Kinds: transfer.Durable()}
+		}
+		rules := Defaults()
+		rules.Configs, rules.Services, rules.Conflict = &Selection{Direction: direction}, &Selection{Direction: direction}, conflict
+		a, source := side("a")
+		b, target := side("b")
+		fn(pair{New(source, target, rules, state, slog.New(slog.DiscardHandler)), t, a, b})
+	})
+}
+
+// settles runs the link as a new process does, and checks x on both sides and the differences.
+func (p pair) settles(want string) {
+	p.t.Helper()
+	_ = p.Once(p.t.Context())
+	if got := fmt.Sprintf("%s|%s|%d", p.a.configs["x"], p.b.configs["x"], len(p.Status().Differences)); got != want {
+		p.t.Errorf("got %s, want %s: %+v", got, want, p.Status())
+	}
+}
+
+func TestMerge(t *testing.T) {
+	for _, c := range []struct{ direction, conflict, base, a, b, want string }{
+		{Both, Manual, "", "", "new", "new|new|0"},
+		{Both, FromWins, "1", "1", "2", "2|2|0"},
+		{Both, FromWins, "1", "1", "", "||0"},
+		{Both, ToWins, "1", "", "1", "||0"},
+		{Both, FromWins, "1", "2", "3", "2|2|0"},
+		{Both, ToWins, "1", "2", "3", "3|3|0"},
+		{Both, Manual, "1", "2", "3", "2|3|1"},
+		{Both, Manual, "", "2", "3", "2|3|1"},
+		{Both, Manual, "1", "", "3", "|3|1"},
+		{Both, FromWins, "1", "", "3", "||0"},
+		{Forward, FromWins, "", "", "own", "|own|0"},
+		{Forward, FromWins, "1", "1", "2", "1|1|0"},
+		{Forward, ToWins, "1", "1", "2", "1|2|0"},
+		{Forward, Manual, "1", "1", "", "1||1"},
+		{Forward, Manual, "1", "", "1", "||0"},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			linked(t, c.direction, c.conflict, func(p pair) {
+				p.a.set("x", c.base)
+				p.settles(c.base + "|" + c.base + "|0")
+				p.a.set("x", c.a)
+				p.b.set("x", c.b)
+				p.settles(c.want)
+			})
+		})
+	}
+}
+
+func TestFaultsAreNoDeletions(t *testing.T) {
+	linked(t, Both, ToWins, func(p pair) {
+		p.a.set("x", "1")
+		p.b.lostWrite = true
+		p.settles("1||1")
+		p.b.lostWrite = false
+		p.settles("1|1|0")
+		p.a.down = true
+		p.settles("1|1|0")
+		p.a.down, p.a.emptyList = false, true
+		p.settles("1|1|0")
+		p.a.emptyList, p.a.emptyRead = false, true
+		p.settles("1|1|1")
+	})
+}
+
+func TestALostAnswerResurrectsNothing(t *testing.T) {
+	linked(t, Both, ToWins, func(p pair) {
+		p.a.set("x", "1")
+		p.b.lostAnswer = true
+		p.settles("1|1|0")
+		p.a.set("x", "")
+		p.b.lostAnswer = false
+		p.settles("||0")
+	})
+}
+
+func TestAWipedServerDeletesNothing(t *testing.T) {
+	linked(t, Both, FromWins, func(p pair) {
+		p.a.configs = map[string]string{"x": "1", "y": "1", "z": "1"}
+		p.settles("1|1|0")
+		clear(p.a.configs)
+		p.settles("|1|3")
+		p.rules.MaxDeletions = 3
+		p.settles("||0")
+	})
+}
+
+// Whatever fails, a side never has its own configs changed, and in the end the other has them.
+func TestRandomFaults(t *testing.T) {
+	for seed := range uint64(4) {
+		linked(t, Both, Manual, func(p pair) {
+			p.rules.MaxDeletions = 10
+			r, m, want := rand.New(rand.NewPCG(seed, 0)), newMerger(p.Link), map[string]string{}
+			for step := range 100 {
+				for i, s := range []*memory{p.a, p.b} {
+					fault := r.IntN(8)
+					s.down, s.emptyList, s.lostAnswer, s.lostWrite = fault == 0, fault == 1, fault == 2, fault == 3
+					name := fmt.Sprint(i, r.IntN(2))
+					if s.configs[name] != want[name] {
+						p.t.Fatalf("seed %d, step %d: %s is %q, want %q", seed, step, name, s.configs[name], want[name])
+					}
+					want[name] = []string{"", "1", "2"}[r.IntN(3)]
+					s.set(name, want[name])
+				}
+				if m.round(p.t.Context()); r.IntN(4) == 0 {
+					m = newMerger(p.Link)
+				}
+			}
+			*p.a, *p.b = memory{configs: p.a.configs}, memory{configs: p.b.configs}
+			p.settles("||0")
+			if maps.DeleteFunc(want, func(_, v string) bool { return v == "" }); !maps.Equal(p.a.configs, want) || !maps.Equal(p.b.configs, want) {
+				p.t.Errorf("seed %d: %v and %v, want %v", seed, p.a.configs, p.b.configs, want)
+			}
+		})
+	}
+}
+
+func TestMirrors(t *testing.T) {
+	linked(t, Both, Manual, func(p pair) {
+		m := newMirrorer(p.Link)
+		after := func(d time.Duration, what string, a, b int) {
+			p.t.Helper()
+			faketime.Pass(d)
+			if m.round(p.t.Context()); len(p.a.instances) != a || len(p.b.instances) != b {
+				p.t.Fatalf("%s: %v and %v", what, p.a.instances, p.b.instances)
+			}
+		}
+		add := func(address string) transfer.Key {
+			k := transfer.Key{Kind: transfer.Ephemeral, Name: "web", Part: address}
+			p.a.instances[k] = Instance{Key: k, Healthy: true, Enabled: true}
+			return k
+		}
+		one, two := add("1"), add("2")
+		after(0, "mirrored", 2, 2)
+		delete(p.a.instances, one)
+		after(time.Second, "one listing is not enough", 1, 2)
+		after(time.Second, "two are", 1, 1)
+		p.a.down = true
+		after(time.Minute, "down", 1, 1)
+		after(50*time.Minute, "held", 1, 1)
+		p.a.down = false
+		delete(p.a.instances, two)
+		after(time.Second, "restarted without instances", 0, 1)
+		after(9*time.Second, "within the grace", 0, 1)
+		after(time.Second, "after it", 0, 0)
+		add("3")
+		after(time.Second, "a new one", 1, 1)
+		p.a.down = true
+		after(time.Hour, "at the end of the hold", 1, 1)
+		after(10*time.Second, "given up", 1, 0)
+	})
+}

@@ -1,0 +1,136 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// merge reads one record from both sides and writes the side that is behind.
+func (m *merger) merge(ctx context.Context, it *item, mayDelete bool) (verdict, error) {
+	now, errs := both(m.Link, func(i int) (transfer.Record, error) { return m.sides[i].Get(ctx, it.key) })
+	if err := cmp.Or(errs[:]...); err != nil {
+		return unsettled, err
+	}
+	has := [2]string{now[from].Digest(m.ignored...), now[to].Digest(m.ignored...)}
+	if err := m.state.save(it, m.advance(it.ancestor, has)); err != nil {
+		return unsettled, err
+	}
+	if has == [2]string{} {
+		return absent, nil
+	} else if has[from] == has[to] {
+		return equal, nil
+	}
+	it.why = m.describe(now)
+	winner, v := m.decide(it, has)
+	switch {
+	case v != written:
+		return v, nil
+	case m.state == nil:
+		return unsettled, nil
+	case now[winner] == nil && it.stamps[winner] != "": // the listing and the read must agree
+		return unsettled, nil
+	case now[winner] == nil && !mayDelete:
+		return doomed, nil
+	}
+	return written, m.write(ctx, it, now, winner)
+}
+
+// advance returns the ancestor after a read that has found these digests.
+func (m *merger) advance(a ancestor, has [2]string) ancestor {
+	if has[from] == has[to] {
+		return ancestor{Base: has[from]}
+	}
+	for i, s := range m.sides {
+		if a.SentTo == s.Name && a.Sent == has[i] {
+			return ancestor{Base: a.Sent}
+		}
+	}
+	return a
+}
+
+// decide returns the side whose value counts if the verdict is written.
+func (m *merger) decide(it *item, has [2]string) (winner int, _ verdict) {
+	kind := it.key.Kind
+	// Servers drop the settings of an empty service by themselves, so absence says nothing there.
+	twoWay := m.rules.selection(kind).Direction == Both && m.sides[from].Put != nil && !kind.IsSetting()
+	switch {
+	case !twoWay && has[from] == "" && (it.Base == "" || m.sides[from].Partial || kind.IsSetting()):
+		return to, kept
+	case has[to] == it.Base, kind.IsSetting() && has[to] == "":
+		return from, written
+	case twoWay && (has[from] == it.Base || m.rules.Conflict == ToWins):
+		return to, written
+	case kind.IsAccount(), m.rules.Conflict == ToWins: // never lock the target's users out
+		return to, kept
+	case m.rules.Conflict == FromWins:
+		return from, written
+	}
+	if m.state != nil {
+		it.why += ": a conflict; make both equal, or let a side win"
+	}
+	return from, unsettled
+}
+
+// describe says how two records differ, without their values.
+func (m *merger) describe(now [2]transfer.Record) string {
+	var fields []string
+	for i, r := range now {
+		if r == nil {
+			return "only at " + m.sides[1-i].Name
+		}
+		for name, v := range r {
+			if (transfer.Record{name: v}).Digest(m.ignored...) != (transfer.Record{name: now[1-i][name]}).Digest(m.ignored...) {
+				fields = append(fields, strings.Replace(name, "fingerprint", "password", 1))
+			}
+		}
+	}
+	slices.Sort(fields)
+	return "differs in " + strings.Join(slices.Compact(fields), ", ")
+}
+
+func (m *merger) change(ctx context.Context, k transfer.Key, now [2]transfer.Record, winner int) (c transfer.Change, err error) {
+	src, old := m.sides[winner], now[1-winner]
+	c = transfer.Change{Key: k, Record: maps.Clone(now[winner]), Expect: old.MD5(), Origin: src.Name}
+	for _, name := range src.Lacks {
+		if c.Record != nil && old[name] != "" {
+			c.Record[name] = old[name]
+		}
+	}
+	if m.rules.History && k.Kind == transfer.Config && old == nil && m.sides[1-winner].Pharos {
+		c.History, err = src.History(ctx, k)
+	}
+	return c, err
+}
+
+func (m *merger) write(ctx context.Context, it *item, now [2]transfer.Record, winner int) error {
+	dst, sent, old := m.sides[1-winner], now[winner].Digest(m.ignored...), now[1-winner].Digest(m.ignored...)
+	c, err := m.change(ctx, it.key, now, winner)
+	if err != nil {
+		return fmt.Errorf("its history at %s: %w", c.Origin, err)
+	}
+	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sent}); err != nil {
+		return err
+	}
+	if err := dst.Put(ctx, c); err != nil {
+		return fmt.Errorf("%s: %w", dst.Name, err)
+	}
+	m.count(&m.status.Writes)
+	if old != it.Base && !it.key.Kind.IsSetting() {
+		m.count(&m.status.Conflicts)
+		m.log.Warn("conflict", "record", it.key.String(), "winner", c.Origin)
+	}
+	it.why = "just written to " + dst.Name
+	if !dst.Pharos || it.key.Kind.IsNaming() {
+		// Until the write shows, the old value must not pass for a new change.
+		if r, err := dst.Get(ctx, it.key); err != nil || r.Digest(m.ignored...) == old {
+			return err
+		}
+	}
+	return m.state.save(it, ancestor{Base: sent})
+}

@@ -1,0 +1,194 @@
+package link
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// verdict is what the last look at a record has found.
+type verdict uint8
+
+const (
+	unsettled verdict = iota // it is read in every round
+	absent
+	equal
+	kept
+	written
+	doomed // to be deleted, once the deletions of the round are counted
+)
+
+// item is a key that either side lists or the state has.
+type item struct {
+	ancestor
+
+	key     transfer.Key
+	listed  bool
+	stamps  [2]string // in the listings of this round
+	read    [2]string // the stamps when it was last read
+	readAt  time.Time
+	verdict verdict
+	why     string
+}
+
+// merger keeps the durable records equal.
+type merger struct {
+	*Link
+
+	kinds   []transfer.Kind
+	ignored []string
+	items   map[transfer.Key]*item
+}
+
+func newMerger(l *Link) *merger {
+	return &merger{Link: l, kinds: l.kinds(), ignored: slices.Concat(l.sides[from].Lacks, l.sides[to].Lacks)}
+}
+
+func (m *merger) carries(k transfer.Key) bool {
+	hidden := k.Kind == transfer.Gray && k.Part != persistence.BetaName && (m.sides[from].BetaOnly || m.sides[to].BetaOnly)
+	return !hidden && slices.Contains(m.kinds, k.Kind) && m.rules.selects(k)
+}
+
+func (m *merger) round(ctx context.Context) outcome {
+	out := outcome{began: time.Now(), equal: map[transfer.Kind]int{}}
+	if out.err = m.list(ctx); out.err != nil {
+		return out
+	}
+	out.rest = min(3*time.Since(out.began), 10*time.Second) // Nacos lists configs with their contents
+	due := m.due()
+	for _, kind := range m.kinds {
+		if out.err = m.mergeAll(ctx, due[kind], false); out.err != nil {
+			return out
+		}
+	}
+	due = m.deletions()
+	for _, kind := range slices.Backward(m.kinds) {
+		if out.err = m.mergeAll(ctx, due[kind], true); out.err != nil {
+			return out
+		}
+	}
+	for k, it := range m.items {
+		switch it.verdict {
+		case absent:
+		case equal:
+			out.equal[k.Kind]++
+		case kept:
+			out.kept = append(out.kept, Difference{k.String(), it.why})
+		default:
+			out.differences = append(out.differences, Difference{k.String(), it.why})
+			out.again = out.again || it.verdict == written
+		}
+	}
+	return out
+}
+
+// list brings the items up to date with the listings of both sides.
+func (m *merger) list(ctx context.Context) (err error) {
+	if m.items == nil {
+		if m.items, err = m.state.load(); err != nil {
+			return err
+		}
+	}
+	known := map[string]bool{}
+	for k, it := range m.items {
+		known[k.Namespace], it.listed, it.stamps = true, false, [2]string{}
+	}
+	spaces, errs := m.namespaces(ctx, slices.Collect(maps.Keys(known)))
+	if err := cmp.Or(errs[:]...); err != nil {
+		return err
+	}
+	lists, errs := both(m.Link, func(i int) ([]transfer.Entry, error) { return m.sides[i].List(ctx, spaces, m.kinds) })
+	if err := cmp.Or(errs[:]...); err != nil {
+		return err
+	}
+	for side, list := range lists {
+		for _, e := range list {
+			if m.items[e.Key] == nil {
+				m.items[e.Key] = &item{key: e.Key}
+			}
+			m.items[e.Key].listed, m.items[e.Key].stamps[side] = true, e.Stamp
+		}
+	}
+	maps.DeleteFunc(m.items, func(k transfer.Key, it *item) bool {
+		return !m.carries(k) || it.ancestor == ancestor{} && (!it.listed || m.orphan(k))
+	})
+	return nil
+}
+
+// orphan reports whether k is a role that Nacos has kept of a deleted user. A later user of
+// that name would inherit it.
+func (m *merger) orphan(k transfer.Key) bool {
+	if k.Kind != transfer.Role || strings.HasPrefix(k.Part, "LDAP_") {
+		return false
+	}
+	user := m.items[transfer.Key{Kind: transfer.User, Name: k.Part}]
+	return user == nil || user.stamps[from] == ""
+}
+
+// due returns the items to read: those that have changed or differ, and some of the others in
+// turn, as the listings of Nacos do not show every change.
+func (m *merger) due() map[transfer.Kind][]*item {
+	const audited, notWithin = 20, 5 * time.Second
+	due := map[transfer.Kind][]*item{}
+	var rest []*item
+	for k, it := range m.items {
+		if it.stamps != it.read || it.verdict == unsettled || it.verdict >= written {
+			due[k.Kind] = append(due[k.Kind], it)
+		} else if time.Since(it.readAt) > notWithin {
+			rest = append(rest, it)
+		}
+	}
+	slices.SortFunc(rest, func(a, b *item) int { return a.readAt.Compare(b.readAt) })
+	for _, it := range rest[:min(len(rest), audited)] {
+		due[it.key.Kind] = append(due[it.key.Kind], it)
+	}
+	return due
+}
+
+// deletions returns the doomed items, or none if there are too many.
+func (m *merger) deletions() map[transfer.Kind][]*item {
+	due := map[transfer.Kind][]*item{}
+	missing, survivors := 0, 0
+	for k, it := range m.items {
+		switch listed := it.stamps[from] != "" && it.stamps[to] != ""; {
+		case it.verdict == doomed:
+			due[k.Kind] = append(due[k.Kind], it)
+			missing++
+		case it.Base == "" || k.Kind.IsSetting():
+		case !listed && it.verdict == unsettled: // else failed reads would let a loss pass in portions
+			missing++
+		case listed && !k.Kind.IsAccount(): // a new server has an administrator, too
+			survivors++
+		}
+	}
+	if !m.rules.tooMany(missing, survivors == 0) {
+		return due
+	}
+	for _, it := range slices.Concat(slices.Collect(maps.Values(due))...) {
+		it.why += fmt.Sprintf(": one of %d deletions at once; allow them with --max-deletions %[1]d, or remove the state to copy all back", missing)
+	}
+	return nil
+}
+
+func (m *merger) mergeAll(ctx context.Context, items []*item, mayDelete bool) error {
+	const progressEvery = 500
+	var done atomic.Int64
+	return each(ctx, items, func(it *item) (err error) {
+		it.read, it.readAt = it.stamps, time.Now()
+		if it.verdict, err = m.merge(ctx, it, mayDelete); err != nil {
+			it.verdict, it.why = unsettled, err.Error()
+		}
+		if n := done.Add(1); n%progressEvery == 0 {
+			m.log.Info("progress", "kind", it.key.Kind, "done", n, "of", len(items))
+		}
+		return err
+	})
+}

@@ -1,0 +1,129 @@
+package link
+
+import (
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// The directions.
+const (
+	Forward = "forward"
+	Both    = "both"
+)
+
+// The rules for a record that has changed on both sides.
+const (
+	FromWins = "from"
+	ToWins   = "to"
+	Manual   = "manual" // both stay, and are a difference
+)
+
+// Selection chooses configs or services.
+type Selection struct {
+	Direction string   `yaml:"direction"`
+	Match     []string `yaml:"match"` // patterns of GROUP/NAME; none is all
+}
+
+// Rules say what a link carries, and how.
+type Rules struct {
+	Namespaces   []string      `yaml:"namespaces"` // none is all
+	Configs      *Selection    `yaml:"configs"`    // nil is none, as for the next
+	Services     *Selection    `yaml:"services"`
+	Conflict     string        `yaml:"conflict"`
+	MaxDeletions int           `yaml:"maxDeletions"` // 0 is the default: see tooMany
+	Interval     time.Duration `yaml:"interval"`
+	Grace        time.Duration `yaml:"grace"` // before the last mirrors of a service are removed
+	Hold         time.Duration `yaml:"hold"`  // of mirrors without word from their origin
+
+	Accounts, History, Mirror bool `yaml:"-"`
+}
+
+// Defaults returns the default times.
+func Defaults() Rules {
+	return Rules{Interval: time.Second, Grace: 10 * time.Second, Hold: time.Hour}
+}
+
+// Settle checks the rules and spells the namespaces as keys do.
+func (r *Rules) Settle() error {
+	for i, id := range r.Namespaces {
+		if id == service.NamespaceID("") {
+			r.Namespaces[i] = ""
+		}
+	}
+	slices.Sort(r.Namespaces)
+	r.Namespaces = slices.Compact(r.Namespaces)
+	switch {
+	case r.Configs == nil && r.Services == nil:
+		return errors.New("choose configs, services or both, each with its direction")
+	case !slices.Contains([]string{FromWins, ToWins, Manual}, r.Conflict):
+		return errors.New("conflict must say which side wins: from, to or manual")
+	case r.Interval < 50*time.Millisecond || r.Interval > 10*time.Second:
+		return errors.New("interval must be from 50ms to 10s")
+	case r.Hold < time.Minute || r.Hold > 24*time.Hour:
+		return errors.New("hold must be from 1m to 24h")
+	case r.Grace < 0 || r.Grace > r.Hold:
+		return errors.New("grace must be from 0s to the time of hold")
+	case r.MaxDeletions < 0:
+		return errors.New("the limit of deletions must not be negative")
+	}
+	return errors.Join(r.Configs.check(), r.Services.check())
+}
+
+func (s *Selection) check() error {
+	if s == nil {
+		return nil
+	}
+	if s.Direction != Forward && s.Direction != Both {
+		return errors.New("direction must be forward or both")
+	}
+	for _, pattern := range s.Match {
+		if _, err := path.Match(pattern, ""); err != nil || !strings.Contains(pattern, "/") {
+			return fmt.Errorf("%q must be GROUP/NAME, in which * is any text", pattern)
+		}
+	}
+	return nil
+}
+
+func (s *Selection) matches(k transfer.Key) bool {
+	flat := func(text string) string { return strings.ReplaceAll(text, "/", "\x00") } // names of services may have slashes
+	return len(s.Match) == 0 || slices.ContainsFunc(s.Match, func(pattern string) bool {
+		ok, _ := path.Match(flat(pattern), flat(k.Group+"/"+k.Name)) // check has seen the pattern
+		return ok
+	})
+}
+
+// selection returns what is carried of a kind, nil if nothing.
+func (r *Rules) selection(k transfer.Kind) *Selection {
+	switch {
+	case k.IsConfig():
+		return r.Configs
+	case k.IsNaming():
+		return r.Services
+	case k.IsAccount() && !r.Accounts:
+		return nil
+	case k == transfer.Namespace && r.Configs != nil:
+		return &Selection{Direction: r.Configs.Direction}
+	}
+	return &Selection{Direction: Forward}
+}
+
+func (r *Rules) selects(k transfer.Key) bool {
+	s := r.selection(k.Kind)
+	return s != nil && s.matches(k) && (len(r.Namespaces) == 0 || slices.Contains(r.Namespaces, k.Namespace))
+}
+
+// tooMany reports whether so many deletions at once look like a server that has lost its data.
+func (r *Rules) tooMany(deletions int, emptied bool) bool {
+	const usual, few = 20, 2
+	if r.MaxDeletions > 0 {
+		return deletions > r.MaxDeletions
+	}
+	return deletions > usual || emptied && deletions > few
+}

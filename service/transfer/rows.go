@@ -1,0 +1,134 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/pharos-registry/pharos/persistence"
+)
+
+// Rows reads records from a database with the tables of Nacos.
+type Rows struct{ DB *persistence.DB }
+
+// Namespaces lists the namespaces that are declared or have configs.
+func (r Rows) Namespaces(ctx context.Context) ([]string, error) {
+	counts, err := r.DB.CountByTenant(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Collect(maps.Keys(counts))
+	declared, err := r.DB.Tenants(ctx)
+	for _, t := range declared {
+		all = append(all, t.ID)
+	}
+	return all, err
+}
+
+// List lists the records of all namespaces.
+func (r Rows) List(ctx context.Context, _ []string, _ []Kind) ([]Entry, error) {
+	const page = 5000
+	all, err := r.directory(ctx)
+	for after, more := int64(0), true; more && err == nil; {
+		var rows []persistence.ConfigInfo
+		rows, err = r.DB.ConfigPage(ctx, after, page, false)
+		for _, c := range rows {
+			all, after = append(all, Entry{ConfigKey(c.ConfigKey), Sum(c)}), c.ID
+		}
+		more = len(rows) == page
+	}
+	if err != nil {
+		return nil, err
+	}
+	grays, err := r.DB.GraySizes(ctx, 0, math.MaxInt32)
+	for _, g := range grays {
+		all = append(all, Entry{ConfigKey(g.ConfigKey).As(Gray, g.Name), Sum(g)})
+	}
+	return all, err
+}
+
+// directory lists the namespaces and accounts.
+func (r Rows) directory(ctx context.Context) (all []Entry, _ error) {
+	var every persistence.Match
+	tenants, err := r.DB.Tenants(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range tenants {
+		all = append(all, Entry{Key{Kind: Namespace, Namespace: t.ID}, Sum(t)})
+	}
+	users, errUsers := r.DB.Users(ctx, every, 1, math.MaxInt32)
+	for _, u := range users.Items {
+		all = append(all, Entry{Key{Kind: User, Name: u.Name}, Sum(u)})
+	}
+	roles, errRoles := r.DB.Roles(ctx, every, every, 1, math.MaxInt32)
+	for _, b := range roles.Items {
+		all = append(all, Entry{Key{Kind: Role, Name: b.Role, Part: b.User}, Sum(b)})
+	}
+	grants, err := r.DB.Permissions(ctx, every, 1, math.MaxInt32)
+	for _, p := range grants.Items {
+		all = append(all, Entry{Key{Kind: Permission, Group: p.Role, Name: p.Resource, Part: p.Action}, Sum(p)})
+	}
+	return all, errors.Join(errUsers, errRoles, err)
+}
+
+// Get reads a record, nil if there is none. Configs never come from the copy that a server
+// keeps for outages of its MySQL: an old value would be taken for a change.
+func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
+	switch k.Kind {
+	case Namespace:
+		t, err := r.DB.Tenant(ctx, k.Namespace)
+		if t == nil {
+			return nil, err
+		}
+		return Record{"namespaceName": t.Name, "namespaceDesc": Text(t.Desc)}, err
+	case Config:
+		c, err := r.DB.LiveConfig(ctx, k.config())
+		if c == nil {
+			return nil, err
+		}
+		return Record{
+			"content": c.Content, "encryptedDataKey": c.EncryptedDataKey, "type": Text(c.Type), "appName": c.AppName, "desc": Text(c.Desc),
+			"config_tags": Text(c.Tags), "use": Text(c.Use), "effect": Text(c.Effect), "schema": Text(c.Schema),
+		}, c.Err
+	case Gray:
+		all, err := r.DB.LiveGrays(ctx, k.config())
+		for _, g := range all {
+			if g.Name == k.Part {
+				return Record{"content": g.Content, "encryptedDataKey": g.EncryptedDataKey, "rule": g.Rule}, g.Err
+			}
+		}
+		return nil, err
+	case User:
+		u, err := r.DB.User(ctx, k.Name)
+		if u == nil {
+			return nil, err
+		}
+		return UserRecord(u.Password), err
+	case Role:
+		p, err := r.DB.Roles(ctx, persistence.Match{Text: k.Part}, persistence.Match{}, 1, math.MaxInt32)
+		return member(p.Items, persistence.Role{Role: k.Name, User: k.Part}), err
+	default:
+		p, err := r.DB.Permissions(ctx, persistence.Match{Text: k.Group}, 1, math.MaxInt32)
+		return member(p.Items, persistence.Permission{Role: k.Group, Resource: k.Name, Action: k.Part}), err
+	}
+}
+
+// member returns the record of a row that is all key.
+func member[T comparable](rows []T, row T) Record {
+	if slices.Contains(rows, row) {
+		return Record{}
+	}
+	return nil
+}
+
+// History reads the newest versions of a config.
+func (r Rows) History(ctx context.Context, k Key) ([]Version, error) {
+	p, err := r.DB.HistoryOf(ctx, k.config(), 1, MaxVersions)
+	if err != nil {
+		return nil, err
+	}
+	return Newest(p.Items, func(v Version) (*Version, error) { return r.DB.History(ctx, v.NID) })
+}

@@ -1,0 +1,229 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/namespace"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// MaxOrigin limits the name of a server, in bytes.
+const MaxOrigin = 100
+
+// Server reads and writes the records of this server, except those of service discovery, for
+// which the API of Nacos suffices.
+type Server struct {
+	Rows    Rows
+	Write   func(context.Context, persistence.Op) (persistence.Result, error)
+	Current func(context.Context) error // waits for the writes of other nodes; may be nil
+	Config  *config.Service             // nil if it is switched off, as is the next
+	Naming  *naming.Service
+	Spaces  *namespace.Service
+	Auth    *auth.Service
+}
+
+// Namespaces lists the namespaces that are declared or in use.
+func (s *Server) Namespaces(ctx context.Context) ([]string, error) {
+	stored, err := s.Rows.Namespaces(ctx)
+	all := map[string]bool{"": true}
+	for _, id := range stored {
+		all[id] = true
+	}
+	if s.Naming != nil {
+		s.Naming.Views(func(k naming.Key) bool {
+			all[k.Namespace] = true
+			return false
+		})
+	}
+	delete(all, service.NamespaceID(""))
+	return slices.Sorted(maps.Keys(all)), service.Stored(err)
+}
+
+// Listing is all keys of a server.
+type Listing struct {
+	Sum     string  `json:"sum"`
+	Entries []Entry `json:"entries"` // left out for a caller who knows the sum
+}
+
+// List lists all records. Configs come from memory.
+func (s *Server) List(ctx context.Context, known string) (l Listing, err error) {
+	if err := s.current(ctx); err != nil {
+		return l, err
+	}
+	if l.Entries, err = s.Rows.directory(ctx); err != nil {
+		return l, service.Stored(err)
+	}
+	if s.Config != nil {
+		l.Entries = appendConfigs(l.Entries, s.Config.Cache())
+	}
+	var sum uint64 // independent of the order
+	for _, e := range l.Entries {
+		h := fnv.New64a()
+		_, _ = h.Write([]byte(e.String() + e.Stamp)) // to memory
+		sum += h.Sum64()
+	}
+	if l.Sum = strconv.FormatUint(sum, 16); l.Sum == known {
+		l.Entries = nil
+	}
+	return l, nil
+}
+
+func appendConfigs(all []Entry, cache *config.Cache) []Entry {
+	for _, k := range cache.Keys(func(config.Key) bool { return true }) {
+		it := cache.Get(k)
+		if it != nil && it.Formal != nil {
+			all = append(all, Entry{ConfigKey(k), Sum(it.Formal)})
+		}
+		for _, g := range it.Grays() {
+			all = append(all, Entry{ConfigKey(k).As(Gray, g.Name), Sum(g)})
+		}
+	}
+	return all
+}
+
+// current fails if reads could be stale: without a leader, or while a MySQL is away.
+func (s *Server) current(ctx context.Context) error {
+	if s.Current == nil {
+		_, err := s.Rows.DB.LastHistory(ctx)
+		return service.Stored(err)
+	}
+	return s.Current(ctx)
+}
+
+func (s *Server) check(k Key) error {
+	switch {
+	case k.Kind.IsConfig() && s.Config == nil:
+		return service.Errorf(service.BadParam, "this server has no configs: see nacos.functionMode")
+	case k.Namespace == service.NamespaceID(""):
+		return service.Errorf(service.BadParam, "the id public is that of the default namespace here: move what it holds there first")
+	case k.Kind.IsConfig():
+		return config.CheckKey(k.config())
+	case k.Kind == Namespace && strings.TrimSpace(k.Namespace) != "", k.Kind == User && k.Name != "",
+		k.Kind == Role && k.Name != "" && k.Part != "", k.Kind == Permission && k.Group != "" && k.Name != "":
+		return nil
+	}
+	return service.Errorf(service.BadParam, "give the whole key of a namespace, config, gray, user, role or permission")
+}
+
+// Get reads a record with every write that the cluster has answered. A user has no hash.
+func (s *Server) Get(ctx context.Context, k Key) (Record, error) {
+	if err := cmp.Or(s.check(k), s.current(ctx)); err != nil {
+		return nil, err
+	}
+	r, err := s.Rows.Get(ctx, k)
+	delete(r, "hash")
+	return r, service.Stored(err)
+}
+
+// History reads the newest versions of a config.
+func (s *Server) History(ctx context.Context, k Key) ([]Version, error) {
+	if err := cmp.Or(s.check(k.As(Config, "")), s.current(ctx)); err != nil {
+		return nil, err
+	}
+	all, err := s.Rows.History(ctx, k)
+	return all, service.Stored(err)
+}
+
+// Put makes a change. Configs and gray releases are compared and set.
+func (s *Server) Put(ctx context.Context, c Change, by config.Author) error {
+	k, r := c.Key, c.Record
+	if err := s.check(k); err != nil {
+		return err
+	}
+	by.Note = "from " + c.Origin
+	switch {
+	case c.Origin == "" || len(c.Origin) > MaxOrigin:
+		return service.Errorf(service.BadParam, "origin must have from 1 to %d bytes", MaxOrigin)
+	case r == nil:
+		return s.remove(ctx, c, by)
+	case k.Kind.IsConfig():
+		return s.publish(ctx, c, by)
+	case k.Kind == Namespace && c.Expect == "":
+		return s.Spaces.Create(ctx, k.Namespace, r["namespaceName"], new(r["namespaceDesc"]))
+	case k.Kind == Namespace:
+		return s.Spaces.Update(ctx, k.Namespace, r["namespaceName"], new(r["namespaceDesc"]))
+	case k.Kind == User:
+		return auth.Importer{To: s.Auth}.User(ctx, k.Name, r["hash"], c.Expect != "")
+	case k.Kind == Role:
+		return auth.Importer{To: s.Auth}.Role(ctx, k.Name, k.Part)
+	}
+	return auth.Importer{To: s.Auth}.Permission(ctx, k.Group, k.Name, k.Part)
+}
+
+func (s *Server) remove(ctx context.Context, c Change, by config.Author) error {
+	switch k := c.Key; k.Kind {
+	case Config:
+		return s.Config.RemoveExactly(ctx, k.config(), c.Expect, by)
+	case Gray:
+		return s.Config.RemoveGray(ctx, k.config(), k.Part, c.Expect, by)
+	case Namespace:
+		return s.Spaces.Remove(ctx, k.Namespace)
+	case User:
+		return s.Auth.RemoveUser(ctx, k.Name)
+	case Role:
+		return s.Auth.RemoveRole(ctx, k.Name, k.Part)
+	default:
+		return s.Auth.RemovePermission(ctx, k.Group, k.Name, k.Part)
+	}
+}
+
+func (s *Server) publish(ctx context.Context, c Change, by config.Author) error {
+	r := c.Record
+	field := func(name string) *string {
+		if r[name] == "" && c.Expect == "" {
+			return nil
+		}
+		return new(r[name])
+	}
+	p := config.Publish{
+		Key: c.Key.config(), Content: r["content"], EncryptedKey: r["encryptedDataKey"],
+		CASMD5: c.Expect, Absent: c.Expect == "", Present: c.Expect != "", By: by,
+	}
+	if c.Key.Kind == Gray {
+		rule, err := persistence.ParseGrayRule(r["rule"])
+		if err != nil {
+			return service.Errorf(service.BadParam, "rule must be JSON with type, version, expr and priority")
+		}
+		return s.Config.PublishGray(ctx, p, c.Key.Part, rule)
+	}
+	p.Type, p.AppName, p.Desc, p.Tags = field("type"), field("appName"), field("desc"), field("config_tags")
+	p.Use, p.Effect, p.Schema = field("use"), field("effect"), field("schema")
+	if err := cmp.Or(s.Config.CheckNamed(p.Key, p.Content), p.CheckAbout()); err != nil {
+		return err
+	}
+	// The history comes first, so that no interruption leaves a config without it.
+	if err := s.importHistory(ctx, p.Key, c.History); err != nil {
+		return err
+	}
+	return s.Config.Publish(ctx, p)
+}
+
+func (s *Server) importHistory(ctx context.Context, k config.Key, rows []Version) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	if len(rows) > MaxVersions || len(JSON(rows)) > MaxHistoryBytes {
+		return service.Errorf(service.TooLarge, "a history has at most %d versions and %d MB: leave out the oldest", MaxVersions, MaxHistoryBytes>>20)
+	}
+	for i, v := range rows {
+		if !slices.Contains([]string{"I", "U", "D"}, strings.TrimSpace(v.Op)) || v.Modified.Unix() < 0 {
+			return service.Errorf(service.BadParam, "each version needs a time, and I, U or D as its operation")
+		}
+		rows[i].MD5 = Record{"content": v.Content}.MD5()
+	}
+	if _, err := s.Write(ctx, persistence.ImportHistory{ConfigKey: k, Rows: rows}); !errors.Is(err, persistence.ErrExists) {
+		return service.Stored(err)
+	}
+	return nil
+}

@@ -1,0 +1,84 @@
+package migration
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func TestBrokenLink(t *testing.T) {
+	t.Parallel()
+	cluster := func() site { return siteOf(t, server.StartCluster(t, 3, server.ClusterOptions{}).Nodes[1], "") }
+	east, west, d := cluster(), cluster(), newDesk(t)
+	var broken atomic.Bool
+	wan := west.behind(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if broken.Load() {
+			panic(http.ErrAbortHandler)
+		}
+		next.ServeHTTP(w, r)
+	})
+	listen := fmt.Sprint("127.0.0.1:", server.FreePort(t))
+	d.write("link.yaml", manual(t, "yaml", "east:8848", east.Addr(), "west:8848", wan, "127.0.0.1:9850", listen)[0]+"interval: 100ms\ngrace: 5m\ntimeout: 2m\n")
+	monitor, err := client.New(client.Options{Server: "http://" + listen})
+	must(t, err)
+	status := func() (s link.Status) {
+		b, _ := monitor.Download(t.Context(), "/status", nil)
+		_ = json.Unmarshal(b, &s) // it is not up before it listens
+		return s
+	}
+	settled := func() (s link.Status) {
+		t.Helper()
+		since := time.Now()
+		server.Until(t, limit, "differences", "true []", func() string {
+			s = status()
+			return fmt.Sprint(s.Up && s.Compared.After(since), s.Differences)
+		})
+		return s
+	}
+	for _, name := range []string{"both.yaml", "east.yaml", "west.yaml&tenant=shop", "local.txt", "local.yaml&tenant=other"} {
+		east.do("POST" + config + name + "&content=1")
+	}
+	east.do("POST" + instance + "web&ip=127.0.0.2")
+	west.do("POST" + instance + "pay&ip=127.0.0.3&namespaceId=shop")
+	d.spawn("replicate link.yaml")
+	west.lists("web", "127.0.0.2*")
+	east.lists("pay&namespaceId=shop", "127.0.0.3*")
+	east.consume("pay&namespaceId=shop")
+	settled()
+
+	broken.Store(true)
+	server.Until(t, limit, "up", false, func() bool { return status().Up })
+	east.do("POST" + config + "both.yaml&content=east")
+	west.do("POST" + config + "both.yaml&content=west")
+	east.do("DELETE" + config + "east.yaml")
+	west.do("DELETE" + config + "west.yaml&tenant=shop")
+	west.do("POST" + config + "new.yaml&content=new&tag=blue")
+	east.do("POST" + instance + "web&ip=127.0.0.4")
+	east.do("DELETE" + instance + "web&ip=127.0.0.2")
+	west.lists("web", "127.0.0.2*")
+
+	broken.Store(false)
+	for _, s := range []site{east, west} {
+		s.has("both.yaml", "east")
+		s.has("east.yaml", "")
+		s.has("west.yaml&tenant=shop", "")
+		s.has("new.yaml&tag=blue", "new")
+	}
+	west.lists("web", "127.0.0.4*")
+	east.lists("web", "127.0.0.4")
+	west.has("local.txt", "")
+	west.has("local.yaml&tenant=other", "")
+	if before, after := settled(), settled(); after.Writes != before.Writes {
+		t.Errorf("it goes on writing: %+v, then %+v", before, after)
+	}
+	metrics, err := monitor.Download(t.Context(), "/metrics", nil)
+	must(t, err)
+	contains(t, string(metrics), "\npharos_link_differences 0\n")
+}

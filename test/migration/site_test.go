@@ -1,0 +1,218 @@
+// Package migration tests pharos migrate and pharos replicate between real processes.
+package migration
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+const (
+	limit    = 2 * time.Minute
+	password = "the target's password"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func contains(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Fatalf("no %q in:\n%s", part, text)
+		}
+	}
+}
+
+// site is a server and its client.
+type site struct {
+	*server.Server
+
+	t *testing.T
+	c *client.Client
+}
+
+func siteOf(t *testing.T, s *server.Server, user string) site {
+	t.Helper()
+	c, err := client.New(client.Options{Server: s.URL(""), User: user, Password: password})
+	must(t, err)
+	return site{s, t, c}
+}
+
+func start(t *testing.T, settings map[string]string) site {
+	t.Helper()
+	return siteOf(t, server.Start(t, server.Options{Settings: settings}), "")
+}
+
+// guarded returns the site once it has an administrator.
+func (s site) guarded() site {
+	s.do("POST /v3/auth/user/admin?password=" + password)
+	return siteOf(s.t, s.Server, "nacos")
+}
+
+func (s site) try(request string) (string, error) {
+	method, rest, _ := strings.Cut(request, " ")
+	path, query, _ := strings.Cut(rest, "?")
+	p, _ := url.ParseQuery(query)
+	b, err := client.Raw(s.t.Context(), s.c, method, path, p, http.Header{"Betaips": p["betaIps"]})
+	return string(b), err
+}
+
+// do makes a request, again while a cluster elects a leader.
+func (s site) do(request string) (answer string) {
+	s.t.Helper()
+	var err error
+	server.Until(s.t, limit, request, false, func() bool {
+		answer, err = s.try(request)
+		return errors.Is(err, client.ErrUnavailable)
+	})
+	must(s.t, err)
+	return answer
+}
+
+const (
+	config = " /v1/cs/configs?group=DEFAULT_GROUP&dataId="
+	// The providers of these tests send no heartbeats.
+	instance = ` /v1/ns/instance?metadata={"preserved.heart.beat.timeout":"900000","preserved.ip.delete.timeout":"900000"}&port=80&serviceName=`
+)
+
+// has waits for the content of a config, "" for none.
+func (s site) has(name, want string) {
+	s.t.Helper()
+	server.Until(s.t, limit, name, want, func() string {
+		got, err := s.try("GET" + config + name)
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return err.Error()
+		}
+		return got
+	})
+}
+
+// hosts returns what a consumer gets, with a * behind mirrors.
+func (s site) hosts(service string) (string, error) {
+	text, err := s.try("GET /v1/ns/instance/list?healthyOnly=true&serviceName=" + service)
+	var list struct{ Hosts []client.Instance }
+	err = errors.Join(err, json.Unmarshal([]byte(text), &list))
+	var all []string
+	for _, h := range list.Hosts {
+		all = append(all, h.IP+strings.Repeat("*", min(len(h.Metadata["pharos.origin"]), 1)))
+	}
+	slices.Sort(all)
+	return strings.Join(all, " "), err
+}
+
+func (s site) lists(service, want string) {
+	s.t.Helper()
+	server.Until(s.t, limit, service, want, func() string {
+		got, err := s.hosts(service)
+		if err != nil {
+			return err.Error()
+		}
+		return got
+	})
+}
+
+// consume fails the test if a service is ever empty from now on.
+func (s site) consume(service string) {
+	var wg sync.WaitGroup
+	s.t.Cleanup(wg.Wait)
+	wg.Go(func() {
+		for ; s.t.Context().Err() == nil; <-time.After(25 * time.Millisecond) {
+			if got, err := s.hosts(service); err == nil && got == "" {
+				s.t.Errorf("a consumer at %s got an empty list of %s", s.Addr(), service)
+				return
+			}
+		}
+	})
+}
+
+// behind returns the host and port of a proxy, whose filter may pass a request on.
+func (s site) behind(filter func(w http.ResponseWriter, r *http.Request, next http.Handler)) string {
+	next := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.Addr()})
+	next.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body) // else an early answer may close it under the proxy
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		filter(w, r, next)
+	}))
+	s.t.Cleanup(proxy.Close)
+	return proxy.Listener.Addr().String()
+}
+
+// asNacos hides the routes that a Nacos lacks. The others answer as recorded: see test/conformance.
+func (s site) asNacos(hidden string) string {
+	lacks := regexp.MustCompile(hidden)
+	return s.behind(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if lacks.MatchString(r.URL.Path) {
+			next = http.NotFoundHandler()
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// desk is where the commands run.
+type desk struct {
+	t   *testing.T
+	dir string
+	env []string
+}
+
+func newDesk(t *testing.T, env ...string) desk {
+	t.Helper()
+	dir := t.TempDir()
+	return desk{t, dir, append(env, "HOME="+dir)}
+}
+
+// run runs a command that must end with a status and print some texts.
+func (d desk) run(line string, status int, texts ...string) {
+	d.t.Helper()
+	cmd := exec.CommandContext(d.t.Context(), server.Binary(d.t), strings.Fields(line)...)
+	cmd.Dir, cmd.Env = d.dir, d.env
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != status {
+		d.t.Fatalf("%s: %v, want status %d\n%s", line, err, status, out)
+	}
+	contains(d.t, string(out), texts...)
+}
+
+func (d desk) spawn(line string) *server.Program {
+	return server.Spawn(d.t, d.dir, "env", slices.Concat([]string{"-i"}, d.env, []string{server.Binary(d.t)}, strings.Fields(line))...)
+}
+
+func (d desk) write(name, text string) {
+	name = filepath.Join(d.dir, name)
+	must(d.t, os.MkdirAll(filepath.Dir(name), 0o700))
+	must(d.t, os.WriteFile(name, []byte(text), 0o600))
+}
+
+// manual returns the blocks of the manual in a language, with other addresses.
+func manual(t *testing.T, language string, replace ...string) (blocks []string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(server.Root(), "docs/migration.md"))
+	must(t, err)
+	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
+		blocks = append(blocks, strings.NewReplacer(replace...).Replace(m[1]))
+	}
+	return blocks
+}
