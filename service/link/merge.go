@@ -127,8 +127,8 @@ func (m *merger) write(ctx context.Context, it *item, now [2]transfer.Record, wi
 	}
 	it.why = "just written to " + dst.Name
 	if !dst.Pharos || it.key.Kind.IsNaming() {
-		// Until the write shows, the old value must not pass for a new change.
-		if r, err := dst.Get(ctx, it.key); err != nil || r.Digest(m.ignored...) == old {
+		// Neither a stale read nor a value that the server has mangled may pass for a new change.
+		if r, err := dst.Get(ctx, it.key); err != nil || r.Digest(m.ignored...) != sent {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package link
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -30,13 +31,14 @@ const (
 type item struct {
 	ancestor
 
-	key     transfer.Key
-	listed  bool
-	stamps  [2]string // in the listings of this round
-	read    [2]string // the stamps when it was last read
-	readAt  time.Time
-	verdict verdict
-	why     string
+	key      transfer.Key
+	listed   bool
+	stamps   [2]string // in the listings of this round
+	read     [2]string // the stamps when it was last read
+	readAt   time.Time
+	verdict  verdict
+	why      string
+	refusals int // in a row
 }
 
 // merger keeps the durable records equal.
@@ -137,9 +139,13 @@ func (m *merger) orphan(k transfer.Key) bool {
 // turn, as the listings of Nacos do not show every change.
 func (m *merger) due() map[transfer.Kind][]*item {
 	const audited, notWithin = 20, 5 * time.Second
+	const attempts, backOff = 3, 30 * time.Second
 	due := map[transfer.Kind][]*item{}
 	var rest []*item
 	for k, it := range m.items {
+		if it.refusals >= attempts && it.stamps == it.read && time.Since(it.readAt) < backOff {
+			continue
+		}
 		if it.stamps != it.read || it.verdict == unsettled || it.verdict >= written {
 			due[k.Kind] = append(due[k.Kind], it)
 		} else if time.Since(it.readAt) > notWithin {
@@ -185,6 +191,11 @@ func (m *merger) mergeAll(ctx context.Context, items []*item, mayDelete bool) er
 		it.read, it.readAt = it.stamps, time.Now()
 		if it.verdict, err = m.merge(ctx, it, mayDelete); err != nil {
 			it.verdict, it.why = unsettled, err.Error()
+		}
+		if err != nil && !errors.Is(err, ErrDown) {
+			it.refusals++
+		} else if it.verdict != doomed {
+			it.refusals = 0
 		}
 		if n := done.Add(1); n%progressEvery == 0 {
 			m.log.Info("progress", "kind", it.key.Kind, "done", n, "of", len(items))

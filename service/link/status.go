@@ -47,9 +47,11 @@ func (l *Link) publish(part int, out outcome) bool {
 	old := l.parts[part]
 	if out.err != nil {
 		l.parts[part].err = out.err
-		return old.err == nil
+		return old.err == nil && l.parts[1-part].err == nil
 	}
-	l.parts[part] = out
+	if l.parts[part] = out; l.parts[1-part].err != nil {
+		return false
+	}
 	return old.err != nil || old.began.IsZero() || len(old.differences) != len(out.differences) || !maps.Equal(old.providers, out.providers)
 }
 

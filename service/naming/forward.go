@@ -53,7 +53,7 @@ func (s *Service) Answers(k Key, ip string, port uint16) bool {
 	c.mu.Lock()
 	g := c.registration(k)
 	c.mu.Unlock()
-	return g != nil && g.now.Load().Healthy && g.timeout() >= leastTimeout
+	return g != nil && g.now.Load().Healthy && g.timeout() >= leastTimeout && !isMirror(g.now.Load())
 }
 
 // beats is the message of callBeats.

@@ -80,7 +80,7 @@ func (s *Server) List(ctx context.Context, known string) (l Listing, err error) 
 }
 
 func appendConfigs(all []Entry, cache *config.Cache) []Entry {
-	for _, k := range cache.Keys(func(config.Key) bool { return true }) {
+	for k := range maps.Collect(cache.Digests) { // also those that have only gray releases
 		it := cache.Get(k)
 		if it != nil && it.Formal != nil {
 			all = append(all, Entry{ConfigKey(k), Sum(it.Formal)})
