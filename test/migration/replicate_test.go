@@ -15,7 +15,9 @@ import (
 
 func TestBrokenLink(t *testing.T) {
 	t.Parallel()
-	cluster := func() site { return siteOf(t, server.StartCluster(t, 3, server.ClusterOptions{}).Nodes[1], "") }
+	cluster := func() site {
+		return siteOf(t, server.StartCluster(t, 3, server.ClusterOptions{Env: []string{patient}}).Nodes[1], "")
+	}
 	east, west, d := cluster(), cluster(), newDesk(t)
 	var broken atomic.Bool
 	wan := west.behind(func(w http.ResponseWriter, r *http.Request, next http.Handler) {

@@ -27,6 +27,7 @@ import (
 const (
 	limit    = 2 * time.Minute
 	password = "the target's password"
+	patient  = "NACOS_NAMING_CLIENT_EXPIRED_TIME=900000" // see instance
 )
 
 func must(t *testing.T, err error) {
@@ -62,7 +63,7 @@ func siteOf(t *testing.T, s *server.Server, user string) site {
 
 func start(t *testing.T, settings map[string]string) site {
 	t.Helper()
-	return siteOf(t, server.Start(t, server.Options{Settings: settings}), "")
+	return siteOf(t, server.Start(t, server.Options{Settings: settings, Env: []string{patient}}), "")
 }
 
 // guarded returns the site once it has an administrator.
