@@ -148,3 +148,8 @@ $(VULN):
 
 $(STAT):
 	GOBIN=$(BIN) go install golang.org/x/perf/cmd/benchstat@$(STAT_AT)
+
+# Moves from all recorded databases, and replication between clusters of three.
+.PHONY: migration
+migration:
+	PHAROS_TEST_MIGRATION=full scripts/alone go test -count=1 ./test/migration

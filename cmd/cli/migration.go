@@ -98,7 +98,7 @@ func replicate(ctx context.Context, c *Call) error {
 			return Usagef("the flag %s does not apply: %s says what is replicated", ignored, name)
 		}
 	}
-	f, err := os.Open(name)
+	f, err := os.Open(name) //nolint:gosec // the user names it
 	if err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ func readCSV(name string, columns int) ([][]string, error) {
 	if info, err := os.Stat(name); err == nil && info.Size() > maxExport {
 		return nil, errExportSize
 	}
-	b, err := os.ReadFile(name)
+	b, err := os.ReadFile(name) //nolint:gosec // the user names it
 	if err != nil || !utf8.Valid(b) {
 		return nil, cmp.Or(err, errors.New("export it in UTF-8"))
 	}

@@ -16,6 +16,9 @@ import (
 func TestBrokenLink(t *testing.T) {
 	t.Parallel()
 	cluster := func() site {
+		if !full() {
+			return start(t, nil)
+		}
 		return siteOf(t, server.StartCluster(t, 3, server.ClusterOptions{Env: []string{patient}}).Nodes[1], "")
 	}
 	east, west, d := cluster(), cluster(), newDesk(t)

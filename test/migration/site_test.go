@@ -30,6 +30,9 @@ const (
 	patient  = "NACOS_NAMING_CLIENT_EXPIRED_TIME=900000" // see instance
 )
 
+// full reports whether the long form runs: make migration.
+func full() bool { return os.Getenv("PHAROS_TEST_MIGRATION") == "full" }
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

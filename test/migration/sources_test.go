@@ -20,7 +20,11 @@ func longHistory() map[string]string {
 func TestDatabases(t *testing.T) {
 	t.Parallel()
 	db := mariadb.Start(t, mariadb.Plain()...)
-	for _, version := range []string{"2.0.3", "2.5.1", "3.0.3"} {
+	versions := []string{"2.5.1"}
+	if full() {
+		versions = append(versions, "2.0.3", "3.0.3")
+	}
+	for _, version := range versions {
 		t.Run(version, func(t *testing.T) {
 			suffix := strings.ReplaceAll(version, ".", "")
 			old, moved := db.Create("old"+suffix), db.Create("moved"+suffix)
