@@ -151,6 +151,9 @@ func (e *external) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) 
 func (e *external) connect(ctx context.Context, s *dataSource) (*connected, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
+	if e.foreign {
+		return connectForeign(ctx, s)
+	}
 	lay, made, err := mysqlLayout(ctx, s.g, s.loc)
 	if !made || err != nil { // it is empty, or another node may be creating the tables
 		err = locked(ctx, s.g, func(g *gorm.DB) error {

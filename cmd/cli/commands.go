@@ -16,6 +16,7 @@ func commands() []*Command {
 		userCommands(),
 		namespaceCommands(),
 		backupCommands(),
+		migrationCommands(),
 		diagnosisCommands(),
 	)
 }
