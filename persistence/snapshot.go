@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"runtime"
 	"time"
 )
 
@@ -63,6 +64,9 @@ func (l Log) copyTo(path string) (*os.File, error) {
 		return nil, err
 	}
 	r, err := os.Open(path) //nolint:gosec // a file that was made just before
+	if runtime.GOOS == "windows" { // it removes no open file; the next snapshot does
+		return r, err
+	}
 	return r, errors.Join(err, os.Remove(path))
 }
 

@@ -152,8 +152,8 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		console.BulkRoutes(console.BulkDeps{
 			Acts: acts, Config: on.config, Listeners: on.listeners, Naming: on.naming, Namespaces: spaces, Masker: masker, Audit: n.audit,
 		}),
+		openapi.Routes(openapi.Deps{Table: func() []*middleware.Route { return n.api.Routes() }, Version: n.version, ContextPath: n.set.Server.ContextPath}),
 	}
-	all = append(all, openapi.Routes(openapi.Deps{Table: func() []*middleware.Route { return n.api.Routes() }, Version: n.version, ContextPath: n.set.Server.ContextPath}))
 	all = append(all, drafts.Routes(drafts.Deps{Drafts: n.drafts, Gate: n.gate, Namespaces: spaces, Masker: masker}, all))
 	if n.set.Metrics.Discovery {
 		all = append(all, registry.PrometheusRoutes(names))

@@ -26,6 +26,7 @@ const MaxOrigin = 100
 type Server struct {
 	Rows    Rows
 	Write   func(context.Context, persistence.Op) (persistence.Result, error)
+	Gate    func(config.Key) error      // refuses a config that needs a review, before its history is written
 	Current func(context.Context) error // waits for the writes of other nodes; may be nil
 	Config  *config.Service             // nil if it is switched off, as is the next
 	Naming  *naming.Service
@@ -199,7 +200,7 @@ func (s *Server) publish(ctx context.Context, c Change, by config.Author) error 
 	}
 	p.Type, p.AppName, p.Desc, p.Tags = field("type"), field("appName"), field("desc"), field("config_tags")
 	p.Use, p.Effect, p.Schema = field("use"), field("effect"), field("schema")
-	if err := cmp.Or(s.Config.CheckNamed(p.Key, p.Content), p.CheckAbout()); err != nil {
+	if err := cmp.Or(s.Config.CheckNamed(p.Key, p.Content), p.CheckAbout(), s.Gate(p.Key)); err != nil {
 		return err
 	}
 	// The history comes first, so that no interruption leaves a config without it.

@@ -6,8 +6,10 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -23,6 +25,7 @@ const (
 	v3      = "namespaceId=prod&groupName=G&dataId=a"
 	rule    = "/v3/admin/governance/rule?namespaceId=prod&groupName=SENTINEL_GROUP&dataId=web-flow-rules&expect=any"
 	policy  = drafts + "/policy?namespaceId=prod"
+	record  = "/v3/admin/core/transfer/record?kind=config&name=a&"
 	refused = "need a review"
 	draftID = `"draftId":"(\w+)`
 )
@@ -69,6 +72,9 @@ func ways() []string {
 		"POST " + rule + "&content=" + url.QueryEscape(`[{"resource":"r","count":1}]`),
 		"DELETE " + rule,
 		"PUT /v3/admin/governance/intention?namespaceId=prod&serviceName=web&mode=enforce",
+		"POST " + record + v3 + "&content=" + url.QueryEscape(`{"expect":"MD5","origin":"east","record":{"content":"new"}}`),
+		"POST " + record + v3 + "&content=" + url.QueryEscape(`{"expect":"MD5","origin":"east"}`),
+		"POST " + ext + "/timemachine/restore?namespaceId=prod&prune=true&at=" + strconv.FormatInt(time.Now().Add(-time.Hour).UnixMilli(), 10),
 	}
 }
 
