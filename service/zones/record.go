@@ -53,7 +53,7 @@ type Entry struct {
 
 var (
 	domain = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)+$`)
-	check  = regexp.MustCompile(`^(?:tcp:(\d{1,5})|http:(\d{1,5})(/[!-~]{0,200})?)$`)
+	check  = regexp.MustCompile(`^(?:tcp:(\d{1,5})|http:(\d{1,5})(/[!-~]*)?)$`)
 )
 
 // maxName is the length of the longest name with its final dot (RFC 1035, 2.3.4).
@@ -229,8 +229,9 @@ func (e *Entry) readOptions() (err error) {
 
 // checkTarget returns the port and the path of the check; the port is 0 without a valid one.
 func (e *Entry) checkTarget() (port uint16, path string) {
+	const maxPath = 201 // not in the pattern, where each repetition takes memory
 	m := check.FindStringSubmatch(e.Check)
-	if m == nil {
+	if m == nil || len(m[3]) > maxPath {
 		return 0, ""
 	}
 	n, err := strconv.ParseUint(m[1]+m[2], 10, 16)

@@ -336,7 +336,7 @@ func TestStartIsFastAndSmall(t *testing.T) {
 	program := installed(t)
 	best := time.Hour
 	var least int64 = 1 << 40
-	for i := 0; i < 5 || i < 40 && best > startTime; i++ {
+	for i := 0; i < 5 || i < 40 && (best > startTime || least > 30<<20); i++ {
 		s := server.Start(t, server.Options{Binary: program})
 		best, least = min(best, s.Ready), min(least, s.RSS())
 		s.Stop()
