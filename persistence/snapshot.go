@@ -63,7 +63,7 @@ func (l Log) copyTo(path string) (*os.File, error) {
 	if err := l.db.file.vacuumInto(path); err != nil {
 		return nil, err
 	}
-	r, err := os.Open(path) //nolint:gosec // a file that was made just before
+	r, err := os.Open(path)        //nolint:gosec // a file that was made just before
 	if runtime.GOOS == "windows" { // it removes no open file; the next snapshot does
 		return r, err
 	}
