@@ -4,13 +4,9 @@ import (
 	"cmp"
 	"context"
 	"flag"
-	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/pharos-registry/pharos/cmd/remote"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
@@ -91,22 +87,18 @@ func migrate(ctx context.Context, c *Call) error {
 }
 
 func replicate(ctx context.Context, c *Call) error {
-	const maxFile = 1 << 20
 	name := c.Arg(0)
 	for _, ignored := range []string{"server", "user", "ca", "timeout", "namespace", "n", "group", "g"} {
 		if c.given(ignored) {
 			return Usagef("the flag %s does not apply: %s says what is replicated", ignored, name)
 		}
 	}
-	f, err := os.Open(name) //nolint:gosec // the user names it
+	text, err := readFile(ctx, c, name)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }() // it was only read
 	s := linkSpec{Rules: link.Defaults(), Timeout: 5 * time.Second, State: strings.TrimSuffix(filepath.Base(name), ".yaml") + ".db", patient: !Flag[bool](c, "check")}
-	d := yaml.NewDecoder(io.LimitReader(f, maxFile))
-	d.KnownFields(true)
-	if err := d.Decode(&s); err != nil {
+	if err := decode(text, &s); err != nil {
 		return Usagef("%s: %w; docs/migration.md describes the file", name, err)
 	}
 	s.Mirror, s.From.Password, s.To.Password = true, c.Getenv("PHAROS_FROM_PASSWORD"), c.Getenv("PHAROS_TO_PASSWORD")
@@ -117,6 +109,7 @@ func replicate(ctx context.Context, c *Call) error {
 			return Usagef("%s has a user: give the passwords in PHAROS_FROM_PASSWORD and PHAROS_TO_PASSWORD", e.Name)
 		}
 	}
+	s.From.User, s.To.User = cmp.Or(s.From.User, "nacos"), cmp.Or(s.To.User, "nacos")
 	for _, path := range []*string{&s.State, &s.From.CA, &s.To.CA} {
 		if *path != "" && !filepath.IsAbs(*path) {
 			*path = filepath.Join(filepath.Dir(name), *path)

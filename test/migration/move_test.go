@@ -137,7 +137,7 @@ func TestRefusals(t *testing.T) {
 	d.run("migrate --from nowhere", 1, "the source must be")
 	d.run("migrate --from . --conflict newest", 2, "from, to or manual")
 	d.write("link.yaml", "form: {}")
-	d.run("replicate link.yaml", 2, "field form not found")
+	d.run("replicate link.yaml", 2, "field form is unknown")
 	for request, want := range map[string]string{
 		`record?kind=user&name=eve&content={}`: "transfer/account",
 		`record?kind=config&groupName=DEFAULT_GROUP&name=a&content={"origin":"x","record":{"content":"2"}}`:    "already exist",
@@ -150,4 +150,7 @@ func TestRefusals(t *testing.T) {
 	}
 	old.guarded()
 	d.run("migrate --from "+old.URL(""), 5, "administrator")
+	d = newDesk(t, "PHAROS_FROM_PASSWORD="+password) // the manual's file names no user
+	d.write("link.yaml", manual(t, "yaml", "east:8848", old.Addr(), "west:8848", fresh.Addr())[0])
+	d.run("replicate link.yaml --check", 0, "differences: 0")
 }
