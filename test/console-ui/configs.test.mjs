@@ -228,6 +228,7 @@ test('text is data: markup in names and fields does nothing', { skip }, async ()
 test('speed: twelve thousand configs: the table is there at once and draws few rows', { skip }, async () => {
   const zips = api(on.server.local);
   await zips.post('v1/console/namespaces', { customNamespaceId: 'many', namespaceName: 'many' });
+  await zips.publish('few.txt', 'in a short list');
   const work = Array.from({ length: 12_000 }, (_, i) => i);
   await Promise.all(Array.from({ length: 16 }, async () => {
     for (let i = work.pop(); i !== undefined; i = work.pop()) await zips.publish(`config-${String(i).padStart(5, '0')}`, `n: ${i}`, { tenant: 'many', type: 'yaml' });
@@ -244,7 +245,7 @@ test('speed: twelve thousand configs: the table is there at once and draws few r
   // The best of three, so that what else the machine does at one moment does not count.
   let [many, few] = [Infinity, Infinity];
   for (let i = 0; i < (timed ? 3 : 1); i++) {
-    few = Math.min(few, await shown('/ns/public/configs', 'evil.txt'));
+    few = Math.min(few, await shown('/ns/public/configs', 'few.txt'));
     many = Math.min(many, await shown('/ns/many/configs?size=500', 'config-00000'));
   }
   const drawn = await page.locator('tbody tr').count();
