@@ -47,7 +47,6 @@ func await(t *testing.T, text func() string, parts ...string) {
 		got := text()
 		for _, part := range parts {
 			if !strings.Contains(got, part) {
-				time.Sleep(50 * time.Millisecond)
 				return fmt.Sprintf("%s in %.2000s", part, got)
 			}
 		}
