@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func agent(t *testing.T, dir string) *server.Program {
@@ -70,7 +71,7 @@ func TestAgentOutlivesServers(t *testing.T) {
 	write(t, dir, "agent.yaml", fmt.Sprintf("servers: [%s]\ndns: {listen: %q, groups: [DEFAULT_GROUP, prod/shop], preload: [pay]}", n.Addr(), local))
 	a := agent(t, dir)
 	resolves(t, patience, local, "orders.nacos", "10.0.0.1")
-	server.Until(t, patience, "instances on disk", 2, func() int { return strings.Count(read(dir, "agent-state/services.json"), "10.0.0.") })
+	wait.Equal(t, "instances on disk", 2, func() int { return strings.Count(read(dir, "agent-state/services.json"), "10.0.0.") })
 	n.Kill()
 	for end := time.Now().Add(outage); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
 		resolves(t, 0, local, "orders.nacos", "10.0.0.1")
@@ -93,7 +94,7 @@ func TestAgentWritesFiles(t *testing.T) {
 	}
 	reloads := func(want string) {
 		t.Helper()
-		server.Until(t, patience, "what reloads have seen", want, func() string { return read(dir, "seen") })
+		wait.Equal(t, "what reloads have seen", want, func() string { return read(dir, "seen") })
 	}
 	write(t, dir, "agent.yaml", "servers: ["+n.Addr()+`]
 namespace: dev
@@ -106,7 +107,7 @@ configs:
 	a := agent(t, dir)
 	logged := func(text string) {
 		t.Helper()
-		server.Until(t, patience, text, true, func() bool { return strings.Contains(a.Output(), text) })
+		wait.Equal(t, text, true, func() bool { return strings.Contains(a.Output(), text) })
 	}
 	reloads("1x")
 	equal(t, "modes", shell(t, dir, "stat -c %a a etc/b"), "640\n600")

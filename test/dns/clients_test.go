@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // page writes the files that a page of the docs shows into a new directory, and returns its
@@ -46,7 +47,7 @@ func runPage(t *testing.T, name string) {
 			continue
 		}
 		like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
-		server.Until(t, patience, line, want, func() string { return like.ReplaceAllLiteralString(shell(t, dir, line), want) })
+		wait.Equal(t, line, want, func() string { return like.ReplaceAllLiteralString(shell(t, dir, line), want) })
 	}
 }
 

@@ -17,7 +17,9 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // patience is for what has no time limit of its own: the machine may be busy.
@@ -114,7 +116,7 @@ func lookup(at, name string) string { return summary(exchange("udp", "", at, que
 
 func resolves(t *testing.T, within time.Duration, at, name, want string) {
 	t.Helper()
-	server.Until(t, within, name+" at "+at, want, func() string { return lookup(at, name) })
+	wait.Equal(t, name+" at "+at, want, func() string { return lookup(at, name) })
 }
 
 func equal[T comparable](t *testing.T, what string, got, want T) {
@@ -173,7 +175,7 @@ func isolated(t *testing.T, programs ...string) bool {
 	}
 	t.Parallel()
 	for _, p := range programs {
-		server.Need(t, p)
+		need.Program(t, p)
 	}
 	dir := t.TempDir()
 	setUp := "ip link set lo up && ip address add 192.0.2.1/32 dev lo && mount --bind " + write(t, dir, "resolv.conf", "nameserver 127.0.0.1\n") + " /etc/resolv.conf"

@@ -17,6 +17,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const zoneAPI, recordAPI = "/v3/admin/dns/zone?zone=corp.example", "/v3/admin/dns/record?zone=corp.example&"
@@ -159,7 +160,7 @@ func TestForwarding(t *testing.T) {
 	resolves(t, 0, own, "CORP.example", "10.0.0.2") // from the cache
 
 	resolves(t, 0, own, "a.loop", "SERVFAIL")
-	server.Until(t, patience, "rounds of the loop", "\nnacos_dns_forward_queries_total 1", func() string {
+	wait.Equal(t, "rounds of the loop", "\nnacos_dns_forward_queries_total 1", func() string {
 		return regexp.MustCompile(`\nnacos_dns_forward_queries_total .*`).FindString(up.call("GET", "/actuator/prometheus"))
 	})
 	up.Kill()
@@ -167,7 +168,7 @@ func TestForwarding(t *testing.T) {
 	resolves(t, 0, own, "new.far", "SERVFAIL")
 
 	itself := withDNS(t, server.New(t, server.Options{}), dead, on, to+dead)
-	server.Until(t, patience, "a server that forwards to itself runs", false, itself.Running)
+	wait.Equal(t, "a server that forwards to itself runs", false, itself.Running)
 	contains(t, itself.Log(), "is this DNS server itself")
 }
 
@@ -183,7 +184,7 @@ func TestThreeNodes(t *testing.T) {
 	}
 	// A write that a change of leader has left unconfirmed is repeated.
 	create := func(n *node, target string) {
-		server.Until(t, patience, target, true, func() bool {
+		wait.Equal(t, target, true, func() bool {
 			status, body := n.try("POST", target)
 			return status == http.StatusOK || strings.Contains(body, "already")
 		})

@@ -19,7 +19,9 @@ import (
 
 	"github.com/pharos-registry/pharos/service/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const manual = "../../docs/operations.md"
@@ -52,7 +54,7 @@ func TestManualNamesAllChecks(t *testing.T) {
 
 func TestManual(t *testing.T) {
 	t.Parallel()
-	server.Need(t, "curl")
+	need.Program(t, "curl")
 	cert := certify(t, 100)
 	c := server.StartCluster(t, 3, server.ClusterOptions{Settings: keys{
 		minFree: "0", "nacos.remote.server.rpc.tls.enableTls": "true", "pharos.tls.cert": cert, "pharos.tls.key": cert,
@@ -63,7 +65,7 @@ func TestManual(t *testing.T) {
 	// A busy machine may cause an election at any time, so each command may be repeated.
 	run := func(command, want string) {
 		t.Helper()
-		server.Until(t, patience, command, want, func() string {
+		wait.Equal(t, command, want, func() string {
 			cmd := exec.Command("sh", "-c", command)
 			cmd.Dir, cmd.Env = dir, append(server.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "PHAROS_SERVER="+first.URL(""))
 			out, _ := cmd.CombinedOutput()
@@ -123,12 +125,12 @@ func TestSecuredCluster(t *testing.T) {
 	finds(t, first, "not_examined", "Log in")
 
 	content := write(t, filepath.Join(t.TempDir(), "content"), "canary")
-	server.Until(t, patience, "a config is published", 0, func() int {
+	wait.Equal(t, "a config is published", 0, func() int {
 		code, _ := server.Run(t, admin, "config", "set", "app", content)
 		return code
 	})
 	var all string
-	server.Until(t, patience, "nodes whose warning is in the bundle", true, func() bool {
+	wait.Equal(t, "nodes whose warning is in the bundle", true, func() bool {
 		_, out := server.Run(t, admin, "bundle", "-")
 		z, err := zip.NewReader(strings.NewReader(out), int64(len(out)))
 		st.Must(t, err)

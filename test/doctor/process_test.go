@@ -26,6 +26,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/mariadb"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
@@ -163,7 +164,7 @@ func TestLimits(t *testing.T) {
 	}
 	occupy(75)
 	finds(t, s.URL(""), "open_files connections_high", "LimitNOFILE")
-	server.Until(t, patience, "connections_refused with its cure", true, func() bool {
+	wait.Equal(t, "connections_refused with its cure", true, func() bool {
 		occupy(25) // each time: the server may have freed that of the last doctor since
 		_, out := server.Run(t, nil, "doctor", "--server", s.URL(""))
 		return strings.Contains(out, "ERROR connections_refused") && strings.Contains(out, "Raise pharos.limits.connections")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // A Dubbo consumer keeps its provider while all servers are killed and started again, and loses
@@ -40,7 +41,7 @@ func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
 		p := server.Spawn(t, home, "java", append([]string{
 			"-Xmx256m", "-XX:TieredStopAtLevel=1", "-Duser.home=" + home, "-cp", target + "/classes:" + target + "/lib/*", "check.Main", registry,
 		}, args...)...)
-		server.Until(t, 3*time.Minute, "Dubbo has started", true, func() bool { return strings.Contains(p.Output(), ready) })
+		wait.Equal(t, "Dubbo has started", true, func() bool { return strings.Contains(p.Output(), ready) })
 		return p
 	}
 	live, dying := strconv.Itoa(server.FreePort(t)), strconv.Itoa(server.FreePort(t))
@@ -53,7 +54,7 @@ func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
 	for round := range restarts {
 		former = append(former, awaitDubboClients(t, nodes, former)...)
 		made := len(calls())
-		server.Until(t, time.Minute, "the consumer has made 20 more calls", true, func() bool { return len(calls()) >= made+20 })
+		wait.Equal(t, "the consumer has made 20 more calls", true, func() bool { return len(calls()) >= made+20 })
 		if !listsVictim() {
 			t.Fatalf("a live provider is missing before restart %d", round+1)
 		}
@@ -71,7 +72,7 @@ func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
 		}
 	}
 	ready := time.Now()
-	server.Until(t, 30*time.Second, "the dead provider is listed", false, listsVictim)
+	wait.Equal(t, "the dead provider is listed", false, listsVictim)
 	t.Logf("%d calls; the dead provider left the list %.0f s after the last start", len(calls()), time.Since(ready).Seconds())
 	for i, c := range calls() {
 		if !strings.HasPrefix(c, "@list") || !strings.Contains(c, live) {
@@ -85,7 +86,7 @@ func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
 func awaitDubboClients(t *testing.T, nodes []*server.Server, former []string) []string {
 	t.Helper()
 	var ids []string
-	server.Until(t, time.Minute, "new clients of the service", 3, func() int {
+	wait.Equal(t, "new clients of the service", 3, func() int {
 		ids = nil
 		for _, n := range nodes {
 			ids = append(ids, clientsOf(t, n, "provider")...)

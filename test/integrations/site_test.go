@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
@@ -101,7 +102,7 @@ func (s *site) makeUsers(t *testing.T) {
 	post("/v1/auth/permissions", "role", application, "resource", ":*:*", "action", "rw")
 	asApplication := &site{token: login(application)}
 	for _, node := range s.nodes {
-		server.Until(t, time.Minute, "the permission has reached "+node.Addr(), nil, func() error {
+		wait.Equal(t, "the permission has reached "+node.Addr(), nil, func() error {
 			_, err := asApplication.call(t.Context(), node, http.MethodGet, "/v1/ns/instance/list", "serviceName", "none")
 			return err
 		})

@@ -29,6 +29,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
@@ -76,17 +77,11 @@ type Server struct {
 // fails there with CI=true.
 func Start(tb testing.TB, options ...string) *Server {
 	tb.Helper()
+	need.Process(tb)
 	if dsn := os.Getenv("PHAROS_TEST_MYSQL"); dsn != "" {
 		return existing(tb, dsn)
 	}
-	for _, program := range []string{"mariadbd", "mariadb-install-db"} {
-		if _, err := exec.LookPath(program); err != nil {
-			if os.Getenv("CI") != "" {
-				tb.Fatalf("%s is not installed, and CI must run this test", program)
-			}
-			tb.Skipf("%s is not installed (Debian: apt-get install mariadb-server), and PHAROS_TEST_MYSQL names no server", program)
-		}
-	}
+	need.Program(tb, "mariadbd")
 	s := &Server{t: tb, Port: server.FreePort(tb), dir: tb.TempDir(), more: append(awkward(), options...)}
 	s.cfg = config("127.0.0.1:"+strconv.Itoa(s.Port), user, password)
 	s.certify()
@@ -208,7 +203,7 @@ func (s *Server) launch() {
 		"--ssl-cert=" + s.certificate(), "--ssl-key=" + s.certificate(),
 	}, append(s.more, asRoot()...)...)
 	// The process outlives the test's context, which ends before the cleanups run.
-	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), "mariadbd", args...)
+	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), need.Program(s.t, "mariadbd"), args...)
 	cmd.SysProcAttr = diesWithParent()
 	if err := cmd.Start(); err != nil {
 		s.t.Fatalf("start mariadbd: %v", err)

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func TestThereAndBack(t *testing.T) {
@@ -104,7 +104,7 @@ func TestKilledMover(t *testing.T) {
 	})
 	line := "migrate --timeout 10m --from " + old.URL("") + " --server http://" + target + "/nacos"
 	mover := d.spawn(line)
-	server.Until(t, limit, "unanswered writes", inFlight, unanswered.Load)
+	wait.Equal(t, "unanswered writes", inFlight, unanswered.Load)
 	mover.End(os.Kill)
 
 	// What has arrived is edited at the source: that is no conflict, answered or not.

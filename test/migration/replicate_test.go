@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service/link"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func TestBrokenLink(t *testing.T) {
@@ -41,7 +42,7 @@ func TestBrokenLink(t *testing.T) {
 	settled := func() (s link.Status) {
 		t.Helper()
 		since := time.Now()
-		server.Until(t, limit, "differences", "true []", func() string {
+		wait.Equal(t, "differences", "true []", func() string {
 			s = status()
 			return fmt.Sprint(s.Up && s.Compared.After(since), s.Differences)
 		})
@@ -59,7 +60,7 @@ func TestBrokenLink(t *testing.T) {
 	settled()
 
 	broken.Store(true)
-	server.Until(t, limit, "up", false, func() bool { return status().Up })
+	wait.Equal(t, "up", false, func() bool { return status().Up })
 	east.do("POST" + config + "both.yaml&content=east")
 	west.do("POST" + config + "both.yaml&content=west")
 	east.do("DELETE" + config + "east.yaml")

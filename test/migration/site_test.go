@@ -22,6 +22,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
@@ -87,7 +88,7 @@ func (s site) try(request string) (string, error) {
 func (s site) do(request string) (answer string) {
 	s.t.Helper()
 	var err error
-	server.Until(s.t, limit, request, false, func() bool {
+	wait.Equal(s.t, request, false, func() bool {
 		answer, err = s.try(request)
 		return errors.Is(err, client.ErrUnavailable)
 	})
@@ -104,7 +105,7 @@ const (
 // has waits for the content of a config, "" for none.
 func (s site) has(name, want string) {
 	s.t.Helper()
-	server.Until(s.t, limit, name, want, func() string {
+	wait.Equal(s.t, name, want, func() string {
 		got, err := s.try("GET" + config + name)
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return err.Error()
@@ -128,7 +129,7 @@ func (s site) hosts(service string) (string, error) {
 
 func (s site) lists(service, want string) {
 	s.t.Helper()
-	server.Until(s.t, limit, service, want, func() string {
+	wait.Equal(s.t, service, want, func() string {
 		got, err := s.hosts(service)
 		if err != nil {
 			return err.Error()

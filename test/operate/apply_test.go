@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func (d *desk) spawn(line string) *server.Program {
@@ -36,10 +36,10 @@ func (d *desk) interrupt(group string, survivor *server.Server, kill func(*serve
 		return len(all)
 	}
 	p := d.spawn("pharos config apply conf --yes --timeout 2m -g " + group)
-	server.Until(d.t, time.Minute, "begun", true, func() bool { return count() > 0 })
+	wait.Equal(d.t, "begun", true, func() bool { return count() > 0 })
 	kill(p)
 	d.t.Logf("%s: %d of %d after the kill", group, count(), files)
-	server.Until(d.t, 2*time.Minute, "configs", files, count)
+	wait.Equal(d.t, "configs", files, count)
 }
 
 // TestJournal of service/config stops at each write; here real processes die.
@@ -75,7 +75,7 @@ func TestWatchOutlastsRestart(t *testing.T) {
 	d := newDesk(t, server.Start(t, server.Options{}))
 	prints := func(p *server.Program, text string) {
 		t.Helper()
-		server.Until(t, time.Minute, text, true, func() bool { return strings.Contains(p.Output(), text) })
+		wait.Equal(t, text, true, func() bool { return strings.Contains(p.Output(), text) })
 	}
 	text, lines := d.spawn("pharos config watch a"), d.spawn("pharos service watch -o json")
 	prints(text, "waiting for it")

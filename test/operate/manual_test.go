@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
@@ -24,7 +25,7 @@ const password = "first password"
 
 func newDesk(t *testing.T, s *server.Server) *desk {
 	t.Helper()
-	server.Need(t, "bash")
+	need.Program(t, "bash")
 	d := &desk{t, s, t.TempDir()}
 	must(t, os.Symlink(server.Binary(t), filepath.Join(d.home, "pharos")))
 	d.write(".gitconfig", "[user]\nname = Ann\nemail = ann@example.com\n[init]\ndefaultBranch = main\n[maintenance]\nauto = false\n")
@@ -34,7 +35,7 @@ func newDesk(t *testing.T, s *server.Server) *desk {
 // guarded returns a desk for a server that needs a login.
 func guarded(t *testing.T) *desk {
 	t.Helper()
-	server.Need(t, "git")
+	need.Program(t, "git")
 	s := server.Start(t, server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true", "pharos.console.mask": "true"}})
 	resp, err := http.PostForm(s.URL("/v3/auth/user/admin"), url.Values{"password": {password}})
 	must(t, err)

@@ -5,14 +5,14 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // boot starts systemd in a clean Debian that sees the files of the releases, and returns
 // root's shell there.
 func boot(t *testing.T, last, next release) shell {
 	t.Helper()
-	server.Need(t, "bwrap")
+	need.Program(t, "bwrap")
 	outside := host(t).with("T="+t.TempDir(), "DEBIAN="+prepared("debian"), "LAST="+last.dir, "NEXT="+next.dir)
 	outside = outside.with("CGROUP=" + outside.run(`mktemp -d "$(findmnt -fnt cgroup2 -o TARGET)$(sed -n 's/^0:://p' /proc/self/cgroup)/pharos-test.XXXXXX"`))
 	cmd := exec.CommandContext(t.Context(), "testdata/boot")

@@ -20,14 +20,16 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // until waits for a text like want, in which … stands for anything within a line.
 func until(t *testing.T, what, want string, get func() string) {
 	t.Helper()
 	like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
-	server.Until(t, 3*time.Minute, what, want, func() string {
+	wait.Equal(t, what, want, func() string {
 		if got := get(); !like.MatchString(got) {
 			<-time.After(500 * time.Millisecond) // each attempt is a process
 			return got
@@ -39,7 +41,7 @@ func until(t *testing.T, what, want string, get func() string) {
 // shell starts a server, and returns a function that repeats a command until it has an output.
 func shell(t *testing.T) (*server.Server, func(line, want string)) {
 	t.Helper()
-	server.Need(t, "curl")
+	need.Program(t, "curl")
 	s := server.Start(t, server.Options{})
 	return s, func(line, want string) {
 		t.Helper()

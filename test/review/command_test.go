@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func TestManual(t *testing.T) {
@@ -40,7 +41,7 @@ func TestMirrorMissesNothing(t *testing.T) {
 		}
 	}
 	caughtUp := func() {
-		server.Until(t, patience, "the commits", strconv.Itoa(len(want)), func() string { return d.run("git -C r.git rev-list --count main") })
+		wait.Equal(t, "the commits", strconv.Itoa(len(want)), func() string { return d.run("git -C r.git rev-list --count main") })
 	}
 	start := func() *server.Program {
 		return server.Spawn(t, d.home, "env", slices.Concat([]string{"-i"}, d.env(), strings.Fields("pharos config mirror r.git --two-way"))...)
@@ -48,7 +49,7 @@ func TestMirrorMissesNothing(t *testing.T) {
 	d.play("$ git init -q --bare r.git")
 	publish(210)
 	first := start()
-	server.Until(t, patience, "the first round", true, func() bool { return strings.Contains(first.Output(), "Pushed") })
+	wait.Equal(t, "the first round", true, func() bool { return strings.Contains(first.Output(), "Pushed") })
 	d.s.Kill()
 	d.s.Restart()
 	publish(5)

@@ -14,7 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
@@ -72,7 +74,7 @@ func (c caller) want(request, pattern string) string {
 // until is want with repetitions.
 func (c caller) until(request, pattern string) (last string) {
 	c.t.Helper()
-	server.Until(c.t, patience, request, pattern, func() string {
+	wait.Equal(c.t, request, pattern, func() string {
 		answer := c.call(request)
 		if match := regexp.MustCompile(pattern).FindStringSubmatch(answer); match != nil {
 			last, answer = match[len(match)-1], pattern
@@ -110,8 +112,8 @@ type desk struct {
 
 func newDesk(t *testing.T) desk {
 	t.Helper()
-	server.Need(t, "bash")
-	server.Need(t, "git")
+	need.Program(t, "bash")
+	need.Program(t, "git")
 	d := desk{caller{t: t, s: server.Start(t, server.Options{Settings: map[string]string{"pharos.console.mask": "true"}})}, t.TempDir()}
 	must(t, os.Symlink(server.Binary(t), filepath.Join(d.home, "pharos")))
 	const config = "[user]\nname = Eve\nemail = eve@example.com\n[init]\ndefaultBranch = main\n[maintenance]\nauto = false\n[receive]\nautogc = false\n"

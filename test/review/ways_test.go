@@ -17,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/test/mariadb"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
@@ -136,7 +137,7 @@ func TestNoWayAround(t *testing.T) {
 	}
 	ask := overGRPC(admin)
 	for _, kind := range []string{"ConfigPublishRequest", "ConfigRemoveRequest"} {
-		server.Until(t, patience, kind, true, func() bool { // the connection is set up in the background
+		wait.Equal(t, kind, true, func() bool { // the connection is set up in the background
 			return strings.Contains(ask(kind, `{"tenant":"prod","group":"G","dataId":"a","content":"new"}`), refused)
 		})
 	}

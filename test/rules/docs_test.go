@@ -8,11 +8,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
 func TestDocumentedExample(t *testing.T) {
-	server.Need(t, "curl")
+	need.Program(t, "curl")
 	page, err := os.ReadFile("../../docs/governance.md")
 	example := regexp.MustCompile("(?s)## Rules\n.*?```sh\n(.*?)```\n\n```json\n(.*?)```").FindStringSubmatch(string(page))
 	if example == nil {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // buildOnce builds the binary at the first call of a test process and gives
@@ -25,6 +27,7 @@ var buildOnce = sync.OnceValues(func() (string, error) { return build("pharos", 
 // is there already, so that CI builds once for all test packages.
 func Binary(tb testing.TB) string {
 	tb.Helper()
+	need.Process(tb)
 	if path := os.Getenv("PHAROS_TEST_BINARY"); path != "" {
 		if _, err := os.Stat(path); err != nil {
 			tb.Fatalf("PHAROS_TEST_BINARY: %v", err)

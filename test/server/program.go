@@ -5,7 +5,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
-	"time"
+
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // Program is another process that a test runs beside its servers.
@@ -15,21 +16,11 @@ type Program struct {
 	ended chan struct{}
 }
 
-// Need skips a test whose program is not installed. With CI=true that is a failure.
-func Need(tb testing.TB, program string) {
-	tb.Helper()
-	if _, err := exec.LookPath(program); err != nil && os.Getenv("CI") == "true" {
-		tb.Fatal(err)
-	} else if err != nil {
-		tb.Skip(err)
-	}
-}
-
 // Spawn starts a program in dir. It is killed when the test ends, and the end of its output is
 // shown if that has failed.
 func Spawn(tb testing.TB, dir, program string, args ...string) *Program {
 	tb.Helper()
-	Need(tb, program)
+	program = need.Program(tb, program)
 	p := &Program{cmd: exec.CommandContext(tb.Context(), program, args...), log: filepath.Join(tb.TempDir(), "output"), ended: make(chan struct{})}
 	out, err := os.Create(p.log)
 	if err != nil {
@@ -64,17 +55,4 @@ func (p *Program) End(sig os.Signal) int {
 	_ = p.cmd.Process.Signal(sig) // it may have ended by itself
 	<-p.ended
 	return p.cmd.ProcessState.ExitCode()
-}
-
-// Until waits until get returns want, and fails the test if that takes longer than limit.
-func Until[T comparable](tb testing.TB, limit time.Duration, what string, want T, get func() T) {
-	tb.Helper()
-	for end := time.Now().Add(limit); ; <-time.After(20 * time.Millisecond) {
-		late := time.Now().After(end)
-		if got := get(); got == want {
-			return
-		} else if late {
-			tb.Fatalf("%s: %v after %v, want %v", what, got, limit, want)
-		}
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // lookups returns, for each way to learn of orders, whether it does.
@@ -79,7 +80,7 @@ func TestIntentionsOverAllProtocols(t *testing.T) {
 			}
 		}
 		for name, kind := range map[string]uint16{"orders.nacos.": dns.TypeA, "7.0.0.10.in-addr.arpa.": dns.TypePTR} {
-			server.Until(t, patience, name+" after "+c.change, fmt.Sprint(c.resolves, nil), func() string {
+			wait.Equal(t, name+" after "+c.change, fmt.Sprint(c.resolves, nil), func() string {
 				m, err := dns.Exchange(new(dns.Msg).SetQuestion(name, kind), "127.0.0.2:"+port)
 				return fmt.Sprint(err == nil && len(m.Answer) > 0, err)
 			})

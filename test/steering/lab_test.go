@@ -20,6 +20,7 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/rpc/message"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
@@ -40,7 +41,7 @@ func must(t *testing.T, err error) {
 func until(t *testing.T, pattern string, get func() string) (match []string) {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
-	server.Until(t, patience, "a match", pattern, func() string {
+	wait.Equal(t, "a match", pattern, func() string {
 		text := get()
 		if match = re.FindStringSubmatch(text); match != nil {
 			return pattern

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // The replicated log is bounded in bytes: on the nodes that take large publishes, and on one that
@@ -42,7 +43,7 @@ func TestMemoryOfTheLog(t *testing.T) {
 	away.Launch()
 	away.WaitReady(5 * time.Minute)
 	for _, i := range []int{0, publishes - 1} {
-		server.Until(t, time.Minute, "the returning node has "+nameOf(i), true, func() bool {
+		wait.Equal(t, "the returning node has "+nameOf(i), true, func() bool {
 			_, body := clientOf(away).get(t.Context(), nameOf(i))
 			return body == textOf(i, size)
 		})

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -19,6 +18,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/conformance"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
@@ -43,7 +43,7 @@ func send(t *testing.T, s *server.Server, method, target string) string {
 // await waits until the text has all of these parts.
 func await(t *testing.T, text func() string, parts ...string) {
 	t.Helper()
-	server.Until(t, time.Minute, "what is missing", "", func() string {
+	wait.Equal(t, "what is missing", "", func() string {
 		got := text()
 		for _, part := range parts {
 			if !strings.Contains(got, part) {

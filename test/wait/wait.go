@@ -1,0 +1,85 @@
+// Package wait is how tests wait in real time: for an event, never for a duration. How
+// soon the event comes is measured by scripts/bench, or asserted under fake time.
+package wait
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+)
+
+// Limit ends the wait for an event that never comes. It judges no speed: a slow and busy
+// machine stays far below it.
+const Limit = 2 * time.Minute
+
+// The pause between two tries doubles, so that a long wait leaves the processors to what
+// is waited for.
+const (
+	firstPause   = 2 * time.Millisecond
+	longestPause = 100 * time.Millisecond
+)
+
+// Poll calls try until it returns nil. If ctx ends or Limit passes first, it returns the
+// last error. It is Eventually for code that cannot fail a test itself.
+func Poll(ctx context.Context, try func() error) error {
+	ctx, cancel := context.WithTimeout(ctx, Limit)
+	defer cancel()
+	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("waited in vain: %w", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}
+
+// Eventually calls try until it returns nil, and fails the test with the last error if it
+// never does.
+func Eventually(tb testing.TB, try func() error) {
+	tb.Helper()
+	// The test's context has ended when its cleanups run, and they may wait too.
+	if err := Poll(context.WithoutCancel(tb.Context()), try); err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// Equal is Eventually for a value.
+func Equal[T comparable](tb testing.TB, what string, want T, get func() T) {
+	tb.Helper()
+	Eventually(tb, func() error {
+		if got := get(); got != want {
+			return fmt.Errorf("%s: got %v, want %v", what, got, want)
+		}
+		return nil
+	})
+}
+
+// True is Eventually for a condition.
+func True(tb testing.TB, what string, holds func() bool) {
+	tb.Helper()
+	Eventually(tb, func() error {
+		if !holds() {
+			return errors.New(what)
+		}
+		return nil
+	})
+}
+
+// Receive returns the next value of a channel, and fails the test if none comes.
+func Receive[T any](tb testing.TB, what string, c <-chan T) (v T) {
+	tb.Helper()
+	select {
+	case v = <-c:
+	case <-time.After(Limit):
+		tb.Fatalf("waited in vain: %s", what)
+	}
+	return v
+}
