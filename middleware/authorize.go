@@ -67,6 +67,11 @@ func NewGuard(o GuardOptions) *Guard {
 	return g
 }
 
+var errNotLocal = &service.Error{
+	Code: service.Forbidden,
+	Msg:  "until there is an administrator, this is allowed only on the server's machine: create the first administrator and log in",
+}
+
 // Authorize returns the middleware. It runs after routing, and decides by the matched
 // route, never by the path.
 func (g *Guard) Authorize() Middleware {
@@ -81,6 +86,10 @@ func (g *Guard) Authorize() Middleware {
 				return next(q)
 			}
 			q.guard, q.mode = g, mode
+			if mode == Observe && q.access.Local && !q.Local() {
+				q.mode = Enforce
+				return nil, g.denied(q, errNotLocal)
+			}
 			if err := g.decide(q.Context(), mode, func() error { return g.check(q) }); err != nil {
 				if err = g.denied(q, err); err != nil {
 					return nil, err

@@ -8,7 +8,7 @@ import (
 )
 
 // Local reports whether the request was made on this machine, for this machine, and
-// without a proxy in between.
+// without a proxy in between. The server's own requests count as proxied: see egress.Client.
 func (q *Request) Local() bool {
 	r := q.HTTP()
 	return isLoopback(q.Address()) && !forwarded(r) && addressedHere(r)

@@ -50,6 +50,9 @@ type Access struct {
 	Self bool
 	// Basic is set if callers may use HTTP Basic authentication, as Prometheus does.
 	Basic bool
+	// Local is set if, while management is open for want of an administrator, the route is
+	// open only to callers on this machine.
+	Local bool
 
 	// How a route with NamingResource or ConfigResource reads the parameters.
 	Wide    bool // all services of the group, all configs of the namespace: no name is read

@@ -89,14 +89,9 @@ func addressServer(set settings.Settings) (cluster.Source, error) {
 		return nil, err
 	}
 	a := set.Cluster.Address
-	return &cluster.AddressServer{
-		URL:  "http://" + net.JoinHostPort(a.Domain, strconv.Itoa(a.Port)) + a.URL,
-		Port: set.Server.Port,
-		// Redirects are followed, and the address of each is checked.
-		Client: &http.Client{Transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment, DialContext: rule.Dialer(lookTime).DialContext, IdleConnTimeout: time.Minute,
-		}},
-	}, nil
+	client := egress.Client(&http.Transport{Proxy: http.ProxyFromEnvironment, DialContext: rule.Dialer(lookTime).DialContext, IdleConnTimeout: time.Minute}, 0)
+	client.CheckRedirect = nil // redirects are followed, and the address of each is checked
+	return &cluster.AddressServer{URL: "http://" + net.JoinHostPort(a.Domain, strconv.Itoa(a.Port)) + a.URL, Port: set.Server.Port, Client: client}, nil
 }
 
 // ownAddress returns the address or name by which the other members know this node: the

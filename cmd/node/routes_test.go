@@ -87,6 +87,8 @@ func whoMay(a *middleware.Access) string {
 		said += ", each one"
 	case a.Wide:
 		said += ", all of them"
+	case a.Local:
+		said += ", only from this machine until there is an administrator"
 	}
 	return said
 }

@@ -88,11 +88,8 @@ func (s signal) client(rule egress.Rule) (client, error) {
 	case "", "http/protobuf": // the SDK applies neither timeout nor certificates to a client that it is given
 		ms, _ := strconv.Atoi(s.option("TIMEOUT"))
 		config, err := s.tls()
-		return client{http: &http.Client{
-			Timeout:       cmp.Or(time.Duration(max(ms, 0))*time.Millisecond, defaultTimeout),
-			Transport:     &http.Transport{DialContext: dial, TLSClientConfig: config, IdleConnTimeout: 30 * time.Second},
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // the headers are for this host
-		}}, err
+		t := &http.Transport{DialContext: dial, TLSClientConfig: config, IdleConnTimeout: 30 * time.Second}
+		return client{http: egress.Client(t, cmp.Or(time.Duration(max(ms, 0))*time.Millisecond, defaultTimeout))}, err
 	default:
 		return client{}, errors.New("OTEL_EXPORTER_OTLP_PROTOCOL must be http/protobuf or grpc")
 	}

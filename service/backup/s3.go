@@ -64,13 +64,10 @@ func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 		u.Path += "/" + name
 	}
 	const connect = 15 * time.Second
-	return &bucket{o: o, target: target, base: u.String() + "/", prefix: prefix, http: &http.Client{
-		Timeout:       Timeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		Transport: &http.Transport{
-			DialContext: rule.Dialer(connect).DialContext, TLSHandshakeTimeout: connect, ResponseHeaderTimeout: time.Minute, DisableKeepAlives: true,
-		},
-	}}, nil
+	t := &http.Transport{
+		DialContext: rule.Dialer(connect).DialContext, TLSHandshakeTimeout: connect, ResponseHeaderTimeout: time.Minute, DisableKeepAlives: true,
+	}
+	return &bucket{o: o, target: target, base: u.String() + "/", prefix: prefix, http: egress.Client(t, Timeout)}, nil
 }
 
 func (b *bucket) String() string { return b.target }

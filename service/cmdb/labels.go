@@ -51,11 +51,7 @@ func New(o Options) *Labels {
 	if o.File == "" && o.URL == "" {
 		return nil
 	}
-	return &Labels{o: o, client: &http.Client{
-		Timeout: fetchLimit,
-		// Only the URL that the operator has named is read.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
+	return &Labels{o: o, client: egress.Client(&http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute}, fetchLimit)}
 }
 
 // Of returns the labels of an address, nil if it is unknown. Callers must not change

@@ -91,11 +91,7 @@ func judgeExit(ctx context.Context, err error) Result {
 // soft failure, any other answer a hard one. If the hook does not answer, or the rule
 // does not allow its address, the result is Unknown.
 func Hook(url string, rule egress.Rule) Probe {
-	c := client(rule.Dialer(timeout))
-	c.Timeout = customLimit
-	if t, ok := c.Transport.(*http.Transport); ok {
-		t.ResponseHeaderTimeout = 0
-	}
+	c := egress.Client(transport(rule.Dialer(timeout), 0), customLimit)
 	return func(ctx context.Context, t *Target) Result {
 		body, err := json.Marshal(map[string]any{
 			"namespaceId": t.Key.Namespace, "groupName": t.Key.Group, "serviceName": t.Key.Service,

@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/egress"
 )
 
 const maxAnswer = 16 << 10
@@ -70,13 +72,10 @@ func (s Sender) post(ctx context.Context, t *Target, u *url.URL, m Message) erro
 		req.Header.Set("X-Pharos-Timestamp", stamp)
 		req.Header.Set("X-Pharos-Signature", "sha256="+hex.EncodeToString(sign(t.Secret, stamp+"."+string(body))))
 	}
-	client := http.Client{
-		Transport: &http.Transport{
-			DialContext: s.Rule.Dialer(timeout).DialContext, TLSClientConfig: s.tls(u), TLSHandshakeTimeout: timeout,
-			DisableKeepAlives: true, MaxResponseHeaderBytes: maxAnswer,
-		},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}
+	client := egress.Client(&http.Transport{
+		DialContext: s.Rule.Dialer(timeout).DialContext, TLSClientConfig: s.tls(u), TLSHandshakeTimeout: timeout,
+		DisableKeepAlives: true, MaxResponseHeaderBytes: maxAnswer,
+	}, 0)
 	resp, err := client.Do(req)
 	if err != nil {
 		return err
