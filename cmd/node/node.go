@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io"
 	"log/slog"
 	"net/http"
 	"os"
@@ -50,20 +51,22 @@ import (
 
 // Options has what New gets from its caller, and what tests replace.
 type Options struct {
-	Log     *slog.Logger
-	Level   *slog.LevelVar   // the level of Log, for the endpoints that set it
-	Version string           // of Pharos, as other nodes and operators see it
-	Loaded  *settings.Loaded // where each setting comes from, for the console; nil is not shown
-	Network peer.Transport   // where this node listens and finds its peers; nil is TCP
+	Log      *slog.Logger
+	Level    *slog.LevelVar   // the level of Log, for the endpoints that set it
+	Version  string           // of Pharos, as other nodes and operators see it
+	Loaded   *settings.Loaded // where each setting comes from, for the console; nil is not shown
+	Network  peer.Transport   // where this node listens and finds its peers; nil is TCP
+	Terminal io.Writer        // where a person is greeted once the server listens; nil is none
 }
 
 // Node is one server.
 type Node struct {
-	set     settings.Settings
-	log     *slog.Logger
-	reg     *prometheus.Registry
-	version string
-	network peer.Transport
+	set      settings.Settings
+	log      *slog.Logger
+	reg      *prometheus.Registry
+	version  string
+	network  peer.Transport
+	terminal io.Writer
 
 	egress egress.Rule // where it may connect to on behalf of clients
 
@@ -137,7 +140,7 @@ type Node struct {
 // New builds a node. It opens the database, but starts no loop and opens no port: Run
 // does.
 func New(set settings.Settings, o Options) (_ *Node, err error) {
-	n := &Node{set: set, log: o.Log, reg: prometheus.NewRegistry(), version: o.Version, network: o.Network, loaded: o.Loaded}
+	n := &Node{set: set, log: o.Log, reg: prometheus.NewRegistry(), version: o.Version, network: o.Network, terminal: o.Terminal, loaded: o.Loaded}
 	n.log = n.warnings.Tee(o.Log)
 	n.queries = usage.NewQueries()
 	n.budget = conn.NewBudget(connections(set.Limits))
@@ -266,6 +269,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.raft == nil {
 		n.announceCode()
 	}
+	n.greet()
 	err = g.Wait()
 	return errors.Join(err, n.stopCluster(c))
 }

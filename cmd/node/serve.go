@@ -164,16 +164,8 @@ func off(s settings.Server) middleware.Module {
 // announce logs in one line what is served where, and what is off.
 func (n *Node) announce(console net.Listener) {
 	s := n.set
-	host := s.Server.Bind
-	if host == "" {
-		host = "localhost"
-	}
-	scheme := "http://"
-	if n.tls != nil {
-		scheme = "https://"
-	}
 	said := []any{
-		"url", scheme + net.JoinHostPort(host, strconv.Itoa(s.Server.Port)) + s.Server.ContextPath,
+		"url", n.url(cmp.Or(s.Server.Bind, "localhost")),
 		"bind", "all addresses", "function", s.Server.Function, "mode", n.mode(),
 		"data", s.Data.Dir, "storage", cmp.Or(s.Storage.Platform, "embedded"), "auth", s.Auth.Client(),
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"golang.org/x/term"
+
 	"github.com/pharos-registry/pharos/cmd/logging"
 	"github.com/pharos-registry/pharos/cmd/node"
 	"github.com/pharos-registry/pharos/cmd/settings"
@@ -26,7 +28,11 @@ func serve(ctx context.Context, in invocation) (err error) {
 	if len(l.Ignored) > 0 {
 		log.Warn("some of the configuration means nothing here and is ignored", "file", l.File, "keys", l.Ignored)
 	}
-	n, err := node.New(l.Settings, node.Options{Log: log.Logger, Level: log.Level, Version: built(), Loaded: l}) //nolint:contextcheck // a start is not given up half way
+	o := node.Options{Log: log.Logger, Level: log.Level, Version: built(), Loaded: l}
+	if l.Settings.Log.Format != settings.LogJSON && term.IsTerminal(int(in.stderr.Fd())) {
+		o.Terminal = in.stderr
+	}
+	n, err := node.New(l.Settings, o) //nolint:contextcheck // a start is not given up half way
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,51 @@
+package node
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// url returns the address of the API under one of this server's names.
+func (n *Node) url(host string) string {
+	scheme := "http://"
+	if n.tls != nil {
+		scheme = "https://"
+	}
+	return scheme + net.JoinHostPort(host, strconv.Itoa(n.set.Server.Port)) + n.set.Server.ContextPath
+}
+
+// greet tells the person at the terminal where to go from here.
+func (n *Node) greet() {
+	if n.terminal == nil {
+		return
+	}
+	host := n.set.Server.Bind
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		host = "localhost"
+	}
+	data := n.set.Data.Dir
+	if abs, err := filepath.Abs(data); err == nil {
+		data = abs
+	}
+	if n.rows != n.db {
+		data += "; configs and users are in MySQL"
+	}
+	lines := []string{
+		"Pharos " + n.version + " is running.",
+		"",
+		"  Console   " + n.url(host) + "/",
+		"  Clients   " + net.JoinHostPort(host, strconv.Itoa(n.set.Server.Port)),
+		"  Data      " + data,
+		"",
+	}
+	switch {
+	case n.raft != nil:
+		lines = append(lines, "This node is ready once a majority of its cluster runs.")
+	case n.code != "":
+		lines = append(lines, "There is no administrator yet. Create one in the console; from another machine you need the code "+n.code+".")
+	}
+	_, _ = fmt.Fprintf(n.terminal, "\n%s\n\n", strings.Join(append(lines, "Press Ctrl-C to stop."), "\n")) // the log has the same facts
+}
