@@ -4,7 +4,6 @@
 SHELL       := /bin/bash
 .SHELLFLAGS := -eo pipefail -c
 
-VERSION   ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
 FUZZTIME  ?= 30s
 COUNT     ?= 10
 SCHEDULES ?= 3000
@@ -20,34 +19,67 @@ STAT_AT   := v0.0.0-20260908200009-22c9c6c9d4da
 STAT      := $(BIN)/benchstat
 VULN_AT   := v1.8.0
 VULN      := $(BIN)/govulncheck-$(VULN_AT)
-COREDNS   := .bin/coredns
+API_AT    := v0.0.0-20261121134650-e1094eeca1b5
+API       := $(BIN)/apidiff-$(API_AT)
 ALONE     := $(CURDIR)/scripts/alone
-LDFLAGS   := -s -w -X main.stamped=$(VERSION)
+RELEASES  := $(shell sed -n 's/^const releases = "\(.*\)"/\1/p' test/server/older.go)
 
-# Without MessagePack, which no client asks for, Gin is half as large. Tests and linters use
-# the flags of the shipped binary, so that each package is compiled once.
-export GOFLAGS := $(GOFLAGS) -tags=nomsgpack -trimpath
+export GOFLAGS     := $(shell . scripts/goenv 2>/dev/null; echo "$$GOFLAGS")
 export CGO_ENABLED := 0
+export PATH        := $(PATH):$(BIN)
 
-.PHONY: help modules run build test race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults upgrade ui ui-check ui-lock e2e-ui timed
+# Compilers and linters spend much of their time on collecting garbage. Servers do not get this.
+ROOMY := GOGC=400 GOMEMLIMIT=2GiB
+# Most tests wait, so more packages run at a time than two processors would suggest.
+AT_ONCE ?= $(shell n=$$(getconf _NPROCESSORS_ONLN); echo $$((n > 5 ? n : 5)))
+# $(call tests,ARGUMENTS) runs Go's tests, and says at the end what they left out.
+tests = $(ROOMY) $(ALONE) go test -json -vet=off -timeout 40m $(1) | $(BIN)/summary
+
+.PHONY: help modules run build check format api test test-long coredns race lint vuln fix fuzz bench e2e integrations integrations-prepare restarts crash schedules faults upgrade ui ui-check ui-lock e2e-ui timed
 
 help: ## list the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## /\1\t/p' $(MAKEFILE_LIST)
 
-# Tests run where no packet can leave this machine. What they are built of comes
-# first, also that of the earlier build that a cluster is upgraded from.
-modules: OLDER = $(or $(OLD),$(shell sed -n 's/^const oldest = "\(.*\)"/\1/p' test/server/older.go))
-modules:
-	@go list -deps -test ./... >/dev/null
-	@mkdir -p $(BIN)
-	@for f in mod sum; do git show $(OLDER):go.$$f >$(BIN)/older.$$f 2>/dev/null || exit 0; done; \
-		go mod download -modfile=$(BIN)/older.mod || echo "the modules of $(OLDER) are not all here"
-
-run: ## run a server with its data in ./data
-	go run ./cmd/pharos
+run: build ## build, and run a server with its data in ./data; ARGS are its flags
+	@exec bin/pharos $(ARGS)
 
 build: ## one static binary, ./bin/pharos
-	go build -ldflags "$(LDFLAGS)" -o bin/pharos ./cmd/pharos
+	@scripts/build
+
+# Tests run where no packet can leave this machine. What they are built of comes
+# first, also that of the releases that they upgrade from.
+modules:
+	@go list -deps -test ./... >/dev/null
+	@$(ROOMY) go build -o $(BIN)/summary ./test/summary
+	@for commit in $(or $(OLD),$(RELEASES)); do \
+		for f in mod sum; do git show $$commit:go.$$f >$(BIN)/older.$$f 2>/dev/null || continue 2; done; \
+		go mod download -modfile=$(BIN)/older.mod || echo "the modules of $$commit are not all here"; \
+	done
+
+check: format ui-check modules api lint ## all that needs no server: run it before each merge
+	@PHAROS_TESTS=check $(call tests,./...)
+
+format:
+	@files=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); \
+		[ -z "$$files" ] || { printf 'not formatted; run make fix:\n%s\n' "$$files"; exit 1; }
+
+api: $(API) ## whether programs that import the last release still build
+	$(ROOMY) scripts/apidiff $(API) $(lastword $(RELEASES))
+
+test: build modules ## the Go tests; it needs only Go, and says what more programs would enable
+	@echo "Compiling and running the tests; each package has a line when it ends."
+	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-p $(AT_ONCE) ./test/... ./...) # the long ones first
+
+test-long: export PHAROS_TESTS := long
+test-long: coredns ## make test with all that only repeats, then fuzzing and a trial of the bench
+	$(MAKE) test
+	$(MAKE) fuzz FUZZTIME=1000x # a time that runs out can end a worker in the middle of an input, which counts as a failure
+	scripts/bench/run -seconds 1 -rounds 1 start notice ops cluster
+	scripts/bench/run -seconds 1 -rounds 1 -n 1000 dns
+	scripts/bench/run -rounds 1 -n 200 -hold 1s grpc polls
+	scripts/bench/run -n 20 stored log abuse
+
+coredns: $(BIN)/coredns ## build the CoreDNS that a test and the bench resolve through
 
 .PHONY: packages packages-check packages-trial
 packages: ## all files of a release, in ./dist
@@ -62,19 +94,18 @@ packages-trial: modules ## build all packages; install, upgrade and remove each 
 	@for os in darwin windows; do GOOS=$$os go list -deps ./cmd/pharos >/dev/null; done
 	PHAROS_PACKAGES=full $(ALONE) go test ./test/packages -count=1 -v -timeout 90m
 
-test: modules $(COREDNS) ## all tests but those with other languages' SDKs
-	go vet ./...
-	$(ALONE) go test -vet=off -timeout 20m ./test/... ./... # the long ones first
-
 # The insides of ciphers, of Raft's encoding and of SQLite are not instrumented: they would take most
-# of the time, and only their instrumented callers can share them.
+# of the time, and only their instrumented callers can share them. Each package gets one processor,
+# because the timers of a synctest bubble share one context of the detector, which breaks down if two
+# threads fire them at once (golang/go#78156). It finds races by the order of accesses, not by their time.
 race: PLAIN = golang.org/x/crypto/blowfish $(addprefix crypto/internal/fips140/,edwards25519 mlkem nistec) github.com/hashicorp/go-msgpack github.com/ncruces/go-sqlite3-wasm
-race: modules $(if $(PACKAGES),,$(COREDNS)) ## the same, or PACKAGES, under the race detector
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(ALONE) go test -vet=off -race $(PLAIN:%=-gcflags=%/...=-race=false) -count=1 -timeout 40m $(or $(PACKAGES),./...)
+race: PACKAGES ?= $(addsuffix /...,./cmd ./consistency ./controller ./middleware ./persistence ./service ./ui)
+race: modules ## the tests of the product's packages, or of PACKAGES, under the race detector
+	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(PLAIN:%='-gcflags=%/...=-race=false -dwarf=false') -cpu 1 -parallel 4 $(PACKAGES))
 
-lint: $(LINT) ## what CI refuses
-	$(LINT) run ./...
-	go fix -diff ./...
+lint: $(LINT) ## the linters, go vet among them
+	$(ROOMY) $(LINT) run ./...
+	$(ROOMY) go fix -diff ./...
 	go mod tidy -diff
 
 vuln: $(VULN) ## known vulnerabilities in code that is called; VULNDB=file:///dir is a copy of the database
@@ -142,14 +173,12 @@ restarts: modules ## real SDKs and Dubbo while the server, or three at once, is 
 ui: ui/node_modules/.stamp ## the console anew into ui/dist, which is committed
 	cd ui && npm run --silent test && npm run --silent build
 
-ui-check: ## whether ui/dist belongs to the sources, and how large it is
-	node ui/scripts/seal.mjs --check
+ui-check: ui/node_modules/.stamp ## the console's types and unit tests, and whether ui/dist belongs to its sources
+	cd ui && npm run --silent check && npm run --silent types && npm run --silent test
 
-e2e-ui: ui/node_modules/.stamp ## the console in Debian's Chromium, against the built binary, FILES test files at a time
-	mkdir -p $(BIN)
-	go build -ldflags '-s -w' -o $(BIN)/pharos-console-test ./cmd/pharos
+e2e-ui: build ui/node_modules/.stamp ## the console in Debian's Chromium, against the built binary, FILES test files at a time
 	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"
-	PHAROS_BIN=$(BIN)/pharos-console-test ALONE_INTERFACE=eth0 $(ALONE) node --test --test-concurrency=$(FILES) --test-timeout=900000 $(PAGES)
+	PHAROS_BIN=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-concurrency=$(FILES) --test-timeout=900000 $(PAGES)
 
 timed: ## on an idle machine: how fast the console reacts, and how soon clients obey rules
 	TIMED=1 $(MAKE) integrations PRODUCTS=rules-sentinel,rules-dubbo,rules-gateway
@@ -162,11 +191,15 @@ ui/node_modules/.stamp: ui/package-lock.json
 	cd ui && npm ci --no-audit --no-fund
 	touch $@
 
-$(COREDNS): $(wildcard test/dns/coredns/*)
-	go build -C test/dns/coredns -o $(CURDIR)/$@ .
+$(BIN)/coredns: $(wildcard test/dns/coredns/*)
+	$(ROOMY) go build -C test/dns/coredns -ldflags '-s -w' -o $@ .
+
+$(API):
+	GOBIN=$(BIN) $(ROOMY) go install -ldflags '-s -w' golang.org/x/exp/cmd/apidiff@$(API_AT)
+	mv $(BIN)/apidiff $@
 
 $(LINT):
-	GOBIN=$(BIN) go install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_AT)
+	GOBIN=$(BIN) $(ROOMY) go install -ldflags '-s -w' github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(LINT_AT)
 	mv $(BIN)/golangci-lint $@
 
 $(VULN):

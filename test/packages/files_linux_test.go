@@ -35,7 +35,7 @@ func testVersions(t *testing.T) {
 	t.Helper()
 	sh := host(t).with("FROM="+server.Root(), "LEVEL=1", "VERSION=", "OUT=", "BINARY=", "GIT_CONFIG_GLOBAL=/dev/null")
 	sh.dir = t.TempDir()
-	sh.run(`mkdir -p cmd/pharos docs ui/dist scripts; cp -r "$FROM"/scripts/{package,packaging,monitoring} scripts
+	sh.run(`mkdir -p cmd/pharos docs ui/dist scripts; cp -r "$FROM"/scripts/{build,goenv,package,packaging,monitoring} scripts
 		touch LICENSE README.md ui/dist/third-party.txt; echo /dist >.gitignore; go mod init example.test/tiny
 		echo 'package main; var stamped string; func main() { println(stamped) }' >cmd/pharos/main.go
 		printf '## Unreleased\nsoon\n## 1.2.3\nnew\n## 1.2.2\nold\n' >docs/changelog.md

@@ -89,8 +89,8 @@ func build(name, ldflags string, env ...string) (string, error) {
 		return "", fmt.Errorf("make %s: %w", dir, err)
 	}
 	own := filepath.Join(dir, name+"."+strconv.Itoa(os.Getpid()))
-	// With the flags of the tests themselves, so that most packages are compiled already.
-	cmd := exec.Command("go", "build", "-tags", "nomsgpack", "-ldflags", ldflags, "-o", own, "./cmd/pharos") //nolint:noctx // no test to end with: the build is shared
+	// With the GOFLAGS of the tests themselves (scripts/goenv), so that most packages are compiled already.
+	cmd := exec.Command("go", "build", "-ldflags", "-s -w "+ldflags, "-o", own, "./cmd/pharos") //nolint:noctx // no test to end with: the build is shared
 	cmd.Dir, cmd.Env = root, append(os.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build pharos: %w\n%s", err, strings.TrimSpace(string(out)))

@@ -1,0 +1,133 @@
+// Command summary reads the output of "go test -json". It prints a line for each package
+// that ends, all that failed tests have said, and last what was left out and why. It fails
+// if a test did, or if none ran.
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+)
+
+const (
+	module = "github.com/pharos-registry/pharos/"
+	// leftOut begins the reasons that package need gives.
+	leftOut = "left out: "
+)
+
+// event is a line of the input: see "go doc cmd/test2json".
+type event struct{ Action, Package, Test, Output string }
+
+type report struct {
+	out    io.Writer
+	said   map[string]map[string][]string // by package and test, until it has passed
+	why    map[string][]string            // the packages of the tests that were left out, by reason
+	counts map[string]int                 // of tests, by how they ended
+	broken []string                       // packages that failed
+}
+
+func main() {
+	if !summarize(os.Stdin, os.Stdout) {
+		os.Exit(1)
+	}
+}
+
+func summarize(in io.Reader, out io.Writer) (ok bool) {
+	r := report{out: out, said: map[string]map[string][]string{}, why: map[string][]string{}, counts: map[string]int{}}
+	for lines := bufio.NewReader(in); ; {
+		line, err := lines.ReadString('\n')
+		if e := (event{}); json.Unmarshal([]byte(line), &e) == nil {
+			e.Package = strings.TrimPrefix(e.Package, module)
+			r.take(e)
+		} else {
+			r.printf("%s", line)
+		}
+		if err != nil {
+			break
+		}
+	}
+	r.close()
+	return len(r.broken) == 0 && r.counts["pass"] > 0
+}
+
+func (r *report) printf(format string, args ...any) {
+	_, _ = fmt.Fprintf(r.out, format, args...) // there is nowhere else to say it
+}
+
+func (r *report) take(e event) {
+	switch e.Action {
+	case "build-output":
+		r.printf("%s", e.Output)
+	case "output":
+		if r.said[e.Package] == nil {
+			r.said[e.Package] = map[string][]string{}
+		}
+		if !strings.HasPrefix(e.Output, "=== ") {
+			r.said[e.Package][e.Test] = append(r.said[e.Package][e.Test], e.Output)
+		}
+	case "pass", "fail", "skip":
+		if e.Test == "" {
+			r.endPackage(e)
+		} else {
+			r.endTest(e)
+		}
+	}
+}
+
+func (r *report) endTest(e event) {
+	said := strings.Join(r.said[e.Package][e.Test], "")
+	delete(r.said[e.Package], e.Test)
+	r.counts[e.Action]++
+	switch e.Action {
+	case "fail":
+		r.printf("--- in %s:\n%s", e.Package, said)
+	case "skip":
+		if _, reason, found := strings.Cut(said, leftOut); found {
+			reason, _, _ = strings.Cut(reason, "\n")
+			r.why[reason] = append(r.why[reason], e.Package)
+		}
+	}
+}
+
+func (r *report) endPackage(e event) {
+	said := r.said[e.Package]
+	delete(r.said, e.Package)
+	switch own := said[""]; {
+	case e.Action == "fail":
+		r.broken = append(r.broken, e.Package)
+		// Tests that have not ended have the panic or the timeout. The package's own lines are last.
+		for _, test := range slices.Backward(slices.Sorted(maps.Keys(said))) {
+			r.printf("%s", strings.Join(said[test], ""))
+		}
+	case e.Action == "pass" && len(own) > 0:
+		r.printf("%s", strings.Replace(own[len(own)-1], module, "", 1))
+	}
+}
+
+func (r *report) close() {
+	for name := range r.said { // the run was ended from outside
+		r.endPackage(event{Action: "fail", Package: name})
+	}
+	if len(r.why) > 0 {
+		r.printf("\nLeft out:\n")
+	}
+	for _, reason := range slices.Sorted(maps.Keys(r.why)) {
+		n := len(r.why[reason])
+		slices.Sort(r.why[reason])
+		packages := slices.Compact(r.why[reason])
+		where := strings.Join(packages, ", ")
+		if len(packages) > 3 {
+			where = fmt.Sprint(len(packages), " packages")
+		}
+		r.printf("%5d in %s: %s\n", n, where, reason)
+	}
+	if len(r.broken) > 0 {
+		r.printf("\nFAIL: %s\n", strings.Join(r.broken, " "))
+	}
+	r.printf("\n%d passed, %d failed, %d skipped\n", r.counts["pass"], r.counts["fail"], r.counts["skip"])
+}
