@@ -28,10 +28,10 @@ func (s *Server) Certificate() *x509.Certificate {
 }
 
 // certificate is the file with the server's key and self-signed certificate.
-func (s *Server) certificate() string { return filepath.Join(s.dir, "server.pem") }
+func (s *Server) certificate() string { return filepath.Join(s.dir, certificateFile) }
 
-// certify makes them. The key is RSA's: a MySQL 5.7 has no other.
-func (s *Server) certify() {
+// certify writes them to a file. The key is RSA's: a MySQL 5.7 has no other.
+func (s *Server) certify(file string) {
 	s.t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
@@ -39,7 +39,7 @@ func (s *Server) certify() {
 	}
 	c := x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "MySQL_Server_Auto_Generated_Server_Certificate"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
+		NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(20, 0, 0), // a template is kept
 	}
 	der, err := x509.CreateCertificate(rand.Reader, &c, &c, key.Public(), key)
 	if err != nil {
@@ -47,7 +47,7 @@ func (s *Server) certify() {
 	}
 	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}),
 		pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})...)
-	if err := os.WriteFile(s.certificate(), text, 0o600); err != nil {
+	if err := os.WriteFile(file, text, 0o600); err != nil {
 		s.t.Fatal(err)
 	}
 }

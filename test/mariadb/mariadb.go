@@ -1,6 +1,6 @@
 // Package mariadb starts a MariaDB server of its own for a test.
 //
-//	db := mariadb.Start(t)              // skips the test where mariadbd is not installed
+//	db := mariadb.Start(t)              // leaves the test out where mariadbd is not installed
 //	db := mariadb.Start(t, "--event-scheduler=ON") // with more options for mariadbd
 //	name := db.Create("nacos")          // an empty database, utf8mb4
 //	server.Options{Settings: db.Settings(name)}
@@ -11,7 +11,7 @@
 // MySQL 5.7, and defaults to latin1. Plain switches that off.
 //
 // PHAROS_TEST_MYSQL=user:password@tcp(host:port) uses a server that runs
-// already; tests that must kill it are then skipped.
+// already; tests that must kill it are then left out.
 package mariadb
 
 import (
@@ -25,19 +25,19 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// startLimit bounds the wait for the first answered ping; 0.1 s is usual.
-const startLimit = 30 * time.Second
-
-// logSize is that of the write-ahead log, which a new server writes in full.
-const logSize = "--innodb-log-file-size=32M"
+// The names in the folder of a server, and in the template.
+const (
+	dataDir         = "data"
+	certificateFile = "server.pem"
+)
 
 // user and password are those of the one account that tests use.
 const (
@@ -73,7 +73,7 @@ type Server struct {
 }
 
 // Start makes a database server for the test and waits until it answers; options
-// are those of mariadbd. The test is skipped where MariaDB is not installed, and
+// are those of mariadbd. The test is left out where MariaDB is not installed, and
 // fails there with CI=true.
 func Start(tb testing.TB, options ...string) *Server {
 	tb.Helper()
@@ -81,11 +81,11 @@ func Start(tb testing.TB, options ...string) *Server {
 	if dsn := os.Getenv("PHAROS_TEST_MYSQL"); dsn != "" {
 		return existing(tb, dsn)
 	}
-	need.Program(tb, "mariadbd")
 	s := &Server{t: tb, Port: server.FreePort(tb), dir: tb.TempDir(), more: append(awkward(), options...)}
 	s.cfg = config("127.0.0.1:"+strconv.Itoa(s.Port), user, password)
-	s.certify()
-	s.install()
+	if err := os.CopyFS(s.dir, os.DirFS(s.template())); err != nil {
+		tb.Fatal(err)
+	}
 	tb.Cleanup(s.cleanup)
 	s.launch()
 	s.makeAccount()
@@ -128,23 +128,26 @@ func (s *Server) DB(name string) *sql.DB {
 	return db
 }
 
-// Settings are the keys that make Pharos use this database, as in Nacos.
+// Settings are the keys that make Pharos use this database, as in Nacos, but with
+// timeouts that a busy machine does not reach.
 func (s *Server) Settings(name string) map[string]string {
 	return map[string]string{
 		"spring.datasource.platform": "mysql",
 		"db.num":                     "1",
-		"db.url.0":                   "jdbc:mysql://" + s.cfg.Addr + "/" + name + "?characterEncoding=utf8&connectTimeout=1000&socketTimeout=3000&autoReconnect=true&useUnicode=true&serverTimezone=UTC",
+		"db.url.0":                   "jdbc:mysql://" + s.cfg.Addr + "/" + name + "?characterEncoding=utf8&connectTimeout=120000&socketTimeout=120000&autoReconnect=true&useUnicode=true&serverTimezone=UTC",
 		"db.user.0":                  s.cfg.User,
 		"db.password.0":              s.cfg.Passwd,
+
+		"db.pool.config.connectionTimeout": "120000",
 	}
 }
 
-// Kill ends the database server as kill -9 does. It skips the test when the
+// Kill ends the database server as kill -9 does. It leaves the test out when the
 // server was there before the test.
 func (s *Server) Kill() {
 	s.t.Helper()
 	if s.cmd == nil {
-		s.t.Skip("this test kills its database, and PHAROS_TEST_MYSQL names a shared one")
+		need.Missing(s.t, "a database of its own to kill (unset PHAROS_TEST_MYSQL)")
 	}
 	_ = s.cmd.Process.Kill()
 	<-s.done
@@ -177,20 +180,9 @@ func config(addr, name, pass string) *mysql.Config {
 	c := mysql.NewConfig()
 	c.Net, c.Addr, c.User, c.Passwd = "tcp", addr, name, pass
 	c.MultiStatements, c.ParseTime = true, true
-	c.Timeout = time.Second
+	c.Timeout = wait.Limit
 	_ = c.Apply(mysql.Charset("utf8mb4", "utf8mb4_general_ci")) // which cannot fail
 	return c
-}
-
-func (s *Server) install() {
-	s.t.Helper()
-	args := append([]string{
-		"--no-defaults", "--datadir=" + s.data(), "--tmpdir=" + s.dir, "--auth-root-authentication-method=normal", "--skip-test-db",
-		"--force", logSize,
-	}, asRoot()...) // force: it would ask for this host's name, and wait where there is no DNS
-	if out, err := exec.CommandContext(s.t.Context(), "mariadb-install-db", args...).CombinedOutput(); err != nil {
-		s.t.Fatalf("mariadb-install-db: %v\n%s", err, out)
-	}
 }
 
 func (s *Server) launch() {
@@ -199,9 +191,9 @@ func (s *Server) launch() {
 		"--no-defaults", "--datadir=" + s.data(), "--tmpdir=" + s.dir, // a server that starts clears what others have there
 		"--socket=" + filepath.Join(s.dir, "m.sock"), "--pid-file=" + filepath.Join(s.dir, "m.pid"),
 		"--port=" + strconv.Itoa(s.Port), "--bind-address=127.0.0.1", "--skip-name-resolve", "--log-error=" + s.logFile(),
-		"--default-time-zone=+00:00", "--max-connections=500", logSize,
+		"--default-time-zone=+00:00", "--max-connections=500",
 		"--ssl-cert=" + s.certificate(), "--ssl-key=" + s.certificate(),
-	}, append(s.more, asRoot()...)...)
+	}, append(cheap(), s.more...)...)
 	// The process outlives the test's context, which ends before the cleanups run.
 	cmd := exec.CommandContext(context.WithoutCancel(s.t.Context()), need.Program(s.t, "mariadbd"), args...)
 	cmd.SysProcAttr = diesWithParent()
@@ -226,21 +218,16 @@ func (s *Server) ping(cfg *mysql.Config) {
 		s.t.Fatalf("open mariadb: %v", err)
 	}
 	defer func() { _ = db.Close() }()
-	ctx, cancel := context.WithTimeout(s.t.Context(), startLimit)
-	defer cancel()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if err = db.PingContext(ctx); err == nil {
-			return
-		}
+	err = wait.Poll(s.t.Context(), func() error {
 		select {
 		case <-s.done:
 			s.t.Fatalf("mariadbd ended: %s", s.log())
-		case <-ctx.Done():
-			s.t.Fatalf("mariadb does not answer: %v\n%s", err, s.log())
-		case <-tick.C:
+		default:
 		}
+		return db.PingContext(s.t.Context())
+	})
+	if err != nil {
+		s.t.Fatalf("mariadb does not answer: %v\n%s", err, s.log())
 	}
 }
 
@@ -284,7 +271,7 @@ func (s *Server) cleanup() {
 	<-s.done
 }
 
-func (s *Server) data() string    { return filepath.Join(s.dir, "data") }
+func (s *Server) data() string    { return filepath.Join(s.dir, dataDir) }
 func (s *Server) logFile() string { return filepath.Join(s.dir, "error.log") }
 
 func (s *Server) log() string {
@@ -293,12 +280,4 @@ func (s *Server) log() string {
 		return err.Error()
 	}
 	return strings.TrimSpace(string(text[max(0, len(text)-4096):]))
-}
-
-// asRoot is the option without which MariaDB refuses to run as root.
-func asRoot() []string {
-	if os.Getuid() == 0 {
-		return []string{"--user=root"}
-	}
-	return nil
 }

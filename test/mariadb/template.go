@@ -1,0 +1,81 @@
+package mariadb
+
+import (
+	"crypto/rand"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// layout is in the name of a template. It has to grow when install makes something else.
+const layout = 1
+
+// installing lets one test of a process make the template while the others wait.
+var installing sync.Mutex //nolint:gochecknoglobals // the template is shared by all tests
+
+// template returns a folder with a fresh data directory and a certificate, for a server to copy.
+// It is made once for each build of MariaDB, in the repository's .bin, for all test processes.
+func (s *Server) template() string {
+	s.t.Helper()
+	program, err := os.Stat(need.Program(s.t, "mariadbd"))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	dir := filepath.Join(server.Root(), ".bin", "test", fmt.Sprintf("mariadb-%d-%d-%d", layout, program.Size(), program.ModTime().Unix()))
+	installing.Lock()
+	defer installing.Unlock()
+	if _, err := os.Stat(dir); err == nil {
+		return dir
+	}
+	// It gets its name when it is whole, as other processes look for it meanwhile.
+	own := fmt.Sprint(dir, ".", rand.Text())
+	defer func() { _ = os.RemoveAll(own) }()
+	s.install(own)
+	if err := os.Rename(own, dir); err != nil {
+		if _, absent := os.Stat(dir); absent != nil { // otherwise another process was first
+			s.t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+// install fills a template.
+func (s *Server) install(dir string) {
+	s.t.Helper()
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		s.t.Fatal(err)
+	}
+	data := filepath.Join(dir, dataDir)
+	args := append([]string{
+		"--no-defaults", "--datadir=" + data, "--tmpdir=" + s.dir, "--auth-root-authentication-method=normal", "--skip-test-db",
+		"--force", // it would ask for this host's name, and wait where there is no DNS
+	}, cheap()...)
+	if out, err := exec.CommandContext(s.t.Context(), need.Program(s.t, "mariadb-install-db"), args...).CombinedOutput(); err != nil {
+		s.t.Fatalf("mariadb-install-db: %v\n%s", err, out)
+	}
+	// These views for operators are half of the files.
+	if err := os.RemoveAll(filepath.Join(data, "sys")); err != nil {
+		s.t.Fatal(err)
+	}
+	s.certify(filepath.Join(dir, certificateFile))
+}
+
+// cheap are the options of both the installation and the server. A database of a test
+// has to outlive its process, but not the machine, so it does not wait for the disk.
+func cheap() []string {
+	options := []string{
+		"--innodb-log-file-size=8M", "--innodb-log-buffer-size=2M", "--innodb-buffer-pool-size=32M", "--innodb-doublewrite=0",
+		"--innodb-data-file-path=ibdata1:6M:autoextend", "--innodb-temp-data-file-path=ibtmp1:4M:autoextend",
+		"--aria-pagecache-buffer-size=4M", "--key-buffer-size=1M",
+		"--innodb-flush-log-at-trx-commit=2", "--loose-innodb-flush-method=nosync", "--loose-debug-no-sync",
+	}
+	if os.Getuid() == 0 {
+		return append(options, "--user=root") // without which it refuses to run
+	}
+	return options
+}
