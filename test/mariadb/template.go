@@ -71,7 +71,7 @@ func cheap() []string {
 	options := []string{
 		"--innodb-log-file-size=8M", "--innodb-log-buffer-size=2M", "--innodb-buffer-pool-size=32M", "--innodb-doublewrite=0",
 		"--innodb-data-file-path=ibdata1:6M:autoextend", "--innodb-temp-data-file-path=ibtmp1:4M:autoextend",
-		"--aria-pagecache-buffer-size=4M", "--key-buffer-size=1M",
+		"--innodb-autoextend-increment=1", "--aria-pagecache-buffer-size=4M", "--key-buffer-size=1M",
 		"--innodb-flush-log-at-trx-commit=2", "--loose-innodb-flush-method=nosync", "--loose-debug-no-sync",
 	}
 	if os.Getuid() == 0 {
