@@ -62,6 +62,9 @@ func measures() []measure {
 		{"cluster", "three nodes: publish and register against one and against all, and how soon the others list a new instance", (*bench).cluster},
 		{"dns", "dnsperf on 10,000 services of 10 instances, beside CoreDNS", (*bench).dns},
 		{"restart", "time until ready with 50,000 configs in the database", (*bench).restart},
+		{"stored", "peak memory while up to a gigabyte of configs is published, read, exported and imported", (*bench).stored},
+		{"log", "peak memory of three nodes under 500 publishes of 1 MB, which one of them misses", (*bench).logged},
+		{"abuse", "memory that huge, unfinished and lying requests take", (*bench).abuse},
 	}
 }
 

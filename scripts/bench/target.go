@@ -30,6 +30,8 @@ type target struct {
 	pid   int
 	ready time.Duration // from its start to the first ready answer
 	stop  func()        // ends it; its data stay
+
+	again func(context.Context) (*target, error) // ends it and starts it anew on its data
 }
 
 // open starts a fresh Pharos, or takes the one that the command line names.
@@ -146,6 +148,11 @@ func launch(ctx context.Context, name string, port int, log, program string, arg
 			<-ended
 		}
 	}
+	halt := t.stop // callers add the removal of the data to that
+	t.again = func(ctx context.Context) (*target, error) {
+		halt()
+		return launch(ctx, name, port, log, program, args...)
+	}
 	if err := t.awaitReady(ctx, ended); err != nil {
 		_ = cmd.Process.Kill()
 		<-ended
@@ -196,6 +203,15 @@ func (t *target) cpu() time.Duration {
 // rss is the server's resident memory in MB, 0 where it is not known.
 func (t *target) rss() float64 {
 	n, err := server.RSS(t.pid)
+	if err != nil {
+		return 0
+	}
+	return float64(n) / (1 << 20)
+}
+
+// peak is the most memory that the server has had resident, in MB; 0 where it is not known.
+func (t *target) peak() float64 {
+	n, err := server.PeakRSS(t.pid)
 	if err != nil {
 		return 0
 	}

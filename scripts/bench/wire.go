@@ -136,6 +136,11 @@ func once(ctx context.Context, host string, request []byte) error {
 		return err
 	}
 	defer w.close()
+	return w.succeeds(request)
+}
+
+// succeeds makes a request; anything but 200 is an error.
+func (w *wire) succeeds(request []byte) error {
 	status, body, err := w.call(request, 30*time.Second)
 	if err != nil {
 		return err

@@ -1,5 +1,3 @@
-// Package badinput sends a running server what no client should send: it must
-// say what is wrong, change nothing and stay within its memory.
 package badinput_test
 
 import (
@@ -33,6 +31,7 @@ func good() map[string]string {
 }
 
 func TestBadInstances(t *testing.T) {
+	t.Parallel()
 	long := func(n int) string { return strings.Repeat("n", n) }
 	deep := strings.Repeat(`{"a":`, 10_000) + "1" + strings.Repeat("}", 10_000)
 	with := func(k, v string) map[string]string { return map[string]string{k: v} }
@@ -85,6 +84,7 @@ func TestBadInstances(t *testing.T) {
 }
 
 func TestBadWrites(t *testing.T) {
+	t.Parallel()
 	beat := func(s string) map[string]string { return map[string]string{"beat": s} }
 	requests := []request{
 		{name: "beat of broken JSON", method: http.MethodPut, path: "/v1/ns/instance/beat", form: beat(`{"ip":`), lenient: true},
@@ -156,20 +156,12 @@ func (r request) mustBeRefused(t *testing.T, s *server.Server) {
 		t.Fatal(err)
 	}
 	req.Header.Set("Content-Type", contentType)
-	answer, err := http.DefaultClient.Do(req)
-	if err != nil {
-		t.Fatalf("no answer: %v", err)
-	}
-	defer func() { _ = answer.Body.Close() }()
-	text, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	refused := answer.StatusCode >= 400 && answer.StatusCode < 500 || r.lenient && answer.StatusCode == http.StatusInternalServerError || r.lenient && answer.StatusCode == http.StatusNotImplemented
+	status, text := exchange(t, s, req)
+	refused := status >= 400 && status < 500 || r.lenient && status == http.StatusInternalServerError || r.lenient && status == http.StatusNotImplemented
 	if !refused {
-		t.Errorf("answered %d %.200s", answer.StatusCode, text)
+		t.Errorf("answered %d %.200s", status, text)
 	}
-	checkText(t, string(text))
+	checkText(t, text)
 }
 
 // checkText holds an error's text against what a client may see.
@@ -251,7 +243,7 @@ func getJSON(t *testing.T, target string) any {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := http.DefaultClient.Do(req)
+	r, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req) // as a new client would
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,12 +16,15 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // Bytes that are no HTTP, or begin to be, are refused or cut off, and leave
 // the server as it was.
 func TestBrokenHTTP(t *testing.T) {
+	t.Parallel()
 	const head = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\n"
 	const form = "serviceName=bad-svc&ip=10.50.0.9&port=80"
 	s := server.Start(t, server.Options{})
@@ -60,146 +63,104 @@ func TestBrokenHTTP(t *testing.T) {
 	}
 }
 
-// A large form is taken up to the limit and refused above it, chunked or not,
-// without the server growing by what was sent.
+// A form above the limit is refused, chunked or not.
 func TestLargeForms(t *testing.T) {
+	t.Parallel()
+	const begin, size = "serviceName=bad-svc&ip=10.50.0.9&port=80&metadata=", 10 << 20
 	s := server.Start(t, server.Options{})
-	before := s.RSS()
-	for name, chunked := range map[string]bool{"with a length": false, "in chunks": true} {
-		t.Run(name, func(t *testing.T) {
-			for range 20 {
-				body := io.MultiReader(strings.NewReader("serviceName=bad-svc&ip=10.50.0.9&port=80&metadata="), io.LimitReader(letters{}, 10<<20))
-				req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL("/v1/ns/instance"), body)
-				if err != nil {
-					t.Fatal(err)
-				}
-				req.Header.Set("Content-Type", formType)
-				if !chunked {
-					req.ContentLength = int64(len("serviceName=bad-svc&ip=10.50.0.9&port=80&metadata=")) + 10<<20
-				}
-				r, err := http.DefaultClient.Do(req)
-				if err != nil { // the server may hang up while we still send
-					if !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) {
-						t.Fatal(err)
-					}
-					continue
-				}
-				text, _ := io.ReadAll(r.Body)
-				_ = r.Body.Close()
-				if r.StatusCode < 400 || r.StatusCode > 499 {
-					t.Errorf("a form of 10 MB is answered %d %.200s", r.StatusCode, text)
-				}
-			}
-		})
-	}
-	if grown := s.RSS() - before; grown > 200<<20 {
-		t.Errorf("40 forms of 10 MB one after another made the server grow by %d MB", grown>>20)
-	}
-	alive(t, s)
-}
-
-// Clients that announce a large body and send none must not be given the memory.
-func TestAnnouncedBodies(t *testing.T) {
-	const clients = 1000
-	s := server.Start(t, server.Options{})
-	before := s.RSS()
-	const head = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 10000000\r\n\r\nserviceName="
-	hold(t, s, clients, head)
-	alive(t, s)
-	if grown := s.RSS() - before; grown > clients*64<<10 {
-		t.Errorf("%d announced bodies of 10 MB made the server grow by %d MB", clients, grown>>20)
-	}
-}
-
-// 10,000 connections that never finish their request cost little each, do not
-// keep others from being served, and are cut off in the end.
-func TestHalfOpenConnections(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: waits for the server's header timeout")
-	}
-	const clients = 10_000
-	const each = 32 << 10 // bytes: a goroutine, its stack and two buffers of net/http, twice
-	s := server.Start(t, server.Options{})
-	seed(t, s)
-	before := s.RSS()
-	conns := hold(t, s, clients, "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nX-Slow")
-	began := time.Now() // the last of them has begun
-	best := time.Hour
-	for i := 0; i < 10 && best > time.Second; i++ { // the machine may be busy with other things
-		asked := time.Now()
-		alive(t, s)
-		best = min(best, time.Since(asked))
-	}
-	if best > time.Second {
-		t.Errorf("with %d half-open connections a good request takes %v", clients, best)
-	}
-	grown := s.RSS() - before
-	t.Logf("%d half-open connections: %.1f KB each", clients, float64(grown)/1024/clients)
-	if grown > clients*each {
-		t.Errorf("%d half-open connections made the server grow by %d MB", clients, grown>>20)
-	}
-	for i, c := range conns {
-		if !cutOff(c, began.Add(time.Minute)) {
-			t.Fatalf("connection %d is still open a minute after it began a request", i)
+	for name, length := range map[string]int64{"with a length": int64(len(begin)) + size, "in chunks": -1} {
+		body := io.MultiReader(strings.NewReader(begin), io.LimitReader(letters{}, size))
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodPost, s.URL("/v1/ns/instance"), body)
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Header.Set("Content-Type", formType)
+		req.ContentLength = length
+		if status, text := exchange(t, s, req); status != http.StatusRequestEntityTooLarge {
+			t.Errorf("a form of 10 MB %s is answered %d %.200s", name, status, text)
 		}
 	}
-	t.Logf("all were cut off within %v", time.Since(began).Round(time.Second))
 	alive(t, s)
 }
 
-// One byte now and then does not keep a request alive for ever: not in the
-// headers, and not in the body.
-func TestSlowRequests(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: waits for the server's timeouts")
-	}
-	s := server.Start(t, server.Options{})
-	for name, c := range map[string]struct {
-		head  string
-		limit time.Duration
-	}{
-		"headers": {"POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nX-Slow: ", 30 * time.Second},
-		"body":    {"POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: " + formType + "\r\nContent-Length: 10000\r\n\r\nserviceName=", 90 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			conn := dial(t, s)
-			if _, err := io.WriteString(conn, c.head); err != nil {
-				t.Fatal(err)
-			}
-			closed := make(chan struct{})
-			go func() {
-				_, _ = io.Copy(io.Discard, conn) // ends when the server hangs up
-				close(closed)
-			}()
-			tick := time.NewTicker(time.Second)
-			defer tick.Stop()
-			limit := time.NewTimer(c.limit)
-			defer limit.Stop()
-			for {
-				select {
-				case <-closed:
-					return
-				case <-tick.C:
-					_, _ = io.WriteString(conn, "a")
-				case <-limit.C:
-					t.Fatalf("one byte a second kept the request alive for %v", c.limit)
-				}
-			}
-		})
-	}
+// The beginnings of requests that a client never finishes.
+const (
+	halfHead      = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nX-Slow: "
+	announcedBody = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: " + formType + "\r\nContent-Length: 10000000\r\n\r\nserviceName="
+)
+
+// Connections that never finish their request do not keep others from being served. The
+// timeouts are far away, so the good request cannot have waited for their end.
+func TestUnfinishedRequestsHoldNobodyUp(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, timeouts("1h"))
+	hold(t, s, need.Size(1000, 10_000), halfHead)
+	hold(t, s, need.Size(300, 1000), announcedBody)
+	alive(t, s)
 }
 
-// speak sends bytes and reads what comes back: the first answer's status and
-// text, or 0 when the server hangs up or waits for more.
+// They are cut off in the end. One byte now and then does not keep a request alive either: not
+// in the headers, and not in the body.
+func TestUnfinishedRequestsAreCutOff(t *testing.T) {
+	t.Parallel()
+	s := server.Start(t, timeouts("1s"))
+	silent := hold(t, s, need.Size(300, 10_000), halfHead)
+	for name, begin := range map[string]string{"headers": halfHead, "body": announcedBody} {
+		conn := hold(t, s, 1, begin)[0]
+		wait.True(t, "the server hangs up on slow "+name, func() bool {
+			_, err := io.WriteString(conn, "a")
+			return err != nil
+		})
+	}
+	limit := time.Now().Add(wait.Limit)
+	for i, c := range silent {
+		if !cutOff(c, limit) {
+			t.Fatalf("connection %d is still open", i)
+		}
+	}
+	s.WaitReady(wait.Limit) // it asks again, as the timeouts hold for good requests too
+}
+
+// timeouts gives clients so much time for the head of a request, and for its body.
+func timeouts(d string) server.Options {
+	return server.Options{Settings: map[string]string{"pharos.limits.header-timeout": d, "pharos.limits.body-timeout": d}}
+}
+
+// speak sends bytes and then the end of the stream. It returns the first answer's status and
+// text, or 0 when the server hangs up.
 func speak(t *testing.T, s *server.Server, raw string) (status int, text string) {
 	t.Helper()
 	conn := dial(t, s)
-	go func() { _, _ = io.WriteString(conn, raw) }() // the server may hang up meanwhile
-	if err := conn.SetReadDeadline(time.Now().Add(3 * time.Second)); err != nil {
+	go func() { // the server may hang up meanwhile
+		_, _ = io.WriteString(conn, raw)
+		if tcp, ok := conn.(*net.TCPConn); ok {
+			_ = tcp.CloseWrite()
+		}
+	}()
+	return answer(t, conn)
+}
+
+// exchange sends a request and returns the answer. Unlike an http.Client it also gets that of
+// a server that hangs up before all is sent.
+func exchange(t *testing.T, s *server.Server, req *http.Request) (status int, text string) {
+	t.Helper()
+	conn := dial(t, s)
+	go func() { _ = req.Write(conn) }()
+	if status, text = answer(t, conn); status == 0 {
+		t.Fatal("the server hangs up without an answer")
+	}
+	return status, text
+}
+
+func answer(t *testing.T, conn net.Conn) (status int, text string) {
+	t.Helper()
+	if err := conn.SetReadDeadline(time.Now().Add(wait.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	r, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Fatal("the server neither answers nor hangs up")
+	}
 	if err != nil {
 		return 0, ""
 	}
@@ -213,7 +174,7 @@ func dial(t *testing.T, s *server.Server) net.Conn {
 	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", "127.0.0.1:"+strconv.Itoa(s.Port))
 	if err != nil {
 		if errors.Is(err, syscall.EMFILE) {
-			t.Skipf("this machine lets a process open too few files: %v", err)
+			need.Missing(t, "more open files (ulimit -n)")
 		}
 		t.Fatal(err)
 	}
@@ -231,23 +192,7 @@ func hold(t *testing.T, s *server.Server, n int, begin string) []net.Conn {
 			t.Fatal(fmt.Errorf("connection %d: %w", i, err))
 		}
 	}
-	settle(t, s)
 	return conns
-}
-
-// settle returns when the server has read what was sent: its CPU time stands still.
-func settle(t *testing.T, s *server.Server) {
-	t.Helper()
-	tick := time.NewTicker(300 * time.Millisecond)
-	defer tick.Stop()
-	for last := s.CPU(); ; {
-		<-tick.C
-		now := s.CPU()
-		if now-last <= 10*time.Millisecond {
-			return
-		}
-		last = now
-	}
 }
 
 // cutOff reports whether the server hangs up before the time.

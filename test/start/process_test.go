@@ -2,7 +2,6 @@ package start
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -12,9 +11,9 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // process is a server whose every argument the test chose.
@@ -29,7 +28,7 @@ func start(t *testing.T, dir string, env []string, args ...string) *process {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), server.Binary(t), args...)
 	cmd.Dir, cmd.Env = dir, append(server.Environ(), env...)
-	cmd.WaitDelay = 10 * time.Second
+	cmd.WaitDelay = wait.Limit
 	out, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -101,14 +100,11 @@ func answers(t *testing.T, url string) string {
 // awaitRefusal returns when nothing listens on the port any more.
 func awaitRefusal(t *testing.T, port int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	for ctx.Err() == nil {
-		c, err := (&net.Dialer{}).DialContext(ctx, "tcp", "127.0.0.1:"+strconv.Itoa(port))
-		if err != nil {
-			return
+	wait.True(t, "the port is closed", func() bool {
+		c, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", "127.0.0.1:"+strconv.Itoa(port))
+		if err == nil {
+			_ = c.Close()
 		}
-		_ = c.Close()
-	}
-	t.Fatal("the port is still open")
+		return err != nil
+	})
 }

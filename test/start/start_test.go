@@ -12,23 +12,22 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // TestNothingSet starts the program as a newcomer does. Its ports are fixed, so
-// it is skipped where they are in use.
+// it runs before the parallel tests.
 func TestNothingSet(t *testing.T) {
-	for _, port := range []string{"8848", "8080"} {
-		l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", ":"+port)
-		if err != nil {
-			t.Skipf("port %s is in use", port)
-		}
-		_ = l.Close()
+	need.Process(t)
+	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", ":8848")
+	if err != nil {
+		need.Missing(t, "the port 8848, which is in use")
 	}
+	_ = l.Close()
 	dir := t.TempDir()
-	began := time.Now()
 	p := start(t, dir, nil)
 	said, warnings := p.serving()
 	urls := []string{"http://127.0.0.1:8848/nacos/v1/console/health/liveness"}
@@ -38,7 +37,6 @@ func TestNothingSet(t *testing.T) {
 	if w := slices.DeleteFunc(warnings, aboutConsolePort); len(w) > 0 {
 		t.Errorf("warnings with nothing set: %q", w)
 	}
-	t.Logf("served after %v; scripts/bench measures it", time.Since(began))
 	for key, want := range map[string]any{
 		"level": "INFO", "msg": "pharos serves", "url": "http://localhost:8848/nacos", "bind": "all addresses",
 		"mode": "standalone", "function": "all", "data": "data", "storage": "embedded", "auth": "observe",
@@ -66,16 +64,20 @@ func aboutConsolePort(warning string) bool { return strings.Contains(warning, "c
 func TestTwoServersByPortAndData(t *testing.T) {
 	dir := t.TempDir()
 	a, b := server.FreePort(t), server.FreePort(t)
+	var warnings []string
 	for _, port := range []int{a, b} {
 		p := start(t, dir, nil, "--port", strconv.Itoa(port), "--data", "d"+strconv.Itoa(port))
-		if _, warnings := p.serving(); port == b && (len(warnings) != 1 || !aboutConsolePort(warnings[0])) { // 8080 is the first one's
-			t.Errorf("warnings of the second server: %q, want one about the console port", warnings)
-		}
+		_, own := p.serving()
+		warnings = append(warnings, own...)
 		defer func() {
 			if code := p.terminate(); code != 0 {
 				t.Errorf("exit code %d", code)
 			}
 		}()
+	}
+	// At most one of them has got 8080: a test beside this one may have it too.
+	if len(warnings) == 0 || len(warnings) > 2 || slices.ContainsFunc(warnings, func(w string) bool { return !aboutConsolePort(w) }) {
+		t.Errorf("warnings %q, want one about the console port", warnings)
 	}
 	for _, port := range []int{a, b} {
 		if got := answers(t, "http://127.0.0.1:"+strconv.Itoa(port)+"/nacos/v1/console/health/readiness"); got != "200 OK" {
@@ -134,21 +136,8 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-func TestUnwritableDirectory(t *testing.T) {
-	if os.Getuid() == 0 {
-		t.Skip("root may write everywhere")
-	}
-	dir := t.TempDir()
-	if err := os.Chmod(dir, 0o500); err != nil { // a directory needs x
-		t.Fatal(err)
-	}
-	code, out := server.Run(t, nil, "--data", dir)
-	if code != 1 || strings.Count(out, "\n") != 1 || !strings.Contains(out, "--data") {
-		t.Errorf("exit code %d and output %q", code, out)
-	}
-}
-
 func TestConfigMasksSecrets(t *testing.T) {
+	t.Parallel()
 	secrets := []string{"token-secret-1", "db-secret-2", "ldap-secret-3", "identity-secret-4", "cluster-secret-5", "url-secret-6"}
 	dir := t.TempDir()
 	conf := filepath.Join(dir, "application.properties")
@@ -234,13 +223,14 @@ func TestFirstPodOfAStatefulSet(t *testing.T) {
 		"nacos.member.list": "127.0.0.1:" + strconv.Itoa(port) + ",nacos-1-.none:8848,nacos-2-.none:8848", // a host name cannot end in a dash
 	}})
 	s.Launch()
-	s.WaitReady(time.Minute)
+	s.WaitReady(wait.Limit)
 	if got := answers(t, s.URL("/v1/cs/configs?dataId=a&group=G")); !strings.HasPrefix(got, "503 ") {
 		t.Errorf("a client is answered %q", got)
 	}
 }
 
 func TestIgnoredKeysAreLoggedOnce(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if err := os.MkdirAll(filepath.Join(dir, "conf"), 0o750); err != nil {
 		t.Fatal(err)
@@ -264,7 +254,8 @@ func TestIgnoredKeysAreLoggedOnce(t *testing.T) {
 // TestDrain sends SIGTERM while a request is under way: it is answered, then
 // the process ends with code 0.
 func TestDrain(t *testing.T) {
-	s := server.Start(t, server.Options{})
+	t.Parallel()
+	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.limits.drain": wait.Limit.String()}})
 	conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", "127.0.0.1:"+strconv.Itoa(s.Port))
 	if err != nil {
 		t.Fatal(err)
@@ -293,6 +284,7 @@ func TestDrain(t *testing.T) {
 }
 
 func TestFunctionMode(t *testing.T) {
+	t.Parallel()
 	const naming, config = "/v1/ns/instance/list?serviceName=a", "/v1/cs/configs?dataId=a&group=b"
 	for _, tt := range []struct {
 		function string
@@ -317,6 +309,7 @@ func TestFunctionMode(t *testing.T) {
 }
 
 func TestAccessLog(t *testing.T) {
+	t.Parallel()
 	s := server.Start(t, server.Options{Settings: map[string]string{"pharos.log.access": "true"}})
 	answers(t, s.URL("/v1/console/health/liveness?accessToken=hidden"))
 	s.Stop()
@@ -327,35 +320,4 @@ func TestAccessLog(t *testing.T) {
 	if want := `"GET /nacos/v1/console/health/liveness?accessToken=*** HTTP/1.1" 200 2 `; !strings.Contains(string(got), want) {
 		t.Errorf("the access log is %q, want %q in it", got, want)
 	}
-}
-
-// TestStartIsFastAndSmall holds the promises of docs/performance.md, with room
-// for a busy test machine in the time.
-func TestStartIsFastAndSmall(t *testing.T) {
-	const startTime = time.Second
-	program := installed(t)
-	best := time.Hour
-	var least int64 = 1 << 40
-	for i := 0; i < 5 || i < 40 && (best > startTime || least > 30<<20); i++ {
-		s := server.Start(t, server.Options{Binary: program})
-		best, least = min(best, s.Ready), min(least, s.RSS())
-		s.Stop()
-	}
-	if best > startTime {
-		t.Errorf("ready after %v, want at most %v", best, startTime)
-	}
-	if least > 30<<20 {
-		t.Errorf("%d KiB resident after the start, want at most 30 MiB", least>>10)
-	}
-	t.Logf("ready after %v, %d KiB resident", best, least>>10)
-}
-
-// installed returns a copy of the program as it is shipped.
-func installed(t *testing.T) string {
-	t.Helper()
-	path, err := server.Install(server.Static(t), t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
 }

@@ -19,7 +19,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // emptyRoot is a root that is read-only and holds nothing but the program and a
@@ -27,11 +29,14 @@ import (
 // readOnlyRootFilesystem.
 func emptyRoot(t *testing.T) string {
 	t.Helper()
+	need.Process(t)
 	root, data := t.TempDir(), t.TempDir()
 	program, err := os.ReadFile(server.Static(t))
 	if err == nil {
+		syscall.ForkLock.RLock() // a child of another test would inherit the open file, and the program be busy
 		err = errors.Join(os.WriteFile(filepath.Join(root, "pharos"), program, 0o755), os.Mkdir(filepath.Join(root, "data"), 0o755),
 			os.Chmod(root, 0o755), os.Chmod(data, 0o777))
+		syscall.ForkLock.RUnlock()
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +50,8 @@ func emptyRoot(t *testing.T) string {
 	}
 	mount := func(from, to string, flags uintptr) {
 		if err := syscall.Mount(from, to, "", flags, ""); err != nil {
-			t.Skipf("a root of its own cannot be made here: %v", err)
+			t.Log(err)
+			need.Missing(t, "root's right to mount a file system")
 		}
 	}
 	mount(root, root, syscall.MS_BIND)
@@ -64,7 +70,7 @@ func TestEmptyRoot(t *testing.T) {
 	ctx, first := t.Context(), clientOf(c.Nodes[0])
 	publish := func(dataID, content string) {
 		t.Helper()
-		if status, body := first.publish(ctx, dataID, content); status != http.StatusOK {
+		if status, body := first.publishToLeader(ctx, dataID, content); status != http.StatusOK {
 			t.Fatalf("publish %s: %d %s", dataID, status, body)
 		}
 	}
@@ -75,6 +81,7 @@ func TestEmptyRoot(t *testing.T) {
 	for _, id := range []string{"large1", "large2", "kept"} {
 		publish(id, large)
 	}
+	wait.Equal(t, "configs on the second node", 63, func() int { return len(idsOf(t, c.Nodes[1], "*")) })
 	for _, part := range []string{"small*", "large*"} {
 		ids := idsOf(t, c.Nodes[1], part)
 		form := url.Values{"delType": {"ids"}, "ids": {strings.Join(ids, ",")}}
@@ -92,8 +99,8 @@ func TestEmptyRoot(t *testing.T) {
 		s.Launch()
 	}
 	for _, s := range c.Nodes {
-		s.WaitReady(startLimit)
-		until(t, "the contents are sealed", func() bool { return strings.Contains(s.Log(), "sealed contents again") })
+		s.WaitReady(wait.Limit)
+		wait.True(t, "the contents are sealed", func() bool { return strings.Contains(s.Log(), "sealed contents again") })
 		if status, body := clientOf(s).get(ctx, "kept"); status != http.StatusOK || body != large {
 			t.Errorf("%s has %d bytes of what was kept: %d", s.Addr(), len(body), status)
 		}

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // write is a request that stores something; form is its body, or its query where
@@ -66,14 +67,22 @@ var questions = []string{
 	"/v1/ns/operator/switches",
 }
 
-// TestStoredByOlder fills data directories with an earlier version and opens them
-// with this one: all is answered as that version did. One of the directories has a
+// TestStoredByOlder fills data directories with each release and opens them
+// with this version: all is answered as the release did. One of the directories has a
 // name that it took for another file; one belongs to a member of a cluster, with a
 // log and a snapshot, which was killed.
 func TestStoredByOlder(t *testing.T) {
 	t.Parallel()
-	old, is := server.Older(t)
-	t.Logf("the older program is %s", is)
+	for _, release := range server.Releases() {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			storedBy(t, server.Release(t, release))
+		})
+	}
+}
+
+func storedBy(t *testing.T, old string) {
+	t.Helper()
 	for name, dir := range map[string]string{"plain": "data", "letters": "node#1", "cluster": ""} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -83,7 +92,7 @@ func TestStoredByOlder(t *testing.T) {
 				s = server.NewCluster(t, 1, server.ClusterOptions{Binary: old}).Nodes[0]
 			}
 			s.Launch()
-			s.WaitReady(startLimit)
+			s.WaitReady(wait.Limit)
 			c := clientOf(s)
 			for i, w := range everything {
 				if i == len(everything)/2 && name == "cluster" {
@@ -100,7 +109,7 @@ func TestStoredByOlder(t *testing.T) {
 			s.Kill()
 			s.Change(func(o *server.Options) { o.Binary = "" })
 			s.Launch()
-			s.WaitReady(startLimit)
+			s.WaitReady(wait.Limit)
 			after := c.answers(t)
 			for _, q := range questions {
 				if before[q] != after[q] {

@@ -5,6 +5,7 @@ package storage
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -14,17 +15,16 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	_ "github.com/ncruces/go-sqlite3/driver" // the database/sql driver
 
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
-
-// startLimit is how long a server may take to be ready on a busy machine.
-const startLimit = time.Minute
 
 type client struct {
 	s     *server.Server
@@ -33,7 +33,7 @@ type client struct {
 }
 
 func clientOf(s *server.Server) client {
-	return client{s: s, http: &http.Client{Timeout: 10 * time.Second}}
+	return client{s: s, http: &http.Client{Timeout: wait.Limit}}
 }
 
 // do gives the status and body of an answer; status 0 is none.
@@ -66,6 +66,17 @@ func (c client) publish(ctx context.Context, dataID, content string) (int, strin
 	return c.do(ctx, http.MethodPost, url.Values{"dataId": {dataID}, "group": {"G"}, "content": {content}})
 }
 
+// publishToLeader is publish for a cluster, which refuses writes while it elects a leader.
+func (c client) publishToLeader(ctx context.Context, dataID, content string) (status int, body string) {
+	_ = wait.Poll(ctx, func() error { // the caller judges the last answer
+		if status, body = c.publish(ctx, dataID, content); status == http.StatusServiceUnavailable {
+			return errors.New(body)
+		}
+		return nil
+	})
+	return status, body
+}
+
 func (c client) get(ctx context.Context, dataID string) (int, string) {
 	return c.do(ctx, http.MethodGet, url.Values{"dataId": {dataID}, "group": {"G"}})
 }
@@ -77,24 +88,10 @@ func (c client) want(t *testing.T, what string, status int, body string, gotStat
 	}
 }
 
-// until waits for an answer that other processes bring about.
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
-	limit := time.After(30 * time.Second)
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-limit:
-			t.Fatalf("not so: %s", what)
-		}
-	}
-}
-
 // The MySQL goes away: reads go on, writes get a clear 503, and it recovers by
 // itself; so it does after a start without the MySQL.
 func TestMySQLAway(t *testing.T) {
+	t.Parallel()
 	db := mariadb.Start(t)
 	s := server.Start(t, server.Options{Settings: db.Settings(db.Create("nacos"))})
 	c, ctx := clientOf(s), t.Context()
@@ -104,10 +101,10 @@ func TestMySQLAway(t *testing.T) {
 	if status != http.StatusRequestEntityTooLarge || !strings.Contains(body, "4194304 bytes or more (max_allowed_packet)") {
 		t.Errorf("more than the database takes: %d %s", status, body)
 	}
-	until(t, "the state is copied", func() bool { return strings.Contains(s.Log(), "is copied to this disk") })
-	until(t, "what was written since then is, too", func() bool { return copied(t, s, "a") })
+	wait.True(t, "the state is copied", func() bool { return strings.Contains(s.Log(), "is copied to this disk") })
+	wait.True(t, "what was written since then is, too", func() bool { return copied(t, s, "a") })
 	db.Kill()
-	until(t, "writes get 503", func() bool {
+	wait.True(t, "writes get 503", func() bool {
 		status, body = c.publish(ctx, "a", "two")
 		return status == http.StatusServiceUnavailable
 	})
@@ -125,7 +122,7 @@ func TestMySQLAway(t *testing.T) {
 	c.want(t, "write after a start without the database", http.StatusServiceUnavailable, "", status, "")
 
 	db.Restart()
-	until(t, "writes work again", func() bool {
+	wait.True(t, "writes work again", func() bool {
 		status, body = c.publish(ctx, "a", "three")
 		return status == 200 && body == "true"
 	})
@@ -149,27 +146,27 @@ func copied(t *testing.T, s *server.Server, dataID string) bool {
 // The server is killed while clients publish: what was answered with true is
 // there afterwards, with its history.
 func TestKilled(t *testing.T) {
-	const rounds, writers = 5, 8
+	t.Parallel()
+	const writers = 8
 	s := server.Start(t, server.Options{})
 	c, ctx := clientOf(s), t.Context()
 	version := make([]int, writers)
-	for round := range rounds {
+	for round := range need.Size(3, 10) {
 		var wg sync.WaitGroup
-		var mu sync.Mutex
+		var answered atomic.Int64
 		for w := range writers {
 			wg.Go(func() {
 				for v := version[w] + 1; ; v++ {
 					if status, body := c.publish(ctx, fmt.Sprint("w", w), strconv.Itoa(v)); status != 200 || body != "true" {
 						return
 					}
-					mu.Lock()
 					version[w] = v
-					mu.Unlock()
+					answered.Add(1)
 				}
 			})
 		}
-		timer := time.NewTimer(time.Duration(50+rand.IntN(200)) * time.Millisecond) // any time does
-		<-timer.C
+		enough := 20 + rand.Int64N(100) // any number does
+		wait.True(t, "publishes are answered", func() bool { return answered.Load() >= enough })
 		s.Kill()
 		wg.Wait()
 		s.Restart()
@@ -214,6 +211,7 @@ func historyOf(t *testing.T, s *server.Server, dataID string) int {
 // Rows of the embedded database are brought over to a MySQL by a command, which
 // a start on the MySQL names when there are such rows.
 func TestMigrate(t *testing.T) {
+	t.Parallel()
 	db := mariadb.Start(t)
 	s := server.Start(t, server.Options{})
 	c, ctx := clientOf(s), t.Context()
@@ -222,10 +220,10 @@ func TestMigrate(t *testing.T) {
 	s.Stop()
 	set := db.Settings(db.Create("nacos"))
 	on := server.Start(t, server.Options{Dir: s.Dir, Settings: set})
+	on.Stop()
 	if !strings.Contains(on.Log(), "pharos migrate") {
 		t.Errorf("the start does not say that rows are left behind:\n%s", on.Log())
 	}
-	on.Stop()
 	args := []string{"migrate", "--data", s.Dir}
 	for k, v := range set {
 		args = append(args, "--set", k+"="+v)

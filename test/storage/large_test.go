@@ -19,40 +19,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// What a server has in memory does not grow with what it stores: not while it is
-// written, nor at a start, nor when all of it is read, exported or imported.
-//
-// PHAROS_MEMORY=100000x1024 is the long form, of so many configs of so many bytes.
-func TestMemory(t *testing.T) {
-	configs, size := 120, 1<<20
-	start, limit := int64(120<<20), int64(300<<20) // at a start, and with requests of a megabyte each under way
-	if long := os.Getenv("PHAROS_MEMORY"); long != "" {
-		if _, err := fmt.Sscanf(long, "%dx%d", &configs, &size); err != nil {
-			t.Fatalf("PHAROS_MEMORY=%s: %v", long, err)
-		}
-		start, limit = 400<<20, 400<<20
-	}
+// More than a server keeps in memory is written, read after a restart, exported and imported.
+// scripts/bench (stored) measures the memory that it takes.
+func TestLargeContents(t *testing.T) {
+	t.Parallel()
+	const configs, size = 66, 1 << 20 // more than a page may have
 	set := map[string]string{"pharos.limits.upload": "2GB", "maxContent": "4MB"}
 	s := server.Start(t, server.Options{Settings: set})
-	peak := func(s *server.Server, what string, limit int64) {
-		t.Helper()
-		most, err := server.PeakRSS(s.PID())
-		if err != nil {
-			t.Skip(err)
-		}
-		t.Logf("%-10s %4d MB at most, %4d MB now", what, most>>20, s.RSS()>>20)
-		if most > limit {
-			t.Errorf("%s: %d MB were resident, more than %d", what, most>>20, limit>>20)
-		}
-	}
 	all(t, configs, func(c client, i int) (int, string) { return c.publish(t.Context(), nameOf(i), textOf(i, size)) }, s, "true")
-	peak(s, "published", limit)
-	s.Stop()
 	s.Restart()
-	peak(s, "started", start)
 	all(t, configs, func(c client, i int) (int, string) {
 		status, body := c.get(t.Context(), nameOf(i))
 		if body != textOf(i, size) {
@@ -60,25 +40,42 @@ func TestMemory(t *testing.T) {
 		}
 		return status, "true"
 	}, s, "true")
-	peak(s, "read", limit)
 	for rows, want := range map[string]int{"10": http.StatusOK, "100": http.StatusRequestEntityTooLarge} {
 		q := url.Values{"search": {"blur"}, "dataId": {""}, "group": {""}, "pageNo": {"1"}, "pageSize": {rows}}
-		if status, body := clientOf(s).do(t.Context(), http.MethodGet, q); status != want && size == 1<<20 {
+		if status, body := clientOf(s).do(t.Context(), http.MethodGet, q); status != want {
 			t.Errorf("a page of %s: %d %.200s", rows, status, body)
 		}
 	}
-	peak(s, "searched", limit)
 
 	file := filepath.Join(t.TempDir(), "export.zip")
 	export(t, s, file)
-	peak(s, "exported", limit)
 	other := server.Start(t, server.Options{Settings: set})
 	importAll(t, other, file)
-	peak(other, "imported", limit)
 	again := filepath.Join(t.TempDir(), "again.zip")
 	export(t, other, again)
 	if want, got := entries(t, file), entries(t, again); len(want) != configs+1 || !maps.Equal(want, got) {
 		t.Errorf("%d configs were exported, %d came back, or others", len(want)-1, len(got)-1)
+	}
+}
+
+// A node that has missed more large publishes than the others keep in memory catches up; in
+// the long form they have cut their log meanwhile. scripts/bench (log) measures the memory.
+func TestLargeEntriesOfTheLog(t *testing.T) {
+	t.Parallel()
+	const size = 1 << 20
+	publishes := need.Size(12, 100)
+	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: map[string]string{"maxContent": "4MB"}}).Nodes
+	away := nodes[2]
+	away.Stop()
+	all(t, publishes, func(_ client, i int) (int, string) {
+		return clientOf(nodes[i%2]).publishToLeader(t.Context(), nameOf(i), textOf(i, size))
+	}, nodes[0], "true")
+	away.Restart()
+	for i := range publishes {
+		wait.True(t, "the returning node has "+nameOf(i), func() bool {
+			_, body := clientOf(away).get(t.Context(), nameOf(i))
+			return body == textOf(i, size)
+		})
 	}
 }
 

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/badinput"
+)
+
+// formHead is the head of a registration, without its length and its end.
+const formHead = "POST /nacos/v1/ns/instance HTTP/1.1\r\nHost: x\r\nContent-Type: " + formType + "\r\n"
+
+// abuse measures what bad requests cost a server. That they are refused is for test/badinput.
+func (b *bench) abuse(ctx context.Context) error {
+	announced, halfOpen := b.size(1000), b.size(10_000)
+	b.printf("\n| a fresh server is sent | RSS grows by, MB | target | a good request then takes, ms (target 1,000) |\n|---|---:|---:|---:|")
+	errs := []error{
+		b.growth(ctx, "40 forms of 10 MB", 200, largeForms),
+		b.growth(ctx, fmt.Sprint(announced, " bodies of 10 MB that are only announced"), announced*64>>10,
+			unfinished(announced, formHead+"Content-Length: 10000000\r\n\r\nserviceName=")),
+		// Each has a goroutine, its stack and two buffers of net/http; the target is twice that.
+		b.growth(ctx, fmt.Sprint(halfOpen, " heads without an end"), halfOpen*32>>10, unfinished(halfOpen, formHead+"X-Slow")),
+	}
+	for _, a := range badinput.Archives(min(b.size(200), 200)) {
+		errs = append(errs, b.growth(ctx, "an import: "+a.Name, a.Growth, func(ctx context.Context, host string) error {
+			_, err := patiently(ctx, host, upload(host, a.Bytes))
+			return err
+		}))
+	}
+	return errors.Join(errs...)
+}
+
+// growth prints a row of abuse. The context of send ends when the row is printed.
+func (b *bench) growth(ctx context.Context, name string, most int, send func(ctx context.Context, host string) error) error {
+	t, err := b.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.stop()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	before := t.rss()
+	if err := send(ctx, t.host); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	began := time.Now()
+	if err := once(ctx, t.host, query(t.host, http.MethodGet, "/v1/ns/service/list", url.Values{"pageNo": {"1"}, "pageSize": {"1"}})); err != nil {
+		return fmt.Errorf("after %s: %w", name, err)
+	}
+	took := time.Since(began)
+	b.printf("| %s | %.0f | %d | %.1f |", name, t.rss()-before, most, milliseconds(took))
+	return nil
+}
+
+// largeForms sends forms just above the limit, with a length and in chunks.
+func largeForms(ctx context.Context, host string) error {
+	form := "serviceName=a&metadata=" + strings.Repeat("x", 10<<20)
+	for _, request := range [][]byte{
+		fmt.Appendf(nil, "%sContent-Length: %d\r\n\r\n%s", formHead, len(form), form),
+		fmt.Appendf(nil, "%sTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", formHead, len(form), form),
+	} {
+		for range 20 {
+			w, err := dial(ctx, host)
+			if err != nil {
+				return err
+			}
+			_, _, _ = w.call(request, readyLimit) // the server may hang up while it is sent
+			w.close()
+		}
+	}
+	return nil
+}
+
+// unfinished begins a request on each of n connections, which stay until the context ends.
+func unfinished(n int, begin string) func(context.Context, string) error {
+	return func(ctx context.Context, host string) error {
+		for range n {
+			w, err := dial(ctx, host)
+			if err != nil {
+				return err
+			}
+			context.AfterFunc(ctx, w.close)
+			if err := w.send([]byte(begin)); err != nil {
+				return err
+			}
+		}
+		pause(ctx, time.Second) // until the server has read them
+		return nil
+	}
+}

@@ -1,0 +1,166 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+// bulkLimit is how long a request of the measures of memory may take: an export has a gigabyte.
+const bulkLimit = 20 * time.Minute
+
+var errImport = errors.New("not all configs were imported")
+
+// stored shows that the memory of a server does not grow with what it stores.
+func (b *bench) stored(ctx context.Context) error {
+	b.printf("\n| peak memory (VmHWM), MB | published | started | read, searched, exported | imported elsewhere | target |\n|---|---:|---:|---:|---:|---|")
+	return errors.Join(
+		b.store(ctx, b.size(100_000), 1<<10, "400"),
+		b.store(ctx, min(b.size(10_000), 10_000), 100<<10, "400"),
+		b.store(ctx, min(b.size(120), 120), 1<<20, "300; started 120"),
+	)
+}
+
+// store prints the row of n configs of so many bytes.
+func (b *bench) store(ctx context.Context, n, size int, most string) error {
+	own := *b
+	own.base, own.args = "", b.args+" --set pharos.limits.upload=2GB"
+	first, err := own.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer first.stop()
+	if err := inTurn(ctx, first.host, 8, n, func(i int) []byte { return sized(first.host, i, size) }); err != nil {
+		return fmt.Errorf("publish: %w", err)
+	}
+	published := first.peak()
+	t, err := first.again(ctx)
+	if err != nil {
+		return err
+	}
+	defer t.stop()
+	started := t.peak()
+	archive, err := readAll(ctx, t.host, n)
+	if err != nil {
+		return err
+	}
+	other, err := own.open(ctx)
+	if err != nil {
+		return err
+	}
+	defer other.stop()
+	answer, err := patiently(ctx, other.host, upload(other.host, archive))
+	if err != nil || !bytes.Contains(answer, fmt.Appendf(nil, `"succCount":%d`, n)) {
+		return errors.Join(err, fmt.Errorf("%w: %.200s", errImport, answer))
+	}
+	b.printf("| %d configs of %d KB | %.0f | %.0f | %.0f | %.0f | %s |", n, size>>10, published, started, t.peak(), other.peak(), most)
+	return nil
+}
+
+// readAll reads each config, searches, and returns an export.
+func readAll(ctx context.Context, host string, n int) (archive []byte, err error) {
+	if err := inTurn(ctx, host, 8, n, func(i int) []byte { return query(host, http.MethodGet, "/v1/cs/configs", sizedKey(i)) }); err != nil {
+		return nil, fmt.Errorf("read: %w", err)
+	}
+	for _, q := range []url.Values{
+		{"search": {"blur"}, "dataId": {""}, "group": {""}, "pageNo": {"1"}, "pageSize": {"10"}},
+		{"search": {"blur"}, "dataId": {""}, "group": {""}, "pageNo": {"1"}, "pageSize": {"100"}}, // refused if it is too large
+		{"exportV2": {"true"}, "tenant": {""}, "group": {""}, "dataId": {""}, "appName": {""}, "ids": {""}},
+	} {
+		if archive, err = patiently(ctx, host, query(host, http.MethodGet, "/v1/cs/configs", q)); err != nil {
+			return nil, fmt.Errorf("%s: %w", q.Encode(), err)
+		}
+	}
+	return archive, nil
+}
+
+// logged shows that the replicated log is bounded in bytes: on the nodes that take large
+// publishes, and on one that has missed them all.
+func (b *bench) logged(ctx context.Context) error {
+	nodes, stop, err := b.openCluster(ctx)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	nodes[2].stop()
+	n, host := b.size(500), nodes[0].host
+	// The node that left may have been the leader.
+	if err := wait.Poll(ctx, func() error { return once(ctx, host, sized(host, 0, 1)) }); err != nil {
+		return err
+	}
+	if err := inTurn(ctx, host, 4, n, func(i int) []byte { return sized(host, i, 1<<20) }); err != nil {
+		return fmt.Errorf("publish: %w", err)
+	}
+	back, err := nodes[2].again(ctx)
+	if err != nil {
+		return err
+	}
+	defer back.stop()
+	last := query(back.host, http.MethodGet, "/v1/cs/configs", sizedKey(n-1))
+	if err := wait.Poll(ctx, func() error { return once(ctx, back.host, last) }); err != nil {
+		return err
+	}
+	b.printf("%d publishes of 1 MB, peak memory (VmHWM): %.0f and %.0f MB (target 200); a node that missed them %.0f MB (target 150)",
+		n, nodes[0].peak(), nodes[1].peak(), back.peak())
+	return nil
+}
+
+func sizedKey(i int) url.Values {
+	return url.Values{"dataId": {"sized-" + strconv.Itoa(i)}, "group": {"G"}}
+}
+
+// sized is the publish of a content of its own, and of so many bytes.
+func sized(host string, i, size int) []byte {
+	form, line := sizedKey(i), fmt.Sprintf("key.%d = some value of it\n", i)
+	form.Set("content", strings.Repeat(line, size/len(line)+1)[:size])
+	return post(host, "/v1/cs/configs", form)
+}
+
+// inTurn is spread over few connections, as the requests under way count for the memory.
+func inTurn(ctx context.Context, host string, conns, n int, request func(i int) []byte) error {
+	errs := make([]error, conns)
+	var wg sync.WaitGroup
+	for c := range conns {
+		wg.Go(func() {
+			w, err := dial(ctx, host)
+			if errs[c] = err; err != nil {
+				return
+			}
+			defer w.close()
+			for i := c; i < n && errs[c] == nil && ctx.Err() == nil; i += conns {
+				errs[c] = w.succeeds(request(i))
+			}
+		})
+	}
+	wg.Wait()
+	return errors.Join(errs...)
+}
+
+// patiently makes one long request on a connection of its own, and returns the body of any answer.
+func patiently(ctx context.Context, host string, request []byte) ([]byte, error) {
+	w, err := dial(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	defer w.close()
+	defer context.AfterFunc(ctx, w.close)()
+	_, body, err := w.call(request, bulkLimit)
+	return body, err
+}
+
+// upload is the import of an archive as the bytes of a request.
+func upload(host string, archive []byte) []byte {
+	const boundary = "the-boundary-of-the-bench"
+	body := fmt.Appendf(nil, "--%s\r\nContent-Disposition: form-data; name=\"file\"; filename=\"configs.zip\"\r\n\r\n%s\r\n--%[1]s--\r\n", boundary, archive)
+	return fmt.Appendf(nil, "POST /nacos/v1/cs/configs?import=true&namespace= HTTP/1.1\r\nHost: %s\r\n"+
+		"Content-Type: multipart/form-data; boundary=%s\r\nContent-Length: %d\r\n\r\n%s", host, boundary, len(body), body)
+}

@@ -1,0 +1,107 @@
+// Package badinput sends a running server what no client should send: it must say what is
+// wrong, change nothing and go on serving. scripts/bench (abuse) measures the memory that it takes.
+package badinput
+
+import (
+	"archive/zip"
+	"bytes"
+	"compress/flate"
+	"fmt"
+	"hash/crc32"
+	"strings"
+)
+
+// Archive is an import file that lies about itself, or unfolds to very much.
+type Archive struct {
+	Name   string
+	Bytes  []byte
+	Growth int // MB by which a server may grow
+}
+
+// Archives returns such files. One of them has so many entries of 20 MB.
+func Archives(entries int) []Archive {
+	const meta = ".metadata.yml"
+	listing := func(dataID string) file { return file{name: meta, text: "metadata:\n" + entry(dataID)} }
+	small := file{name: "G/a", text: "x"}
+	return []Archive{
+		{"not an archive", bytes.Repeat([]byte("x"), 1000), 64},
+		{"cut short", pack(listing("a"), small)[:60], 64},
+		{"an entry of 1 GB", pack(listing("a"), zeros("G/a", 1<<10)), 128},
+		{"metadata of 1 GB", pack(zeros(meta, 1<<10)), 128},
+		{fmt.Sprint(entries, " entries of 20 MB"), pack(many(entries, zeros("", 20))...), 320},
+		{"100,000 empty entries", pack(many(100_000, file{})...), 256},
+		{"entries that climb out", pack(listing("../../../tmp/pharos-bad"), file{name: "G/../../../tmp/pharos-bad", text: "x"}), 64},
+		{"metadata that is none", pack(file{name: meta, text: "][}{"}, small), 64},
+		{"metadata of references", pack(file{name: meta, text: billion()}, small), 64},
+	}
+}
+
+// file is an entry of an archive.
+type file struct {
+	name, text string
+	unfolds    uint64 // the size of a text that is deflated, or 0
+	sum        uint32 // of what it unfolds to
+}
+
+func entry(dataID string) string { return "- dataId: " + dataID + "\n  group: G\n  type: text\n" }
+
+// pack ignores errors, as it writes valid entries to memory.
+func pack(files ...file) []byte {
+	var buf bytes.Buffer
+	z := zip.NewWriter(&buf)
+	for _, f := range files {
+		data := []byte(f.text)
+		h := &zip.FileHeader{Name: f.name, CRC32: crc32.ChecksumIEEE(data), CompressedSize64: uint64(len(data)), UncompressedSize64: uint64(len(data))}
+		if f.unfolds > 0 {
+			h.Method, h.CRC32, h.UncompressedSize64 = zip.Deflate, f.sum, f.unfolds
+		}
+		w, _ := z.CreateRaw(h)
+		_, _ = w.Write(data)
+	}
+	_ = z.Close()
+	return buf.Bytes()
+}
+
+// many returns n copies of a file, behind the metadata that lists them.
+func many(n int, f file) []file {
+	var meta strings.Builder
+	meta.WriteString("metadata:\n")
+	files := make([]file, n+1)
+	for i := range n {
+		id := fmt.Sprintf("bad-%d", i)
+		meta.WriteString(entry(id))
+		f.name = "G/" + id
+		files[i+1] = f
+	}
+	files[0] = file{name: ".metadata.yml", text: meta.String()}
+	return files
+}
+
+// billion is YAML that unfolds to a billion texts where references are followed
+// blindly.
+func billion() string {
+	var b strings.Builder
+	b.WriteString("a: &a [x,x,x,x,x,x,x,x,x]\n")
+	for c := 'b'; c < 'k'; c++ {
+		fmt.Fprintf(&b, "%c: &%c [%s*%c]\n", c, c, strings.Repeat(fmt.Sprintf("*%c,", c-1), 8), c-1)
+	}
+	return b.String() + "metadata: *j\n"
+}
+
+// zeros returns a file of so many megabytes of zeros. It compresses one megabyte and repeats
+// its blocks: gigabytes would take a minute.
+func zeros(name string, megabytes int) file {
+	var out bytes.Buffer
+	mega := make([]byte, 1<<20)
+	w, _ := flate.NewWriter(&out, flate.BestSpeed) // the level is valid, and memory takes all
+	_, _ = w.Write(mega)
+	_ = w.Flush()
+	blocks := out.String()
+	out.Reset()
+	_ = w.Close()
+	f := file{name: name, text: strings.Repeat(blocks, megabytes) + out.String()}
+	for range megabytes {
+		f.unfolds, f.sum = f.unfolds+1<<20, crc32.Update(f.sum, crc32.IEEETable, mega)
+	}
+	return f
+}

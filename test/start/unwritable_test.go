@@ -1,0 +1,55 @@
+//go:build unix
+
+package start
+
+import (
+	"context"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+func TestUnwritableDirectory(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o755), os.Chmod(dir, 0o555)); err != nil { // anybody may enter it
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, server.Binary(t), "--data", dir)
+	cmd.Dir, cmd.Env = dir, server.Environ()
+	if os.Getuid() == 0 { // who may write everywhere
+		asNobody(t, cmd)
+	}
+	b, err := cmd.CombinedOutput()
+	if errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EINVAL) {
+		need.Missing(t, "root's right to run a program as nobody")
+	}
+	out := string(b)
+	if cmd.ProcessState.ExitCode() != 1 || strings.Count(out, "\n") != 1 || !contains(out, []string{"permission denied", "--data"}) {
+		t.Errorf("%v, with the output %q", err, out)
+	}
+}
+
+// asNobody has a command run by the user without rights. The program is handed over as an
+// open file, as the folders above it may be closed to that user.
+func asNobody(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	const nobody = 65534
+	program, err := os.Open(cmd.Path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = program.Close() })
+	cmd.Path, cmd.ExtraFiles = "/dev/fd/3", []*os.File{program}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+}
