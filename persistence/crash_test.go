@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // crashWriters is how many goroutines of the child publish, each a config of its
@@ -30,7 +31,8 @@ func TestCrash(t *testing.T) {
 		publishForever(t, path)
 		return
 	}
-	rounds := 20
+	need.Process(t)
+	rounds := need.Size(8, 20)
 	if s := os.Getenv("PHAROS_CRASH_ROUNDS"); s != "" {
 		rounds = must(strconv.Atoi(s))(t)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // tmpfs mounts a small disk of its own, which takes rights that not every test
@@ -21,7 +22,8 @@ func tmpfs(t *testing.T, options string) string {
 		t.Fatal(err)
 	}
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, options); err != nil {
-		t.Skipf("a small disk cannot be mounted here: %v", err)
+		t.Log(err)
+		need.Missing(t, "root's right to mount a file system")
 	}
 	t.Cleanup(func() {
 		if err := syscall.Unmount(dir, 0); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // A database of 2.0 to 2.4 that a 2.5 was started on has both models: the tables
@@ -116,7 +117,7 @@ func TestSealedCopy(t *testing.T) {
 		mustApply(t, db, persistence.PublishGray{ConfigKey: key("a"), Writer: writer("ann"), Name: "beta", Rule: persistence.BetaRule("10.0.0.1"), Content: plain, MD5: digest(plain)})
 		mustApply(t, db, persistence.CreateUser{Name: "u", Password: "p"})
 		mustApply(t, db, persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now})
-		until(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, key("a"), "beta", "u", "dev") })
+		wait.True(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, key("a"), "beta", "u", "dev") })
 	})
 	in(ring(t, false, "k"), func(db *persistence.DB) { must(db.Reseal(t.Context()))(t) })
 	inTheClear(t, path, plain)

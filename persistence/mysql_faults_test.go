@@ -15,11 +15,13 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // What a server says while others are in the way is tried again; what does not
 // pass is refused in words that say what is wrong.
 func TestMySQLErrors(t *testing.T) {
+	t.Parallel()
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
 	var log bytes.Buffer
@@ -67,6 +69,7 @@ func TestMySQLErrors(t *testing.T) {
 // A name leads to another server, whose old one goes on answering, read-only: both
 // writes and reads leave it.
 func TestMySQLFailoverBehindName(t *testing.T) {
+	t.Parallel()
 	name := &alias{t: t}
 	servers := []*mariadb.Server{mariadb.Start(t), mariadb.Start(t)}
 	var src jdbc.Source
@@ -102,11 +105,11 @@ func TestMySQLFailoverBehindName(t *testing.T) {
 	if got := where(); got != "1" {
 		t.Errorf("after a write, reads come from server %s", got)
 	}
-	<-told
+	wait.Receive(t, "observers are told", told)
 	lead(1, 0)
 	persistence.Look(db) // as it does every few seconds
-	until(t, "reads leave the read-only server by themselves", func() bool { return where() == "0" })
-	<-told
+	wait.True(t, "reads leave the read-only server by themselves", func() bool { return where() == "0" })
+	wait.Receive(t, "observers are told", told)
 }
 
 // alias is an address that leads to another one.

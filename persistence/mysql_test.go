@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func source(s *mariadb.Server, name string) jdbc.Source {
@@ -123,6 +123,7 @@ func testMayNotCreate(t *testing.T, s *mariadb.Server) {
 // Nodes that start together find an empty database, and one of them makes the
 // tables.
 func TestMySQLStartsTogether(t *testing.T) {
+	t.Parallel()
 	s := mariadb.Start(t)
 	for round := range 3 {
 		src := source(s, s.Create("nacos"+strconv.Itoa(round)))
@@ -147,6 +148,7 @@ func TestMySQLStartsTogether(t *testing.T) {
 }
 
 func TestMySQLRefusesWhatIsNotNacos(t *testing.T) {
+	t.Parallel()
 	s := mariadb.Start(t)
 	name := s.Create("other")
 	if _, err := s.DB(name).ExecContext(t.Context(), "CREATE TABLE config_info (id int)"); err != nil {
@@ -171,6 +173,7 @@ func TestMySQLRefusesWhatIsNotNacos(t *testing.T) {
 // The database goes away and comes back: reads go on, writes are refused and
 // work again by themselves; so do they after a start without the database.
 func TestMySQLAway(t *testing.T) {
+	t.Parallel()
 	s := mariadb.Start(t)
 	o := persistence.MySQLOptions{
 		Sources: []jdbc.Source{source(s, s.Create("nacos"))},
@@ -186,17 +189,17 @@ func TestMySQLAway(t *testing.T) {
 	mustApply(t, db, persistence.CreateUser{Name: "u", Password: "p"})
 	mustApply(t, db, persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now})
 	want := must(db.Config(t.Context(), key("a")))(t)
-	until(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, key("a"), "beta", "u", "dev") })
+	wait.True(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, key("a"), "beta", "u", "dev") })
 
 	s.Kill()
-	until(t, "writes are refused", func() bool {
+	wait.True(t, "writes are refused", func() bool {
 		_, err := db.Apply(t.Context(), publish("b", "two"))
 		return errors.Is(err, persistence.ErrUnavailable)
 	})
 	check := func(db *persistence.DB) {
 		t.Helper()
 		var got *persistence.ConfigInfo
-		until(t, "reads go on", func() bool {
+		wait.True(t, "reads go on", func() bool {
 			var err error
 			got, err = db.Config(t.Context(), key("a"))
 			return err == nil && got != nil
@@ -219,7 +222,7 @@ func TestMySQLAway(t *testing.T) {
 	db.ObserveRestore(func() { back <- struct{}{} })
 	check(db)
 	s.Restart()
-	<-back
+	wait.Receive(t, "the database is back", back)
 	mustApply(t, db, publish("b", "two"))
 	if h := must(db.HistoryOf(t.Context(), key("a"), 1, 10))(t); h.Total != 2 {
 		t.Errorf("%+v", h)
@@ -228,6 +231,7 @@ func TestMySQLAway(t *testing.T) {
 
 // Of two databases the first that can be written to is the master.
 func TestMySQLFailover(t *testing.T) {
+	t.Parallel()
 	one, two := mariadb.Start(t), mariadb.Start(t)
 	db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(one, one.Create("nacos")), source(two, two.Create("nacos"))}})
 	mustApply(t, db, publish("a", "one"))
@@ -235,7 +239,7 @@ func TestMySQLFailover(t *testing.T) {
 		t.Fatal(err)
 	}
 	one.Kill()
-	until(t, "the second is the master", func() bool {
+	wait.True(t, "the second is the master", func() bool {
 		_, err := db.Apply(t.Context(), publish("a", "two"))
 		return err == nil
 	})
@@ -247,6 +251,7 @@ func TestMySQLFailover(t *testing.T) {
 // With a database user who may only read, the caller gets an error that says so, and the
 // operator one line in the log.
 func TestMySQLReadOnlyUser(t *testing.T) {
+	t.Parallel()
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
 	mustApply(t, openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, name)}}), publish("a", "one"))
@@ -269,20 +274,5 @@ func TestMySQLReadOnlyUser(t *testing.T) {
 	}
 	if got := log.String(); strings.Count(got, "a write failed") != 1 || !strings.Contains(got, "PublishConfig") || strings.Contains(got, "two") {
 		t.Errorf("logged:\n%s", got)
-	}
-}
-
-// until waits for something that other processes bring about.
-func until(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	limit := time.After(30 * time.Second)
-	for !ok() {
-		select {
-		case <-tick.C:
-		case <-limit:
-			t.Fatalf("not so: %s", what)
-		}
 	}
 }

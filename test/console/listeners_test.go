@@ -5,15 +5,16 @@ import (
 	"crypto/md5"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // poller is a client of the HTTP generation at an address of its own.
@@ -90,9 +91,7 @@ func TestEveryPollerIsOneListener(t *testing.T) {
 // version. It must never speak of more.
 func counted(t *testing.T, console *poller) {
 	t.Helper()
-	var c map[string]int
-	var r struct{ Listeners, Behind int }
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	wait.Eventually(t, func() error {
 		var tab struct {
 			Data struct{ Counts map[string]int }
 		}
@@ -105,13 +104,13 @@ func counted(t *testing.T, console *poller) {
 				t.Fatal(out, err)
 			}
 		}
-		c, r = tab.Data.Counts, row.Data
+		c, r := tab.Data.Counts, row.Data
 		if c["total"] > 5 || r.Listeners > 5 || r.Behind > r.Listeners {
 			t.Fatalf("more than there are: %v, %+v", c, r)
 		}
 		if c["total"] == 5 && c["behind"] == 0 && r.Listeners == 5 && r.Behind == 0 {
-			return
+			return nil
 		}
-	}
-	t.Fatalf("the console says %v, %+v", c, r)
+		return fmt.Errorf("the console says %v, %+v", c, r)
+	})
 }

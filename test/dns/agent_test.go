@@ -38,25 +38,31 @@ services:
 	web := func() *server.Program {
 		return server.Spawn(t, t.TempDir(), "python3", "-m", "http.server", port, "--bind", "127.0.0.1")
 	}
-	seen := func(within time.Duration, want string) {
+	listed := func() bool {
+		return strings.Contains(n.call("GET", "/v1/ns/instance/list?serviceName=shop@@web&"+token), `"weight":2.0`)
+	}
+	seen := func(want string) {
 		t.Helper()
-		resolves(t, within, n.dns, "web.nacos", want)
-		resolves(t, within, n.dns, "web.shop.nacos", want)
-		equal(t, "listed for SDKs", strings.Contains(n.call("GET", "/v1/ns/instance/list?serviceName=shop@@web&"+token), `"weight":2.0`), want != "NXDOMAIN")
+		resolves(t, n.dns, "web.nacos", want)
+		resolves(t, n.dns, "web.shop.nacos", want)
+		wait.Equal(t, "listed for SDKs", want != "NXDOMAIN", listed)
 	}
 	a, w := agent(t, dir), web()
-	seen(patience, "127.0.0.1")
-	resolves(t, patience, local, "web.nacos", "127.0.0.1")
+	seen("127.0.0.1")
+	resolves(t, local, "web.nacos", "127.0.0.1")
 	w.End(os.Kill)
-	seen(patience, "NXDOMAIN")
-	resolves(t, patience, local, "web.nacos", "NXDOMAIN")
-	contains(t, a.Output(), "connection refused", "deregistered")
+	seen("NXDOMAIN")
+	resolves(t, local, "web.nacos", "NXDOMAIN")
+	wait.True(t, "the agent says what it did", func() bool { return strings.Contains(a.Output(), "deregistered") })
+	contains(t, a.Output(), "connection refused")
 	web()
-	seen(patience, "127.0.0.1")
+	seen("127.0.0.1")
 	n.call("DELETE", "/v1/ns/instance?serviceName=web&ip=127.0.0.1&port="+port+"&"+token)
-	seen(patience, "127.0.0.1")
+	seen("127.0.0.1")
 	equal(t, "exit code", a.End(syscall.SIGTERM), 0)
-	seen(0, "NXDOMAIN")
+	resolvesNow(t, n.dns, "web.nacos", "NXDOMAIN")
+	resolvesNow(t, n.dns, "web.shop.nacos", "NXDOMAIN")
+	equal(t, "listed after the end", listed(), false)
 }
 
 // PHAROS_OUTAGE=5m is the long form; cmd/agent has an hour of it in fake time.
@@ -70,20 +76,21 @@ func TestAgentOutlivesServers(t *testing.T) {
 	n.register("unasked", "10.0.0.3")
 	write(t, dir, "agent.yaml", fmt.Sprintf("servers: [%s]\ndns: {listen: %q, groups: [DEFAULT_GROUP, prod/shop], preload: [pay]}", n.Addr(), local))
 	a := agent(t, dir)
-	resolves(t, patience, local, "orders.nacos", "10.0.0.1")
+	resolves(t, local, "orders.nacos", "10.0.0.1")
 	wait.Equal(t, "instances on disk", 2, func() int { return strings.Count(read(dir, "agent-state/services.json"), "10.0.0.") })
 	n.Kill()
-	for end := time.Now().Add(outage); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		resolves(t, 0, local, "orders.nacos", "10.0.0.1")
+	// No event marks the end of an outage in which nothing may change.
+	for end := time.Now().Add(outage); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		resolvesNow(t, local, "orders.nacos", "10.0.0.1")
 	}
 	a.End(os.Kill)
 	agent(t, dir)
-	resolves(t, patience, local, "orders.nacos", "10.0.0.1")
-	resolves(t, 0, local, "pay.shop.prod.nacos", "10.0.0.2")
-	resolves(t, 0, local, "unasked.nacos", "SERVFAIL")
+	resolves(t, local, "orders.nacos", "10.0.0.1")
+	resolvesNow(t, local, "pay.shop.prod.nacos", "10.0.0.2")
+	resolvesNow(t, local, "unasked.nacos", "SERVFAIL")
 	n.Restart()
 	n.register("new", "10.0.0.4")
-	resolves(t, patience, local, "new.nacos", "10.0.0.4")
+	resolves(t, local, "new.nacos", "10.0.0.4")
 }
 
 func TestAgentWritesFiles(t *testing.T) {
@@ -107,7 +114,7 @@ configs:
 	a := agent(t, dir)
 	logged := func(text string) {
 		t.Helper()
-		wait.Equal(t, text, true, func() bool { return strings.Contains(a.Output(), text) })
+		wait.True(t, text, func() bool { return strings.Contains(a.Output(), text) })
 	}
 	reloads("1x")
 	equal(t, "modes", shell(t, dir, "stat -c %a a etc/b"), "640\n600")

@@ -3,7 +3,6 @@ package dns
 import (
 	"fmt"
 	"net"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -74,7 +73,7 @@ func seed(n *node) {
 	for i := range large {
 		n.register("large", fmt.Sprint("10.1.0.", i))
 	}
-	resolves(n.t, patience, n.dns, "10-1-0-119.large.nacos", "10.1.0.119")
+	resolves(n.t, n.dns, "10-1-0-119.large.nacos", "10.1.0.119")
 }
 
 // Programs find services through resolv.conf and their own resolvers.
@@ -110,14 +109,28 @@ func TestSystemResolvers(t *testing.T) {
 
 // Resolvers forward the zone with the configuration that the docs give.
 func TestForwardingResolvers(t *testing.T) {
-	if !isolated(t, "dig") {
-		return
+	t.Parallel()
+	for program, args := range map[string][]string{
+		"coredns": nil,
+		"dnsmasq": {"--no-daemon", "--no-resolv", "--conf-file=dnsmasq.conf"},
+		"unbound": {"-d", "-c", "unbound.conf"},
+	} {
+		t.Run(program, func(t *testing.T) {
+			if isolated(t, "dig", program) {
+				forwards(t, program, args)
+			}
+		})
 	}
+}
+
+func forwards(t *testing.T, program string, args []string) {
+	t.Helper()
 	seed(start(t, "127.0.0.1:5353"))
 	dir, _ := page(t, "dns.md")
 	write(t, dir, "unbound.conf", read(dir, "unbound.conf")+`server:
     username: ""
     chroot: ""
+    directory: ""
     pidfile: ""
     use-syslog: no
     use-caps-for-id: yes
@@ -125,18 +138,10 @@ func TestForwardingResolvers(t *testing.T) {
 remote-control:
     control-enable: no
 `)
-	for _, command := range [][]string{
-		{filepath.Join(server.Root(), ".bin/coredns")},
-		{"dnsmasq", "--no-daemon", "--no-resolv", "--conf-file=dnsmasq.conf"},
-		{"unbound", "-d", "-c", filepath.Join(dir, "unbound.conf")},
-	} {
-		t.Run(filepath.Base(command[0]), func(t *testing.T) {
-			server.Spawn(t, dir, command[0], command[1:]...)
-			const at = "127.0.0.1:53"
-			resolves(t, patience, at, "orders.nacos", "10.0.0.7")
-			resolves(t, patience, at, "pay-service.default-group.prod.nacos", "10.0.0.8")
-			resolves(t, patience, at, "none.nacos", "NXDOMAIN")
-			equal(t, "over TCP", shell(t, "", "dig +short _http._tcp.large.nacos SRV | grep -c '^0 1 80 '"), "120")
-		})
-	}
+	server.Spawn(t, dir, program, args...)
+	const at = "127.0.0.1:53"
+	resolves(t, at, "orders.nacos", "10.0.0.7")
+	resolves(t, at, "pay-service.default-group.prod.nacos", "10.0.0.8")
+	resolves(t, at, "none.nacos", "NXDOMAIN")
+	equal(t, "over TCP", shell(t, "", "dig +short _http._tcp.large.nacos SRV | grep -c '^0 1 80 '"), "120")
 }

@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/miekg/dns"
 
@@ -21,9 +20,6 @@ import (
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
-
-// patience is for what has no time limit of its own: the machine may be busy.
-const patience = time.Minute
 
 // node is a server that answers DNS.
 type node struct {
@@ -54,7 +50,7 @@ func withDNS(t *testing.T, s *server.Server, address string, settings ...string)
 func start(t *testing.T, address string, settings ...string) *node {
 	t.Helper()
 	n := withDNS(t, server.New(t, server.Options{}), address, settings...)
-	n.WaitReady(patience)
+	n.WaitReady(wait.Limit)
 	return n
 }
 
@@ -87,7 +83,7 @@ func (n *node) register(service, ip string, more ...string) {
 
 // exchange sends a message from an address, "" for any.
 func exchange(network, from, to string, m *dns.Msg) (*dns.Msg, error) {
-	c := dns.Client{Net: network, Timeout: 20 * time.Second}
+	c := dns.Client{Net: network, Timeout: wait.Limit}
 	if from != "" {
 		c.Dialer = &net.Dialer{LocalAddr: &net.UDPAddr{IP: net.ParseIP(from)}}
 	}
@@ -114,9 +110,16 @@ func summary(m *dns.Msg, err error) string {
 
 func lookup(at, name string) string { return summary(exchange("udp", "", at, question(name))) }
 
-func resolves(t *testing.T, within time.Duration, at, name, want string) {
+// resolves waits for an answer.
+func resolves(t *testing.T, at, name, want string) {
 	t.Helper()
 	wait.Equal(t, name+" at "+at, want, func() string { return lookup(at, name) })
+}
+
+// resolvesNow expects it to the first question.
+func resolvesNow(t *testing.T, at, name, want string) {
+	t.Helper()
+	equal(t, name+" at "+at, lookup(at, name), want)
 }
 
 func equal[T comparable](t *testing.T, what string, got, want T) {
@@ -174,13 +177,14 @@ func isolated(t *testing.T, programs ...string) bool {
 		return true
 	}
 	t.Parallel()
-	for _, p := range programs {
+	for _, p := range append(programs, "unshare", "ip", "mount") {
 		need.Program(t, p)
 	}
 	dir := t.TempDir()
-	setUp := "ip link set lo up && ip address add 192.0.2.1/32 dev lo && mount --bind " + write(t, dir, "resolv.conf", "nameserver 127.0.0.1\n") + " /etc/resolv.conf"
+	setUp := "ip link set lo up && ip address add 192.0.2.1/32 dev lo && mount --bind " + write(t, dir, "resolv.conf", "nameserver 127.0.0.1\noptions timeout:30\n") + " /etc/resolv.conf"
 	if out := shell(t, "", "unshare -rnm sh -c '"+setUp+"'"); out != "" {
-		t.Skip("no namespaces here: " + out)
+		t.Log(out)
+		need.Missing(t, "the right to make network and mount namespaces (unshare -rnm)")
 	}
 	must(t, os.Symlink(server.Binary(t), filepath.Join(dir, "pharos")))
 	cmd := exec.CommandContext(t.Context(), "unshare", "-rnm", "sh", "-c", setUp+` && exec "$@"`, "sh", os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")

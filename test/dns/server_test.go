@@ -16,39 +16,42 @@ import (
 
 	"github.com/miekg/dns"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const zoneAPI, recordAPI = "/v3/admin/dns/zone?zone=corp.example", "/v3/admin/dns/record?zone=corp.example&"
 
-// One point is over six standard deviations of a share of 100,000 draws.
+// The tolerance, one point at 100,000 draws, is over six standard deviations of a share.
 func TestWeights(t *testing.T) {
 	t.Parallel()
-	const lookups, window = 100_000, 50
+	const window = 50
+	lookups := need.Size(10_000, 100_000)
+	tolerance := math.Sqrt(100_000 / float64(lookups))
 	n := start(t, freeAddress(t))
 	weights := map[string]float64{"10.0.0.1": 1, "10.0.0.3": 3, "10.0.0.6": 6}
 	for ip, w := range weights {
 		n.register("orders", ip, fmt.Sprint("weight=", w))
 	}
-	resolves(t, patience, n.dns, "orders.nacos", "10.0.0.1 10.0.0.3 10.0.0.6")
+	resolves(t, n.dns, "orders.nacos", "10.0.0.1 10.0.0.3 10.0.0.6")
 	c, err := dns.Dial("udp", n.dns)
 	must(t, err)
 	defer func() { _ = c.Close() }()
 	first, q := map[string]float64{}, question("orders.nacos")
 	for range lookups / window {
-		must(t, c.SetDeadline(time.Now().Add(patience)))
+		must(t, c.SetDeadline(time.Now().Add(wait.Limit)))
 		for range window {
 			must(t, c.WriteMsg(q))
 		}
 		for range window {
 			m, err := c.ReadMsg()
 			must(t, err)
-			first[dns.Field(m.Answer[0], 1)] += 100.0 / lookups
+			first[dns.Field(m.Answer[0], 1)] += 100 / float64(lookups)
 		}
 	}
 	for ip, w := range weights {
-		if t.Logf("weight %g: %.2f %%", w, first[ip]); math.Abs(first[ip]-10*w) > 1 {
+		if t.Logf("weight %g: %.2f %%", w, first[ip]); math.Abs(first[ip]-10*w) > tolerance {
 			t.Errorf("want %g %%", 10*w)
 		}
 	}
@@ -60,21 +63,21 @@ func TestAnswersFollowTheRegistry(t *testing.T) {
 	for i := range 4 {
 		n.register("orders", fmt.Sprint("10.0.0.", i+1))
 	}
-	resolves(t, patience, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4")
+	resolves(t, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4")
 	n.call("PUT", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.0.4&enabled=false")
-	resolves(t, 0, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2 10.0.0.3")
+	resolvesNow(t, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2 10.0.0.3")
 	n.call("DELETE", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.0.3")
-	resolves(t, 0, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2")
+	resolvesNow(t, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2")
 	n.register("orders", "10.0.0.2", "healthy=false")
-	resolves(t, 0, n.dns, "orders.nacos", "10.0.0.1")
+	resolvesNow(t, n.dns, "orders.nacos", "10.0.0.1")
 	contains(t, n.call("GET", "/v1/ns/api/allDomNames"), `"doms":{"public":["orders"]}`)
 	contains(t, n.call("GET", "/v1/ns/api/srvIPXT?dom=orders"), `"dom":"orders"`, `"10.0.0.1","port":80,"valid":true`, `"10.0.0.2","port":80,"valid":false`)
 	n.call("PUT", "/v1/ns/service?serviceName=orders&protectThreshold=0.6")
-	resolves(t, 0, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2")
+	resolvesNow(t, n.dns, "orders.nacos", "10.0.0.1 10.0.0.2")
 
 	contains(t, n.call("GET", "/v3/admin/dns/names?serviceName=orders"), `["orders.nacos","orders.default-group.nacos","orders.default-group.public.nacos","orders--`)
 	contains(t, n.call("GET", "/actuator/prometheus"), `nacos_dns_query_duration_seconds_count{rcode="NOERROR",type="A"}`)
-	contains(t, n.Log(), "DNS query")
+	wait.True(t, "a question is logged", func() bool { return strings.Contains(n.Log(), "DNS query") })
 }
 
 func TestManagedZone(t *testing.T) {
@@ -93,10 +96,10 @@ func TestManagedZone(t *testing.T) {
 	n.Restart()
 	equal(t, "in the view", summary(exchange("udp", "127.9.0.1", n.dns, question("db.corp.example"))), "10.0.0.9")
 	contains(t, n.call("GET", "/v3/admin/dns/lookup?name=db.corp.example&client=127.9.0.1"), `"ttl":7,"value":"10.0.0.9"`)
-	resolves(t, patience, n.dns, "db.corp.example", "127.0.0.3")
+	resolves(t, n.dns, "db.corp.example", "127.0.0.3")
 	contains(t, n.call("GET", zoneAPI), "connection refused")
 	must(t, db.Close())
-	resolves(t, patience, n.dns, "db.corp.example", "127.0.0.3 127.0.0.4")
+	resolves(t, n.dns, "db.corp.example", "127.0.0.3 127.0.0.4")
 	for _, wrong := range []string{"ttl=soon", "ttl=-1", "weight=NaN", "networks=here", "check=ping", "serial=x", "serial=1"} {
 		if status, body := n.try("PUT", recordAPI+wrong+"&id="+made.Data.ID); status/100 != 4 {
 			t.Errorf("%s: %d %s", wrong, status, body)
@@ -105,7 +108,7 @@ func TestManagedZone(t *testing.T) {
 	n.call("DELETE", recordAPI+"id="+made.Data.ID)
 	contains(t, n.call("GET", "/v3/admin/dns/zone/list"), `"recordCount":2`)
 	n.call("DELETE", zoneAPI)
-	resolves(t, 0, n.dns, "db.corp.example", "REFUSED")
+	resolvesNow(t, n.dns, "db.corp.example", "REFUSED")
 }
 
 const password = "a-long-password-1"
@@ -124,16 +127,16 @@ func TestWithAuthorization(t *testing.T) {
 	token := n.login()
 	n.register("orders", "10.0.0.2", token, "namespaceId=secret")
 	n.register("orders", "10.0.0.1", token)
-	resolves(t, patience, n.dns, "orders.nacos", "10.0.0.1")
-	resolves(t, 0, n.dns, "orders.default-group.secret.nacos", "NXDOMAIN")
-	resolves(t, 0, n.dns, "2.0.0.10.in-addr.arpa", "REFUSED")
+	resolves(t, n.dns, "orders.nacos", "10.0.0.1")
+	resolvesNow(t, n.dns, "orders.default-group.secret.nacos", "NXDOMAIN")
+	resolvesNow(t, n.dns, "2.0.0.10.in-addr.arpa", "REFUSED")
 	for _, target := range []string{zoneAPI, "/v1/ns/api/srvIPXT?dom=orders", "/v1/ns/api/allDomNames"} {
 		status, _ := n.try("GET", target)
 		equal(t, target, status, http.StatusForbidden)
 	}
 	n.call("POST", zoneAPI+"&"+token)
 	n.call("POST", recordAPI+token+"&name=@&type=SERVICE&value="+url.QueryEscape("secret##orders"))
-	resolves(t, 0, n.dns, "corp.example", "10.0.0.2")
+	resolvesNow(t, n.dns, "corp.example", "10.0.0.2")
 }
 
 func TestForwarding(t *testing.T) {
@@ -147,25 +150,25 @@ func TestForwarding(t *testing.T) {
 	}
 	up.register("db", "10.0.0.1")
 	n.register("named", "db.far")
-	resolves(t, patience, own, "named.nacos", "10.0.0.1 db.far.")
-	resolves(t, 0, own, "none.far", "NXDOMAIN")
-	resolves(t, 0, own, "no.rule", "REFUSED")
-	equal(t, "all of a truncated answer", len(strings.Fields(summary(exchange("tcp", "", own, question("large.far"))))), large)
+	resolves(t, own, "named.nacos", "10.0.0.1 db.far.")
+	resolves(t, own, "none.far", "NXDOMAIN")
+	resolvesNow(t, own, "no.rule", "REFUSED")
+	wait.Equal(t, "all of a truncated answer", large, func() int { return len(strings.Fields(summary(exchange("tcp", "", own, question("large.far"))))) })
 	equal(t, "for a client without forwarding", summary(exchange("udp", "127.9.0.1", own, question("db.far"))), "REFUSED")
 
 	up.call("POST", zoneAPI+"&ttl=3600")
 	up.call("POST", recordAPI+"name=@&type=A&value=10.0.0.2")
-	resolves(t, 0, own, "corp.example", "10.0.0.2")
+	resolves(t, own, "corp.example", "10.0.0.2")
 	up.call("POST", recordAPI+"name=@&type=A&value=10.0.0.3")
-	resolves(t, 0, own, "CORP.example", "10.0.0.2") // from the cache
+	resolvesNow(t, own, "CORP.example", "10.0.0.2") // from the cache
 
-	resolves(t, 0, own, "a.loop", "SERVFAIL")
+	resolvesNow(t, own, "a.loop", "SERVFAIL")
 	wait.Equal(t, "rounds of the loop", "\nnacos_dns_forward_queries_total 1", func() string {
 		return regexp.MustCompile(`\nnacos_dns_forward_queries_total .*`).FindString(up.call("GET", "/actuator/prometheus"))
 	})
 	up.Kill()
-	resolves(t, 0, own, "db.far", "10.0.0.1") // stale: the loop took longer than its TTL
-	resolves(t, 0, own, "new.far", "SERVFAIL")
+	resolvesNow(t, own, "db.far", "10.0.0.1") // stale: the loop took longer than its TTL
+	resolvesNow(t, own, "new.far", "SERVFAIL")
 
 	itself := withDNS(t, server.New(t, server.Options{}), dead, on, to+dead)
 	wait.Equal(t, "a server that forwards to itself runs", false, itself.Running)
@@ -179,12 +182,12 @@ func TestThreeNodes(t *testing.T) {
 		nodes = append(nodes, withDNS(t, s, freeAddress(t)))
 	}
 	for _, n := range nodes {
-		n.WaitReady(patience)
+		n.WaitReady(wait.Limit)
 		n.WaitMembers(3)
 	}
 	// A write that a change of leader has left unconfirmed is repeated.
 	create := func(n *node, target string) {
-		wait.Equal(t, target, true, func() bool {
+		wait.True(t, target, func() bool {
 			status, body := n.try("POST", target)
 			return status == http.StatusOK || strings.Contains(body, "already")
 		})
@@ -196,21 +199,21 @@ func TestThreeNodes(t *testing.T) {
 		writers.Go(func() { create(n, fmt.Sprint(recordAPI, "name=db&type=A&value=10.0.0.", i)) })
 	}
 	writers.Wait()
-	same := func(within time.Duration, some ...*node) {
+	same := func(ask func(t *testing.T, at, name, want string), some ...*node) {
 		for _, n := range some {
-			resolves(t, within, n.dns, "orders.nacos", "10.0.0.0 10.0.0.1 10.0.0.2")
-			resolves(t, within, n.dns, "db.corp.example", "10.0.0.0 10.0.0.1 10.0.0.2")
+			ask(t, n.dns, "orders.nacos", "10.0.0.0 10.0.0.1 10.0.0.2")
+			ask(t, n.dns, "db.corp.example", "10.0.0.0 10.0.0.1 10.0.0.2")
 		}
 	}
 	for i, n := range nodes {
-		same(patience, nodes...)
+		same(resolves, nodes...)
 		n.Kill()
-		for range 30 {
-			same(0, nodes[(i+1)%3], nodes[(i+2)%3])
+		for range 30 { // the answers stay while the others notice the loss
+			same(resolvesNow, nodes[(i+1)%3], nodes[(i+2)%3])
 			time.Sleep(100 * time.Millisecond)
 		}
 		create(nodes[(i+1)%3], fmt.Sprint(recordAPI, "type=A&value=10.0.0.9&name=missed", i))
 		n.Restart()
-		resolves(t, patience, n.dns, fmt.Sprint("missed", i, ".corp.example"), "10.0.0.9")
+		resolves(t, n.dns, fmt.Sprint("missed", i, ".corp.example"), "10.0.0.9")
 	}
 }

@@ -14,18 +14,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	grpchealth "google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
-
-// patience is how long a change of health may take: the first check comes after
-// up to 7 s, and three results of up to 5 s each are needed.
-const patience = 40 * time.Second
 
 // patient is something to check that the test can make ill.
 type patient struct {
@@ -193,22 +189,13 @@ func (c *client) healthy(p *patient) bool {
 // await waits until all of them are so.
 func (c *client) await(patients []patient, healthy bool) {
 	c.tb.Helper()
-	began := time.Now()
 	for _, p := range patients {
-		for c.healthy(&p) != healthy {
-			if time.Since(began) > patience {
-				c.tb.Errorf("%s: healthy is not %v after %v", p.name, healthy, patience)
-				break
-			}
-			time.Sleep(100 * time.Millisecond)
-		}
+		wait.Equal(c.tb, p.name+" is healthy", healthy, func() bool { return c.healthy(&p) })
 	}
 }
 
 func TestChecks(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
+	t.Parallel()
 	mine, command := custom(t)
 	patients := []patient{tcp(t), overHTTP(t), redis(t), overGRPC(t), mine}
 	srv := server.Start(t, server.Options{Settings: map[string]string{"pharos.naming.check.command": command}})
@@ -249,6 +236,7 @@ func TestChecks(t *testing.T) {
 
 // TestCustomNeedsTheOperator: a registration alone runs nothing.
 func TestCustomNeedsTheOperator(t *testing.T) {
+	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	c := &client{t, srv}
 	p := patient{name: "custom", port: 9, checker: `{"type":"CUSTOM","cmd":"touch /tmp/pwned"}`}

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -20,6 +19,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/conformance"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const formType = "application/x-www-form-urlencoded"
@@ -69,7 +69,7 @@ func (c *checker) send(method, target, body string, headers map[string]string) {
 	r.Header.Del("Accept") // browsers get pages
 	r.Header.Del("Accept-Encoding")
 	r.Header.Set("Long-Pulling-Timeout-No-Hangup", "true")
-	resp, err := (&http.Client{Timeout: time.Minute}).Do(r)
+	resp, err := (&http.Client{Timeout: wait.Limit}).Do(r)
 	st.Must(c.t, err)
 	defer func() { _ = resp.Body.Close() }()
 	var answer []byte

@@ -17,6 +17,7 @@ import (
 
 var update = flag.Bool("update", false, "write controller/openapi/handlers.json again")
 
+// TestHandlers guards a golden file, so make check runs it although it calls go list.
 func TestHandlers(t *testing.T) {
 	const file = "../../controller/openapi/handlers.json"
 	h, err := infer.Handlers(t.Context(), "../..")

@@ -36,7 +36,7 @@ func (d *desk) interrupt(group string, survivor *server.Server, kill func(*serve
 		return len(all)
 	}
 	p := d.spawn("pharos config apply conf --yes --timeout 2m -g " + group)
-	wait.Equal(d.t, "begun", true, func() bool { return count() > 0 })
+	wait.True(d.t, "the apply has begun", func() bool { return count() > 0 })
 	kill(p)
 	d.t.Logf("%s: %d of %d after the kill", group, count(), files)
 	wait.Equal(d.t, "configs", files, count)
@@ -75,7 +75,7 @@ func TestWatchOutlastsRestart(t *testing.T) {
 	d := newDesk(t, server.Start(t, server.Options{}))
 	prints := func(p *server.Program, text string) {
 		t.Helper()
-		wait.Equal(t, text, true, func() bool { return strings.Contains(p.Output(), text) })
+		wait.True(t, text, func() bool { return strings.Contains(p.Output(), text) })
 	}
 	text, lines := d.spawn("pharos config watch a"), d.spawn("pharos service watch -o json")
 	prints(text, "waiting for it")

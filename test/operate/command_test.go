@@ -90,7 +90,8 @@ func TestCommands(t *testing.T) {
 	sh.run("", "namespace", "delete", "dev")
 
 	post("/v1/ns/instance", url.Values{
-		"serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}, "clusterName": {"east"}, "username": {"nacos"}, "password": {"first password"},
+		"serviceName": {"orders"}, "ip": {"127.0.0.1"}, "port": {"80"}, "clusterName": {"east"}, "metadata": {lasting},
+		"username": {"nacos"}, "password": {"first password"},
 	})
 	if out := sh.run("", "service", "list", "order"); !strings.Contains(out, "orders") {
 		t.Errorf("services: %s", out)

@@ -4,16 +4,17 @@ package operate
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"os/exec"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const secret = "the secret of this test"
@@ -51,19 +52,18 @@ func publish(t *testing.T, s *server.Server, content string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for late := time.Now().Add(time.Minute); ; {
+	wait.Eventually(t, func() error {
 		err := c.PublishConfig(t.Context(), client.Config{ConfigKey: client.ConfigKey{Group: "G", DataID: "a"}, Content: content}, "")
-		if err == nil {
-			return
-		}
 		e, ok := errors.AsType[*client.Error](err)
-		if !ok || e.Status != http.StatusServiceUnavailable || !strings.Contains(e.Msg, "nothing was written") || time.Now().After(late) {
+		if err != nil && (!ok || e.Status != http.StatusServiceUnavailable || !strings.Contains(e.Msg, "nothing was written")) {
 			t.Fatalf("publish: %v", err)
 		}
-	}
+		return err
+	})
 }
 
 func TestOperator(t *testing.T) {
+	t.Parallel()
 	first := member(t, nil)
 	second, third := member(t, first), member(t, first)
 	for _, s := range []*server.Server{first, second, third} {
@@ -118,29 +118,22 @@ func TestOperator(t *testing.T) {
 // change a moment later, and on a busy machine a leader may just have lost its place.
 func table(t *testing.T, holds func(string) bool, where ...string) {
 	t.Helper()
-	for late := time.Now().Add(time.Minute); ; {
-		text, ok := pharos(t, append([]string{"cluster", "status"}, where...)...)
-		if ok && holds(text) {
-			return
+	wait.Eventually(t, func() error {
+		if text, ok := pharos(t, append([]string{"cluster", "status"}, where...)...); !ok || !holds(text) {
+			return fmt.Errorf("the status is\n%s", text)
 		}
-		if time.Now().After(late) {
-			t.Fatalf("status after a minute:\n%s", text)
-		}
-	}
+		return nil
+	})
 }
 
 // answers waits until a node that cannot be ready is there.
 func answers(t *testing.T, s *server.Server) {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
+	wait.Eventually(t, func() error {
 		resp, err := http.Get(s.URL("/v1/console/health/liveness"))
-		if err == nil {
-			if err := resp.Body.Close(); err != nil {
-				t.Error(err)
-			}
-			return
+		if err != nil {
+			return err
 		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	t.Fatal("the node does not answer")
+		return resp.Body.Close()
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // subscriber is the UDP socket of an SDK.
@@ -124,16 +125,10 @@ func (p *push) decode() error {
 	return json.Unmarshal([]byte(p.data), &p.service)
 }
 
-// next returns the next push, which has to come within the limit.
-func (s *subscriber) next(within time.Duration) push {
+// next returns the next push.
+func (s *subscriber) next() push {
 	s.tb.Helper()
-	select {
-	case p := <-s.got:
-		return p
-	case <-time.After(within):
-		s.tb.Fatalf("not notified within %v", within)
-		return push{}
-	}
+	return wait.Receive(s.tb, "a push", s.got)
 }
 
 // quiet holds that nothing comes for a while.
@@ -176,8 +171,11 @@ func (s *subscriber) subscribe(srv *server.Server, service, clusters, agent stri
 	}, agent)
 }
 
+// lasting is the metadata of an instance that needs no beats for an hour.
+const lasting = "preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"
+
 func instance(service, ip string, more ...string) url.Values {
-	v := url.Values{"serviceName": {service}, "ip": {ip}, "port": {"8080"}, "ephemeral": {"true"}}
+	v := url.Values{"serviceName": {service}, "ip": {ip}, "port": {"8080"}, "ephemeral": {"true"}, "metadata": {lasting}}
 	for i := 0; i < len(more); i += 2 {
 		v.Set(more[i], more[i+1])
 	}

@@ -1,5 +1,5 @@
-// Package push_test asks the real binary, as SDKs do, how soon a subscriber
-// hears of a change.
+// Package push_test asks the real binary, as SDKs do, what a subscriber hears of a change.
+// How soon it hears is measured by scripts/bench (notice).
 package push_test
 
 import (
@@ -10,27 +10,21 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-const (
-	// told is how soon after a write its subscribers have to know: most of them in
-	// one of some rounds, as a machine may be busy with other tests for a while.
-	told   = 100 * time.Millisecond
-	rounds = 6
-	// hiccup is what is forgiven a single one.
-	hiccup = 10 * time.Second
-	// window is how long changes are collected after a push.
-	window = 50 * time.Millisecond
-)
+// window is how long changes are collected after a push.
+const window = 50 * time.Millisecond
 
 // TestToldOfEachWrite: a new, a changed and a deregistered instance.
 func TestToldOfEachWrite(t *testing.T) {
+	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@told"
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.1"), java)
@@ -39,35 +33,13 @@ func TestToldOfEachWrite(t *testing.T) {
 	// A new subscription is notified once without a change, after half a second.
 	began := time.Now()
 	s.subscribe(srv, svc, "", java)
-	last := s.next(hiccup)
+	last := s.next()
 	if d := last.at.Sub(began); d < 480*time.Millisecond {
 		t.Errorf("the first push came after %v, want half a second", d)
 	}
 	s.subscribe(srv, svc, "", java) // a poll that is no new subscription
 	s.quiet(800 * time.Millisecond)
 
-	for round := 1; ; round++ {
-		took := s.toldOfWrites(srv, svc, &last)
-		t.Logf("notified after %v", took)
-		slices.Sort(took)
-		figures := call(t, srv, http.MethodGet, "/actuator/prometheus", nil, java)
-		if want := fmt.Sprintf("nacos_monitor{module=\"naming\",name=\"emptyPush\"} %d\n", round); !strings.Contains(figures, want) {
-			t.Errorf("the metrics lack %s", want)
-		}
-		if took[len(took)/2] <= told {
-			return
-		}
-		if round == rounds {
-			t.Fatalf("notified %v after the writes, want %v", took, told)
-		}
-	}
-}
-
-// toldOfWrites changes a service with one instance and returns how soon s was notified of
-// each change. last is the last push.
-func (s *subscriber) toldOfWrites(srv *server.Server, svc string, last *push) []time.Duration {
-	s.tb.Helper()
-	var took []time.Duration
 	for _, step := range []struct {
 		what   string
 		method string
@@ -75,55 +47,52 @@ func (s *subscriber) toldOfWrites(srv *server.Server, svc string, last *push) []
 		want   string
 	}{
 		{"new", http.MethodPost, instance(svc, "10.0.0.2"), "10.0.0.1:8080 10.0.0.2:8080"},
-		{"changed", http.MethodPost, instance(svc, "10.0.0.2", "metadata", `{"a":"1"}`), "10.0.0.1:8080 10.0.0.2:8080"},
+		{"changed", http.MethodPost, instance(svc, "10.0.0.2", "metadata", lasting+",a=1"), "10.0.0.1:8080 10.0.0.2:8080"},
 		{"gone", http.MethodDelete, instance(svc, "10.0.0.2"), "10.0.0.1:8080"},
 		{"last gone", http.MethodDelete, instance(svc, "10.0.0.1"), ""},
 		{"back", http.MethodPost, instance(svc, "10.0.0.1"), "10.0.0.1:8080"},
 	} {
-		began := time.Now()
-		call(s.tb, srv, step.method, "/v1/ns/instance", step.form, java)
-		p := s.next(hiccup)
-		took = append(took, p.at.Sub(began))
+		call(t, srv, step.method, "/v1/ns/instance", step.form, java)
+		p := s.next()
 		if got := strings.Join(p.service.addresses(), " "); got != step.want {
-			s.tb.Errorf("%s: notified of %q, want %q", step.what, got, step.want)
+			t.Errorf("%s: notified of %q, want %q", step.what, got, step.want)
 		}
 		if p.service.Name != svc || p.service.Clusters != "" || p.service.GroupName != "" || p.service.CacheMillis != 10_000 {
-			s.tb.Errorf("%s: notified %s", step.what, p.data)
+			t.Errorf("%s: notified %s", step.what, p.data)
 		}
 		if p.lastRefTime <= last.lastRefTime || p.service.LastRefTime <= last.service.LastRefTime {
-			s.tb.Errorf("%s: lastRefTime %d and %d are not newer than %d and %d", step.what,
+			t.Errorf("%s: lastRefTime %d and %d are not newer than %d and %d", step.what,
 				p.lastRefTime, p.service.LastRefTime, last.lastRefTime, last.service.LastRefTime)
 		}
-		*last = p
-		time.Sleep(4 * window) // the next write is not collected with this one
+		last = p
 	}
-	return took
+	wait.True(t, "the metrics count one empty push", func() bool {
+		return strings.Contains(call(t, srv, http.MethodGet, "/actuator/prometheus", nil, java), `nacos_monitor{module="naming",name="emptyPush"} 1`+"\n")
+	})
 }
 
-// TestBurst: many writes at once are pushed in few datagrams, the last of them soon after
-// the last write.
+// TestBurst: many writes at once are pushed in few datagrams, at most one in each window.
 func TestBurst(t *testing.T) {
+	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc, n = "DEFAULT_GROUP@@burst", 100
 	s := listen(t, false)
 	s.subscribe(srv, svc, "", java)
-	s.next(hiccup)
+	s.next()
 	began := time.Now()
 	for i := range n {
 		call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, fmt.Sprintf("10.0.1.%d", i)), java)
 	}
-	last := time.Now()
 	for count := 1; ; count++ {
-		p := s.next(hiccup)
+		p := s.next()
 		if len(p.service.Hosts) < n {
 			continue
 		}
-		t.Logf("notified of all %v after the last write, in %d datagrams", p.at.Sub(last), count)
 		if !p.zipped {
 			t.Error("a hundred instances came uncompressed")
 		}
 		if most := 2 + int(p.at.Sub(began)/window); count > most {
-			t.Errorf("%d datagrams for %d writes in %v", count, n, last.Sub(began))
+			t.Errorf("%d datagrams for %d writes in %v", count, n, p.at.Sub(began))
 		}
 		return
 	}
@@ -131,6 +100,7 @@ func TestBurst(t *testing.T) {
 
 // TestWhoIsTold: by clusters, by agent, by the switch.
 func TestWhoIsTold(t *testing.T) {
+	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@who"
 	both, one, other, php := listen(t, false), listen(t, false), listen(t, false), listen(t, false)
@@ -139,13 +109,13 @@ func TestWhoIsTold(t *testing.T) {
 	other.subscribe(srv, "DEFAULT_GROUP@@other", "", java)
 	php.subscribe(srv, svc, "", "Nacos-Php-Client:v9.0.0")
 	for _, s := range []*subscriber{both, one, other} {
-		s.next(hiccup)
+		s.next()
 	}
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.2", "clusterName", "c2"), java)
-	if p := both.next(hiccup); p.service.Clusters != "c1,c2" || len(p.service.Hosts) != 1 {
+	if p := both.next(); p.service.Clusters != "c1,c2" || len(p.service.Hosts) != 1 {
 		t.Errorf("received %s", p.data)
 	}
-	if p := one.next(hiccup); p.service.Clusters != "c1" || len(p.service.Hosts) != 0 {
+	if p := one.next(); p.service.Clusters != "c1" || len(p.service.Hosts) != 0 {
 		t.Errorf("received %s", p.data)
 	}
 	other.quiet(300 * time.Millisecond)
@@ -155,11 +125,12 @@ func TestWhoIsTold(t *testing.T) {
 // TestSwitchedOff: what changes while pushes are off is pushed when they are on again, and
 // the operator's figures say so.
 func TestSwitchedOff(t *testing.T) {
+	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@off"
 	s := listen(t, false)
 	s.subscribe(srv, svc, "", java)
-	s.next(hiccup)
+	s.next()
 	turn := func(to string) {
 		call(t, srv, http.MethodPut, "/v1/ns/operator/switches", url.Values{"entry": {"pushEnabled"}, "value": {to}}, java)
 	}
@@ -169,7 +140,7 @@ func TestSwitchedOff(t *testing.T) {
 	late := listen(t, false)
 	late.subscribe(srv, svc, "", java) // is not taken up
 	turn("true")
-	if p := s.next(hiccup); len(p.service.Hosts) != 1 {
+	if p := s.next(); len(p.service.Hosts) != 1 {
 		t.Errorf("received %s", p.data)
 	}
 	late.quiet(time.Second)
@@ -177,15 +148,19 @@ func TestSwitchedOff(t *testing.T) {
 		Succeed, Total int
 		Detail         struct{ AvgPushCost, MaxPushCost float64 }
 	}
-	answer := call(t, srv, http.MethodGet, "/v1/ns/operator/push/state", url.Values{"detail": {"true"}}, java)
-	if err := json.Unmarshal([]byte(answer), &state); err != nil || state.Total != 2 || state.Succeed != 2 || state.Detail.AvgPushCost < 0 || state.Detail.MaxPushCost < 0 {
-		t.Errorf("push state %s (%v), want two acknowledged pushes", answer, err)
-	}
+	wait.Eventually(t, func() error {
+		answer := call(t, srv, http.MethodGet, "/v1/ns/operator/push/state", url.Values{"detail": {"true"}}, java)
+		if err := json.Unmarshal([]byte(answer), &state); err != nil || state.Total != 2 || state.Succeed != 2 || state.Detail.AvgPushCost < 0 || state.Detail.MaxPushCost < 0 {
+			return fmt.Errorf("push state %s, want two acknowledged pushes", answer)
+		}
+		return nil
+	})
 }
 
 // TestLabels: subscribers of one service see what their own labels let them see,
 // and a changed file of labels counts for the next push.
 func TestLabels(t *testing.T) {
+	t.Parallel()
 	file := filepath.Join(t.TempDir(), "labels")
 	write := func(text string) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -202,9 +177,9 @@ func TestLabels(t *testing.T) {
 	}, java)
 	s := listen(t, false)
 	s.subscribe(srv, svc, "", java)
-	s.next(hiccup)
+	s.next()
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.2"), java)
-	if p := s.next(hiccup); strings.Join(p.service.addresses(), " ") != "10.0.0.1:8080" {
+	if p := s.next(); strings.Join(p.service.addresses(), " ") != "10.0.0.1:8080" {
 		t.Errorf("zone a received %s", p.data)
 	}
 	write("10.0.0.1 = zone=a\n10.0.0.2 = zone=b\n10.0.0.3 = zone=b\n127.0.0.1 = zone=b\n")
@@ -216,14 +191,9 @@ func TestLabels(t *testing.T) {
 		}
 		return strings.Join(info.addresses(), " ")
 	}
-	for began := time.Now(); list("127.0.0.1") != "10.0.0.2:8080"; {
-		if time.Since(began) > 10*time.Second {
-			t.Fatalf("the changed labels were not read: %s", list("127.0.0.1"))
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	wait.Equal(t, "the list by the changed labels", "10.0.0.2:8080", func() string { return list("127.0.0.1") })
 	call(t, srv, http.MethodPost, "/v1/ns/instance", instance(svc, "10.0.0.3"), java)
-	if p := s.next(hiccup); strings.Join(p.service.addresses(), " ") != "10.0.0.2:8080 10.0.0.3:8080" {
+	if p := s.next(); strings.Join(p.service.addresses(), " ") != "10.0.0.2:8080 10.0.0.3:8080" {
 		t.Errorf("zone b received %s", p.data)
 	}
 	if all := list("10.9.9.9"); all != "10.0.0.1:8080 10.0.0.2:8080 10.0.0.3:8080" {
@@ -234,20 +204,19 @@ func TestLabels(t *testing.T) {
 // TestSentOnceMore: the same bytes again after 10 s without acknowledgement, and
 // no third time.
 func TestSentOnceMore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
+	t.Parallel()
 	srv := server.Start(t, server.Options{})
 	const svc = "DEFAULT_GROUP@@again"
 	s := listen(t, true)
+	began := time.Now()
 	s.subscribe(srv, svc, "", java)
-	first := s.next(hiccup)
-	second := s.next(20 * time.Second)
-	if d := second.at.Sub(first.at); d < 9*time.Second || d > 15*time.Second {
+	first := s.next()
+	second := s.next()
+	if d := second.at.Sub(began); d < 10*time.Second {
 		t.Errorf("sent again after %v, want 10 s", d)
 	}
 	if !bytes.Equal(first.raw, second.raw) {
 		t.Errorf("sent %q, then %q", first.raw, second.raw)
 	}
-	s.quiet(12 * time.Second)
+	s.quiet(need.Size(0, 12*time.Second)) // controller/udp shows the same in fake time
 }

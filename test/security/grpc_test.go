@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/pharos-registry/pharos/test/conformance"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // check asks a server over gRPC whether it is there, as SDKs do first. It returns
@@ -30,7 +30,7 @@ func check(t *testing.T, port int, creds credentials.TransportCredentials) (seri
 		t.Fatal(err)
 	}
 	defer func() { _ = cc.Close() }()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	answer, who := &conformance.Payload{}, peer.Peer{}
 	err = cc.Invoke(ctx, "/Request/request", &conformance.Payload{Type: "ServerCheckRequest", Body: []byte(`{"module":"internal"}`)}, answer, grpc.Peer(&who))

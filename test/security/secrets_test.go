@@ -13,10 +13,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // call sends a form and returns the status and the body.
@@ -266,6 +267,7 @@ func tokensAcrossRestart(t *testing.T, set map[string]string) {
 // that the log shows.
 func TestFirstAdministratorFromElsewhere(t *testing.T) {
 	t.Parallel()
+	need.Process(t)
 	here := address(t)
 	port := server.FreePort(t)
 	s := server.Start(t, server.Options{Port: port, Args: []string{"--bind", "0.0.0.0"}})
@@ -290,21 +292,14 @@ func TestFirstAdministratorFromElsewhere(t *testing.T) {
 
 // codeInLog waits for the line with the one-time code, which is written after
 // the port is open, and returns the code.
-func codeInLog(t *testing.T, s *server.Server) string {
+func codeInLog(t *testing.T, s *server.Server) (code string) {
 	t.Helper()
-	tick, late := time.NewTicker(10*time.Millisecond), time.After(10*time.Second)
-	defer tick.Stop()
-	for {
+	wait.True(t, "the log shows a code", func() (whole bool) {
 		_, rest, _ := strings.Cut(s.Log(), `"code":"`)
-		if code, _, whole := strings.Cut(rest, `"`); whole {
-			return code
-		}
-		select {
-		case <-tick.C:
-		case <-late:
-			t.Fatalf("the log shows no code:\n%s", s.Log())
-		}
-	}
+		code, _, whole = strings.Cut(rest, `"`)
+		return whole
+	})
+	return code
 }
 
 // address is one of this machine's that is not loopback.
@@ -319,6 +314,6 @@ func address(t *testing.T) string {
 			return n.IP.String()
 		}
 	}
-	t.Skip("this machine has loopback addresses only")
+	need.Missing(t, "an IPv4 address besides loopback (scripts/alone gives one)")
 	return ""
 }

@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"fmt"
 	"math/big"
 	"net"
 	"net/http"
@@ -22,6 +23,7 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // authority signs certificates.
@@ -91,7 +93,7 @@ const liveness = "/nacos/v1/console/health/liveness"
 // the server's certificate; err is that of the handshake.
 func get(t *testing.T, port int, path string, cfg *tls.Config) (status int, header http.Header, serial int64, err error) {
 	t.Helper()
-	c := &http.Client{Transport: &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true, ForceAttemptHTTP2: true}, Timeout: 10 * time.Second}
+	c := &http.Client{Transport: &http.Transport{TLSClientConfig: cfg, DisableKeepAlives: true, ForceAttemptHTTP2: true}, Timeout: wait.Limit}
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://127.0.0.1:"+strconv.Itoa(port)+path, http.NoBody)
 	if err != nil {
 		t.Fatal(err)
@@ -110,17 +112,14 @@ func startTLS(t *testing.T, port int, keys map[string]string, ready *tls.Config)
 	keys["pharos.tls.enabled"] = "true"
 	s := server.New(t, server.Options{Port: port, Settings: keys})
 	s.Launch()
-	deadline := time.Now().Add(30 * time.Second)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if status, _, _, err := get(t, port, liveness, ready); err == nil && status == http.StatusOK {
-			return s
-		} else if time.Now().After(deadline) {
-			t.Fatalf("no TLS within 30 s: %v\n%s", err, s.Log())
+	wait.Eventually(t, func() error {
+		status, _, _, err := get(t, port, liveness, ready)
+		if err == nil && status != http.StatusOK {
+			return fmt.Errorf("over TLS it answers %d", status)
 		}
-		<-tick.C
-	}
+		return err
+	})
+	return s
 }
 
 func pool(pems ...[]byte) *x509.CertPool {
@@ -140,7 +139,7 @@ func TestOwnCertificate(t *testing.T) {
 	write(t, certFile, cert)
 	write(t, keyFile, key)
 	trust := &tls.Config{RootCAs: pool(ca.pem), MinVersion: tls.VersionTLS12}
-	s := startTLS(t, port, map[string]string{"pharos.tls.cert": certFile, "pharos.tls.key": keyFile}, trust)
+	startTLS(t, port, map[string]string{"pharos.tls.cert": certFile, "pharos.tls.key": keyFile}, trust)
 	status, header, serial, err := get(t, port, liveness, trust)
 	if err != nil || status != http.StatusOK || serial != 11 {
 		t.Fatalf("%d, serial %d, %v", status, serial, err)
@@ -158,9 +157,6 @@ func TestOwnCertificate(t *testing.T) {
 	cert, key = ca.issue(t, 12)
 	write(t, certFile, cert)
 	write(t, keyFile, key)
-	deadline := time.Now().Add(40 * time.Second)
-	tick := time.NewTicker(200 * time.Millisecond)
-	defer tick.Stop()
 	for name, serve := range map[string]func() (int64, error){
 		"HTTP": func() (int64, error) {
 			_, _, serial, err := get(t, port, liveness, trust)
@@ -168,12 +164,13 @@ func TestOwnCertificate(t *testing.T) {
 		},
 		"gRPC": func() (int64, error) { return check(t, port+1000, credentials.NewTLS(trust)) },
 	} {
-		for serial, err := serve(); serial != 12; serial, err = serve() {
-			if err != nil || serial != 11 || time.Now().After(deadline) {
-				t.Fatalf("the renewed certificate is not served over %s: serial %d, %v\n%s", name, serial, err, s.Log())
+		wait.Equal(t, "the serial number over "+name, 12, func() int64 {
+			serial, err := serve()
+			if err != nil || serial != 11 && serial != 12 {
+				t.Fatalf("over %s during the renewal: serial %d, %v", name, serial, err)
 			}
-			<-tick.C
-		}
+			return serial
+		})
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -24,7 +23,6 @@ import (
 )
 
 const (
-	patience   = 2 * time.Minute
 	password   = "A-long-pass-42"
 	governance = "/v3/admin/governance"
 	orders     = `"namespace":"public","groupName":"DEFAULT_GROUP","serviceName":"orders"`
@@ -41,12 +39,12 @@ func must(t *testing.T, err error) {
 func until(t *testing.T, pattern string, get func() string) (match []string) {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
-	wait.Equal(t, "a match", pattern, func() string {
+	wait.Eventually(t, func() error {
 		text := get()
-		if match = re.FindStringSubmatch(text); match != nil {
-			return pattern
+		if match = re.FindStringSubmatch(text); match == nil {
+			return fmt.Errorf("%s is not in %s", pattern, text)
 		}
-		return text
+		return nil
 	})
 	return match
 }

@@ -43,14 +43,14 @@ func send(t *testing.T, s *server.Server, method, target string) string {
 // await waits until the text has all of these parts.
 func await(t *testing.T, text func() string, parts ...string) {
 	t.Helper()
-	wait.Equal(t, "what is missing", "", func() string {
+	wait.Eventually(t, func() error {
 		got := text()
 		for _, part := range parts {
 			if !strings.Contains(got, part) {
-				return fmt.Sprintf("%s in %.2000s", part, got)
+				return fmt.Errorf("%s is not in %.2000s", part, got)
 			}
 		}
-		return ""
+		return nil
 	})
 }
 
