@@ -26,7 +26,7 @@ func (b *bench) abuse(ctx context.Context) error {
 		// Each has a goroutine, its stack and two buffers of net/http; the target is twice that.
 		b.growth(ctx, fmt.Sprint(halfOpen, " heads without an end"), halfOpen*32>>10, unfinished(halfOpen, formHead+"X-Slow")),
 	}
-	for _, a := range badinput.Archives(min(b.size(200), 200)) {
+	for _, a := range badinput.Archives(min(b.size(200), 200), b.size(100_000)) {
 		errs = append(errs, b.growth(ctx, "an import: "+a.Name, a.Growth, func(ctx context.Context, host string) error {
 			_, err := patiently(ctx, host, upload(host, a.Bytes))
 			return err

@@ -18,8 +18,8 @@ type Archive struct {
 	Growth int // MB by which a server may grow
 }
 
-// Archives returns such files. One of them has so many entries of 20 MB.
-func Archives(entries int) []Archive {
+// Archives returns such files. One of them has so many large entries, and one so many empty ones.
+func Archives(large, empty int) []Archive {
 	const meta = ".metadata.yml"
 	listing := func(dataID string) file { return file{name: meta, text: "metadata:\n" + entry(dataID)} }
 	small := file{name: "G/a", text: "x"}
@@ -28,8 +28,8 @@ func Archives(entries int) []Archive {
 		{"cut short", pack(listing("a"), small)[:60], 64},
 		{"an entry of 1 GB", pack(listing("a"), zeros("G/a", 1<<10)), 128},
 		{"metadata of 1 GB", pack(zeros(meta, 1<<10)), 128},
-		{fmt.Sprint(entries, " entries of 20 MB"), pack(many(entries, zeros("", 20))...), 320},
-		{"100,000 empty entries", pack(many(100_000, file{})...), 256},
+		{fmt.Sprint(large, " entries of 20 MB"), pack(many(large, zeros("", 20))...), 320},
+		{fmt.Sprint(empty, " empty entries"), pack(many(empty, file{})...), 256},
 		{"entries that climb out", pack(listing("../../../tmp/pharos-bad"), file{name: "G/../../../tmp/pharos-bad", text: "x"}), 64},
 		{"metadata that is none", pack(file{name: meta, text: "][}{"}, small), 64},
 		{"metadata of references", pack(file{name: meta, text: billion()}, small), 64},

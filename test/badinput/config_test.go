@@ -82,7 +82,7 @@ func TestBadArchives(t *testing.T) {
 	s := server.Start(t, server.Options{})
 	publish(t, s)
 	state := configState(t, s)
-	for _, a := range badinput.Archives(need.Size(15, 200)) { // 15 are more than the memory for archives
+	for _, a := range badinput.Archives(need.Size(15, 200), need.Size(5000, 100_000)) {
 		t.Run(a.Name, func(t *testing.T) {
 			status, text := importArchive(t, s, a.Bytes)
 			if status < 400 && !strings.Contains(text, `"succCount":0`) && !strings.Contains(text, `"code":1000`) {
