@@ -90,9 +90,9 @@ const (
 )
 
 // Connections that never finish their request do not keep others from being served. The
-// timeouts are far away, so the good request cannot have waited for their end.
+// timeouts are far away, so the good request cannot have waited for their end. It is not
+// parallel: together with the next test it would open more files than a process may.
 func TestUnfinishedRequestsHoldNobodyUp(t *testing.T) {
-	t.Parallel()
 	s := server.Start(t, timeouts("1h"))
 	hold(t, s, need.Size(1000, 10_000), halfHead)
 	hold(t, s, need.Size(300, 1000), announcedBody)
