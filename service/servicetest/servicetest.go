@@ -197,6 +197,29 @@ func (l *Listener) Viewer() config.Viewer { return config.Viewer{IP: l.client.IP
 // Client implements config.Follower.
 func (l *Listener) Client() *config.Client { return &l.client }
 
+// RunFor runs a loop for some fake time, including its last moment.
+func RunFor(t *testing.T, d time.Duration, loop func(context.Context) error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), d+time.Millisecond)
+	defer cancel()
+	Must(t, loop(ctx))
+}
+
+// Go runs a loop until the test ends, or until the function that it returns is called.
+func Go(t *testing.T, loop func(context.Context) error) (stop func()) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := loop(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+	stop = func() { cancel(); running.Wait() }
+	t.Cleanup(stop)
+	return stop
+}
+
 // Must ends the test if there is an error.
 func Must(t *testing.T, err error) {
 	t.Helper()

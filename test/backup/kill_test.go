@@ -10,14 +10,16 @@ import (
 	"time"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // delays returns how long after the first sign of work each round kills. Any outcome is valid
 // that is whole.
 func delays() (all []time.Duration) {
 	rounds, _ := strconv.Atoi(os.Getenv("PHAROS_KILLS"))
-	for i := range max(rounds, 1) {
+	for i := range max(rounds, need.Size(1, 20)) {
 		all = append(all, time.Duration(i*i%400)*time.Millisecond/2)
 	}
 	return all
@@ -35,7 +37,7 @@ func (s *site) interrupt(request string, delay time.Duration, begun func() bool)
 		status, _ := s.try(request)
 		answered <- status
 	}()
-	await(s.t, request, func() bool { return len(answered) > 0 || begun() })
+	wait.True(s.t, request, func() bool { return len(answered) > 0 || begun() })
 	time.Sleep(delay)
 	s.Kill()
 	defer s.Restart()
@@ -72,7 +74,7 @@ func killNamespaceRestores(t *testing.T, s *site) {
 	for _, delay := range delays() {
 		write("bad")
 		t.Log("restore of a namespace cut off:", s.interrupt(undo, delay/20, func() bool { return s.do("GET"+config+"k0") == "good" }))
-		await(t, "the rest of the restore", func() bool {
+		wait.True(t, "the rest of the restore", func() bool {
 			return strings.Count(s.read(config+"k*&search=blur&pageNo=1&pageSize=99", first+"3"), `"good"`) == configs+1
 		})
 		contains(t, s.do(undo), `"done":0`)
@@ -89,7 +91,7 @@ func TestKills(t *testing.T) {
 	for _, delay := range delays() {
 		dir := t.TempDir()
 		p := server.Spawn(t, dir, server.Binary(t), flags(dir, sealed(), "restore", file)...)
-		await(t, "the restore", func() bool { return present(dir, "pharos.tmp/*/pharos.db") || present(dir, "pharos.db") })
+		wait.True(t, "the restore", func() bool { return present(dir, "pharos.tmp/*/pharos.db") || present(dir, "pharos.db") })
 		time.Sleep(delay)
 		p.End(os.Kill)
 		if t.Log("restore cut off:", !present(dir, "pharos.db")); !present(dir, "pharos.db") {

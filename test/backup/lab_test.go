@@ -15,17 +15,16 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
-	patience = 2 * time.Minute
 	password = "first password"
 	sealKey  = "pharos.config.encryption.key"
 	ext      = "/v3/console/ext"
@@ -57,7 +56,7 @@ func enter(t *testing.T, s *server.Server) *site {
 	c, err := client.New(client.Options{Server: s.URL(""), User: "nacos", Password: password, HTTP: http.DefaultClient})
 	st.Must(t, err)
 	var token string
-	await(t, "a login", func() bool {
+	wait.True(t, "a login", func() bool {
 		token, _, err = c.Token(t.Context())
 		return !errors.Is(err, client.ErrUnavailable)
 	})
@@ -94,10 +93,10 @@ func (s *site) do(lines ...string) (body string) {
 	s.t.Helper()
 	for _, line := range lines {
 		var status int
-		end := time.Now().Add(patience)
-		for status, body = s.try(line); status == http.StatusServiceUnavailable && time.Now().Before(end); status, body = s.try(line) {
-			time.Sleep(100 * time.Millisecond)
-		}
+		wait.True(s.t, "an answer other than 503", func() bool {
+			status, body = s.try(line)
+			return status != http.StatusServiceUnavailable
+		})
 		if status != http.StatusOK {
 			s.t.Fatalf("%.200s: %d %s", line, status, body)
 		}
@@ -222,16 +221,6 @@ func contains(t *testing.T, text string, parts ...string) {
 	for _, part := range parts {
 		if !strings.Contains(text, part) {
 			t.Errorf("%q is not in %s", part, text)
-		}
-	}
-}
-
-// await polls often, so that a kill follows closely.
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(min(time.Millisecond+time.Since(began)/10, time.Second/4)) {
-		if time.Since(began) > patience {
-			t.Fatal("waited in vain for " + what)
 		}
 	}
 }

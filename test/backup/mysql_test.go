@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -16,14 +15,10 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/mariadb"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// database creates one, and returns settings that wait for a busy machine.
-func database(m *mariadb.Server, name string) keys {
-	set := m.Settings(m.Create(name))
-	set["db.url.0"] = regexp.MustCompile(`Timeout=\d+`).ReplaceAllString(set["db.url.0"], "Timeout=100000")
-	return set
-}
+func database(m *mariadb.Server, name string) keys { return m.Settings(m.Create(name)) }
 
 func openMySQL(t *testing.T, set keys) *persistence.DB {
 	t.Helper()
@@ -50,7 +45,7 @@ func TestMySQL(t *testing.T) {
 	same(t, s.facts(), facts)
 
 	at := time.Now()
-	await(t, "the next second", func() bool { return time.Now().Unix() > at.Unix() })
+	wait.True(t, "the next second", func() bool { return time.Now().Unix() > at.Unix() })
 	damageAndRestore(t, s)
 	content, err := s.backups.Content(t.Context(), client.Past{At: at, Group: "G", Name: "app"})
 	st.Must(t, err)
@@ -80,7 +75,7 @@ func killedRestore(t *testing.T, m *mariadb.Server, file string) *site {
 	_, err = blocker.Exec("INSERT INTO users VALUES ('ann', '', 1)") // the last table
 	st.Must(t, err)
 	p := server.Spawn(t, dir, server.Binary(t), flags(dir, set, "restore", file)...)
-	await(t, "the last insert", func() bool {
+	wait.True(t, "the last insert", func() bool {
 		return count("information_schema.processlist WHERE db = DATABASE() AND info LIKE 'INSERT INTO users%'") > 0
 	})
 	p.End(os.Kill)

@@ -16,7 +16,9 @@ import (
 	"testing"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/bucket"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // underLoad saves a backup while writers count up, each in a config, then in an instance, then in
@@ -44,7 +46,7 @@ func underLoad(t *testing.T, s *site) (file string, check func(*site)) {
 		})
 	}
 	for w := range acked {
-		await(t, "the load", func() bool { before[w] = acked[w].Load(); return before[w] > 2 })
+		wait.True(t, "the load", func() bool { before[w] = acked[w].Load(); return before[w] > 2 })
 	}
 	return s.save(), func(r *site) {
 		same(t, r.facts(), facts)
@@ -96,22 +98,22 @@ func TestEmbedded(t *testing.T) {
 		t.Error("the backup has a sealed content in plain text")
 	}
 
-	c := server.NewCluster(t, 3, server.ClusterOptions{Settings: sealed(newBucket(t).settings())})
+	c := server.NewCluster(t, 3, server.ClusterOptions{Settings: sealed(inBucket(bucket.Start(t).URL))})
 	restore(t, "Restored", c.Nodes[2].Dir, c.Settings, file)
 	for _, i := range []int{2, 1} { // two empty nodes would be a majority by themselves
 		c.Nodes[i].Launch()
 	}
-	c.Nodes[1].WaitReady(patience)
+	c.Nodes[1].WaitReady(wait.Limit)
 	c.Nodes[0].Launch()
 	var nodes []*site
 	for _, n := range c.Nodes {
-		n.WaitReady(patience)
+		n.WaitReady(wait.Limit)
 		nodes = append(nodes, enter(t, n))
 		check(nodes[len(nodes)-1])
 	}
 	name := nodes[0].create()
 	nodes[1].do("DELETE" + config + "app")
-	await(t, "a restore on another node", func() bool {
+	wait.True(t, "a restore on another node", func() bool {
 		status, _ := nodes[2].try("POST " + ext + "/timemachine/restore?namespaceId=shop&confirm=shop&backup=" + name)
 		_, content := nodes[1].try("GET" + config + "app&tag=blue")
 		return status == http.StatusOK && content == "gray"

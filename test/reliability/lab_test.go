@@ -1,32 +1,17 @@
-// Package reliability tests availability and alarms together: as services over days of fake
-// time, on a cluster of whole nodes, and by the examples of the documentation.
+// Package reliability tests availability and alarms together: on a cluster of whole nodes in fake
+// time, and by the examples of the documentation.
 package reliability
 
 import (
-	"context"
-	"crypto/x509"
-	"errors"
-	"fmt"
-	"log/slog"
-	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/alarm"
-	"github.com/pharos-registry/pharos/service/config"
-	"github.com/pharos-registry/pharos/service/doctable"
-	"github.com/pharos-registry/pharos/service/naming"
-	"github.com/pharos-registry/pharos/service/nodes"
-	"github.com/pharos-registry/pharos/service/notify"
-	"github.com/pharos-registry/pharos/service/peers"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
@@ -79,119 +64,3 @@ func (b *inbox) expect(t *testing.T, within time.Duration, want ...string) []mes
 	}
 	return all
 }
-
-// lab has the services of a standalone node, and the receiver "ops".
-type lab struct {
-	inbox
-
-	t      *testing.T
-	dir    string
-	naming *naming.Service
-	lags   *config.Lags
-	db     *persistence.DB
-	sla    *sla.Service
-	alarms *alarm.Service
-	stop   func()
-	tune   func(*alarm.Options)
-
-	retired, unreachable atomic.Bool
-}
-
-// newLab returns half a second off the ticks. Call it in fake time.
-func newLab(t *testing.T) *lab {
-	t.Helper()
-	registry, err := naming.New(naming.Options{})
-	st.Must(t, err)
-	l := &lab{t: t, dir: t.TempDir(), naming: registry, lags: new(config.Lags), tune: func(*alarm.Options) {}}
-	l.start()
-	t.Cleanup(func() { l.stop() })
-	l.receiver(alarm.Receiver{Name: "ops", Language: "en"}, notify.Webhook)
-	return l
-}
-
-func (l *lab) receiver(r alarm.Receiver, kind string) {
-	r.Target = notify.Target{Type: kind, URL: "http://localhost"} // never dialled: see send
-	st.Must(l.t, l.alarms.SaveReceiver(l.t.Context(), r))
-}
-
-func (l *lab) send(_ context.Context, _ *notify.Target, m notify.Message) error {
-	if l.unreachable.Load() {
-		return errors.New("unreachable")
-	}
-	views, _ := m.Alarms.([]alarm.View)
-	l.add(message{m.Title, m.Text, views})
-	return nil
-}
-
-func (l *lab) start() {
-	t, log, self := l.t, slog.New(slog.DiscardHandler), peers.Alone("node")
-	ctx, cancel := context.WithCancel(t.Context())
-	var err error
-	l.db, err = persistence.Open(filepath.Join(l.dir, "db"))
-	st.Must(t, err)
-	store := doctable.Store{DB: l.db, Write: l.db.Apply, Log: log}
-	l.sla, err = sla.New(ctx, sla.Options{
-		Naming: l.naming, Timings: new(sla.Timings), Store: store, Peers: self, File: filepath.Join(l.dir, "sla"), Log: log,
-		Exempt: func(naming.Key) bool { return l.retired.Load() }, Majority: func() bool { return true },
-	})
-	st.Must(t, err)
-	o := alarm.Options{
-		SLA: l.sla, Lags: l.lags, Send: l.send, Store: store, Peers: self, File: filepath.Join(l.dir, "alarms"), Log: log,
-		Certificates: func() []*x509.Certificate { return nil }, Self: func() nodes.State { return nodes.State{} },
-		Owner: func(k naming.Key) (string, string) { return "ann", "team-" + k.Service },
-	}
-	l.tune(&o)
-	l.alarms, err = alarm.New(ctx, o)
-	st.Must(t, err)
-	var loops sync.WaitGroup
-	for _, loop := range []func(context.Context) error{l.sla.Run, l.alarms.Run} {
-		loops.Go(func() { _ = loop(ctx) })
-		faketime.Pass(time.Second / 4) // so that their ticks have an order
-	}
-	l.stop = func() {
-		cancel()
-		loops.Wait()
-		_ = l.db.Close()
-		faketime.Pass(time.Second / 2)
-	}
-}
-
-// freeze closes the database, whose timers would run for days.
-func (l *lab) freeze() { st.Must(l.t, l.db.Close()) }
-
-func key(name string) naming.Key { return st.Service("public", name) }
-func ip(n int) string            { return fmt.Sprint("10.0.0.", n) }
-
-type health int
-
-const (
-	healthy health = iota
-	unhealthy
-	disabled
-	away
-)
-
-// set changes the instances of a service from one number to before another.
-func (l *lab) set(name string, from, to int, h health) {
-	for n := from; n < to; n++ {
-		id := name + "_" + ip(n)
-		if h == away {
-			l.naming.Disconnect(id, false)
-			continue
-		}
-		l.naming.Connect(id, ip(n))
-		st.Must(l.t, l.naming.Publish(id, key(name), []naming.Registration{
-			{IP: ip(n), Port: 80, Cluster: "DEFAULT", Weight: 1, Healthy: h != unhealthy, Enabled: h != disabled},
-		}))
-	}
-}
-
-// each changes the first instance of some services, and waits for the sample.
-func (l *lab) each(h health, names ...string) {
-	for _, name := range names {
-		l.set(name, 0, 1, h)
-	}
-	faketime.Pass(time.Second)
-}
-
-func (l *lab) report(name string) sla.Report { return l.sla.Report(l.t.Context(), key(name)) }

@@ -31,7 +31,6 @@ func until(t *testing.T, what, want string, get func() string) {
 	like := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
 	wait.Equal(t, what, want, func() string {
 		if got := get(); !like.MatchString(got) {
-			<-time.After(500 * time.Millisecond) // each attempt is a process
 			return got
 		}
 		return want

@@ -1,4 +1,4 @@
-package reliability
+package alarm_test
 
 import (
 	"fmt"
@@ -11,10 +11,11 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/faketime"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 const (
-	services, replicas = 500, 10
+	replicas = 10
 
 	day, slot = 86_400, 3 * 3600 // seconds; a service has at most one incident in a slot
 )
@@ -97,13 +98,15 @@ func (f *fleet) restart(at int) {
 		f.start()
 		f.freeze()
 	}})
-	for i := range services {
+	for i := range len(f.truth) {
 		f.events = append(f.events, event{at + 101 + f.IntN(50), func() { f.set(fmt.Sprint("s", i), 0, replicas, healthy) }})
 	}
 }
 
-// A week of 500 services and 5,000 instances: no outage or alarm is missing or made up.
+// No outage or alarm is missing or made up. The long form is a week of 5,000 instances; the usual
+// one is shorter and denser, so that it overflows the history too.
 func TestFleet(t *testing.T) {
+	services, days, oneSlotIn := need.Size(120, 500), need.Size(2, 7), need.Size(1, 8)
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
 		f, began := &fleet{Rand: rand.New(rand.NewPCG(17, 2)), lab: l, truth: map[string]*truth{}}, time.Now()
@@ -112,8 +115,8 @@ func TestFleet(t *testing.T) {
 			name, want := fmt.Sprint("s", i), &truth{Instances: map[string][2]int{}}
 			f.truth[name] = want
 			l.set(name, 0, replicas, healthy)
-			for at := 0; at < 7*day; at += slot {
-				if f.IntN(8) > 0 {
+			for at := 0; at < days*day; at += slot {
+				if f.IntN(oneSlotIn) > 0 {
 					continue
 				}
 				if condition := f.incident(name, at+300+f.IntN(900)); condition != "" {
@@ -121,7 +124,7 @@ func TestFleet(t *testing.T) {
 				}
 			}
 		}
-		const restarts, end = 3, 7*day - 1
+		restarts, end := days/2, days*day-1
 		for i := range restarts {
 			f.restart((2*i+1)*day + slot)
 		}
@@ -140,7 +143,7 @@ func TestFleet(t *testing.T) {
 		for name, want := range f.truth {
 			r := l.report(name)
 			got := &truth{Outages: int(r.Outages), Instances: map[string][2]int{}, Alarms: told[name]}
-			for i, d := range r.Days[len(r.Days)-7:] {
+			for i, d := range r.Days[len(r.Days)-days:] {
 				got.Down[i] = int(d.Down)
 			}
 			for _, in := range r.Instances {

@@ -1,4 +1,4 @@
-package reliability
+package alarm_test
 
 import (
 	"crypto/x509"

@@ -1,0 +1,175 @@
+package alarm_test
+
+import (
+	"context"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/notify"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/service/sla"
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+// round is the time between two evaluations.
+const round = 5 * time.Second
+
+// member is a node of a cluster, with its alarms.
+type member struct {
+	*lab
+
+	address string
+}
+
+// cluster returns three nodes at the moment of a round. Their receiver "ops" fills the inbox.
+func cluster(t *testing.T) (*inbox, []member) {
+	t.Helper()
+	c, log, ops := st.New(t, 3), slog.New(slog.DiscardHandler), new(lab)
+	store := doctable.Store{DB: c.DB, Write: c.DB.Apply, Log: log}
+	var all []member
+	for _, n := range c.Nodes {
+		m := member{&lab{t: t, dir: t.TempDir(), naming: n.Naming}, n.Address}
+		var err error
+		m.sla, err = sla.New(t.Context(), sla.Options{
+			Naming: n.Naming, Timings: new(sla.Timings), Store: store, Peers: n.Peers, File: filepath.Join(m.dir, "sla"), Log: log,
+			Exempt: func(naming.Key) bool { return false }, Majority: func() bool { return true },
+		})
+		st.Must(t, err)
+		m.alarms, err = alarm.New(t.Context(), alarm.Options{
+			SLA: m.sla, Lags: n.Config.Lags(), Send: ops.send, Store: store, Peers: n.Peers, File: filepath.Join(m.dir, "alarms"), Log: log,
+			Certificates: func() []*x509.Certificate { return nil }, Owner: func(naming.Key) (string, string) { return "", "" },
+			Self: func() nodes.State { return nodes.State{Raft: &nodes.Raft{Leader: c.Nodes[2].Address}} },
+			Members: func() (states []nodes.State) {
+				for _, x := range n.Members.View().Members {
+					states = append(states, nodes.State{Address: x.Addr, State: x.State.String()})
+				}
+				return states
+			},
+		})
+		st.Must(t, err)
+		all = append(all, m)
+	}
+	c.Start()
+	for i, m := range all {
+		loops := []func(){st.Go(t, m.alarms.Run), st.Go(t, m.sla.Run)}
+		m.stop = func() {
+			for _, stop := range append(loops, c.Nodes[i].Stop) {
+				stop()
+			}
+		}
+	}
+	all[0].receiver(alarm.Receiver{Name: "ops", Language: "en"}, notify.Webhook)
+	return &ops.inbox, all
+}
+
+// everywhere changes a service on all nodes, as their replication would, and passes a round.
+func everywhere(all []member, h health, name string) {
+	for _, m := range all {
+		m.set(name, 0, 1, h)
+	}
+	faketime.Pass(round)
+}
+
+func TestOneNodeSendsAndItsSuccessorRepeatsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ops, all := cluster(t)
+		sentBy := func(m []message) string {
+			_, node, _ := strings.Cut(m[0].Text, "Sent by ")
+			return node
+		}
+		everywhere(all, healthy, "a")
+		ops.expect(t, 30*time.Second)
+		everywhere(all, away, "a")
+		st.Equal(t, "the sender", sentBy(ops.expect(t, time.Minute, "firing service_down a")), all[0].address)
+		for _, m := range all {
+			st.Equal(t, "alarms of "+m.address, m.alarms.List(false, "en", anyone), all[0].alarms.List(false, "en", anyone))
+			st.Equal(t, "receivers of "+m.address, m.alarms.Receivers(), all[0].alarms.Receivers())
+		}
+
+		all[0].stop()
+		ops.expect(t, time.Minute)
+		everywhere(all[1:], healthy, "a")
+		st.Equal(t, "the successor", sentBy(ops.expect(t, 3*time.Minute, "resolved service_down a", "firing node_lagging "+all[0].address)), all[1].address)
+
+		all[1].stop()
+		last := sentBy(ops.expect(t, 4*time.Minute, "firing node_lagging "+all[1].address))
+		st.Equal(t, "the last node", last, all[2].address+", which reaches no majority of the nodes and may not see all instances")
+	})
+}
+
+// Users read and change all that they can, on every node and at the very moments at which the
+// nodes evaluate, deliver and copy alarms. Nothing orders them but the locks of the service, so
+// the race detector reports a missing one.
+func TestUseDuringRounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const outages, length = 4, 18 * round
+		ops, all := cluster(t)
+		ctx, end := t.Context(), time.Now().Add(2*outages*length)
+		var users sync.WaitGroup
+		defer users.Wait()
+		repeat := func(every time.Duration, use func(context.Context) error) {
+			users.Go(func() {
+				for time.Now().Before(end) {
+					time.Sleep(every)
+					if err := use(ctx); err != nil {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		for i, m := range all {
+			s, name := m.alarms, fmt.Sprint("passing", i)
+			// Each reader has a goroutine of its own, or the lock of one call would order the next.
+			repeat(round, func(context.Context) error { s.List(false, "en", anyone); return nil })
+			repeat(round, func(context.Context) error { s.Receivers(); return nil })
+			repeat(round, func(context.Context) error { s.Silences(); return nil })
+			// Writers leave out rounds, in which the database orders nobody either.
+			repeat(5*round, func(ctx context.Context) error {
+				x, err := s.AddSilence(ctx, alarm.Silence{Name: name}, time.Hour)
+				if err != nil {
+					return err
+				}
+				return s.RemoveSilence(ctx, x.ID)
+			})
+			repeat(7*round, func(ctx context.Context) error {
+				r := alarm.Receiver{Name: name, Language: "zh", Teams: []string{"none"}, Target: notify.Target{Type: notify.Slack, URL: "http://localhost"}}
+				if err := s.SaveReceiver(ctx, r); err != nil {
+					return err
+				}
+				if _, err := s.Test(ctx, name); err != nil {
+					return err
+				}
+				return s.RemoveReceiver(ctx, name)
+			})
+		}
+		var want []string
+		for i := range outages {
+			name := fmt.Sprint("s", i)
+			everywhere(all, healthy, name)
+			everywhere(all, away, name)
+			faketime.Pass(length - 2*round)
+			everywhere(all, healthy, name)
+			faketime.Pass(length - round)
+			want = append(want, "firing service_down "+name, "resolved service_down "+name)
+		}
+		users.Wait()
+		told := slices.DeleteFunc(ops.take(), func(m message) bool { return len(m.Alarms) == 0 }) // those are the tests
+		st.Equal(t, "messages", st.Join(told, func(m message) string { return st.Join(m.Alarms, brief) }), strings.Join(want, ", "))
+		for _, m := range all {
+			s := m.alarms
+			st.Equal(t, "firing, ended, receivers, silences", []int{len(s.List(false, "en", anyone)), len(s.List(true, "en", anyone)), len(s.Receivers()), len(s.Silences())}, []int{0, outages, 1, 0})
+		}
+	})
+}

@@ -1,0 +1,63 @@
+package backup_test
+
+import (
+	"crypto/sha256"
+	"errors"
+	"io"
+	"io/fs"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/egress"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/bucket"
+)
+
+func inBucket(t *testing.T, b *bucket.Server, allowed string) backup.Store {
+	t.Helper()
+	rule, err := egress.New([]string{allowed}, nil)
+	st.Must(t, err)
+	store, err := backup.NewStore("s3://backups/pharos/prod", backup.S3Options{Endpoint: b.URL, AccessKey: bucket.AccessKey, SecretKey: bucket.SecretKey}, rule)
+	st.Must(t, err)
+	return store
+}
+
+func TestStoresAreAlike(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	for _, store := range []backup.Store{backup.Directory(t.TempDir() + "/new"), inBucket(t, bucket.Start(t), egress.Loopback)} {
+		names := func() string {
+			all, err := store.List(ctx)
+			st.Must(t, err)
+			return st.Join(all, func(f backup.File) string { return f.Name })
+		}
+		st.Equal(t, store.String(), names(), "")
+		for _, name := range []string{"a.zip", "b.zip", "c.zip"} {
+			sum := sha256.Sum256([]byte(name))
+			st.Must(t, store.Put(ctx, name, io.NewSectionReader(strings.NewReader(name), 0, int64(len(name))), sum[:]))
+		}
+		st.Must(t, store.Delete(ctx, "b.zip"))
+		st.Equal(t, store.String(), names(), "a.zip, c.zip")
+		r, err := store.Get(ctx, "c.zip")
+		st.Must(t, err)
+		content, err := io.ReadAll(r)
+		st.Must(t, errors.Join(err, r.Close()))
+		st.Equal(t, "the content", string(content), "c.zip")
+		if _, err := store.Get(ctx, "b.zip"); !errors.Is(err, fs.ErrNotExist) {
+			t.Errorf("a deleted file of %s: %v", store, err)
+		}
+	}
+}
+
+func TestRefusalsOfABucket(t *testing.T) {
+	t.Parallel()
+	b := bucket.Start(t)
+	if _, err := inBucket(t, b, egress.None).List(t.Context()); egress.Refused(err) == nil {
+		t.Errorf("an address that is not allowed: %v", err)
+	}
+	b.Denies.Store(true)
+	if _, err := inBucket(t, b, egress.Loopback).List(t.Context()); err == nil || err.Error() != "the store answers GET with 403 AccessDenied" {
+		t.Errorf("%v, want the code without the credentials", err)
+	}
+}

@@ -1,0 +1,47 @@
+package backup_test
+
+import (
+	"context"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/backup"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+// rotten is a store that does not return what it was given.
+type rotten struct{ backup.Directory }
+
+func (rotten) Get(context.Context, string) (io.ReadCloser, error) {
+	return io.NopCloser(strings.NewReader("rot")), nil
+}
+
+func TestSchedule(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		db, dir := st.New(t, 0).DB, backup.Directory(t.TempDir())
+		st.Must(t, os.WriteFile(string(dir)+"/pharos-20990101-235959.000-auto.zip", nil, 0o600))
+		run := func(d time.Duration, store backup.Store, leads bool, want string) backup.Schedule {
+			t.Helper()
+			o := options(t, db, store)
+			o.Interval, o.Keep, o.Schedules = time.Hour, 2, func() bool { return leads }
+			s := backup.New(o)
+			st.RunFor(t, d, s.Run)
+			all, err := s.List(t.Context())
+			st.Must(t, err)
+			st.Equal(t, "backups", st.Join(all[1:], func(f backup.File) string { return f.Created.Format("15:04") }), want)
+			return s.Schedule()
+		}
+		run(20*time.Minute, dir, false, "")
+		run(time.Hour, dir, true, "01:00, 00:20")
+		run(30*time.Minute, dir, true, "01:00, 00:20") // a restart repeats nothing
+		failed := run(11*time.Minute, rotten{dir}, true, "01:00, 00:20")
+		st.Equal(t, "the error", failed.Error, "read it back: the store has changed it")
+		st.Equal(t, "failures", failed.Failures, 3)
+		run(time.Minute, dir, true, "02:01, 01:00")
+	})
+}

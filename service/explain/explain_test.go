@@ -1,0 +1,184 @@
+package explain_test
+
+import (
+	"crypto/md5"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/causes"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/explain"
+	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/servicedoc"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+// lab is two nodes, of which the first one is asked.
+type lab struct {
+	*st.Cluster
+
+	t       *testing.T
+	explain *explain.Service
+	gate    *intention.Gate
+	who     auth.Viewer // who asks
+}
+
+func newLab(t *testing.T, enforced bool) *lab {
+	t.Helper()
+	l := &lab{Cluster: st.New(t, 2), t: t}
+	zoneA := map[string]string{"zone": "a"}
+	labels := map[string]map[string]string{"10.2.0.1": zoneA, "10.3.0.1": zoneA}
+	var err error
+	l.Nodes[0].Naming, err = naming.New(naming.Options{DB: l.DB, Labels: func(ip string) map[string]string { return labels[ip] }})
+	st.Must(t, err)
+	l.gate, err = intention.NewGate(t.Context(), servicedoc.Store{DB: l.DB, Write: l.DB.Apply, Log: slog.New(slog.DiscardHandler)}, func(naming.Key) {})
+	st.Must(t, err)
+	for _, n := range []*st.Node{l.Nodes[1], l.Nodes[0]} {
+		l.explain = explain.New(explain.Options{
+			Naming: n.Naming, Config: n.Config, Auth: l.Auth, Enforced: enforced, Peers: n.Peers, Intentions: l.gate,
+			Causes: causes.New(n.Naming, nil, n.Peers, func(string) string { return n.Address }),
+		})
+	}
+	l.Start()
+	return l
+}
+
+func (l *lab) instances(q explain.InstanceQuestion) explain.Explanation {
+	l.t.Helper()
+	e, err := l.explain.Instances(l.t.Context(), q, l.who)
+	st.Must(l.t, err)
+	return e
+}
+
+func (l *lab) config(q explain.ConfigQuestion) explain.Explanation {
+	l.t.Helper()
+	e, err := l.explain.Config(l.t.Context(), q, l.who)
+	st.Must(l.t, err)
+	return e
+}
+
+func reasons(e explain.Explanation) string {
+	return st.Join(e.Steps, func(s explain.Step) string { return s.Reason })
+}
+
+func at(ip string) explain.Client { return explain.Client{IP: ip} }
+
+// Each verdict is compared with what such a client is answered.
+func TestInstances(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l, k := newLab(t, false), st.Service("public", "s")
+		n := l.Nodes[0]
+		n.Register(k, "10.2.0.1")
+		n.Register(k, "10.2.0.2", st.Disabled)
+		n.Register(k, "10.2.0.3", st.Unhealthy)
+		n.Register(k, "10.2.0.4", func(r *naming.Registration) { r.Cluster = "east" })
+		n.Register(k, "10.2.0.5", func(r *naming.Registration) { r.Weight = 0 })
+		check := func(q explain.InstanceQuestion, want string) {
+			t.Helper()
+			st.Equal(t, fmt.Sprint(q), reasons(l.instances(q)), want)
+			list := string(n.Naming.List(naming.List{Key: q.Key, Clusters: q.Clusters, HealthyOnly: q.HealthyOnly, Consumer: q.IP}).Body)
+			for i := range 6 {
+				ip := fmt.Sprint("10.2.0.", i+1)
+				q.Instance = ip + ":80"
+				st.Equal(t, fmt.Sprint(q), l.instances(q).Gets, strings.Contains(list, ip))
+			}
+		}
+		check(explain.InstanceQuestion{Key: k}, "listed, disabled, listed_unhealthy, listed, no_weight")
+		check(explain.InstanceQuestion{Key: k, Clusters: "DEFAULT", HealthyOnly: true}, "listed, disabled, unhealthy, other_cluster, no_weight")
+		check(explain.InstanceQuestion{Key: st.Service("dev", "s")}, "not_registered, elsewhere")
+		st.Equal(t, "in words", l.instances(explain.InstanceQuestion{Key: k, Instance: "10.2.0.3:80", HealthyOnly: true}), explain.Explanation{
+			Summary: "The client does not get 10.2.0.3:80.",
+			Steps: []explain.Step{{
+				Outcome: "no", Reason: "unhealthy", Subject: "10.2.0.3:80", Text: "is unhealthy; the client asks for healthy ones (its client says that it is unhealthy)",
+			}},
+		})
+
+		n.Naming.Connect("c", "10.3.0.9")
+		st.Must(t, n.Naming.Follow("c", naming.Subscriber{Key: k, IP: "10.3.0.9", Clusters: "east"}))
+		st.Equal(t, "a subscriber", reasons(l.instances(explain.InstanceQuestion{Key: k, Client: at("10.3.0.9")})),
+			"subscribed, other_cluster, disabled, other_cluster, listed, other_cluster")
+
+		st.Must(t, n.Naming.UpdateService(t.Context(), &naming.Spec{Key: k, Threshold: 0.9, Selector: `{"type":"label","expression":"CONSUMER.label.zone=PROVIDER.label.zone"}`}))
+		check(explain.InstanceQuestion{Key: k, Client: at("10.3.0.1")}, "not_subscribed, listed, disabled, selector, selector, selector")
+		check(explain.InstanceQuestion{Key: k, Client: at("10.3.0.2")}, "not_subscribed, selector_idle, listed, disabled, protected, listed, no_weight")
+
+		ref := intention.Ref{Key: k, Permit: func(config.Key) error { return nil }}
+		_, err := intention.New(l.gate, n.Naming, nil, n.Peers).Save(t.Context(), ref, intention.Change{"mode": "enforce", "allow": "address:10.3.0.1"})
+		st.Must(t, err)
+		st.Equal(t, "a denied caller", reasons(l.instances(explain.InstanceQuestion{Key: k, Client: at("10.3.0.2")})), "not_subscribed, intentions")
+		st.Equal(t, "an allowed one", l.instances(explain.InstanceQuestion{Key: k, Client: at("10.3.0.1")}).Gets, true)
+	})
+}
+
+func TestManyInstancesAreCountedButNotListed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l, k := newLab(t, false), st.Service("public", "s")
+		for i := range 203 {
+			l.Nodes[0].Register(k, fmt.Sprint("10.2.0.", i+1))
+		}
+		e := l.instances(explain.InstanceQuestion{Key: k})
+		st.Equal(t, "the summary", e.Summary, "The client gets 203 of 203 instances.")
+		st.Equal(t, "the steps", reasons(e), strings.Repeat("listed, ", 200)+"more")
+	})
+}
+
+func TestConfig(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l, k := newLab(t, false), st.Config("", "d")
+		n, other := l.Nodes[0], l.Nodes[1]
+		for _, p := range []config.Publish{{Key: k, Content: "main"}, {Key: k, Content: "beta", BetaIPs: "10.3.0.1"}, {Key: k, Content: "blue", Tag: "blue"}} {
+			st.Must(t, n.Config.Publish(t.Context(), p))
+		}
+		for _, c := range []struct{ ip, tag, gets, why string }{
+			{"10.3.0.2", "", "main", "no_match, no_match, main"},
+			{"10.3.0.1", "blue", "beta", "match, outranked, outranked"},
+			{"10.3.0.2", "blue", "blue", "no_match, match, outranked"},
+			{"10.3.0.2", "red", "", "no_match, no_match, tag_missing"},
+		} {
+			for _, content := range []string{"main", "beta", "blue"} {
+				e := l.config(explain.ConfigQuestion{Key: k, Client: at(c.ip), Tag: c.tag, MD5: fmt.Sprintf("%x", md5.Sum([]byte(content)))})
+				st.Equal(t, fmt.Sprint(c, content), []any{e.Gets, reasons(e)}, []any{c.gets == content, "not_listening, " + c.why})
+			}
+		}
+		st.Equal(t, "a wrong namespace", reasons(l.config(explain.ConfigQuestion{Key: st.Config("dev", "d"), MD5: "0"})), "missing, not_current, elsewhere")
+
+		listener := func(what, want string) {
+			t.Helper()
+			st.Equal(t, what, reasons(l.config(explain.ConfigQuestion{Key: k, Client: at("10.3.0.9")})), want+", no_match, no_match, main")
+		}
+		other.Listen(k, "10.3.0.9")
+		listener("a listener of another node", "listening")
+		n.Publish(k, "newer")
+		listener("one that does not fetch", "behind")
+		other.Stop()
+		listener("without its node", "node_silent, not_listening")
+	})
+}
+
+func TestPermissions(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t, true)
+		l.Nodes[0].Publish(st.Config("", "x"), "x")
+		l.Nodes[0].Register(st.Service("public", "x"), "10.2.0.1")
+		check := func(what, namespace, user, want string) {
+			t.Helper()
+			client := explain.Client{User: user}
+			st.Equal(t, what, reasons(l.config(explain.ConfigQuestion{Client: client, Key: st.Config(config.Namespace(namespace), "x")})), want)
+			st.Equal(t, what, reasons(l.instances(explain.InstanceQuestion{Client: client, Key: st.Service(namespace, "x")})), strings.Replace(want, "missing", "not_registered", 1))
+		}
+		developer := l.User("r", "dev:*:*") // is user1
+		check("no permission", "public", "user1", "forbidden")
+		check("who sees all is told of namesakes", "dev", "", "login, missing, elsewhere")
+		l.who = developer
+		check("who may not see them is not", "dev", "user1", "permitted, missing")
+	})
+}

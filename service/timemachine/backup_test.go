@@ -1,0 +1,98 @@
+package timemachine_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/naming"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/service/timemachine"
+)
+
+// withBackups returns the time machine of the first node, and its backups.
+func withBackups(t *testing.T, c *st.Cluster) (*timemachine.Service, *backup.Service) {
+	t.Helper()
+	o := options(c, 0, c.DB.Apply)
+	o.Naming = true
+	o.Backups = backup.New(backup.Options{Embedded: c.DB, Rows: c.DB, Current: current, Store: backup.Directory(t.TempDir()), Temp: t.TempDir(), Log: o.Log})
+	t.Cleanup(func() { st.Must(t, o.Backups.Close()) })
+	return timemachine.New(o), o.Backups
+}
+
+func persistent(r *naming.Registration) { r.Ephemeral = false }
+
+func TestRestoreFromABackup(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := st.New(t, 1), t.Context()
+		m, backups := withBackups(t, c)
+		c.Start()
+		n, orders := c.Nodes[0], st.Service("shop", "orders")
+		_, err := c.DB.Apply(ctx, persistence.CreateTenant{ID: "shop", Name: "Shop", Time: time.Now()})
+		st.Must(t, err)
+		for _, k := range []config.Key{st.Config("shop", "edited"), st.Config("shop", "removed"), st.Config("", "elsewhere")} {
+			n.Publish(k, "good")
+		}
+		st.Must(t, n.Naming.CreateService(ctx, &naming.Spec{Key: orders, Threshold: 0.5}))
+		n.Register(orders, "10.1.0.1", persistent)
+		f, err := backups.Create(ctx)
+		st.Must(t, err)
+
+		for _, k := range []config.Key{st.Config("shop", "edited"), st.Config("shop", "new"), st.Config("", "elsewhere")} {
+			n.Publish(k, "bad")
+		}
+		st.Must(t, n.Config.Remove(ctx, st.Config("shop", "removed"), "", config.Author{}))
+		n.Register(orders, "10.1.0.1", persistent, st.Disabled)
+		q := timemachine.Query{Tenant: "shop", Backup: f.Name}
+		st.Equal(t, "since then", view(t, m, q), "edited:changed, new:added, removed:deleted, orders:same, orders:changed")
+		seen, err := m.View(ctx, &q)
+		st.Must(t, err)
+
+		listener := n.Listen(st.Config("shop", "edited"), "10.2.0.1")
+		restore := func(r timemachine.Request, done int) {
+			t.Helper()
+			out, err := m.Restore(ctx, &r)
+			st.Must(t, err)
+			st.Equal(t, "restored", out, timemachine.Restored{Done: done, Skipped: []string{}})
+		}
+		one := q
+		one.Name = "edited"
+		restore(timemachine.Request{Query: one, Prune: true}, 1)
+		st.Equal(t, "notifications", listener.Notified, 1)
+		_, err = m.Restore(ctx, &timemachine.Request{Query: q, Expect: seen.Digest})
+		st.Refused(t, "a restore of what was seen before that", err, service.Conflict)
+		restore(timemachine.Request{Query: q}, 2)
+		st.Equal(t, "without pruning", view(t, m, q), "edited:same, new:added, removed:same, orders:same, orders:same")
+		restore(timemachine.Request{Query: q, Prune: true}, 1)
+		restore(timemachine.Request{Query: q, Prune: true}, 0)
+		st.Equal(t, "clients get the instance", n.Naming.View(orders).Instances[0].Enabled, true)
+		st.Equal(t, "another namespace", view(t, m, timemachine.Query{Backup: f.Name}), "elsewhere:changed")
+
+		_, err = m.Restore(ctx, &timemachine.Request{Query: timemachine.Query{Tenant: "other", Backup: f.Name}, Prune: true})
+		st.Refused(t, "a namespace that the backup lacks", err, service.NotFound)
+	})
+}
+
+func TestRefusedQueries(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m, _ := withBackups(t, st.New(t, 1))
+		for what, q := range map[string]timemachine.Query{
+			"neither a backup nor a time": {},
+			"both":                        {Backup: "a.zip", At: time.Now()},
+			"the future":                  {At: time.Now().Add(time.Hour)},
+			"before the history":          {At: time.Now().Add(-25 * time.Hour)},
+			"a path":                      {Backup: "../a.zip"},
+		} {
+			_, err := m.View(t.Context(), &q)
+			st.Refused(t, what, err, service.BadParam)
+		}
+		_, err := m.View(t.Context(), &timemachine.Query{Backup: "gone.zip"})
+		st.Refused(t, "a missing backup", err, service.NotFound)
+	})
+}
