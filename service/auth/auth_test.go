@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/crypto/bcrypt"
+
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 )
@@ -290,9 +292,8 @@ func BenchmarkAuthorize(b *testing.B) {
 	}
 }
 
-// A wrong password takes the same time for an existing user and an unknown one. The
-// tolerance is wide: without the dummy hash the times always differ a hundredfold. On a
-// busy machine it takes some tries until the fastest ones of both are comparable.
+// A wrong password takes the same time for an existing user and an unknown one: each costs one
+// hash, of the same strength. No processor computes that within the least time.
 func TestUsersLookLikeNonUsers(t *testing.T) {
 	t.Parallel()
 	s, db := open(t)
@@ -306,24 +307,20 @@ func TestUsersLookLikeNonUsers(t *testing.T) {
 	if err := s.Reload(ctx); err != nil {
 		t.Fatal(err)
 	}
-	took := map[string]time.Duration{}
-	alike := func(user string) bool { return took[user] < took["u"]*10 && took["u"] < took[user]*10 }
-	const least, most = 3, guardFree - 2 // more would be held back
-	for i := 0; i < least || i < most && (!alike("nobody") || !alike("foreign")); i++ {
-		for _, user := range []string{"u", "nobody", "foreign"} {
-			start := time.Now()
-			_, err := s.Login(ctx, user, "wrong", "192.0.2.1")
-			if service.CodeOf(err) != service.Unauthorized || err.Error() != msgUnknown {
-				t.Errorf("%s: %v", user, err)
-			}
-			if d := time.Since(start); i == 0 || d < took[user] {
-				took[user] = d
-			}
+	for _, hash := range []string{s.hashOf("u"), nobodysHash} {
+		if cost, err := bcrypt.Cost([]byte(hash)); cost != bcryptCost {
+			t.Errorf("%s has the cost %d: %v", hash, cost, err)
 		}
 	}
-	for _, user := range []string{"nobody", "foreign"} {
-		if !alike(user) {
-			t.Errorf("%s takes %v, a user %v", user, took[user], took["u"])
+	const least = 10 * time.Millisecond
+	for _, user := range []string{"u", "nobody", "foreign"} {
+		start := time.Now()
+		_, err := s.Login(ctx, user, "wrong", "192.0.2.1")
+		if service.CodeOf(err) != service.Unauthorized || err.Error() != msgUnknown {
+			t.Errorf("%s: %v", user, err)
+		}
+		if took := time.Since(start); took < least {
+			t.Errorf("%s is refused after %v, so without a hash", user, took)
 		}
 	}
 	if _, err := s.Login(ctx, "u", strings.Repeat("x", maxPassword)+"y", ""); service.CodeOf(err) != service.Unauthorized {

@@ -1,22 +1,21 @@
 package auth
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/go-ldap/ldap/v3"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const directoryRoot = "secret-of-the-root"
@@ -24,12 +23,7 @@ const directoryRoot = "secret-of-the-root"
 // slapd starts OpenLDAP's server with two users, on a port of loopback.
 func slapd(t *testing.T) (address string, stop func()) {
 	t.Helper()
-	program, err := exec.LookPath("slapd")
-	if err != nil {
-		if program = "/usr/sbin/slapd"; exec.CommandContext(t.Context(), program, "-VV").Run() != nil {
-			t.Skip("slapd is not installed (Debian: apt-get install slapd)")
-		}
-	}
+	program := need.Program(t, "slapd")
 	dir := t.TempDir()
 	data := filepath.Join(dir, "data")
 	if err := os.Mkdir(data, 0o700); err != nil {
@@ -51,47 +45,20 @@ directory %[1]s/data
 	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	l, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address = l.Addr().String()
-	_ = l.Close()
-	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), program, "-d", "0", "-f", path, "-h", "ldap://"+address)
-	cmd.Stdout, cmd.Stderr = io.Discard, os.Stderr
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	stopped := false
-	stop = func() {
-		if !stopped {
-			stopped = true
-			_ = cmd.Process.Kill()
-			_ = cmd.Wait()
-		}
-	}
-	t.Cleanup(stop)
+	address = "127.0.0.1:" + strconv.Itoa(server.FreePort(t))
+	p := server.Spawn(t, dir, program, "-d", "0", "-f", path, "-h", "ldap://"+address)
 	fill(t, address)
-	return address, stop
+	return address, func() { p.End(os.Kill) }
 }
 
 // fill adds the users once the directory answers.
 func fill(t *testing.T, address string) {
 	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	var c *ldap.Conn
-	for {
-		var err error
-		if c, err = ldap.DialURL("ldap://" + address); err == nil {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("slapd does not answer: %v", err)
-		}
-		<-tick.C
-	}
+	wait.Eventually(t, func() (err error) {
+		c, err = ldap.DialURL("ldap://" + address)
+		return err
+	})
 	defer func() { _ = c.Close() }()
 	if err := c.Bind("cn=admin,dc=example,dc=org", directoryRoot); err != nil {
 		t.Fatal(err)
@@ -118,7 +85,7 @@ func fill(t *testing.T, address string) {
 func ldapAt(t *testing.T, address string, change func(*LDAPOptions)) *LDAP {
 	t.Helper()
 	o := LDAPOptions{
-		URL: "ldap://" + address, BaseDN: "dc=example,dc=org", Timeout: 3 * time.Second,
+		URL: "ldap://" + address, BaseDN: "dc=example,dc=org", Timeout: wait.Limit,
 		BindDN: "cn=admin,dc=example,dc=org", BindPassword: directoryRoot, Attribute: "uid", CaseSensitive: true,
 	}
 	if change != nil {
@@ -191,6 +158,9 @@ func TestLDAPUsers(t *testing.T) {
 	}
 	if err := s.AddRole(ctx, "r", "alice"); service.CodeOf(err) != service.BadParam {
 		t.Errorf("a role for a name that is neither here nor of the directory: %v", err)
+	}
+	if _, err := s.Login(ctx, "alice", "bob-password", "192.0.2.1"); service.CodeOf(err) != service.Unauthorized {
+		t.Errorf("with the password of another user: %v", err)
 	}
 	l, err := s.Login(ctx, "alice", "alice-password", "192.0.2.1")
 	if err != nil || l.User != "LDAP_alice" {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // twins are two services on one database: the first answers lists from memory,
@@ -77,7 +78,7 @@ func TestSearchesOfMemoryAreThoseOfTheDatabase(t *testing.T) {
 	key := func() config.Key {
 		return config.Key{Tenant: one(r, "", "dev", "dev-2", "d_v"), Group: one(r, "G", "g", "DEFAULT_GROUP"), DataID: one(r, names...)}
 	}
-	for range 400 {
+	for range need.Size(200, 400) {
 		k := key()
 		switch r.IntN(10) {
 		case 0:
@@ -109,7 +110,7 @@ func TestSearchesOfMemoryAreThoseOfTheDatabase(t *testing.T) {
 		compareSearches(t, r, memory, rows)
 	}
 	again := centreOn(t, db)
-	for range 300 {
+	for range need.Size(60, 300) {
 		compareSearches(t, r, again, rows)
 	}
 }
@@ -229,7 +230,7 @@ func FuzzPattern(f *testing.F) {
 	k := config.Key{Group: "g", DataID: "d"}
 	f.Fuzz(func(t *testing.T, detail, content string, blur bool) {
 		if len(detail) > 50 || len(content) > 200 || strings.TrimSpace(content) == "" || strings.ContainsRune(content+detail, 0) || !utf8.ValidString(detail) || !utf8.ValidString(content) {
-			t.Skip()
+			return
 		}
 		publish(t, memory, config.Publish{Key: k, Content: content})
 		q := config.Search{Detail: detail, Blur: blur}

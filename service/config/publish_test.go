@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func TestPublishRefuses(t *testing.T) {
@@ -313,15 +314,10 @@ func TestGrayCopiesGoWithTheirConfig(t *testing.T) {
 			t.Errorf("%s: the copy is %v after a restart", k.DataID, c)
 		}
 	}
-	for range 500 { // Run begins with it
-		if g, err := db.Gray(ctx, old, persistence.BetaName); err != nil || g == nil {
-			break
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-	if g, err := db.Gray(ctx, old, persistence.BetaName); g != nil || err != nil {
-		t.Errorf("the row is still there: %v %v", g, err)
-	}
+	wait.True(t, "Run removes the row", func() bool {
+		g, err := db.Gray(ctx, old, persistence.BetaName)
+		return g == nil && err == nil
+	})
 	stop()
 	if err := <-done; err != nil {
 		t.Error(err)

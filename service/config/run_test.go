@@ -19,7 +19,7 @@ func TestHistoryGoes(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = db.Close() }()
-		s := centreOn(t, db, func(o *config.Options) { o.HistoryKeep = 5 })
+		s := centreOn(t, db, func(o *config.Options) { o.HistoryKeep, o.RetentionDays = 5, 1 })
 		ctx, stop := context.WithCancel(context.Background())
 		done := make(chan error)
 		go func() { done <- s.Run(ctx) }()
@@ -41,10 +41,10 @@ func TestHistoryGoes(t *testing.T) {
 		if n := rows(); n != 5 {
 			t.Errorf("%d rows are kept, not 5", n)
 		}
-		time.Sleep(31 * 24 * time.Hour)
+		time.Sleep(2 * 24 * time.Hour)
 		synctest.Wait()
 		if n := rows(); n != 0 {
-			t.Errorf("%d rows are left after a month", n)
+			t.Errorf("%d rows are left after their time", n)
 		}
 		stop()
 		if err := <-done; err != nil {

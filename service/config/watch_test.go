@@ -14,6 +14,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // centre is a Service on a database of its own.
@@ -152,8 +153,9 @@ func TestNoWakeUpIsLost(t *testing.T) {
 				}
 				select {
 				case <-heard:
-				case <-time.After(10 * time.Second):
+				case <-time.After(wait.Limit):
 					t.Error("a change was lost")
+					return
 				}
 				w.Cancel()
 			}

@@ -1,13 +1,12 @@
 package egress_test
 
 import (
-	"context"
 	"net"
 	"net/netip"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/service/egress"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func rule(tb testing.TB, allow, deny string) egress.Rule {
@@ -106,9 +105,7 @@ func TestDialer(t *testing.T) {
 		}
 	}()
 	dial := func(r egress.Rule, host string) error {
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		c, err := r.Dialer(10*time.Second).DialContext(ctx, "tcp", net.JoinHostPort(host, port))
+		c, err := r.Dialer(wait.Limit).DialContext(t.Context(), "tcp", net.JoinHostPort(host, port))
 		if err == nil {
 			_ = c.Close()
 		}
@@ -125,5 +122,5 @@ func TestDialer(t *testing.T) {
 	if err := dial(rule(t, egress.Loopback, egress.None), "localhost"); err != nil {
 		t.Errorf("allowed: %v", err)
 	}
-	<-came
+	wait.Receive(t, "the allowed connection", came)
 }

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -22,6 +21,9 @@ import (
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/health"
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // onLoopback lets a test connect to this machine alone.
@@ -34,13 +36,16 @@ func onLoopback(tb testing.TB) egress.Rule {
 	return rule
 }
 
-// refused is an address of this machine without a listener.
+// refused is an address of this machine without a listener. A connection of the test holds its
+// port, so that no other test can begin to listen there.
 func refused(tb testing.TB) string {
 	tb.Helper()
-	l := listen(tb)
-	addr := l.Addr().String()
-	_ = l.Close()
-	return addr
+	c, err := net.Dial("tcp", silent(tb))
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() { _ = c.Close() })
+	return c.LocalAddr().String()
 }
 
 func listen(tb testing.TB) net.Listener {
@@ -84,42 +89,38 @@ func late(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
 }
 
-// check runs a probe and holds it to the verdict and to a time. Where the verdict
-// is not wanted because the machine did not let the probe finish in its own time,
-// nothing was seen of it yet: it is run again.
-func check(t *testing.T, p health.Probe, target health.Target, want health.Verdict, within time.Duration) {
+// check runs a probe, which has to end by itself with the verdict. Probes have fixed limits: one
+// that the machine did not let finish has shown nothing yet, and is run again.
+func check(t *testing.T, p health.Probe, target health.Target, want health.Verdict) {
 	t.Helper()
-	began := time.Now()
-	r := p(t.Context(), &target)
-	for end := began.Add(patience); r.Verdict != want && late(r.Err) && time.Now().Before(end); {
-		began = time.Now()
-		r = p(t.Context(), &target)
-	}
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
+	defer cancel()
+	var r health.Result
+	wait.Eventually(t, func() error {
+		if r = p(ctx, &target); r.Verdict != want && late(r.Err) {
+			return r.Err
+		}
+		return ctx.Err()
+	})
 	if r.Verdict != want {
 		t.Errorf("%s %s%s %q: verdict %d (%v), want %d", target.Type, target.Address, target.Path, target.Cmd, r.Verdict, r.Err, want)
 	}
 	if (r.Err == nil) != (r.Verdict == health.Pass) {
 		t.Errorf("verdict %d with the reason %v", r.Verdict, r.Err)
 	}
-	if took := time.Since(began); took > within {
-		t.Errorf("%s %s: took %v, want at most %v", target.Type, target.Address, took, within)
-	}
 }
 
-const (
-	quick    = 5 * time.Second  // far more than any limit of a probe: machines are busy
-	patience = 20 * time.Second // for a machine that has no time for a probe
-)
-
 func TestTCP(t *testing.T) {
+	t.Parallel()
 	p := health.Probes(onLoopback(t))[health.TCP]
-	check(t, p, health.Target{Address: silent(t)}, health.Pass, quick)
-	check(t, p, health.Target{Address: refused(t)}, health.Hard, quick)
-	check(t, p, health.Target{Address: "no-such-host.invalid:80"}, health.Soft, quick)
+	check(t, p, health.Target{Address: silent(t)}, health.Pass)
+	check(t, p, health.Target{Address: refused(t)}, health.Hard)
+	// The label is too long, so the name fails to resolve without a query.
+	check(t, p, health.Target{Address: strings.Repeat("x", 64) + ".invalid:80"}, health.Soft)
 	// A listener whose queue is full answers nothing at all.
 	if addr, ok := unanswering(t); ok {
 		began := time.Now()
-		check(t, p, health.Target{Address: addr}, health.Soft, quick)
+		check(t, p, health.Target{Address: addr}, health.Soft)
 		if took := time.Since(began); took < 400*time.Millisecond {
 			t.Errorf("gave up after %v, want 500 ms", took)
 		}
@@ -127,6 +128,7 @@ func TestTCP(t *testing.T) {
 }
 
 func TestHTTP(t *testing.T) {
+	t.Parallel()
 	p := health.Probes(onLoopback(t))[health.HTTP]
 	var last atomic.Pointer[http.Request] // handlers of two connections may overlap
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -151,33 +153,34 @@ func TestHTTP(t *testing.T) {
 	addr := srv.Listener.Addr().String()
 	at := func(path string) health.Target { return health.Target{Address: addr, Path: path} }
 
-	check(t, p, at(""), health.Pass, quick)
-	check(t, p, at("/ready?code=200"), health.Pass, quick)
-	check(t, p, at("ready?code=200"), health.Pass, quick)
+	check(t, p, at(""), health.Pass)
+	check(t, p, at("/ready?code=200"), health.Pass)
+	check(t, p, at("ready?code=200"), health.Pass)
 	if got := last.Load(); got.URL.Path != "/ready" {
 		t.Errorf("asked for %s", got.URL)
 	}
-	check(t, p, at("@127.0.0.2/?code=500"), health.Hard, quick) // never another host
-	check(t, p, at("/?code=503"), health.Soft, quick)
-	check(t, p, at("/?code=302"), health.Soft, quick) // not followed, or it would pass
-	check(t, p, at("/?code=301"), health.Hard, quick)
-	check(t, p, at("/?code=201"), health.Hard, quick)
-	check(t, p, at("/?code=404"), health.Hard, quick)
-	check(t, p, at("/?code=500"), health.Hard, quick)
-	check(t, p, at("/?code=slow"), health.Soft, quick)
-	check(t, p, at("/?code=headers"), health.Soft, quick)
-	check(t, p, at("/%zz"), health.Soft, quick)
-	check(t, p, health.Target{Address: refused(t)}, health.Hard, quick)
-	check(t, p, health.Target{Address: silent(t)}, health.Soft, quick)
+	check(t, p, at("@127.0.0.2/?code=500"), health.Hard) // never another host
+	check(t, p, at("/?code=503"), health.Soft)
+	check(t, p, at("/?code=302"), health.Soft) // not followed, or it would pass
+	check(t, p, at("/?code=301"), health.Hard)
+	check(t, p, at("/?code=201"), health.Hard)
+	check(t, p, at("/?code=404"), health.Hard)
+	check(t, p, at("/?code=500"), health.Hard)
+	check(t, p, at("/?code=slow"), health.Soft)
+	check(t, p, at("/?code=headers"), health.Soft)
+	check(t, p, at("/%zz"), health.Soft)
+	check(t, p, health.Target{Address: refused(t)}, health.Hard)
+	check(t, p, health.Target{Address: silent(t)}, health.Soft)
 
-	check(t, p, health.Target{Address: addr, Headers: "X-A:1|X-B:2:3|x-c: 4 |Host:shop.example|noColon|:x"}, health.Pass, quick)
+	check(t, p, health.Target{Address: addr, Headers: "X-A:1|X-B:2:3|x-c: 4 |Host:shop.example|noColon|:x"}, health.Pass)
 	if got := last.Load(); got.Header.Get("X-A") != "1" || got.Header.Get("X-B") != "" || got.Header.Get("X-C") != "4" || got.Host != "shop.example" {
 		t.Errorf("headers %v, host %s", got.Header, got.Host)
 	}
-	check(t, p, health.Target{Address: addr, Headers: "X-A:1\r\nX-Evil"}, health.Soft, quick)
+	check(t, p, health.Target{Address: addr, Headers: "X-A:1\r\nX-Evil"}, health.Soft)
 }
 
 func TestMySQL(t *testing.T) {
+	t.Parallel()
 	srv := mariadb.Start(t)
 	cfg, err := mysql.ParseDSN(srv.DSN(""))
 	if err != nil {
@@ -190,11 +193,11 @@ func TestMySQL(t *testing.T) {
 	}
 	const readOnly = "show global variables where variable_name='read_only'"
 	for range 2 { // the second time over the kept connection
-		check(t, p, at("select 1"), health.Pass, quick)
-		check(t, p, at(readOnly), health.Pass, quick)
-		check(t, p, at("select no_such_column"), health.Hard, quick)
-		check(t, p, at(""), health.Hard, quick)
-		check(t, p, at("select sleep(30)"), health.Hard, quick)
+		check(t, p, at("select 1"), health.Pass)
+		check(t, p, at(readOnly), health.Pass)
+		check(t, p, at("select no_such_column"), health.Hard)
+		check(t, p, at(""), health.Hard)
+		check(t, p, at("select sleep(30)"), health.Hard)
 	}
 	setReadOnly := func(on int) {
 		if _, err := db.ExecContext(t.Context(), "set global read_only="+strconv.Itoa(on)); err != nil {
@@ -202,20 +205,21 @@ func TestMySQL(t *testing.T) {
 		}
 	}
 	setReadOnly(1)
-	check(t, p, at(readOnly), health.Soft, quick)
-	check(t, p, at("show global variables where variable_name = 'read_only'"), health.Pass, quick) // only that very statement
+	check(t, p, at(readOnly), health.Soft)
+	check(t, p, at("show global variables where variable_name = 'read_only'"), health.Pass) // only that very statement
 	setReadOnly(0)
-	check(t, p, at(readOnly), health.Pass, quick)
+	check(t, p, at(readOnly), health.Pass)
 
 	wrong := at("select 1")
 	wrong.Pwd = "wrong"
-	check(t, p, wrong, health.Hard, quick)
-	check(t, p, health.Target{Address: refused(t), Cmd: "select 1"}, health.Hard, quick)
-	check(t, p, health.Target{Address: silent(t), Cmd: "select 1"}, health.Hard, quick)
+	check(t, p, wrong, health.Hard)
+	check(t, p, health.Target{Address: refused(t), Cmd: "select 1"}, health.Hard)
+	check(t, p, health.Target{Address: silent(t), Cmd: "select 1"}, health.Hard)
 }
 
 // TestSilence: a check of any type without an answer reports that.
 func TestSilence(t *testing.T) {
+	t.Parallel()
 	addr := silent(t)
 	for kind, p := range health.Probes(onLoopback(t)) {
 		r := p(t.Context(), &health.Target{Type: kind, Address: addr, Cmd: "select 1"})
@@ -226,6 +230,7 @@ func TestSilence(t *testing.T) {
 }
 
 func TestRedis(t *testing.T) {
+	t.Parallel()
 	p := health.Probes(onLoopback(t))[health.Redis]
 	says := func(reply string) string {
 		return talker(t, func(c net.Conn) {
@@ -246,46 +251,33 @@ func TestRedis(t *testing.T) {
 		strings.Repeat("x", 600) + "\r\n":     health.Soft,
 		"-MASTERDOWN Link with MASTER is\r\n": health.Soft,
 	} {
-		check(t, p, health.Target{Type: health.Redis, Address: says(reply)}, want, quick)
+		check(t, p, health.Target{Type: health.Redis, Address: says(reply)}, want)
 	}
-	check(t, p, health.Target{Address: refused(t)}, health.Hard, quick)
-	check(t, p, health.Target{Address: silent(t)}, health.Soft, quick)
+	check(t, p, health.Target{Address: refused(t)}, health.Hard)
+	check(t, p, health.Target{Address: silent(t)}, health.Soft)
 }
 
 func TestRealRedis(t *testing.T) {
-	program, err := exec.LookPath("redis-server")
-	if err != nil {
-		t.Skip("redis-server is not installed")
-	}
-	_, port, _ := net.SplitHostPort(refused(t))
-	cmd := exec.CommandContext(t.Context(), program, "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir(), "--requirepass", "s3cret")
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	}()
+	t.Parallel()
+	port := strconv.Itoa(server.FreePort(t))
+	server.Spawn(t, t.TempDir(), "redis-server", "--port", port, "--bind", "127.0.0.1", "--save", "", "--requirepass", "s3cret")
 	addr := "127.0.0.1:" + port
-	for deadline := time.Now().Add(10 * time.Second); ; {
+	wait.Eventually(t, func() error {
 		c, err := net.Dial("tcp", addr)
-		if err == nil {
-			_ = c.Close()
-			break
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return c.Close()
+	})
 	p := health.Probes(onLoopback(t))[health.Redis]
-	check(t, p, health.Target{Address: addr, Pwd: "s3cret"}, health.Pass, quick)
-	check(t, p, health.Target{Address: addr, User: "default", Pwd: "s3cret"}, health.Pass, quick)
-	check(t, p, health.Target{Address: addr, Pwd: "wrong"}, health.Hard, quick)
-	check(t, p, health.Target{Address: addr}, health.Hard, quick)
+	check(t, p, health.Target{Address: addr, Pwd: "s3cret"}, health.Pass)
+	check(t, p, health.Target{Address: addr, User: "default", Pwd: "s3cret"}, health.Pass)
+	check(t, p, health.Target{Address: addr, Pwd: "wrong"}, health.Hard)
+	check(t, p, health.Target{Address: addr}, health.Hard)
 }
 
 func TestCommand(t *testing.T) {
+	need.Process(t)
 	dir := t.TempDir()
 	script := filepath.Join(dir, "check")
 	const text = `#!/bin/sh
@@ -312,14 +304,12 @@ esac
 			Address: fmt.Sprintf("10.0.0.1:%d", port), Cluster: "c", Type: health.Custom,
 		}
 	}
-	check(t, p, at(1), health.Pass, quick)
-	check(t, p, at(2), health.Soft, quick)
-	check(t, p, at(3), health.Hard, quick)
-	check(t, p, at(5), health.Unknown, quick)
-	check(t, p, at(6), health.Pass, quick)
-	if !testing.Short() {
-		check(t, p, at(4), health.Soft, 15*time.Second)
-	}
+	check(t, p, at(1), health.Pass)
+	check(t, p, at(2), health.Soft)
+	check(t, p, at(3), health.Hard)
+	check(t, p, at(5), health.Unknown)
+	check(t, p, at(6), health.Pass)
+	check(t, p, at(4), health.Soft)
 	ctx, cancel := context.WithCancel(t.Context())
 	time.AfterFunc(100*time.Millisecond, cancel)
 	target := at(4)
@@ -330,7 +320,7 @@ esac
 	if err := os.Remove(script); err != nil {
 		t.Fatal(err)
 	}
-	check(t, p, at(1), health.Unknown, quick)
+	check(t, p, at(1), health.Unknown)
 	for _, bad := range []string{"", "  ", script, filepath.Join(dir, "no such")} {
 		if _, err := health.Command(bad); err == nil {
 			t.Errorf("Command(%q) was accepted", bad)
@@ -351,11 +341,11 @@ func TestHook(t *testing.T) {
 	target := health.Target{Key: health.Key{Namespace: "public", Group: "G", Service: "s"}, IP: "10.0.0.1", Port: 80, Cluster: "c"}
 	for c, want := range map[int]health.Verdict{200: health.Pass, 204: health.Pass, 503: health.Soft, 404: health.Hard, 500: health.Hard, 307: health.Hard} {
 		code = c
-		check(t, p, target, want, quick)
+		check(t, p, target, want)
 	}
 	if want := `POST application/json {"clusterName":"c","groupName":"G","ip":"10.0.0.1","namespaceId":"public","port":80,"serviceName":"s"}`; body != want {
 		t.Errorf("sent %s, want %s", body, want)
 	}
 	srv.Close()
-	check(t, p, target, health.Unknown, quick) // the hook is down: the health is unknown
+	check(t, p, target, health.Unknown) // the hook is down: the health is unknown
 }

@@ -225,11 +225,11 @@ func FuzzWritten(f *testing.F) {
 		v := map[string]any{"a": 1, "db": map[string]any{"host": "h", "password": strings.Join(lines, "\n"), "user": "u"}, "list": []any{map[string]any{"token": strings.Join(lines, "\n")}}, "z": "end"}
 		y, err := yaml.Marshal(v)
 		if err != nil {
-			t.Skip(err)
+			return // no document has such a secret
 		}
 		j, err := json.MarshalIndent(v, "", " ")
 		if err != nil {
-			t.Skip(err)
+			return // no document has such a secret
 		}
 		for _, text := range []string{string(y), string(j)} {
 			if got := m.Hide(text).Shown; strings.Contains(got, sign) || !strings.Contains(got, "host") {

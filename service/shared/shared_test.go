@@ -20,12 +20,11 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/shared"
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-const (
-	never = time.Hour   // longer than a test
-	limit = time.Minute // for what is sure to come: only a broken test takes so long
-)
+// never is longer than a test.
+const never = time.Hour
 
 // node is what one server has to do with the database.
 type node struct {
@@ -170,7 +169,7 @@ func (x *node) comes(k config.Key, ip, want string) {
 	var w config.Waiter
 	x.config.Cache().WatchAny(&w, k, e)
 	defer w.Cancel()
-	end := time.After(limit)
+	end := time.After(wait.Limit)
 	for x.content(k, ip) != want {
 		select {
 		case <-e.told:
@@ -245,39 +244,19 @@ func testUsersOfOthers(t *testing.T, s *mariadb.Server) {
 		t.Fatal(err)
 	}
 	var in auth.Session
-	wait(t, func() (err error) { in, err = b.Login(t.Context(), "ann", "secret", ""); return err })
+	wait.Eventually(t, func() (err error) { in, err = b.Login(t.Context(), "ann", "secret", ""); return err })
 	if _, err := a.Token(in.Token); err != nil {
 		t.Fatal(err)
 	}
 	if err := b.ChangePassword(t.Context(), "ann", "another"); err != nil {
 		t.Fatal(err)
 	}
-	wait(t, func() error {
+	wait.Eventually(t, func() error {
 		if _, err := a.Token(in.Token); err == nil {
 			return errors.New("the token lives on the other node")
 		}
 		return nil
 	})
-}
-
-// wait repeats a call until it succeeds. Refusals before that come from a directory that
-// was not read again yet, for which there is no notification.
-func wait(t *testing.T, try func() error) {
-	t.Helper()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	end := time.After(limit)
-	for {
-		err := try()
-		if err == nil {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-end:
-			t.Fatal(err)
-		}
-	}
 }
 
 // If no peer can be reached, the history shows the changes.
@@ -368,7 +347,7 @@ func testWritersAtOnce(t *testing.T, s *mariadb.Server) {
 	// What a node says last it has said after all the rest.
 	nodes[1].comes(config.Key{Group: "G", DataID: "end"}, "", "end of a")
 	nodes[0].comes(config.Key{Group: "G", DataID: "end-of-b"}, "", "end of b")
-	wait(t, func() error {
+	wait.Eventually(t, func() error {
 		if a, b := nodes[0].content(app, ""), nodes[1].content(app, ""); a != b {
 			return fmt.Errorf("one node has %q and the other %q", a, b)
 		}

@@ -83,6 +83,7 @@ func BenchmarkSample(b *testing.B) {
 	}
 }
 
+// The live heap after a collection does not depend on the load. No other test may run beside this one.
 func TestMemory(t *testing.T) {
 	heap := func() int {
 		var m runtime.MemStats

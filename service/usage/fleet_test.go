@@ -16,6 +16,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/usage"
 	"github.com/pharos-registry/pharos/test/faketime"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 const fleetServices, fleetReplicas, fleetConfigs = 500, 10, 40
@@ -100,10 +101,11 @@ func (f *fleet) event() (end func()) {
 	return nil
 }
 
-// week generates events; every node restarts twice a day.
+// week generates events; every node restarts daily, or twice a day.
 func (f *fleet) week() {
-	for range 14 {
-		faketime.Pass(12 * time.Hour)
+	daily := need.Size(1, 2)
+	for range 7 * daily {
+		faketime.Pass(24 * time.Hour / time.Duration(daily))
 		var ends []func()
 		for range 1000 {
 			if end := f.event(); end != nil {

@@ -172,6 +172,7 @@ func TestConcurrentQueries(t *testing.T) {
 	})
 }
 
+// heap returns the live bytes, which do not depend on the load. No other test may run meanwhile.
 func heap() int64 {
 	var m runtime.MemStats
 	runtime.GC()
