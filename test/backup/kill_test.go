@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"crypto/md5"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -71,9 +72,12 @@ func killNamespaceRestores(t *testing.T, s *site) {
 	}
 	write("good")
 	undo := "POST " + ext + "/timemachine/restore?namespaceId=shop&confirm=shop&backup=" + s.create()
+	begun := func() bool { // a long poll, so that the kill follows the first write closely
+		return s.do(fmt.Sprintf("POST /v1/cs/configs/listener?Listening-Configs=k0%%02G%%02%x%%02shop%%01", md5.Sum([]byte("bad")))) != ""
+	}
 	for _, delay := range delays() {
 		write("bad")
-		t.Log("restore of a namespace cut off:", s.interrupt(undo, delay/20, func() bool { return s.do("GET"+config+"k0") == "good" }))
+		t.Log("restore of a namespace cut off:", s.interrupt(undo, delay/20, begun))
 		wait.True(t, "the rest of the restore", func() bool {
 			return strings.Count(s.read(config+"k*&search=blur&pageNo=1&pageSize=99", first+"3"), `"good"`) == configs+1
 		})

@@ -78,6 +78,7 @@ func (s *site) try(line string) (int, string) {
 	}
 	req, _ := http.NewRequest(method, s.URL(path), strings.NewReader(form))
 	req.Header = http.Header{"Authorization": {"Bearer " + s.token}, "X-Console": {"1"}, "Content-Type": {"application/x-www-form-urlencoded"}}
+	req.Header.Set("Long-Pulling-Timeout", fmt.Sprint(wait.Limit.Milliseconds()))
 	req.Close = true // servers are killed
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/service/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -69,11 +68,7 @@ func TestManual(t *testing.T) {
 			cmd := exec.Command("sh", "-c", command)
 			cmd.Dir, cmd.Env = dir, append(server.Environ(), "PATH="+dir+":"+os.Getenv("PATH"), "PHAROS_SERVER="+first.URL(""))
 			out, _ := cmd.CombinedOutput()
-			got := strings.TrimSpace(string(out))
-			if got != want {
-				time.Sleep(300 * time.Millisecond)
-			}
-			return got
+			return strings.TrimSpace(string(out))
 		})
 	}
 	page := strings.NewReplacer(local(8848), first.Addr(), local(8858), c.Nodes[1].Addr(), local(8868), c.Nodes[2].Addr(),

@@ -10,26 +10,27 @@ import (
 	"testing"
 
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 const monitoring = "../../scripts/monitoring/"
 
 func promtool(t *testing.T, args ...string) {
 	t.Helper()
-	if _, err := exec.LookPath("promtool"); err != nil {
-		t.Skip("promtool is not installed")
-	}
-	if out, err := exec.Command("promtool", args...).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(t.Context(), need.Program(t, "promtool"), args...).CombinedOutput(); err != nil {
 		t.Errorf("promtool %v: %v\n%s", args, err, out)
+	}
+}
+
+func TestEachAlertHasATest(t *testing.T) {
+	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(read(t, monitoring+"alerts.yml"), -1) {
+		contains(t, read(t, monitoring+"alerts.test.yml"), `alertname="`+alert[1]+`"`)
 	}
 }
 
 func TestAlerts(t *testing.T) {
 	t.Parallel()
 	rules, dir := read(t, monitoring+"alerts.yml"), t.TempDir()
-	for _, alert := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(rules, -1) {
-		contains(t, read(t, monitoring+"alerts.test.yml"), `alertname="`+alert[1]+`"`)
-	}
 	promtool(t, "test", "rules", monitoring+"alerts.test.yml")
 	write(t, filepath.Join(dir, "alerts.yml"), rules)
 	example := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(read(t, manual))[1]

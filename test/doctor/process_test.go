@@ -25,13 +25,13 @@ import (
 	"github.com/pharos-registry/pharos/service/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
 	password = "A-long-pass-42"
-	patience = 2 * time.Minute
 	minFree  = "pharos.doctor.min-free-disk"
 )
 
@@ -48,19 +48,23 @@ func with(more keys) keys {
 }
 
 // finds runs pharos doctor until it finds these checks, and returns its exit status.
-func finds(t *testing.T, address, checks, cure string, env ...string) int {
+func finds(t *testing.T, address, checks, cure string, env ...string) (code int) {
 	t.Helper()
-	for end := time.Now().Add(patience); ; time.Sleep(300 * time.Millisecond) {
-		code, out := server.Run(t, env, "doctor", "--server", address, "--timeout", "20s", "-o", "json")
-		var r doctor.Report
+	var r doctor.Report
+	wait.Eventually(t, func() error {
+		var out string
+		code, out = server.Run(t, env, "doctor", "--server", address, "--timeout", "20s", "-o", "json")
+		r = doctor.Report{}
 		if err := json.NewDecoder(strings.NewReader(out[max(strings.Index(out, "{\n"), 0):])).Decode(&r); err != nil { // net/http may log
 			t.Fatalf("%v: %s", err, out)
 		}
-		if checksOf(r.Findings) == checks || time.Now().After(end) {
-			expect(t, r.Findings, checks, cure)
-			return code
+		if checksOf(r.Findings) != checks {
+			return fmt.Errorf("found %+v, want %q", r.Findings, checks)
 		}
-	}
+		return nil
+	})
+	expect(t, r.Findings, checks, cure)
+	return code
 }
 
 func write(t *testing.T, path, content string) string {
@@ -141,10 +145,12 @@ func wrapped(t *testing.T, command string) string {
 }
 
 func TestSmallDisk(t *testing.T) {
+	need.Program(t, "unshare")
 	dir := t.TempDir()
 	mount := `exec unshare -rm sh -c 'mount -t tmpfs -o size=32m none "$0" && exec "$@"' ` + dir
 	if out, err := exec.Command("sh", "-c", mount+" true").CombinedOutput(); err != nil {
-		t.Skipf("no file system can be mounted here: %v: %s", err, out)
+		t.Logf("%v: %s", err, out)
+		need.Missing(t, "root's right to mount a file system")
 	}
 	set := with(nil)
 	delete(set, minFree)
@@ -201,7 +207,6 @@ func TestDatabase(t *testing.T) {
 	finds(t, s.URL(""), "default_password", "Change it")
 
 	set := with(db.Settings(db.Create("doctor")))
-	set["db.url.0"], _, _ = strings.Cut(set["db.url.0"], "?") // without its short timeouts
 	contains(t, preflight(t, set), "No findings.")
 	s.Change(func(o *server.Options) { o.Settings = set })
 	s.Restart()

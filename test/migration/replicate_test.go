@@ -10,17 +10,19 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/service/link"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func TestBrokenLink(t *testing.T) {
 	t.Parallel()
+	const nodes = 3
 	cluster := func() site {
-		if !full() {
+		if need.Size(1, nodes) == 1 {
 			return start(t, nil)
 		}
-		return siteOf(t, server.StartCluster(t, 3, server.ClusterOptions{Env: []string{patient}}).Nodes[1], "")
+		return siteOf(t, server.StartCluster(t, nodes, server.ClusterOptions{Env: []string{patient}}).Nodes[1], "")
 	}
 	east, west, d := cluster(), cluster(), newDesk(t)
 	var broken atomic.Bool

@@ -26,13 +26,9 @@ import (
 )
 
 const (
-	limit    = 2 * time.Minute
 	password = "the target's password"
 	patient  = "NACOS_NAMING_CLIENT_EXPIRED_TIME=900000" // see instance
 )
-
-// full reports whether the long form runs: make migration.
-func full() bool { return os.Getenv("PHAROS_TEST_MIGRATION") == "full" }
 
 func must(t *testing.T, err error) {
 	t.Helper()

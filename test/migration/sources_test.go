@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
@@ -20,11 +21,7 @@ func longHistory() map[string]string {
 func TestDatabases(t *testing.T) {
 	t.Parallel()
 	db := mariadb.Start(t, mariadb.Plain()...)
-	versions := []string{"2.5.1"}
-	if full() {
-		versions = append(versions, "2.0.3", "3.0.3")
-	}
-	for _, version := range versions {
+	for _, version := range need.Size([]string{"2.5.1"}, []string{"2.5.1", "2.0.3", "3.0.3"}) {
 		t.Run(version, func(t *testing.T) {
 			suffix := strings.ReplaceAll(version, ".", "")
 			old, moved := db.Create("old"+suffix), db.Create("moved"+suffix)

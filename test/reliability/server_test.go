@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -62,11 +64,15 @@ func TestDocumentedExamples(t *testing.T) {
 	}
 	b, hook := webhook(t)
 	s, run := shell(t)
+	var sent []message
 	for _, command := range strings.Split(examples[1]+examples[2], "\n$ ")[1:] {
 		line, want, _ := strings.Cut(strings.ReplaceAll(command, "http://localhost:9000", hook), "\n")
+		if strings.Contains(want, `"notified"`) { // it takes seconds, and each attempt would be a process
+			wait.True(t, "a message", func() bool { sent = b.take(); return len(sent) > 0 })
+		}
 		run(line, want)
 	}
-	got := st.Join(b.take(), func(m message) string { return m.Title + "\n" + m.Text })
+	got := st.Join(append(sent, b.take()...), func(m message) string { return m.Title + "\n" + m.Text })
 	until(t, "the message", examples[3], func() string { return got })
 
 	run(curl+api+"/alarm/list", `…"silenced":true…`)
@@ -104,14 +110,30 @@ func TestTimings(t *testing.T) {
 		}
 	}()
 	port := func(a net.Addr) string { return strings.TrimPrefix(a.String(), "127.0.0.1:") }
-	_, run := shell(t)
-	report, db := curl+api+"/sla -G -d serviceName=db", curl+"/v1/ns/instance -d 'serviceName=db&ephemeral=false&ip=127.0.0.1&port="+port(app.Addr())+"'"
-	run(db, "ok")
-	run(report, `…"serviceName":"db","state":"up"…`)
-	subscribe := curl + "/v1/ns/instance/list -G -A Nacos-Java-Client:v1.4.6 -d 'serviceName=db&clientIP=127.0.0.1&udpPort=" + port(subscriber.LocalAddr()) + "'"
-	run(subscribe+" >/dev/null; "+db+" -X PUT -d metadata=pid=$$; "+report, `ok…"timeToNotify":{"count":…`)
+	s := server.Start(t, server.Options{})
+	ask := func(method, target string) string {
+		req, err := http.NewRequestWithContext(t.Context(), method, s.URL(target), http.NoBody)
+		st.Must(t, err)
+		req.Header.Set("User-Agent", "Nacos-Java-Client:v1.4.6")
+		resp, err := http.DefaultClient.Do(req)
+		st.Must(t, err)
+		defer func() { _ = resp.Body.Close() }()
+		body, err := io.ReadAll(resp.Body)
+		st.Must(t, err)
+		return strings.TrimSpace(string(body))
+	}
+	report := func() string { return ask(http.MethodGet, api+"/sla?serviceName=db") }
+	db := "/v1/ns/instance?serviceName=db&ephemeral=false&ip=127.0.0.1&port=" + port(app.Addr())
+	st.Equal(t, "registered", ask(http.MethodPost, db), "ok")
+	until(t, "the service", `…"serviceName":"db","state":"up"…`, report)
+	changes := 0
+	until(t, "a push", `ok…"timeToNotify":{"count":…`, func() string {
+		ask(http.MethodGet, "/v1/ns/instance/list?serviceName=db&clientIP=127.0.0.1&udpPort="+port(subscriber.LocalAddr()))
+		changes++
+		return ask(http.MethodPut, fmt.Sprint(db, "&metadata=change=", changes)) + report()
+	})
 	st.Must(t, app.Close())
-	run(report, `…"state":"down"…"timeToDetect":{"count":…`)
+	until(t, "the outage", `…"state":"down"…"timeToDetect":{"count":…`, report)
 }
 
 func TestCertificateInConfigMode(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
@@ -20,7 +19,6 @@ import (
 )
 
 const (
-	patience = 2 * time.Minute
 	password = "A-long-pass-42"
 	ext      = "/v3/console/ext"
 	drafts   = "/v3/admin/cs/draft"
