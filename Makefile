@@ -211,5 +211,5 @@ $(STAT):
 
 # Moves from all recorded databases, and replication between clusters of three.
 .PHONY: migration
-migration:
-	PHAROS_TEST_MIGRATION=full scripts/alone go test -count=1 ./test/migration
+migration: modules
+	PHAROS_TESTS=long $(ALONE) go test -count=1 ./test/migration
