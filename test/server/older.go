@@ -1,85 +1,99 @@
 package server
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
+	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/pharos-registry/pharos/test/need"
 )
 
-// oldest is the commit that is upgraded from: the first one that counts as
-// released. All that it stored must open.
-const oldest = "7206d32"
+// releases are the commits that are upgraded from, the oldest first. All that they stored
+// must open. The Makefile reads this line.
+const releases = "7206d32 66254ba"
 
-// Older is the program as it was, for upgrades: the file named by
-// PHAROS_OLD_BINARY, or else a build of the commit PHAROS_OLD_REF. Where this
-// is no clone that has the commit, it is this program under another version;
-// is says which of them it is.
-func Older(tb testing.TB) (path, is string) {
+// Releases lists what upgrades are tested from. PHAROS_OLD_BINARY, a file, or else
+// PHAROS_OLD_REF, a commit or tag, names one release in place of them.
+func Releases() []string {
+	if path := os.Getenv("PHAROS_OLD_BINARY"); path != "" {
+		return []string{filepath.Base(path)}
+	}
+	if ref := os.Getenv("PHAROS_OLD_REF"); ref != "" {
+		return []string{ref}
+	}
+	return strings.Fields(releases)
+}
+
+// Release returns the program of one of Releases. It is built once for all checkouts of a
+// user, since what a commit gives does not change.
+func Release(tb testing.TB, commit string) string {
 	tb.Helper()
-	if path = os.Getenv("PHAROS_OLD_BINARY"); path != "" {
+	need.Process(tb)
+	if path := os.Getenv("PHAROS_OLD_BINARY"); path != "" {
 		if _, err := os.Stat(path); err != nil {
 			tb.Fatalf("PHAROS_OLD_BINARY: %v", err)
 		}
-		return path, path
+		return path
 	}
-	ref, asked := os.LookupEnv("PHAROS_OLD_REF")
-	if !asked {
-		ref = oldest
+	out, err := exec.CommandContext(tb.Context(), "git", "-C", Root(), "rev-parse", "--verify", "--quiet", commit+"^{commit}").Output()
+	if err != nil {
+		if commit == os.Getenv("PHAROS_OLD_REF") {
+			tb.Fatalf("PHAROS_OLD_REF: git finds no commit %s: %v", commit, err)
+		}
+		need.Missing(tb, "git and a clone with the commit "+commit+" (git fetch --unshallow)")
 	}
-	path, err := buildRef(tb, ref)
-	switch {
-	case err == nil:
-		return path, "commit " + ref
-	case asked || !errors.Is(err, errNoCommit):
-		tb.Fatal(err)
+	path, err := buildRelease(tb, strings.TrimSpace(string(out)))
+	if err != nil {
+		tb.Fatalf("build the release %s: %v", commit, err)
 	}
-	return Stamped(tb, "v0.0.0-old"), fmt.Sprintf("this very program, stamped v0.0.0-old, as %v", err)
+	return path
 }
 
-var errNoCommit = errors.New("there is no such commit in this clone")
-
-// buildRef builds the program of a commit from a copy of its files.
-func buildRef(tb testing.TB, ref string) (string, error) {
+// buildRelease builds the program of a commit from a copy of its files, unless it is there.
+func buildRelease(tb testing.TB, hash string) (string, error) {
 	tb.Helper()
-	root := Root()
-	var said bytes.Buffer
-	run := func(dir, name string, args ...string) error {
-		cmd := exec.CommandContext(tb.Context(), name, args...)
-		cmd.Dir, cmd.Stderr = dir, &said
-		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-		return cmd.Run()
-	}
-	if err := run(root, "git", "cat-file", "-e", ref+"^{commit}"); err != nil {
-		return "", fmt.Errorf("%w: %s", errNoCommit, ref)
-	}
-	// What a commit gives does not change: one build serves all test processes.
-	commit, err := exec.CommandContext(tb.Context(), "git", "-C", root, "rev-parse", ref+"^{commit}").Output()
+	cache, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("commit %s: %w", ref, err)
+		cache = filepath.Join(Root(), ".bin") // a user without a home
 	}
-	built := filepath.Join(root, ".bin", "test", "pharos-"+strings.TrimSpace(string(commit)))
-	if _, err := os.Stat(built); err == nil {
-		return built, nil
+	path := filepath.Join(cache, "pharos-test", "pharos-"+hash+"-"+runtime.GOARCH)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return "", fmt.Errorf("make its folder: %w", err)
 	}
-	if err := os.MkdirAll(filepath.Dir(built), 0o755); err != nil {
+	unlock, err := lock(path + ".lock")
+	if err != nil {
 		return "", err
 	}
+	defer unlock()
+	if _, err := os.Stat(path); err == nil {
+		return path, nil
+	}
 	dir := tb.TempDir()
-	files, path := filepath.Join(dir, "files.tar"), built+"."+strconv.Itoa(os.Getpid())
+	files, unfinished := filepath.Join(dir, "files.tar"), fmt.Sprint(path, ".", os.Getpid())
 	for _, step := range [][]string{
-		{root, "git", "archive", "-o", files, ref},
-		{dir, "tar", "-xf", files},
-		{dir, "go", "build", "-tags", "nomsgpack", "-trimpath", "-ldflags", "-X main.stamped=old-" + ref, "-o", path, "./cmd/pharos"},
+		{"git", "-C", Root(), "archive", "-o", files, hash},
+		{"tar", "-xf", files},
+		// The libraries are in the build cache, with the GOFLAGS of the environment. Our own
+		// packages are not, and compile much faster without optimisation.
+		{
+			"go", "build", "-gcflags", "github.com/pharos-registry/pharos/...=-N -l -dwarf=false",
+			"-ldflags", "-s -w -X main.stamped=old-" + hash[:7], "-o", unfinished, "./cmd/pharos",
+		},
 	} {
-		if err := run(step[0], step[1], step[2:]...); err != nil {
-			return "", fmt.Errorf("build commit %s: %s: %w\n%s", ref, step[1], err, said.String())
+		cmd := exec.CommandContext(tb.Context(), step[0], step[1:]...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0") // static, as it was shipped
+		if out, err := cmd.CombinedOutput(); err != nil {
+			_ = os.Remove(unfinished)
+			return "", fmt.Errorf("%s: %w\n%s", step[0], err, out)
 		}
 	}
-	return built, os.Rename(path, built)
+	if err := os.Rename(unfinished, path); err != nil {
+		return "", errors.Join(err, os.Remove(unfinished))
+	}
+	return path, nil
 }
