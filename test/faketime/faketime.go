@@ -9,10 +9,8 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/test/wait"
 )
-
-// limit is how long members may take to meet.
-const limit = 30 * time.Second
 
 // Meet returns when each of the members is up and has been heard by each other.
 // That they see each other is not enough: a member takes the others for up until
@@ -20,7 +18,7 @@ const limit = 30 * time.Second
 // all that follows from it has happened as well.
 func Meet(tb testing.TB, members ...*cluster.Membership) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(tb.Context(), limit)
+	ctx, cancel := context.WithTimeout(tb.Context(), wait.Limit)
 	defer cancel()
 	met := func(v *cluster.View) bool {
 		n := 0

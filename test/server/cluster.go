@@ -1,22 +1,16 @@
 package server
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"maps"
 	"net"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
-)
 
-// clusterLimit is how long the nodes of a new cluster may take to elect a
-// leader and be ready.
-const clusterLimit = time.Minute
+	"github.com/pharos-registry/pharos/test/wait"
+)
 
 // secret is by what the nodes of a test trust each other.
 const secret = "only the nodes of this test know it"
@@ -47,7 +41,7 @@ func StartCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 		s.Launch()
 	}
 	for _, s := range c.Nodes {
-		s.WaitReady(clusterLimit)
+		s.WaitReady(wait.Limit)
 	}
 	for _, s := range c.Nodes {
 		s.WaitMembers(n)
@@ -59,37 +53,7 @@ func StartCluster(tb testing.TB, n int, o ClusterOptions) *Cluster {
 // ready the others hear a moment later.
 func (s *Server) WaitMembers(n int) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), clusterLimit)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for want := fmt.Sprintf("pharos_members{state=\"UP\"} %d\n", n); !strings.Contains(body(ctx, s.URL("/actuator/prometheus")), want); {
-		select {
-		case <-s.done:
-			s.t.Fatalf("pharos ended before it knew the others (%v)", s.cmd.ProcessState)
-		case <-ctx.Done():
-			s.t.Fatalf("%s does not see %d members within %v", s.Addr(), n, clusterLimit)
-		case <-tick.C:
-		}
-	}
-}
-
-// body asks for a page, "" where there is none.
-func body(ctx context.Context, url string) string {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
-	if err != nil {
-		return ""
-	}
-	r, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return ""
-	}
-	defer func() { _ = r.Body.Close() }()
-	b, err := io.ReadAll(r.Body)
-	if err != nil || r.StatusCode != http.StatusOK {
-		return ""
-	}
-	return string(b)
+	s.await(wait.Limit, "/actuator/prometheus", fmt.Sprintf("pharos_members{state=\"UP\"} %d\n", n))
 }
 
 // NewCluster is StartCluster without starting.

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // errNoProc is what RSS and CPU answer where there is no /proc.
@@ -17,7 +19,7 @@ func diesWithParent() *syscall.SysProcAttr { return nil }
 
 func nobodysDir(tb testing.TB, _ string) string {
 	tb.Helper()
-	tb.Skip("a root of its own is for Linux alone")
+	need.Missing(tb, "Linux, to give a process a root of its own")
 	return ""
 }
 

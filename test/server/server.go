@@ -12,9 +12,11 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -28,15 +30,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
-
-// startLimit is how long a server may take to be ready: far more than the
-// product promises, since test machines are busy. Start time is measured
-// elsewhere (Ready, scripts/bench).
-const startLimit = 30 * time.Second
-
-// stopLimit is how long a server may take to drain after SIGTERM.
-const stopLimit = 20 * time.Second
 
 // Options say how a server is started. The zero value is a standalone server
 // with a data directory of its own on free ports.
@@ -56,7 +52,7 @@ type Options struct {
 type Server struct {
 	Dir   string        // its data directory
 	Port  int           // its HTTP port
-	Ready time.Duration // from exec to the first ready answer, of the last start
+	Ready time.Duration // about how long the last start took, for logs
 
 	t    testing.TB
 	opts Options
@@ -71,7 +67,7 @@ func Start(tb testing.TB, o Options) *Server {
 	tb.Helper()
 	s := New(tb, o)
 	s.launch()
-	s.WaitReady(startLimit)
+	s.WaitReady(wait.Limit)
 	return s
 }
 
@@ -154,8 +150,8 @@ func (s *Server) Stop() {
 	_ = s.cmd.Process.Signal(syscall.SIGTERM)
 	select {
 	case <-s.done:
-	case <-time.After(stopLimit):
-		s.t.Errorf("pharos did not stop within %v of SIGTERM; what it waits for is in its log", stopLimit)
+	case <-time.After(wait.Limit):
+		s.t.Errorf("pharos did not stop within %v of SIGTERM; what it waits for is in its log", wait.Limit)
 		_ = s.cmd.Process.Signal(syscall.SIGQUIT) // Go writes the stacks of all goroutines
 		select {
 		case <-s.done:
@@ -183,7 +179,7 @@ func (s *Server) Restart() {
 		s.Stop()
 	}
 	s.launch()
-	s.WaitReady(startLimit)
+	s.WaitReady(wait.Limit)
 }
 
 // Ended is closed when the process has ended.
@@ -204,27 +200,32 @@ func (s *Server) Launch() {
 	s.launch()
 }
 
-// WaitReady returns when the readiness endpoint answers 200, and fails the
-// test when that takes longer than limit or the process ends.
+// WaitReady returns when the readiness endpoint answers 200, and fails the test when the
+// process ends, or limit or wait.Limit passes.
 func (s *Server) WaitReady(limit time.Duration) {
 	s.t.Helper()
 	began := time.Now()
+	s.await(limit, "/v1/console/health/readiness", "")
+	s.Ready = time.Since(began)
+}
+
+// await waits until the running process answers a path with 200 and a page that holds text.
+func (s *Server) await(limit time.Duration, path, text string) {
+	s.t.Helper()
 	ctx, cancel := context.WithTimeout(s.t.Context(), limit)
 	defer cancel()
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if ready(ctx, s.URL("/v1/console/health/readiness")) {
-			s.Ready = time.Since(began)
-			return
-		}
-		select {
-		case <-s.done:
+	err := wait.Poll(ctx, func() error {
+		page, err := get(ctx, s.URL(path))
+		switch {
+		case err == nil && strings.Contains(page, text):
+			return nil
+		case !s.Running():
 			s.t.Fatalf("pharos ended before it was ready (%v)", s.cmd.ProcessState)
-		case <-ctx.Done():
-			s.t.Fatalf("pharos was not ready within %v", limit)
-		case <-tick.C:
 		}
+		return cmp.Or(err, fmt.Errorf("it lacks %q", text))
+	})
+	if err != nil {
+		s.t.Fatalf("%s: %v", s.URL(path), err)
 	}
 }
 
@@ -233,14 +234,14 @@ func (s *Server) WaitReady(limit time.Duration) {
 // code and all output.
 func Run(tb testing.TB, env []string, args ...string) (code int, output string) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(tb.Context(), startLimit)
+	ctx, cancel := context.WithTimeout(tb.Context(), wait.Limit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, Binary(tb), args...)
 	cmd.Env = append(Environ(), env...)
 	cmd.Dir = tb.TempDir()
 	out, err := cmd.CombinedOutput()
 	if ctx.Err() != nil {
-		tb.Fatalf("pharos %s did not end within %v:\n%s", strings.Join(args, " "), startLimit, out)
+		tb.Fatalf("pharos %s did not end within %v:\n%s", strings.Join(args, " "), wait.Limit, out)
 	}
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
 		tb.Fatalf("pharos %s: %v", strings.Join(args, " "), err)
@@ -311,19 +312,25 @@ func thisMachine() []string {
 	return all
 }
 
-func ready(ctx context.Context, url string) bool {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
+// get returns a page that is answered with 200.
+func get(ctx context.Context, url string) (string, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
 	if err != nil {
-		return false
+		return "", fmt.Errorf("ask: %w", err)
 	}
 	r, err := http.DefaultClient.Do(req)
 	if err != nil {
-		return false
+		return "", fmt.Errorf("ask: %w", err)
 	}
-	_ = r.Body.Close()
-	return r.StatusCode == http.StatusOK
+	defer func() { _ = r.Body.Close() }()
+	b, err := io.ReadAll(r.Body)
+	if err != nil {
+		return "", fmt.Errorf("read the answer: %w", err)
+	}
+	if r.StatusCode != http.StatusOK {
+		return "", fmt.Errorf("%s: %.200s", r.Status, b)
+	}
+	return string(b), nil
 }
 
 // logBuffer keeps what the process writes.
