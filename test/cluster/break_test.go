@@ -19,14 +19,14 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// fault is one way to break a cluster and repair it again. When it returns, all is repaired
-// and every node is meant to be in order settled later at the latest.
+// fault is one way to break a cluster and repair it again. When it returns, all is repaired.
 type fault struct {
-	name string
-	do   func(*world)
-	need func(*lab) string // tells why it cannot be done here, "" if it can
+	name      string
+	do        func(*world)
+	smallDisk bool // it needs the node that has one
 }
 
 // down is how long a fault lasts that the others are to notice: a member is
@@ -45,11 +45,11 @@ func faults() []fault {
 		{name: "partition, one way", do: oneWay},
 		{name: "partition between two", do: between},
 		{name: "delays and losses", do: badWeather},
-		{name: "full disk", do: fill, need: needMount},
+		{name: "full disk", do: fill, smallDisk: true},
 		{name: "wiped data directory", do: wipe},
 		{name: "changed address", do: move},
 		{name: "replaced member", do: replace},
-		{name: "rolling upgrade", do: upgrade},
+		{name: "rolling restart", do: roll},
 	}
 }
 
@@ -97,10 +97,10 @@ func killAll(w *world) {
 		w.l.launch(n)
 	}
 	for _, n := range all {
-		n.WaitReady(time.Minute)
+		n.WaitReady(wait.Limit)
 		w.l.say("node %d is ready after %v", n.number, n.Ready.Round(time.Millisecond))
 	}
-	rest(2 * beatEvery)
+	w.settle()
 	for _, n := range all {
 		w.look(n)
 	}
@@ -197,7 +197,7 @@ func fill(w *world) {
 	}
 	if !n.Running() {
 		w.l.say("node %d has stopped, its last words: %s", n.number, lastLine(n.Log()))
-		n.pid.Store(0)
+		w.l.kill(n)
 		w.l.start(n)
 		return
 	}
@@ -271,31 +271,12 @@ func replace(w *world) {
 	w.look(n)
 }
 
-// upgrade starts one node after another with another version of the program.
-func upgrade(w *world) {
-	other := newer(w.l.t)
+// roll stops and starts one node after another. TestUpgrade does so with two versions.
+func roll(w *world) {
 	for _, n := range w.l.running() {
-		n.Change(func(o *server.Options) {
-			if o.Binary == "" {
-				o.Binary = other
-			} else {
-				o.Binary = ""
-			}
-		})
 		w.l.stop(n)
 		w.l.start(n)
 	}
-}
-
-// needMount says why no small disk can be made here.
-func needMount(l *lab) string {
-	switch {
-	case l.small == nil:
-		return "no small disk could be mounted: that takes root on Linux"
-	case l.small.pid.Load() == 0:
-		return "the node on the small disk was replaced"
-	}
-	return ""
 }
 
 // mountSmall makes dir a disk of its own, of a few megabytes, until the test ends. It
@@ -322,9 +303,9 @@ func (l *lab) remove(old *node) {
 	l.t.Helper()
 	peer := net.JoinHostPort(old.known, strconv.Itoa(old.Port-1000))
 	ask := fmt.Sprintf(`{"command":"removePeer","value":%q}`, peer)
-	l.until(settled, "a dead node is removed", func() string {
+	l.until("a dead node is removed", func() string {
 		for _, n := range l.running() {
-			if r := n.send(context.Background(), callLimit, http.MethodPost, "/v1/core/ops/raft", strings.NewReader(ask), "Content-Type", "application/json"); r.ok() && strings.Contains(r.body, `"code":200`) {
+			if r := n.send(context.Background(), wait.Limit, http.MethodPost, "/v1/core/ops/raft", strings.NewReader(ask), "Content-Type", "application/json"); r.ok() && strings.Contains(r.body, `"code":200`) {
 				return ""
 			} else if why := r.String(); n == l.running()[0] {
 				l.say("remove node %d by node %d: %s", old.number, n.number, why)
@@ -350,10 +331,4 @@ func (l *lab) join() *node {
 	l.say("node %d joins as %s", n.number, n.member())
 	l.start(n)
 	return n
-}
-
-// newer is the program with another version.
-func newer(t *testing.T) string {
-	t.Helper()
-	return server.Stamped(t, "v99.0.0-test")
 }

@@ -61,7 +61,7 @@ func (p *pages) write(ctx context.Context, writer int) {
 		p.current[writer] = key
 		p.mu.Unlock()
 		for v := 1; p.publish(ctx, r, key, v); v++ {
-			pause(ctx, time.Duration(50+r.IntN(200))*time.Millisecond)
+			pause(ctx, p.w.pace+time.Duration(r.Int64N(int64(4*p.w.pace))))
 		}
 	}
 }
@@ -160,9 +160,9 @@ func (p *pages) read(ctx context.Context, n *node) {
 	for ctx.Err() == nil {
 		for _, key := range p.now() {
 			p.get(ctx, n, key, "read")
-			pause(ctx, 50*time.Millisecond)
+			pause(ctx, p.w.pace)
 		}
-		pause(ctx, 50*time.Millisecond)
+		pause(ctx, p.w.pace)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // listenersShown is what a console shows of the listeners.
@@ -47,7 +48,7 @@ func (l listenersShown) String() string {
 // fetch asks for JSON.
 func fetch(t *testing.T, address string, out any) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
@@ -91,6 +92,7 @@ func listen(ctx context.Context, s *server.Server, dataID string) {
 // TestConsoleShowsAllNodes: clients listen on three real nodes, each node shows all
 // of them; then one node is killed, and the others name it.
 func TestConsoleShowsAllNodes(t *testing.T) {
+	t.Parallel()
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{}).Nodes
 	var want []string
 	for i, s := range nodes {
@@ -99,15 +101,11 @@ func TestConsoleShowsAllNodes(t *testing.T) {
 	}
 	shows := func(s *server.Server, want string) {
 		t.Helper()
-		var last string
-		for end := time.Now().Add(time.Duration(20 * patience() * float64(time.Second))); time.Now().Before(end); pause(t.Context(), 50*time.Millisecond) {
+		wait.Equal(t, "the listeners that "+s.Addr()+" shows", want, func() string {
 			var seen listenersShown
 			fetch(t, s.URL("/v3/console/ext/listeners"), &seen)
-			if last = seen.String(); last == want {
-				return
-			}
-		}
-		t.Errorf("%s shows %q, not %q", s.Addr(), last, want)
+			return seen.String()
+		})
 	}
 	for _, s := range nodes {
 		shows(s, strings.Join(want, ", "))

@@ -16,9 +16,9 @@ import (
 	"time"
 )
 
-// A client that ends without a word is listed until it has been silent for
-// 30 s, counted from when its owner took it over: that is later after a fault.
-const forgotten = 45 * time.Second
+// lasting is the metadata of an instance that is to be deregistered. It never expires, so
+// that a deregistration which was lost is seen however long a test waits.
+const lasting = `{"preserved.ip.delete.timeout":"86400000"}`
 
 // beatEvery is how often a simulated client beats: more often than SDKs do, for
 // more load.
@@ -28,14 +28,32 @@ const beatEvery = 2 * time.Second
 type ledger struct {
 	mu    sync.Mutex           // guards the following fields
 	live  map[string]bool      // registered, beating: every node has to list it
-	maybe map[string]time.Time // may be listed until then
+	maybe map[string]bool      // may be listed; true if it has to expire
 	gone  map[string]time.Time // when the deregistration was answered: never to be listed again
-	calm  time.Time            // when the last fault was repaired
+	fresh map[string]int32     // gone, but not seen so on all nodes yet: the deaths of nodes before it
 	count map[string]int
 }
 
 func newLedger() *ledger {
-	return &ledger{live: map[string]bool{}, maybe: map[string]time.Time{}, gone: map[string]time.Time{}, count: map[string]int{}}
+	return &ledger{live: map[string]bool{}, maybe: map[string]bool{}, gone: map[string]time.Time{}, fresh: map[string]int32{}, count: map[string]int{}}
+}
+
+// doubt allows for what a node had answered and not yet told the others when it died.
+func (g *ledger) doubt(deaths int32) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for i, before := range g.fresh {
+		if before != deaths {
+			g.maybe[i] = false
+		}
+	}
+}
+
+// confirm notes that all nodes were compared. What none of them has listed cannot come back.
+func (g *ledger) confirm() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	clear(g.fresh)
 }
 
 func (g *ledger) note(what string) {
@@ -51,18 +69,18 @@ func (g *ledger) isLive(i instance) {
 	g.mu.Unlock()
 }
 
-func (g *ledger) mayBe(i instance, until time.Time) {
+func (g *ledger) mayBe(i instance, expires bool) {
 	g.mu.Lock()
 	delete(g.live, i.String())
-	g.maybe[i.String()] = until
+	g.maybe[i.String()] = expires
 	g.mu.Unlock()
 }
 
-func (g *ledger) isGone(i instance) {
+func (g *ledger) isGone(i instance, deaths int32) {
 	g.mu.Lock()
 	delete(g.live, i.String())
 	delete(g.maybe, i.String())
-	g.gone[i.String()] = time.Now()
+	g.gone[i.String()], g.fresh[i.String()] = time.Now(), deaths
 	g.mu.Unlock()
 }
 
@@ -89,6 +107,7 @@ type provider struct {
 	w      *world
 	name   int
 	stable bool // it keeps its first instance
+	silent bool // it will end its present instance without a word
 	rand   *rand.Rand
 	turn   int
 }
@@ -100,7 +119,11 @@ func (p *provider) run(ctx context.Context) {
 		}
 		i := instance{p.w.service(p.name), fmt.Sprintf("10.1.%d.%d", p.name/200, 1+p.name%200), 1000 + p.turn}
 		p.turn++
+		p.silent = p.rand.IntN(5) == 0
 		tainted := p.register(ctx, i)
+		if p.turn == 1 {
+			p.w.begun.Add(1)
+		}
 		p.w.gate.leave()
 		if ctx.Err() != nil {
 			return
@@ -121,9 +144,13 @@ func (p *provider) run(ctx context.Context) {
 // register asks one node after another until one says yes. It tells whether an
 // answer was missed, so that the request may still be under way.
 func (p *provider) register(ctx context.Context, i instance) (tainted bool) {
-	p.w.book.mayBe(i, time.Now().Add(24*time.Hour))
+	p.w.book.mayBe(i, false)
+	form := i.form()
+	if !p.stable && !p.silent {
+		form.Set("metadata", lasting)
+	}
 	for ctx.Err() == nil {
-		r := p.w.any(p.rand).call(ctx, http.MethodPost, "/v1/ns/instance", i.form())
+		r := p.w.any(p.rand).call(ctx, http.MethodPost, "/v1/ns/instance", form)
 		if r.ok() {
 			p.w.book.isLive(i)
 			p.w.book.note("register")
@@ -161,20 +188,19 @@ func (p *provider) beat(ctx context.Context, i instance, tainted *bool) bool {
 
 // leave deregisters, or ends without a word.
 func (p *provider) leave(ctx context.Context, i instance, tainted bool) {
-	if p.rand.IntN(5) == 0 {
-		p.w.book.mayBe(i, time.Now().Add(forgotten))
+	if p.silent {
+		p.w.book.mayBe(i, true)
 		p.w.book.note("ended without a word")
 		return
 	}
-	p.w.book.mayBe(i, time.Now().Add(24*time.Hour))
+	p.w.book.mayBe(i, false)
+	deaths := p.w.l.deaths.Load()
 	for ctx.Err() == nil {
 		n := p.w.any(p.rand)
 		if r := n.call(ctx, http.MethodDelete, "/v1/ns/instance", i.form()); r.ok() {
 			p.w.book.note("deregister")
-			if tainted { // a registration may still be under way
-				p.w.book.mayBe(i, time.Now().Add(forgotten))
-			} else {
-				p.w.book.isGone(i)
+			if !tainted { // else a registration may still be under way
+				p.w.book.isGone(i, deaths)
 			}
 			return
 		}
@@ -251,10 +277,10 @@ func (g *ledger) compare(service string, got map[string]bool) (wrong []string) {
 		}
 	}
 	for i := range got {
-		until, may := g.maybe[i]
+		_, may := g.maybe[i]
 		at, gone := g.gone[i]
 		switch {
-		case g.live[i], may && (time.Now().Before(until) || time.Since(g.calm) < forgotten):
+		case g.live[i], may:
 		case gone:
 			wrong = append(wrong, fmt.Sprintf("has %s, deregistered %v ago", i, time.Since(at).Round(time.Millisecond)))
 		default:
@@ -268,7 +294,7 @@ func (g *ledger) compare(service string, got map[string]bool) (wrong []string) {
 // instances live must never look empty.
 func (w *world) watch(ctx context.Context, n *node) {
 	for s := 0; ctx.Err() == nil; s = (s + 1) % w.services {
-		pause(ctx, 100*time.Millisecond)
+		pause(ctx, 2*w.pace)
 		got, err := n.listed(ctx, w.service(s))
 		if err != nil {
 			w.book.note("list failed")

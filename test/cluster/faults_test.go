@@ -9,9 +9,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func seedFrom(t *testing.T, own uint64) uint64 {
@@ -32,9 +33,7 @@ const perCluster = 20
 //	PHAROS_FAULTS=n    n faults drawn at random instead; 0 is each once
 //	PHAROS_SEED=n      the same draws again
 func TestFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: each fault takes its time")
-	}
+	t.Parallel()
 	seed := seedOf(t)
 	all := slices.DeleteFunc(faults(), func(f fault) bool { return !strings.Contains(f.name, os.Getenv("PHAROS_ONLY")) })
 	n, err := strconv.Atoi(os.Getenv("PHAROS_FAULTS"))
@@ -65,18 +64,17 @@ func endure(t *testing.T, seed uint64, some []fault) {
 	l := newLab(t, 3, seed, server.ClusterOptions{})
 	w := newWorld(l, seed, much)
 	for _, f := range some {
-		if f.need != nil {
-			if why := f.need(l); why != "" {
-				l.say("---- %s: not done: %s", f.name, why)
-				t.Logf("%s: not done: %s", f.name, why)
-				continue
-			}
+		if f.smallDisk && l.small == nil {
+			t.Run(f.name, func(t *testing.T) { need.Missing(t, "root's right to mount a file system") })
+			continue
+		}
+		if f.smallDisk && l.small.pid.Load() == 0 {
+			l.say("---- %s: not done, as an earlier draw has replaced the node on the small disk", f.name)
+			continue
 		}
 		l.say("---- %s", f.name)
 		f.do(w)
-		if !w.settle() {
-			t.Fatalf("%s: the cluster is not in order afterwards (PHAROS_SEED=%d)", f.name, seed)
-		}
+		w.settle()
 	}
 	if w.services > 0 {
 		w.forget()
@@ -86,9 +84,14 @@ func endure(t *testing.T, seed uint64, some []fault) {
 // TestAlone sees to it that the load and the checks agree with one node that
 // nothing ails.
 func TestAlone(t *testing.T) {
+	t.Parallel()
 	seed := seedOf(t)
 	l := newLab(t, 1, seed, server.ClusterOptions{Settings: map[string]string{"pharos.mode": "standalone"}})
 	w := newWorld(l, seed, usual())
-	rest(5 * time.Second)
+	wait.True(t, "the load has published and deregistered", func() bool {
+		w.book.mu.Lock()
+		defer w.book.mu.Unlock()
+		return w.book.count["publish"] >= 20 && w.book.count["deregister"] > 0
+	})
 	w.settle()
 }

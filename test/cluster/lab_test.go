@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -12,7 +13,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -20,29 +20,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// settled is how soon after a fault everything has to be right again.
-const settled = 15 * time.Second
-
-// patience is how much longer than asked things are waited for: on a machine
-// with more to do than it has processors, the nodes get a share of the time.
-func patience() float64 {
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		return 1
-	}
-	one, _, _ := strings.Cut(string(text), " ")
-	load, err := strconv.ParseFloat(one, 64)
-	if err != nil {
-		return 1
-	}
-	return min(max(1, load/float64(2*runtime.NumCPU())), 4)
-}
-
-// callLimit is how long a client waits for an answer before it asks another
-// node, as the SDKs do.
+// callLimit is how long a client of the load waits for an answer before it asks another
+// node, as the SDKs do. An answer that comes later fails no test.
 const callLimit = 3 * time.Second
 
 // lab is one cluster under test: its nodes, what stands between them, and a
@@ -54,10 +38,11 @@ type lab struct {
 
 	cluster *server.Cluster
 	began   time.Time
-	net     int    // second last but one byte of the nodes' addresses
-	small   *node  // the one on a small disk; nil where none could be made
-	used    int    // addresses taken so far
-	token   string // of an administrator, once there is one
+	net     int          // second last but one byte of the nodes' addresses
+	small   *node        // the one on a small disk; nil where none could be made
+	used    int          // addresses taken so far
+	token   string       // of an administrator, once there is one
+	deaths  atomic.Int32 // of processes that could not hand over what they had
 
 	mu    sync.Mutex // guards the following fields
 	nodes []*node
@@ -77,6 +62,7 @@ type node struct {
 // newLab starts n nodes with a mesh between them.
 func newLab(t *testing.T, n int, seed uint64, o server.ClusterOptions) *lab {
 	t.Helper()
+	need.Process(t)
 	l := &lab{t: t, rand: rand.New(rand.NewPCG(seed, 1)), began: time.Now()}
 	l.net = 2 * (1 + os.Getpid()%120)
 	o.Hosts, o.Known = nil, nil
@@ -97,9 +83,9 @@ func newLab(t *testing.T, n int, seed uint64, o server.ClusterOptions) *lab {
 		l.launch(x)
 	}
 	for _, x := range l.all() {
-		x.WaitReady(time.Minute)
+		x.WaitReady(wait.Limit)
 	}
-	l.until(time.Minute, "each knows that all are up", func() string { return l.introduced(n) })
+	l.until("each knows that all are up", func() string { return l.introduced(n) })
 	l.say("%d nodes are ready", n)
 	return l
 }
@@ -108,7 +94,7 @@ func newLab(t *testing.T, n int, seed uint64, o server.ClusterOptions) *lab {
 // can believe to own one service, and one does not receive what another wrote.
 func (l *lab) introduced(n int) string {
 	for _, x := range l.all() {
-		r := x.call(context.Background(), http.MethodGet, "/v1/core/cluster/nodes", nil)
+		r := x.ask(context.Background(), http.MethodGet, "/v1/core/cluster/nodes", nil)
 		if up := strings.Count(r.body, `"state":"UP"`); n > 1 && up != n {
 			return fmt.Sprintf("node %d sees %d: %s", x.number, up, r)
 		}
@@ -178,7 +164,7 @@ func (l *lab) launch(n *node) {
 func (l *lab) start(n *node) {
 	l.t.Helper()
 	l.launch(n)
-	n.WaitReady(time.Minute)
+	n.WaitReady(wait.Limit)
 	l.say("node %d is ready after %v", n.number, n.Ready.Round(time.Millisecond))
 }
 
@@ -186,6 +172,7 @@ func (l *lab) kill(n *node) {
 	l.say("kill -9 node %d", n.number)
 	n.pid.Store(0)
 	n.Kill()
+	l.deaths.Add(1)
 	n.client.CloseIdleConnections()
 }
 
@@ -205,7 +192,7 @@ var leading = regexp.MustCompile(`"leader":\s*\\*"([0-9.]+):(\d+)`)
 func (l *lab) leader() *node {
 	l.t.Helper()
 	var found *node
-	l.until(settled, "there is a leader", func() string {
+	l.until("there is a leader", func() string {
 		up := l.running()
 		r := up[l.rand.IntN(len(up))].call(context.Background(), http.MethodGet, "/v1/core/cluster/nodes", nil)
 		m := leading.FindStringSubmatch(r.body)
@@ -220,9 +207,6 @@ func (l *lab) leader() *node {
 		}
 		return m[0] + " is none of the running nodes"
 	})
-	if found == nil {
-		l.t.FailNow()
-	}
 	l.say("node %d leads", found.number)
 	return found
 }
@@ -285,7 +269,12 @@ func (r reply) String() string {
 	return fmt.Sprintf("%d %.200q", r.status, r.body)
 }
 
-// call sends a request to one node. The parameters go into the query.
+// ask sends a request whose answer a test judges, however late it comes.
+func (n *node) ask(ctx context.Context, method, path string, form url.Values, header ...string) reply {
+	return n.callFor(ctx, wait.Limit, method, path, form, header...)
+}
+
+// call sends a request as a client of the load, which soon gives up.
 func (n *node) call(ctx context.Context, method, path string, form url.Values, header ...string) reply {
 	return n.callFor(ctx, callLimit, method, path, form, header...)
 }
@@ -323,38 +312,24 @@ func (n *node) send(ctx context.Context, limit time.Duration, method, path strin
 	return reply{status: res.StatusCode, body: string(b), sent: true}
 }
 
-// until waits for a condition, which says why it does not hold yet.
-func (l *lab) until(limit time.Duration, what string, holds func() string) bool {
+// until waits for a condition, which says why it does not hold yet, and notes how long
+// that took.
+func (l *lab) until(what string, holds func() string) {
 	l.t.Helper()
-	began := time.Now()
-	last := ""
-	if p := patience(); p > 1 {
-		limit = time.Duration(float64(limit) * p)
-		l.say("the machine is busy: %v for %s", limit.Round(time.Second), what)
-	}
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
-	for {
+	began, last := time.Now(), ""
+	wait.Eventually(l.t, func() error {
 		why := holds()
 		if why == "" {
-			if last != "" {
-				last = ", at last because " + last
-			}
-			l.say("%s: after %v%s", what, time.Since(began).Round(10*time.Millisecond), last)
-			return true
+			return nil
 		}
-		last = why
-		if time.Since(began) > limit {
-			l.say("%s: NOT within %v: %s", what, limit, why)
-			l.t.Errorf("%s: not within %v: %s", what, limit, why)
-			return false
-		}
-		<-tick.C
-	}
+		last = ", at last because " + why
+		return errors.New(what + ": " + why)
+	})
+	l.say("%s: after %v%s", what, time.Since(began).Round(10*time.Millisecond), last)
 }
 
-// rest lets a fault last.
-func rest(d time.Duration) { <-time.NewTimer(d).C }
+// rest lets a fault last under the load. No check counts on what happens meanwhile.
+func rest(d time.Duration) { time.Sleep(d) }
 
 func values(pairs ...string) url.Values {
 	v := url.Values{}

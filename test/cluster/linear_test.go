@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/anishathalye/porcupine"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // history is what clients saw that write the same configs and persistent
@@ -184,12 +186,12 @@ var linearizable = []string{"Pharos-Read", "linearizable"}
 
 // close ends a turn: what is there now is read from every node, and the whole
 // must be what one register for each key could have answered.
-func (h *history) close() bool {
+func (h *history) close() {
 	h.w.l.t.Helper()
 	h.mu.Lock()
 	turn := h.turn
 	h.mu.Unlock()
-	ok := h.w.l.until(settled, "all nodes agree on the shared keys", func() string {
+	h.w.l.until("all nodes agree on the shared keys", func() string {
 		for k := range rivalry {
 			for _, kind := range []string{"config", "instance"} {
 				key := fmt.Sprintf("%s %d %d", kind, turn, k)
@@ -204,17 +206,15 @@ func (h *history) close() bool {
 	ops := h.ops
 	h.ops, h.turn = nil, turn+1
 	h.mu.Unlock()
-	switch porcupine.CheckOperationsTimeout(registers(), ops, 30*time.Second) {
+	switch porcupine.CheckOperationsTimeout(registers(), ops, wait.Limit) {
 	case porcupine.Illegal:
 		h.w.l.t.Errorf("turn %d: not linearizable, %d operations: %s", turn, len(ops), h.keep(ops))
 		h.w.l.say("turn %d is NOT linearizable", turn)
-		return false
 	case porcupine.Unknown:
 		h.w.l.say("turn %d: %d operations, too many to judge", turn, len(ops))
 	default:
 		h.w.l.say("turn %d: %d operations are linearizable", turn, len(ops))
 	}
-	return ok
 }
 
 // same says how the nodes differ in one key.

@@ -17,15 +17,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // TestAddressServer has nodes learn of each other from an address server, of one
 // more when it is listed later, and go on without it.
 func TestAddressServer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: starts three servers")
-	}
+	t.Parallel()
 	var list atomic.Pointer[string]
 	addresses := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/some/serverlist" {
@@ -58,29 +58,21 @@ func TestAddressServer(t *testing.T) {
 	grow(t, nodes, say)
 
 	addresses.Close()
-	if r := publish(nodes[0], "after", 1); !r.ok() {
-		t.Errorf("without the address server: %s", r)
-	}
+	publish(t, nodes[0], "after", 1)
 	set["nacos.core.address-server.retry"] = "2"
 	late := lookedUp(t, server.Options{Host: "127.0.0.1"}, set)
 	began := time.Now()
 	late.Launch()
-	select {
-	case <-late.Ended():
-		if took := time.Since(began); took < time.Second || !strings.Contains(late.Log(), "address server") {
-			t.Errorf("it ended after %v:\n%s", took, late.Log())
-		}
-	case <-time.After(20 * time.Second):
-		t.Error("a node that cannot learn who the others are, with two tries, still runs")
+	wait.Receive(t, "the end of a node that cannot learn who the others are, with two tries", late.Ended())
+	if took := time.Since(began); took < time.Second || !strings.Contains(late.Log(), "address server") {
+		t.Errorf("it ended after %v:\n%s", took, late.Log())
 	}
 }
 
 // TestMembersByName has nodes learn of each other by a name, which gets one more
 // address later. The name is in a hosts file that only the nodes see.
 func TestMembersByName(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: starts three servers")
-	}
+	t.Parallel()
 	hosts := filepath.Join(t.TempDir(), "hosts")
 	program := withHosts(t, hosts)
 	port := server.FreePort(t)
@@ -117,9 +109,10 @@ func withHosts(t *testing.T, hosts string) string {
 	if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	try := exec.CommandContext(t.Context(), "unshare", "-m", "mount", "--bind", hosts, "/etc/hosts")
+	try := exec.CommandContext(t.Context(), need.Program(t, "unshare"), "-m", "mount", "--bind", hosts, "/etc/hosts")
 	if out, err := try.CombinedOutput(); err != nil {
-		t.Skipf("a hosts file for a process takes root and unshare: %v %s", err, out)
+		t.Logf("%v: %s", err, out)
+		need.Missing(t, "root's right to mount a file system")
 	}
 	return path
 }
@@ -139,32 +132,20 @@ func grow(t *testing.T, nodes []*node, say func(int)) {
 	say(2)
 	nodes[0].Launch()
 	nodes[1].Launch()
-	nodes[0].WaitReady(time.Minute)
-	nodes[1].WaitReady(time.Minute)
-	if r := publish(nodes[0], "early", 1); !r.ok() {
-		t.Fatal(r)
-	}
+	nodes[0].WaitReady(wait.Limit)
+	nodes[1].WaitReady(wait.Limit)
+	publish(t, nodes[0], "early", 1)
 	say(3)
 	nodes[2].Launch()
-	nodes[2].WaitReady(time.Minute)
+	nodes[2].WaitReady(wait.Limit)
 	t.Logf("ready after %v, %v, %v", nodes[0].Ready, nodes[1].Ready, nodes[2].Ready)
-	if r := nodes[2].call(t.Context(), http.MethodGet, "/v1/cs/configs", values("dataId", "early", "group", "failover")); r.body != "1" {
+	if r := nodes[2].ask(t.Context(), http.MethodGet, "/v1/cs/configs", values("dataId", "early", "group", "failover")); r.body != "1" {
 		t.Errorf("the third node answers %s", r)
 	}
-	if r := publish(nodes[2], "late", 1); !r.ok() {
-		t.Error(r)
-	}
-	late := time.Now().Add(30 * time.Second)
+	publish(t, nodes[2], "late", 1)
 	for _, n := range nodes {
-		for {
-			r := n.call(t.Context(), http.MethodGet, "/v1/core/cluster/nodes", nil)
-			if strings.Count(r.body, `"state":"UP"`) == len(nodes) {
-				break
-			}
-			if time.Now().After(late) {
-				t.Fatalf("%s does not know all nodes: %.2000s", n.Addr(), r.body)
-			}
-			rest(200 * time.Millisecond)
-		}
+		wait.Equal(t, "members that "+n.Addr()+" sees up", len(nodes), func() int {
+			return strings.Count(n.ask(t.Context(), http.MethodGet, "/v1/core/cluster/nodes", nil).body, `"state":"UP"`)
+		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -193,12 +194,12 @@ func (l *link) carry(p *pipe, dst, src net.Conn) {
 	way := make(chan chunk, 256)
 	go func() {
 		defer close(way)
+		buf := make([]byte, 16<<10)
 		for {
-			buf := make([]byte, 16<<10)
 			n, err := src.Read(buf)
 			if n > 0 {
 				w := l.state()
-				c := chunk{data: buf[:n], due: time.Now().Add(w.delay)}
+				c := chunk{data: slices.Clone(buf[:n]), due: time.Now().Add(w.delay)}
 				if w.delay > 0 {
 					c.due = c.due.Add(rand.N(w.delay/2 + 1))
 				}

@@ -7,40 +7,48 @@ import (
 	"crypto/md5"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/test/mariadb"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// How soon a node shows what another one wrote to the database of both: when it
-// is told, and when it has to find out by itself (it looks every two seconds).
-const (
-	whenTold  = time.Second
-	whenFound = 5 * time.Second
-)
+// blinds keep a node from finding changes in a slower way than the one that is tested. No row
+// has a recent time, which the scan of every 30 s goes by. The history, which is read every
+// 2 s, does not name the configs of the group TOLD: of those only their writer can tell.
+var blinds = []string{
+	"CREATE TRIGGER old_insert BEFORE INSERT ON config_info FOR EACH ROW SET NEW.gmt_modified = '2020-01-01'",
+	"CREATE TRIGGER old_update BEFORE UPDATE ON config_info FOR EACH ROW SET NEW.gmt_modified = '2020-01-01'",
+	"CREATE TRIGGER unnamed BEFORE INSERT ON his_config_info FOR EACH ROW SET NEW.group_id = IF(NEW.group_id = 'TOLD', 'OTHER', NEW.group_id)",
+}
 
 // TestMySQL runs three nodes on one MariaDB.
 func TestMySQL(t *testing.T) {
+	t.Parallel()
 	db := mariadb.Start(t)
-	l := newLab(t, 3, 1, server.ClusterOptions{Settings: db.Settings(db.Create("nacos"))})
+	name := db.Create("nacos")
+	l := newLab(t, 3, 1, server.ClusterOptions{Settings: db.Settings(name)})
+	for _, trigger := range blinds {
+		if _, err := db.DB(name).ExecContext(t.Context(), trigger); err != nil {
+			t.Fatal(err)
+		}
+	}
 	ctx := t.Context()
 	a, b, c := l.nodes[0], l.nodes[1], l.nodes[2]
 
-	for i := range 4 { // each tells each
-		from, to := l.nodes[i%3], l.nodes[(i+1)%3]
-		l.hears(ctx, to, from, fmt.Sprint("v", i), whenTold)
+	for i := range 3 { // each tells the next
+		l.tells(ctx, l.nodes[i], l.nodes[(i+1)%3], fmt.Sprint("first-", i))
 	}
-	if r := a.call(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", "page", "group", "G", "content", "gray", "tag", "blue")); !r.ok() {
+	l.hears(ctx, b, a, "formal")
+	if r := a.ask(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", "page", "group", "G", "content", "gray", "tag", "blue")); !r.ok() {
 		t.Fatal(r)
 	}
-	l.until(whenFound, "the copy for a tag is on all nodes", func() string {
+	l.until("the copy for a tag is on all nodes", func() string {
 		for _, n := range l.all() {
-			if r := n.call(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G", "tag", "blue")); r.body != "gray" {
+			if r := n.ask(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G", "tag", "blue")); r.body != "gray" {
 				return fmt.Sprint("node ", n.number, ": ", r)
 			}
 		}
@@ -58,59 +66,57 @@ func TestMySQL(t *testing.T) {
 		}
 	}
 	for i := range 3 {
-		l.hears(ctx, l.nodes[(i+1)%3], l.nodes[i], fmt.Sprint("found ", i), whenFound)
+		l.hears(ctx, l.nodes[(i+1)%3], l.nodes[i], fmt.Sprint("found ", i))
 	}
-	if r := a.call(ctx, http.MethodDelete, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.body != "true" {
+	if r := a.ask(ctx, http.MethodDelete, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.body != "true" {
 		t.Fatal(r)
 	}
-	l.until(whenFound, "a removal is on all nodes", func() string { return l.all404(ctx) })
+	l.until("a removal is on all nodes", func() string { return l.all404(ctx) })
 	l.mesh.heal()
-	l.until(settled, "nodes tell each other again", func() string {
-		if took, r := l.wakes(ctx, b, a, fmt.Sprint("healed ", time.Now().UnixNano())); took > whenTold {
-			return fmt.Sprint(took, " ", r)
-		}
-		return ""
-	})
+	l.tells(ctx, a, b, "healed")
 
-	l.say("kill -9 node %d", c.number)
 	l.kill(c)
-	l.hears(ctx, b, a, "while one is away", whenTold)
+	l.tells(ctx, a, b, "away")
+	l.hears(ctx, b, a, "while one is away")
 	l.start(c)
-	l.until(settled, "the node that was away has it", func() string {
-		if r := c.call(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.body != "while one is away" {
+	l.until("the node that was away has it", func() string {
+		if r := c.ask(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.body != "while one is away" {
 			return r.String()
 		}
 		return ""
 	})
-	l.until(settled, "and is told again", func() string {
-		if took, r := l.wakes(ctx, c, b, fmt.Sprint("again ", time.Now().UnixNano())); took > whenTold {
-			return fmt.Sprint(took, " ", r)
+	l.tells(ctx, b, c, "again")
+}
+
+// tells has a listener on one node woken by a write that only the other node can report. A
+// report that is lost is not repeated, so the write is.
+func (l *lab) tells(ctx context.Context, from, to *node, dataID string) {
+	l.t.Helper()
+	heard, version := l.listener(ctx, to, dataID, "TOLD", ""), 0
+	l.until(fmt.Sprintf("node %d tells node %d", from.number, to.number), func() string {
+		if len(heard) > 0 {
+			return ""
 		}
-		return ""
+		version++
+		return "no news of the write that was answered " +
+			from.ask(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", dataID, "group", "TOLD", "content", strconv.Itoa(version))).String()
 	})
-}
-
-// hears publishes on one node and waits for it on another, where a client listens: it must
-// be notified in time.
-func (l *lab) hears(ctx context.Context, to, from *node, content string, limit time.Duration) {
-	l.t.Helper()
-	took, r := l.wakes(ctx, to, from, content)
-	if limit = time.Duration(float64(limit) * patience()); took > limit {
-		l.t.Errorf("%q of node %d was heard on node %d after %v: %v", content, from.number, to.number, took, r)
+	if r := <-heard; !strings.Contains(r.body, dataID) {
+		l.t.Fatalf("the listener on node %d was answered %v", to.number, r)
 	}
-	l.say("node %d heard %q of node %d after %v", to.number, content, from.number, took)
+	if r := to.ask(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", dataID, "group", "TOLD")); !r.ok() {
+		l.t.Errorf("node %d reads %v", to.number, r)
+	}
 }
 
-// wakes is how long after a publish on one node a listener on another is
-// answered and reads it.
-func (l *lab) wakes(ctx context.Context, to, from *node, content string) (time.Duration, reply) {
+// hears publishes on one node, and has a listener on another be woken and read it.
+func (l *lab) hears(ctx context.Context, to, from *node, content string) {
 	l.t.Helper()
-	const wait = 20 * time.Second
 	page := values("dataId", "page", "group", "G")
 	var there reply
-	l.until(settled, "both have the same", func() string {
-		there = to.call(ctx, http.MethodGet, "/v1/cs/configs", page)
-		if here := from.call(ctx, http.MethodGet, "/v1/cs/configs", page); here.status != there.status || here.body != there.body {
+	l.until("both have the same", func() string {
+		there = to.ask(ctx, http.MethodGet, "/v1/cs/configs", page)
+		if here := from.ask(ctx, http.MethodGet, "/v1/cs/configs", page); here.status != there.status || here.body != there.body {
 			return fmt.Sprint(here, " and ", there)
 		}
 		return ""
@@ -119,31 +125,34 @@ func (l *lab) wakes(ctx context.Context, to, from *node, content string) (time.D
 	if there.ok() {
 		sum = fmt.Sprintf("%x", md5.Sum([]byte(there.body)))
 	}
+	heard := l.listener(ctx, to, "page", "G", sum)
+	if r := from.ask(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", "page", "group", "G", "content", content)); r.body != "true" {
+		l.t.Fatalf("publish on node %d: %v", from.number, r)
+	}
+	if r := <-heard; !strings.Contains(r.body, "page") {
+		l.t.Errorf("the listener on node %d was answered %v", to.number, r)
+	}
+	if got := to.ask(ctx, http.MethodGet, "/v1/cs/configs", page); got.body != content {
+		l.t.Errorf("node %d reads %v, want %q", to.number, got, content)
+	}
+}
+
+// listener returns when a long poll for a config waits on a node. The channel gets its answer.
+func (l *lab) listener(ctx context.Context, n *node, dataID, group, sum string) <-chan reply {
+	l.t.Helper()
 	heard := make(chan reply, 1)
 	go func() {
-		heard <- to.callFor(ctx, wait+5*time.Second, http.MethodPost, "/v1/cs/configs/listener",
-			url.Values{"Listening-Configs": {"page\x02G\x02" + sum + "\x01"}}, "Long-Pulling-Timeout", strconv.FormatInt(wait.Milliseconds(), 10))
+		heard <- n.ask(ctx, http.MethodPost, "/v1/cs/configs/listener", values("Listening-Configs", dataID+"\x02"+group+"\x02"+sum+"\x01"),
+			"Long-Pulling-Timeout", strconv.FormatInt(wait.Limit.Milliseconds(), 10))
 	}()
-	l.until(settled, "the listener waits", func() string {
-		r := to.call(ctx, http.MethodGet, "/v1/cs/configs/listener", page, "Authorization", "Bearer "+l.token)
+	l.until("the listener waits", func() string {
+		r := n.ask(ctx, http.MethodGet, "/v1/cs/configs/listener", values("dataId", dataID, "group", group), "Authorization", "Bearer "+l.token)
 		if !strings.Contains(r.body, "127.0.0.1") {
 			return r.String()
 		}
 		return ""
 	})
-	if r := from.call(ctx, http.MethodPost, "/v1/cs/configs", values("dataId", "page", "group", "G", "content", content)); r.body != "true" {
-		l.t.Fatalf("publish on node %d: %v", from.number, r)
-	}
-	began := time.Now() // how long the database took is none of its business
-	r := <-heard
-	took := time.Since(began)
-	if !strings.Contains(r.body, "page") {
-		l.t.Errorf("the listener on node %d was answered %v", to.number, r)
-	}
-	if got := to.call(ctx, http.MethodGet, "/v1/cs/configs", page); got.body != content {
-		l.t.Errorf("node %d reads %v, want %q", to.number, got, content)
-	}
-	return took, r
+	return heard
 }
 
 // login makes users on one node and has them log in at another.
@@ -152,7 +161,7 @@ func (l *lab) login(ctx context.Context) {
 	a, b := l.nodes[0], l.nodes[1]
 	in := func(n *node, user, password string) func() string {
 		return func() string {
-			r := n.call(ctx, http.MethodPost, "/v1/auth/login", values("username", user, "password", password))
+			r := n.ask(ctx, http.MethodPost, "/v1/auth/login", values("username", user, "password", password))
 			_, rest, found := strings.Cut(r.body, `"accessToken":"`)
 			if !r.ok() || !found {
 				return r.String()
@@ -161,27 +170,27 @@ func (l *lab) login(ctx context.Context) {
 			return ""
 		}
 	}
-	if r := a.call(ctx, http.MethodPost, "/v1/auth/users/admin", values("password", "first")); !r.ok() {
+	if r := a.ask(ctx, http.MethodPost, "/v1/auth/users/admin", values("password", "first")); !r.ok() {
 		l.t.Fatal(r)
 	}
-	l.until(whenFound, "the administrator that node 0 made can log in at node 1", in(b, "nacos", "first"))
+	l.until("the administrator that node 0 made can log in at node 1", in(b, "nacos", "first"))
 	admin := l.token
-	if r := b.call(ctx, http.MethodPost, "/v1/auth/users", values("username", "ann", "password", "secret"), "Authorization", "Bearer "+admin); !r.ok() {
+	if r := b.ask(ctx, http.MethodPost, "/v1/auth/users", values("username", "ann", "password", "secret"), "Authorization", "Bearer "+admin); !r.ok() {
 		l.t.Fatal(r)
 	}
-	l.until(whenFound, "a user that node 1 made can log in at node 0", in(a, "ann", "secret"))
+	l.until("a user that node 1 made can log in at node 0", in(a, "ann", "secret"))
 	ann := l.token
-	l.until(whenFound, "her token counts at node 2", func() string {
-		if r := l.nodes[2].call(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); !r.ok() {
+	l.until("her token counts at node 2", func() string {
+		if r := l.nodes[2].ask(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); !r.ok() {
 			return r.String()
 		}
 		return ""
 	})
-	if r := a.call(ctx, http.MethodPost, "/v1/auth/logout", nil, "Authorization", "Bearer "+ann); !r.ok() {
+	if r := a.ask(ctx, http.MethodPost, "/v1/auth/logout", nil, "Authorization", "Bearer "+ann); !r.ok() {
 		l.t.Fatal(r)
 	}
-	l.until(whenFound, "and no more when she has logged out at node 0", func() string {
-		if r := l.nodes[2].call(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); r.ok() {
+	l.until("and no more when she has logged out at node 0", func() string {
+		if r := l.nodes[2].ask(ctx, http.MethodGet, "/v1/console/namespaces", nil, "Authorization", "Bearer "+ann); r.ok() {
 			return r.String()
 		}
 		return ""
@@ -191,7 +200,7 @@ func (l *lab) login(ctx context.Context) {
 
 func (l *lab) all404(ctx context.Context) string {
 	for _, n := range l.all() {
-		if r := n.call(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.status != http.StatusNotFound {
+		if r := n.ask(ctx, http.MethodGet, "/v1/cs/configs", values("dataId", "page", "group", "G")); r.status != http.StatusNotFound {
 			return fmt.Sprint("node ", n.number, ": ", r)
 		}
 	}

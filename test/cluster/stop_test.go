@@ -7,12 +7,17 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // TestStandingStill stops a node's process while clients register by it and by the others,
@@ -20,41 +25,50 @@ import (
 // have registered, and are answered. When the process goes on it finds what it was about to
 // send and what came for it meanwhile: none of that may bring anything back.
 func TestStandingStill(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: starts three servers and lets time pass")
-	}
+	t.Parallel()
 	seed := seedOf(t)
 	l := newLab(t, 3, seed, server.ClusterOptions{})
 	s := &standing{l: l, still: l.all()[0], awake: l.all()[1:], gone: map[string]time.Time{}}
 	ctx, cancel := context.WithCancel(t.Context())
+	defer s.wg.Wait()
 	defer cancel()
-	for i := range 24 {
+	stood, stands := context.WithCancel(ctx)
+	defer stands()
+	const clients = 24
+	for i := range clients {
 		r := rand.New(rand.NewPCG(seed, uint64(i)))
-		s.wg.Go(func() { s.client(ctx, i, r) })
+		s.wg.Go(func() { s.client(ctx, stood, i, r) })
 	}
-	rest(time.Second)
+	wait.True(t, "the clients are at work", func() bool { gone, _ := s.count(); return gone >= 10*clients })
 	l.say("SIGSTOP node %d", s.still.number)
 	s.still.Signal(syscall.SIGSTOP)
-	rest(100 * time.Millisecond)
-	s.mu.Lock()
-	s.since = time.Now()
-	s.mu.Unlock()
+	defer s.still.Signal(syscall.SIGCONT) // also after a failure, for it to end
+	wait.True(t, "all threads stand still", func() bool { return stopped(s.still.PID()) })
+	since := time.Now()
+	stands()
 	rest(down)
+	wait.True(t, "as many requests as there are clients were given up", func() bool { _, unsure := s.count(); return unsure >= clients })
 	cancel()
 	s.wg.Wait()
+	l.until("the others have told each other", func() string { return s.listed(s.awake, since) })
 	l.say("SIGCONT node %d: %d instances were deregistered, %d of them of who was not answered", s.still.number, len(s.gone), s.unsure)
-	if s.unsure < 24 {
-		t.Errorf("only %d clients were not answered", s.unsure)
-	}
 	s.still.Signal(syscall.SIGCONT)
-	for began := time.Now(); time.Since(began) < down; rest(50 * time.Millisecond) {
-		for _, n := range s.awake {
-			s.none(n, s.since)
+	// No event marks that the node has worked off all that it found.
+	for began := time.Now(); time.Since(began) < down; rest(100 * time.Millisecond) {
+		if why := s.listed(s.awake, since); why != "" {
+			t.Fatal(why)
 		}
 	}
-	for _, n := range l.all() {
-		s.none(n, time.Time{})
-	}
+	l.until("no node lists anything", func() string { return s.listed(l.all(), time.Time{}) })
+}
+
+// stopped reports whether SIGSTOP has reached each thread of a process.
+func stopped(pid int) bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+	return !slices.ContainsFunc(threads, func(path string) bool {
+		status, _ := os.ReadFile(path)
+		return !strings.Contains(string(status), "(stopped)")
+	})
 }
 
 // standing is a cluster of which one node stands still.
@@ -65,16 +79,21 @@ type standing struct {
 	wg    sync.WaitGroup
 
 	mu     sync.Mutex           // guards the following fields
-	since  time.Time            // the node stands still; zero: not yet
 	gone   map[string]time.Time // to when it was asked for what was answered
 	unsure int
 }
 
 const stoodService = "stood"
 
+func (s *standing) count() (gone, unsure int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.gone), s.unsure
+}
+
 // client registers one instance after the other, and takes each back by a node
-// that is awake, until ctx ends.
-func (s *standing) client(ctx context.Context, number int, r *rand.Rand) {
+// that is awake, until ctx ends. The end of stood says that the node stands still.
+func (s *standing) client(ctx, stood context.Context, number int, r *rand.Rand) {
 	background := context.WithoutCancel(ctx)
 	for turn := 0; ctx.Err() == nil; turn++ {
 		i := instance{stoodService, fmt.Sprintf("10.9.%d.%d", number, 1+turn%250), 1000 + turn/250}
@@ -82,20 +101,28 @@ func (s *standing) client(ctx context.Context, number int, r *rand.Rand) {
 		if r.IntN(3) == 0 {
 			by = s.awake[r.IntN(len(s.awake))]
 		}
-		method, path, form := http.MethodPost, "/v1/ns/instance", i.form()
+		method, path, form := http.MethodPost, "/v1/ns/instance", i.form("metadata", lasting)
 		if r.IntN(3) == 0 { // a beat that says all registers too
 			method, path = http.MethodPut, "/v1/ns/instance/beat"
-			form.Set("beat", fmt.Sprintf(`{"serviceName":"DEFAULT_GROUP@@%s","cluster":"DEFAULT","ip":"%s","port":%d,"weight":1,"scheduled":true}`, i.service, i.ip, i.port))
+			form.Set("beat", fmt.Sprintf(`{"serviceName":"DEFAULT_GROUP@@%s","cluster":"DEFAULT","ip":"%s","port":%d,"weight":1,"scheduled":true,"metadata":%s}`, i.service, i.ip, i.port, lasting))
 		}
-		patience := time.Duration(2+r.IntN(3)) * time.Second
-		if by != s.still { // one that runs, however slowly, may serve what its client has given up
-			patience = time.Minute
+		// A node that runs, however slowly, may serve what its client has given up.
+		request, giveUp := context.WithCancel(background)
+		if patience := time.Duration(2+r.IntN(3)) * time.Second; by == s.still {
+			context.AfterFunc(stood, func() { time.AfterFunc(patience, giveUp) })
 		}
-		answered := by.callFor(background, patience, method, path, form).ok()
-		asked := time.Now()
-		for !s.awake[r.IntN(len(s.awake))].call(background, http.MethodDelete, "/v1/ns/instance", i.form()).ok() {
-			rest(50 * time.Millisecond)
+		answered := by.ask(request, method, path, form).ok()
+		giveUp()
+		var asked time.Time
+		if err := wait.Poll(background, func() error {
 			asked = time.Now()
+			if a := s.awake[r.IntN(len(s.awake))].call(background, http.MethodDelete, "/v1/ns/instance", i.form()); !a.ok() {
+				return fmt.Errorf("deregister %s: %s", i, a)
+			}
+			return nil
+		}); err != nil {
+			s.l.t.Error(err)
+			return
 		}
 		s.mu.Lock()
 		s.gone[i.String()] = asked
@@ -107,21 +134,21 @@ func (s *standing) client(ctx context.Context, number int, r *rand.Rand) {
 	}
 }
 
-// none complains of what a node lists though its deregistration was asked for after that
-// time. Writes that the stopped node has answered and not replicated reach the others when
-// it resumes.
-func (s *standing) none(n *node, after time.Time) {
-	s.l.t.Helper()
-	got, err := n.listed(context.Background(), stoodService)
-	if err != nil {
-		s.l.say("%v", err)
-		return
-	}
-	for i := range got {
-		if s.gone[i].Before(after) {
-			continue
+// listed says what a node lists though its deregistration was asked for after that time.
+// Writes that the stopped node has answered and not replicated reach the others when it
+// resumes.
+func (s *standing) listed(nodes []*node, after time.Time) string {
+	for _, n := range nodes {
+		r := n.ask(context.Background(), http.MethodGet, "/v1/ns/instance/list", values("serviceName", stoodService))
+		got, err := hosts(stoodService, []byte(r.body))
+		if !r.ok() || err != nil {
+			return fmt.Sprintf("node %d: %s", n.number, r)
 		}
-		s.l.say("node %d lists %s, deregistered %v ago", n.number, i, time.Since(s.gone[i]).Round(time.Millisecond))
-		s.l.t.Errorf("node %d lists %s again", n.number, i)
+		for i := range got {
+			if !s.gone[i].Before(after) {
+				return fmt.Sprintf("node %d lists %s, deregistered %v ago", n.number, i, time.Since(s.gone[i]).Round(time.Millisecond))
+			}
+		}
 	}
+	return ""
 }

@@ -8,11 +8,15 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // world is the load on a cluster and what the clients know.
@@ -20,6 +24,7 @@ type world struct {
 	l        *lab
 	seed     uint64
 	services int
+	pace     time.Duration
 	gate     *gate
 	book     *ledger
 	pages    *pages
@@ -33,23 +38,32 @@ type world struct {
 	watching map[*node]context.CancelFunc
 
 	subscribers []*subscriber // set before the load begins
+	begun       atomic.Int32  // providers that have registered their first instance
 	lost        atomic.Bool   // no node has what was in memory, so that lists may be empty
 }
 
 // load says how much goes on at a time.
 type load struct {
-	services, stable, moving int // instances of each service
-	writers                  int // of configs, each with a key of its own
-	rivals                   int // clients that write the same configs and persistent instances
+	services, stable, moving int           // instances of each service
+	writers                  int           // of configs, each with a key of its own
+	rivals                   int           // clients that write the same configs and persistent instances
+	pace                     time.Duration // the unit of the pauses of writers and readers, but not of rivals
 }
 
-func usual() load { return load{services: 6, stable: 3, moving: 4, writers: 4, rivals: 4} }
+// usual is the load of every run. In the long ones writers and readers are four times as fast.
+func usual() load {
+	pace := need.Size(200*time.Millisecond, 50*time.Millisecond)
+	if os.Getenv("PHAROS_FAULTS") != "" {
+		pace = 50 * time.Millisecond
+	}
+	return load{services: 6, stable: 3, moving: 4, writers: 4, rivals: 4, pace: pace}
+}
 
 // newWorld begins the load.
 func newWorld(l *lab, seed uint64, o load) *world {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &world{
-		l: l, seed: seed, services: o.services, gate: newGate(), book: newLedger(), stop: cancel, ctx: ctx,
+		l: l, seed: seed, services: o.services, pace: o.pace, gate: newGate(), book: newLedger(), stop: cancel, ctx: ctx,
 		watching: map[*node]context.CancelFunc{},
 	}
 	w.pages = newPages(w, o.writers)
@@ -60,14 +74,7 @@ func newWorld(l *lab, seed uint64, o load) *world {
 		w.wg.Go(func() { p.run(ctx) })
 	}
 	// The checks begin after the first instances exist.
-	l.until(30*time.Second, "the first instances are registered", func() string {
-		w.book.mu.Lock()
-		defer w.book.mu.Unlock()
-		if n := len(w.book.live); n < o.services*(o.stable+o.moving)/2 {
-			return fmt.Sprintf("%d are", n)
-		}
-		return ""
-	})
+	wait.Equal(l.t, "providers with an instance", o.services*(o.stable+o.moving), func() int { return int(w.begun.Load()) })
 	w.settle()
 	for _, n := range l.all() {
 		w.look(n)
@@ -123,42 +130,43 @@ func (w *world) any(r *rand.Rand) *node {
 		if up := w.l.running(); len(up) > 0 {
 			return up[r.IntN(len(up))]
 		}
-		rest(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // all are being started again
 	}
 }
 
-// settle holds the load's changes back, though not its beats and reads, and
-// waits until every running node has all that it should, and nothing else.
-func (w *world) settle() bool {
+// settle holds the load's changes back, though not its beats and reads, and waits until
+// every running node has all that it should, and nothing else. It ends a test that has failed.
+func (w *world) settle() {
 	w.l.t.Helper()
-	began := time.Now()
-	w.book.mu.Lock()
-	w.book.calm = began
-	w.book.mu.Unlock()
-	if !w.gate.shut(time.Duration(patience() * float64(settled))) {
-		w.l.t.Errorf("clients could not make a change within %v", settled)
-	}
+	w.gate.shut(w.l.t)
 	defer w.gate.open()
-	left := max(settled-time.Since(began), 5*time.Second)
-	ok := w.l.until(left, "every node lists exactly the live instances", func() string {
-		for _, n := range w.l.running() {
-			if why := w.exact(w.ctx, n); why != "" {
-				return why
-			}
-		}
-		return ""
-	})
-	ok = w.l.until(max(settled-time.Since(began), 5*time.Second), "every subscriber holds exactly the live instances", w.told) && ok
-	ok = w.l.until(max(settled-time.Since(began), 5*time.Second), "every node has every acknowledged config", func() string {
+	w.book.doubt(w.l.deaths.Load())
+	w.l.until("every node lists exactly the live instances", w.allExact)
+	w.book.confirm()
+	w.l.until("every subscriber holds exactly the live instances", w.told)
+	w.l.until("every node has every acknowledged config", func() string {
 		for _, n := range w.l.running() {
 			if why := w.pages.complete(w.ctx, n); why != "" {
 				return why
 			}
 		}
 		return w.pages.heard()
-	}) && ok
-	ok = w.past.close() && ok
-	return w.l.until(settled, "every node finds that all agree", w.agreed) && ok
+	})
+	w.past.close()
+	w.l.until("every node finds that all agree", w.agreed)
+	if w.l.t.Failed() {
+		w.l.t.FailNow()
+	}
+}
+
+// allExact says which node does not list exactly the live instances.
+func (w *world) allExact() string {
+	for _, n := range w.l.running() {
+		if why := w.exact(w.ctx, n); why != "" {
+			return why
+		}
+	}
+	return ""
 }
 
 // agreed says which node finds that the nodes do not have the same.
@@ -168,7 +176,7 @@ func (w *world) agreed() string {
 		return ""
 	}
 	for _, n := range up {
-		r := n.call(w.ctx, http.MethodGet, "/v1/core/ops/divergence", nil)
+		r := n.ask(w.ctx, http.MethodGet, "/v1/core/ops/divergence", nil)
 		if !strings.Contains(r.body, `"agrees":true`) {
 			return fmt.Sprintf("node %d: %s", n.number, r)
 		}
@@ -179,26 +187,12 @@ func (w *world) agreed() string {
 // forget waits until silent instances are listed nowhere any more.
 func (w *world) forget() {
 	w.l.t.Helper()
-	if !w.gate.shut(time.Duration(patience() * float64(settled))) {
-		w.l.t.Errorf("clients could not make a change within %v", settled)
-	}
+	w.gate.shut(w.l.t)
 	defer w.gate.open()
 	w.book.mu.Lock()
-	w.book.calm = time.Time{}
-	for i, until := range w.book.maybe {
-		if until.Before(time.Now().Add(time.Hour)) { // else its client still tries
-			w.book.maybe[i] = time.Time{}
-		}
-	}
+	maps.DeleteFunc(w.book.maybe, func(_ string, expires bool) bool { return expires })
 	w.book.mu.Unlock()
-	w.l.until(forgotten, "who fell silent is forgotten", func() string {
-		for _, n := range w.l.running() {
-			if why := w.exact(w.ctx, n); why != "" {
-				return why
-			}
-		}
-		return ""
-	})
+	w.l.until("who fell silent is forgotten", w.allExact)
 }
 
 // gate holds changes back while the nodes are compared.
@@ -206,15 +200,10 @@ type gate struct {
 	mu     sync.Mutex // guards the following fields
 	closed bool
 	inside int
-	change chan struct{} // closed at each change
+	change chan struct{} // closed when the gate opens
 }
 
 func newGate() *gate { return &gate{change: make(chan struct{})} }
-
-func (g *gate) changed() {
-	close(g.change)
-	g.change = make(chan struct{})
-}
 
 // enter waits until the gate is open; false is the end of ctx.
 func (g *gate) enter(ctx context.Context) bool {
@@ -254,34 +243,25 @@ func (g *gate) enterBeating(ctx context.Context, beat func() bool) bool {
 func (g *gate) leave() {
 	g.mu.Lock()
 	g.inside--
-	g.changed()
 	g.mu.Unlock()
 }
 
 // shut closes the gate and waits until no caller is inside.
-func (g *gate) shut(limit time.Duration) bool {
-	late := time.NewTimer(limit)
-	defer late.Stop()
-	g.mu.Lock()
-	g.closed = true
-	for g.inside > 0 {
-		c := g.change
-		g.mu.Unlock()
-		select {
-		case <-c:
-		case <-late.C:
-			return false
-		}
+func (g *gate) shut(t *testing.T) {
+	t.Helper()
+	wait.Equal(t, "clients that cannot end their change", 0, func() int {
 		g.mu.Lock()
-	}
-	g.mu.Unlock()
-	return true
+		defer g.mu.Unlock()
+		g.closed = true
+		return g.inside
+	})
 }
 
 func (g *gate) open() {
 	g.mu.Lock()
 	g.closed = false
-	g.changed()
+	close(g.change)
+	g.change = make(chan struct{})
 	g.mu.Unlock()
 }
 
