@@ -16,14 +16,15 @@ import (
 
 	"github.com/pharos-registry/pharos/test/conformance"
 	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
-// TestMain lets four suites run at the same time however few processors there are: what
-// was recorded has waits in it.
+// TestMain lets many replays run at the same time however few processors there are: they
+// mostly listen, as long as the recorder did.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if err := flag.Set("test.parallel", "4"); err != nil {
+	if err := flag.Set("test.parallel", "12"); err != nil {
 		panic(err)
 	}
 	os.Exit(m.Run())
@@ -40,7 +41,8 @@ type suite struct {
 	mariadb  bool              // configs live in MariaDB
 	shards   int               // scenarios are dealt out to so many servers; they keep to their own names
 	skip     []string          // beginnings of the titles of scenarios that do not bind here
-	nodes    int               // of a cluster, of which each request goes to one at random; 0 is a server that stands alone
+	nodes    int               // of a cluster; 0 is a server that stands alone
+	repeats  bool              // another suite has the recording, and another the deployment
 }
 
 // suites is every recording.
@@ -56,29 +58,29 @@ func suites() []suite {
 	v3 := map[string]string{"nacos.core.auth.enabled": "false", "nacos.core.auth.admin.enabled": "false", "nacos.core.auth.console.enabled": "false"}
 	storage := []string{"c53 storage", "c54 storage", "c56 storage", "c57 storage", "c58 storage"} // properties of MySQL's columns
 	return []suite{
-		{name: "naming", files: []string{"naming"}, shards: 3},
+		{name: "naming", files: []string{"naming"}},
 		{name: "core", files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}},
-		{name: "config", files: []string{"config"}, shards: 2},
+		{name: "config", files: []string{"config"}},
 		{name: "config-storage", files: []string{"config-mysql"}, skip: storage},
-		{name: "config-mariadb", files: []string{"config"}, mariadb: true, shards: 2},
+		{name: "config-mariadb", repeats: true, files: []string{"config"}, mariadb: true},
 		{name: "config-storage-mariadb", files: []string{"config-mysql"}, mariadb: true},
 		{name: "auth", files: []string{"auth"}, settings: auth},
-		{name: "cluster-naming", files: []string{"naming"}, shards: 2, nodes: 3},
-		{name: "cluster-core", files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}, nodes: 3},
-		{name: "cluster-config", files: []string{"config"}, shards: 2, nodes: 3},
-		{name: "cluster-config-storage", files: []string{"config-mysql"}, skip: storage, nodes: 3},
-		{name: "cluster-auth", files: []string{"auth"}, settings: auth, nodes: 3},
-		{name: "cluster-config-mariadb", files: []string{"config-mysql"}, mariadb: true, nodes: 3},
-		{name: "cluster-auth-mariadb", files: []string{"auth"}, settings: auth, mariadb: true, nodes: 3},
+		{name: "cluster-naming", files: []string{"naming"}, nodes: 3},
+		{name: "cluster-core", repeats: true, files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}, nodes: 3},
+		{name: "cluster-config", files: []string{"config"}, nodes: 3},
+		{name: "cluster-config-storage", repeats: true, files: []string{"config-mysql"}, skip: storage, nodes: 3},
+		{name: "cluster-auth", repeats: true, files: []string{"auth"}, settings: auth, nodes: 3},
+		{name: "cluster-config-mariadb", repeats: true, files: []string{"config-mysql"}, mariadb: true, nodes: 3},
+		{name: "cluster-auth-mariadb", repeats: true, files: []string{"auth"}, settings: auth, mariadb: true, nodes: 3},
 		{name: "v3", files: []string{"v3"}, settings: v3},
-		{name: "cluster-v3", files: []string{"v3"}, settings: v3, nodes: 3, skip: []string{"the v1 and v2 calls that 3.x refuses"}},
+		{name: "cluster-v3", repeats: true, files: []string{"v3"}, settings: v3, nodes: 3, skip: []string{"the v1 and v2 calls that 3.x refuses"}},
 		{name: "v3-console", settings: v3, console: "v3-console"},
 		{name: "grpc-core", talk: "core", shards: 3, skip: []string{"g16 "}},     // which connections go is arbitrary
 		{name: "grpc-naming", talk: "naming", shards: 3, skip: []string{"n10 "}}, // which of several changes go together is a matter of time
 		{name: "grpc-config", talk: "config", shards: 3},
 		{name: "grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3},
-		{name: "cluster-grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3, nodes: 3},
-		{name: "cluster-grpc-v3-mariadb", talk: "v3", sdk: "3.0.3", settings: v3, mariadb: true, nodes: 3, skip: []string{"v01 ", "v02 ", "v03 ", "v04 ", "v06 ", "v07 "}},
+		{name: "cluster-grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, nodes: 3},
+		{name: "cluster-grpc-v3-mariadb", repeats: true, talk: "v3", sdk: "3.0.3", settings: v3, mariadb: true, nodes: 3, skip: []string{"v01 ", "v02 ", "v03 ", "v04 ", "v06 ", "v07 "}},
 	}
 }
 
@@ -123,8 +125,9 @@ func TestConformance(t *testing.T) {
 				continue
 			}
 			t.Run(s.name, func(t *testing.T) {
-				if testing.Short() {
-					t.Skip("-short: a replay takes its waits")
+				need.Process(t)
+				if s.repeats && len(wanted) == 0 {
+					need.Long(t)
 				}
 				if os.Getenv("PHAROS_BASE") == "" {
 					t.Parallel()
@@ -188,7 +191,7 @@ func (s suite) run(t *testing.T, board *scoreboard) {
 		for n := range shards {
 			t.Run(strconv.Itoa(n), func(t *testing.T) {
 				t.Parallel()
-				results := s.replay(t, n, shards)
+				results := s.replay(t, board, n, shards)
 				agreed, listed, unlisted := board.count(s.nodes > 1, results)
 				for _, r := range unlisted {
 					t.Error(describe(r))
@@ -207,10 +210,10 @@ func (s suite) run(t *testing.T, board *scoreboard) {
 }
 
 // replay starts the server and sends one shard of the suite's scenarios.
-func (s suite) replay(t *testing.T, shard, shards int) []conformance.Result {
+func (s suite) replay(t *testing.T, board *scoreboard, shard, shards int) []conformance.Result {
 	t.Helper()
 	bases, console := split(os.Getenv("PHAROS_BASE")), split(os.Getenv("PHAROS_CONSOLE"))
-	opts := conformance.Options{}
+	opts := conformance.Options{Listed: board.known}
 	switch {
 	case len(bases) > 0:
 	case s.nodes > 1:
@@ -225,7 +228,7 @@ func (s suite) replay(t *testing.T, shard, shards int) []conformance.Result {
 		console = []string{fmt.Sprintf("http://localhost:%d", consolePort)}
 	}
 	if len(bases) > 1 {
-		opts.Patience = 3 * time.Second
+		opts.Listed = board.cluster
 	}
 	var scenarios []conformance.Scenario
 	for _, f := range s.files {
@@ -335,6 +338,9 @@ func describe(r conformance.Result) string {
 	diffs := r.Diffs
 	if n := 8; len(diffs) > n && !testing.Verbose() {
 		diffs = append(diffs[:n:n], fmt.Sprintf("… and %d more (-v shows all)", len(diffs)-n))
+	}
+	if r.Unheard {
+		diffs = append(slices.Clip(diffs), `less came than should; if that is meant, end the reason of its listing with "(hears N)"`)
 	}
 	body := ""
 	if r.Step.Body != nil {

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -58,6 +60,25 @@ func ReadDifferences(r io.Reader) (*Differences, error) {
 	return d, nil
 }
 
+// has reports whether a step is listed. A nil list is empty.
+func (d *Differences) has(s *Step) bool { return d != nil && d.reason[s.ID()] != "" }
+
+var hearsNote = regexp.MustCompile(`\(hears (\d+)\)$`)
+
+// hears returns how many things come after a turn of a conversation, if its reason ends with
+// "(hears N)" because that is not the recorded number.
+func (d *Differences) hears(s *Step) (n int, noted bool) {
+	if !d.has(s) {
+		return 0, false
+	}
+	m := hearsNote.FindStringSubmatch(d.reason[s.ID()])
+	if m == nil {
+		return 0, false
+	}
+	n, err := strconv.Atoi(m[1])
+	return n, err == nil
+}
+
 // Count notes the results of one replay and sorts them: how many agreed, how
 // many differ as listed, and those that differ unlisted.
 func (d *Differences) Count(results []Result) (agreed, listed int, unlisted []Result) {
@@ -65,6 +86,8 @@ func (d *Differences) Count(results []Result) (agreed, listed int, unlisted []Re
 		id := r.Step.ID()
 		_, known := d.reason[id]
 		switch {
+		case r.Unheard:
+			unlisted = append(unlisted, r)
 		case len(r.Diffs) == 0:
 			agreed++
 			if known {

@@ -14,41 +14,39 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
-
-// answerLimit is how long an answer may take; the longest recorded poll is 30 s.
-const answerLimit = 40 * time.Second
-
-// retryPause is the time between two attempts at a step that may wait.
-const retryPause = 200 * time.Millisecond
 
 // maxAnswer bounds the body of an answer.
 const maxAnswer = 16 << 20
 
 // Options say where and how a recording is replayed.
 type Options struct {
-	Bases    []string      // http://host:port, without the context path; each request goes to one of them at random
-	Patience time.Duration // how long a GET is asked again before a difference counts; a cluster needs a second or so
+	Bases  []string     // http://host:port, without the context path; several are one cluster
+	Listed *Differences // steps whose agreement is not waited for; it is only read
 }
 
 // Result is what became of one step.
 type Result struct {
 	Step  *Step
 	Diffs []string // empty when the answers agree
+
+	Unheard bool // less came of a turn than is recorded or listed, which no listing excuses
 }
 
 // Replay sends the steps of the scenarios in order and compares the answers.
 // It ends early only with ctx.
 func Replay(ctx context.Context, o Options, scenarios []Scenario) ([]Result, error) {
 	p := &player{opts: o, client: &http.Client{
-		Timeout:       answerLimit,
+		Timeout:       wait.Limit,
 		Transport:     &http.Transport{DisableCompression: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 	defer p.client.CloseIdleConnections()
 	var out []Result
 	for i := range scenarios {
-		p.saved = map[string]string{}
+		p.begin(ctx, i)
 		for j := range scenarios[i].Steps {
 			s := &scenarios[i].Steps[j]
 			if s.Sleep > 0 {
@@ -57,9 +55,9 @@ func Replay(ctx context.Context, o Options, scenarios []Scenario) ([]Result, err
 				}
 				continue
 			}
-			diffs, err := p.step(ctx, s)
-			if err != nil {
-				return out, err
+			diffs := p.step(ctx, s)
+			if err := ctx.Err(); err != nil {
+				return out, fmt.Errorf("replay %s: %w", s.ID(), err)
 			}
 			out = append(out, Result{Step: s, Diffs: diffs})
 		}
@@ -72,30 +70,73 @@ type player struct {
 	opts   Options
 	client *http.Client
 	saved  map[string]string
+	home   string // the node that the scenario writes to
+	beat   *Step  // the step before, if that was a beat
+	failed bool   // a step has differed that is not listed
 }
 
-// step asks until the answer agrees or the step's time is over, and keeps what
-// the last answer has for later steps.
-func (p *player) step(ctx context.Context, s *Step) ([]string, error) {
-	limit := seconds(s.Wait)
-	if s.Method == http.MethodGet {
-		limit = max(limit, p.opts.Patience)
+// afterFailure is the limit of a wait in a replay that has failed already, so that a fault
+// which many steps show does not take wait.Limit for each.
+const afterFailure = 3 * time.Second
+
+func (p *player) limit() time.Duration {
+	if p.failed {
+		return afterFailure
 	}
-	until := time.Now().Add(limit)
-	for {
-		got := p.send(ctx, s)
-		if err := ctx.Err(); err != nil {
-			return nil, fmt.Errorf("replay %s: %w", s.ID(), err)
-		}
-		diffs := Compare(s, got)
-		if len(diffs) == 0 || !time.Now().Before(until) {
-			p.keep(s, got)
-			return diffs, nil
-		}
-		if err := pause(ctx, retryPause); err != nil {
-			return nil, err
-		}
+	return wait.Limit
+}
+
+// begin starts a scenario. Its writes go to one node, since another one may not know of the
+// write before yet, and a write cannot be asked again.
+func (p *player) begin(ctx context.Context, number int) {
+	p.saved, p.beat, p.home = map[string]string{}, nil, p.opts.Bases[number%len(p.opts.Bases)]
+	p.catchUp(ctx, p.home)
+}
+
+// catchUp returns when a node of a cluster has applied all that the log has acknowledged.
+func (p *player) catchUp(ctx context.Context, base string) {
+	if len(p.opts.Bases) > 1 {
+		p.send(ctx, base, &Step{
+			Method: http.MethodGet, URL: "/nacos/v1/cs/configs?dataId=none&group=none",
+			Headers: map[string]string{"Pharos-Read": "linearizable"},
+		})
 	}
+}
+
+var errDiffers = errors.New("the answers differ")
+
+// step asks, again until the answer agrees if the step may wait, and keeps what the last
+// answer has for later steps.
+func (p *player) step(ctx context.Context, s *Step) (diffs []string) {
+	anywhere := s.Method == http.MethodGet && len(p.opts.Bases) > 1
+	listed := p.opts.Listed.has(s)
+	limit := seconds(s.Wait) // agreement cannot end the wait of a listed step
+	if !listed && (s.Wait > 0 || anywhere) {
+		limit = p.limit()
+	}
+	waiting, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := wait.Poll(waiting, func() error {
+		if diffs != nil && p.beat != nil { // what a beat does wears off, so clients repeat it
+			p.send(ctx, p.home, p.beat)
+		}
+		base := p.home
+		if anywhere {
+			base = p.opts.Bases[rand.IntN(len(p.opts.Bases))]
+		}
+		got := p.send(ctx, base, s)
+		p.keep(s, got)
+		if diffs = Compare(s, got); len(diffs) > 0 {
+			return errDiffers
+		}
+		return nil
+	})
+	p.failed = p.failed || err != nil && !listed
+	p.beat = nil
+	if strings.Contains(s.URL, "/instance/beat") {
+		p.beat = s
+	}
+	return diffs
 }
 
 func (p *player) keep(s *Step, got *Answer) {
@@ -110,8 +151,8 @@ func (p *player) keep(s *Step, got *Answer) {
 
 // send makes the request of a step. A request that gets no answer gives one
 // with status 0.
-func (p *player) send(ctx context.Context, s *Step) *Answer {
-	req, err := p.request(ctx, s)
+func (p *player) send(ctx context.Context, base string, s *Step) *Answer {
+	req, err := p.request(ctx, base, s)
 	if err != nil {
 		return &Answer{Text: err.Error()}
 	}
@@ -140,8 +181,8 @@ func (p *player) send(ctx context.Context, s *Step) *Answer {
 
 var errBase = errors.New("base is not http://host:port")
 
-func (p *player) request(ctx context.Context, s *Step) (*http.Request, error) {
-	base, err := url.Parse(p.opts.Bases[rand.IntN(len(p.opts.Bases))])
+func (p *player) request(ctx context.Context, to string, s *Step) (*http.Request, error) {
+	base, err := url.Parse(to)
 	if err != nil || base.Host == "" {
 		return nil, cmp.Or(err, errBase)
 	}

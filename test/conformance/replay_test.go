@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/test/conformance"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // A server that answers from the recording itself agrees at every step.
@@ -57,7 +57,7 @@ func TestReplayFindsEveryChange(t *testing.T) {
 	}
 	for name, change := range changes {
 		t.Run(name, func(t *testing.T) {
-			for _, file := range recordings(t) {
+			for _, file := range need.Size([]string{filepath.Join("testdata", "config-mysql.jsonl")}, recordings(t)) {
 				scenarios := load(t, file)
 				changed := load(t, file)
 				var touched []bool
@@ -66,6 +66,9 @@ func TestReplayFindsEveryChange(t *testing.T) {
 					head := s.Method == http.MethodHead && (name == "text" || name == "JSON as text")
 					s.Answer.Headers = cloneHeaders(s.Answer.Headers)
 					touched = append(touched, change(&s.Answer) && !hidden && !head)
+				}
+				if !slices.Contains(touched, true) && need.Size(true, false) {
+					t.Error("the recording has nothing to change")
 				}
 				for _, s := range steps(scenarios) {
 					s.Wait = 0
@@ -163,15 +166,17 @@ func TestReplayWaitsAndSaves(t *testing.T) {
 	}
 }
 
-func TestReplayPatience(t *testing.T) {
+// In a cluster a GET is asked again until it agrees, unless it is listed.
+func TestReplayOnACluster(t *testing.T) {
 	const recording = `{"scenario":"a","start":true}
 {"scenario":"a","method":"GET","url":"/","headers":{},"answer":{"status":200,"headers":{},"text":""}}
 {"scenario":"a","method":"PUT","url":"/","headers":{},"answer":{"status":200,"headers":{},"text":""}}
+{"scenario":"a","method":"GET","url":"/listed","headers":{},"answer":{"status":200,"headers":{},"text":""}}
 `
 	asked := map[string]int{}
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header()["Content-Type"] = nil
-		if asked[r.Method]++; asked[r.Method] == 1 {
+		if asked[r.Method+r.URL.Path]++; asked[r.Method+r.URL.Path] == 1 {
 			w.WriteHeader(http.StatusNotFound)
 		}
 	}))
@@ -180,14 +185,26 @@ func TestReplayPatience(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	results := play(t, conformance.Options{Bases: []string{srv.URL}, Patience: 5 * time.Second}, scenarios)
-	if len(results[0].Diffs) != 0 || len(results[1].Diffs) != 1 {
-		t.Errorf("patience is for GET alone: %q, %q", results[0].Diffs, results[1].Diffs)
+	results := play(t, conformance.Options{Bases: []string{srv.URL, srv.URL}, Listed: listing(t, "[a] GET /listed # meant")}, scenarios)
+	if len(results[0].Diffs) != 0 || len(results[1].Diffs) != 1 || len(results[2].Diffs) != 1 {
+		t.Errorf("%q, %q, %q", results[0].Diffs, results[1].Diffs, results[2].Diffs)
 	}
+}
+
+func listing(t *testing.T, text string) *conformance.Differences {
+	t.Helper()
+	d, err := conformance.ReadDifferences(strings.NewReader(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
 }
 
 func TestReplayWithoutServer(t *testing.T) {
 	scenarios := load(t, filepath.Join("testdata", "core.jsonl"))[:1]
+	for _, s := range steps(scenarios) {
+		s.Wait = 0
+	}
 	srv := httptest.NewServer(http.NotFoundHandler())
 	srv.Close()
 	for _, r := range play(t, conformance.Options{Bases: []string{srv.URL}}, scenarios) {
@@ -199,16 +216,16 @@ func TestReplayWithoutServer(t *testing.T) {
 
 func TestDifferences(t *testing.T) {
 	list := "a comment\n[s] GET /a # meant\n[s] GET /b # meant too\n[s] GET /c # never replayed\n"
-	d, err := conformance.ReadDifferences(strings.NewReader(list))
-	if err != nil {
-		t.Fatal(err)
-	}
+	d := listing(t, list)
 	step := func(url string) *conformance.Step { return &conformance.Step{Scenario: "s", Method: "GET", URL: url} }
 	agreed, listed, unlisted := d.Count([]conformance.Result{
 		{Step: step("/a"), Diffs: []string{"x"}}, {Step: step("/a")}, {Step: step("/b")}, {Step: step("/d"), Diffs: []string{"y"}},
 	})
 	if agreed != 2 || listed != 1 || len(unlisted) != 1 || unlisted[0].Step.URL != "/d" {
 		t.Errorf("agreed %d, listed %d, unlisted %v", agreed, listed, unlisted)
+	}
+	if _, _, unlisted := d.Count([]conformance.Result{{Step: step("/a"), Diffs: []string{"x"}, Unheard: true}}); len(unlisted) != 1 {
+		t.Error("a listing excuses that less came than it says")
 	}
 	if got := d.Stale(); !slices.Equal(got, []string{"[s] GET /b"}) {
 		t.Errorf("stale: %q", got)

@@ -16,15 +16,14 @@ import (
 	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
 	requestMethod = "/Request/request"
 	streamMethod  = "/BiRequestStream/requestBiStream"
 )
-
-// openLimit is how long a connection may take to be there.
-const openLimit = 10 * time.Second
 
 // heard is what came on a stream, or what was answered by itself.
 type heard struct {
@@ -37,6 +36,7 @@ type heard struct {
 // pushes as SDKs do.
 type caller struct {
 	clientIP string
+	base     string // of the HTTP port of its server
 	cc       *grpc.ClientConn
 	end      context.CancelFunc
 	streams  []*talkStream
@@ -47,7 +47,6 @@ type caller struct {
 	muted   map[string]bool
 	replies map[string]Line
 	events  []heard
-	news    chan struct{} // holds one value while there are unread events
 }
 
 // talkStream is one bidirectional stream of a transport.
@@ -61,7 +60,7 @@ var errOneTransport = errors.New("the transport has ended")
 
 // dial opens one transport; it is never replaced by another one.
 func dial(ctx context.Context, address, clientIP string) (*caller, error) {
-	c := &caller{clientIP: clientIP, muted: map[string]bool{}, replies: map[string]Line{}, news: make(chan struct{}, 1)}
+	c := &caller{clientIP: clientIP, muted: map[string]bool{}, replies: map[string]Line{}}
 	var dialed atomic.Bool
 	cc, err := grpc.NewClient("passthrough:///"+address,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -81,7 +80,7 @@ func dial(ctx context.Context, address, clientIP string) (*caller, error) {
 		return nil, fmt.Errorf("connect to %s: %w", address, err)
 	}
 	c.cc = cc
-	ctx, cancel := context.WithTimeout(ctx, openLimit)
+	ctx, cancel := context.WithTimeout(ctx, wait.Limit)
 	defer cancel()
 	cc.Connect()
 	for s := cc.GetState(); s != connectivity.Ready; s = cc.GetState() {
@@ -119,10 +118,6 @@ func (c *caller) hear(l Line) {
 	c.mu.Lock()
 	c.events = append(c.events, heard{Line: l, at: time.Now()})
 	c.mu.Unlock()
-	select {
-	case c.news <- struct{}{}:
-	default:
-	}
 }
 
 // count counts the unread events.
@@ -142,7 +137,7 @@ func (c *caller) take() []heard {
 
 // unary makes a unary call.
 func (c *caller) unary(ctx context.Context, method string, m *Payload) (*Payload, string) {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, wait.Limit)
 	defer cancel()
 	var reply Payload
 	err := c.cc.Invoke(ctx, method, m, &reply)

@@ -3,6 +3,7 @@ package conformance
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // The offsets of the ports for gRPC from the HTTP port.
@@ -20,15 +23,11 @@ const (
 	clusterOffset = 1001
 )
 
-// late is how much longer than recorded something may take to come: test
-// machines are busy.
-const late = 4 * time.Second
-
 // ReplayTalks plays the conversations in order against the servers whose HTTP
 // ports are those of o.Bases, each connection to the next one, and compares what
 // they say. It ends early only with ctx.
 func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error) {
-	p := &player{opts: o, client: &http.Client{Timeout: answerLimit}}
+	p := &player{opts: o, client: &http.Client{Timeout: wait.Limit}}
 	defer p.client.CloseIdleConnections()
 	var nodes []endpoint
 	for _, b := range o.Bases {
@@ -40,21 +39,21 @@ func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error)
 		if err != nil {
 			return nil, errBase
 		}
-		nodes = append(nodes, endpoint{base.Hostname(), port})
+		nodes = append(nodes, endpoint{b, base.Hostname(), port})
 	}
 	var out []Result
 	for i := range talks {
 		t := &talker{player: p, nodes: nodes, callers: map[string]*caller{}}
-		p.saved = map[string]string{}
+		p.begin(ctx, i)
 		for j := range talks[i].Turns {
 			turn := &talks[i].Turns[j]
-			diffs := t.take(ctx, turn)
+			r := t.take(ctx, turn)
 			if err := ctx.Err(); err != nil {
 				t.close()
 				return out, fmt.Errorf("replay %s: %w", turn.step.ID(), err)
 			}
-			if turn.compared() || len(diffs) > 0 {
-				out = append(out, Result{Step: &turn.step, Diffs: diffs})
+			if turn.compared() || len(r.Diffs) > 0 || r.Unheard {
+				out = append(out, r)
 			}
 		}
 		t.close()
@@ -67,8 +66,8 @@ func (t *Turn) compared() bool { return t.Do.Answer != nil || len(t.Heard) > 0 |
 
 // endpoint is the HTTP port of a server.
 type endpoint struct {
-	host string
-	port int
+	base, host string
+	port       int
 }
 
 // talker plays one conversation.
@@ -85,27 +84,21 @@ func (t *talker) close() {
 	}
 }
 
-// take plays a turn, listens as long as the recorder did and for what is still
-// missing then, and compares.
-func (t *talker) take(ctx context.Context, turn *Turn) []string {
+// take plays a turn, waits for what is to come of it, and compares. It listens as long as the
+// recorder did in any case, since no event marks that nothing more comes.
+func (t *talker) take(ctx context.Context, turn *Turn) Result {
 	began := time.Now()
 	diffs := t.do(ctx, &turn.Do)
 	if turn.Waits > 0 {
 		if err := pause(ctx, seconds(turn.Waits)); err != nil {
-			return nil
+			return Result{}
 		}
 	}
 	want := map[string][]Line{}
 	for _, l := range turn.Heard {
 		want[l.Conn] = append(want[l.Conn], l)
 	}
-	rest, cancel := context.WithTimeout(ctx, late)
-	defer cancel()
-	for name, lines := range want {
-		if c := t.callers[name]; c != nil {
-			c.await(rest, len(lines))
-		}
-	}
+	whole := t.await(ctx, turn)
 	for name, c := range t.callers {
 		diffs = append(diffs, compareHeard(name, want[name], c.take(), began)...)
 		delete(want, name)
@@ -114,18 +107,32 @@ func (t *talker) take(ctx context.Context, turn *Turn) []string {
 		diffs = append(diffs, compareHeard(name, lines, nil, began)...)
 	}
 	slices.Sort(diffs)
-	return diffs
+	return Result{Step: &turn.step, Diffs: diffs, Unheard: !whole}
 }
 
-// await returns when n events are there, or with ctx.
-func (c *caller) await(ctx context.Context, n int) {
-	for c.count() < n {
-		select {
-		case <-c.news:
-		case <-ctx.Done():
-			return
-		}
+var errUnheard = errors.New("more is to come")
+
+// await waits until as many things have come as the turn should bring, and reports whether
+// they have.
+func (t *talker) await(ctx context.Context, turn *Turn) bool {
+	want, noted := t.opts.Listed.hears(&turn.step)
+	if !noted {
+		want = len(turn.Heard)
 	}
+	ctx, cancel := context.WithTimeout(ctx, t.limit())
+	defer cancel()
+	err := wait.Poll(ctx, func() error {
+		got := 0
+		for _, c := range t.callers {
+			got += c.count()
+		}
+		if got < want {
+			return errUnheard
+		}
+		return nil
+	})
+	t.failed = t.failed || err != nil
+	return err == nil
 }
 
 // do does what the line says and compares the answer, if there is one.
@@ -144,7 +151,7 @@ func (t *talker) do(ctx context.Context, l *Line) []string {
 		if err != nil {
 			return []string{err.Error()}
 		}
-		t.callers[l.Conn] = c
+		c.base, t.callers[l.Conn] = node.base, c
 		return nil
 	}
 	c := t.callers[l.Conn]
@@ -153,6 +160,7 @@ func (t *talker) do(ctx context.Context, l *Line) []string {
 	}
 	switch l.Do {
 	case "request":
+		t.catchUp(ctx, c.base)
 		reply, code := c.unary(ctx, requestMethod, t.message(c, l))
 		return t.answered(l, reply, code)
 	case "call":
@@ -264,7 +272,8 @@ func (t *talker) http(ctx context.Context, l *Line) []string {
 	if l.Text != "" {
 		s.Body = &l.Text
 	}
-	got := t.send(ctx, s)
+	t.catchUp(ctx, t.home)
+	got := t.send(ctx, t.home, s)
 	t.keep(&Step{Save: l.Save}, got)
 	var diffs []string
 	if got.Status != l.Answer.Status {
@@ -308,8 +317,8 @@ func (l *Line) differs(g *heard, after time.Duration) []string {
 	}
 	// Sooner is no fault where the reference gathers changes for half a second;
 	// what it sends seconds later is a repetition or a limit that has passed.
-	at := seconds(l.T)
-	if after > at+max(late, at/4) || after < at/2-time.Second {
+	// How late these may be is asserted under fake time.
+	if at := seconds(l.T); after < at/2-time.Second {
 		diffs = append(diffs, fmt.Sprintf("after %v, reference %v", after.Round(10*time.Millisecond), at))
 	}
 	if len(l.JSON) == 0 || bytes.Equal(l.JSON, g.JSON) {

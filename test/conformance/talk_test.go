@@ -3,6 +3,7 @@ package conformance_test
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -12,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -20,6 +20,7 @@ import (
 
 	"github.com/pharos-registry/pharos/test/conformance"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // Whatever a server changes is found in the turn where it does so, and nowhere
@@ -64,7 +65,14 @@ func TestReplayOfATalkFindsEveryChange(t *testing.T) {
 				t.Fatal("nothing to change")
 			}
 			talks := load()
-			for _, r := range playTalks(t, conformance.Options{Bases: []string{startParrot(t, changed)}}, talks) {
+			hears := 0 // each push that is left, and its answer
+			for _, l := range changed[0].Turns[at].Heard {
+				if said := changed[0].Turns[at].Do.Answer; l.Got == "push" && (said == nil || said.GRPC != "Unavailable") {
+					hears += 2
+				}
+			}
+			listed := listing(t, fmt.Sprintf("%s # changed (hears %d)", talks[0].Steps()[at].ID(), hears))
+			for _, r := range playTalks(t, conformance.Options{Bases: []string{startParrot(t, changed)}, Listed: listed}, talks) {
 				switch here := r.Step.ID() == talks[0].Steps()[at].ID(); {
 				case here && !strings.Contains(strings.Join(r.Diffs, "\n"), c.found):
 					t.Errorf("not found: %q", r.Diffs)
@@ -182,24 +190,20 @@ func listenAt(t *testing.T, port int) net.Listener {
 
 // next is the turn that the client takes now. What it sends on a stream and
 // what it calls meanwhile may come in any order.
-func (p *parrot) next(do ...string) conformance.Turn {
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(10 * time.Second); ; <-tick.C {
+func (p *parrot) next(do ...string) (u conformance.Turn) {
+	if err := wait.Poll(p.t.Context(), func() error {
 		p.mu.Lock()
-		if len(p.turns) > 0 && slices.Contains(do, p.turns[0].Do.Do) {
-			u := p.turns[0]
-			p.turns = p.turns[1:]
-			p.mu.Unlock()
-			return u
+		defer p.mu.Unlock()
+		if len(p.turns) == 0 || !slices.Contains(do, p.turns[0].Do.Do) {
+			return fmt.Errorf("the client does one of %q, recorded are %d more turns", do, len(p.turns))
 		}
-		left := len(p.turns)
-		p.mu.Unlock()
-		if time.Now().After(deadline) {
-			p.t.Errorf("the client does one of %q, recorded are %d more turns", do, left)
-			return conformance.Turn{Do: conformance.Line{Answer: &conformance.Said{GRPC: "Internal", Status: http.StatusInternalServerError}}}
-		}
+		u, p.turns = p.turns[0], p.turns[1:]
+		return nil
+	}); err != nil {
+		p.t.Error(err)
+		u.Do.Answer = &conformance.Said{GRPC: "Internal", Status: http.StatusInternalServerError}
 	}
+	return u
 }
 
 // say sends what was heard after a turn.
