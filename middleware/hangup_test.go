@@ -4,15 +4,16 @@ package middleware_test
 
 import (
 	"bufio"
+	"context"
 	"crypto/tls"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/middleware/conn"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // TestGone makes callers hang up before a node that stood still reads their requests.
@@ -23,13 +24,13 @@ func TestGone(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			r := newRing(t, 2)
 			n := r.nodes[0]
-			at := make(chan struct{}, 1)
+			at := make(chan context.Context, 1)
 			goOn := make(chan struct{})
 			srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
-				at <- struct{}{}
+				at <- q.Context()
 				<-goOn
 				n.engine.ServeHTTP(w, q)
-				at <- struct{}{}
+				at <- q.Context()
 			}))
 			srv.Config.ConnContext = conn.WithConn
 			if kind == "limited" {
@@ -59,41 +60,32 @@ func TestGone(t *testing.T) {
 				n.mu.Lock()
 				n.skipped = c.skipped
 				n.mu.Unlock()
-				conn, err := dial()
+				caller, err := dial()
 				if err != nil {
 					t.Fatal(err)
 				}
-				if _, err := io.WriteString(conn, "POST /do/x?tag="+r.tagOf(c.owner)+" HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n"); err != nil {
+				if _, err := io.WriteString(caller, "POST /do/x?tag="+r.tagOf(c.owner)+" HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n"); err != nil {
 					t.Fatal(err)
 				}
-				<-at
+				request := <-at
 				if !c.waits {
-					_ = conn.Close()
-					awaitClosed(t)
+					_ = caller.Close()
+					wait.True(t, "the hang-up has arrived", func() bool { return conn.HungUp(request) })
 				}
 				goOn <- struct{}{}
 				<-at
 				if c.waits {
-					resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+					resp, err := http.ReadResponse(bufio.NewReader(caller), nil)
 					if err != nil || resp.StatusCode != http.StatusAccepted {
 						t.Errorf("%s: %v %v", c.name, resp, err)
 					}
 					_ = resp.Body.Close()
-					_ = conn.Close()
+					_ = caller.Close()
 				}
 				if got := len(r.only(0)) + len(r.only(1)); (got == 1) != c.served {
 					t.Errorf("%s: served %d times", c.name, got)
 				}
 			}
 		})
-	}
-}
-
-// awaitClosed gives the kernel the moment that it takes to tell the other end.
-func awaitClosed(t *testing.T) {
-	t.Helper()
-	select {
-	case <-time.After(100 * time.Millisecond):
-	case <-t.Context().Done():
 	}
 }

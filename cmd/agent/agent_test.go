@@ -25,6 +25,8 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/service/resolve"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 var refused = map[string]string{
@@ -71,8 +73,9 @@ func FuzzFile(f *testing.F) {
 }
 
 func TestChecks(t *testing.T) {
+	need.Process(t)
 	if runtime.GOOS != "linux" {
-		t.Skip("needs /proc")
+		need.Missing(t, "the /proc of Linux")
 	}
 	web := httptest.NewServer(http.FileServer(http.Dir(t.TempDir())))
 	defer web.Close()
@@ -97,7 +100,7 @@ func TestChecks(t *testing.T) {
 		{Command: []string{"sh", "-c", "sleep 99"}, Timeout: leastInterval}: "deadline exceeded",
 	} {
 		if c.Timeout == 0 {
-			c.Timeout = time.Minute
+			c.Timeout = wait.Limit
 		}
 		if err := c.run(t.Context(), web.Listener.Addr().String(), ""); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%+v: %v, want %s", c, err, want)

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -19,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // typeRule is what a type of request over gRPC asks of its caller. It is written
@@ -181,7 +181,7 @@ func (c connection) ask(kind, body, token string) string {
 	if token != "" {
 		p.Headers = map[string]string{"accessToken": token}
 	}
-	ctx, cancel := context.WithTimeout(c.t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(c.t.Context(), wait.Limit)
 	defer cancel()
 	var answer rpc.Payload
 	if err := c.cc.Invoke(ctx, "/Request/request", &p, &answer); err != nil {

@@ -13,7 +13,7 @@ import (
 func TestSelfAddress(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	for _, tt := range []struct {
 		name string

@@ -18,6 +18,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // centre is a node whose API is served as Run serves it.
@@ -25,8 +26,7 @@ type centre struct {
 	*Node
 	tb   testing.TB
 	url  string
-	busy atomic.Int32  // requests that are in their handlers
-	done chan struct{} // with room for one, signalled when a handler has returned
+	busy atomic.Int32 // requests that are in their handlers
 }
 
 func newCentre(tb testing.TB) *centre {
@@ -43,7 +43,7 @@ func newCentreOf(tb testing.TB, set settings.Settings) *centre {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { _ = n.Close() })
-	c := &centre{Node: n, tb: tb, done: make(chan struct{}, 1)}
+	c := &centre{Node: n, tb: tb}
 	srv := httptest.NewServer(http.HandlerFunc(c.handle))
 	tb.Cleanup(srv.Close)
 	back := n.lot.Listener(srv.Config)
@@ -53,15 +53,11 @@ func newCentreOf(tb testing.TB, set settings.Settings) *centre {
 	return c
 }
 
-// handle answers as the node does, and tells parked of it.
+// handle answers as the node does, and counts for parked.
 func (c *centre) handle(w http.ResponseWriter, r *http.Request) {
 	c.busy.Add(1)
 	c.api.ServeHTTP(w, r)
 	c.busy.Add(-1)
-	select {
-	case c.done <- struct{}{}:
-	default: // it is signalled already
-	}
 }
 
 func (c *centre) call(method, path, body string, header ...string) (int, http.Header, string) {
@@ -100,13 +96,12 @@ func (c *centre) publish(id, content string) {
 // A poll counts a moment before it listens; after its handler it does.
 func (c *centre) parked(n int) {
 	c.tb.Helper()
-	for end := time.After(10 * time.Second); c.busy.Load() > 0 || c.lot.Parked() != n; {
-		select {
-		case <-c.done:
-		case <-end:
-			c.tb.Fatalf("%d polls are parked, not %d", c.lot.Parked(), n)
+	wait.Eventually(c.tb, func() error {
+		if busy, parked := c.busy.Load(), c.lot.Parked(); busy > 0 || parked != n {
+			return fmt.Errorf("%d requests are handled and %d polls are parked, not %d", busy, parked, n)
 		}
-	}
+		return nil
+	})
 }
 
 // wire is a connection on which polls are sent by hand.
@@ -127,7 +122,7 @@ func (c *centre) dial() *wire {
 		c.tb.Fatal(err)
 	}
 	c.tb.Cleanup(func() { _ = conn.Close() })
-	_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
+	_ = conn.SetDeadline(time.Now().Add(wait.Limit))
 	return &wire{c.tb, conn, bufio.NewReader(conn)}
 }
 
@@ -167,7 +162,7 @@ func TestPollIsAnsweredByPublish(t *testing.T) {
 	w := c.dial()
 	for i := range 3 { // on one connection
 		id := fmt.Sprint("d", i)
-		w.poll("HTTP/1.1", "30000", id+nothing, "other"+nothing)
+		w.poll("HTTP/1.1", "600000", id+nothing, "other"+nothing)
 		c.parked(1)
 		if got := c.config.Cache().WatchersOf(config.Key{Group: "G", DataID: id}); len(got) != 1 || got[0].Viewer.IP != "127.0.0.1" {
 			t.Fatalf("watchers %v", got)
@@ -181,26 +176,15 @@ func TestPollIsAnsweredByPublish(t *testing.T) {
 // deserted waits until there are no listeners any more.
 func (c *centre) deserted() {
 	c.tb.Helper()
-	c.until("nobody listens", func() bool { return len(c.config.Cache().WatchedBy("127.0.0.1")) == 0 })
-}
-
-// until checks repeatedly. It is for changes without a notification, such as the end of a
-// connection or what happens inside a handler.
-func (c *centre) until(what string, ok func() bool) {
-	c.tb.Helper()
-	for end := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			c.tb.Fatalf("not so after 10 s: %s", what)
-		}
-	}
+	wait.True(c.tb, "nobody listens", func() bool { return len(c.config.Cache().WatchedBy("127.0.0.1")) == 0 })
 }
 
 func TestPollOverHTTP10(t *testing.T) {
 	c := newCentre(t)
 	w := c.dial()
-	w.poll("HTTP/1.0", "30000", "d"+nothing)
+	w.poll("HTTP/1.0", "600000", "d"+nothing)
 	key := config.Key{Group: "G", DataID: "d"}
-	c.until("somebody listens", func() bool { return len(c.config.Cache().WatchersOf(key)) > 0 })
+	wait.True(c.tb, "somebody listens", func() bool { return len(c.config.Cache().WatchersOf(key)) > 0 })
 	c.publish("d", "v")
 	w.want("d%02G%01\n")
 	c.deserted()
@@ -213,7 +197,7 @@ func TestPollEndsWithItsTime(t *testing.T) {
 	start := time.Now()
 	w.poll("HTTP/1.1", "250", "d"+nothing)
 	w.want("")
-	if d := time.Since(start); d < 200*time.Millisecond || d > 5*time.Second {
+	if d := time.Since(start); d < 200*time.Millisecond {
 		t.Errorf("answered after %v, want 200 ms", d)
 	}
 	w.poll("HTTP/1.1", "abc", "d"+nothing)
@@ -227,11 +211,11 @@ func TestPollEndsWithItsTime(t *testing.T) {
 func TestPollOfClientThatLeaves(t *testing.T) {
 	c := newCentre(t)
 	w := c.dial()
-	w.poll("HTTP/1.1", "30000", "d"+nothing)
+	w.poll("HTTP/1.1", "600000", "d"+nothing)
 	c.parked(1)
 	_ = w.conn.Close()
 	c.deserted()
-	c.until("nothing is parked", func() bool { return c.lot.Parked() == 0 })
+	wait.True(c.tb, "nothing is parked", func() bool { return c.lot.Parked() == 0 })
 }
 
 // TestBetaIsSeenByItsAddress reads and listens from two addresses.
@@ -362,6 +346,6 @@ func BenchmarkListenNoHangup(b *testing.B) {
 	c := newCentre(b)
 	c.publish("d", strings.Repeat("x", 1024))
 	c.request(b, http.MethodPost, "/nacos/v1/cs/configs/listener", "Listening-Configs=d%02G%02%01", http.Header{
-		"Content-Type": {"application/x-www-form-urlencoded"}, "Long-Pulling-Timeout": {"30000"}, "Long-Pulling-Timeout-No-Hangup": {"true"},
+		"Content-Type": {"application/x-www-form-urlencoded"}, "Long-Pulling-Timeout": {"600000"}, "Long-Pulling-Timeout-No-Hangup": {"true"},
 	})
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func register(t *testing.T, g guarded, service, ip, more string) {
@@ -49,6 +51,7 @@ func (g guarded) instances(t *testing.T, more ...string) []instanceSeen {
 // TestInstanceSources is which value of an instance is whose.
 func TestInstanceSources(t *testing.T) {
 	t.Parallel()
+	began := time.Now().UnixMilli()
 	g := fresh(t, nil)
 	register(t, g, "order", "192.0.2.1", "&weight=3&metadata=zone%3Da")
 	register(t, g, "order", "192.0.2.2", "")
@@ -77,7 +80,7 @@ func TestInstanceSources(t *testing.T) {
 		t.Fatalf("%+v", all)
 	}
 	if in := all[0]; in.Enabled || in.Weight != 7 || in.Client.Weight != 3 || !in.Operator.Weight || !in.Operator.Enabled || in.Metadata["zone"] != "b" ||
-		in.Client.Metadata["zone"] != "a" || len(in.Operator.Metadata) != 1 || time.Since(time.UnixMilli(in.LastBeat)) > time.Minute {
+		in.Client.Metadata["zone"] != "a" || len(in.Operator.Metadata) != 1 || in.LastBeat < began {
 		t.Errorf("%+v", in)
 	}
 	batch("reset", "", one)
@@ -130,9 +133,7 @@ func TestServicesTable(t *testing.T) {
 		{[]string{"state", "down"}, 0, ""},
 	} {
 		var p page
-		began := time.Now()
 		g.ask(t, http.MethodGet, "/services", form(c.query...), &p)
-		took := time.Since(began)
 		first := ""
 		if len(p.PageItems) > 0 {
 			first = p.PageItems[0].ServiceName
@@ -140,7 +141,6 @@ func TestServicesTable(t *testing.T) {
 		if p.TotalCount != c.total || first != c.first || p.Summary.Services != c.total {
 			t.Errorf("%v: %d from %s (%+v), want %d from %s", c.query, p.TotalCount, first, p.Summary, c.total, c.first)
 		}
-		t.Logf("%v took %s", c.query, took)
 	}
 	if status, key := g.ask(t, http.MethodGet, "/services", form("state", "odd"), nil); status != 400 || key != "invalid" {
 		t.Errorf("%d %s", status, key)
@@ -164,6 +164,7 @@ type convergenceSeen struct {
 // TestConvergence follows two clients of one address through a publish: one comes
 // back for the new version, the other one does not.
 func TestConvergence(t *testing.T) {
+	began := time.Now().UnixMilli()
 	c := newCentre(t)
 	g := guarded{Node: c.Node}
 	ask := func() (v convergenceSeen) {
@@ -184,8 +185,8 @@ func TestConvergence(t *testing.T) {
 	c.publish("d", "one")
 	quick, stuck := c.dial(), c.dial()
 	record := func(content string) string { return "d\x02G\x02" + sum(content) + "\x01" }
-	quick.poll("HTTP/1.1", "30000", record("one"))
-	stuck.poll("HTTP/1.1", "30000", record("one"))
+	quick.poll("HTTP/1.1", "600000", record("one"))
+	stuck.poll("HTTP/1.1", "600000", record("one"))
 	c.parked(2)
 	if v := counts(2, 0); v.Clients[0].Version == "" || v.Clients[0].Version != v.Target.Version {
 		t.Errorf("%+v", v)
@@ -194,10 +195,10 @@ func TestConvergence(t *testing.T) {
 	c.publish("d", "two")
 	quick.want("d%02G%01\n")
 	v := counts(0, 2)
-	if b := v.Clients[0]; b.State != "behind" || b.MD5 != sum("one") || b.Version != first || v.Target.Version == first || time.Since(time.UnixMilli(b.Since)) > time.Minute {
+	if b := v.Clients[0]; b.State != "behind" || b.MD5 != sum("one") || b.Version != first || v.Target.Version == first || b.Since < began {
 		t.Errorf("%+v", v)
 	}
-	quick.poll("HTTP/1.1", "30000", record("two"))
+	quick.poll("HTTP/1.1", "600000", record("two"))
 	c.parked(1)
 	if v := counts(1, 1); v.Clients[0].State != "behind" || v.Clients[0].Address != stuck.conn.LocalAddr().String() {
 		t.Errorf("%+v", v)
@@ -207,13 +208,13 @@ func TestConvergence(t *testing.T) {
 		t.Errorf("%d are behind", p.TotalCount)
 	}
 	stuck.want("d%02G%01\n")
-	stuck.poll("HTTP/1.1", "30000", record("two"))
+	stuck.poll("HTTP/1.1", "600000", record("two"))
 	c.parked(2)
 	counts(2, 0)
 
-	quick.poll("HTTP/1.1", "30000", record("one")) // on a connection that is busy: it is read later
+	quick.poll("HTTP/1.1", "600000", record("one")) // on a connection that is busy: it is read later
 	stranger := c.dial()
-	stranger.poll("HTTP/1.1", "30000", record("something else"))
+	stranger.poll("HTTP/1.1", "600000", record("something else"))
 	stranger.want("d%02G%01\n")
 	if v := counts(2, 1); v.Clients[0].MD5 != sum("something else") || v.Clients[0].Version != "" {
 		t.Errorf("%+v", v)
@@ -223,6 +224,7 @@ func TestConvergence(t *testing.T) {
 // TestCauses: why an instance is unhealthy stands beside it.
 func TestCauses(t *testing.T) {
 	t.Parallel()
+	began := time.Now().UnixMilli()
 	g := fresh(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
@@ -233,21 +235,21 @@ func TestCauses(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	register(t, g, "order", "192.0.2.1", "&metadata=preserved.heart.beat.timeout%3D1000,preserved.heart.beat.interval%3D500")
-	register(t, g, "order", "192.0.2.2", "&healthy=false")
-	register(t, g, "order", "192.0.2.3", "")
+	const stays, beats = "&metadata=preserved.ip.delete.timeout%3D3600000", ",preserved.heart.beat.timeout%3D3600000"
+	register(t, g, "order", "192.0.2.1", stays+",preserved.heart.beat.timeout%3D1000,preserved.heart.beat.interval%3D500")
+	register(t, g, "order", "192.0.2.2", stays+beats+"&healthy=false")
+	register(t, g, "order", "192.0.2.3", stays+beats)
 	var all []instanceSeen
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		if all = g.instances(t, "serviceName", "order"); len(all) != 3 || !all[0].Healthy || time.Now().After(end) {
-			break
-		}
-	}
+	wait.True(t, "the silent instance is unhealthy", func() bool {
+		all = g.instances(t, "serviceName", "order")
+		return len(all) == 3 && !all[0].Healthy
+	})
 	for i, want := range []string{"no beat for ", "its client says that it is unhealthy", ""} {
 		if got := all[i].Cause; !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", all[i].IP, got, want)
 		}
 	}
-	if since := time.UnixMilli(all[0].Since); time.Since(since) > time.Minute {
+	if since := time.UnixMilli(all[0].Since); since.UnixMilli() < began {
 		t.Errorf("silent since %v", since)
 	}
 }

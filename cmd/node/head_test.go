@@ -7,9 +7,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // Load balancers ask with HEAD whether a node is well. Whatever answers GET answers
@@ -40,7 +40,7 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 // stream.
 func (g guarded) head(t *testing.T, url, method string) *http.Response {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, method, url, http.NoBody)
 	if err != nil {

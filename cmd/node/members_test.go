@@ -18,7 +18,7 @@ import (
 func TestOwnAddress(t *testing.T) {
 	host, err := os.Hostname()
 	if err != nil {
-		t.Skip(err)
+		t.Fatal(err)
 	}
 	for name, tt := range map[string]struct {
 		tune func(*settings.Settings)

@@ -51,11 +51,9 @@ func TestPlansOfANode(t *testing.T) {
 			}
 			return p
 		}
-		publishOn(t, l.Nodes[1], "a")
 		publishOn(t, l.Nodes[2], "b")
-		there("a", http.StatusOK)
 		there("b", http.StatusOK)
-		old, p := plan("a"), plan("b")
+		p := plan("b")
 		if _, status, body := bulkOn(t, l.Nodes[1], "/"+p.PlanID+"/apply", nil); status != http.StatusNotFound || !strings.Contains(body, "another node has made it") {
 			t.Errorf("on another node: %d %s", status, body)
 		}
@@ -64,7 +62,15 @@ func TestPlansOfANode(t *testing.T) {
 			t.Fatal(status, body)
 		}
 		there("b", http.StatusNotFound)
-		time.Sleep(bulk.Lifetime + time.Second) // nothing so far need have taken any time
+
+		// One node waits for its plan to expire: three would spend the time on heartbeats.
+		for _, m := range l.Nodes {
+			m.Stop()
+		}
+		l = nodetest.Cluster(t, 1)
+		publishOn(t, l.Nodes[0], "a")
+		old := plan("a")
+		time.Sleep(bulk.Lifetime + time.Second)
 		if _, status, body := bulkOn(t, l.Nodes[0], "/"+old.PlanID+"/apply", nil); status != http.StatusGone || !strings.Contains(body, `"key":"expired"`) {
 			t.Errorf("an old plan: %d %s", status, body)
 		}

@@ -3,7 +3,10 @@ package main
 import (
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"testing"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func TestPercent(t *testing.T) {
@@ -42,13 +45,11 @@ func TestCollectionsFollowTheHeap(t *testing.T) {
 	defer debug.SetGCPercent(before)
 	tuneMemory(nil)
 	ballast := make([]byte, 96<<20)
-	for range 1000 { // cleanups run on a goroutine of the runtime's
+	wait.True(t, "the percentage follows a large heap", func() bool { // cleanups run on a goroutine of the runtime's
 		runtime.GC()
-		runtime.Gosched()
-		if p := debug.SetGCPercent(firstPercent); p < firstPercent {
-			runtime.KeepAlive(ballast)
-			return
-		}
-	}
-	t.Error("the percentage did not follow a large heap")
+		percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+		metrics.Read(percent)
+		return percent[0].Value.Uint64() < 100
+	})
+	runtime.KeepAlive(ballast)
 }

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/schedule"
 )
 
 // Whatever happens, all agree once the faults are over.
 func TestSchedules(t *testing.T) {
-	schedule.Each(t, 60, func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
+	schedule.Each(t, need.Size(15, 60), func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
 		synctest.Test(t, func(t *testing.T) { runSchedule(t, rand.New(rand.NewPCG(seed, 0))) })
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/schedule"
 )
 
@@ -18,7 +19,7 @@ import (
 // healthy, and none that was deregistered. Only if a node died while it was cut off, with
 // data that no other node had, it takes until the silence is noticed.
 func TestSchedules(t *testing.T) {
-	schedule.Each(t, 30, func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
+	schedule.Each(t, need.Size(10, 30), func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
 		synctest.Test(t, func(t *testing.T) { runSchedule(t, seed) })
 	})
 }

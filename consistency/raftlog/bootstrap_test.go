@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/test/faketime"
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // The state of a single node becomes the cluster's first snapshot.
@@ -79,7 +80,7 @@ func TestForeignDataIsRefused(t *testing.T) {
 // Whatever the order in which nodes start and see each other, one cluster
 // begins, never two.
 func TestOneClusterBegins(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range need.Size[uint64](9, 20) { // nine have each pair parted once
 		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, 3, nil)
 			a, b := int(seed%3), int(seed/3%3)

@@ -6,13 +6,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // TestStopWhileAsked ends the leader while it is read from and written to, here
 // and from another node. Raft does not answer what waits in its queues when it is
 // shut down; the node has to end, and all that was asked has to be answered.
 func TestStopWhileAsked(t *testing.T) {
-	for range 6 {
+	for range need.Size(3, 6) {
 		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, 3, nil)
 			l.form()

@@ -17,16 +17,18 @@ import (
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/schedule"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // Whatever is cut, crashes or comes back: what clients saw is linearizable, and
 // all nodes end with one state.
 func TestSchedules(t *testing.T) {
-	schedule.Each(t, 40, func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
+	schedule.Each(t, need.Size(10, 40), func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
 		var h history
 		synctest.Test(t, func(t *testing.T) { runSchedule(t, seed, &h) })
-		if res := porcupine.CheckOperationsTimeout(registers(), h.ops, 30*time.Second); res == porcupine.Illegal {
+		if res := porcupine.CheckOperationsTimeout(registers(), h.ops, wait.Limit); res == porcupine.Illegal {
 			t.Errorf("not linearizable: %d operations", len(h.ops))
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/controller/park"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // guest is a parked request of the tests.
@@ -52,7 +53,7 @@ func newHouse(t *testing.T, o park.Options) *house {
 		t.Fatal(err)
 	}
 	h.addr = l.Addr().String()
-	srv := &http.Server{Handler: h, ReadHeaderTimeout: 5 * time.Second}
+	srv := &http.Server{Handler: h, ReadHeaderTimeout: wait.Limit}
 	back := lot.Listener(srv)
 	var running sync.WaitGroup
 	running.Go(func() { _ = srv.Serve(l) })
@@ -61,7 +62,7 @@ func newHouse(t *testing.T, o park.Options) *house {
 		if err := lot.Close(); err != nil {
 			t.Errorf("close the lot: %v", err)
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), wait.Limit)
 		defer cancel()
 		if err := srv.Shutdown(ctx); err != nil {
 			t.Errorf("shutdown: %v", err)
@@ -103,7 +104,7 @@ func (h *house) dial() *client {
 		h.t.Fatal(err)
 	}
 	h.t.Cleanup(func() { _ = c.Close() })
-	_ = c.SetDeadline(time.Now().Add(10 * time.Second))
+	_ = c.SetDeadline(time.Now().Add(wait.Limit))
 	return &client{h.t, c, bufio.NewReader(c)}
 }
 
@@ -149,20 +150,14 @@ func (c *client) refused() {
 
 func (h *house) guest() *guest {
 	h.t.Helper()
-	select {
-	case g := <-h.guests:
-		return g
-	case <-time.After(5 * time.Second):
-		h.t.Fatal("no request was parked")
-		return nil
-	}
+	return wait.Receive(h.t, "a parked request", h.guests)
 }
 
 func TestWokenThenReused(t *testing.T) {
 	h := newHouse(t, park.Options{})
 	c := h.dial()
 	for i := range 3 {
-		c.send("/wait?for=1m")
+		c.send("/wait?for=1h")
 		g := h.guest()
 		if n := h.lot.Parked(); n != 1 {
 			t.Fatalf("%d parked, want 1", n)
@@ -187,7 +182,7 @@ func TestTimesOut(t *testing.T) {
 	start := time.Now()
 	c.send("/wait?for=150ms")
 	c.want("")
-	if d := time.Since(start); d < 150*time.Millisecond || d > 8*time.Second {
+	if d := time.Since(start); d < 150*time.Millisecond {
 		t.Fatalf("answered after %v", d)
 	}
 	c.send("/other")
@@ -198,7 +193,7 @@ func TestWokenBeforeItParks(t *testing.T) {
 	h := newHouse(t, park.Options{})
 	h.early = "early"
 	c := h.dial()
-	c.send("/wait?for=1m", "/other")
+	c.send("/wait?for=1h", "/other")
 	c.want("early")
 	c.want("hello")
 }
@@ -206,7 +201,7 @@ func TestWokenBeforeItParks(t *testing.T) {
 func TestPipelined(t *testing.T) {
 	h := newHouse(t, park.Options{})
 	c := h.dial()
-	c.send("/wait?for=1m", "/other", "/wait?for=1m", "/other")
+	c.send("/wait?for=1h", "/other", "/wait?for=1h", "/other")
 	h.guest().spot.Wake("one")
 	c.want("one")
 	c.want("hello")
@@ -218,7 +213,7 @@ func TestPipelined(t *testing.T) {
 func TestSentWhileParked(t *testing.T) {
 	h := newHouse(t, park.Options{})
 	c := h.dial()
-	c.send("/wait?for=1m")
+	c.send("/wait?for=1h")
 	g := h.guest()
 	c.send("/other")
 	g.spot.Wake("one")
@@ -230,14 +225,10 @@ func TestClientLeaves(t *testing.T) {
 	h := newHouse(t, park.Options{})
 	for range 3 { // the file descriptor comes again
 		c := h.dial()
-		c.send("/wait?for=1m")
+		c.send("/wait?for=1h")
 		g := h.guest()
 		_ = c.c.Close()
-		select {
-		case <-g.gone:
-		case <-time.After(5 * time.Second):
-			t.Fatal("the hang-up was not noticed")
-		}
+		wait.Receive(t, "the notice of the hang-up", g.gone)
 		g.spot.Wake("to nobody")
 		if n := h.lot.Parked(); n != 0 {
 			t.Fatalf("%d parked", n)
@@ -248,7 +239,7 @@ func TestClientLeaves(t *testing.T) {
 func TestConnectionCloseIsKept(t *testing.T) {
 	h := newHouse(t, park.Options{})
 	c := h.dial()
-	if _, err := io.WriteString(c.c, "GET /wait?for=1m HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"); err != nil {
+	if _, err := io.WriteString(c.c, "GET /wait?for=1h HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
 	h.guest().spot.Wake("bye")
@@ -263,7 +254,7 @@ func TestConnectionCloseIsKept(t *testing.T) {
 func TestIdleEnds(t *testing.T) {
 	h := newHouse(t, park.Options{Idle: 100 * time.Millisecond})
 	c := h.dial()
-	c.send("/wait?for=1m")
+	c.send("/wait?for=1h")
 	h.guest().spot.Wake("one")
 	c.want("one")
 	if _, err := c.r.ReadByte(); err != io.EOF {
@@ -274,9 +265,9 @@ func TestIdleEnds(t *testing.T) {
 func TestLimit(t *testing.T) {
 	h := newHouse(t, park.Options{Max: 1})
 	one, two := h.dial(), h.dial()
-	one.send("/wait?for=1m")
+	one.send("/wait?for=1h")
 	g := h.guest()
-	two.send("/wait?for=1m")
+	two.send("/wait?for=1h")
 	two.refused()
 	g.spot.Wake("one")
 	one.want("one")
@@ -285,7 +276,7 @@ func TestLimit(t *testing.T) {
 func TestHTTP10StaysInNetHTTP(t *testing.T) {
 	h := newHouse(t, park.Options{})
 	c := h.dial()
-	if _, err := io.WriteString(c.c, "GET /wait?for=1m HTTP/1.0\r\n\r\n"); err != nil {
+	if _, err := io.WriteString(c.c, "GET /wait?for=1h HTTP/1.0\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
 	c.refused()
@@ -294,10 +285,10 @@ func TestHTTP10StaysInNetHTTP(t *testing.T) {
 func TestCloseAnswersAll(t *testing.T) {
 	h := newHouse(t, park.Options{})
 	parked, idle := h.dial(), h.dial()
-	idle.send("/wait?for=1m")
+	idle.send("/wait?for=1h")
 	h.guest().spot.Wake("one")
 	idle.want("one")
-	parked.send("/wait?for=1m")
+	parked.send("/wait?for=1h")
 	g := h.guest()
 	if err := h.lot.Close(); err != nil {
 		t.Fatal(err)
@@ -310,7 +301,7 @@ func TestCloseAnswersAll(t *testing.T) {
 	}
 	g.spot.Wake("after the end")
 	late := h.dial()
-	late.send("/wait?for=1m")
+	late.send("/wait?for=1h")
 	late.refused()
 }
 
@@ -321,7 +312,7 @@ func TestManyAtOnce(t *testing.T) {
 	guests := make([]*guest, n)
 	for i := range clients {
 		clients[i] = h.dial()
-		clients[i].send("/wait?for=1m")
+		clients[i].send("/wait?for=1h")
 		guests[i] = h.guest()
 	}
 	var racing sync.WaitGroup

@@ -8,10 +8,10 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/controller/udp"
 	"github.com/pharos-registry/pharos/service/push"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // TestOverLoopback sends through real sockets, from a hub to many subscribers,
@@ -54,23 +54,12 @@ func TestOverLoopback(t *testing.T) {
 
 	hub.Changed(topic)
 	// What a full socket has dropped is sent again after ten seconds.
-	late := time.After(time.Minute)
 	for range subscribers {
-		select {
-		case p := <-got:
-			if p.Data != `{"name":"G@@s"}` {
-				t.Fatalf("got %+v", p)
-			}
-		case <-late:
-			t.Fatal("a subscriber was not notified")
+		if p := wait.Receive(t, "a push to each subscriber", got); p.Data != `{"name":"G@@s"}` {
+			t.Fatalf("got %+v", p)
 		}
 	}
-	for deadline := time.Now().Add(time.Minute); stats.Read(false).Acked < subscribers; {
-		if time.Now().After(deadline) {
-			t.Fatalf("counted %+v, want %d acknowledged", stats.Read(false), subscribers)
-		}
-		time.Sleep(time.Millisecond)
-	}
+	wait.True(t, "all have acknowledged", func() bool { return stats.Read(false).Acked >= subscribers })
 }
 
 // subscriber is an SDK's socket: it acknowledges and forwards each push.

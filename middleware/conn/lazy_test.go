@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/middleware/conn"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // piped is a listener that accepts one end of a pipe, once.
@@ -184,7 +185,7 @@ func TestHandlerLearnsThatTheClientLeft(t *testing.T) {
 	}
 	l, _ = conn.NewBudget(10).Limit(l, "")
 	arrived, left := make(chan struct{}), make(chan struct{})
-	srv := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+	srv := &http.Server{ReadHeaderTimeout: wait.Limit, Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		close(arrived)
 		<-r.Context().Done()
 		close(left)
@@ -200,11 +201,7 @@ func TestHandlerLearnsThatTheClientLeft(t *testing.T) {
 	}
 	<-arrived
 	_ = c.Close()
-	select {
-	case <-left:
-	case <-time.After(10 * time.Second):
-		t.Fatal("the handler was not notified")
-	}
+	wait.Receive(t, "the handler's notice", left)
 }
 
 func set(t *testing.T, c net.Conn, at time.Time) {

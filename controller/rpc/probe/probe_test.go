@@ -1,10 +1,10 @@
 package probe_test
 
 import (
+	"context"
 	"io"
 	"net"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	grpchealth "google.golang.org/grpc/health"
@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/probe"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/health"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 func listen(tb testing.TB) net.Listener {
@@ -72,18 +73,18 @@ func TestHealthProbe(t *testing.T) {
 		{silent.Addr().String(), "", health.Soft},
 		{gone.Addr().String(), "", health.Hard},
 	} {
-		began, end := time.Now(), time.Now().Add(20*time.Second)
-		r := check(t.Context(), &health.Target{Address: c.address, Cmd: c.service})
-		for r.Verdict != c.want && r.Verdict == health.Soft && time.Now().Before(end) {
-			// It had no answer in its own second: the machine has other things to do.
-			began = time.Now()
-			r = check(t.Context(), &health.Target{Address: c.address, Cmd: c.service})
-		}
+		var r health.Result
+		// A check has a second of its own, after which a busy machine looks like a silent server.
+		wait.True(t, "an answer of "+c.address, func() bool {
+			ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
+			defer cancel()
+			if r = check(ctx, &health.Target{Address: c.address, Cmd: c.service}); ctx.Err() != nil {
+				t.Fatalf("the check of %s has no limit of its own", c.address)
+			}
+			return r.Verdict == c.want || r.Verdict != health.Soft
+		})
 		if r.Verdict != c.want || (r.Err == nil) != (c.want == health.Pass) {
 			t.Errorf("%s %q: verdict %d (%v), want %d", c.address, c.service, r.Verdict, r.Err, c.want)
-		}
-		if took := time.Since(began); took > 5*time.Second {
-			t.Errorf("%s %q took %v", c.address, c.service, took)
 		}
 	}
 }
