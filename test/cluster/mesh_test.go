@@ -5,9 +5,11 @@ package cluster
 import (
 	"bufio"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -16,6 +18,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -261,8 +264,12 @@ func (m *mesh) dialer(c net.Conn) (node int, ok bool) {
 	if !isTCP {
 		return 0, false
 	}
-	inode, err := inodeOf(addr.Port, c.LocalAddr().(*net.TCPAddr).Port)
+	to := c.LocalAddr().(*net.TCPAddr)
+	inode, err := askInode(addr, to)
 	if err != nil {
+		inode, err = inodeOf(addr.Port, to.Port)
+	}
+	if err != nil || inode == "0" {
 		return 0, false // it has hung up already
 	}
 	for node := range maxNodes {
@@ -278,8 +285,42 @@ const maxNodes = 64
 
 var errNoSocket = errors.New("no such socket")
 
-// inodeOf gives the inode of the local socket that is connected from one port
-// to another.
+// askInode asks the kernel for the inode of one local socket; see sock_diag(7).
+func askInode(from, to *net.TCPAddr) (string, error) {
+	const (
+		byFamily = 20 // SOCK_DIAG_BY_FAMILY
+		head     = syscall.SizeofNlMsghdr
+		size     = head + 56 // with an inet_diag_req_v2
+		inodeAt  = head + 68 // in the inet_diag_msg of the answer
+	)
+	fd, err := syscall.Socket(syscall.AF_NETLINK, syscall.SOCK_DGRAM|syscall.SOCK_CLOEXEC, syscall.NETLINK_INET_DIAG)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = syscall.Close(fd) }()
+	b := make([]byte, 1024)
+	binary.NativeEndian.PutUint32(b, size)
+	binary.NativeEndian.PutUint16(b[4:], byFamily)
+	binary.NativeEndian.PutUint16(b[6:], syscall.NLM_F_REQUEST)
+	b[head], b[head+1] = syscall.AF_INET, syscall.IPPROTO_TCP
+	id := b[head+8:]
+	binary.BigEndian.PutUint16(id, uint16(from.Port))
+	binary.BigEndian.PutUint16(id[2:], uint16(to.Port))
+	copy(id[4:], from.IP.To4())
+	copy(id[20:], to.IP.To4())
+	binary.NativeEndian.PutUint64(id[40:], math.MaxUint64) // no cookie
+	if _, err := syscall.Write(fd, b[:size]); err != nil {
+		return "", err
+	}
+	n, err := syscall.Read(fd, b)
+	if err != nil || n < inodeAt+4 || binary.NativeEndian.Uint16(b[4:]) != byFamily {
+		return "", errors.Join(errNoSocket, err)
+	}
+	return strconv.FormatUint(uint64(binary.NativeEndian.Uint32(b[inodeAt:])), 10), nil
+}
+
+// inodeOf is for kernels that askInode cannot ask. Reading the table of all sockets is so slow
+// that on a starved machine the nodes give up and dial again faster than they are served.
 func inodeOf(local, remote int) (string, error) {
 	f, err := os.Open("/proc/net/tcp")
 	if err != nil {
