@@ -35,7 +35,7 @@ type program struct {
 // when something failed.
 func (p *program) run(ctx context.Context, t *testing.T, command []string) ([]finding, error) {
 	t.Helper()
-	log, err := os.Create(filepath.Join(cacheDir(t, "logs"), p.suite.name+"-"+p.language+".log"))
+	log, err := os.Create(filepath.Join(logDir(t), strings.ReplaceAll(t.Name(), "/", "-")+".log"))
 	if err != nil {
 		return nil, fmt.Errorf("log of %s: %w", p.language, err)
 	}
@@ -115,6 +115,16 @@ func (s suite) judge(found []finding) []string {
 		}
 	}
 	return wrong
+}
+
+// logDir is a folder that git ignores.
+func logDir(t *testing.T) string {
+	t.Helper()
+	dir := filepath.Join(server.Root(), "test", ".cache", "sdk", "logs")
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 func tail(path string) string {

@@ -1,57 +1,64 @@
 package sdk
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // A suite is a list of checks that every language's program makes.
 type suite struct {
 	name    string
-	limit   time.Duration // for one program, far above what it takes
+	limit   time.Duration // ends a program that hangs; 0 is programLimit
 	checks  []string      // in the order of the table
 	second  []string      // the checks that programs with SDKs of the 2.x generation make; none: they are left out
 	token   int           // seconds that a token lives
-	options func(suite) server.Options
+	options server.Options
 	setup   func(*testing.T, *server.Server, suite) []string // gives the programs' further environment
 	nodes   int                                              // of a cluster; 0 is one server that stands alone
 	without string                                           // a language that has no program for the suite
 	only    []string                                         // the languages that have one; none: all
 }
 
-// TestMain lets all languages run at the same time however few processors
-// there are: their programs wait most of the time.
+// programLimit ends a program that hangs. The longest takes a little more than a minute.
+const programLimit = 3 * wait.Limit
+
+// TestMain lets many programs run at the same time however few processors
+// there are: they wait most of the time.
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if err := flag.Set("test.parallel", "8"); err != nil {
+	if err := flag.Set("test.parallel", "12"); err != nil {
 		panic(err)
 	}
 	os.Exit(m.Run())
 }
 
+// asked leaves a test out unless the SDK suites are asked for.
+func asked(t *testing.T) {
+	t.Helper()
+	if os.Getenv("PHAROS_SDK") == "" {
+		need.Target(t, "e2e")
+	}
+}
+
 // TestPrepare downloads and builds what the suites need, so that they can then run
 // without a network.
 func TestPrepare(t *testing.T) {
-	if os.Getenv("PHAROS_SDK") == "" {
-		t.Skip("the SDK suites are not asked for: make e2e, or PHAROS_SDK=1")
-	}
-	server.Binary(t)
+	asked(t)
 	for _, l := range languages() {
 		t.Run(l.name, func(t *testing.T) {
 			t.Parallel()
-			requireTools(t, l)
-			if _, err := l.ready(t); err != nil {
-				t.Error(err)
-			}
+			l.ready(t)
 		})
 	}
 }
@@ -59,7 +66,7 @@ func TestPrepare(t *testing.T) {
 func TestNaming(t *testing.T) {
 	run(t, suite{
 		name:  "naming",
-		limit: 150 * time.Second,
+		setup: putOffPolls,
 		checks: []string{
 			"register", "list", "subscribe", "told: new", "told: changed", "told: deregistered",
 			"told: many at once", "list services", "namespace", "told: beats stopped, unhealthy",
@@ -74,8 +81,9 @@ func TestNaming(t *testing.T) {
 
 func TestConfig(t *testing.T) {
 	run(t, suite{
-		name:  "config",
-		limit: 120 * time.Second,
+		name: "config",
+		// A dozen changes that are each found only by the next long poll, after 30 s, do not fit in.
+		limit: 2 * wait.Limit,
 		checks: []string{
 			"publish", "get: absent", "cas", "namespace", "told: changed", "unicode", "100 KB",
 			"beta", "remove", "server restart",
@@ -89,8 +97,7 @@ func TestConfig(t *testing.T) {
 
 func TestAuth(t *testing.T) {
 	run(t, suite{
-		name:  "auth",
-		limit: 120 * time.Second,
+		name: "auth",
 		checks: []string{
 			"right password", "wrong password", "no password", "read permission only",
 			"no permission", "token expires", "login again while running",
@@ -100,7 +107,7 @@ func TestAuth(t *testing.T) {
 			"no permission", "token expires", "login again while running",
 		},
 		token:   tokenSeconds,
-		options: func(s suite) server.Options { return server.Options{Settings: authSettings(s)} },
+		options: server.Options{Settings: map[string]string{"nacos.core.auth.enabled": "true"}},
 		setup:   makeUsers,
 	})
 }
@@ -109,7 +116,6 @@ func TestAuth(t *testing.T) {
 func TestCluster(t *testing.T) {
 	run(t, suite{
 		name:  "cluster",
-		limit: 150 * time.Second,
 		nodes: 3, without: "python", // which asks one node only
 		checks: []string{
 			"register", "publish", "node 1 lost", "node 1 back", "node 2 lost", "node 2 back", "node 3 lost", "node 3 back",
@@ -123,7 +129,6 @@ func TestCluster(t *testing.T) {
 func TestClusterConnected(t *testing.T) {
 	run(t, suite{
 		name:  "cluster",
-		limit: 200 * time.Second,
 		nodes: 3,
 		second: []string{
 			"register", "publish", "node 1 lost", "node 1 back", "node 2 lost", "node 2 back", "node 3 lost", "node 3 back",
@@ -137,12 +142,22 @@ func TestClusterConnected(t *testing.T) {
 // died meanwhile goes within its time-out. PHAROS_RESTARTS says how often, 2 by
 // default.
 func TestRestart(t *testing.T) {
-	for name, nodes := range map[string]int{"alone": 0, "three at once": 3} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			checks := []string{"register", "restarts", "dead provider gone", "never without the other one"}
-			run(t, suite{name: "restart", limit: 5 * time.Minute, nodes: nodes, checks: checks, second: checks, only: []string{"java", "java2", "go2"}})
-		})
+	together(t)
+	checks, all := []string{"register", "restarts", "dead provider gone", "never without the other one"}, []string{"java", "java2", "go2"}
+	for name, s := range map[string]suite{
+		"alone":         {only: need.Size([]string{"java", "go2"}, all)},
+		"three at once": {only: need.Size([]string{"java2", "go2"}, all), nodes: 3},
+	} {
+		s.name, s.checks, s.second = "restart", checks, checks
+		t.Run(name, func(t *testing.T) { run(t, s) })
+	}
+}
+
+// together lets a suite run beside the others, unless durations are judged.
+func together(t *testing.T) {
+	t.Helper()
+	if os.Getenv("TIMED") == "" {
+		t.Parallel()
 	}
 }
 
@@ -150,9 +165,8 @@ func TestRestart(t *testing.T) {
 // time, and prints the table of what they found.
 func run(t *testing.T, s suite) {
 	t.Helper()
-	if os.Getenv("PHAROS_SDK") == "" {
-		t.Skip("the SDK suites need Java, Go, Node and Python and a minute each: make e2e, or PHAROS_SDK=1")
-	}
+	asked(t)
+	together(t)
 	result := newTable(s)
 	t.Run("clients", func(t *testing.T) {
 		for _, l := range languages() {
@@ -165,31 +179,11 @@ func run(t *testing.T, s suite) {
 			}
 			t.Run(l.name, func(t *testing.T) {
 				t.Parallel()
-				requireTools(t, l)
-				command, err := l.ready(t)
-				if err != nil {
-					t.Fatal(err)
-				}
-				result.add(l.name, runOne(t, own, l.name, command))
+				result.add(l.name, runOne(t, own, l.name, l.ready(t)))
 			})
 		}
 	})
 	fmt.Println(result)
-}
-
-// requireTools skips a language whose runtime this machine lacks; CI has them
-// all, or it would be green for the wrong reason.
-func requireTools(t *testing.T, l language) {
-	t.Helper()
-	for _, tool := range l.tools {
-		if _, err := exec.LookPath(tool); err == nil {
-			continue
-		}
-		if os.Getenv("CI") == "true" {
-			t.Fatalf("%s is not installed, and CI=true demands every language", tool)
-		}
-		t.Skipf("%s is not installed: the %s client is not checked", tool, l.name)
-	}
 }
 
 func runOne(t *testing.T, s suite, name string, command []string) []finding {
@@ -212,14 +206,16 @@ func runOne(t *testing.T, s suite, name string, command []string) []finding {
 			srv.Launch()
 		}
 		for _, srv := range servers {
-			srv.WaitReady(time.Minute)
+			srv.WaitReady(wait.Limit)
 		}
 	}
 	env := append(os.Environ(), "NACOS_SERVER="+strings.Join(addresses, ","), "SDK_WORK="+t.TempDir(),
-		"NO_PROXY=127.0.0.1", "no_proxy=127.0.0.1", "PYTHONDONTWRITEBYTECODE=1")
+		"NO_PROXY=127.0.0.1", "no_proxy=127.0.0.1", "PYTHONDONTWRITEBYTECODE=1",
+		"JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC") // too short a life for the second compiler to pay
 	if s.setup != nil {
 		env = append(env, s.setup(t, servers[0], s)...)
 	}
+	s.limit = cmp.Or(s.limit, programLimit)
 	ctx, cancel := context.WithTimeout(t.Context(), s.limit)
 	defer cancel()
 	p := &program{suite: s, language: name, env: env, does: does}
@@ -238,9 +234,5 @@ func startServers(t *testing.T, s suite) []*server.Server {
 	if s.nodes > 0 {
 		return server.StartCluster(t, s.nodes, server.ClusterOptions{}).Nodes
 	}
-	var options server.Options
-	if s.options != nil {
-		options = s.options(s)
-	}
-	return []*server.Server{server.Start(t, options)}
+	return []*server.Server{server.Start(t, s.options)}
 }

@@ -1,178 +1,144 @@
 package sdk
 
 import (
-	"context"
 	"crypto/sha256"
-	"encoding/hex"
+	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
+
+	"github.com/pharos-registry/pharos/test/need"
 )
 
 // language is one client project beside this file.
 type language struct {
 	name  string
-	tools []string // executables without which it cannot run
+	tools []string // programs without which it cannot run
 
 	second bool   // an SDK of the 2.x generation, which speaks gRPC
 	shares string // another project whose files it uses, too
 
-	// prepare installs what the lock files name and compiles. It runs only
-	// when a file of the project has changed since it last succeeded.
-	prepare func(l *build)
-	proof   string // a file that a prepared project has, relative to its folder or to the cache
-	command func(project, cache string) []string
+	prepare [][]string                    // commands that install what the lock files name, and compile
+	command func(project string) []string // starts the program of a prepared project
 }
 
 func languages() []language {
+	maven := [][]string{{"mvn", "-q", "-B", "package"}}
+	java := func(class string) func(string) []string {
+		return func(project string) []string {
+			classes := filepath.Join(project, "target", "classes") + string(os.PathListSeparator) + filepath.Join(project, "target", "lib", "*")
+			return []string{"java", "-Xmx256m", "-cp", classes, class}
+		}
+	}
+	// The browser tests and test/integrations build with the same flags, so the SDKs are compiled once.
+	compile := [][]string{{"go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", "sdkcheck", "."}}
+	compiled := func(project string) []string { return []string{filepath.Join(project, "sdkcheck")} }
 	return []language{
+		{name: "java", tools: []string{"java", "mvn"}, prepare: maven, command: java("sdkcheck.Main")},
+		{name: "go", tools: []string{"go"}, prepare: compile, command: compiled},
+		{name: "java2", tools: []string{"java", "mvn"}, second: true, shares: "java", prepare: maven, command: java("sdkcheck.Second")},
+		{name: "go2", tools: []string{"go"}, second: true, prepare: compile, command: compiled},
 		{
-			name: "java", tools: []string{"java", "mvn"}, proof: "project/target/classes/sdkcheck/Main.class",
-			prepare: func(b *build) { b.do(b.project, "mvn", "-q", "-B", "package") },
-			command: func(project, _ string) []string {
-				classes := filepath.Join(project, "target", "classes") + string(os.PathListSeparator) + filepath.Join(project, "target", "lib", "*")
-				return []string{"java", "-Xmx256m", "-cp", classes, "sdkcheck.Main"}
-			},
+			name: "node", tools: []string{"node", "npm"},
+			prepare: [][]string{{"npm", "ci", "--no-audit", "--no-fund", "--loglevel=error"}},
+			command: func(project string) []string { return []string{"node", filepath.Join(project, "main.js")} },
 		},
 		{
-			name: "go", tools: []string{"go"}, proof: "cache/sdkcheck",
-			prepare: func(b *build) {
-				b.do(b.project, "go", "build", "-trimpath", "-o", filepath.Join(b.cache, "sdkcheck"), ".")
+			name: "python", tools: []string{"python3"},
+			prepare: [][]string{
+				{"python3", "-m", "venv", "venv"},
+				{"venv/bin/pip", "install", "--quiet", "--disable-pip-version-check", "--no-input", "--require-hashes", "-r", "requirements.txt"},
 			},
-			command: func(_, cache string) []string { return []string{filepath.Join(cache, "sdkcheck")} },
-		},
-		{
-			name: "java2", tools: []string{"java", "mvn"}, proof: "project/target/classes/sdkcheck/Second.class", second: true, shares: "java",
-			prepare: func(b *build) { b.do(b.project, "mvn", "-q", "-B", "package") },
-			command: func(project, _ string) []string {
-				classes := filepath.Join(project, "target", "classes") + string(os.PathListSeparator) + filepath.Join(project, "target", "lib", "*")
-				return []string{"java", "-Xmx256m", "-cp", classes, "sdkcheck.Second"}
-			},
-		},
-		{
-			name: "go2", tools: []string{"go"}, proof: "cache/sdkcheck", second: true,
-			prepare: func(b *build) {
-				b.do(b.project, "go", "build", "-trimpath", "-o", filepath.Join(b.cache, "sdkcheck"), ".")
-			},
-			command: func(_, cache string) []string { return []string{filepath.Join(cache, "sdkcheck")} },
-		},
-		{
-			name: "node", tools: []string{"node", "npm"}, proof: "project/node_modules/nacos/package.json",
-			prepare: func(b *build) { b.do(b.project, "npm", "ci", "--no-audit", "--no-fund", "--loglevel=error") },
-			command: func(project, _ string) []string { return []string{"node", filepath.Join(project, "main.js")} },
-		},
-		{
-			name: "python", tools: []string{"python3"}, proof: "cache/venv/bin/python",
-			prepare: func(b *build) {
-				b.do(b.project, "python3", "-m", "venv", "--clear", filepath.Join(b.cache, "venv"))
-				b.do(b.project, filepath.Join(b.cache, "venv", "bin", "pip"), "install", "--quiet", "--disable-pip-version-check",
-					"--no-input", "--require-hashes", "-r", "requirements.txt")
-			},
-			command: func(project, cache string) []string {
-				return []string{filepath.Join(cache, "venv", "bin", "python"), filepath.Join(project, "main.py")}
+			command: func(project string) []string {
+				return []string{filepath.Join(project, "venv", "bin", "python"), filepath.Join(project, "main.py")}
 			},
 		},
 	}
 }
 
-// build runs the steps of a preparation; the first error ends it.
-type build struct {
-	ctx            context.Context
-	project, cache string
-	err            error
-}
-
-func (b *build) do(dir, name string, args ...string) {
-	if b.err != nil {
-		return
-	}
-	cmd := exec.CommandContext(b.ctx, name, args...)
-	cmd.Dir = dir
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(e string) bool { return strings.HasPrefix(e, "GOFLAGS=") })
-	if out, err := cmd.CombinedOutput(); err != nil {
-		b.err = fmt.Errorf("%s %s: %w\n%s", name, strings.Join(args, " "), err, out)
-	}
-}
-
-// ready prepares the project unless that is done, and gives its command.
-func (l language) ready(t *testing.T) ([]string, error) {
+// ready prepares a copy of the project unless that is done, and returns its command. The
+// copy is in the user's cache under a digest of its files and tools, where every clone finds it.
+func (l language) ready(t *testing.T) []string {
 	t.Helper()
-	project := filepath.Join(here(t), l.name)
-	cache := cacheDir(t, l.name)
-	sum, err := fingerprint(project)
-	if err != nil {
-		return nil, err
+	digest, files := sha256.New(), l.files(t)
+	_, _ = fmt.Fprintln(digest, l.prepare)
+	for _, tool := range l.tools {
+		info, err := os.Stat(need.Program(t, tool))
+		must(t, err)
+		_, _ = fmt.Fprintln(digest, tool, info.ModTime().Unix())
 	}
-	if l.shares != "" {
-		more, err := fingerprint(filepath.Join(here(t), l.shares))
-		if err != nil {
-			return nil, err
-		}
-		sum += " " + more
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		_, _ = fmt.Fprintf(digest, "%s %q\n", name, files[name].Data)
 	}
-	stamp := filepath.Join(cache, "prepared")
-	proof := strings.NewReplacer("project/", project+"/", "cache/", cache+"/").Replace(l.proof)
-	was, _ := os.ReadFile(stamp) // absent: not prepared yet
-	if _, err := os.Stat(proof); err != nil || string(was) != sum {
-		t.Logf("preparing the %s client", l.name)
-		b := &build{ctx: t.Context(), project: project, cache: cache}
-		if l.prepare(b); b.err != nil {
-			return nil, b.err
-		}
-		if err := os.WriteFile(stamp, []byte(sum), 0o600); err != nil {
-			return nil, fmt.Errorf("remember that %s is prepared: %w", l.name, err)
-		}
+	cache, err := os.UserCacheDir()
+	must(t, err)
+	link := filepath.Join(cache, "pharos", "sdk", fmt.Sprintf("%s-%.8x", l.name, digest.Sum(nil)))
+	if _, err := os.Stat(link); err != nil {
+		l.build(t, files, link)
 	}
-	return l.command(project, cache), nil
+	return l.command(filepath.Join(link, l.name))
 }
 
-// fingerprint is a digest of the project's own files.
-func fingerprint(project string) (string, error) {
-	h := sha256.New()
-	err := filepath.WalkDir(project, func(path string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir():
-			if slices.Contains([]string{"node_modules", "target", "__pycache__"}, d.Name()) {
+// build prepares files in a new folder and only then links to it, so that nobody finds half of
+// one. Renaming would not do: a virtual environment of Python knows its path.
+func (l language) build(t *testing.T, files fs.FS, link string) {
+	t.Helper()
+	t.Logf("preparing the %s client in %s", l.name, link)
+	must(t, os.MkdirAll(filepath.Dir(link), 0o755))
+	dir, err := os.MkdirTemp(filepath.Dir(link), filepath.Base(link)+".") //nolint:usetesting // it outlives the test
+	must(t, err)
+	defer func() {
+		if linked, _ := os.Readlink(link); linked != dir { // it has failed, or another one was faster
+			_ = os.RemoveAll(dir)
+		}
+	}()
+	must(t, os.CopyFS(dir, files))
+	for _, args := range l.prepare {
+		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+		cmd.Dir = filepath.Join(dir, l.name)
+		cmd.Env = append(cmd.Environ(), "GOFLAGS=", "CGO_ENABLED=0", "MAVEN_OPTS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC "+os.Getenv("MAVEN_OPTS"))
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", strings.Join(args, " "), err, out)
+		}
+	}
+	if _, err := os.Stat(link); err != nil {
+		_ = os.Remove(link) // one whose folder was cleared away
+	}
+	if err := os.Symlink(dir, link); !errors.Is(err, fs.ErrExist) {
+		must(t, err)
+	}
+}
+
+// files reads the sources of the project, and of the one that it shares.
+func (l language) files(t *testing.T) fstest.MapFS {
+	t.Helper()
+	files, here := fstest.MapFS{}, os.DirFS(".")
+	for _, project := range strings.Fields(l.name + " " + l.shares) {
+		must(t, fs.WalkDir(here, project, func(path string, d fs.DirEntry, err error) error {
+			switch {
+			case err != nil:
+			case slices.Contains([]string{"node_modules", "target", "__pycache__"}, d.Name()):
 				return fs.SkipDir
+			case !d.IsDir():
+				files[path] = &fstest.MapFile{}
+				files[path].Data, err = fs.ReadFile(here, path)
 			}
-			return nil
-		}
-		b, err := os.ReadFile(path)
-		if err != nil {
 			return err
-		}
-		_, _ = fmt.Fprintf(h, "%s %d\n", path, len(b))
-		_, err = h.Write(b)
-		return err
-	})
-	if err != nil {
-		return "", fmt.Errorf("files of %s: %w", project, err)
+		}))
 	}
-	return hex.EncodeToString(h.Sum(nil)), nil
+	return files
 }
 
-func here(t *testing.T) string {
+func must(t *testing.T, err error) {
 	t.Helper()
-	dir, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)
 	}
-	return dir
-}
-
-// cacheDir is a folder that git ignores and that lives from run to run.
-func cacheDir(t *testing.T, name string) string {
-	t.Helper()
-	dir := filepath.Join(filepath.Dir(here(t)), ".cache", "sdk", name)
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	return dir
 }

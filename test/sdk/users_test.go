@@ -3,33 +3,26 @@ package sdk
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // How long a token lives in the auth suite. The Java and the Go SDK log in again
 // after nine tenths of it, Java looking every 5 s: 11 s lets both be in time, and
-// makes a client that is late show at once. Java's second generation may take
+// makes a client that is late show under make timed. Java's second generation may take
 // fourteen fifteenths, in whole seconds; once it is late, it waits for a minute.
 const (
 	tokenSeconds       = 11
 	secondTokenSeconds = 16
 )
-
-func authSettings(s suite) map[string]string {
-	return map[string]string{
-		"nacos.core.auth.enabled":                           "true",
-		"nacos.core.auth.plugin.nacos.token.expire.seconds": strconv.Itoa(s.token),
-	}
-}
 
 // admin talks to the management API as the first administrator.
 type admin struct {
@@ -59,6 +52,12 @@ func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
 		a.post("/v1/auth/permissions", "role", "role-"+user, "resource", ":*:*", "action", action)
 	}
 	a.post("/v1/cs/configs", "dataId", "sdk-secret", "group", "SDK_GROUP", "content", "open sesame")
+	// Only now, or the administrator's token could end in the middle of all this.
+	srv.Change(func(o *server.Options) {
+		o.Settings = maps.Clone(o.Settings)
+		o.Settings["nacos.core.auth.plugin.nacos.token.expire.seconds"] = strconv.Itoa(s.token)
+	})
+	srv.Restart()
 	return []string{
 		"AUTH_WRITER=sdk-writer:" + password,
 		"AUTH_READER=sdk-reader:" + password,
@@ -68,15 +67,28 @@ func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
 	}
 }
 
+// putOffPolls tells SDKs to keep their lists for an hour, so that what a subscriber is told
+// was pushed. Java asks each minute even so, which is too seldom for its program to end.
+func putOffPolls(t *testing.T, srv *server.Server, _ suite) []string {
+	t.Helper()
+	(&admin{t: t, srv: srv}).send(http.MethodPut, "/v1/ns/operator/switches", "entry", "pushCacheMillis", "value", "3600000")
+	return nil
+}
+
 func (a *admin) post(path string, pairs ...string) string {
+	a.t.Helper()
+	return a.send(http.MethodPost, path, pairs...)
+}
+
+func (a *admin) send(method, path string, pairs ...string) string {
 	a.t.Helper()
 	form := url.Values{}
 	for i := 0; i < len(pairs); i += 2 {
 		form.Set(pairs[i], pairs[i+1])
 	}
-	ctx, cancel := context.WithTimeout(a.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(a.t.Context(), wait.Limit)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, a.srv.URL(path), strings.NewReader(form.Encode()))
+	req, err := http.NewRequestWithContext(ctx, method, a.srv.URL(path), strings.NewReader(form.Encode()))
 	if err != nil {
 		a.t.Fatal(err)
 	}
@@ -94,7 +106,7 @@ func (a *admin) post(path string, pairs ...string) string {
 		a.t.Fatal(err)
 	}
 	if resp.StatusCode != http.StatusOK {
-		a.t.Fatal(fmt.Errorf("POST %s: %d %s", path, resp.StatusCode, body))
+		a.t.Fatalf("%s %s: %d %s", method, path, resp.StatusCode, body)
 	}
 	return string(body)
 }

@@ -18,8 +18,10 @@ const (
 	clustered = "sdk-cluster"
 	lossTime  = 8 * time.Second // of calls while a node is lost: more than it takes to be noticed
 	backTime  = 3 * time.Second
-	behind    = time.Second // a read from another node than the one written to may be this old
+	slowCall  = 3 * time.Second // the shortest time-out of an SDK
 )
+
+var behind = within(time.Second) // a read from another node than the one written to may be this old
 
 // survivor is an application that goes on while nodes are lost.
 type survivor struct {
@@ -44,7 +46,8 @@ func cluster(r *report) {
 				return "", err
 			}
 		}
-		return "", s.listed(waitLimit)
+		_, err = eventually(waitLimit, s.listed)
+		return "", err
 	})
 	if err != nil {
 		return
@@ -108,9 +111,9 @@ func (s *survivor) during(what string, node int, limit time.Duration) (string, e
 	var slowest time.Duration
 	calls := 0
 	for end := time.Now().Add(limit); time.Now().Before(end); {
-		for name, call := range map[string]func() error{"publish": s.publish, "list": func() error { return s.listed(0) }, "register": s.visit} {
+		for name, call := range map[string]func() error{"publish": s.publish, "list": s.listed, "register": s.visit} {
 			began := time.Now()
-			if err := call(); err != nil {
+			if err := unhurried(call); err != nil {
 				return "", fmt.Errorf("%s, %v after it, call %d: %w", name, time.Since(end.Add(-limit)).Round(time.Millisecond), calls, err)
 			}
 			slowest = max(slowest, time.Since(began))
@@ -119,6 +122,19 @@ func (s *survivor) during(what string, node int, limit time.Duration) (string, e
 		time.Sleep(200 * time.Millisecond)
 	}
 	return fmt.Sprintf("%d rounds of calls, the slowest %d ms", calls, slowest.Milliseconds()), nil
+}
+
+// unhurried makes a call again that ran into a time-out, as it may on a busy
+// machine. One that fails sooner was refused.
+func unhurried(call func() error) (err error) {
+	_, _ = eventually(within(0), func() error {
+		began := time.Now()
+		if err = call(); time.Since(began) < slowCall {
+			return nil
+		}
+		return err
+	})
+	return err
 }
 
 func (s *survivor) content() string { return "v: " + strconv.Itoa(s.version) }
@@ -130,24 +146,17 @@ func (s *survivor) publish() error {
 	if err != nil || !ok {
 		return fmt.Errorf("%v, %w", ok, err)
 	}
-	for end := time.Now().Add(behind); ; time.Sleep(20 * time.Millisecond) {
-		if err = reads(s.config, watched, s.content()); err == nil || time.Now().After(end) {
-			return err
-		}
-	}
+	_, err = eventually(behind, func() error { return reads(s.config, watched, s.content()) })
+	return err
 }
 
 // listed asks for the service, which must have both its instances.
-func (s *survivor) listed(limit time.Duration) error {
-	for end := time.Now().Add(limit); ; time.Sleep(50 * time.Millisecond) {
-		hosts, err := s.naming.SelectInstances(vo.SelectInstancesParam{ServiceName: clustered, HealthyOnly: true})
-		if err == nil && len(hosts) < 2 {
-			err = fmt.Errorf("listed are %+v", hosts)
-		}
-		if err == nil || time.Now().After(end) {
-			return err
-		}
+func (s *survivor) listed() error {
+	hosts, err := s.naming.SelectInstances(vo.SelectInstancesParam{ServiceName: clustered, HealthyOnly: true})
+	if err == nil && len(hosts) < 2 {
+		err = fmt.Errorf("listed are %+v", hosts)
 	}
+	return err
 }
 
 // visit registers and deregisters an instance.

@@ -13,11 +13,14 @@ import (
 )
 
 const (
-	group       = "SDK_GROUP"
-	watched     = "sdk-watched.yaml"
-	toldLimit   = time.Second
-	afterOutage = 15 * time.Second // the SDK waits 5 s after a failed poll
-	unicode     = "名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: 🗼🚢\r\nsigns: a+b=c&d%20 \"<>\" \\ \t end"
+	group   = "SDK_GROUP"
+	watched = "sdk-watched.yaml"
+	unicode = "名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: 🗼🚢\r\nsigns: a+b=c&d%20 \"<>\" \\ \t end"
+)
+
+var (
+	toldLimit   = within(time.Second)
+	afterOutage = within(15 * time.Second) // the SDK waits 5 s after a failed poll
 )
 
 // listening collects what a config listener is told.
@@ -41,19 +44,8 @@ func listen(c config_client.IConfigClient, dataID string) (*listening, error) {
 // await waits until the listener is told content, and says how long after the
 // write's answer that was.
 func (l *listening) await(content string, answered time.Time, limit time.Duration) (time.Duration, error) {
-	timeout := time.After(limit)
-	last := "nothing"
-	for {
-		select {
-		case t := <-l.events:
-			if t.content == content {
-				return max(0, t.at.Sub(answered)), nil
-			}
-			last = fmt.Sprintf("%d bytes %.40q", len(t.content), t.content)
-		case <-timeout:
-			return 0, fmt.Errorf("not told within %v; last told: %s", limit, last)
-		}
-	}
+	t, err := receive(limit, l.events, func(t told) bool { return t.content == content })
+	return max(0, t.at.Sub(answered)), err
 }
 
 // publish writes and checks that the content is readable at once.

@@ -12,9 +12,9 @@ import (
 
 // lostWatch follows an instance whose process is killed, beside one that lives.
 type lostWatch struct {
-	sub    *subscription
-	killed time.Time
-	err    error
+	sub           *subscription
+	began, killed time.Time
+	err           error
 }
 
 const (
@@ -23,7 +23,7 @@ const (
 )
 
 func watchLost(c naming_client.INamingClient) *lostWatch {
-	w := &lostWatch{}
+	w := &lostWatch{began: time.Now()}
 	provider, err := startProvider(lostService, deadPort)
 	if err != nil {
 		w.err = err
@@ -48,23 +48,22 @@ func watchLost(c naming_client.INamingClient) *lostWatch {
 }
 
 func (w *lostWatch) checks(r *report, c naming_client.INamingClient) {
-	within := func(from, to time.Duration, fits func(seen) bool) (string, error) {
+	after := func(silence time.Duration, fits func(seen) bool) (string, error) {
 		if w.err != nil {
 			return "", w.err
 		}
-		told, err := w.sub.await(time.Until(w.killed.Add(to+5*time.Second)), fits)
+		told, err := w.sub.await(within(time.Until(w.killed.Add(silence+sweep))), fits)
 		if err != nil {
 			return "", err
 		}
-		after := told.at.Sub(w.killed)
-		text := fmt.Sprintf("%.1f s after the kill", after.Seconds())
-		if after < from || after > to {
-			return "", fmt.Errorf("%s, not between %v and %v", text, from, to)
+		text := fmt.Sprintf("%.1f s after the kill", told.at.Sub(w.killed).Seconds())
+		if told.at.Sub(w.began) < silence {
+			return "", fmt.Errorf("%s, before %v of silence", text, silence)
 		}
 		return text, nil
 	}
 	r.check("told: beats stopped, unhealthy", func() (string, error) {
-		return within(unhealthyFrom, unhealthyTo, func(s seen) bool {
+		return after(unhealthyAfter, func(s seen) bool {
 			h := s.port(deadPort)
 			return h != nil && !h.Healthy
 		})
@@ -81,7 +80,7 @@ func (w *lostWatch) checks(r *report, c naming_client.INamingClient) {
 		return "", nil
 	})
 	r.check("told: beats stopped, lost", func() (string, error) {
-		return within(lostFrom, lostTo, func(s seen) bool {
+		return after(lostAfter, func(s seen) bool {
 			return s.port(deadPort) == nil && s.port(livePort) != nil
 		})
 	})

@@ -102,7 +102,7 @@ func clientParam(namespace string, who account) vo.NacosClientParam {
 	return vo.NacosClientParam{
 		ClientConfig: &constant.ClientConfig{
 			NamespaceId:          namespace,
-			TimeoutMs:            5000,
+			TimeoutMs:            uint64(within(5 * time.Second).Milliseconds()),
 			NotLoadCacheAtStart:  true,
 			UpdateCacheWhenEmpty: true,
 			LogDir:               filepath.Join(work, "log"),
@@ -152,7 +152,7 @@ func request(method, path string, params, header map[string]string) (answer, err
 	for k, v := range header {
 		req.Header.Set(k, v)
 	}
-	resp, err := (&http.Client{Timeout: 10 * time.Second}).Do(req)
+	resp, err := (&http.Client{Timeout: patience}).Do(req)
 	if err != nil {
 		return answer{}, err
 	}

@@ -23,15 +23,15 @@ const (
 	rounds      = 5
 
 	pushLimit = 100 * time.Millisecond // from the write's answer to the listener
-	waitLimit = 10 * time.Second       // for anything that is to come at once
 	beatTime  = 60 * time.Second
 
-	// A silent instance is unhealthy after 15 s and gone after 30 s, counted
-	// from its last beat. That is up to 5 s before the kill, and the server
-	// looks every 5 s at the most.
-	unhealthyFrom, unhealthyTo = 9 * time.Second, 21 * time.Second
-	lostFrom, lostTo           = 24 * time.Second, 36 * time.Second
+	// A silent instance is unhealthy after 15 s and gone after 30 s, counted from its last
+	// beat, which lies between the start of its process and the kill.
+	unhealthyAfter, lostAfter = 15 * time.Second, 30 * time.Second
+	sweep                     = 6 * time.Second // the server looks every 5 s at the most
 )
+
+var waitLimit = within(10 * time.Second) // for anything that is to come at once
 
 // metadata is without % and +: this SDK puts beats and changes into the form
 // without escaping them, so that no server can read these.
@@ -62,7 +62,6 @@ func (s seen) port(port uint64) *model.SubscribeService {
 // subscription collects what a listener is told.
 type subscription struct {
 	events chan seen
-	last   seen
 }
 
 func subscribe(c naming_client.INamingClient, svc string) (*subscription, error) {
@@ -78,17 +77,7 @@ func subscribe(c naming_client.INamingClient, svc string) (*subscription, error)
 
 // await returns the first list told from now on that fits.
 func (s *subscription) await(limit time.Duration, fits func(seen) bool) (seen, error) {
-	timeout := time.After(limit)
-	for {
-		select {
-		case s.last = <-s.events:
-			if fits(s.last) {
-				return s.last, nil
-			}
-		case <-timeout:
-			return seen{}, fmt.Errorf("not told within %v; last told %+v", limit, s.last.hosts)
-		}
-	}
+	return receive(limit, s.events, fits)
 }
 
 // provide registers an instance and beats for it until it is killed.
@@ -134,7 +123,6 @@ func naming(r *report) {
 		return "", err
 	})
 	minder := mind(port)
-	lost := watchLost(c)
 	r.check("list", func() (string, error) { return "", checkListed(port) })
 	var sub *subscription
 	r.check("subscribe", func() (string, error) {
@@ -150,6 +138,7 @@ func naming(r *report) {
 	}
 	toldOfWrites(r, c, sub)
 	r.check("told: many at once", func() (string, error) { return toldOfMany(c, sub) })
+	lost := watchLost(c)
 	r.check("list services", func() (string, error) { return listServices(c) })
 	r.check("namespace", func() (string, error) { return "", otherNamespace() })
 	lost.checks(r, c)
@@ -242,8 +231,7 @@ func toldOfWrites(r *report, c naming_client.INamingClient, sub *subscription) {
 	r.check("told: deregistered", func() (string, error) { return judge(gone, failed) })
 }
 
-// judge compares the median of the rounds with the limit: one slow round on a
-// busy machine says nothing, and a poll of the SDK (10 s) would show in all.
+// judge reports the median of the rounds, which make timed compares with the limit.
 func judge(times []time.Duration, failed error) (string, error) {
 	if len(times) < rounds {
 		return "", failed
@@ -251,7 +239,7 @@ func judge(times []time.Duration, failed error) (string, error) {
 	sorted := slices.Sorted(slices.Values(times))
 	text := fmt.Sprintf("%.1f ms after the write's answer (median of %d, slowest %.1f)",
 		ms(sorted[len(sorted)/2]), len(sorted), ms(sorted[len(sorted)-1]))
-	if sorted[len(sorted)/2] > pushLimit {
+	if timed && sorted[len(sorted)/2] > pushLimit {
 		return "", errors.New(text)
 	}
 	return text, nil

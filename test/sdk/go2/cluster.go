@@ -135,15 +135,17 @@ func (s *survivor) during(what string, node int, least time.Duration) (string, e
 		slowest[0].Milliseconds(), slowest[1].Milliseconds(), slowest[2].Milliseconds(), s.failed), nil
 }
 
-// patiently calls f until it succeeds, and says how long that took.
+// patiently calls f until it succeeds or a list is empty, and says how long that took.
 func (s *survivor) patiently(limit time.Duration, f func() error) (time.Duration, error) {
-	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-		err := f()
-		if err == nil || errors.Is(err, errEmpty) || time.Since(began) > limit {
-			return time.Since(began), err
+	var err error
+	took, _ := eventually(limit, func() error {
+		if err = f(); err == nil || errors.Is(err, errEmpty) {
+			return nil
 		}
 		s.failed++
-	}
+		return err
+	})
+	return took, err
 }
 
 func (s *survivor) content() string { return "v: " + strconv.Itoa(s.version) }
@@ -171,7 +173,7 @@ func (s *survivor) listed() error {
 		if node == s.down {
 			continue
 		}
-		resp, err := (&http.Client{Timeout: 3 * time.Second}).Get("http://" + node + "/nacos/v1/ns/instance/list?healthyOnly=true&serviceName=" + clustered)
+		resp, err := (&http.Client{Timeout: patience}).Get("http://" + node + "/nacos/v1/ns/instance/list?healthyOnly=true&serviceName=" + clustered)
 		if err != nil {
 			return err
 		}

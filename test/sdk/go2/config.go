@@ -16,12 +16,14 @@ import (
 const (
 	group   = "SDK_GROUP"
 	watched = "sdk-watched.yaml"
+	unicode = "名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: 🗼🚢\r\nsigns: a+b=c&d%20 \"<>\" \\ \t end"
+)
+
+var (
 	// toldLimit allows for what the SDK adds: it tells the server what it listens
 	// to every 5 s, and reads one config five times a second at the most.
-	toldLimit   = 10 * time.Second
-	readLimit   = 3 * time.Second
-	afterOutage = 30 * time.Second
-	unicode     = "名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: 🗼🚢\r\nsigns: a+b=c&d%20 \"<>\" \\ \t end"
+	toldLimit   = within(10 * time.Second)
+	afterOutage = within(30 * time.Second)
 )
 
 // told are the contents that a config listener was told.
@@ -34,18 +36,9 @@ func listen(c config_client.IConfigClient, dataID string) (told, error) {
 
 // await waits until the listener is told content, and says how long that took.
 func (l told) await(content string, limit time.Duration) (string, error) {
-	began, timeout, last := time.Now(), time.After(limit), "nothing"
-	for {
-		select {
-		case got := <-l:
-			if got == content {
-				return fmt.Sprintf("%d ms", time.Since(began).Milliseconds()), nil
-			}
-			last = fmt.Sprintf("%d bytes %.40q", len(got), got)
-		case <-timeout:
-			return "", fmt.Errorf("not told within %v; last told: %s", limit, last)
-		}
-	}
+	began := time.Now()
+	_, err := receive(limit, l, func(got string) bool { return got == content })
+	return fmt.Sprintf("%d ms", time.Since(began).Milliseconds()), err
 }
 
 // publish writes, and reads what it has written.
@@ -59,16 +52,18 @@ func publish(c config_client.IConfigClient, dataID, content string) error {
 
 // reads asks until the SDK lets a read pass; what is read must be right at once.
 func reads(c config_client.IConfigClient, dataID, want string) error {
-	for end := time.Now().Add(readLimit); ; time.Sleep(100 * time.Millisecond) {
-		got, err := c.GetConfig(vo.ConfigParam{DataId: dataID, Group: group})
-		if err != nil && strings.Contains(err.Error(), "limited") && time.Now().Before(end) {
-			continue
-		}
-		if err != nil || got != want {
-			return fmt.Errorf("read %d bytes %.60q, %w; published %d bytes", len(got), got, err, len(want))
+	var got string
+	var err error
+	_, _ = eventually(patience, func() error {
+		if got, err = c.GetConfig(vo.ConfigParam{DataId: dataID, Group: group}); err != nil && strings.Contains(err.Error(), "limited") {
+			return err
 		}
 		return nil
+	})
+	if err != nil || got != want {
+		return fmt.Errorf("read %d bytes %.60q, %w; published %d bytes", len(got), got, err, len(want))
 	}
+	return nil
 }
 
 func config(r *report) {
@@ -120,17 +115,11 @@ func config(r *report) {
 		if err := r.ask("restart"); err != nil {
 			return "", err
 		}
-		began := time.Now()
-		for end := began.Add(afterOutage); ; time.Sleep(100 * time.Millisecond) { // until the SDK has found the server again
-			err := reads(c, watched, "before: the restart")
-			if err == nil {
-				break
-			}
-			if time.Now().After(end) {
-				return "", err
-			}
+		// The SDK has to find the server again.
+		back, err := eventually(afterOutage, func() error { return reads(c, watched, "before: the restart") })
+		if err != nil {
+			return "", err
 		}
-		back := time.Since(began)
 		first, err := write("after: the restart", afterOutage)
 		if err != nil {
 			return "", err

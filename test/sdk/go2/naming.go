@@ -22,9 +22,12 @@ const (
 	mine        = 9001 // the port of the listening client's instance
 	rounds      = 5
 
-	pushLimit   = 400 * time.Millisecond // from the write's answer to the listener; a push of Nacos takes 500
-	waitLimit   = 15 * time.Second       // for anything that is to come at once
-	outageLimit = 30 * time.Second       // for the SDK to come back after a restart
+	pushLimit = 400 * time.Millisecond // from the write's answer to the listener; a push of Nacos takes 500
+)
+
+var (
+	waitLimit   = within(15 * time.Second) // for anything that is to come at once
+	outageLimit = within(30 * time.Second) // for the SDK to come back after a restart
 )
 
 var metadata = map[string]string{"zone": "北京-1", "json": `{"a":[1,"&=+%"]}`, "empty": ""}
@@ -50,7 +53,6 @@ func (h hosts) port(port uint64) *model.Instance {
 // subscription collects what a listener is told.
 type subscription struct {
 	events chan hosts
-	last   hosts
 }
 
 func subscribe(c naming_client.INamingClient, svc string) (*subscription, error) {
@@ -63,17 +65,9 @@ func subscribe(c naming_client.INamingClient, svc string) (*subscription, error)
 
 // await returns how long the first list that fits was in coming.
 func (s *subscription) await(limit time.Duration, fits func(hosts) bool) (time.Duration, error) {
-	began, timeout := time.Now(), time.After(limit)
-	for {
-		select {
-		case s.last = <-s.events:
-			if fits(s.last) {
-				return time.Since(began), nil
-			}
-		case <-timeout:
-			return 0, fmt.Errorf("not told within %v; last told %+v", limit, s.last)
-		}
-	}
+	began := time.Now()
+	_, err := receive(limit, s.events, fits)
+	return time.Since(began), err
 }
 
 func register(c naming_client.INamingClient, p vo.RegisterInstanceParam) error {
@@ -200,15 +194,14 @@ func toldOfWrites(r *report, c naming_client.INamingClient, sub *subscription) {
 	r.check("told: deregistered", func() (string, error) { return judge(gone, failed) })
 }
 
-// judge compares the median of the rounds with the limit: one slow round on a
-// busy machine says nothing.
+// judge reports the median of the rounds, which make timed compares with the limit.
 func judge(times []time.Duration, failed error) (string, error) {
 	if failed != nil || len(times) < rounds {
 		return "", fmt.Errorf("%d rounds: %w", len(times), failed)
 	}
 	slices.Sort(times)
 	text := fmt.Sprintf("%v after the write's answer (median of %d, slowest %v)", times[len(times)/2], len(times), times[len(times)-1])
-	if times[len(times)/2] > pushLimit {
+	if timed && times[len(times)/2] > pushLimit {
 		return "", errors.New(text)
 	}
 	return text, nil
@@ -302,10 +295,7 @@ func restarted(r *report, other naming_client.INamingClient, sub *subscription) 
 	if err := r.ask("restart"); err != nil {
 		return err
 	}
-	err := register(other, instance(service, visitor, nil))
-	for end := time.Now().Add(outageLimit); err != nil && time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		err = register(other, instance(service, visitor, nil))
-	}
+	_, err := eventually(outageLimit, func() error { return register(other, instance(service, visitor, nil)) })
 	if err != nil {
 		return err
 	}

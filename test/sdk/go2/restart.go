@@ -19,8 +19,9 @@ const (
 	restartedService = "sdk-restart"
 	mortal           = 9402 // the port of the instance whose process is killed
 	callEvery        = 50 * time.Millisecond
-	goneLimit        = 25 * time.Second // its time-out is 15 s, and the SDK has to be told
 )
+
+var goneLimit = within(25 * time.Second) // its time-out is 15 s, and the SDK has to be told
 
 // consumer asks for its provider again and again.
 type consumer struct {
@@ -133,13 +134,10 @@ func (c *consumer) call() {
 
 // await waits until so many instances are listed.
 func (c *consumer) await(limit time.Duration, n int) (time.Duration, error) {
-	for began := time.Now(); ; time.Sleep(callEvery) {
-		all, err := c.list()
-		if len(all) == n {
-			return time.Since(began), nil
+	return eventually(limit, func() error {
+		if all, err := c.list(); len(all) != n {
+			return fmt.Errorf("listed are %v, %v", all, err)
 		}
-		if time.Since(began) > limit {
-			return limit, fmt.Errorf("listed are %v, %v", all, err)
-		}
-	}
+		return nil
+	})
 }

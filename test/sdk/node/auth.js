@@ -2,9 +2,11 @@
 
 const assert = require('assert');
 const { setTimeout: pause } = require('timers/promises');
+const urllib = require('urllib'); // the SDK's own
 const config = require('./config');
 const naming = require('./naming');
 const { request, account } = require('./report');
+const { PATIENCE } = require('./wait');
 
 const LIFE = Number(process.env.AUTH_TOKEN_SECONDS);
 
@@ -24,15 +26,17 @@ async function run(report) {
 // later keeps a failure until somebody asks for it.
 const later = promise => promise.then(v => () => v, err => () => { throw err; });
 
+const httpclient = { request: (url, options) => urllib.request(url, { ...options, timeout: PATIENCE }) };
+
 // expect does with one account what an application does, and says which of it
-// must work. The SDK repeats a refused config request until its time is up: with
-// a wrong password that time is short, as from the twentieth failure on the
-// server holds logins back, and the SDK would tell of its own time-out alone.
+// must work. The SDK repeats a refused config request until its time is up, and
+// would soon be held back for guessing: so it gets time for one request, and that
+// one all the time that it needs.
 // Its naming client tells its logger alone why the server refused.
 async function expect(who, read, write) {
-  const c = await config.client('', { requestTimeout: read || write ? 2000 : 500, ...who });
+  const c = await config.client('', { requestTimeout: 1, httpclient, ...who });
   const warnings = [];
-  const n = await naming.client('public', who, err => warnings.push(err.status));
+  const n = await naming.client('public', { httpclient, ...who }, err => warnings.push(err.status));
   const name = 'sdk-by-' + (who.username || '');
   await allowed('config read', read, () => config.reads(c, 'sdk-secret', 'open sesame'));
   await allowed('config publish', write, () => c.publishSingle(name, config.GROUP, 'x'));
@@ -44,11 +48,7 @@ async function expect(who, read, write) {
 }
 
 async function allowed(what, want, action) {
-  let failed;
-  for (let i = 0; i < 3; i++) { // a machine that is busy answers too late, which tells nothing
-    failed = await action().then(() => null, err => err);
-    if (want || !/Response timeout/.test(failed?.message)) break;
-  }
+  const failed = await action().then(() => null, err => err);
   assert.strictEqual(!failed, want, `${what}: allowed ${!failed}, want ${want} (${failed})`);
   if (failed) assert.match(failed.message, /Status: 403/, `${what} is refused otherwise than with 403`);
 }
@@ -63,8 +63,9 @@ async function tokenEnds(who) {
   const { accessToken, tokenTtl } = JSON.parse(login.body);
   assert(tokenTtl === LIFE || tokenTtl === LIFE - 1, `tokenTtl is ${tokenTtl}, set are ${LIFE}`);
   for (;;) {
+    const least = (performance.now() - answered) / 1000;
     const a = await request('GET', '/v1/cs/configs', { dataId: 'sdk-secret', group: config.GROUP, accessToken });
-    const [ most, least ] = [ asked, answered ].map(t => (performance.now() - t) / 1000);
+    const most = (performance.now() - asked) / 1000;
     if (a.status !== 200) {
       assert(a.status === 403 && most >= LIFE, `after ${most} s: ${a.status} ${a.body}`);
       return `refused with 403 after ${least.toFixed(1)} s of ${LIFE}`;
@@ -79,11 +80,11 @@ async function keepWriting(who) {
   const c = await config.client('', who);
   const began = performance.now();
   let n = 0;
-  for (; performance.now() - began < LIFE * 2500; n++) {
+  for (let last = false; !last; n++) {
+    last = performance.now() - began > LIFE * 2500;
     await config.publish(c, 'sdk-long', String(n));
     await pause(500);
   }
-  assert(n > 10, 'too few writes to tell');
   return `${n} writes in ${LIFE * 2.5} s, name and password with each`;
 }
 

@@ -7,27 +7,21 @@ const { setTimeout: pause } = require('timers/promises');
 const naming = require('./naming');
 const config = require('./config');
 const { server } = require('./report');
+const { eventually, within } = require('./wait');
 
 const SERVICE = 'sdk-cluster';
 const VISITED = 'sdk-visited';
 const DATA_ID = 'sdk-watched.yaml';
 const LOSS = 8000; // ms of calls while a node is lost: more than it takes to be noticed
 const BACK = 3000;
-const BEHIND = 1000; // a read from another node than the one written to may be this old
-const FIRST = 10000;
-const TOLD = 15000;
+const SLOW = 3000; // the shortest time-out of an SDK
+const BEHIND = within(1000); // a read from another node than the one written to may be this old
+const FIRST = within(10000);
+const TOLD = within(15000);
 
-async function patiently(limit, call) {
-  const end = performance.now() + limit;
-  for (;;) {
-    try {
-      return await call();
-    } catch (err) {
-      if (performance.now() > end) throw err;
-    }
-    await pause(20);
-  }
-}
+// unhurried makes a call again that ran into a time-out, as it may on a busy
+// machine. One that fails sooner was refused.
+const unhurried = call => eventually(within(0), call, (_, took) => took >= SLOW);
 
 async function run(report) {
   let n, c;
@@ -43,7 +37,7 @@ async function run(report) {
   const publish = async () => {
     version++;
     assert.strictEqual(await c.publishSingle(DATA_ID, config.GROUP, content()), true);
-    await patiently(BEHIND, () => config.reads(c, DATA_ID, content()));
+    await eventually(BEHIND, () => config.reads(c, DATA_ID, content()));
   };
   const visit = async () => {
     await n.registerInstance(VISITED, naming.instance(9003));
@@ -58,7 +52,7 @@ async function run(report) {
       for (const [ name, call ] of Object.entries({ publish, listed, register: visit })) {
         const at = performance.now();
         try {
-          await call();
+          await unhurried(call);
         } catch (err) {
           throw new Error(`${name}, ${(at - began).toFixed(0)} ms after it, call ${calls}: ${err.message}`);
         }
@@ -75,7 +69,7 @@ async function run(report) {
     await n.registerInstance(SERVICE, naming.instance(9001));
     await n.registerInstance(SERVICE, naming.instance(9002));
     n.subscribe(SERVICE, hosts => { if (!hosts.length) empty++; });
-    await patiently(FIRST, listed);
+    await eventually(FIRST, listed);
     empty = 0; // what was told before the first list
   })) return;
   if (!await report.check('publish', async () => {
@@ -89,7 +83,7 @@ async function run(report) {
   }
   await report.check('listener told', async () => {
     await publish();
-    await patiently(TOLD, async () => assert.strictEqual(told, content()));
+    await eventually(TOLD, async () => assert.strictEqual(told, content()));
   });
   await report.check('never an empty list', async () => assert.strictEqual(empty, 0, `told of an empty list ${empty} times`));
   await report.check('deregister', async () => { await n.deregisterInstance(SERVICE, naming.instance(9002)); });

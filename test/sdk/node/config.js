@@ -3,13 +3,14 @@
 const assert = require('assert');
 const crypto = require('crypto');
 const { DataClient } = require('nacos');
-const { Told, request, server, work } = require('./report');
+const { request, server, work } = require('./report');
+const { Told, within } = require('./wait');
 
 const GROUP = 'SDK_GROUP';
 const WATCHED = 'sdk-watched.yaml';
 const CONFIGS = '/v1/cs/configs';
-const TOLD = 1000; // ms
-const AFTER_OUTAGE = 15000; // the SDK waits some seconds after a failed poll
+const TOLD = within(1000); // ms
+const AFTER_OUTAGE = within(15000); // the SDK waits some seconds after a failed poll
 const UNICODE = '名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: 🗼🚢\r\nsigns: a+b=c&d%20 "<>" \\ \t end';
 
 let clients = 0; // each keeps its snapshots apart
@@ -18,7 +19,7 @@ let clients = 0; // each keeps its snapshots apart
 // the first, among all on the machine (by a leader on port 7777), whatever their
 // namespace and account are.
 async function client(namespace = '', options = {}) {
-  const c = new DataClient({ serverAddr: server, namespace, cacheDir: work('config-' + clients++), ...options });
+  const c = new DataClient({ serverAddr: server, namespace, cacheDir: work('config-' + clients++), requestTimeout: within(5000), ...options });
   c.on('error', err => console.error(String(err)));
   await c.ready();
   return c;

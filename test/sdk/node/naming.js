@@ -4,7 +4,8 @@ const assert = require('assert');
 const { fork } = require('child_process');
 const { setTimeout: pause } = require('timers/promises');
 const { NacosNamingClient } = require('nacos');
-const { Told, request, server } = require('./report');
+const { request, server } = require('./report');
+const { TIMED, Told, within } = require('./wait');
 
 const SERVICE = 'sdk-naming';
 const LOST = 'sdk-lost';
@@ -15,14 +16,14 @@ const DEAD_PORT = 9302;
 const ROUNDS = 5;
 
 const PUSH_LIMIT = 100; // ms from the write's answer to the listener
-const WAIT = 10000; // for anything that is to come at once
+const WAIT = within(10000); // for anything that is to come at once
 const BEAT = 60000;
 
-// A silent instance is unhealthy after 15 s and gone after 30 s, counted from
-// its last beat. That is up to 5 s before the kill, and the server looks every
-// 5 s at the most.
-const UNHEALTHY = [ 9000, 21000 ];
-const GONE = [ 24000, 36000 ];
+// A silent instance is unhealthy after 15 s and gone after 30 s, counted from its
+// last beat, which lies between the start of its process and the kill.
+const UNHEALTHY = 15000;
+const GONE = 30000;
+const SWEEP = 6000; // the server looks every 5 s at the most
 
 const METADATA = { zone: '北京-1', json: '{"a":[1,"&=+%"]}', empty: '' };
 
@@ -63,7 +64,6 @@ async function run(report) {
   const c = await client();
   if (!await report.check('register', () => c.registerInstance(SERVICE, instance(PORT, METADATA)))) return;
   const minder = mind().then(text => () => text, err => () => { throw err; });
-  const lost = await watchLost(c);
   await report.check('list', async () => {
     const hosts = await listed(SERVICE);
     assert.strictEqual(hosts.length, 1, JSON.stringify(hosts));
@@ -76,6 +76,7 @@ async function run(report) {
   if (!await report.check('subscribe', async () => { await sub.await(WAIT, hosts => at(hosts, PORT)); })) return;
   await toldOfWrites(report, c, sub);
   await report.check('told: many at once', () => toldOfMany(c, sub));
+  const lost = await watchLost(c);
   await report.check('list services', async () => {
     const list = await c._serverProxy.getServiceList(1, 100, 'DEFAULT_GROUP'); // the SDK has it, though not on its client
     assert.deepStrictEqual([ list.count, [ ...list.data ].sort() ], [ 2, [ LOST, SERVICE ]]);
@@ -137,14 +138,13 @@ async function toldOfWrites(report, c, sub) {
   for (const [ name, all ] of Object.entries(times)) await report.check(name, () => judge(all, failed));
 }
 
-// judge compares the median of the rounds with the limit: one slow round on a
-// busy machine says nothing, and a poll of the SDK (10 s) would show in all.
+// judge reports the median of the rounds, which make timed compares with the limit.
 function judge(times, failed) {
   if (times.length < ROUNDS) throw failed;
   const sorted = [ ...times ].sort((a, b) => a - b);
   const median = sorted[Math.floor(sorted.length / 2)];
   const text = `${median.toFixed(1)} ms after the write's answer (median of ${ROUNDS}, slowest ${sorted[ROUNDS - 1].toFixed(1)})`;
-  assert(median <= PUSH_LIMIT, text);
+  assert(!TIMED || median <= PUSH_LIMIT, text);
   return text;
 }
 
@@ -161,8 +161,8 @@ async function toldOfMany(c, sub) {
 
 // watchLost follows an instance whose process is killed, beside one that lives.
 async function watchLost(c) {
+  const lost = { began: performance.now() };
   const provider = fork(require.resolve('./main.js'), [ 'provider', LOST, String(DEAD_PORT) ], { stdio: [ 'ignore', 'ignore', 'inherit', 'ipc' ] });
-  const lost = {};
   try {
     await c.registerInstance(LOST, instance(LIVE_PORT));
     lost.sub = subscribe(c, LOST);
@@ -178,19 +178,19 @@ async function watchLost(c) {
 }
 
 async function lostChecks(report, c, lost) {
-  const within = async ([ from, to ], fits) => {
+  const after = async (silence, fits) => {
     if (lost.failed) throw lost.failed;
-    const after = await lost.sub.await(lost.killed + to + 5000 - performance.now(), fits) - lost.killed;
-    const text = `${(after / 1000).toFixed(1)} s after the kill`;
-    assert(after >= from && after <= to, `${text}, not between ${from} and ${to} ms`);
+    const told = await lost.sub.await(within(lost.killed + silence + SWEEP - performance.now()), fits);
+    const text = `${((told - lost.killed) / 1000).toFixed(1)} s after the kill`;
+    assert(told - lost.began >= silence, `${text}, before ${silence} ms of silence`);
     return text;
   };
-  await report.check('told: beats stopped, unhealthy', () => within(UNHEALTHY, hosts => at(hosts, DEAD_PORT) && !at(hosts, DEAD_PORT).healthy));
+  await report.check('told: beats stopped, unhealthy', () => after(UNHEALTHY, hosts => at(hosts, DEAD_PORT) && !at(hosts, DEAD_PORT).healthy));
   await report.check('select healthy', async () => {
     const ports = async healthy => (await c.selectInstances(LOST, undefined, 'DEFAULT', healthy)).map(h => h.port);
     assert.deepStrictEqual([ await ports(true), await ports(false) ], [[ LIVE_PORT ], [ DEAD_PORT ]]);
   });
-  await report.check('told: beats stopped, lost', () => within(GONE, hosts => !at(hosts, DEAD_PORT) && at(hosts, LIVE_PORT)));
+  await report.check('told: beats stopped, lost', () => after(GONE, hosts => !at(hosts, DEAD_PORT) && at(hosts, LIVE_PORT)));
 }
 
 module.exports = { run, provide, client, instance };

@@ -3,7 +3,7 @@
 const assert = require('assert');
 const path = require('path');
 const readline = require('readline');
-const { setTimeout: pause } = require('timers/promises');
+const { PATIENCE } = require('./wait');
 
 // Report prints one line per check.
 class Report {
@@ -40,43 +40,6 @@ class Report {
   }
 }
 
-// Told collects what a listener is told, with the time.
-class Told {
-  constructor() {
-    this._events = [];
-    this._wake = null;
-    this.last = undefined;
-  }
-
-  add(value) {
-    this._events.push({ at: performance.now(), value });
-    if (this._wake) this._wake();
-  }
-
-  // await waits for a value that fits, told from now on, and gives when that was.
-  async await(limitMs, fits) {
-    const end = performance.now() + limitMs;
-    for (;;) {
-      while (this._events.length) {
-        const e = this._events.shift();
-        this.last = e.value;
-        if (fits(e.value)) return e.at;
-      }
-      const left = end - performance.now();
-      if (left <= 0) {
-        const last = this.last === undefined ? 'nothing' : JSON.stringify(this.last);
-        throw new Error(`not told within ${limitMs} ms; last told: ${last.slice(0, 300)}`);
-      }
-      const timer = new AbortController();
-      await Promise.race([
-        new Promise(resolve => { this._wake = resolve; }),
-        pause(left, undefined, { signal: timer.signal }).catch(() => {}),
-      ]);
-      timer.abort();
-    }
-  }
-}
-
 const server = process.env.NACOS_SERVER;
 const work = name => path.join(process.env.SDK_WORK, `${name}-${process.pid}`);
 
@@ -88,7 +51,7 @@ async function request(method, route, params = {}, headers = {}) {
     method,
     headers,
     body: body ? form : undefined,
-    signal: AbortSignal.timeout(10000),
+    signal: AbortSignal.timeout(PATIENCE),
   });
   return { status: res.status, body: await res.text() };
 }
@@ -99,4 +62,4 @@ function account(name) {
   return { username, password };
 }
 
-module.exports = { Report, Told, request, account, server, work };
+module.exports = { Report, request, account, server, work };

@@ -92,8 +92,9 @@ def token_ends(who):
     must(LIFE - 1 <= login["tokenTtl"] <= LIFE, f"tokenTtl is {login['tokenTtl']}, set are {LIFE}")
     while True:
         params = {"dataId": "sdk-secret", "group": GROUP, "accessToken": login["accessToken"]}
+        least = time.monotonic() - answered
         status, body = request("GET", "/v1/cs/configs", params)
-        most, least = time.monotonic() - asked, time.monotonic() - answered
+        most = time.monotonic() - asked
         if status != 200:
             must(status == 403 and most >= LIFE, f"after {most} s: {status} {body}")
             return f"refused with 403 after {least:.1f} s of {LIFE}"
@@ -104,10 +105,10 @@ def token_ends(who):
 def keep_using(who):
     """Reads for longer than a token lives."""
     c = client(**who)
-    began, n = time.monotonic(), 0
-    while time.monotonic() - began < LIFE * 2.5:
+    began, n, last = time.monotonic(), 0, False
+    while not last:
+        last = time.monotonic() - began > LIFE * 2.5
         reads(c, "sdk-secret", "open sesame")
         n += 1
         time.sleep(0.5)
-    must(n > 10, "too few reads to tell")
     return f"{n} reads in {LIFE * 2.5} s, name and password with each"

@@ -3,13 +3,14 @@
 import hashlib
 import time
 
-from report import Told, client, must, request
+from report import client, must, request
+from wait import Told, within
 
 GROUP = "SDK_GROUP"
 WATCHED = "sdk-watched.yaml"
 CONFIGS = "/v1/cs/configs"
-TOLD = 1.0  # s
-AFTER_OUTAGE = 15.0  # the SDK waits a second after a failed poll
+TOLD = within(1)  # s
+AFTER_OUTAGE = within(15)  # the SDK waits a second after a failed poll
 UNICODE = '名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: 🗼🚢\r\nsigns: a+b=c&d%20 "<>" \\ \t end'
 
 

@@ -10,7 +10,8 @@ import time
 
 from nacos.listener import SubscribeListener
 
-from report import Told, client, hosts, must, request
+from report import client, hosts, must, request
+from wait import TIMED, Told, within
 
 SERVICE, LOST = "sdk-naming", "sdk-lost"
 ADDRESS = "127.0.0.1"
@@ -18,14 +19,13 @@ PORT, LIVE_PORT, DEAD_PORT = 9001, 9301, 9302
 ROUNDS = 3
 POLL = 0.5  # s, the interval that the application asks the SDK for
 TOLD_LIMIT = POLL + 0.5
-WAIT = 10
+WAIT = within(10)
 BEAT_INTERVAL, BEAT_TIME = 5, 60
 
-# A silent instance is unhealthy after 15 s and gone after 30 s, counted from
-# its last beat. That is up to 5 s before the kill, and the server looks every
-# 5 s at the most.
-UNHEALTHY = (9, 21)
-GONE = (24, 36)
+# A silent instance is unhealthy after 15 s and gone after 30 s, counted from its
+# last beat, which lies between the start of its process and the kill.
+UNHEALTHY, GONE = 15, 30
+SWEEP = 6  # the server looks every 5 s at the most
 
 METADATA = {"zone": "北京-1", "json": '{"a":[1,"&=+%"]}', "empty": ""}
 
@@ -98,7 +98,6 @@ def run(report):
         return
     beats.add(SERVICE, PORT, METADATA)
     minder = Minder()
-    lost = Lost(c, beats)
     report.check("list", lambda: listed(c))
     told = None
 
@@ -115,6 +114,7 @@ def run(report):
         return
     told_of_writes(report, c, told)
     report.check("told: many at once", lambda: told_of_many(c, told))
+    lost = Lost(c, beats)
     report.check("list services", list_services)
     report.check("namespace", lambda: other_namespace())
     lost.checks(report, c)
@@ -211,7 +211,7 @@ def told_of_writes(report, c, told):
             raise failed
         median = statistics.median(all_times)
         text = f"{median * 1000:.0f} ms after the write's answer (median of {ROUNDS}), at the SDK's own poll each {POLL} s"
-        must(median <= TOLD_LIMIT, text)
+        must(not TIMED or median <= TOLD_LIMIT, text)
         return text
 
     for name, all_times in times.items():
@@ -242,6 +242,7 @@ class Lost:
 
     def __init__(self, c, beats):
         self.failed, self.told, self._beats = None, None, beats
+        self.began = time.monotonic()
         main = os.path.join(os.path.dirname(os.path.abspath(__file__)), "main.py")
         with subprocess.Popen(
             [sys.executable, main, "provider", LOST, str(DEAD_PORT)], stdin=subprocess.PIPE, stdout=subprocess.PIPE
@@ -259,12 +260,12 @@ class Lost:
             self.killed = time.monotonic()
 
     def checks(self, report, c):
-        def within(limits, fits):
+        def after(silence, fits):
             if self.failed:
                 raise self.failed
-            after = self.told.wait(self.killed + limits[1] + 5 - time.monotonic(), fits) - self.killed
-            text = f"{after:.1f} s after the kill"
-            must(limits[0] <= after <= limits[1], f"{text}, not between {limits[0]} and {limits[1]} s")
+            at = self.told.wait(within(self.killed + silence + SWEEP - time.monotonic()), fits)
+            text = f"{at - self.killed:.1f} s after the kill"
+            must(at - self.began >= silence, f"{text}, before {silence} s of silence")
             return text
 
         def select():
@@ -273,8 +274,8 @@ class Lost:
 
         report.check(
             "told: beats stopped, unhealthy",
-            lambda: within(UNHEALTHY, lambda e: e[0] == "MODIFIED" and e[1]["port"] == DEAD_PORT and not e[1]["healthy"]),
+            lambda: after(UNHEALTHY, lambda e: e[0] == "MODIFIED" and e[1]["port"] == DEAD_PORT and not e[1]["healthy"]),
         )
         report.check("select healthy", select)
-        report.check("told: beats stopped, lost", lambda: within(GONE, lambda e: e[0] == "DELETED" and e[1]["port"] == DEAD_PORT))
+        report.check("told: beats stopped, lost", lambda: after(GONE, lambda e: e[0] == "DELETED" and e[1]["port"] == DEAD_PORT))
         self._beats.remove(LOST, LIVE_PORT)

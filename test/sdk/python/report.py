@@ -2,13 +2,14 @@
 
 import json
 import os
-import queue
 import sys
 import time
 import traceback
 import urllib.error
 import urllib.parse
 import urllib.request
+
+from wait import PATIENCE, within
 
 SERVER = os.environ["NACOS_SERVER"]
 
@@ -40,29 +41,6 @@ class Report:
         must(answer == "done", f"the runner answered {answer!r}")
 
 
-class Told:
-    """Collects what a listener is told, with the time."""
-
-    def __init__(self):
-        self._events = queue.Queue()
-
-    def add(self, value):
-        self._events.put((time.monotonic(), value))
-
-    def wait(self, limit, fits):
-        """Waits for a value that fits, told from now on, and gives when that was."""
-        end = time.monotonic() + limit
-        last = "nothing"
-        while True:
-            try:
-                at, value = self._events.get(timeout=max(0, end - time.monotonic()))
-            except queue.Empty:
-                raise TimeoutError(f"not told within {limit:.1f} s; last told: {str(last)[:300]}") from None
-            if fits(value):
-                return at
-            last = value
-
-
 def must(holds, message):
     if not holds:
         raise AssertionError(message)
@@ -79,7 +57,7 @@ def request(method, path, params=None, headers=None):
         method=method,
     )
     try:
-        with urllib.request.urlopen(req, timeout=10) as resp:
+        with urllib.request.urlopen(req, timeout=PATIENCE) as resp:
             return resp.status, resp.read().decode()
     except urllib.error.HTTPError as e:
         return e.code, e.read().decode()
@@ -91,7 +69,7 @@ def client(namespace="", username=None, password=None):
 
     work = os.path.join(os.environ["SDK_WORK"], f"{os.getpid()}-{time.monotonic_ns()}")
     c = nacos.NacosClient(SERVER, namespace=namespace, username=username, password=password, logDir=work)
-    c.set_options(snapshot_base=os.path.join(work, "snapshot"), failover_base=os.path.join(work, "failover"))
+    c.set_options(default_timeout=within(3), snapshot_base=os.path.join(work, "snapshot"), failover_base=os.path.join(work, "failover"))
     return c
 
 

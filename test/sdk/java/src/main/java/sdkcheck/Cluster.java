@@ -20,9 +20,10 @@ final class Cluster {
     private static final String DATA_ID = "sdk-watched.yaml";
     private static final long LOSS_MS = 8_000; // of calls while a node is lost: more than it takes to be noticed
     private static final long BACK_MS = 3_000;
-    private static final long BEHIND_MS = 1_000; // a read from another node than the one written to may be this old
-    private static final long FIRST_MS = 10_000;
-    private static final long TOLD_MS = 15_000;
+    private static final long SLOW_MS = 3_000; // the shortest time-out of an SDK
+    private static final long BEHIND_MS = Wait.within(1_000); // a read from another node than the one written to may be this old
+    private static final long FIRST_MS = Wait.within(10_000);
+    private static final long TOLD_MS = Wait.within(15_000);
 
     private final Report report;
     private final AtomicInteger empty = new AtomicInteger(); // lists without an instance that were told
@@ -38,10 +39,6 @@ final class Cluster {
         this.patienceMs = patienceMs;
     }
 
-    private interface Call {
-        void run() throws Exception;
-    }
-
     void run() {
         boolean ready = report.check("register", () -> {
             naming = NamingFactory.createNamingService(Naming.properties("", null));
@@ -53,13 +50,13 @@ final class Cluster {
                     empty.incrementAndGet();
                 }
             });
-            patiently(FIRST_MS, this::listed);
+            Wait.eventually(FIRST_MS, this::listed);
             empty.set(0); // what was told before the first list
             return null;
         });
         ready = ready && report.check("publish", () -> {
             config = Config.client("", null);
-            publish();
+            unhurried(this::publish);
             config.addListener(DATA_ID, Config.GROUP, new Listener() {
                 @Override
                 public Executor getExecutor() {
@@ -82,8 +79,8 @@ final class Cluster {
             report.check("node " + n + " back", () -> during("start " + node, BACK_MS));
         }
         report.check("listener told", () -> {
-            publish();
-            patiently(TOLD_MS, () -> must(told.equals(content()), "told of " + told + ", written was " + content()));
+            unhurried(this::publish);
+            Wait.eventually(TOLD_MS, () -> must(told.equals(content()), "told of " + told + ", written was " + content()));
             return null;
         });
         report.check("never an empty list", () -> {
@@ -102,12 +99,12 @@ final class Cluster {
         long began = System.nanoTime();
         long slowest = 0;
         int calls = 0;
-        Map<String, Call> all = Map.of("publish", this::publish, "list", this::listed, "register", this::visit);
+        Map<String, Wait.Call> all = Map.of("publish", this::publish, "list", this::listed, "register", this::visit);
         while (System.nanoTime() - began < TimeUnit.MILLISECONDS.toNanos(limitMs)) {
-            for (Map.Entry<String, Call> call : all.entrySet()) {
+            for (Map.Entry<String, Wait.Call> call : all.entrySet()) {
                 long at = System.nanoTime();
                 try {
-                    patiently(patienceMs, call.getValue());
+                    unhurried(call.getValue());
                 } catch (Exception e) {
                     throw new IllegalStateException(
                             call.getKey() + ", " + (at - began) / 1_000_000 + " ms after it, call " + calls + ": " + e, e);
@@ -128,7 +125,7 @@ final class Cluster {
     private void publish() throws Exception {
         version++;
         must(config.publishConfig(DATA_ID, Config.GROUP, content()), "the SDK says that the publish failed");
-        patiently(BEHIND_MS, () -> Config.reads(config, DATA_ID, content()));
+        Wait.eventually(BEHIND_MS, () -> Config.reads(config, DATA_ID, content()));
     }
 
     /** Asks a server for the service, which must have both its instances. */
@@ -145,18 +142,22 @@ final class Cluster {
         naming.deregisterInstance(VISITED, Naming.ADDRESS, 9003);
     }
 
-    private static void patiently(long limitMs, Call call) throws Exception {
-        long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(limitMs);
-        for (;;) {
+    /** Makes a call again that ran into a time-out, as it may on a busy machine. One that fails sooner was refused. */
+    private void unhurried(Wait.Call call) throws Exception {
+        Exception[] refused = new Exception[1];
+        Wait.eventually(Wait.within(patienceMs), () -> {
+            long began = System.nanoTime();
             try {
                 call.run();
-                return;
             } catch (Exception e) {
-                if (System.nanoTime() > end) {
+                if (patienceMs > 0 || Report.ms(System.nanoTime() - began) >= SLOW_MS) {
                     throw e;
                 }
+                refused[0] = e;
             }
-            Thread.sleep(20);
+        });
+        if (refused[0] != null) {
+            throw refused[0];
         }
     }
 }

@@ -17,14 +17,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
 
 /** The checks of the configuration centre. */
 final class Config {
     static final String GROUP = "SDK_GROUP";
     private static final String WATCHED = "sdk-watched.yaml";
     private static final String CONFIGS = "/v1/cs/configs";
-    private static final long AFTER_OUTAGE_MS = 15_000; // the SDK waits some seconds after a failed poll
+    private static final long AFTER_OUTAGE_MS = Wait.within(15_000); // the SDK waits some seconds after a failed poll
     private static final String UNICODE =
             "名称: 灯塔 — Ἀλεξάνδρεια\n絵文字: \uD83D\uDDFC\uD83D\uDEA2\r\nsigns: a+b=c&d%20 \"<>\" \\ \t end";
 
@@ -50,6 +49,11 @@ final class Config {
         Told(String content) {
             this.content = content;
         }
+
+        @Override
+        public String toString() {
+            return String.valueOf(content);
+        }
     }
 
     /** Collects what a listener is told. */
@@ -68,16 +72,7 @@ final class Config {
 
         /** Waits until this content is told, and gives the milliseconds since the write's answer. */
         double await(String content, long answered, long limitMs) throws InterruptedException {
-            long end = answered + TimeUnit.MILLISECONDS.toNanos(limitMs);
-            String last = "nothing";
-            for (;;) {
-                Told t = events.poll(end - System.nanoTime(), TimeUnit.NANOSECONDS);
-                must(t != null, "not told within " + limitMs + " ms; last told: " + last);
-                if (Objects.equals(t.content, content)) {
-                    return Math.max(0, ms(t.at - answered));
-                }
-                last = t.content == null ? "that it is gone" : t.content.substring(0, Math.min(40, t.content.length()));
-            }
+            return Math.max(0, ms(Wait.receive(limitMs, events, t -> Objects.equals(t.content, content)).at - answered));
         }
     }
 
@@ -90,7 +85,7 @@ final class Config {
     }
 
     static void reads(ConfigService c, String dataId, String want) throws NacosException {
-        String got = c.getConfig(dataId, GROUP, 5_000);
+        String got = c.getConfig(dataId, GROUP, Wait.within(5_000));
         must(Objects.equals(got, want), "read " + brief(got) + ", want " + brief(want));
     }
 
@@ -141,10 +136,8 @@ final class Config {
 
     /** Waits until the SDK has found the server again. One that polls writes over connections of their own, and never fails. */
     private void reconnected() throws Exception {
-        long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(reconnectMs);
-        while (reconnectMs > 0 && !client.publishConfig("sdk-reconnected", GROUP, "x")) {
-            must(System.nanoTime() < end, "no publish succeeds within " + reconnectMs + " ms of the restart");
-            Thread.sleep(100);
+        if (reconnectMs > 0) {
+            Wait.eventually(reconnectMs, () -> must(client.publishConfig("sdk-reconnected", GROUP, "x"), "no publish succeeds"));
         }
     }
 

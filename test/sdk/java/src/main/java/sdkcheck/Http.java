@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 /** Asks without the SDK, for what the SDK cannot say. */
 final class Http {
     private static final HttpClient CLIENT = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1)
-            .connectTimeout(Duration.ofSeconds(5)).build();
+            .connectTimeout(Duration.ofMillis(Wait.PATIENCE_MS)).build();
 
     private Http() {
     }
@@ -29,7 +29,7 @@ final class Http {
                 .map(e -> e.getKey() + "=" + URLEncoder.encode(e.getValue(), StandardCharsets.UTF_8))
                 .collect(Collectors.joining("&"));
         boolean body = method.equals("POST") || method.equals("PUT");
-        HttpRequest.Builder b = HttpRequest.newBuilder().timeout(Duration.ofSeconds(10))
+        HttpRequest.Builder b = HttpRequest.newBuilder().timeout(Duration.ofMillis(Wait.PATIENCE_MS))
                 .uri(URI.create("http://" + server() + "/nacos" + path + (body ? "" : "?" + form)))
                 .method(method, body ? HttpRequest.BodyPublishers.ofString(form) : HttpRequest.BodyPublishers.noBody());
         if (body) {

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 
 /** Uses a server through nacos-client 1.4 as an application would; ../README.md tells what it prints. */
 public final class Main {
-    private static final long TOLD_MS = 1_000;
+    private static final long TOLD_MS = Wait.within(1_000);
 
     private Main() {
     }

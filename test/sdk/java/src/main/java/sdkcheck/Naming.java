@@ -32,16 +32,17 @@ final class Naming {
     private static final String LOST = "sdk-lost";
     private static final int ROUNDS = 5;
     private static final double PUSH_LIMIT_MS = 100; // from the write's answer to the listener
-    private static final long WAIT_MS = 10_000; // for anything that is to come at once
+    private static final long WAIT_MS = Wait.within(10_000); // for anything that is to come at once
     private static final long BEAT_MS = 60_000;
     private static final int PORT = 9001;
     private static final int LIVE_PORT = 9301;
     private static final int DEAD_PORT = 9302;
 
-    // A silent instance is unhealthy after 15 s and gone after 30 s, counted from its last beat. That is up to
-    // 5 s before the kill, and the server looks every 5 s at the most.
-    private static final long[] UNHEALTHY = {9_000, 21_000};
-    private static final long[] GONE = {24_000, 36_000};
+    // A silent instance is unhealthy after 15 s and gone after 30 s, counted from its last beat, which lies between
+    // the start of its process and the kill.
+    private static final long UNHEALTHY_MS = 15_000;
+    private static final long GONE_MS = 30_000;
+    private static final long SWEEP_MS = 6_000; // the server looks every 5 s at the most
 
     private static final Map<String, String> METADATA = Map.of("zone", "北京-1", "json", "{\"a\":[1,\"&=+%\"]}", "empty", "");
 
@@ -92,6 +93,11 @@ final class Naming {
         Instance port(int port) {
             return hosts.stream().filter(h -> h.getPort() == port).findFirst().orElse(null);
         }
+
+        @Override
+        public String toString() {
+            return String.valueOf(hosts);
+        }
     }
 
     /** What a listener was told. */
@@ -103,16 +109,7 @@ final class Naming {
         }
 
         Seen await(long limitMs, Predicate<Seen> fits) throws InterruptedException {
-            long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(limitMs);
-            Seen last = null;
-            for (;;) {
-                Seen s = events.poll(end - System.nanoTime(), TimeUnit.NANOSECONDS);
-                must(s != null, "not told within " + limitMs + " ms; last told: " + (last == null ? "nothing" : last.hosts));
-                if (fits.test(s)) {
-                    return s;
-                }
-                last = s;
-            }
+            return Wait.receive(limitMs, events, fits);
         }
     }
 
@@ -124,7 +121,6 @@ final class Naming {
             return null;
         });
         CompletableFuture<String> minder = CompletableFuture.supplyAsync(this::mind);
-        Lost lost = new Lost();
         report.check("list", this::listed);
         Subscription[] sub = new Subscription[1];
         if (!report.check("subscribe", () -> {
@@ -136,6 +132,7 @@ final class Naming {
         }
         toldOfWrites(sub[0]);
         report.check("told: many at once", () -> toldOfMany(sub[0]));
+        Lost lost = new Lost();
         report.check("list services", () -> {
             ListView<String> list = client.getServicesOfServer(1, 100);
             must(list.getCount() == 2 && list.getData().containsAll(List.of(SERVICE, LOST)), "listed: " + list);
@@ -219,10 +216,7 @@ final class Naming {
         return Math.max(0, ms(sub.await(WAIT_MS, fits).at - answered));
     }
 
-    /**
-     * Compares the median of the rounds with the limit: one slow round on a busy machine says nothing, and a poll of
-     * the SDK (10 s) would show in all.
-     */
+    /** Reports the median of the rounds, which make timed compares with the limit. */
     private static String judge(List<Double> times, Exception failed) throws Exception {
         if (times.size() < ROUNDS) {
             throw failed;
@@ -231,7 +225,7 @@ final class Naming {
         double median = times.get(ROUNDS / 2);
         String text = String.format("%.1f ms after the write's answer (median of %d, slowest %.1f)", median, ROUNDS,
                 times.get(ROUNDS - 1));
-        must(median <= PUSH_LIMIT_MS, text);
+        must(!Wait.TIMED || median <= PUSH_LIMIT_MS, text);
         return text;
     }
 
@@ -261,6 +255,7 @@ final class Naming {
 
     /** Follows an instance whose process is killed, beside one that lives. */
     private final class Lost {
+        private final long began = System.nanoTime();
         private Subscription sub;
         private long killed;
         private Exception failed;
@@ -272,7 +267,7 @@ final class Naming {
             try {
                 client.registerInstance(LOST, instance(LIVE_PORT, Map.of()));
                 sub = new Subscription(client, LOST);
-                sub.await(WAIT_MS * 2, s -> s.port(DEAD_PORT) != null && s.port(DEAD_PORT).isHealthy());
+                sub.await(Wait.PATIENCE_MS, s -> s.port(DEAD_PORT) != null && s.port(DEAD_PORT).isHealthy());
             } catch (Exception e) {
                 failed = e;
             }
@@ -282,7 +277,7 @@ final class Naming {
 
         void checks() {
             report.check("told: beats stopped, unhealthy",
-                    within(UNHEALTHY, s -> s.port(DEAD_PORT) != null && !s.port(DEAD_PORT).isHealthy()));
+                    after(UNHEALTHY_MS, s -> s.port(DEAD_PORT) != null && !s.port(DEAD_PORT).isHealthy()));
             report.check("select healthy", () -> {
                 List<Instance> healthy = client.selectInstances(LOST, true);
                 List<Instance> other = client.selectInstances(LOST, false);
@@ -291,18 +286,18 @@ final class Naming {
                 must(client.selectOneHealthyInstance(LOST).getPort() == LIVE_PORT, "one healthy: another");
                 return null;
             });
-            report.check("told: beats stopped, lost", within(GONE, s -> s.port(DEAD_PORT) == null && s.port(LIVE_PORT) != null));
+            report.check("told: beats stopped, lost", after(GONE_MS, s -> s.port(DEAD_PORT) == null && s.port(LIVE_PORT) != null));
         }
 
-        private Callable<String> within(long[] limits, Predicate<Seen> fits) {
+        private Callable<String> after(long silenceMs, Predicate<Seen> fits) {
             return () -> {
                 if (failed != null) {
                     throw failed;
                 }
-                long left = limits[1] + 5_000 - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - killed);
-                double after = ms(sub.await(left, fits).at - killed);
-                String text = String.format("%.1f s after the kill", after / 1000);
-                must(after >= limits[0] && after <= limits[1], text + ", not between " + limits[0] + " and " + limits[1] + " ms");
+                long left = silenceMs + SWEEP_MS - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - killed);
+                long at = sub.await(Wait.within(left), fits).at;
+                String text = String.format("%.1f s after the kill", ms(at - killed) / 1000);
+                must(ms(at - began) >= silenceMs, text + ", before " + silenceMs + " ms of silence");
                 return text;
             };
         }

@@ -16,8 +16,7 @@ final class Restart {
     private static final int LIVE = 9401;
     private static final int DEAD = 9402;
     private static final long EVERY_MS = 50;
-    private static final long FIRST_MS = 20_000;
-    private static final long GONE_MS = 25_000; // its time-out is 15 s, and the SDK has to be told
+    private static final long GONE_MS = Wait.within(25_000); // its time-out is 15 s, and the SDK has to be told
 
     private final Report report;
     private final String main; // the class to start a provider with
@@ -39,7 +38,7 @@ final class Restart {
                     "-cp", System.getProperty("java.class.path"), main, "provider", SERVICE, String.valueOf(DEAD))
                     .redirectErrorStream(true).redirectOutput(ProcessBuilder.Redirect.DISCARD).start();
             consumer = NamingFactory.createNamingService(Naming.properties("", null));
-            await(FIRST_MS, () -> listed().size() == 2);
+            awaitListed(Wait.PATIENCE_MS, 2);
             return null;
         });
         if (!ready) {
@@ -63,7 +62,7 @@ final class Restart {
             }
             return rounds + " kills";
         });
-        report.check("dead provider gone", () -> "after " + await(GONE_MS, () -> listed().size() == 1) + " ms");
+        report.check("dead provider gone", () -> "after " + awaitListed(GONE_MS, 1) + " ms");
         report.check("never without the other one", () -> {
             must(without.get() == 0, without + " of " + calls + " lists, first " + first);
             return calls + " lists";
@@ -94,17 +93,10 @@ final class Restart {
         }
     }
 
-    private interface Condition {
-        boolean holds() throws Exception;
-    }
-
-    private static long await(long limitMs, Condition c) throws Exception {
-        for (long began = System.nanoTime();; Thread.sleep(EVERY_MS)) {
-            long ms = (System.nanoTime() - began) / 1_000_000;
-            if (c.holds()) {
-                return ms;
-            }
-            must(ms < limitMs, "not within " + limitMs + " ms");
-        }
+    private long awaitListed(long limitMs, int n) throws Exception {
+        return Wait.eventually(limitMs, () -> {
+            List<Instance> all = listed();
+            must(all.size() == n, "listed are " + all);
+        });
     }
 }

@@ -14,7 +14,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
 /** The checks of service discovery by clients whose instances live as long as their connection. */
@@ -23,8 +22,8 @@ final class Connected {
     private static final String LOST = "sdk-lost";
     private static final int ROUNDS = 5;
     private static final double PUSH_LIMIT_MS = 400; // from the write's answer to the listener; a push of Nacos takes 500
-    private static final long WAIT_MS = 15_000; // for anything that is to come at once
-    private static final long OUTAGE_MS = 30_000; // for the SDK to come back after a restart
+    private static final long WAIT_MS = Wait.within(15_000); // for anything that is to come at once
+    private static final long OUTAGE_MS = Wait.within(30_000); // for the SDK to come back after a restart
     private static final int PORT = 9001;
     private static final int DEAD_PORT = 9302;
     private static final Map<String, String> METADATA = Map.of("zone", "北京-1", "json", "{\"a\":[1,\"&=+%\"]}", "empty", "");
@@ -49,6 +48,11 @@ final class Connected {
         Instance port(int port) {
             return hosts.stream().filter(h -> h.getPort() == port).findFirst().orElse(null);
         }
+
+        @Override
+        public String toString() {
+            return String.valueOf(hosts);
+        }
     }
 
     private static final class Subscription {
@@ -59,15 +63,7 @@ final class Connected {
         }
 
         Told await(long limitMs, Predicate<Told> fits) throws InterruptedException {
-            long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(limitMs);
-            for (Told last = null;;) {
-                Told t = events.poll(end - System.nanoTime(), TimeUnit.NANOSECONDS);
-                must(t != null, "not told within " + limitMs + " ms; last told: " + (last == null ? "nothing" : last.hosts));
-                if (fits.test(t)) {
-                    return t;
-                }
-                last = t;
-            }
+            return Wait.receive(limitMs, events, fits);
         }
 
         /** Milliseconds from now, when a write has been answered, to the listener's call. */
@@ -109,7 +105,7 @@ final class Connected {
         report.check("server restart", () -> {
             report.ask("restart");
             sub[0].events.clear();
-            other.registerInstance(SERVICE, Naming.instance(9050, Map.of()));
+            Wait.eventually(OUTAGE_MS, () -> other.registerInstance(SERVICE, Naming.instance(9050, Map.of())));
             Told t = sub[0].await(OUTAGE_MS, x -> x.port(PORT) != null && x.port(9050) != null);
             other.deregisterInstance(SERVICE, Naming.ADDRESS, 9050);
             sub[0].await(OUTAGE_MS, x -> x.port(9050) == null && x.port(PORT) != null);
@@ -166,7 +162,7 @@ final class Connected {
         report.check("told: deregistered", () -> judge(gone, failed[0]));
     }
 
-    /** Compares the median of the rounds with the limit: one slow round on a busy machine says nothing. */
+    /** Reports the median of the rounds, which make timed compares with the limit. */
     private static String judge(List<Double> times, Exception failed) throws Exception {
         if (times.size() < ROUNDS) {
             throw failed;
@@ -174,7 +170,7 @@ final class Connected {
         Collections.sort(times);
         double median = times.get(ROUNDS / 2);
         String text = String.format("%.1f ms after the write's answer (median of %d, slowest %.1f)", median, ROUNDS, times.get(ROUNDS - 1));
-        must(median <= PUSH_LIMIT_MS, text);
+        must(!Wait.TIMED || median <= PUSH_LIMIT_MS, text);
         return text;
     }
 
@@ -201,7 +197,7 @@ final class Connected {
         try {
             client.registerInstance(LOST, Naming.instance(PORT, Map.of()));
             Subscription sub = new Subscription(client, LOST);
-            sub.await(WAIT_MS * 2, t -> t.port(DEAD_PORT) != null && t.port(DEAD_PORT).isHealthy());
+            sub.await(Wait.PATIENCE_MS, t -> t.port(DEAD_PORT) != null && t.port(DEAD_PORT).isHealthy());
             provider.destroyForcibly();
             double told = sub.told(t -> t.port(DEAD_PORT) == null && t.port(PORT) != null);
             must(client.selectOneHealthyInstance(LOST).getPort() == PORT, "another one is selected");

@@ -6,8 +6,8 @@ import java.nio.file.Path;
 
 /** Uses a server through nacos-client 2.5, which speaks gRPC, as an application would; ../README.md tells what it prints. */
 public final class Second {
-    private static final long TOLD_MS = 3_000; // the SDK asks twice after a notification: what has changed, and for the content
-    private static final long RECONNECT_MS = 20_000; // what the SDK may need to notice that the server is back
+    private static final long TOLD_MS = Wait.within(3_000); // the SDK asks twice after a notification: what has changed, and for the content
+    private static final long RECONNECT_MS = Wait.within(20_000); // what the SDK may need to notice that the server is back
 
     private Second() {
     }
@@ -16,6 +16,9 @@ public final class Second {
         System.setProperty("user.home", Path.of(System.getenv("SDK_WORK"), args[0] + ProcessHandle.current().pid()).toString());
         System.setProperty("JM.LOG.PATH", Path.of(System.getenv("SDK_WORK"), "log").toString());
         System.setProperty("com.alibaba.nacos.client.local.ip", Naming.ADDRESS); // by which copies for addresses are chosen
+        for (String name : new String[] {"timeout", "server.check.timeout", "health.timeout", "channel.capability.negotiation.timeout"}) {
+            System.setProperty("nacos.remote.client.grpc." + name, Long.toString(Wait.within(5_000)));
+        }
         System.setOut(new PrintStream(System.out, true, StandardCharsets.UTF_8));
         Report report = new Report();
         switch (args[0]) {
