@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // image is an unpacked image.
@@ -110,7 +112,7 @@ func (n *network) start(t *testing.T, c *container) {
 			return
 		}
 		_ = cmd.Process.Signal(sig) // Wait tells if it has ended before
-		defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
+		defer time.AfterFunc(wait.Limit, func() { _ = cmd.Process.Kill() }).Stop()
 		if err := cmd.Wait(); err != nil && sig != syscall.SIGKILL {
 			t.Errorf("%s: %v", c.name, err)
 		}

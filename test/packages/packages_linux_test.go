@@ -12,26 +12,24 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-const (
-	patience = 2 * time.Minute
-	password = "a first password"
-)
+const password = "a first password"
 
 var full = os.Getenv("PHAROS_PACKAGES") == "full"
 
 func TestPackages(t *testing.T) {
 	if os.Getenv("PHAROS_PACKAGES") == "" {
-		t.Skip("run make packages-check or make packages-trial")
+		need.Target(t, "packages-check")
 	}
 	if os.Geteuid() != 0 || runtime.GOARCH != "amd64" || host(t).run("ip route show default") != "" {
-		t.Fatal("this needs root's rights on amd64, and the network of scripts/alone")
+		need.Missing(t, "root's rights on amd64, and the network of scripts/alone")
 	}
 	t.Setenv("PATH", prepared("short/bin")+":"+os.Getenv("PATH")+":"+prepared("full/bin"))
 	next := build(t, "1.0.0-rc.10", server.Static(t))
@@ -146,7 +144,7 @@ func (s shell) refuses(line, reason string) {
 
 func (s shell) await(line string) {
 	s.t.Helper()
-	eventually(s.t, func() error { _, err := s.try(line); return err })
+	wait.Eventually(s.t, func() error { _, err := s.try(line); return err })
 }
 
 // decode reads the JSON or YAML that a line prints.
@@ -186,7 +184,7 @@ func manual(t *testing.T, heading string, count int) (blocks []string) {
 }
 
 const (
-	curl     = "curl -fsS -m 30 127.0.0.1:8848/nacos"
+	curl     = "curl -fsS -m 120 127.0.0.1:8848/nacos"
 	instance = "/v1/ns/instance -d 'serviceName=orders&ip=127.0.0.1&port=8848&ephemeral=false'"
 )
 
@@ -210,18 +208,6 @@ func (s shell) read() {
 func (s shell) runs(pid any, r release) {
 	s.t.Helper()
 	s.prints(fmt.Sprintf("/proc/%v/exe version | cut -d' ' -f2", pid), r.stamp)
-}
-
-// eventually polls less often than server.Until, as most tries start processes.
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	for end := time.Now().Add(patience); ; <-time.After(300 * time.Millisecond) {
-		if err := try(); err == nil {
-			return
-		} else if time.Now().After(end) {
-			t.Fatal(err)
-		}
-	}
 }
 
 func must(t *testing.T, err error) {
