@@ -14,14 +14,12 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// Upper limits, generous for busy machines and for products that poll.
-const (
-	startLimit = 4 * time.Minute
-	stepLimit  = 90 * time.Second
-	stopLimit  = 3 * time.Second
-)
+// grace is how long a driver may take to end by itself before it is killed, which is no failure.
+const grace = 3 * time.Second
 
 // report is what a driver has printed: the rest of its lines, by their first word.
 type report map[string][]string
@@ -113,14 +111,14 @@ func (d *driver) stop() {
 	_ = d.stdin.Close()
 	select {
 	case <-d.ended:
-	case <-time.After(stopLimit):
+	case <-time.After(grace):
 	}
 	d.kill()
 	<-d.ended
 }
 
-// within runs a step with a context that ends after limit, or when the process does.
-func (d *driver) within(ctx context.Context, limit time.Duration, step func(context.Context) error) error {
+// whileRunning runs a step with a context that ends when the process does.
+func (d *driver) whileRunning(ctx context.Context, step func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
@@ -128,17 +126,18 @@ func (d *driver) within(ctx context.Context, limit time.Duration, step func(cont
 		case <-ctx.Done():
 		case <-d.ended:
 			cancel(errors.New("the driver has exited"))
-		case <-time.After(limit):
-			cancel(fmt.Errorf("after %v", limit))
 		}
 	}()
-	return step(ctx)
+	if err := step(ctx); err != nil {
+		return errors.Join(err, context.Cause(ctx))
+	}
+	return nil
 }
 
 // awaitReady provides the peers and configs that the driver asks for until it is ready.
 func (d *driver) awaitReady(ctx context.Context) error {
 	provided := 0
-	err := eventually(ctx, func() error {
+	started := func() error {
 		ready := len(d.lines("ready")) > 0
 		if asked := len(d.lines("watching")) + len(d.lines("listening")); asked > provided {
 			if err := d.provide(ctx); err != nil {
@@ -150,7 +149,11 @@ func (d *driver) awaitReady(ctx context.Context) error {
 			return errors.New(`no line "@ ready"`)
 		}
 		return nil
-	})
+	}
+	err := wait.Poll(ctx, started)
+	if err != nil { // The start of Spring is computing, not waiting, and gets twice the time.
+		err = wait.Poll(ctx, started)
+	}
 	if err != nil {
 		return err
 	}
@@ -205,7 +208,7 @@ func (d *driver) follows(ctx context.Context) error {
 	}
 	ports, config := d.wanted()
 	instances := fmt.Sprintf("%d,%d", ports[0], ports[1])
-	return eventually(ctx, func() error {
+	return wait.Poll(ctx, func() error {
 		if got := d.last("instances"); d.does("discover") && got != instances {
 			return fmt.Errorf("it sees the instances %q, want %q", got, instances)
 		}
@@ -218,7 +221,7 @@ func (d *driver) follows(ctx context.Context) error {
 
 // registered waits until every living node has a healthy instance of the product's services.
 func (d *driver) registered(ctx context.Context) error {
-	return eventually(ctx, func() error {
+	return wait.Poll(ctx, func() error {
 		for _, line := range d.lines("registered") {
 			group, name, _ := fields(line)
 			for _, node := range d.site.alive() {
@@ -239,7 +242,7 @@ func (d *driver) passes(ctx context.Context) error {
 	if _, err := io.WriteString(d.stdin, "check\n"); err != nil {
 		return fmt.Errorf("the driver has exited: %w", err)
 	}
-	err := eventually(ctx, func() error {
+	err := wait.Poll(ctx, func() error {
 		results := append(d.lines("ok")[earlier:], d.lines("failed")...)
 		for _, name := range d.Checks {
 			if !slices.ContainsFunc(results, func(r string) bool { return r == name || strings.HasPrefix(r, name+":") }) {

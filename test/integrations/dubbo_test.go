@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -22,7 +23,7 @@ import (
 func TestDubboOverRestarts(t *testing.T) {
 	restarts, _ := strconv.Atoi(os.Getenv("PHAROS_RESTARTS"))
 	if restarts == 0 {
-		t.Skip("make restarts runs it")
+		need.Target(t, "restarts")
 	}
 	t.Run("standalone", func(t *testing.T) { overRestarts(t, restarts, server.Start(t, server.Options{})) })
 	t.Run("cluster", func(t *testing.T) {
@@ -68,7 +69,7 @@ func overRestarts(t *testing.T, restarts int, nodes ...*server.Server) {
 			n.Launch()
 		}
 		for _, n := range nodes {
-			n.WaitReady(time.Minute)
+			n.WaitReady(wait.Limit)
 		}
 	}
 	ready := time.Now()

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
@@ -22,6 +23,7 @@ type product struct {
 	Prepare, Run, Verdict           string
 	Does, Checks                    []string
 	CI, Admin, Single, Replay       bool
+	Nodes                           int
 
 	dir string // of the manifest, relative to this package
 }
@@ -68,12 +70,12 @@ func products(t *testing.T) []*product {
 	return all
 }
 
-// selected returns the products that PHAROS_PRODUCTS names, and skips the test if it is unset.
+// selected returns the products that PHAROS_PRODUCTS names, and leaves the test out if it is unset.
 func selected(t *testing.T) []*product {
 	t.Helper()
 	which := os.Getenv("PHAROS_PRODUCTS")
 	if which == "" {
-		t.Skip("make integrations runs it")
+		need.Target(t, "integrations")
 	}
 	all := products(t)
 	switch which {
@@ -103,6 +105,7 @@ func TestManifests(t *testing.T) {
 			"product, speaks or run is missing": p.Product == "" || p.Speaks == "" || p.Run == "",
 			"unknown kind":                      !slices.Contains(kinds(), p.Kind),
 			"unknown ability":                   slices.ContainsFunc(p.Does, unknown),
+			"nodes is neither 1 nor 3":          p.Nodes != 0 && p.Nodes != 1 && p.Nodes != 3,
 			"nothing is checked":                len(p.Does)+len(p.Checks) == 0,
 		} {
 			if found {

@@ -11,9 +11,10 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
+	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // changes is how often the scenario changes what a product follows.
@@ -39,10 +40,19 @@ func TestProducts(t *testing.T) {
 	if !ok {
 		t.Fatal("PHAROS_NODES is neither 1 nor 3")
 	}
+	// The short form takes both topologies at once: the scenario waits most of its time.
+	short := os.Getenv("PHAROS_PRODUCTS") == "ci" && need.Size(true, false)
 	var results []map[string]result
 	for _, nodes := range topologies {
 		t.Run(fmt.Sprintf("nodes=%d", nodes), func(t *testing.T) {
-			results = append(results, judge(t, scenario(t, all, nodes, rand.New(rand.NewPCG(seed, 0)))))
+			random := rand.New(rand.NewPCG(seed, 0))
+			if !short {
+				results = append(results, judge(t, scenario(t, all, nodes, random)))
+				return
+			}
+			t.Parallel()
+			here := slices.DeleteFunc(slices.Clone(all), func(p *product) bool { return p.Nodes != 0 && p.Nodes != nodes })
+			judge(t, scenario(t, here, nodes, random))
 		})
 	}
 	if os.Getenv("PHAROS_PRODUCTS") == "all" && len(results) == 2 {
@@ -79,10 +89,10 @@ func scenario(t *testing.T, all []*product, nodes int, random *rand.Rand) []*dri
 	each(drivers, func(d *driver) {
 		starting <- struct{}{}
 		d.err = d.launch(t.Context())
-		d.take(t, "at the start", startLimit, d.awaitReady)
+		d.take(t, "at the start", d.awaitReady)
 		<-starting
 		// A product may see the first change by its first read. The second it has to follow.
-		d.take(t, "before the fault", stepLimit, d.registered, d.follows, d.follows, d.passes)
+		d.take(t, "before the fault", d.registered, d.follows, d.follows, d.passes)
 	})
 	if !slices.ContainsFunc(drivers, func(d *driver) bool { return d.err == nil }) {
 		return drivers
@@ -90,27 +100,25 @@ func scenario(t *testing.T, all []*product, nodes int, random *rand.Rand) []*dri
 
 	s.fault(t, random)
 	witness := peer{service{"DEFAULT_GROUP", "witness"}, s.ports[0]}
-	ctx, cancel := context.WithTimeout(t.Context(), stepLimit)
-	defer cancel()
-	if err := s.register(ctx, witness, "{}"); err != nil {
+	if err := s.register(t.Context(), witness, "{}"); err != nil {
 		t.Fatal(err)
 	}
 	s.keepAlive(witness, false)
 	awaitCount(t, s, witness.service, 1)
-	each(drivers, func(d *driver) { d.take(t, "right after the fault", stepLimit, d.follows) })
+	each(drivers, func(d *driver) { d.take(t, "right after the fault", d.follows) })
 
 	// A restarted server recalls its instances, and replicas outlive their node. Without their client
 	// both stay healthy for about 15 s. The witness, silent since the fault, is removed after 30 s:
 	// what is healthy then, the product itself has confirmed.
 	awaitCount(t, s, witness.service, 0)
-	each(drivers, func(d *driver) { d.take(t, "after the fault", stepLimit, d.follows, d.passes, d.registered) })
+	each(drivers, func(d *driver) { d.take(t, "after the fault", d.follows, d.passes, d.registered) })
 	return drivers
 }
 
 func newDrivers(t *testing.T, s *site, all []*product, random *rand.Rand) []*driver {
 	t.Helper()
 	var drivers []*driver
-	port := 12000
+	port := 11000 + 1000*len(s.nodes) // the topologies may run at the same time
 	for _, p := range all {
 		port = freeBlock(t, port+portBlock)
 		work := filepath.Join(server.Root(), ".bin", "integrations", "run", fmt.Sprintf("%s.%d", p.ID, len(s.nodes)))
@@ -126,14 +134,14 @@ func newDrivers(t *testing.T, s *site, all []*product, random *rand.Rand) []*dri
 	return drivers
 }
 
-// take runs steps, each within limit, until one fails.
-func (d *driver) take(t *testing.T, when string, limit time.Duration, steps ...func(context.Context) error) {
+// take runs steps until one fails.
+func (d *driver) take(t *testing.T, when string, steps ...func(context.Context) error) {
 	t.Helper()
 	for _, step := range steps {
 		if d.err != nil {
 			return
 		}
-		if err := d.within(t.Context(), limit, step); err != nil {
+		if err := d.whileRunning(t.Context(), step); err != nil {
 			d.err = fmt.Errorf("%s: %w", when, err)
 			t.Logf("%s: %v", d.ID, d.err)
 			d.kill() // so that its log ends with the failure
@@ -153,18 +161,13 @@ func each(drivers []*driver, fn func(*driver)) {
 // awaitCount waits until a service has that many instances on every living node.
 func awaitCount(t *testing.T, s *site, of service, want int) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), stepLimit)
-	defer cancel()
 	for _, node := range s.alive() {
-		err := eventually(ctx, func() error {
-			got, _, err := s.count(ctx, node, of)
+		wait.Eventually(t, func() error {
+			got, _, err := s.count(t.Context(), node, of)
 			if err == nil && got != want {
 				err = fmt.Errorf("%s has %d instances of %s, want %d", node.Addr(), got, of.name, want)
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 	}
 }

@@ -148,7 +148,7 @@ func (s *site) call(ctx context.Context, node *server.Server, method, path strin
 	for pair := range slices.Chunk(form, 2) {
 		query.Set(pair[0], pair[1])
 	}
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, wait.Limit)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, node.URL(path)+"?"+query.Encode(), http.NoBody)
 	if err != nil {
@@ -171,7 +171,7 @@ func (s *site) call(ctx context.Context, node *server.Server, method, path strin
 
 // write repeats a request until it succeeds, as there may be an election.
 func (s *site) write(ctx context.Context, method, path string, form ...string) error {
-	return eventually(ctx, func() error {
+	return wait.Poll(ctx, func() error {
 		_, err := s.call(ctx, s.alive()[0], method, path, form...)
 		return err
 	})
@@ -232,20 +232,4 @@ func (s *site) count(ctx context.Context, node *server.Server, of service) (all,
 		}
 	}
 	return all, healthy, err
-}
-
-// eventually returns nil once try does, or its last error when ctx ends.
-func eventually(ctx context.Context, try func() error) error {
-	err := try()
-	for err != nil {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("%w (%w)", err, context.Cause(ctx))
-		case <-time.After(200 * time.Millisecond):
-			if next := try(); ctx.Err() == nil { // an interrupted try says less than the one before
-				err = next
-			}
-		}
-	}
-	return nil
 }

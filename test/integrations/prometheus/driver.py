@@ -27,7 +27,7 @@ def job(name):
 
 
 def api(path, **query):
-    with opener.open(f"http://127.0.0.1:{h.PORT}/api/v1/{path}?{urlencode(query)}", timeout=20) as response:
+    with opener.open(f"http://127.0.0.1:{h.PORT}/api/v1/{path}?{urlencode(query)}", timeout=h.LIMIT) as response:
         return json.load(response)["data"]
 
 

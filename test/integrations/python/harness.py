@@ -10,6 +10,7 @@ from importlib.metadata import version
 ADDR, USER, PASSWORD = (os.environ["NACOS_" + key] for key in ("ADDR", "USERNAME", "PASSWORD"))
 NAME, PORT, WORK = os.environ["NAME"], int(os.environ["PORT"]), os.environ["WORK"]
 GROUP, PEER = "DEFAULT_GROUP", NAME + "-peer"
+LIMIT = 100  # s; it judges no speed, and ends before the harness gives up, to say what was seen
 
 _last = {}
 
@@ -64,7 +65,7 @@ def equal(got, want):
 
 def becomes(read, want):
     """Waits for a value: a read may reach another node than the write before it."""
-    deadline = time.monotonic() + 40
+    deadline = time.monotonic() + LIMIT
     while (got := read()) != want and time.monotonic() < deadline:
         time.sleep(0.3)
     equal(got, want)

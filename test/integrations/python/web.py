@@ -25,7 +25,7 @@ def drive(run):
     opener = build_opener(ProxyHandler({}))
 
     def visit():
-        with opener.open(f"http://127.0.0.1:{h.PORT}/", timeout=30) as response:
+        with opener.open(f"http://127.0.0.1:{h.PORT}/", timeout=h.LIMIT) as response:
             page = json.load(response)
         h.instances(i["port"] for i in page["peers"])
         h.config(page["config"])

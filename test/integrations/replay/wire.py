@@ -29,7 +29,7 @@ def send(method, path, query=None, form=None, headers=None, addr=h.ADDR):
         path += "?" + urlencode(query, quote_via=quote)
     if form:
         headers["Content-Type"] = "application/x-www-form-urlencoded"
-    with closing(HTTPConnection(addr, timeout=20)) as connection:
+    with closing(HTTPConnection(addr, timeout=h.LIMIT)) as connection:
         connection.request(method, "/nacos" + path, form and urlencode(form), headers)
         response = connection.getresponse()
         return Answer(response.status, response.read().decode())

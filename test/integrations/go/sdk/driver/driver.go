@@ -64,9 +64,10 @@ func Say(words ...string) {
 	Must(fmt.Fprintln(os.Stdout, "@", strings.Join(words, " ")))
 }
 
-// Eventually repeats a read until it succeeds, and returns its last error after 20 seconds.
+// Eventually repeats a read until it succeeds, and returns its last error shortly before the
+// harness gives up.
 func Eventually(read func() error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Second)
 	defer cancel()
 	// The SDK allows five reads of a config per second.
 	for tick := time.Tick(250 * time.Millisecond); ; <-tick {

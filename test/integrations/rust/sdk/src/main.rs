@@ -150,7 +150,7 @@ impl App {
 }
 
 async fn eventually<T>(want: &str, read: impl AsyncFn() -> Result<Option<T>>) -> Result<T> {
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let deadline = Instant::now() + Duration::from_secs(100);
     loop {
         match read().await {
             Ok(Some(value)) => return Ok(value),

@@ -40,9 +40,9 @@ public final class Client {
     String id = fresh("own");
     String content = "greeting=你好 & 100%\n";
     expect("publishConfig", true, configs.publishConfig(id, GROUP, content));
-    until("the published config", content, () -> configs.getConfig(id, GROUP, 10_000));
+    until("the published config", content, () -> configs.getConfig(id, GROUP, LIMIT_SECONDS * 1000));
     expect("removeConfig", true, configs.removeConfig(id, GROUP));
-    until("the removed config", null, () -> configs.getConfig(id, GROUP, 10_000));
+    until("the removed config", null, () -> configs.getConfig(id, GROUP, LIMIT_SECONDS * 1000));
   }
 
   private void deregister() throws Exception {

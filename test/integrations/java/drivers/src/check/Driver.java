@@ -29,7 +29,7 @@ final class Driver {
   static final String PEER = NAME + "-peer";
   static final String GROUP = "DEFAULT_GROUP";
   static final String HOST = "127.0.0.1";
-  static final int LIMIT_SECONDS = 45;
+  static final int LIMIT_SECONDS = 100; // judges no speed; it ends before the harness gives up, to say what was seen
 
   private static final Map<String, Step> CHECKS = new LinkedHashMap<>();
   private static int round;

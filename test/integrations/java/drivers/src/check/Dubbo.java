@@ -44,7 +44,7 @@ public final class Dubbo {
     reference.setInterface(Where.class);
     reference.setScope("remote");
     reference.setCheck(false);
-    reference.setTimeout(10_000);
+    reference.setTimeout(LIMIT_SECONDS * 1000);
     ApplicationModel consumer = application(NAME + "-consumer").reference(reference).start().getApplicationModel();
     remote = reference.get();
     centre = consumer.modelEnvironment().getDynamicConfiguration().orElseThrow();

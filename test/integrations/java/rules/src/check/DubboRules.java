@@ -43,7 +43,7 @@ public final class DubboRules {
     reference.setGroup("eu");
     reference.setScope("remote");
     reference.setCheck(false);
-    reference.setTimeout(10_000);
+    reference.setTimeout(LIMIT_SECONDS * 1000);
     reference.setLoadbalance("roundrobin");
     reference.setParameters(new HashMap<>(Map.of("zone", "a")));
     application(NAME + "-consumer").reference(reference).start();
