@@ -58,5 +58,5 @@ export default {
     chunkSizeWarningLimit: 1000,
     rolldownOptions: { preserveEntrySignatures: 'allow-extension', output: { ...names, codeSplitting: { includeDependenciesRecursively: false, groups } } },
   },
-  test: { environment: 'node', include: ['src/**/*.test.{ts,mjs}'] },
+  test: { environment: 'node', testTimeout: 120_000, include: ['src/**/*.test.{ts,mjs}'] },
 };

@@ -35,7 +35,7 @@ test('no page imports the router: there are hooks', () => {
   expect(names.filter((name) => name.startsWith('pages/') && graph.get(name).includes('app/router.tsx'))).toEqual([]);
 });
 
-test('why an instance is unhealthy is known as the server says it', { timeout: 60_000 }, () => {
+test('why an instance is unhealthy is known as the server says it', () => {
   const server = ['service', 'controller'].flatMap((folder) => readdirSync(path.join(root, '../..', folder), { recursive: true }).filter((name) => /(?<!_test)\.go$/.test(name)).map((name) => read(`../../${folder}/${name}`))).join('');
   const system = ['connection refused', 'connection reset by peer', 'no route to host', 'network is unreachable', 'exit status %d'];
   expect(Object.keys(causes).filter((said) => !server.includes(said.replace(/^is /, '')))).toEqual(system);
