@@ -2,32 +2,24 @@
 import { createRequire } from 'node:module';
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
+import { lacking, long } from './need.mjs';
 import { root } from './server.mjs';
+import { patience } from './wait.mjs';
 
 const require = createRequire(path.join(root, 'ui/package.json'));
 const { chromium } = require('playwright-core');
 const axe = require.resolve('axe-core/axe.min.js');
 
 // Debian's chromium-headless-shell has no windows: a page opens in half of the processor time.
-export const program = process.env.CHROMIUM ?? '/usr/bin/chromium';
+export const program = process.env.CHROMIUM ?? ['/usr/bin/chromium-headless-shell'].find(existsSync) ?? '/usr/bin/chromium';
 
 /** Why there is no browser test here; a release asks for one with REQUIRE_BROWSER=1. */
-export function missing() {
-  if (existsSync(program)) return false;
-  if (process.env.REQUIRE_BROWSER) throw new Error(`${program} is not there`);
-  return `${program} is not there (apt-get install chromium, or set CHROMIUM)`;
-}
+export const missing = () => !existsSync(program) && lacking(`${program} (apt-get install chromium-headless-shell, or set CHROMIUM)`);
 
-export const launch = () => chromium.launch({ executablePath: program, args: ['--no-sandbox', '--disable-dev-shm-usage'] });
-
-// How long something may take that is waited for: long, as the machine may be busy.
-const patience = 60_000; // milliseconds
+export const launch = () => chromium.launch({ executablePath: program, timeout: patience, args: ['--no-sandbox', '--disable-dev-shm-usage'] });
 
 // How many times slower than it is the processor seems to the pages: SLOWED=8 finds what only a busy machine shows.
 const slowed = Number(process.env.SLOWED ?? 1);
-
-/** Whether durations are judged: `make timed` asks for it. Beside other tests they measure the machine's load. */
-export const timed = Boolean(process.env.TIMED);
 
 /** The pages that were opened, for who looks at what a failed test leaves behind. */
 export const opened = [];
@@ -62,9 +54,13 @@ export async function accessibility(page, rules = ['wcag2a', 'wcag2aa', 'wcag21a
   return violations.map(({ id, impact, nodes }) => `${impact} ${id}: ${nodes.slice(0, 3).map((node) => `${node.target.join(' ')} — ${node.failureSummary?.split('\n').slice(1, 2).join('').trim()}`).join(' | ')}`);
 }
 
-/** All of axe-core's rules in the theme that is shown, and what differs in the others: the contrast of their colours. */
-export async function accessibilityInThemes(page) {
+/**
+ * All of axe-core's rules in the theme that is shown, and what differs in the others: the contrast of their colours.
+ * Pages share their colours, so the other themes are looked at in a long run, and on the pages that ask for it always.
+ */
+export async function accessibilityInThemes(page, always = false) {
   const found = await accessibility(page);
+  if (!long && !always) return found;
   const shown = await page.evaluate(() => document.documentElement.dataset.theme);
   const paint = (theme) => page.evaluate((name) => {
     document.documentElement.dataset.theme = name;

@@ -1,9 +1,10 @@
 // Configurations in a real browser: find, edit, two writers, history, import.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { timed } from './browser.mjs';
+import { long } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, stage, write } from './stage.mjs';
+import { median, timed } from './wait.mjs';
 
 const on = stage();
 const { skip, at } = on;
@@ -225,11 +226,13 @@ test('text is data: markup in names and fields does nothing', { skip }, async ()
   await done(page);
 });
 
-test('speed: twelve thousand configs: the table is there at once and draws few rows', { skip }, async () => {
+test('speed: of thousands of configs the table is there at once and draws few rows', { skip }, async () => {
+  const count = timed || long ? 12_000 : 1100;
+  const written = count.toLocaleString('en');
   const zips = api(on.server.local);
   await zips.post('v1/console/namespaces', { customNamespaceId: 'many', namespaceName: 'many' });
   await zips.publish('few.txt', 'in a short list');
-  const work = Array.from({ length: 12_000 }, (_, i) => i);
+  const work = Array.from({ length: count }, (_, i) => i);
   await Promise.all(Array.from({ length: 16 }, async () => {
     for (let i = work.pop(); i !== undefined; i = work.pop()) await zips.publish(`config-${String(i).padStart(5, '0')}`, `n: ${i}`, { tenant: 'many', type: 'yaml' });
   }));
@@ -242,16 +245,13 @@ test('speed: twelve thousand configs: the table is there at once and draws few r
     await page.locator('tbody').getByRole('link', { name }).waitFor(); // the overview has such links, too
     return Date.now() - began;
   };
-  // The best of three, so that what else the machine does at one moment does not count.
-  let [many, few] = [Infinity, Infinity];
-  for (let i = 0; i < (timed ? 3 : 1); i++) {
-    few = Math.min(few, await shown('/ns/public/configs', 'few.txt'));
-    many = Math.min(many, await shown('/ns/many/configs?size=500', 'config-00000'));
-  }
+  const rounds = [];
+  for (let i = 0; i < (timed ? 3 : 1); i++) rounds.push([await shown('/ns/public/configs', 'few.txt'), await shown('/ns/many/configs?size=500', 'config-00000')]);
+  const [few, many] = [0, 1].map((i) => median(rounds.map((round) => round[i])));
   const drawn = await page.locator('tbody tr').count();
-  console.log(`first rows of 12,000 after ${many} ms, of few after ${few} ms, ${drawn} rows drawn`);
+  console.log(`first rows of ${written} after ${many} ms, of few after ${few} ms, ${drawn} rows drawn`);
   assert.ok(drawn > 10 && drawn < 80, `${drawn} rows drawn`);
   if (timed) assert.ok(many < Math.max(1000, 5 * few), `${many} ms, and ${few} ms for a short list`);
-  await page.getByText('of 12,000').waitFor();
+  await page.getByText(`of ${written}`).waitFor();
   await done(page);
 });

@@ -25,6 +25,7 @@ test('three programs listen: a release reaches those that run, the one that is s
   assert.equal(new Set(addresses.map((one) => /^127\.0\.0\.1:\d+/.exec(one)[0])).size, 3, addresses.join());
   for (const name of ['first', 'second', 'frozen']) await rowOf(page, name).getByText('gRPC').waitFor();
 
+  const stopped = Date.now();
   frozen.signal('SIGSTOP');
   await page.goto(at('/ns/public/configs/DEFAULT_GROUP/rollout.yaml/edit'));
   await write(page, 'a: 2\n');
@@ -36,7 +37,7 @@ test('three programs listen: a release reaches those that run, the one that is s
   const late = rowOf(page, 'frozen');
   await late.getByText('Behind').waitFor();
   const since = await late.locator('time').getAttribute('datetime');
-  assert.ok(Date.now() - Date.parse(since) < 600_000, `behind since ${since}`);
+  assert.ok(Date.parse(since) >= stopped - 1000 && Date.parse(since) <= Date.now(), `behind since ${since}`);
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);
   await page.getByRole('checkbox', { name: 'Only those behind' }).click();

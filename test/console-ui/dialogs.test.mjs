@@ -30,7 +30,10 @@ after(async () => {
   await server?.stop();
 });
 
-test('every dialog: no error, nothing that axe-core finds, in any theme', { skip }, async () => {
+// A form, differences and a list over the page: these are looked at in every theme in any run.
+const colourful = ['instance-edit', 'edit-review', 'palette'];
+
+test('every dialog: no error, nothing that axe-core finds', { skip }, async () => {
   const page = await openPage(browser, { allow: [/^404 GET .*ext\/config$/] });
   const found = [];
   for (const [name, { at, before: prepare, open }] of Object.entries(dialogs)) {
@@ -39,7 +42,7 @@ test('every dialog: no error, nothing that axe-core finds, in any theme', { skip
     await open(page, to);
     await settled(page);
     // A menu is not part of a landmark: it stands beside the page while it is open.
-    found.push(...(await accessibilityInThemes(page)).filter((one) => !/ region: div\[data-radix-popper/.test(one)).map((one) => `${name}: ${one}`));
+    found.push(...(await accessibilityInThemes(page, colourful.includes(name))).filter((one) => !/ region: div\[data-radix-popper/.test(one)).map((one) => `${name}: ${one}`));
     await leave(page, dialogs[name]);
     found.push(...page.wrong.splice(0).map((one) => `${name}: ${one}`));
   }

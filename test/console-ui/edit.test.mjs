@@ -2,9 +2,10 @@
 // how it feels to type in a long text, and what is left when the browser is closed.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { accessibilityInThemes, openPage, settled, timed, visit } from './browser.mjs';
+import { accessibilityInThemes, openPage, settled, visit } from './browser.mjs';
 import { api } from './seed.mjs';
 import { done, stage, write } from './stage.mjs';
+import { median, timed } from './wait.mjs';
 
 const on = stage({ fill: async (server) => api(server.local) });
 const { skip, at } = on;
@@ -120,8 +121,7 @@ async function typing(page) {
   });
   for (let i = 0; i < keys; i++) await page.keyboard.press('x');
   await page.waitForFunction((count) => globalThis.took.length >= count, keys);
-  const took = (await page.evaluate(() => globalThis.took)).sort((a, b) => a - b);
-  return took[keys / 2];
+  return median(await page.evaluate(() => globalThis.took));
 }
 
 test('speed: of a text of 1 MB few lines are drawn, and no key is lost', { skip }, async (t) => {

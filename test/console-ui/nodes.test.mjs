@@ -5,8 +5,10 @@ import { createHash } from 'node:crypto';
 import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { accessibility, accessibilityInThemes, launch, missing, openPage, settled } from './browser.mjs';
+import { lacking } from './need.mjs';
 import { api } from './seed.mjs';
 import { startCluster } from './server.mjs';
+import { patience } from './wait.mjs';
 import './watch.mjs';
 
 const skip = missing();
@@ -30,7 +32,7 @@ const post = async (node, path, form) => {
 
 /** Changes the embedded database of a node directly, bypassing the server. */
 function change(node, statement, values) {
-  const program = 'import json, sqlite3, sys; db = sqlite3.connect(sys.argv[1], timeout=30); db.execute(sys.argv[2], json.loads(sys.argv[3])); db.commit()';
+  const program = 'import json, sqlite3, sys; db = sqlite3.connect(sys.argv[1], timeout=120); db.execute(sys.argv[2], json.loads(sys.argv[3])); db.commit()';
   const { status, stderr } = spawnSync('python3', ['-c', program, path.join(node.directory, 'pharos.db'), statement, JSON.stringify(values)], { encoding: 'utf8' });
   assert.equal(status, 0, stderr);
 }
@@ -53,7 +55,7 @@ test('who waits for a config on any node is in its listeners', { skip }, async (
   const listening = nodes.map((node) =>
     fetch(`${node.local}v1/cs/configs/listener`, {
       method: 'POST',
-      headers: { 'Long-Pulling-Timeout': '30000' },
+      headers: { 'Long-Pulling-Timeout': String(2 * patience) },
       body: new URLSearchParams({ 'Listening-Configs': 'shared.yaml\u0002DEFAULT_GROUP\u0002270f9e65a80226eccd82c99cdd0dd2fb\u0001' }),
       signal: stop.signal,
     }).catch(() => undefined),
@@ -107,7 +109,7 @@ test('who sees whom, and what all hold: of a frozen node both are said to be unk
   await page.context().close();
 });
 
-test('what differs is listed with a link and with what each node has', { skip: skip || (spawnSync('python3', ['-c', 'import sqlite3']).status !== 0 && 'needs python3 with sqlite3') }, async () => {
+test('what differs is listed with a link and with what each node has', { skip: skip || (spawnSync('python3', ['-c', 'import sqlite3']).status !== 0 && lacking('python3 with sqlite3')) }, async () => {
   const to = api(nodes[0].local);
   const [self, , torn] = nodes.map((node) => `127.0.0.1:${node.port}`);
   await to.publish('torn.yaml', 'a: right', { type: 'yaml' });

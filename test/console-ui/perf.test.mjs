@@ -1,30 +1,27 @@
 // How fast and how frugal the pages are. `make timed` judges each duration against what
-// this machine needs for the same kind of thing in the same minute; the best of a few tries counts.
+// this machine needs for the same kind of thing in the same minute; the median of a few tries counts.
 import assert from 'node:assert/strict';
 import http from 'node:http';
 import { after, test } from 'node:test';
-import { settled, timed, visit } from './browser.mjs';
+import { settled, visit } from './browser.mjs';
 import { follow } from './life.mjs';
+import { long, target } from './need.mjs';
 import { done, stage } from './stage.mjs';
+import { eventually, median, timed } from './wait.mjs';
 
 const on = stage();
 const { skip, at } = on;
-const untimed = skip || (!timed && 'make timed runs it');
+const untimed = skip || (!timed && target('timed'));
 const moving = { reducedMotion: 'no-preference' }; // as most people have it
 const ends = []; // of programs that go on
 after(() => ends.forEach((end) => end()));
 
-/** Tries until one is good enough; says what all were. */
-async function best(tries, attempt, enough) {
-  const all = [];
-  while (all.length < tries) {
-    all.push(await attempt());
-    if (enough(all.at(-1))) return;
-  }
-  assert.fail(`none of ${tries} tries was good enough: ${JSON.stringify(all)}`);
+/** Each attempt gives the share of its limit that it took. */
+async function judge(tries, attempt) {
+  const shares = [];
+  while (shares.length < tries) shares.push(await attempt());
+  if (timed) assert.ok(median(shares) <= 1, `shares of the limit: ${shares.map((one) => one.toFixed(2))}`);
 }
-
-const median = (all) => all.toSorted((a, b) => a - b)[Math.floor(all.length / 2)];
 
 /** Milliseconds that the page needs for a fixed piece of work. */
 const work = (page) => page.evaluate(() => {
@@ -43,14 +40,14 @@ test('speed: on a processor a quarter as fast the table of configs is there with
   const devtools = await page.context().newCDPSession(page);
   await devtools.send('Emulation.setCPUThrottlingRate', { rate: 4 });
   const usual = 400; // milliseconds that the work takes on a machine of these days, four times slowed down
-  await best(5, async () => {
+  await judge(5, async () => {
     await page.goto('about:blank');
     const needs = await work(page);
     await page.goto(at('/ns/public/configs'));
     await page.locator('main tbody a', { hasText: 'order.yaml' }).waitFor();
     const took = await page.evaluate(() => performance.now());
-    return { took, needs };
-  }, ({ took, needs }) => took < 2500 * Math.max(1, needs / usual));
+    return took / (2500 * Math.max(1, needs / usual));
+  });
   await done(page);
 });
 
@@ -58,7 +55,7 @@ test('speed: the palette is there within 100 ms of the key', { skip: untimed }, 
   const page = await on.open(moving);
   await visit(page, at('/overview'));
   const usual = 100; // milliseconds that the work takes on a machine of these days
-  await best(20, async () => {
+  await judge(9, async () => {
     const needs = await work(page);
     // From the key to the first frame with the palette, as the page sees it. It looks out before the key is pressed.
     await page.evaluate(() => {
@@ -73,22 +70,22 @@ test('speed: the palette is there within 100 ms of the key', { skip: untimed }, 
     const took = await page.evaluate(() => globalThis.shown);
     await page.keyboard.press('Escape');
     await page.getByRole('dialog').waitFor({ state: 'detached' });
-    return { took, needs };
-  }, ({ took, needs }) => took < 100 * Math.max(1, needs / usual));
+    return took / (100 * Math.max(1, needs / usual));
+  });
   await done(page);
 });
 
-test('half an hour of live updates leaves nothing behind', { skip }, async () => {
+test('speed: live updates keep to one stream, and half an hour of them leaves nothing behind', { skip }, async (context) => {
   // The stream comes through here, and with it what the server would say in half an hour.
   const streams = new Set();
   let answers = 0;
-  let answered = () => undefined;
+  let repeat = () => undefined; // what was said last is lost if the stream has just ended
   const proxy = http.createServer((question, answer) => {
     const asked = http.request({ host: '127.0.0.1', port: on.server.port, method: question.method, path: question.url, headers: question.headers }, (said) => {
       answer.writeHead(said.statusCode, said.headers);
       said.pipe(answer);
-      if (/ext\/events/.test(question.url)) streams.add(answer);
-      if (/ext\/overview/.test(question.url)) said.on('end', () => (answers++, answered()));
+      if (/ext\/events/.test(question.url)) (streams.add(answer), repeat());
+      if (/ext\/overview/.test(question.url)) said.on('end', () => answers++);
     });
     asked.on('error', () => answer.destroy());
     answer.on('close', () => (streams.delete(answer), asked.destroy()));
@@ -110,25 +107,28 @@ test('half an hour of live updates leaves nothing behind', { skip }, async () =>
   const minutes = async (count) => {
     for (let i = 0; i < count * 4; i++) {
       for (let k = 0; k < 3; k++) say('tick', { t: (t += 5000), values: { 'http.rate': 100 * Math.random(), 'http.millis': Math.random(), clients: i, instances: 9, cpu: 0.1, memory: 1e8, goroutines: 100 } });
-      const again = new Promise((go) => { answered = go; });
-      say('invalidate', { seq: ++seq, topics: ['services/public', 'configs/public', 'nodes'] });
-      await Promise.race([again, new Promise((go) => setTimeout(go, 10_000))]); // it is lost if the stream has just reconnected
+      const earlier = answers;
+      repeat = () => say('invalidate', { seq: ++seq, topics: ['services/public', 'configs/public', 'nodes'] });
+      repeat();
+      await eventually('the page asks again', () => answers > earlier);
     }
     await settled(page);
   };
-  await minutes(5); // what is loaded and compiled with the first ones stays
+  const [warming, measured] = timed || long ? [5, 30] : [0, 1];
+  await minutes(warming); // what is loaded and compiled with the first ones stays
   const before = await heap();
-  await minutes(30);
-  const grown = (await heap()) - before;
-  assert.ok(answers > 100, `the page asked again only ${answers} times`);
+  await minutes(measured);
+  const grown = ((await heap()) - before) / 1024 / 1024;
+  context.diagnostic(`${grown.toFixed(1)} MB more after ${measured} min`);
   assert.equal(streams.size, 1);
-  assert.ok(grown < 10 * 1024 * 1024, `${(grown / 1024 / 1024).toFixed(1)} MB more`);
+  if (timed) assert.ok(grown < 10);
   await done(page);
   proxy.closeAllConnections();
   proxy.close();
 });
 
-test('speed: of two thousand services as many are drawn as one can look at, and they follow the hand', { skip }, async () => {
+// topology.test.mjs shows the same of three hundred.
+test('speed: of two thousand services as many are drawn as one can look at, and they follow the hand', { skip: skip || (!timed && !long && target('test-long')) }, async () => {
   await on.to.post('v1/console/namespaces', { customNamespaceId: 'town', namespaceName: 'Town' });
   const waiting = Array.from({ length: 2000 }, (_, i) => `town-${i}`);
   await Promise.all(Array.from({ length: 16 }, async () => {
@@ -160,7 +160,7 @@ test('speed: of two thousand services as many are drawn as one can look at, and 
   const place = () => drawing.locator('> g').getAttribute('transform');
   const box = await drawing.boundingBox();
   const from = await place();
-  await best(5, async () => median(await frames(box.x + 5, box.y + 5)), (time) => !timed || time <= 2 * Math.max(empty, 1000 / 60));
+  await judge(timed ? 5 : 1, async () => median(await frames(box.x + 5, box.y + 5)) / (2 * Math.max(empty, 1000 / 60)));
   assert.notEqual(await place(), from);
   await done(page);
 });

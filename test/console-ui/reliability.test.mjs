@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { accessibility, settled } from './browser.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
+import { eventually } from './wait.mjs';
 
 const markup = '<img src=x onerror=alert(1)>';
 
@@ -13,9 +14,7 @@ const markup = '<img src=x onerror=alert(1)>';
 async function fill(server) {
   const to = api(server.local);
   const register = (name, more) => to.register(name, '127.0.0.11', 80, { metadata: 'owner=ann,preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000', ...more });
-  const counted = async (text) => {
-    while (!(await to.get('v3/admin/governance/sla/list', {})).includes(text)) await new Promise((next) => setTimeout(next, 100));
-  };
+  const counted = (text) => eventually(text, async () => (await to.get('v3/admin/governance/sla/list', {})).includes(text));
   for (const name of ['billing', 'orders']) await register(name);
   await counted('"fine":2');
   await register('orders', { healthy: false });
@@ -75,7 +74,7 @@ test('a receiver is added, edited and tested, and an alarm silenced', { skip }, 
   assert.deepEqual([...paths], ['/send?access_token=abc&sign&timestamp']);
 
   await page.getByRole('tab', { name: 'Firing' }).click();
-  await page.getByRole('row', { name: /Firing.*orders has no serving instance.*Start or enable.*ann/ }).waitFor({ timeout: 120_000 });
+  await page.getByRole('row', { name: /Firing.*orders has no serving instance.*Start or enable.*ann/ }).waitFor();
   await settled(page);
   assert.deepEqual(await accessibility(page), []);
   await click('Silence this alarm');

@@ -1,15 +1,17 @@
 // Rules: the forms publish what clients read, and lose nothing that others wrote.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
-import { on as each, once } from 'node:events';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { accessibilityInThemes, settled, timed, visit } from './browser.mjs';
+import { accessibilityInThemes, settled, visit } from './browser.mjs';
+import { lacking, long, target } from './need.mjs';
 import { api } from './seed.mjs';
 import { root } from './server.mjs';
 import { done, password, stage } from './stage.mjs';
+import { eventually, timed } from './wait.mjs';
 
 const rule = 'v3/admin/governance/rule';
 const group = 'SENTINEL_GROUP';
@@ -139,7 +141,8 @@ test('a rule has the permissions and the masking of its config', { skip }, async
 });
 
 const built = `${root}/.bin/integrations/java/rules`;
-const unbuilt = !existsSync(`${built}/sentinel/built`) && 'make integrations-prepare PRODUCTS=rules-sentinel builds the application';
+// test/integrations shows that Sentinel obeys the API, and the tests above that the editor calls it.
+const unbuilt = timed || long ? !existsSync(`${built}/sentinel/built`) && lacking('the application of make integrations-prepare PRODUCTS=rules-sentinel') : target('test-long');
 
 test('speed: a Sentinel application obeys the editor', { skip: skip || unbuilt }, async (t) => {
   const work = mkdtempSync(`${tmpdir()}/sentinel-`);
@@ -151,8 +154,9 @@ test('speed: a Sentinel application obeys the editor', { skip: skip || unbuilt }
     await ended;
     rmSync(work, { recursive: true });
   });
-  const lines = each(createInterface(java.stdout), 'line', { signal: AbortSignal.timeout(180_000) });
-  const says = async (line) => (await lines.next()).value[0] === line || says(line);
+  const lines = [];
+  createInterface(java.stdout).on('line', (line) => lines.push(line));
+  const says = (line) => eventually(line, () => lines.includes(line));
   await says('@ calls passed');
   const [page, dialog] = await enter(`/ns/public/rules/${group}/real-flow-rules`);
   await fill(page, { Resource: 'pay', Threshold: '3' });

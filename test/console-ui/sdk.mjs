@@ -7,8 +7,7 @@ import path from 'node:path';
 import readline from 'node:readline';
 import { after } from 'node:test';
 import { root } from './server.mjs';
-
-const patience = 60_000; // milliseconds: the machine may be busy
+import { eventually, patience } from './wait.mjs';
 
 const home = path.join(root, '.bin', 'console-sdk');
 
@@ -35,7 +34,7 @@ const logger = { info() {}, debug() {}, log() {}, warn: console.error, error: co
   await naming.registerInstance(service, { ip: '127.0.0.1', port: Number(port), metadata: { from: 'sdk' } });
   naming.subscribe(service, (hosts) => console.log(JSON.stringify({ hosts: hosts.map((one) => ({ port: one.port, weight: one.weight, enabled: one.enabled })) })));
   for (const name of uses) naming.subscribe(name, () => undefined);
-  const config = new NacosConfigClient({ logger, serverAddr: server, requestTimeout: 6000 });
+  const config = new NacosConfigClient({ logger, serverAddr: server, requestTimeout: ${patience} });
   config.subscribe({ dataId, group: 'DEFAULT_GROUP' }, (content) => console.log(JSON.stringify({ content })));
 })().catch((error) => { console.error(error); process.exit(1); });
 `;
@@ -43,29 +42,16 @@ const logger = { info() {}, debug() {}, log() {}, warn: console.error, error: co
 /** What a program prints, line by line, and when it ends. */
 function follow(child) {
   const told = [];
-  const waiting = new Set();
-  readline.createInterface({ input: child.stdout }).on('line', (line) => {
-    told.push(JSON.parse(line));
-    waiting.forEach((look) => look());
-  });
+  readline.createInterface({ input: child.stdout }).on('line', (line) => told.push(JSON.parse(line)));
   process.once('exit', () => child.kill('SIGKILL')); // also where it was stopped
-  child.setMaxListeners(0); // one for each that waits
+  const history = () => `the program was told ${JSON.stringify(told)}`;
   return {
     /** Resolves once the program has received a matching notification. */
     until: (fits) =>
-      new Promise((done, fail) => {
-        const give = (why) => fail(new Error(`the program ${why} and was told ${JSON.stringify(told)}`));
-        const limit = setTimeout(() => give('waits'), patience);
-        child.once('exit', () => give('has ended')); // nothing happens where this is settled already
-        const look = () => {
-          const found = told.find(fits);
-          if (!found) return;
-          clearTimeout(limit);
-          waiting.delete(look);
-          done(found);
-        };
-        waiting.add(look);
-        look();
+      eventually(history, () => {
+        const found = told.find(fits);
+        if (!found && child.stdout.readableEnded) throw new Error(`${history()}, and has ended`);
+        return found;
       }),
     signal: (name) => child.kill(name),
     stop: () => new Promise((done) => (child.exitCode === null && !child.signalCode ? child.once('exit', done) && child.kill('SIGKILL') : done())),
@@ -81,8 +67,9 @@ export async function startProgram(address, { service, dataId, port, uses = [] }
 const second = path.join(root, '.bin', 'console-sdk-go');
 let compiled = false;
 
+// With the flags of test/sdk, so that the SDK is compiled once.
 function compile() {
-  if (!compiled) execFileSync('go', ['build', '-o', second, '.'], { cwd: path.join(root, 'test/sdk/go2'), stdio: 'inherit' });
+  if (!compiled) execFileSync('go', ['build', '-trimpath', '-buildvcs=false', '-ldflags=-s -w', '-o', second, '.'], { cwd: path.join(root, 'test/sdk/go2'), env: { ...process.env, CGO_ENABLED: '0' }, stdio: 'inherit' });
   compiled = true;
 }
 

@@ -8,6 +8,7 @@ import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { eventually } from './wait.mjs';
 
 export const root = path.dirname(path.dirname(path.dirname(fileURLToPath(import.meta.url))));
 
@@ -16,9 +17,9 @@ let built;
 /** The servers that run. */
 export const running = new Set();
 
-/** The binary of these sources, or the one that PHAROS_BIN names. */
+/** The binary of these sources, or the one that PHAROS_TEST_BINARY or PHAROS_BIN names. */
 export function binary() {
-  if (process.env.PHAROS_BIN) return process.env.PHAROS_BIN;
+  built ??= process.env.PHAROS_BIN || process.env.PHAROS_TEST_BINARY;
   if (!built) {
     built = path.join(root, '.bin', 'pharos-console-test');
     execFileSync('go', ['build', '-tags', 'nomsgpack', '-o', built, './cmd/pharos'], { cwd: root, stdio: 'inherit' });
@@ -67,15 +68,11 @@ export async function dnsPort() {
   return (await isFree(port)) ? port : dnsPort();
 }
 
-async function ready(url, child, log) {
-  for (let i = 0; i < 900; i++) { // a busy machine takes its time
+const ready = (url, child, log) =>
+  eventually(() => `the server did not start:\n${log.join('')}`, () => {
     if (child.exitCode !== null) throw new Error(`the server ended with ${child.exitCode}:\n${log.join('')}`);
-    const ok = await fetch(url).then((answer) => answer.ok, () => false);
-    if (ok) return;
-    await new Promise((done) => setTimeout(done, 100));
-  }
-  throw new Error(`the server did not start:\n${log.join('')}`);
-}
+    return fetch(url).then((answer) => answer.ok, () => false);
+  });
 
 /** Where servers may check and push: this machine alone. */
 const outbound = ['loopback', ...Object.values(os.networkInterfaces()).flat().filter((one) => !one.internal && !one.address.startsWith('fe80')).map((one) => one.address)].join();
@@ -141,14 +138,14 @@ export async function startCluster(size = 3, hostOf = () => '127.0.0.1') {
   return Promise.all(ports.map((port, i) => startServer(settings, { host: hostOf(i), ports: [port, 0], args: ['--mode', 'cluster', '--bind', hostOf(i)] })));
 }
 
-/** A proxy that serves the console below another prefix, and takes that off. What it holds back gets no answer. */
+/** A proxy that serves the console below another prefix, and takes that off. What it holds back gets no answer but that of holds. */
 export async function prefixProxy(port, prefix = '/ops/tools/x', holds = () => false) {
   const proxy = http.createServer((question, answer) => {
     if (!question.url.startsWith(`${prefix}/`)) {
       answer.writeHead(404).end();
       return;
     }
-    if (holds(question.url.split('?')[0])) return;
+    if (holds(question.url.split('?')[0], question, answer)) return;
     const headers = { ...question.headers, 'x-forwarded-host': question.headers.host };
     const asked = http.request({ host: '127.0.0.1', port, method: question.method, path: question.url.replace(prefix, '/nacos'), headers }, (said) => {
       answer.writeHead(said.statusCode, said.headers);

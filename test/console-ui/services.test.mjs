@@ -8,13 +8,15 @@ import { done, stage } from './stage.mjs';
 const on = stage();
 const { skip, at } = on;
 const instances = async (serviceName) => JSON.parse(await on.to.get('v1/ns/instance/list', { serviceName })).hosts;
+// Without beats an instance would go after 30 s, in the middle of a slow test.
+const lasting = { metadata: 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000' };
 
 test('an instance that registers appears without a reload, one that goes disappears', { skip }, async () => {
-  await on.to.register('order-service', '10.0.0.1', 8080); // a sign of life: it is long ago that it was put in
+  await on.to.register('order-service', '10.0.0.1', 8080, lasting);
   const page = await on.open();
   await page.goto(at('/ns/public/services/DEFAULT_GROUP/order-service'));
   await page.getByText('10.0.0.1:8080', { exact: true }).waitFor();
-  await on.to.register('order-service', '10.0.7.7', 7777);
+  await on.to.register('order-service', '10.0.7.7', 7777, lasting);
   await page.getByText('10.0.7.7:7777', { exact: true }).waitFor();
   await on.to.delete('v1/ns/instance', { serviceName: 'order-service', ip: '10.0.7.7', port: 7777 });
   await page.getByText('10.0.7.7:7777', { exact: true }).waitFor({ state: 'detached' });
@@ -157,7 +159,7 @@ test('empty services are deleted together, and made again', { skip }, async () =
 test('activity shows flapping, live, and who changed what', { skip }, async () => {
   const page = await on.open();
   const instance = { serviceName: 'restless', ip: '10.6.0.1', port: 80 };
-  await on.to.register(instance.serviceName, instance.ip, instance.port);
+  await on.to.register(instance.serviceName, instance.ip, instance.port, lasting);
   await page.goto(at('/ns/public/services/DEFAULT_GROUP/restless'));
   await page.getByRole('tab', { name: 'Activity' }).click();
   const rows = page.getByRole('tabpanel').getByRole('table').getByRole('row');
@@ -165,16 +167,14 @@ test('activity shows flapping, live, and who changed what', { skip }, async () =
   assert.equal(await page.getByText('coming and going').count(), 0);
   for (let i = 0; i < 2; i++) {
     await on.to.delete('v1/ns/instance', instance);
-    await on.to.register(instance.serviceName, instance.ip, instance.port);
+    await on.to.register(instance.serviceName, instance.ip, instance.port, lasting);
   }
-  await on.to.put('v1/ns/instance', { ...instance, weight: 3, enabled: false });
-  const rest = keepAlive(on.server.local, '', [{ ...instance, cluster: 'DEFAULT' }]); // or it falls ill, which is shown, too
+  await on.to.put('v1/ns/instance', { ...instance, ...lasting, weight: 3, enabled: false });
   await page.getByText('1 instance keeps coming and going').first().waitFor();
   await page.getByText('changed 5 times within 10 min').waitFor();
   await rows.filter({ hasText: 'changed by an operator: traffic off, weight 3' }).waitFor();
   assert.equal(await rows.count(), 7); // with the heading
   assert.match(page.url(), /tab=activity/);
-  rest();
   await done(page);
 });
 

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import http from 'node:http';
 import { after, before, test } from 'node:test';
 import { accessibility, accessibilityInThemes, launch, missing, openPage, visit } from './browser.mjs';
+import { long, target } from './need.mjs';
 import { api, seed, seedZone } from './seed.mjs';
 import { prefixProxy, startServer } from './server.mjs';
 import './watch.mjs';
@@ -137,10 +138,12 @@ async function overPhone(page) {
   return fits ? [] : [`it is ${wide} px wide on a phone`];
 }
 
-const thoroughly = async (page) => [...(await accessibilityInThemes(page)), ...(await overPhone(page))];
+// Between them these have charts, tables, badges, code, differences and forms.
+const colourful = ['/overview', '/ns/public/configs', '/ns/public/configs/DEFAULT_GROUP/order.yaml?tab=history', '/ns/public/configs/DEFAULT_GROUP/order.yaml/edit', '/ns/public/instances', '/settings'];
+const thoroughly = async (page, path) => [...(await accessibilityInThemes(page, colourful.includes(path))), ...(await overPhone(page))];
 
-for (const [language, theme, look] of [['en', 'light', thoroughly], ['zh', 'dark', (page) => accessibility(page, ['wcag2a'])]]) {
-  test(`every page in ${language}: no error, nothing that axe-core finds${language === 'en' ? ', nothing cut off on a phone' : ''}`, { skip }, async () => {
+for (const [language, theme, look, repeats] of [['en', 'light', thoroughly, false], ['zh', 'dark', (page) => accessibility(page, ['wcag2a']), true]]) {
+  test(`every page in ${language}: no error, nothing that axe-core finds${language === 'en' ? ', nothing cut off on a phone' : ''}`, { skip: skip || (repeats && !long && target('test-long')) }, async () => {
     const page = await openPage(browser, { allow, settings: { language, theme } });
     await page.goto(server.outside);
     await page.locator('input[autocomplete=username]').fill('nacos');
@@ -150,7 +153,7 @@ for (const [language, theme, look] of [['en', 'light', thoroughly], ['zh', 'dark
     const found = [];
     for (const path of everything) {
       await visit(page, `${server.outside}#${path}`);
-      found.push(...(await look(page)).map((one) => `${path}: ${one}`));
+      found.push(...(await look(page, path)).map((one) => `${path}: ${one}`));
       found.push(...page.wrong.splice(0).map((one) => `${path}: ${one}`));
     }
     assert.deepEqual(found, []);
@@ -309,12 +312,17 @@ test('nothing secret is in an address or in the log; a page of somebody else can
 
 test('a user who guesses too often sees how long to wait, and can go on then', { skip }, async () => {
   const page = await openPage(browser, { allow: [...allow, /^429 /] });
+  await page.clock.install();
   await page.goto(server.outside);
   const body = '{"code":10429,"message":"too many requests","data":"too many failed logins, try again later","error":{"key":"throttled","params":{"retryAfter":"3"}}}';
   await page.route(/ext\/session$/, (route) => route.fulfill({ status: 429, contentType: 'application/json', body }), { times: 1 });
+  await page.getByLabel('User name').waitFor();
+  await page.clock.pauseAt(Date.now() + 3_600_000);
   await login(page, 'nacos', 'wrong-password');
-  await page.getByRole('alert').filter({ hasText: /Too many failed attempts. Try again in [123] s/ }).waitFor();
-  await page.locator('button[type=submit]:not([disabled])').waitFor();
+  await page.getByRole('alert').filter({ hasText: /Too many failed attempts. Try again in 3 s/ }).waitFor();
+  await page.locator('button[type=submit][aria-disabled=true]').waitFor();
+  await page.clock.resume();
+  await page.locator('button[type=submit]:not([aria-disabled=true])').waitFor();
   await login(page);
   await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor();
   assert.deepEqual(page.wrong, []);

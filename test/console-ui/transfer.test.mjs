@@ -1,7 +1,13 @@
 // Work that takes its time shows how far it is: import, clone, deletion, bulk changes.
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import http from 'node:http';
+import { buffer, text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
+import { prefixProxy } from './server.mjs';
 import { done, stage } from './stage.mjs';
+import { eventually } from './wait.mjs';
 
 const many = 1500;
 const on = stage({
@@ -18,28 +24,43 @@ const on = stage({
 });
 const { skip, at } = on;
 
-/** Keeps what every progress bar of the page says, from now on. */
-const watchProgress = (page) =>
-  page.evaluate(() => {
-    globalThis.steps = [];
-    const look = () => document.querySelectorAll('[role=progressbar]').forEach((bar) => globalThis.steps.push([bar.ariaLabel, Number(bar.ariaValueNow), Number(bar.ariaValueMax)]));
-    new MutationObserver(look).observe(document.body, { subtree: true, childList: true, attributes: true, attributeFilter: ['aria-valuenow', 'aria-valuemax'] });
-  });
-const stepsOf = (page, of) => page.evaluate((wanted) => globalThis.steps.filter(([, , all]) => all === wanted).map(([, now]) => now), of);
+/** The lines of the server's answer to an upload that is slow enough for it to say how far it is. */
+async function sendSlowly(question, file) {
+  const asked = http.request(`${on.server.local}${question.url.replace('/held/', '')}`, { method: 'POST', headers: { ...question.headers, expect: '100-continue' } });
+  await once(asked, 'continue');
+  await pause(200); // it says nothing in the first 100 ms
+  const [answer] = await once(asked.end(file), 'response');
+  return (await text(answer)).trim().split('\n');
+}
 
 test('an import says how much was sent, then how many configs are in', { skip }, async () => {
   const zip = Buffer.from(await (await fetch(`${on.server.local}v1/cs/configs?exportV2=true&tenant=full&group=&dataId=&appName=&ids=`)).arrayBuffer());
+  // The page gets each line when it has shown the one before: a busy browser would read all at once.
+  let held;
+  let holding = false;
+  const proxy = await prefixProxy(on.server.port, '/held', (_, question, answer) => holding && /^multipart/.test(question.headers['content-type']) && (held = { question, answer }));
   const page = await on.open();
-  await page.goto(at('/ns/dev/import'));
-  await watchProgress(page);
+  await page.goto(`${proxy.url}#/ns/dev/import`);
   await page.locator('input[type=file]').setInputFiles({ name: 'export.zip', mimeType: 'application/zip', buffer: zip });
-  await page.getByRole('button', { name: 'Import 1,500 configs' }).click();
+  const begin = page.getByRole('button', { name: 'Import 1,500 configs' });
+  await begin.waitFor();
+  holding = true;
+  await begin.click();
+  await page.getByRole('progressbar', { name: /^Uploaded|reads the file/ }).waitFor();
+  const { question, answer } = await eventually('the upload', () => held);
+  const lines = await sendSlowly(question, await buffer(question));
+  const steps = lines.slice(0, -1).map((line) => JSON.parse(line));
+  assert.deepEqual(steps[0], { done: 0, of: many });
+  assert.ok(steps.every((now, i) => i === 0 || now.done > steps[i - 1].done), `it went back: ${lines}`);
+  answer.writeHead(200, { 'Content-Type': 'application/x-ndjson' });
+  for (const step of [steps[0], { ...steps[0], done: many / 2 }]) {
+    answer.write(`${JSON.stringify(step)}\n`);
+    await page.getByRole('progressbar', { name: `${step.done} of 1,500`, exact: true }).waitFor();
+  }
+  answer.end(lines.at(-1));
   await page.getByText('1,500 configs written').waitFor();
-  const steps = await stepsOf(page, many);
-  assert.ok(steps.some((now) => now > 0 && now < many), `only these steps were told: ${steps}`);
-  assert.ok(steps.every((now, i) => i === 0 || now >= steps[i - 1]), `it went back: ${steps}`);
-  assert.ok((await page.evaluate(() => globalThis.steps.map(([label]) => label))).some((label) => /^Uploaded|reads the file/.test(label)), 'nothing was said of the upload');
   await done(page);
+  proxy.stop();
 });
 
 const planned = /\/ext\/bulk\/[0-9a-f]{32}(\?.*)?$/;
