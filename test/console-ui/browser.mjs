@@ -50,7 +50,8 @@ export async function accessibility(page, rules = ['wcag2a', 'wcag2aa', 'wcag21a
     await session.send('Runtime.evaluate', { expression: readFileSync(axe, 'utf8') });
     await session.detach();
   }
-  const { violations } = await page.evaluate((runOnly) => globalThis.axe.run(document, { runOnly, resultTypes: ['violations'], preload: false }), rules);
+  // Only the violations leave the page: the rules that passed are far more to carry over.
+  const violations = await page.evaluate(async (runOnly) => (await globalThis.axe.run(document, { runOnly, resultTypes: ['violations'], preload: false })).violations, rules);
   return violations.map(({ id, impact, nodes }) => `${impact} ${id}: ${nodes.slice(0, 3).map((node) => `${node.target.join(' ')} — ${node.failureSummary?.split('\n').slice(1, 2).join('').trim()}`).join(' | ')}`);
 }
 

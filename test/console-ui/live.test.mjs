@@ -2,6 +2,7 @@
 // pages: real SDK clients, and a network that lets no stream through.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { long } from './need.mjs';
 import { startProgram } from './sdk.mjs';
 import { prefixProxy } from './server.mjs';
 import { done, stage, write } from './stage.mjs';
@@ -53,7 +54,7 @@ test('where no stream comes through, the page asks by itself', { skip }, async (
   proxy.stop();
 });
 
-test('twelve tabs hear of everything over one stream', { skip }, async () => {
+test('more tabs than a browser has connections hear of everything over one stream', { skip }, async () => {
   let streams = 0;
   const proxy = await prefixProxy(on.server.port, '/one/stream', (path) => {
     if (path.endsWith('/ext/events')) streams++;
@@ -61,7 +62,7 @@ test('twelve tabs hear of everything over one stream', { skip }, async () => {
   });
   const page = await on.open();
   const tabs = [page];
-  while (tabs.length < 12) tabs.push(await on.open({ context: page.context() }));
+  while (tabs.length < (long ? 12 : 7)) tabs.push(await on.open({ context: page.context() }));
   for (const tab of tabs) {
     await tab.goto(`${proxy.url}#/ns/public/configs`);
     await tab.getByText('Live', { exact: true }).waitFor();

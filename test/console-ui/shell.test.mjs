@@ -204,7 +204,7 @@ test('bookmarks of the old console lead to the same thing', { skip }, async () =
   await page.context().close();
 });
 
-test('below another prefix, at the console port, and many tabs with one stream', { skip }, async () => {
+test('below another prefix, at the console port, and in further tabs', { skip }, async () => {
   const proxy = await prefixProxy(server.port);
   for (const base of [proxy.url, `http://127.0.0.1:${server.consolePort}/`]) {
     const page = await openPage(browser, { allow });
@@ -214,7 +214,7 @@ test('below another prefix, at the console port, and many tabs with one stream',
     await page.locator('.cm-content').waitFor();
     await page.getByText('Live', { exact: true }).waitFor();
     const tabs = [];
-    for (let i = 0; i < 7; i++) {
+    for (let i = 0; i < (long ? 7 : 1); i++) { // live.test.mjs has more tabs than a browser has connections
       const tab = await openPage(browser, { context: page.context() });
       await tab.goto(`${base}#/overview`);
       await tab.getByText('Live', { exact: true }).waitFor();
