@@ -71,13 +71,17 @@ test: build modules ## the Go tests; it needs only Go, and says what more progra
 	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-p $(AT_ONCE) ./test/... ./...) # the long ones first
 
 test-long: export PHAROS_TESTS := long
-test-long: coredns ## make test with all that only repeats, then fuzzing and a trial of the bench
+test-long: coredns ## all that only repeats what CI shows: more storages, seeds, themes and SDKs; fuzzing; a trial of the bench
 	$(MAKE) test
 	$(MAKE) fuzz FUZZTIME=1000x # a time that runs out can end a worker in the middle of an input, which counts as a failure
 	scripts/bench/run -seconds 1 -rounds 1 start notice ops cluster
 	scripts/bench/run -seconds 1 -rounds 1 -n 1000 dns
 	scripts/bench/run -rounds 1 -n 200 -hold 1s grpc polls
 	scripts/bench/run -n 20 stored log abuse
+	$(MAKE) e2e
+	$(MAKE) integrations PRODUCTS=ci
+	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
+	$(MAKE) e2e-ui FILES=2
 
 coredns: $(BIN)/coredns ## build the CoreDNS that a test and the bench resolve through
 
@@ -166,7 +170,7 @@ integrations-prepare: modules ## only download and build PRODUCTS
 
 restarts: modules ## real SDKs and Dubbo while the server, or three at once, is killed and started ten times
 	PHAROS_SDK=1 go test ./test/sdk -run '^TestPrepare$$' -count=1 -timeout 20m
-	PHAROS_SDK=1 PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -run '^TestRestart$$' -count=1 -v -timeout 20m
+	PHAROS_SDK=1 PHAROS_TESTS=long PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -run '^TestRestart$$' -count=1 -v -timeout 20m
 	mvn -q -B -f test/integrations/dubbo package
 	PHAROS_RESTARTS=10 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -count=1 -v -timeout 20m
 
@@ -178,9 +182,10 @@ ui-check: ui/node_modules/.stamp ## the console's types and unit tests, and whet
 
 e2e-ui: build ui/node_modules/.stamp ## the console in Debian's Chromium, against the built binary, FILES test files at a time
 	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"
-	PHAROS_BIN=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-concurrency=$(FILES) --test-timeout=900000 $(PAGES)
+	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-concurrency=$(FILES) --test-timeout=900000 $(PAGES)
 
-timed: ## on an idle machine: how fast the console reacts, and how soon clients obey rules
+timed: ## on an idle machine: how fast the console reacts, and how soon SDKs are told and obey rules
+	TIMED=1 $(MAKE) e2e
 	TIMED=1 $(MAKE) integrations PRODUCTS=rules-sentinel,rules-dubbo,rules-gateway
 	TIMED=1 $(MAKE) e2e-ui PAGES="--test-name-pattern=^speed: $$(grep -l "'speed:" test/console-ui/*.test.mjs | xargs)"
 

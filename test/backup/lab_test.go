@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -78,7 +79,7 @@ func (s *site) try(line string) (int, string) {
 	}
 	req, _ := http.NewRequest(method, s.URL(path), strings.NewReader(form))
 	req.Header = http.Header{"Authorization": {"Bearer " + s.token}, "X-Console": {"1"}, "Content-Type": {"application/x-www-form-urlencoded"}}
-	req.Header.Set("Long-Pulling-Timeout", fmt.Sprint(wait.Limit.Milliseconds()))
+	req.Header.Set("Long-Pulling-Timeout", strconv.FormatInt(wait.Limit.Milliseconds(), 10))
 	req.Close = true // servers are killed
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {

@@ -35,9 +35,8 @@ func TestPackages(t *testing.T) {
 	next := build(t, "1.0.0-rc.10", server.Static(t))
 	last := next
 	if full {
-		older, is := server.Older(t)
-		t.Log("the last release is", is)
-		last = build(t, "1.0.0-rc.9", older)
+		releases := server.Releases()
+		last = build(t, "1.0.0-rc.9", server.Release(t, releases[len(releases)-1]))
 	}
 	net := newNetwork(t)
 	t.Run("files", func(t *testing.T) { testFiles(t, next) })

@@ -120,7 +120,7 @@ func (l language) build(t *testing.T, files fs.FS, link string) {
 func (l language) files(t *testing.T) fstest.MapFS {
 	t.Helper()
 	files, here := fstest.MapFS{}, os.DirFS(".")
-	for _, project := range strings.Fields(l.name + " " + l.shares) {
+	for project := range strings.FieldsSeq(l.name + " " + l.shares) {
 		must(t, fs.WalkDir(here, project, func(path string, d fs.DirEntry, err error) error {
 			switch {
 			case err != nil:

@@ -21,7 +21,7 @@ import (
 // its path.
 //
 //nolint:gochecknoglobals // one build per test process is what "once" means
-var buildOnce = sync.OnceValues(func() (string, error) { return build("pharos", "") })
+var buildOnce = sync.OnceValues(func() (string, error) { return build("pharos") })
 
 // Binary is the path of the built program. PHAROS_TEST_BINARY names one that
 // is there already, so that CI builds once for all test packages.
@@ -47,17 +47,7 @@ func Static(tb testing.TB) string {
 	if os.Getenv("PHAROS_TEST_BINARY") != "" {
 		return Binary(tb)
 	}
-	path, err := build("pharos-static", "", "CGO_ENABLED=0")
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return path
-}
-
-// Stamped builds the program with another version: for upgrades.
-func Stamped(tb testing.TB, version string) string {
-	tb.Helper()
-	path, err := build("pharos-"+version, "-X main.stamped="+version)
+	path, err := build("pharos-static", "CGO_ENABLED=0")
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -79,7 +69,7 @@ func Root() string {
 // build leaves the binary in the repository's .bin, where one file serves all
 // test processes: each builds under its own name and renames, so that none
 // ever starts a half-written file.
-func build(name, ldflags string, env ...string) (string, error) {
+func build(name string, env ...string) (string, error) {
 	root := Root()
 	if err := touchSources(root); err != nil {
 		return "", err
@@ -90,7 +80,7 @@ func build(name, ldflags string, env ...string) (string, error) {
 	}
 	own := filepath.Join(dir, name+"."+strconv.Itoa(os.Getpid()))
 	// With the GOFLAGS of the tests themselves (scripts/goenv), so that most packages are compiled already.
-	cmd := exec.Command("go", "build", "-ldflags", "-s -w "+ldflags, "-o", own, "./cmd/pharos") //nolint:noctx // no test to end with: the build is shared
+	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", own, "./cmd/pharos") //nolint:noctx // no test to end with: the build is shared
 	cmd.Dir, cmd.Env = root, append(os.Environ(), env...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build pharos: %w\n%s", err, strings.TrimSpace(string(out)))

@@ -291,11 +291,13 @@ func (s *Server) cleanup() {
 	}
 }
 
-// Environ returns the test's environment without the variables that configure tests, which
-// servers would take for settings. It limits health checks and pushes to this machine, as
+// Environ returns the test's environment without the variables that configure tests and compilers,
+// which servers would take for settings. It limits health checks and pushes to this machine, as
 // tests register foreign addresses. The limit is a variable, which earlier versions ignore.
 func Environ() []string {
-	own := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PHAROS_") })
+	own := slices.DeleteFunc(os.Environ(), func(v string) bool {
+		return strings.HasPrefix(v, "PHAROS_") || strings.HasPrefix(v, "GOGC=") || strings.HasPrefix(v, "GOMEMLIMIT=")
+	})
 	return append(own, "PHAROS_OUTBOUND_ALLOW="+strings.Join(thisMachine(), ","))
 }
 

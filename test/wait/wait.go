@@ -23,20 +23,23 @@ const (
 
 // Poll calls try until it returns nil. If ctx ends or Limit passes first, it returns the
 // last error. It is Eventually for code that cannot fail a test itself.
-func Poll(ctx context.Context, try func() error) error {
-	ctx, cancel := context.WithTimeout(ctx, Limit)
-	defer cancel()
+func Poll(ctx context.Context, try func() error) error { return poll(ctx.Done(), try) }
+
+func poll(done <-chan struct{}, try func() error) error {
+	end := time.Now().Add(Limit)
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+		last := time.Now().After(end)
 		err := try()
 		if err == nil {
 			return nil
 		}
-		if ctx.Err() != nil {
-			return fmt.Errorf("waited in vain: %w", err)
-		}
 		select {
-		case <-ctx.Done():
+		case <-done:
+			last = true
 		case <-time.After(pause):
+		}
+		if last {
+			return fmt.Errorf("waited in vain: %w", err)
 		}
 	}
 }
@@ -45,8 +48,8 @@ func Poll(ctx context.Context, try func() error) error {
 // never does.
 func Eventually(tb testing.TB, try func() error) {
 	tb.Helper()
-	// The test's context has ended when its cleanups run, and they may wait too.
-	if err := Poll(context.WithoutCancel(tb.Context()), try); err != nil {
+	// Not with the test's context: that has ended when its cleanups run, and they may wait too.
+	if err := poll(nil, try); err != nil {
 		tb.Fatal(err)
 	}
 }
