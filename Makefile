@@ -107,9 +107,8 @@ race: PACKAGES ?= $(addsuffix /...,./cmd ./consistency ./controller ./middleware
 race: modules ## the tests of the product's packages, or of PACKAGES, under the race detector
 	@CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(call tests,-race $(PLAIN:%='-gcflags=%/...=-race=false -dwarf=false') -cpu 1 -parallel 4 $(PACKAGES))
 
-lint: $(LINT) ## the linters, go vet among them
+lint: $(LINT) ## the linters; they include the checks of go vet and go fix
 	$(ROOMY) $(LINT) run ./...
-	$(ROOMY) go fix -diff ./...
 	go mod tidy -diff
 
 vuln: $(VULN) ## known vulnerabilities in code that is called; VULNDB=file:///dir is a copy of the database

@@ -87,8 +87,6 @@ func whoMay(a *middleware.Access) string {
 		said += ", each one"
 	case a.Wide:
 		said += ", all of them"
-	case a.Local:
-		said += ", only from this machine until there is an administrator"
 	}
 	return said
 }
@@ -102,6 +100,7 @@ func marksOf(r *middleware.Route) string {
 	}{
 		{"forwarded to the owner", r.Tag != nil},
 		{"or answered from the replica", r.Copy != nil},
+		{"local until there is an administrator", r.Access.Local},
 		{"audited", r.Audited},
 		{"login", r.Login},
 		{"console only", r.Ours},
