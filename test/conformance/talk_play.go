@@ -27,7 +27,8 @@ const (
 // ports are those of o.Bases, each connection to the next one, and compares what
 // they say. It ends early only with ctx.
 func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error) {
-	p := &player{opts: o, client: &http.Client{Timeout: wait.Limit}}
+	// Closing the idle connections of a shared transport can break a request of another replay.
+	p := &player{opts: o, client: &http.Client{Timeout: wait.Limit, Transport: &http.Transport{}}}
 	defer p.client.CloseIdleConnections()
 	var nodes []endpoint
 	for _, b := range o.Bases {

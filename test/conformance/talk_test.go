@@ -1,6 +1,7 @@
 package conformance_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -168,12 +169,14 @@ func startParrot(t *testing.T, talks []conformance.Talk) string {
 	}
 	port := server.FreePort(t)
 	web := http.Server{Handler: p}
-	go func() { _ = web.Serve(listenAt(t, port)) }()
+	l := listenAt(t, port)
+	go func() { _ = web.Serve(l) }()
 	t.Cleanup(func() { _ = web.Close() })
 	for _, offset := range []int{1001, 1000} {
 		p.sdk = grpc.NewServer(grpc.ForceServerCodec(conformance.PayloadCodec{}), grpc.MaxRecvMsgSize(64<<20),
 			grpc.UnknownServiceHandler(func(_ any, s grpc.ServerStream) error { return p.serve(s) }))
-		go func() { _ = p.sdk.Serve(listenAt(t, port+offset)) }()
+		sdk, l := p.sdk, listenAt(t, port+offset)
+		go func() { _ = sdk.Serve(l) }()
 		t.Cleanup(p.sdk.Stop)
 	}
 	return "http://127.0.0.1:" + strconv.Itoa(port)
@@ -191,7 +194,12 @@ func listenAt(t *testing.T, port int) net.Listener {
 // next is the turn that the client takes now. What it sends on a stream and
 // what it calls meanwhile may come in any order.
 func (p *parrot) next(do ...string) (u conformance.Turn) {
-	if err := wait.Poll(p.t.Context(), func() error {
+	ctx, cancel := context.WithCancel(p.t.Context())
+	defer cancel()
+	if p.t.Failed() { // once it is out of step, each further turn would be waited for in vain
+		cancel()
+	}
+	if err := wait.Poll(ctx, func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if len(p.turns) == 0 || !slices.Contains(do, p.turns[0].Do.Do) {
