@@ -22,12 +22,12 @@ const (
 	every  = 10   // one of so many registrations is followed
 	patrol = 64   // connections that follow
 
-	lost = 5 * time.Second // after which a followed instance is given up
+	lost = 5 * time.Second // after which a followed write is given up
 )
 
 // cluster measures three nodes on this machine: durable and ephemeral writes
-// to one of them and to all, then how soon an instance that was registered with
-// one node is listed by the other two.
+// to one of them and to all, then how soon a config or an instance that one node
+// has taken is served by the others.
 func (b *bench) cluster(ctx context.Context) error {
 	nodes, stop, err := b.openCluster(ctx)
 	if err != nil {
@@ -44,6 +44,9 @@ func (b *bench) cluster(ctx context.Context) error {
 				return fmt.Errorf("%s: %w", op.name, err)
 			}
 		}
+	}
+	if err := b.relayed(ctx, nodes); err != nil {
+		return err
 	}
 	return b.listed(ctx, nodes)
 }
@@ -236,7 +239,8 @@ func (f *follower) register(worker, n int, began time.Time, failed *atomic.Int64
 // run follows one instance after another.
 func (f *follower) run() {
 	for one := range f.todo {
-		d, err := f.find(f.nodes[one.on], one)
+		t := f.nodes[one.on]
+		d, err := t.until(f.ctx, one.at, query(t.host, "GET", "/v1/ns/instance/list", map[string][]string{"serviceName": {one.service}}), `"ip":"`+one.ip+`"`)
 		f.mu.Lock()
 		if err != nil {
 			f.failed++
@@ -247,26 +251,26 @@ func (f *follower) run() {
 	}
 }
 
-// find asks a node for the service until it has the instance.
-func (f *follower) find(t *target, one followed) (time.Duration, error) {
-	w, err := dial(f.ctx, t.host)
+// until repeats a request until the answer has the text, and returns how long after a moment that is.
+func (t *target) until(ctx context.Context, since time.Time, request []byte, text string) (time.Duration, error) {
+	w, err := dial(ctx, t.host)
 	if err != nil {
 		return 0, err
 	}
 	defer w.close()
 	for {
-		status, body, err := w.call(query(t.host, "GET", "/v1/ns/instance/list", map[string][]string{"serviceName": {one.service}}), readyLimit)
-		d := time.Since(one.at)
+		status, body, err := w.call(request, readyLimit)
+		d := time.Since(since)
 		switch {
 		case err != nil:
 			return 0, err
-		case status == 200 && strings.Contains(string(body), `"ip":"`+one.ip+`"`):
+		case status == 200 && strings.Contains(string(body), text):
 			return d, nil
 		case d > lost:
-			return d, fmt.Errorf("%s does not list %s of %s after %v", t.name, one.ip, one.service, lost)
+			return d, fmt.Errorf("%s does not have %s after %v", t.name, text, lost)
 		}
-		if !pause(f.ctx, time.Millisecond) {
-			return 0, f.ctx.Err()
+		if !pause(ctx, time.Millisecond) {
+			return 0, ctx.Err()
 		}
 	}
 }
