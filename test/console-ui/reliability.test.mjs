@@ -57,7 +57,7 @@ test('a receiver is added, edited and tested, and an alarm silenced', { skip }, 
   const page = await on.open();
   const dialog = page.getByRole('dialog');
   const click = (name) => page.getByRole('button', { name, exact: true }).click();
-  await page.goto(at('/alarms'));
+  await page.goto(`${on.server.local}#/alarms`); // without an administrator, receivers are closed to other machines
   await click('Add receiver');
   await dialog.getByLabel('Name', { exact: true }).fill('on-call');
   await dialog.getByLabel('Type').selectOption('DingTalk');
