@@ -1,7 +1,6 @@
 package conformance_test
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -194,12 +193,11 @@ func listenAt(t *testing.T, port int) net.Listener {
 // next is the turn that the client takes now. What it sends on a stream and
 // what it calls meanwhile may come in any order.
 func (p *parrot) next(do ...string) (u conformance.Turn) {
-	ctx, cancel := context.WithCancel(p.t.Context())
-	defer cancel()
+	u.Do.Answer = &conformance.Said{GRPC: "Internal", Status: http.StatusInternalServerError}
 	if p.t.Failed() { // once it is out of step, each further turn would be waited for in vain
-		cancel()
+		return u
 	}
-	if err := wait.Poll(ctx, func() error {
+	if err := wait.Poll(p.t.Context(), func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if len(p.turns) == 0 || !slices.Contains(do, p.turns[0].Do.Do) {
@@ -209,7 +207,6 @@ func (p *parrot) next(do ...string) (u conformance.Turn) {
 		return nil
 	}); err != nil {
 		p.t.Error(err)
-		u.Do.Answer = &conformance.Said{GRPC: "Internal", Status: http.StatusInternalServerError}
 	}
 	return u
 }
