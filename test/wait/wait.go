@@ -22,7 +22,8 @@ const (
 )
 
 // Poll calls try until it returns nil. If ctx ends or Limit passes first, it returns the
-// last error. It is Eventually for code that cannot fail a test itself.
+// last error; with a ctx that has ended it tries exactly once. It is Eventually for code that
+// cannot fail a test itself.
 func Poll(ctx context.Context, try func() error) error { return poll(ctx.Done(), try) }
 
 func poll(done <-chan struct{}, try func() error) error {
@@ -36,10 +37,14 @@ func poll(done <-chan struct{}, try func() error) error {
 		select {
 		case <-done:
 			last = true
-		case <-time.After(pause):
+		default:
 		}
 		if last {
 			return fmt.Errorf("waited in vain: %w", err)
+		}
+		select {
+		case <-done:
+		case <-time.After(pause):
 		}
 	}
 }
