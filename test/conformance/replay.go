@@ -46,7 +46,7 @@ func Replay(ctx context.Context, o Options, scenarios []Scenario) ([]Result, err
 	defer p.client.CloseIdleConnections()
 	var out []Result
 	for i := range scenarios {
-		p.begin(ctx, i)
+		p.begin(i)
 		for j := range scenarios[i].Steps {
 			s := &scenarios[i].Steps[j]
 			if s.Sleep > 0 {
@@ -86,16 +86,19 @@ func (p *player) limit() time.Duration {
 	return wait.Limit
 }
 
-// begin starts a scenario. Its writes go to one node, since another one may not know of the
-// write before yet, and a write cannot be asked again.
-func (p *player) begin(ctx context.Context, number int) {
+// begin starts a scenario. Its writes go to one node, since another one may not have the
+// ephemeral instance of the write before yet, and a write cannot be asked again.
+func (p *player) begin(number int) {
 	p.saved, p.beat, p.home = map[string]string{}, nil, p.opts.Bases[number%len(p.opts.Bases)]
-	p.catchUp(ctx, p.home)
 }
 
-// catchUp returns when a node of a cluster has applied all that the log has acknowledged.
-func (p *player) catchUp(ctx context.Context, base string) {
-	if len(p.opts.Bases) > 1 {
+// catchUp returns when all nodes of a cluster have applied what the log has acknowledged: any
+// of them may be the owner that a write is forwarded to.
+func (p *player) catchUp(ctx context.Context) {
+	if len(p.opts.Bases) == 1 {
+		return
+	}
+	for _, base := range p.opts.Bases {
 		p.send(ctx, base, &Step{
 			Method: http.MethodGet, URL: "/nacos/v1/cs/configs?dataId=none&group=none",
 			Headers: map[string]string{"Pharos-Read": "linearizable"},
@@ -109,6 +112,9 @@ var errDiffers = errors.New("the answers differ")
 // answer has for later steps.
 func (p *player) step(ctx context.Context, s *Step) (diffs []string) {
 	anywhere := s.Method == http.MethodGet && len(p.opts.Bases) > 1
+	if !anywhere {
+		p.catchUp(ctx)
+	}
 	listed := p.opts.Listed.has(s)
 	limit := seconds(s.Wait) // agreement cannot end the wait of a listed step
 	if !listed && (s.Wait > 0 || anywhere) {

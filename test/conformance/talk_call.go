@@ -36,7 +36,6 @@ type heard struct {
 // pushes as SDKs do.
 type caller struct {
 	clientIP string
-	base     string // of the HTTP port of its server
 	cc       *grpc.ClientConn
 	end      context.CancelFunc
 	streams  []*talkStream

@@ -40,12 +40,12 @@ func ReplayTalks(ctx context.Context, o Options, talks []Talk) ([]Result, error)
 		if err != nil {
 			return nil, errBase
 		}
-		nodes = append(nodes, endpoint{b, base.Hostname(), port})
+		nodes = append(nodes, endpoint{base.Hostname(), port})
 	}
 	var out []Result
 	for i := range talks {
 		t := &talker{player: p, nodes: nodes, callers: map[string]*caller{}}
-		p.begin(ctx, i)
+		p.begin(i)
 		for j := range talks[i].Turns {
 			turn := &talks[i].Turns[j]
 			r := t.take(ctx, turn)
@@ -67,8 +67,8 @@ func (t *Turn) compared() bool { return t.Do.Answer != nil || len(t.Heard) > 0 |
 
 // endpoint is the HTTP port of a server.
 type endpoint struct {
-	base, host string
-	port       int
+	host string
+	port int
 }
 
 // talker plays one conversation.
@@ -152,7 +152,7 @@ func (t *talker) do(ctx context.Context, l *Line) []string {
 		if err != nil {
 			return []string{err.Error()}
 		}
-		c.base, t.callers[l.Conn] = node.base, c
+		t.callers[l.Conn] = c
 		return nil
 	}
 	c := t.callers[l.Conn]
@@ -161,7 +161,7 @@ func (t *talker) do(ctx context.Context, l *Line) []string {
 	}
 	switch l.Do {
 	case "request":
-		t.catchUp(ctx, c.base)
+		t.catchUp(ctx)
 		reply, code := c.unary(ctx, requestMethod, t.message(c, l))
 		return t.answered(l, reply, code)
 	case "call":
@@ -273,7 +273,7 @@ func (t *talker) http(ctx context.Context, l *Line) []string {
 	if l.Text != "" {
 		s.Body = &l.Text
 	}
-	t.catchUp(ctx, t.home)
+	t.catchUp(ctx)
 	got := t.send(ctx, t.home, s)
 	t.keep(&Step{Save: l.Save}, got)
 	var diffs []string
