@@ -2,6 +2,7 @@ package distro
 
 import (
 	"context"
+	"iter"
 	"sync"
 	"time"
 )
@@ -120,12 +121,7 @@ func (l *link) run() {
 func (l *link) send(ids map[string]struct{}) error {
 	w := newWriter(writerBytes)
 	var chunk []string
-	for id := range ids {
-		r, ok := l.s.state(id)
-		if !ok { // this node has neither the record nor its removal
-			delete(ids, id)
-			continue
-		}
+	for id, r := range l.states(ids) {
 		if len(chunk) > 0 && len(w.b)+len(r.Data) > chunkBytes {
 			if err := l.flush(w, ids, chunk); err != nil {
 				return err
@@ -139,6 +135,29 @@ func (l *link) send(ids map[string]struct{}) error {
 		return nil
 	}
 	return l.flush(w, ids, chunk)
+}
+
+// states yields the records of ids, and then the removals: a record that replaces another one
+// is there before that goes. It deletes the ids of which this node has neither.
+func (l *link) states(ids map[string]struct{}) iter.Seq2[string, Record] {
+	return func(yield func(string, Record) bool) {
+		var gone []Record
+		for id := range ids {
+			switch r, ok := l.s.state(id); {
+			case !ok:
+				delete(ids, id)
+			case r.Gone:
+				gone = append(gone, r)
+			case !yield(id, r):
+				return
+			}
+		}
+		for _, r := range gone {
+			if !yield(r.ID, r) {
+				return
+			}
+		}
+	}
 }
 
 func (l *link) flush(w *writer, ids map[string]struct{}, chunk []string) error {

@@ -41,7 +41,8 @@ type node struct {
 	s       *naming.Service
 	up      atomic.Bool // warmed up
 	told    atomic.Int64
-	changed chan struct{} // has room for one: something may have changed since it was last empty
+	changed chan struct{}          // has room for one: something may have changed since it was last empty
+	watch   atomic.Pointer[func()] // is called at each change
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 }
@@ -112,6 +113,9 @@ func (l *lab) start(i int) *node {
 	n.s.Replicate(naming.Spread{Syncer: n.syncer, Ring: distro.NewRing(m), Members: m, Peer: p, Outdated: standStill})
 	n.s.Observe(func(string, []naming.Key) {
 		n.told.Add(1)
+		if fn := n.watch.Load(); fn != nil {
+			(*fn)()
+		}
 		select {
 		case n.changed <- struct{}{}:
 		default:

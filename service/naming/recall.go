@@ -117,21 +117,21 @@ func (s *Service) recall(client string, k Key, n note, now int64) error {
 // succeeded reports whether another client has taken over the address of the former
 // connection's instance at i. e.mu is held.
 func (e *entry) succeeded(i int) bool {
+	return e.beside(i, func(g *registration) bool { return !g.client.former.Load() })
+}
+
+// beside reports whether is holds for another registration with the address of that at i.
+// e.mu is held.
+func (e *entry) beside(i int, is func(*registration) bool) bool {
 	at := e.regs[i].sent
 	same := func(g *registration) bool { return g.sent.IP == at.IP && g.sent.Port == at.Port }
-	for _, g := range slices.Backward(e.regs[:i]) {
-		if !same(g) {
-			break
-		}
-		if !g.client.former.Load() {
+	for j := i - 1; j >= 0 && same(e.regs[j]); j-- {
+		if is(e.regs[j]) {
 			return true
 		}
 	}
-	for _, g := range e.regs[i+1:] {
-		if !same(g) {
-			break
-		}
-		if !g.client.former.Load() {
+	for j := i + 1; j < len(e.regs) && same(e.regs[j]); j++ {
+		if is(e.regs[j]) {
 			return true
 		}
 	}
@@ -170,6 +170,9 @@ func (s *Service) dismiss(k Key, which func(e *entry, i int) bool) {
 			all = append(all, g.client)
 		}
 	}
+	if len(all) > 0 && s.spread != nil {
+		s.relaySuccessors(e, all)
+	}
 	e.mu.Unlock()
 	now := time.Now().UnixMilli()
 	if until := s.former.until.Load(); len(all) > 0 && until != 0 {
@@ -181,6 +184,18 @@ func (s *Service) dismiss(k Key, which func(e *entry, i int) bool) {
 		s.releaseFormer(c)
 		if some {
 			s.notify(c.id, k)
+		}
+	}
+}
+
+// relaySuccessors sends the other nodes the instances that take the place of those of some
+// former connections. A node that learnt of the removal first would list neither for a
+// moment. e.mu is held.
+func (s *Service) relaySuccessors(e *entry, gone []*client) {
+	for i, g := range e.regs {
+		if g.client.ephemeral && !g.client.former.Load() &&
+			e.beside(i, func(o *registration) bool { return slices.Contains(gone, o.client) }) {
+			s.spread.Syncer.Changed(recordID(g.client.id, g.place()))
 		}
 	}
 }

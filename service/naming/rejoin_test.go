@@ -79,6 +79,40 @@ func TestAllRestart(t *testing.T) {
 	})
 }
 
+// A client is back at another node, whose way to the third one is slow. The node that had
+// its connection removes that, and the third one still lists the instance at every change.
+func TestSuccessorComesBeforeTheRemoval(t *testing.T) {
+	for range 8 { // records are kept in a map, whose order differs
+		synctest.Test(t, func(t *testing.T) {
+			l := newLab(t, 3)
+			publish := func(i int, id string) {
+				l.nodes[i].s.Connect(id, "10.1.1.1")
+				if err := l.nodes[i].s.Publish(id, keyOf("lamps"), []naming.Registration{*reg("lamps", "5.5.5.0", 80)}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			publish(0, "old")
+			faketime.Pass(time.Second)
+			l.outage(5 * time.Second)
+			l.ready()
+			faketime.Pass(time.Second)
+
+			l.net.Delay(peerAt(1), peerAt(2), 500*time.Millisecond)
+			l.nodes[2].watch.Store(new(func() {
+				if got := l.nodes[2].list("lamps"); got != "5.5.5.0" {
+					t.Errorf("the third node lists %q", got)
+				}
+			}))
+			told := l.nodes[2].told.Load()
+			publish(1, "new")
+			faketime.Pass(2 * time.Second)
+			if n := l.nodes[2].told.Load() - told; n != 2 {
+				t.Errorf("the third node saw %d changes, not the new connection and the end of the old one", n)
+			}
+		})
+	}
+}
+
 // A node that was down trusts the others about removed instances, however long ago that
 // was, and not its own file.
 func TestGoneMeanwhile(t *testing.T) {
