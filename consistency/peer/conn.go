@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -84,6 +85,13 @@ func (c *conn) dead() bool {
 func (c *conn) call(ctx context.Context, kind, parent string, body []byte) (out []byte, sent bool, err error) {
 	ch := make(chan answer, 1)
 	began := time.Now()
+	// The reader may not have seen yet that the peer has gone. It ends the connection, as
+	// answers may still wait for it.
+	if hungUp(c.sc.NetConn()) {
+		c.mu.Lock()
+		c.err = cmp.Or(c.err, error(ErrInterrupted))
+		c.mu.Unlock()
+	}
 	c.mu.Lock()
 	if c.err != nil {
 		c.mu.Unlock()
