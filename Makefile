@@ -122,9 +122,10 @@ fix: $(LINT) ## mend what lint can mend
 	go mod tidy
 	go test ./cmd/settings -run TestDocumentation -update
 
+# Only our own packages guide the fuzzer: with -fuzz, SQLite alone would take many minutes to compile.
 fuzz: modules ## every fuzz target for FUZZTIME
 	@for dir in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u); do \
-		go test -vet=off -ldflags '-s -w' -c -fuzz . -o $(BIN)/fuzz.test $$dir || exit 1; \
+		$(ROOMY) go test -vet=off -ldflags '-s -w' -c -gcflags='./...=-d=libfuzzer -dwarf=false' -o $(BIN)/fuzz.test $$dir || exit 1; \
 		for target in $$(sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' $$dir/*_test.go); do \
 			echo "== $$dir $$target"; \
 			(cd $$dir && $(ALONE) $(BIN)/fuzz.test -test.run '^$$' -test.fuzz "^$$target\$$" -test.fuzztime $(FUZZTIME) -test.fuzzcachedir $(BIN)/fuzz/$$dir) || exit 1; \
