@@ -101,6 +101,7 @@ func describeDraft(d *client.Draft) string {
 		{"Comment", d.Comment},
 		{"Problem", d.Problem},
 		{"Changed since", strings.Join(d.Stale, ", ")},
+		{"Running gray releases", strings.Join(d.Gray, ", ")},
 	} {
 		if line[1] != "" {
 			fmt.Fprintf(&b, "%s: %s\n", line[0], Printable(line[1]))

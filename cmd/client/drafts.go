@@ -27,6 +27,7 @@ type Draft struct {
 	Configs   []DraftChange `json:"configs"`           // only their names
 	Changes   []DraftChange `json:"changes,omitempty"` // from Get, as Stale
 	Stale     []string      `json:"stale,omitempty"`
+	Gray      []string      `json:"gray,omitempty"` // running gray releases of its configs, which it does not name
 }
 
 // DraftChange replaces a config or a gray copy. A zero version is its absence.

@@ -151,6 +151,7 @@ type grayOne struct {
 	MD5       string   `json:"md5"`
 	Modified  int64    `json:"modified"`
 	Content   string   `json:"content"`
+	config.Base
 }
 
 // grayOf returns a gray copy with its content as the caller may see it.
@@ -162,7 +163,11 @@ func (a *browser) grayOf(ctx context.Context, see mask.Viewer, k config.Key, g c
 	case g.Tag != "":
 		kind = "tag"
 	}
-	one := grayOne{g.Name, kind, g.Rule, g.IPs, g.Tag, g.MD5, g.Modified, ""}
+	base, err := a.Config.BaseOf(ctx, k, g.Name)
+	if err != nil {
+		return grayOne{}, err
+	}
+	one := grayOne{g.Name, kind, g.Rule, g.IPs, g.Tag, g.MD5, g.Modified, "", base}
 	t, err := a.Config.Text(ctx, k, g.Name)
 	if err == nil && t != nil {
 		one.MD5, one.Modified, one.Content = t.MD5, t.Modified, see.Show(k, string(t.Content))

@@ -151,3 +151,23 @@ func TestServicesAndInstances(t *testing.T) {
 		}
 	})
 }
+
+func TestGrayReleasesAreSeen(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
+		n, who, k := c.Nodes[0], auth.Viewer{}, servicetest.Config("prod", "a")
+		all, secrets := catalog.Configs{Config: n.Config, Listeners: n.Listeners}, c.Masker.Viewer(who.Allows, false)
+		n.Publish(servicetest.Config("dev", "a"), "host: new")
+		n.Publish(k, "host: new")
+		servicetest.Must(t, n.Config.Publish(t.Context(), config.Publish{Key: k, Content: "host: old", Tag: "blue"}))
+		for _, text := range []string{"old", "host"} {
+			found, err := all.FindIn(t.Context(), who, secrets, &catalog.ConfigFilter{Content: []byte(text)}, "prod")
+			servicetest.Must(t, err)
+			servicetest.Equal(t, text, len(found), 1)
+		}
+		got, err := all.Compare(t.Context(), who, secrets, &catalog.Comparing{Left: "dev", Right: "prod", To: 10, States: []string{catalog.Different}})
+		servicetest.Must(t, err)
+		servicetest.Equal(t, "different", servicetest.Join(got.Pairs, func(p *catalog.Pair) string { return p.Left.Gray + "|" + p.Right.Gray }), "|tag_blue")
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
@@ -67,6 +68,7 @@ type Side struct {
 	User      string `json:"user"`
 	Listeners int    `json:"listeners"`
 	May       string `json:"may"`
+	Gray      string `json:"grayNames,omitempty"` // of its gray copies, joined by commas
 }
 
 // Pair is a name in two namespaces.
@@ -159,11 +161,24 @@ func stateOf(left, right *config.Found) string {
 		return OnlyLeft
 	case left == nil:
 		return OnlyRight
-	case left.Item.Formal.MD5 == right.Item.Formal.MD5:
+	case left.Item.Formal.MD5 == right.Item.Formal.MD5 && maps.Equal(graysOf(left), graysOf(right)):
 		return Same
 	default:
 		return Different
 	}
+}
+
+// graysOf returns the digests of a config's gray copies by their names. Their rules are not
+// compared, as addresses belong to one environment.
+func graysOf(x *config.Found) map[string]string {
+	if !x.Gray() {
+		return nil
+	}
+	digests := map[string]string{}
+	for _, g := range x.Item.Grays() {
+		digests[g.Name] = g.MD5
+	}
+	return digests
 }
 
 // describe completes the rows of a comparison.
@@ -182,8 +197,8 @@ func (c Configs) describe(ctx context.Context, who auth.Viewer, secrets mask.Vie
 		if x == nil {
 			return nil
 		}
-		v, about := x.Item.Formal, x.About()
-		return &Side{strconv.FormatInt(about.ID, 10), v.MD5, v.Type, v.Size, v.Modified, about.User, n.All[*x.Key], who.Rights(config.Resource(*x.Key))}
+		v, about, gray := x.Item.Formal, x.About(), strings.Join(slices.Sorted(maps.Keys(graysOf(x))), ",")
+		return &Side{strconv.FormatInt(about.ID, 10), v.MD5, v.Type, v.Size, v.Modified, about.User, n.All[*x.Key], who.Rights(config.Resource(*x.Key)), gray}
 	}
 	room := maxComparedBytes
 	for _, r := range out.Pairs {

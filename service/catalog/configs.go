@@ -73,9 +73,10 @@ func (c Configs) Find(ctx context.Context, who auth.Viewer, secrets mask.Viewer,
 		return found, nil
 	}
 	var with []config.Found
-	err := c.Config.SearchTexts(ctx, found, func(x config.Found, content []byte) {
-		if secrets.Finds(*x.Key, content, f.Content) {
-			with = append(with, x)
+	listed := map[*config.Key]bool{}
+	err := c.Config.SearchCopies(ctx, found, func(x config.Found, _ string, content []byte) {
+		if !listed[x.Key] && secrets.Finds(*x.Key, content, f.Content) {
+			with, listed[x.Key] = append(with, x), true
 		}
 	})
 	return with, err

@@ -142,8 +142,14 @@ func (s *Service) RemoveExpecting(ctx context.Context, k Key, expect string, by 
 
 // Promote publishes the content of a gray copy as the formal one, as PublishExpecting, and
 // removes the copy. seen is the digest that the copy must have, "" is any. If the server
-// stops in between, both have the same content, and the copy can be removed later.
+// stops in between, both have the same content, and the copy can be removed later. A copy
+// whose Base is outdated is refused with service.Conflict.
 func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string, by Author) (*Published, error) {
+	if s.o.Current != nil {
+		if err := s.o.Current(ctx); err != nil {
+			return nil, service.Stored(err)
+		}
+	}
 	g, err := s.Gray(ctx, k, name)
 	switch {
 	case err != nil:
@@ -152,6 +158,9 @@ func (s *Service) Promote(ctx context.Context, k Key, name, seen, expect string,
 		return nil, service.Errorf(service.NotFound, "there is no such gray copy")
 	case seen != "" && seen != g.MD5:
 		return nil, s.Overtaken(ctx, k, name)
+	}
+	if expect, err = s.promotable(ctx, g, expect); err != nil {
+		return nil, err
 	}
 	out, err := s.PublishExpecting(ctx, Publish{Key: k, Content: g.Content, EncryptedKey: g.EncryptedDataKey, By: by}, expect)
 	if err != nil {

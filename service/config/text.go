@@ -211,7 +211,12 @@ func (s *Service) eachOne(ctx context.Context, x Found, read persistence.Text, f
 		fn(x, []byte(read.Content))
 		return nil
 	}
-	t, err := s.Text(ctx, *x.Key, "")
+	return s.visit(ctx, x, "", fn)
+}
+
+// visit calls fn with the content of a copy, unless that is removed or cannot be opened.
+func (s *Service) visit(ctx context.Context, x Found, gray string, fn func(x Found, content []byte)) error {
+	t, err := s.Text(ctx, *x.Key, gray)
 	switch {
 	case ctx.Err() != nil:
 		return service.Stored(ctx.Err())
@@ -223,9 +228,18 @@ func (s *Service) eachOne(ctx context.Context, x Found, read persistence.Text, f
 	return nil
 }
 
-// SearchTexts is EachText for a search. It may read all configs, so few of them run at
-// once.
+// SearchTexts is SearchCopies for the formal copies alone.
 func (s *Service) SearchTexts(ctx context.Context, found []Found, fn func(x Found, content []byte)) error {
+	return s.SearchCopies(ctx, found, func(x Found, gray string, content []byte) {
+		if gray == "" {
+			fn(x, content)
+		}
+	})
+}
+
+// SearchCopies is EachText for a search: first the formal copies, whose name is "", then the gray
+// ones. It may read all configs, so few of them run at once.
+func (s *Service) SearchCopies(ctx context.Context, found []Found, fn func(x Found, gray string, content []byte)) error {
 	if len(found) == 0 {
 		return nil
 	}
@@ -233,5 +247,16 @@ func (s *Service) SearchTexts(ctx context.Context, found []Found, fn func(x Foun
 		return err
 	}
 	defer s.search.leave()
-	return s.EachText(ctx, found, fn)
+	if err := s.EachText(ctx, found, func(x Found, content []byte) { fn(x, "", content) }); err != nil {
+		return err
+	}
+	for _, x := range found {
+		for i := range x.Item.grays {
+			name := x.Item.grays[i].Gray
+			if err := s.visit(ctx, x, name, func(x Found, content []byte) { fn(x, name, content) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }

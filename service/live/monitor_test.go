@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/push"
@@ -78,6 +79,7 @@ func TestSearch(t *testing.T) {
 		n.Publish(servicetest.Config("dev", "a-shop"), "password: hunter\n  \nHost: db1")
 		n.Publish(servicetest.Config("prod", "long"), strings.Repeat("Ⱥ", 300)+"end") // in lower case it has more bytes
 		n.Register(servicetest.Service("prod", "shop"), "10.1.0.7")
+		servicetest.Must(t, n.Config.Publish(t.Context(), config.Publish{Key: servicetest.Config("dev", "a-shop"), Content: "password: hunter\npool: 9", Tag: "blue"}))
 		content := []string{"content"}
 		for name, x := range map[string]struct {
 			q    live.Query
@@ -93,6 +95,7 @@ func TestSearch(t *testing.T) {
 			"users, denied":  {q: live.Query{Text: "user"}, who: dev},
 			"names only":     {q: live.Query{Text: "host"}},
 			"content":        {q: live.Query{Text: "host", Kinds: content}, want: "line 3 Host: db1"},
+			"a gray release": {q: live.Query{Text: "pool", Kinds: content}, want: "tag_blue line 2 pool: 9"},
 			"a secret":       {q: live.Query{Text: "hunter", Kinds: content}},
 			"a long line":    {q: live.Query{Text: "end", Kinds: content}, want: "line 1 " + strings.Repeat("Ⱥ", 100) + "end"},
 		} {
@@ -101,7 +104,7 @@ func TestSearch(t *testing.T) {
 			servicetest.Equal(t, name+": more", more, x.more)
 			servicetest.Equal(t, name, servicetest.Join(hits, func(h live.Hit) string {
 				if h.Line > 0 {
-					return fmt.Sprintf("line %d %s", h.Line, h.Snippet)
+					return strings.TrimSpace(fmt.Sprintf("%s line %d %s", h.Gray, h.Line, h.Snippet))
 				}
 				return h.Kind + " " + h.Name
 			}), x.want)

@@ -22,6 +22,7 @@ type Hit struct {
 	Detail    string `json:"detail"`
 	Snippet   string `json:"snippet"`
 	Line      int    `json:"line"`
+	Gray      string `json:"grayName,omitempty"` // the gray copy that has the line
 
 	rank int
 }
@@ -83,7 +84,7 @@ func (f *finding) add(h Hit, names ...string) {
 // compareHits orders hits, the best first.
 func compareHits(a, b Hit) int {
 	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Namespace, b.Namespace),
-		cmp.Compare(a.Group, b.Group), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Detail, b.Detail))
+		cmp.Compare(a.Group, b.Group), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Detail, b.Detail), cmp.Compare(a.Gray, b.Gray))
 }
 
 // Search returns the best results that a user may see, and whether there are more.
@@ -163,7 +164,7 @@ func (s *Monitor) searchConfigs(ctx context.Context, f *finding) error {
 		return nil
 	}
 	seen := slices.DeleteFunc(s.o.Config.Configs(f.Namespace), func(x config.Found) bool { return !f.searchConfigName(x) })
-	return s.o.Config.SearchTexts(ctx, seen, func(x config.Found, content []byte) { s.searchContent(f, x, content) })
+	return s.o.Config.SearchCopies(ctx, seen, func(x config.Found, gray string, content []byte) { s.searchContent(f, x, gray, content) })
 }
 
 // searchConfigName searches the names of a config. It reports whether its content is to be
@@ -185,14 +186,17 @@ func configHit(x config.Found) Hit {
 	return Hit{Kind: hitConfig, Namespace: service.NamespaceID(x.Key.Tenant), Group: x.Key.Group, Name: x.Key.DataID, Detail: describe(x)}
 }
 
-func (s *Monitor) searchContent(f *finding, x config.Found, content []byte) {
+func (s *Monitor) searchContent(f *finding, x config.Found, gray string, content []byte) {
 	line, text, ok := lineWith(content, f.Text)
 	if ok && s.o.Masker != nil { // no user sees secrets here
 		line, text, ok = lineWith([]byte(s.o.Masker.Hide(string(content)).Shown), f.Text)
 	}
 	if ok {
 		h := configHit(x)
-		h.Kind, h.Line, h.Snippet = hitContent, line, text
+		h.Kind, h.Line, h.Snippet, h.Gray = hitContent, line, text, gray
+		if gray != "" {
+			h.Detail = strings.TrimSuffix(gray+" · "+h.Detail, " · ")
+		}
 		f.add(h, text)
 	}
 }

@@ -121,6 +121,21 @@ func (l *lab) outcome(id string) string {
 	})
 }
 
+func TestReviewerSeesGrayReleases(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		st.Must(t, l.o.Configs.Publish(config.Approved(t.Context()), config.Publish{Key: st.Config("prod", "a"), Content: "trial", Tag: "blue"}))
+		id := l.propose("new", "a", "b")
+		st.Equal(t, "running", l.get(l.bob, id).Gray, []string{"G/a tag_blue"})
+		st.Must(t, l.decide(l.bob, id, review.Approved))
+		_, err := l.Propose(t.Context(), l.ann, "", func(ctx context.Context) error {
+			_, err := l.o.Configs.Promote(ctx, st.Config("prod", "a"), "tag_blue", "", config.ExpectAny, config.Author{})
+			return err
+		})
+		st.Refused(t, "the draft of an outdated promotion", err, service.Conflict)
+	})
+}
+
 func TestWhoDecides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)

@@ -179,6 +179,7 @@ type View struct {
 
 	Changes []Change `json:"changes"`
 	Stale   []string `json:"stale,omitempty"`   // of an open draft: the configs that have changed since
+	Gray    []string `json:"gray,omitempty"`    // of an open draft: the running gray copies of its configs that it does not name
 	Refusal string   `json:"refusal,omitempty"` // the key of the error that an approval would get
 }
 
@@ -199,6 +200,7 @@ func (s *Service) Get(ctx context.Context, who Actor, id string) (v View, err er
 	}
 	if v.Changes, err = s.contents.read(ctx, id); err == nil && v.State == Open {
 		v.Stale, err = s.stale(ctx, v.Draft, v.Changes)
+		v.Gray = s.running(v.Draft)
 	}
 	if e := who.mayReview(v.Draft, s.o.Gate.policy(v.Namespace)); e != nil {
 		v.Refusal = e.Key
@@ -207,6 +209,21 @@ func (s *Service) Get(ctx context.Context, who Actor, id string) (v View, err er
 		who.hide(v.key(v.Changes[i].Target), &v.Changes[i])
 	}
 	return v, err
+}
+
+// running names the gray copies whose clients do not get what a draft publishes.
+func (s *Service) running(d *Draft) (names []string) {
+	for _, t := range d.Targets {
+		if t.Gray != "" {
+			continue
+		}
+		for _, g := range s.o.Configs.Cache().Get(d.key(t)).Grays() {
+			if copied := (Target{t.Group, t.DataID, g.Name}); !slices.Contains(d.Targets, copied) {
+				names = append(names, copied.String())
+			}
+		}
+	}
+	return names
 }
 
 // Decide moves an open draft to Approved, Rejected or Withdrawn. After an approval it waits a
