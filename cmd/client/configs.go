@@ -52,7 +52,7 @@ func (c *Client) Configs(ctx context.Context, names ConfigKey) ([]Config, error)
 	return all[Config](ctx, c, configPath+"/list", params)
 }
 
-// PublishConfig writes a config. If md5 is not "", an existing config must have that digest.
+// PublishConfig writes a config. If md5 is not "", the config must have that digest; "0" asks that there is none.
 // A type, application, description or tags that are "" stay as they are.
 func (c *Client) PublishConfig(ctx context.Context, p Config, md5 string) error {
 	params := p.params()

@@ -47,7 +47,7 @@ type Publish struct {
 	NewType      string // of a new config without a Type; "" is text
 	Whole        bool   // fields that were not given are removed instead
 	EncryptedKey string // if not "": the content was encrypted by the client
-	CASMD5       string // if not "": the digest that the existing config must have
+	CASMD5       string // if not "": the digest that the config must have; see expectsContent
 	Absent       bool   // there must be no config, else service.Conflict
 	Present      bool   // there must be a config, else service.Stale
 	By           Author
@@ -107,6 +107,13 @@ func digest(s string) string {
 	return hex.EncodeToString(sum[:])
 }
 
+// expectsContent reports whether the digest of a compare-and-set is that of an existing config.
+// Clients say "there is none yet" by zeros, or by the digest of the empty text. A gray copy is
+// created with any digest, as the console of Nacos sends that of the formal one.
+func expectsContent(md5 string) bool {
+	return strings.Trim(md5, "0 ") != "" && !strings.EqualFold(md5, digest(""))
+}
+
 // publishFormal writes the formal copy. With insertOnly it refuses to replace an existing
 // one with service.Conflict.
 func (s *Service) publishFormal(ctx context.Context, p Publish, insertOnly bool) error {
@@ -117,7 +124,7 @@ func (s *Service) publishFormal(ctx context.Context, p Publish, insertOnly bool)
 		ConfigKey: p.Key, Writer: p.By.writer(),
 		Content: p.Content, MD5: digest(p.Content), EncryptedDataKey: p.EncryptedKey,
 		AppName: p.AppName, Tags: p.Tags, Type: p.Type, Desc: p.Desc, Use: p.Use, Effect: p.Effect, Schema: p.Schema,
-		CAS: p.CASMD5, InsertOnly: insertOnly, UpdateOnly: p.Present, Count: s.quotas(),
+		CAS: p.CASMD5, InsertOnly: insertOnly, UpdateOnly: p.Present || expectsContent(p.CASMD5), Count: s.quotas(),
 		Keep: !p.Whole, NewType: p.newType(),
 	})
 	switch {

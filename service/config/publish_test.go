@@ -60,7 +60,7 @@ func TestCompareAndSet(t *testing.T) {
 		p  config.Publish
 		ok bool
 	}{
-		{config.Publish{Content: "a", CASMD5: "of nothing"}, true}, // what is not there is inserted
+		{config.Publish{Content: "a", CASMD5: "0"}, true},
 		{config.Publish{Content: "b", CASMD5: "wrong"}, false},
 		{config.Publish{Content: "b", CASMD5: "0cc175b9c0f1b6a831c399e269772661"}, true},
 		{config.Publish{Content: "beta", BetaIPs: "10.0.0.1", CASMD5: "of nothing"}, true},
@@ -71,6 +71,20 @@ func TestCompareAndSet(t *testing.T) {
 		err := s.Publish(ctx, c.p)
 		if (err == nil) != c.ok || err != nil && service.CodeOf(err) != service.Stale {
 			t.Errorf("%q on %q: %v", c.p.Content, c.p.CASMD5, err)
+		}
+	}
+}
+
+func TestCompareAndSetAfterARemoval(t *testing.T) {
+	s := centre(t)
+	for md5, creates := range map[string]bool{md5A: false, "0": true, strings.Repeat("0", 32): true, "d41d8cd98f00b204e9800998ecf8427e": true} {
+		publish(t, s, config.Publish{Key: app, Content: "a"})
+		if err := s.Remove(t.Context(), app, "", config.Author{}); err != nil {
+			t.Fatal(err)
+		}
+		err := s.Publish(t.Context(), config.Publish{Key: app, Content: "b", CASMD5: md5})
+		if service.Is(err, service.Stale) == creates || (s.MD5(app, "") == md5B) != creates {
+			t.Errorf("with %s: %v, and the digest is %q", md5, err, s.MD5(app, ""))
 		}
 	}
 }

@@ -296,6 +296,9 @@ func registers() porcupine.Model {
 			case "remove":
 				return true, ""
 			case "cas":
+				if s == "" && o.refused { // only a node of an earlier release creates the config
+					return true, s
+				}
 				if s == "" || s == a.old {
 					return o.unknown || !o.refused, a.value
 				}
