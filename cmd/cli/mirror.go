@@ -247,5 +247,5 @@ func (m *mirror) commitPublish(ctx context.Context, e client.TimelineEntry) erro
 		files[name] = content
 	}
 	verb := map[string]string{"create": "Create ", "publish": "Update ", "remove": "Delete "}[e.Kind]
-	return m.branch.commit(ctx, gitIdent(e.User, Flag[string](m.c, "mail-domain")), time.UnixMilli(e.At), cmp.Or(e.Note, verb+name), publishID(e), files)
+	return m.branch.commit(ctx, gitIdent(e.User, Flag[string](m.c, "mail-domain")), time.UnixMilli(e.At), cmp.Or(e.Note, verb+name), approvalOf(&e)+publishID(e), files)
 }

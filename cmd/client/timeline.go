@@ -24,6 +24,9 @@ type TimelineEntry struct {
 	User string `json:"user"`
 	At   int64  `json:"at"` // unix ms
 	Note string `json:"note"`
+
+	Draft    string `json:"draftId,omitempty"`  // if it has passed a review
+	Approver string `json:"approver,omitempty"` // of that draft
 }
 
 // Entries yields the history, the newest first. An error is the last thing that it yields.

@@ -37,9 +37,10 @@ func Agent(q *middleware.Request) string {
 	return q.Header("Client-Version")
 }
 
-// Author returns the author of a write. user is the parameter that may name them.
+// Author returns the author of a write. user is the parameter that may name them; where logins
+// are enforced, only that of an administrator counts.
 func Author(q *middleware.Request, user string) config.Author {
-	a := config.Author{User: q.Params.Get(user), IP: ClientIP(q)}
+	a := config.Author{User: q.Viewer().Author(q.Params.Get(user)), IP: ClientIP(q)}
 	if strings.TrimSpace(a.User) == "" {
 		a.User = q.User
 	}

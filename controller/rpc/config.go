@@ -188,7 +188,7 @@ func (s *Configs) publish(ctx context.Context, c *Call, r *configPublish) (any, 
 	p := config.Publish{
 		Key: r.key(), Content: string(*r.Content), Tag: r.text("tag"), BetaIPs: r.text("betaIps"), CASMD5: string(r.CASMD5),
 		AppName: r.more("appName"), Tags: r.more("config_tags"), Type: r.more("type"), Desc: r.more("desc"), Use: r.more("use"),
-		Effect: r.more("effect"), Schema: r.more("schema"), EncryptedKey: r.text("encryptedDataKey"), By: author(c, r.text("src_user")),
+		Effect: r.more("effect"), Schema: r.more("schema"), EncryptedKey: r.text("encryptedDataKey"), By: s.author(c, r.text("src_user")),
 	}
 	if err := s.config.CheckNamed(p.Key, p.Content); err != nil {
 		return nil, s.refusal(codeParam, err)
@@ -203,8 +203,8 @@ func (s *Configs) publish(ctx context.Context, c *Call, r *configPublish) (any, 
 }
 
 // author returns the author of a write; named is the one in the request.
-func author(c *Call, named string) config.Author {
-	a := config.Author{User: named, IP: c.Conn.ClientIP}
+func (s *Configs) author(c *Call, named string) config.Author {
+	a := config.Author{User: s.guard.Viewer(&c.Type.Access, c.User).Author(named), IP: c.Conn.ClientIP}
 	if a.User == "" {
 		a.User = c.User
 	}
@@ -229,7 +229,7 @@ func (s *Configs) remove(ctx context.Context, c *Call, r *configRemove) (any, er
 	k := r.key()
 	gray := config.GrayName(string(r.Tag), "")
 	c.Before = s.config.MD5(k, gray)
-	if err := s.config.Remove(ctx, k, string(r.Tag), author(c, "")); err != nil {
+	if err := s.config.Remove(ctx, k, string(r.Tag), s.author(c, "")); err != nil {
 		return nil, s.refusal(code, err)
 	}
 	c.After = s.config.MD5(k, gray)

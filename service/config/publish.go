@@ -20,10 +20,26 @@ type Author struct {
 	Note string // what the change is for; "" is none
 
 	Message string // the same from a program: changeMessage of Nacos 3.3
+
+	Draft, Approver string // of a change that has passed a review
 }
+
+// An approval is kept in the history as a message beside a note. No request can give both, so
+// it cannot be forged, and nodes of earlier releases write the same row.
+const (
+	approvalDraft = "draft "
+	approvalBy    = ", approved by "
+)
 
 func (a Author) writer() persistence.Writer {
 	w := persistence.Writer{SrcIP: a.IP, Time: time.Now(), Note: a.Note, Message: a.Message}
+	switch {
+	case a.Approver != "":
+		w.Message = approvalDraft + a.Draft + approvalBy + a.Approver
+		w.Note = strings.TrimSpace(a.Note + " (" + w.Message + ")")
+	case a.Note != "":
+		w.Message = ""
+	}
 	if a.User != "" {
 		w.SrcUser = &a.User
 	}

@@ -30,6 +30,8 @@ type Release struct {
 	Type      string `json:"type"`
 	Note      string `json:"note"` // what its author said it is for
 	Current   bool   `json:"current"`
+	Draft     string `json:"draftId,omitempty"`  // if it has passed a review
+	Approver  string `json:"approver,omitempty"` // of that draft
 }
 
 // The kinds of releases.
@@ -62,8 +64,17 @@ func notedIn(info *string) (n noted) {
 	if info != nil {
 		_ = json.Unmarshal([]byte(*info), &n) // a text that is not JSON says nothing
 	}
-	n.Note = cmp.Or(n.Note, n.Message)
 	return n
+}
+
+// approval returns the draft and its approver, see Author.writer.
+func (n *noted) approval() (draft, approver string) {
+	rest, marked := strings.CutPrefix(n.Message, approvalDraft)
+	draft, approver, approved := strings.Cut(rest, approvalBy)
+	if n.Note == "" || !marked || !approved {
+		return "", ""
+	}
+	return draft, approver
 }
 
 // SchemaOf returns the schema that a row of history has recorded, "" for none.
@@ -77,8 +88,10 @@ func ReleaseOf(h *HistoryRow) Release {
 	n := notedIn(h.ExtInfo)
 	r := Release{
 		NID: strconv.FormatInt(h.NID, 10), Version: releaseName(h.NID), Namespace: service.NamespaceID(h.Tenant), Group: h.Group, DataID: h.DataID,
-		User: deref(h.SrcUser), Address: deref(h.SrcIP), AppName: h.AppName, At: h.Modified.UnixMilli(), Type: deref(n.Type), Gray: cmp.Or(deref(h.GrayName), n.Gray), Note: n.Note,
+		User: deref(h.SrcUser), Address: deref(h.SrcIP), AppName: h.AppName, At: h.Modified.UnixMilli(), Type: deref(n.Type), Gray: cmp.Or(deref(h.GrayName), n.Gray),
+		Note: cmp.Or(n.Note, n.Message),
 	}
+	r.Draft, r.Approver = n.approval()
 	gray := h.PublishType == "gray"
 	switch op := strings.TrimSpace(h.Op); { // a CHAR(10) in a table that Nacos has made
 	case op == "D" && gray:

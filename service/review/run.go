@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -141,8 +140,7 @@ func (s *Service) step(ctx context.Context, d *Draft, c *Change) error {
 	case !s.o.Leads():
 		return service.Errorf(service.Unavailable, "another node leads now")
 	case now == c.Before:
-		note := strings.TrimSpace(fmt.Sprintf("%s (draft %s, approved by %s)", d.Note, d.ID, d.Reviewer))
-		err = c.write(config.Approved(ctx), s.o.Configs, k, config.Author{User: d.Author, IP: d.Address, Note: note})
+		err = c.write(config.Approved(ctx), s.o.Configs, k, config.Author{User: d.Author, IP: d.Address, Note: d.Note, Draft: d.ID, Approver: d.Reviewer})
 		if !service.Is(err, service.Stale) && !service.Is(err, service.Conflict) {
 			return err
 		}

@@ -198,7 +198,7 @@ func TestClusterOnMySQL(t *testing.T) {
 		bob.until("POST /v1/cs/configs?content=direct&tenant=PROD&group=G&dataId=a", refused)
 		bob.until("GET /v1/cs/configs?"+v1, "^200 new$")
 	}
-	if history := bob.until("GET "+ext+"/config/versions?"+v3, "^200.*"); strings.Count(history, "approved by bob") != 1 {
+	if history := bob.until("GET "+ext+"/config/versions?"+v3, "^200.*"); strings.Count(history, `"approver":"bob"`) != 1 {
 		t.Errorf("history: %s", history)
 	}
 }
