@@ -84,6 +84,7 @@ func (s *Monitor) Glance(ctx context.Context, who auth.Viewer, ns string) (Glanc
 	states, _ := s.o.Nodes.All(ctx)
 	o.addNodes(states)
 	s.addOpenness(&o)
+	s.addStrays(who, &o, all)
 	e := s.activityOfAll(ctx, who)
 	o.Asked = e.nodes
 	if s.o.Naming != nil {

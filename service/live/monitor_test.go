@@ -39,6 +39,9 @@ func TestGlance(t *testing.T) {
 			servicetest.Must(t, err)
 			return g, g.Verdict.Level + ": " + servicetest.Join(g.Verdict.Reasons, func(r live.Reason) string { return r.Key })
 		}
+		for _, id := range []string{"dev", "prod"} {
+			servicetest.Must(t, c.Namespaces.Create(t.Context(), id, id, nil))
+		}
 		n.Listen(app, "10.1.0.1")
 		c.Nodes[1].Listen(app, "10.1.0.2")
 		n.Publish(app, "1")
@@ -67,6 +70,30 @@ func TestGlance(t *testing.T) {
 		g, _ := glance(auth.Viewer{}, "dev")
 		servicetest.Equal[any](t, "instances", g.Tiles["instances"], map[string]int{"total": 2, "healthy": 1, "disabled": 0})
 		servicetest.Equal(t, "late listeners of both nodes", g.Problems[0].Params["n"], "2")
+	})
+}
+
+func TestUnknownNamespaces(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := servicetest.New(t, 1)
+		m, n := startMonitors(c), c.Nodes[0]
+		strays := func(who auth.Viewer) string {
+			g, err := m.Glance(t.Context(), who, "public")
+			servicetest.Must(t, err)
+			return servicetest.Join(slices.DeleteFunc(g.Problems, func(p live.Problem) bool { return p.Kind != "unknown_namespace" }), func(p live.Problem) string {
+				return p.Target.Name + " " + p.Params["configs"] + " " + p.Params["services"]
+			})
+		}
+		n.Publish(servicetest.Config("", "a"), "1")
+		n.Publish(servicetest.Config("prdo", "a"), "1")
+		n.Register(servicetest.Service("public", "cart"), "h1")
+		n.Register(servicetest.Service("prdo", "cart"), "h1")
+		n.Register(servicetest.Service("dve", "cart"), "h1")
+		servicetest.Equal(t, "all", strays(auth.Viewer{}), "dve 0 1, prdo 1 1")
+		servicetest.Equal(t, "a user", strays(c.User("r", "dve:*:*")), "dve 0 1")
+		servicetest.Must(t, c.Namespaces.Create(t.Context(), "prdo", "prdo", nil))
+		servicetest.Equal(t, "once it is created", strays(auth.Viewer{}), "dve 0 1")
 	})
 }
 
