@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/go-sql-driver/mysql"
 	gormmysql "gorm.io/driver/mysql"
 	"gorm.io/gorm"
 
@@ -49,6 +48,12 @@ type MySQLOptions struct {
 	Keys *seal.Keyring
 	// Foreign opens the database of another server: no tables are made, no rows are upgraded.
 	Foreign bool
+	// Layout is "2" or "3", the version of Nacos whose way of storing the public namespace the
+	// database has. Anything else is found out; a database in which it is not clear is refused.
+	Layout string
+	// Zone is the time zone in which Nacos ran. It applies where the URL names none, unless the
+	// database has been used with another one; "" is the zone of the process.
+	Zone string
 }
 
 // Pool limits the connections to one database. A zero is the driver's default.
@@ -70,6 +75,8 @@ type external struct {
 	order   order   // of notifications
 	oneGray bool    // see MySQLOptions.OneGrayModel
 	foreign bool    // see MySQLOptions.Foreign
+	layout  string  // see MySQLOptions.Layout
+	zone    keptZone
 
 	now atomic.Pointer[connected] // nil while the database is unavailable
 	why atomic.Pointer[error]     // why it is unavailable
@@ -90,6 +97,7 @@ type dataSource struct {
 	loc  *time.Location
 	down atomic.Pointer[error] // of the last probe; nil is none
 
+	layout   string      // as the URL names it
 	readOnly atomic.Bool // when last looked at
 }
 
@@ -105,7 +113,7 @@ type connected struct {
 // the mirror.
 func OpenMySQL(ctx context.Context, o MySQLOptions) (*DB, error) {
 	d := &DB{log: Options{Log: o.Log}.logger(), ring: o.Keys}
-	e := &external{db: d, pool: o.Pool, oneGray: o.OneGrayModel, foreign: o.Foreign, order: order{seed: maphash.MakeSeed()}, kick: make(chan struct{}, 1)}
+	e := &external{db: d, pool: o.Pool, oneGray: o.OneGrayModel, foreign: o.Foreign, layout: o.Layout, order: order{seed: maphash.MakeSeed()}, kick: make(chan struct{}, 1)}
 	d.ext = e
 	if o.Pool.Max > 0 {
 		e.slots = make(chan struct{}, o.Pool.Max)
@@ -119,7 +127,7 @@ func OpenMySQL(ctx context.Context, o MySQLOptions) (*DB, error) {
 			return nil, errors.Join(err, e.closeSources())
 		}
 	}
-	err := e.firstProbe(ctx)
+	err := e.begin(ctx, o)
 	if err != nil && (e.mirror == nil || e.mirror.empty(ctx) || !errors.Is(err, ErrUnavailable) || errors.Is(err, errUnfit) && len(e.sources) == 1) {
 		if e.mirror != nil {
 			err = errors.Join(err, e.mirror.close())
@@ -143,22 +151,6 @@ func OpenMySQL(ctx context.Context, o MySQLOptions) (*DB, error) {
 		e.done.Go(func() { e.mirror.run(run) })
 	}
 	return d, nil
-}
-
-// firstProbe is the probe of the start. It is repeated if the connection broke meanwhile, as
-// when a proxy or a busy server closes it: that is no reason to end.
-func (e *external) firstProbe(ctx context.Context) error {
-	const most = 3
-	err := e.probe(ctx)
-	for i := 1; i < most && errors.Is(err, mysql.ErrInvalidConn); i++ {
-		select {
-		case <-time.After(retryEvery):
-		case <-ctx.Done():
-			return err
-		}
-		err = e.probe(ctx)
-	}
-	return err
 }
 
 // dial creates the pools of all sources. It does not connect.
@@ -199,7 +191,7 @@ func (e *external) add(t *jdbc.Target) error {
 	if err != nil {
 		return errors.Join(err, pool.Close())
 	}
-	e.sources = append(e.sources, &dataSource{name: name, link: link, g: g, loc: t.Loc})
+	e.sources = append(e.sources, &dataSource{name: name, link: link, g: g, loc: t.Loc, layout: t.Layout})
 	return nil
 }
 

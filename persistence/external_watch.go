@@ -8,8 +8,36 @@ import (
 	"strings"
 	"time"
 
+	"github.com/go-sql-driver/mysql"
 	"gorm.io/gorm"
 )
+
+// begin connects for the first time.
+func (e *external) begin(ctx context.Context, o MySQLOptions) error {
+	if err := e.recallZone(ctx, o); err != nil {
+		return err
+	}
+	if err := e.firstProbe(ctx); err != nil {
+		return err
+	}
+	return e.keepZone(ctx)
+}
+
+// firstProbe is the probe of the start. It is repeated if the connection broke meanwhile, as
+// when a proxy or a busy server closes it: that is no reason to end.
+func (e *external) firstProbe(ctx context.Context) error {
+	const most = 3
+	err := e.probe(ctx)
+	for i := 1; i < most && errors.Is(err, mysql.ErrInvalidConn); i++ {
+		select {
+		case <-time.After(retryEvery):
+		case <-ctx.Done():
+			return err
+		}
+		err = e.probe(ctx)
+	}
+	return err
+}
 
 // watch probes for the master: every probeEvery while there is one, every retryEvery
 // while there is none.
@@ -151,18 +179,24 @@ func (e *external) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) 
 func (e *external) connect(ctx context.Context, s *dataSource) (*connected, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	if e.foreign {
-		return connectForeign(ctx, s)
-	}
 	lay, made, err := mysqlLayout(ctx, s.g, s.loc)
-	if !made || err != nil { // it is empty, or another node may be creating the tables
+	if e.foreign && !made && err == nil {
+		return nil, reason("it has no tables of Nacos: check the name of the database")
+	}
+	if !e.foreign && (!made || err != nil) { // it is empty, or another node may be creating the tables
 		err = locked(ctx, s.g, func(g *gorm.DB) error {
 			lay, err = e.ensureSchema(ctx, g, s)
 			return err
 		})
 	}
+	if err == nil {
+		lay.public, err = e.decidePublic(ctx, s, lay)
+	}
 	if err != nil {
 		return nil, translateMySQL(err)
+	}
+	if e.foreign { // it is only read
+		return &connected{s, lay}, nil
 	}
 	if lay.public != "" {
 		if err := migrateTwins(ctx, s, lay); err != nil {

@@ -23,6 +23,7 @@ type layout struct {
 	betaKey    bool // config_info_beta.encrypted_data_key
 	tag        bool // the table config_info_tag
 	aggr       bool // the table config_info_aggr
+	third      bool // the table ai_resource, of Nacos 3.2; before it, 3.x has the schema of 2.5
 
 	own *own // the tables of Pharos; nil for SQLite, which has them all
 }

@@ -23,6 +23,7 @@ type connector struct {
 	driver.Connector                  // with TLS where the URL allows it
 	plain            driver.Connector // without TLS, for a server whose TLS cannot be used; nil where TLS is required
 
+	first  *firstTime
 	name   string
 	log    *slog.Logger
 	warned atomic.Bool // that connections are without TLS
@@ -45,7 +46,7 @@ func newConnector(t *jdbc.Target, name string, log *slog.Logger) (*connector, er
 	if err != nil {
 		return nil, err
 	}
-	out := &connector{Connector: with, name: name, log: log}
+	out := &connector{Connector: with, first: first, name: name, log: log}
 	if t.TLS != nil && t.AllowFallbackToPlaintext {
 		p := t.Clone()
 		p.TLS = nil

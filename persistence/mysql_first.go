@@ -17,6 +17,8 @@ import (
 type firstTime struct {
 	*jdbc.Target
 
+	kept *keptZone // nil if the URL or the process decides the zone
+
 	mu   sync.Mutex // guards the following, and is held during ask
 	done bool
 	loc  *time.Location
@@ -25,7 +27,7 @@ type firstTime struct {
 // prepare is called before each connection is made, with a copy of the settings for it
 // alone: the driver removes TLS from them if the server has none.
 func (f *firstTime) prepare(ctx context.Context, c *mysql.Config) error {
-	if !f.Create && !f.Zoned {
+	if !f.Create && !f.Zoned && f.kept == nil {
 		return nil
 	}
 	f.mu.Lock()
@@ -36,13 +38,13 @@ func (f *firstTime) prepare(ctx context.Context, c *mysql.Config) error {
 		}
 		f.done = true
 	}
-	if f.Zoned {
+	if f.loc != nil {
 		c.Loc = f.loc
 	}
 	return nil
 }
 
-// ask creates the database and asks for the server's time zone, on a connection that
+// ask creates the database and finds out the time zone, on a connection that
 // names no database.
 func (f *firstTime) ask(ctx context.Context, c *mysql.Config) (err error) {
 	c.DBName = ""
@@ -62,10 +64,17 @@ func (f *firstTime) ask(ctx context.Context, c *mysql.Config) (err error) {
 	if !ok {
 		return errDriver
 	}
+	database := "`" + strings.ReplaceAll(f.DBName, "`", "``") + "`"
 	if f.Create {
-		if _, err := m.ExecContext(ctx, "CREATE DATABASE IF NOT EXISTS `"+strings.ReplaceAll(f.DBName, "`", "``")+"`", nil); err != nil {
+		if _, err := m.ExecContext(ctx, "CREATE DATABASE IF NOT EXISTS "+database, nil); err != nil {
 			return err
 		}
+	}
+	if f.kept != nil {
+		if _, err = m.ExecContext(ctx, "USE "+database, nil); err == nil {
+			f.loc, err = f.kept.choose(ctx, &conn{mysqlConn: m})
+		}
+		return err
 	}
 	if !f.Zoned {
 		return nil

@@ -89,8 +89,8 @@ func columns(ctx context.Context, g *gorm.DB) (map[string][]string, error) {
 	return out, err
 }
 
-// mysqlLayout finds out the layout of a database of Nacos. made is false if it has none
-// of Nacos's tables.
+// mysqlLayout reads the schema of a database of Nacos; decidePublic completes the layout.
+// made is false if it has none of Nacos's tables.
 func mysqlLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layout, made bool, err error) {
 	cols, err := columns(ctx, g)
 	if err != nil {
@@ -128,6 +128,7 @@ func mysqlLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layo
 		betaKey:    has("config_info_beta", "encrypted_data_key"),
 		tag:        cols["config_info_tag"] != nil,
 		aggr:       cols["config_info_aggr"] != nil,
+		third:      cols["ai_resource"] != nil,
 		own:        &own{tables: map[string]bool{}, denied: map[string]bool{}},
 	}
 	for t := range cols {
@@ -135,13 +136,7 @@ func mysqlLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layo
 			lay.own.tables[t] = true
 		}
 	}
-	// Nacos 3.x keeps public configs under "public", and copies of them under "".
-	var n int
-	err = runQuery(ctx, g.Statement.ConnPool, "SELECT 1 FROM config_info WHERE tenant_id = 'public' LIMIT 1", nil, func(r *sql.Rows) error { return r.Scan(&n) })
-	if n == 1 {
-		lay.public = "public"
-	}
-	return lay, true, err
+	return lay, true, nil
 }
 
 // lockWait is how long a node waits for another one that creates the tables.
@@ -214,22 +209,6 @@ func (e *external) makeOwn(ctx context.Context, c *connected, table string) erro
 	}
 	o.tables[table] = true
 	return nil
-}
-
-// migrateTwins does what Nacos 3.x does at its start: a public config that an older
-// server left only under "" gets its copy under "public".
-func migrateTwins(ctx context.Context, s *dataSource, lay *layout) error {
-	key, val := "", ""
-	if lay.configKey {
-		key, val = ", encrypted_data_key", ", c.encrypted_data_key"
-	}
-	const cols = "data_id, group_id, content, md5, src_ip, app_name, c_desc, c_use, effect, type, c_schema, gmt_create, gmt_modified"
-	insert := "INSERT INTO config_info (" + cols + ", tenant_id, src_user" + key + ") SELECT c." + strings.ReplaceAll(cols, ", ", ", c.") +
-		", 'public', '" + twinUser + "'" + val + " FROM config_info c LEFT JOIN config_info p ON p.data_id = c.data_id AND p.group_id = c.group_id AND p.tenant_id = 'public' WHERE c.tenant_id = '' AND p.id IS NULL"
-	return s.transact(ctx, func(t *gorm.DB) error {
-		_, err := t.Statement.ConnPool.ExecContext(ctx, insert)
-		return err
-	})
 }
 
 // migrateLegacy does what Nacos 2.5 does at its start: a copy in the tables for beta and

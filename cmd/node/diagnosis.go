@@ -107,6 +107,7 @@ func (p *vitals) examine(ctx context.Context) (found doctor.Findings) {
 	found.Machine(m)
 	found.Load(p.self, n.budget.Open(), connections(n.set.Limits))
 	p.examineData(ctx, &found)
+	n.examineFormer(ctx, p.self, &found)
 	if err := n.ready(); err != nil {
 		found.Add("not_ready", p.self, "error", err.Error())
 	} else if !n.auth.Settled() && n.set.Auth.Management() != settings.AuthOff {

@@ -152,6 +152,9 @@ func New(set settings.Settings, o Options) (_ *Node, err error) {
 			err = errors.Join(err, n.Close())
 		}
 	}()
+	if err = refuseFormer(o.Loaded); err != nil {
+		return nil, err
+	}
 	if err = n.settlePods(context.Background()); err != nil {
 		return nil, err
 	}
@@ -161,6 +164,7 @@ func New(set settings.Settings, o Options) (_ *Node, err error) {
 	if err = n.openData(context.Background()); err != nil {
 		return nil, err
 	}
+	n.warnOfFormer(context.Background())
 	openTelemetry(context.Background(), n)
 	if o.Level == nil {
 		o.Level = new(slog.LevelVar)

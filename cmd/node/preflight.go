@@ -23,6 +23,9 @@ func Preflight(ctx context.Context, l *settings.Loaded) doctor.Findings {
 	if len(l.Ignored) > 0 {
 		p.found.Add("settings_ignored", "", "keys", strings.Join(l.Ignored, ", "))
 	}
+	if !p.refused(refuseFormer(l)) {
+		addSigns(l, "", &p.found)
+	}
 	p.machine()
 	if !p.running() {
 		p.ports(ctx)
@@ -112,7 +115,9 @@ func (p *preflight) databases(ctx context.Context) {
 		return
 	}
 	states, err := persistence.PingMySQL(ctx, o.Sources)
-	p.refused(err)
+	if !p.refused(err) && !exists(filepath.Join(p.set.Data.Dir, databaseFile)) {
+		p.refused(persistence.CheckLayout(ctx, o))
+	}
 	for _, s := range states {
 		if s.Down != nil {
 			p.found.Add("database_down", "", "host", s.Host, "error", s.Down.Error())

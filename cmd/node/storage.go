@@ -106,7 +106,7 @@ func MySQL(all settings.Settings) (persistence.MySQLOptions, error) {
 	set := all.Storage
 	keys, err := Keys(all.Config)
 	o := persistence.MySQLOptions{
-		Keys: keys, OneGrayModel: !all.Config.GrayCompatible,
+		Keys: keys, OneGrayModel: !all.Config.GrayCompatible, Layout: set.Layout, Zone: set.Zone,
 		Pool: persistence.Pool{
 			Max: set.Pool.Max, Idle: set.Pool.MinIdle, IdleTime: set.Pool.IdleTimeout, Lifetime: set.Pool.MaxLifetime,
 			Wait: set.Pool.ConnectionTimeout, Test: set.Pool.ValidationTimeout,

@@ -31,6 +31,7 @@ type Loaded struct {
 	Settings Settings
 	File     string   // the properties file that was read, "" if none
 	Ignored  []string // keys of the file and PHAROS_ variables without a meaning here, keys without effect, and files with the wrong name
+	Former   []Sign   // they stop a first start, and are warnings for a server that has data
 
 	all     []section
 	sources map[string]string // by the name of the key; absent is the default
@@ -78,7 +79,11 @@ func Load(args, environment []string) (*Loaded, error) {
 	}
 	l.lookUpMembers(dirs)
 	l.Ignored = append(l.Ignored, misnamed(dirs, r.file, l.Settings.Cluster.ConfFile)...)
-	return l, l.settle()
+	if err := l.settle(); err != nil {
+		return l, err
+	}
+	l.findFormer(&r, keys, config, dirs)
+	return l, nil
 }
 
 // reader has the values of all sources.

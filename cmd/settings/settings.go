@@ -96,10 +96,13 @@ func flatten(all []section) []key {
 // Data has the place of durable data.
 type Data struct {
 	Dir string // pharos.data.dir; relative to the working directory
+
+	IgnoreDerby bool // pharos.data.ignore-derby
 }
 
 func (d *Data) keys() []key {
 	return []key{
 		{name: "pharos.data.dir", flag: "data", doc: "directory of everything durable: database, keys, locks, logs of the cluster", value: filled(&d.Dir)},
+		{name: "pharos.data.ignore-derby", doc: "start although the derby-data of a Nacos is there, which is not read", value: boolean(&d.IgnoreDerby)},
 	}
 }

@@ -19,7 +19,10 @@ type Storage struct {
 	Pool     Pool
 	LogSQL   bool // nacos.plugin.datasource.log.enabled
 	DerbyOps bool // nacos.config.derby.ops.enabled: only changes the text of a refusal, raw SQL is never run
-	Embedded bool // embeddedStorage: which a cluster without a platform uses anyway
+	Embedded bool // embeddedStorage: a cluster without a platform is meant to ignore db.url
+
+	Layout string // pharos.db.layout: "2" or "3"; "" finds it out
+	Zone   string // the time zone in which Nacos would run here; "" is that of the process
 }
 
 // DataSource is one external database.
@@ -68,6 +71,7 @@ func (s *Storage) keys() []key {
 	const pool, day = "db.pool.config.", 24 * time.Hour
 	return append(
 		keys,
+		key{name: "pharos.db.layout", doc: "whether the MySQL has the public namespace as Nacos 1 and 2 store it, or as 3 does; empty finds it out", value: oneOf(&s.Layout, "", "2", "3")},
 		key{name: pool + "maximumPoolSize", doc: "most connections to one database", value: number(&s.Pool.Max, 1, 10_000)},
 		key{name: pool + "minimumIdle", doc: "idle connections kept open", value: number(&s.Pool.MinIdle, 0, 10_000)},
 		key{name: pool + "connectionTimeout", env: []string{"DB_POOL_CONNECTION_TIMEOUT"}, doc: "wait for a connection, ms", value: millis(&s.Pool.ConnectionTimeout, time.Millisecond, time.Hour)},
@@ -76,7 +80,7 @@ func (s *Storage) keys() []key {
 		key{name: pool + "maxLifetime", doc: "any connection is closed after this, ms", value: millis(&s.Pool.MaxLifetime, 0, day)},
 		key{name: "nacos.plugin.datasource.log.enabled", inert: true, doc: "log SQL", value: boolean(&s.LogSQL)},
 		key{name: "nacos.config.derby.ops.enabled", inert: true, doc: "raw SQL is never run", value: boolean(&s.DerbyOps)},
-		key{name: "embeddedStorage", inert: true, env: []string{"EMBEDDED_STORAGE"}, doc: "a cluster without a platform uses the embedded database", value: embedded(&s.Embedded)},
+		key{name: "embeddedStorage", env: []string{"EMBEDDED_STORAGE"}, doc: "a cluster without a platform uses the embedded database, although db.url names a MySQL", value: embedded(&s.Embedded)},
 	)
 }
 

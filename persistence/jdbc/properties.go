@@ -18,8 +18,9 @@ import (
 type Target struct {
 	*mysql.Config
 
-	Create bool // the database is to be created where it is missing
-	Zoned  bool // the DATETIME columns are in the time zone of the server, not in Loc
+	Create bool   // the database is to be created where it is missing
+	Zoned  bool   // the DATETIME columns are in the time zone of the server, not in Loc
+	Layout string // pharosLayout: "2" or "3", the version of Nacos that the database is read as
 	ssl    sslProperties
 }
 
@@ -61,6 +62,12 @@ var taken = map[string]func(t *Target, v string) error{
 	"connectionattributes": func(t *Target, v string) error {
 		if v != "none" {
 			t.ConnectionAttributes = v
+		}
+		return nil
+	},
+	"pharoslayout": func(t *Target, v string) error {
+		if t.Layout = v; v != "2" && v != "3" {
+			return fmt.Errorf("pharosLayout in the database's URL is %q: 2 or 3 is needed", clip(v))
 		}
 		return nil
 	},

@@ -59,6 +59,23 @@ var checks = [...]Check{
 	{"database_down", Bad, "The database {host} does not answer: {error}.", "Start the database, or correct db.url, db.user and db.password. The server connects again by itself."},
 	{"backup_failing", Bad, "Scheduled backups to {target} fail: {error}.", "Check the space, permissions and credentials of `pharos.backup.target`, and try `pharos backup create`. The schedule retries within 15 minutes."},
 	{"rows_left_behind", Warn, "The embedded database has {configs} configs and {users} users that are not served while MySQL is.", "Stop the server and run `pharos migrate` with the same settings."},
+	{
+		"layout_mistaken", Warn, "An earlier version took this database of Nacos 2 for one of Nacos 3, and serves copies under the tenant 'public'. What a Nacos 2 changes is missed.",
+		"Restart all nodes together with pharos.db.layout=2: the rows under '' also have what was published since. If Nacos 3 did use the database, set 3.",
+	},
+	{
+		"rows_hidden", Warn, "What the database has under the tenant '{tenant}' is not served, and differs from the public namespace: {configs}.",
+		"Compare their rows in config_info under '' and 'public', publish the right content, and delete stray rows. If the wrong tenant is served, set pharos.db.layout.",
+	},
+	{
+		"zone_kept", Warn, "The times in the database are still read in {zone}, but Nacos would use {former} here. What it wrote is shifted in the history.",
+		"Add serverTimezone to db.url on all nodes: {former} if Nacos wrote the history that matters, else the present zone.",
+	},
+	{
+		"history_ahead", Warn, "The last change in the history lies {offset} in the future, so a restore to a point in time would go wrong.",
+		"Add the time zone in which Nacos ran to db.url, such as serverTimezone=Asia/Shanghai for its image, and check the clocks.",
+	},
+	{"former_nacos", Warn, "This server differs from a Nacos in its place: {sign}.", "Decide which is meant: {cure}."},
 	{"certificate_invalid", Bad, "The certificate {file} is valid only from {from} until {until}.", "Renew it, and check the clock. One for clients is read again within 10 seconds; one between nodes needs a restart."},
 	{"certificate_expiring", Warn, "The certificate {file} expires on {until}.", "Renew it. One for clients is read again within 10 seconds; one between nodes needs a restart."},
 	{"certificate_files", Bad, "The certificate {file} cannot be loaded, so the next start fails: {error}.", "Install a certificate and its own key, as PEM files that the server's user may read."},

@@ -113,6 +113,7 @@ func TestSecuredCluster(t *testing.T) {
 		"nacos.core.auth.plugin.nacos.token.secret.key": key, "pharos.config.encryption.key": key,
 		"pharos.naming.cmdb.url": "http://" + silent + "/canary?key=canary", // also in a warning
 		"db.url.0":               "jdbc:mysql://(host=db, password = canary)/nacos",
+		"embeddedStorage":        "true",
 	}})
 	first := c.Nodes[0].URL("")
 	admin := []string{"PHAROS_USER=nacos", "PHAROS_PASSWORD=" + password, "PHAROS_SERVER=" + first}

@@ -1,0 +1,69 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/service/doctor"
+)
+
+// refuseFormer stops a first start that would have other data or other logins than the Nacos
+// before it. It runs before anything is written, so that the next try is a first start again.
+func refuseFormer(l *settings.Loaded) error {
+	if l == nil || len(l.Former) == 0 || exists(filepath.Join(l.Settings.Data.Dir, databaseFile)) {
+		return nil
+	}
+	var all []string
+	for _, s := range l.Former {
+		all = append(all, s.What+": "+s.Cure)
+	}
+	return fmt.Errorf("this server would not take the place of the former Nacos: %s", strings.Join(all, "; "))
+}
+
+// warnOfFormer logs what the doctor says about the former installation.
+func (n *Node) warnOfFormer(ctx context.Context) {
+	var found doctor.Findings
+	n.examineFormer(ctx, "", &found)
+	for _, f := range found.Sorted(nil) {
+		n.log.Warn(f.Text, "check", f.Check, "cure", f.Cure)
+	}
+	dir := n.set.Data.Dir
+	if !n.used && (exists(filepath.Join(dir, "protocol", "raft")) || exists(filepath.Join(dir, "naming", "data"))) {
+		n.log.Warn("the data directory has the files in which Nacos keeps persistent instances and metadata, which are not read: "+
+			`if there were any, bring them over from a running Nacos with "pharos migrate --from"`, "data", dir)
+	}
+}
+
+// examineFormer finds where this server differs from the Nacos whose place or database it has.
+func (n *Node) examineFormer(ctx context.Context, self string, found *doctor.Findings) {
+	if n.loaded != nil {
+		addSigns(n.loaded, self, found)
+	}
+	ctx, cancel := context.WithTimeout(ctx, lookTime)
+	defer cancel()
+	d, err := n.rows.Doubts(ctx)
+	if err != nil {
+		return // database_down reports it
+	}
+	if d.Mistaken {
+		found.Add("layout_mistaken", "")
+	}
+	if d.Hidden != "" {
+		found.Add("rows_hidden", "", "tenant", d.Tenant, "configs", d.Hidden)
+	}
+	if d.Zone != "" {
+		found.Add("zone_kept", self, "zone", d.Zone, "former", n.set.Storage.Zone)
+	}
+	if d.Ahead > 0 {
+		found.Add("history_ahead", self, "offset", d.Ahead.String())
+	}
+}
+
+func addSigns(l *settings.Loaded, self string, found *doctor.Findings) {
+	for _, s := range l.Former {
+		found.Add("former_nacos", self, "sign", s.What, "cure", s.Cure)
+	}
+}

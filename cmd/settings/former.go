@@ -1,0 +1,219 @@
+package settings
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Sign is something by which a Nacos in this place would have other data or other logins than the
+// server has with its settings. It has no secrets.
+type Sign struct{ What, Cure string }
+
+// former finds the signs. Nacos's further sources of settings are compared, not obeyed: otherwise
+// an upgrade would change the store or the logins of a server that has ignored them so far.
+type former struct {
+	*Loaded
+
+	r    *reader
+	keys []key
+	said map[string]entry // by the name of a key, or by the relaxed name of anything else
+}
+
+// findFormer fills Former and Storage.Zone from the settled settings.
+func (l *Loaded) findFormer(r *reader, keys []key, config string, dirs []string) {
+	f := former{Loaded: l, r: r, keys: keys, said: map[string]entry{}}
+	f.readFiles(dirs)
+	f.readVariables()
+	defaults := Default()
+	for i, k := range flatten(defaults.sections()) {
+		if e, found := f.said[k.name]; found {
+			f.compare(keys[i], k, e)
+		}
+	}
+	if config == "" {
+		f.otherFiles()
+	}
+	if !l.Settings.Storage.External() {
+		f.database()
+		f.derby()
+	}
+	l.Settings.Storage.Zone = cmp.Or(f.said["user.timezone"].value, r.env.imageZone())
+}
+
+// imageZone returns the time zone of Nacos's image, unless TZ or a mounted /etc/localtime overrides it.
+func (e environ) imageZone() string {
+	if name, _ := time.Now().Zone(); e["TZ"] != "" || name != "UTC" {
+		return ""
+	}
+	return e["TIME_ZONE"]
+}
+
+func (f *former) add(what, cure string) { f.Former = append(f.Former, Sign{what, cure}) }
+
+// note records a value. Sources are read in the order of Spring, so the last one wins.
+func (f *former) note(name, value, source string) {
+	if k, found := find(name, f.keys); found {
+		name = k.name
+	} else {
+		name = relaxed(name)
+	}
+	f.said[name] = entry{value: strings.TrimSpace(value), source: source}
+}
+
+// readFiles reads the further files that Nacos's image reads up to 2.1.0.
+func (f *former) readFiles(dirs []string) {
+	var paths []string
+	for _, conf := range slices.Backward(dirs) {
+		initd := filepath.Join(conf, "..", "init.d")
+		paths = append(paths, filepath.Join(initd, "application.properties"), filepath.Join(initd, "custom.properties"), filepath.Join(conf, "custom.properties"))
+	}
+	for _, path := range paths {
+		if st, err := os.Stat(path); err != nil || st.IsDir() || path == filepath.Clean(f.File) {
+			continue
+		}
+		other, err := readFile(path)
+		if err != nil {
+			f.add(path+" has settings of Nacos, and cannot be read", "move its settings to application.properties, and remove it")
+			continue
+		}
+		for _, p := range other.props {
+			f.note(p.key, p.value, other.source(p.line))
+		}
+	}
+}
+
+// readVariables reads the options that the JVM and Nacos's start scripts take from the environment.
+func (f *former) readVariables() {
+	for _, name := range []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPT", "_JAVA_OPTIONS", "JAVA_OPT_EXT"} {
+		for word := range strings.FieldsSeq(f.r.env[name]) {
+			option, value, _ := strings.Cut(strings.Trim(word, `"'`), "=")
+			if strings.HasPrefix(option, "-D") || strings.HasPrefix(option, "--") {
+				f.note(option[2:], strings.Trim(value, `"'`), "environment "+name)
+			}
+		}
+	}
+	var tree map[string]any
+	d := json.NewDecoder(strings.NewReader(f.r.env["SPRING_APPLICATION_JSON"]))
+	if d.UseNumber(); d.Decode(&tree) == nil { // Nacos would not start with a broken one
+		f.noteJSON("", tree)
+	}
+}
+
+func (f *former) noteJSON(prefix string, tree map[string]any) {
+	for _, name := range slices.Sorted(maps.Keys(tree)) {
+		if inner, nested := tree[name].(map[string]any); nested {
+			f.noteJSON(prefix+name+".", inner)
+		} else {
+			f.note(prefix+name, fmt.Sprint(tree[name]), "environment SPRING_APPLICATION_JSON")
+		}
+	}
+}
+
+// compare reports a value that is not in effect. scratch is the same key, bound to no real field.
+func (f *former) compare(k, scratch key, e entry) {
+	value, err := expand(e.value, f.r.placeholder)
+	if err != nil || value == "" || k.inert {
+		return
+	}
+	if source := f.source(k.name); strings.HasPrefix(source, "flag ") || strings.HasPrefix(source, "environment "+pharosPrefix) {
+		return // it was set for Pharos
+	}
+	if scratch.value.Set(value) == nil && scratch.value.String() == k.value.String() {
+		return
+	}
+	if !f.decides(k.name, value) {
+		f.Ignored = append(f.Ignored, k.name+" ("+e.source+", which is not read)")
+		return
+	}
+	f.add(e.source+" gives "+k.name+" another value than it has here, and Pharos does not read that source",
+		"set "+k.name+" in application.properties or as "+pharosPrefix+variable(k.name, "")+", or remove it there")
+}
+
+// decides reports whether a value that is not in effect would change the data or the logins.
+func (f *former) decides(name, value string) bool {
+	s := &f.Settings
+	on, isSwitch := truth(value)
+	switch {
+	case name == "nacos.standalone":
+		return on != s.Cluster.Standalone
+	case name == "nacos.member.list":
+		return s.Cluster.Standalone && !f.saidStandalone()
+	case strings.HasPrefix(name, "db.pool."):
+		return false
+	case strings.HasPrefix(name, "db."):
+		return s.Storage.External() || !s.Cluster.Standalone
+	case strings.HasPrefix(name, "nacos.core.auth.") && strings.HasSuffix(name, ".enabled"):
+		return (on || !isSwitch) && (s.Auth.Mode == "" || name != "nacos.core.auth.enabled") // to drop a false lets nobody in
+	default:
+		return name == "spring.sql.init.platform" || strings.HasPrefix(name, "nacos.core.auth.") || strings.HasPrefix(name, "nacos.remote.server.rpc.tls.")
+	}
+}
+
+func (f *former) saidStandalone() bool {
+	c := &f.Settings.Cluster
+	return c.Standalone && (c.Mode == ModeStandalone || c.Said == Yes)
+}
+
+// otherFiles reports what tells Spring to read settings elsewhere.
+func (f *former) otherFiles() {
+	for _, name := range []string{"spring.config.location", "spring.config.additional-location", "spring.config.import", "spring.profiles.active"} {
+		e := f.said[relaxed(name)]
+		if v, found := f.r.env.relaxed(key{name: name, value: filled(new(string))}); found {
+			e = v
+		}
+		if e.value == "" || name == "spring.profiles.active" && !f.hasProfile(e.value) {
+			continue
+		}
+		f.add(e.source+" names further files of settings by "+name+", which Pharos does not read", "put all settings into one file, and name it with --config or PHAROS_CONFIG")
+	}
+}
+
+func (f *former) hasProfile(names string) bool {
+	conf := filepath.Dir(cmp.Or(f.File, "conf/application.properties"))
+	return slices.ContainsFunc(strings.Split(names, ","), func(name string) bool {
+		return isThere(filepath.Join(conf, "application-"+strings.TrimSpace(name)+".properties"))
+	})
+}
+
+// database reports a MySQL that Nacos would use without a platform: it does in a cluster, which is
+// the default of its image.
+func (f *former) database() {
+	source, named := f.sources["db.url.0"]
+	if f.r.env["MYSQL_MASTER_SERVICE_HOST"] != "" && f.r.env["MYSQL_MASTER_SERVICE_DB_NAME"] != "" {
+		source, named = "environment MYSQL_MASTER_SERVICE_HOST", true
+	} else if k, _ := find("db.url.0", f.keys); k.value.String() == "" {
+		return
+	}
+	cluster := !f.Settings.Cluster.Standalone || strings.HasPrefix(source, "environment MYSQL_") && !f.saidStandalone()
+	if named && cluster && !f.Settings.Storage.Embedded {
+		f.add(source+" names a MySQL, which Nacos uses in a cluster even without a platform, while Pharos uses its embedded database",
+			"set SPRING_DATASOURCE_PLATFORM=mysql (spring.sql.init.platform) for the MySQL, or EMBEDDED_STORAGE=embedded (embeddedStorage) to do without it")
+	}
+}
+
+// derby reports the embedded database of Nacos, in the data directory or in the home of Nacos.
+func (f *former) derby() {
+	if f.Settings.Data.IgnoreDerby {
+		return
+	}
+	home := cmp.Or(f.said["nacos.home"].value, filepath.Join(filepath.Dir(cmp.Or(f.File, "conf/application.properties")), ".."))
+	for _, dir := range []string{f.Settings.Data.Dir, filepath.Join(home, "data")} {
+		if path := filepath.Join(dir, "derby-data"); isThere(path) {
+			f.add(path+" has the configs and users of a Nacos, which Pharos does not read",
+				`set pharos.data.ignore-derby=true, and bring them over with "pharos migrate --from" before clients use this server`)
+			return
+		}
+	}
+}
+
+func isThere(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

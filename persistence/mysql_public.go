@@ -1,0 +1,252 @@
+package persistence
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gorm.io/gorm"
+)
+
+// publicTenant is where Nacos 3 keeps the configs of the public namespace. Nacos 1 and 2 keep
+// them under "", but some of their clients have written rows under this tenant too.
+const publicTenant = "public"
+
+// errAmbiguous refuses a database whose layout could only be guessed.
+var errAmbiguous = errors.New("it is not clear whether this database is one of Nacos 2 or of Nacos 3")
+
+// publicRow is a config under one of the two tenants. Its times are texts that sort.
+type publicRow struct {
+	id                     int64
+	md5, created, modified string
+	twin                   bool // it was written as a copy of the row under the other tenant
+}
+
+// publicPair is the rows of one name under "" and under publicTenant. One of them may be nil.
+type publicPair struct {
+	name          [2]string // group and data id
+	blank, public *publicRow
+}
+
+func (p publicPair) differs() bool {
+	return p.blank == nil || p.public == nil || p.blank.md5 != p.public.md5
+}
+
+// disputed reports whether Nacos 3, which keeps both rows in step, cannot have left them so.
+func (p publicPair) disputed() bool {
+	switch {
+	case p.blank == nil:
+		return p.public.twin
+	case p.public == nil:
+		return p.blank.twin
+	default:
+		return p.differs() && !p.blank.twin
+	}
+}
+
+// publicPairs are sorted by name.
+type publicPairs []publicPair
+
+// readPublic lists the configs of both tenants, or none if publicTenant has none.
+func readPublic(ctx context.Context, g *gorm.DB) (publicPairs, error) {
+	const query = "SELECT group_id, data_id, tenant_id, id, md5, CAST(gmt_create AS CHAR), CAST(gmt_modified AS CHAR), src_user FROM config_info" +
+		" WHERE tenant_id IN ('', 'public') AND EXISTS (SELECT 1 FROM config_info WHERE tenant_id = 'public')"
+	all := map[[2]string]publicPair{}
+	err := runQuery(ctx, g.Statement.ConnPool, query, nil, func(r *sql.Rows) error {
+		var name [2]string
+		var tenant, user string
+		var row publicRow
+		err := r.Scan(text{&name[0]}, &name[1], &tenant, &row.id, text{&row.md5}, text{&row.created}, text{&row.modified}, text{&user})
+		row.twin = user == twinUser
+		p := all[name]
+		if p.name = name; tenant == "" {
+			p.blank = &row
+		} else {
+			p.public = &row
+		}
+		all[name] = p
+		return err
+	})
+	return slices.SortedFunc(maps.Values(all), func(a, b publicPair) int { return slices.Compare(a.name[:], b.name[:]) }), err
+}
+
+// names names the first few pairs that match, and counts the rest. It returns "" for none.
+func (all publicPairs) names(match func(publicPair) bool) string {
+	const most = 5
+	var names []string
+	for _, p := range all {
+		if match(p) {
+			names = append(names, p.name[0]+"/"+p.name[1])
+		}
+	}
+	if len(names) > most {
+		names = append(names[:most], "+"+strconv.Itoa(len(names)-most))
+	}
+	return strings.Join(names, ", ")
+}
+
+func (all publicPairs) hasTwins() bool {
+	return slices.ContainsFunc(all, func(p publicPair) bool { return p.blank != nil && p.blank.twin || p.public != nil && p.public.twin })
+}
+
+// mistaken reports whether the twins were begun by an earlier version of Pharos, which took any
+// row under publicTenant for a sign of Nacos 3. Unlike Nacos, it copied the time of creation too.
+func (all publicPairs) mistaken(lay *layout) bool {
+	if !lay.gray {
+		return all.hasTwins()
+	}
+	var first int64
+	ours := false
+	for _, p := range all {
+		switch {
+		case p.blank == nil:
+		case p.blank.twin && (first == 0 || p.blank.id < first):
+			first, ours = p.blank.id, false
+		case !p.blank.twin && p.public != nil && p.public.twin && (first == 0 || p.public.id < first):
+			first, ours = p.public.id, p.public.created == p.blank.created
+		}
+	}
+	return ours
+}
+
+// newest returns the time of the last change under each tenant, "" if it has no rows.
+func (all publicPairs) newest() (blank, public string) {
+	for _, p := range all {
+		if p.blank != nil {
+			blank = max(blank, p.blank.modified, "0")
+		}
+		if p.public != nil {
+			public = max(public, p.public.modified, "0")
+		}
+	}
+	return blank, public
+}
+
+// servedAsPublic reports whether the digests that a server last had are those under publicTenant.
+func (all publicPairs) servedAsPublic(served map[[2]string]string) bool {
+	if slices.ContainsFunc(all, func(p publicPair) bool { return p.public == nil }) {
+		return false // that server would have made a twin
+	}
+	if blank, _ := all.newest(); blank == "" {
+		return len(served) > 0
+	}
+	return slices.ContainsFunc(all, func(p publicPair) bool { return p.differs() && served[p.name] == p.public.md5 })
+}
+
+// decidePublic returns the tenant of the public namespace. It only reads, and decides for the
+// server and for all commands. A server that has served the database before is never refused.
+func (e *external) decidePublic(ctx context.Context, s *dataSource, lay *layout) (string, error) {
+	switch cmp.Or(s.layout, e.layout) {
+	case "2":
+		return "", nil
+	case "3":
+		return publicTenant, nil
+	}
+	all, err := readPublic(ctx, s.g)
+	if err != nil || len(all) == 0 {
+		return "", err
+	}
+	if all.hasTwins() {
+		return publicTenant, e.checkTwins(ctx, lay, all)
+	}
+	// Nacos 3 writes no twins if its compatible mode is off, but then it writes nothing under "".
+	blank, public := all.newest()
+	switch {
+	case !lay.gray:
+		return "", nil
+	case lay.third && blank == "":
+		return publicTenant, nil
+	case e.usedBefore(ctx):
+		served, err := e.mirror.publicDigests(ctx)
+		if err != nil || !all.servedAsPublic(served) {
+			return "", err
+		}
+		return publicTenant, nil
+	case !lay.third && blank >= public:
+		return "", nil
+	default:
+		return "", e.ambiguous("these configs have the tenant 'public', and no copy under '' by Nacos 3", all.names(func(p publicPair) bool { return p.public != nil }))
+	}
+}
+
+// checkTwins refuses a database with twins if its two tenants tell different stories.
+func (e *external) checkTwins(ctx context.Context, lay *layout, all publicPairs) error {
+	doubtful := publicPair.disputed
+	switch {
+	case e.foreign: // it gets no new twins, so a row without one would be left out
+		doubtful = func(p publicPair) bool { return p.disputed() || p.public == nil }
+	case e.usedBefore(ctx), slices.ContainsFunc(earlyTables, lay.own.has), all.mistaken(lay):
+		return nil // Doubts reports them
+	}
+	if names := all.names(doubtful); names != "" {
+		return e.ambiguous("these configs differ between the tenants '' and 'public'", names)
+	}
+	return nil
+}
+
+// earlyTables are created when a user needs them, so they show that Pharos has served a database.
+//
+//nolint:gochecknoglobals // a table
+var earlyTables = []string{"pharos_data_keys", "pharos_ended_sessions", "pharos_namespace_policies", "pharos_preferences", "pharos_revocations"}
+
+func (e *external) ambiguous(what, names string) error {
+	how := "set pharos.db.layout"
+	if e.foreign {
+		how = "add to its URL the parameter pharosLayout"
+	}
+	return fmt.Errorf("%w: %s: %s. Nothing was written; %s=2 if Nacos 1 or 2 used it last, to serve the rows under '', or =3 to serve those under 'public'",
+		errAmbiguous, what, names, how)
+}
+
+// usedBefore reports whether this server has had a complete copy of a MySQL.
+func (e *external) usedBefore(ctx context.Context) bool {
+	return e.mirror != nil && !e.mirror.empty(ctx)
+}
+
+// publicDigests returns the digests of the public namespace, by group and data id.
+func (m *mirror) publicDigests(ctx context.Context) (map[[2]string]string, error) {
+	s, err := m.db.source(mirrored)
+	if err != nil {
+		return nil, err
+	}
+	all := map[[2]string]string{}
+	return all, s.each(ctx, "SELECT group_id, data_id, md5 FROM config_info WHERE tenant_id = ''", nil, func(r *sql.Rows) error {
+		var group, id, md5 string
+		err := r.Scan(text{&group}, &id, text{&md5})
+		all[[2]string{group, id}] = md5
+		return err
+	})
+}
+
+// migrateTwins does what Nacos 3.x does at its start: a public config that an older server
+// left only under "" gets its copy under "public", and a copy follows its newer original.
+func migrateTwins(ctx context.Context, s *dataSource, lay *layout) error {
+	cols := strings.Fields("content md5 src_ip app_name c_desc c_use effect type c_schema gmt_modified")
+	if lay.configKey {
+		cols = append(cols, "encrypted_data_key")
+	}
+	var follow []string
+	for _, c := range cols {
+		follow = append(follow, "p."+c+" = c."+c)
+	}
+	const join = " JOIN config_info p ON p.data_id = c.data_id AND p.group_id = c.group_id AND p.tenant_id = 'public'"
+	// The copy gets its own time of creation, as in Nacos: see mistaken.
+	insert := "INSERT INTO config_info (data_id, group_id, tenant_id, src_user, gmt_create, " + strings.Join(cols, ", ") +
+		") SELECT c.data_id, c.group_id, 'public', ?, ?, c." + strings.Join(cols, ", c.") + " FROM config_info c LEFT" + join + " WHERE c.tenant_id = '' AND p.id IS NULL"
+	update := "UPDATE config_info c" + join + " SET " + strings.Join(follow, ", ") +
+		" WHERE c.tenant_id = '' AND p.src_user = ? AND NOT c.src_user <=> p.src_user AND p.md5 <> c.md5 AND p.gmt_modified <= c.gmt_modified"
+	return s.transact(ctx, func(t *gorm.DB) error {
+		if _, err := t.Statement.ConnPool.ExecContext(ctx, insert, twinUser, lay.second(time.Now())); err != nil {
+			return err
+		}
+		_, err := t.Statement.ConnPool.ExecContext(ctx, update, twinUser)
+		return err
+	})
+}

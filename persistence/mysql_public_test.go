@@ -1,0 +1,170 @@
+package persistence_test
+
+import (
+	"database/sql"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/test/mariadb"
+)
+
+// nacosDump loads the database of a real Nacos, and returns options without a time zone for it.
+func nacosDump(t *testing.T, s *mariadb.Server, version string) (*sql.DB, persistence.MySQLOptions) {
+	t.Helper()
+	name := s.Create("nacos")
+	s.Load(name, filepath.Join("testdata", "mysql", "nacos-"+version+".sql"))
+	src := source(s, name)
+	src.URL = regexp.MustCompile(`(server|connection)Time[zZ]one=[^&]*`).ReplaceAllString(src.URL, "")
+	return s.DB(name), persistence.MySQLOptions{Sources: []jdbc.Source{src}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
+}
+
+func runSQL(t *testing.T, raw *sql.DB, statements string) {
+	t.Helper()
+	must(raw.ExecContext(t.Context(), statements))(t)
+}
+
+// appRow inserts the config G/app.
+func appRow(tenant, content, year, user string) string {
+	at := "'" + year + "-01-01'"
+	return "INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_create, gmt_modified, src_user) VALUES ('app', 'G', '" +
+		tenant + "', '" + content + "', MD5('" + content + "'), " + at + ", " + at + ", '" + user + "');"
+}
+
+// servedApp opens the database, and returns the content of G/app, or "refused".
+func servedApp(t *testing.T, o persistence.MySQLOptions) (string, persistence.Doubts) {
+	t.Helper()
+	db, err := persistence.OpenMySQL(t.Context(), o)
+	if err != nil {
+		if !strings.Contains(err.Error(), "G/app") || !strings.Contains(strings.ToLower(err.Error()), "layout=2") {
+			t.Fatalf("the refusal lacks the row or the setting: %v", err)
+		}
+		return "refused", persistence.Doubts{}
+	}
+	defer func() { _ = db.Close() }()
+	content := ""
+	if c := must(db.Config(t.Context(), persistence.ConfigKey{Group: "G", DataID: "app"}))(t); c != nil {
+		content = c.Content
+	}
+	return content, must(db.Doubts(t.Context()))(t)
+}
+
+func TestPublicNamespace(t *testing.T) {
+	const (
+		twin    = "nacos_namespace_migrate"
+		none    = "DELETE FROM config_info;"
+		third   = "CREATE TABLE ai_resource (id int PRIMARY KEY);"
+		earlier = "INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_create, gmt_modified, src_user) SELECT data_id, group_id, 'public'," +
+			" content, md5, gmt_create, gmt_modified, '" + twin + "' FROM config_info WHERE tenant_id = '' AND data_id <> 'app';"
+	)
+	live, stale, fresh := appRow("", "real", "2020", "ann"), appRow("public", "stray", "2019", "bob"), appRow("public", "stray", "2037", "bob")
+	s := mariadb.Start(t)
+	for _, tt := range []struct {
+		name, version, rows, layout string
+		server, mover               string
+		hidden, mistaken, writes    bool
+	}{
+		{name: "a schema before 2.5", version: "2.0.3", rows: live + fresh, server: "real", mover: "real", hidden: true},
+		{name: "an old stray row", version: "2.5.1", rows: live + stale, server: "real", mover: "real", hidden: true},
+		{name: "a new stray row", version: "2.5.1", rows: live + fresh, server: "refused", mover: "refused"},
+		{name: "set to 2", version: "2.5.1", rows: live + fresh, layout: "2", server: "real", mover: "real", hidden: true},
+		{name: "only public", version: "2.5.1", rows: none + stale, server: "refused", mover: "refused"},
+		{name: "set to 3", version: "2.5.1", rows: none + stale, layout: "3", server: "stray", mover: "stray"},
+		{name: "the schema of 3.2", version: "2.5.1", rows: none + third + stale, server: "stray", mover: "stray"},
+		{name: "3 and a row without a twin", version: "3.0.3", rows: stale, server: "stray", mover: "stray"},
+		{name: "3 and a row of an older node", version: "3.0.3", rows: live, server: "real", mover: "refused", writes: true},
+		{name: "3 and a conflict", version: "3.0.3", rows: live + stale, server: "refused", mover: "refused"},
+		{name: "back from 3 to 2", version: "3.0.3", rows: live + appRow("public", "old", "2019", twin), server: "refused", mover: "refused"},
+		{name: "mistaken 2.0", version: "2.0.3", rows: live + stale + earlier, server: "stray", mover: "refused", hidden: true, mistaken: true},
+		{name: "mistaken 2.5", version: "2.5.1", rows: live + stale + earlier, server: "stray", mover: "refused", hidden: true, mistaken: true},
+		{name: "mistaken, then changed", version: "2.5.1", rows: earlier + live + appRow("public", "old", "2019", twin), server: "real", mover: "refused", mistaken: true, writes: true},
+		{name: "the way out", version: "2.5.1", rows: live + stale + earlier, layout: "2", server: "real", mover: "real", hidden: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			raw, o := nacosDump(t, s, tt.version)
+			runSQL(t, raw, tt.rows)
+			sum := func() (n int64) {
+				if err := raw.QueryRowContext(t.Context(), "CHECKSUM TABLE config_info").Scan(new(string), &n); err != nil {
+					t.Fatal(err)
+				}
+				return n
+			}
+			before, src := sum(), o.Sources[0]
+			if o.Layout = tt.layout; tt.layout != "" {
+				src.URL += "&pharosLayout=" + tt.layout
+			}
+			if got, _ := servedApp(t, persistence.MySQLOptions{Sources: []jdbc.Source{src}, Foreign: true}); got != tt.mover {
+				t.Errorf("a move reads %q, want %q", got, tt.mover)
+			}
+			if err := persistence.CheckLayout(t.Context(), o); (err != nil) != (tt.server == "refused") {
+				t.Errorf("the check before the start: %v", err)
+			}
+			for range 2 { // neither a start nor a refusal changes the next one
+				got, d := servedApp(t, o)
+				if got != tt.server || strings.Contains(d.Hidden, "G/app") != tt.hidden || d.Mistaken != tt.mistaken {
+					t.Errorf("served %q with %+v", got, d)
+				}
+			}
+			if wrote := sum() != before; wrote != tt.writes {
+				t.Errorf("rows were written: %v", wrote)
+			}
+		})
+	}
+	t.Run("a stray row beside a server that has run", func(t *testing.T) {
+		raw, o := nacosDump(t, s, "2.5.1")
+		runSQL(t, raw, none+live)
+		servedApp(t, o)
+		runSQL(t, raw, fresh)
+		if got, d := servedApp(t, o); got != "real" || d.Hidden != "G/app" {
+			t.Errorf("served %q with %+v", got, d)
+		}
+	})
+}
+
+func TestZoneIsChosenOnce(t *testing.T) {
+	const east, west = "GMT+14:30", "GMT-12:30" // no machine is in these
+	s := mariadb.Start(t)
+	check := func(t *testing.T, o persistence.MySQLOptions, offered string, want *time.Location, warns bool) {
+		t.Helper()
+		o.Zone = offered
+		db := must(persistence.OpenMySQL(t.Context(), o))(t)
+		defer func() { _ = db.Close() }()
+		c, d := must(db.Config(t.Context(), persistence.ConfigKey{Group: "G", DataID: "app"}))(t), must(db.Doubts(t.Context()))(t)
+		if !c.Modified.Equal(time.Date(2020, 1, 1, 0, 0, 0, 0, want)) || (d.Zone != "") != warns {
+			t.Errorf("offered %q: %v with %+v, want midnight in %v", offered, c.Modified, d, want)
+		}
+	}
+	fill := func(t *testing.T) (*sql.DB, persistence.MySQLOptions) {
+		t.Helper()
+		raw, o := nacosDump(t, s, "2.5.1")
+		runSQL(t, raw, appRow("", "real", "2020", "ann"))
+		return raw, o
+	}
+	local := time.Now().Location()
+	t.Run("a first start", func(t *testing.T) {
+		raw, o := fill(t)
+		check(t, o, east, jdbc.Zone(east), false)
+		other := o
+		other.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		check(t, other, west, jdbc.Zone(east), true)
+		runSQL(t, raw, "DROP TABLE pharos_marks")
+		check(t, o, "", jdbc.Zone(east), false)
+		o.Sources[0].URL += "&serverTimezone=UTC"
+		check(t, o, east, time.UTC, false)
+	})
+	t.Run("a server that has data", func(t *testing.T) {
+		raw, o := fill(t)
+		check(t, o, "", local, false)
+		check(t, o, east, local, true)
+		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		check(t, o, east, local, true)
+		runSQL(t, raw, "UPDATE his_config_info SET gmt_modified = NOW() + INTERVAL 3 DAY")
+		if _, d := servedApp(t, o); d.Ahead == 0 {
+			t.Error("history in the future is not reported")
+		}
+	})
+}

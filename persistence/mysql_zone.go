@@ -1,0 +1,114 @@
+package persistence
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence/jdbc"
+)
+
+const (
+	zoneMark  = "layout:zone"
+	localZone = "Local" // that of the process, which earlier versions always used
+)
+
+// keptZone is the time zone of the DATETIME columns where the URL names none. It is chosen once
+// for a database and then kept, as another one would shift all its history. It is in a mark, for
+// the other nodes, and in a file, for an account that may not create tables.
+type keptZone struct {
+	offered string // see MySQLOptions.Zone
+	file    string // "" without a mirror
+	own     string // what this server has used so far, "" at its first start
+	chosen  atomic.Pointer[time.Location]
+}
+
+// recallZone prepares the choice of the zone. It runs before the first connection.
+func (e *external) recallZone(ctx context.Context, o MySQLOptions) error {
+	z := &e.zone
+	z.offered = o.Zone
+	if o.Mirror != "" {
+		z.file = o.Mirror + ".zone"
+		name, err := os.ReadFile(z.file)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		z.own = strings.TrimSpace(string(name))
+	}
+	if z.own == "" && z.offered == "" {
+		return nil
+	}
+	if z.own == "" && e.usedBefore(ctx) {
+		z.own = localZone
+	}
+	for _, s := range e.sources {
+		if first := s.link.first; !first.Zoned && first.Loc == time.Local { //nolint:gosmopolitan // the URL names none
+			first.kept = z
+		}
+	}
+	return nil
+}
+
+// choose returns the zone. c is a connection that uses the database.
+func (z *keptZone) choose(ctx context.Context, c *conn) (*time.Location, error) {
+	if loc := z.chosen.Load(); loc != nil {
+		return loc, nil
+	}
+	found, err := c.one(ctx, "SELECT GROUP_CONCAT(LOWER(table_name)) FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name LIKE 'pharos%'")
+	name, tables := "", strings.Split(found, ",")
+	switch {
+	case slices.Contains(tables, marks):
+		name, err = c.one(ctx, "SELECT MAX(value) FROM pharos_marks WHERE name = '"+zoneMark+"'")
+	case z.own == "" && slices.ContainsFunc(earlyTables, func(t string) bool { return slices.Contains(tables, t) }):
+		name = localZone // an earlier version has served it, from a disk that is lost
+	}
+	if err != nil {
+		return nil, err
+	}
+	name = cmp.Or(name, z.own, z.offered)
+	loc := time.Local //nolint:gosmopolitan // as the Java driver
+	if name != localZone {
+		if loc = jdbc.Zone(name); loc == nil {
+			return nil, fmt.Errorf("the time zone %.64q of TIME_ZONE or user.timezone is not known: name one as Asia/Shanghai, or add serverTimezone to db.url", name)
+		}
+	}
+	z.chosen.Store(loc)
+	return loc, nil
+}
+
+// keepZone records the zone that a server has chosen.
+func (e *external) keepZone(ctx context.Context) error {
+	z := &e.zone
+	loc := z.chosen.Load()
+	if loc == nil || z.file == "" {
+		return nil
+	}
+	name := loc.String()
+	if loc == time.Local { //nolint:gosmopolitan // its own name depends on the machine
+		name = localZone
+	}
+	if _, err := e.db.setMark(ctx, zoneMark, name); err != nil && !errors.Is(err, ErrUnsupported) {
+		e.db.log.Warn("the time zone could not be recorded in the database: the next start tries again", "err", err)
+	}
+	e.db.log.Info("reads and writes the times of the database in a zone that db.url does not name", "zone", name)
+	if z.own == name {
+		return nil
+	}
+	return os.WriteFile(z.file, []byte(name+"\n"), 0o600)
+}
+
+// unlike returns the zone in use if its clock differs from that of the offered one.
+func (z *keptZone) unlike() string {
+	loc, offered := z.chosen.Load(), jdbc.Zone(z.offered)
+	if now := time.Now(); loc != nil && offered != nil && now.In(loc).Format(time.DateTime) != now.In(offered).Format(time.DateTime) {
+		return now.In(loc).Format("UTC-07:00")
+	}
+	return ""
+}

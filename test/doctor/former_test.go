@@ -1,0 +1,26 @@
+package doctor_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func TestSignOfNacosStopsOnlyAFirstStart(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	st.Must(t, os.Mkdir(filepath.Join(dir, "derby-data"), 0o700))
+	for _, command := range [][]string{nil, nil, {"preflight"}} { // a container is started again and again
+		code, out := server.Run(t, nil, append(command, "--bind", "127.0.0.1", "--data", dir)...)
+		st.Equal(t, "refused", code != 0, true)
+		contains(t, out, "derby-data", "pharos.data.ignore-derby")
+	}
+	s := server.Start(t, server.Options{Dir: dir, Settings: with(keys{"pharos.data.ignore-derby": "true"})})
+	s.Change(func(o *server.Options) { delete(o.Settings, "pharos.data.ignore-derby") })
+	s.Restart()
+	finds(t, s.URL(""), "former_nacos", "pharos migrate --from")
+	contains(t, s.Log(), "derby-data")
+}
