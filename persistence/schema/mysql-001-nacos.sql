@@ -1,6 +1,7 @@
 -- The tables of Nacos 2.5.1, column by column: what an empty database gets, so
 -- that a Nacos could be started on it. Only what an existing database of Nacos
 -- has is used of one; its tables are never altered. permissions.resource is that of Nacos 3.3.
+-- Text is utf8mb4, to take all that the embedded database takes. The longest key has 2,556 of 3,072 bytes.
 CREATE TABLE IF NOT EXISTS config_info (
   id bigint NOT NULL AUTO_INCREMENT,
   data_id varchar(255) NOT NULL,
@@ -21,7 +22,7 @@ CREATE TABLE IF NOT EXISTS config_info (
   encrypted_data_key varchar(1024) NOT NULL DEFAULT '',
   PRIMARY KEY (id),
   UNIQUE KEY uk_configinfo_datagrouptenant (data_id, group_id, tenant_id)
-) ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin;
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS config_info_gray (
   id bigint unsigned NOT NULL AUTO_INCREMENT,
   data_id varchar(255) NOT NULL,
@@ -41,7 +42,7 @@ CREATE TABLE IF NOT EXISTS config_info_gray (
   UNIQUE KEY uk_configinfogray_datagrouptenantgray (data_id, group_id, tenant_id, gray_name),
   KEY idx_dataid_gmt_modified (data_id, gmt_modified),
   KEY idx_gmt_modified (gmt_modified)
-) ENGINE=InnoDB DEFAULT CHARSET=utf8;
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_general_ci;
 CREATE TABLE IF NOT EXISTS config_tags_relation (
   id bigint NOT NULL,
   tag_name varchar(128) NOT NULL,
@@ -53,7 +54,7 @@ CREATE TABLE IF NOT EXISTS config_tags_relation (
   PRIMARY KEY (nid),
   UNIQUE KEY uk_configtagrelation_configidtag (id, tag_name, tag_type),
   KEY idx_tenant_id (tenant_id)
-) ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin;
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS group_capacity (
   id bigint unsigned NOT NULL AUTO_INCREMENT,
   group_id varchar(128) NOT NULL DEFAULT '',
@@ -67,7 +68,7 @@ CREATE TABLE IF NOT EXISTS group_capacity (
   gmt_modified datetime NOT NULL DEFAULT CURRENT_TIMESTAMP,
   PRIMARY KEY (id),
   UNIQUE KEY uk_group_id (group_id)
-) ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin;
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS his_config_info (
   id bigint unsigned NOT NULL,
   nid bigint unsigned NOT NULL AUTO_INCREMENT,
@@ -90,7 +91,7 @@ CREATE TABLE IF NOT EXISTS his_config_info (
   KEY idx_gmt_create (gmt_create),
   KEY idx_gmt_modified (gmt_modified),
   KEY idx_did (data_id)
-) ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin;
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS tenant_capacity (
   id bigint unsigned NOT NULL AUTO_INCREMENT,
   tenant_id varchar(128) NOT NULL DEFAULT '',
@@ -104,7 +105,7 @@ CREATE TABLE IF NOT EXISTS tenant_capacity (
   gmt_modified datetime NOT NULL DEFAULT CURRENT_TIMESTAMP,
   PRIMARY KEY (id),
   UNIQUE KEY uk_tenant_id (tenant_id)
-) ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin;
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS tenant_info (
   id bigint NOT NULL AUTO_INCREMENT,
   kp varchar(128) NOT NULL,
@@ -117,21 +118,21 @@ CREATE TABLE IF NOT EXISTS tenant_info (
   PRIMARY KEY (id),
   UNIQUE KEY uk_tenant_info_kptenantid (kp, tenant_id),
   KEY idx_tenant_id (tenant_id)
-) ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin;
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS users (
   username varchar(50) NOT NULL,
   password varchar(500) NOT NULL,
   enabled boolean NOT NULL,
   PRIMARY KEY (username)
-);
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS roles (
   username varchar(50) NOT NULL,
   role varchar(50) NOT NULL,
   UNIQUE KEY idx_user_role (username, role)
-);
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;
 CREATE TABLE IF NOT EXISTS permissions (
   role varchar(50) NOT NULL,
   resource varchar(512) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin NOT NULL,
   action varchar(8) NOT NULL,
   UNIQUE KEY uk_role_permission (role, resource, action)
-);
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;

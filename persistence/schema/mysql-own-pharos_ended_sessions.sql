@@ -7,4 +7,4 @@ CREATE TABLE IF NOT EXISTS pharos_ended_sessions (
   issued_before bigint NOT NULL,
   expires bigint NOT NULL,
   PRIMARY KEY (id)
-) ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin;
+) ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin;

@@ -222,7 +222,7 @@ func uuid() string {
 // stored translates an error of the database for the caller, see service.Stored.
 func stored(err error) error {
 	if errors.Is(err, persistence.ErrValue) {
-		return service.Errorf(service.NamespaceInvalid, "namespaceName or namespaceDesc is too long")
+		return service.Errorf(service.NamespaceInvalid, "namespaceName or namespaceDesc is too long, or has characters that the database lacks, such as emoji")
 	}
 	return service.Stored(err)
 }

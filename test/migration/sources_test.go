@@ -29,9 +29,6 @@ func TestDatabases(t *testing.T) {
 			source, target := db.Settings(old), db.Settings(moved)
 			maps.Copy(target, longHistory())
 			fresh := start(t, target).guarded()
-			_, err := db.DB(moved).ExecContext(t.Context(), // one source has emoji, which the tables of Nacos refuse
-				"ALTER TABLE config_info MODIFY content longtext CHARSET utf8mb4; ALTER TABLE his_config_info MODIFY content longtext CHARSET utf8mb4")
-			must(t, err)
 			d := newDesk(t, "PHAROS_SERVER="+fresh.URL(""), "PHAROS_PASSWORD="+password, "PHAROS_DB_PASSWORD="+source["db.password.0"])
 			d.run("migrate --from "+source["db.url.0"]+" --db-user "+source["db.user.0"], 0, "kept: user nacos: differs in password", ", gray ")
 
