@@ -124,7 +124,7 @@ func (s *Service) stale(ctx context.Context, d *Draft, changes []Change) (names 
 		if err != nil {
 			return nil, err
 		}
-		if now != c.Before {
+		if !now.is(c.Before) {
 			names = append(names, c.String())
 		}
 	}
@@ -140,7 +140,7 @@ func (s *Service) step(ctx context.Context, d *Draft, c *Change) error {
 		return err
 	case !s.o.Leads():
 		return service.Errorf(service.Unavailable, "another node leads now")
-	case now == c.Before:
+	case now.is(c.Before):
 		note := strings.TrimSpace(fmt.Sprintf("%s (draft %s, approved by %s)", d.Note, d.ID, d.Reviewer))
 		err = c.write(config.Approved(ctx), s.o.Configs, k, config.Author{User: d.Author, IP: d.Address, Note: note})
 		if !service.Is(err, service.Stale) && !service.Is(err, service.Conflict) {
