@@ -227,14 +227,15 @@ func (m Image) loadTables(ctx context.Context, to *txn, tables []string) error {
 		return err
 	}
 	for _, table := range tables {
-		if err := m.loadTable(ctx, to, table, has[table]); err != nil {
-			return fmt.Errorf("table %s: %w", table, err)
+		if err := m.loadTable(ctx, to, table, has[table], ""); err != nil {
+			return fmt.Errorf("table %s: %w", table, explainMisfit(err))
 		}
 	}
 	return nil
 }
 
-func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string) error {
+// loadTable inserts the rows of a table, in the columns that to has, by statements that end with suffix.
+func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string, suffix string) error {
 	const packet = 256 << 10 // far below any max_allowed_packet
 	cols, err := m.source().commonColumns(ctx, table, has)
 	if err != nil {
@@ -244,7 +245,7 @@ func (m Image) loadTable(ctx context.Context, to *txn, table string, has []strin
 	size := 0
 	flush := func() (err error) {
 		if len(args) > 0 {
-			_, err = to.exec(insertInto(table, cols, len(args)/len(cols)), args...)
+			_, err = to.exec(insertInto(table, cols, len(args)/len(cols))+suffix, args...)
 		}
 		args, size = args[:0], 0
 		return err

@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 )
@@ -18,20 +17,52 @@ type Moved struct {
 	Roles, Permissions, History int64
 
 	Kept Contents
+
+	// Earlier is when the same rows were moved before, from this file or from a replica of it.
+	// Unless it is zero, nothing was copied now.
+	Earlier time.Time
+	// Denied names the tables of Pharos that were left out, as the user may not create them.
+	Denied string
 }
 
-// Move copies the namespaces, users, configs and history of an SQLite file to another
-// database, which keeps what it has of the same name. After an interruption it can be
-// run again.
+// Move copies all that belongs into a MySQL from an SQLite file to another database, which
+// keeps what it has of the same name. After an interruption it can be run again. A complete
+// move is recorded there and not repeated, as that would bring back what was deleted since.
 func Move(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
+	if at, err := MovedTo(ctx, from, to); err != nil || !at.IsZero() {
+		return Moved{Earlier: at}, err
+	}
+	return MoveAgain(ctx, from, to, now)
+}
+
+// MoveAgain is Move, whether or not the rows were moved before.
+func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
 	var m Moved
-	for _, step := range []func(context.Context, *DB, *DB) error{m.tenants, m.users, m.configs, m.grays, m.history} {
+	// The note of a move to another database must not make an interrupted one look complete.
+	if _, err := from.Apply(ctx, markMoved{time.UnixMilli(0)}); err != nil {
+		return m, err
+	}
+	for _, step := range []func(context.Context, *DB, *DB) error{m.tenants, m.users, m.logouts, m.configs, m.grays, m.history, m.tables} {
 		if err := step(ctx, from, to); err != nil {
-			return m, err
+			return m, explainMisfit(err)
 		}
+	}
+	if err := m.unlessDenied(marks, recordMove(ctx, from, to, now)); err != nil {
+		return m, err
 	}
 	_, err := from.Apply(ctx, markMoved{now})
 	return m, err
+}
+
+// unlessDenied returns err, unless it says that a table may not be created: that is noted.
+func (m *Moved) unlessDenied(table string, err error) error {
+	if !errors.Is(err, ErrUnsupported) {
+		return err
+	}
+	if !strings.Contains(m.Denied, table) {
+		m.Denied = strings.TrimPrefix(m.Denied+", "+table, ", ")
+	}
+	return nil
 }
 
 // put applies an op and counts it as moved or as kept.
@@ -56,27 +87,6 @@ func (m *Moved) tenants(ctx context.Context, from, to *DB) error {
 	for _, t := range rows {
 		if err := put(ctx, to, CreateTenant{ID: t.ID, Name: t.Name, Desc: t.Desc, Time: t.Created}, &m.Tenants, &m.Kept.Tenants); err != nil {
 			return fmt.Errorf("namespace %s: %w", t.ID, err)
-		}
-	}
-	return settingsOfTenants(ctx, from, to)
-}
-
-// settingsOfTenants copies the policies of namespaces. Existing ones are kept.
-func settingsOfTenants(ctx context.Context, from, to *DB) error {
-	all, err := from.Policies(ctx)
-	if err != nil {
-		return err
-	}
-	known, err := to.Policies(ctx)
-	if err != nil {
-		return err
-	}
-	for _, p := range all {
-		if slices.ContainsFunc(known, func(k Policy) bool { return k.Tenant == p.Tenant }) {
-			continue
-		}
-		if _, err := to.Apply(ctx, PutPolicy{Tenant: p.Tenant, Policy: p.Policy, Rows: maxRows}); err != nil && !errors.Is(err, ErrUnsupported) {
-			return err
 		}
 	}
 	return nil
@@ -111,49 +121,27 @@ func (m *Moved) users(ctx context.Context, from, to *DB) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// logouts copies which tokens were revoked, and which sessions of the console were ended.
+func (m *Moved) logouts(ctx context.Context, from, to *DB) error {
 	revoked, err := from.Revocations(ctx)
 	if err != nil {
 		return err
 	}
 	for _, r := range revoked {
-		if _, err := to.Apply(ctx, RevokeTokens(r)); err != nil && !errors.Is(err, ErrUnsupported) {
+		if _, err := to.Apply(ctx, RevokeTokens(r)); m.unlessDenied("pharos_revocations", err) != nil {
 			return err
 		}
 	}
-	return settingsOfUsers(ctx, from, to)
-}
-
-// settingsOfUsers copies the preferences of users, and which sessions of the console
-// were ended. Existing ones are kept.
-func settingsOfUsers(ctx context.Context, from, to *DB) error {
 	ended, err := from.EndedSessions(ctx)
 	if err != nil {
 		return err
 	}
 	for _, e := range ended {
 		op := EndSession{User: e.User, ID: e.ID, Before: e.Before, Kept: e.Kept, Expires: e.Expires, Max: maxRows}
-		if _, err := to.Apply(ctx, op); err != nil && !errors.Is(err, ErrUnsupported) {
-			return err
-		}
-	}
-	all, err := from.preferences(ctx, "")
-	if err != nil {
-		return err
-	}
-	known, err := to.preferences(ctx, "")
-	if err != nil {
-		return err
-	}
-	have := make(map[[2]string]bool, len(known))
-	for _, p := range known {
-		have[[2]string{p.User, p.Name}] = true
-	}
-	for _, p := range all {
-		if have[[2]string{p.User, p.Name}] {
-			continue
-		}
-		op := PutPreference{User: p.User, Name: p.Name, Value: p.Value, Bounds: PreferenceBounds{Names: maxRows, Bytes: maxRows, Rows: maxRows}}
-		if _, err := to.Apply(ctx, op); err != nil && !errors.Is(err, ErrUnsupported) {
+		if _, err := to.Apply(ctx, op); m.unlessDenied(endedSessions, err) != nil {
 			return err
 		}
 	}

@@ -1,7 +1,9 @@
 package persistence_test
 
 import (
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -79,5 +81,81 @@ func TestMove(t *testing.T) {
 	}
 	if p := must(to.Preferences(t.Context(), "u"))(t); len(p) != 1 || p[0].Value != "dark" {
 		t.Errorf("%+v", p)
+	}
+}
+
+// replica returns the file of a node that has applied these ops.
+func replica(t *testing.T, ops ...persistence.Op) *persistence.DB {
+	t.Helper()
+	db := open(t)
+	for _, op := range ops {
+		mustApply(t, db, op)
+	}
+	return db
+}
+
+// A move from one node counts for its replicas, but neither for another server nor for another MySQL.
+func TestMoveHappensOnce(t *testing.T) {
+	s, ctx := mariadb.Start(t), t.Context()
+	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	log := []persistence.Op{persistence.CreateUser{Name: "leaver", Password: "p"}, publish("a", "x"), publish("b", "x")}
+	a, lagging := replica(t, log...), replica(t, log[:2]...)
+	must(persistence.Move(ctx, a, to, now))(t)
+	mustApply(t, to, persistence.RemoveUser{Name: "leaver"})
+	once := func(what string, from *persistence.DB) {
+		if m := must(persistence.Move(ctx, from, to, now.Add(time.Hour)))(t); !m.Earlier.Equal(now) || must(to.Contents(ctx))(t).Users != 0 {
+			t.Errorf("%s: %+v", what, m)
+		}
+	}
+	once("the same node", a)
+	once("a node that lags", lagging)
+
+	must(s.DB("nacos").ExecContext(ctx, "DELETE FROM pharos_marks"))(t)
+	once("a move that an earlier version noted only in the file", a)
+	once("and its replica", replica(t, log...))
+
+	if m := must(persistence.Move(ctx, replica(t, publish("c", "x")), to, now))(t); m.Configs != 1 {
+		t.Errorf("another server: %+v", m)
+	}
+	if m := must(persistence.MoveAgain(ctx, lagging, to, now))(t); m.Users != 1 {
+		t.Errorf("on demand: %+v", m)
+	}
+	other := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("other"))}})
+	if m := must(persistence.Move(ctx, a, other, now))(t); m.Configs != 2 {
+		t.Errorf("another MySQL: %+v", m)
+	}
+}
+
+func TestMoveCarriesEmojiAndQuotas(t *testing.T) {
+	const emoji = "ship it 🚀"
+	s, ctx := mariadb.Start(t), t.Context()
+	limit := func(group string, quota, size int64) persistence.Op {
+		of := persistence.EnsureCapacity{Of: persistence.CapacityOf{Name: group}, Time: now}
+		return persistence.UpdateCapacity{EnsureCapacity: of, Quota: &quota, MaxSize: &size}
+	}
+	first := publish("a", emoji)
+	first.Desc, first.Tags = new(emoji), new(emoji)
+	from := replica(t, first, publish("a", "plain"), limit("new", 1, 2), limit("there", 3, 4),
+		persistence.PublishGray{ConfigKey: key("a"), Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("10.0.0.1"), Content: emoji, MD5: digest(emoji)},
+		persistence.CreateTenant{ID: "dev", Name: emoji, Time: now}, persistence.CreateUser{Name: emoji, Password: "p", First: emoji},
+		persistence.PutPreference{User: emoji, Name: "n", Value: emoji, Bounds: persistence.PreferenceBounds{Names: 1, Bytes: 99, Rows: 1}})
+	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	mustApply(t, to, limit("there", 9, 0))
+
+	must(s.DB("nacos").ExecContext(ctx, "ALTER TABLE his_config_info CONVERT TO CHARACTER SET utf8"))(t)
+	if _, err := persistence.Move(ctx, from, to, now); err == nil || !strings.Contains(err.Error(), "CONVERT TO") {
+		t.Errorf("into a table of Nacos: %v", err)
+	}
+	must(s.DB("nacos").ExecContext(ctx, "ALTER TABLE his_config_info CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"))(t)
+	if m := must(persistence.Move(ctx, from, to, now))(t); m.History != 3 {
+		t.Errorf("%+v", m)
+	}
+	if p := must(to.Preferences(ctx, emoji))(t); len(p) != 1 || p[0].Value != emoji {
+		t.Errorf("%+v", p)
+	}
+	for group, want := range map[string][2]int64{"new": {1, 2}, "there": {9, 4}} {
+		if c := must(to.Capacity(ctx, persistence.CapacityOf{Name: group}))(t); c == nil || [2]int64{c.Quota, c.MaxSize} != want {
+			t.Errorf("%s: %+v, want %v", group, c, want)
+		}
 	}
 }

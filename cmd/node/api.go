@@ -232,7 +232,7 @@ func (n *Node) setUp() system.SetUp {
 // Service discovery does not need a leader.
 func (n *Node) readyFor(m middleware.Module) error {
 	if m != middleware.Naming {
-		return n.ready()
+		return n.configsReady()
 	}
 	if !n.naming.Ready() {
 		return errInstances

@@ -64,7 +64,7 @@ func openTimeMachine(n *Node, spaces *namespace.Service, masker *mask.Masker) []
 	machine := timemachine.New(timemachine.Options{
 		Backups: n.backups, Embedded: n.db, Rows: n.rows, WriteEmbedded: n.writer(n.db), WriteRows: n.writer(n.rows), Keys: keys,
 		Current: n.current, Leads: n.leads, Peers: n.others, Log: n.log, Configs: n.set.Server.HasConfig(), Naming: n.set.Server.HasNaming(),
-		RetentionDays: n.set.Config.RetentionDays, HistoryKeep: n.set.Config.HistoryVersions, Gate: n.gate.Admit,
+		RetentionDays: n.set.Config.RetentionDays, HistoryKeep: n.set.Config.HistoryVersions, Gate: n.admit,
 	})
 	n.loops = append(n.loops, machine.Run)
 	return backups.Routes(backups.Deps{Backups: n.backups, TimeMachine: machine, Namespaces: spaces, Masker: masker, Log: n.log})

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/ops"
 )
 
@@ -254,6 +256,7 @@ func (*Node) stopCluster(c *crew) error {
 // cluster had written, then for the data that is not in the log.
 func (n *Node) bringUp(ctx context.Context) error {
 	for !n.caughtUp(ctx) {
+		n.cutOff.Store(true)
 		n.seeUncreated(ctx)
 		select {
 		case <-ctx.Done():
@@ -261,6 +264,7 @@ func (n *Node) bringUp(ctx context.Context) error {
 		case <-time.After(time.Second):
 		}
 	}
+	n.founded.Store(true)
 	n.uncreated.Store(false)
 	n.awaitVote(ctx)
 	if err := n.auth.Reload(ctx); err != nil {
@@ -284,6 +288,31 @@ func (n *Node) bringUp(ctx context.Context) error {
 	n.log.Info("this node is ready", "id", n.id, "addr", n.members.Self(), "members", len(n.members.View().Members))
 	n.announceCode()
 	return nil
+}
+
+// configsReady returns why clients should not use the configs of this node yet, nil if they may.
+// Those in a MySQL do not need the log, so a node that finds no leader does not wait for one.
+func (n *Node) configsReady() error {
+	err := n.ready()
+	if n.rows != n.db && n.cutOff.Load() && (errors.Is(err, errUnfounded) || errors.Is(err, errCold)) {
+		return nil
+	}
+	return err
+}
+
+// knowsPolicies refuses a write to a MySQL that a review policy may forbid. Policies are in the
+// log, and one may have been set while this node was down.
+func (n *Node) knowsPolicies() error {
+	if n.raft == nil || n.rows == n.db || n.founded.Load() {
+		return nil
+	}
+	return service.Errorf(service.Unavailable,
+		"this node has not reached a majority of its cluster since its start, so it does not know which changes need a review: nothing was written, start the other nodes")
+}
+
+// admit is the gate before each direct change of a config.
+func (n *Node) admit(k persistence.ConfigKey) error {
+	return cmp.Or(n.knowsPolicies(), n.gate.Admit(k))
 }
 
 // awaitVote waits until this node counts for the majority, as an operator who sees that

@@ -18,7 +18,7 @@ func (n *Node) openConfig() (err error) {
 	}
 	n.config = config.New(config.Options{
 		DB: n.rows, Write: n.writer(n.rows), Log: n.log, Leads: n.leads, Current: n.confirm(n.rows), Shared: n.rows != n.db,
-		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: n.gate.Admit,
+		Cache: set.Cache, MaxContent: set.MaxContent, MaxGray: set.GrayVersions, Gate: n.admit,
 		Quotas: persistence.Quotas{
 			Cluster: int64(set.ClusterQuota), Group: int64(set.GroupQuota), Tenant: int64(set.TenantQuota), Percent: int64(set.ExpansionPercent),
 		},

@@ -144,8 +144,10 @@ func (p *vitals) examineData(ctx context.Context, found *doctor.Findings) {
 		found.Add("backup_failing", p.self, "target", b.Target, "error", b.Error)
 	}
 	if n.rows != n.db {
-		left, err := n.db.Contents(ctx)
-		if moved, unknown := n.db.MovedAt(ctx); err == nil && unknown == nil && moved.IsZero() && !left.Empty() {
+		if lost := n.lost(ctx); len(lost) > 0 {
+			found.Add("directory_lost", p.self, "kinds", strings.Join(lost, ", "), "file", lossPath(n))
+		}
+		if left, err := n.leftBehind(ctx); err == nil && !left.Empty() {
 			found.Add("rows_left_behind", p.self, "configs", strconv.FormatInt(left.Configs, 10), "users", strconv.FormatInt(left.Users, 10))
 		}
 	}

@@ -126,6 +126,8 @@ type Node struct {
 	distro    *middleware.Distro // forwards writes to their owners
 	agreement *agreement.Auditor
 	bring     atomic.Pointer[error]         // why the node is not ready yet; nil if it is
+	founded   atomic.Bool                   // it has caught up with the log since its start
+	cutOff    atomic.Bool                   // it found no leader at its start: see configsReady
 	uncreated atomic.Bool                   // most members do not exist yet: see probed
 	warmUp    []func(context.Context) error // run before the node is ready, once the log is caught up
 	handover  []func(context.Context)       // run after the last request, before the node announces that it leaves

@@ -116,6 +116,11 @@ func (n *Node) writer(db *persistence.DB) func(context.Context, persistence.Op) 
 		if name, most := persistence.TooLong(op); name != "" {
 			return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, most)
 		}
+		if _, removes := op.(persistence.RemoveTenant); removes { // a review policy forbids that too
+			if err := n.knowsPolicies(); err != nil {
+				return persistence.Result{}, err
+			}
+		}
 		return write(ctx, op)
 	}
 }

@@ -98,7 +98,8 @@ func (n *Node) openRows(ctx context.Context) error {
 	if err := withdraw(o.Mirror); err != nil {
 		return err
 	}
-	return n.leftBehind(ctx)
+	n.openLoss()
+	return n.warnLeftBehind(ctx)
 }
 
 // MySQL returns the options for the configured MySQL, without a logger and a mirror.
@@ -154,16 +155,30 @@ func (n *Node) reseal(ctx context.Context) error {
 	return nil
 }
 
-// leftBehind logs a warning if the embedded database has rows that are not used.
-func (n *Node) leftBehind(ctx context.Context) error {
+// leftBehind counts the rows of the embedded database that are not used, and were never moved
+// to a MySQL, by this node or by another one.
+func (n *Node) leftBehind(ctx context.Context) (none persistence.Contents, err error) {
 	left, err := n.db.Contents(ctx)
+	if err != nil || left.Empty() {
+		return none, err
+	}
+	// This leaves a note in the file, which answers also while the MySQL is away.
+	if _, err := persistence.MovedTo(ctx, n.db, n.rows); err != nil {
+		n.log.Debug("the MySQL does not tell whether the embedded rows were moved", "err", err)
+	}
+	if moved, err := n.db.MovedAt(ctx); err != nil || !moved.IsZero() {
+		return none, err
+	}
+	return left, nil
+}
+
+func (n *Node) warnLeftBehind(ctx context.Context) error {
+	left, err := n.leftBehind(ctx)
 	if err != nil || left.Empty() {
 		return err
 	}
-	if moved, err := n.db.MovedAt(ctx); err != nil || !moved.IsZero() {
-		return err
-	}
-	n.log.Warn("the embedded database holds rows that are not used while a MySQL is: stop the server and run \"pharos migrate\" with the same settings to bring them over",
+	n.log.Warn("the embedded database holds rows that are not used while a MySQL is: stop the server and run \"pharos migrate\" with the same settings to bring them over; "+
+		"in a cluster on one node only",
 		"configs", left.Configs, "gray", left.Grays, "namespaces", left.Tenants, "users", left.Users, "data", n.set.Data.Dir)
 	return nil
 }

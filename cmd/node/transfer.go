@@ -11,6 +11,6 @@ import (
 func transferRoutes(n *Node, on modules, spaces *namespace.Service) []middleware.Route {
 	return migration.Routes(migration.Deps{MaxBody: n.config.MaxBody(), Transfer: &transfer.Server{
 		Rows: transfer.Rows{DB: n.rows}, Write: n.writer(n.rows), Current: n.confirm(n.rows),
-		Config: on.config, Naming: on.naming, Spaces: spaces, Auth: n.auth, Gate: n.gate.Admit,
+		Config: on.config, Naming: on.naming, Spaces: spaces, Auth: n.auth, Gate: n.admit,
 	}})
 }

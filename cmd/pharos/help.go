@@ -38,7 +38,7 @@ func help(_ context.Context, in invocation) error {
   pharos config [flags]    print every key, its value and where that came from
   pharos preflight [flags] say what would keep the server from starting, and what to do
   pharos agent FILE        register, configure and resolve for programs without an SDK; --check checks FILE
-  pharos migrate [flags]   bring the embedded database's rows over to the MySQL of the settings
+  pharos migrate [flags]   bring the embedded database's rows over to the MySQL of the settings, once (--again)
   pharos cluster status    ask all nodes of the cluster how they are
   pharos cluster remove A  take the member with the address A out of the cluster
   pharos recover [flags]   make this node a cluster of its own, after the majority was lost

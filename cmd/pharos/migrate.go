@@ -14,12 +14,16 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// migrate copies the configs, namespaces, users and history of the data directory to the
+// migrate copies the configs, namespaces, users and quotas of the data directory to the
 // configured MySQL. The server that uses the directory must be stopped. With --from it is
 // the command that moves another server to a running one.
 func migrate(ctx context.Context, in invocation) (err error) {
 	if slices.ContainsFunc(in.args, regexp.MustCompile(`^--?(from|h|help)(=|$)`).MatchString) {
 		return remote(ctx, "migrate", in)
+	}
+	move := persistence.Move
+	if i := slices.Index(in.args, "--again"); i >= 0 {
+		move, in.args = persistence.MoveAgain, slices.Delete(in.args, i, i+1)
 	}
 	l, err := settings.Load(in.args, in.environment)
 	if err != nil {
@@ -51,12 +55,25 @@ func migrate(ctx context.Context, in invocation) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, to.Close()) }()
-	m, err := persistence.Move(ctx, from, to, time.Now())
+	m, err := move(ctx, from, to, time.Now())
 	if err != nil {
 		return fmt.Errorf("%w; what was brought over so far stays, run the command again to go on", err)
 	}
-	_, err = fmt.Fprintf(in.stdout, "brought over: %d configs, %d gray copies, %d rows of history, %d namespaces, %d users, %d roles, %d permissions\n"+
+	_, err = fmt.Fprint(in.stdout, movedText(m))
+	return err
+}
+
+func movedText(m persistence.Moved) string {
+	if !m.Earlier.IsZero() {
+		return "nothing was copied: these rows were brought over at " + m.Earlier.Format(time.RFC3339) + ", from this or another node\n" +
+			"--again copies them all the same, and so brings back the users, permissions and configs that were deleted since\n"
+	}
+	text := fmt.Sprintf("brought over: %d configs, %d gray copies, %d rows of history, %d namespaces, %d users, %d roles, %d permissions\n"+
 		"were there already and stay as they are there: %d configs, %d gray copies, %d namespaces, %d users\n",
 		m.Configs, m.Grays, m.History, m.Tenants, m.Users, m.Roles, m.Permissions, m.Kept.Configs, m.Kept.Grays, m.Kept.Tenants, m.Kept.Users)
-	return err
+	if m.Denied != "" {
+		text += "left out, as the database user may not create tables: " + m.Denied + "\n" +
+			"grant CREATE and run the command with --again before the start; other nodes may not know of this move, so run it on none of them\n"
+	}
+	return text
 }
