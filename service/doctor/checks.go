@@ -58,7 +58,11 @@ var checks = [...]Check{
 	{"network_disk", Warn, "The data directory is on {type}, whose locks are unreliable.", "Stop the server, and move the directory to a local disk or a block volume."},
 	{"database_down", Bad, "The database {host} does not answer: {error}.", "Start the database, or correct db.url, db.user and db.password. The server connects again by itself."},
 	{"backup_failing", Bad, "Scheduled backups to {target} fail: {error}.", "Check the space, permissions and credentials of `pharos.backup.target`, and try `pharos backup create`. The schedule retries within 15 minutes."},
-	{"rows_left_behind", Warn, "The embedded database has {configs} configs and {users} users that are not served while MySQL is.", "Stop the server and run `pharos migrate` with the same settings."},
+	{"rows_left_behind", Warn, "The embedded database has {configs} configs and {users} users that are not served while MySQL is.", "Stop the server and run `pharos migrate` with the same settings; in a cluster on one node only."},
+	{
+		"directory_lost", Bad, "It began with an empty data directory, and has lost what the MySQL does not hold: {kinds}.",
+		"Restore a backup into an empty directory with `pharos restore BACKUP --keep-mysql`, or set these up again. To go on without them, delete {file}.",
+	},
 	{
 		"layout_mistaken", Warn, "An earlier version took this database of Nacos 2 for one of Nacos 3, and serves copies under the tenant 'public'. What a Nacos 2 changes is missed.",
 		"Restart all nodes together with pharos.db.layout=2: the rows under '' also have what was published since. If Nacos 3 did use the database, set 3.",
