@@ -28,6 +28,7 @@ func mirrorFlags(f *flag.FlagSet) {
 	f.Bool("once", false, "catch up, then end")
 	f.Bool("two-way", false, "also publish what others push to the branch")
 	f.Bool("prune", false, "with --two-way: delete the configs whose files are deleted")
+	f.String("accept-loss", "", "delete the files that a server with lost data lacks, if the branch is at this `commit`")
 	f.Bool("secrets", false, "commit the secrets that the server would mask")
 	f.String("mail-domain", "pharos.invalid", "the `domain` of the authors' addresses")
 	f.String("confirm", "", "with --two-way: the `id` of the namespace, if it is protected")
@@ -123,11 +124,11 @@ func (m *mirror) round(ctx context.Context) error {
 	if err := cmp.Or(namespaceExists(ctx, m.c, m.c.Namespace), b.fetch(ctx)); err != nil {
 		return err
 	}
-	if err := m.readConfigs(ctx); err != nil {
+	pending, err := m.readServer(ctx)
+	if err != nil {
 		return err
 	}
-	pending, err := m.pending(ctx)
-	if err != nil {
+	if err := m.checkLoss(pending); err != nil {
 		return err
 	}
 	if m.refusal, err = m.takePushed(ctx, pending); err != nil {
@@ -148,6 +149,43 @@ func (m *mirror) round(ctx context.Context) error {
 	}
 	m.c.Notef("Pushed %.12s; new publishes: %d.", b.head, len(pending))
 	return nil
+}
+
+// readServer reads the configs and the pending publishes, all from one store.
+func (m *mirror) readServer(ctx context.Context) (pending []client.TimelineEntry, err error) {
+	if m.branch.source, err = m.timeline.Store(ctx); err != nil {
+		return nil, err
+	}
+	if err := m.readConfigs(ctx); err != nil {
+		return nil, err
+	}
+	if pending, err = m.pending(ctx); err != nil {
+		return nil, err
+	}
+	after, err := m.timeline.Store(ctx)
+	if err == nil && after != m.branch.source {
+		err = Exitf(ExitConflict, "the server has changed its store meanwhile: try again")
+	}
+	return pending, err
+}
+
+// checkLoss stops a round that would delete files whose configs the server may have lost: it has
+// another store, or none of them, and its history has no removal. Nothing is committed then, so
+// every later round stops too.
+func (m *mirror) checkLoss(pending []client.TimelineEntry) error {
+	const few, shortestCommit = 2, 7
+	b, last := m.branch, lastOf(pending)
+	lost := slices.DeleteFunc(pathsOf(b.base, tree{}), func(name string) bool {
+		return m.configs[name].Content != "" || b.files[name] == "" || last[name] != nil
+	})
+	known := b.store != "" && b.source != ""
+	suspect := known && b.store != b.source || len(lost) == len(b.base) && (!known || len(lost) > few)
+	accepted := Flag[string](m.c, "accept-loss")
+	if b.mine == "" || len(lost) == 0 || !suspect || len(accepted) >= shortestCommit && strings.HasPrefix(b.tip, accepted) {
+		return nil
+	}
+	return fmt.Errorf("the server seems to have lost data, so nothing is mirrored: it lacks %d of the branch's files, such as %s; "+
+		"publish them with pharos config apply, or delete them with --accept-loss %.12s", len(lost), lost[0], b.tip)
 }
 
 // readConfigs reads the contents that are not at hand. It also asks for each file that the list
@@ -226,7 +264,8 @@ func (m *mirror) reconcile(ctx context.Context, pending []client.TimelineEntry) 
 			files[name] = want
 		}
 	}
-	if len(files) == 0 && (b.mine != "" || len(pending) > 0) { // else the branch needs its first trailer
+	named := b.mine != "" && (b.source == "" || b.source == b.store)
+	if len(files) == 0 && (named || len(pending) > 0) { // else the branch needs a trailer
 		return nil
 	}
 	message := "Match the namespace " + b.namespace

@@ -12,7 +12,8 @@ import (
 
 const (
 	mirrorCommitter = "Pharos <mirror@pharos.invalid>"
-	mirrorTrailer   = "Pharos-Mirror:" // then the namespace and, for a publish, its id
+	mirrorTrailer   = "Pharos-Mirror:" // then the namespace, the store and, for a publish, its id
+	mirrorStore     = "store="         // precedes the identity of the server's store
 	mirrorRef       = "refs/mirror/work"
 	gitTimeout      = 10 * time.Minute
 	maxImportScript = 16 << 20
@@ -26,6 +27,8 @@ type branch struct {
 
 	tip    string          // "" if there is no such branch yet
 	mine   string          // the mirror's last commit; "" if there is none
+	store  string          // that the mirror's commits have last named
+	source string          // the store that new commits name
 	files  tree            // at tip
 	base   tree            // at mine
 	have   map[string]bool // the publishes that have a commit
@@ -66,7 +69,7 @@ func (b *branch) fetch(ctx context.Context) error {
 		return err
 	}
 	b.tip, b.head, b.mine, b.files, b.base, b.have = "", "", "", nil, nil, map[string]bool{}
-	if tip == "" {
+	if b.store = ""; tip == "" {
 		return nil
 	}
 	if _, err = b.git(ctx, "fetch", "--quiet", "--no-tags", "--", b.remote, "+"+b.ref+":"+mirrorRef); err != nil {
@@ -104,6 +107,9 @@ func (b *branch) readLog(ctx context.Context, tip string) error {
 			return Usagef("the branch mirrors the namespace %s: choose another with --branch", trailer[1])
 		}
 		b.mine, b.have[trailer[len(trailer)-1]] = cmp.Or(b.mine, lines[0]), true
+		if store, ok := strings.CutPrefix(trailer[min(2, len(trailer)-1)], mirrorStore); ok {
+			b.store = cmp.Or(b.store, store)
+		}
 	}
 	return err
 }
@@ -111,6 +117,9 @@ func (b *branch) readLog(ctx context.Context, tip string) error {
 // commit adds a commit that writes files, and deletes those without content.
 func (b *branch) commit(ctx context.Context, author string, at time.Time, message, id string, files tree) error {
 	first := b.script.Len() == 0
+	if b.source != "" {
+		id = mirrorStore + b.source + " " + id
+	}
 	message = strings.TrimSpace(fmt.Sprintf("%s\n\n%s %s %s", visible(message), mirrorTrailer, b.namespace, id)) + "\n"
 	fmt.Fprintf(&b.script, "commit %s\nauthor %s %d +0000\ncommitter %s %d +0000\ndata %d\n%s",
 		mirrorRef, author, max(at.Unix(), 0), mirrorCommitter, time.Now().Unix(), len(message), message)

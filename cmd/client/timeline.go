@@ -51,6 +51,13 @@ func (t Timeline) Entries(ctx context.Context) iter.Seq2[TimelineEntry, error] {
 	}
 }
 
+// Store returns the identity of the store that has the history, "" if the server tells none.
+func (t Timeline) Store(ctx context.Context) (string, error) {
+	params := url.Values{"namespaceId": {t.Namespace}, "limit": {"1"}, "withStore": {"true"}}
+	out, err := Do[struct{ Store string }](ctx, t.Client, http.MethodGet, extPath+"/releases", params)
+	return out.Store, err
+}
+
 func (t Timeline) params(group, dataID string) url.Values {
 	params := ConfigKey{t.Namespace, group, dataID}.params()
 	params.Set("masked", strconv.FormatBool(t.Masked))

@@ -37,7 +37,7 @@ func openBackups(n *Node) error {
 		Embedded: n.db, Rows: n.rows, Keys: keys, Current: n.current, Store: store, Temp: filepath.Join(n.set.Data.Dir, tempDir),
 		Interval: (n.set.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.set.Backup.Keep,
 		Schedules: func() bool { return n.ready() == nil && (local || n.leads()) },
-		Node:      n.ops.Address(), Version: n.version, Log: n.log,
+		Node:      n.ops.Address(), Version: n.version, Log: n.log, Identity: n.identifyStores,
 	})
 	n.loops, n.closers = append(n.loops, n.backups.Run), append(n.closers, n.backups.Close)
 	observeBackups(n.reg, n.backups.Schedule)

@@ -142,6 +142,8 @@ func (p *vitals) examineData(ctx context.Context, found *doctor.Findings) {
 	}
 	if b := n.backups.Schedule(); b.Error != "" {
 		found.Add("backup_failing", p.self, "target", b.Target, "error", b.Error)
+	} else if b.Foreign > 0 {
+		found.Add("backups_foreign", p.self, "target", b.Target, "count", strconv.Itoa(b.Foreign))
 	}
 	if n.rows != n.db {
 		left, err := n.db.Contents(ctx)

@@ -60,6 +60,9 @@ func (n *Node) ownData(ctx context.Context, rows persistence.Log, dir string) (b
 		return false, err
 	}
 	blank, err := n.db.Blank(ctx)
+	if blank {
+		err = n.db.ForgetIdentity(ctx)
+	}
 	return !blank, err
 }
 

@@ -1,8 +1,14 @@
 package node
 
 import (
+	"context"
+	"errors"
+
+	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/controller/migration"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/transfer"
 )
@@ -11,6 +17,24 @@ import (
 func transferRoutes(n *Node, on modules, spaces *namespace.Service) []middleware.Route {
 	return migration.Routes(migration.Deps{MaxBody: n.config.MaxBody(), Transfer: &transfer.Server{
 		Rows: transfer.Rows{DB: n.rows}, Write: n.writer(n.rows), Current: n.confirm(n.rows),
-		Config: on.config, Naming: on.naming, Spaces: spaces, Auth: n.auth, Gate: n.gate.Admit,
+		Config: on.config, Naming: on.naming, Spaces: spaces, Auth: n.auth, Gate: n.gate.Admit, Identity: n.identifyStores,
 	}})
+}
+
+// identify returns the identity of a database, "" while an older member keeps it from getting one.
+func (n *Node) identify(ctx context.Context, db *persistence.DB) (string, error) {
+	id, err := db.Identity(ctx, n.writer(db))
+	if errors.Is(err, raftlog.ErrOldMember) {
+		return "", nil
+	}
+	return id, service.Stored(err)
+}
+
+func (n *Node) identifyRows(ctx context.Context) (string, error) { return n.identify(ctx, n.rows) }
+
+func (n *Node) identifyStores(ctx context.Context) (id persistence.Identity, err error) {
+	if id.Embedded, err = n.identify(ctx, n.db); err == nil {
+		id.Rows, err = n.identifyRows(ctx)
+	}
+	return id, err
 }

@@ -42,6 +42,7 @@ func detect(ctx context.Context, a *api, side *link.Side) error {
 	p := &pharos{api: a, registry: n.registry}
 	if _, err := p.Namespaces(ctx); !noRoute(err) {
 		side.Source, side.Put, side.Product, side.Pharos, a.pharos = p, p.Put, "Pharos", true, true
+		side.Identity = p.identity
 		side.Limits = []string{"cards, DNS zones, policies and other records that Nacos has no place for: a backup has them"}
 		return err
 	}

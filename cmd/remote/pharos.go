@@ -1,11 +1,13 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/url"
 	"sync/atomic"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
@@ -28,6 +30,10 @@ func (p *pharos) Namespaces(ctx context.Context) ([]string, error) {
 }
 
 func (p *pharos) List(ctx context.Context, namespaces []string, kinds []transfer.Kind) ([]transfer.Entry, error) {
+	services, err := p.registry.list(ctx, namespaces, kinds) // first, so that the identity is not older than they are
+	if err != nil {
+		return nil, err
+	}
 	p.last.CompareAndSwap(nil, &transfer.Listing{})
 	last := p.last.Load()
 	l, err := get[transfer.Listing](ctx, p.api, transferPath+"list", url.Values{"sum": {last.Sum}})
@@ -35,11 +41,14 @@ func (p *pharos) List(ctx context.Context, namespaces []string, kinds []transfer
 		return nil, err
 	}
 	if l.Sum == last.Sum {
-		l = *last
+		l.Entries = last.Entries
 	}
 	p.last.Store(&l)
-	services, err := p.registry.list(ctx, namespaces, kinds)
-	return append(services, l.Entries...), err
+	return append(services, l.Entries...), nil
+}
+
+func (p *pharos) identity() persistence.Identity {
+	return cmp.Or(p.last.Load(), &transfer.Listing{}).Identity
 }
 
 func (p *pharos) Get(ctx context.Context, k transfer.Key) (transfer.Record, error) {

@@ -54,17 +54,21 @@ const maxReleases = 200
 func (a *browser) releases(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := config.HistoryFilter{Tenant: f.TenantFilter(), Before: f.Cursor(), From: f.Moment("from"), To: f.Moment("to")}
-	search, user, limit := f.Search("q"), f.Search("user"), f.Limit(maxReleases)
+	search, user, limit, withStore := f.Search("q"), f.Search("user"), f.Limit(maxReleases), f.Flag("withStore", false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Config.FindReleases(q.Context(), filter, limit, func(h *config.HistoryRow) bool {
+	page, err := a.Config.FindReleases(q.Context(), filter, limit, func(h *config.HistoryRow) bool {
 		by := ""
 		if h.SrcUser != nil {
 			by = *h.SrcUser
 		}
 		return (search.Match(h.DataID) || search.Match(h.Group) || search.Match(h.AppName)) && user.Match(by) && q.Sees(config.Resource(h.ConfigKey))
 	})
+	if err == nil && withStore {
+		page.Store, err = a.Config.Identity(q.Context())
+	}
+	return page, err
 }
 
 // removed lists the configs that were removed and do not exist now, each once.

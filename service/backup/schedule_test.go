@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/backup"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -43,5 +44,40 @@ func TestSchedule(t *testing.T) {
 		st.Equal(t, "the error", failed.Error, "read it back: the store has changed it")
 		st.Equal(t, "failures", failed.Failures, 3)
 		run(time.Minute, dir, true, "02:01, 01:00")
+	})
+}
+
+func TestBackupsOfOtherDataStay(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		good, empty := st.New(t, 1), st.New(t, 0).DB
+		good.Nodes[0].Publish(st.Config("", "app"), "x")
+		dir := backup.Directory(t.TempDir())
+		run := func(db *persistence.DB, identified bool, want string, foreign int) {
+			t.Helper()
+			o := options(t, db, dir)
+			o.Interval, o.Keep, o.Schedules = time.Hour, 2, func() bool { return true }
+			if identified {
+				o.Identity = func(ctx context.Context) (persistence.Identity, error) {
+					id, err := db.Identity(ctx, db.Apply)
+					return persistence.Identity{Embedded: id, Rows: id}, err
+				}
+			}
+			s := backup.New(o)
+			st.RunFor(t, 3*time.Hour-time.Second, s.Run)
+			time.Sleep(time.Second)
+			all, err := s.List(t.Context())
+			st.Must(t, err)
+			st.Equal(t, "backups", st.Join(all, func(f backup.File) string { return f.Created.Format("15") }), want)
+			st.Equal(t, "of other data", s.Schedule().Foreign, foreign)
+		}
+		run(good.DB, false, "02, 01", 0) // as an earlier release names them
+		run(good.DB, true, "05, 04", 0)
+		run(empty, true, "08, 07, 05, 04", 2)
+		run(good.DB, true, "11, 10, 08, 07", 2)
+
+		dir = backup.Directory(t.TempDir())
+		run(good.DB, false, "14, 13", 0)
+		run(empty, true, "17, 16, 14, 13", 2)
 	})
 }

@@ -41,6 +41,8 @@ type Options struct {
 	Keep      int           // scheduled backups
 	Schedules func() bool   // reports whether this node runs the schedule now
 
+	Identity func(context.Context) (persistence.Identity, error) // of the stores; may be nil
+
 	Node, Version string
 	Log           *slog.Logger
 }
@@ -114,11 +116,11 @@ func (s *Service) Create(ctx context.Context) (File, error) {
 	if len(slices.DeleteFunc(all, func(f File) bool { return f.Scheduled })) >= maxManual {
 		return File{}, service.Errorf(service.TooLarge, "there are %d backups besides the scheduled ones: delete one first", maxManual).Keyed("backup")
 	}
-	f, err := s.create(ctx, manualName)
+	f, err := s.create(ctx, manualName, "")
 	return f, explained("the backup failed", err)
 }
 
-func (s *Service) create(ctx context.Context, layout string) (f File, _ error) {
+func (s *Service) create(ctx context.Context, layout, tag string) (f File, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	temp, err := os.CreateTemp(s.o.Temp, "backup-")
@@ -133,7 +135,7 @@ func (s *Service) create(ctx context.Context, layout string) (f File, _ error) {
 	if f.Size, err = temp.Seek(0, io.SeekCurrent); err != nil {
 		return f, err
 	}
-	f.Name, f.Scheduled = f.Created.Format(layout), layout == scheduledName
+	f.Name, f.Scheduled = tagged(f.Created.Format(layout), tag), layout == scheduledName
 	if err := s.o.Store.Put(ctx, f.Name, io.NewSectionReader(temp, 0, f.Size), h.Sum(nil)); err != nil {
 		return f, err
 	}
@@ -149,8 +151,9 @@ func (s *Service) List(ctx context.Context) ([]File, error) {
 	files, err := s.o.Store.List(ctx)
 	all := []File{}
 	for _, f := range files {
+		name, _ := untagged(f.Name)
 		for _, layout := range []string{manualName, scheduledName} {
-			if t, err := time.Parse(layout, f.Name); err == nil { // unlike the file's time, it survives copying
+			if t, err := time.Parse(layout, name); err == nil { // unlike the file's time, it survives copying
 				f.Created, f.Scheduled = t, layout == scheduledName
 			}
 		}

@@ -238,6 +238,16 @@ func (s *Service) found(ctx context.Context, k Key, nid int64) (*HistoryRow, err
 type ReleasePage struct {
 	Items []Release `json:"items"`
 	Next  string    `json:"next"` // the cursor; "" at the end
+
+	Store string `json:"store,omitempty"` // see Identity; only for a caller who asks
+}
+
+// Identity returns that of the store of configs and their history, "" if it has none.
+func (s *Service) Identity(ctx context.Context) (string, error) {
+	if s.o.Identity == nil {
+		return "", nil
+	}
+	return s.o.Identity(ctx)
 }
 
 // maxWalked limits the rows that are read for one ReleasePage.

@@ -51,6 +51,8 @@ type Options struct {
 	SearchQueue   int           // searches in content that may wait
 	SearchThreads int           // searches in content that may run
 	SearchWait    time.Duration // longest search in content
+
+	Identity func(context.Context) (string, error) // of DB; may be nil
 }
 
 // Service is the configuration centre.

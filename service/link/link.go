@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
@@ -51,6 +52,8 @@ type Side struct {
 	Pharos    bool                                         // it takes history and accounts, and its reads are linearizable
 	Anonymous bool                                         // it is called without a login
 	Limits    []string                                     // what it cannot give, for people
+
+	Identity func() persistence.Identity // of its stores at the last List; nil if it tells none
 }
 
 // The indexes of the sides.

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/transfer"
 	"github.com/pharos-registry/pharos/test/faketime"
 )
@@ -190,6 +191,8 @@ func TestAWipedServerDeletesNothing(t *testing.T) {
 		p.settles("1|1|0")
 		clear(p.a.configs)
 		p.settles("|1|3")
+		p.a.set("y", "1")
+		p.settles("|1|2") // what was held stays held
 		p.rules.MaxDeletions = 3
 		p.settles("||0")
 	})
@@ -259,4 +262,27 @@ func TestMirrors(t *testing.T) {
 		after(time.Hour, "at the end of the hold", 1, 1)
 		after(10*time.Second, "given up", 1, 0)
 	})
+}
+
+func TestAnotherStoreDeletesNothing(t *testing.T) {
+	for _, limit := range []int{0, 1, 100} { // a limit that stood before is no decision
+		linked(t, Both, FromWins, func(p pair) {
+			id := persistence.Identity{Embedded: "log", Rows: "first"}
+			p.rules.MaxDeletions, p.sides[from].Identity = limit, func() persistence.Identity { return id }
+			p.a.configs = map[string]string{"x": "1", "y": "1", "z": "1"}
+			p.settles("1|1|0")
+			id = persistence.Identity{} // as an older node answers
+			p.settles("1|1|0")
+			id.Rows = "second"
+			p.a.set("x", "")
+			p.settles("|1|1")
+			p.settles("|1|1")
+			if limit != 1 {
+				p.a.set("y", "") // the new store had it, so this is a deletion
+				p.settles("|1|1")
+			}
+			p.rules.MaxDeletions = 2
+			p.settles("||0")
+		})
+	}
 }

@@ -48,7 +48,7 @@ func (m *merger) advance(a ancestor, has [2]string) ancestor {
 	}
 	for i, s := range m.sides {
 		if a.SentTo == s.Name && a.Sent == has[i] {
-			return ancestor{Base: a.Sent}
+			return ancestor{Base: a.Sent, hold: a.hold}
 		}
 	}
 	return a
@@ -114,7 +114,7 @@ func (m *merger) write(ctx context.Context, it *item, now [2]transfer.Record, wi
 	if err != nil {
 		return fmt.Errorf("its history at %s: %w", c.Origin, err)
 	}
-	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sent}); err != nil {
+	if err := m.state.save(it, ancestor{Base: it.Base, SentTo: dst.Name, Sent: sent, hold: it.hold}); err != nil {
 		return err
 	}
 	if err := dst.Put(ctx, c); err != nil {

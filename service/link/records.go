@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -71,7 +70,9 @@ func (m *merger) round(ctx context.Context) outcome {
 			return out
 		}
 	}
-	due = m.deletions()
+	if due, out.err = m.deletions(); out.err != nil {
+		return out
+	}
 	for _, kind := range slices.Backward(m.kinds) {
 		if out.err = m.mergeAll(ctx, due[kind], true); out.err != nil {
 			return out
@@ -110,6 +111,11 @@ func (m *merger) list(ctx context.Context) (err error) {
 	lists, errs := both(m.Link, func(i int) ([]transfer.Entry, error) { return m.sides[i].List(ctx, spaces, m.kinds) })
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
+	}
+	for _, side := range m.sides {
+		if err := m.identify(side); err != nil {
+			return err
+		}
 	}
 	for side, list := range lists {
 		for _, e := range list {
@@ -157,31 +163,6 @@ func (m *merger) due() map[transfer.Kind][]*item {
 		due[it.key.Kind] = append(due[it.key.Kind], it)
 	}
 	return due
-}
-
-// deletions returns the doomed items, or none if there are too many.
-func (m *merger) deletions() map[transfer.Kind][]*item {
-	due := map[transfer.Kind][]*item{}
-	missing, survivors := 0, 0
-	for k, it := range m.items {
-		switch listed := it.stamps[from] != "" && it.stamps[to] != ""; {
-		case it.verdict == doomed:
-			due[k.Kind] = append(due[k.Kind], it)
-			missing++
-		case it.Base == "" || k.Kind.IsSetting():
-		case !listed && it.verdict == unsettled: // else failed reads would let a loss pass in portions
-			missing++
-		case listed && !k.Kind.IsAccount(): // a new server has an administrator, too
-			survivors++
-		}
-	}
-	if !m.rules.tooMany(missing, survivors == 0) {
-		return due
-	}
-	for _, it := range slices.Concat(slices.Collect(maps.Values(due))...) {
-		it.why += fmt.Sprintf(": one of %d deletions at once; allow them with --max-deletions %[1]d, or remove the state to copy all back", missing)
-	}
-	return nil
 }
 
 func (m *merger) mergeAll(ctx context.Context, items []*item, mayDelete bool) error {

@@ -32,6 +32,8 @@ type Server struct {
 	Naming  *naming.Service
 	Spaces  *namespace.Service
 	Auth    *auth.Service
+
+	Identity func(context.Context) (persistence.Identity, error) // may be nil
 }
 
 // Namespaces lists the namespaces that are declared or in use.
@@ -55,6 +57,8 @@ func (s *Server) Namespaces(ctx context.Context) ([]string, error) {
 type Listing struct {
 	Sum     string  `json:"sum"`
 	Entries []Entry `json:"entries"` // left out for a caller who knows the sum
+
+	Identity persistence.Identity `json:"identity,omitzero"` // of the stores that have them
 }
 
 // List lists all records. Configs come from memory.
@@ -64,6 +68,11 @@ func (s *Server) List(ctx context.Context, known string) (l Listing, err error) 
 	}
 	if l.Entries, err = s.Rows.directory(ctx); err != nil {
 		return l, service.Stored(err)
+	}
+	if s.Identity != nil {
+		if l.Identity, err = s.Identity(ctx); err != nil {
+			return l, err
+		}
 	}
 	if s.Config != nil {
 		l.Entries = appendConfigs(l.Entries, s.Config.Cache())

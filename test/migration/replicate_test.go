@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -89,4 +91,27 @@ func TestBrokenLink(t *testing.T) {
 	metrics, err := monitor.Download(t.Context(), "/metrics", nil)
 	must(t, err)
 	contains(t, string(metrics), "\npharos_link_differences 0\n")
+}
+
+func TestAnEmptiedSourceDeletesNothing(t *testing.T) {
+	t.Parallel()
+	east, west, d := start(t, nil), start(t, nil), newDesk(t)
+	var now atomic.Pointer[site]
+	now.Store(&east)
+	source := east.behind(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: now.Load().Addr()}).ServeHTTP(w, r)
+	})
+	line := "migrate --from http://" + source + "/nacos --server " + west.URL("")
+	east.do("POST" + config + "lost&content=1")
+	east.do("POST" + config + "again&content=1")
+	east.do("POST" + instance + "db&ip=127.0.0.3&ephemeral=false")
+	d.run(line, 0)
+	emptied := start(t, nil)
+	emptied.do("POST" + config + "again&content=1")
+	now.Store(&emptied)
+	d.run(line, 7, "another store", "--max-deletions 2", "differences: 2")
+	d.run(line, 7, "differences: 2")
+	west.has("lost", "1")
+	d.run(line+" --max-deletions 2", 0)
+	west.has("lost", "")
 }

@@ -63,3 +63,20 @@ func TestMirrorMissesNothing(t *testing.T) {
 	}
 	d.play("$ pharos config mirror r.git --once\n$ git -C r.git log --reverse -p | grep '^+v'\n" + strings.Join(want, "\n"))
 }
+
+func TestMirrorKeepsWhatAServerHasLost(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.play(`$ git init -q --bare r.git; for c in a b; do echo 1 | pharos config set $c - -g G; done; pharos config mirror r.git --once
+Pushed …; new publishes: 2.`)
+	d.s = newDesk(t).s
+	d.play(`$ pharos config mirror r.git --once --two-way
+pharos: the server seems to have lost data, … it lacks 2 of the branch's files…
+exit status 1
+$ echo 2 | pharos config set a - -g G; pharos config mirror r.git --once --accept-loss 0000000; git -C r.git show main:G/b
+pharos: the server seems to have lost data, … such as G/b; …
+1
+$ pharos config mirror r.git --once --accept-loss $(git -C r.git rev-parse main); git -C r.git ls-tree --name-only main:G
+Pushed …; new publishes: 1.
+a`)
+}

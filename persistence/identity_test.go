@@ -1,0 +1,24 @@
+package persistence_test
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/pharos-registry/pharos/persistence"
+)
+
+func TestAnIdentityStaysAndIsNoData(t *testing.T) {
+	t.Parallel()
+	db, ctx := must(persistence.Open(filepath.Join(t.TempDir(), "pharos.db")))(t), t.Context()
+	defer func() { _ = db.Close() }()
+	id := must(db.Identity(ctx, db.Apply))(t)
+	if again := must(db.Identity(ctx, db.Apply))(t); id == "" || again != id {
+		t.Errorf("%q, then %q", id, again)
+	}
+	if !must(db.Blank(ctx))(t) {
+		t.Error("it is not blank any more")
+	}
+	if err := db.ForgetIdentity(ctx); err != nil || must(db.Identity(ctx, db.Apply))(t) == id {
+		t.Errorf("it is not forgotten: %v", err)
+	}
+}

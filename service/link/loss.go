@@ -1,0 +1,91 @@
+package link
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+// identify holds the records of a store whose place another one has taken: what that one lacks,
+// nobody has deleted. An identity that is not known says nothing, as in a rolling upgrade.
+func (m *merger) identify(side *Side) error {
+	if m.state == nil || side.Identity == nil {
+		return nil
+	}
+	old, err := m.state.identity(side.Name)
+	said := side.Identity()
+	now := persistence.Identity{Embedded: cmp.Or(said.Embedded, old.Embedded), Rows: cmp.Or(said.Rows, old.Rows)}
+	if err != nil || now == old {
+		return err
+	}
+	stored, err := m.state.load() // also those that the present rules do not carry
+	if err != nil {
+		return err
+	}
+	var doubtful []*item
+	for k, it := range stored {
+		if was := storeOf(k, old); was != "" && was != storeOf(k, now) {
+			it = cmp.Or(m.items[k], it)
+			it.verdict, doubtful = unsettled, append(doubtful, it)
+		}
+	}
+	if len(doubtful) > 0 {
+		m.log.Warn("a side has another store than before; what that lacks is not deleted until somebody decides", "side", side.Name)
+	}
+	if err := m.state.hold(doubtful, hold{true, m.rules.MaxDeletions}); err != nil {
+		return err
+	}
+	return m.state.setIdentity(side.Name, now)
+}
+
+func storeOf(k transfer.Key, id persistence.Identity) string {
+	if k.Kind.IsNaming() {
+		return id.Embedded
+	}
+	return id.Rows
+}
+
+// missing returns the items that a side has lost or deleted, and whether these are all that it had.
+func (m *merger) missing() (all []*item, emptied bool) {
+	emptied = true
+	for k, it := range m.items {
+		switch listed := it.stamps[from] != "" && it.stamps[to] != ""; {
+		case it.verdict == doomed:
+			all = append(all, it)
+		case it.Base == "" || k.Kind.IsSetting():
+		case !listed && it.verdict == unsettled: // else failed reads would let a loss pass in portions
+			all = append(all, it)
+		case listed && !k.Kind.IsAccount(): // a new server has an administrator, too
+			emptied = false
+		}
+	}
+	return all, emptied
+}
+
+// deletions returns the doomed items that are not held. Too many at once are held from then on.
+func (m *merger) deletions() (map[transfer.Kind][]*item, error) {
+	missing, emptied := m.missing()
+	limit, tooMany := m.rules.MaxDeletions, m.rules.tooMany(len(missing), emptied)
+	if tooMany {
+		if err := m.state.hold(missing, hold{true, limit}); err != nil {
+			return nil, err
+		}
+	}
+	due := map[transfer.Kind][]*item{}
+	for _, it := range missing {
+		switch decided := limit > 0 && limit != it.Limit; {
+		case it.verdict != doomed:
+		case !tooMany && (!it.Held || decided):
+			due[it.key.Kind] = append(due[it.key.Kind], it)
+		default:
+			enough := len(missing)
+			if enough == it.Limit {
+				enough++
+			}
+			it.why += fmt.Sprintf(": one of %d deletions that look like lost data; allow them with --max-deletions %d, or remove the state to copy all back", len(missing), enough)
+		}
+	}
+	return due, nil
+}
