@@ -3,6 +3,8 @@ package persistence
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
+	"slices"
 	"time"
 )
 
@@ -30,6 +32,15 @@ func (n Scope) Configs(ctx context.Context) ([]ConfigInfo, []Gray, error) {
 // FirstChanges returns the first history row after t of each config that has one. Unless it is
 // an insert, it has the config as it was at t.
 func (n Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error) {
+	return n.changes(ctx, "MIN", ">", t)
+}
+
+// LastChanges returns the last history row up to t of each config that has one.
+func (n Scope) LastChanges(ctx context.Context, t time.Time) ([]History, error) {
+	return n.changes(ctx, "MAX", "<=", t)
+}
+
+func (n Scope) changes(ctx context.Context, pick, relation string, t time.Time) ([]History, error) {
 	s, err := n.DB.source(live)
 	if err != nil {
 		return nil, err
@@ -38,20 +49,78 @@ func (n Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error)
 	if s.lay.historyExt {
 		formal = " AND COALESCE(publish_type, '') <> 'gray'"
 	}
-	return list(ctx, s, "SELECT "+s.lay.historyCols(false)+" FROM his_config_info h JOIN (SELECT MIN(nid) AS nid FROM his_config_info"+
-		" WHERE tenant_id = ? AND gmt_modified > ?"+formal+" GROUP BY data_id, group_id) f ON f.nid = h.nid",
+	return list(ctx, s, "SELECT "+s.lay.historyCols(false)+" FROM his_config_info h JOIN (SELECT "+pick+"(nid) AS nid FROM his_config_info"+
+		" WHERE tenant_id = ? AND gmt_modified "+relation+" ?"+formal+" GROUP BY data_id, group_id) f ON f.nid = h.nid",
 		[]any{s.lay.tenant(n.Tenant), s.lay.at(t)}, s.scanHistory)
 }
 
 // Trimmed returns the configs that may have lost history rows after t, as only keep rows are kept.
 func (n Scope) Trimmed(ctx context.Context, t time.Time, keep int) ([]ConfigKey, error) {
+	return n.TrimmedBy(ctx, t, Retention{Keep: keep})
+}
+
+// TrimmedBy is Trimmed for a retention that may have ended.
+func (n Scope) TrimmedBy(ctx context.Context, t time.Time, r Retention) ([]ConfigKey, error) {
 	s, err := n.DB.source(live)
-	if err != nil || keep == 0 {
+	if err != nil || r.Keep == 0 {
 		return nil, err
 	}
-	return list(ctx, s, "SELECT data_id, group_id FROM his_config_info WHERE tenant_id = ? GROUP BY data_id, group_id HAVING COUNT(*) >= ? AND MIN(gmt_modified) > ?",
-		[]any{s.lay.tenant(n.Tenant), keep, s.lay.at(t)}, func(r *sql.Rows, k *ConfigKey) error {
+	return list(ctx, s, "SELECT data_id, group_id FROM his_config_info WHERE tenant_id = ? AND gmt_modified <= ?"+
+		" GROUP BY data_id, group_id HAVING COUNT(*) >= ? AND MIN(gmt_modified) > ?",
+		[]any{s.lay.tenant(n.Tenant), s.lay.at(r.end().Add(time.Second)), r.Keep, s.lay.at(t)}, func(r *sql.Rows, k *ConfigKey) error {
 			k.Tenant = n.Tenant
 			return r.Scan(&k.DataID, &k.Group)
 		})
+}
+
+// retentionsName names the record of retentions among the documents about the store.
+const retentionsName = "retentions"
+
+// Retention is a rule by which history has been pruned.
+type Retention struct {
+	Days  int
+	Keep  int       `json:",omitempty"` // rows of one config; 0 is no limit
+	Until time.Time `json:",omitzero"`  // zero while it is in force
+}
+
+func (r Retention) end() time.Time {
+	if r.Until.IsZero() {
+		return time.Now()
+	}
+	return r.Until
+}
+
+// Horizon returns the time before which r may have removed any row.
+func (r Retention) Horizon() time.Time { return r.end().AddDate(0, 0, -r.Days) }
+
+// Retentions lists what RecordRetention has noted in an embedded database, the latest one last.
+func (d *DB) Retentions(ctx context.Context) ([]Retention, error) {
+	_, all, err := d.retentions(ctx)
+	return all, err
+}
+
+func (d *DB) retentions(ctx context.Context) (doc Document, all []Retention, err error) {
+	if doc, err = d.storeDocument(ctx, retentionsName); doc.Body != "" {
+		err = json.Unmarshal([]byte(doc.Body), &all)
+	}
+	return doc, all, err
+}
+
+// RecordRetention notes in an embedded database that history is about to be pruned by r. What is
+// left of a history does not show that it was, and the settings may be others tomorrow.
+func (d *DB) RecordRetention(ctx context.Context, write func(context.Context, Op) (Result, error), r Retention) error {
+	doc, all, err := d.retentions(ctx)
+	if err != nil || slices.Contains(all, r) {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(old Retention) bool { return old.Days == r.Days && old.Keep == r.Keep })
+	for i := range all {
+		all[i].Until = all[i].end()
+	}
+	body, err := json.Marshal(append(all, r))
+	if err != nil {
+		return err
+	}
+	doc.Body = string(body)
+	return putStoreDocument(ctx, write, doc)
 }

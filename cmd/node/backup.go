@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"path/filepath"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/controller/backups"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/mask"
@@ -56,6 +58,11 @@ func observeBackups(reg *prometheus.Registry, now func() backup.Schedule) {
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "pharos_backup_failures_total", Help: "Failed attempts of the schedule."},
 			func() float64 { return float64(now().Failures) }),
 	)
+}
+
+// recordRetention tells the time machine by which rule history is pruned.
+func (n *Node) recordRetention(ctx context.Context) error {
+	return n.db.RecordRetention(ctx, n.writer(n.db), persistence.Retention{Days: n.set.Config.RetentionDays, Keep: n.set.Config.HistoryVersions})
 }
 
 // openTimeMachine builds the time machine, and returns its routes and those of backups.

@@ -26,7 +26,7 @@ func (n *Node) openConfig() (err error) {
 		MaxSize: int64(set.MaxSize), MaxAggrCount: int64(set.MaxAggrCount), MaxAggrSize: int64(set.MaxAggrSize),
 		RetentionDays: set.RetentionDays, HistoryKeep: set.HistoryVersions,
 		SearchQueue: set.SearchQueue, SearchThreads: set.SearchThreads, SearchWait: set.SearchWait,
-		Identity: n.identifyRows,
+		Identity: n.identifyRows, Pruning: n.recordRetention,
 	})
 	if n.rows != n.db || n.raft == nil { // else see follow
 		n.rows.ObserveRestore(n.config.Reload) // as after a MySQL was unavailable

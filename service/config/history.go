@@ -153,6 +153,11 @@ func (s *Service) mergeOnce(ctx context.Context) bool {
 }
 
 func (s *Service) clean(ctx context.Context) error {
+	if s.o.Pruning != nil {
+		if err := s.o.Pruning(ctx); err != nil {
+			return err
+		}
+	}
 	for ctx.Err() == nil {
 		res, err := s.o.Write(ctx, persistence.PurgeHistory{
 			Before: time.Now().AddDate(0, 0, -s.o.RetentionDays), Keep: s.o.HistoryKeep, Limit: cleanBatch,

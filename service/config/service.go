@@ -53,6 +53,7 @@ type Options struct {
 	SearchWait    time.Duration // longest search in content
 
 	Identity func(context.Context) (string, error) // of DB; may be nil
+	Pruning  func(context.Context) error           // is told before history is removed; may be nil
 }
 
 // Service is the configuration centre.

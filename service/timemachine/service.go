@@ -143,7 +143,12 @@ func (s *Service) load(ctx context.Context, q *Query, past *persistence.DB) (c *
 	}
 	maps.DeleteFunc(c.now, func(k Key, _ item) bool { return k.Kind != kindConfig && k.Kind != kindNamespace })
 	c.then = maps.Clone(c.now)
-	return c, c.then.rewind(ctx, persistence.Scope{DB: past, Tenant: q.Tenant}, q.At, s.o.HistoryKeep)
+	rules, err := s.o.Embedded.Retentions(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rules = append(rules, persistence.Retention{Days: s.o.RetentionDays, Keep: s.o.HistoryKeep})
+	return c, c.then.rewind(ctx, persistence.Scope{DB: past, Tenant: q.Tenant}, q.At, rules)
 }
 
 // narrow leaves what a query selects. A namespace that exists keeps its name and its policy, so

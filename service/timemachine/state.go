@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
@@ -202,31 +201,6 @@ func (st state) addDocuments(ctx context.Context, db *persistence.DB, namespace 
 		}
 	}
 	return nil
-}
-
-// rewind undoes the changes of configs after t. st was read earlier, so the history covers all that it has.
-func (st state) rewind(ctx context.Context, in persistence.Scope, t time.Time, keep int) error {
-	changes, err := in.FirstChanges(ctx, t)
-	if err != nil {
-		return err
-	}
-	for k, it := range st { // a row that was imported or edited by SQL has no history
-		if c, ok := it.row.(*persistence.ConfigInfo); ok && c.Modified.After(t) {
-			st[k] = item{unknown: true}
-		}
-	}
-	for i := range changes {
-		if h := &changes[i]; strings.TrimSpace(h.Op) == "I" {
-			delete(st, configKey(h.ConfigKey))
-		} else if st[configKey(h.ConfigKey)], err = before(ctx, in.DB, h); err != nil {
-			return err
-		}
-	}
-	trimmed, err := in.Trimmed(ctx, t, keep)
-	for _, k := range trimmed {
-		st[configKey(k)] = item{unknown: true}
-	}
-	return err
 }
 
 // before returns a config as it was before an update or a removal.

@@ -1,0 +1,80 @@
+package timemachine_test
+
+import (
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/service/timemachine"
+	"github.com/pharos-registry/pharos/service/transfer"
+)
+
+func TestAMoveIsNoCreation(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, began := st.New(t, 1), time.Now()
+		m := machine(c, 0, c.DB.Apply)
+		time.Sleep(time.Hour)
+		row := func(op string, minute time.Duration) transfer.Version {
+			return transfer.Version{Op: op, Content: "v1", Modified: began.Add(minute * time.Minute)}
+		}
+		server := transfer.Server{Write: c.DB.Apply, Config: c.Nodes[0].Config, Gate: func(config.Key) error { return nil }}
+		for name, history := range map[string][]transfer.Version{"bare": nil, "cut": {row("U", 20)}, "whole": {row("I", 10), row("U", 20)}} {
+			change := transfer.Change{Key: transfer.ConfigKey(st.Config("", name)), Record: transfer.Record{"content": "v2"}, Origin: "old", History: history}
+			st.Must(t, server.Put(t.Context(), change, config.Author{}))
+		}
+		st.Equal(t, "before its creation", since(t, m, began), "bare:unknown, cut:unknown, whole:added")
+		st.Equal(t, "within the moved history", since(t, m, began.Add(15*time.Minute)), "bare:unknown, cut:unknown, whole:changed")
+		out, err := m.Restore(t.Context(), &timemachine.Request{Query: timemachine.Query{At: began.Add(30 * time.Minute)}, Prune: true})
+		st.Must(t, err)
+		st.Equal(t, "restored and skipped", [2]int{out.Done, len(out.Skipped)}, [2]int{0, 3})
+
+		_, err = c.DB.Apply(t.Context(), persistence.ImportHistory{ConfigKey: st.Config("", "zone"), Rows: []transfer.Version{row("I", 480)}})
+		st.Must(t, err)
+		_, err = m.View(t.Context(), &timemachine.Query{At: began})
+		st.Refused(t, "a history in the future", err, service.BadParam)
+	})
+}
+
+func TestPrunedHistoryStaysUnknown(t *testing.T) {
+	t.Parallel()
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		rule     persistence.Retention
+		recorded bool
+		age      time.Duration // of the config at the time
+		want     string
+	}{
+		"trimmed":               {persistence.Retention{Days: 30, Keep: 2}, true, 40 * day, "a:unknown"},
+		"trimmed by an older":   {persistence.Retention{Days: 30, Keep: 2}, false, time.Hour, "a:unknown"},
+		"expired":               {persistence.Retention{Days: 1}, true, 40 * day, "a:unknown"},
+		"only earlier are gone": {persistence.Retention{Days: 30}, true, 40 * day, "a:changed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				lab, ctx, k := st.New(t, 1), t.Context(), st.Config("", "a")
+				at := time.Now().Add(-3 * day)
+				for i, after := range []time.Duration{-c.age, day, 2 * day, 3 * day} {
+					r := transfer.Record{"content": strconv.Itoa(i)}
+					_, err := lab.DB.Apply(ctx, persistence.PublishConfig{ConfigKey: k, Writer: persistence.Writer{Time: at.Add(after)}, Content: r["content"], MD5: r.MD5()})
+					st.Must(t, err)
+				}
+				if c.recorded {
+					st.Must(t, lab.DB.RecordRetention(ctx, lab.DB.Apply, c.rule))
+				}
+				_, err := lab.DB.Apply(ctx, persistence.PurgeHistory{Before: c.rule.Horizon(), Keep: c.rule.Keep, Limit: 100})
+				st.Must(t, err)
+				st.Must(t, lab.DB.RecordRetention(ctx, lab.DB.Apply, persistence.Retention{Days: 30}))
+				o := options(lab, 0, lab.DB.Apply)
+				o.RetentionDays, o.HistoryKeep = 30, 0
+				st.Equal(t, "with the limit lifted", since(t, timemachine.New(o), at), c.want)
+			})
+		})
+	}
+}
