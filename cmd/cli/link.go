@@ -97,6 +97,7 @@ func linkReport(s link.Status, from, to string) string {
 			equal = append(equal, fmt.Sprint(k, " ", s.Equal[k]))
 		}
 	}
+	fmt.Fprintln(&b, "namespaces looked at:", s.Namespaces)
 	fmt.Fprintln(&b, "equal:", cmp.Or(strings.Join(equal, ", "), "nothing"))
 	if s.Providers != nil {
 		fmt.Fprintf(&b, "providers: %d at %s, %d at %s\n", s.Providers[from], from, s.Providers[to], to)

@@ -15,6 +15,8 @@ import (
 // useDatabase ends the limits of an API that its database does not have.
 const useDatabase = " (--from-db has them)"
 
+const undeclared = "services and instances of namespaces that were never declared, unless --namespace names them"
+
 // detect fills in a side by the routes that its server has.
 func detect(ctx context.Context, a *api, side *link.Side) error {
 	type state struct {
@@ -48,6 +50,10 @@ func detect(ctx context.Context, a *api, side *link.Side) error {
 	}
 	side.Product, side.BetaOnly, n.since25 = "Nacos "+s.Version, true, a.v3 || strings.HasPrefix(s.Version, "2.5")
 	side.Limits = []string{"gray releases other than beta" + useDatabase, "configs of namespaces that were never declared, unless --namespace names them" + useDatabase}
+	side.NoTOML = slices.ContainsFunc([]string{"1.", "2.0.", "2.1.", "2.2."}, func(old string) bool { return strings.HasPrefix(s.Version, old) })
+	if side.Registry != nil {
+		side.Count, side.Limits = n.registry.count, append(side.Limits, undeclared)
+	}
 	if a.v3 {
 		side.Lacks = []string{"use", "effect", "schema"}
 		side.Limits = append(side.Limits, "the fields use, effect and schema of configs")
@@ -73,6 +79,6 @@ func detectRust(ctx context.Context, a *api, side *link.Side) error {
 	side.Product, side.Beat = "r-nacos", 3*time.Second // it ignores the time-outs of an instance
 	side.Kinds = []transfer.Kind{transfer.Namespace, transfer.Config}
 	side.Lacks = []string{"namespaceDesc", "type", "appName", "desc", "config_tags", "use", "effect", "schema"}
-	side.Limits = []string{"history, types and descriptions, users, settings of services and persistent instances: its API does not show them all"}
+	side.Limits = []string{"history, types and descriptions, users, settings of services and persistent instances: its API does not show them all", undeclared}
 	return nil
 }

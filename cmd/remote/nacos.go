@@ -20,18 +20,40 @@ type nacos struct {
 	since25  bool // a publish can carry a data key, and a tag release is deleted by its name
 }
 
+type namespaceRow struct {
+	Namespace, NamespaceShowName string
+	NamespaceDesc                *string
+}
+
+// declared lists the namespaces. A record lacks the description if the list does not show it.
 func (n *nacos) declared(ctx context.Context) (map[string]transfer.Record, error) {
-	rows, err := get[[]struct{ Namespace, NamespaceShowName, NamespaceDesc string }](ctx, n.api, n.either("/v1/console/namespaces", "/v3/admin/core/namespace/list"), nil)
+	rows, err := get[[]namespaceRow](ctx, n.api, n.either("/v1/console/namespaces", "/v3/admin/core/namespace/list"), nil)
 	if len(rows) == 0 { // the public one is always there
 		return nil, cmp.Or(err, errEmpty)
 	}
 	all := map[string]transfer.Record{}
 	for _, r := range rows {
-		if config.Namespace(r.Namespace) != "" {
-			all[r.Namespace] = transfer.Record{"namespaceName": r.NamespaceShowName, "namespaceDesc": r.NamespaceDesc}
+		if config.Namespace(r.Namespace) == "" {
+			continue
+		}
+		all[r.Namespace] = transfer.Record{"namespaceName": r.NamespaceShowName}
+		if r.NamespaceDesc != nil {
+			all[r.Namespace]["namespaceDesc"] = *r.NamespaceDesc
 		}
 	}
 	return all, err
+}
+
+// namespace reads one. Up to Nacos 2.1.0 only its own page has the description.
+func (n *nacos) namespace(ctx context.Context, id string) (transfer.Record, error) {
+	all, err := n.declared(ctx)
+	r := all[id]
+	if _, shown := r["namespaceDesc"]; r == nil || shown || n.v3 || n.rust {
+		return r, err
+	}
+	row, err := get[namespaceRow](ctx, n.api, "/v1/console/namespaces", url.Values{"show": {"all"}, "namespaceId": {id}})
+	r["namespaceDesc"] = transfer.Text(row.NamespaceDesc)
+	return r, err
 }
 
 func (n *nacos) Namespaces(ctx context.Context) (ids []string, _ error) {
@@ -75,8 +97,7 @@ func (n *nacos) Get(ctx context.Context, k transfer.Key) (transfer.Record, error
 	case k.Kind.IsConfig():
 		return n.config(ctx, k)
 	case k.Kind == transfer.Namespace:
-		all, err := n.declared(ctx)
-		return all[k.Namespace], err
+		return n.namespace(ctx, k.Namespace)
 	}
 	rows, err := n.accounts(ctx, k)
 	if i := slices.IndexFunc(rows, func(a account) bool { return a.key(k.Kind) == k }); i >= 0 {

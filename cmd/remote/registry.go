@@ -172,6 +172,12 @@ func (r *registry) Instances(ctx context.Context, namespace string) (out []link.
 	return out, err
 }
 
+// count returns how many instances the server has in all namespaces.
+func (r *registry) count(ctx context.Context) (int, error) {
+	a, err := get[struct{ InstanceCount int }](ctx, r.api, r.either("/v1/ns/operator/metrics", "/v3/admin/ns/ops/metrics"), url.Values{"onlyStatus": {"false"}})
+	return a.InstanceCount, err
+}
+
 const instanceV1 = "/v1/ns/instance"
 
 // instance writes an instance. The routes for clients keep mirrors out of the audit log.

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"net/http"
@@ -21,7 +22,7 @@ func object[T any](m map[string]T) string {
 	return transfer.JSON(m)
 }
 
-// record leaves out the health, which each server checks by itself.
+// record leaves out the health, which is part of it only where the server does not check it.
 func (h *host) record() transfer.Record {
 	return transfer.Record{"weight": number(h.Weight), "enabled": strconv.FormatBool(h.Enabled), "metadata": object(h.Metadata)}
 }
@@ -39,7 +40,7 @@ func (r *registry) list(ctx context.Context, namespaces []string, kinds []transf
 		for k, hosts := range all {
 			out = append(out, transfer.Entry{Key: k})
 			for _, h := range slices.DeleteFunc(hosts, func(h host) bool { return h.Ephemeral }) {
-				out = append(out, transfer.Entry{Key: k.As(transfer.Cluster, h.ClusterName)}, transfer.Entry{Key: h.key(k), Stamp: h.record().Digest()})
+				out = append(out, transfer.Entry{Key: k.As(transfer.Cluster, h.ClusterName)}, transfer.Entry{Key: h.key(k), Stamp: transfer.Sum([]any{h.record(), h.Healthy})})
 			}
 		}
 	}
@@ -94,7 +95,7 @@ func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, er
 	if k.Kind == transfer.Persistent {
 		hosts, err := r.hosts(ctx, k)
 		if i := slices.IndexFunc(hosts, func(h host) bool { return h.key(k) == k }); i >= 0 {
-			return hosts[i].record(), err
+			return r.persistent(ctx, k, &hosts[i])
 		}
 		return nil, err
 	}
@@ -119,6 +120,34 @@ func (r *registry) get(ctx context.Context, k transfer.Key) (transfer.Record, er
 	return a.ClusterMap[k.Part].record(), err
 }
 
+// persistent returns the record of an instance. In a cluster without a check its health is what
+// somebody has set.
+func (r *registry) persistent(ctx context.Context, k transfer.Key, h *host) (transfer.Record, error) {
+	cluster, err := r.get(ctx, k.As(transfer.Cluster, h.ClusterName))
+	if err != nil {
+		return nil, err
+	}
+	var checker struct{ Type string }
+	_ = json.Unmarshal([]byte(cluster["healthChecker"]), &checker) // the default one has no record
+	out := h.record()
+	if checker.Type == "NONE" {
+		out["healthy"] = strconv.FormatBool(h.Healthy || h.Valid)
+	}
+	return out, nil
+}
+
+func (r *registry) putPersistent(ctx context.Context, c transfer.Change) error {
+	if err := r.instance(ctx, http.MethodPost, c.Key, c.Record); err != nil || c.Expect == "" {
+		return err
+	}
+	// An operator's values would hide the registered ones.
+	if err := r.instance(ctx, http.MethodPut, c.Key, c.Record); err != nil || c.Record["healthy"] == "" {
+		return err
+	}
+	p := with(r.params(c.Key), map[string]string{"healthy": c.Record["healthy"]})
+	return r.write(ctx, http.MethodPut, r.either("/v1/ns/health/instance", "/v3/admin/ns/health/instance"), p, nil)
+}
+
 // put writes a persistent instance, or to a Pharos a setting.
 func (r *registry) put(ctx context.Context, c transfer.Change) error {
 	switch {
@@ -126,10 +155,7 @@ func (r *registry) put(ctx context.Context, c transfer.Change) error {
 	case c.Record == nil:
 		return r.instance(ctx, http.MethodDelete, c.Key, nil)
 	default:
-		if err := r.instance(ctx, http.MethodPost, c.Key, c.Record); err != nil || c.Expect == "" {
-			return err
-		}
-		return r.instance(ctx, http.MethodPut, c.Key, c.Record) // an operator's values would hide the registered ones
+		return r.putPersistent(ctx, c)
 	}
 	if err := r.write(ctx, http.MethodPost, serviceV3, r.params(c.Key), nil); err != nil && !errors.Is(err, client.ErrConflict) {
 		return err

@@ -31,6 +31,7 @@ type Registry interface {
 type census struct {
 	own     map[transfer.Key]Instance // the healthy ones that its clients have registered
 	mirrors map[transfer.Key]Instance // of the other side
+	unseen  []Difference
 }
 
 // step is a difference between instances, with the call that ends it, or nil if that has to wait.
@@ -71,6 +72,7 @@ func (m *mirrorer) round(ctx context.Context) outcome {
 			continue
 		}
 		out.providers[m.sides[side].Name] = len(here.own)
+		out.differences = append(out.differences, here.unseen...)
 		if side == from && m.rules.Services.Direction != Both {
 			continue
 		}
@@ -85,20 +87,18 @@ func (m *mirrorer) round(ctx context.Context) outcome {
 }
 
 func (m *mirrorer) list(ctx context.Context, side int) (*census, error) {
-	c := &census{map[transfer.Key]Instance{}, map[transfer.Key]Instance{}}
-	for _, id := range m.spaces {
-		all, err := m.sides[side].Registry.Instances(ctx, id)
-		if err != nil {
-			return nil, err
-		}
-		for _, in := range all {
-			switch origin := in.Metadata[naming.MetaOrigin]; {
-			case in.Key.Kind != transfer.Ephemeral || !m.rules.selects(in.Key):
-			case origin == m.sides[1-side].Name:
-				c.mirrors[in.Key] = in
-			case origin == "" && in.Healthy:
-				c.own[in.Key] = in
-			}
+	all, unseen, err := m.instances(ctx, m.sides[side], m.spaces)
+	if err != nil {
+		return nil, err
+	}
+	c := &census{own: map[transfer.Key]Instance{}, mirrors: map[transfer.Key]Instance{}, unseen: unseen}
+	for _, in := range all {
+		switch origin := in.Metadata[naming.MetaOrigin]; {
+		case in.Key.Kind != transfer.Ephemeral || !m.rules.selects(in.Key):
+		case origin == m.sides[1-side].Name:
+			c.mirrors[in.Key] = in
+		case origin == "" && in.Healthy:
+			c.own[in.Key] = in
 		}
 	}
 	m.heard[side] = time.Now()

@@ -48,12 +48,14 @@ type Side struct {
 	Kinds     []transfer.Kind                              // the durable ones that it has
 	Lacks     []string                                     // fields that it has not
 	BetaOnly  bool                                         // it shows no other gray releases
+	NoTOML    bool                                         // it stores the type toml as text
 	Partial   bool                                         // what it lacks has not been deleted
 	Pharos    bool                                         // it takes history and accounts, and its reads are linearizable
 	Anonymous bool                                         // it is called without a login
 	Limits    []string                                     // what it cannot give, for people
 
-	Identity func() persistence.Identity // of its stores at the last List; nil if it tells none
+	Identity func() persistence.Identity        // of its stores at the last List; nil if it tells none
+	Count    func(context.Context) (int, error) // of the instances in all namespaces; nil if Namespaces lists all that have one
 }
 
 // The indexes of the sides.
@@ -96,10 +98,11 @@ func (l *Link) Once(ctx context.Context) error {
 		}
 		pause(ctx, l.rules.Interval/10)
 	}
+	round := newMirrorer(l).round
 	if !l.mirrors() {
-		return nil
+		round = l.survey
 	}
-	out := newMirrorer(l).round(ctx)
+	out := round(ctx)
 	l.publish(1, out)
 	return out.err
 }

@@ -286,3 +286,14 @@ func TestAnotherStoreDeletesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestATypeThatASideCannotKeep(t *testing.T) {
+	linked(t, Both, Manual, func(p pair) {
+		p.sides[from].NoTOML = true
+		m, now := newMerger(p.Link), [2]transfer.Record{{"content": "1", "type": "text"}, {"content": "1", "type": "toml"}}
+		c, err := m.change(p.t.Context(), transfer.Key{Kind: transfer.Config}, now, from)
+		if err != nil || c.Record["type"] != "toml" || m.digest(now[from]) != m.digest(now[to]) {
+			p.t.Errorf("it differs, or is lost: %+v, %v", c, err)
+		}
+	})
+}

@@ -17,8 +17,9 @@ func (m *merger) merge(ctx context.Context, it *item, mayDelete bool) (verdict, 
 	if err := cmp.Or(errs[:]...); err != nil {
 		return unsettled, err
 	}
-	has := [2]string{now[from].Digest(m.ignored...), now[to].Digest(m.ignored...)}
-	if err := m.state.save(it, m.advance(it.ancestor, has)); err != nil {
+	now = comparableHealth(now)
+	has := [2]string{m.digest(now[from]), m.digest(now[to])}
+	if err := m.state.save(it, m.advance(m.withHealth(it.ancestor, now), has)); err != nil {
 		return unsettled, err
 	}
 	if has == [2]string{} {
@@ -39,6 +40,41 @@ func (m *merger) merge(ctx context.Context, it *item, mayDelete bool) (verdict, 
 		return doomed, nil
 	}
 	return written, m.write(ctx, it, now, winner)
+}
+
+// digest returns that of what both sides can hold of a record.
+func (m *merger) digest(r transfer.Record) string {
+	if r["type"] == "toml" && (m.sides[from].NoTOML || m.sides[to].NoTOML) {
+		r = maps.Clone(r)
+		r["type"] = "text"
+	}
+	return r.Digest(m.ignored...)
+}
+
+// health is the field that a persistent instance has where its server does not check it.
+const health = "healthy"
+
+// comparableHealth leaves out the health if one side checks it by itself.
+func comparableHealth(now [2]transfer.Record) [2]transfer.Record {
+	for i, r := range now {
+		if other := now[1-i]; r[health] != "" && other != nil && other[health] == "" {
+			now[i] = maps.Clone(r)
+			delete(now[i], health)
+		}
+	}
+	return now
+}
+
+// withHealth returns the ancestor for records whose health has begun to count, which is no change
+// of theirs. The target's may be left over from a check, so if both are unchanged the source's counts.
+func (m *merger) withHealth(a ancestor, now [2]transfer.Record) ancestor {
+	for _, r := range []transfer.Record{now[to], now[from]} {
+		if r[health] != "" && r.Digest(slices.Concat(m.ignored, []string{health})...) == a.Base {
+			a.Base = m.digest(r)
+			break
+		}
+	}
+	return a
 }
 
 // advance returns the ancestor after a read that has found these digests.
@@ -85,7 +121,7 @@ func (m *merger) describe(now [2]transfer.Record) string {
 			return "only at " + m.sides[1-i].Name
 		}
 		for name, v := range r {
-			if (transfer.Record{name: v}).Digest(m.ignored...) != (transfer.Record{name: now[1-i][name]}).Digest(m.ignored...) {
+			if m.digest(transfer.Record{name: v}) != m.digest(transfer.Record{name: now[1-i][name]}) {
 				fields = append(fields, strings.Replace(name, "fingerprint", "password", 1))
 			}
 		}
@@ -102,6 +138,14 @@ func (m *merger) change(ctx context.Context, k transfer.Key, now [2]transfer.Rec
 			c.Record[name] = old[name]
 		}
 	}
+	if src.NoTOML && old["type"] == "toml" && c.Record["type"] == "text" {
+		c.Record["type"] = "toml"
+	}
+	for _, name := range m.sides[1-winner].Lacks { // an empty value would erase one that was never read
+		if c.Record[name] == "" {
+			delete(c.Record, name)
+		}
+	}
 	if m.rules.History && k.Kind == transfer.Config && old == nil && m.sides[1-winner].Pharos {
 		c.History, err = src.History(ctx, k)
 	}
@@ -109,7 +153,7 @@ func (m *merger) change(ctx context.Context, k transfer.Key, now [2]transfer.Rec
 }
 
 func (m *merger) write(ctx context.Context, it *item, now [2]transfer.Record, winner int) error {
-	dst, sent, old := m.sides[1-winner], now[winner].Digest(m.ignored...), now[1-winner].Digest(m.ignored...)
+	dst, sent, old := m.sides[1-winner], m.digest(now[winner]), m.digest(now[1-winner])
 	c, err := m.change(ctx, it.key, now, winner)
 	if err != nil {
 		return fmt.Errorf("its history at %s: %w", c.Origin, err)
@@ -128,7 +172,7 @@ func (m *merger) write(ctx context.Context, it *item, now [2]transfer.Record, wi
 	it.why = "just written to " + dst.Name
 	if !dst.Pharos || it.key.Kind.IsNaming() {
 		// Neither a stale read nor a value that the server has mangled may pass for a new change.
-		if r, err := dst.Get(ctx, it.key); err != nil || r.Digest(m.ignored...) != sent {
+		if r, err := dst.Get(ctx, it.key); err != nil || m.digest(r) != sent {
 			return err
 		}
 	}

@@ -47,10 +47,13 @@ type merger struct {
 	kinds   []transfer.Kind
 	ignored []string
 	items   map[transfer.Key]*item
+	spaces  int               // that the last round has looked at
+	unknown []Difference      // those of them that neither side has
+	hints   map[string]string // for these, by their ids
 }
 
 func newMerger(l *Link) *merger {
-	return &merger{Link: l, kinds: l.kinds(), ignored: slices.Concat(l.sides[from].Lacks, l.sides[to].Lacks)}
+	return &merger{Link: l, kinds: l.kinds(), ignored: slices.Concat(l.sides[from].Lacks, l.sides[to].Lacks), hints: map[string]string{}}
 }
 
 func (m *merger) carries(k transfer.Key) bool {
@@ -78,6 +81,7 @@ func (m *merger) round(ctx context.Context) outcome {
 			return out
 		}
 	}
+	out.spaces, out.differences = m.spaces-len(m.unknown), m.unknown
 	for k, it := range m.items {
 		switch it.verdict {
 		case absent:
@@ -128,7 +132,9 @@ func (m *merger) list(ctx context.Context) (err error) {
 	maps.DeleteFunc(m.items, func(k transfer.Key, it *item) bool {
 		return !m.carries(k) || it.ancestor == ancestor{} && (!it.listed || m.orphan(k))
 	})
-	return nil
+	m.spaces = len(spaces)
+	m.unknown, err = m.unknownNamespaces(ctx, lists)
+	return err
 }
 
 // orphan reports whether k is a role that Nacos has kept of a deleted user. A later user of

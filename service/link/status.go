@@ -21,6 +21,7 @@ type Status struct {
 	Up          bool                  `json:"up"` // both sides have answered; otherwise the rest may be old
 	Error       string                `json:"error,omitempty"`
 	Compared    time.Time             `json:"compared,omitzero"` // when the last whole comparison began
+	Namespaces  int                   `json:"namespaces"`        // that were looked at
 	Equal       map[transfer.Kind]int `json:"equal"`
 	Differences []Difference          `json:"differences"`
 	Kept        []Difference          `json:"kept"`                // at the target, as the rules want it
@@ -33,6 +34,7 @@ type Status struct {
 type outcome struct {
 	err               error
 	began             time.Time
+	spaces            int
 	equal             map[transfer.Kind]int
 	differences, kept []Difference
 	providers         map[string]int
@@ -73,6 +75,7 @@ func (l *Link) Status() Status {
 		s.Error = err.Error()
 	}
 	s.Up, s.Providers, s.Equal = s.Error == "" && !s.Compared.IsZero(), instances.providers, map[transfer.Kind]int{}
+	s.Namespaces = records.spaces
 	maps.Copy(s.Equal, records.equal)
 	maps.Copy(s.Equal, instances.equal)
 	s.Differences, s.Kept = sorted(records.differences, instances.differences), sorted(records.kept)

@@ -152,5 +152,9 @@ func TestRefusals(t *testing.T) {
 	d.run("migrate --from "+old.URL(""), 5, "administrator")
 	d = newDesk(t, "PHAROS_FROM_PASSWORD="+password) // the manual's file names no user
 	d.write("link.yaml", manual(t, "yaml", "east:8848", old.Addr(), "west:8848", fresh.Addr())[0])
+	d.run("replicate link.yaml --check", 7, "namespace shop: neither side has it")
+	fresh.do("POST /v1/console/namespaces?customNamespaceId=id-7&namespaceName=shop")
+	d.run("replicate link.yaml --check", 7, "the namespace with the id id-7")
+	d.write("link.yaml", manual(t, "yaml", "east:8848", old.Addr(), "west:8848", fresh.Addr(), ", shop]", "]")[0])
 	d.run("replicate link.yaml --check", 0, "differences: 0")
 }

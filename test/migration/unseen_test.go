@@ -1,0 +1,63 @@
+package migration
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// asNacos20 shows a site as a Nacos 2.0, whose list of namespaces has no descriptions.
+func (s site) asNacos20() string {
+	description := regexp.MustCompile(`"namespaceDesc":"[^"]*"`)
+	return s.behind(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		switch {
+		case strings.Contains(r.URL.Path, "/v3/"):
+			http.NotFound(w, r)
+		case r.Method == http.MethodGet && strings.HasSuffix(r.URL.Path, "/namespaces") && !r.URL.Query().Has("show"):
+			answer := httptest.NewRecorder()
+			r.Header.Del("Accept-Encoding")
+			next.ServeHTTP(answer, r)
+			_, _ = w.Write(description.ReplaceAll(answer.Body.Bytes(), []byte(`"namespaceDesc":null`)))
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+func TestWhatAnOldNacosDoesNotList(t *testing.T) {
+	t.Parallel()
+	old, fresh, d := start(t, nil), start(t, nil), newDesk(t)
+	line := "migrate --from http://" + old.asNacos20() + "/nacos --server " + fresh.URL("")
+	old.do("POST /v1/console/namespaces?customNamespaceId=shop&namespaceName=Shop&namespaceDesc=the till")
+	old.do("POST" + instance + "web&ip=127.0.0.2&namespaceId=prod")
+	d.run(line, 7, "it counts 1 more than were looked at", "namespaces looked at: 2")
+	contains(t, fresh.do("GET /v1/console/namespaces"), "the till")
+	d.run(line+" --follow --check", 7, "it counts 1 more than were looked at")
+	d.run(line+" --follow --check -n prod", 7, "providers: 1 at")
+	d.run(line+" -n Shop", 7, "namespace Shop: neither side has it: that is the name of the namespace with the id shop")
+}
+
+func TestHealthThatWasSetByHand(t *testing.T) {
+	t.Parallel()
+	old, fresh, d := start(t, nil), start(t, nil), newDesk(t)
+	line := "migrate --from http://" + old.asNacos("/v3/") + "/nacos --server " + fresh.URL("")
+	set := func(ip, healthy string) {
+		t.Helper()
+		old.do("PUT /v1/ns/health/instance?serviceName=db&port=80&ip=" + ip + "&healthy=" + healthy)
+	}
+	old.do("POST" + instance + "db&ip=127.0.0.2&ephemeral=false")
+	d.run(line, 0) // while both check it
+	old.do(`PUT /v1/ns/cluster?serviceName=db&clusterName=DEFAULT&checkPort=80&useInstancePort4Check=true&healthChecker={"type":"NONE"}`)
+	old.do("POST" + instance + "db&ip=127.0.0.3&ephemeral=false")
+	set("127.0.0.2", "true")
+	set("127.0.0.3", "false")
+	d.run(line, 0)
+	fresh.lists("db", "127.0.0.2")
+	set("127.0.0.2", "false")
+	set("127.0.0.3", "true")
+	d.run(line+" --check", 7, "differs in healthy")
+	d.run(line, 0)
+	fresh.lists("db", "127.0.0.3")
+}
