@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"strconv"
 	"time"
 
 	"github.com/pharos-registry/pharos/service/naming"
@@ -31,6 +30,8 @@ type Registry interface {
 type census struct {
 	own     map[transfer.Key]Instance // the healthy ones that its clients have registered
 	mirrors map[transfer.Key]Instance // of the other side
+	strays  map[transfer.Key]Instance // mirrors that the rules do not carry; they may be another link's
+	others  map[transfer.Key]bool     // as own, for what the rules do not carry
 	unseen  []Difference
 }
 
@@ -41,7 +42,7 @@ type step struct {
 	why string
 }
 
-// mirrorer mirrors ephemeral instances. It needs no state on disk: the marks say what is its own.
+// mirrorer mirrors ephemeral instances. It knows its mirrors by their marks, and by its state.
 type mirrorer struct {
 	*Link
 
@@ -49,6 +50,7 @@ type mirrorer struct {
 	heard   [2]time.Time                  // when a side was last listed
 	renewed [2]time.Time                  // when the mirrors at a side were
 	orphans [2]map[transfer.Key]time.Time // mirrors at a side, since when their origin does not list them
+	mine    [2]map[transfer.Key]bool      // the mirrors that it keeps at a side, as the state has them
 }
 
 func newMirrorer(l *Link) *mirrorer {
@@ -57,8 +59,11 @@ func newMirrorer(l *Link) *mirrorer {
 
 func (m *mirrorer) round(ctx context.Context) outcome {
 	out := outcome{began: time.Now(), equal: map[transfer.Kind]int{}, providers: map[string]int{}}
+	if out.err = m.recall(); out.err != nil {
+		return out
+	}
 	spaces, errs := m.namespaces(ctx, m.spaces)
-	m.spaces = spaces
+	m.spaces = m.withMine(spaces)
 	found, failed := both(m.Link, func(i int) (*census, error) {
 		if errs[i] != nil {
 			return nil, errs[i]
@@ -73,10 +78,11 @@ func (m *mirrorer) round(ctx context.Context) outcome {
 		}
 		out.providers[m.sides[side].Name] = len(here.own)
 		out.differences = append(out.differences, here.unseen...)
-		if side == from && m.rules.Services.Direction != Both {
-			continue
-		}
 		steps, same := m.plan(side, here, found[1-side])
+		if err := m.remember(side, here, steps); err != nil {
+			out.err = err
+			return out
+		}
 		out.equal[transfer.Ephemeral] += same
 		out.err = cmp.Or(out.err, m.apply(ctx, side, here, steps))
 		for _, s := range steps {
@@ -91,14 +97,21 @@ func (m *mirrorer) list(ctx context.Context, side int) (*census, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &census{own: map[transfer.Key]Instance{}, mirrors: map[transfer.Key]Instance{}, unseen: unseen}
+	c := &census{own: map[transfer.Key]Instance{}, mirrors: map[transfer.Key]Instance{}, strays: map[transfer.Key]Instance{}, others: map[transfer.Key]bool{}, unseen: unseen}
 	for _, in := range all {
-		switch origin := in.Metadata[naming.MetaOrigin]; {
-		case in.Key.Kind != transfer.Ephemeral || !m.rules.selects(in.Key):
-		case origin == m.sides[1-side].Name:
+		in = m.remarked(side, in)
+		mirror, selected := in.Metadata[naming.MetaOrigin] == m.sides[1-side].Name, m.rules.selects(in.Key)
+		switch {
+		case in.Key.Kind != transfer.Ephemeral:
+		case mirror && selected && m.feeds(side):
 			c.mirrors[in.Key] = in
-		case origin == "" && in.Healthy:
+		case mirror:
+			c.strays[in.Key] = in
+		case in.Metadata[naming.MetaOrigin] != "" || !in.Healthy:
+		case selected:
 			c.own[in.Key] = in
+		default:
+			c.others[in.Key] = true
 		}
 	}
 	m.heard[side] = time.Now()
@@ -107,9 +120,9 @@ func (m *mirrorer) list(ctx context.Context, side int) (*census, error) {
 
 // mirrorOf returns the mirror of an instance. Its long time-outs keep it when this process dies.
 func (m *mirrorer) mirrorOf(in Instance, origin int) Instance {
-	meta, hold := map[string]string{}, strconv.FormatInt(m.rules.Hold.Milliseconds(), 10)
+	meta, timeout := map[string]string{}, m.timeout()
 	maps.Copy(meta, in.Metadata)
-	meta[naming.MetaOrigin], meta["preserved.heart.beat.timeout"], meta["preserved.ip.delete.timeout"] = m.sides[origin].Name, hold, hold
+	meta[naming.MetaOrigin], meta[beatTimeout], meta[deleteTimeout] = m.sides[origin].Name, timeout, timeout
 	in.Metadata = meta
 	return in
 }
@@ -125,6 +138,11 @@ func (m *mirrorer) plan(side int, here, origin *census) (steps []*step, same int
 		origin = &census{}
 	}
 	stale := maps.Clone(here.mirrors)
+	for k, in := range here.strays { // no link wants one whose original is gone
+		if m.mine[side][k] || m.feeds(side) && origin.others != nil && !origin.others[k] {
+			stale[k] = in
+		}
+	}
 	served := map[transfer.Key]bool{} // services that have an instance here without the stale mirrors
 	for k, in := range here.own {
 		if in.Enabled {
@@ -132,7 +150,7 @@ func (m *mirrorer) plan(side int, here, origin *census) (steps []*step, same int
 		}
 	}
 	for k, in := range origin.own {
-		if _, moved := here.own[k]; moved || !in.Enabled {
+		if _, moved := here.own[k]; moved || !in.Enabled || !m.feeds(side) {
 			continue
 		}
 		delete(stale, k)
@@ -153,6 +171,9 @@ func (m *mirrorer) retire(side int, stale map[transfer.Key]Instance, served map[
 	orphans := map[transfer.Key]time.Time{}
 	for k, in := range stale {
 		s := &step{in: in, why: "gone at " + m.sides[1-side].Name}
+		if !m.rules.selects(k) || !m.feeds(side) {
+			s.why = "a mirror that is not carried any more"
+		}
 		since, again := m.orphans[side][k]
 		if !again {
 			since = time.Now()

@@ -297,3 +297,37 @@ func TestATypeThatASideCannotKeep(t *testing.T) {
 		}
 	})
 }
+
+func TestALinkKnowsItsMirrors(t *testing.T) {
+	linked(t, Both, Manual, func(p pair) {
+		restart := func(what string, a, b int) {
+			p.t.Helper()
+			m := newMirrorer(p.Link)
+			for range 3 {
+				m.round(p.t.Context())
+				faketime.Pass(p.rules.Grace)
+			}
+			if len(p.a.instances) != a || len(p.b.instances) != b {
+				p.t.Fatalf("%s: %v and %v", what, p.a.instances, p.b.instances)
+			}
+		}
+		add := func(name string) transfer.Key {
+			k := transfer.Key{Kind: transfer.Ephemeral, Group: "G", Name: name}
+			p.a.instances[k] = Instance{Key: k, Healthy: true, Enabled: true}
+			return k
+		}
+		edited, _ := add("edited"), add("dropped")
+		restart("mirrored", 2, 2)
+		delete(p.b.instances[edited].Metadata, "pharos.origin")
+		delete(p.a.instances, edited)
+		restart("the provider of an edited mirror has stopped", 1, 1)
+		p.rules.Services.Match = []string{"G/edited"}
+		foreign := add("foreign")
+		p.b.instances[foreign] = Instance{Key: foreign, Healthy: true, Metadata: map[string]string{"pharos.origin": "a"}}
+		if restart("a service is not carried any more", 2, 1); !p.b.instances[foreign].Healthy {
+			p.t.Error("the mirror of another link is gone")
+		}
+		delete(p.a.instances, foreign)
+		restart("nobody's mirror", 1, 0)
+	})
+}

@@ -1,6 +1,9 @@
 package naming
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // MetaOrigin marks a mirror: a copy of an instance that is registered at another server, whose
 // name is the value. Requests with the mark never displace a provider that has registered here
@@ -11,6 +14,16 @@ const MetaOrigin = "pharos.origin"
 func isMirror(in *Instance) bool {
 	_, ok := in.Metadata.Get(MetaOrigin)
 	return ok
+}
+
+// withoutOrigin returns what counts of the metadata of an overlay. Only the registration says
+// whether an instance is a mirror: one that passed for an original would be mirrored back.
+func withoutOrigin(set *Metadata) *Metadata {
+	mark := func(p Pair) bool { return p.Name == MetaOrigin }
+	if !slices.ContainsFunc(set.Pairs(), mark) {
+		return set
+	}
+	return NewMetadata(slices.DeleteFunc(slices.Clone(set.Pairs()), mark))
 }
 
 // mirrorHold returns for how long the mirrors of c outlive their replicator. c.mu is held.

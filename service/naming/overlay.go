@@ -40,7 +40,7 @@ func (o *Overlay) shown(in *Instance) *Instance {
 	if o.Enabled != nil {
 		out.Enabled = *o.Enabled
 	}
-	out.Metadata = in.Metadata.under(o.Metadata)
+	out.Metadata = in.Metadata.under(withoutOrigin(o.Metadata))
 	return &out
 }
 

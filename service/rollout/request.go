@@ -86,7 +86,8 @@ func (r *Request) targets(n *naming.Service, v *naming.View) (all []Target, err 
 		delete(chosen, addressOf(in)) // two connections may publish one address
 		up := named && (r.Kind == Ramp || r.Kind == Swap)
 		down := in.Enabled && r.Kind != Ramp && named == (r.Kind == Drain)
-		if !first || !up && !down {
+		// A mirror follows its original, which a plan of its own data centre steers.
+		if _, mirror := in.Metadata.Get(naming.MetaOrigin); mirror || !first || !up && !down {
 			continue
 		}
 		if d, ok := n.DetailOf(v.Key, addressOf(in)); ok {

@@ -211,3 +211,16 @@ func TestRefusalsAndBounds(t *testing.T) {
 		st.Must(t, l.undo(1, false))
 	})
 }
+
+func TestMirrorsAreLeftAlone(t *testing.T) {
+	run(t, func(t *testing.T, l *lab) {
+		t.Helper()
+		l.register("green")
+		l.register("west", func(r *naming.Registration) { r.Metadata = naming.MetaOrigin + "=west" })
+		hidden := `{"pharos.origin":null}` // an edit does not make it an original
+		st.Must(t, l.Nodes[1].Naming.Patch(t.Context(), &naming.Patch{Key: orders(), IP: "west", Port: 80, Cluster: naming.DefaultCluster, Metadata: &hidden}))
+		st.Refused(t, "a drain of a mirror", l.try(rollout.Request{Kind: rollout.Drain, Instances: "west:80"}), service.BadParam)
+		l.start(rollout.Request{Kind: rollout.Zone, Instances: "cluster=east"})
+		l.after(2, "done: blue 1, green 1 off, west 1")
+	})
+}

@@ -113,7 +113,7 @@ func (s *Service) add(k naming.Key, plans []Plan, r Request) (_ []Plan, err erro
 		return nil, err
 	}
 	if len(p.Targets) == 0 {
-		return nil, service.Errorf(service.BadParam, "there is nothing to do: no enabled instance would be drained").Keyed("plan_empty")
+		return nil, service.Errorf(service.BadParam, "there is nothing to do: no enabled instance would be drained, and mirrors of another data centre are left alone").Keyed("plan_empty")
 	}
 	for _, other := range plans {
 		if p.ID = max(p.ID, other.ID+1); other.running() && p.overlaps(other) {
