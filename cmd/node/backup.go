@@ -2,6 +2,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"path/filepath"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/controller/backups"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/mask"
@@ -37,7 +39,7 @@ func openBackups(n *Node) error {
 		Embedded: n.db, Rows: n.rows, Keys: keys, Current: n.current, Store: store, Temp: filepath.Join(n.set.Data.Dir, tempDir),
 		Interval: (n.set.Backup.Interval + time.Second - 1).Truncate(time.Second), Keep: n.set.Backup.Keep,
 		Schedules: func() bool { return n.ready() == nil && (local || n.leads()) },
-		Node:      n.ops.Address(), Version: n.version, Log: n.log,
+		Node:      n.ops.Address(), Version: n.version, Log: n.log, Identity: n.identifyStores,
 	})
 	n.loops, n.closers = append(n.loops, n.backups.Run), append(n.closers, n.backups.Close)
 	observeBackups(n.reg, n.backups.Schedule)
@@ -56,6 +58,11 @@ func observeBackups(reg *prometheus.Registry, now func() backup.Schedule) {
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "pharos_backup_failures_total", Help: "Failed attempts of the schedule."},
 			func() float64 { return float64(now().Failures) }),
 	)
+}
+
+// recordRetention tells the time machine by which rule history is pruned.
+func (n *Node) recordRetention(ctx context.Context) error {
+	return n.db.RecordRetention(ctx, n.writer(n.db), persistence.Retention{Days: n.set.Config.RetentionDays, Keep: n.set.Config.HistoryVersions})
 }
 
 // openTimeMachine builds the time machine, and returns its routes and those of backups.

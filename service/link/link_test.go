@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/transfer"
 	"github.com/pharos-registry/pharos/test/faketime"
 )
@@ -190,6 +191,8 @@ func TestAWipedServerDeletesNothing(t *testing.T) {
 		p.settles("1|1|0")
 		clear(p.a.configs)
 		p.settles("|1|3")
+		p.a.set("y", "1")
+		p.settles("|1|2") // what was held stays held
 		p.rules.MaxDeletions = 3
 		p.settles("||0")
 	})
@@ -258,5 +261,73 @@ func TestMirrors(t *testing.T) {
 		p.a.down = true
 		after(time.Hour, "at the end of the hold", 1, 1)
 		after(10*time.Second, "given up", 1, 0)
+	})
+}
+
+func TestAnotherStoreDeletesNothing(t *testing.T) {
+	for _, limit := range []int{0, 1, 100} { // a limit that stood before is no decision
+		linked(t, Both, FromWins, func(p pair) {
+			id := persistence.Identity{Embedded: "log", Rows: "first"}
+			p.rules.MaxDeletions, p.sides[from].Identity = limit, func() persistence.Identity { return id }
+			p.a.configs = map[string]string{"x": "1", "y": "1", "z": "1"}
+			p.settles("1|1|0")
+			id = persistence.Identity{} // as an older node answers
+			p.settles("1|1|0")
+			id.Rows = "second"
+			p.a.set("x", "")
+			p.settles("|1|1")
+			p.settles("|1|1")
+			if limit != 1 {
+				p.a.set("y", "") // the new store had it, so this is a deletion
+				p.settles("|1|1")
+			}
+			p.rules.MaxDeletions = 2
+			p.settles("||0")
+		})
+	}
+}
+
+func TestATypeThatASideCannotKeep(t *testing.T) {
+	linked(t, Both, Manual, func(p pair) {
+		p.sides[from].NoTOML = true
+		m, now := newMerger(p.Link), [2]transfer.Record{{"content": "1", "type": "text"}, {"content": "1", "type": "toml"}}
+		c, err := m.change(p.t.Context(), transfer.Key{Kind: transfer.Config}, now, from)
+		if err != nil || c.Record["type"] != "toml" || m.digest(now[from]) != m.digest(now[to]) {
+			p.t.Errorf("it differs, or is lost: %+v, %v", c, err)
+		}
+	})
+}
+
+func TestALinkKnowsItsMirrors(t *testing.T) {
+	linked(t, Both, Manual, func(p pair) {
+		restart := func(what string, a, b int) {
+			p.t.Helper()
+			m := newMirrorer(p.Link)
+			for range 3 {
+				m.round(p.t.Context())
+				faketime.Pass(p.rules.Grace)
+			}
+			if len(p.a.instances) != a || len(p.b.instances) != b {
+				p.t.Fatalf("%s: %v and %v", what, p.a.instances, p.b.instances)
+			}
+		}
+		add := func(name string) transfer.Key {
+			k := transfer.Key{Kind: transfer.Ephemeral, Group: "G", Name: name}
+			p.a.instances[k] = Instance{Key: k, Healthy: true, Enabled: true}
+			return k
+		}
+		edited, _ := add("edited"), add("dropped")
+		restart("mirrored", 2, 2)
+		delete(p.b.instances[edited].Metadata, "pharos.origin")
+		delete(p.a.instances, edited)
+		restart("the provider of an edited mirror has stopped", 1, 1)
+		p.rules.Services.Match = []string{"G/edited"}
+		foreign := add("foreign")
+		p.b.instances[foreign] = Instance{Key: foreign, Healthy: true, Metadata: map[string]string{"pharos.origin": "a"}}
+		if restart("a service is not carried any more", 2, 1); !p.b.instances[foreign].Healthy {
+			p.t.Error("the mirror of another link is gone")
+		}
+		delete(p.a.instances, foreign)
+		restart("nobody's mirror", 1, 0)
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -48,10 +47,13 @@ type merger struct {
 	kinds   []transfer.Kind
 	ignored []string
 	items   map[transfer.Key]*item
+	spaces  int               // that the last round has looked at
+	unknown []Difference      // those of them that neither side has
+	hints   map[string]string // for these, by their ids
 }
 
 func newMerger(l *Link) *merger {
-	return &merger{Link: l, kinds: l.kinds(), ignored: slices.Concat(l.sides[from].Lacks, l.sides[to].Lacks)}
+	return &merger{Link: l, kinds: l.kinds(), ignored: slices.Concat(l.sides[from].Lacks, l.sides[to].Lacks), hints: map[string]string{}}
 }
 
 func (m *merger) carries(k transfer.Key) bool {
@@ -71,12 +73,15 @@ func (m *merger) round(ctx context.Context) outcome {
 			return out
 		}
 	}
-	due = m.deletions()
+	if due, out.err = m.deletions(); out.err != nil {
+		return out
+	}
 	for _, kind := range slices.Backward(m.kinds) {
 		if out.err = m.mergeAll(ctx, due[kind], true); out.err != nil {
 			return out
 		}
 	}
+	out.spaces, out.differences = m.spaces-len(m.unknown), m.unknown
 	for k, it := range m.items {
 		switch it.verdict {
 		case absent:
@@ -111,6 +116,11 @@ func (m *merger) list(ctx context.Context) (err error) {
 	if err := cmp.Or(errs[:]...); err != nil {
 		return err
 	}
+	for _, side := range m.sides {
+		if err := m.identify(side); err != nil {
+			return err
+		}
+	}
 	for side, list := range lists {
 		for _, e := range list {
 			if m.items[e.Key] == nil {
@@ -122,7 +132,9 @@ func (m *merger) list(ctx context.Context) (err error) {
 	maps.DeleteFunc(m.items, func(k transfer.Key, it *item) bool {
 		return !m.carries(k) || it.ancestor == ancestor{} && (!it.listed || m.orphan(k))
 	})
-	return nil
+	m.spaces = len(spaces)
+	m.unknown, err = m.unknownNamespaces(ctx, lists)
+	return err
 }
 
 // orphan reports whether k is a role that Nacos has kept of a deleted user. A later user of
@@ -157,31 +169,6 @@ func (m *merger) due() map[transfer.Kind][]*item {
 		due[it.key.Kind] = append(due[it.key.Kind], it)
 	}
 	return due
-}
-
-// deletions returns the doomed items, or none if there are too many.
-func (m *merger) deletions() map[transfer.Kind][]*item {
-	due := map[transfer.Kind][]*item{}
-	missing, survivors := 0, 0
-	for k, it := range m.items {
-		switch listed := it.stamps[from] != "" && it.stamps[to] != ""; {
-		case it.verdict == doomed:
-			due[k.Kind] = append(due[k.Kind], it)
-			missing++
-		case it.Base == "" || k.Kind.IsSetting():
-		case !listed && it.verdict == unsettled: // else failed reads would let a loss pass in portions
-			missing++
-		case listed && !k.Kind.IsAccount(): // a new server has an administrator, too
-			survivors++
-		}
-	}
-	if !m.rules.tooMany(missing, survivors == 0) {
-		return due
-	}
-	for _, it := range slices.Concat(slices.Collect(maps.Values(due))...) {
-		it.why += fmt.Sprintf(": one of %d deletions at once; allow them with --max-deletions %[1]d, or remove the state to copy all back", missing)
-	}
-	return nil
 }
 
 func (m *merger) mergeAll(ctx context.Context, items []*item, mayDelete bool) error {
