@@ -16,16 +16,24 @@ import (
 // maxAudited limits the recorded value of one parameter, in bytes.
 const maxAudited = 256
 
-// Audit records the writes of consoles and operators, the writes of configs, and calls
-// that were denied. It goes around Authorize. If a record cannot be written, that is
-// logged: the server must go on although the disk is full.
+// Audit records the writes of consoles and operators, the writes of configs, looks at
+// secrets, and calls that were denied. It goes around Authorize. If a record cannot be
+// written, that is logged: the server must go on although the disk is full.
 func Audit(l *audit.Log, log *slog.Logger) Middleware {
+	write := func(r audit.Record) {
+		if err := l.Append(r); err != nil {
+			log.Error("the audit log cannot be written", "error", err)
+		}
+	}
 	return func(r *Route, next Handler) Handler {
 		if r.Access.Class == Public && !r.Audited && !r.Login {
 			return next
 		}
 		return func(q *Request) (any, error) {
 			v, err := next(q)
+			for _, seen := range q.looks {
+				write(seen.record(q))
+			}
 			a := q.access
 			if a == nil {
 				a = &r.Access
@@ -36,9 +44,7 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 			if !writes && !refused || r.Login && !refused || q.anonymous {
 				return v, err
 			}
-			if e := l.Append(record(q, cause, refused)); e != nil {
-				log.Error("the audit log cannot be written", "error", e)
-			}
+			write(record(q, cause, refused))
 			return v, err
 		}
 	}

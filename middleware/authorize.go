@@ -33,8 +33,9 @@ const (
 // GuardOptions are what a Guard needs.
 type GuardOptions struct {
 	Auth       *auth.Service
-	Client     Mode // of routes for SDKs
-	Management Mode // of routes for consoles and operators; Observe is Enforce from the first administrator on
+	Client     Mode  // of routes for SDKs
+	Management Mode  // of the admin API; Observe is Enforce from the first administrator on
+	Console    *Mode // the same for the console's API; nil: as Management
 
 	IdentityKey   string // a header that servers of a Nacos set-up send; "" for none
 	IdentityValue string
@@ -67,10 +68,16 @@ func NewGuard(o GuardOptions) *Guard {
 	return g
 }
 
-var errNotLocal = &service.Error{
-	Code: service.Forbidden,
-	Msg:  "until there is an administrator, this is allowed only on the server's machine: create the first administrator and log in",
-}
+var (
+	errNotLocal = &service.Error{
+		Code: service.Forbidden,
+		Msg:  "until there is an administrator, this is allowed only on the server's machine: create the first administrator and log in",
+	}
+	errCredentials = &service.Error{
+		Code: service.Unauthorized,
+		Msg:  "credentials need a login even if authorization is off: create the first administrator if there is none, and log in",
+	}
+)
 
 // Authorize returns the middleware. It runs after routing, and decides by the matched
 // route, never by the path.
@@ -79,14 +86,18 @@ func (g *Guard) Authorize() Middleware {
 		if r.Access.Class == Public {
 			return next
 		}
+		own := g.switchOf(r)
 		return func(q *Request) (any, error) {
-			q.access = r.access(&q.Params)
-			mode := g.mode(q.access)
+			q.access, q.switched = r.access(&q.Params), own
+			if q.OnConsolePort() {
+				q.switched, q.veiled = max(own, g.console()), g.Closed()
+			}
+			mode := g.modeBy(q.switched, q.access)
 			if mode == Off || q.FromPeer || g.fromServer(q.HTTP().Header.Get) {
 				return next(q)
 			}
 			q.guard, q.mode = g, mode
-			if mode == Observe && q.access.Local && !q.Local() {
+			if mode == Observe && q.access.Class == Management && q.access.Early == Local && !q.Local() {
 				q.mode = Enforce
 				return nil, g.denied(q, errNotLocal)
 			}
@@ -111,23 +122,6 @@ func (g *Guard) decide(ctx context.Context, mode Mode, check func() error) error
 	return err
 }
 
-// mode returns the mode for a route now. Management is open while there is no
-// administrator who could log in, unless Enforce is set; but users and permissions can
-// never be changed then, as the changes would stay in force.
-func (g *Guard) mode(a *Access) Mode {
-	switch {
-	case a.Class == Client:
-		return g.o.Client
-	case g.o.Management == Observe && (g.o.Auth.Settled() || a.lasting()):
-		return Enforce
-	default:
-		return g.o.Management
-	}
-}
-
-// Closed reports whether users have to log in at the console now.
-func (g *Guard) Closed() bool { return g.mode(&Access{Class: Management}) == Enforce }
-
 // fromServer reports whether the headers of a call have the identity that the operator
 // has set for the servers of a Nacos set-up. A User-Agent proves nothing.
 func (g *Guard) fromServer(header func(name string) string) bool {
@@ -140,7 +134,9 @@ func (g *Guard) fromServer(header func(name string) string) bool {
 
 func (g *Guard) check(q *Request) error {
 	user, err := g.identify(q)
-	if err != nil {
+	if q.access.Credentials && q.switched == Off && errors.Is(err, auth.ErrAnonymous) {
+		return errCredentials
+	} else if err != nil {
 		return err
 	}
 	q.User = user
@@ -251,8 +247,11 @@ func (q *Request) Viewer() auth.Viewer {
 // StillIn authenticates the caller of a long request again, and returns an error if the
 // request would be refused now.
 func (q *Request) StillIn() error {
-	if q.guard == nil || q.mode != Enforce {
+	if q.guard == nil || q.guard.modeBy(q.switched, q.access) != Enforce {
 		return nil
+	}
+	if q.mode != Enforce { // it began before there was an administrator, and is not filtered
+		return auth.ErrAnonymous
 	}
 	_, err := q.guard.identify(q)
 	return err

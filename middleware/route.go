@@ -34,6 +34,21 @@ const (
 	Write
 )
 
+// Callers are those who may call a route without a login, while nobody could log in as an
+// administrator.
+type Callers uint8
+
+// The callers. The zero value keeps strangers out, so that a new route is closed unless its
+// row opens it.
+const (
+	// Local are the callers on this machine: see Request.Local.
+	Local Callers = iota
+	// Anybody is every caller.
+	Anybody
+	// Nobody is no caller.
+	Nobody
+)
+
 // Access is the permission that a route requires.
 type Access struct {
 	Class  Class
@@ -50,9 +65,11 @@ type Access struct {
 	Self bool
 	// Basic is set if callers may use HTTP Basic authentication, as Prometheus does.
 	Basic bool
-	// Local is set if, while management is open for want of an administrator, the route is
-	// open only to callers on this machine.
-	Local bool
+	// Early is who may call a route of Management until there is an administrator.
+	Early Callers
+	// Credentials is set if the route gives out or sets credentials. If authorization is off,
+	// it is guarded as if nothing were set.
+	Credentials bool
 
 	// How a route with NamingResource or ConfigResource reads the parameters.
 	Wide    bool // all services of the group, all configs of the namespace: no name is read
@@ -74,11 +91,24 @@ func ManageEach(do Action, resource string) Access {
 	return a
 }
 
-// lasting reports whether a write takes effect beyond the time without an administrator:
-// one to users, roles or permissions. So does any access to the files of backups.
-func (a *Access) lasting() bool {
-	return a.Action == Write && (a.Resource == "console/users" || a.Resource == "console/roles" || a.Resource == "console/permissions" ||
-		a.Resource == "console/user/password") || a.Resource == BackupFiles
+// Open returns the access of a route that anybody may call until there is an administrator. Such
+// a route gives out no credentials, makes the server dial nothing that the caller names, and
+// changes only what the routes of Nacos 2 can change too.
+func (a Access) Open() Access {
+	a.Early = Anybody
+	return a
+}
+
+// Closed returns the access of a route that nobody may call until there is an administrator.
+func (a Access) Closed() Access {
+	a.Early = Nobody
+	return a
+}
+
+// Always returns the access of a route that stays guarded if authorization is off.
+func (a Access) Always() Access {
+	a.Credentials = true
+	return a
 }
 
 // BackupFiles is the resource of the files of backups, which have secrets that no other route answers.
@@ -146,6 +176,7 @@ type Route struct {
 	WhoAmI   bool                // it returns the caller's identity; a caller without credentials does not count as denied
 	Session  Use                 // whether the cookie of a console session authenticates the caller
 	Ours     bool                // only the console of Pharos calls it: writes need its header
+	Unmasked bool                // programs read configs by it, so secrets are hidden only on the console's port
 	Stays    bool                // if its module is switched off it says so; other routes are unknown then
 	Do       Handler
 }

@@ -141,7 +141,7 @@ func (n *Node) routes(requests *middleware.Metrics) ([][]middleware.Route, error
 		cards,
 		registry.PluginRoutes(names),
 		steering,
-		transferRoutes(n, on, spaces),
+		transferRoutes(n, on, spaces, masker),
 		domains.Routes(n.domains),
 		configs.Routes(conf),
 		configs.ApplyRoutes(conf, n.applier),

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/doctor"
 )
 
 // openAuth builds authentication and the guard of the routes.
@@ -39,7 +40,7 @@ func (n *Node) openAuth(ctx context.Context) error {
 	n.closers = append(n.closers, n.auth.Close)
 	n.loops = append(n.loops, n.auth.Run)
 	n.guard = middleware.NewGuard(middleware.GuardOptions{
-		Auth: n.auth, Client: mode(a.Client()), Management: management(a),
+		Auth: n.auth, Client: mode(a.Client()), Management: mode(a.AdminAPI()), Console: new(mode(a.ConsoleAPI())),
 		IdentityKey: a.IdentityKey, IdentityValue: a.IdentityValue, Log: n.log, Reg: n.reg,
 	})
 	if err := n.openAudit(); err != nil || n.raft != nil { // in a cluster the administrator is created once the log runs: see bringUp
@@ -104,34 +105,46 @@ func mode(m settings.AuthMode) middleware.Mode {
 	}
 }
 
-// management returns the mode of the routes for consoles and operators. Unless
-// enforcement is configured explicitly, it begins with the first administrator: before
-// that, no one could log in.
-func management(a settings.Auth) middleware.Mode {
-	said := a.Enabled == settings.Yes || a.Admin == settings.Yes || a.Console == settings.Yes || a.Mode == string(settings.AuthEnforce)
-	if m := mode(a.Management()); m != middleware.Enforce || said {
-		return m
-	}
-	return middleware.Observe
-}
-
 // firstAdmin creates the first administrator with the configured password, or makes the
-// code with which one can be created from another machine.
+// code with which one can be created from another machine. Credentials need one even if
+// authorization is off.
 func (n *Node) firstAdmin(ctx context.Context) error {
-	if n.auth.HasAdmin() || n.set.Auth.Client() == settings.AuthOff {
+	if n.auth.HasAdmin() {
 		return nil
 	}
 	if p := n.set.Auth.AdminPassword; p != "" {
-		if _, err := n.auth.CreateAdmin(ctx, p); errors.Is(err, auth.ErrAdminExists) {
+		switch _, err := n.auth.CreateAdmin(ctx, p); {
+		case err == nil:
+			n.log.Info("the first administrator was made of pharos.auth.admin.password", "user", auth.AdminName)
+			return nil
+		case errors.Is(err, auth.ErrAdminExists):
 			return nil // another node was faster
-		} else if err != nil {
+		case n.set.Auth.Client() != settings.AuthOff:
 			return fmt.Errorf("pharos.auth.admin.password: %w", err)
+		default: // clients are served without one
+			n.log.Warn("no administrator could be made of pharos.auth.admin.password", "error", err)
 		}
-		n.log.Info("the first administrator was made of pharos.auth.admin.password", "user", auth.AdminName)
-		return nil
 	}
 	n.code = auth.OneTimeCode()
 	return nil
+}
+
+// examineAuth reports who is let in without a login.
+func (n *Node) examineAuth(found *doctor.Findings) {
+	a := n.set.Auth
+	if a.Client() != settings.AuthEnforce {
+		found.Add("auth_open", "")
+	}
+	if a.Client() == settings.AuthOff && a.Management() == settings.AuthOff {
+		found.Add("management_open", "")
+		return
+	}
+	if a.AdminAPI() == settings.AuthOff {
+		found.Add("admin_api_open", "")
+	}
+	if a.ConsoleAPI() == settings.AuthOff {
+		found.Add("console_open", "")
+	}
 }
 
 // announceCode logs the code, once the server can accept it.

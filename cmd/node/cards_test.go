@@ -48,7 +48,7 @@ func TestUnusedConfigsWithoutNaming(t *testing.T) {
 	g := fresh(t, func(s *settings.Settings) { s.Server.Function = settings.FunctionConfig })
 	for _, step := range [][2]string{{"POST", `"unused":{"total":1,`}, {"GET", `"unused":{"total":0,`}} {
 		g.call(step[0], "/nacos/v1/cs/configs?dataId=d&group=G&content=a", nil)
-		w := g.call("GET", governanceAPI+"/findings", func(r *http.Request) { r.RemoteAddr, r.Host = "127.0.0.1:1", "localhost" })
+		w := g.call("GET", governanceAPI+"/findings", fromHere)
 		if !strings.Contains(w.Body.String(), step[1]) {
 			t.Errorf("after %s: %s", step[0], w.Body)
 		}

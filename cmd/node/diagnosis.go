@@ -115,9 +115,7 @@ func (p *vitals) examine(ctx context.Context) (found doctor.Findings) {
 	if n.auth.HasShippedPassword() {
 		found.Add("default_password", "")
 	}
-	if n.set.Auth.Client() != settings.AuthEnforce {
-		found.Add("auth_open", "")
-	}
+	n.examineAuth(&found)
 	if n.drained.Load() {
 		found.Add("drained", p.self)
 	}

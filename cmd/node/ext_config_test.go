@@ -13,7 +13,7 @@ import (
 // ask calls our console's API and reads the data of the answer.
 func (g guarded) ask(t *testing.T, method, path string, form url.Values, data any) (status int, key string) {
 	t.Helper()
-	w := g.call(method, ext+path+"?"+form.Encode(), own())
+	w := g.call(method, ext+path+"?"+form.Encode(), own(fromHere))
 	var e struct {
 		Data  json.RawMessage `json:"data"`
 		Error struct {

@@ -116,9 +116,7 @@ func TestLabelPolicy(t *testing.T) {
 	t.Parallel()
 	g := fresh(t, nil)
 	g.publish(t, "public", "a", "a: 1")
-	if w := g.asking("", http.MethodPut, "/v3/console/ext/namespace/policy", form("namespaceId", "public", "protected", "true", "noteRequired", "true")); w.Code != http.StatusOK {
-		t.Fatal(w)
-	}
+	g.setPolicy(t, "public", "protected", "true", "noteRequired", "true")
 	p := g.must(t, "", "/plan", form("action", "config.label", "setDesc", "new", "selection", chosenIDs("a")))
 	for key, said := range map[string][]string{"unconfirmed": {"note", "because"}, "note_required": {"confirm", "public"}} {
 		if _, status, got := g.bulk(t, "", http.MethodPost, "/"+p.PlanID+"/apply", form(said...)); status != http.StatusBadRequest || got != key {

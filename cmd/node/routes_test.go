@@ -16,14 +16,12 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-var update = flag.Bool("update", false, "write testdata/routes.txt again")
+var update = flag.Bool("update", false, "write the pages in testdata again")
 
 // TestRoutes compares the route table with its page: a new route, or another right, is a
 // line of that file's diff.
 func TestRoutes(t *testing.T) {
 	t.Parallel()
-	var page bytes.Buffer
-	table := tabwriter.NewWriter(&page, 0, 0, 2, ' ', 0)
 	rows := []string{}
 	for _, r := range newGuarded(t).api.Routes() {
 		rows = append(rows, strings.Join([]string{r.Path, r.Method, dialectOf(r), whoMay(&r.Access), marksOf(r)}, "\t"))
@@ -32,8 +30,16 @@ func TestRoutes(t *testing.T) {
 			rows = append(rows, strings.Join([]string{r.Path + "?" + v.Param + "=" + v.Value, r.Method, dialectOf(r), whoMay(&v.Access), marksOf(r)}, "\t"))
 		}
 	}
+	samePage(t, "routes.txt", "PATH\tMETHOD\tDIALECT\tWHO MAY CALL IT\tMARKS", rows)
+}
+
+// samePage compares a table with its page in testdata.
+func samePage(t *testing.T, name, head string, rows []string) {
+	t.Helper()
+	var page bytes.Buffer
+	table := tabwriter.NewWriter(&page, 0, 0, 2, ' ', 0)
 	slices.Sort(rows)
-	for _, row := range slices.Insert(rows, 0, "PATH\tMETHOD\tDIALECT\tWHO MAY CALL IT\tMARKS") {
+	for _, row := range slices.Insert(rows, 0, head) {
 		_, _ = fmt.Fprintln(table, row)
 	}
 	_ = table.Flush()
@@ -42,7 +48,7 @@ func TestRoutes(t *testing.T) {
 		lines[i] = bytes.TrimRight(lines[i], " ")
 	}
 	got := bytes.Join(lines, []byte("\n"))
-	golden := filepath.Join("testdata", "routes.txt")
+	golden := filepath.Join("testdata", name)
 	if *update {
 		if err := os.WriteFile(golden, got, 0o600); err != nil {
 			t.Fatal(err)
@@ -53,7 +59,7 @@ func TestRoutes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(want, got) {
-		t.Errorf("the routes are not those of %s; go test ./cmd/node -run TestRoutes -update writes it, and its diff shows what changes:\n%s", golden, firstDifference(want, got))
+		t.Errorf("the routes are not those of %s; go test ./cmd/node -run %s -update writes it, and its diff shows what changes:\n%s", golden, t.Name(), firstDifference(want, got))
 	}
 }
 
@@ -100,7 +106,9 @@ func marksOf(r *middleware.Route) string {
 	}{
 		{"forwarded to the owner", r.Tag != nil},
 		{"or answered from the replica", r.Copy != nil},
-		{"local until there is an administrator", r.Access.Local},
+		{"local until there is an administrator", r.Access.Class == middleware.Management && r.Access.Early == middleware.Local},
+		{"closed until there is an administrator", r.Access.Early == middleware.Nobody},
+		{"credentials", r.Access.Credentials},
 		{"audited", r.Audited},
 		{"login", r.Login},
 		{"console only", r.Ours},

@@ -129,7 +129,7 @@ func (n *Node) listenConsole(ctx context.Context) net.Listener {
 }
 
 // onConsolePort maps the paths of the console's own port, which Nacos 3 has below the
-// root, to those of the API.
+// root, to those of the API. Management obeys the console's login there, and secrets are hidden.
 func (n *Node) onConsolePort(h http.Handler) http.Handler {
 	from, to := n.set.Console.ContextPath, n.set.Server.ContextPath
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -139,7 +139,7 @@ func (n *Node) onConsolePort(h http.Handler) http.Handler {
 			}
 			r.URL.Path, r.URL.RawPath = to+p, ""
 		}
-		h.ServeHTTP(w, r)
+		h.ServeHTTP(w, middleware.AtConsolePort(r))
 	})
 }
 
@@ -168,6 +168,7 @@ func (n *Node) announce(console net.Listener) {
 		"url", n.url(cmp.Or(s.Server.Bind, "localhost")),
 		"bind", "all addresses", "function", s.Server.Function, "mode", n.mode(),
 		"data", s.Data.Dir, "storage", cmp.Or(s.Storage.Platform, "embedded"), "auth", s.Auth.Client(),
+		"auth_admin_api", s.Auth.AdminAPI(), "auth_console", s.Auth.ConsoleAPI(),
 	}
 	if s.Server.Bind != "" {
 		said[3] = s.Server.Bind

@@ -82,18 +82,32 @@ func (a Auth) Client() AuthMode {
 	}
 }
 
-// Management returns the mode of the management and console APIs: off if that is set for
-// them or for everything, else enforce.
+// Management returns off if neither the admin API nor the console's API ever needs a login,
+// else enforce.
 func (a Auth) Management() AuthMode {
-	switch {
-	case a.Admin != Unsaid:
-		return a.Admin.mode()
-	case a.Console != Unsaid:
-		return a.Console.mode()
-	case a.Client() == AuthOff:
+	if a.AdminAPI() == AuthOff && a.ConsoleAPI() == AuthOff {
 		return AuthOff
-	default:
+	}
+	return AuthEnforce
+}
+
+// AdminAPI returns the mode of the admin API. Observe becomes enforce with the first
+// administrator: before that, no one could log in.
+func (a Auth) AdminAPI() AuthMode { return a.modeOf(a.Admin, a.Console) }
+
+// ConsoleAPI is AdminAPI for the console's API.
+func (a Auth) ConsoleAPI() AuthMode { return a.modeOf(a.Console, a.Admin) }
+
+// modeOf returns the mode of an API by its own switch. If that is not set, the switch of the
+// other API can close it, but never opens it.
+func (a Auth) modeOf(own, other Choice) AuthMode {
+	switch {
+	case own != Unsaid:
+		return own.mode()
+	case other == Yes, a.Enabled == Yes && a.Client() == AuthObserve:
 		return AuthEnforce
+	default:
+		return a.Client()
 	}
 }
 
@@ -102,9 +116,9 @@ func (a *Auth) keys() []key {
 	return []key{
 		{name: p + "system.type", env: []string{"NACOS_AUTH_SYSTEM_TYPE"}, doc: "who knows the passwords: nacos or ldap", value: oneOf(&a.SystemType, "nacos", "ldap")},
 		{name: "pharos.auth.mode", doc: "off, observe or enforce; empty follows nacos.core.auth.enabled, and is observe when that is not said", value: oneOf(&a.Mode, "", string(AuthOff), string(AuthObserve), string(AuthEnforce))},
-		{name: p + "enabled", env: []string{"NACOS_AUTH_ENABLE"}, doc: "true denies, false lets everything through; not said observes", value: choice(&a.Enabled)},
-		{name: p + "admin.enabled", env: []string{"NACOS_AUTH_ADMIN_ENABLE"}, doc: "the same for the management APIs; not said follows the others", value: choice(&a.Admin)},
-		{name: p + "console.enabled", env: []string{"NACOS_AUTH_CONSOLE_ENABLE"}, doc: "the same for the console's APIs", value: choice(&a.Console)},
+		{name: p + "enabled", env: []string{"NACOS_AUTH_ENABLE"}, doc: "true denies, false lets everything through but credentials; not said observes", value: choice(&a.Enabled)},
+		{name: p + "admin.enabled", env: []string{"NACOS_AUTH_ADMIN_ENABLE"}, doc: "the same for the admin API; not said follows nacos.core.auth.enabled, or a true for the console", value: choice(&a.Admin)},
+		{name: p + "console.enabled", env: []string{"NACOS_AUTH_CONSOLE_ENABLE"}, doc: "the same for the console's APIs; not said follows nacos.core.auth.enabled, or a true for the admin API", value: choice(&a.Console)},
 		{name: p + "caching.enabled", inert: true, env: []string{"NACOS_AUTH_CACHE_ENABLE"}, doc: "users and roles are read from memory and never stale", value: boolean(&a.Caching)},
 		{name: p + "server.identity.key", env: []string{"NACOS_AUTH_IDENTITY_KEY"}, doc: "header by which Nacos servers know each other", value: text(&a.IdentityKey)},
 		{name: p + "server.identity.value", env: []string{"NACOS_AUTH_IDENTITY_VALUE"}, secret: true, doc: "its value", value: text(&a.IdentityValue)},

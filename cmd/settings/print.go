@@ -45,7 +45,7 @@ func (l *Loaded) printDerived(line func(key, value, source string)) {
 	line("cluster.conf", orNone(s.Cluster.ConfFile), "")
 	line("ports", fmt.Sprintf("HTTP %d, gRPC %d, peers %d (cluster only), console %d (0 is off)",
 		s.Server.Port, s.Server.GRPCPort(), s.Server.PeerPort(), s.Console.Port), "")
-	line("authorization", fmt.Sprintf("SDK calls %s, management %s", s.Auth.Client(), s.Auth.Management()), "")
+	line("authorization", fmt.Sprintf("SDK calls %s, admin API %s, console %s", s.Auth.Client(), s.Auth.AdminAPI(), s.Auth.ConsoleAPI()), "")
 	line("ignored", orNone(strings.Join(l.Ignored, ", ")), "")
 }
 

@@ -29,17 +29,17 @@ type Deps struct {
 	SetUp       func(*middleware.Request) bool // reports whether a caller may create the first administrator
 }
 
-// The permissions.
+// The permissions. Accounts that were changed before there is an administrator would stay in force.
 //
 //nolint:gochecknoglobals // a table
 var (
 	open        = middleware.Access{Class: middleware.Public}
 	readUsers   = middleware.Manage(middleware.Read, "console/users")
-	writeUsers  = middleware.Manage(middleware.Write, "console/users")
+	writeUsers  = middleware.Manage(middleware.Write, "console/users").Closed()
 	readRoles   = middleware.Manage(middleware.Read, "console/roles")
-	writeRoles  = middleware.Manage(middleware.Write, "console/roles")
+	writeRoles  = middleware.Manage(middleware.Write, "console/roles").Closed()
 	readGrants  = middleware.Manage(middleware.Read, "console/permissions")
-	writeGrants = middleware.Manage(middleware.Write, "console/permissions")
+	writeGrants = middleware.Manage(middleware.Write, "console/permissions").Closed()
 	readAudit   = middleware.Manage(middleware.Read, "console/audit")
 )
 
@@ -52,14 +52,14 @@ func own(do middleware.Action, resource string) middleware.Access {
 
 // Routes returns the routes of Nacos's API.
 func Routes(d Deps) []middleware.Route {
-	return append(v1Routes(d), v3Routes(d)...)
+	return dialect.NacosRows(append(v1Routes(d), v3Routes(d)...))
 }
 
 // v1Routes returns the routes below /v1/auth.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	a := &users{d}
-	self := own(middleware.Write, "console/user/password")
+	self := own(middleware.Write, "console/user/password").Closed()
 	const roles, grants = "/v1/auth/roles", "/v1/auth/permissions"
 	user := middleware.Below("/v1/auth/users", "/v1/auth") // Nacos has the routes of users twice
 	rows := []middleware.Route{
@@ -93,7 +93,7 @@ func v3Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const user, role, grant = "/v3/auth/user", "/v3/auth/role", "/v3/auth/permission"
 	a := &users{d}
-	self := own(middleware.Write, "console/user/password")
+	self := own(middleware.Write, "console/user/password").Closed()
 	rows := []middleware.Route{
 		{Method: post, Path: user + "/login", Dialect: dialect.V3Login, Access: open, Login: true, Do: a.login},
 		{Method: post, Path: user + "/logout", Access: self, Do: dialect.Unwrapped(a.logout)},
@@ -130,21 +130,21 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	peers.Handle(d.Peers, askSessions, func(q userQuestion) []sessionLine { return s.here(q.User) })
 	const password, others, prefs = "console/user/password", "console/user/sessions", "console/user/prefs"
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: get, Path: "/me", Access: own(middleware.Read, password), WhoAmI: true, Do: s.me},
+		{Method: get, Path: "/me", Access: own(middleware.Read, password).Open(), WhoAmI: true, Do: s.me},
 		{Method: post, Path: "/session", Access: open, Login: true, Do: s.open},
 		{Method: del, Path: "/session", Access: open, Do: s.close},
 		{Method: post, Path: "/setup", Access: open, Audited: true, Do: s.setup},
-		{Method: put, Path: "/me/password", Access: own(middleware.Write, password), Do: s.changePassword},
+		{Method: put, Path: "/me/password", Access: own(middleware.Write, password).Closed(), Do: s.changePassword},
 
 		// The handlers ask whether the caller may manage those of other users.
-		{Method: get, Path: "/sessions", Access: own(middleware.Read, others), Do: s.list},
+		{Method: get, Path: "/sessions", Access: own(middleware.Read, others).Open(), Do: s.list},
 		{Method: del, Path: "/sessions", Access: own(middleware.Write, others), Do: s.end},
 
-		{Method: get, Path: "/prefs", Access: own(middleware.Read, prefs), Do: s.preferences},
-		{Method: put, Path: "/prefs", Access: own(middleware.Write, prefs), Do: s.setPreference},
+		{Method: get, Path: "/prefs", Access: own(middleware.Read, prefs).Open(), Do: s.preferences},
+		{Method: put, Path: "/prefs", Access: own(middleware.Write, prefs).Open(), Do: s.setPreference},
 
-		{Method: get, Path: "/rights/explain", Access: readGrants, Do: unwrappedResult((&users{d}).explain)},
-		{Method: get, Path: "/audit", Access: readAudit, Do: r.browse},
+		{Method: get, Path: "/rights/explain", Access: readGrants.Open(), Do: unwrappedResult((&users{d}).explain)},
+		{Method: get, Path: "/audit", Access: readAudit.Open(), Do: r.browse},
 	})
 }
 

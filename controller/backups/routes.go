@@ -33,11 +33,11 @@ func Routes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &handlers{d}
 	read, write := middleware.Manage(middleware.Read, "console/backups"), middleware.Manage(middleware.Write, "console/backups")
-	file := middleware.Manage(middleware.Read, middleware.BackupFiles)
+	file := middleware.Manage(middleware.Read, middleware.BackupFiles).Closed().Always()
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: get, Path: "/backups", Access: read, Do: a.list},
+		{Method: get, Path: "/backups", Access: read.Open(), Do: a.list},
 		{Method: post, Path: "/backups", Access: write, Do: a.create},
-		{Method: http.MethodDelete, Path: "/backups", Access: middleware.Manage(middleware.Write, middleware.BackupFiles), Do: a.remove},
+		{Method: http.MethodDelete, Path: "/backups", Access: middleware.Manage(middleware.Write, middleware.BackupFiles).Closed().Always(), Do: a.remove},
 		{Method: get, Path: "/backups/verify", Access: read, Do: a.verify},
 		{Method: get, Path: "/backups/file", Access: file, Audited: true, Session: middleware.Alone, Do: a.download},
 		{Method: get, Path: "/timemachine", Access: read, Do: a.view},

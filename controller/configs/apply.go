@@ -26,7 +26,7 @@ func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
 	const encoded = 3*config.MaxChangeSetLen + 16384 // each byte may be percent-encoded
 	a := &changeSets{d, applier}
 	return dialect.ExtRows(middleware.Config, []middleware.Route{
-		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach, MaxBody: encoded, Do: a.apply},
+		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach.Open(), MaxBody: encoded, Do: a.apply},
 	})
 }
 

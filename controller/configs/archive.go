@@ -20,8 +20,8 @@ import (
 // archives exports, imports and clones configs.
 type archives struct{ Deps }
 
-// export exports an archive. shown, if not nil, transforms each content.
-func (a *archives) export(v2 bool, shown config.Shown) middleware.Handler {
+// export exports an archive.
+func (a *archives) export(v2 bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		if _, ok := q.Params.Lookup("ids"); !ok {
@@ -33,18 +33,18 @@ func (a *archives) export(v2 bool, shown config.Shown) middleware.Handler {
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		return a.archiveOf(q, e, v2, shown)
+		return a.archiveOf(q, e, v2)
 	}
 }
 
 // archiveOf returns an archive as a download.
-func (a *archives) archiveOf(q *middleware.Request, e config.Export, v2 bool, shown config.Shown) (any, error) {
+func (a *archives) archiveOf(q *middleware.Request, e config.Export, v2 bool) (any, error) {
 	x, err := a.Config.Export(q.Context(), e, form.Permit(q, auth.Read))
 	if err != nil {
 		return nil, err
 	}
 	return dialect.Download(q, a.Log, "nacos_config_export_"+time.Now().Format("20060102150405")+".zip", func(w io.Writer) error {
-		return x.WriteTo(q.Context(), w, v2, shown)
+		return x.WriteTo(q.Context(), w, v2, form.Secrets(q, a.Masker).Show)
 	})
 }
 
@@ -69,11 +69,16 @@ func (a *archives) exportFound(q *middleware.Request) (any, error) {
 	if len(e.IDs) == 0 { // none named would be all
 		return nil, service.Errorf(service.NotFound, "no config is found")
 	}
-	return a.archiveOf(q, e, true, form.Secrets(q, a.Masker).Show)
+	return a.archiveOf(q, e, true)
 }
 
 // importFile publishes the configs of an uploaded archive.
-func (a *archives) importFile(q *middleware.Request) (any, error) { return a.importLooking(q, nil) }
+func (a *archives) importFile(q *middleware.Request) (any, error) {
+	if a.masksPrograms(q) {
+		return a.importLooking(q, whole)
+	}
+	return a.importLooking(q, nil)
+}
 
 // importLooking is importFile that calls look, if not nil, for each content.
 func (a *archives) importLooking(q *middleware.Request, look func(content string) error) (any, error) {
@@ -95,8 +100,9 @@ func (a *archives) importLooking(q *middleware.Request, look func(content string
 	return importResult(out, err, "import success")
 }
 
-// clone copies configs into another namespace. mayRead is asked for each.
-func (a *archives) clone(q *middleware.Request, mayRead config.Permit) (any, error) {
+// clone copies configs into another namespace.
+func (a *archives) clone(q *middleware.Request) (any, error) {
+	mayRead := func(k config.Key) error { return form.Secrets(q, a.Masker).MayCopy(q.Context(), a.Config, k, q.May) }
 	f := form.Of(q)
 	tenant, policy := f.Declared("tenant", "String"), policyOf(q, &f)
 	if f.Err != nil {

@@ -194,6 +194,8 @@ func (a *browser) config(q *middleware.Request) (any, error) {
 	if see.Hides(k) {
 		t := see.Text(r.Content)
 		one.Content, one.Masks = t.Shown, hiddenIn(t)
+	} else {
+		one.Content = see.Show(k, r.Content) // which records the look
 	}
 	if one.Version, err = a.Config.NewestRelease(q.Context(), k); err != nil {
 		return nil, err

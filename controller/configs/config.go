@@ -85,6 +85,9 @@ func (a *configs) read(q *middleware.Request, k config.Key, tag string) (*config
 	if c != nil {
 		a.Queries.Config(k, ip, q.Header("Client-Appname"))
 	}
+	if c != nil && a.masksPrograms(q) {
+		c = &config.Text{Copy: c.Copy, Content: []byte(a.shown(q, k, string(c.Content)))}
+	}
 	return c, err
 }
 
@@ -142,6 +145,11 @@ func (a *configs) publishV2(q *middleware.Request) (any, error) {
 
 // write reads the parameters that all versions share, and writes the config.
 func (a *configs) write(q *middleware.Request, f *form.Form, p config.Publish) (any, error) {
+	if a.masksPrograms(q) {
+		if err := whole(p.Content); err != nil {
+			return nil, err
+		}
+	}
 	p.Tag, p.BetaIPs, p.CASMD5 = f.Text("tag"), q.Header("Betaips"), q.Header("Casmd5")
 	p.AppName, p.Type, p.EncryptedKey = f.TextOrNil("appName"), f.TextOrNil("type"), f.Text("encryptedDataKey")
 	p.Desc, p.Use, p.Effect, p.Schema = f.TextOrNil("desc"), f.TextOrNil("use"), f.TextOrNil("effect"), f.TextOrNil("schema")

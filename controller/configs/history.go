@@ -39,7 +39,11 @@ func (a *histories) version(q *middleware.Request) (*config.HistoryRow, error) {
 	if f.Err != nil {
 		return nil, longError(f.Err)
 	}
-	return a.Config.Version(q.Context(), k, nid)
+	h, err := a.Config.Version(q.Context(), k, nid)
+	if h != nil {
+		h.Content = a.shown(q, h.ConfigKey, h.Content)
+	}
+	return h, err
 }
 
 // previous returns the newest version of a config before the one that it has.
@@ -53,6 +57,7 @@ func (a *histories) previous(q *middleware.Request) (any, error) {
 	if err != nil || h == nil {
 		return nil, err
 	}
+	h.Content = a.shown(q, h.ConfigKey, h.Content)
 	return versionOf(h), nil
 }
 
@@ -67,6 +72,9 @@ func (a *histories) detail(q *middleware.Request) (any, error) {
 		if after, err = a.Config.ReplacedBy(q.Context(), h); err != nil {
 			return nil, err
 		}
+	}
+	if after != nil {
+		after.Content = a.shown(q, h.ConfigKey, after.Content)
 	}
 	return historyDetailOf(h, after), nil
 }

@@ -8,6 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/mask"
 )
 
@@ -17,6 +19,23 @@ func whole(content string) error {
 		return dialect.Refuse(http.StatusBadRequest, service.BadParam, "masked", "the content still has "+mask.Token+" where secrets were hidden: put the values in their places")
 	}
 	return nil
+}
+
+// masksPrograms reports whether the routes for programs hide secrets from this request.
+func (d Deps) masksPrograms(q *middleware.Request) bool { return d.Masker != nil && q.OnConsolePort() }
+
+// shown returns the content of a config as the caller may see it.
+func (d Deps) shown(q *middleware.Request, k config.Key, content string) string {
+	return form.Secrets(q, d.Masker).Show(k, content)
+}
+
+// mayFind refuses a search in contents to a caller from whom secrets are hidden: it would reveal them.
+func (d Deps) mayFind(q *middleware.Request, s *config.Search) error {
+	all := config.Key{Tenant: s.Tenant}
+	if see := form.Secrets(q, d.Masker); s.Detail == "" || !see.Masks() || see.MayReveal(all) {
+		return nil
+	}
+	return q.May(config.Secrets(all), auth.Read)
 }
 
 // revealed is a secret.

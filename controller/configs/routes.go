@@ -10,11 +10,9 @@ import (
 
 	"github.com/pharos-registry/pharos/controller/configs/longpoll"
 	"github.com/pharos-registry/pharos/controller/dialect"
-	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/controller/legal"
 	"github.com/pharos-registry/pharos/controller/park"
 	"github.com/pharos-registry/pharos/middleware"
-	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/mask"
@@ -39,11 +37,19 @@ type Deps struct {
 
 // Routes returns the routes of Nacos's API.
 func Routes(d Deps) []middleware.Route {
-	return slices.Concat(
-		d.rows(checkNames, append(v1Routes(d), v2Routes(d)...)),
+	return dialect.NacosRows(slices.Concat(
+		d.rows(checkNames, unmasked(append(v1Routes(d), v2Routes(d)...))),
 		d.rows(checkNamesV3, dialect.V3Rows(middleware.Config, v3Routes(d))),
-		d.rows(checkNamesV3, dialect.ProgramRows(middleware.Config, programRoutes(d))),
-	)
+		d.rows(checkNamesV3, dialect.ProgramRows(middleware.Config, unmasked(programRoutes(d)))),
+	))
+}
+
+// unmasked marks the rows for programs, which need the values and publish what they have read.
+func unmasked(rows []middleware.Route) []middleware.Route {
+	for i := range rows {
+		rows[i].Unmasked = true
+	}
+	return rows
 }
 
 // rows completes rows: their module, the limit of a body with a content, and the check of
@@ -132,12 +138,10 @@ func v1Routes(d Deps) []middleware.Route {
 		selector{"search", "accurate", c.search},
 		selector{"search", "blur", c.search},
 		selector{"beta", "true", c.showBeta},
-		selector{"export", "true", ar.export(false, nil)},
-		selector{"exportV2", "true", ar.export(true, nil)},
+		selector{"export", "true", ar.export(false)},
+		selector{"exportV2", "true", ar.export(true)},
 	)
-	postBy := choose(c.publish, selector{"import", "true", ar.importFile}, selector{"clone", "true", func(q *middleware.Request) (any, error) {
-		return ar.clone(q, form.Permit(q, auth.Read))
-	}})
+	postBy := choose(c.publish, selector{"import", "true", ar.importFile}, selector{"clone", "true", ar.clone})
 	deleteBy := choose(c.remove, selector{"delType", "ids", c.removeAll}, selector{"beta", "true", c.stopBeta})
 	historyBy := choose(h.get, selector{"search", "accurate", h.list})
 	rows := []middleware.Route{
@@ -216,7 +220,6 @@ func v3Routes(d Deps) []middleware.Route {
 func programRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const cs = "/v3/admin/cs/"
-	d.Masker = nil // programs publish what they have read
 	c, h, ar, w, op, caps := &configs{d}, &histories{d}, &archives{d}, &watchers{d}, &operators{d}, &capacities{d}
 	return []middleware.Route{
 		{Method: get, Path: "/v3/client/cs/config", Dialect: dialect.V3Client, Access: clientRead, Do: c.query},
@@ -259,27 +262,27 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	b, e, ar := &browser{d}, &editor{d}, &archives{d}
 	reveal := middleware.Manage(middleware.Read, middleware.RevealResource)
 	rows := []middleware.Route{
-		{Method: get, Path: "/configs", Access: readEach, Do: b.configs},
-		{Method: get, Path: "/config", Access: read, Do: b.config},
-		{Method: del, Path: "/config", Access: write, Do: e.remove},
-		{Method: post, Path: "/config/reveal", Access: reveal, Audited: true, Do: e.reveal},
-		{Method: post, Path: "/config/publish", Access: write, Do: e.publish},
-		{Method: post, Path: "/config/restore", Access: write, Do: e.restore},
-		{Method: post, Path: "/config/gray/promote", Access: write, Do: e.promote},
-		{Method: del, Path: "/config/gray", Access: write, Do: e.removeGray},
-		{Method: get, Path: "/config/versions", Access: read, Do: b.releasesOf},
-		{Method: get, Path: "/config/version", Access: read, Do: b.release},
-		{Method: get, Path: "/releases", Access: readEach, Do: b.releases},
-		{Method: get, Path: "/recycle", Access: readEach, Do: b.removed},
-		{Method: get, Path: "/config/export", Access: readEach, Session: middleware.Alone, Do: ar.exportFound},
-		{Method: post, Path: "/config/import/preview", Access: writeEach, Do: e.previewImport},
-		{Method: post, Path: "/config/import", Access: writeEach, Do: e.importFile},
-		{Method: get, Path: "/compare", Access: readEach, Do: b.compare},
+		{Method: get, Path: "/configs", Access: readEach.Open(), Do: b.configs},
+		{Method: get, Path: "/config", Access: read.Open(), Do: b.config},
+		{Method: del, Path: "/config", Access: write.Open(), Do: e.remove},
+		{Method: post, Path: "/config/reveal", Access: reveal.Open(), Audited: true, Do: e.reveal},
+		{Method: post, Path: "/config/publish", Access: write.Open(), Do: e.publish},
+		{Method: post, Path: "/config/restore", Access: write.Open(), Do: e.restore},
+		{Method: post, Path: "/config/gray/promote", Access: write.Open(), Do: e.promote},
+		{Method: del, Path: "/config/gray", Access: write.Open(), Do: e.removeGray},
+		{Method: get, Path: "/config/versions", Access: read.Open(), Do: b.releasesOf},
+		{Method: get, Path: "/config/version", Access: read.Open(), Do: b.release},
+		{Method: get, Path: "/releases", Access: readEach.Open(), Do: b.releases},
+		{Method: get, Path: "/recycle", Access: readEach.Open(), Do: b.removed},
+		{Method: get, Path: "/config/export", Access: readEach.Open(), Session: middleware.Alone, Do: ar.exportFound},
+		{Method: post, Path: "/config/import/preview", Access: writeEach.Open(), Do: e.previewImport},
+		{Method: post, Path: "/config/import", Access: writeEach.Open(), Do: e.importFile},
+		{Method: get, Path: "/compare", Access: readEach.Open(), Do: b.compare},
 
-		{Method: get, Path: "/config/convergence", Access: read, Do: b.convergence},
-		{Method: post, Path: "/config/gray/preview", Access: read, Do: b.previewGray},
-		{Method: post, Path: "/config/repush", Access: write, Do: e.repush},
-		{Method: get, Path: "/listeners", Access: readEach, Do: b.listeners},
+		{Method: get, Path: "/config/convergence", Access: read.Open(), Do: b.convergence},
+		{Method: post, Path: "/config/gray/preview", Access: read.Open(), Do: b.previewGray},
+		{Method: post, Path: "/config/repush", Access: write.Open(), Do: e.repush},
+		{Method: get, Path: "/listeners", Access: readEach.Open(), Do: b.listeners},
 	}
 	return d.rows(nil, dialect.ExtRows(middleware.Config, rows))
 }

@@ -25,7 +25,9 @@ func (a *configs) show(q *middleware.Request) (any, error) {
 	if err != nil || r == nil {
 		return nil, err
 	}
-	return detailOf(r), nil
+	d := detailOf(r)
+	d.Content = new(a.shown(q, k, r.Content))
+	return d, nil
 }
 
 // catalog returns what describes a config.
@@ -58,7 +60,7 @@ func (a *configs) showBeta(q *middleware.Request) (any, error) {
 		return dialect.NewRest(200, msg, nil), nil
 	}
 	item := configItem{
-		ID: itoa(g.ID), DataID: g.DataID, Group: g.Group, Content: &g.Content, MD5: &g.MD5,
+		ID: itoa(g.ID), DataID: g.DataID, Group: g.Group, Content: new(a.shown(q, k, g.Content)), MD5: &g.MD5,
 		EncryptedKey: &g.EncryptedDataKey, Tenant: g.Tenant, AppName: g.AppName,
 	}
 	return dialect.NewRest(200, msg, betaDetail{item, config.BetaIPs(g)}), nil
@@ -108,7 +110,7 @@ func (a *configs) search(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return dialect.PageOf(p.Total, pageNo, size, p.Items, foundBy(s)), nil
+	return dialect.PageOf(p.Total, pageNo, size, p.Items, a.foundBy(q, s)), nil
 }
 
 // searchContent finds configs by their names and their content.
@@ -124,17 +126,21 @@ func (a *configs) searchContent(q *middleware.Request) (any, error) {
 	if err := maySearch(q, &s); err != nil {
 		return nil, err
 	}
+	if err := a.mayFind(q, &s); err != nil {
+		return nil, err
+	}
 	p, err := a.Config.SearchContent(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err
 	}
-	return dialect.PageOf(p.Total, pageNo, size, p.Items, foundBy(s)), nil
+	return dialect.PageOf(p.Total, pageNo, size, p.Items, a.foundBy(q, s)), nil
 }
 
 // foundBy leaves out what the reference's search by tags does not read.
-func foundBy(s config.Search) func(*config.Row) configItem {
+func (d Deps) foundBy(q *middleware.Request, s config.Search) func(*config.Row) configItem {
 	return func(r *config.Row) configItem {
 		it := itemOf(r)
+		it.Content = new(d.shown(q, r.ConfigKey, r.Content))
 		if len(s.Tags) > 0 {
 			it.EncryptedKey = nil
 			if !s.Blur {

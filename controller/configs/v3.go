@@ -136,8 +136,8 @@ func (a *configs) searchContentV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := searchV3Of(q, &f)
 	s.Detail = f.Text("configDetail")
-	if s.Detail != "" && a.Masker != nil && !form.Secrets(q, a.Masker).MayReveal(config.Key{Tenant: s.Tenant}) { // a search reveals the content
-		return nil, q.May(config.Secrets(config.Key{Tenant: s.Tenant}), auth.Read)
+	if err := a.mayFind(q, &s); err != nil {
+		return nil, err
 	}
 	pageNo, size := f.Page()
 	if f.Err != nil {

@@ -19,7 +19,7 @@ func (a *archives) exportV3(q *middleware.Request) (any, error) {
 	if g := q.Params.Get("groupName"); g != "" {
 		q.Params.Set("group", g)
 	}
-	return a.export(true, form.Secrets(q, a.Masker).Show)(q)
+	return a.export(true)(q)
 }
 
 func (a *archives) importV3(q *middleware.Request) (any, error) {
@@ -47,9 +47,7 @@ func (a *archives) cloneV3(q *middleware.Request) (any, error) {
 		return nil, service.Errorf(service.ParamMissing, "required parameter 'targetNamespaceId' is missing")
 	}
 	q.Params.Set("tenant", target)
-	return importedV3(a.clone(q, func(k config.Key) error {
-		return form.Secrets(q, a.Masker).MayCopy(q.Context(), a.Config, k, q.May)
-	}))
+	return importedV3(a.clone(q))
 }
 
 func (a *archives) cloneAsAdmin(q *middleware.Request) (any, error) {

@@ -42,10 +42,10 @@ func BulkRoutes(d BulkDeps) []middleware.Route {
 	a := &plans{d}
 	read, write := middleware.ManageEach(middleware.Read, "console/bulk"), middleware.ManageEach(middleware.Write, "console/bulk")
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: post, Path: "/bulk/plan", Access: read, MaxBody: maxBulkBody, Do: a.plan}, // it changes nothing
-		{Method: get, Path: "/bulk/:id", Access: read, Do: a.get},
-		{Method: post, Path: "/bulk/:id/apply", Access: write, Do: a.apply},
-		{Method: post, Path: "/bulk/:id/undo-plan", Access: read, Do: a.planUndo},
+		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.plan}, // it changes nothing
+		{Method: get, Path: "/bulk/:id", Access: read.Open(), Do: a.get},
+		{Method: post, Path: "/bulk/:id/apply", Access: write.Open(), Do: a.apply},
+		{Method: post, Path: "/bulk/:id/undo-plan", Access: read.Open(), Do: a.planUndo},
 	})
 }
 

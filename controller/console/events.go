@@ -72,10 +72,12 @@ func wants(wanted []string, name string) bool {
 // visibleTopics returns the names of an event's topics that a subscriber wants and may see.
 func visibleTopics(q *middleware.Request, topics []live.Topic, wanted []string) []string {
 	var out []string
+	who := q.Viewer()
 	for _, t := range topics {
 		name := topicName(t)
 		switch {
 		case !wants(wanted, name),
+			t.Namespace != service.PublicNamespace && !who.Knows(t.Namespace),
 			t.Kind == live.Config && !q.Sees(config.Resource(config.Key{Tenant: t.Namespace, Group: t.Group, DataID: t.Name})),
 			t.Kind == live.Service && !q.Sees(naming.Key{Namespace: t.Namespace, Group: t.Group, Service: t.Name}.Resource()):
 			continue
@@ -163,7 +165,11 @@ func (a *pages) follow(q *middleware.Request, r *live.Reader, s *stream, wanted 
 			err = s.send("", nil)
 		case ev := <-r.C():
 			if !a.stillIn(q) {
-				_ = s.send("bye", map[string]string{"reason": "login"})
+				reason := "login"
+				if !q.Guarded() { // the browser connects again, with the session that it may have by now
+					reason = "setup"
+				}
+				_ = s.send("bye", map[string]string{"reason": reason})
 				return
 			}
 			err = pass(q, s, ev, wanted)

@@ -61,14 +61,14 @@ func Routes(d Deps) []middleware.Route {
 	overview, events := own("console/overview"), own("console/events")
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: get, Path: "/capabilities", Access: middleware.Access{Class: middleware.Public}, Do: a.capabilities},
-		{Method: get, Path: "/overview", Access: overview, Do: a.overview},
-		{Method: get, Path: "/metrics", Access: overview, Do: a.metrics},
-		{Method: get, Path: "/marks", Access: overview, Do: a.marks},
-		{Method: get, Path: "/leader", Access: overview, Do: a.leader},
-		{Method: get, Path: "/search", Access: overview, Do: a.search},
-		{Method: get, Path: "/samples", Access: own("console/samples"), Do: a.samples},
-		{Method: get, Path: "/events", Access: events, Session: middleware.Alone, Do: a.events},
-		{Method: get, Path: "/changes", Access: events, Do: a.changes},
+		{Method: get, Path: "/overview", Access: overview.Open(), Do: a.overview},
+		{Method: get, Path: "/metrics", Access: overview.Open(), Do: a.metrics},
+		{Method: get, Path: "/marks", Access: overview.Open(), Do: a.marks},
+		{Method: get, Path: "/leader", Access: overview.Open(), Do: a.leader},
+		{Method: get, Path: "/search", Access: overview.Open(), Do: a.search},
+		{Method: get, Path: "/samples", Access: own("console/samples").Open(), Do: a.samples},
+		{Method: get, Path: "/events", Access: events.Open(), Session: middleware.Alone, Do: a.events},
+		{Method: get, Path: "/changes", Access: events.Open(), Do: a.changes},
 	})
 }
 

@@ -35,18 +35,18 @@ func Routes(d Deps) []middleware.Route {
 	read, write := middleware.Manage(middleware.Read, "nacos/admin"), middleware.Manage(middleware.Write, "nacos/admin")
 	return slices.Concat(
 		dialect.V3Rows(middleware.Core, []middleware.Route{
-			{Method: get, Path: core + "doctor", Access: read, Do: a.doctor},
+			{Method: get, Path: core + "doctor", Access: read.Open(), Do: a.doctor},
 			// Its logs are not filtered by permissions, so it is for administrators, as the audit log.
-			{Method: get, Path: core + "bundle", Access: middleware.Manage(middleware.Read, "console/audit"), Session: middleware.Alone, Do: a.bundle},
-			{Method: get, Path: core + "drain", Access: read, Do: a.drainStatus},
+			{Method: get, Path: core + "bundle", Access: middleware.Manage(middleware.Read, "console/audit").Always(), Session: middleware.Alone, Do: a.bundle},
+			{Method: get, Path: core + "drain", Access: read.Open(), Do: a.drainStatus},
 			{Method: http.MethodPut, Path: core + "drain", Access: write, Do: a.drain},
 			{Method: http.MethodDelete, Path: core + "drain", Access: write, Do: a.undrain},
 		}),
 		dialect.V3Rows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: "/v3/admin/ns/explain", Access: middleware.Manage(middleware.Read, middleware.NamingResource), Do: a.explainInstances},
+			{Method: get, Path: "/v3/admin/ns/explain", Access: middleware.Manage(middleware.Read, middleware.NamingResource).Open(), Do: a.explainInstances},
 		}),
 		dialect.V3Rows(middleware.Config, []middleware.Route{
-			{Method: get, Path: "/v3/admin/cs/explain", Access: middleware.Manage(middleware.Read, middleware.ConfigResource), Do: a.explainConfig},
+			{Method: get, Path: "/v3/admin/cs/explain", Access: middleware.Manage(middleware.Read, middleware.ConfigResource).Open(), Do: a.explainConfig},
 		}),
 	)
 }

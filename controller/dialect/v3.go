@@ -117,6 +117,23 @@ func ProgramRows(m middleware.Module, rows []middleware.Route) []middleware.Rout
 	return rows
 }
 
+// NacosRows completes rows that Nacos has too. They are open until there is an administrator,
+// as the tools of an installation without one rely on them, unless a row is closed itself.
+func NacosRows(rows []middleware.Route) []middleware.Route {
+	open := func(a *middleware.Access) {
+		if a.Early == middleware.Local {
+			a.Early = middleware.Anybody
+		}
+	}
+	for i := range rows {
+		open(&rows[i].Access)
+		for j := range rows[i].Variants {
+			open(&rows[i].Variants[j].Access)
+		}
+	}
+	return rows
+}
+
 // Saying returns a handler that answers v whenever do succeeds.
 func Saying(v any, do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {

@@ -31,16 +31,16 @@ func Routes(d Deps) []middleware.Route {
 	readService := middleware.Manage(middleware.Read, middleware.NamingResource)
 	readService.Bare = true
 	return dialect.V3Rows(middleware.Naming, []middleware.Route{
-		{Method: get, Path: base + "/state", Access: read, Do: a.state},
-		{Method: get, Path: base + "/lookup", Access: read, Do: a.lookup},
-		{Method: get, Path: base + "/names", Access: readService, Do: a.names},
+		{Method: get, Path: base + "/state", Access: read.Open(), Do: a.state},
+		{Method: get, Path: base + "/lookup", Access: read.Open(), Do: a.lookup},
+		{Method: get, Path: base + "/names", Access: readService.Open(), Do: a.names},
 
-		{Method: get, Path: base + "/zone/list", Access: read, Do: a.list},
-		{Method: get, Path: base + "/zone", Access: read, Do: a.zone},
+		{Method: get, Path: base + "/zone/list", Access: read.Open(), Do: a.list},
+		{Method: get, Path: base + "/zone", Access: read.Open(), Do: a.zone},
 		{Method: post, Path: base + "/zone", Access: write, Do: a.create},
 		{Method: put, Path: base + "/zone", Access: write, Do: a.update},
 		{Method: del, Path: base + "/zone", Access: write, Do: a.remove},
-		{Method: get, Path: base + "/zone/export", Access: read, Do: a.export},
+		{Method: get, Path: base + "/zone/export", Access: read.Open(), Do: a.export},
 		{Method: post, Path: base + "/zone/import", Access: write, MaxBody: encodedFile, Do: a.importFile},
 
 		{Method: post, Path: base + "/record", Access: write, Do: a.addRecord},

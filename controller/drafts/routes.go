@@ -50,12 +50,12 @@ func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
 	admin := middleware.Manage(middleware.Write, "console/namespaces")
 	rows := dialect.V3Rows(middleware.Config, []middleware.Route{
-		{Method: get, Path: base, Access: read, Do: a.get},
-		{Method: get, Path: base + "/list", Access: read, Do: a.list},
+		{Method: get, Path: base, Access: read.Open(), Do: a.get},
+		{Method: get, Path: base + "/list", Access: read.Open(), Do: a.list},
 		{Method: post, Path: base + "/approve", Access: write, Do: a.decide(review.Approved)},
 		{Method: post, Path: base + "/reject", Access: write, Do: a.decide(review.Rejected)},
 		{Method: post, Path: base + "/withdraw", Access: write, Do: a.decide(review.Withdrawn)},
-		{Method: get, Path: base + "/policy/list", Access: read, Do: a.policies},
+		{Method: get, Path: base + "/policy/list", Access: read.Open(), Do: a.policies},
 		{Method: http.MethodPut, Path: base + "/policy", Access: admin, Do: a.require},
 		{Method: http.MethodDelete, Path: base + "/policy", Access: admin, Do: a.lift},
 	})
@@ -64,6 +64,8 @@ func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 		for _, r := range table {
 			if slices.Contains(wanted, r.Method+" "+r.Path) {
 				r.Path, r.Paths, r.Module, r.Do = r.Path+"/propose", nil, middleware.Config, a.propose(r.Do)
+				r.Access.Early = middleware.Local // a draft would outlast the set-up
+				r.Unmasked = false
 				rows = append(rows, r)
 			}
 		}

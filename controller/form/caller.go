@@ -69,9 +69,13 @@ func Permit(q *middleware.Request, action auth.Action) config.Permit {
 	return func(k config.Key) error { return q.May(config.Resource(k), action) }
 }
 
-// Secrets returns how the caller sees configs. m may be nil: then nothing is hidden.
+// Secrets returns how the caller sees configs. The audit log records the secrets that it
+// shows. m may be nil: then nothing is hidden.
 func Secrets(q *middleware.Request, m *mask.Masker) mask.Viewer {
-	return m.Viewer(q.Allows, q.Params.Get("masked") == "true")
+	if q.Route.Unmasked && !q.OnConsolePort() {
+		m = nil
+	}
+	return m.Viewer(q.Reveals, q.Params.Get("masked") == "true").Telling(q.Shows)
 }
 
 // Actor returns the caller for acts on configs, instances and services.

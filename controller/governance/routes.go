@@ -44,19 +44,19 @@ func Routes(d Deps) []middleware.Route {
 	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return slices.Concat(
 		dialect.V3Rows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: base + "/card", Access: read, Do: a.card},
+			{Method: get, Path: base + "/card", Access: read.Open(), Do: a.card},
 			{Method: put, Path: base + "/card", Access: write, Do: a.saveCard},
 			{Method: del, Path: base + "/card", Access: write, Do: a.removeCard},
-			{Method: get, Path: base + "/card/history", Access: read, Do: a.cardHistory},
-			{Method: get, Path: base + "/card/list", Access: each, Do: a.listCards},
-			{Method: get, Path: base + "/card/export", Access: each, Do: a.exportCards},
-			{Method: get, Path: base + "/dependency", Access: read, Do: a.dependencies},
+			{Method: get, Path: base + "/card/history", Access: read.Open(), Do: a.cardHistory},
+			{Method: get, Path: base + "/card/list", Access: each.Open(), Do: a.listCards},
+			{Method: get, Path: base + "/card/export", Access: each.Open(), Do: a.exportCards},
+			{Method: get, Path: base + "/dependency", Access: read.Open(), Do: a.dependencies},
 		}),
 		dialect.V3Rows(middleware.Core, []middleware.Route{ // of services, configs or both
-			{Method: get, Path: base + "/findings", Access: each, Do: a.findings},
-			{Method: get, Path: base + "/dependency/export", Access: each, Do: a.exportDependencies},
+			{Method: get, Path: base + "/findings", Access: each.Open(), Do: a.findings},
+			{Method: get, Path: base + "/dependency/export", Access: each.Open(), Do: a.exportDependencies},
 		}),
-		dialect.ExtRows(middleware.Naming, []middleware.Route{{Method: get, Path: "/topology", Access: each, Do: a.topology}}),
+		dialect.ExtRows(middleware.Naming, []middleware.Route{{Method: get, Path: "/topology", Access: each.Open(), Do: a.topology}}),
 	)
 }
 
@@ -76,15 +76,15 @@ func SteeringRoutes(d SteeringDeps) []middleware.Route {
 	a := &steering{d}
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	return dialect.V3Rows(middleware.Naming, []middleware.Route{
-		{Method: get, Path: base + "/plan", Access: read, Do: a.plan},
+		{Method: get, Path: base + "/plan", Access: read.Open(), Do: a.plan},
 		{Method: post, Path: base + "/plan", Access: write, Do: a.startPlan},
-		{Method: get, Path: base + "/plan/list", Access: read, Do: a.listPlans},
-		{Method: get, Path: base + "/plan/preview", Access: read, Do: a.previewPlan},
+		{Method: get, Path: base + "/plan/list", Access: read.Open(), Do: a.listPlans},
+		{Method: get, Path: base + "/plan/preview", Access: read.Open(), Do: a.previewPlan},
 		{Method: post, Path: base + "/plan/undo", Access: write, Do: a.undoPlan},
-		{Method: get, Path: base + "/intention", Access: read, Do: a.intentions},
+		{Method: get, Path: base + "/intention", Access: read.Open(), Do: a.intentions},
 		{Method: put, Path: base + "/intention", Access: write, Do: a.saveIntentions},
 		{Method: del, Path: base + "/intention", Access: write, Do: a.removeIntentions},
-		{Method: get, Path: base + "/intention/denied", Access: read, Do: a.denied},
-		{Method: get, Path: base + "/intention/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource), Do: a.listIntentions},
+		{Method: get, Path: base + "/intention/denied", Access: read.Open(), Do: a.denied},
+		{Method: get, Path: base + "/intention/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource).Open(), Do: a.listIntentions},
 	})
 }

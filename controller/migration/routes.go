@@ -10,13 +10,16 @@ import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/transfer"
 )
 
 // Deps are what the handlers need.
 type Deps struct {
 	Transfer *transfer.Server
-	MaxBody  int64 // of a publish
+	MaxBody  int64        // of a publish
+	Masker   *mask.Masker // nil if secrets are shown
 }
 
 type handlers struct{ Deps }
@@ -33,7 +36,7 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: base + "history", Access: read, Do: a.history},
 		{Method: get, Path: base + "record", Access: read, Do: a.get},
 		{Method: post, Path: base + "record", Access: write, MaxBody: d.MaxBody + 3*transfer.MaxHistoryBytes, Do: a.put(false)},
-		{Method: post, Path: base + "account", Access: middleware.Manage(middleware.Write, "console/users"), Do: a.put(true)},
+		{Method: post, Path: base + "account", Access: middleware.Manage(middleware.Write, "console/users").Closed().Always(), Do: a.put(true)},
 	})
 }
 
@@ -51,11 +54,26 @@ func (a *handlers) list(q *middleware.Request) (any, error) {
 }
 
 func (a *handlers) history(q *middleware.Request) (any, error) {
-	return a.Transfer.History(q.Context(), keyOf(q))
+	all, err := a.Transfer.History(q.Context(), keyOf(q))
+	for i := range all {
+		all[i].Content = a.shown(q, all[i].Content)
+	}
+	return all, err
 }
 
 func (a *handlers) get(q *middleware.Request) (any, error) {
-	return a.Transfer.Get(q.Context(), keyOf(q))
+	r, err := a.Transfer.Get(q.Context(), keyOf(q))
+	if content, ok := r["content"]; ok {
+		r["content"] = a.shown(q, content)
+	}
+	return r, err
+}
+
+// shown returns a content as the caller sees it. That is whole for administrators, but the
+// audit log records their look at its secrets.
+func (a *handlers) shown(q *middleware.Request, content string) string {
+	k := keyOf(q)
+	return form.Secrets(q, a.Masker).Show(config.Key{Tenant: k.Namespace, Group: k.Group, DataID: k.Name}, content)
 }
 
 // put reads a change from the parameter content, of which the audit log keeps only the digest.

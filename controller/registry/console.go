@@ -38,7 +38,7 @@ func ConsoleRoutes(d ConsoleDeps) []middleware.Route {
 	op := &operators{base}
 	pages := browse.Routes(browse.Deps{Naming: d.Naming, Nodes: d.Nodes, Peers: d.Peers, Auth: d.Auth, Listeners: d.Listeners, Causes: d.Causes, Acts: d.Acts})
 	return base.rows(dialect.V3, dialect.ExtRows(middleware.Naming, slices.Concat(pages, []middleware.Route{
-		{Method: get, Path: "/switches", Access: middleware.Manage(middleware.Read, "naming/switches"), Do: op.switchList},
-		{Method: put, Path: "/switches", Access: switchWrite, Do: op.setListedSwitch},
+		{Method: get, Path: "/switches", Access: middleware.Manage(middleware.Read, "naming/switches").Open(), Do: op.switchList},
+		{Method: put, Path: "/switches", Access: switchWrite.Open(), Do: op.setListedSwitch},
 	})))
 }

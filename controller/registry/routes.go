@@ -59,7 +59,7 @@ func bare(a middleware.Access) middleware.Access {
 
 // Routes returns the routes of Nacos's API.
 func Routes(d Deps) []middleware.Route {
-	return slices.Concat(v1Routes(d), v2Routes(d), v3Routes(d), clientRoutes(d), adminRoutes(d))
+	return dialect.NacosRows(slices.Concat(v1Routes(d), v2Routes(d), v3Routes(d), clientRoutes(d), adminRoutes(d)))
 }
 
 // rows completes rows: their module, a dialect unless they have one, and the check of their

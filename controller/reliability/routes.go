@@ -27,22 +27,20 @@ func Routes(d Deps) []middleware.Route {
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	each := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	inspect, manage := middleware.Manage(middleware.Read, resource), middleware.Manage(middleware.Write, resource)
-	dial := manage // a receiver makes the server send requests, and gets all alarms
-	dial.Local = true
 	return slices.Concat(
 		dialect.V3Rows(middleware.Naming, []middleware.Route{
-			{Method: get, Path: base + "/sla", Access: read, Do: a.report},
-			{Method: get, Path: base + "/sla/list", Access: each, Do: a.board},
+			{Method: get, Path: base + "/sla", Access: read.Open(), Do: a.report},
+			{Method: get, Path: base + "/sla/list", Access: each.Open(), Do: a.board},
 			{Method: put, Path: base + "/sla/objective", Access: write, Do: a.setObjective},
 			{Method: del, Path: base + "/sla/objective", Access: write, Do: a.resetObjective},
 		}),
 		dialect.V3Rows(middleware.Core, []middleware.Route{
-			{Method: get, Path: base + "/alarm/list", Access: each, Do: a.alarms},
-			{Method: get, Path: base + "/alarm/receiver/list", Access: inspect, Do: a.receivers},
-			{Method: put, Path: base + "/alarm/receiver", Access: dial, Do: a.saveReceiver},
-			{Method: del, Path: base + "/alarm/receiver", Access: dial, Do: a.removeReceiver},
-			{Method: post, Path: base + "/alarm/receiver/test", Access: dial, Do: a.testReceiver},
-			{Method: get, Path: base + "/alarm/silence/list", Access: inspect, Do: a.silences},
+			{Method: get, Path: base + "/alarm/list", Access: each.Open(), Do: a.alarms},
+			{Method: get, Path: base + "/alarm/receiver/list", Access: inspect.Open(), Do: a.receivers},
+			{Method: put, Path: base + "/alarm/receiver", Access: manage, Do: a.saveReceiver},
+			{Method: del, Path: base + "/alarm/receiver", Access: manage, Do: a.removeReceiver},
+			{Method: post, Path: base + "/alarm/receiver/test", Access: manage, Do: a.testReceiver},
+			{Method: get, Path: base + "/alarm/silence/list", Access: inspect.Open(), Do: a.silences},
 			{Method: post, Path: base + "/alarm/silence", Access: manage, Do: a.addSilence},
 			{Method: del, Path: base + "/alarm/silence", Access: manage, Do: a.removeSilence},
 		}),

@@ -54,7 +54,8 @@ var (
 
 // Routes returns all routes of the server itself.
 func Routes(d Deps) []middleware.Route {
-	return slices.Concat(serverRoutes(d), clusterRoutes(d), namespaceRoutes(d), v3Routes(d), adminRoutes(d), absentRoutes(), consoleRoutes(d))
+	nacos := dialect.NacosRows(slices.Concat(serverRoutes(d), clusterRoutes(d), namespaceRoutes(d), v3Routes(d), adminRoutes(d), absentRoutes()))
+	return append(nacos, consoleRoutes(d)...)
 }
 
 func serverRoutes(d Deps) []middleware.Route {
@@ -198,10 +199,10 @@ func adminRoutes(d Deps) []middleware.Route {
 func consoleRoutes(d Deps) []middleware.Route {
 	n, s, c := &namespaces{d}, &server{d}, &members{d}
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: http.MethodGet, Path: "/namespace/policies", Access: spaceList, Do: n.policies},
+		{Method: http.MethodGet, Path: "/namespace/policies", Access: spaceList.Open(), Do: n.policies},
 		{Method: http.MethodPut, Path: "/namespace/policy", Access: spaceWrite, Do: n.setPolicy},
-		{Method: http.MethodGet, Path: "/settings", Access: adminRead, Do: s.settings},
-		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead, Do: c.states},
-		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead, Do: c.compare},
+		{Method: http.MethodGet, Path: "/settings", Access: adminRead.Open(), Do: s.settings},
+		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead.Open(), Do: c.states},
+		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead.Open(), Do: c.compare},
 	})
 }

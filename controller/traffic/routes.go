@@ -32,11 +32,11 @@ func Routes(d Deps) []middleware.Route {
 	read, write := middleware.Manage(middleware.Read, resource), middleware.Manage(middleware.Write, resource)
 	readEach := middleware.ManageEach(middleware.Read, resource)
 	return dialect.V3Rows(middleware.Config, []middleware.Route{
-		{Method: get, Path: base + "/kinds", Access: readEach, Do: a.kinds},
-		{Method: get, Path: base + "/list", Access: readEach, Do: a.list},
-		{Method: get, Path: base, Access: read, Do: a.rule},
-		{Method: post, Path: base + "/preview", Access: read, MaxBody: encoded, Do: a.preview},
-		{Method: post, Path: base, Access: write, MaxBody: encoded, Do: a.publish},
-		{Method: del, Path: base, Access: write, Do: a.remove},
+		{Method: get, Path: base + "/kinds", Access: readEach.Open(), Do: a.kinds},
+		{Method: get, Path: base + "/list", Access: readEach.Open(), Do: a.list},
+		{Method: get, Path: base, Access: read.Open(), Do: a.rule},
+		{Method: post, Path: base + "/preview", Access: read.Open(), MaxBody: encoded, Do: a.preview},
+		{Method: post, Path: base, Access: write.Open(), MaxBody: encoded, Do: a.publish},
+		{Method: del, Path: base, Access: write.Open(), Do: a.remove},
 	})
 }

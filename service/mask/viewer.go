@@ -14,12 +14,19 @@ type Viewer struct {
 	masker *Masker // nil: nothing is hidden
 	hide   bool    // the user may see secrets only when they ask for them
 	allows func(auth.Resource, auth.Action) bool
+	tell   func(secrets auth.Resource, paths []string) // may be nil
 }
 
 // Viewer returns the viewer for a user, whose permissions allows knows. With hide, secrets
 // that the user may see are hidden too. m may be nil: then nothing is hidden.
 func (m *Masker) Viewer(allows func(auth.Resource, auth.Action) bool, hide bool) Viewer {
-	return Viewer{m, hide, allows}
+	return Viewer{masker: m, hide: hide, allows: allows}
+}
+
+// Telling returns a viewer that calls tell whenever it shows secrets, with their paths.
+func (v Viewer) Telling(tell func(secrets auth.Resource, paths []string)) Viewer {
+	v.tell = tell
+	return v
 }
 
 // Masks reports whether secrets are hidden at all.
@@ -33,10 +40,21 @@ func (v Viewer) Hides(k config.Key) bool { return v.masker != nil && (v.hide || 
 
 // Show returns the content of a config as the user may see it.
 func (v Viewer) Show(k config.Key, content string) string {
-	if content == "" || !v.Hides(k) {
+	if content == "" || v.masker == nil {
 		return content
 	}
-	return v.masker.Hide(content).Shown
+	t := v.masker.Hide(content)
+	if v.Hides(k) {
+		return t.Shown
+	}
+	if v.tell != nil && len(t.Places) > 0 {
+		paths := make([]string, len(t.Places))
+		for i, p := range t.Places {
+			paths[i] = p.Path
+		}
+		v.tell(config.Secrets(k), paths)
+	}
+	return content
 }
 
 // ShowAny is Show for content that may be nil.

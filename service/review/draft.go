@@ -95,7 +95,8 @@ func (a Actor) mayReview(d *Draft, p *Policy) *service.Error {
 
 // hide masks the secrets of a change as those of its config.
 func (a Actor) hide(k config.Key, c *Change) {
-	if !a.Secrets.Hides(k) {
+	if !a.Secrets.Hides(k) { // Show records the look
+		c.Before.Content, c.After.Content = a.Secrets.Show(k, c.Before.Content), a.Secrets.Show(k, c.After.Content)
 		return
 	}
 	before, after := a.Secrets.Text(c.Before.Content), a.Secrets.Text(c.After.Content)

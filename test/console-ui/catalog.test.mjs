@@ -20,7 +20,7 @@ async function fill(server) {
   return to;
 }
 
-const on = stage({ fill });
+const on = stage({ fill, local: true });
 const { skip, at } = on;
 
 test('a card is edited beside another writer, and its deprecation marks the callers', { skip }, async () => {

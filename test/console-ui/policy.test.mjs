@@ -7,6 +7,7 @@ import { api } from './seed.mjs';
 import { done, stage, write } from './stage.mjs';
 
 const on = stage({
+  local: true,
   fill: async (server) => {
     const to = api(server.local);
     for (const [id, name] of [['prod', 'Production'], ['live', 'Live']]) await to.post('v1/console/namespaces', { customNamespaceId: id, namespaceName: name });

@@ -22,7 +22,7 @@ async function fill(server) {
   return to;
 }
 
-const on = stage({ fill });
+const on = stage({ fill, local: true });
 const { skip, at } = on;
 
 test('what is down comes first, and gets an objective: in Chinese, dark, on a phone', { skip }, async () => {

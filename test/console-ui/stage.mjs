@@ -11,11 +11,12 @@ export const password = 'A-long-pass-42';
 /**
  * Starts both before the tests of the file that calls it, and stops them behind. fill puts
  * something in; what it gives back is on.to. Where there is no browser, on.skip says why.
+ * With local, pages are opened over loopback: until there is an administrator, some changes are refused from elsewhere.
  */
-export function stage({ settings, fill = (server) => seed(server.local) } = {}) {
+export function stage({ settings, local = false, fill = (server) => seed(server.local) } = {}) {
   const on = {
     skip: missing(),
-    at: (path) => `${on.server.outside}#${path}`,
+    at: (path) => `${local ? on.server.local : on.server.outside}#${path}`,
     open: (options) => openPage(on.browser, options),
   };
   before(async () => {

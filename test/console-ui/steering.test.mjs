@@ -7,6 +7,7 @@ import { done, stage } from './stage.mjs';
 
 const orders = { namespaceId: 'live', serviceName: 'orders' };
 const on = stage({
+  local: true,
   fill: async (server) => {
     const to = api(server.local);
     await to.post('v1/console/namespaces', { customNamespaceId: 'live', namespaceName: 'live' });

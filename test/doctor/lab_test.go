@@ -23,7 +23,9 @@ import (
 )
 
 // plain is a node without a login, on a disk that may be full.
-func plain(s *settings.Settings) { s.Doctor = settings.Doctor{Skip: []string{"auth_open"}} }
+func plain(s *settings.Settings) {
+	s.Doctor = settings.Doctor{Skip: []string{"auth_open", "management_open"}}
+}
 
 func start(t *testing.T, size int, tune func(*settings.Settings)) *nodetest.Lab {
 	t.Helper()

@@ -155,6 +155,7 @@ func (s site) behind(filter func(w http.ResponseWriter, r *http.Request, next ht
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // else an early answer may close it under the proxy
 		r.Body = io.NopCloser(bytes.NewReader(body))
+		r.Header["X-Forwarded-For"] = nil // the proxy adds none then, so that callers stay local
 		filter(w, r, next)
 	}))
 	s.t.Cleanup(proxy.Close)

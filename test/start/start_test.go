@@ -40,6 +40,7 @@ func TestNothingSet(t *testing.T) {
 	for key, want := range map[string]any{
 		"level": "INFO", "msg": "pharos serves", "url": "http://localhost:8848/nacos", "bind": "all addresses",
 		"mode": "standalone", "function": "all", "data": "data", "storage": "embedded", "auth": "observe",
+		"auth_admin_api": "observe", "auth_console": "observe",
 	} {
 		if said[key] != want {
 			t.Errorf("the start line says %s=%v, want %v", key, said[key], want)

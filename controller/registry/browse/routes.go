@@ -47,13 +47,13 @@ func Routes(d Deps) []middleware.Route {
 	writeEach := middleware.ManageEach(middleware.Write, middleware.NamingResource)
 	readEach := middleware.ManageEach(middleware.Read, middleware.NamingResource)
 	return []middleware.Route{
-		{Method: get, Path: "/services", Access: readEach, Do: a.services},
-		{Method: get, Path: "/services/activity", Access: readEach, Do: a.activity},
-		{Method: get, Path: "/instances", Access: readEach, Do: a.instances},
-		{Method: post, Path: "/instances/batch", Access: writeEach, Do: a.changeInstances},
-		{Method: get, Path: "/clients", Access: readEach, Do: a.clients},
-		{Method: get, Path: "/client", Access: readEach, Do: a.client},
-		{Method: post, Path: "/client/move", Access: middleware.Manage(middleware.Write, "/v1/core/cluster"), Do: a.moveClient},
+		{Method: get, Path: "/services", Access: readEach.Open(), Do: a.services},
+		{Method: get, Path: "/services/activity", Access: readEach.Open(), Do: a.activity},
+		{Method: get, Path: "/instances", Access: readEach.Open(), Do: a.instances},
+		{Method: post, Path: "/instances/batch", Access: writeEach.Open(), Do: a.changeInstances},
+		{Method: get, Path: "/clients", Access: readEach.Open(), Do: a.clients},
+		{Method: get, Path: "/client", Access: readEach.Open(), Do: a.client},
+		{Method: post, Path: "/client/move", Access: middleware.Manage(middleware.Write, "/v1/core/cluster").Open(), Do: a.moveClient},
 	}
 }
 

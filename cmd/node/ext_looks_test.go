@@ -1,0 +1,193 @@
+package node
+
+import (
+	"bufio"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/service/audit"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/live"
+	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+// atConsole calls the console's own port.
+func (g guarded) atConsole(t *testing.T, who, method, target, body string) answered {
+	t.Helper()
+	r := httptest.NewRequestWithContext(t.Context(), method, target, strings.NewReader(body))
+	if token := g.tokens[who]; token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	}
+	w := httptest.NewRecorder()
+	g.onConsolePort(g.api).ServeHTTP(w, r)
+	return answered{w.Code, w.Body.String()}
+}
+
+// looks returns the records of a user's looks at secrets, the newest first.
+func (g guarded) looks(t *testing.T, user string) (found []audit.Record) {
+	t.Helper()
+	all, err := g.audit.Find(audit.Query{User: user, Limit: 1000})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, r := range all {
+		if r.Resource == auth.Reveal {
+			found = append(found, r)
+		}
+	}
+	return found
+}
+
+// secretQuery names the config of veiled in all versions of the API, and its second version.
+func (g guarded) secretQuery(t *testing.T) (query, id string) {
+	t.Helper()
+	var versions struct {
+		Data struct{ PageItems []struct{ NID string } }
+	}
+	if err := json.Unmarshal([]byte(g.asking("admin", http.MethodGet, "/v3/console/ext/config/versions", configForm("pageNo", "1", "pageSize", "9")).Body), &versions); err != nil {
+		t.Fatal(err)
+	}
+	id = strconv.FormatInt(g.config.Cache().Get(config.Key{Group: "G", DataID: "a.yaml"}).Formal.About.ID, 10)
+	return "dataId=a.yaml&group=G&groupName=G&pageNo=1&pageSize=9&ids=&id=" + id + "&nid=" + versions.Data.PageItems[1].NID, id
+}
+
+// The routes for programs hide secrets on the console's port, and only there.
+func TestSecretsOnTheConsolesPort(t *testing.T) {
+	t.Parallel()
+	g := veiled(t)
+	query, id := g.secretQuery(t)
+	text := func(a answered) string {
+		if strings.HasPrefix(a.Body, "PK") {
+			a = unzipped(t, a)
+		}
+		return a.Body
+	}
+	for path := range strings.FieldsSeq(`/v1/cs/configs? /v1/cs/configs?show=all /v1/cs/configs?beta=true /v1/cs/configs?search=accurate
+		/v1/cs/configs?export=true /v1/cs/configs?exportV2=true /v1/cs/history? /v1/cs/history/previous? /v2/cs/config? /v2/cs/history?
+		/v2/cs/history/detail? /v2/cs/history/previous? /v2/cs/config/searchDetail?config_detail= /v3/client/cs/config? /v3/admin/cs/config?
+		/v3/admin/cs/config/beta? /v3/admin/cs/config/gray?grayName=beta /v3/admin/cs/config/export? /v3/admin/cs/history? /v3/admin/cs/history/previous?`) {
+		target := path + "&" + query
+		if got := text(g.atConsole(t, "reader", http.MethodGet, target, "")); strings.Contains(got, "Hunter") || !strings.Contains(got, mask.Token) {
+			t.Errorf("%s shows a reader %s", path, got)
+		}
+		before := len(g.looks(t, "revealer"))
+		if got := text(g.atConsole(t, "revealer", http.MethodGet, target, "")); !strings.Contains(got, "Hunter") || len(g.looks(t, "revealer")) != before+1 {
+			t.Errorf("%s shows one who may see secrets %s, or does not record it", path, got)
+		}
+		w := g.call(http.MethodGet, "/nacos"+target+"&masked=true&accessToken="+g.tokens["reader"], nil)
+		if got := text(answered{w.Code, w.Body.String()}); !strings.Contains(got, "Hunter") {
+			t.Errorf("%s gives a program on the main port %s", path, got)
+		}
+	}
+	for _, c := range [][3]string{
+		{http.MethodGet, "/v2/cs/config/searchDetail?config_detail=*Hunter*&" + query},
+		{http.MethodGet, "/v3/admin/cs/config/list?configDetail=*Hunter*&" + query},
+		{http.MethodPost, "/v1/cs/configs?clone=true&tenant=", `[{"cfgId":` + id + `,"dataId":"copy","group":"G"}]`},
+		{http.MethodPost, "/v1/cs/configs?dataId=a.yaml&group=G&content=password=" + mask.Token},
+	} {
+		if got := g.atConsole(t, "reader", c[0], c[1], c[2]); got.Code < http.StatusBadRequest {
+			t.Errorf("%v is not refused: %+v", c, got)
+		}
+	}
+}
+
+// That clients need no login does not open the secrets of a console that needs one.
+func TestSecretsOnTheConsolesPortWithoutALogin(t *testing.T) {
+	t.Parallel()
+	for _, clients := range []settings.Choice{settings.Unsaid, settings.No} {
+		g := fresh(t, func(s *settings.Settings) {
+			s.Console.Mask, s.Auth.Enabled, s.Auth.Console = true, clients, settings.Yes
+		})
+		const target = "/v1/cs/configs?dataId=a&group=G"
+		g.call(http.MethodPost, "/nacos"+target+"&content=password=Hunter", nil)
+		if got := g.atConsole(t, "", http.MethodGet, target, ""); got.Body != "password="+mask.Token {
+			t.Errorf("with nacos.core.auth.enabled=%s: %+v", clients, got)
+		}
+	}
+}
+
+// The server records a look whether or not the caller says that it is one.
+func TestLooksAtSecretsAreAudited(t *testing.T) {
+	t.Parallel()
+	g := veiled(t)
+	query, _ := g.secretQuery(t)
+	var draft struct{ Data struct{ DraftID string } }
+	proposed := g.asking("reader", http.MethodPost, "/v3/admin/cs/config/propose", configForm("content", "db:\n  password: nextHunter\n"))
+	if err := json.Unmarshal([]byte(proposed.Body), &draft); err != nil {
+		t.Fatal(err)
+	}
+	for _, path := range []string{
+		"/v3/console/ext/config?", "/v3/console/ext/config/version?", "/v3/console/ext/config/export?", "/v3/console/cs/config?", "/v3/console/cs/history?",
+		"/v3/admin/core/transfer/record?kind=config&name=a.yaml", "/v3/admin/core/transfer/history?kind=config&name=a.yaml", "/v3/admin/cs/draft?draftId=" + draft.Data.DraftID,
+	} {
+		target := "/nacos" + path + "&" + query + "&accessToken=" + g.tokens["admin"]
+		before := len(g.looks(t, auth.AdminName))
+		g.call(http.MethodGet, target+"&masked=true", nil)
+		w := g.call(http.MethodGet, target, nil)
+		if found := g.looks(t, auth.AdminName); len(found) != before+1 || found[0].Params["dataId"] != "a.yaml" || found[0].Params["shown"] != "db.password" {
+			t.Errorf("%s: %d %.200q, with %d new records", path, w.Code, w.Body, len(found)-before)
+		}
+	}
+	if found := g.looks(t, "reader"); len(found) > 0 {
+		t.Errorf("one who saw nothing has looked: %v", found)
+	}
+}
+
+// stream opens the live feed, and returns it once the server has begun to answer.
+func (g guarded) stream(t *testing.T, who string) io.Reader {
+	t.Helper()
+	s := httptest.NewServer(g.api)
+	t.Cleanup(s.Close)
+	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.URL+ext+"/events?accessToken="+g.tokens[who], nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp, err := (&http.Client{Timeout: wait.Limit}).Do(r)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = resp.Body.Close() })
+	return resp.Body
+}
+
+// changed announces a change to the readers of the live feed.
+func (g guarded) changed(t *testing.T, topics ...live.Topic) {
+	t.Helper()
+	g.monitor.Events.Changed(topics...)
+	go func() { _ = g.monitor.Events.Run(t.Context()) }()
+}
+
+func TestFeedNamesOnlyKnownNamespaces(t *testing.T) {
+	t.Parallel()
+	g := newGuarded(t)
+	lines := bufio.NewScanner(g.stream(t, "wrong namespace"))
+	g.changed(t, live.Topic{Kind: live.Configs, Namespace: "hall"}, live.Topic{Kind: live.Services, Namespace: "hall"},
+		live.Topic{Kind: live.Configs, Namespace: "elsewhere"}, live.Topic{Kind: live.Services, Namespace: "public"})
+	for lines.Scan() {
+		if strings.Contains(lines.Text(), "configs/elsewhere") {
+			break
+		}
+	}
+	if got := lines.Text(); strings.Contains(got, "hall") || !strings.Contains(got, "services/public") {
+		t.Errorf("the feed says %q", got)
+	}
+}
+
+func TestFeedOfAStrangerEndsWithTheSetUp(t *testing.T) {
+	t.Parallel()
+	g := fresh(t, nil)
+	feed := g.stream(t, "")
+	g.enroll(t, auth.AdminName, auth.AdminRole)
+	g.changed(t, live.Topic{Kind: live.Configs, Namespace: "hall"})
+	if got, err := io.ReadAll(feed); err != nil || strings.Contains(string(got), "hall") {
+		t.Errorf("the feed says %q, %v", got, err)
+	}
+}

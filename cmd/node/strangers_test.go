@@ -1,0 +1,148 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/cmd/settings"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/doctor"
+)
+
+// fromHere makes a request one of a caller on the server's machine. Others come from elsewhere.
+func fromHere(r *http.Request) { r.RemoteAddr, r.Host = "127.0.0.1:1", "localhost" }
+
+// switched returns the settings with the switches for clients, the admin API and the console.
+func switched(clients, admin, console settings.Choice) func(*settings.Settings) {
+	return func(s *settings.Settings) {
+		s.Auth.Enabled, s.Auth.Admin, s.Auth.Console = clients, admin, console
+		s.Outbound.Allow = []string{"none"}
+	}
+}
+
+func refusal(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusForbidden
+}
+
+// walk calls every route and variant from elsewhere and without a login, and reports which
+// were not refused. It sends no parameters, so that few handlers change anything.
+func (g guarded) walk() map[string]bool {
+	passed := map[string]bool{}
+	for _, row := range g.api.Routes() {
+		paths := []string{row.Path}
+		for _, v := range row.Variants {
+			paths = append(paths, row.Path+"?"+v.Param+"="+v.Value)
+		}
+		for _, path := range paths {
+			w := g.call(strings.Replace(row.Method, middleware.Any, http.MethodGet, 1), "/nacos"+path, own(func(r *http.Request) {
+				if strings.HasSuffix(path, "/events") { // it lasts until the reader leaves
+					ctx, leave := context.WithCancel(r.Context())
+					leave()
+					*r = *r.WithContext(ctx)
+				}
+			}))
+			passed[path+"\t"+row.Method] = !refusal(w.Code)
+		}
+	}
+	return passed
+}
+
+// TestRoutesForStrangers compares what a caller from elsewhere may do without a login with its
+// page: "until" is until there is an administrator. "after" are the routes that make the first one,
+// and then only say that there is one.
+func TestRoutesForStrangers(t *testing.T) {
+	t.Parallel()
+	const yes, no, unsaid = settings.Yes, settings.No, settings.Unsaid
+	head, cells := "PATH\tMETHOD", map[string]string{}
+	for _, m := range []struct {
+		name string
+		set  func(*settings.Settings)
+	}{
+		{"OBSERVE", switched(unsaid, unsaid, unsaid)},
+		{"ENFORCE", switched(yes, unsaid, unsaid)},
+		{"OFF", switched(no, unsaid, unsaid)},
+		{"CLIENTS OFF", switched(no, yes, yes)},
+		{"ADMIN OFF", switched(yes, no, yes)},
+		{"CONSOLE OFF", switched(yes, yes, no)},
+		{"BOTH OFF", switched(yes, no, no)},
+	} {
+		g := fresh(t, m.set)
+		before := g.walk()
+		if g.auth.HasAdmin() {
+			t.Fatalf("%s: a stranger has made an administrator", m.name)
+		}
+		g.enroll(t, auth.AdminName, auth.AdminRole)
+		head += "\t" + m.name
+		for route, after := range g.walk() {
+			cells[route] += "\t" + cmp.Or(map[[2]bool]string{{true, true}: "always", {true, false}: "until", {false, true}: "after"}[[2]bool{before[route], after}], "-")
+		}
+	}
+	rows := []string{}
+	for route, row := range cells {
+		rows = append(rows, route+row)
+	}
+	samePage(t, "strangers.txt", head, rows)
+}
+
+// Credentials need a login if authorization is off, so such a server can have an administrator.
+func TestCredentialsWithoutAuthorization(t *testing.T) {
+	t.Parallel()
+	off := switched(settings.No, settings.Unsaid, settings.Unsaid)
+	g := fresh(t, off)
+	if w := g.call(http.MethodGet, ext+"/backups/file", fromHere); !refusal(w.Code) || !strings.Contains(w.Body.String(), "create the first administrator") {
+		t.Errorf("a backup without a login: %d %.200q", w.Code, w.Body)
+	}
+	if g.code == "" {
+		t.Error("there is no code for the first administrator")
+	}
+	g = fresh(t, func(s *settings.Settings) {
+		off(s)
+		s.Auth.AdminPassword = testPassword
+	})
+	g.login(t, "admin", auth.AdminName)
+	for _, path := range []string{"/v3/console/ext/backups/file", "/v3/admin/core/bundle"} {
+		if stranger, admin := g.asking("", http.MethodGet, path, nil), g.asking("admin", http.MethodGet, path, nil); !refusal(stranger.Code) || admin.Code != http.StatusOK {
+			t.Errorf("%s: %d for a stranger, %d for the administrator", path, stranger.Code, admin.Code)
+		}
+	}
+}
+
+func TestSwitchesOfManagement(t *testing.T) {
+	t.Parallel()
+	const yes, no, unsaid = settings.Yes, settings.No, settings.Unsaid
+	for _, c := range []struct {
+		clients, admin, console settings.Choice
+		adminOpen, consoleOpen  bool
+		findings                []string
+	}{
+		{yes, no, yes, true, false, []string{"admin_api_open"}},
+		{yes, no, unsaid, true, false, []string{"admin_api_open"}},
+		{yes, yes, no, false, true, []string{"console_open"}},
+		{unsaid, unsaid, no, false, true, []string{"auth_open", "console_open"}},
+		{no, yes, unsaid, false, false, []string{"auth_open"}},
+		{no, unsaid, unsaid, true, true, []string{"auth_open", "management_open"}},
+	} {
+		g := fresh(t, switched(c.clients, c.admin, c.console))
+		g.enroll(t, auth.AdminName, auth.AdminRole)
+		const admin, console = "/v3/admin/core/namespace/list", "/v3/console/core/namespace/list"
+		if refusal(g.asking("", http.MethodGet, admin, nil).Code) == c.adminOpen || refusal(g.asking("", http.MethodGet, console, nil).Code) == c.consoleOpen {
+			t.Errorf("%+v: the APIs do not obey their own switches", c)
+		}
+		if got := g.atConsole(t, "", http.MethodGet, admin, ""); refusal(got.Code) == (c.adminOpen && c.consoleOpen) {
+			t.Errorf("%+v: the admin API on the console's port: %+v", c, got)
+		}
+		var found, want doctor.Findings
+		g.examineAuth(&found)
+		for _, check := range c.findings {
+			want.Add(check, "")
+		}
+		if !slices.EqualFunc(found, want, func(a, b doctor.Finding) bool { return a.Check == b.Check }) {
+			t.Errorf("%+v: the doctor finds %v", c, found)
+		}
+	}
+}
