@@ -33,6 +33,7 @@ type Directory struct {
 	byName    map[string][]*listing // by each form of the service's own name, and by its unique label
 	byAddress map[netip.Addr][]*listing
 	inner     map[string]int // names that have others below them, and how many
+	endings   map[string]int // each form of group.namespace that has services, and how many
 }
 
 // listing is a service in a Directory.
@@ -48,7 +49,7 @@ type listing struct {
 func NewDirectory(s Scheme) *Directory {
 	return &Directory{
 		Scheme: s, byKey: map[naming.Key]*listing{}, byName: map[string][]*listing{},
-		byAddress: map[netip.Addr][]*listing{}, inner: map[string]int{"dns": 1},
+		byAddress: map[netip.Addr][]*listing{}, inner: map[string]int{"dns": 1}, endings: map[string]int{},
 	}
 }
 
@@ -71,6 +72,7 @@ func (d *Directory) Put(k naming.Key, instances []*naming.Instance) {
 			d.byName[name] = append(d.byName[name], l)
 		}
 		d.countInner(l, 1)
+		d.countEndings(l, 1)
 	}
 	d.place(l, slices.Compact(addresses))
 }
@@ -88,6 +90,7 @@ func (d *Directory) Remove(k naming.Key) {
 		unlist(d.byName, name, l)
 	}
 	d.countInner(l, -1)
+	d.countEndings(l, -1)
 	d.place(l, nil)
 }
 
@@ -131,6 +134,33 @@ func (d *Directory) countInner(l *listing, by int) {
 	}
 }
 
+// countEndings counts what the complete names of l end with. d.mu is held.
+func (d *Directory) countEndings(l *listing, by int) {
+	for _, g := range l.group.forms() {
+		for _, n := range l.namespace.forms() {
+			ending := g + "." + n
+			if d.endings[ending] += by; d.endings[ending] == 0 {
+				delete(d.endings, ending)
+			}
+		}
+	}
+}
+
+// complete reports whether a name ends in a group and a namespace. It then belongs to that
+// namespace with all names below it, also while its service is away: whoever may register
+// elsewhere cannot take it with a service that has dots in its name. d.mu is held.
+func (d *Directory) complete(name string) bool {
+	rest, _ := cutLast(name)
+	service, group := cutLast(rest)
+	return service != "" && (group == "default-group" || group == "default_group" || d.endings[name[len(service)+1:]] > 0)
+}
+
+// cutLast returns a name without its last label, and that label.
+func cutLast(name string) (rest, last string) {
+	dot := strings.LastIndexByte(name, '.')
+	return name[:max(dot, 0)], name[dot+1:]
+}
+
 // compose returns the names that these forms give for l, without the suffix, short ones first.
 func (d *Directory) compose(l *listing, services, groups, namespaces []string) (names []string) {
 	home := l.key.Namespace == d.Namespace
@@ -150,16 +180,16 @@ func (d *Directory) compose(l *listing, services, groups, namespaces []string) (
 	return names
 }
 
-// find returns the service of a name without the suffix, and whether other names are below it.
-func (d *Directory) find(name string) (l *listing, inner bool) {
+// find returns what a name without the suffix asks for, and whether other names are below it.
+func (d *Directory) find(name string) (t target, inner bool) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	return d.lookUp(name), d.inner[name] > 0
+	return d.parse(name), d.inner[name] > 0
 }
 
-// lookUp tries the readings of a name, that with the longest name of a service first. It
-// returns nil if two services fit equally well. d.mu is held.
-func (d *Directory) lookUp(name string) *listing {
+// lookUp tries the readings of a name, that with the longest name of a service first; a complete
+// name has only one. It returns nil if two services fit equally well. d.mu is held.
+func (d *Directory) lookUp(name string, complete bool) *listing {
 	if looksUnique(name) {
 		if at := slices.IndexFunc(d.byName[name], func(l *listing) bool { return l.unique == name }); at >= 0 {
 			return d.byName[name][at]
@@ -168,8 +198,10 @@ func (d *Directory) lookUp(name string) *listing {
 	}
 	group, namespace := "", ""
 	for range 3 {
-		if l, claimed := d.best(name, group, namespace); claimed {
-			return l
+		if !complete || namespace != "" {
+			if l, claimed := d.best(name, group, namespace); claimed {
+				return l
+			}
 		}
 		dot := strings.LastIndexByte(name, '.')
 		if dot < 0 {
@@ -194,8 +226,13 @@ func (d *Directory) best(service, group, namespace string) (best *listing, claim
 	}
 	top := 0
 	for _, l := range d.byName[service] {
-		rank := l.service.match(service) * part(&l.group, group, l.key.Group == d.Group) * part(&l.namespace, namespace, l.key.Namespace == d.Namespace)
-		if rank > top {
+		within := l.service.match(service) * part(&l.group, group, l.key.Group == d.Group)
+		space := part(&l.namespace, namespace, l.key.Namespace == d.Namespace)
+		if within == noMatch || space == noMatch {
+			continue
+		}
+		// The namespace counts first, as the rest is up to whoever registers.
+		if rank := space*exactly*exactly + within; rank > top {
 			top, best = rank, l
 		} else if rank == top {
 			best = nil
@@ -215,7 +252,7 @@ func (d *Directory) Names(k naming.Key) []string {
 	}
 	var names []string
 	for _, name := range append(d.compose(l, []string{l.service.host}, []string{l.group.host}, []string{l.namespace.host}), l.unique) {
-		if whole := name + "." + d.Suffix; len(whole) <= maxName && !strings.Contains("."+whole, "..") && d.lookUp(name) == l {
+		if whole := name + "." + d.Suffix; len(whole) <= maxName && !strings.Contains("."+whole, "..") && d.parse(name) == (target{key: k, listing: l}) {
 			names = append(names, whole)
 		}
 	}

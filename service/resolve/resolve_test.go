@@ -127,6 +127,33 @@ func TestNames(t *testing.T) {
 	})
 }
 
+func TestCompleteNamesStayInTheirNamespace(t *testing.T) {
+	run(t, func(l *lab) {
+		l.add("hall##SHOP@@pay", "10.0.0.1")
+		l.add("hall##SHOP@@other", "10.0.0.2")
+		l.add("s", "10.0.0.3")
+		unique := resolve.UniqueLabel(key("hall##SHOP@@pay"))
+		for _, name := range []string{
+			"pay.shop.hall", "hall@@pay.shop", "Hall##shop@@pay", "10-0-0-1.pay.shop.hall", "default.pay.shop.hall", "_80._tcp.pay.shop.hall",
+			"10-0-0-1." + unique, unique + "@@10-0-0-1", "away.shop.hall", "shop.hall", "pay.default-group.empty", "10-0-0-3.s", "s@@10-0-0-3",
+		} {
+			l.add(name, "10.6.6.6")
+		}
+		l.want(`
+			pay.shop.hall.nacos -> 10.0.0.1
+			10-0-0-1.pay.shop.hall.nacos -> 10.0.0.1
+			default.pay.shop.hall.nacos -> 10.0.0.1
+			_80._tcp.pay.shop.hall.nacos SRV -> 0 1 80 10-0-0-1.` + unique + `.nacos.
+			10-0-0-1.` + unique + `.nacos -> 10.0.0.1
+			10-0-0-3.s.nacos -> 10.0.0.3
+			pay.shop.hall.g.public.nacos -> 10.6.6.6`)
+		for _, name := range []string{"away.shop.hall", "pay.default-group.empty"} {
+			st.Equal(t, name, values(l.ask(name+".nacos").Records), "")
+		}
+		st.Equal(t, "names that are shown", l.o.Directory.Names(key("pay.shop.hall"))[0], "pay.shop.hall.g.nacos.")
+	})
+}
+
 // Whatever services are called, each has a valid host name, and every name shown is its own.
 func TestNoTwoServicesShareAName(t *testing.T) {
 	run(t, func(l *lab) {

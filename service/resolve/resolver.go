@@ -151,8 +151,8 @@ func (r *Resolver) step(q *Question) Answer {
 	}
 	if r.o.Bare {
 		bare := strings.TrimSuffix(name, ".")
-		if l, _ := d.find(bare); l != nil && l.service.match(bare) != noMatch {
-			return r.service(q, target{listing: l, key: l.key})
+		if t, _ := d.find(bare); t.listing != nil && t.listing.service.match(bare) != noMatch {
+			return r.service(q, t)
 		}
 	}
 	return Answer{Foreign: q.Name}
@@ -167,7 +167,7 @@ func (r *Resolver) inSuffix(q *Question, name string) Answer {
 	case nameServer:
 		return Answer{Records: r.servers(q)}
 	}
-	t, inner := d.parse(name)
+	t, inner := d.find(name)
 	a := Answer{Rcode: dns.RcodeNameError}
 	if t.listing != nil {
 		a = r.service(q, t)
@@ -227,7 +227,7 @@ func (r *Resolver) reverse(q *Question, name string) (a Answer, ok bool) {
 	for _, l := range r.o.Directory.at(addr) {
 		p, err := r.poolFor(q, &target{listing: l, key: l.key, address: addr})
 		if err == nil && len(p.endpoints) > 0 && (r.o.Hidden == nil || !r.o.Hidden(l.key, q.Client, false)) {
-			names, ttl = append(names, addressLabel(addr)+"."+r.o.Directory.hostDomain(l.key)), min(ttl, p.ttl)
+			names, ttl = append(names, r.o.Directory.hostName(l.key, addr)), min(ttl, p.ttl)
 		}
 	}
 	if q.Type == dns.TypePTR {

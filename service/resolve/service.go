@@ -1,6 +1,7 @@
 package resolve
 
 import (
+	"cmp"
 	"math"
 	"net"
 	"net/netip"
@@ -25,23 +26,42 @@ type target struct {
 }
 
 // parse reads a name without the suffix. The target has no listing if no service is meant.
-func (d *Directory) parse(name string) (t target, inner bool) {
-	if t.listing, inner = d.find(name); t.listing == nil {
-		name = t.cutPort(name)
-		if t.proto {
-			t.listing, _ = d.find(name)
+// d.mu is held.
+func (d *Directory) parse(name string) (t target) {
+	complete := d.complete(name)
+	// The name of an instance comes first, so that no service can take it.
+	if t.listing = d.instance(name, complete, &t); t.listing == nil {
+		t.listing = d.lookUp(name, complete)
+	}
+	if t.listing == nil {
+		if name = t.cutPort(name); t.proto {
+			t.listing = cmp.Or(d.instance(name, complete, &t), d.lookUp(name, complete))
 		}
 	}
 	if first, rest, ok := strings.Cut(name, "."); ok && t.listing == nil {
-		t.listing, _ = d.find(rest)
-		if t.address = parseAddressLabel(first); !t.address.IsValid() {
-			t.cluster = first
-		}
+		t.listing, t.cluster = d.lookUp(rest, complete), first
 	}
 	if t.listing != nil {
 		t.key = t.listing.key
 	}
-	return t, inner
+	return t
+}
+
+// instance returns the service of a name that begins with an address, and notes that in t.
+// d.mu is held.
+func (d *Directory) instance(name string, complete bool, t *target) *listing {
+	first, rest, ok := strings.Cut(name, ".")
+	if !ok || !strings.Contains(first, "-") {
+		return nil
+	}
+	l := d.lookUp(rest, complete)
+	if l == nil {
+		return nil
+	}
+	if t.address = parseAddressLabel(first); !t.address.IsValid() {
+		return nil
+	}
+	return l
 }
 
 // cutPort returns a name without the labels of RFC 2782, and notes them in t.
@@ -61,13 +81,24 @@ func (t *target) cutPort(name string) string {
 	}
 }
 
-// hostDomain returns the name below which the instances of a service are.
-func (d *Directory) hostDomain(k naming.Key) string {
-	const ipv6Label = 40 // with its dot
-	for _, name := range d.Names(k) {
-		if len(name)+ipv6Label <= maxName {
+// hostName returns the most readable name that resolves to an instance now.
+func (d *Directory) hostName(k naming.Key, a netip.Addr) string {
+	for _, domain := range d.Names(k) {
+		name := addressLabel(a) + "." + domain
+		if t, _ := d.find(strings.TrimSuffix(name, "."+d.Suffix)); len(name) <= maxName && t.key == k {
 			return name
 		}
+	}
+	return addressLabel(a) + "." + UniqueLabel(k) + "." + d.Suffix
+}
+
+// targetDomain returns the name below which the targets of SRV records are. Clients resolve those
+// later, so it is one that no other service can take: the unique name, unless the service has a
+// single label that is spelled as it was registered.
+func (d *Directory) targetDomain(k naming.Key) string {
+	own := k.Namespace == d.Namespace && k.Group == d.Group && k.Service == label(k.Service)
+	if own && len(k.Service) <= maxLabel && !looksUnique(k.Service) {
+		return k.Service + "." + d.Suffix
 	}
 	return UniqueLabel(k) + "." + d.Suffix
 }
@@ -166,7 +197,7 @@ func byWeight(e *endpoint) float64 { return e.Weight }
 // locations answers with SRV records and the addresses of their targets. Instances outside
 // the client's zone have priority 1 if it has some.
 func (r *Resolver) locations(q *Question, p *pool, t *target) (a Answer) {
-	lots, scale, domain := r.order(nil, p, q.Client, byWeight), p.scale(), r.o.Directory.hostDomain(t.key)
+	lots, scale, domain := r.order(nil, p, q.Client, byWeight), p.scale(), r.o.Directory.targetDomain(t.key)
 	ports := map[string][]uint16{} // by target
 	for _, l := range lots {
 		e := l.item
