@@ -109,15 +109,31 @@ func importZone(ctx context.Context, c *Call) error {
 	})
 }
 
+// inFull returns a name that ends in its zone with the final dot, and others as they are.
+func inFull(z client.Zone, name string) string {
+	if strings.HasSuffix("."+strings.ToLower(name), "."+z.Name) {
+		return name + "."
+	}
+	return name
+}
+
+// absolute returns the full name of a record as the server shows it.
+func absolute(z client.Zone, name string) string {
+	switch {
+	case name == "@":
+		return z.Name + "."
+	case strings.HasSuffix(name, "."):
+		return name
+	default:
+		return name + "." + z.Name + "."
+	}
+}
+
 // matching returns the records with a name and, as far as they are given, a type and a value.
 func matching(z client.Zone, words []string) []client.Record {
-	name := strings.ToLower(strings.TrimSuffix(words[0], "."))
-	if name == z.Name {
-		name = "@"
-	}
-	name = strings.TrimSuffix(name, "."+z.Name)
+	name := absolute(z, inFull(z, strings.TrimSuffix(words[0], ".")))
 	return slices.DeleteFunc(slices.Clone(z.Records), func(r client.Record) bool {
-		return !strings.EqualFold(r.Name, name) || len(words) > 1 && !strings.EqualFold(r.Type, words[1]) ||
+		return !strings.EqualFold(absolute(z, r.Name), name) || len(words) > 1 && !strings.EqualFold(r.Type, words[1]) ||
 			len(words) > 2 && !slices.Contains([]string{words[2], words[2] + ".", `"` + words[2] + `"`}, r.Value)
 	})
 }
@@ -127,7 +143,7 @@ func setRecord(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	fields := map[string]string{"name": c.Args[1], "type": c.Args[2], "value": c.Args[3]}
+	fields := map[string]string{"name": inFull(z, c.Args[1]), "type": c.Args[2], "value": c.Args[3]}
 	for _, name := range []string{"ttl", "weight", "networks", "check"} {
 		if c.given(name) {
 			fields[name] = Flag[string](c, name)

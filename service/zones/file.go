@@ -135,11 +135,11 @@ func parse(base *Zone, file []byte, settings bool, may Permit) (*Zone, error) {
 	r := strings.NewReader(text)
 	p := dns.NewZoneParser(r, z.Name, "") // refuses $INCLUDE
 	p.SetDefaultTTL(z.TTLOf(&Entry{}))
-	read := 0
+	read, spelled := 0, doubledIn(text, z.Name)
 	for rr, ok := p.Next(); ok; rr, ok = p.Next() {
 		if read++; read > 2*MaxRecords { // $GENERATE can repeat one record, which the zone would not count
 			err = fmt.Errorf("a zone may have %d records", MaxRecords)
-		} else {
+		} else if err = checkDots(rr, z.Name, spelled); err == nil {
 			err = z.read(rr, p.Comment(), settings && read == 1, may)
 		}
 		if service.Is(err, service.Forbidden) {
@@ -155,6 +155,40 @@ func parse(base *Zone, file []byte, settings bool, may Permit) (*Zone, error) {
 		return nil, errors.New("the zone file has no records")
 	}
 	return z, nil
+}
+
+// words returns the words of a zone file, in lower case.
+func words(text string) []string {
+	return strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return r <= ' ' || strings.ContainsRune("();", r) })
+}
+
+// doubledIn returns the names that a file spells out with the zone twice.
+func doubledIn(text, zone string) map[string]bool {
+	spelled := map[string]bool{}
+	for _, w := range words(text) {
+		if doubled(w, zone) {
+			spelled[w] = true
+		}
+	}
+	return spelled
+}
+
+// checkDots refuses a name or a target that has got the zone twice for lack of a final dot. It is
+// not corrected, as other servers read the same file with the doubled name.
+func checkDots(rr dns.RR, zone string, spelled map[string]bool) error {
+	names := rr.Header().Name
+	switch rr.Header().Rrtype {
+	case dns.TypeSOA: // its owner has a check of its own, and its other names are not used
+		return nil
+	case dns.TypeCNAME, dns.TypeSRV, dns.TypeMX, dns.TypePTR, dns.TypeNS:
+		names += " " + valueOf(rr)
+	}
+	for _, name := range words(names) {
+		if doubled(name, zone) && !spelled[name] {
+			return fmt.Errorf("%s has the zone twice: end full names and $ORIGIN with a dot, or write it just so if it is meant", name)
+		}
+	}
+	return nil
 }
 
 // read adds a record of a file to z.

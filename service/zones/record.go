@@ -29,7 +29,7 @@ func Types() []string {
 
 // Record is a record as people write it, and as it is stored.
 type Record struct {
-	Name     string   `json:"name"` // below the zone: "www", "*.dev", or "@" for the zone itself
+	Name     string   `json:"name"` // below the zone: "www", "*.dev", or "@" for the zone itself; or in full
 	Type     string   `json:"type"`
 	Value    string   `json:"value"`              // as in a zone file; of an alias [namespace##][group@@]service
 	TTL      *int     `json:"ttl,omitempty"`      // seconds; nil is that of the zone
@@ -110,11 +110,18 @@ func newEntry(zone string, r Record) (*Entry, error) {
 	return e, nil
 }
 
+// doubled reports whether an absolute name ends in its zone twice, as one does that lacked its
+// final dot.
+func doubled(name, zone string) bool { return Below(name, zone+zone) }
+
+// readName takes a name that ends in its zone for the full one, with or without the final dot.
 func (e *Entry) readName(zone string) error {
 	name := strings.ToLower(strings.TrimSpace(e.Name))
 	switch {
 	case name == "@":
 		name = zone
+	case Below(name+".", zone):
+		name += "."
 	case !strings.HasSuffix(name, "."):
 		name += "." + zone
 	}
@@ -127,6 +134,8 @@ func (e *Entry) readName(zone string) error {
 	e.Owner, e.Name = name, strings.TrimSuffix(name, "."+zone)
 	if name == zone {
 		e.Name = "@"
+	} else if doubled(name, zone) { // its short form would be read as another name
+		e.Name = name
 	}
 	return nil
 }

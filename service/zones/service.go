@@ -85,6 +85,9 @@ func decode(row persistence.Zone) (*Zone, error) {
 	}
 	entries := make([]*Entry, len(doc.Records))
 	for i, r := range doc.Records {
+		if Below(r.Name+".", row.Name) { // stored names without a final dot are below the zone
+			r.Name += "." + row.Name
+		}
 		if entries[i], err = newEntry(row.Name, r); err != nil {
 			return nil, err
 		}

@@ -64,6 +64,10 @@ func TestRefusedFiles(t *testing.T) {
 		"b.other. A 10.0.0.1":                 "line 2: b.other. is outside the zone",
 		"a CNAME b":                           "line 2: a.corp.example. cannot have both A and CNAME",
 		"@ CNAME b":                           "line 2: the name @ cannot have a CNAME",
+		"b.corp.example A 10.0.0.1":           "line 2: b.corp.example.corp.example. has the zone twice",
+		"corp.example A 10.0.0.1":             "line 2: corp.example.corp.example. has the zone twice",
+		"$ORIGIN corp.example\nb A 10.0.0.1":  "line 3: b.corp.example.corp.example. has the zone twice",
+		"b CNAME a.Corp.example":              "line 2: a.corp.example.corp.example. has the zone twice",
 		"sub NS b":                            "line 2: delegations",
 		"b HINFO x y":                         `line 2: the type "HINFO" is not supported`,
 		"b CH TXT x":                          "line 2: only the class IN",
@@ -130,6 +134,32 @@ func TestImport(t *testing.T) {
 	_, err := s.Import(t.Context(), Import{Ref: corp, File: []byte(sample(t)), May: func(naming.Key) error { return os.ErrPermission }})
 	st.Refused(t, "an alias of a forbidden service", err, service.Forbidden)
 	st.Equal(t, "records after that", len(s.List()[0].Entries), 2)
+}
+
+func TestFullNameIsNotDoubled(t *testing.T) {
+	s := open(t)
+	st.Must(t, s.Create(t.Context(), corp.Name, Settings{}))
+	for name, want := range map[string]string{"DB.corp.example": "db", "corp.example": "@", "*.corp.example": "*", "mycorp.example": "mycorp.example"} {
+		e, err := s.PutRecord(t.Context(), corp, "", func(r *Record) { r.Name, r.Type, r.Value = name, "A", "10.0.0.1" }, anyService)
+		st.Must(t, err)
+		st.Equal(t, name, e.Name, want)
+	}
+}
+
+// A record that was stored with the zone twice keeps its name, beside the one that was meant.
+func TestDoubledNameThatIsStored(t *testing.T) {
+	z, err := decode(persistence.Zone{Name: corp.Name, Body: `{"ttl":60,"records":[
+		{"name":"db","type":"A","value":"10.0.0.1","weight":1}, {"name":"db.corp.example","type":"A","value":"10.0.0.1","weight":1}]}`})
+	st.Must(t, err)
+	body, err := encode(z)
+	st.Must(t, err)
+	stored, err := decode(persistence.Zone{Name: corp.Name, Body: body})
+	st.Must(t, err)
+	imported, err := parsed(string(z.File("ns.")))
+	st.Must(t, err)
+	for _, z := range []*Zone{z, stored, imported} {
+		st.Equal(t, "names", []string{z.Entries[0].Name, z.Entries[1].Name}, []string{"db", "db.corp.example.corp.example."})
+	}
 }
 
 // A change that another node overtakes is made again on top of the other one.
