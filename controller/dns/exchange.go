@@ -38,6 +38,7 @@ type exchange struct {
 
 	pending <-chan struct{} // the resolver is to be asked again after it
 	foreign string          // the name to forward
+	spare   bool            // the reply is whole, and stands if the upstream servers have no records
 
 	scratch *resolve.Scratch // kept from one question to the next
 }
@@ -165,19 +166,24 @@ func (s *Server) readEDNS(x *exchange) int {
 // resolve fills the reply with what this server knows.
 func (s *Server) resolve(x *exchange) {
 	q, m := x.query.Question[0], &x.reply
-	a := s.o.Resolver.Resolve(resolve.Question{Name: q.Name, Type: q.Qtype, Client: x.client, Room: x.size/leastRecord + 1, Scratch: x.scratch})
+	a := s.o.Resolver.Resolve(resolve.Question{
+		Name: q.Name, Type: q.Qtype, Client: x.client, Room: x.size/leastRecord + 1, Scratch: x.scratch, Hosts: s.hosts,
+	})
 	m.Rcode, m.Answer, m.Ns, m.Extra = a.Rcode, a.Records, a.Authority, a.Additional
 	ours := a.Foreign == "" || len(a.Records) > 0
 	m.Authoritative = ours && (a.Rcode == dns.RcodeSuccess || a.Rcode == dns.RcodeNameError)
 	m.RecursionAvailable = len(s.o.Forward.Rules) > 0 && s.o.ForwardAllow.Contains(x.client)
 	x.pending = nil
+	forwards := func(name string) bool { return m.RecursionAvailable && m.RecursionDesired && s.forwarder.Covers(name) }
 	switch p, pending := errors.AsType[*resolve.PendingError](a.Err); {
 	case pending:
 		x.pending = p.Done
 	case a.Err != nil:
 		x.explain(dns.ExtendedErrorCodeOther, a.Err.Error())
+	case a.Borrowed != "" && forwards(a.Borrowed):
+		x.foreign, x.spare = a.Borrowed, true
 	case a.Foreign == "":
-	case m.RecursionAvailable && m.RecursionDesired && s.forwarder.Covers(a.Foreign):
+	case forwards(a.Foreign):
 		x.foreign = a.Foreign
 	case !ours:
 		m.Rcode = dns.RcodeRefused
@@ -218,6 +224,13 @@ func (s *Server) wait(ctx context.Context, x *exchange) {
 		x.fail(dns.RcodeServerFailure)
 		x.explain(dns.ExtendedErrorCodeNoReachableAuthority, "no upstream server answers")
 		return
+	}
+	if x.spare {
+		if len(up.Answer) == 0 {
+			return
+		}
+		m.Answer = slices.DeleteFunc(slices.Clone(m.Answer), func(rr dns.RR) bool { return rr.Header().Rrtype != dns.TypeCNAME })
+		m.Authoritative = len(m.Answer) > 0
 	}
 	m.Rcode, m.Answer, m.Ns, m.Extra = up.Rcode, slices.Concat(m.Answer, up.Answer), up.Ns, up.Extra
 }

@@ -42,6 +42,7 @@ type Server struct {
 
 	o         Options
 	forwarder *upstream.Forwarder
+	hosts     *hosts
 	limiter   *limiter
 	cookies   *cookies
 	waiting   chan struct{}
@@ -55,6 +56,7 @@ func New(o Options) *Server {
 	s := &Server{o: o, Metrics: newMetrics(), limiter: newLimiter(o.RateLimit), cookies: newCookies(), waiting: make(chan struct{}, maxWaiting)}
 	o.Forward.Tried = s.Metrics.tried
 	s.forwarder = upstream.New(o.Forward)
+	s.hosts = &hosts{lookUp: s.lookUpHost, all: map[string]*host{}}
 	return s
 }
 

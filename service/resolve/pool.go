@@ -28,6 +28,7 @@ type pool struct {
 	endpoints []endpoint // sorted by address
 	ttl       uint32
 	most      int
+	named     bool // the address of some instance of the service is a host name
 }
 
 // endpoint is an instance with its parsed address.
@@ -76,6 +77,7 @@ func (r *Resolver) poolOf(l *listing, v *naming.View, clusters string, client ne
 			first = len(p.endpoints) - 1
 		}
 		p.endpoints[first].share += in.Weight
+		p.named = p.named || e.ip == nil
 	}
 	if shared {
 		l.pool.Store(p)

@@ -58,11 +58,21 @@ func (l *lab) add(name, ip string, changes ...func(*naming.Registration)) {
 	time.Sleep(50 * time.Millisecond)
 }
 
+// hosts knows one name of another server, with two addresses of IPv4 and one of IPv6.
+type hosts struct{}
+
+func (hosts) Addresses(name string) ([]netip.Addr, error) {
+	if name != "legacy.example." {
+		return nil, nil
+	}
+	return []netip.Addr{netip.MustParseAddr("10.7.0.1"), netip.MustParseAddr("10.7.0.2"), netip.MustParseAddr("fd07::1")}, nil
+}
+
 // ask asks "name [type [client]]".
 func (l *lab) ask(question string) resolve.Answer {
 	w := strings.Fields(question)
 	w = append(w, []string{"A", "10.9.9.9"}[len(w)-1:]...)
-	return resolve.New(l.o).Resolve(resolve.Question{Name: dns.Fqdn(w[0]), Type: dns.StringToType[w[1]], Client: netip.MustParseAddr(w[2])})
+	return resolve.New(l.o).Resolve(resolve.Question{Name: dns.Fqdn(w[0]), Type: dns.StringToType[w[1]], Client: netip.MustParseAddr(w[2]), Hosts: hosts{}})
 }
 
 func values(records []dns.RR) string {
@@ -225,12 +235,38 @@ func TestRecords(t *testing.T) {
 			1.0.0.10.in-addr.arpa PTR -> 10-0-0-1.s.nacos.
 			3.0.0.10.in-addr.arpa PTR -> foreign 3.0.0.10.in-addr.arpa.
 			down.nacos -> NXDOMAIN
-			named.nacos -> 10.0.0.1, s.nacos.
+			named.nacos -> 10.0.0.1
 			far.nacos -> foreign db.example.
 			loop.nacos -> SERVFAIL
 			fd00-0000-0000-0000-0000-0000-0000-0001.six.nacos AAAA -> fd00::1
 			` + six + ` PTR -> fd00-0000-0000-0000-0000-0000-0000-0001.six.nacos.`)
 		st.Equal(t, "glue", values(l.ask("s.nacos SRV").Additional), "10.0.0.1")
+	})
+}
+
+func TestHostNameTakesItsShare(t *testing.T) {
+	run(t, func(l *lab) {
+		for _, ip := range []string{"10.0.0.1", "10.0.0.2", "10.0.0.3", "Legacy.example", "unknown.example"} {
+			l.add("s", ip)
+		}
+		l.add("only", "legacy.example")
+		l.add("only", "unknown.example")
+		l.want(`
+			s.nacos -> 10.0.0.1, 10.0.0.2, 10.0.0.3, 10.7.0.1, 10.7.0.2
+			s.nacos AAAA -> NOERROR
+			s.nacos CNAME -> NOERROR
+			only.nacos -> 10.7.0.1, 10.7.0.2
+			only.nacos AAAA -> fd07::1
+			only.nacos SRV -> 0 1 80 legacy.example., 0 1 80 unknown.example.`)
+		first := 0
+		for range 4000 {
+			if strings.HasPrefix(values(l.ask("s.nacos").Records[:1]), "10.7.") {
+				first++
+			}
+		}
+		if first < 800 || first > 1200 { // seven standard deviations
+			t.Errorf("one instance of four is first in %d of 4000 answers", first)
+		}
 	})
 }
 

@@ -71,6 +71,9 @@ type Question struct {
 	Trial  bool       // an operator asks what Client would get
 
 	Scratch *Scratch // may be nil
+	Hosts   Hosts    // nil: only host names of this server have addresses
+
+	forHost bool // it asks for the host name of an instance
 }
 
 // Scratch is memory for the records of a usual answer, which is valid until the Scratch is used
@@ -99,7 +102,10 @@ type Answer struct {
 	// Foreign is the name that other servers have to answer: that of the question, or the
 	// target of the last CNAME in Records. It is "" if the answer is whole.
 	Foreign string
-	Err     error // the cause of SERVFAIL
+	// Borrowed is a reverse name that is answered only because an instance has its address. If
+	// another server has records for it, those take the place of the PTR records.
+	Borrowed string
+	Err      error // the cause of SERVFAIL
 }
 
 func failure(err error) Answer { return Answer{Rcode: dns.RcodeServerFailure, Err: err} }
@@ -147,6 +153,7 @@ func (r *Resolver) step(q *Question) Answer {
 		}
 	}
 	if a, ok := r.reverse(q, name); ok {
+		a.Borrowed = q.Name
 		return a
 	}
 	if r.o.Bare {

@@ -147,25 +147,21 @@ func (r *Resolver) service(q *Question, t target) Answer {
 	case q.Type == dns.TypeTXT:
 		return Answer{Records: r.texts(q, p)}
 	case q.Type == dns.TypeA, q.Type == dns.TypeAAAA, q.Type == dns.TypeCNAME:
-		return Answer{Records: r.addresses(q, p)}
+		return r.addressesOf(q, p)
 	default:
 		return Answer{}
 	}
 }
 
-// addresses returns A or AAAA records, or one CNAME if the lot falls on a host name.
+// addresses returns the A or AAAA records of a pool without host names.
 func (r *Resolver) addresses(q *Question, p *pool) []dns.RR {
 	var few [32]lot[*endpoint]
 	lots := r.order(few[:0], p, q.Client, func(e *endpoint) float64 {
-		if e.ip == nil || e.kind() == q.Type {
+		if e.kind() == q.Type {
 			return e.share
 		}
 		return 0
 	})
-	if len(lots) > 0 && lots[0].item.ip == nil {
-		return []dns.RR{lots[0].item.record(q.Name, p.ttl)}
-	}
-	lots = slices.DeleteFunc(lots, func(l lot[*endpoint]) bool { return l.item.ip == nil })
 	lots = lots[:q.room(len(lots))]
 	if s := q.Scratch; s != nil && q.Type == dns.TypeA && len(lots) <= len(s.a) {
 		for i, l := range lots {

@@ -84,7 +84,7 @@ func TestSystemResolvers(t *testing.T) {
 	seed(start(t, "127.0.0.1:53", "nacos.naming.dns.bind-address=0.0.0.0"))
 	for line, want := range map[string]string{
 		"getent ahostsv4 orders.nacos | awk '/STREAM/ {print $1}'":    "10.0.0.7",
-		"getent ahostsv4 named.nacos | awk '/STREAM/ {print $1, $3}'": "10.0.0.7 orders.nacos",
+		"getent ahostsv4 named.nacos | awk '/STREAM/ {print $1, $3}'": "10.0.0.7 named.nacos",
 		"getent ahostsv4 large.nacos | grep -c STREAM":                "120",
 		"getent hosts 10.0.0.8 | awk '{print $2}'":                    "10-0-0-8.pay-service.default-group.prod.nacos",
 		"getent hosts none.nacos":                                     "exit status 2",
@@ -125,7 +125,11 @@ func TestForwardingResolvers(t *testing.T) {
 
 func forwards(t *testing.T, program string, args []string) {
 	t.Helper()
-	seed(start(t, "127.0.0.1:5353"))
+	n := start(t, "127.0.0.1:5353")
+	n.register("db", "localhost")
+	n.register("mixed", "localhost")
+	n.register("mixed", "10.0.0.9")
+	seed(n)
 	dir, _ := page(t, "dns.md")
 	write(t, dir, "unbound.conf", read(dir, "unbound.conf")+`server:
     username: ""
@@ -143,5 +147,9 @@ remote-control:
 	resolves(t, at, "orders.nacos", "10.0.0.7")
 	resolves(t, at, "pay-service.default-group.prod.nacos", "10.0.0.8")
 	resolves(t, at, "none.nacos", "NXDOMAIN")
+	equal(t, "a host name among addresses", shell(t, "", "dig +short mixed.nacos AAAA"), "")
+	resolvesNow(t, at, "mixed.nacos", "10.0.0.9 127.0.0.1")
+	resolvesNow(t, at, "db.nacos", "127.0.0.1")
+	equal(t, "SRV after A", shell(t, "", "dig +short db.nacos SRV"), "0 1 80 localhost.")
 	equal(t, "over TCP", shell(t, "", "dig +short _http._tcp.large.nacos SRV | grep -c '^0 1 80 '"), "120")
 }

@@ -150,7 +150,7 @@ func TestForwarding(t *testing.T) {
 	}
 	up.register("db", "10.0.0.1")
 	n.register("named", "db.far")
-	resolves(t, own, "named.nacos", "10.0.0.1 db.far.")
+	resolves(t, own, "named.nacos", "10.0.0.1")
 	resolves(t, own, "none.far", "NXDOMAIN")
 	resolvesNow(t, own, "no.rule", "REFUSED")
 	wait.Equal(t, "all of a truncated answer", large, func() int { return len(strings.Fields(summary(exchange("tcp", "", own, question("large.far"))))) })
@@ -173,6 +173,22 @@ func TestForwarding(t *testing.T) {
 	itself := withDNS(t, server.New(t, server.Options{}), dead, on, to+dead)
 	wait.Equal(t, "a server that forwards to itself runs", false, itself.Running)
 	contains(t, itself.Log(), "is this DNS server itself")
+}
+
+// A host keeps the reverse name that the upstream server has for it.
+func TestReverseNameThatIsForwarded(t *testing.T) {
+	t.Parallel()
+	up := start(t, freeAddress(t))
+	up.call("POST", "/v3/admin/dns/zone?zone=10.in-addr.arpa")
+	up.call("POST", "/v3/admin/dns/record?zone=10.in-addr.arpa&name=1.0.0&type=PTR&value=box.example")
+	n := start(t, freeAddress(t), "nacos.naming.dns.forward-enabled=true", "nacos.naming.dns.forward-servers="+up.dns)
+	n.register("lamps", "10.0.0.1")
+	n.register("lamps", "10.0.0.2")
+	reverse := func(name string) string {
+		return summary(exchange("udp", "", n.dns, new(dns.Msg).SetQuestion(name+".in-addr.arpa.", dns.TypePTR)))
+	}
+	wait.Equal(t, "an address without a name", "10-0-0-2.lamps.nacos.", func() string { return reverse("2.0.0.10") })
+	equal(t, "an address with one", reverse("1.0.0.10"), "box.example.")
 }
 
 func TestThreeNodes(t *testing.T) {
