@@ -108,6 +108,20 @@ func TestChecks(t *testing.T) {
 	}
 }
 
+// What a command has started can write to the output that it has inherited, after the command's end.
+func TestDaemonOutlivesItsCommand(t *testing.T) {
+	need.Process(t)
+	need.Program(t, "sh")
+	dir := t.TempDir()
+	const daemon = `(while [ -d "$PWD" ] && [ ! -e go ]; do sleep 0.05; done; echo out && echo err >&2 && : >alive) &`
+	st.Must(t, execute(t.Context(), []string{"sh", "-c", daemon}, dir))
+	st.Must(t, os.WriteFile(filepath.Join(dir, "go"), nil, 0o600))
+	wait.Equal(t, "it goes on after writing", true, func() bool {
+		_, err := os.Stat(filepath.Join(dir, "alive"))
+		return err == nil
+	})
+}
+
 // A name resolves through an hour without servers, and until its providers have had the time to
 // come back to a server that has lost them.
 func TestCacheThroughAnOutage(t *testing.T) {

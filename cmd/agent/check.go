@@ -14,7 +14,6 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/pharos-registry/pharos/service/health"
 )
@@ -108,25 +107,20 @@ func checkPIDFile(path string) error {
 	return nil
 }
 
-// execute runs a command without a shell. Its error has the start of the output.
+// execute runs a command without a shell, and leaves running what that has started. Its error has
+// the start of the output.
 func execute(ctx context.Context, command []string, dir string) error {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...) //nolint:gosec // the operator's own
-	var out head
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = dir, &out, &out, time.Second
+	cmd.Dir = dir
 	cmd.Env = slices.DeleteFunc(cmd.Environ(), func(v string) bool { return strings.HasPrefix(v, "PHAROS_PASSWORD=") })
 	health.OwnGroup(cmd)
-	if err := cmd.Run(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // it may have started a daemon
-		return fmt.Errorf("%s: %w: %s", command[0], cmp.Or(ctx.Err(), err), strings.TrimSpace(string(out)))
+	out := newOutput(dir)
+	if out != nil {
+		defer out.release()
+		cmd.Stdout, cmd.Stderr = out.theirs, out.theirs
+	}
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("%s: %w: %s", command[0], cmp.Or(ctx.Err(), err), out.head())
 	}
 	return nil
-}
-
-// head keeps the start of what is written.
-type head []byte
-
-// Write implements io.Writer.
-func (h *head) Write(p []byte) (int, error) {
-	const most = 1024
-	*h = append(*h, p[:min(len(p), most-len(*h))]...)
-	return len(p), nil
 }
