@@ -12,13 +12,16 @@ import (
 
 // Deregister removes an instance: the one of the requested kind, or else the one at its
 // address that is of the other kind or published over a connection. It is no error if
-// there is none.
+// there is none. Of what a registration has to satisfy only the weight is checked, as in Nacos.
 func (s *Service) Deregister(ctx context.Context, r *Registration) error {
-	in, err := s.instance(r)
+	metadata, err := s.interner.parse(r.Metadata)
+	if err == nil && !r.AnyWeight {
+		err = CheckWeight(r.Weight)
+	}
 	if err != nil {
 		return err
 	}
-	if r.Ephemeral && isMirror(&in) {
+	if r.Ephemeral && isMirror(&Instance{Metadata: metadata}) {
 		s.deregisterEphemeral(r, true)
 		return nil
 	}

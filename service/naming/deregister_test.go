@@ -73,3 +73,17 @@ func TestDeregisterWhatAConnectionPublishes(t *testing.T) {
 		}
 	})
 }
+
+func TestDeregistrationNeedsNoValidInstance(t *testing.T) {
+	s := start(t, "")
+	for _, odd := range []func(*naming.Registration){cluster("EAST_WING"), meta(`{"preserved.heart.beat.timeout":"1"}`)} {
+		register(t, s, reg("x", "10.0.0.1", 80))
+		if err := s.Register(t.Context(), reg("x", "10.0.0.1", 80, odd)); err == nil {
+			t.Fatal("the registration is not refused")
+		}
+		if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80, odd)); err != nil {
+			t.Fatal(err)
+		}
+		same(t, portsOf(s, "x"), []uint16(nil))
+	}
+}
