@@ -151,6 +151,7 @@ func (s *Service) touch(id []byte, k Key, now int64, by sign) (*Instance, bool) 
 		} else {
 			s.acted(g)
 		}
+		s.rerank(g)
 	}
 	c.mu.Unlock()
 	if s.spread != nil {

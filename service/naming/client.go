@@ -57,6 +57,7 @@ type registration struct {
 
 	said uint64                   // Sum of its last beat; guarded by client.mu
 	sent *Instance                // as the client sent it, with the health that was found; written with client.mu and entry.mu held
+	rank uint64                   // see rankOf; guarded by entry.mu
 	dead bool                     // guarded by client.mu
 	now  atomic.Pointer[Instance] // as it is shown: sent with its overlay, or sent itself; written with entry.mu held
 	due  int64                    // the second in which it is checked, 0 is never; guarded by wheel.mu

@@ -158,11 +158,11 @@ func (r *Registry) copyIn(c *client, p place, in *Instance, rec *distro.Record, 
 			r.set(g, in.keep(ip), now)
 			g.entry.mu.Unlock()
 		}
-		return changed
+		return r.rerank(g) || changed
 	}
 	e := r.lockEntry(p.Key)
 	defer e.mu.Unlock()
-	g := &registration{client: c, slot: p.slot, sent: in.keep(ip), id: strings.Clone(rec.ID), rev: rec.Rev}
+	g := &registration{client: c, slot: p.slot, sent: in.keep(ip), id: strings.Clone(rec.ID), rev: rec.Rev, rank: rec.Rev}
 	g.beat.Store(heard)
 	g.seen.Store(now)
 	r.enter(g, e, now)

@@ -32,8 +32,10 @@ func (s *Service) Placed(match func(Key) bool) []Placed {
 		}
 		e.mu.Lock()
 		defer e.mu.Unlock()
-		for _, g := range e.regs {
-			out = append(out, Placed{&e.key, g.now.Load(), g})
+		for i, g := range e.regs {
+			if !e.outdated(i) {
+				out = append(out, Placed{&e.key, g.now.Load(), g})
+			}
 		}
 	})
 	return out
@@ -116,8 +118,8 @@ func (s *Service) DetailOf(k Key, at At) (Detail, bool) {
 	want := overlayKey{at.IP, at.Port, at.Cluster}
 	e.mu.Lock()
 	var p Placed
-	for _, g := range e.regs {
-		if g.overlayKey() == want {
+	for i, g := range e.regs {
+		if g.overlayKey() == want && !e.outdated(i) {
 			p = Placed{&e.key, g.now.Load(), g}
 			break
 		}

@@ -67,13 +67,15 @@ func (e *entry) overlay(k overlayKey) *Overlay {
 
 // sentAt returns what the client of an instance sends, nil if there is no instance. e.mu
 // is held.
-func (e *entry) sentAt(k overlayKey) *Instance {
-	for _, g := range e.regs {
+func (e *entry) sentAt(k overlayKey) (sent *Instance) {
+	for i, g := range e.regs {
 		if g.overlayKey() == k {
-			return g.sent
+			if sent = g.sent; !e.outdated(i) {
+				break
+			}
 		}
 	}
-	return nil
+	return sent
 }
 
 // reviveOverlay keeps the overlay of an instance that had been gone and is back. e.mu is

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -31,7 +32,8 @@ type Registry struct {
 	journal  journal
 	feed     Feed
 	former   former
-	served   int64 // unix ms since when clients are served; used by Run alone
+	acts     atomic.Uint64 // see rankOf
+	served   int64         // unix ms since when clients are served; used by Run alone
 
 	cleanMetaAfter int64 // ms after which the records and overlays of what is gone are removed
 }
@@ -218,7 +220,7 @@ func (r *Registry) publishAt(c *client, p place, in *Instance, now int64, mixed 
 			e.mu.Unlock()
 		}
 		r.acted(g)
-		return changed, nil
+		return r.rerank(g) || changed, nil
 	}
 	e := r.lockEntry(p.Key)
 	defer e.mu.Unlock()
@@ -229,6 +231,7 @@ func (r *Registry) publishAt(c *client, p place, in *Instance, now int64, mixed 
 	g.beat.Store(now)
 	r.enter(g, e, now)
 	r.acted(g)
+	g.rank = r.rankOf(g)
 	return true, nil
 }
 

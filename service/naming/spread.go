@@ -109,6 +109,7 @@ func (r *Registry) backdate(c *client, k Key, rev uint64, began int64) {
 		g := c.registration(k)
 		g.rev = rev
 		r.actedAt(g, began)
+		r.rerank(g)
 	}
 }
 

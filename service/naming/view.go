@@ -67,7 +67,7 @@ func (e *entry) current() *View {
 	}
 	for i, g := range e.regs {
 		in := g.now.Load()
-		if v.shows(in) || g.client.former.Load() && e.succeeded(i) {
+		if v.shows(in) || e.outdated(i) {
 			continue
 		}
 		v.Instances = append(v.Instances, in)
@@ -86,8 +86,8 @@ func (e *entry) current() *View {
 	return v
 }
 
-// shows reports whether v, which is being built, has an instance that looks the same. Two
-// connections may publish one: that of a client and its previous one.
+// shows reports whether v, which is being built, has an instance that looks the same, as
+// those of a batch may.
 func (v *View) shows(in *Instance) bool {
 	for _, o := range slices.Backward(v.Instances) {
 		switch {

@@ -1,0 +1,66 @@
+package naming_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+// say has a connection publish one address, once for each version.
+func say(t *testing.T, s *naming.Service, conn string, versions ...string) {
+	t.Helper()
+	all := make([]naming.Registration, 0, len(versions))
+	for _, v := range versions {
+		all = append(all, *reg("lamps", "10.0.0.1", 80, meta("v="+v)))
+	}
+	s.Connect(conn, "10.0.0.1")
+	if err := s.Publish(conn, keyOf("lamps"), all); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func versionsOf(s *naming.Service) (all string) {
+	for _, in := range s.View(keyOf("lamps")).Instances {
+		v, _ := in.Metadata.Get("v")
+		all += v
+	}
+	return all
+}
+
+func TestAnAddressIsListedAsItSaidLast(t *testing.T) {
+	for _, size := range []int{1, 3} {
+		synctest.Test(t, func(t *testing.T) {
+			var nodes []*naming.Service
+			if size == 1 {
+				nodes = append(nodes, start(t, ""))
+			} else {
+				for _, n := range newLab(t, size).nodes {
+					nodes = append(nodes, n.s)
+				}
+			}
+			first, last := nodes[0], nodes[size-1]
+			want := func(versions string) {
+				t.Helper()
+				faketime.Pass(time.Second)
+				for _, s := range nodes {
+					same(t, versionsOf(s), versions)
+				}
+			}
+			register(t, first, reg("lamps", "10.0.0.1", 80, meta("v=0")))
+			want("0")
+			say(t, first, "z", "1")
+			want("1")
+			say(t, last, "a", "2", "3") // a batch may have an address several times
+			want("23")
+			say(t, first, "z", "1") // nothing new, but said later
+			want("1")
+			first.Disconnect("z", false)
+			want("23")
+			register(t, first, reg("lamps", "10.0.0.1", 80, meta("v=4"), cluster("other")))
+			want("423")
+		})
+	}
+}
