@@ -191,6 +191,24 @@ func TestReverseNameThatIsForwarded(t *testing.T) {
 	equal(t, "an address with one", reverse("1.0.0.10"), "box.example.")
 }
 
+func TestCommandTakesTheFullName(t *testing.T) {
+	t.Parallel()
+	n := start(t, freeAddress(t))
+	run := func(words string) {
+		t.Helper()
+		line := "XDG_CONFIG_HOME=. PHAROS_SERVER=" + n.URL("") + " " + server.Binary(t) + " dns " + words
+		equal(t, words, shell(t, t.TempDir(), line), "")
+	}
+	run("create corp.example")
+	run("set corp.example db A 10.0.0.1")
+	run("set corp.example db.corp.example A 10.0.0.2")
+	run("set corp.example db.corp.example.corp.example A 10.0.0.3")
+	resolves(t, n.dns, "db.corp.example.corp.example", "10.0.0.3")
+	run("delete corp.example db.corp.example.corp.example")
+	resolves(t, n.dns, "db.corp.example.corp.example", "NXDOMAIN")
+	resolvesNow(t, n.dns, "db.corp.example", "10.0.0.2")
+}
+
 func TestThreeNodes(t *testing.T) {
 	t.Parallel()
 	var nodes []*node
