@@ -71,6 +71,9 @@ type Question struct {
 	Trial  bool       // an operator asks what Client would get
 
 	Scratch *Scratch // may be nil
+	Hosts   Hosts    // nil: only host names of this server have addresses
+
+	forHost bool // it asks for the host name of an instance
 }
 
 // Scratch is memory for the records of a usual answer, which is valid until the Scratch is used
@@ -99,7 +102,10 @@ type Answer struct {
 	// Foreign is the name that other servers have to answer: that of the question, or the
 	// target of the last CNAME in Records. It is "" if the answer is whole.
 	Foreign string
-	Err     error // the cause of SERVFAIL
+	// Borrowed is a reverse name that is answered only because an instance has its address. If
+	// another server has records for it, those take the place of the PTR records.
+	Borrowed string
+	Err      error // the cause of SERVFAIL
 }
 
 func failure(err error) Answer { return Answer{Rcode: dns.RcodeServerFailure, Err: err} }
@@ -147,12 +153,13 @@ func (r *Resolver) step(q *Question) Answer {
 		}
 	}
 	if a, ok := r.reverse(q, name); ok {
+		a.Borrowed = q.Name
 		return a
 	}
 	if r.o.Bare {
 		bare := strings.TrimSuffix(name, ".")
-		if l, _ := d.find(bare); l != nil && l.service.match(bare) != noMatch {
-			return r.service(q, target{listing: l, key: l.key})
+		if t, _ := d.find(bare); t.listing != nil && t.listing.service.match(bare) != noMatch {
+			return r.service(q, t)
 		}
 	}
 	return Answer{Foreign: q.Name}
@@ -167,7 +174,7 @@ func (r *Resolver) inSuffix(q *Question, name string) Answer {
 	case nameServer:
 		return Answer{Records: r.servers(q)}
 	}
-	t, inner := d.parse(name)
+	t, inner := d.find(name)
 	a := Answer{Rcode: dns.RcodeNameError}
 	if t.listing != nil {
 		a = r.service(q, t)
@@ -227,7 +234,7 @@ func (r *Resolver) reverse(q *Question, name string) (a Answer, ok bool) {
 	for _, l := range r.o.Directory.at(addr) {
 		p, err := r.poolFor(q, &target{listing: l, key: l.key, address: addr})
 		if err == nil && len(p.endpoints) > 0 && (r.o.Hidden == nil || !r.o.Hidden(l.key, q.Client, false)) {
-			names, ttl = append(names, addressLabel(addr)+"."+r.o.Directory.hostDomain(l.key)), min(ttl, p.ttl)
+			names, ttl = append(names, r.o.Directory.hostName(l.key, addr)), min(ttl, p.ttl)
 		}
 	}
 	if q.Type == dns.TypePTR {
