@@ -44,6 +44,9 @@ var refused = map[string]string{
 	"configs: [{dataId: a, path: a, mode: 999}]":                      "mode must be octal",
 	"configs:\n- {dataId: a, path: a}\n- {dataId: b, path: ./a}":      "line 4: two configs have the path",
 	"services: [{name: a, port: 1, check: {tcp: ':1', process: sh}}]": "a check has one of",
+	"services: [{name: a, check: {ping: '::1', tcp: ':1'}}]":          "a check has one of",
+	"services: [{name: a, check: {ping: '127.0.0.1:80'}}]":            "ping must be a host",
+	"services: [{name: a, check: {ping: true}}]":                      "ping must be a host",
 }
 
 func TestRefusedFiles(t *testing.T) {
@@ -65,7 +68,7 @@ func FuzzFile(f *testing.F) {
 			return
 		}
 		for _, s := range file.Services {
-			if len(file.Servers) == 0 || s.Port == 0 || s.Weight == nil || s.Check.Interval < leastInterval {
+			if len(file.Servers) == 0 || s.Port == 0 && s.Check.Ping == "" || s.Weight == nil || s.Check.Interval < leastInterval {
 				t.Errorf("accepted %+v", s)
 			}
 		}

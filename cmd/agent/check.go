@@ -26,6 +26,8 @@ func (c *Check) run(ctx context.Context, instance, dir string) error {
 	switch {
 	case c.HTTP != "":
 		return checkHTTP(ctx, c.HTTP)
+	case c.Ping != "":
+		return checkPing(ctx, c.Ping)
 	case len(c.Command) > 0:
 		return execute(ctx, c.Command, dir)
 	case c.Process != "":

@@ -52,9 +52,10 @@ type Service struct {
 	Check    Check             `yaml:"check"`
 }
 
-// Check is one of five kinds of checks; with none it connects to the instance.
+// Check is one of six kinds of checks; with none it connects to the instance.
 type Check struct {
 	TCP      string        `yaml:"tcp"`
+	Ping     string        `yaml:"ping"`
 	HTTP     string        `yaml:"http"`
 	Command  []string      `yaml:"command"`
 	Process  string        `yaml:"process"`
@@ -248,8 +249,8 @@ func (f *File) settleService(i int) error {
 	s.Group, s.Cluster, s.Weight = cmp.Or(s.Group, naming.DefaultGroup), cmp.Or(s.Cluster, naming.DefaultCluster), cmp.Or(s.Weight, new(1.0))
 	s.IP, s.Check.PIDFile = cmp.Or(s.IP, f.IP), f.path(s.Check.PIDFile)
 	switch {
-	case s.Name == "" || s.Port == 0:
-		return errors.New("a service needs a name and a port")
+	case s.Name == "" || s.Port == 0 && s.Check.Ping == "":
+		return errors.New("a service needs a name and a port; only one with the check ping needs no port")
 	case naming.CheckWeight(*s.Weight) != nil:
 		return fmt.Errorf("a weight is between 0 and %g", naming.MaxWeight)
 	case slices.ContainsFunc(f.Services[:i], func(o Service) bool {
@@ -262,11 +263,13 @@ func (f *File) settleService(i int) error {
 
 func (c *Check) settle() error {
 	c.Interval, c.Timeout, c.Failures = cmp.Or(c.Interval, time.Second), cmp.Or(c.Timeout, 2*time.Second), cmp.Or(c.Failures, 2)
-	switch kinds := min(len(c.TCP), 1) + min(len(c.HTTP), 1) + min(len(c.Command), 1) + min(len(c.Process), 1) + min(len(c.PIDFile), 1); {
+	switch kinds := min(len(c.TCP), 1) + min(len(c.Ping), 1) + min(len(c.HTTP), 1) + min(len(c.Command), 1) + min(len(c.Process), 1) + min(len(c.PIDFile), 1); {
 	case kinds > 1:
-		return errors.New("a check has one of tcp, http, command, process and pidFile")
+		return errors.New("a check has one of tcp, ping, http, command, process and pidFile")
 	case c.TCP != "" && !isHostPort(c.TCP):
 		return errors.New("tcp must be an address such as 127.0.0.1:5432")
+	case c.Ping != "" && !isHost(c.Ping):
+		return errors.New("ping must be a host without a port, such as 10.0.0.7")
 	case c.HTTP != "" && !isWeb(c.HTTP):
 		return errors.New("http must be a URL such as http://127.0.0.1:8000/health")
 	case c.Interval < leastInterval || c.Timeout < leastInterval || c.Failures < 1:

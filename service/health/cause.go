@@ -31,9 +31,12 @@ func (o outcome) after(t *Target, r Result, now time.Time) outcome {
 	if o.text != "" {
 		next.since = o.since
 	}
-	if r.Verdict == Unknown {
+	switch {
+	case r.Verdict == Unknown:
 		next.text = shorten("not checked: " + reason(r.Err))
-	} else {
+	case t.Type == Ping: // it knows no ports
+		next.text = shorten(t.Type + " " + t.IP + ": " + reason(r.Err))
+	default:
 		next.text = shorten(t.Type + " " + t.Address + ": " + reason(r.Err))
 	}
 	return next

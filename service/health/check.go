@@ -20,6 +20,7 @@ const (
 	TCP    = "TCP"
 	HTTP   = "HTTP"
 	MySQL  = "MYSQL"
+	Ping   = "PING"
 	Redis  = "REDIS"
 	GRPC   = "GRPC"
 	Custom = "CUSTOM"
@@ -102,6 +103,7 @@ func Probes(rule egress.Rule) map[string]Probe {
 		TCP:   newTCPProbe(d),
 		HTTP:  newHTTPProbe(d),
 		MySQL: newMySQLProbe(d),
+		Ping:  newPingProbe(rule),
 		Redis: newRedisProbe(d),
 	}
 }

@@ -222,6 +222,9 @@ func TestSilence(t *testing.T) {
 	t.Parallel()
 	addr := silent(t)
 	for kind, p := range health.Probes(onLoopback(t)) {
+		if kind == health.Ping {
+			continue // the host answers, not the port
+		}
 		r := p(t.Context(), &health.Target{Type: kind, Address: addr, Cmd: "select 1"})
 		if kind != health.TCP && !late(r.Err) {
 			t.Errorf("%s: %v", kind, r.Err)

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/service/egress"
@@ -25,7 +26,7 @@ type Switches struct {
 	TCP, HTTP, MySQL Params
 }
 
-// params returns the limits for a type of check. Redis has those of TCP, and the more
+// params returns the limits for a type of check. PING and Redis have those of TCP, and the more
 // expensive types have those of the most similar one.
 func (s *Switches) params(kind string) Params {
 	switch kind {
@@ -74,6 +75,8 @@ type Scheduler struct {
 	o     Options
 	work  *pool
 	dirty chan struct{} // some services have to be read again
+
+	warned atomic.Bool // that the system forbids PING was logged
 
 	mu      sync.Mutex // guards the following fields, and those of addresses and checks
 	changed map[Key]struct{}
@@ -299,6 +302,7 @@ func (s *Scheduler) run(ctx context.Context, c *check) {
 	if no := egress.Refused(r.Err); no != nil {
 		r = Result{Unknown, no} // no check was made
 	}
+	s.warnOfPing(r)
 	s.o.Made(t.Type, r.result())
 	took := time.Since(began)
 	if ctx.Err() != nil {

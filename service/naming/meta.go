@@ -54,6 +54,7 @@ const (
 	CheckHTTP   = "HTTP"
 	CheckMySQL  = "MYSQL"
 	CheckNone   = "NONE"
+	checkPing   = "PING"
 	CheckRedis  = "REDIS"
 	CheckGRPC   = "GRPC"
 	CheckCustom = "CUSTOM"
@@ -95,7 +96,7 @@ func ParseChecker(raw string) (Checker, error) {
 		c.Expect = *in.Expect
 	}
 	switch c.Type {
-	case CheckTCP, CheckHTTP, CheckMySQL, CheckRedis, CheckGRPC, CheckCustom:
+	case CheckTCP, CheckHTTP, CheckMySQL, checkPing, CheckRedis, CheckGRPC, CheckCustom:
 	default:
 		c.Type = CheckNone
 	}
@@ -121,7 +122,7 @@ func (c Checker) MarshalJSON() ([]byte, error) {
 	switch c.Type {
 	case CheckHTTP:
 		out.Path, out.Headers, out.Expect = &c.Path, &c.Headers, &c.Expect
-	case CheckTCP, CheckNone:
+	case CheckTCP, checkPing, CheckNone:
 	default:
 		out.User, out.Pwd, out.Cmd = opt(c.User), opt(c.Pwd), opt(c.Cmd)
 	}

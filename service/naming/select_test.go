@@ -174,6 +174,7 @@ func TestParseChecker(t *testing.T) {
 		`{"type":"http","path":"/x"}`:        `{"type":"HTTP","path":"/x","headers":"","expectedResponseCode":200}`,
 		`{"type":"REDIS","pwd":"p"}`:         `{"type":"REDIS","pwd":"p"}`,
 		`{"type":"GRPC","cmd":"a.B"}`:        `{"type":"GRPC","cmd":"a.B"}`,
+		`{"type":"ping","pwd":"p"}`:          `{"type":"PING"}`,
 		`{"type":"CUSTOM"}`:                  `{"type":"CUSTOM"}`,
 		`{"type":"NONE"}`:                    `{"type":"NONE"}`,
 		`{}`:                                 `{"type":"NONE"}`,

@@ -23,7 +23,7 @@ const paths = ['/overview', '/ns/public/configs', order, `${order}?tab=history`,
 
 // What no language translates: names of products, formats and protocols, units, and what is data here.
 const data = [
-  'Pharos', 'Nacos', 'Apache-2.0', 'MD5', 'SDK', 'CSV', 'DOT', 'JSON', 'HTTP', 'TCP', 'MYSQL', 'MB', 'ms', 'public', 'Default Namespace', 'English', '(development version)',
+  'Pharos', 'Nacos', 'Apache-2.0', 'MD5', 'SDK', 'CSV', 'DOT', 'JSON', 'HTTP', 'TCP', 'PING', 'MYSQL', 'MB', 'ms', 'public', 'Default Namespace', 'English', '(development version)',
   'curl', 'Java', 'Spring Cloud Alibaba', 'Go', 'Python', 'Node.js', 'C#',
   'text', 'json', 'xml', 'yaml', 'html', 'properties', 'toml', 'application.yaml',
   'DEFAULT_GROUP', 'DEFAULT', 'GATEWAY', 'WAREHOUSE', 'CANARY', 'A_GROUP_WITH_QUITE_A_LONG_NAME_TOO', 'Production', 'Staging', 'What customers see',

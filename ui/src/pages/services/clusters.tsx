@@ -14,7 +14,7 @@ import { fromPairs, MetadataChips, MetadataEditor, toPairs } from '../../ui/meta
 import { Card, Facts } from '../../ui/page';
 import { Blank, Strip } from '../../ui/states';
 
-const kinds = ['TCP', 'HTTP', 'MYSQL', 'NONE'];
+const kinds = ['TCP', 'PING', 'HTTP', 'MYSQL', 'NONE'];
 
 function CheckFields({ checker, onChange }: { checker: HealthChecker; onChange: (checker: HealthChecker) => void }) {
   const t = useT();
@@ -47,13 +47,14 @@ function ClusterForm({ cluster, onClose }: { cluster: ClusterInfo; onClose: () =
   const [own, setOwn] = useState(cluster.useInstancePortForCheck ?? true);
   const [pairs, setPairs] = useState(toPairs(cluster.metadata));
   const act = useAct({
-    run: () => updateCluster({ ns, group, service: name }, { cluster: cluster.clusterName, port: Number(port), ownPort: own, checker, metadata: fromPairs(pairs) }),
+    run: () => updateCluster({ ns, group, service: name }, { cluster: cluster.clusterName, port: ping ? cluster.healthyCheckPort || 80 : Number(port), ownPort: own, checker, metadata: fromPairs(pairs) }),
     done: t.common.saved,
     stale: [['service', ns, group, name]],
     then: onClose,
   });
   const types = kinds.includes(checker.type) ? kinds : [...kinds, checker.type];
-  const why = !own && !(Number(port) > 0 && Number(port) < 65_536) && t.checks.badPort;
+  const ping = checker.type === 'PING'; // it knows no ports
+  const why = !ping && !own && !(Number(port) > 0 && Number(port) < 65_536) && t.checks.badPort;
   return (
     <FormDialog open onClose={onClose} size="medium" title={t.checks.title(cluster.clusterName)} submit={t.common.save} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
       <div className="grid gap-4 sm:grid-cols-2">
@@ -66,8 +67,8 @@ function ClusterForm({ cluster, onClose }: { cluster: ClusterInfo; onClose: () =
             </Select>
           )}
         </Field>
-        <Field label={t.checks.port}>{(props) => <Input {...props} type="number" min={1} max={65535} disabled={own} value={port} onChange={(event) => setPort(event.target.value)} />}</Field>
-        <Checkbox checked={own} onChange={setOwn} label={t.checks.own} className="sm:col-span-2" />
+        {!ping && <Field label={t.checks.port}>{(props) => <Input {...props} type="number" min={1} max={65535} disabled={own} value={port} onChange={(event) => setPort(event.target.value)} />}</Field>}
+        {!ping && <Checkbox checked={own} onChange={setOwn} label={t.checks.own} className="sm:col-span-2" />}
         <CheckFields checker={checker} onChange={setChecker} />
       </div>
       <MetadataEditor label={t.services.metadata} pairs={pairs} onChange={setPairs} />
@@ -75,7 +76,7 @@ function ClusterForm({ cluster, onClose }: { cluster: ClusterInfo; onClose: () =
   );
 }
 
-const described = (t: Dictionary, c: ClusterInfo) => c.healthChecker?.type === 'NONE' ? t.common.none : [c.healthChecker?.type ?? 'TCP', c.healthChecker?.path, c.useInstancePortForCheck === false ? t.checks.onPort(c.healthyCheckPort) : t.checks.own].filter(Boolean).join(' · ');
+const described = (t: Dictionary, c: ClusterInfo) => c.healthChecker?.type === 'NONE' ? t.common.none : c.healthChecker?.type === 'PING' ? 'PING' : [c.healthChecker?.type ?? 'TCP', c.healthChecker?.path, c.useInstancePortForCheck === false ? t.checks.onPort(c.healthyCheckPort) : t.checks.own].filter(Boolean).join(' · ');
 
 /** The clusters of a service and how each is checked. */
 export function ClustersTab({ service, why }: { service: ServiceDetail; why: string | false }) {

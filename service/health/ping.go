@@ -1,0 +1,150 @@
+package health
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"runtime"
+	"time"
+
+	"golang.org/x/net/icmp"
+	"golang.org/x/net/ipv4"
+	"golang.org/x/net/ipv6"
+
+	"github.com/pharos-registry/pharos/service/egress"
+)
+
+const (
+	// resend is the wait before a request is repeated, as nothing else replaces a lost packet.
+	resend = 250 * time.Millisecond
+	// maxPinged limits the addresses of one name that get requests.
+	maxPinged = 4
+)
+
+// errNoPing is returned where only an operator can make the check possible.
+var errNoPing = errors.New("this system forbids PING")
+
+// newPingProbe returns the check that passes when the host answers an echo request.
+func newPingProbe(rule egress.Rule) Probe {
+	return func(ctx context.Context, t *Target) Result {
+		host, _, err := net.SplitHostPort(t.Address)
+		if err != nil {
+			return soft(err)
+		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		return Echo(ctx, rule, host)
+	}
+}
+
+// Echo sends echo requests of ICMP or ICMPv6 to a host until it answers or ctx ends. A name
+// passes if one of its addresses does. The verdict is Unknown if the rule or the system
+// allows no request.
+func Echo(ctx context.Context, rule egress.Rule, host string) Result {
+	addrs, err := net.DefaultResolver.LookupIPAddr(ctx, host)
+	if err != nil {
+		return soft(err)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var best Result
+	results, asked := make(chan Result, maxPinged), 0
+	for _, a := range addrs {
+		ip, _ := netip.AddrFromSlice(a.IP) // the rule refuses an invalid one
+		if err := rule.Judge(ip.Unmap()); err != nil {
+			best.Err = err
+		} else if asked < maxPinged {
+			asked++
+			go func() { results <- echo(ctx, &net.UDPAddr{IP: a.IP, Zone: a.Zone}) }()
+		}
+	}
+	for range asked {
+		r := <-results
+		if r.Verdict == Pass {
+			cancel()
+		}
+		if r.Verdict == Pass || best.Verdict == Unknown {
+			best = r
+		}
+	}
+	return best
+}
+
+// echo checks one address, by a socket that needs no privileges.
+func echo(ctx context.Context, to *net.UDPAddr) Result {
+	network, local := "udp4", "0.0.0.0"
+	var request, reply icmp.Type = ipv4.ICMPTypeEcho, ipv4.ICMPTypeEchoReply
+	if to.IP.To4() == nil {
+		network, local, request, reply = "udp6", "::", ipv6.ICMPTypeEchoRequest, ipv6.ICMPTypeEchoReply
+	}
+	c, err := icmp.ListenPacket(network, local)
+	if err != nil {
+		return Result{Unknown, noSocket(runtime.GOOS, err)}
+	}
+	defer func() { _ = c.Close() }()
+	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
+	defer stop()
+	// Linux replaces the identifier, and macOS hands a socket the replies to others: the data tells ours.
+	body := &icmp.Echo{Data: []byte(rand.Text())}
+	for {
+		body.Seq++
+		switch err := exchange(c, to, &icmp.Message{Type: request, Body: body}, reply, body.Data); {
+		case err == nil:
+			return pass()
+		case ctx.Err() != nil:
+			return soft(fmt.Errorf("no answer to PING: %w", ctx.Err()))
+		case !errors.Is(err, os.ErrDeadlineExceeded):
+			return soft(err)
+		}
+	}
+}
+
+// exchange sends a request, and waits for a reply with the data until the next request is due.
+func exchange(c net.PacketConn, to net.Addr, request *icmp.Message, reply icmp.Type, data []byte) error {
+	packet, err := request.Marshal(nil)
+	if err != nil {
+		return err
+	}
+	if err := c.SetDeadline(time.Now().Add(resend)); err != nil {
+		return err
+	}
+	if _, err := c.WriteTo(packet, to); err != nil {
+		return err
+	}
+	for buf := make([]byte, 256); ; {
+		n, _, err := c.ReadFrom(buf)
+		if err != nil {
+			return err
+		}
+		if m, err := icmp.ParseMessage(reply.Protocol(), buf[:n]); err == nil && m.Type == reply {
+			if e, ok := m.Body.(*icmp.Echo); ok && bytes.Equal(e.Data, data) {
+				return nil
+			}
+		}
+	}
+}
+
+// noSocket says what to do about a socket that the system has refused.
+func noSocket(system string, err error) error {
+	switch {
+	case system != "linux" && system != "darwin":
+		return fmt.Errorf("%w without privileges, which only Linux and macOS allow: choose another check", errNoPing)
+	case system == "linux" && errors.Is(err, os.ErrPermission):
+		return fmt.Errorf("%w to the group %d: add it to the sysctl net.ipv4.ping_group_range, which holds for IPv6 too", errNoPing, os.Getegid())
+	default:
+		return errors.New("no socket for PING: " + reason(err)) // as text, of which a cause shows all
+	}
+}
+
+// warnOfPing logs the first check that the system forbids. It changes no health, so nothing
+// else would be logged.
+func (s *Scheduler) warnOfPing(r Result) {
+	if errors.Is(r.Err, errNoPing) && !s.warned.Swap(true) {
+		s.o.Log.Warn("instances with the check PING are not checked, and keep their health", "reason", r.Err)
+	}
+}
