@@ -118,6 +118,9 @@ func (p *vitals) examine(ctx context.Context) (found doctor.Findings) {
 	if n.set.Auth.Client() != settings.AuthEnforce {
 		found.Add("auth_open", "")
 	}
+	for _, r := range failingReceivers(n.reliability.Alarms) {
+		found.Add("receiver_failing", "", "name", r.Name, "error", r.Last.Error)
+	}
 	if n.drained.Load() {
 		found.Add("drained", p.self)
 	}

@@ -4,13 +4,19 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
+	"net/url"
 	"path/filepath"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/controller/reliability"
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/notify"
 	"github.com/pharos-registry/pharos/service/sla"
@@ -43,8 +49,12 @@ func openReliability(ctx context.Context, n *Node) (d reliability.Deps, err erro
 	if err != nil {
 		return d, err
 	}
+	sender, err := alarmSender(n)
+	if err != nil {
+		return d, err
+	}
 	o := alarm.Options{
-		SLA: d.SLA, Lags: n.config.Lags(), Certificates: certificatesInUse(n), Self: n.nodeState, Send: notify.Sender{Rule: n.egress}.Send,
+		SLA: d.SLA, Lags: n.config.Lags(), Certificates: certificatesInUse(n), Self: n.nodeState, Send: sender.Send,
 		Store: store, Peers: n.others, File: filepath.Join(n.set.Data.Dir, alarmsFile), Log: n.log,
 		Owner: func(k naming.Key) (owner, team string) {
 			c := n.cards.Get(k)
@@ -57,10 +67,28 @@ func openReliability(ctx context.Context, n *Node) (d reliability.Deps, err erro
 	if d.Alarms, err = alarm.New(ctx, o); err != nil {
 		return d, err
 	}
+	n.reg.MustRegister(prometheus.NewGaugeFunc(
+		prometheus.GaugeOpts{Name: "pharos_alarm_receivers_failing", Help: "Receivers of alarms whose last message failed, or missed a recipient."},
+		func() float64 { return float64(len(failingReceivers(d.Alarms))) }))
 	if n.loops = append(n.loops, d.Alarms.Run); n.set.Server.HasNaming() {
 		n.loops = append(n.loops, d.SLA.Run)
 	}
 	return d, nil
+}
+
+func alarmSender(n *Node) (s notify.Sender, err error) {
+	s.Rule = n.egress
+	if s.Roots, err = egress.Roots(n.set.Alarms.CAFile); err != nil {
+		return s, fmt.Errorf("pharos.alarm.ca-file: %w", err)
+	}
+	if proxy := n.set.Alarms.Proxy; proxy != "" {
+		s.Proxy, err = url.Parse(proxy)
+	}
+	return s, egress.WithoutURL(err)
+}
+
+func failingReceivers(alarms *alarm.Service) []alarm.ReceiverView {
+	return slices.DeleteFunc(alarms.Receivers(), func(r alarm.ReceiverView) bool { return r.Last.Error == "" })
 }
 
 func majority(v *cluster.View) bool { return 2*(len(v.Peers())+1) > len(v.Members) }

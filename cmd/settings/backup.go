@@ -15,6 +15,8 @@ type S3 struct {
 	Endpoint, Region                   string
 	AccessKey, SecretKey, SessionToken string
 	VirtualHost                        bool
+	RoleEndpoint                       string
+	CAFile                             string
 }
 
 func defaultBackup() Backup { return Backup{Keep: 14, S3: S3{Region: "us-east-1"}} }
@@ -29,6 +31,8 @@ func (b *Backup) keys() []key {
 		{name: "pharos.backup.s3.access-key", secret: true, doc: "id of the access key", value: text(&b.S3.AccessKey)},
 		{name: "pharos.backup.s3.secret-key", secret: true, doc: "secret of the access key", value: text(&b.S3.SecretKey)},
 		{name: "pharos.backup.s3.session-token", secret: true, doc: "token of temporary credentials", value: text(&b.S3.SessionToken)},
+		{name: "pharos.backup.s3.role-endpoint", masked: true, doc: "address that gives and renews the credentials of a role, in place of the keys", value: webURL(&b.S3.RoleEndpoint)},
+		{name: "pharos.backup.s3.ca-file", doc: "PEM file with authorities that the store is trusted by, besides those of the system", value: text(&b.S3.CAFile)},
 		{name: "pharos.backup.s3.virtual-host", doc: "name the bucket in the host name instead of the path", value: boolean(&b.S3.VirtualHost)},
 	}
 }

@@ -16,6 +16,7 @@ type Settings struct {
 	Cluster Cluster
 
 	Outbound Outbound
+	Alarms   Alarms
 
 	Naming  Naming
 	DNS     DNS
@@ -72,6 +73,7 @@ func (s *Settings) sections() []section {
 		{"Backups", s.Backup.keys()},
 		{"Cluster", s.Cluster.keys()},
 		{"Outgoing connections", s.Outbound.keys()},
+		{"Alarms", s.Alarms.keys()},
 		{"Service discovery", s.Naming.keys()},
 		{"DNS", s.DNS.keys()},
 		{"Configuration centre", s.Config.keys()},

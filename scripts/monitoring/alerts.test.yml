@@ -25,6 +25,8 @@ tests:
       - {series: 'pharos_backup_interval_seconds{job="pharos", instance="sound"}', values: 3600+0x40}
       - {series: 'pharos_backup_interval_seconds{job="pharos", instance="faulty"}', values: 60+0x40}
       - {series: 'pharos_backup_last_success_timestamp_seconds{job="pharos", instance="sound"}', values: 1+0x40}
+      - {series: 'pharos_alarm_receivers_failing{job="pharos", instance="sound"}', values: 0+0x28 1 1}
+      - {series: 'pharos_alarm_receivers_failing{job="pharos", instance="faulty"}', values: 1+0x40}
       - {series: 'pharos_data_free_bytes{job="pharos", instance="sound"}', values: 600000000+0x40}
       - {series: 'pharos_data_free_bytes{job="pharos", instance="faulty"}', values: 500000000+0x40}
       - {series: 'pharos_certificate_expiry_timestamp_seconds{job="pharos", instance="sound"}', values: 1300000+0x40}
@@ -59,6 +61,7 @@ tests:
           - {labels: '{alertname="PharosDataDiffers", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosDatabaseDown", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosBackupOverdue", instance="faulty"}', value: 1}
+          - {labels: '{alertname="PharosReceiverFailing", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosDiskLow", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosCertificateExpiring", instance="faulty"}', value: 1}
           - {labels: '{alertname="PharosConnectionsHigh", instance="faulty"}', value: 1}

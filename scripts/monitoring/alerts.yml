@@ -72,6 +72,13 @@ groups:
         annotations:
           summary: 'No node has made a scheduled backup for two intervals.'
           description: Run pharos doctor, and try pharos backup create.
+      - alert: PharosReceiverFailing
+        expr: pharos_alarm_receivers_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} reports a receiver that alarms do not reach.'
+          description: Run pharos doctor for the receiver and its error.
       - alert: PharosDiskLow
         expr: pharos_data_free_bytes < 512 * 1024 * 1024
         for: 5m

@@ -1,7 +1,9 @@
 package alarm_test
 
 import (
+	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"math"
 	"strings"
@@ -140,6 +142,24 @@ func TestSilenceAndRetry(t *testing.T) {
 		st.Equal(t, "last delivery", l.alarms.Receivers()[0].Last.Error, "unreachable")
 		l.unreachable.Store(false)
 		l.expect(t, 2*time.Minute, "firing service_down new, resolved service_down pay-1")
+	})
+}
+
+func TestMailThatSomeGotIsNotRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		l.stop()
+		l.tune = func(o *alarm.Options) {
+			o.Send = func(ctx context.Context, to *notify.Target, m notify.Message) error {
+				return errors.Join(l.send(ctx, to, m), notify.ErrPartial)
+			}
+		}
+		l.start()
+		l.expect(t, 5*time.Minute)
+		l.each(healthy, "orders")
+		l.each(away, "orders")
+		l.expect(t, 5*time.Minute, "firing service_down orders")
+		st.Equal(t, "last delivery", l.alarms.Receivers()[0].Last.Error, notify.ErrPartial.Error())
 	})
 }
 

@@ -3,6 +3,7 @@ package alarm
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -37,22 +38,23 @@ func (s *Service) deliver(ctx context.Context, minority bool) {
 			continue
 		}
 		wg.Go(func() {
-			d := s.send(ctx, r, wording(r.Language).message(due, s.o.Peers.Self(), minority, r.MaxText()), false)
-			s.record(r.Name, due, d)
+			d, arrived := s.send(ctx, r, wording(r.Language).message(due, s.o.Peers.Self(), minority, r.MaxText()), false)
+			s.record(r.Name, due, d.At, arrived)
 			s.announce(ctx) // without waiting for a slower receiver
 		})
 	}
 }
 
-func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test bool) Delivery {
+// send makes one attempt. A mail that only some recipients got has an error, but has arrived.
+func (s *Service) send(ctx context.Context, r *Receiver, m notify.Message, test bool) (d Delivery, arrived bool) {
 	err := s.o.Send(ctx, &r.Target, m)
-	d := Delivery{At: time.Now().UnixMilli(), Test: test}
+	d = Delivery{At: time.Now().UnixMilli(), Test: test}
 	if err != nil {
 		d.Error = err.Error()
 		s.o.Log.Warn("a receiver of alarms was not reached", "receiver", r.Name, "error", err)
 	}
 	s.learn(&status{Deliveries: map[string]Delivery{r.Name: d}})
-	return d
+	return d, err == nil || errors.Is(err, notify.ErrPartial)
 }
 
 func (s *Service) due(r *Receiver, silenced func(*Cause) bool) (all []*entry) {
@@ -78,19 +80,19 @@ func (s *Service) due(r *Receiver, silenced func(*Cause) bool) (all []*entry) {
 	return all
 }
 
-func (s *Service) record(receiver string, sent []*entry, d Delivery) {
+func (s *Service) record(receiver string, sent []*entry, at int64, arrived bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, was := range sent {
-		if _, knows := was.Told[receiver]; knows && d.Error != "" {
+		if _, knows := was.Told[receiver]; knows && !arrived {
 			continue
 		}
 		s.ledger.edit(was, func(e *entry) {
-			if d.Error != "" { // so that it hears of an alarm that ends before it is back
+			if !arrived { // so that it hears of an alarm that ends before it is back
 				e.Told[receiver] = 0
 				return
 			}
-			e.Told[receiver], e.Notified = d.At, cmp.Or(e.Notified, d.At)
+			e.Told[receiver], e.Notified = at, cmp.Or(e.Notified, at)
 			if was.State != Firing {
 				delete(e.Told, receiver)
 			}

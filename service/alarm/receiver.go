@@ -116,5 +116,6 @@ func (s *Service) Test(ctx context.Context, name string) (Delivery, error) {
 	w := wording(r.Language)
 	m := w.message(nil, s.o.Peers.Self(), false, r.MaxText())
 	m.Title = w.of("[Pharos] Test message", "[Pharos] 测试消息")
-	return s.send(ctx, r, m, true), nil
+	d, _ := s.send(ctx, r, m, true)
+	return d, nil
 }

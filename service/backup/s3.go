@@ -2,8 +2,10 @@ package backup
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/xml"
+	"crypto/md5" //nolint:gosec // S3 asks for it, beside the SHA-256
+	"crypto/tls"
+	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -12,34 +14,34 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 
-	"github.com/aws/smithy-go/aws-http-auth/credentials"
-	"github.com/aws/smithy-go/aws-http-auth/sigv4"
-	v4 "github.com/aws/smithy-go/aws-http-auth/v4"
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/pharos-registry/pharos/service/egress"
 )
 
 const (
-	maxObject = 5 << 30 // of one PutObject
-	maxAnswer = 4 << 20 // of a page of a listing, or of an error
-	maxPages  = 100
+	maxObject  = 5 << 30 // of one PutObject
+	maxObjects = 100_000 // of a listing
+	attempts   = 6       // of a request, within about four seconds
 )
 
 // S3Options say how to reach an S3-compatible store. Credentials have no other source.
 type S3Options struct {
 	Endpoint, Region                   string
 	AccessKey, SecretKey, SessionToken string
-	VirtualHost                        bool // the bucket is part of the host name, not of the path
+	VirtualHost                        bool   // the bucket is part of the host name, not of the path
+	RoleEndpoint                       string // gives temporary credentials, in place of the keys
+	CAFile                             string // authorities besides those of the system
 }
 
 type bucket struct {
-	o      S3Options
+	s3     minio.Core
+	way    *way
 	target string
-	base   string // the URL of the bucket, with a final slash
+	name   string
 	prefix string // empty, or with a final slash
-	http   *http.Client
 }
 
 // NewStore returns the store at a directory or at s3://bucket/prefix. It does not connect.
@@ -54,20 +56,23 @@ func NewStore(target string, o S3Options, rule egress.Rule) (Store, error) {
 		return nil, errors.New("pharos.backup.target must be a directory, or s3://bucket/prefix with letters, digits and ._- in the names")
 	case err != nil || u.Host == "" || u.User != nil || u.RawQuery+u.Fragment != "":
 		return nil, errors.New("pharos.backup.s3.endpoint must be the address of the store, such as https://s3.example.com")
-	case o.AccessKey == "" || o.SecretKey == "":
-		return nil, errors.New("a backup target in S3 needs pharos.backup.s3.access-key and pharos.backup.s3.secret-key")
 	}
-	name, prefix, _ := strings.Cut(path+"/", "/")
+	b, lookup := &bucket{target: target}, minio.BucketLookupPath
+	b.name, b.prefix, _ = strings.Cut(path+"/", "/")
 	if o.VirtualHost {
-		u.Host = name + "." + u.Host
-	} else {
-		u.Path += "/" + name
+		u.Host, lookup = b.name+"."+u.Host, minio.BucketLookupDNS
 	}
-	const connect = 15 * time.Second
-	t := &http.Transport{
-		DialContext: rule.Dialer(connect).DialContext, TLSHandshakeTimeout: connect, ResponseHeaderTimeout: time.Minute, DisableKeepAlives: true,
+	if b.way, err = newWay(u, &o, rule); err != nil {
+		return nil, err
 	}
-	return &bucket{o: o, target: target, base: u.String() + "/", prefix: prefix, http: egress.Client(t, Timeout)}, nil
+	b.s3.Client, err = minio.New(standIn, &minio.Options{
+		Transport: b.way, Secure: true, BucketLookup: lookup, MaxRetries: attempts,
+		Region: standIn, Creds: credentials.NewStaticV4(standIn, standIn, ""),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return b, nil
 }
 
 func (b *bucket) String() string { return b.target }
@@ -76,93 +81,54 @@ func (b *bucket) Put(ctx context.Context, name string, r *io.SectionReader, sum 
 	if r.Size() > maxObject {
 		return errors.New("the backup is over 5 GiB, the limit of one upload: use a directory, or keep less history")
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPut, b.base+b.prefix+name, r)
-	if err != nil {
+	h := md5.New() //nolint:gosec // a bucket with Object Lock takes no upload without it
+	if _, err := io.Copy(h, io.NewSectionReader(r, 0, r.Size())); err != nil {
 		return err
 	}
-	req.ContentLength = r.Size()
-	body, err := b.send(req, sum)
-	if err != nil {
-		return err
-	}
-	return body.Close()
+	_, err := b.s3.PutObject(ctx, b.name, b.prefix+name, r, r.Size(), base64.StdEncoding.EncodeToString(h.Sum(nil)), hex.EncodeToString(sum),
+		minio.PutObjectOptions{ContentType: "application/zip"})
+	return b.explain(http.MethodPut, err)
 }
 
 func (b *bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	return b.call(ctx, http.MethodGet, b.prefix+name)
+	body, _, _, err := b.s3.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
+	return body, b.explain(http.MethodGet, err)
 }
 
 func (b *bucket) Delete(ctx context.Context, name string) error {
-	body, err := b.call(ctx, http.MethodDelete, b.prefix+name)
-	if err != nil {
-		return err
-	}
-	return body.Close()
+	return b.explain(http.MethodDelete, b.s3.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
 }
 
 func (b *bucket) List(ctx context.Context) (all []File, _ error) {
-	query := url.Values{"list-type": {"2"}, "prefix": {b.prefix}, "delimiter": {"/"}}
-	for range maxPages {
-		body, err := b.call(ctx, http.MethodGet, "?"+query.Encode())
-		if err != nil {
-			return nil, err
+	ctx, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	for o := range b.s3.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix}) {
+		switch {
+		case o.Err != nil:
+			return nil, b.explain(http.MethodGet, o.Err)
+		case len(all) == maxObjects:
+			return nil, errors.New("there are too many objects: give the backups a prefix of their own")
+		case !strings.HasSuffix(o.Key, "/"):
+			all = append(all, File{Name: strings.TrimPrefix(o.Key, b.prefix), Size: o.Size, Created: o.LastModified})
 		}
-		var page struct {
-			XMLName               xml.Name `xml:"ListBucketResult"`
-			IsTruncated           bool
-			NextContinuationToken string
-			Contents              []struct {
-				Key          string
-				Size         int64
-				LastModified time.Time
-			}
-		}
-		if err := decodeXML(body, &page); err != nil {
-			return nil, fmt.Errorf("the endpoint does not answer as S3 does: %w", err)
-		}
-		for _, c := range page.Contents {
-			all = append(all, File{Name: strings.TrimPrefix(c.Key, b.prefix), Size: c.Size, Created: c.LastModified})
-		}
-		if !page.IsTruncated {
-			return all, nil
-		}
-		query.Set("continuation-token", page.NextContinuationToken)
 	}
-	return nil, errors.New("there are too many objects: give the backups a prefix of their own")
+	return all, ctx.Err() // the library ends a listing that is cancelled as if it were complete
 }
 
-func decodeXML(body io.ReadCloser, v any) error {
-	defer release(body)
-	return xml.NewDecoder(io.LimitReader(body, maxAnswer)).Decode(v)
-}
-
-func (b *bucket) call(ctx context.Context, method, path string) (io.ReadCloser, error) {
-	req, err := http.NewRequestWithContext(ctx, method, b.base+path, http.NoBody)
-	if err != nil {
-		return nil, err
+// explain words an error of the library.
+func (b *bucket) explain(method string, err error) error {
+	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return fmt.Errorf("%w; a private authority belongs in pharos.backup.s3.ca-file", e)
 	}
-	return b.send(req, sha256.New().Sum(nil))
-}
-
-func (b *bucket) send(req *http.Request, sum []byte) (io.ReadCloser, error) {
-	signer := sigv4.New(func(o *v4.SignerOptions) { o.AddPayloadHashHeader, o.DisableDoublePathEscape = true, true })
-	err := signer.SignRequest(&sigv4.SignRequestInput{
-		Request: req, PayloadHash: sum, Service: "s3", Region: b.o.Region,
-		Credentials: credentials.Credentials{AccessKeyID: b.o.AccessKey, SecretAccessKey: b.o.SecretKey, SessionToken: b.o.SessionToken},
-	})
-	if err != nil {
-		return nil, err
+	if e, ok := errors.AsType[*url.Error](err); ok { // its URL has the stand-in
+		return fmt.Errorf("%s %s: %w", method, b.way.endpoint.Host, e.Err)
 	}
-	resp, err := b.http.Do(req)
-	if err != nil {
-		return nil, err
+	e, ok := errors.AsType[minio.ErrorResponse](err)
+	switch {
+	case !ok || e.StatusCode == 0:
+		return err
+	case e.Code == minio.NoSuchKey:
+		return fs.ErrNotExist
 	}
-	if resp.StatusCode < http.StatusMultipleChoices {
-		return resp.Body, nil
-	}
-	var refusal struct{ Code string } // its other fields may repeat credentials
-	if decodeXML(resp.Body, &refusal) == nil && refusal.Code == "NoSuchKey" {
-		return nil, fs.ErrNotExist
-	}
-	return nil, fmt.Errorf("the store answers %s with %d %.64s", req.Method, resp.StatusCode, refusal.Code)
+	return fmt.Errorf("the store answers %s with %d %.64s: %.200s", method, e.StatusCode, b.way.hide(e.Code), b.way.hide(e.Message))
 }

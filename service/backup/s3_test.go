@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/service/backup"
 	"github.com/pharos-registry/pharos/service/egress"
@@ -16,11 +17,7 @@ import (
 
 func inBucket(t *testing.T, b *bucket.Server, allowed string) backup.Store {
 	t.Helper()
-	rule, err := egress.New([]string{allowed}, nil)
-	st.Must(t, err)
-	store, err := backup.NewStore("s3://backups/pharos/prod", backup.S3Options{Endpoint: b.URL, AccessKey: bucket.AccessKey, SecretKey: bucket.SecretKey}, rule)
-	st.Must(t, err)
-	return store
+	return open(t, withKeys(b.URL), allowed)
 }
 
 func TestStoresAreAlike(t *testing.T) {
@@ -53,11 +50,13 @@ func TestStoresAreAlike(t *testing.T) {
 func TestRefusalsOfABucket(t *testing.T) {
 	t.Parallel()
 	b := bucket.Start(t)
-	if _, err := inBucket(t, b, egress.None).List(t.Context()); egress.Refused(err) == nil {
-		t.Errorf("an address that is not allowed: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		if _, err := inBucket(t, b, egress.None).List(t.Context()); egress.Refused(err) == nil {
+			t.Errorf("an address that is not allowed: %v", err)
+		}
+	})
 	b.Denies.Store(true)
-	if _, err := inBucket(t, b, egress.Loopback).List(t.Context()); err == nil || err.Error() != "the store answers GET with 403 AccessDenied" {
-		t.Errorf("%v, want the code without the credentials", err)
+	if _, err := inBucket(t, b, egress.Loopback).List(t.Context()); err == nil || err.Error() != "the store answers GET with 403 AccessDenied: ****** may not do that" {
+		t.Errorf("%v, want the explanation without the credentials", err)
 	}
 }

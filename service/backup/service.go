@@ -7,13 +7,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -54,6 +54,8 @@ type Service struct {
 	open    *Archive            // the one that was read last, or nil
 	opened  File
 	used    time.Time
+
+	unread atomic.Pointer[upload] // the last scheduled backup, if it could not be read back
 
 	mu       sync.Mutex // guards the following field
 	schedule Schedule
@@ -121,6 +123,9 @@ func (s *Service) Create(ctx context.Context) (File, error) {
 func (s *Service) create(ctx context.Context, layout string) (f File, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
+	if u := s.unchecked(); u != nil && layout == scheduledName {
+		return u.File, s.readBack(ctx, *u)
+	}
 	temp, err := os.CreateTemp(s.o.Temp, "backup-")
 	if err != nil {
 		return f, err
@@ -137,11 +142,7 @@ func (s *Service) create(ctx context.Context, layout string) (f File, _ error) {
 	if err := s.o.Store.Put(ctx, f.Name, io.NewSectionReader(temp, 0, f.Size), h.Sum(nil)); err != nil {
 		return f, err
 	}
-	if sum, err := download(ctx, io.Discard, s.o.Store, f.Name); sum != hex.EncodeToString(h.Sum(nil)) {
-		return f, errors.Join(fmt.Errorf("read it back: %w", cmp.Or(err, errors.New("the store has changed it"))), s.o.Store.Delete(ctx, f.Name))
-	}
-	s.o.Log.Info("made a backup", "name", f.Name, "bytes", f.Size, "target", s.o.Store.String())
-	return f, nil
+	return f, s.readBack(ctx, upload{f, hex.EncodeToString(h.Sum(nil))})
 }
 
 // List returns the backups in the store, newest first.
@@ -153,6 +154,9 @@ func (s *Service) List(ctx context.Context) ([]File, error) {
 			if t, err := time.Parse(layout, f.Name); err == nil { // unlike the file's time, it survives copying
 				f.Created, f.Scheduled = t, layout == scheduledName
 			}
+		}
+		if u := s.unchecked(); u != nil && u.Name == f.Name {
+			f.Scheduled = false // until it is checked, it must not displace one that was
 		}
 		if checkName(f.Name) == nil {
 			all = append(all, f)

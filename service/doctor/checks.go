@@ -58,6 +58,7 @@ var checks = [...]Check{
 	{"network_disk", Warn, "The data directory is on {type}, whose locks are unreliable.", "Stop the server, and move the directory to a local disk or a block volume."},
 	{"database_down", Bad, "The database {host} does not answer: {error}.", "Start the database, or correct db.url, db.user and db.password. The server connects again by itself."},
 	{"backup_failing", Bad, "Scheduled backups to {target} fail: {error}.", "Check the space, permissions and credentials of `pharos.backup.target`, and try `pharos backup create`. The schedule retries within 15 minutes."},
+	{"receiver_failing", Bad, "The last message to {name}, a receiver of alarms, failed: {error}.", "Correct the receiver on the console's page Alarms, and send it a test message."},
 	{"rows_left_behind", Warn, "The embedded database has {configs} configs and {users} users that are not served while MySQL is.", "Stop the server and run `pharos migrate` with the same settings."},
 	{"certificate_invalid", Bad, "The certificate {file} is valid only from {from} until {until}.", "Renew it, and check the clock. One for clients is read again within 10 seconds; one between nodes needs a restart."},
 	{"certificate_expiring", Warn, "The certificate {file} expires on {until}.", "Renew it. One for clients is read again within 10 seconds; one between nodes needs a restart."},

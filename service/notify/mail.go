@@ -1,25 +1,56 @@
 package notify
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
-	"mime"
-	"mime/quotedprintable"
 	"net"
-	"net/smtp"
+	"net/netip"
+	"net/textproto"
 	"net/url"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/wneessen/go-mail"
+	"github.com/wneessen/go-mail/smtp"
+
+	"github.com/pharos-registry/pharos/service"
 )
 
-// maxDialogue limits what is read from a mail server: net/smtp takes lines of any length.
+// maxDialogue limits what is read from a mail server: the library takes lines of any length.
 const maxDialogue = 256 << 10
+
+// The values of the option tls in the URL of a mail server.
+const (
+	tlsOff      = "off"
+	tlsRequired = "required"
+)
+
+// ErrPartial is in the error for a mail that has gone to some of its recipients. To send it
+// again would repeat it for those.
+var ErrPartial = errors.New("the others got the mail")
+
+var (
+	hostName     = regexp.MustCompile(`^[A-Za-z0-9-]+(\.[A-Za-z0-9-]+)*$`)
+	enhancedCode = regexp.MustCompile(`^[45]\.\d{1,3}\.\d{1,3}\b`) // RFC 3463
+)
+
+func checkMailOptions(t *Target, u *url.URL) error {
+	switch policy, name := u.Query().Get("tls"), u.Query().Get("helo"); {
+	case policy != "" && policy != tlsOff && policy != tlsRequired:
+		return service.Errorf(service.BadParam, "tls in the URL must be %s or %s", tlsRequired, tlsOff)
+	case policy == tlsOff && (t.Secret != "" || u.Scheme == "smtps"):
+		return service.Errorf(service.BadParam, "tls=off is for smtp:// without a password: leave it out")
+	case name != "" && !hostName.MatchString(name):
+		return service.Errorf(service.BadParam, "helo in the URL must be a host name such as pharos.example.com")
+	}
+	return nil
+}
 
 type limitedConn struct {
 	net.Conn
@@ -45,72 +76,119 @@ func (s Sender) mail(ctx context.Context, t *Target, u *url.URL, m Message) erro
 	}
 	c, err := smtp.NewClient(conn, u.Hostname())
 	if err != nil {
-		return err
+		return refusal(err, "the connection", "check that it serves this machine")
 	}
-	if offered, _ := c.Extension("STARTTLS"); offered && !implicit {
-		err = c.StartTLS(s.tls(u))
+	name := cmp.Or(u.Query().Get("helo"), ownName(raw.LocalAddr()))
+	if err := c.Hello(name); err != nil {
+		return refusal(err, "the greeting as "+name, "add ?helo=NAME to the URL")
 	}
-	if err == nil && t.Secret != "" {
-		err = c.Auth(&login{cmp.Or(t.User, t.From), t.Secret})
+	if !implicit {
+		if err := s.startTLS(c, t, u); err != nil {
+			return refusal(err, "STARTTLS", "check its certificate, or add ?tls=off to the URL")
+		}
 	}
-	if err != nil {
-		return err
+	if t.Secret != "" {
+		if err := c.Auth(login(c, t, u)); err != nil {
+			return refusal(err, "the login", "check the user and the password")
+		}
 	}
 	return submit(c, t, m)
 }
 
-func submit(c *smtp.Client, t *Target, m Message) error {
-	if err := c.Mail(t.From); err != nil {
-		return err
+// ownName returns what RFC 5321, 4.1.4, allows in a greeting: a full name, else the address.
+func ownName(local net.Addr) string {
+	name, _ := os.Hostname()
+	if strings.Contains(name, ".") && !strings.HasPrefix(name, "localhost") && hostName.MatchString(name) {
+		return name
 	}
+	own, _ := netip.ParseAddrPort(local.String())
+	a := own.Addr().Unmap().WithZone("")
+	if a.Is6() {
+		return "[IPv6:" + a.String() + "]"
+	}
+	return "[" + a.String() + "]"
+}
+
+func (s Sender) startTLS(c *smtp.Client, t *Target, u *url.URL) error {
+	policy := u.Query().Get("tls")
+	required := policy == tlsRequired || t.Secret != ""
+	switch offered, _ := c.Extension("STARTTLS"); {
+	case !offered && required:
+		return plainError("the mail server offers no TLS, which a password and tls=required need: use smtps://")
+	case !offered, policy == tlsOff && !required:
+		return nil
+	}
+	cfg := s.tls(u)
+	// A mail that may go in plain text loses nothing by an unknown certificate (RFC 7435).
+	cfg.InsecureSkipVerify = !required
+	return c.StartTLS(cfg)
+}
+
+// login returns SASL PLAIN, or LOGIN, which is all that Exchange offers.
+func login(c *smtp.Client, t *Target, u *url.URL) smtp.Auth {
+	user := cmp.Or(t.User, t.From)
+	if _, offers := c.Extension("AUTH"); slices.Contains(strings.Fields(offers), "PLAIN") {
+		return smtp.PlainAuth("", user, t.Secret, u.Hostname(), false)
+	}
+	return smtp.LoginAuth(user, t.Secret, u.Hostname(), false)
+}
+
+// submit does not use the library's Send, which gives up all recipients if one is refused.
+func submit(c *smtp.Client, t *Target, m Message) error {
+	const cure = "check the addresses, whether it relays for this machine, and whether it wants ?helo=NAME in the URL"
+	if err := c.Mail("<" + t.From + ">"); err != nil {
+		return refusal(err, "the sender "+t.From, cure)
+	}
+	var refused []string
 	for _, to := range t.To {
-		if err := c.Rcpt(to); err != nil {
+		err := c.Rcpt("<" + to + ">")
+		if e, ok := errors.AsType[*textproto.Error](err); ok {
+			refused = append(refused, to+" with "+codes(e))
+		} else if err != nil {
 			return err
 		}
 	}
+	lost := "the mail server refused " + strings.Join(refused, ", ")
+	if len(refused) == len(t.To) {
+		return plainError(lost + ": " + cure)
+	}
+	if err := transmit(c, t, m); err != nil {
+		return refusal(err, "the mail", "look into its log")
+	}
+	_ = c.Quit() // the mail is accepted
+	if len(refused) > 0 {
+		return fmt.Errorf("%s; %w", lost, ErrPartial)
+	}
+	return nil
+}
+
+func transmit(c *smtp.Client, t *Target, m Message) error {
+	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
+	if err := errors.Join(msg.From(t.From), msg.To(t.To...)); err != nil {
+		return err
+	}
+	msg.Subject(m.Title)
+	msg.SetGenHeader("Auto-Submitted", "auto-generated")
+	msg.SetBodyString(mail.TypeTextPlain, m.Text)
 	w, err := c.Data()
 	if err != nil {
 		return err
 	}
-	if _, err := w.Write(compose(t, m)); err != nil {
+	if _, err := msg.WriteTo(w); err != nil {
 		return err
 	}
-	if err := w.Close(); err != nil {
-		return err
-	}
-	_ = c.Quit() // the mail is accepted
-	return nil
+	return w.Close()
 }
 
-func compose(t *Target, m Message) []byte {
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "From: %s\r\nTo: %s\r\nSubject: %s\r\nDate: %s\r\nMessage-ID: <%s@pharos>\r\n",
-		t.From, strings.Join(t.To, ",\r\n "), mime.BEncoding.Encode("utf-8", m.Title), time.Now().Format(time.RFC1123Z), rand.Text())
-	b.WriteString("Auto-Submitted: auto-generated\r\nMIME-Version: 1.0\r\n" +
-		"Content-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n")
-	body := quotedprintable.NewWriter(&b)
-	_, _ = body.Write([]byte(m.Text)) // a buffer never fails
-	_ = body.Close()
-	return b.Bytes()
+// refusal words a negative reply to a step of the dialogue, and returns other errors as they are.
+func refusal(err error, what, cure string) error {
+	if e, ok := errors.AsType[*textproto.Error](err); ok {
+		return plainError("the mail server refused " + what + " with " + codes(e) + ": " + cure)
+	}
+	return err
 }
 
-// login is a user and a password for SASL PLAIN, or for LOGIN, which is all that Exchange offers.
-type login []string
-
-func (l *login) Start(server *smtp.ServerInfo) (mechanism string, first []byte, err error) {
-	switch {
-	case !server.TLS:
-		return "", nil, plainError("the mail server offers no TLS, so the password was not sent: use smtps://")
-	case slices.Contains(server.Auth, "PLAIN"):
-		return "PLAIN", []byte("\x00" + strings.Join(*l, "\x00")), nil
-	default:
-		return "LOGIN", nil, nil
-	}
-}
-
-func (l *login) Next(_ []byte, more bool) (answer []byte, err error) {
-	if more && len(*l) > 0 {
-		answer, *l = []byte((*l)[0]), (*l)[1:]
-	}
-	return answer, nil
+// codes returns the numbers of a reply. Its text may repeat a password.
+func codes(e *textproto.Error) string {
+	return strings.TrimSpace(fmt.Sprintf("%d %s", e.Code, enhancedCode.FindString(e.Msg)))
 }

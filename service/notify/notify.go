@@ -2,6 +2,7 @@
 package notify
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -9,7 +10,6 @@ import (
 	"fmt"
 	"net"
 	"net/mail"
-	"net/textproto"
 	"net/url"
 	"os"
 	"slices"
@@ -84,7 +84,7 @@ func (t *Target) Check() error {
 	case t.Secret != "" && (t.Type == WeCom || t.Type == Slack):
 		return service.Errorf(service.BadParam, "%s has no signatures, its URL is the credential: leave the secret out", t.Type)
 	case t.Type == Mail:
-		return t.checkMail()
+		return cmp.Or(t.checkMail(), checkMailOptions(t, u))
 	case t.User+t.From != "" || len(t.To) > 0:
 		return service.Errorf(service.BadParam, "user, from and to are for mail: leave them out")
 	}
@@ -114,6 +114,7 @@ type Message struct {
 type Sender struct {
 	Rule  egress.Rule
 	Roots *x509.CertPool // nil: those of the system
+	Proxy *url.URL       // for chats; nil: none
 }
 
 // Send makes one attempt. Its error may be shown and logged: it has no part of the URL's path or
@@ -130,8 +131,8 @@ func (s Sender) Send(ctx context.Context, t *Target, m Message) error {
 		err = send(ctx, t, u, m)
 	}
 	switch {
-	case err == nil:
-		return nil
+	case err == nil, errors.Is(err, ErrPartial):
+		return err
 	case ctx.Err() != nil:
 		return plainError("no answer in time")
 	default:
@@ -162,10 +163,7 @@ func redact(err error) error {
 		return e
 	}
 	if e, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return e
-	}
-	if e, ok := errors.AsType[*textproto.Error](err); ok {
-		return fmt.Errorf("the mail server answered %d: check the user, the password and the addresses", e.Code)
+		return fmt.Errorf("%w; a private authority belongs in pharos.alarm.ca-file", e)
 	}
 	return plainError("the answer was cut off or of another protocol: check the scheme and the port")
 }

@@ -15,7 +15,6 @@ import (
 	"net/textproto"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/egress"
@@ -32,16 +31,9 @@ const (
 
 var message = notify.Message{Title: "告警", Text: "<!all>\n.\n订单", Alarms: []int{1}}
 
-// send runs in fake time, which stands still while sockets are waited for: nothing times out.
-func send(t *testing.T, allow string, roots *x509.CertPool, to notify.Target) (outcome string) {
+func send(t *testing.T, allow string, roots *x509.CertPool, to notify.Target) string {
 	t.Helper()
-	rule, err := egress.New([]string{allow}, nil)
-	st.Must(t, err)
-	st.Must(t, to.Check())
-	synctest.Test(t, func(t *testing.T) {
-		outcome = fmt.Sprint(notify.Sender{Rule: rule, Roots: roots}.Send(t.Context(), &to, message))
-	})
-	return outcome
+	return fmt.Sprint(attempt(t, notify.Sender{Roots: roots}, allow, to))
 }
 
 func receiver(t *testing.T, status int, answer string) (url string, got chan string) {
@@ -103,13 +95,17 @@ func TestCheck(t *testing.T) {
 		{Type: notify.Slack, URL: "http://localhost", Secret: "s"},
 		{Type: notify.Mail, URL: "http://localhost", From: "a@b", To: []string{"c@d"}},
 		{Type: notify.Mail, URL: "smtp://localhost", From: "a@b"},
+		{Type: notify.Mail, URL: "smtp://localhost?tls=maybe", From: "a@b", To: []string{"c@d"}},
+		{Type: notify.Mail, URL: "smtp://localhost?tls=off", Secret: "pw", From: "a@b", To: []string{"c@d"}},
+		{Type: notify.Mail, URL: "smtp://localhost?helo=a%0D%0Ab", From: "a@b", To: []string{"c@d"}},
 		{Type: notify.Mail, URL: "smtp://localhost", From: "a@b", To: []string{"c@d\r\nBcc: e@f"}},
 	} {
 		st.Refused(t, fmt.Sprint(bad), bad.Check(), service.BadParam)
 	}
 }
 
-// mailbox speaks SMTP on a connection, and returns the credentials, the envelope and the mail.
+// mailbox speaks SMTP on a connection, and returns the credentials, the envelope and the mail. It
+// is strict about greetings, and has no user "gone".
 func mailbox(conn net.Conn, cfg *tls.Config, offers string) (heard string) {
 	c := textproto.NewConn(conn)
 	defer func() { _ = conn.Close() }()
@@ -124,6 +120,10 @@ func mailbox(conn net.Conn, cfg *tls.Config, offers string) (heard string) {
 	}
 	for line := ask("220 ready"); line != "" && line != "QUIT"; {
 		switch {
+		case (strings.HasPrefix(line, "EHLO") || strings.HasPrefix(line, "HELO")) && !strings.ContainsAny(line, ".["):
+			line = ask("504 5.5.2 hidden: need fully-qualified hostname")
+		case strings.HasPrefix(line, "RCPT TO:<gone@"):
+			line = ask("550 5.1.1 hidden is unknown")
 		case strings.HasPrefix(line, "EHLO"):
 			line = ask("250-hello\r\n" + offers)
 		case line == "STARTTLS":

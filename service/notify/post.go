@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
@@ -72,23 +73,34 @@ func (s Sender) post(ctx context.Context, t *Target, u *url.URL, m Message) erro
 		req.Header.Set("X-Pharos-Timestamp", stamp)
 		req.Header.Set("X-Pharos-Signature", "sha256="+hex.EncodeToString(sign(t.Secret, stamp+"."+string(body))))
 	}
-	client := egress.Client(&http.Transport{
-		DialContext: s.Rule.Dialer(timeout).DialContext, TLSClientConfig: s.tls(u), TLSHandshakeTimeout: timeout,
-		DisableKeepAlives: true, MaxResponseHeaderBytes: maxAnswer,
-	}, 0)
-	resp, err := client.Do(req)
+	resp, err := s.client(t).Do(req)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	switch {
 	case resp.StatusCode/100 != 2:
-		return plainError(fmt.Sprintf("the receiver answered HTTP %d", resp.StatusCode))
+		return statusError("the receiver", resp)
 	case t.Type == Webhook || t.Type == Slack:
 		return nil
 	default:
 		return verdict(resp.Body)
 	}
+}
+
+func (s Sender) client(t *Target) *http.Client {
+	way := &http.Transport{
+		DialContext: s.Rule.Dialer(timeout).DialContext, TLSHandshakeTimeout: timeout, DisableKeepAlives: true, MaxResponseHeaderBytes: maxAnswer,
+		TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: s.Roots}, // without a name: a proxy has its own
+	}
+	if s.Proxy != nil && t.Type != Webhook {
+		way.Proxy, way.OnProxyConnectResponse = s.proxy, tunnelled
+	}
+	return egress.Client(way, 0)
+}
+
+func statusError(who string, resp *http.Response) error {
+	return plainError(fmt.Sprintf("%s answered HTTP %d", who, resp.StatusCode))
 }
 
 // verdict reads the answer of a chat that refuses with HTTP 200 and a code.

@@ -1,14 +1,20 @@
-// Package bucket is a mock of S3 on loopback. It has the one bucket "backups", lists one object to
-// a page, and checks no signatures.
+// Package bucket is a mock of S3 on loopback. It has the one bucket "backups" with Object Lock,
+// lists one object to a page, checks signatures, and refuses what a test tells it to.
 package bucket
 
 import (
+	"crypto/md5"
 	"crypto/sha256"
+	"encoding/base64"
+	"encoding/pem"
 	"fmt"
 	"io"
+	"log"
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -22,47 +28,96 @@ const (
 	SecretKey = "the-secret-key"
 )
 
-// Server is a running mock.
+// Server is a running mock. The bucket may be addressed below any path.
 type Server struct {
 	URL    string
+	CAFile string      // with TLS, the authority of its certificate
 	Denies atomic.Bool // it refuses all requests, with an answer that repeats the access key
+	// How many of the next uploads and downloads get 503 SlowDown.
+	SlowPuts, SlowGets atomic.Int32
 
-	mu      sync.Mutex // guards the following field
+	mu      sync.Mutex // guards the following fields
 	objects map[string][]byte
+	role    role
 }
 
 // Start returns a mock that runs until the test ends.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
-	b := &Server{objects: map[string][]byte{}}
-	s := httptest.NewServer(http.HandlerFunc(b.serve))
-	tb.Cleanup(s.Close)
+	b, s := unstarted(tb)
+	s.Start()
 	b.URL = s.URL
 	return b
+}
+
+// StartTLS is Start with a certificate of a private authority.
+func StartTLS(tb testing.TB) *Server {
+	tb.Helper()
+	b, s := unstarted(tb)
+	s.StartTLS()
+	b.URL, b.CAFile = s.URL, filepath.Join(tb.TempDir(), "ca.pem")
+	if err := os.WriteFile(b.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600); err != nil {
+		tb.Fatal(err)
+	}
+	return b
+}
+
+func unstarted(tb testing.TB) (*Server, *httptest.Server) {
+	tb.Helper()
+	b := &Server{objects: map[string][]byte{}}
+	s := httptest.NewUnstartedServer(http.HandlerFunc(b.serve))
+	s.Config.ErrorLog = log.New(io.Discard, "", 0)
+	tb.Cleanup(s.Close)
+	return b, s
+}
+
+func refuse(w http.ResponseWriter, status int, code, message string) {
+	http.Error(w, "<Error><Code>"+code+"</Code><Message>"+message+"</Message></Error>", status)
 }
 
 func (b *Server) serve(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch key := strings.TrimPrefix(r.URL.Path, "/backups/"); {
-	case b.Denies.Load(), !strings.Contains(r.Header.Get("Authorization"), AccessKey), r.Header.Get("X-Amz-Content-Sha256") != fmt.Sprintf("%x", sha256.Sum256(body)):
-		http.Error(w, "<Error><Code>AccessDenied</Code><Message>"+AccessKey+"</Message></Error>", http.StatusForbidden)
+	switch _, key, inBucket := strings.Cut(r.URL.Path, "/backups/"); {
+	case !inBucket:
+		b.role.serve(w, r, string(body))
+	case b.Denies.Load(), !signed(r), r.Header.Get("X-Amz-Content-Sha256") != fmt.Sprintf("%x", sha256.Sum256(body)):
+		refuse(w, http.StatusForbidden, "AccessDenied", AccessKey+" may not do that")
+	case r.Header.Get("X-Amz-Security-Token") != b.role.token:
+		refuse(w, http.StatusBadRequest, "ExpiredToken", "The provided token has expired.")
+	case r.Method == http.MethodPut && b.SlowPuts.Add(-1) >= 0, r.Method == http.MethodGet && key != "" && b.SlowGets.Add(-1) >= 0:
+		refuse(w, http.StatusServiceUnavailable, "SlowDown", "Please reduce your request rate.")
+	case key == "":
+		b.list(w, r.URL.Query().Get("continuation-token"))
+	default:
+		b.object(w, r, key, body)
+	}
+}
+
+func (b *Server) object(w http.ResponseWriter, r *http.Request, key string, body []byte) {
+	switch sum := md5.Sum(body); {
+	case r.Method == http.MethodPut && r.Header.Get("Content-Md5") != base64.StdEncoding.EncodeToString(sum[:]):
+		refuse(w, http.StatusBadRequest, "InvalidRequest", "Content-MD5 is required for Put Object requests with Object Lock parameters")
 	case r.Method == http.MethodPut:
 		b.objects[key] = body
 	case r.Method == http.MethodDelete:
 		delete(b.objects, key)
-	case key == "":
-		page := ""
-		for _, key := range slices.Sorted(maps.Keys(b.objects)) {
-			if page == "" && key > r.URL.Query().Get("continuation-token") {
-				page = "<IsTruncated>true</IsTruncated><NextContinuationToken>" + key + "</NextContinuationToken><Contents><Key>" + key + "</Key></Contents>"
-			}
-		}
-		_, _ = io.WriteString(w, "<ListBucketResult>"+page+"</ListBucketResult>")
+		w.WriteHeader(http.StatusNoContent)
 	case b.objects[key] == nil:
-		http.Error(w, "<Error><Code>NoSuchKey</Code></Error>", http.StatusNotFound)
+		refuse(w, http.StatusNotFound, "NoSuchKey", "The specified key does not exist.")
 	default:
+		w.Header().Set("Last-Modified", "Sat, 01 Jan 2000 00:00:00 GMT")
 		_, _ = w.Write(b.objects[key])
 	}
+}
+
+func (b *Server) list(w http.ResponseWriter, after string) {
+	page := ""
+	for _, key := range slices.Sorted(maps.Keys(b.objects)) {
+		if page == "" && key > after {
+			page = "<IsTruncated>true</IsTruncated><NextContinuationToken>" + key + "</NextContinuationToken><Contents><Key>" + key + "</Key></Contents>"
+		}
+	}
+	_, _ = io.WriteString(w, "<ListBucketResult>"+page+"</ListBucketResult>")
 }

@@ -20,6 +20,7 @@ export const checks: Record<string, [string, string]> = {
   disk_low: ['{dir} 仅剩 {free} 可用空间。', '扩容，或调低 nacos.config.retention.days、pharos.audit.max-total 和 pharos.log.max-total。'],
   network_disk: ['数据目录位于 {type}，其文件锁不可靠。', '停止服务，将目录移到本地磁盘或块存储。'],
   database_down: ['数据库 {host} 无响应：{error}。', '启动数据库，或更正 db.url、db.user 和 db.password。服务会自动重连。'],
+  receiver_failing: ['发给告警接收方 {name} 的上一条消息失败：{error}。', '在控制台的“告警”页面修正该接收方，并发送一条测试消息。'],
   backup_failing: ['到 {target} 的定时备份失败：{error}。', '检查 `pharos.backup.target` 的空间、权限和凭据，并尝试 `pharos backup create`。定时任务会在 15 分钟内重试。'],
   rows_left_behind: ['内置数据库中有 {configs} 个配置和 {users} 个用户，使用 MySQL 时不会生效。', '停止服务，并以相同的设置运行 `pharos migrate`。'],
   certificate_invalid: ['证书 {file} 仅在 {from} 至 {until} 有效。', '更新证书并检查时钟。面向客户端的证书会在 10 秒内重新加载；节点间的证书需要重启。'],

@@ -1,0 +1,48 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+// upload is a backup in the store, with the SHA-256 that it should have.
+type upload struct {
+	File
+
+	sum string
+}
+
+// readBack checks an upload. It deletes only one that was read whole and differs: a failure to
+// read says nothing against it.
+func (s *Service) readBack(ctx context.Context, u upload) error {
+	sum, err := download(ctx, io.Discard, s.o.Store, u.Name)
+	if u.Scheduled {
+		s.unread.Store(nil)
+	}
+	switch {
+	case service.Is(err, service.NotFound):
+		return fmt.Errorf("read it back: %w", err)
+	case err != nil:
+		if u.Scheduled {
+			s.unread.Store(&u)
+		}
+		return fmt.Errorf("%s is stored, but could not be read back: %w", u.Name, err)
+	case sum != u.sum:
+		return errors.Join(errors.New("read it back: the store has changed it"), s.o.Store.Delete(ctx, u.Name))
+	}
+	s.o.Log.Info("made a backup", "name", u.Name, "bytes", u.Size, "target", s.o.Store.String())
+	return nil
+}
+
+// unchecked returns this interval's scheduled backup if only its check is missing, else nil.
+func (s *Service) unchecked() *upload {
+	if u := s.unread.Load(); u != nil && !u.Created.Before(time.Now().Truncate(s.o.Interval)) {
+		return u
+	}
+	return nil
+}

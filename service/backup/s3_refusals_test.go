@@ -1,0 +1,171 @@
+package backup_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/backup"
+	"github.com/pharos-registry/pharos/service/egress"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/bucket"
+	"github.com/pharos-registry/pharos/test/faketime"
+)
+
+func withKeys(endpoint string) backup.S3Options {
+	return backup.S3Options{Endpoint: endpoint, Region: "here", AccessKey: bucket.AccessKey, SecretKey: bucket.SecretKey}
+}
+
+func open(t *testing.T, o backup.S3Options, allowed string) backup.Store {
+	t.Helper()
+	rule, err := egress.New([]string{allowed}, nil)
+	st.Must(t, err)
+	store, err := backup.NewStore("s3://backups/pharos/prod", o, rule)
+	st.Must(t, err)
+	return store
+}
+
+func listing(t *testing.T, store backup.Store) error {
+	t.Helper()
+	_, err := store.List(t.Context())
+	return err
+}
+
+func fails(t *testing.T, err error, want string) {
+	t.Helper()
+	if !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("%v, want %q", err, want)
+	}
+}
+
+func TestBusyBucketWithObjectLock(t *testing.T) {
+	t.Parallel()
+	b := bucket.Start(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := backup.New(options(t, st.New(t, 0).DB, open(t, withKeys(b.URL+"/behind/a/gateway"), egress.Loopback)))
+		defer func() { st.Must(t, s.Close()) }()
+		b.SlowPuts.Store(2)
+		b.SlowGets.Store(2)
+		_, err := s.Create(t.Context())
+		st.Must(t, err)
+
+		b.SlowGets.Store(100)
+		_, err = s.Create(t.Context())
+		fails(t, err, "503 SlowDown: Please reduce your request rate")
+		b.SlowGets.Store(0)
+		all, err := s.List(t.Context())
+		st.Must(t, err)
+		st.Equal(t, "backups, with the one that could not be read back", len(all), 2)
+		_, err = s.Verify(t.Context(), all[0].Name)
+		st.Must(t, err)
+	})
+}
+
+// unreadable is a store that takes files, but gives none back.
+type unreadable struct {
+	backup.Directory
+
+	mended *atomic.Bool
+}
+
+func (u unreadable) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if !u.mended.Load() {
+		return nil, os.ErrPermission
+	}
+	return u.Directory.Get(ctx, name)
+}
+
+func TestUncheckedBackupDisplacesNone(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		store := unreadable{backup.Directory(t.TempDir()), new(atomic.Bool)}
+		o := options(t, st.New(t, 0).DB, store)
+		o.Interval, o.Keep, o.Schedules = time.Hour, 1, func() bool { return true }
+		s := backup.New(o)
+		run := func(d time.Duration, readable bool, want string) {
+			t.Helper()
+			store.mended.Store(readable)
+			st.RunFor(t, d, s.Run)
+			all, err := s.List(t.Context())
+			st.Must(t, err)
+			st.Equal(t, "backups", st.Join(all, func(f backup.File) string { return f.Created.Format("15:04") }), want)
+			st.Equal(t, "the schedule is sound", s.Schedule().Error == "", readable)
+		}
+		run(55*time.Minute, true, "00:00")
+		run(30*time.Minute, false, "01:00, 00:00")
+		run(time.Minute, true, "01:00")
+	})
+}
+
+func TestBucketWithPrivateAuthority(t *testing.T) {
+	t.Parallel()
+	b := bucket.StartTLS(t)
+	synctest.Test(t, func(t *testing.T) {
+		o := withKeys(b.URL)
+		fails(t, listing(t, open(t, o, egress.Loopback)), "pharos.backup.s3.ca-file")
+		o.CAFile = b.CAFile
+		st.Must(t, listing(t, open(t, o, egress.Loopback)))
+		o.CAFile = os.DevNull
+		_, err := backup.NewStore("s3://backups", o, egress.Rule{})
+		fails(t, err, "no certificate")
+	})
+}
+
+// asPod gives the process these variables of the platform, and none of the machine's.
+func asPod(t *testing.T, variables map[string]string) {
+	t.Helper()
+	for _, v := range os.Environ() {
+		if name, _, _ := strings.Cut(v, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
+	for name, value := range variables {
+		t.Setenv(name, value)
+	}
+}
+
+func TestCredentialsOfAPodExpire(t *testing.T) {
+	b, file := bucket.Start(t), filepath.Join(t.TempDir(), "token")
+	for path, variables := range map[string]map[string]string{
+		"":           {"AWS_WEB_IDENTITY_TOKEN_FILE": file, "AWS_ROLE_ARN": "the-role"},
+		"/container": {"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": file, "AWS_CONTAINER_CREDENTIALS_FULL_URI": b.URL + "/container"},
+	} {
+		asPod(t, variables)
+		synctest.Test(t, func(t *testing.T) {
+			store := open(t, backup.S3Options{Endpoint: b.URL, Region: "here", RoleEndpoint: b.URL + path}, egress.Loopback)
+			st.Must(t, os.WriteFile(file, []byte("an old token"), 0o600))
+			fails(t, listing(t, store), "no credentials from pharos.backup.s3.role-endpoint")
+			st.Must(t, os.WriteFile(file, []byte(bucket.Identity), 0o600))
+			for _, passed := range []time.Duration{0, time.Hour, time.Minute} { // the last ones end before their time
+				faketime.Pass(passed)
+				b.Rotate(time.Now().Add(time.Hour))
+				st.Must(t, listing(t, store))
+			}
+		})
+	}
+}
+
+func TestOnlyTheSettingNamesWhoGivesCredentials(t *testing.T) {
+	b, other, file := bucket.Start(t), bucket.Start(t), filepath.Join(t.TempDir(), "token")
+	st.Must(t, os.WriteFile(file, []byte(bucket.Identity), 0o600))
+	asPod(t, map[string]string{"AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE": file, "AWS_CONTAINER_CREDENTIALS_FULL_URI": other.URL + "/container"})
+	synctest.Test(t, func(t *testing.T) {
+		_, err := backup.NewStore("s3://backups", backup.S3Options{Endpoint: b.URL}, egress.Rule{})
+		fails(t, err, "needs pharos.backup.s3.access-key")
+		fails(t, listing(t, open(t, backup.S3Options{Endpoint: b.URL, RoleEndpoint: b.URL}, egress.Loopback)), "the setting names another address")
+
+		// The address in the setting is allowed for credentials, and for nothing else.
+		err = listing(t, open(t, backup.S3Options{Endpoint: b.URL, RoleEndpoint: other.URL}, egress.None))
+		if _, refused := errors.AsType[*egress.RefusalError](err); !refused || strings.Contains(err.Error(), "no credentials") {
+			t.Errorf("%v, want credentials and a refused store", err)
+		}
+	})
+}
