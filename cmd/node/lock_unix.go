@@ -32,3 +32,11 @@ func openFiles() int {
 	const most = 1 << 30 // "unlimited" is larger than an int may be
 	return int(min(r.Cur, most))
 }
+
+func ownerOf(info os.FileInfo) owner {
+	s, ok := info.Sys().(*syscall.Stat_t)
+	if !ok {
+		return owner{}
+	}
+	return owner{uid: int(s.Uid), gid: int(s.Gid), linked: !info.IsDir() && s.Nlink > 1}
+}

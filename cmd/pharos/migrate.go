@@ -28,6 +28,8 @@ func migrate(ctx context.Context, in invocation) (err error) {
 	if !l.Settings.Storage.External() {
 		return errors.New("there is no MySQL to bring the rows to: give the settings that the server is to start with (spring.sql.init.platform=mysql and db.*); to move from another server, give --from")
 	}
+	handOver := node.HandOver(&l.Settings)
+	defer func() { err = errors.Join(err, handOver()) }()
 	if err := node.UseTemp(l.Settings); err != nil {
 		return err
 	}

@@ -22,6 +22,8 @@ func rescue(ctx context.Context, in invocation) (err error) {
 	if err != nil {
 		return err
 	}
+	handOver := node.HandOver(&l.Settings)
+	defer func() { err = errors.Join(err, handOver()) }()
 	if err := node.UseTemp(l.Settings); err != nil {
 		return err
 	}

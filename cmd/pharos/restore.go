@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +13,7 @@ import (
 )
 
 // restore fills the storage of a new server from a backup.
-func restore(ctx context.Context, in invocation) error {
+func restore(ctx context.Context, in invocation) (err error) {
 	take := func(flag string) bool {
 		n := len(in.args)
 		in.args = slices.DeleteFunc(in.args, func(a string) bool { return a == flag })
@@ -26,6 +27,8 @@ func restore(ctx context.Context, in invocation) error {
 	if err != nil {
 		return err
 	}
+	handOver := node.HandOver(&l.Settings)
+	defer func() { err = errors.Join(err, handOver()) }()
 	if err := node.UseTemp(l.Settings); err != nil {
 		return err
 	}

@@ -1,0 +1,59 @@
+package backup
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+
+	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// ofRoot returns the files below a directory that belong to root.
+func ofRoot(t *testing.T, dir string) (names []string) {
+	t.Helper()
+	st.Must(t, fs.WalkDir(os.DirFS(dir), ".", func(path string, _ fs.DirEntry, err error) error {
+		var s syscall.Stat_t
+		if err == nil {
+			err = syscall.Lstat(filepath.Join(dir, path), &s)
+		}
+		if s.Uid == 0 {
+			names = append(names, path)
+		}
+		return err
+	}))
+	return names
+}
+
+func TestRootLeavesFilesToTheOwner(t *testing.T) {
+	t.Parallel()
+	const nobody = 65534
+	dir, logs := t.TempDir(), t.TempDir()
+	if os.Chown(dir, nobody, nobody) != nil || os.Geteuid() != 0 {
+		need.Missing(t, "root's rights")
+	}
+	st.Must(t, os.WriteFile(filepath.Join(dir, "foreign"), nil, 0o600))
+	restore(t, "no such file", dir, sealed(), filepath.Join(logs, "missing.zip"))
+	same(t, ofRoot(t, dir), []string{"foreign"})
+	restore(t, "Restored", dir, sealed(), sample())
+	same(t, ofRoot(t, dir), []string{"foreign"})
+
+	// Both fail, as there is neither a log nor a MySQL, but only after they have opened the database.
+	port := strconv.Itoa(server.FreePort(t))
+	closed := "127.0.0.1:" + port
+	for command, set := range map[string]keys{
+		"recover": {"nacos.member.list": closed, "server.port": port, "nacos.inetutils.ip-address": "127.0.0.1", "pharos.cluster.secret": "the secret of this test's cluster"},
+		"migrate": {"spring.sql.init.platform": "mysql", "db.url.0": "jdbc:mysql://" + closed + "/none", "db.user.0": "ann", "db.password.0": "pw"},
+	} {
+		set["pharos.log.file"] = filepath.Join(logs, command+".log")
+		_, out := server.Run(t, nil, flags(dir, sealed(set), command)...)
+		if _, err := os.Stat(set["pharos.log.file"]); err != nil {
+			t.Errorf("%s did not begin: %s", command, out)
+		}
+		same(t, append(ofRoot(t, dir), ofRoot(t, logs)...), []string{"foreign", "."})
+	}
+}
