@@ -15,6 +15,11 @@ func testValues(t *testing.T, r release) {
 	sh.run("helm lint --strict *.tgz")
 	sh.run("helm template *.tgz" + allValues() + ` | grep '"20000000"'`)
 	sh.refuses("helm template *.tgz --set replicaCount=5", "replicaCount")
+	const ports = ` | grep -oP 'nodePort: \K\d+' | xargs`
+	sh.prints("helm template *.tgz --set service.type=NodePort"+ports, "30848 31848")
+	sh.prints("helm template *.tgz"+allValues()+ports, "30100 31100")
+	sh.run("helm template *.tgz --set maintenance.enabled=true,maintenance.serve=true,maintenance.pod=2 | grep -F 'ordinals: {start: 2}'")
+	sh.run("helm template *.tgz" + allValues() + " --set 'maintenance.enabled=true,maintenance.args={recover,--last-index,7}' | grep -F '\"--last-index\", \"7\"'")
 }
 
 // testHelm uses a real API server, for its schemas and its admission of pods.

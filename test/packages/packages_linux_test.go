@@ -43,6 +43,7 @@ func TestPackages(t *testing.T) {
 	t.Run("compose", func(t *testing.T) { testDocker(t, net, "compose.yaml", last, next) })
 	t.Run("values", func(t *testing.T) { testValues(t, next) })
 	t.Run("pods-ordered", func(t *testing.T) { testPods(t, net, "OrderedReady", next, next) })
+	t.Run("maintenance", func(t *testing.T) { testMaintenance(t, net, next) })
 	if !full {
 		return
 	}

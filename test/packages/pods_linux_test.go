@@ -10,9 +10,11 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/test/server"
 )
 
-// manifest has what the tests need of a StatefulSet or a Service.
+// manifest has what the tests need of a StatefulSet, a Job or a Service.
 type manifest struct {
 	Kind     string
 	Metadata struct{ Name, Namespace string }
@@ -27,6 +29,7 @@ type manifest struct {
 
 type podSpec struct {
 	SecurityContext struct{ RunAsUser, RunAsGroup, FSGroup int }
+	Volumes         []struct{ PersistentVolumeClaim struct{ ClaimName string } }
 	Containers      []struct {
 		Image string
 		Args  []string
@@ -57,6 +60,7 @@ func (p probe) line(c *container) string {
 type statefulSet struct {
 	manifest
 
+	job     podSpec
 	t       *testing.T
 	net     *network
 	volumes string
@@ -75,9 +79,12 @@ func (s *statefulSet) render(r release, values string) {
 		must(s.t, err)
 		var m manifest
 		must(s.t, json.Unmarshal(text, &m))
-		if m.Kind == "StatefulSet" {
+		switch {
+		case m.Kind == "StatefulSet":
 			s.manifest = m
-		} else if m.Spec.ClusterIP == "None" && m.Spec.PublishNotReadyAddresses {
+		case m.Kind == "Job":
+			s.job = m.Spec.Template.Spec
+		case m.Spec.ClusterIP == "None" && m.Spec.PublishNotReadyAddresses:
 			published = append(published, m.Metadata.Name)
 		}
 	}
@@ -90,11 +97,15 @@ func (s *statefulSet) render(r release, values string) {
 }
 
 func (s *statefulSet) create(i int) {
-	spec, ids := s.Spec.Template.Spec.Containers[0], s.Spec.Template.Spec.SecurityContext
 	name := fmt.Sprint(s.Metadata.Name, "-", i)
+	s.pods[i] = s.start(s.Spec.Template.Spec, name, "data-"+name)
+}
+
+func (s *statefulSet) start(pod podSpec, name, claim string) *container {
+	spec, ids := pod.Containers[0], pod.SecurityContext
 	c := &container{
 		image: s.release.image, name: name + "." + s.Spec.ServiceName + "." + s.Metadata.Namespace + ".svc.cluster.local",
-		volume: filepath.Join(s.volumes, name), target: spec.VolumeMounts[0].MountPath,
+		volume: filepath.Join(s.volumes, claim), target: spec.VolumeMounts[0].MountPath,
 	}
 	c.image.User, c.image.Entrypoint = fmt.Sprint(ids.RunAsUser, ":", ids.RunAsGroup), slices.Concat(c.image.Entrypoint, spec.Args)
 	fields := map[string]string{"metadata.name": name}
@@ -107,7 +118,7 @@ func (s *statefulSet) create(i int) {
 	}
 	host(s.t).run(fmt.Sprintf("install -d -m 2775 -g %d '%s'", ids.FSGroup, c.volume))
 	s.net.start(s.t, c)
-	s.pods[i] = c
+	return c
 }
 
 func (s *statefulSet) awaitReady(i int) {
@@ -165,6 +176,30 @@ func testPods(t *testing.T, n *network, policy string, last, next release) {
 	}
 	s.createFrom(0)
 	host(t).await("curl -fsS -m 30 " + s.pods[2].ip + ":8848/nacos/v1/auth/login -d 'username=nacos&password=" + password + "'")
+}
+
+// testMaintenance restores a backup by the steps of the manual, and asks each pod's DNS for a service.
+func testMaintenance(t *testing.T, n *network, r release) {
+	t.Helper()
+	const values = "dns=true,env.PHAROS_DNS_ALLOW=any,env.PHAROS_OUTBOUND_ALLOW=none"
+	s, sh := &statefulSet{t: t, net: n, volumes: t.TempDir()}, host(t)
+	s.render(r, values+",maintenance.enabled=true,'maintenance.args={restore,data/old.zip,--without-keys}'")
+	if s.Spec.Replicas != 0 {
+		t.Fatalf("%d pods run beside the job", s.Spec.Replicas)
+	}
+	claim := s.job.Volumes[0].PersistentVolumeClaim.ClaimName
+	sh.run(fmt.Sprintf("install -D -m 644 '%s/test/backup/testdata/format-1.zip' '%s/%s/old.zip'", server.Root(), s.volumes, claim))
+	s.start(s.job, "job", claim).stop(0) // no signal: it ends by itself
+	s.render(r, values+",maintenance.enabled=true,maintenance.serve=true")
+	s.create(0)
+	s.awaitReady(0)
+	s.render(r, values)
+	s.createFrom(1)
+	sh.await("curl -fsS -m 30 " + s.pods[0].ip + ":8848/nacos/v1/ns/instance -d 'serviceName=web&ip=127.0.0.7&port=80&ephemeral=false'")
+	for _, c := range s.pods {
+		sh.await("curl -fsS -m 30 '" + c.ip + ":8848/nacos/v1/ns/instance?namespaceId=shop&serviceName=orders&ip=127.0.0.1&port=1&ephemeral=false'")
+		sh.await("dig +short -p 5353 @" + c.ip + " web.nacos | grep -x 127.0.0.7")
+	}
 }
 
 func testScale(t *testing.T, n *network, r release) {

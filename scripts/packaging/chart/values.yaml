@@ -18,11 +18,20 @@ env: {}
 envFrom: []
 contextPath: /nacos
 probeScheme: HTTP # HTTPS with PHAROS_TLS_ENABLED
-dns: false # answer DNS on port 53 of the service
+dns: false # answer DNS on port 53 of the service, to private addresses unless env has PHAROS_DNS_ALLOW
+serviceAccountName: "" # of your own, as for a role that may write backups to S3
 
 service:
   type: ClusterIP
+  nodePort: 0 # of HTTP, and gRPC is 1000 above; default for a NodePort: 30848
   annotations: {}
+
+# For restore, recover and migrate, which need a stopped server.
+maintenance:
+  enabled: false # stop all pods
+  pod: 0 # the number of the pod that the following are for
+  args: [] # run pharos with these as a job, with that pod's volume and settings
+  serve: false # run that pod alone, so that the others join it afterwards
 
 storage:
   size: 10Gi

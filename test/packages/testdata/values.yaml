@@ -9,7 +9,8 @@ envFrom: [{secretRef: {name: mysql}}]
 contextPath: /
 probeScheme: HTTPS
 dns: true
-service: {type: LoadBalancer, annotations: {a: b}}
+serviceAccountName: default
+service: {type: LoadBalancer, nodePort: 30100, annotations: {a: b}}
 storage: {className: fast}
 networkPolicy: {enabled: true, from: [{namespaceSelector: {}}]}
 podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}

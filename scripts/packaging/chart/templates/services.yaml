@@ -1,3 +1,15 @@
+{{- /* SDKs add 1000 to the HTTP port, so Kubernetes must not pick the two. An upgrade keeps the one of HTTP. */}}
+{{- $port := .Values.service.nodePort | int }}
+{{- if eq .Values.service.type "ClusterIP" }}
+{{- $port = 0 }}
+{{- else if and (not $port) (eq .Values.service.type "NodePort") }}
+{{- $port = 30848 }}
+{{- range dig "spec" "ports" list (lookup "v1" "Service" .Release.Namespace (include "pharos.name" .)) }}
+{{- if and (eq .name "http") .nodePort }}
+{{- $port = ternary (int .nodePort) 0 (le (int .nodePort) 31767) }}
+{{- end }}
+{{- end }}
+{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -9,9 +21,9 @@ spec:
   selector:
     {{- include "pharos.selector" . | nindent 4 }}
   ports:
-    - {name: http, port: 8848}
+    - {name: http, port: 8848{{ with $port }}, nodePort: {{ . }}{{ end }}}
     # A mesh must not balance its calls: an SDK's session is its connection.
-    - {name: grpc, port: 9848, appProtocol: tcp}
+    - {name: grpc, port: 9848, appProtocol: tcp{{ with $port }}, nodePort: {{ add . 1000 }}{{ end }}}
     {{- if .Values.dns }}
     - {name: dns, port: 53, targetPort: 5353, protocol: UDP}
     - {name: dns-tcp, port: 53, targetPort: 5353, protocol: TCP}
