@@ -117,6 +117,9 @@ func (p *vitals) examine(ctx context.Context) (found doctor.Findings) {
 		found.Add("default_password", "")
 	}
 	n.examineAuth(&found)
+	for _, r := range failingReceivers(n.reliability.Alarms) {
+		found.Add("receiver_failing", "", "name", r.Name, "error", r.Last.Error)
+	}
 	if n.drained.Load() {
 		found.Add("drained", p.self)
 	}

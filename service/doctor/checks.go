@@ -81,6 +81,7 @@ var checks = [...]Check{
 		"Add the time zone in which Nacos ran to db.url, such as serverTimezone=Asia/Shanghai for its image, and check the clocks.",
 	},
 	{"former_nacos", Warn, "This server differs from a Nacos in its place: {sign}.", "Decide which is meant: {cure}."},
+	{"receiver_failing", Bad, "The last message to {name}, a receiver of alarms, failed: {error}.", "Correct the receiver on the console's page Alarms, and send it a test message."},
 	{"certificate_invalid", Bad, "The certificate {file} is valid only from {from} until {until}.", "Renew it, and check the clock. One for clients is read again within 10 seconds; one between nodes needs a restart."},
 	{"certificate_expiring", Warn, "The certificate {file} expires on {until}.", "Renew it. One for clients is read again within 10 seconds; one between nodes needs a restart."},
 	{"certificate_files", Bad, "The certificate {file} cannot be loaded, so the next start fails: {error}.", "Install a certificate and its own key, as PEM files that the server's user may read."},
