@@ -55,7 +55,7 @@ func configKey(c *Call, name string) client.ConfigKey {
 
 func listConfigs(ctx context.Context, c *Call) error {
 	rows, err := c.Client.Configs(ctx, client.ConfigKey{Namespace: c.Namespace, Group: c.Group, DataID: c.Arg(0)})
-	if err != nil {
+	if rows, err = listed(ctx, c, rows, err); err != nil {
 		return err
 	}
 	return Table(c, rows, "NAME\tGROUP\tTYPE\tMD5", func(x client.Config) []any { return []any{x.DataID, x.Group, x.Type, x.MD5} })

@@ -54,6 +54,48 @@ func namespaceExists(ctx context.Context, c *Call, id string) error {
 	return err
 }
 
+// namespaceInUse is namespaceExists for commands that also work in a namespace that clients have
+// filled without declaring it. A user who may not list namespaces is not refused.
+func namespaceInUse(ctx context.Context, c *Call) error {
+	missing := namespaceExists(ctx, c, c.Namespace)
+	if errors.Is(missing, client.ErrDenied) {
+		return nil
+	} else if !errors.Is(missing, client.ErrNotFound) {
+		return missing
+	}
+	// What the user may not read, or the server has switched off, counts as empty.
+	services, noServices := c.Client.Services(ctx, client.ServiceKey{Namespace: c.Namespace})
+	configs, noConfigs := c.Client.Configs(ctx, client.ConfigKey{Namespace: c.Namespace})
+	if len(services)+len(configs) > 0 {
+		return nil
+	}
+	if err := errors.Join(noServices, noConfigs); ExitCode(err) == ExitUnavailable {
+		return err
+	}
+	return missing
+}
+
+// listed returns the result of a list in the namespace, or an error if it is empty because
+// there is no such namespace.
+func listed[T any](ctx context.Context, c *Call, rows []T, err error) ([]T, error) {
+	if err == nil && len(rows) == 0 {
+		err = namespaceInUse(ctx, c)
+	}
+	return rows, err
+}
+
+// inNamespace makes a command refuse a mistyped namespace before it writes.
+func inNamespace(command *Command) *Command {
+	run := command.Run
+	command.Run = func(ctx context.Context, c *Call) error {
+		if err := namespaceInUse(ctx, c); err != nil {
+			return err
+		}
+		return run(ctx, c)
+	}
+	return command
+}
+
 type namespaceSpec struct {
 	Name string `json:"name" yaml:"name"`
 	Desc string `json:"description" yaml:"description"`

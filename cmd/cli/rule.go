@@ -30,13 +30,13 @@ func ruleCommands() []*Command {
 			all, err := findRules(ctx, c)
 			return mapped(all, func(r client.ListedRule) item[any] { return item[any]{Name: r.DataID, Group: r.Group, Kind: r.Kind} }), err
 		}),
-		many.importAll(),
+		inNamespace(many.importAll()),
 	}
 }
 
 func findRules(ctx context.Context, c *Call) ([]client.ListedRule, error) {
 	all, err := c.Client.Rules().List(ctx, c.Namespace, c.Arg(0))
-	return slices.DeleteFunc(all, func(r client.ListedRule) bool { return c.Group != "" && r.Group != c.Group }), err
+	return listed(ctx, c, slices.DeleteFunc(all, func(r client.ListedRule) bool { return c.Group != "" && r.Group != c.Group }), err)
 }
 
 func listRules(ctx context.Context, c *Call) error {

@@ -17,10 +17,10 @@ func serviceCommands() []*Command {
 		}},
 		watching("service", list, nil),
 		n.export(func(ctx context.Context, c *Call) ([]item[any], error) {
-			all, err := c.Client.Services(ctx, serviceKey(c))
+			all, err := findServices(ctx, c)
 			return mapped(all, func(s client.Service) item[any] { return item[any]{Name: s.Name, Group: s.Group} }), err
 		}),
-		n.importAll(),
+		inNamespace(n.importAll()),
 	}
 }
 
@@ -28,8 +28,13 @@ func serviceKey(c *Call) client.ServiceKey {
 	return client.ServiceKey{Namespace: c.Namespace, Group: c.Group, Name: c.Arg(0)}
 }
 
+func findServices(ctx context.Context, c *Call) ([]client.Service, error) {
+	all, err := c.Client.Services(ctx, serviceKey(c))
+	return listed(ctx, c, all, err)
+}
+
 func listServices(ctx context.Context, c *Call) error {
-	rows, err := c.Client.Services(ctx, serviceKey(c))
+	rows, err := findServices(ctx, c)
 	if err != nil {
 		return err
 	}
