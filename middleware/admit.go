@@ -35,10 +35,10 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		if user, err = g.identifyCall(ctx, mode, c); err != nil || c.Access.Self {
 			return err
 		}
-		if c.Filtered && g.o.Auth.Reach(user, c.Resource.Namespace).Reads {
+		if ns := c.Resource.Namespace; c.Filtered && (g.o.Auth.Reach(user, ns).Reads || c.Access.Discovery && g.o.Auth.Discovers(user, ns)) {
 			return nil
 		}
-		return g.o.Auth.Authorize(user, c.Resource, action(c.Access.Action))
+		return g.permit(user, c.Access, c.Resource)
 	})
 	if err != nil {
 		err = g.refuse(ctx, c.Access.Class, mode, err, time.Now(), func() []any {

@@ -144,7 +144,16 @@ func (g *Guard) check(q *Request) error {
 	if a.Each || a.Self {
 		return nil // the handler calls May for each resource
 	}
-	return eachResource(q, a, func(r auth.Resource) error { return g.o.Auth.Authorize(user, r, action(a.Action)) })
+	return eachResource(q, a, func(r auth.Resource) error { return g.permit(user, a, r) })
+}
+
+// permit returns nil if user has the access to r.
+func (g *Guard) permit(user string, a *Access, r auth.Resource) error {
+	err := g.o.Auth.Authorize(user, a.narrowed(r), action(a.Action))
+	if err == nil && a.Discovery && a.Action == Write {
+		g.o.Auth.Registers(user, r)
+	}
+	return err
 }
 
 func action(a Action) auth.Action {
@@ -211,7 +220,7 @@ func (q *Request) May(r auth.Resource, action auth.Action) error {
 	if q.guard == nil {
 		return nil
 	}
-	if err := q.guard.o.Auth.Authorize(q.User, r, action); err != nil {
+	if err := q.guard.o.Auth.Authorize(q.User, q.access.narrowed(r), action); err != nil {
 		return q.guard.denied(q, err)
 	}
 	return nil
@@ -223,7 +232,7 @@ func (q *Request) Sees(r auth.Resource) bool { return q.Allows(r, auth.Read) }
 
 // Allows is Sees for any action.
 func (q *Request) Allows(r auth.Resource, action auth.Action) bool {
-	return q.guard == nil || q.mode == Observe || q.guard.o.Auth.Authorize(q.User, r, action) == nil
+	return q.guard == nil || q.mode == Observe || q.guard.o.Auth.Authorize(q.User, q.access.narrowed(r), action) == nil
 }
 
 // Rights returns the rights of a caller who may read r, as the console shows them.

@@ -9,6 +9,14 @@ import (
 // defaultGroup is the group of a service or a config without one.
 const defaultGroup = "DEFAULT_GROUP"
 
+// narrowed returns the least that a caller needs for r with this access.
+func (a *Access) narrowed(r auth.Resource) auth.Resource {
+	if a.Discovery && r.Kind == auth.Naming {
+		r.Kind = auth.Discovery
+	}
+	return r
+}
+
 // eachResource calls fn for every resource that the parameters may name. If two spellings
 // of one parameter disagree, or one is given twice, all readings must be allowed, as the
 // handler may use any of them.

@@ -65,6 +65,9 @@ type Access struct {
 	Self bool
 	// Basic is set if callers may use HTTP Basic authentication, as Prometheus does.
 	Basic bool
+	// Discovery is set if the route registers or looks up instances as an SDK does: a permission
+	// of the kind auth.Discovery is enough in place of NamingResource.
+	Discovery bool
 	// Early is who may call a route of Management until there is an administrator.
 	Early Callers
 	// Credentials is set if the route gives out or sets credentials. If authorization is off,

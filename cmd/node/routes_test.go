@@ -86,6 +86,9 @@ func whoMay(a *middleware.Access) string {
 	class := map[middleware.Class]string{middleware.Client: "client", middleware.Management: "management"}[a.Class]
 	action := map[middleware.Action]string{middleware.Read: "read", middleware.Write: "write"}[a.Action]
 	said := class + ": " + action + " " + a.Resource
+	if a.Discovery {
+		said += " or discovery"
+	}
 	switch {
 	case a.Self:
 		said += ", their own"

@@ -207,6 +207,9 @@ func permission(a *middleware.Access) string {
 	if a.Action == middleware.Write {
 		text = "the permission to write `" + a.Resource + "`"
 	}
+	if a.Discovery {
+		text += " or `discovery`"
+	}
 	switch {
 	case a.Class == middleware.Public:
 		return "no login"

@@ -36,9 +36,9 @@ type Deps struct {
 //
 //nolint:gochecknoglobals // a table
 var (
-	clientRead  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource}
-	clientWrite = middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.NamingResource}
-	clientList  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Wide: true}
+	clientRead  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Discovery: true}
+	clientWrite = middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.NamingResource, Discovery: true}
+	clientList  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource, Wide: true, Discovery: true}
 	open        = middleware.Access{Class: middleware.Public}
 
 	read        = middleware.Manage(middleware.Read, middleware.NamingResource)
@@ -54,6 +54,13 @@ var (
 // name with a group.
 func bare(a middleware.Access) middleware.Access {
 	a.Bare = true
+	return a
+}
+
+// governing returns an access for the routes of clients that are about a service's settings, or
+// about many instances at once: the permission to register is not enough.
+func governing(a middleware.Access) middleware.Access {
+	a.Discovery = false
 	return a
 }
 
@@ -94,13 +101,13 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: put, Path: "/v1/ns/instance/beat", Access: clientWrite, Validate: checkedLater, Tag: beat.tag, Copy: beat.answers, Do: beat.beat},
 		{Method: get, Path: "/v1/ns/instance/list", Access: clientRead, Validate: inList, Do: in.list},
 		{Method: get, Path: "/v1/ns/instance/statuses", Access: readEach, Do: in.statuses},
-		{Method: put, Path: "/v1/ns/instance/metadata/batch", Access: clientWrite, Validate: batch, Do: in.batchMetadata},
-		{Method: del, Path: "/v1/ns/instance/metadata/batch", Access: clientWrite, Validate: batch, Do: in.batchMetadata},
+		{Method: put, Path: "/v1/ns/instance/metadata/batch", Access: governing(clientWrite), Validate: batch, Do: in.batchMetadata},
+		{Method: del, Path: "/v1/ns/instance/metadata/batch", Access: governing(clientWrite), Validate: batch, Do: in.batchMetadata},
 
-		{Method: post, Path: "/v1/ns/service", Access: clientWrite, Do: svc.create},
-		{Method: del, Path: "/v1/ns/service", Access: clientWrite, Do: svc.remove},
-		{Method: put, Path: "/v1/ns/service", Access: clientWrite, Do: svc.update},
-		{Method: get, Path: "/v1/ns/service", Access: clientRead, Do: svc.service},
+		{Method: post, Path: "/v1/ns/service", Access: governing(clientWrite), Do: svc.create},
+		{Method: del, Path: "/v1/ns/service", Access: governing(clientWrite), Do: svc.remove},
+		{Method: put, Path: "/v1/ns/service", Access: governing(clientWrite), Do: svc.update},
+		{Method: get, Path: "/v1/ns/service", Access: governing(clientRead), Do: svc.service},
 		{Method: get, Path: "/v1/ns/service/list", Access: clientList, Do: svc.list},
 		{Method: get, Path: "/v1/ns/service/names", Access: clientList, Do: svc.names},
 		{Method: get, Path: "/v1/ns/service/subscribers", Access: read, Do: svc.subscribers},
@@ -152,13 +159,13 @@ func v2Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v2/ns/instance/list", Access: bareRead, Validate: inList, Do: in.listV2},
 		{Method: put, Path: "/v2/ns/instance/beat", Access: clientWrite, Validate: checkedLater, Tag: beat.tag, Copy: beat.answers, Do: beat.beat},
 		{Method: middleware.Any, Path: "/v2/ns/instance/statuses/:key", Access: bareEach, Do: in.statusesV2},
-		{Method: put, Path: "/v2/ns/instance/metadata/batch", Access: bareWrite, Validate: batch, Do: in.batchMetadataV2},
-		{Method: del, Path: "/v2/ns/instance/metadata/batch", Access: bareWrite, Validate: batch, Do: in.batchMetadataV2},
+		{Method: put, Path: "/v2/ns/instance/metadata/batch", Access: governing(bareWrite), Validate: batch, Do: in.batchMetadataV2},
+		{Method: del, Path: "/v2/ns/instance/metadata/batch", Access: governing(bareWrite), Validate: batch, Do: in.batchMetadataV2},
 
-		{Method: post, Path: "/v2/ns/service", Access: bareWrite, Do: svc.createV2},
-		{Method: del, Path: "/v2/ns/service", Access: bareWrite, Do: svc.removeV2},
-		{Method: put, Path: "/v2/ns/service", Access: bareWrite, Do: svc.updateV2},
-		{Method: get, Path: "/v2/ns/service", Access: bareRead, Do: svc.serviceV2},
+		{Method: post, Path: "/v2/ns/service", Access: governing(bareWrite), Do: svc.createV2},
+		{Method: del, Path: "/v2/ns/service", Access: governing(bareWrite), Do: svc.removeV2},
+		{Method: put, Path: "/v2/ns/service", Access: governing(bareWrite), Do: svc.updateV2},
+		{Method: get, Path: "/v2/ns/service", Access: governing(bareRead), Do: svc.serviceV2},
 		{Method: get, Path: "/v2/ns/service/list", Access: bareList, Do: svc.listV2},
 		{Method: middleware.Any, Path: "/v2/ns/catalog/instances", Dialect: dialect.V2Catalog, Access: catalogV2, Do: svc.catalogInstancesV2},
 

@@ -32,7 +32,7 @@ type Fuzzy struct {
 // Types returns the rows of the table of requests.
 func (s Fuzzy) Types() []Type {
 	reads := func(kind string) middleware.Access {
-		return middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: kind, Each: true}
+		return middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: kind, Each: true, Discovery: kind == auth.Naming}
 	}
 	return []Type{
 		Handle(Type{Name: typeFuzzyConfigs, Answer: "ConfigFuzzyWatchResponse", Module: middleware.Config, Access: reads(auth.Config)},

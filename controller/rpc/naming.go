@@ -34,7 +34,7 @@ func (s *Naming) Types() []Type {
 	row := func(name, answer string, action middleware.Action) Type {
 		return Type{
 			Name: name, Answer: answer, Module: middleware.Naming,
-			Access: middleware.Access{Class: middleware.Client, Action: action, Resource: middleware.NamingResource},
+			Access: middleware.Access{Class: middleware.Client, Action: action, Resource: middleware.NamingResource, Discovery: true},
 		}
 	}
 	return []Type{

@@ -18,7 +18,7 @@ type Resource struct {
 
 	Namespace string // "" is the public one
 	Group     string // "" is any
-	Kind      string // Naming, Config, Lock or Reveal
+	Kind      string // Naming, Config, Lock, Reveal or Discovery
 	Name      string // of the service or the dataId; "" is any
 }
 
@@ -33,6 +33,11 @@ const (
 // it, as in "prod:*:reveal/*": permissions on everything, which may be older than this
 // kind, do not.
 const Reveal = "reveal"
+
+// Discovery is the kind for what an SDK does with a service: it registers instances and looks
+// them up. Whatever grants Naming grants it too. A permission that names it, as in
+// "prod:*:discovery/*", grants nothing else, also where the kind is unknown.
+const Discovery = "discovery"
 
 // consolePrefix marks the resources for administrators only.
 const consolePrefix = "console/"
@@ -67,6 +72,7 @@ type rule struct {
 	whole                  glob // for a pattern that does not have three parts
 	parts                  bool
 	reveals                bool // it names the kind Reveal
+	discovers              bool // it names the kind Discovery
 	namespace, group, name glob
 }
 
@@ -81,7 +87,7 @@ func newRule(role, resource, action string) rule {
 	group, name, ok2 := strings.Cut(rest, ":")
 	if r.parts = ok && ok2; r.parts {
 		r.namespace, r.group, r.name = newGlob(namespaceOf(ns)), newGlob(group), newGlob(name)
-		r.reveals = strings.HasPrefix(name, Reveal+"/")
+		r.reveals, r.discovers = strings.HasPrefix(name, Reveal+"/"), strings.HasPrefix(name, Discovery+"/")
 	} else {
 		r.whole = newGlob(p)
 	}
@@ -93,6 +99,9 @@ func (p *rule) allows(r Resource, action Action) bool {
 	if strings.IndexByte(p.action, byte(action)) < 0 || r.Kind == Reveal && !p.reveals {
 		return false
 	}
+	if r.Kind == Discovery && !p.discovers {
+		r.Kind = Naming
+	}
 	if !p.parts {
 		return p.whole.match(r.String())
 	}
@@ -103,9 +112,9 @@ func (p *rule) allows(r Resource, action Action) bool {
 }
 
 // partial reports whether the rule is about some groups or names of a namespace only, and
-// not about everything of a kind. A rule on secrets alone does not count.
+// not about everything of a kind. A rule on secrets or discovery alone does not count.
 func (p *rule) partial() bool {
-	return p.parts && !p.reveals && (!p.group.any || !p.name.any && !p.name.kind())
+	return p.parts && !p.reveals && !p.discovers && (!p.group.any || !p.name.any && !p.name.kind())
 }
 
 // glob is a pattern in which "*" matches any text.

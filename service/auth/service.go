@@ -85,6 +85,7 @@ type Service struct {
 	reloading sync.Mutex // one reload after the other, so that an older one never wins
 	removing  sync.Mutex // one removal after the other, so that one administrator stays
 	sessions  sessions
+	governing sync.Map  // user → Resource: a service that the user has registered in, with a permission on Naming
 	warned    sync.Once // logged that the default password of Nacos 1.x is in use
 }
 

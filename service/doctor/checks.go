@@ -97,6 +97,10 @@ var checks = [...]Check{
 	// Access, switches and clients.
 	{"no_admin", Warn, "There is no administrator.", "Create one in the console, or start with pharos.auth.admin.password."},
 	{"default_password", Bad, "A user has the password that Nacos 1.x ships.", "Change it on the console's page Access. The server's log names the user."},
+	{
+		"applications_govern", Note, "These accounts register instances, and may also use the management routes of services, where intentions do not hold: {users}.",
+		"Give applications accounts with permissions on discovery/NAME, in place of naming/NAME, * or the administrator's role. Do so once no older server uses these accounts.",
+	},
 	{"auth_open", Note, "Clients can read and write without a login.", "Give the clients accounts, then set nacos.core.auth.enabled=true."},
 	{"management_open", Note, "The console and the admin API need no login.", "Set nacos.core.auth.admin.enabled=true and nacos.core.auth.console.enabled=true. Clients are not affected."},
 	{"admin_api_open", Warn, "Anybody can read and change configs and services by the admin API, without a login.", "Give the scripts that call it accounts, then remove nacos.core.auth.admin.enabled=false."},

@@ -49,6 +49,24 @@ func eachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string))
 	}
 }
 
+// governing returns the accounts of applications that may govern services, to those who may list users.
+func (s *Service) governing(who auth.Viewer) []string {
+	if s.o.Auth == nil || !who.Sees(auth.Resource{Fixed: "console/users"}) {
+		return nil
+	}
+	return s.o.Auth.Governing()
+}
+
+func (all *Findings) wideAccounts(exams []exam) {
+	var users []string
+	for i := range exams {
+		users = append(users, exams[i].Wide...)
+	}
+	if len(users) > 0 {
+		all.Add("applications_govern", "", "users", some(users))
+	}
+}
+
 // maxDeprecated limits the deprecated services that are reported.
 const maxDeprecated = 50
 

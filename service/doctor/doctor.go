@@ -82,7 +82,8 @@ type exam struct {
 	Shared   map[string]string `json:"shared"`
 	Current  bool              `json:"current"` // a majority has just confirmed that it has all writes
 	Links    []link            `json:"links"`
-	Old      []string          `json:"old"` // clients
+	Old      []string          `json:"old"`  // clients
+	Wide     []string          `json:"wide"` // accounts of applications
 	Findings Findings          `json:"findings"`
 }
 
@@ -114,6 +115,7 @@ func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
 	if len(old) > 0 {
 		found.Add("old_clients", "", "clients", some(old))
 	}
+	found.wideAccounts(exams)
 	if s.o.Peer != nil {
 		s.judgeCluster(&found, exams)
 	}
@@ -139,7 +141,7 @@ func (s *Service) exam(ctx context.Context, who auth.Viewer) exam {
 			e.Current = s.o.Log.Read(ctx) == nil
 		})
 	}
-	e.Findings, e.Old = s.o.Local(ctx), s.oldClients(who)
+	e.Findings, e.Old, e.Wide = s.o.Local(ctx), s.oldClients(who), s.governing(who)
 	wg.Wait()
 	return e
 }

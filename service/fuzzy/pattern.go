@@ -9,7 +9,7 @@ import (
 // Name names a config or a service. The default namespace is "public" for both.
 type Name struct{ Namespace, Group, Name string }
 
-// Resource returns n as permissions name it; kind is auth.Config or auth.Naming.
+// Resource returns n as permissions name it; kind is a kind of package auth.
 func (n Name) Resource(kind string) auth.Resource {
 	return auth.Resource{Namespace: n.Namespace, Group: n.Group, Kind: kind, Name: n.Name}
 }

@@ -47,7 +47,7 @@ func (configs) certain(Name) error { return nil }
 
 // Services returns the Hub of services. Call it before s runs.
 func Services(s *naming.Service, l Limits) *Hub {
-	h := newHub(services{s}, auth.Naming, l)
+	h := newHub(services{s}, auth.Discovery, l)
 	s.Observe(func(_ string, keys []naming.Key) {
 		for _, k := range keys {
 			h.changed(ofService(k))

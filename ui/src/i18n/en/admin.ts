@@ -280,6 +280,8 @@ export const admin = {
     actions: { r: 'read', w: 'write, without reading', rw: 'read and write' },
     writeOnlyText: 'They could change what they cannot see: the console would show them nothing.',
     kind: 'What',
+    discovery: 'Service: register and look up only',
+    discoveryText: 'For applications: no intentions, plans, objectives, cards or management',
     starText: '* stands for anything',
     revoke: (role: string, resource: string) => `Take ${resource} from ${role}?`,
     revokeText: 'It works at once for all who have this role.',

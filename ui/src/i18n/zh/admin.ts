@@ -276,6 +276,8 @@ export const admin: Pick<Dictionary, 'overview' | 'doctor' | 'nodes' | 'switches
     actions: { r: '只读', w: '只写，不可读', rw: '读写' },
     writeOnlyText: '他们能修改自己看不到的内容：控制台不会向他们显示任何内容。',
     kind: '对象',
+    discovery: '服务：仅注册与发现',
+    discoveryText: '适用于应用：不含调用方限制、计划、目标、服务卡片和管理接口',
     starText: '* 表示任意',
     revoke: (role, resource) => `收回 ${role} 对 ${resource} 的权限？`,
     revokeText: '对拥有该角色的所有人立即生效。',

@@ -60,12 +60,13 @@ function GrantForm({ onClose }: { onClose: () => void }) {
         <Field label={t.common.group} hint={t.access.starText}>
           {(props) => <Input {...props} value={group} onChange={(event) => setGroup(event.target.value)} />}
         </Field>
-        <Field label={t.access.kind}>
+        <Field label={t.access.kind} hint={kind === 'discovery' && t.access.discoveryText}>
           {(props) => (
             <Select {...props} value={kind} onChange={(event) => setKind(event.target.value)}>
               <option value={star}>{t.common.all}</option>
               <option value="config">{t.samples.config}</option>
               <option value="naming">{t.samples.service}</option>
+              <option value="discovery">{t.access.discovery}</option>
               <option value="reveal">{t.secrets.kind}</option>
             </Select>
           )}
