@@ -34,20 +34,23 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 			for _, seen := range q.looks {
 				write(seen.record(q))
 			}
-			a := q.access
-			if a == nil {
-				a = &r.Access
-			}
-			writes := r.Audited || a.Action == Write && (a.Class == Management || r.Module == Config)
 			cause := saidNo(v, err)
-			refused := denial(cause)
-			if !writes && !refused || r.Login && !refused || q.anonymous {
-				return v, err
+			if refused := denial(cause); audited(r, q, refused) {
+				write(record(q, cause, refused))
 			}
-			write(record(q, cause, refused))
 			return v, err
 		}
 	}
+}
+
+// audited reports whether a call gets a record.
+func audited(r *Route, q *Request, refused bool) bool {
+	a := q.access
+	if a == nil {
+		a = &r.Access
+	}
+	writes := r.Audited || a.Action == Write && (a.Class == Management || r.Module == Config)
+	return !q.anonymous && (refused || writes && !r.Login)
 }
 
 // Verdict is an answer that is a value but means a refusal, in an envelope that HTTP does

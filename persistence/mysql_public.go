@@ -129,6 +129,20 @@ func (all publicPairs) newest() (blank, public string) {
 	return blank, public
 }
 
+// mostlyPublic reports whether publicTenant has more rows than "", whose rows may then be the strays.
+func (all publicPairs) mostlyPublic() bool {
+	lead := 0
+	for _, p := range all {
+		switch {
+		case p.blank == nil:
+			lead++
+		case p.public == nil:
+			lead--
+		}
+	}
+	return lead > 0
+}
+
 // servedAsPublic reports whether the digests that a server last had are those under publicTenant.
 func (all publicPairs) servedAsPublic(served map[[2]string]string) bool {
 	if slices.ContainsFunc(all, func(p publicPair) bool { return p.public == nil }) {
@@ -169,7 +183,7 @@ func (e *external) decidePublic(ctx context.Context, s *dataSource, lay *layout)
 			return "", err
 		}
 		return publicTenant, nil
-	case !lay.third && blank >= public:
+	case !lay.third && blank >= public && !all.mostlyPublic():
 		return "", nil
 	default:
 		return "", e.ambiguous("these configs have the tenant 'public', and no copy under '' by Nacos 3", all.names(func(p publicPair) bool { return p.public != nil }))

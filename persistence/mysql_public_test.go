@@ -71,6 +71,10 @@ func TestPublicNamespace(t *testing.T) {
 		{name: "a schema before 2.5", version: "2.0.3", rows: live + fresh, server: "real", mover: "real", hidden: true},
 		{name: "an old stray row", version: "2.5.1", rows: live + stale, server: "real", mover: "real", hidden: true},
 		{name: "a new stray row", version: "2.5.1", rows: live + fresh, server: "refused", mover: "refused"},
+		{
+			name: "3 without twins and a new stray row", version: "2.5.1", server: "refused", mover: "refused",
+			rows: none + live + stale + "INSERT INTO config_info (data_id, group_id, tenant_id, content, gmt_modified) VALUES ('other', 'G', 'public', 'x', '2019-01-01');",
+		},
 		{name: "set to 2", version: "2.5.1", rows: live + fresh, layout: "2", server: "real", mover: "real", hidden: true},
 		{name: "only public", version: "2.5.1", rows: none + stale, server: "refused", mover: "refused"},
 		{name: "set to 3", version: "2.5.1", rows: none + stale, layout: "3", server: "stray", mover: "stray"},

@@ -28,7 +28,7 @@ func (n *Node) warnOfFormer(ctx context.Context) {
 	var found doctor.Findings
 	n.examineFormer(ctx, "", &found)
 	for _, f := range found.Sorted(nil) {
-		n.log.Warn(f.Text, "check", f.Check, "cure", f.Cure)
+		n.log.Warn("this server differs from the Nacos before it", "check", f.Check, "finding", f.Text, "cure", f.Cure)
 	}
 	dir := n.set.Data.Dir
 	if !n.used && (exists(filepath.Join(dir, "protocol", "raft")) || exists(filepath.Join(dir, "naming", "data"))) {

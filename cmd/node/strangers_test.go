@@ -77,7 +77,7 @@ func TestRoutesForStrangers(t *testing.T) {
 			t.Fatalf("%s: a stranger has made an administrator", m.name)
 		}
 		g.enroll(t, auth.AdminName, auth.AdminRole)
-		head += "\t" + m.name
+		head = strings.Join([]string{head, m.name}, "\t")
 		for route, after := range g.walk() {
 			cells[route] += "\t" + cmp.Or(map[[2]bool]string{{true, true}: "always", {true, false}: "until", {false, true}: "after"}[[2]bool{before[route], after}], "-")
 		}

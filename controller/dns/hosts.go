@@ -110,7 +110,7 @@ func (s *Server) lookUpHost(ctx context.Context, name string) (found []netip.Add
 			}
 		}
 	}
-	return found, nil
+	return found, nil //nolint:nilerr // the addresses of one kind are an answer
 }
 
 func askSystem(ctx context.Context, name string) ([]netip.Addr, error) {

@@ -154,7 +154,8 @@ func untagged(name string) (_, tag string) {
 
 // own returns the scheduled backups that are of the present data, newest first. The others may be
 // all that is left of a lost disk. Those of earlier releases have no tag: they count if they are
-// the only others, and the data is older than the last of them.
+// the only others, and the data is older than the last of them. The age of a MySQL says nothing
+// of the data directory beside it.
 func (s *Service) own(ctx context.Context, all []File, tag string) ([]File, error) {
 	var own, earlier []File
 	for _, f := range all {
@@ -165,7 +166,7 @@ func (s *Service) own(ctx context.Context, all []File, tag string) ([]File, erro
 			earlier = append(earlier, f)
 		}
 	}
-	if len(earlier) > 0 && len(own)+len(earlier) == len(all) {
+	if len(earlier) > 0 && s.o.Rows == s.o.Embedded && len(own)+len(earlier) == len(all) {
 		if same, err := s.o.Rows.Predates(ctx, earlier[0].Created); err != nil {
 			return nil, err
 		} else if same {

@@ -58,6 +58,7 @@ var checks = [...]Check{
 	{"network_disk", Warn, "The data directory is on {type}, whose locks are unreliable.", "Stop the server, and move the directory to a local disk or a block volume."},
 	{"database_down", Bad, "The database {host} does not answer: {error}.", "Start the database, or correct db.url, db.user and db.password. The server connects again by itself."},
 	{"backups_foreign", Warn, "{target} has {count} scheduled backups of other data than this server has. They are kept.", "If the server has lost its data, restore the last of them with `pharos restore`. Otherwise remove them with `pharos backup delete`."},
+	{"receiver_failing", Bad, "The last message to {name}, a receiver of alarms, failed: {error}.", "Correct the receiver on the console's page Alarms, and send it a test message."},
 	{"backup_failing", Bad, "Scheduled backups to {target} fail: {error}.", "Check the space, permissions and credentials of `pharos.backup.target`, and try `pharos backup create`. The schedule retries within 15 minutes."},
 	{"rows_left_behind", Warn, "The embedded database has {configs} configs and {users} users that are not served while MySQL is.", "Stop the server and run `pharos migrate` with the same settings; in a cluster on one node only."},
 	{
@@ -81,7 +82,6 @@ var checks = [...]Check{
 		"Add the time zone in which Nacos ran to db.url, such as serverTimezone=Asia/Shanghai for its image, and check the clocks.",
 	},
 	{"former_nacos", Warn, "This server differs from a Nacos in its place: {sign}.", "Decide which is meant: {cure}."},
-	{"receiver_failing", Bad, "The last message to {name}, a receiver of alarms, failed: {error}.", "Correct the receiver on the console's page Alarms, and send it a test message."},
 	{"certificate_invalid", Bad, "The certificate {file} is valid only from {from} until {until}.", "Renew it, and check the clock. One for clients is read again within 10 seconds; one between nodes needs a restart."},
 	{"certificate_expiring", Warn, "The certificate {file} expires on {until}.", "Renew it. One for clients is read again within 10 seconds; one between nodes needs a restart."},
 	{"certificate_files", Bad, "The certificate {file} cannot be loaded, so the next start fails: {error}.", "Install a certificate and its own key, as PEM files that the server's user may read."},

@@ -1,6 +1,7 @@
 package naming_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,12 +23,13 @@ func say(t *testing.T, s *naming.Service, conn string, versions ...string) {
 	}
 }
 
-func versionsOf(s *naming.Service) (all string) {
+func versionsOf(s *naming.Service) string {
+	var all strings.Builder
 	for _, in := range s.View(keyOf("lamps")).Instances {
 		v, _ := in.Metadata.Get("v")
-		all += v
+		all.WriteString(v)
 	}
-	return all
+	return all.String()
 }
 
 func TestAnAddressIsListedAsItSaidLast(t *testing.T) {

@@ -20,8 +20,8 @@ func TestAMoveIsNoCreation(t *testing.T) {
 		c, began := st.New(t, 1), time.Now()
 		m := machine(c, 0, c.DB.Apply)
 		time.Sleep(time.Hour)
-		row := func(op string, minute time.Duration) transfer.Version {
-			return transfer.Version{Op: op, Content: "v1", Modified: began.Add(minute * time.Minute)}
+		row := func(op string, minute int) transfer.Version {
+			return transfer.Version{Op: op, Content: "v1", Modified: began.Add(time.Duration(minute) * time.Minute)}
 		}
 		server := transfer.Server{Write: c.DB.Apply, Config: c.Nodes[0].Config, Gate: func(config.Key) error { return nil }}
 		for name, history := range map[string][]transfer.Version{"bare": nil, "cut": {row("U", 20)}, "whole": {row("I", 10), row("U", 20)}} {

@@ -9,7 +9,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
-	"log"
+	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -66,7 +66,7 @@ func unstarted(tb testing.TB) (*Server, *httptest.Server) {
 	tb.Helper()
 	b := &Server{objects: map[string][]byte{}}
 	s := httptest.NewUnstartedServer(http.HandlerFunc(b.serve))
-	s.Config.ErrorLog = log.New(io.Discard, "", 0)
+	s.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, 0)
 	tb.Cleanup(s.Close)
 	return b, s
 }
