@@ -58,7 +58,7 @@ func (g guarded) walk() map[string]bool {
 func TestRoutesForStrangers(t *testing.T) {
 	t.Parallel()
 	const yes, no, unsaid = settings.Yes, settings.No, settings.Unsaid
-	head, cells := "PATH\tMETHOD", map[string]string{}
+	head, cells := []string{"PATH", "METHOD"}, map[string]string{}
 	for _, m := range []struct {
 		name string
 		set  func(*settings.Settings)
@@ -77,7 +77,7 @@ func TestRoutesForStrangers(t *testing.T) {
 			t.Fatalf("%s: a stranger has made an administrator", m.name)
 		}
 		g.enroll(t, auth.AdminName, auth.AdminRole)
-		head = strings.Join([]string{head, m.name}, "\t")
+		head = append(head, m.name)
 		for route, after := range g.walk() {
 			cells[route] += "\t" + cmp.Or(map[[2]bool]string{{true, true}: "always", {true, false}: "until", {false, true}: "after"}[[2]bool{before[route], after}], "-")
 		}
@@ -86,7 +86,7 @@ func TestRoutesForStrangers(t *testing.T) {
 	for route, row := range cells {
 		rows = append(rows, route+row)
 	}
-	samePage(t, "strangers.txt", head, rows)
+	samePage(t, "strangers.txt", strings.Join(head, "\t"), rows)
 }
 
 // Credentials need a login if authorization is off, so such a server can have an administrator.
