@@ -31,7 +31,7 @@ var nacosTables = map[string]string{
 }
 
 // ownTables is how many tables of Pharos a MySQL can have.
-const ownTables = 6
+const ownTables = 8
 
 // own has the tables of Pharos that exist in a MySQL.
 type own struct {

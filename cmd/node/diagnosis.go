@@ -147,9 +147,7 @@ func (p *vitals) examineData(ctx context.Context, found *doctor.Findings) {
 		found.Add("backups_foreign", p.self, "target", b.Target, "count", strconv.Itoa(b.Foreign))
 	}
 	if n.rows != n.db {
-		if lost := n.lost(ctx); len(lost) > 0 {
-			found.Add("directory_lost", p.self, "kinds", strings.Join(lost, ", "), "file", lossPath(n))
-		}
+		n.copier.examine(p.self, found)
 		if left, err := n.leftBehind(ctx); err == nil && !left.Empty() {
 			found.Add("rows_left_behind", p.self, "configs", strconv.FormatInt(left.Configs, 10), "users", strconv.FormatInt(left.Users, 10))
 		}

@@ -79,6 +79,7 @@ type Node struct {
 	others  *peers.Nodes  // as the console asks them
 	monitor *live.Monitor // what the console shows
 	backups *backup.Service
+	copier  *copier // nil without a MySQL
 	cards   *card.Service
 	queries *usage.Queries
 

@@ -42,6 +42,7 @@ func (n *Node) openLog(ctx context.Context, joining bool) error {
 	n.raft, err = raftlog.New(raftlog.Options{
 		Dir: dir, Peer: n.peer, Members: n.members, Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: applier{rows}},
 		Logger: n.log, OwnData: own, Joining: joining, Follows: n.set.Cluster.Pods && !firstPod(), Learner: n.set.Cluster.Learner,
+		Seed:           n.seed,
 		Since:          func(_ raftlog.Kind, data []byte) (int, error) { return n.db.SinceSealed(data) },
 		Fatal:          func(error) {}, // Run returns the error
 		SnapshotEvery:  snapshotEvery(r.SnapshotInterval),
@@ -54,6 +55,9 @@ func (n *Node) openLog(ctx context.Context, joining bool) error {
 // If the log was removed, the index in the database means nothing any more.
 func (n *Node) ownData(ctx context.Context, rows persistence.Log, dir string) (bool, error) {
 	if member, err := raftlog.HasLog(dir); err != nil || member {
+		return false, err
+	}
+	if err := n.db.RenewClaim(ctx); err != nil {
 		return false, err
 	}
 	if err := rows.Forget(); err != nil {

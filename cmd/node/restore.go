@@ -57,7 +57,7 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 		if err := r.loadMySQL(ctx, a); err != nil {
 			return nil, fmt.Errorf("the MySQL: %w", err)
 		}
-		if err := a.Image.DropShared(ctx); err != nil {
+		if err := errors.Join(a.Image.DropShared(ctx), a.Image.ClaimCopy(ctx)); err != nil {
 			return nil, err
 		}
 	}

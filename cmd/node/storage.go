@@ -82,7 +82,7 @@ func (n *Node) openRows(ctx context.Context) error {
 		return nil
 	}
 	o, err := MySQL(n.set)
-	if err != nil {
+	if err := errors.Join(err, n.markNew()); err != nil {
 		return err
 	}
 	o.Log, o.Mirror = n.log, filepath.Join(n.set.Data.Dir, "mysql-copy.db")
@@ -98,7 +98,9 @@ func (n *Node) openRows(ctx context.Context) error {
 	if err := withdraw(o.Mirror); err != nil {
 		return err
 	}
-	n.openLoss()
+	if err := n.openCopy(ctx); err != nil {
+		return err
+	}
 	return n.warnLeftBehind(ctx)
 }
 

@@ -219,20 +219,31 @@ func (n *Node) ask(ctx context.Context, r formRequest) []formAnswer {
 // bootstrap writes the first configuration with the nodes that grant it, if they are a
 // majority of the listed members.
 func (n *Node) bootstrap(ctx context.Context, s *store, size int) (bool, error) {
-	var servers []raft.Server
-	for _, a := range n.ask(ctx, formRequest{Candidate: n.ID()}) {
-		if a.HasState {
-			return false, nil
+	servers := n.granted(ctx)
+	if len(servers) > size/2 && n.opt.Seed != nil && !n.opt.OwnData {
+		if err := n.opt.Seed(ctx); err != nil {
+			return false, err
 		}
-		if a.Granted {
-			servers = append(servers, raft.Server{ID: raft.ServerID(a.ID), Address: raft.ServerAddress(a.Addr)})
-		}
+		servers = n.granted(ctx) // the grants may have ended meanwhile
 	}
 	if len(servers) <= size/2 || ctx.Err() != nil {
 		return false, nil //nolint:nilerr // who stops has not failed
 	}
 	n.opt.Logger.Info("a cluster begins on this node", "voters", len(servers), "brings_data", n.opt.OwnData)
 	return true, n.found(s, raft.Configuration{Servers: servers})
+}
+
+// granted returns the nodes that let this one begin: none if one is in a cluster already.
+func (n *Node) granted(ctx context.Context) (servers []raft.Server) {
+	for _, a := range n.ask(ctx, formRequest{Candidate: n.ID()}) {
+		if a.HasState {
+			return nil
+		}
+		if a.Granted {
+			servers = append(servers, raft.Server{ID: raft.ServerID(a.ID), Address: raft.ServerAddress(a.Addr)})
+		}
+	}
+	return servers
 }
 
 // found writes the first configuration and makes this node's state the first

@@ -111,6 +111,9 @@ type Options struct {
 	// OwnData is set if the state was written before there was a cluster. Such a node can
 	// only be the first of one; its state becomes the first snapshot.
 	OwnData bool
+	// Seed may fill the state of a node without OwnData that is about to begin a cluster. It
+	// may be called again. Nil fills nothing.
+	Seed func(context.Context) error
 	// Joining is set on a node that is to join a cluster: it never begins one.
 	Joining bool
 	// Follows lets a cluster begin with this node, but not on it.

@@ -61,8 +61,12 @@ var checks = [...]Check{
 	{"backup_failing", Bad, "Scheduled backups to {target} fail: {error}.", "Check the space, permissions and credentials of `pharos.backup.target`, and try `pharos backup create`. The schedule retries within 15 minutes."},
 	{"rows_left_behind", Warn, "The embedded database has {configs} configs and {users} users that are not served while MySQL is.", "Stop the server and run `pharos migrate` with the same settings; in a cluster on one node only."},
 	{
-		"directory_lost", Bad, "It began with an empty data directory, and has lost what the MySQL does not hold: {kinds}.",
-		"Restore a backup into an empty directory with `pharos restore BACKUP --keep-mysql`, or set these up again. To go on without them, delete {file}.",
+		"copy_failing", Warn, "Review policies, intentions, receivers, zones and persistent instances are not copied to the MySQL, and are lost with the data directory: {error}.",
+		"Let the database user create and write the tables pharos_copy and pharos_copy_rows, and restart. Until then keep the data directory on a volume, and take backups.",
+	},
+	{
+		"copy_foreign", Warn, "The MySQL has the copy of another server's data, or of newer data. This server's review policies, intentions, receivers, zones and persistent instances are not copied.",
+		"Keep the data directory on a volume. If the other server is gone: to go on with its data, start with empty data directories; to copy this server's data, run `DELETE FROM pharos_copy`.",
 	},
 	{
 		"layout_mistaken", Warn, "An earlier version took this database of Nacos 2 for one of Nacos 3, and serves copies under the tenant 'public'. What a Nacos 2 changes is missed.",

@@ -2,7 +2,6 @@ package review
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -20,17 +19,11 @@ const (
 // wipe stops a server and empties its data directory.
 func wipe(t *testing.T, s *server.Server) {
 	t.Helper()
-	s.Stop()
+	if s.Running() {
+		s.Stop()
+	}
 	must(t, os.RemoveAll(s.Dir))
 	must(t, os.Mkdir(s.Dir, 0o700))
-}
-
-func lostNothing(t *testing.T, s *server.Server) {
-	t.Helper()
-	s.Stop() // it has judged by then
-	if strings.Contains(s.Log(), "--keep-mysql") {
-		t.Errorf("a false alarm:\n%s", s.Log())
-	}
 }
 
 func TestDraftSurvivesTheMoveToMySQL(t *testing.T) {
@@ -56,33 +49,6 @@ func TestDraftSurvivesTheMoveToMySQL(t *testing.T) {
 	s.Change(func(o *server.Options) { o.Settings = set })
 	s.Restart()
 	admin.want("POST "+drafts+"/approve?draftId="+id, `"applied"`)
-}
-
-func TestLostDirectoryIsTold(t *testing.T) {
-	t.Parallel()
-	db := mariadb.Start(t)
-	set := db.Settings(db.Create("nacos"))
-	s := server.Start(t, server.Options{Settings: set})
-	admin, _ := team(t, s)
-	admin.want(requireReview, "^200")
-	wipe(t, s)
-	lostNothing(t, server.Start(t, server.Options{Settings: set}))
-
-	for range 2 { // a restart does not silence it
-		s.Restart()
-		admin = admin.logIn("nacos")
-		admin.until(askDoctor, "directory_lost.*review policies")
-		s.Stop()
-	}
-	if !strings.Contains(s.Log(), "--keep-mysql") {
-		t.Errorf("the log does not tell:\n%s", s.Log())
-	}
-	s.Restart()
-	admin.want(requireReview, "^200")
-	wait.True(t, "what is back is not lost", func() bool {
-		_, err := os.Stat(filepath.Join(s.Dir, "lost.txt"))
-		return err != nil && !strings.Contains(admin.call(askDoctor), "directory_lost")
-	})
 }
 
 func TestNodesOnMySQLThatStartAlone(t *testing.T) {
@@ -112,12 +78,26 @@ func TestNodesOnMySQLThatStartAlone(t *testing.T) {
 	}
 	wipe(t, nodes[2])
 	nodes[2].Restart()
-	lostNothing(t, nodes[2])
-	for _, s := range nodes {
-		wipe(t, s)
+	if strings.Contains(nodes[2].Log(), beganFromCopy) {
+		t.Errorf("a replaced node did not get its data from the others:\n%s", nodes[2].Log())
 	}
-	for _, s := range nodes {
-		s.Launch()
+	for _, policy := range []string{"prod", "later"} { // the new log is copied too
+		awaitCopy(t, db, "reviewed namespace%"+policy)
+		for _, s := range nodes {
+			s.Kill()
+		}
+		for _, s := range nodes {
+			wipe(t, s)
+			s.Launch()
+		}
+		for _, s := range nodes {
+			s.WaitReady(wait.Limit)
+			caller{t, s, ""}.logIn("nacos").want("POST /v1/cs/configs?group=G&dataId=app&content=new&tenant="+policy, "^403.*need a review")
+		}
+		admin = admin.logIn("nacos")
+		if policy == "prod" {
+			admin.want("POST /v3/console/core/namespace?customNamespaceId=later&namespaceName=later", "^200")
+			admin.until("PUT "+drafts+"/policy?namespaceId=later", "^200")
+		}
 	}
-	admin.until(askDoctor, "directory_lost.*review policies")
 }

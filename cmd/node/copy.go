@@ -1,0 +1,166 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/doctor"
+)
+
+const (
+	copyEvery = 200 * time.Millisecond
+	copyRetry = time.Second // after a round that failed
+	copyLast  = 2 * time.Second
+
+	// newMark is in a new data directory until the MySQL was asked for a copy.
+	newMark = "begin.pending"
+
+	// atRisk is what only the embedded database has, unless it is copied.
+	atRisk = "review policies, drafts, intentions, alarm receivers, DNS zones, persistent instances and locks"
+)
+
+// copier keeps the embedded database in the MySQL while this node leads.
+type copier struct {
+	n       *Node
+	copy    *persistence.Copy
+	leading bool                  // and has caught up since
+	problem atomic.Pointer[error] // why the data is not copied; nil if it is
+}
+
+// openCopy lets a standalone server begin from the copy. In a cluster the founder does, see seed.
+func (n *Node) openCopy(ctx context.Context) error {
+	write := func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		return n.writer(n.db)(ctx, op) // the log is opened later
+	}
+	n.copier = &copier{n: n, copy: persistence.NewCopy(n.db, n.rows, write)}
+	n.loops = append(n.loops, n.copier.run)
+	if !n.set.Cluster.Standalone {
+		return nil
+	}
+	n.closers = append(n.closers, n.copier.close)
+	mark := filepath.Join(n.set.Data.Dir, newMark)
+	if !exists(mark) {
+		return nil
+	}
+	if err := n.copier.begin(ctx); err != nil {
+		return err
+	}
+	return os.Remove(mark)
+}
+
+// markNew notes that the directory of a standalone server is new, as its first start may fail.
+// One that has run before never begins from the copy, which may be that of a stopped neighbour.
+func (n *Node) markNew() error {
+	if n.used || !n.set.Cluster.Standalone {
+		return nil
+	}
+	return writeSynced(filepath.Join(n.set.Data.Dir, newMark), "")
+}
+
+// seed gives a cluster that this node is about to found the data of the copy.
+func (n *Node) seed(ctx context.Context) error {
+	if n.copier == nil {
+		return nil
+	}
+	for {
+		err := n.copier.begin(ctx)
+		if !errors.Is(err, persistence.ErrUnavailable) {
+			return err
+		}
+		n.log.Warn("a new cluster waits for the MySQL, which may have its data", "err", err)
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(copyRetry):
+		}
+	}
+}
+
+func (c *copier) begin(ctx context.Context) error {
+	began, err := c.copy.Begin(ctx)
+	if err != nil {
+		return fmt.Errorf("the data directory is empty, and its copy in the MySQL cannot be read: %w; "+
+			"to begin without "+atRisk+", run DELETE FROM pharos_copy", err)
+	}
+	if began {
+		c.n.log.Warn("the data directory was empty: this server begins from the copy in the MySQL, which may lack the last second of changes")
+	}
+	return nil
+}
+
+func (c *copier) run(ctx context.Context) error {
+	for {
+		start := time.Now()
+		c.round(ctx)
+		pause := max(copyEvery, min(time.Since(start), copyRetry)) // a large database does not take a whole core
+		if c.problem.Load() != nil {
+			pause = copyRetry
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			last, cancel := context.WithTimeout(context.WithoutCancel(ctx), copyLast)
+			c.round(last)
+			cancel()
+			return nil
+		}
+	}
+}
+
+// close copies what the last requests of a standalone server wrote.
+func (c *copier) close() error {
+	if !c.leading {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), copyLast)
+	defer cancel()
+	c.round(ctx)
+	if err := c.copy.Release(ctx); err != nil {
+		c.n.log.Debug("the MySQL was not told of the stop", "err", err)
+	}
+	return nil
+}
+
+func (c *copier) round(ctx context.Context) {
+	n := c.n
+	c.leading = n.leads() && (c.leading || n.current(ctx) == nil)
+	if !c.leading {
+		c.problem.Store(nil)
+		return
+	}
+	if !c.copy.Due() && c.problem.Load() == nil {
+		return
+	}
+	err := c.copy.Keep(ctx)
+	switch {
+	case ctx.Err() != nil, !n.leads():
+	case err == nil:
+		c.problem.Store(nil)
+	case c.problem.Swap(&err) == nil:
+		n.log.Warn("the data of this server is not copied to the MySQL, and is lost with the data directory: \"pharos doctor\" says what to do",
+			"at_risk", atRisk, "why", whyNotCopied(err))
+	}
+}
+
+func whyNotCopied(err error) string {
+	if errors.Is(err, persistence.ErrUnsupported) {
+		return "the database user may not create tables"
+	}
+	return err.Error()
+}
+
+func (c *copier) examine(self string, found *doctor.Findings) {
+	switch err := c.problem.Load(); {
+	case err == nil:
+	case errors.Is(*err, persistence.ErrForeignCopy):
+		found.Add("copy_foreign", self)
+	default:
+		found.Add("copy_failing", self, "error", whyNotCopied(*err))
+	}
+}

@@ -1,0 +1,190 @@
+package persistence
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/persistence/seal"
+)
+
+// A row of the copy is a text of fields between tabs: its table, then the name and the value of
+// each column. A value is NULL, a number, or a quoted string. Some tables are created by their first
+// row, so the definitions of tables and indexes are copied too, as rows of catalog.
+const (
+	catalog   = "sqlite_master"
+	metaTable = "pharos_meta"
+)
+
+var (
+	plainName  = regexp.MustCompile(`^\w+$`)
+	definition = regexp.MustCompile(`^CREATE (TABLE|INDEX|UNIQUE INDEX) [^;]+$`)
+
+	errCopyRow = errors.New("a row of the copy is damaged")
+)
+
+func (c *Copy) seal(row []byte) (string, error) {
+	if !c.from.ring.Seals() {
+		return string(row), nil
+	}
+	return c.from.ring.Seal([]byte(copyTable), row)
+}
+
+func (c *Copy) open(stored string) (string, error) {
+	if !strings.HasPrefix(stored, seal.Prefix) {
+		return stored, nil
+	}
+	row, err := c.from.ring.Open([]byte(copyTable), stored)
+	return string(row), err
+}
+
+// ownColumns returns the columns of each table of an SQLite file that a MySQL does not take over.
+func (s source) ownColumns(ctx context.Context) (map[string][]string, error) {
+	all, shared := map[string][]string{}, sharedTables()
+	const tables = "(SELECT m.name AS t, p.name AS c FROM sqlite_master m, pragma_table_info(m.name) p " +
+		"WHERE m.type = 'table' AND m.name NOT GLOB 'sqlite_*' AND m.name NOT GLOB '*[^a-z0-9_]*') ORDER BY t, c"
+	err := s.values(ctx, []string{"t", "c"}, tables, func(row []any) error {
+		table, _ := row[0].(string)
+		col, _ := row[1].(string)
+		if table != metaTable && !slices.Contains(shared, table) {
+			all[table] = append(all[table], col)
+		}
+		return nil
+	})
+	return all, err
+}
+
+// ownRows calls fn with each row of those tables, and returns the index of their state. One
+// statement reads them all, so they are of one moment. fn must not keep the slice.
+func (s source) ownRows(ctx context.Context, fn func([]byte) error) (index uint64, _ error) {
+	tables, err := s.ownColumns(ctx)
+	if err != nil {
+		return 0, err
+	}
+	tables[catalog], tables[metaTable] = []string{"name", "tbl_name", "sql"}, []string{"applied"}
+	cols, query := unionOf(tables)
+	var text []byte
+	err = s.values(ctx, cols, query, func(row []any) error {
+		table, _ := row[0].(string)
+		switch table {
+		case metaTable:
+			applied, _ := row[1].(int64)
+			index = uint64(max(applied, 0))
+			return nil
+		case catalog:
+			if of, _ := row[2].(string); tables[of] == nil || row[3] == nil {
+				return nil
+			}
+		}
+		text = append(text[:0], table...)
+		for i, col := range tables[table] {
+			text = appendValue(append(append(append(text, '\t'), col...), '\t'), row[i+1])
+		}
+		return fn(text)
+	})
+	return index, err
+}
+
+// unionOf returns a subquery of the rows of all tables, each after the name of its table, and
+// the names of its columns.
+func unionOf(tables map[string][]string) (names []string, query string) {
+	for _, cols := range tables {
+		for len(names) <= len(cols) {
+			names = append(names, "c"+strconv.Itoa(len(names)))
+		}
+	}
+	selects := make([]string, 0, len(tables))
+	for table, cols := range tables {
+		fields := []string{"'" + table + "' AS c0"}
+		for i, name := range names[1:] {
+			value := "NULL"
+			if i < len(cols) {
+				value = "+`" + cols[i] + "`" // the plus keeps the type of one table's column from converting another's
+			}
+			fields = append(fields, value+" AS "+name)
+		}
+		selects = append(selects, "SELECT "+strings.Join(fields, ", ")+" FROM "+table)
+	}
+	return names, "(" + strings.Join(selects, " UNION ALL ") + ")"
+}
+
+func appendValue(text []byte, v any) []byte {
+	switch v := v.(type) {
+	case int64:
+		return strconv.AppendInt(text, v, 10)
+	case float64:
+		return strconv.AppendFloat(text, v, 'e', -1, 64)
+	case string:
+		return strconv.AppendQuote(text, v)
+	default:
+		return append(text, "NULL"...)
+	}
+}
+
+func parseRow(row string) (table string, cols []string, values []any, _ error) {
+	fields := strings.Split(row, "\t")
+	if len(fields) < 3 || len(fields)%2 == 0 || !plainName.MatchString(fields[0]) {
+		return "", nil, nil, errCopyRow
+	}
+	for pair := range slices.Chunk(fields[1:], 2) {
+		var v any
+		var err error
+		switch text := pair[1]; {
+		case text == "NULL":
+		case strings.HasPrefix(text, `"`):
+			v, err = strconv.Unquote(text)
+		case strings.ContainsAny(text, "eI"):
+			v, err = strconv.ParseFloat(text, 64)
+		default:
+			v, err = strconv.ParseInt(text, 10, 64)
+		}
+		if err != nil || !plainName.MatchString(pair[0]) {
+			return "", nil, nil, errCopyRow
+		}
+		cols, values = append(cols, pair[0]), append(values, v)
+	}
+	return fields[0], cols, values, nil
+}
+
+// insertOwnRows writes what ownRows has read: first the tables, then their indexes and rows.
+func (t *txn) insertOwnRows(rows []string) error {
+	later := func(row string) int {
+		if strings.HasPrefix(row, catalog+"\t") && strings.Contains(row, "\tsql\t\"CREATE TABLE ") {
+			return 0
+		}
+		return 1
+	}
+	slices.SortFunc(rows, func(a, b string) int { return later(a) - later(b) })
+	for _, row := range rows {
+		table, cols, values, err := parseRow(row)
+		if err != nil {
+			return err
+		}
+		if table == catalog {
+			err = t.define(values[0], values[len(values)-1])
+		} else {
+			_, err = t.exec("REPLACE"+strings.TrimPrefix(insertInto(table, cols, 1), "INSERT"), values...)
+		}
+		if err != nil {
+			return fmt.Errorf("table %s: %w", table, err)
+		}
+	}
+	return nil
+}
+
+// define creates a table or an index that the file lacks.
+func (t *txn) define(name, statement any) error {
+	if found, err := t.one("SELECT 1 FROM sqlite_master WHERE name = ?", []any{name}, new(int)); err != nil || found {
+		return err
+	}
+	create, _ := statement.(string)
+	if !definition.MatchString(create) {
+		return errCopyRow
+	}
+	_, err := t.exec(create)
+	return err
+}
