@@ -1,0 +1,61 @@
+package persistence_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/test/mariadb"
+)
+
+// A file that becomes the state of a new log keeps its copy, and one that begins from the copy
+// has each byte and gives later fencing tokens.
+func TestCopy(t *testing.T) {
+	s, ctx := mariadb.Start(t), t.Context()
+	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	keep := func(c *persistence.Copy) {
+		t.Helper()
+		if err := c.Keep(ctx); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Release(ctx); err != nil {
+			t.Fatal(err)
+		}
+	}
+	acquire := func(db *persistence.DB, name string, at time.Time) int64 {
+		t.Helper()
+		claim := persistence.LockClaim{LockKey: persistence.LockKey{Kind: "k", Name: name}, Owner: "o", Now: at}
+		return must(db.Apply(ctx, persistence.AcquireLock{LockClaim: claim, Expires: at.Add(time.Hour), Rows: 9}))(t).ID
+	}
+	from := open(t)
+	c := persistence.NewCopy(from, to, from.Apply)
+	acquire(from, "copied", time.Now())
+	keep(c)
+
+	if err := from.RenewClaim(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if err := persistence.NewLog(from).Forget(); err != nil {
+		t.Fatal(err)
+	}
+	body := strings.Repeat("\t\"\x00\xff😀\n", 100_000)
+	mustApply(t, from, persistence.PutDocument{Document: persistence.Document{Kind: "k", Key: "007", Body: body}, Rows: 1})
+	keep(c)
+	missed := acquire(from, "missed", time.Now().Add(time.Minute))
+
+	heir := open(t)
+	if !must(persistence.NewCopy(heir, to, heir.Apply).Begin(ctx))(t) {
+		t.Fatal("it did not begin from the copy")
+	}
+	if docs := must(heir.Documents(ctx, "k"))(t); len(docs) != 1 || docs[0].Key != "007" || docs[0].Body != body {
+		t.Errorf("the document differs, of %d", len(docs))
+	}
+	if a, b := must(from.Identity(ctx, from.Apply))(t), must(heir.Identity(ctx, heir.Apply))(t); a != b {
+		t.Errorf("identity %s, want %s", b, a)
+	}
+	if token := acquire(heir, "missed", time.Now()); token <= missed {
+		t.Errorf("token %d after %d", token, missed)
+	}
+}
