@@ -156,6 +156,15 @@ func TestZoneIsChosenOnce(t *testing.T) {
 		o.Sources[0].URL += "&serverTimezone=UTC"
 		check(t, o, east, time.UTC, false)
 	})
+	for name, zone := range map[string]*time.Location{"an earlier version without a disk": local, "a Nacos that has just written": jdbc.Zone(east)} {
+		t.Run(name, func(t *testing.T) {
+			raw, o := fill(t)
+			const change = "UPDATE his_config_info SET gmt_modified = '1970-01-01' + INTERVAL (UNIX_TIMESTAMP() + ?) SECOND ORDER BY nid DESC LIMIT 1"
+			_, offset := time.Now().In(zone).Zone()
+			must(raw.ExecContext(t.Context(), change, offset))(t)
+			check(t, o, east, zone, zone == local)
+		})
+	}
 	t.Run("a server that has data", func(t *testing.T) {
 		raw, o := fill(t)
 		check(t, o, "", local, false)

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -61,13 +62,15 @@ func (z *keptZone) choose(ctx context.Context, c *conn) (*time.Location, error) 
 	if loc := z.chosen.Load(); loc != nil {
 		return loc, nil
 	}
-	found, err := c.one(ctx, "SELECT GROUP_CONCAT(LOWER(table_name)) FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name LIKE 'pharos%'")
+	found, err := c.one(ctx, "SELECT GROUP_CONCAT(LOWER(table_name)) FROM information_schema.tables WHERE table_schema = DATABASE() AND (table_name LIKE 'pharos%' OR table_name = 'his_config_info')")
 	name, tables := "", strings.Split(found, ",")
 	switch {
 	case slices.Contains(tables, marks):
 		name, err = c.one(ctx, "SELECT MAX(value) FROM pharos_marks WHERE name = '"+zoneMark+"'")
 	case z.own == "" && slices.ContainsFunc(earlyTables, func(t string) bool { return slices.Contains(tables, t) }):
 		name = localZone // an earlier version has served it, from a disk that is lost
+	case z.own == "" && slices.Contains(tables, "his_config_info"):
+		name, err = z.witnessed(ctx, c)
 	}
 	if err != nil {
 		return nil, err
@@ -81,6 +84,31 @@ func (z *keptZone) choose(ctx context.Context, c *conn) (*time.Location, error) 
 	}
 	z.chosen.Store(loc)
 	return loc, nil
+}
+
+// witnessed returns localZone if the last change was written in the zone of the process, as by an
+// earlier version whose disk is lost, and "" if nothing shows that. The witness is the clock of the
+// database, which knows when a table was last changed until it restarts.
+func (z *keptZone) witnessed(ctx context.Context, c *conn) (string, error) {
+	const skew = 30 * time.Second
+	last, err := c.one(ctx, "SELECT CAST(MAX(gmt_modified) AS CHAR) FROM his_config_info WHERE nid = (SELECT MAX(nid) FROM his_config_info)")
+	if err != nil {
+		return "", err
+	}
+	// A purge changes only the history, and a gray release leaves config_info alone.
+	changes, err := c.one(ctx, "SELECT GROUP_CONCAT(FLOOR(UNIX_TIMESTAMP(update_time))) FROM information_schema.tables"+
+		" WHERE table_schema = DATABASE() AND table_name IN ('config_info', 'his_config_info')")
+	fits := func(loc *time.Location) bool {
+		written, invalid := time.ParseInLocation(time.DateTime, last, loc)
+		return invalid == nil && slices.ContainsFunc(strings.Split(changes, ","), func(change string) bool {
+			second, unknown := strconv.ParseInt(change, 10, 64)
+			return unknown == nil && time.Unix(second, 0).Sub(written).Abs() <= skew
+		})
+	}
+	if offered := jdbc.Zone(z.offered); fits(time.Local) && (offered == nil || !fits(offered)) { //nolint:gosmopolitan // see localZone
+		return localZone, err
+	}
+	return "", err
 }
 
 // keepZone records the zone that a server has chosen.
