@@ -13,6 +13,8 @@ export interface Side {
   user: string;
   listeners: number;
   may: string;
+  /** Its gray releases, joined by commas. */
+  grayNames?: string;
 }
 
 /** One name in two namespaces. */

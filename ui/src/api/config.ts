@@ -103,6 +103,10 @@ export interface Gray {
   md5: string;
   modified: number;
   content: string;
+  /** The main version when the release began; empty if that is not known. */
+  baseMd5: string;
+  /** A promotion would undo a later publish. */
+  outdated: boolean;
 }
 
 export interface ConfigFull extends ConfigDetail {
@@ -142,6 +146,8 @@ export interface Version {
   type: string;
   /** What the change was for, where somebody said so. */
   note: string;
+  /** Who has approved it, if it has passed a review. */
+  approver?: string;
   current: boolean;
   namespaceId?: string;
   groupName?: string;

@@ -35,6 +35,8 @@ export interface Change extends Target {
 export interface DraftView extends Draft {
   changes: Change[];
   stale?: string[];
+  /** The running gray releases of its configs, which it leaves as they are. */
+  gray?: string[];
   /** Why the caller cannot review it. */
   refusal?: 'review_own' | 'review_permission' | 'review_approver';
 }

@@ -41,11 +41,16 @@ export class ApiError extends Error {
 
   /** Nobody is logged in any more. */
   get expired(): boolean {
-    return this.key === 'login' || (this.status === 401 && this.key !== 'password') || (this.status === 403 && /token\s*(invalid|expired)|unknown\s*user|session expired/i.test(this.message));
+    return this.key === 'login' || (this.status === 401 && this.key !== 'password') || (this.status === 403 && /token\s*(invalid|expired)|unknown\s*user|session expired|credentials need a login/i.test(this.message));
   }
 
   get forbidden(): boolean {
     return this.status === 403 && !this.expired;
+  }
+
+  /** It is refused from other machines until there is an administrator; roles have no part in it. */
+  get needsAdmin(): boolean {
+    return this.status === 403 && this.message.includes('until there is an administrator');
   }
 
   get missing(): boolean {

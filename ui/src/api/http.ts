@@ -138,6 +138,18 @@ function upload(path: string, body: FormData, query: Params, tell: (step: Step) 
 /** Sends a file and tells how far it is. */
 export const postFile = <T>(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<T> => renewing(() => upload(path, body, query, tell)) as Promise<T>;
 
+async function fetchFile(path: string): Promise<File> {
+  const call = { method: 'GET', path } as const;
+  const response = await fetch(path, request(call)).catch(() => Promise.reject(new Unreachable(call.method, path)));
+  if (!response.ok) checked(call, response.status, await response.text());
+  const name = /filename="?([^";]+)/.exec(response.headers.get('Content-Disposition') ?? '')?.[1];
+  const content = await response.blob();
+  return new File([content], name ?? '', { type: content.type });
+}
+
+/** Fetches a whole file. Unlike a link it learns of a refusal, and asks for a login if that helps. */
+export const getFile = (path: string): Promise<File> => renewing(() => fetchFile(path));
+
 export const put = <T>(path: string, form: Params) => data<T>({ method: 'PUT', path, form });
 
 export const del = <T>(path: string, query: Params) => data<T>({ method: 'DELETE', path, query });

@@ -142,6 +142,8 @@ export interface Found {
   detail: string;
   snippet: string;
   line: number;
+  /** The gray release that has the line. */
+  grayName?: string;
 }
 
 export const search = (q: string, kinds: string, signal?: AbortSignal) =>

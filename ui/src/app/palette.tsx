@@ -73,9 +73,9 @@ export function Palette({ groups, onClose }: { groups: NavGroup[]; onClose: () =
       key: `${section}${i}`,
       section,
       title: found.kind === 'instance' ? found.detail : found.name || found.namespaceId,
-      sub: [found.namespaceId, found.groupName, found.kind === 'instance' ? found.name : found.snippet || found.detail].filter(Boolean).join(' › '),
+      sub: [found.namespaceId, found.groupName, found.grayName && t.gray.named(found.grayName), found.kind === 'instance' ? found.name : found.snippet || found.detail].filter(Boolean).join(' › '),
       icon: icons[found.kind],
-      run: go(place(found)),
+      run: found.grayName ? () => void navigate({ to: place(found), search: { tab: 'gray' } }) : go(place(found)),
     }));
   const here = `/ns/${encodeURIComponent(ns)}`;
   const { live } = settings.get();

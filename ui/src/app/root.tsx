@@ -12,7 +12,7 @@ import { Failure } from '../ui/states';
 import { Toasts } from '../ui/toast';
 import { client } from './client';
 import { goLive } from './live';
-import { LoginForm, LoginPage, SetupPage } from './login';
+import { LoginForm, LoginPage, SetupForm, SetupPage } from './login';
 import { router } from './router';
 import { beginWhere } from './namespace';
 import { caller, leaving, seenIn, server } from './server';
@@ -46,6 +46,7 @@ function enter(me: Me): void {
 function Renewal() {
   const t = useT();
   const me = useStore(caller);
+  const has = useStore(server);
   const [done, setDone] = useState<(() => void)[]>([]);
   useEffect(() => {
     onExpired(() => new Promise<void>((resolve) => setDone((waiting) => [...waiting, resolve])));
@@ -59,9 +60,16 @@ function Renewal() {
     done.forEach((resolve) => resolve());
     if (other) client.clear();
   };
+  // Where the console needs no login no session has ended, and there may be nobody to log in as yet.
+  const open = me?.loginRequired === false;
+  const first = open && has?.auth.setupNeeded;
+  const made = (next: Me) => {
+    void getCapabilities().then(server.set);
+    finish(next);
+  };
   return (
-    <Dialog open sticky onClose={() => location.reload()} title={t.login.expired} description={t.login.expiredText}>
-      <LoginForm name={me?.username ?? ''} onDone={finish} />
+    <Dialog open sticky onClose={() => location.reload()} title={first ? t.login.setup : open ? t.login.title : t.login.expired} description={open ? t.login.neededText : t.login.expiredText}>
+      {first ? <SetupForm onDone={made} /> : <LoginForm name={me?.username ?? ''} onDone={finish} />}
     </Dialog>
   );
 }

@@ -9,6 +9,7 @@ export function errorText(error: unknown): string {
   const t = texts();
   if (error instanceof Unreachable) return t.errors.unreachable;
   if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error);
+  if (error.needsAdmin) return t.errors.needsAdmin;
   const keyed = t.errorKeys as Record<string, string>;
   const coded = t.errorCodes as Record<string, string>;
   const known = keyed[error.key] ?? coded[String(error.code)];

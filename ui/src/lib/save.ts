@@ -1,5 +1,5 @@
 /** Hands the text to the browser as a file to keep. */
-export function saveFile(name: string, text: string, type = 'text/plain;charset=utf-8'): void {
+export function saveFile(name: string, text: string | Blob, type = 'text/plain;charset=utf-8'): void {
   const url = URL.createObjectURL(new Blob([text], { type }));
   follow(url, name);
   setTimeout(() => URL.revokeObjectURL(url), 10_000);

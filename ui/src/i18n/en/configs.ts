@@ -109,6 +109,7 @@ export const configs = {
   },
   history: {
     kinds: { create: 'Created', publish: 'Published', remove: 'Deleted', gray: 'Gray', gray_remove: 'Gray ended' },
+    approvedBy: (name: string) => `approved by ${name}`,
     current: 'current',
     none: 'Nothing was published yet',
     noneHere: 'Nothing was published in this namespace',
@@ -189,6 +190,9 @@ export const configs = {
     promote: 'Give it to everybody',
     promoteTitle: (name: string) => `Give ${name} to everybody?`,
     promoteText: (count: number) => `Its content replaces the one for everybody in one step, and the gray release ends. ${s(count, 'client listens', 'clients listen')}.`,
+    named: (name: string) => `gray release ${name}`,
+    outdated: 'It would undo a later publish.',
+    baseUnknown: 'The config was published after this gray release began, and the history does not say what changed. Giving the release to everybody could undo that. Stop it and start a new one.',
     promoted: 'Everybody gets it now.',
     stop: 'Stop',
     stopTitle: (name: string) => `Stop ${name}?`,
@@ -247,6 +251,8 @@ export const configs = {
     baseCurrent: 'Based on the published version; if somebody is faster, nothing is overwritten',
     isNew: 'A new config; if there is one of this name by now, nothing is overwritten',
     reaches: (count: number) => (count ? `${s(count, 'client listens', 'clients listen')} and will get it at once` : 'No client listens at the moment'),
+    onlyGray: 'No client listens outside a gray release',
+    grayRuns: (names: string) => `A gray release is running (${names}). Its clients do not get this publish. Make the same change there before you give it to everybody.`,
     done: (version: string) => `Published as ${version}.`,
   },
   merge: {

@@ -56,6 +56,7 @@ export const shell = {
     wait: (seconds: number) => `Too many failed attempts. Try again in ${seconds} s.`,
     expired: 'Your session has ended',
     expiredText: 'Log in again to go on. What you typed is still here.',
+    neededText: 'This needs a login, even though the rest of the console does not.',
     setup: 'The first administrator',
     setupText: 'This server has no administrator yet. Choose the password of the user nacos, who may do everything.',
     next: 'New password',

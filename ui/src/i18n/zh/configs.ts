@@ -111,6 +111,7 @@ export const configs: Pick<Dictionary, Part> = {
   },
   history: {
     kinds: { create: '创建', publish: '发布', remove: '删除', gray: '灰度', gray_remove: '灰度结束' },
+    approvedBy: (name) => `由 ${name} 批准`,
     current: '当前',
     none: '还没有发布过',
     noneHere: '此命名空间中没有发布过',
@@ -191,6 +192,9 @@ export const configs: Pick<Dictionary, Part> = {
     promote: '发布给全部',
     promoteTitle: (name) => `将 ${name} 发布给全部？`,
     promoteText: (count) => `它的内容将一步替换正式内容，灰度发布随之结束。${count} 个客户端在监听。`,
+    named: (name) => `灰度发布 ${name}`,
+    outdated: '这会撤销之后发布的修改。',
+    baseUnknown: '此灰度发布开始后，配置又发布过，而历史记录中查不到改了什么，全量发布可能撤销那些修改。请停止灰度并重新开始。',
     promoted: '现在全部客户端都会得到它。',
     stop: '停止',
     stopTitle: (name) => `停止 ${name}？`,
@@ -249,6 +253,8 @@ export const configs: Pick<Dictionary, Part> = {
     baseCurrent: '基于已发布的版本；若有人先发布，不会覆盖任何内容',
     isNew: '新配置；若同名配置已存在，不会覆盖',
     reaches: (count) => (count ? `${count} 个客户端在监听，会立即得到它` : '当前没有客户端在监听'),
+    onlyGray: '灰度范围之外没有客户端在监听',
+    grayRuns: (names) => `灰度发布正在进行（${names}），其客户端不会收到本次发布。全量发布前，请在灰度内容中做同样的修改。`,
     done: (version) => `已发布为 ${version}。`,
   },
   merge: {

@@ -58,6 +58,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'keys'> = {
     wait: (seconds) => `失败次数过多，请在 ${seconds} 秒后重试。`,
     expired: '会话已结束',
     expiredText: '请重新登录以继续。您输入的内容仍然保留。',
+    neededText: '控制台的其他功能无需登录，但此操作需要登录。',
     setup: '首位管理员',
     setupText: '此服务器尚无管理员。请为拥有全部权限的用户 nacos 设置密码。',
     next: '新密码',

@@ -3,10 +3,10 @@ import { useNavigate } from '@tanstack/react-router';
 import { DatabaseBackup, Download, Rewind, ShieldCheck, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import { backupAddress, backupsQuery, createBackup, deleteBackup, verifyBackup, type Backup } from '../../api/backups';
+import { useDownload } from '../../app/download';
 import { useAct } from '../../app/mutate';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';
-import { follow } from '../../lib/save';
 import { bytes, duration, millis } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
 import { Confirm } from '../../ui/confirm';
@@ -22,13 +22,14 @@ function BackupTable({ rows }: { rows: Backup[] }) {
   const navigate = useNavigate();
   const locked = useServer().auth.setupNeeded;
   const [doomed, setDoomed] = useState('');
+  const download = useDownload();
   const verify = useAct({ run: verifyBackup, done: t.backups.intact });
   const remove = useAct({ run: deleteBackup, stale, then: () => setDoomed('') });
   const actions = ({ name }: Backup) => (
     <span className="flex justify-end">
       <IconButton label={t.backups.browse} icon={Rewind} onClick={() => void navigate({ to: '/timemachine', search: { backup: name } })} />
       <IconButton label={t.backups.verify} icon={ShieldCheck} disabled={verify.isPending} onClick={() => verify.mutate(name)} />
-      <IconButton label={t.backups.download} icon={Download} disabled={locked} onClick={() => follow(backupAddress(name))} />
+      <IconButton label={t.backups.download} icon={Download} disabled={locked || download.isPending} onClick={() => download.mutate(backupAddress(name))} />
       <IconButton label={t.common.delete} icon={Trash2} disabled={locked} onClick={() => setDoomed(name)} />
     </span>
   );

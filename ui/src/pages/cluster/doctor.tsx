@@ -1,9 +1,9 @@
 import { useQuery } from '@tanstack/react-query';
 import { CircleCheck, Download, RefreshCw } from 'lucide-react';
 import { bundleAddress, examine, type Finding } from '../../api/doctor';
+import { useDownload } from '../../app/download';
 import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
-import { follow } from '../../lib/save';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { Button } from '../../ui/button';
@@ -42,6 +42,7 @@ function FindingCard({ finding }: { finding: Finding }) {
 export function DoctorPage() {
   const t = useT();
   const me = useMe();
+  const download = useDownload();
   const query = useQuery({ queryKey: ['doctor'], queryFn: examine, refetchOnWindowFocus: false, gcTime: 0 });
   const again = () => void query.refetch();
   return (
@@ -51,7 +52,7 @@ export function DoctorPage() {
         text={t.doctor.text}
         actions={
           <>
-            {mayGlobal(me, 'audit', 'r') && <Button icon={Download} onClick={() => follow(bundleAddress)}>{t.doctor.bundle}</Button>}
+            {mayGlobal(me, 'audit', 'r') && <Button icon={Download} busy={download.isPending} onClick={() => download.mutate(bundleAddress)}>{t.doctor.bundle}</Button>}
             <Button icon={RefreshCw} busy={query.isFetching} onClick={again}>{t.doctor.again}</Button>
           </>
         }

@@ -2,6 +2,8 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Contrast, Eye, GitMerge, Square } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { configKeys, getConvergence, maskToken, previewGray, promoteGray, publish, removeGray, revealWhole, type ConfigFull, type Gray } from '../../api/config';
+import { ApiError } from '../../api/errors';
+import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
 import { usePath } from '../../app/query';
@@ -34,9 +36,18 @@ function GrayCard({ config, gray }: { config: ConfigFull; gray: Gray }) {
   const [asking, setAsking] = useState<'' | 'promote' | 'stop'>('');
   const close = () => setAsking('');
   const consent = useConsent(ns, { drafts: true });
-  const promote = useAct({ run: () => promoteGray(at, gray.name, config.md5 ?? '', gray.md5, consent.said), done: t.gray.promoted, stale, then: close });
+  // Somebody has published since the page was drawn: the card shows the warning next.
+  const overtaken = (error: unknown) => {
+    if (error instanceof ApiError && error.key === 'gray_outdated') {
+      close();
+      void client.invalidateQueries({ queryKey: configKeys.one(at) });
+    }
+    return false;
+  };
+  const promote = useAct({ run: () => promoteGray(at, gray.name, config.md5 ?? '', gray.md5, consent.said), done: t.gray.promoted, stale, then: close, fail: overtaken });
   const stop = useAct({ run: () => removeGray(at, gray.name, consent.said), done: t.gray.stopped, stale, then: close });
   const why = !config.may.includes('w') && t.configs.mayNot;
+  const outdated = gray.outdated && t.gray.outdated;
   return (
     <Card
       title={<span className="flex items-center gap-2">{gray.name} <Badge level="gray">{gray.kind === 'beta' ? t.gray.byAddress : t.gray.byTag}</Badge></span>}
@@ -45,17 +56,18 @@ function GrayCard({ config, gray }: { config: ConfigFull; gray: Gray }) {
           <Button writes icon={Square} why={why} onClick={() => setAsking('stop')}>
             {t.gray.stop}
           </Button>
-          <Button writes icon={GitMerge} look="primary" why={why} onClick={() => setAsking('promote')}>
+          <Button writes icon={GitMerge} look="primary" why={why || outdated} onClick={() => setAsking('promote')}>
             {t.gray.promote}
           </Button>
         </span>
       }
     >
-      <div className="mb-4">
+      <div className="mb-4 flex flex-col gap-3">
+        {outdated && <Strip>{gray.baseMd5 ? t.errorKeys.gray_outdated : t.gray.baseUnknown}</Strip>}
         <Facts items={[[t.gray.meant, gray.kind === 'beta' ? addressesOf(gray) : gray.tag ?? (JSON.parse(gray.rule) as { expr: string }).expr], [t.configs.changed, <Time key="at" at={gray.modified} />]]} />
       </div>
       <CodeDiff before={config.content} after={gray.content} type={config.type ?? 'text'} beforeTitle={t.gray.formal} afterTitle={gray.name} className="h-80" />
-      <Confirm open={asking === 'promote'} onClose={close} title={t.gray.promoteTitle(gray.name)} submit={consent.submit ?? t.gray.promote} busy={promote.isPending} why={consent.why} extra={consent.fields} onConfirm={() => promote.mutate()}>
+      <Confirm open={asking === 'promote'} onClose={close} title={t.gray.promoteTitle(gray.name)} submit={consent.submit ?? t.gray.promote} busy={promote.isPending} why={outdated || consent.why} extra={consent.fields} onConfirm={() => promote.mutate()}>
         <p>{t.gray.promoteText(config.listeners)}</p>
       </Confirm>
       <Confirm open={asking === 'stop'} onClose={close} title={t.gray.stopTitle(gray.name)} submit={consent.submit ?? t.gray.stop} busy={stop.isPending} why={consent.why} extra={consent.fields} onConfirm={() => stop.mutate()}>

@@ -37,6 +37,7 @@ function Entry({ version, on, onChoose }: { version: Version; on: boolean; onCho
       <span className="text-xs text-fg-2">
         <Time at={version.at} /> · {version.user || version.address || t.common.unknown}
         {version.grayName && ` · ${version.grayName}`}
+        {version.approver && ` · ${t.history.approvedBy(version.approver)}`}
       </span>
       {version.note && <span className="text-sm wrap-anywhere">{version.note}</span>}
     </button>

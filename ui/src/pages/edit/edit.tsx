@@ -10,7 +10,7 @@ import { useMayReveal } from '../config/secrets';
 import { EditForm } from './form';
 import type { Base } from './types';
 
-const blank: Base = { exists: false, md5: '', content: '', type: 'text', desc: '', app: '', tags: '', version: '', listeners: 0 };
+const blank: Base = { exists: false, md5: '', content: '', type: 'text', desc: '', app: '', tags: '', version: '', listeners: 0, gray: [] };
 
 function baseOf(config: ConfigFull): Base {
   return {
@@ -23,6 +23,7 @@ function baseOf(config: ConfigFull): Base {
     tags: config.configTags ?? '',
     version: config.version,
     listeners: config.listeners,
+    gray: config.gray.map((one) => one.name),
   };
 }
 

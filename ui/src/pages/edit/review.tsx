@@ -1,7 +1,8 @@
+import { useQuery } from '@tanstack/react-query';
 import { CircleCheck, CircleX, GitMerge, Send, TriangleAlert } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
 import { ApiError } from '../../api/errors';
-import { publish, type ConfigName, type Current } from '../../api/config';
+import { configKeys, getConvergence, publish, type ConfigName, type Current } from '../../api/config';
 import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
 import { useT } from '../../i18n';
@@ -49,11 +50,19 @@ function changedFields(base: Base, written: Written, t: ReturnType<typeof useT>)
   return all.filter(([, before, after]) => before !== after);
 }
 
+// How many listeners get a publish: those of a gray release do not. Undefined while that is not known.
+function useReached(name: ConfigName, latest: Base): number | undefined {
+  const running = latest.gray.length > 0;
+  const { data } = useQuery({ queryKey: configKeys.convergence(name), queryFn: () => getConvergence(name), enabled: running, staleTime: 0 });
+  return running ? data && data.counts.total - data.counts.gray : latest.listeners;
+}
+
 /** The last look before publishing: what changes, for whom, and whether somebody was faster. */
 export function Review({ name, base, latest, written, problems, onClose, onMerged, onDone, onProposed }: Props) {
   const t = useT();
   const [current, setCurrent] = useState<Base | undefined>(latest.md5 !== base.md5 ? latest : undefined);
   const [sure, setSure] = useState(false);
+  const reached = useReached(name, latest);
   const errors = problems.filter((problem) => problem.severity === 'error').length;
   const consent = useConsent(name.ns, { offer: true, drafts: true });
   const act = useAct({
@@ -98,7 +107,7 @@ export function Review({ name, base, latest, written, problems, onClose, onMerge
         <>
           <Button onClick={onClose}>{t.edit.goOn}</Button>
           <Button writes look="primary" icon={Send} busy={act.isPending} why={(errors > 0 && !sure && t.edit.fixFirst) || consent.why} onClick={() => act.mutate()}>
-            {consent.submit ?? t.edit.publishTo(latest.listeners)}
+            {consent.submit ?? t.edit.publishTo(reached ?? 0)}
           </Button>
         </>
       }
@@ -109,7 +118,8 @@ export function Review({ name, base, latest, written, problems, onClose, onMerge
           <ul className="flex flex-col gap-2">
             <Check level={errors ? 'bad' : problems.length ? 'warn' : 'ok'}>{errors ? t.edit.errors(errors) : problems.length ? t.edit.warnings(problems.length) : t.edit.valid}</Check>
             <Check level="ok">{base.exists ? t.edit.baseCurrent : t.edit.isNew}</Check>
-            <Check level={latest.listeners ? 'warn' : 'ok'}>{t.edit.reaches(latest.listeners)}</Check>
+            {reached !== undefined && <Check level={reached ? 'warn' : 'ok'}>{reached || !latest.listeners ? t.edit.reaches(reached) : t.edit.onlyGray}</Check>}
+            {latest.gray.length > 0 && <Check level="warn">{t.edit.grayRuns(latest.gray.join(', '))}</Check>}
           </ul>
           {consent.fields}
           {errors > 0 && <Checkbox checked={sure} onChange={setSure} label={t.edit.anyway} />}

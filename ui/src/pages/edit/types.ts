@@ -9,6 +9,8 @@ export interface Base {
   tags: string;
   version: string;
   listeners: number;
+  /** The names of the gray releases that run. */
+  gray: string[];
 }
 
 export type Written = Pick<Base, 'content' | 'type' | 'desc' | 'app' | 'tags'>;

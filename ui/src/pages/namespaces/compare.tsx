@@ -17,7 +17,7 @@ import { Field, Select } from '../../ui/field';
 import { cx } from '../../ui/cx';
 import { Card, PageHead } from '../../ui/page';
 import { Pager } from '../../ui/pager';
-import { Blank, Loaded } from '../../ui/states';
+import { Blank, Loaded, Strip } from '../../ui/states';
 import { Badge, type Level } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { PlanDialog } from '../bulk/plan';
@@ -26,6 +26,8 @@ const levels: Record<PairState, Level> = { left: 'ok', right: 'gray', different:
 const states = ['different', 'left', 'right', 'same'] as const;
 const perPage = 100;
 const keyOf = (pair: Pair) => `${pair.groupName}/${pair.dataId}`;
+const grayOf = (side: Side | null) => side?.grayNames?.replaceAll(',', ', ') ?? '';
+const onlyGrayDiffers = (pair: StatedPair) => pair.state === 'different' && pair.left?.md5 === pair.right?.md5 && Boolean(grayOf(pair.left) || grayOf(pair.right));
 
 function Choose({ label, value, onChange }: { label: string; value: string; onChange: (ns: string) => void }) {
   const t = useT();
@@ -74,7 +76,8 @@ function Keys({ pair }: { pair: Pair }) {
   );
 }
 
-function Difference({ left, right, pair, onClose }: { left: string; right: string; pair: Pair; onClose: () => void }) {
+function Difference({ left, right, pair, onClose }: { left: string; right: string; pair: StatedPair; onClose: () => void }) {
+  const t = useT();
   const { groupName: group, dataId } = pair;
   const { type } = (pair.left ?? pair.right)!;
   const names = [useNamespaceName(left), useNamespaceName(right)] as const;
@@ -82,6 +85,8 @@ function Difference({ left, right, pair, onClose }: { left: string; right: strin
   const query = useQuery({ queryKey: ['compare', left, right, group, dataId, pair.left?.md5, pair.right?.md5], queryFn: () => Promise.all([text(left, pair.left), text(right, pair.right)]) });
   return (
     <Dialog open onClose={onClose} size="full" title={dataId} description={group}>
+      {onlyGrayDiffers(pair) && <Strip tone="info">{t.compare.onlyGrayText}</Strip>}
+      {[pair.left, pair.right].map((side, i) => side?.grayNames && <p key={i} className="text-sm wrap-anywhere">{t.compare.grayIn(names[i]!, grayOf(side))}</p>)}
       <Keys pair={pair} />
       <Loaded query={query}>{([before, after]) => <CodeDiff before={after} after={before} type={type || 'text'} beforeTitle={names[1]} afterTitle={names[0]} className="min-h-80 flex-1" />}</Loaded>
     </Dialog>
@@ -124,8 +129,9 @@ function CopyOver({ source, target, pairs, onClose, onDone }: CopyProps) {
 }
 
 // How many keys a copy to the right would add, remove and change.
-function KeyCount({ pair }: { pair: Pair }) {
+function KeyCount({ pair }: { pair: StatedPair }) {
   const t = useT();
+  if (onlyGrayDiffers(pair)) return <span className="text-fg-3">{t.compare.onlyGray}</span>;
   if (!pair.counts) return <span className="text-fg-3">–</span>;
   if (!pair.semantic) return <span className="text-fg-3">{t.compare.asText}</span>;
   const { added: removed, removed: added, changed } = pair.counts;
@@ -143,7 +149,7 @@ function KeyCount({ pair }: { pair: Pair }) {
 function columns(t: Dictionary, left: string, right: string, onOpen: (pair: StatedPair) => void): Column<StatedPair>[] {
   const words = { left: t.compare.only(left), right: t.compare.only(right), different: t.transfer.states.different, same: t.transfer.states.same };
   return [
-    { key: 'dataId', title: t.configs.dataId, cell: (pair) => <span className="block min-w-32 font-medium wrap-anywhere">{pair.dataId}<span className="block text-xs font-normal text-fg-3 md:hidden">{pair.groupName}</span></span> },
+    { key: 'dataId', title: t.configs.dataId, cell: (pair) => <span className="block min-w-32 font-medium wrap-anywhere">{pair.dataId}<span className="block text-xs font-normal text-fg-3 md:hidden">{pair.groupName}</span>{[pair.left, pair.right].map((side, i) => side?.grayNames && <span key={i} className="block text-xs font-normal text-fg-3">{t.compare.grayIn(i ? right : left, grayOf(side))}</span>)}</span> },
     { key: 'group', title: t.common.group, width: '22%', wide: true, cell: (pair) => <span className="wrap-anywhere">{pair.groupName}</span> },
     { key: 'state', title: t.common.state, width: '11rem', narrow: '1%', cell: (pair) => <span className="block max-md:max-w-28"><Badge level={levels[pair.state]} title={words[pair.state]}>{words[pair.state]}</Badge></span> },
     { key: 'keys', title: t.compare.keyCount, width: '10rem', wide: true, cell: (pair) => <KeyCount pair={pair} /> },

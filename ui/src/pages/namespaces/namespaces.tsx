@@ -24,17 +24,17 @@ import { PolicyBadges, PolicyForm } from './policy';
 
 const pattern = /^[\w-]{0,128}$/;
 
-function NamespaceForm({ one, onClose }: { one?: Namespace | undefined; onClose: () => void }) {
+function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | undefined; proposed?: string; onClose: () => void }) {
   const t = useT();
-  const [id, setId] = useState(one?.namespace ?? '');
-  const [name, setName] = useState(one?.namespaceShowName ?? '');
+  const [id, setId] = useState(one?.namespace ?? proposed);
+  const [name, setName] = useState(one?.namespaceShowName ?? proposed);
   const [desc, setDesc] = useState(one?.namespaceDesc ?? '');
   const [asked, setAsked] = useTyped('', () => undefined);
   const taken = useQuery({ queryKey: ['namespaces', 'taken', id], queryFn: () => namespaceTaken(id), enabled: !one && id !== '' && pattern.test(id) && asked === id });
   const act = useAct({
     run: () => (one ? updateNamespace(one.namespace, name, desc) : createNamespace(id, name, desc)),
     done: one ? t.common.saved : t.namespaces.created(name),
-    stale: [namespacesKey],
+    stale: [namespacesKey, overviewKeys.overview('')],
     then: onClose,
   });
   const badId = !pattern.test(id) ? t.namespaces.badId : !one && taken.data ? t.namespaces.taken : '';
@@ -135,6 +135,7 @@ export function NamespacesPage() {
         </Loaded>
       </Card>
       {editing && <NamespaceForm one={editing === 'new' ? undefined : editing} onClose={() => setEditing(undefined)} />}
+      {search.create && writes && <NamespaceForm key={search.create} proposed={search.create} onClose={() => change({ create: undefined })} />}
       {ruled && <PolicyForm one={ruled} onClose={() => setRuled(undefined)} />}
       {removing && <Remove one={removing} onClose={() => setRemoving(undefined)} />}
     </>

@@ -1,6 +1,7 @@
 import { Link } from '@tanstack/react-router';
 import { CircleCheck, History } from 'lucide-react';
 import type { Change, Problem } from '../../api/overview';
+import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { absolute } from '../../lib/time';
 import { ConfigLink, linkLook, ServiceLink } from '../../ui/link';
@@ -10,13 +11,16 @@ import { State } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { KindBadge } from '../config/history';
 
-function Target({ target }: { target: Problem['target'] }) {
+function Target({ problem: { kind, target } }: { problem: Problem }) {
+  const t = useT();
+  const creates = mayGlobal(useMe(), 'namespaces', 'w') && kind === 'unknown_namespace';
   if (!target?.name) return null;
   const ns = target.namespaceId || 'public';
   return (
-    <span className="block text-xs text-fg-3 [&_a]:underline">
+    <span className="block text-xs text-fg-3 wrap-anywhere [&_a]:underline">
       {target.kind === 'service' ? <ServiceLink ns={ns} group={target.groupName} service={target.name} /> : target.kind === 'config' ? <ConfigLink ns={ns} group={target.groupName} dataId={target.name} tab="listeners" /> : target.kind === 'node' ? <Link to="/cluster/nodes" className={linkLook}>{target.name}</Link> : target.name}
       {target.groupName && ` · ${ns} › ${target.groupName}`}
+      {creates && <> · <Link to="/namespaces" search={{ create: target.name }} className={linkLook}>{t.overview.createIt}</Link></>}
     </span>
   );
 }
@@ -35,7 +39,7 @@ export function Attention({ problems }: { problems: Problem[] }) {
                 {texts[problem.kind]?.(problem.params ?? {}) ?? problem.kind}
                 {problem.since > 0 && <span className="text-xs text-fg-2">{t.overview.since(absolute(problem.since))}</span>}
               </State>
-              <Target target={problem.target} />
+              <Target problem={problem} />
             </li>
           ))}
         </ul>

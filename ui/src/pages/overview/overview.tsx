@@ -34,6 +34,7 @@ function useWayTo() {
       const [area, search] = target.kind === 'service' ? ['services', {}] : ['configs', { tab: 'listeners' }];
       return { to: `/ns/${encodeURIComponent(target.namespaceId || 'public')}/${area}/${encodeURIComponent(target.groupName)}/${encodeURIComponent(target.name)}`, search };
     }
+    if (kind === 'unknown_namespace') return target && mayGlobal(me, 'namespaces', 'w') ? { to: '/namespaces', search: { create: target.name } } : undefined;
     if (kind === 'config_behind') return { to: `${at}/listeners`, search: { state: 'behind', in: 'all' } };
     if (kind === 'setup_needed') return { to: '/settings', search: { setup: '1' } };
     return states[kind] ? { to: `${at}/services`, search: { state: states[kind], in: 'all' } } : undefined;
