@@ -1,5 +1,6 @@
 // Configurations in a real browser: find, edit, two writers, history, import.
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { long } from './need.mjs';
 import { api } from './seed.mjs';
@@ -195,6 +196,52 @@ test('a gray release reaches its address only, then everybody in one step', { sk
   await page.getByRole('dialog').getByRole('button', { name: 'Give it to everybody' }).click();
   await page.getByText('Everybody gets it now.').waitFor();
   assert.equal(await on.to.get('v1/cs/configs', { dataId: 'gray.txt', group: 'DEFAULT_GROUP' }), 'for some');
+  await done(page);
+});
+
+test('a publish during a gray release says whom it misses, and the release cannot undo it', { skip }, async () => {
+  const config = { dataId: 'overtaken.txt', groupName: 'DEFAULT_GROUP' };
+  const path = '/ns/public/configs/DEFAULT_GROUP/overtaken.txt';
+  for (const tenant of ['', 'dev']) await on.to.publish(config.dataId, 'a=1', { type: 'text', tenant });
+  const page = await on.open();
+  await page.request.post(`${on.server.local}v1/cs/configs`, { headers: { betaIps: '127.0.0.1' }, form: { dataId: config.dataId, group: config.groupName, content: 'a=canary-line' }, failOnStatusCode: true });
+  const md5 = createHash('md5').update('a=canary-line').digest('hex');
+  const poll = new AbortController();
+  const body = new URLSearchParams({ 'Listening-Configs': `${config.dataId}\x02${config.groupName}\x02${md5}\x01` });
+  fetch(`${on.server.local}v1/cs/configs/listener`, { method: 'POST', headers: { 'Long-Pulling-Timeout': '120000' }, body, signal: poll.signal }).catch(() => undefined);
+
+  await page.goto(at('/compare?left=public&right=dev'));
+  await page.getByRole('row', { name: /overtaken\.txt.*Gray in public: beta.*gray releases only/ }).waitFor();
+  await page.keyboard.press('ControlOrMeta+k');
+  await page.getByRole('dialog').getByRole('combobox').fill('canary-line');
+  await page.getByRole('option', { name: /gray release beta/ }).click();
+  await page.waitForURL(/overtaken\.txt\?tab=gray/);
+
+  await page.goto(at(`${path}/edit`));
+  await page.reload();
+  await write(page, 'a=1\nb=2');
+  await page.keyboard.press('ControlOrMeta+s');
+  const dialog = page.getByRole('dialog');
+  await dialog.getByText('A gray release is running (beta)').waitFor();
+  await dialog.getByText('No client listens outside a gray release').waitFor();
+  await dialog.getByRole('button', { name: 'Publish', exact: true }).click();
+  await page.getByRole('tab', { name: /Gray releases/ }).click();
+  await page.getByText('Make the same change in the release, or stop it').waitFor();
+  assert.ok(await page.getByRole('button', { name: 'Give it to everybody' }).isDisabled());
+  poll.abort();
+  await done(page);
+});
+
+test('the overview names a namespace that was never created, and leads to its creation', { skip }, async () => {
+  await on.to.publish('stray.txt', 'x', { tenant: 'stray' });
+  const page = await on.open();
+  await page.goto(at('/overview'));
+  await page.getByRole('link', { name: '1 namespace in use but never created' }).waitFor();
+  const problem = page.getByRole('listitem').filter({ hasText: 'never created has 1 config and 0 services' });
+  await problem.getByRole('link', { name: 'Create this namespace' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Create', exact: true }).click();
+  await page.getByRole('link', { name: 'stray', exact: true }).click();
+  await page.getByRole('link', { name: 'stray.txt', exact: true }).waitFor();
   await done(page);
 });
 

@@ -35,6 +35,8 @@ test('the editor submits a draft, and another user approves it in Chinese on a p
   const dialog = page.getByRole('dialog');
   await page.goto(at('/ns/public/drafts'));
   await logIn(page);
+  await page.getByRole('button', { name: 'Review policy' }).waitFor();
+  await page.request.post(`${on.server.outside}v3/console/ext/config/publish`, { headers: { 'X-Console': '1' }, form: { groupName: 'G', dataId: 'app.yaml', content: 'port: 8\n', expect: 'absent', betaIps: '10.9.9.9' }, failOnStatusCode: true });
   await press(page, 'Review policy');
   await dialog.getByText('Changes need an approval').click();
   await press(dialog, 'Save');
@@ -46,6 +48,7 @@ test('the editor submits a draft, and another user approves it in Chinese on a p
   await dialog.locator('input[maxlength]').fill('<b>Move');
   await press(dialog, 'Submit for review');
   await page.getByRole('button', { name: 'Withdraw' }).waitFor();
+  await page.getByText(/will not get the new content: .*beta/).waitFor();
   assert.equal(await on.to.get('v1/cs/configs', config), 'port: 80\n');
 
   const phone = await on.open({ allow, settings: { language: 'zh', theme: 'dark' }, viewport: { width: 360, height: 740 } });
@@ -65,7 +68,8 @@ test('the editor submits a draft, and another user approves it in Chinese on a p
   assert.equal(await on.to.get('v1/cs/configs', config), 'port: 81\npassword: hunter2\n');
   await done(phone);
 
-  await page.goto(at('/ns/public/configs/G/app.yaml'));
+  await page.goto(at('/ns/public/configs/G/app.yaml?tab=history'));
+  await page.getByText('nacos · approved by bob').waitFor();
   await page.getByRole('main').getByRole('button', { name: /^More/ }).click();
   await page.getByRole('menuitem', { name: 'Delete' }).click();
   await press(dialog, 'Submit for review');

@@ -52,7 +52,9 @@ function Renewal() {
     onExpired(() => new Promise<void>((resolve) => setDone((waiting) => [...waiting, resolve])));
   }, []);
   if (!done.length) return null;
-  const finish = (next: Me) => {
+  const finish = (user: Me) => {
+    // With authorization off only the routes of credentials read the session: for all others the caller is still nobody.
+    const next = user.loginRequired ? user : (me ?? user);
     const other = next.username !== me?.username;
     caller.set(next);
     goLive(client, next.events);

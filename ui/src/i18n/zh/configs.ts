@@ -194,7 +194,7 @@ export const configs: Pick<Dictionary, Part> = {
     promoteText: (count) => `它的内容将一步替换正式内容，灰度发布随之结束。${count} 个客户端在监听。`,
     named: (name) => `灰度发布 ${name}`,
     outdated: '这会撤销之后发布的修改。',
-    baseUnknown: '此灰度发布开始后，配置又发布过，而历史记录中查不到改了什么，全量发布可能撤销那些修改。请停止灰度并重新开始。',
+    baseUnknown: '此灰度发布开始后，配置又发布过，而历史记录中查不到改了什么，发布给全部客户端可能撤销那些修改。请停止灰度并重新开始。',
     promoted: '现在全部客户端都会得到它。',
     stop: '停止',
     stopTitle: (name) => `停止 ${name}？`,
@@ -254,7 +254,7 @@ export const configs: Pick<Dictionary, Part> = {
     isNew: '新配置；若同名配置已存在，不会覆盖',
     reaches: (count) => (count ? `${count} 个客户端在监听，会立即得到它` : '当前没有客户端在监听'),
     onlyGray: '灰度范围之外没有客户端在监听',
-    grayRuns: (names) => `灰度发布正在进行（${names}），其客户端不会收到本次发布。全量发布前，请在灰度内容中做同样的修改。`,
+    grayRuns: (names) => `灰度发布正在进行（${names}），其客户端不会收到本次发布。将灰度发布给全部客户端之前，请在灰度内容中做同样的修改。`,
     done: (version) => `已发布为 ${version}。`,
   },
   merge: {
