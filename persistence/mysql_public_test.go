@@ -155,6 +155,8 @@ func TestZoneIsChosenOnce(t *testing.T) {
 		other := o
 		other.Mirror = filepath.Join(t.TempDir(), "copy.db")
 		check(t, other, west, jdbc.Zone(east), true)
+		other.Mirror = ""
+		check(t, other, "", jdbc.Zone(east), false)
 		runSQL(t, raw, "DROP TABLE pharos_marks")
 		check(t, o, "", jdbc.Zone(east), false)
 		o.Sources[0].URL += "&serverTimezone=UTC"
@@ -169,6 +171,17 @@ func TestZoneIsChosenOnce(t *testing.T) {
 			check(t, o, east, zone, zone == local)
 		})
 	}
+	t.Run("a restore before the first start", func(t *testing.T) {
+		raw, o := nacosDump(t, s, "2.5.1")
+		runSQL(t, raw, "DELETE FROM config_info; DELETE FROM tenant_info;")
+		command := o
+		command.Mirror, command.Zone = "", east
+		if err := must(persistence.OpenMySQL(t.Context(), command))(t).Close(); err != nil {
+			t.Fatal(err)
+		}
+		runSQL(t, raw, appRow("", "real", "2020", "ann")+"CREATE TABLE pharos_preferences (username varchar(50), name varchar(50), value text);")
+		check(t, o, east, jdbc.Zone(east), false)
+	})
 	t.Run("a server that has data", func(t *testing.T) {
 		raw, o := fill(t)
 		check(t, o, "", local, false)

@@ -43,10 +43,10 @@ func (e *external) recallZone(ctx context.Context, o MySQLOptions) error {
 		}
 		z.own = strings.TrimSpace(string(name))
 	}
-	if z.own == "" && z.offered == "" {
+	if z.own == "" && z.offered == "" && e.foreign {
 		return nil
 	}
-	if z.own == "" && e.usedBefore(ctx) {
+	if z.own == "" && z.offered != "" && e.usedBefore(ctx) {
 		z.own = localZone
 	}
 	for _, s := range e.sources {
@@ -75,7 +75,7 @@ func (z *keptZone) choose(ctx context.Context, c *conn) (*time.Location, error) 
 	if err != nil {
 		return nil, err
 	}
-	name = cmp.Or(name, z.own, z.offered)
+	name = cmp.Or(name, z.own, z.offered, localZone)
 	loc := time.Local //nolint:gosmopolitan // as the Java driver
 	if name != localZone {
 		if loc = jdbc.Zone(name); loc == nil {
@@ -111,12 +111,17 @@ func (z *keptZone) witnessed(ctx context.Context, c *conn) (string, error) {
 	return "", err
 }
 
-// keepZone records the zone that a server has chosen.
+// keepZone records the zone that was chosen.
 func (e *external) keepZone(ctx context.Context) error {
 	z := &e.zone
 	loc := z.chosen.Load()
-	if loc == nil || z.file == "" {
+	if loc == nil || e.foreign || z.own == "" && z.offered == "" {
 		return nil
+	}
+	if z.file == "" { // a command does not know what the servers use, so it decides only for an empty database
+		if used, err := e.db.Predates(ctx, time.Now().AddDate(1, 0, 0)); used || err != nil {
+			return err
+		}
 	}
 	name := loc.String()
 	if loc == time.Local { //nolint:gosmopolitan // its own name depends on the machine
@@ -126,7 +131,7 @@ func (e *external) keepZone(ctx context.Context) error {
 		e.db.log.Warn("the time zone could not be recorded in the database: the next start tries again", "err", err)
 	}
 	e.db.log.Info("reads and writes the times of the database in a zone that db.url does not name", "zone", name)
-	if z.own == name {
+	if z.own == name || z.file == "" {
 		return nil
 	}
 	return os.WriteFile(z.file, []byte(name+"\n"), 0o600)
