@@ -84,6 +84,7 @@ type container struct {
 	pid  string // a shell expression for the id of the server's process
 	exec string // the start of a line that runs a command in it
 	stop func(syscall.Signal)
+	out  bytes.Buffer // all that it has printed; read it after stop
 }
 
 func (n *network) start(t *testing.T, c *container) {
@@ -100,8 +101,8 @@ func (n *network) start(t *testing.T, c *container) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWUTS | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL,
 	}
-	var log bytes.Buffer
-	cmd.Stderr = &log
+	log := &c.out
+	cmd.Stdout, cmd.Stderr = log, log
 	proceed, err := cmd.StdinPipe()
 	must(t, err)
 	must(t, cmd.Start())

@@ -1,8 +1,12 @@
 package packages
 
 import (
+	"cmp"
+	"encoding/json"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 
 	"github.com/pharos-registry/pharos/test/server"
 )
@@ -20,6 +24,50 @@ func testValues(t *testing.T, r release) {
 	sh.prints("helm template *.tgz"+allValues()+ports, "30100 31100")
 	sh.run("helm template *.tgz --set maintenance.enabled=true,maintenance.serve=true,maintenance.pod=2 | grep -F 'ordinals: {start: 2}'")
 	sh.run("helm template *.tgz" + allValues() + " --set 'maintenance.enabled=true,maintenance.args={recover,--last-index,7}' | grep -F '\"--last-index\", \"7\"'")
+}
+
+// testEffects sets each value alone, and finds it where Kubernetes looks for it.
+func testEffects(t *testing.T, r release) {
+	t.Helper()
+	sh, without := host(t).in(r), map[string]string{}
+	for name, e := range effects {
+		flags := "--set '" + e.beside + "'"
+		if e.filter == "" { // generated secrets differ each time
+			flags = "--set existingSecret=own"
+		}
+		if without[flags] == "" {
+			without[flags] = sh.objects(flags)
+		}
+		with := sh.objects(flags + " --set-json '" + name + "=" + e.value + "'")
+		if e.filter == "" {
+			if with != without[flags] {
+				t.Errorf("%s changes the objects", name)
+			}
+			continue
+		}
+		want := cmp.Or(e.gives, e.value)
+		got := sh.with("OBJECTS="+without[flags]+with, "FILTER="+e.filter, "WANT="+want).
+			run(`jq -c --argjson want "$WANT" "($FILTER) | if . == \$want then \"wanted\" else . end" <<<"$OBJECTS"`)
+		if before, after, _ := strings.Cut(got, "\n"); before == `"wanted"` || after != `"wanted"` {
+			t.Errorf("%s=%s gives %s, and %s without it; want %s", name, e.value, after, before, want)
+		}
+	}
+}
+
+// objects renders the chart, and returns its objects by kind as JSON, without the headless service.
+func (s shell) objects(flags string) string {
+	s.t.Helper()
+	all := map[string]any{}
+	for doc := range strings.SplitSeq(s.run("helm template pharos *.tgz "+flags), "\n---\n") {
+		var object map[string]any
+		must(s.t, yaml.Unmarshal([]byte(doc), &object))
+		if !strings.Contains(doc, "clusterIP: None") {
+			all[object["kind"].(string)] = object
+		}
+	}
+	text, err := json.Marshal(all)
+	must(s.t, err)
+	return string(text)
 }
 
 // testHelm uses a real API server, for its schemas and its admission of pods.

@@ -42,8 +42,10 @@ func TestPackages(t *testing.T) {
 	t.Run("files", func(t *testing.T) { testFiles(t, next) })
 	t.Run("compose", func(t *testing.T) { testDocker(t, net, "compose.yaml", last, next) })
 	t.Run("values", func(t *testing.T) { testValues(t, next) })
+	t.Run("effects", func(t *testing.T) { testEffects(t, next) })
 	t.Run("pods-ordered", func(t *testing.T) { testPods(t, net, "OrderedReady", next, next) })
 	t.Run("maintenance", func(t *testing.T) { testMaintenance(t, net, next) })
+	t.Run("rescue", func(t *testing.T) { testRescue(t, net, next) })
 	if !full {
 		return
 	}

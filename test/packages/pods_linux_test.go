@@ -3,7 +3,10 @@ package packages
 import (
 	"encoding/json"
 	"fmt"
+	"net/url"
+	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -11,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/pharos-registry/pharos/test/mariadb"
 	"github.com/pharos-registry/pharos/test/server"
 )
 
@@ -200,6 +204,68 @@ func testMaintenance(t *testing.T, n *network, r release) {
 		sh.await("curl -fsS -m 30 '" + c.ip + ":8848/nacos/v1/ns/instance?namespaceId=shop&serviceName=orders&ip=127.0.0.1&port=1&ephemeral=false'")
 		sh.await("dig +short -p 5353 @" + c.ip + " web.nacos | grep -x 127.0.0.7")
 	}
+}
+
+// testRescue runs recover and migrate by the steps of the manual.
+func testRescue(t *testing.T, n *network, r release) {
+	t.Helper()
+	const values = "replicas=3"
+	s := &statefulSet{t: t, net: n, volumes: t.TempDir()}
+	s.render(r, values)
+	s.createFrom(0)
+	s.recoverAlone(values)
+	s.migrate(values)
+}
+
+// runJob runs a command as the chart's job, and returns what it printed.
+func (s *statefulSet) runJob(values, args string) string {
+	s.render(s.release, values+",maintenance.enabled=true,'maintenance.args={"+args+"}'")
+	c := s.start(s.job, "job", s.job.Volumes[0].PersistentVolumeClaim.ClaimName)
+	c.stop(0) // no signal: it ends by itself
+	return c.out.String()
+}
+
+// recoverAlone loses two volumes of three, and recovers from that of the first pod.
+func (s *statefulSet) recoverAlone(values string) {
+	for _, c := range s.pods {
+		c.stop(syscall.SIGKILL)
+	}
+	host(s.t).run("rm -r '" + s.pods[1].volume + "' '" + s.pods[2].volume + "'")
+	out := s.runJob(values, "recover")
+	last := regexp.MustCompile(`--last-index (\d+)`).FindStringSubmatch(out)
+	if last == nil {
+		s.t.Fatalf("recover names no index:\n%s", out)
+	}
+	s.runJob(values, "recover,--yes,--last-index,"+last[1])
+	s.render(s.release, values+",maintenance.enabled=true,maintenance.serve=true")
+	s.create(0)
+	s.awaitReady(0)
+	s.render(s.release, values)
+	s.createFrom(1)
+}
+
+// migrate moves the cluster to a MySQL.
+func (s *statefulSet) migrate(values string) {
+	const account = "CREATE USER pods@'" + subnet + "%' IDENTIFIED BY 'secret';\nGRANT ALL ON nacos.* TO pods@'" + subnet + "%';\n"
+	setup := filepath.Join(s.t.TempDir(), "account.sql")
+	must(s.t, os.WriteFile(setup, []byte(account), 0o600))
+	db := mariadb.Start(s.t, "--bind-address=127.0.0.1,"+gateway, "--init-file="+setup)
+	set := db.Settings(db.Create("nacos"))
+	u, err := url.Parse(strings.TrimPrefix(set["db.url.0"], "jdbc:"))
+	must(s.t, err)
+	values += ",env.SPRING_DATASOURCE_PLATFORM=mysql,env.MYSQL_SERVICE_HOST=" + gateway + ",env.MYSQL_SERVICE_PORT=" + u.Port() +
+		",env.MYSQL_SERVICE_DB_NAME=" + u.Path[1:] + ",env.MYSQL_SERVICE_USER=pods,env.MYSQL_SERVICE_PASSWORD=secret"
+	for _, c := range slices.Backward(s.pods[:]) {
+		c.stop(syscall.SIGTERM)
+	}
+	s.runJob(values, "migrate")
+	var moved int
+	must(s.t, db.DB(u.Path[1:]).QueryRowContext(s.t.Context(), "SELECT COUNT(*) FROM config_info WHERE group_id = 'G' AND content = 'x'").Scan(&moved))
+	if moved != s.written {
+		s.t.Fatalf("the MySQL has %d of %d configs", moved, s.written)
+	}
+	s.render(s.release, values)
+	s.createFrom(0)
 }
 
 func testScale(t *testing.T, n *network, r release) {
