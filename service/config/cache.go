@@ -124,7 +124,7 @@ func (c *Cache) update(k Key, change func(*Item) (*Item, bool)) {
 		e.item = it
 		if wake {
 			woken = e.listeners()
-			c.lags.woken(k, old, woken)
+			c.lags.woken(k, old, e.spend())
 		}
 		e.drop()
 	}

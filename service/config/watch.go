@@ -31,6 +31,7 @@ type Waiter struct {
 	entry      *entry // nil if it is not waiting
 	next, prev *Waiter
 	listener   Listener
+	spent      bool // its poll was woken and is about to end; guarded by the shard
 }
 
 // Watch makes w wait for k on behalf of l, unless what l sees of k no longer has the
@@ -102,6 +103,23 @@ func (e *entry) listeners() []Listener {
 	return ls
 }
 
+// spend returns the listeners that are woken for the first time, or that stay after a change. The
+// client of a poll may be back with the next one before this one is cancelled, and must not count
+// twice. The shard is locked.
+func (e *entry) spend() []Listener {
+	var ls []Listener
+	for w := e.first; w != nil; w = w.next {
+		if w.spent {
+			continue
+		}
+		ls = append(ls, w.listener)
+		_, follows := w.listener.(Follower)
+		_, stays := w.listener.(Holder)
+		w.spent = follows && !stays
+	}
+	return ls
+}
+
 // FollowersOf returns the followers that listen to k on this node. Each can be notified
 // again by its Changed.
 func (c *Cache) FollowersOf(k Key) []Follower {
@@ -160,7 +178,7 @@ func (c *Cache) WatchedBy(ip string) []Watched {
 // watched appends the waiters for e, only those at ip if that is not "".
 func (e *entry) watched(out []Watched, ip string) []Watched {
 	for w := e.first; w != nil; w = w.next {
-		if v := w.listener.Viewer(); ip == "" || v.IP == ip {
+		if v := w.listener.Viewer(); !w.spent && (ip == "" || v.IP == ip) {
 			x := Watched{Key: e.key, Viewer: v, MD5: e.item.MD5(v)}
 			if f, ok := w.listener.(Follower); ok {
 				x.Client = f.Client()

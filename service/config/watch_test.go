@@ -266,3 +266,30 @@ func BenchmarkPublish(b *testing.B) {
 		}
 	})
 }
+
+// poller is a listener whose poll ends with the first change.
+type poller struct {
+	ear
+
+	client config.Client
+}
+
+func (p *poller) Client() *config.Client { return &p.client }
+
+// A poll is cancelled some time after its answer, when its client may be back already.
+func TestAnsweredPollIsNoSecondClient(t *testing.T) {
+	s, k := centre(t), config.Key{Group: "G", DataID: "app"}
+	first, second := &poller{client: config.Client{Address: "127.0.0.1:1"}}, &poller{client: config.Client{Address: "127.0.0.1:2"}}
+	var old, next config.Waiter
+	s.Cache().WatchAny(&old, k, first)
+	publish(t, s, config.Publish{Key: k, Content: "one"})
+	s.Lags().Caught(second.client, k)
+	s.Cache().WatchAny(&next, k, second)
+	if waiting := s.Cache().WatchersOf(k); len(waiting) != 1 {
+		t.Errorf("these wait: %+v", waiting)
+	}
+	publish(t, s, config.Publish{Key: k, Content: "two"})
+	if behind := s.Lags().Of(k); len(behind) != 1 {
+		t.Errorf("these are behind: %+v", behind)
+	}
+}
