@@ -21,7 +21,6 @@ const (
 	withJob     = "maintenance.enabled=true,maintenance.args={recover}"
 )
 
-//nolint:gochecknoglobals // a table
 var effects = map[string]effect{
 	"image.repository":    {value: `"r.test/p"`, filter: ofContainer + `.image | split(":")[0]`},
 	"image.tag":           {value: `"7"`, filter: ofContainer + `.image | split(":")[1]`},
