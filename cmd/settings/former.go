@@ -39,6 +39,14 @@ func (l *Loaded) findFormer(r *reader, keys []key, config string, dirs []string)
 	}
 	if config == "" {
 		f.otherFiles()
+		f.otherHome()
+	}
+	f.console()
+	f.peerFinder()
+	for _, name := range []string{"NACOS_EXT_PLUGIN_DIRS", "NACOS_AUTH_ALLOW_ANONYMOUS_AI_ENABLED"} {
+		if r.env[name] != "" {
+			l.Ignored = append(l.Ignored, name+" (environment, without effect)")
+		}
 	}
 	if !l.Settings.Storage.External() {
 		f.database()
@@ -91,7 +99,7 @@ func (f *former) readFiles(dirs []string) {
 
 // readVariables reads the options that the JVM and Nacos's start scripts take from the environment.
 func (f *former) readVariables() {
-	for _, name := range []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPT", "_JAVA_OPTIONS", "JAVA_OPT_EXT"} {
+	for _, name := range []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JAVA_OPT", "CUSTOM_NACOS_MEMORY", "_JAVA_OPTIONS", "JAVA_OPT_EXT"} {
 		for word := range strings.FieldsSeq(f.r.env[name]) {
 			option, value, _ := strings.Cut(strings.Trim(word, `"'`), "=")
 			if strings.HasPrefix(option, "-D") || strings.HasPrefix(option, "--") {
@@ -163,15 +171,73 @@ func (f *former) saidStandalone() bool {
 
 // otherFiles reports what tells Spring to read settings elsewhere.
 func (f *former) otherFiles() {
-	for _, name := range []string{"spring.config.location", "spring.config.additional-location", "spring.config.import", "spring.profiles.active"} {
-		e := f.said[relaxed(name)]
-		if v, found := f.r.env.relaxed(key{name: name, value: filled(new(string))}); found {
-			e = v
+	for _, name := range []string{"spring.config.location", "spring.config.additional-location", "spring.config.import", "spring.config.name", "spring.profiles.active"} {
+		e := f.property(name)
+		if name == "spring.config.name" && (e.value == "application" || e.value == "application,custom") {
+			continue // these files are read or compared
 		}
 		if e.value == "" || name == "spring.profiles.active" && !f.hasProfile(e.value) {
 			continue
 		}
 		f.add(e.source+" names further files of settings by "+name+", which Pharos does not read", "put all settings into one file, and name it with --config or PHAROS_CONFIG")
+	}
+}
+
+// property returns the value of a property of Nacos that is no key here.
+func (f *former) property(name string) entry {
+	if e, found := f.r.env.relaxed(key{name: name, value: filled(new(string))}); found {
+		return e
+	}
+	return f.said[relaxed(name)]
+}
+
+// homes returns the directories in which Nacos may have been installed.
+func (f *former) homes() []string {
+	all := []string{cmp.Or(f.said["nacos.home"].value, filepath.Join(filepath.Dir(cmp.Or(f.File, "conf/application.properties")), ".."))}
+	if base := f.r.env["BASE_DIR"]; base != "" {
+		all = append(all, base)
+	}
+	return all
+}
+
+// otherHome reports the settings that Nacos's image reads below BASE_DIR, unless they are read here.
+func (f *former) otherHome() {
+	base := f.r.env["BASE_DIR"]
+	path := filepath.Join(base, "conf", "application.properties")
+	theirs, err := os.Stat(path)
+	if base == "" || err != nil {
+		return
+	}
+	if ours, err := os.Stat(f.File); err != nil || !os.SameFile(ours, theirs) {
+		f.add("environment BASE_DIR leads Nacos to "+path+", which Pharos has not read", "name the file to read with --config or PHAROS_CONFIG")
+	}
+}
+
+// console reports a Nacos 3 that is only a console: it has the data and the users of other servers.
+func (f *former) console() {
+	const name = "nacos.deployment.type"
+	e := f.property(name)
+	for _, p := range slices.Backward(f.r.file.props) {
+		if e.value == "" && p.key == name {
+			e = entry{value: strings.TrimSpace(p.value), source: f.r.file.source(p.line)}
+		}
+	}
+	if strings.EqualFold(e.value, "console") {
+		f.add(e.source+" makes Nacos a console for other servers, while Pharos would be a server itself",
+			"use the console that each Pharos server has, or remove "+name+" (NACOS_DEPLOYMENT_TYPE)")
+	}
+}
+
+// peerFinder reports the plugin by which Nacos's image finds its members, if this server would be alone.
+func (f *former) peerFinder() {
+	if !f.Settings.Cluster.Standalone || f.saidStandalone() {
+		return
+	}
+	for _, home := range f.homes() {
+		if path := filepath.Join(home, "plugins", "peer-finder"); isThere(path) {
+			f.add(path+" finds the members of a cluster for Nacos, while Pharos would run alone", "name the members with pharos.cluster.dns, or set MODE=standalone")
+			return
+		}
 	}
 }
 
@@ -203,8 +269,11 @@ func (f *former) derby() {
 	if f.Settings.Data.IgnoreDerby {
 		return
 	}
-	home := cmp.Or(f.said["nacos.home"].value, filepath.Join(filepath.Dir(cmp.Or(f.File, "conf/application.properties")), ".."))
-	for _, dir := range []string{f.Settings.Data.Dir, filepath.Join(home, "data")} {
+	dirs := []string{f.Settings.Data.Dir}
+	for _, home := range f.homes() {
+		dirs = append(dirs, filepath.Join(home, "data"))
+	}
+	for _, dir := range dirs {
 		if path := filepath.Join(dir, "derby-data"); isThere(path) {
 			f.add(path+" has the configs and users of a Nacos, which Pharos does not read",
 				`set pharos.data.ignore-derby=true, and bring them over with "pharos migrate --from" before clients use this server`)

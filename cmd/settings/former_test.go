@@ -9,7 +9,7 @@ import (
 )
 
 // The rows follow distribution/bin/startup.sh of Nacos, and build/bin/docker-startup.sh,
-// build/conf/application.properties and build/Dockerfile of its images up to 3.2.
+// build/conf/application.properties and build/Dockerfile of its images from 1.4 to 3.2.
 func TestSignsOfNacos(t *testing.T) {
 	const (
 		mysql   = "MYSQL_SERVICE_HOST=db;MYSQL_SERVICE_DB_NAME=nacos;"
@@ -39,8 +39,18 @@ func TestSignsOfNacos(t *testing.T) {
 		{env: mysql + "SPRING_DATASOURCE_PLATFORM=mysql;JAVA_OPT=-Ddb.password=hush", sign: "db.password.0"},
 		{env: cluster + "JAVA_OPT=-Dnacos.standalone=true", sign: "nacos.standalone"},
 		{env: "JAVA_OPT=-Dnacos.member.list=a,b,c", sign: "nacos.member.list"},
+		{env: "BASE_DIR=old", file: "old/data/derby-data/service.properties", sign: "derby-data"},
+		{env: "NACOS_DEPLOYMENT_TYPE=console", sign: "environment NACOS_DEPLOYMENT_TYPE"},
+		{env: "JAVA_OPT=-Dnacos.deployment.type=console", sign: "JAVA_OPT"},
+		{file: "conf/application.properties", content: "nacos.deployment.type=console", sign: "application.properties:1"},
+		{env: "NACOS_DEPLOYMENT_TYPE=server", file: "conf/application.properties", content: "nacos.deployment.type=console"},
+		{env: "NACOS_DEPLOYMENT_TYPE=merged"},
+		{file: "plugins/peer-finder/plugin.sh", sign: "peer-finder"},
+		{env: "MODE=standalone", file: "plugins/peer-finder/plugin.sh"},
+		{env: "SERVICE_NAME=a;POD_NAMESPACE=b;DOMAIN_NAME=c", file: "plugins/peer-finder/plugin.sh"},
 
 		// Logins.
+		{env: "CUSTOM_NACOS_MEMORY=-Xmx1g -D" + login, sign: "CUSTOM_NACOS_MEMORY"},
 		{env: "JAVA_OPT=-Xss1m -D" + login, sign: "JAVA_OPT"},
 		{env: "JAVA_OPT_EXT=--" + login, sign: "JAVA_OPT_EXT"},
 		{env: "JAVA_TOOL_OPTIONS=-D" + login, sign: "JAVA_TOOL_OPTIONS"},
@@ -59,10 +69,19 @@ func TestSignsOfNacos(t *testing.T) {
 		{env: "PHAROS_NACOS_CORE_AUTH_ENABLED=false;JAVA_OPT=-D" + login},
 
 		// Further files.
+		{env: "BASE_DIR=old", file: "old/conf/application.properties", content: login, sign: "BASE_DIR"},
+		{env: "BASE_DIR=old;PHAROS_CONFIG=old/conf", file: "old/conf/application.properties"},
+		{env: "BASE_DIR=.", file: "conf/application.properties"},
+		{env: "JAVA_OPT_EXT=--spring.config.name=prod", sign: "spring.config.name"},
+		{env: "SPRING_CONFIG_NAME=application,custom"},
 		{env: "JAVA_OPT_EXT=--spring.config.additional-location=/etc/nacos/", sign: "additional-location"},
 		{env: "SPRING_CONFIG_LOCATION=/etc/nacos/", sign: "SPRING_CONFIG_LOCATION"},
 		{env: "SPRING_PROFILES_ACTIVE=prod", file: "conf/application-prod.properties", sign: "spring.profiles.active"},
 		{env: "SPRING_PROFILES_ACTIVE=prod"},
+
+		// What lets nobody in when it is dropped.
+		{env: "NACOS_AUTH_ALLOW_ANONYMOUS_AI_ENABLED=true", ignored: "ANONYMOUS_AI"},
+		{env: "NACOS_EXT_PLUGIN_DIRS=/plugins", ignored: "NACOS_EXT_PLUGIN_DIRS"},
 
 		// What decides about neither.
 		{env: "JAVA_OPT=-Xmx2g --add-opens=java.base/java.lang=ALL-UNNAMED -Dnacos.standalone=true -Dnacos.member.list= -D --", ignored: "nacos.standalone"},
@@ -93,6 +112,25 @@ func TestSignsOfNacos(t *testing.T) {
 				t.Errorf("ignored %q, want %q", l.Ignored, tt.ignored)
 			}
 		})
+	}
+}
+
+// What Pharos cannot follow must not be taken for something else.
+func TestRefusedOptionsOfNacos(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, tt := range []struct{ args, env string }{
+		{args: "-p embedded"},
+		{args: "-c a:8848,b:8848"},
+		{args: "-d console"},
+		{args: "-s nacos-server"},
+		{env: "FUNCTION_MODE=ai"},
+		{env: "NACOS_AUTH_SYSTEM_TYPE=oidc"},
+		{env: "SPRING_DATASOURCE_PLATFORM=postgresql"},
+		{env: "SPRING_DATASOURCE_PLATFORM=mysql;MYSQL_SERVICE_HOST=db;MYSQL_SERVICE_DB_NAME=nacos;MYSQL_DATABASE_NUM=2"},
+	} {
+		if _, err := settings.Load(strings.Fields(tt.args), strings.Split(tt.env, ";")); err == nil {
+			t.Errorf("%s%s is accepted", tt.args, tt.env)
+		}
 	}
 }
 
