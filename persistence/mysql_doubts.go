@@ -5,8 +5,13 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"io/fs"
 	"log/slog"
+	"os"
 	"time"
+
+	"github.com/ncruces/go-sqlite3/gormlite"
+	"gorm.io/gorm"
 )
 
 // Doubts are signs that a MySQL is not read as Nacos has written it.
@@ -51,8 +56,12 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 }
 
 // CheckLayout returns the refusal that OpenMySQL would give to a first start because the layout is
-// not clear. It writes nothing, and leaves all other faults to PingMySQL.
+// not clear. It writes nothing, and leaves all other faults to PingMySQL. A start is a first one
+// until o.Mirror has been complete.
 func CheckLayout(ctx context.Context, o MySQLOptions) error {
+	if !neverComplete(ctx, o.Mirror) {
+		return nil
+	}
 	const patience = 10 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -72,4 +81,23 @@ func CheckLayout(ctx context.Context, o MySQLOptions) error {
 		}
 	}
 	return nil
+}
+
+// neverComplete reports whether a mirror is absent or as a refused start leaves it. It takes no lock
+// and writes nothing, so it cannot read a log: a mirror with one counts as used.
+func neverComplete(ctx context.Context, path string) bool {
+	if st, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && st.Size() == 0 {
+		return true
+	}
+	if st, err := os.Stat(path + "-wal"); err == nil && st.Size() > 0 {
+		return false
+	}
+	g, err := gorm.Open(gormlite.Open(fileURI(path, "mode=ro&immutable=1")), gormConfig())
+	if err != nil {
+		return false
+	}
+	defer func() { _ = closeDB(g) }() // it was only read
+	var at sql.NullInt64
+	err = runQuery(ctx, g.Statement.ConnPool, "SELECT moved FROM pharos_meta WHERE id = 1", nil, func(r *sql.Rows) error { return r.Scan(&at) })
+	return err == nil && at.Int64 == 0
 }

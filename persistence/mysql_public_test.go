@@ -118,6 +118,20 @@ func TestPublicNamespace(t *testing.T) {
 			}
 		})
 	}
+	t.Run("the check after a refused start", func(t *testing.T) {
+		raw, o := nacosDump(t, s, "3.0.3")
+		runSQL(t, raw, live+appRow("public", "old", "2019", twin))
+		o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+		if got, _ := servedApp(t, o); got != "refused" || persistence.CheckLayout(t.Context(), o) == nil {
+			t.Errorf("served %q, or the check has passed", got)
+		}
+		o.Layout = "2"
+		servedApp(t, o)
+		o.Layout = ""
+		if err := persistence.CheckLayout(t.Context(), o); err != nil {
+			t.Errorf("the check of a server that has run: %v", err)
+		}
+	})
 	t.Run("a stray row beside a server that has run", func(t *testing.T) {
 		raw, o := nacosDump(t, s, "2.5.1")
 		runSQL(t, raw, none+live)

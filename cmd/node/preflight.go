@@ -115,7 +115,8 @@ func (p *preflight) databases(ctx context.Context) {
 		return
 	}
 	states, err := persistence.PingMySQL(ctx, o.Sources)
-	if !p.refused(err) && !exists(filepath.Join(p.set.Data.Dir, databaseFile)) {
+	if !p.refused(err) {
+		o.Mirror = filepath.Join(p.set.Data.Dir, mirrorFile)
 		p.refused(persistence.CheckLayout(ctx, o))
 	}
 	for _, s := range states {

@@ -18,6 +18,9 @@ import (
 // databaseFile is the embedded database, in the data directory.
 const databaseFile = "pharos.db"
 
+// mirrorFile is the copy of a MySQL, in the data directory.
+const mirrorFile = "mysql-copy.db"
+
 // OpenEmbedded locks the data directory for this process and opens the database in it.
 // release closes the database and releases the directory.
 func OpenEmbedded(set settings.Settings, log *slog.Logger) (db *persistence.DB, release func() error, err error) {
@@ -85,7 +88,7 @@ func (n *Node) openRows(ctx context.Context) error {
 	if err := errors.Join(err, n.markNew()); err != nil {
 		return err
 	}
-	o.Log, o.Mirror = n.log, filepath.Join(n.set.Data.Dir, "mysql-copy.db")
+	o.Log, o.Mirror = n.log, filepath.Join(n.set.Data.Dir, mirrorFile)
 	if err := private(o.Mirror); err != nil {
 		return err
 	}
