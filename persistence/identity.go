@@ -15,10 +15,13 @@ const kindStore = "store"
 // identityName names the identity among those documents, and among the marks of a MySQL.
 const identityName = "id"
 
+// generationName names the document that a restore renews.
+const generationName = "generation"
+
 // Identity tells the stores of a server from others that have taken their place, such as the
 // empty ones after a lost disk. A field is "" where it is not known.
 type Identity struct {
-	Embedded string `json:"embedded"` // the log replicates it, and a restore keeps it
+	Embedded string `json:"embedded"` // the log replicates it, and a restore keeps it: see Generation
 	Rows     string `json:"rows"`     // of the store of configs: a MySQL, or else the same
 }
 
@@ -45,6 +48,26 @@ func (d *DB) Identity(ctx context.Context, write func(context.Context, Op) (Resu
 	}
 	doc, err = d.storeDocument(ctx, identityName)
 	return doc.Body, err
+}
+
+// Generation tells a restored embedded database from the one that was backed up, which has the
+// same identity and may have had more. It is "" for one that was never restored, and for a MySQL.
+func (d *DB) Generation(ctx context.Context) (string, error) {
+	if d.ext != nil {
+		return "", nil
+	}
+	doc, err := d.storeDocument(ctx, generationName)
+	return doc.Body, err
+}
+
+// BeginGeneration gives an image that is being restored a generation of its own.
+func (m Image) BeginGeneration(ctx context.Context) error {
+	doc, err := m.DB.storeDocument(ctx, generationName)
+	if err != nil {
+		return err
+	}
+	doc.Body = rand.Text()
+	return putStoreDocument(ctx, m.DB.Apply, doc)
 }
 
 // storeDocument reads a document about the store. An absent one has no body.

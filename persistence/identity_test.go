@@ -22,3 +22,23 @@ func TestAnIdentityStaysAndIsNoData(t *testing.T) {
 		t.Errorf("it is not forgotten: %v", err)
 	}
 }
+
+func TestARestoreBeginsAGenerationAndKeepsTheIdentity(t *testing.T) {
+	t.Parallel()
+	db, ctx := open(t), t.Context()
+	id := must(db.Identity(ctx, db.Apply))(t)
+	last := must(db.Generation(ctx))(t)
+	if last != "" {
+		t.Errorf("%q before a restore", last)
+	}
+	for range 2 { // a restored store is backed up and restored, too
+		if err := (persistence.Image{DB: db}).BeginGeneration(ctx); err != nil {
+			t.Fatal(err)
+		}
+		next := must(db.Generation(ctx))(t)
+		if next == last || must(db.Identity(ctx, db.Apply))(t) != id {
+			t.Errorf("generation %q after %q, or another identity", next, last)
+		}
+		last = next
+	}
+}

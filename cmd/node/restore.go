@@ -61,6 +61,9 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 			return nil, err
 		}
 	}
+	if err := a.Image.BeginGeneration(ctx); err != nil {
+		return nil, err
+	}
 	if err := a.Image.Install(filepath.Join(dir, databaseFile)); err != nil {
 		return nil, err
 	}

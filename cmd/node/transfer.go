@@ -18,7 +18,7 @@ import (
 func transferRoutes(n *Node, on modules, spaces *namespace.Service, masker *mask.Masker) []middleware.Route {
 	return migration.Routes(migration.Deps{MaxBody: n.config.MaxBody(), Masker: masker, Transfer: &transfer.Server{
 		Rows: transfer.Rows{DB: n.rows}, Write: n.writer(n.rows), Current: n.confirm(n.rows),
-		Config: on.config, Naming: on.naming, Spaces: spaces, Auth: n.auth, Gate: n.admit, Identity: n.identifyStores,
+		Config: on.config, Naming: on.naming, Spaces: spaces, Auth: n.auth, Gate: n.admit, Identity: n.identifyGenerations,
 	}})
 }
 
@@ -31,11 +31,32 @@ func (n *Node) identify(ctx context.Context, db *persistence.DB) (string, error)
 	return id, service.Stored(err)
 }
 
-func (n *Node) identifyRows(ctx context.Context) (string, error) { return n.identify(ctx, n.rows) }
+// identifyGeneration returns an identity that a restore changes, for those who would else take
+// what is newer than the backup for deleted.
+func (n *Node) identifyGeneration(ctx context.Context, db *persistence.DB) (string, error) {
+	id, err := n.identify(ctx, db)
+	if id == "" || err != nil {
+		return "", err
+	}
+	generation, err := db.Generation(ctx)
+	return id + generation, service.Stored(err)
+}
 
+func (n *Node) identifyRows(ctx context.Context) (string, error) {
+	return n.identifyGeneration(ctx, n.rows)
+}
+
+func (n *Node) identifyGenerations(ctx context.Context) (id persistence.Identity, err error) {
+	if id.Embedded, err = n.identifyGeneration(ctx, n.db); err == nil {
+		id.Rows, err = n.identifyRows(ctx)
+	}
+	return id, err
+}
+
+// identifyStores leaves the generation out, so that backups go on rotating after a restore.
 func (n *Node) identifyStores(ctx context.Context) (id persistence.Identity, err error) {
 	if id.Embedded, err = n.identify(ctx, n.db); err == nil {
-		id.Rows, err = n.identifyRows(ctx)
+		id.Rows, err = n.identify(ctx, n.rows)
 	}
 	return id, err
 }

@@ -1,0 +1,24 @@
+package backup
+
+import (
+	"encoding/json"
+	"testing"
+
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+// The Git mirror and links hold deletions when a server tells another store than before.
+func TestARestoredServerIsAnotherStore(t *testing.T) {
+	t.Parallel()
+	store := func(s *site) string {
+		var answer struct{ Data struct{ Store string } }
+		st.Must(t, json.Unmarshal([]byte(s.do("GET "+ext+"/releases?namespaceId=shop&limit=1&withStore=true")), &answer))
+		return answer.Data.Store
+	}
+	s := start(t, nil).fill()
+	before := store(s)
+	r := restored(t, nil, s.save())
+	if after := store(r); before == "" || after == "" || after == before || store(r) != after || store(s) != before {
+		t.Errorf("the store was %q, and is %q after a restore", before, after)
+	}
+}
