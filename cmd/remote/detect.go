@@ -56,7 +56,7 @@ func detect(ctx context.Context, a *api, side *link.Side) error {
 	}
 	if a.v3 {
 		side.Lacks = []string{"use", "effect", "schema"}
-		side.Limits = append(side.Limits, "the fields use, effect and schema of configs: its API does not show them, and a config that is published to it loses those that it had there")
+		side.Limits = append(side.Limits, "the fields use, effect and schema of configs")
 	}
 	users, err := n.accounts(ctx, transfer.Key{Kind: transfer.User})
 	if errors.Is(err, link.ErrDown) {

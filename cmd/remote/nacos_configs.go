@@ -119,7 +119,11 @@ func (n *nacos) publish(ctx context.Context, c transfer.Change) error {
 	default:
 		return errLabels
 	}
-	return n.write(ctx, http.MethodPost, n.either(configsV1, configsV3), p, h)
+	err := n.write(ctx, http.MethodPost, n.either(configsV1, configsV3), p, h)
+	if err == nil && n.v3 && c.Key.Kind == transfer.Config && c.Expect != "" {
+		return n.keepUnseen(ctx, c, p)
+	}
+	return err
 }
 
 func (n *nacos) remove(ctx context.Context, k transfer.Key) error {

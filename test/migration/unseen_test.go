@@ -1,11 +1,15 @@
 package migration
 
 import (
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // asNacos20 shows a site as a Nacos 2.0, whose list of namespaces has no descriptions.
@@ -60,4 +64,25 @@ func TestHealthThatWasSetByHand(t *testing.T) {
 	d.run(line+" --check", 7, "differs in healthy")
 	d.run(line, 0)
 	fresh.lists("db", "127.0.0.3")
+}
+
+func TestWhatNacos3DoesNotShowStays(t *testing.T) {
+	t.Parallel()
+	old, fresh, d := start(t, nil), start(t, nil), newDesk(t)
+	const publish, detail = "POST /v1/cs/configs?group=G&dataId=app&content=", "GET /v1/cs/configs?show=all&group=G&dataId=app"
+	old.do(publish + "one&use=billing&effect=all")
+	d.spawn("migrate --follow --from http://" + old.asNacos("/transfer/") + "/nacos --server " + fresh.URL(""))
+	has := func(s site, parts ...string) {
+		t.Helper()
+		wait.Eventually(t, func() error {
+			got, err := s.try(detail)
+			if slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(got, p) }) {
+				return errors.Join(err, errors.New(got))
+			}
+			return nil
+		})
+	}
+	has(fresh, `"content":"one"`)
+	fresh.do(publish + "two")
+	has(old, `"content":"two"`, `"use":"billing"`, `"effect":"all"`)
 }
