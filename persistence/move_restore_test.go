@@ -55,7 +55,10 @@ func carriedRows(t *testing.T, db *sql.DB) map[string][]string {
 
 func sortedTexts(t *testing.T, db *sql.DB, query string, args ...any) (all []string) {
 	t.Helper()
-	rows := must(db.QueryContext(t.Context(), query, args...))(t)
+	rows, err := db.QueryContext(t.Context(), query, args...)
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer func() { _ = rows.Close() }()
 	for rows.Next() {
 		var s string

@@ -66,12 +66,28 @@ func TestHealthThatWasSetByHand(t *testing.T) {
 	fresh.lists("db", "127.0.0.3")
 }
 
+// asNacos3 shows a site as a Nacos 3, whose publish erases the fields that it is not given.
+func (s site) asNacos3() string {
+	return s.behind(func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+		if strings.Contains(r.URL.Path, "/transfer/") {
+			next = http.NotFoundHandler()
+		}
+		if r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/v3/admin/cs/config") && r.ParseForm() == nil {
+			for _, name := range []string{"use", "effect", "schema"} {
+				r.Form.Set(name, r.Form.Get(name))
+			}
+			r.URL.RawQuery, r.Body, r.ContentLength = r.Form.Encode(), http.NoBody, 0
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
 func TestWhatNacos3DoesNotShowStays(t *testing.T) {
 	t.Parallel()
 	old, fresh, d := start(t, nil), start(t, nil), newDesk(t)
 	const publish, detail = "POST /v1/cs/configs?group=G&dataId=app&content=", "GET /v1/cs/configs?show=all&group=G&dataId=app"
 	old.do(publish + "one&use=billing&effect=all")
-	d.spawn("migrate --follow --from http://" + old.asNacos("/transfer/") + "/nacos --server " + fresh.URL(""))
+	d.spawn("migrate --follow --from http://" + old.asNacos3() + "/nacos --server " + fresh.URL(""))
 	has := func(s site, parts ...string) {
 		t.Helper()
 		wait.Eventually(t, func() error {
