@@ -28,6 +28,9 @@ func (t *txn) addHistory(h historyRow) error {
 	if h.gray != "" && !t.lay.historyExt {
 		return nil // without the column for it, a gray copy's row would look like one of the config
 	}
+	if !t.lay.historyExt && h.op == "I" && notesArrival(noted(h.ext, h.by)) {
+		h.id = arrivalID
+	}
 	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
 	at := t.lay.at(t.lay.second(h.by.Time))
 	args := append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.lay.tenant(h.key.Tenant), h.app, h.sealed, h.md5, h.by.SrcIP, h.by.SrcUser, at, at, h.op)

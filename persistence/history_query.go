@@ -32,6 +32,9 @@ func (s source) scanHistory(r *sql.Rows, h *History) error {
 	if err != nil {
 		return err
 	}
+	if h.ID == arrivalID { // in any layout, as backups keep the row as it is
+		h.ID, h.ExtInfo = 0, extInfo("note", ArrivalNote+"another server")
+	}
 	h.Tenant = s.lay.tenantOf(h.Tenant)
 	h.Content, h.Err = s.open(h.ConfigKey, h.Content)
 	return nil

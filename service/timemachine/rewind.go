@@ -2,7 +2,6 @@ package timemachine
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"strings"
 	"time"
@@ -94,7 +93,7 @@ func (e *evidence) follows(h *persistence.History) bool {
 	case !anchored && e.at.Before(e.horizon):
 		return false
 	case operation(h) == "I": // the arrival from another server is no creation
-		return !copied(h) && (!anchored || last == "D")
+		return !h.Arrived() && (!anchored || last == "D")
 	case anchored: // the oldest rows go first
 		return true
 	case h.ID == 0: // it was imported, and what preceded it was not
@@ -103,11 +102,4 @@ func (e *evidence) follows(h *persistence.History) bool {
 	// The row of the creation is missing. If it cannot have expired, it was pruned, maybe with later ones.
 	c, ok := e.now[k].row.(*persistence.ConfigInfo)
 	return !ok || c.ID != h.ID || !c.Created.After(e.horizon)
-}
-
-// copied reports whether a move or a replication has written h: see transfer.Server.Put.
-func copied(h *persistence.History) bool {
-	var ext struct{ Note string }
-	_ = json.Unmarshal([]byte(text(h.ExtInfo)), &ext) // then it has no note
-	return strings.HasPrefix(ext.Note, "from ")
 }

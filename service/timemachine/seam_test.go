@@ -1,17 +1,21 @@
 package timemachine_test
 
 import (
+	"log/slog"
+	"path/filepath"
 	"strconv"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/timemachine"
 	"github.com/pharos-registry/pharos/service/transfer"
+	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
 func TestAMoveIsNoCreation(t *testing.T) {
@@ -39,6 +43,32 @@ func TestAMoveIsNoCreation(t *testing.T) {
 		_, err = m.View(t.Context(), &timemachine.Query{At: began})
 		st.Refused(t, "a history in the future", err, service.BadParam)
 	})
+}
+
+// The history of Nacos 2.0 has no column for the note that tells an arrival from a creation.
+func TestAMoveIntoOldTablesIsNoCreation(t *testing.T) {
+	t.Parallel()
+	s, ctx, log := mariadb.Start(t), t.Context(), slog.New(slog.DiscardHandler)
+	s.Load(s.Create("nacos"), filepath.Join("..", "..", "persistence", "testdata", "mysql", "nacos-2.0.3.sql"))
+	set := s.Settings("nacos")
+	rows, err := persistence.OpenMySQL(ctx, persistence.MySQLOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
+	st.Must(t, err)
+	t.Cleanup(func() { st.Must(t, rows.Close()) })
+	configs := config.New(config.Options{DB: rows, Write: rows.Apply, Log: log, MaxContent: 1 << 20, SearchQueue: 1, SearchThreads: 1})
+	st.Must(t, configs.Load(ctx))
+	o := options(st.New(t, 1), 0, rows.Apply)
+	o.Rows = rows
+	m, q := timemachine.New(o), timemachine.Query{At: time.Now().Add(-time.Hour), Group: "G"}
+
+	server := transfer.Server{Write: rows.Apply, Config: configs, Gate: o.Gate}
+	change := transfer.Change{Key: transfer.ConfigKey(st.Config("", "moved")), Record: transfer.Record{"content": "v"}, Origin: "old"}
+	st.Must(t, server.Put(ctx, change, config.Author{}))
+	st.Must(t, configs.Publish(ctx, config.Publish{Key: st.Config("", "made"), Content: "v"}))
+	st.Equal(t, "before both", view(t, m, q), "made:added, moved:unknown")
+	out, err := m.Restore(ctx, &timemachine.Request{Query: q, Prune: true})
+	st.Must(t, err)
+	st.Equal(t, "restored and skipped", [2]int{out.Done, len(out.Skipped)}, [2]int{1, 1})
+	st.Equal(t, "after the restore", view(t, m, q), "moved:unknown")
 }
 
 func TestPrunedHistoryStaysUnknown(t *testing.T) {

@@ -151,7 +151,7 @@ func (s *Server) Put(ctx context.Context, c Change, by config.Author) error {
 	if err := s.check(k); err != nil {
 		return err
 	}
-	by.Note = "from " + c.Origin
+	by.Note = persistence.ArrivalNote + c.Origin
 	switch {
 	case c.Origin == "" || len(c.Origin) > MaxOrigin:
 		return service.Errorf(service.BadParam, "origin must have from 1 to %d bytes", MaxOrigin)
