@@ -3,6 +3,7 @@ package persistence
 import (
 	"context"
 	"database/sql"
+	"time"
 )
 
 // Look has the master looked for now, not only when it is time.
@@ -51,4 +52,19 @@ func TenantPlan(ctx context.Context, db *DB) (plan string, err error) {
 		return err
 	})
 	return plan, err
+}
+
+// AddPart is the op that Nacos 1.x has for a part of a config: Pharos only reads them.
+type AddPart struct {
+	ConfigKey
+
+	Datum string
+}
+
+func (AddPart) code() opCode { return 0 }
+
+func (o AddPart) run(tx *txn) (Result, error) {
+	n, err := tx.exec("INSERT INTO config_info_aggr (data_id, group_id, tenant_id, datum_id, content, gmt_modified) VALUES (?,?,?,?,'part',?)",
+		o.DataID, o.Group, o.Tenant, o.Datum, tx.lay.at(time.Unix(1e9, 0)))
+	return Result{N: n}, err
 }

@@ -13,10 +13,13 @@ import (
 	"gorm.io/gorm"
 )
 
+// aggregates is the table of the parts from which Nacos 1.x merges configs.
+const aggregates = "config_info_aggr"
+
 // sharedTables returns the tables of the embedded schema whose rows are in the MySQL if there is one.
 func sharedTables() []string {
 	return []string{
-		"config_info", "config_info_gray", "config_info_aggr", "config_tags_relation", "his_config_info", "group_capacity", "tenant_capacity",
+		"config_info", "config_info_gray", aggregates, "config_tags_relation", "his_config_info", "group_capacity", "tenant_capacity",
 		"tenant_info", "users", "roles", "permissions", "pharos_revocations", "pharos_ended_sessions", "pharos_preferences", policies,
 	}
 }
@@ -214,7 +217,7 @@ func (m Image) prepare(ctx context.Context, e *external, c *connected) (map[stri
 		switch own := strings.HasPrefix(table, "pharos_"); {
 		case own && rows > 0:
 			err = errors.Join(err, e.makeOwn(ctx, c, table))
-		case own, table == "config_info_gray" && !c.lay.gray, table == "config_info_aggr" && !c.lay.aggr: // config_info has the merged parts
+		case own, table == "config_info_gray" && !c.lay.gray, table == aggregates && !c.lay.aggr: // config_info has the merged parts
 			delete(want, table)
 		}
 	}
@@ -227,17 +230,27 @@ func (m Image) loadTables(ctx context.Context, to *txn, tables []string) error {
 		return err
 	}
 	for _, table := range tables {
-		if err := m.loadTable(ctx, to, table, has[table], ""); err != nil {
+		if err := m.loadTable(ctx, to, table, has[table], false); err != nil {
 			return fmt.Errorf("table %s: %w", table, explainMisfit(err))
 		}
 	}
 	return nil
 }
 
-// loadTable inserts the rows of a table, in the columns that to has, by statements that end with suffix.
-func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string, suffix string) error {
+// loadTable inserts the rows of a table, in the columns that to has. With keep, the rows that
+// to has stay, and the others get new ids.
+func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string, keep bool) error {
 	const packet = 256 << 10 // far below any max_allowed_packet
 	cols, err := m.source().commonColumns(ctx, table, has)
+	if err != nil {
+		return err
+	}
+	suffix := ""
+	if keep {
+		cols = slices.DeleteFunc(cols, func(c string) bool { return c == "id" })
+		suffix = to.lay.orSkip(cols[0])
+	}
+	takes, err := to.admission(ctx, table, cols, keep)
 	if err != nil {
 		return err
 	}
@@ -252,6 +265,9 @@ func (m Image) loadTable(ctx context.Context, to *txn, table string, has []strin
 	}
 	err = m.source().values(ctx, cols, table, func(row []any) (err error) {
 		n := to.lay.convert(table, cols, row)
+		if ok, err := takes(row); err != nil || !ok {
+			return err
+		}
 		if size+n > packet || len(args) >= batchRows*len(cols) {
 			err = flush()
 		}
@@ -264,12 +280,32 @@ func (m Image) loadTable(ctx context.Context, to *txn, table string, has []strin
 	return flush()
 }
 
-// convert turns the times of an embedded row into those of MySQL, and returns its bytes of text.
+// admission returns what decides whether a converted row is inserted, beyond the table's own keys.
+func (t *txn) admission(ctx context.Context, table string, cols []string, keep bool) (func(row []any) (bool, error), error) {
+	field := func(row []any, col string) string {
+		s, _ := row[slices.Index(cols, col)].(string)
+		return s
+	}
+	switch {
+	case table == "permissions":
+		return func(row []any) (bool, error) { return true, t.holdsResource(field(row, "resource")) }, nil
+	case table == aggregates && keep:
+		kept, err := t.keptConfigs(ctx)
+		return func(row []any) (bool, error) {
+			return !kept[ConfigKey{DataID: field(row, "data_id"), Group: field(row, "group_id"), Tenant: field(row, "tenant_id")}], nil
+		}, err
+	}
+	return func([]any) (bool, error) { return true, nil }, nil
+}
+
+// convert turns an embedded row into one of MySQL, and returns its bytes of text.
 func (l *layout) convert(table string, cols []string, row []any) (size int) {
 	for i, v := range row {
 		s, _ := v.(string)
 		size += len(s)
 		switch ms, _ := v.(int64); {
+		case table == aggregates && cols[i] == "tenant_id":
+			row[i] = l.tenant(s)
 		case !strings.HasPrefix(cols[i], "gmt_"), table == "tenant_info":
 		case table == "config_info_gray":
 			row[i] = l.at(time.UnixMilli(ms))

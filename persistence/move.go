@@ -42,10 +42,14 @@ func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) 
 	if _, err := from.Apply(ctx, markMoved{time.UnixMilli(0)}); err != nil {
 		return m, err
 	}
-	for _, step := range []func(context.Context, *DB, *DB) error{m.tenants, m.users, m.logouts, m.configs, m.grays, m.history, m.tables} {
+	// The tables come before the configs, so that parts can tell a config that was there from one that came with them.
+	for _, step := range []func(context.Context, *DB, *DB) error{m.tables, m.logouts, m.configs, m.grays, m.history} {
 		if err := step(ctx, from, to); err != nil {
 			return m, explainMisfit(err)
 		}
+	}
+	if _, err := to.Apply(ctx, CorrectUsage{now}); err != nil {
+		return m, err
 	}
 	if err := m.unlessDenied(marks, recordMove(ctx, from, to, now)); err != nil {
 		return m, err
@@ -75,51 +79,6 @@ func put(ctx context.Context, to *DB, op Op, moved, kept *int64) error {
 		*kept++
 	default:
 		return fmt.Errorf("%T: %w", op, err)
-	}
-	return nil
-}
-
-func (m *Moved) tenants(ctx context.Context, from, to *DB) error {
-	rows, err := from.Tenants(ctx)
-	if err != nil {
-		return err
-	}
-	for _, t := range rows {
-		if err := put(ctx, to, CreateTenant{ID: t.ID, Name: t.Name, Desc: t.Desc, Time: t.Created}, &m.Tenants, &m.Kept.Tenants); err != nil {
-			return fmt.Errorf("namespace %s: %w", t.ID, err)
-		}
-	}
-	return nil
-}
-
-func (m *Moved) users(ctx context.Context, from, to *DB) error {
-	users, err := from.Users(ctx, Match{}, 1, maxRows)
-	if err != nil {
-		return err
-	}
-	for _, u := range users.Items {
-		if err := put(ctx, to, CreateUser{Name: u.Name, Password: u.Password}, &m.Users, &m.Kept.Users); err != nil {
-			return fmt.Errorf("user %s: %w", u.Name, err)
-		}
-	}
-	var kept int64
-	roles, err := from.Roles(ctx, Match{}, Match{}, 1, maxRows)
-	if err != nil {
-		return err
-	}
-	for _, r := range roles.Items {
-		if err := put(ctx, to, AddRole(r), &m.Roles, &kept); err != nil {
-			return err
-		}
-	}
-	perms, err := from.Permissions(ctx, Match{}, 1, maxRows)
-	if err != nil {
-		return err
-	}
-	for _, p := range perms.Items {
-		if err := put(ctx, to, AddPermission(p), &m.Permissions, &kept); err != nil {
-			return err
-		}
 	}
 	return nil
 }

@@ -2,9 +2,11 @@ package persistence_test
 
 import (
 	"database/sql"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -16,9 +18,18 @@ import (
 func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 	tagged := publish("a", "one")
 	tagged.Tags, tagged.Desc = new("x,y"), new("d")
+	quota := func(of persistence.CapacityOf) persistence.Op {
+		return persistence.UpdateCapacity{
+			EnsureCapacity: persistence.EnsureCapacity{Of: of, Time: now},
+			Quota:          new(int64(1)), MaxSize: new(int64(2)), MaxAggrCount: new(int64(3)), MaxAggrSize: new(int64(4)),
+		}
+	}
 	from := replica(t, tagged, publish("b", "one"), publish("b", "two"),
 		persistence.PublishGray{ConfigKey: key("a"), Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("10.0.0.1"), Content: "g", MD5: digest("g")},
 		persistence.CreateTenant{ID: "dev", Name: "Dev", Time: now},
+		persistence.UpdateTenant{ID: "dev", Name: "Renamed", Time: now.Add(time.Hour)},
+		persistence.AddPart{ConfigKey: key("b"), Datum: "1"}, persistence.AddPart{ConfigKey: key("b"), Datum: "2"},
+		quota(persistence.CapacityOf{Name: "idle"}), quota(persistence.CapacityOf{Name: "dev", Tenant: true}),
 		persistence.CreateUser{Name: "u", Password: "p", First: "ROLE_ADMIN"},
 		persistence.AddPermission{Role: "r", Resource: ":*:*", Action: "r"},
 		persistence.RevokeTokens{User: "u", Before: now},
@@ -27,15 +38,62 @@ func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 		persistence.PutPreference{User: "u", Name: "theme", Value: "dark", Bounds: persistence.PreferenceBounds{Names: 1, Bytes: 9, Rows: 1}},
 	)
 	s, ctx := mariadb.Start(t), t.Context()
+	s.Load(s.Create("old"), filepath.Join("testdata", "mysql", "nacos-2.0.3.sql"))
 	empty := func(name string) *persistence.DB {
-		return openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create(name))}})
+		o := persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create(name))}}
+		openMySQL(t, o)
+		// A database that was upgraded from Nacos 2.0 still has the table of parts.
+		must(s.DB(name).ExecContext(ctx, "CREATE TABLE config_info_aggr LIKE old.config_info_aggr"))(t)
+		return openMySQL(t, o)
 	}
 	if err := (persistence.Image{DB: from}).Load(ctx, empty("restored"), false, func() error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	must(persistence.Move(ctx, from, empty("moved"), now))(t)
-	if d := cmp.Diff(carriedRows(t, s.DB("restored")), carriedRows(t, s.DB("moved"))); d != "" {
+	moved := carriedRows(t, s.DB("moved"))
+	if d := cmp.Diff(carriedRows(t, s.DB("restored")), moved); d != "" {
 		t.Errorf("-restored +moved:\n%s", d)
+	}
+	for _, table := range []string{"config_info_aggr", "group_capacity", "tenant_capacity"} {
+		if len(moved[table]) == 0 {
+			t.Errorf("%s has no rows", table)
+		}
+	}
+}
+
+// A restore refuses such tables, and any that have rows.
+func TestMoveIntoNacos20(t *testing.T) {
+	s, ctx := mariadb.Start(t), t.Context()
+	s.Load(s.Create("nacos"), filepath.Join("testdata", "mysql", "nacos-2.0.3.sql"))
+	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, "nacos")}})
+	both := []persistence.Op{
+		persistence.CreateTenant{ID: "both", Name: "Both", Time: now}, publish("there", "x"),
+		persistence.AddRole{Role: "r", User: "both"}, persistence.AddPermission{Role: "r", Resource: ":*:*", Action: "r"},
+	}
+	for _, op := range append(both, persistence.CreateUser{Name: "both", Password: "kept"}) {
+		mustApply(t, to, op)
+	}
+	arrived := publish("new", "x")
+	arrived.Note = persistence.ArrivalNote + "old"
+	from := replica(t, append(both, arrived, persistence.CreateUser{Name: "both", Password: "p"}, persistence.CreateUser{Name: "new", Password: "p", First: "first"},
+		persistence.AddPart{ConfigKey: key("there"), Datum: "1"}, persistence.AddPart{ConfigKey: key("new"), Datum: "1"})...)
+	want := persistence.Moved{
+		Contents: persistence.Contents{Configs: 1, Users: 1}, Roles: 1, History: 1,
+		Kept: persistence.Contents{Configs: 1, Tenants: 1, Users: 1},
+	}
+	if d := cmp.Diff(want, must(persistence.Move(ctx, from, to, now))(t)); d != "" {
+		t.Error(d)
+	}
+	if u := must(to.User(ctx, "both"))(t); u.Password != "kept" {
+		t.Errorf("%+v", u)
+	}
+	for name, parts := range map[string]int{"there": 0, "new": 1} {
+		if got := must(to.Aggregates(ctx, key(name)))(t); len(got) != parts {
+			t.Errorf("parts of %s: %+v", name, got)
+		}
+	}
+	if h := must(to.HistoryOf(ctx, key("new"), 1, 1))(t).Items[0]; !h.Arrived() || h.ID != 0 {
+		t.Errorf("the arrival from another server: %+v", h)
 	}
 }
 

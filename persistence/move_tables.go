@@ -6,17 +6,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 )
 
-// movedByOps reports whether Move copies a shared table by ops, which know the layouts of Nacos
-// and how to merge. All other shared tables are copied as a restore copies them.
+// movedByOps reports whether Move copies a shared table by ops; all others are copied as a restore
+// copies them. A restore fills empty tables of Nacos 2.5 row by row. A move also meets ids that are
+// taken, older tables and the twins of Nacos 3, where one config is other rows than in the file, and
+// logouts of the same user, of which the later one must stand.
 func movedByOps(table string) bool {
-	return strings.Contains(table, "config_") ||
-		slices.Contains([]string{"tenant_info", "users", "roles", "permissions", "pharos_revocations", endedSessions}, table)
+	return slices.Contains([]string{"config_info", "config_tags_relation", "config_info_gray", "his_config_info", "pharos_revocations", endedSessions}, table)
 }
 
-// tables copies the shared tables that no other step does, and counts the usage of quotas again.
+// tables copies the shared tables that no other step does.
 func (m *Moved) tables(ctx context.Context, from, to *DB) error {
 	image, tables := Image{from}, slices.DeleteFunc(sharedTables(), movedByOps)
 	rows, err := image.source().counts(ctx, tables)
@@ -27,15 +27,29 @@ func (m *Moved) tables(ctx context.Context, from, to *DB) error {
 		if rows[table] == 0 {
 			continue
 		}
-		if _, err := to.Apply(ctx, moveTable{image, table}); m.unlessDenied(table, err) != nil {
+		res, err := to.Apply(ctx, moveTable{image, table})
+		if m.unlessDenied(table, err) != nil {
 			return fmt.Errorf("table %s: %w", table, err)
 		}
+		m.count(table, res.N, rows[table]-res.N)
 	}
-	_, err = to.Apply(ctx, CorrectUsage{time.Now()})
-	return err
+	return nil
 }
 
-// moveTable adds the rows of a table whose keys the database does not have.
+func (m *Moved) count(table string, moved, kept int64) {
+	switch table {
+	case "tenant_info":
+		m.Tenants, m.Kept.Tenants = moved, kept
+	case "users":
+		m.Users, m.Kept.Users = moved, kept
+	case "roles":
+		m.Roles = moved
+	case "permissions":
+		m.Permissions = moved
+	}
+}
+
+// moveTable adds the rows of a table whose keys the database does not have. The result's N is how many.
 type moveTable struct {
 	from  Image
 	table string
@@ -51,19 +65,40 @@ func (o moveTable) needs(*layout) string {
 }
 
 func (o moveTable) run(tx *txn) (Result, error) {
+	if o.table == aggregates && !tx.lay.aggr { // config_info has the merged parts
+		return Result{}, nil
+	}
 	ctx := tx.Statement.Context
 	cols, err := tx.columnsOf(ctx, o.table)
 	if err != nil {
 		return Result{}, err
 	}
-	cols = slices.DeleteFunc(cols, func(c string) bool { return c == "id" }) // it may be taken
-	if err := o.from.loadTable(ctx, tx, o.table, cols, tx.lay.orSkip(cols[0])); err != nil {
+	before, err := tx.source().counts(ctx, []string{o.table})
+	if err != nil {
+		return Result{}, err
+	}
+	if err := o.from.loadTable(ctx, tx, o.table, cols, true); err != nil {
 		return Result{}, err
 	}
 	if kind, ok := strings.CutSuffix(o.table, "_capacity"); ok {
-		err = o.limits(ctx, tx, kind+"_id")
+		if err := o.limits(ctx, tx, kind+"_id"); err != nil {
+			return Result{}, err
+		}
 	}
-	return Result{}, err
+	after, err := tx.source().counts(ctx, []string{o.table})
+	return Result{N: after[o.table] - before[o.table]}, err
+}
+
+// keptConfigs returns the configs that a database has, whole or in parts. Further parts would
+// change them when they are merged again.
+func (t *txn) keptConfigs(ctx context.Context) (map[ConfigKey]bool, error) {
+	const keys = "SELECT data_id, group_id, tenant_id FROM "
+	all, err := list(ctx, t.source(), keys+"config_info UNION ALL "+keys+aggregates, nil, scanHistoryKey)
+	kept := make(map[ConfigKey]bool, len(all))
+	for _, k := range all {
+		kept[k] = true
+	}
+	return kept, err
 }
 
 // limits sets those that the database leaves at their default: a server makes rows of capacity
