@@ -304,7 +304,7 @@ func (l *layout) convert(table string, cols []string, row []any) (size int) {
 		s, _ := v.(string)
 		size += len(s)
 		switch ms, _ := v.(int64); {
-		case table == aggregates && cols[i] == "tenant_id":
+		case cols[i] == "tenant_id" && slices.Contains(cols, "data_id"):
 			row[i] = l.tenant(s)
 		case !strings.HasPrefix(cols[i], "gmt_"), table == "tenant_info":
 		case table == "config_info_gray":

@@ -131,3 +131,21 @@ func sortedTexts(t *testing.T, db *sql.DB, query string, args ...any) (all []str
 	slices.Sort(all)
 	return all
 }
+
+func TestRestoreIntoTheLayoutOfNacos3(t *testing.T) {
+	k, ctx := persistence.ConfigKey{Group: "G", DataID: "app"}, t.Context()
+	from := replica(t,
+		persistence.PublishConfig{ConfigKey: k, Writer: writer("x"), Content: "one", MD5: digest("one")},
+		persistence.PublishGray{ConfigKey: k, Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("127.0.0.1"), Content: "g", MD5: digest("g")},
+	)
+	s := mariadb.Start(t)
+	o := persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("third"))}, Layout: "3"}
+	if err := (persistence.Image{DB: from}).Load(ctx, openMySQL(t, o), false, func() error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	for _, table := range []string{"config_info", "config_info_gray", "his_config_info"} {
+		if got := sortedTexts(t, s.DB("third"), "SELECT DISTINCT tenant_id FROM "+table); !slices.Equal(got, []string{"public"}) {
+			t.Errorf("%s has the tenants %q", table, got)
+		}
+	}
+}
