@@ -67,8 +67,10 @@ func TestMoveIntoNacos20(t *testing.T) {
 	s.Load(s.Create("nacos"), filepath.Join("testdata", "mysql", "nacos-2.0.3.sql"))
 	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, "nacos")}})
 	both := []persistence.Op{
-		persistence.CreateTenant{ID: "both", Name: "Both", Time: now}, publish("there", "x"),
-		persistence.AddRole{Role: "r", User: "both"}, persistence.AddPermission{Role: "r", Resource: ":*:*", Action: "r"},
+		persistence.CreateTenant{ID: "both", Name: "Both", Time: now},
+		publish("there", "x"),
+		persistence.AddRole{Role: "r", User: "both"},
+		persistence.AddPermission{Role: "r", Resource: ":*:*", Action: "r"},
 	}
 	for _, op := range append(both, persistence.CreateUser{Name: "both", Password: "kept"}) {
 		mustApply(t, to, op)
