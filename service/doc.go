@@ -6,7 +6,7 @@
 // user calls it.
 //
 //	base:
-//	  auth         users, roles, permissions and logins
+//	  auth         users, roles, permissions, tokens and logins
 //	  audit        the audit log, and who makes a change
 //	  namespace    namespaces and their protection
 //	  doctable     records: the table under cards, intentions, drafts and the like

@@ -36,7 +36,7 @@ func (n *base) openAuth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.auth, err = auth.New(ctx, auth.Options{Store: n.rows, Write: n.writer(n.rows), Signer: signer, Log: n.log, Second: second, Current: n.confirmUsers()})
+	n.auth, err = auth.New(ctx, auth.Options{Store: n.rows, Write: n.writer(n.rows), Signer: signer, Log: n.log, Second: second, Current: n.confirmUsers(), Records: n.store()})
 	if err != nil {
 		return err
 	}
@@ -179,10 +179,13 @@ func (n *base) confirmUsers() func(context.Context) error {
 		return n.confirm(n.rows)
 	}
 	var last atomic.Int64
-	return func(context.Context) error {
+	return func(ctx context.Context) error {
 		now, was := time.Now().UnixNano(), last.Load()
 		if now-was >= int64(lookAgain) && last.CompareAndSwap(was, now) {
 			n.auth.Stale() // it will be read
+			ctx, cancel := context.WithTimeout(ctx, lookAgain)
+			defer cancel()
+			_ = n.current(ctx) // tokens and groups are in the log; without a leader the tables still count
 		}
 		return nil
 	}

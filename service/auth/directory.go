@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"crypto/sha256"
 	"slices"
 	"strings"
 	"time"
@@ -19,12 +20,53 @@ type directory struct {
 	cutoff map[string]time.Time
 	ended  ended
 	admin  bool // there is a user with AdminRole
+
+	// What records add to the tables: see directories.
+	records uint64                      // how many changes of them it includes
+	derived map[string]*account         // of named tokens, and of users who have groups
+	tokens  map[[sha256.Size]byte]*pass // by the hash of their secret
 }
 
+// account is somebody who can have rights: a user, a group or a named token.
 type account struct {
 	name, hash string
 	roles      []string // sorted
+	rules      [][]rule // of each role, or the scope of a token
 	admin      bool
+	maker      *account // of a token, which may do only what its maker may too
+}
+
+// account returns the one with a name, nil if there is none.
+func (d *directory) account(name string) *account {
+	if u := d.derived[name]; u != nil {
+		return u
+	}
+	return d.users[name]
+}
+
+// find returns the first rule of the account that fits, nil if there is none.
+func (u *account) find(fits func(*rule) bool) *rule {
+	for _, rules := range u.rules {
+		for i := range rules {
+			if fits(&rules[i]) {
+				return &rules[i]
+			}
+		}
+	}
+	return nil
+}
+
+// has reports whether the account is an administrator or has a rule that fits, and its maker too.
+func (u *account) has(fits func(*rule) bool) bool {
+	return u != nil && (u.admin || u.find(fits) != nil) && (u.maker == nil || u.maker.has(fits))
+}
+
+func (d *directory) rulesOf(roles []string) [][]rule {
+	rules := make([][]rule, len(roles))
+	for i, role := range roles {
+		rules[i] = d.roles[role]
+	}
+	return rules
 }
 
 func newDirectory(users []persistence.User, roles []persistence.Role, perms []persistence.Permission, cuts []persistence.Revocation) *directory {
@@ -36,18 +78,19 @@ func newDirectory(users []persistence.User, roles []persistence.Role, perms []pe
 		d.roles[r.Role] = nil
 		d.admin = d.admin || r.Role == AdminRole
 		u := d.users[r.User]
-		if u == nil { // an LDAP user has roles and no row
+		if u == nil { // a group, or a user of a directory or a provider, has roles and no row
 			u = &account{name: r.User}
 			d.users[r.User] = u
 		}
 		u.roles = append(u.roles, r.Role)
 		u.admin = u.admin || r.Role == AdminRole
 	}
-	for _, u := range d.users {
-		slices.Sort(u.roles)
-	}
 	for _, p := range perms {
 		d.roles[p.Role] = append(d.roles[p.Role], newRule(p.Role, p.Resource, p.Action))
+	}
+	for _, u := range d.users {
+		slices.Sort(u.roles)
+		u.rules = d.rulesOf(u.roles)
 	}
 	for _, c := range cuts {
 		d.cutoff[c.User] = c.Before
@@ -76,26 +119,30 @@ func (d *directory) cutoffOf(user string) int64 {
 
 // decide returns whether user may do action to r, and by which rule.
 func (d *directory) decide(user string, r Resource, action Action) Decision {
-	u := d.users[user]
+	return d.account(user).decide(r, action)
+}
+
+func (u *account) decide(r Resource, action Action) Decision {
 	switch {
 	case u == nil:
 		return Decision{Reason: "there is no such user, or it has no role"}
 	case u.admin:
 		return Decision{Allowed: true, Reason: "the user is an administrator", Role: AdminRole}
-	case len(u.roles) == 0:
+	case len(u.rules) == 0:
 		return Decision{Reason: "the user has no role"}
 	case strings.HasPrefix(r.Fixed, consolePrefix):
 		return Decision{Reason: "only an administrator may"}
+	case u.maker != nil && !u.maker.decide(r, action).Allowed:
+		return Decision{Reason: "the maker of the token may not"}
 	}
-	for _, role := range u.roles {
-		rules := d.roles[role]
-		for i := range rules {
-			if rules[i].allows(r, action) {
-				return Decision{Allowed: true, Reason: "a permission grants it", Role: role, Pattern: rules[i].resource, Action: rules[i].action}
-			}
-		}
+	switch p := u.find(func(p *rule) bool { return p.allows(r, action) }); {
+	case p != nil:
+		return Decision{Allowed: true, Reason: "a permission grants it", Role: p.role, Pattern: p.resource, Action: p.action}
+	case u.maker != nil:
+		return Decision{Reason: "it is outside the scope of the token"}
+	default:
+		return Decision{Reason: "no permission of the user's roles grants it"}
 	}
-	return Decision{Reason: "no permission of the user's roles grants it"}
 }
 
 // Decision is the answer to whether a user may do something, with the reason.

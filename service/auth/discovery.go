@@ -1,20 +1,14 @@
 package auth
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // Discovers reports whether a permission that names Discovery lets a user look up some
 // services of a namespace.
 func (s *Service) Discovers(user, namespace string) bool {
-	d := s.dir.Load()
-	u := d.users[user]
-	return u != nil && slices.ContainsFunc(u.roles, func(role string) bool {
-		return slices.ContainsFunc(d.roles[role], func(p rule) bool {
-			return p.discovers && strings.IndexByte(p.action, byte(Read)) >= 0 && p.namespace.Match(namespaceOf(namespace))
-		})
-	})
+	u := s.dir.Load().account(user)
+	return u != nil && u.find(func(p *rule) bool {
+		return p.discovers && strings.IndexByte(p.action, byte(Read)) >= 0 && p.namespace.Match(namespaceOf(namespace))
+	}) != nil
 }
 
 // Registers notes for Governing that a user registers instances in a service.

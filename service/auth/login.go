@@ -16,8 +16,11 @@ type Session struct {
 }
 
 // Login checks a password and issues a token. address is that of the caller, for counting
-// failures.
+// failures. The password may be a named token, with any user.
 func (s *Service) Login(ctx context.Context, user, password, address string) (Session, error) {
+	if IsNamed(password) {
+		return s.loginNamed(ctx, password)
+	}
 	name, err := s.Password(ctx, user, password, address)
 	if err != nil {
 		return Session{}, err
@@ -46,6 +49,10 @@ const maxAhead = 60
 // Resume is a login with a token instead of a password: it returns the same token, with
 // the time that it has left.
 func (s *Service) Resume(token string) (Session, error) {
+	if IsNamed(token) {
+		p, err := s.use(token)
+		return s.sessionOf(p, token), err
+	}
 	t, err := s.token(token)
 	if err != nil {
 		return Session{}, err
@@ -66,7 +73,7 @@ func (s *Service) Glance(ctx context.Context, user, password, address string) (s
 }
 
 func (s *Service) password(ctx context.Context, user, password, address string, patient bool) (string, error) {
-	if user == "" || password == "" || len(user) > maxLogin {
+	if user == "" || password == "" || len(user) > maxLogin || IsNamed(password) { // a token must not reach a directory
 		return "", ErrAnonymous
 	}
 	version, hash := s.Version(), s.hashOf(user)

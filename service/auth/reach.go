@@ -8,36 +8,34 @@ type Reach struct {
 	Naming string // the same, on all of its services
 	Part   bool   // there are permissions on some groups or names of it
 	Reads  bool   // one of those lets the user read
+	Owner  bool   // the user owns it
 }
 
 // Reach returns what a user may do in a namespace.
 func (s *Service) Reach(user, namespace string) Reach {
-	d := s.dir.Load()
+	u := s.dir.Load().account(user)
 	r := Reach{
-		Config: d.actions(user, Resource{Namespace: namespace, Kind: "config"}),
-		Naming: d.actions(user, Resource{Namespace: namespace, Kind: "naming"}),
+		Config: u.actions(Resource{Namespace: namespace, Kind: Config}),
+		Naming: u.actions(Resource{Namespace: namespace, Kind: Naming}),
+		Owner:  u.owns(namespace),
 	}
-	u := d.users[user]
-	if u == nil || u.admin {
-		return r
+	// The part that a token reaches may be cut out by its scope, or by the rights of its maker.
+	in := func(p *rule) bool { return p.parts && p.namespace.Match(namespaceOf(namespace)) }
+	reads := func(p *rule) bool { return strings.IndexByte(p.action, byte(Read)) >= 0 }
+	for by := u; by != nil && !by.admin; by = by.maker {
+		r.Part = r.Part || by.find(func(p *rule) bool { return p.partial() && in(p) }) != nil
+		r.Reads = r.Reads || by.find(func(p *rule) bool { return p.partial() && in(p) && reads(p) }) != nil
 	}
-	for _, role := range u.roles {
-		for i := range d.roles[role] {
-			rule := &d.roles[role][i]
-			if rule.partial() && rule.namespace.Match(namespaceOf(namespace)) {
-				r.Part = true
-				r.Reads = r.Reads || strings.IndexByte(rule.action, byte(Read)) >= 0
-			}
-		}
-	}
+	r.Part = r.Part && u.has(func(p *rule) bool { return !p.parts || in(p) })
+	r.Reads = r.Reads && u.has(func(p *rule) bool { return (!p.parts || in(p)) && reads(p) })
 	return r
 }
 
 // Actions returns what a user may do to r: "", "r", "w" or "rw".
-func (s *Service) Actions(user string, r Resource) string { return s.dir.Load().actions(user, r) }
+func (s *Service) Actions(user string, r Resource) string { return s.dir.Load().account(user).actions(r) }
 
-func (d *directory) actions(user string, r Resource) string {
-	read, write := d.decide(user, r, Read).Allowed, d.decide(user, r, Write).Allowed
+func (u *account) actions(r Resource) string {
+	read, write := u.decide(r, Read).Allowed, u.decide(r, Write).Allowed
 	switch {
 	case read && write:
 		return "rw"
@@ -50,9 +48,9 @@ func (d *directory) actions(user string, r Resource) string {
 	}
 }
 
-// RolesOf lists the roles of a user, sorted.
+// RolesOf lists the roles of a user with those of their groups, sorted.
 func (s *Service) RolesOf(user string) []string {
-	u := s.dir.Load().users[user]
+	u := s.dir.Load().account(user)
 	if u == nil {
 		return nil
 	}

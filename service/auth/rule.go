@@ -22,7 +22,7 @@ type Resource struct {
 
 	Namespace string // "" is the public one
 	Group     string // "" is any
-	Kind      string // Naming, Config, Lock, Reveal or Discovery
+	Kind      string // Naming, Config, Lock, Reveal, Discovery or Owner
 	Name      string // of the service or the dataId; "" is any
 }
 
@@ -42,6 +42,10 @@ const Reveal = "reveal"
 // them up. Whatever grants Naming grants it too. A permission that names it, as in
 // "prod:*:discovery/*", grants nothing else, also where the kind is unknown.
 const Discovery = "discovery"
+
+// Owner is the kind for the management of a namespace. Only the permission "prod:*:owner/*" with
+// "rw" grants it, and with it everything else in that namespace, as an owner could grant that anyway.
+const Owner = "owner"
 
 // consolePrefix marks the resources for administrators only.
 const consolePrefix = "console/"
@@ -77,6 +81,7 @@ type rule struct {
 	parts                  bool
 	reveals                bool // it names the kind Reveal
 	discovers              bool // it names the kind Discovery
+	owns                   bool // it makes an owner
 	namespace, group, name service.Pattern
 	kind                   string // set if name is "kind/*", as most are
 }
@@ -90,12 +95,15 @@ func newRule(role, resource, action string) rule {
 	p := strings.ReplaceAll(resource, ".*", "*")
 	ns, rest, ok := strings.Cut(p, ":")
 	group, name, ok2 := strings.Cut(rest, ":")
+	if r.owns = group == "*" && name == Owner+"/*" && action == ReadWrite; r.owns {
+		name = "*"
+	}
 	if r.parts = ok && ok2; r.parts {
 		r.namespace, r.group, r.name = service.NewPattern(namespaceOf(ns)), service.NewPattern(group), service.NewPattern(name)
 		if kind, rest, _ := strings.Cut(name, "/"); rest == "*" && !strings.Contains(kind, "*") {
 			r.kind = kind
 		}
-		r.reveals, r.discovers = strings.HasPrefix(name, Reveal+"/"), strings.HasPrefix(name, Discovery+"/")
+		r.reveals, r.discovers = r.owns || strings.HasPrefix(name, Reveal+"/"), strings.HasPrefix(name, Discovery+"/")
 	} else {
 		r.whole = service.NewPattern(p)
 	}
@@ -104,7 +112,7 @@ func newRule(role, resource, action string) rule {
 
 // allows reports whether the rule grants action on r.
 func (p *rule) allows(r Resource, action Action) bool {
-	if strings.IndexByte(p.action, byte(action)) < 0 || r.Kind == Reveal && !p.reveals {
+	if strings.IndexByte(p.action, byte(action)) < 0 || r.Kind == Reveal && !p.reveals || r.Kind == Owner && !p.owns {
 		return false
 	}
 	if r.Kind == Discovery && !p.discovers {

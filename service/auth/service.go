@@ -15,6 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/doctable"
 )
 
 // refreshEvery is how often the tables are read again: another node, or a Nacos, may
@@ -65,6 +66,8 @@ type Options struct {
 	// Current waits until the tables have what was written on other nodes; nil if they
 	// always have.
 	Current func(ctx context.Context) error
+	// Records keeps named tokens and the groups of users. Without a DB there are none.
+	Records doctable.Store
 }
 
 // Service is authentication and authorization.
@@ -72,7 +75,7 @@ type Service struct {
 	o         Options
 	passwords *passwords
 	guard     *guard
-	dir       atomic.Pointer[directory]
+	dir       directories
 	tokens    service.Cache[string, Token] // with verified signatures; expiry and cut-off are checked each time
 
 	known atomic.Bool // the tables were read
@@ -85,6 +88,7 @@ type Service struct {
 	reloading sync.Mutex // one reload after the other, so that an older one never wins
 	removing  sync.Mutex // one removal after the other, so that one administrator stays
 	sessions  sessions
+	holders   holders
 	governing sync.Map  // user → Resource: a service that the user has registered in, with a permission on Naming
 	warned    sync.Once // logged that the default password of Nacos 1.x is in use
 }
@@ -98,6 +102,9 @@ func New(ctx context.Context, o Options) (*Service, error) {
 		return nil, err
 	}
 	if s.tokens, err = otter.New(&otter.Options[string, Token]{MaximumSize: tokensKept}); err != nil {
+		return nil, err
+	}
+	if err := s.dir.open(ctx, o.Records); err != nil {
 		return nil, err
 	}
 	s.dir.Store(newDirectory(nil, nil, nil, nil))
@@ -162,6 +169,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
+			s.storeUses(ctx)
 		case <-s.stale:
 		}
 		if err := s.Reload(ctx); err != nil && ctx.Err() == nil {
@@ -171,7 +179,7 @@ func (s *Service) Run(ctx context.Context) error {
 }
 
 // Version returns the version of the tables, for Fresh.
-func (s *Service) Version() uint64 { return s.seen.Load() }
+func (s *Service) Version() uint64 { return s.seen.Load() + s.dir.changes.Load() }
 
 // freshTime limits the wait for what other nodes have written.
 const freshTime = time.Second
@@ -191,7 +199,7 @@ func (s *Service) Fresh(ctx context.Context, version uint64) bool {
 	if s.changes.Load() != s.seen.Load() && s.Reload(ctx) != nil {
 		return false
 	}
-	return s.seen.Load() != version
+	return s.Version() != version
 }
 
 // Close ends what New started.
@@ -219,8 +227,15 @@ func (s *Service) HasAdmin() bool { return s.dir.Load().admin }
 // while it is unknown whether there is one.
 func (s *Service) Settled() bool { return s.admin.Load() || !s.known.Load() }
 
-// Token returns the user of a token.
+// Token returns the user of a token. That of a named token is a name of its own.
 func (s *Service) Token(token string) (string, error) {
+	if IsNamed(token) {
+		p, err := s.use(token)
+		if err != nil {
+			return "", err
+		}
+		return p.account.name, nil
+	}
 	t, err := s.token(token)
 	return t.User, err
 }
@@ -249,12 +264,7 @@ func (s *Service) token(token string) (Token, error) {
 // gone, or it was revoked.
 func (s *Service) void(t Token) bool {
 	d := s.dir.Load()
-	if u := d.users[t.User]; u == nil || u.hash == "" { // not in the table
-		if s.o.Second == nil || !strings.HasPrefix(t.User, ldapPrefix) {
-			return true
-		}
-	}
-	return d.revoked(t)
+	return !s.exists(d, t.User) || d.revoked(t)
 }
 
 // Authorize returns nil if user may do action to r.
@@ -274,7 +284,7 @@ func (s *Service) Explain(user string, r Resource, action Action) Decision {
 func (s *Service) IsAdmin(user string) bool { return s.dir.Load().isAdmin(user) }
 
 func (d *directory) isAdmin(user string) bool {
-	u := d.users[user]
+	u := d.account(user)
 	return u != nil && u.admin
 }
 

@@ -8,18 +8,15 @@ func (v Viewer) SeesIn(namespace, kind string) (some, all bool) {
 	if v.User == nil {
 		return true, true
 	}
-	d := v.auth.dir.Load()
-	u := d.users[*v.User]
-	if u == nil || u.admin {
-		return u != nil, u != nil
-	}
-	for _, role := range u.roles {
-		for i := range d.roles[role] {
-			may, must := d.roles[role][i].showsIn(namespace, kind)
-			some, all = some || may, all || must
-		}
-	}
-	return some, all
+	u := v.auth.dir.Load().account(*v.User)
+	some = u.has(func(p *rule) bool {
+		may, _ := p.showsIn(namespace, kind)
+		return may
+	})
+	return some, some && u.has(func(p *rule) bool {
+		_, must := p.showsIn(namespace, kind)
+		return must
+	})
 }
 
 // showsIn is SeesIn for one rule.

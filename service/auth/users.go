@@ -38,6 +38,9 @@ func (s *Service) CreateUser(ctx context.Context, name, password string) error {
 	if err := s.revoke(ctx, name); err != nil {
 		return err
 	}
+	if err := s.forget(ctx, name); err != nil {
+		return err
+	}
 	err = s.commit(ctx, persistence.CreateUser{Name: name, Password: hash})
 	if errors.Is(err, persistence.ErrExists) {
 		return taken
@@ -51,6 +54,8 @@ func checkUser(name, password string) error {
 		return service.Errorf(service.BadParam, "username is blank")
 	case utf8.RuneCountInString(name) > maxName:
 		return service.Errorf(service.BadParam, "username is longer than %d characters", maxName)
+	case IsNamed(password):
+		return service.Errorf(service.BadParam, "this password has the form of a token: choose another one")
 	case password == "":
 		return service.Errorf(service.BadParam, "password is blank")
 	case len(password) > maxPassword:
@@ -90,18 +95,21 @@ func (s *Service) CreateAdmin(ctx context.Context, password string) (string, err
 	return password, stored(err)
 }
 
-// RemoveUser removes a user with their roles, so that a later user of the same name does
+// RemoveUser removes a user with their roles and named tokens, so that a later user of the same name does
 // not inherit them, and makes their tokens void. It is no error if there is no such user.
 // An administrator cannot be removed.
 func (s *Service) RemoveUser(ctx context.Context, name string) error {
 	s.Fresh(ctx, 0) // the decision rests on this node's data
-	if s.IsAdmin(name) {
+	if u := s.dir.Load().users[name]; u != nil && u.admin { // one by a provider's word may go
 		return service.Errorf(service.BadParam, "cannot delete admin: %s", name)
 	}
 	if err := s.revoke(ctx, name); err != nil {
 		return err
 	}
-	return stored(s.commit(ctx, persistence.RemoveUser{Name: name, Roles: true}))
+	if err := s.commit(ctx, persistence.RemoveUser{Name: name, Roles: true}); err != nil {
+		return stored(err)
+	}
+	return s.forget(ctx, name)
 }
 
 // ChangePassword sets a user's password and makes their tokens void.
@@ -128,6 +136,9 @@ func (s *Service) ChangePassword(ctx context.Context, name, password string) err
 // Logout makes all tokens of a user void. It is refused with service.Unsupported if the
 // database has no table for that and its user may not create one.
 func (s *Service) Logout(ctx context.Context, name string) error {
+	if u := s.dir.Load().account(name); u != nil && u.maker != nil {
+		return service.Errorf(service.BadParam, "a named token does not log out: revoke it")
+	}
 	err := s.cut(ctx, name)
 	if errors.Is(err, persistence.ErrUnsupported) {
 		return service.Errorf(service.Unsupported, "tokens cannot be made void: the database user may not make the table for it")
@@ -175,10 +186,9 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	return stored(err)
 }
 
-// mayHaveRoles reports whether a user is known, or could be one of a directory.
+// mayHaveRoles reports whether a user is known, or could be a user or a group of a directory.
 func (s *Service) mayHaveRoles(user string) bool {
-	u := s.dir.Load().users[user]
-	return u != nil && u.hash != "" || s.o.Second != nil && strings.HasPrefix(user, ldapPrefix)
+	return s.exists(s.dir.Load(), user) || s.o.Second != nil && strings.HasPrefix(user, groupPrefix)
 }
 
 // RemoveRole takes a role from a user, or from all users if user is blank. The last

@@ -1,0 +1,183 @@
+package auth
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/doctable"
+)
+
+// Limits of named tokens.
+const (
+	maxTokens       = 10_000
+	maxTokensOfUser = 1000
+	maxScope        = 100 // permissions
+	maxResource     = 512 // bytes, as in Nacos's table
+	longestToken    = 3650 * 24 * time.Hour
+)
+
+// tokenMark is between the maker and the name in the name under which a token acts: "ann (token ci)".
+const tokenMark = " (token "
+
+var tokenName = regexp.MustCompile(`^[\p{L}\p{N}_.-]{1,40}$`)
+
+// Permission is a part of the scope of a token, written as those of roles are.
+type Permission struct {
+	Resource string `json:"resource"`
+	Action   string `json:"action"`
+}
+
+// NamedToken is the credential of a program. It may do what both its scope and, at that moment,
+// the rights of its maker allow.
+type NamedToken struct {
+	Name    string       `json:"name"`
+	Maker   string       `json:"username"`
+	Admin   bool         `json:"admin"` // its scope is that of an administrator
+	Scope   []Permission `json:"scope"`
+	Created int64        `json:"created"` // unix ms
+	Expires int64        `json:"expires"`
+	Used    int64        `json:"lastUsed"` // 0: never
+}
+
+// namedToken is the record of a token, under the name as which it acts.
+type namedToken struct {
+	NamedToken
+
+	Hash string `json:"hash"` // SHA-256 of the secret, which is too random to need a slow one
+}
+
+func actingName(maker, name string) string { return maker + tokenMark + name + ")" }
+
+// Person returns the maker of a token by the name under which it acts, and any other name as it is.
+func Person(user string) string {
+	if i := strings.LastIndex(user, tokenMark); i > 0 && strings.HasSuffix(user, ")") {
+		return user[:i]
+	}
+	return user
+}
+
+var errByToken = service.Errorf(service.Forbidden, "a token cannot do this: log in as a person")
+
+// CreateToken makes a token with the Name, Admin and Scope of t, and returns its secret, which is
+// not stored.
+func (s *Service) CreateToken(ctx context.Context, maker string, t NamedToken, valid time.Duration) (secret string, _ NamedToken, err error) {
+	s.Fresh(ctx, 0) // the decision rests on this node's data
+	now := time.Now()
+	t.Maker, t.Created, t.Expires, t.Used = maker, now.UnixMilli(), now.Add(valid).UnixMilli(), 0
+	t.Scope = append([]Permission{}, t.Scope...)
+	if err := cmp.Or(s.checkMaker(&t), t.check(valid), s.checkScope(&t)); err != nil {
+		return "", t, err
+	}
+	secret = secretPrefix + rand.Text()[:secretLength]
+	hash := sha256.Sum256([]byte(secret))
+	ref := doctable.Ref{Key: doctable.Key{Name: actingName(maker, t.Name)}, Author: maker}
+	_, err = s.dir.named.Change(ctx, ref, func(old doctable.Record[namedToken]) (*namedToken, error) {
+		if old.Value != nil || s.dir.Load().users[ref.Key.Name] != nil {
+			return nil, service.Errorf(service.Conflict, "you have a token %s already: revoke it, or choose another name", t.Name)
+		}
+		return &namedToken{t, hex.EncodeToString(hash[:])}, nil
+	})
+	if err != nil {
+		return "", t, err
+	}
+	return secret, t, nil
+}
+
+func (s *Service) checkMaker(t *NamedToken) error {
+	switch {
+	case s.dir.named == nil:
+		return errNoRecords
+	case Person(t.Maker) != t.Maker: // or a token could outlive itself
+		return errByToken
+	case !s.exists(s.dir.Load(), t.Maker):
+		return service.Errorf(service.Unauthorized, "a token needs a maker: log in")
+	case len(s.NamedTokens(&t.Maker)) >= maxTokensOfUser:
+		return service.Errorf(service.TooLarge, "a user may have %d tokens: revoke one first", maxTokensOfUser)
+	}
+	return nil
+}
+
+func (t *NamedToken) check(valid time.Duration) error {
+	switch {
+	case !tokenName.MatchString(t.Name):
+		return service.Errorf(service.BadParam, "the name of a token must have 1 to 40 letters, digits, _, . or -")
+	case valid < time.Second || valid > longestToken:
+		return service.Errorf(service.BadParam, "a token must expire within %.0f days", longestToken.Hours()/24)
+	case t.Admin == (len(t.Scope) > 0):
+		return service.Errorf(service.BadParam, "give a token either a scope or the rights of an administrator")
+	case len(t.Scope) > maxScope:
+		return service.Errorf(service.TooLarge, "a scope may have %d permissions: join some with *", maxScope)
+	}
+	for _, p := range t.Scope {
+		switch r := p.Resource; {
+		case p.Action != "r" && p.Action != "w" && p.Action != ReadWrite:
+			return service.Errorf(service.BadParam, "action must be r, w or rw")
+		case r == "" || len(r) > maxResource || !utf8.ValidString(r) || strings.ContainsFunc(r, unicode.IsControl):
+			return service.Errorf(service.BadParam, "a resource must be one line of at most %d bytes, such as shop:*:config/*", maxResource)
+		case strings.HasPrefix(r, consolePrefix):
+			return service.Errorf(service.BadParam, "%s needs a token with the rights of an administrator", r)
+		}
+	}
+	return nil
+}
+
+// checkScope tells the maker at once of a scope that would not work. Each call is checked anyway.
+func (s *Service) checkScope(t *NamedToken) error {
+	u := s.dir.Load().account(t.Maker)
+	if t.Admin && (u == nil || !u.admin) {
+		return service.Errorf(service.Forbidden, "only an administrator can give a token those rights")
+	}
+	for _, p := range t.Scope {
+		if !strings.Contains(u.actions(reached(p.Resource)), p.Action) {
+			return service.Errorf(service.Forbidden, "you do not have the right %s to all of %s yourself: narrow the scope", p.Action, p.Resource)
+		}
+	}
+	return nil
+}
+
+// NamedTokens lists the tokens of a maker, or all if maker is nil, by maker and name.
+func (s *Service) NamedTokens(maker *string) []NamedToken {
+	all, d := []NamedToken{}, s.dir.Load()
+	if s.dir.named == nil {
+		return all
+	}
+	for _, r := range s.dir.named.Records {
+		if r.Value == nil || maker != nil && r.Value.Maker != *maker {
+			continue
+		}
+		t := r.Value.NamedToken
+		if p := d.tokens[r.Value.hash()]; p != nil {
+			t.Used = max(t.Used, p.used.Load())
+		}
+		all = append(all, t)
+	}
+	slices.SortFunc(all, func(a, b NamedToken) int { return cmp.Or(cmp.Compare(a.Maker, b.Maker), cmp.Compare(a.Name, b.Name)) })
+	return all
+}
+
+// RevokeToken removes a token. Its maker and administrators may, and so may the token itself.
+func (s *Service) RevokeToken(ctx context.Context, who Viewer, maker, name string) error {
+	key := actingName(maker, name)
+	switch {
+	case s.dir.named == nil:
+		return errNoRecords
+	case !who.Admin() && *who.User != maker && *who.User != key:
+		return service.Errorf(service.Forbidden, "only its maker or an administrator can revoke a token")
+	}
+	return s.dir.named.Update(ctx, key, func(old *namedToken) (none *namedToken, _ error) {
+		if old == nil || old.Maker != maker {
+			return old, service.Errorf(service.NotFound, "%s has no token %s", maker, name)
+		}
+		return none, nil
+	})
+}

@@ -1,0 +1,122 @@
+package auth
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// The secret of a named token is a prefix, by which scanners can find it, and 130 random bits.
+const (
+	secretPrefix = "pharos_" //nolint:gosec // only the prefix
+	secretLength = 26
+)
+
+// storeUseEvery is how far the stored last use of a token may lag, so that use costs few writes.
+const storeUseEvery = time.Hour
+
+// IsNamed reports whether a token or a password has the form of the secret of a named token.
+func IsNamed(text string) bool {
+	rest, ok := strings.CutPrefix(text, secretPrefix)
+	return ok && len(rest) == secretLength && strings.Trim(rest, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
+}
+
+// pass is a named token, prepared for calls.
+type pass struct {
+	*namedToken
+
+	account *account
+	used    *atomic.Int64 // unix ms of its last use at this node; directories hand it on
+}
+
+func (t *namedToken) hash() (h [sha256.Size]byte) {
+	if b, err := hex.DecodeString(t.Hash); err == nil {
+		copy(h[:], b)
+	}
+	return h
+}
+
+// addToken makes the account of a token, unless a user has its name. before may be nil.
+func (d *directory) addToken(name string, t *namedToken, before *directory) {
+	if t == nil || d.account(name) != nil || Person(t.Maker) != t.Maker {
+		return
+	}
+	maker := d.account(t.Maker)
+	if maker == nil { // who may exist without a role
+		maker = &account{name: t.Maker}
+	}
+	p := &pass{namedToken: t, account: &account{name: name, maker: maker, admin: t.Admin && maker.admin}}
+	if before != nil && before.tokens[t.hash()] != nil {
+		known := before.tokens[t.hash()]
+		p.used, p.account.rules = known.used, known.account.rules
+	} else {
+		scope := make([]rule, len(t.Scope))
+		for i, x := range t.Scope {
+			scope[i] = newRule("", x.Resource, x.Action)
+		}
+		p.used, p.account.rules = new(atomic.Int64), [][]rule{scope}
+	}
+	d.derived[name], d.tokens[t.hash()] = p.account, p
+}
+
+// use returns the token of a secret if it is valid, and notes its use.
+func (s *Service) use(secret string) (*pass, error) {
+	var text [len(secretPrefix) + secretLength]byte // which saves an allocation
+	copy(text[:], secret)
+	d, now := s.dir.Load(), time.Now().UnixMilli()
+	p := d.tokens[sha256.Sum256(text[:])]
+	if p == nil || now >= p.Expires || !s.exists(d, p.Maker) {
+		return nil, ErrExpired
+	}
+	if now-p.used.Load() >= time.Second.Milliseconds() { // or all cores would write one word
+		p.used.Store(now)
+	}
+	return p, nil
+}
+
+// loginNamed is a login with a named token. The answer has that very token, so revoking it ends
+// all that came of it.
+func (s *Service) loginNamed(ctx context.Context, secret string) (Session, error) {
+	version := s.Version()
+	p, err := s.use(secret)
+	if err != nil && s.Fresh(ctx, version) {
+		p, err = s.use(secret)
+	}
+	return s.sessionOf(p, secret), err
+}
+
+// sessionOf returns the login with a named token, none if p is nil.
+func (s *Service) sessionOf(p *pass, secret string) Session {
+	if p == nil {
+		return Session{}
+	}
+	left := min(s.o.Signer.valid, time.Until(time.UnixMilli(p.Expires))).Truncate(time.Second)
+	return Session{User: p.account.name, Token: secret, TTL: max(time.Second, left), Admin: p.account.admin}
+}
+
+// storeUses writes the last uses at this node to the records. What fails is left to the next time.
+func (s *Service) storeUses(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	defer cancel()
+	for _, p := range s.dir.Load().tokens {
+		used := p.used.Load()
+		if used-p.Used < storeUseEvery.Milliseconds() {
+			continue
+		}
+		err := s.dir.named.Update(ctx, p.account.name, func(old *namedToken) (*namedToken, error) {
+			if old == nil || old.Hash != p.Hash || used-old.Used < storeUseEvery.Milliseconds() {
+				return old, nil
+			}
+			next := *old
+			next.Used = used
+			return &next, nil
+		})
+		if err != nil {
+			s.o.Log.Debug("the last use of a token is not stored yet", "error", err)
+			return
+		}
+	}
+}

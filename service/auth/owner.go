@@ -1,0 +1,81 @@
+package auth
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+func (u *account) owns(namespace string) bool {
+	return u.decide(Resource{Namespace: namespace, Kind: Owner}, Write).Allowed
+}
+
+// OwnsSome reports whether a user owns any namespace.
+func (s *Service) OwnsSome(user string) bool {
+	return s.dir.Load().account(user).has(func(p *rule) bool { return p.owns })
+}
+
+// Admin reports whether the user may do everything.
+func (v Viewer) Admin() bool { return v.User == nil || v.auth.IsAdmin(*v.User) }
+
+// Owns reports whether the user owns a namespace. An administrator owns all.
+func (v Viewer) Owns(namespace string) bool {
+	return v.Allows(Resource{Namespace: namespace, Kind: Owner}, Write)
+}
+
+// MustOwn returns a refusal unless the user owns a namespace.
+func (v Viewer) MustOwn(namespace string) error {
+	if v.Owns(namespace) {
+		return nil
+	}
+	return service.Errorf(service.Forbidden, "only an administrator or an owner of the namespace %s may do this", service.NamespaceID(namespace))
+}
+
+// MayGrant returns why the user may not give or take a permission on a resource.
+func (v Viewer) MayGrant(resource string) error {
+	// A Nacos on the same database reads a regular expression, in which "|" would reach outside.
+	odd := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("_-.:*/@", r)
+	}
+	switch r := reached(resource); {
+	case v.Admin():
+		return nil
+	case r.Fixed != "":
+		return service.Errorf(service.Forbidden, "an owner grants rights in a namespace: write the resource as namespace:group:kind/name")
+	case strings.ContainsFunc(resource, odd):
+		return service.Errorf(service.Forbidden, "an owner may use only letters, digits and _ - . : * / @ in a resource")
+	default:
+		return v.MustOwn(r.Namespace)
+	}
+}
+
+// reached returns a stored pattern as a resource. A rule that matches it, with each "*" as a
+// character, matches everything that the pattern does.
+func reached(pattern string) Resource {
+	pattern = strings.ReplaceAll(pattern, ".*", "*")
+	parts := strings.SplitN(pattern, ":", 3)
+	if len(parts) < 3 {
+		return Resource{Fixed: orAny(pattern)}
+	}
+	kind, name, _ := strings.Cut(parts[2], "/")
+	return Resource{Namespace: parts[0], Group: parts[1], Kind: kind, Name: name}
+}
+
+// MayStaff returns why the user may not change who has a role. An owner may for the roles that are
+// named after the namespace, as "shop/readers" is, unless they have rights elsewhere: any other
+// role may get those later, or stand for a team in alarms.
+func (v Viewer) MayStaff(role string) error {
+	if v.Admin() {
+		return nil
+	}
+	namespace, _, named := strings.Cut(role, "/")
+	if !named || namespace == "" || !v.Owns(namespace) {
+		return service.Errorf(service.Forbidden, "an owner chooses the members only of teams whose name begins with the namespace and a slash, as shop/readers does")
+	}
+	if slices.ContainsFunc(v.auth.dir.Load().roles[role], func(p rule) bool { r := reached(p.resource); return r.Fixed != "" || !v.Owns(r.Namespace) }) {
+		return service.Errorf(service.Forbidden, "the team %s has rights outside your namespaces: ask an administrator", role)
+	}
+	return v.auth.CheckTeam(role)
+}
