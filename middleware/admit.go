@@ -22,6 +22,10 @@ type Call struct {
 	// Filtered is set if the handler leaves out what the caller may not read. A permission to
 	// read any part of the namespace is enough then.
 	Filtered bool
+
+	// Named is set by Admit to the named token without which the call would have been refused. What
+	// the call begins has to end once Holds is false for it.
+	Named string
 }
 
 // Admit decides about a call as Authorize does about a request. It returns the caller, ""
@@ -59,15 +63,28 @@ func (g *Guard) Viewer(a *Access, user string) auth.Viewer {
 
 // identifyCall returns the user whose credentials the headers of a call have.
 func (g *Guard) identifyCall(ctx context.Context, mode Mode, c *Call) (string, error) {
-	if t, ok := strings.CutPrefix(c.Header("Authorization"), "Bearer "); ok && t != "" {
-		return g.o.Auth.Token(t)
+	token, ok := strings.CutPrefix(c.Header("Authorization"), "Bearer ")
+	if !ok || token == "" {
+		token = c.Header("accessToken")
 	}
-	if t := c.Header("accessToken"); t != "" {
-		return g.o.Auth.Token(t)
+	if token == "" {
+		name := c.Header("username")
+		if name == "" {
+			return "", auth.ErrAnonymous
+		}
+		if token = c.Header("password"); !auth.IsNamed(token) {
+			return g.password(ctx, mode, login{name, token, hostOf(c.Remote), "a gRPC client"})
+		}
 	}
-	name := c.Header("username")
-	if name == "" {
-		return "", auth.ErrAnonymous
+	user, err := g.o.Auth.Token(token)
+	if err == nil && mode == Enforce && auth.IsNamed(token) {
+		c.Named = token
 	}
-	return g.passwords(mode)(ctx, name, c.Header("password"), hostOf(c.Remote))
+	return user, err
+}
+
+// Holds reports whether a named token is still valid, and counts as a use of it.
+func (g *Guard) Holds(token string) bool {
+	_, err := g.o.Auth.Token(token)
+	return err == nil
 }

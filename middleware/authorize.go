@@ -141,8 +141,8 @@ func (g *Guard) check(q *Request) error {
 	}
 	q.User = user
 	a := q.access
-	if a.Each || a.Self {
-		return nil // the handler calls May for each resource
+	if a.Each || a.Self || a.Owners && g.o.Auth.OwnsSome(user) {
+		return nil // the handler asks about each resource
 	}
 	return eachResource(q, a, func(r auth.Resource) error { return g.permit(user, a, r) })
 }
@@ -271,67 +271,6 @@ func (q *Request) Asked() bool { return q.guard != nil }
 
 // Guarded reports whether the caller had to authenticate.
 func (q *Request) Guarded() bool { return q.guard != nil && q.mode == Enforce }
-
-// identify returns the user whose credentials the request has: a session, a token, or a
-// name and a password. The names of headers and parameters are case-insensitive, and a
-// parameter takes precedence over the header.
-func (g *Guard) identify(q *Request) (string, error) {
-	if c := q.session(); c != "" && !q.tokened() {
-		s, err := g.o.Auth.Session(c)
-		if err == nil {
-			g.o.Auth.SeeSession(s, q.Address(), q.Header("User-Agent"))
-		}
-		return s.User, err
-	}
-	if q.mute() {
-		return "", auth.ErrAnonymous // as most calls while refusals are only counted
-	}
-	if t := BearerToken(q); t != "" {
-		return g.o.Auth.Token(t)
-	}
-	if t := fromEither(q, "accessToken", "Accesstoken"); t != "" {
-		return g.o.Auth.Token(t)
-	}
-	check := g.passwords(q.mode)
-	if q.Route.Access.Basic {
-		if user, password, ok := q.HTTP().BasicAuth(); ok {
-			return check(q.Context(), user, password, q.Address())
-		}
-	}
-	return check(q.Context(), fromEither(q, "username", "Username"), fromEither(q, "password", "Password"), q.Address())
-}
-
-// passwords returns the function that checks passwords. Callers that are let in anyway
-// are not delayed after wrong passwords.
-func (g *Guard) passwords(mode Mode) func(ctx context.Context, user, password, address string) (string, error) {
-	if mode == Observe {
-		return g.o.Auth.Glance
-	}
-	return g.o.Auth.Password
-}
-
-// mute reports whether a request has no credentials except, possibly, a session.
-func (q *Request) mute() bool {
-	h := q.Gin.Request.Header
-	return !q.Params.mayIdentify() && len(h["Authorization"]) == 0 && len(h["Accesstoken"]) == 0 && len(h["Username"]) == 0
-}
-
-// BearerToken returns the token of the Authorization parameter or header, of which the
-// parameter takes precedence; "" if it has another scheme.
-func BearerToken(q *Request) string {
-	t, ok := strings.CutPrefix(fromEither(q, "Authorization", "Authorization"), "Bearer ")
-	if !ok {
-		return ""
-	}
-	return t
-}
-
-func fromEither(q *Request, param, header string) string {
-	if v := q.Params.Fold(param); v != "" {
-		return v
-	}
-	return q.Header(header)
-}
 
 // Address returns the IP address of the socket that the request came from. It ignores
 // headers, which any client can set.

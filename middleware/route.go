@@ -63,6 +63,9 @@ type Access struct {
 	// Self is set if every logged-in user may call the route for themselves: the handler
 	// checks that.
 	Self bool
+	// Owners is set if the owner of any namespace gets to the handler without the permission. The
+	// handler or its service asks Request.Viewer whether the caller owns what the request is about.
+	Owners bool
 	// Basic is set if callers may use HTTP Basic authentication, as Prometheus does.
 	Basic bool
 	// Discovery is set if the route registers or looks up instances as an SDK does: a permission
@@ -111,6 +114,12 @@ func (a Access) Closed() Access {
 // Always returns the access of a route that stays guarded if authorization is off.
 func (a Access) Always() Access {
 	a.Credentials = true
+	return a
+}
+
+// OrOwner returns the access of a route that owners may call too, for their namespaces.
+func (a Access) OrOwner() Access {
+	a.Owners = true
 	return a
 }
 

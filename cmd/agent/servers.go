@@ -90,7 +90,7 @@ func newServers(ctx context.Context, f *File, o Options) (*servers, error) {
 		return errors.New("the server redirects: name its final address in servers")
 	}}}
 	for _, address := range f.Servers {
-		c, err := client.New(client.Options{Server: address, User: f.User, Password: password, HTTP: s.http, LoginV1: true, LoginPause: loginPause})
+		c, err := client.New(client.Options{Server: address, User: f.User, Password: password, Program: "pharos agent", HTTP: s.http, LoginV1: true, LoginPause: loginPause})
 		if err != nil {
 			return nil, err
 		}

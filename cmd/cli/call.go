@@ -47,7 +47,7 @@ func (c *Call) Arg(i int) string {
 var sharedFlags = []string{"server", "user", "profile", "ca", "timeout", "namespace", "group", "o"}
 
 func (cmd *Command) newCall(p Process) *Call {
-	f := flag.NewFlagSet("pharos", flag.ContinueOnError)
+	f := flag.NewFlagSet(strings.TrimSpace("pharos "+cmd.Name), flag.ContinueOnError)
 	c := &Call{Process: p, flags: f}
 	f.StringVar(&c.Server, "server", "", "the `address` of the server, a URL or HOST:PORT; PHAROS_SERVER")
 	f.String("user", "", "the `name` of the user; PHAROS_USER, with the password in PHAROS_PASSWORD")

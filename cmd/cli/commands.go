@@ -19,6 +19,7 @@ func commands() []*Command {
 		ruleCommands(),
 		dnsCommands(),
 		userCommands(),
+		tokenCommands(),
 		namespaceCommands(),
 		backupCommands(),
 		migrationCommands(),
@@ -33,7 +34,7 @@ var groups = []struct{ title, words string }{
 	{"Run a server or an agent", "serve settings preflight ready agent"},
 	{"Configs and services", "config service instance namespace rule dns"},
 	{"Changes", "changes draft rollout"},
-	{"Access", "login logout profile user"},
+	{"Access", "login logout profile user token"},
 	{"Operations", "doctor explain bundle cluster drain recover"},
 	{"Keep and move data", "backup storage migrate replicate"},
 	{"Other commands", ""},
@@ -66,6 +67,7 @@ var nouns = map[string]string{
 	"rule":       "manage the traffic rules of Sentinel, Dubbo and gateways",
 	"service":    "manage services",
 	"storage":    "fill the storage of a stopped server",
+	"token":      "manage the tokens that programs use in place of a password",
 	"user":       "manage users, roles and permissions",
 }
 

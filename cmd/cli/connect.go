@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // parallel is how many requests a command has in flight.
@@ -70,7 +71,7 @@ func resolve(c *Call, saved *profile, named bool) profile {
 	if user := setting("user", p.User); user != p.User {
 		p.User, p.Token = user, ""
 	}
-	if !named && c.Getenv("PHAROS_USER") != "" && c.Getenv("PHAROS_PASSWORD") != "" { // unlike a token, they do not expire
+	if password := c.Getenv("PHAROS_PASSWORD"); !named && (c.Getenv("PHAROS_USER") != "" && password != "" || auth.IsNamed(password)) { // they outlast a saved login
 		p.Token = ""
 	}
 	p.Namespace, p.CA = setting("namespace", p.Namespace), setting("ca", p.CA)
@@ -106,7 +107,10 @@ func dial(c *Call, p profile, password string) (err error) {
 	}
 	o := client.Options{Server: p.Server, Token: p.Token, HTTP: &http.Client{Transport: transport, Timeout: Flag[time.Duration](c, "timeout")}}
 	if p.Token == "" && password != "" { // an empty one would count as a failed login
-		o.User, o.Password = p.User, password
+		o.User, o.Password, o.Program = p.User, password, c.flags.Name()
+		if auth.IsNamed(password) { // which needs no user
+			o.User = cmp.Or(o.User, "token")
+		}
 	}
 	c.Server, c.Namespace = p.Server, p.Namespace
 	if c.Client, err = client.New(o); err != nil {

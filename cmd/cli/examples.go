@@ -104,6 +104,10 @@ var examples = map[string]string{
 	"dns import": "pharos dns import corp.example corp.zone --prune",
 
 	"user":             "pharos user create ann\npharos user grant developers 'dev:*:*' rw",
+	"token":            "pharos token create ci 'shop:*:config/*=rw'\npharos token list",
+	"token list":       "pharos token list",
+	"token create":     "pharos token create orders 'shop:*:discovery/*=rw' 'shop:*:config/orders*=r' --valid 365d\npharos token create replicate --admin",
+	"token revoke":     "pharos token revoke ci\npharos token revoke orders --of ann",
 	"user list":        "pharos user list",
 	"user get":         "pharos user get ann",
 	"user create":      "pharos user create ann\necho $PASSWORD | pharos user create orders",

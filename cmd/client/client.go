@@ -24,6 +24,7 @@ type Options struct {
 	User     string // "" calls without a login
 	Password string
 	Token    string       // of an earlier login; used if there is no User
+	Program  string       // the User-Agent of its logins, by which the doctor names it; may be ""
 	LoginV1  bool         // logs in as servers before Nacos 3 expect it
 	HTTP     *http.Client // nil is one with a timeout of Timeout
 
@@ -295,7 +296,11 @@ func (c *Client) login(ctx context.Context, again bool) (string, error) {
 	if c.o.LoginV1 {
 		path = "/v1/auth/users/login"
 	}
-	b, err := c.send(ctx, &request{method: http.MethodPost, path: path, params: url.Values{"username": {c.o.User}, "password": {c.o.Password}}}, "")
+	r := request{method: http.MethodPost, path: path, params: url.Values{"username": {c.o.User}, "password": {c.o.Password}}}
+	if c.o.Program != "" {
+		r.header = http.Header{"User-Agent": {c.o.Program}}
+	}
+	b, err := c.send(ctx, &r, "")
 	if err != nil {
 		err = fmt.Errorf("the login of %s: %w", c.o.User, err)
 		if e, ok := errors.AsType[*Error](err); ok && e.Status < http.StatusInternalServerError {

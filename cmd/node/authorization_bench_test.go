@@ -14,6 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/doctable"
 )
 
 // What authorization adds to a request of a hot path, the token in its query:
@@ -30,7 +31,7 @@ func BenchmarkAuthorization(b *testing.B) {
 	}
 	gin.SetMode(gin.ReleaseMode)
 	log := slog.New(slog.DiscardHandler)
-	a, err := auth.New(b.Context(), auth.Options{Store: db, Write: db.Apply, Signer: signer, Log: log})
+	a, err := auth.New(b.Context(), auth.Options{Store: db, Write: db.Apply, Signer: signer, Log: log, Records: doctable.Store{DB: db, Write: db.Apply, Log: log}})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -47,9 +48,17 @@ func BenchmarkAuthorization(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+	scope := []auth.Permission{{Resource: "dev:*:naming/*", Action: "rw"}, {Resource: "dev:*:config/*", Action: "rw"}}
+	named, _, err := a.CreateToken(ctx, "u", auth.NamedToken{Name: "app", Scope: scope}, time.Hour)
+	if err != nil {
+		b.Fatal(err)
+	}
+	const beat, config = "namespaceId=dev&serviceName=G%40%40orders&ip=192.0.2.1&port=8080&groupName=G&accessToken=", "dataId=app.yaml&group=G&tenant=dev&accessToken="
 	for _, c := range []struct{ name, resource, query string }{
-		{"beat", middleware.NamingResource, "namespaceId=dev&serviceName=G%40%40orders&ip=192.0.2.1&port=8080&groupName=G"},
-		{"config", middleware.ConfigResource, "dataId=app.yaml&group=G&tenant=dev"},
+		{"beat", middleware.NamingResource, beat + login.Token},
+		{"config", middleware.ConfigResource, config + login.Token},
+		{"beat with a named token", middleware.NamingResource, beat + named},
+		{"config with a named token", middleware.ConfigResource, config + named},
 	} {
 		for _, mode := range []middleware.Mode{middleware.Off, middleware.Enforce} {
 			name := c.name + map[middleware.Mode]string{middleware.Off: "/off", middleware.Enforce: "/enforce"}[mode]
@@ -64,7 +73,7 @@ func BenchmarkAuthorization(b *testing.B) {
 				Do: func(*middleware.Request) (any, error) { return nil, nil },
 			}
 			h := middleware.Serve(r, middleware.Chain(r, r.Do, middleware.Parse(1<<20, 1<<20, time.Second, ""), g.Authorize()), nil)
-			req := httptest.NewRequestWithContext(ctx, http.MethodPut, "/?"+c.query+"&accessToken="+login.Token, http.NoBody)
+			req := httptest.NewRequestWithContext(ctx, http.MethodPut, "/?"+c.query, http.NoBody)
 			gc, _ := gin.CreateTestContext(httptest.NewRecorder())
 			gc.Request = req
 			b.Run(name, func(b *testing.B) {

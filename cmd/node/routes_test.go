@@ -93,6 +93,8 @@ func whoMay(a *middleware.Access) string {
 		said += " or discovery"
 	}
 	switch {
+	case a.Owners:
+		said += ", or an owner for theirs"
 	case a.Self:
 		said += ", their own"
 	case a.Each:

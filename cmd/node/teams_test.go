@@ -31,7 +31,7 @@ func (f *floor) team(name string) string {
 	f.done("ann", request{line: "GET /v3/console/ext/teams"}, &all)
 	for _, t := range all {
 		if t.Name == name {
-			return fmt.Sprint(t.Members, t.Rights, t.Other, t.Receivers)
+			return strings.ReplaceAll(fmt.Sprint(t.Members, t.Rights, t.Other, t.Receivers), " false}", "}") // those of no owner
 		}
 	}
 	return "none"

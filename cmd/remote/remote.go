@@ -148,7 +148,7 @@ func connect(ctx context.Context, e Endpoint) (*client.Client, error) {
 		}
 		t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
 	}
-	o := client.Options{Server: e.Address, Token: e.Token, LoginV1: true, LoginPause: 10 * time.Second, HTTP: &http.Client{
+	o := client.Options{Server: e.Address, Token: e.Token, Program: "pharos migrate or replicate", LoginV1: true, LoginPause: 10 * time.Second, HTTP: &http.Client{
 		Transport: t, Timeout: 6 * e.Timeout,
 		// A redirected write would become a GET, and succeed.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errors.New("it redirects: give the final address") },

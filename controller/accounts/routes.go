@@ -40,6 +40,9 @@ var (
 	writeRoles  = middleware.Manage(middleware.Write, "console/roles").Closed()
 	readGrants  = middleware.Manage(middleware.Read, "console/permissions")
 	writeGrants = middleware.Manage(middleware.Write, "console/permissions").Closed()
+	staff       = writeRoles.OrOwner()
+	seeGrants   = readGrants.OrOwner()
+	setGrants   = writeGrants.OrOwner()
 	readAudit   = middleware.Manage(middleware.Read, "console/audit")
 )
 
@@ -75,11 +78,11 @@ func v1Routes(d Deps) []middleware.Route {
 
 		{Method: get, Path: roles, Access: readRoles, Do: a.roles},
 		{Method: get, Path: roles + "/search", Access: readRoles, Do: a.roleNames},
-		{Method: post, Path: roles, Access: writeRoles, Do: a.addRole},
-		{Method: del, Path: roles, Access: writeRoles, Do: a.removeRole},
-		{Method: get, Path: grants, Access: readGrants, Do: a.permissions},
-		{Method: post, Path: grants, Access: writeGrants, Do: a.addPermission},
-		{Method: del, Path: grants, Access: writeGrants, Do: a.removePermission},
+		{Method: post, Path: roles, Access: staff, Do: a.addRole},
+		{Method: del, Path: roles, Access: staff, Do: a.removeRole},
+		{Method: get, Path: grants, Access: seeGrants, Do: a.permissions},
+		{Method: post, Path: grants, Access: setGrants, Do: a.addPermission},
+		{Method: del, Path: grants, Access: setGrants, Do: a.removePermission},
 		{Method: get, Path: "/v1/auth/rights/explain", Access: readGrants, Do: a.explain},
 	}
 	for i := range rows {
@@ -104,15 +107,15 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: get, Path: user + "/list", Access: readUsers, Do: searched(a.list)},
 		{Method: get, Path: user + "/search", Access: writeUsers, Do: a.names},
 
-		{Method: post, Path: role, Access: writeRoles, Do: dialect.Unwrapped(a.addRole)},
-		{Method: del, Path: role, Access: writeRoles, Do: dialect.Unwrapped(a.removeRole)},
+		{Method: post, Path: role, Access: staff, Do: dialect.Unwrapped(a.addRole)},
+		{Method: del, Path: role, Access: staff, Do: dialect.Unwrapped(a.removeRole)},
 		{Method: get, Path: role + "/list", Access: readRoles, Do: searched(a.roles)},
 		{Method: get, Path: role + "/search", Access: readRoles, Do: a.roleNames},
 
-		{Method: post, Path: grant, Access: writeGrants, Do: dialect.Unwrapped(a.addPermission)},
-		{Method: del, Path: grant, Access: writeGrants, Do: dialect.Unwrapped(a.removePermission)},
-		{Method: get, Path: grant, Access: readGrants, Do: a.hasPermission},
-		{Method: get, Path: grant + "/list", Access: readGrants, Do: searched(a.permissions)},
+		{Method: post, Path: grant, Access: setGrants, Do: dialect.Unwrapped(a.addPermission)},
+		{Method: del, Path: grant, Access: setGrants, Do: dialect.Unwrapped(a.removePermission)},
+		{Method: get, Path: grant, Access: seeGrants, Do: a.hasPermission},
+		{Method: get, Path: grant + "/list", Access: seeGrants, Do: searched(a.permissions)},
 	}
 	for i := range rows {
 		if rows[i].Dialect == nil {
@@ -129,7 +132,8 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	s, r := &sessions{d}, &records{d}
 	peers.Handle(d.Peers, askSessions, func(q userQuestion) []sessionLine { return s.here(q.User) })
 	peers.Handle(d.Peers, askAudit, r.here)
-	const password, others, prefs = "console/user/password", "console/user/sessions", "console/user/prefs"
+	const password, others, prefs, named = "console/user/password", "console/user/sessions", "console/user/prefs", "console/user/tokens"
+	t := &tokens{d}
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: get, Path: "/me", Access: own(middleware.Read, password).Open(), WhoAmI: true, Do: s.me},
 		{Method: post, Path: "/session", Access: open, Login: true, Audited: true, Do: s.open},
@@ -140,6 +144,10 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		// The handlers ask whether the caller may manage those of other users.
 		{Method: get, Path: "/sessions", Access: own(middleware.Read, others).Open(), Do: s.list},
 		{Method: del, Path: "/sessions", Access: own(middleware.Write, others), Do: s.end},
+
+		{Method: get, Path: "/tokens", Access: own(middleware.Read, named).Closed().Always(), Do: t.list},
+		{Method: post, Path: "/token", Access: own(middleware.Write, named).Closed().Always(), Do: t.create},
+		{Method: del, Path: "/token", Access: own(middleware.Write, named).Closed().Always(), Do: t.revoke},
 
 		{Method: get, Path: "/prefs", Access: own(middleware.Read, prefs).Open(), Do: s.preferences},
 		{Method: put, Path: "/prefs", Access: own(middleware.Write, prefs).Open(), Do: s.setPreference},

@@ -39,6 +39,7 @@ type reachedView struct {
 	Naming string `json:"naming"`
 	Part   bool   `json:"part"`
 	Reads  bool   `json:"reads"` // one of the rights on parts lets them read
+	Owner  bool   `json:"owner,omitempty"`
 }
 
 // globals are the rights that are on no namespace, by the names that the console

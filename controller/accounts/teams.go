@@ -15,18 +15,17 @@ import (
 
 type teams struct{ *team.Service }
 
-// TeamRoutes returns the routes of teams. Users, roles, permissions, namespaces and receivers are
-// all for administrators only, so one permission stands for all that a change may write.
+// TeamRoutes returns the routes of teams. The service decides what an owner may see and change.
 func TeamRoutes(s *team.Service) []middleware.Route {
 	a := &teams{s}
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: http.MethodGet, Path: "/teams", Access: readGrants.Open(), Do: a.list},
-		{Method: http.MethodPut, Path: "/team", Access: writeGrants, Do: a.save},
-		{Method: http.MethodDelete, Path: "/team", Access: writeGrants, Do: a.remove},
+		{Method: http.MethodGet, Path: "/teams", Access: seeGrants.Open(), Do: a.list},
+		{Method: http.MethodPut, Path: "/team", Access: setGrants, Do: a.save},
+		{Method: http.MethodDelete, Path: "/team", Access: setGrants, Do: a.remove},
 	})
 }
 
-func (a *teams) list(*middleware.Request) (any, error) { return a.List(), nil }
+func (a *teams) list(q *middleware.Request) (any, error) { return a.List(q.Viewer()), nil }
 
 // save takes a form and not one JSON body, so that the audit log has all but the secrets.
 func (a *teams) save(q *middleware.Request) (any, error) {
@@ -50,7 +49,7 @@ func (a *teams) save(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Save(q.Context(), c)
+	return true, a.Save(q.Context(), q.Viewer(), c)
 }
 
 func (a *teams) remove(q *middleware.Request) (any, error) {
@@ -59,5 +58,5 @@ func (a *teams) remove(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Remove(q.Context(), name)
+	return true, a.Remove(q.Context(), q.Viewer(), name)
 }

@@ -28,8 +28,8 @@ func (a *users) login(q *middleware.Request) (any, error) {
 		s, err = a.Auth.Resume(t)
 	} else if t = q.Params.Get("accessToken"); t != "" {
 		s, err = a.Auth.Resume(t)
-	} else {
-		s, err = a.Auth.Login(q.Context(), user, password, q.Address())
+	} else if s, err = a.Auth.Login(q.Context(), user, password, q.Address()); err == nil {
+		a.Auth.NotePassword(s.User, q.Address(), form.Agent(q))
 	}
 	if err != nil {
 		return nil, err
@@ -167,79 +167,6 @@ func (a *users) roleNames(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	text := f.Declared("role", "String")
 	return dialect.NotNull(a.Auth.RolesContaining(text)), f.Err
-}
-
-type roleView struct {
-	Role string `json:"role"`
-	User string `json:"username"`
-}
-
-func (a *users) roles(q *middleware.Request) (any, error) {
-	blur, err := search(q)
-	if err != nil {
-		return nil, err
-	}
-	return paged(q, a.Auth.Roles(q.Params.Get("username"), q.Params.Get("role"), blur), func(b auth.RoleBinding) roleView { return roleView(b) })
-}
-
-func (a *users) addRole(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	role, user := f.Declared("role", "String"), f.Declared("username", "String")
-	if f.Err != nil {
-		return nil, f.Err
-	}
-	return dialect.RestOK("add role ok!"), a.Auth.AddRole(q.Context(), role, user)
-}
-
-func (a *users) removeRole(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	role, user := f.Declared("role", "String"), q.Params.Get("username")
-	if f.Err != nil {
-		return nil, f.Err
-	}
-	return dialect.RestOK("delete role of user " + user + " ok!"), a.Auth.RemoveRole(q.Context(), role, user)
-}
-
-type grantView struct {
-	Role     string `json:"role"`
-	Resource string `json:"resource"`
-	Action   string `json:"action"`
-}
-
-// permissions lists permissions; without the parameter search it reports whether one
-// exists.
-func (a *users) permissions(q *middleware.Request) (any, error) {
-	if q.Params.Get("search") == "" {
-		f := form.Of(q)
-		role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
-		if err := f.Err; err != nil {
-			return nil, err
-		}
-		return dialect.Success(a.Auth.HasPermission(role, resource, action)), nil
-	}
-	blur, err := search(q)
-	if err != nil {
-		return nil, err
-	}
-	return paged(q, a.Auth.Permissions(q.Params.Get("role"), blur), func(g auth.Grant) grantView { return grantView(g) })
-}
-
-func (a *users) addPermission(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
-	if f.Err != nil {
-		return nil, f.Err
-	}
-	return dialect.RestOK("add permission ok!"), a.Auth.AddPermission(q.Context(), role, resource, action)
-}
-
-func (a *users) removePermission(q *middleware.Request) (any, error) {
-	f := form.Of(q)
-	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
-	if f.Err != nil {
-		return nil, f.Err
-	}
-	return dialect.RestOK("delete permission ok!"), a.Auth.RemovePermission(q.Context(), role, resource, action)
 }
 
 // explain reports whether a user may do a thing, and why.

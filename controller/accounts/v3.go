@@ -38,7 +38,7 @@ func (a *users) createV3(q *middleware.Request) (any, error) {
 func (a *users) hasPermission(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
-	if f.Err != nil {
+	if f.Keep(q.Viewer().MayGrant(resource)); f.Err != nil {
 		return nil, f.Err
 	}
 	return a.Auth.HasPermission(role, resource, action), nil

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/controller/form"
@@ -30,33 +31,37 @@ type Deps struct {
 
 type handlers struct{ Deps }
 
-// Routes returns the routes, all of which are for administrators.
+// Routes returns the routes, which are for administrators. Owners may take their namespace back.
 func Routes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &handlers{d}
 	read, write := middleware.Manage(middleware.Read, "console/backups"), middleware.Manage(middleware.Write, "console/backups")
 	file := middleware.Manage(middleware.Read, middleware.BackupFiles).Closed().Always()
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
-		{Method: get, Path: "/backups", Access: read.Open(), Do: a.list},
+		{Method: get, Path: "/backups", Access: read.Open().OrOwner(), Do: a.list},
 		{Method: post, Path: "/backups", Access: write, Do: a.create},
 		{Method: http.MethodDelete, Path: "/backups", Access: middleware.Manage(middleware.Write, middleware.BackupFiles).Closed().Always(), Do: a.remove},
 		{Method: get, Path: "/backups/verify", Access: read, Do: a.verify},
 		{Method: get, Path: "/backups/file", Access: file, Audited: true, Session: middleware.Alone, Do: a.download},
-		{Method: get, Path: "/timemachine", Access: read, Do: a.view},
-		{Method: get, Path: "/timemachine/namespaces", Access: read, Do: a.namespaces},
-		{Method: get, Path: "/timemachine/item", Access: read, Do: a.item},
-		{Method: post, Path: "/timemachine/restore", Access: write, Proposes: true, Do: a.restore},
+		{Method: get, Path: "/timemachine", Access: read.OrOwner(), Do: a.view},
+		{Method: get, Path: "/timemachine/namespaces", Access: read.OrOwner(), Do: a.namespaces},
+		{Method: get, Path: "/timemachine/item", Access: read.OrOwner(), Do: a.item},
+		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Do: a.restore},
 		// A parameter would not do: an older server would ignore it and restore everything.
-		{Method: post, Path: "/timemachine/restore/chosen", Access: write, Proposes: true, Do: a.restoreChosen},
+		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Do: a.restoreChosen},
 	})
 }
 
 func (a *handlers) list(q *middleware.Request) (any, error) {
 	all, err := a.Backups.List(q.Context())
+	var schedule backup.Schedule // an owner needs only the names
+	if q.Viewer().Admin() {
+		schedule = a.Backups.Schedule()
+	}
 	return struct {
 		Schedule backup.Schedule `json:"schedule"`
 		Backups  []backup.File   `json:"backups"`
-	}{a.Backups.Schedule(), all}, err
+	}{schedule, all}, err
 }
 
 func (a *handlers) create(q *middleware.Request) (any, error) {
@@ -81,7 +86,7 @@ func queryOf(q *middleware.Request) (timemachine.Query, error) {
 	past := timemachine.Query{
 		Tenant: form.Tenant(q), Backup: q.Params.Get("backup"), At: f.Moment("at"), Group: q.Params.Get("groupName"), Name: q.Params.Get("name"),
 	}
-	return past, cmp.Or(f.Err, legal.NamespaceID(past.Tenant))
+	return past, cmp.Or(q.Viewer().MustOwn(past.Tenant), f.Err, legal.NamespaceID(past.Tenant))
 }
 
 func (a *handlers) view(q *middleware.Request) (any, error) {
@@ -107,7 +112,8 @@ func (a *handlers) namespaces(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.TimeMachine.Namespaces(q.Context(), name)
+	all, err := a.TimeMachine.Namespaces(q.Context(), name)
+	return slices.DeleteFunc(all, func(n timemachine.Namespace) bool { return !q.Viewer().Owns(n.ID) }), err
 }
 
 func (a *handlers) requestOf(q *middleware.Request) (*timemachine.Request, error) {

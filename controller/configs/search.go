@@ -155,11 +155,10 @@ func (d Deps) foundBy(q *middleware.Request, s config.Search) func(*config.Row) 
 func (a *configs) ofNamespace(param string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
-		tenant := config.Namespace(f.Declared(param, "String"))
-		if f.Err != nil {
+		if f.Declared(param, "String"); f.Err != nil {
 			return nil, f.Err
 		}
-		rows, err := a.Config.OfNamespace(q.Context(), tenant)
+		rows, err := a.Config.OfNamespace(q.Context(), form.Tenant(q)) // the one that was authorized
 		if err != nil {
 			return nil, err
 		}

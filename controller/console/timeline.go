@@ -51,7 +51,7 @@ func (a *changes) undo(q *middleware.Request) (any, error) {
 	}
 	u.By.Note = cmp.Or(u.By.Note, "undo")
 	u.May = func(r auth.Resource) error {
-		if err := q.May(r, auth.Write); err != nil || r.Fixed != "" {
+		if err := q.May(r, auth.Write); err != nil || r.Fixed != "" || r.Kind == auth.Owner {
 			return err
 		}
 		in := []string{config.Namespace(r.Namespace)}

@@ -90,6 +90,7 @@ func (a *handlers) policies(q *middleware.Request) (any, error) {
 func (a *handlers) require(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.FullText("namespaceId")
+	f.Keep(q.Viewer().MustOwn(form.Tenant(q)))
 	space, err := a.Namespaces.Get(q.Context(), form.Tenant(q))
 	if f.Keep(err); f.Err != nil {
 		return nil, f.Err
@@ -110,7 +111,8 @@ func items(list string) (all []string) {
 
 func (a *handlers) lift(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	if f.FullText("namespaceId"); f.Err != nil {
+	f.FullText("namespaceId")
+	if f.Keep(q.Viewer().MustOwn(form.Tenant(q))); f.Err != nil {
 		return nil, f.Err
 	}
 	return true, a.Gate.Lift(q.Context(), service.NamespaceID(form.Tenant(q)))

@@ -27,7 +27,7 @@ func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 	const get, post, base = http.MethodGet, http.MethodPost, "/v3/admin/cs/draft"
 	a := &handlers{d}
 	read, write := middleware.ManageEach(middleware.Read, middleware.ConfigResource), middleware.ManageEach(middleware.Write, middleware.ConfigResource)
-	admin := middleware.Manage(middleware.Write, "console/namespaces")
+	owner := middleware.Manage(middleware.Write, "console/namespaces").OrOwner()
 	rows := dialect.V3Rows(middleware.Config, []middleware.Route{
 		{Method: get, Path: base, Access: read.Open(), Do: a.get},
 		{Method: get, Path: base + "/list", Access: read.Open(), Do: a.list},
@@ -35,8 +35,8 @@ func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 		{Method: post, Path: base + "/reject", Access: write, Do: a.decide(review.Rejected)},
 		{Method: post, Path: base + "/withdraw", Access: write, Do: a.decide(review.Withdrawn)},
 		{Method: get, Path: base + "/policy/list", Access: read.Open(), Do: a.policies},
-		{Method: http.MethodPut, Path: base + "/policy", Access: admin, Do: a.require},
-		{Method: http.MethodDelete, Path: base + "/policy", Access: admin, Do: a.lift},
+		{Method: http.MethodPut, Path: base + "/policy", Access: owner, Do: a.require},
+		{Method: http.MethodDelete, Path: base + "/policy", Access: owner, Do: a.lift},
 	})
 	for _, table := range others {
 		for _, r := range table {

@@ -75,7 +75,7 @@ func (f *Form) Namespace() string { return f.Optional("namespaceId", naming.Defa
 // one. Authorization reads the same parameters in the same order.
 func Tenant(q *middleware.Request) string {
 	v := q.Params.Get("namespaceId")
-	if v == "" {
+	if strings.TrimSpace(v) == "" {
 		v = q.Params.Get("tenant")
 	}
 	return config.Namespace(v)

@@ -62,22 +62,29 @@ func (a *handlers) testReceiver(q *middleware.Request) (any, error) {
 	return a.Alarms.Test(q.Context(), q.Params.Get("name"))
 }
 
-func (a *handlers) silences(*middleware.Request) (any, error) { return a.Alarms.Silences(), nil }
+func (a *handlers) silences(q *middleware.Request) (any, error) {
+	who := q.Viewer()
+	return slices.DeleteFunc(a.Alarms.Silences(), func(x *alarm.Silence) bool { return x.Allows(who) != nil }), nil
+}
 
 func (a *handlers) addSilence(q *middleware.Request) (any, error) {
 	f := form.Of(q)
+	x := alarm.Silence{
+		Condition: f.Optional("condition", ""), Namespace: f.Optional("namespaceId", ""), Group: f.Optional("groupName", ""), Name: f.Optional("name", ""),
+		Comment: f.Optional("comment", ""), Author: q.User,
+	}
+	if err := x.Allows(q.Viewer()); err != nil {
+		return nil, err
+	}
 	length, err := time.ParseDuration(f.Optional("duration", ""))
 	if err != nil {
 		return nil, service.Errorf(service.BadParam, "duration must be a length of time such as 30m or 2h")
 	}
-	return a.Alarms.AddSilence(q.Context(), alarm.Silence{
-		Condition: f.Optional("condition", ""), Namespace: f.Optional("namespaceId", ""), Group: f.Optional("groupName", ""), Name: f.Optional("name", ""),
-		Comment: f.Optional("comment", ""), Author: q.User,
-	}, length)
+	return a.Alarms.AddSilence(q.Context(), x, length)
 }
 
 func (a *handlers) removeSilence(q *middleware.Request) (any, error) {
-	return true, a.Alarms.RemoveSilence(q.Context(), q.Params.Get("id"))
+	return true, a.Alarms.EndSilence(q.Context(), q.Viewer(), q.Params.Get("id"))
 }
 
 // conditionLine is a condition as people choose it.

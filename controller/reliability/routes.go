@@ -41,9 +41,9 @@ func Routes(d Deps) []middleware.Route {
 			{Method: put, Path: base + "/alarm/receiver", Access: manage, Do: a.saveReceiver},
 			{Method: del, Path: base + "/alarm/receiver", Access: manage, Do: a.removeReceiver},
 			{Method: post, Path: base + "/alarm/receiver/test", Access: manage, Do: a.testReceiver},
-			{Method: get, Path: base + "/alarm/silence/list", Access: inspect.Open(), Do: a.silences},
-			{Method: post, Path: base + "/alarm/silence", Access: manage, Do: a.addSilence},
-			{Method: del, Path: base + "/alarm/silence", Access: manage, Do: a.removeSilence},
+			{Method: get, Path: base + "/alarm/silence/list", Access: inspect.Open().OrOwner(), Do: a.silences},
+			{Method: post, Path: base + "/alarm/silence", Access: manage.OrOwner(), Do: a.addSilence},
+			{Method: del, Path: base + "/alarm/silence", Access: manage.OrOwner(), Do: a.removeSilence},
 		}),
 	)
 }

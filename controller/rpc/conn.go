@@ -44,6 +44,7 @@ type Conn struct {
 	blocked atomic.Int64 // unix ms since when one message is being sent, 0: none
 	asked   atomic.Bool  // for a sign of life, and not answered yet
 	passed  int64        // the value of active that the registry has; only look uses it
+	tokens  tokens
 
 	sending sync.Mutex // held while a message is sent
 	stream  grpc.ServerStream

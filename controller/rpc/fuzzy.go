@@ -73,7 +73,7 @@ type watcher struct {
 func (w watcher) watch(ctx context.Context, c *Call, r *fuzzyRequest) (_ any, err error) {
 	call := c.about(r.resource())
 	call.Resource.Kind, call.Filtered = c.Type.Access.Resource, true
-	if c.User, err = w.guard.Admit(ctx, call); err != nil {
+	if err = c.admitAs(ctx, w.guard, call); err != nil {
 		return nil, forbidden(c.Type, err)
 	}
 	switch {

@@ -137,8 +137,15 @@ func (s *Server) guarded(ctx context.Context, c *Call) (v any, err error) {
 }
 
 // admit asks whether the client may do to r what its request is for.
-func (c *Call) admit(ctx context.Context, g *middleware.Guard, r auth.Resource) (err error) {
-	c.User, err = g.Admit(ctx, c.about(r))
+func (c *Call) admit(ctx context.Context, g *middleware.Guard, r auth.Resource) error {
+	return c.admitAs(ctx, g, c.about(r))
+}
+
+// admitAs is admit for a call that about has returned.
+func (c *Call) admitAs(ctx context.Context, g *middleware.Guard, call *middleware.Call) (err error) {
+	if c.User, err = g.Admit(ctx, call); err == nil && call.Named != "" {
+		c.Conn.tokens.add(call.Named)
+	}
 	return err
 }
 

@@ -37,7 +37,7 @@ func (s *Server) snapshot() []*Conn {
 }
 
 // look expires unacknowledged messages, probes a silent client, and disconnects one that
-// does not answer or read.
+// does not answer or read, or whose token has ended.
 func (s *Server) look(c *Conn, now time.Time) {
 	for _, p := range c.late(now) {
 		p.done(errNoAck)
@@ -45,6 +45,11 @@ func (s *Server) look(c *Conn, now time.Time) {
 	ms := now.UnixMilli()
 	if since := c.blocked.Load(); since != 0 && ms-since > stuck.Milliseconds() {
 		s.o.Log.Info("a client that does not read is disconnected", "connection", c.ID)
+		s.unregister(c)
+		return
+	}
+	if c.tokens.ended(s.o.Guard.Holds) {
+		s.o.Log.Info("a client whose token has ended is disconnected", "connection", c.ID)
 		s.unregister(c)
 		return
 	}

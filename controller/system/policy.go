@@ -42,6 +42,7 @@ func (a *namespaces) policies(q *middleware.Request) (any, error) {
 func (a *namespaces) setPolicy(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.FullText("namespaceId")
+	f.Keep(q.Viewer().MustOwn(form.Tenant(q)))
 	p := namespace.Policy{Protected: f.Strict("protected"), Note: f.Strict("noteRequired"), Color: f.Text("color"), Label: f.Text("label")}
 	if f.Err != nil {
 		return nil, f.Err

@@ -200,7 +200,7 @@ func consoleRoutes(d Deps) []middleware.Route {
 	n, s, c := &namespaces{d}, &server{d}, &members{d}
 	return dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: http.MethodGet, Path: "/namespace/policies", Access: spaceList.Open(), Do: n.policies},
-		{Method: http.MethodPut, Path: "/namespace/policy", Access: spaceWrite, Do: n.setPolicy},
+		{Method: http.MethodPut, Path: "/namespace/policy", Access: spaceWrite.OrOwner(), Do: n.setPolicy},
 		{Method: http.MethodGet, Path: "/settings", Access: adminRead.Open(), Do: s.settings},
 		{Method: http.MethodGet, Path: "/cluster", Access: clusterRead.Open(), Do: c.states},
 		{Method: http.MethodGet, Path: "/cluster/compared", Access: clusterRead.Open(), Do: c.compare},

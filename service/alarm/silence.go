@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 const longestSilence = 90 * 24 * time.Hour
@@ -31,6 +32,14 @@ func (x *Silence) matches(c *Cause) bool {
 	is := func(want, have string) bool { return want == "" || want == have }
 	return is(x.Condition, c.Condition) && is(x.Namespace, c.Subject.Namespace) && is(x.Group, c.Subject.Group) &&
 		(is(x.Name, c.Subject.Name) || strings.Contains(x.Name, "*") && service.SearchFor(x.Name).Match(c.Subject.Name))
+}
+
+// Allows returns why a user may not see, start or end the silence. Owners may for their namespace.
+func (x *Silence) Allows(who auth.Viewer) error {
+	if x.Namespace == "" && !who.Admin() {
+		return service.Errorf(service.Forbidden, "only an administrator silences alarms of all namespaces: name yours")
+	}
+	return who.MustOwn(x.Namespace)
 }
 
 // Silences returns those in force, the one that ends next first.
@@ -73,4 +82,14 @@ func (s *Service) AddSilence(ctx context.Context, x Silence, length time.Duratio
 // RemoveSilence ends a silence.
 func (s *Service) RemoveSilence(ctx context.Context, id string) error {
 	return s.silences.Remove(ctx, id)
+}
+
+// EndSilence is RemoveSilence for a user, to whom those of others do not exist.
+func (s *Service) EndSilence(ctx context.Context, who auth.Viewer, id string) error {
+	return s.silences.Update(ctx, id, func(x *Silence) (none *Silence, _ error) {
+		if x == nil || x.Allows(who) != nil {
+			return x, service.Errorf(service.NotFound, "there is no such silence")
+		}
+		return none, nil
+	})
 }

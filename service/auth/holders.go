@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -30,7 +31,8 @@ type heldAt struct {
 // NotePassword notes for Holders that a caller has sent the right password of a user. A browser, and
 // our own commands for people, are no programs.
 func (s *Service) NotePassword(user, address, agent string) {
-	if !s.IsAdmin(user) || strings.HasPrefix(agent, "Mozilla/") || agent == "pharos login" || agent == "pharos doctor" || agent == "pharos token" {
+	people := []string{"Mozilla/", "pharos login", "pharos doctor", "pharos token"}
+	if !s.IsAdmin(user) || Person(user) != user || slices.ContainsFunc(people, func(p string) bool { return strings.HasPrefix(agent, p) }) {
 		return
 	}
 	who, now := holder{user, address, agent[:min(len(agent), maxProgram)]}, heldAt{time.Now(), s.hashOf(user)}

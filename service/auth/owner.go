@@ -51,6 +51,17 @@ func (v Viewer) MayGrant(resource string) error {
 	}
 }
 
+// Owned leaves of some permissions those in the namespaces that the user owns.
+func (v Viewer) Owned(all []Grant) []Grant {
+	return slices.DeleteFunc(all, func(g Grant) bool { return !v.ownsAll(g.Resource) })
+}
+
+// ownsAll reports whether all that a pattern matches is in namespaces of the user.
+func (v Viewer) ownsAll(pattern string) bool {
+	r := reached(pattern)
+	return v.Admin() || r.Fixed == "" && v.Owns(r.Namespace)
+}
+
 // reached returns a stored pattern as a resource. A rule that matches it, with each "*" as a
 // character, matches everything that the pattern does.
 func reached(pattern string) Resource {
@@ -74,7 +85,7 @@ func (v Viewer) MayStaff(role string) error {
 	if !named || namespace == "" || !v.Owns(namespace) {
 		return service.Errorf(service.Forbidden, "an owner chooses the members only of teams whose name begins with the namespace and a slash, as shop/readers does")
 	}
-	if slices.ContainsFunc(v.auth.dir.Load().roles[role], func(p rule) bool { r := reached(p.resource); return r.Fixed != "" || !v.Owns(r.Namespace) }) {
+	if slices.ContainsFunc(v.auth.dir.Load().roles[role], func(p rule) bool { return !v.ownsAll(p.resource) }) {
 		return service.Errorf(service.Forbidden, "the team %s has rights outside your namespaces: ask an administrator", role)
 	}
 	return v.auth.CheckTeam(role)

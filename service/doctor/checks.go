@@ -126,6 +126,8 @@ var checks = [...]Check{
 		"applications_govern", Note, "These accounts register instances, and may also use the management routes of services, where intentions do not hold: {users}.",
 		"Give applications accounts with permissions on discovery/NAME, in place of naming/NAME, * or the administrator's role. Do so once no older server uses these accounts.",
 	},
+	{"admin_password_held", Note, "These programs have lately sent an administrator's password: {programs}.", "Give each a token from `pharos token create` as its password, then change that of the administrator."},
+	{"token_expires", Warn, "These tokens are in use, and expire within 14 days: {tokens}.", "Give their programs new ones from `pharos token create`, then revoke these."},
 	{"auth_open", Note, "Clients can read and write without a login.", "Give the clients accounts, then set nacos.core.auth.enabled=true."},
 	{"management_open", Note, "The console and the admin API need no login.", "Set nacos.core.auth.admin.enabled=true and nacos.core.auth.console.enabled=true. Clients are not affected."},
 	{"admin_api_open", Warn, "Anybody can read and change configs and services by the admin API, without a login.", "Give the scripts that call it accounts, then remove nacos.core.auth.admin.enabled=false."},

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
@@ -51,7 +52,7 @@ func eachPoller(cache *config.Cache, who auth.Viewer, fn func(ip, agent string))
 
 // governing returns the accounts of applications that may govern services, to those who may list users.
 func (s *Service) governing(who auth.Viewer) []string {
-	if s.o.Auth == nil || !who.Sees(auth.Resource{Fixed: "console/users"}) {
+	if !s.listsUsers(who) {
 		return nil
 	}
 	return s.o.Auth.Governing()
@@ -64,6 +65,36 @@ func (all *Findings) wideAccounts(exams []exam) {
 	}
 	if len(users) > 0 {
 		all.Add("applications_govern", "", "users", some(users))
+	}
+}
+
+func (s *Service) listsUsers(who auth.Viewer) bool {
+	return s.o.Auth != nil && who.Sees(auth.Resource{Fixed: "console/users"})
+}
+
+// tokenNotice is how long before its end a token is reported, and how lately it must have been used.
+const tokenNotice = 14 * 24 * time.Hour
+
+// credentials adds the programs that hold an administrator's password, and the tokens that programs are about to lose.
+func (s *Service) credentials(found *Findings, exams []exam, who auth.Viewer) {
+	if !s.listsUsers(who) {
+		return
+	}
+	var programs, ending []string
+	for i := range exams {
+		programs = append(programs, exams[i].Holders...)
+	}
+	if len(programs) > 0 {
+		found.Add("admin_password_held", "", "programs", some(programs))
+	}
+	now, notice := s.o.Now().UnixMilli(), tokenNotice.Milliseconds()
+	for _, t := range s.o.Auth.NamedTokens(nil) {
+		if now < t.Expires && t.Expires-now < notice && now-t.Used < notice && t.Expires-t.Created > notice { // a short one is meant to end
+			ending = append(ending, t.Name+" ("+t.Maker+")")
+		}
+	}
+	if len(ending) > 0 {
+		found.Add("token_expires", "", "tokens", some(ending))
 	}
 }
 

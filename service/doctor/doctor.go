@@ -87,6 +87,7 @@ type exam struct {
 	Links    []link            `json:"links"`
 	Old      []string          `json:"old"`  // clients
 	Wide     []string          `json:"wide"` // accounts of applications
+	Holders  []string          `json:"holders"` // programs with an administrator's password
 	Unsaved  bool              `json:"unsaved"`
 	Findings Findings          `json:"findings"`
 }
@@ -120,6 +121,7 @@ func (s *Service) Examine(ctx context.Context, who auth.Viewer) Report {
 		found.Add("old_clients", "", "clients", some(old))
 	}
 	found.wideAccounts(exams)
+	s.credentials(&found, exams, who)
 	s.judgeProduction(&found, exams)
 	if s.o.Peer != nil {
 		s.judgeCluster(&found, exams)
@@ -169,6 +171,9 @@ func (s *Service) exam(ctx context.Context, who auth.Viewer) exam {
 		})
 	}
 	e.Findings, e.Old, e.Wide = s.o.Local(ctx), s.oldClients(who), s.governing(who)
+	if s.listsUsers(who) {
+		e.Holders = s.o.Auth.Holders()
+	}
 	wg.Wait()
 	return e
 }

@@ -62,9 +62,10 @@ type Actor struct {
 
 func (a Actor) name() string { return text(a.Viewer.User) }
 
-// is ignores case and spaces, as a login through LDAP does.
+// is ignores case and spaces, as a login through LDAP does. A token counts as its maker.
 func (a Actor) is(user string) bool {
-	return strings.EqualFold(strings.Join(strings.Fields(a.name()), " "), strings.Join(strings.Fields(user), " "))
+	plain := func(name string) string { return strings.Join(strings.Fields(auth.Person(name)), " ") }
+	return strings.EqualFold(plain(a.name()), plain(user))
 }
 
 func (a Actor) known() error {
@@ -85,6 +86,8 @@ func (a Actor) mayReview(d *Draft, p *Policy) *service.Error {
 	switch {
 	case a.is(d.Author):
 		return service.Errorf(service.Forbidden, "you wrote this draft: somebody else has to review it").Keyed("review_own")
+	case auth.Person(a.name()) != a.name():
+		return service.Errorf(service.Forbidden, "a token cannot review a draft: log in as a person").Keyed("review_permission")
 	case !a.may(d, auth.Write):
 		return service.Errorf(service.Forbidden, "a reviewer needs the permission to write all configs of the draft").Keyed("review_permission")
 	case p != nil && len(p.Approvers) > 0 && !slices.Contains(p.Approvers, a.name()):

@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/seal"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
 )
@@ -250,7 +251,7 @@ func (s *Service) Decide(ctx context.Context, who Actor, id string, to State, co
 		return nil, err
 	}
 	switch refusal := who.mayReview(d, s.o.Gate.policy(d.Namespace)); {
-	case to == Withdrawn && !who.is(d.Author):
+	case to == Withdrawn && (!who.is(d.Author) || auth.Person(who.name()) != who.name() && who.name() != d.Author): // a token only its own
 		return nil, service.Errorf(service.Forbidden, "only its author can withdraw a draft: reject it instead")
 	case to != Withdrawn && refusal != nil:
 		return nil, refusal

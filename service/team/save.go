@@ -51,9 +51,9 @@ func (p plan) run() error {
 
 // Save creates or changes a team. All is checked before the first write, and what holds already is
 // not written, so a change that has failed halfway is completed by repeating it.
-func (s *Service) Save(ctx context.Context, c *Change) error {
+func (s *Service) Save(ctx context.Context, who auth.Viewer, c *Change) error {
 	s.Auth.Fresh(ctx, 0)
-	if err := cmp.Or(s.Auth.CheckTeam(c.Name), c.check()); err != nil {
+	if err := cmp.Or(c.allowed(who), s.Auth.CheckTeam(c.Name), c.check()); err != nil {
 		return err
 	}
 	spaces, errSpaces := s.namespaces(ctx, c)
@@ -66,6 +66,23 @@ func (s *Service) Save(ctx context.Context, c *Change) error {
 	// Nobody has more in between than before or after: rights are taken before anybody joins, and
 	// given when all have left. Some join before others leave, as a role needs a user to exist.
 	return slices.Concat(spaces, revoke, join, leave, grant, tell).run()
+}
+
+// allowed returns why somebody may not make the change. An owner gives any team rights in its
+// namespaces, and chooses the members of its own teams.
+func (c *Change) allowed(who auth.Viewer) error {
+	if !who.Admin() && (len(c.Passwords)+len(c.NewNamespaces)+len(c.Tell)+len(c.Untell) > 0 || c.Target.URL != "") {
+		return service.Errorf(service.Forbidden, "only an administrator can create users and namespaces, or choose receivers")
+	}
+	for _, r := range c.Rights {
+		if err := who.MayGrant(r.Namespace + ":*:*"); err != nil {
+			return err
+		}
+	}
+	if len(c.Join)+len(c.Leave) > 0 {
+		return who.MayStaff(c.Name)
+	}
+	return nil
 }
 
 func (c *Change) check() error {
@@ -112,7 +129,7 @@ func repeats(names []string) bool {
 func (s *Service) namespaces(ctx context.Context, c *Change) (p plan, _ error) {
 	for _, r := range c.Rights {
 		id := r.Namespace
-		if id == service.PublicNamespace || r.Config+r.Naming == none {
+		if id == service.PublicNamespace || r.Config+r.Naming == none && !r.Owner {
 			continue
 		}
 		exists, err := s.Namespaces.Exists(ctx, id)
@@ -175,7 +192,7 @@ func (s *Service) permissions(ctx context.Context, c *Change) (revoke, grant pla
 		if have == want {
 			continue
 		}
-		if both := (Rights{want.Namespace, min(have.Config, want.Config), min(have.Naming, want.Naming)}); both != have {
+		if both := (Rights{want.Namespace, min(have.Config, want.Config), min(have.Naming, want.Naming), have.Owner && want.Owner}); both != have {
 			revoke, old = append(revoke, s.replace(ctx, old, both.grants(c.Name))...), both.grants(c.Name)
 		}
 		grant = append(grant, s.replace(ctx, old, want.grants(c.Name))...)
@@ -218,9 +235,9 @@ func (s *Service) receivers(ctx context.Context, c *Change) (p plan, _ error) {
 
 // Remove takes a team's permissions and then its members, who stay users. Receivers keep its name,
 // which service cards may have too.
-func (s *Service) Remove(ctx context.Context, name string) error {
+func (s *Service) Remove(ctx context.Context, who auth.Viewer, name string) error {
 	s.Auth.Fresh(ctx, 0)
-	if err := s.Auth.CheckTeam(name); err != nil {
+	if err := cmp.Or(who.MayStaff(name), s.Auth.CheckTeam(name)); err != nil {
 		return err
 	}
 	p := s.replace(ctx, s.Auth.Permissions(name, false), nil)

@@ -21,12 +21,16 @@ const (
 	write = "rw"
 )
 
+// ownership is the permission of an owner, behind the namespace.
+const ownership = "*:" + auth.Owner + "/*"
+
 // Rights are what a team may do with all configs and with all services of a namespace: nothing,
-// "r" or "rw".
+// "r" or "rw"; and whether its members own the namespace.
 type Rights struct {
 	Namespace string `json:"namespaceId"`
 	Config    string `json:"config"`
 	Naming    string `json:"naming"`
+	Owner     bool   `json:"owner,omitempty"`
 }
 
 // Permission is one that Rights cannot express, as it is stored.
@@ -43,6 +47,7 @@ type Team struct {
 	Rights    []Rights     `json:"rights"`
 	Other     []Permission `json:"other"`
 	Receivers []string     `json:"receivers"`
+	Staffed   bool         `json:"mayStaff"` // the caller may change its members, and delete it
 }
 
 // Service has the operations on teams.
@@ -52,25 +57,30 @@ type Service struct {
 	Alarms     *alarm.Service
 }
 
-// List returns the teams by name.
-func (s *Service) List() []*Team {
+// List returns the teams by name. An owner gets their rights in its namespaces, and the members of
+// those that have some or that it may staff.
+func (s *Service) List(who auth.Viewer) []*Team {
 	byName := map[string]*Team{}
 	of := func(role string) *Team {
 		if byName[role] == nil {
-			byName[role] = &Team{role, role == auth.AdminRole, []string{}, []Rights{}, []Permission{}, []string{}}
+			byName[role] = &Team{role, role == auth.AdminRole, []string{}, []Rights{}, []Permission{}, []string{}, role != auth.AdminRole && who.MayStaff(role) == nil}
 		}
 		return byName[role]
 	}
-	for _, b := range s.Auth.Roles("", "", false) {
-		t := of(b.Role)
-		t.Members = append(t.Members, b.User)
-	}
-	for _, g := range s.Auth.Permissions("", false) {
+	for _, g := range who.Owned(s.Auth.Permissions("", false)) {
 		of(g.Role).add(g)
+	}
+	for _, b := range s.Auth.Roles("", "", false) {
+		if !who.Admin() && b.Role == auth.AdminRole {
+			continue
+		}
+		if t := of(b.Role); who.Admin() || t.Staffed || len(t.Rights)+len(t.Other) > 0 {
+			t.Members = append(t.Members, b.User)
+		}
 	}
 	for _, r := range s.Alarms.Receivers() {
 		for _, name := range r.Teams {
-			if t := byName[name]; t != nil {
+			if t := byName[name]; t != nil && who.Admin() {
 				t.Receivers = append(t.Receivers, r.Name)
 			}
 		}
@@ -96,7 +106,7 @@ func (t *Team) add(g auth.Grant) {
 
 // with returns the sum of two rights, which sort as they grow.
 func (r Rights) with(o Rights) Rights {
-	return Rights{r.Namespace, max(r.Config, o.Config), max(r.Naming, o.Naming)}
+	return Rights{r.Namespace, max(r.Config, o.Config), max(r.Naming, o.Naming), r.Owner || o.Owner}
 }
 
 // rightsOf reads a permission, if it is one on all configs, all services or both of one namespace.
@@ -110,6 +120,9 @@ func rightsOf(g auth.Grant) (Rights, bool) {
 		r.Config = g.Action
 	case "*:naming/*":
 		r.Naming = g.Action
+	case ownership:
+		r.Owner = g.Action == write
+		return r, plain(r.Namespace) && r.Owner
 	default:
 		return r, false
 	}
@@ -130,6 +143,9 @@ func (r Rights) grants(role string) (all []auth.Grant) {
 		if action != none {
 			all = append(all, auth.Grant{Role: role, Resource: id + ":*:" + what, Action: action})
 		}
+	}
+	if r.Owner {
+		add(auth.Owner+"/*", write)
 	}
 	if r.Config == r.Naming {
 		add("*", r.Config)

@@ -54,6 +54,10 @@ func fixedResource(name string) func(*Subject) auth.Resource {
 	return func(*Subject) auth.Resource { return auth.Resource{Fixed: name} }
 }
 
+func ownerResource(x *Subject) auth.Resource {
+	return auth.Resource{Namespace: x.Namespace, Kind: auth.Owner}
+}
+
 func serviceResource(x *Subject) auth.Resource { return x.service().Resource() }
 func configResource(x *Subject) auth.Resource  { return config.Resource(x.config()) }
 
@@ -70,7 +74,7 @@ func (s *Service) declare() map[string]kind {
 		ofCluster:    cluster,
 		ofSwitch:     typed(fixedResource("naming/switches"), s.readSwitch, s.writeSwitch),
 		ofNamespace:  typed(spaces, s.readNamespace, s.writeNamespace),
-		ofProtection: typed(spaces, s.readProtection, s.writeProtection),
+		ofProtection: typed(ownerResource, s.readProtection, s.writeProtection),
 		ofZone:       {resource: fixedResource("console/dns")},
 		ofRole:       typed(fixedResource("console/roles"), s.readRole, s.writeRole),
 		ofPermission: typed(fixedResource("console/permissions"), s.readPermission, s.writePermission),

@@ -44,14 +44,19 @@ func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
 		t.Fatalf("login of the administrator: %v", err)
 	}
 	a.token = login.AccessToken
-	for _, user := range []string{"sdk-writer", "sdk-reader", "sdk-nobody", "sdk-wrong"} {
+	for _, user := range []string{"sdk-writer", "sdk-nobody", "sdk-wrong"} {
 		a.post("/v1/auth/users", "username", user, "password", password)
 	}
-	for user, action := range map[string]string{"sdk-writer": "rw", "sdk-reader": "r", "sdk-wrong": "rw"} {
+	for user, action := range map[string]string{"sdk-writer": "rw", "sdk-wrong": "rw"} {
 		a.post("/v1/auth/roles", "role", "role-"+user, "username", user)
 		a.post("/v1/auth/permissions", "role", "role-"+user, "resource", ":*:*", "action", action)
 	}
 	a.post("/v1/cs/configs", "dataId", "sdk-secret", "group", "SDK_GROUP", "content", "open sesame")
+	// The reader's password is a named token.
+	var named struct{ Data struct{ Secret string } }
+	if err := json.Unmarshal([]byte(a.post("/v3/console/ext/token", "name", "reader", "scope", `[{"resource":":*:*","action":"r"}]`)), &named); err != nil {
+		t.Fatalf("the token of the reader: %v", err)
+	}
 	// Only now, or the administrator's token could end in the middle of all this.
 	srv.Change(func(o *server.Options) {
 		o.Settings = maps.Clone(o.Settings)
@@ -60,7 +65,7 @@ func makeUsers(t *testing.T, srv *server.Server, s suite) []string {
 	srv.Restart()
 	return []string{
 		"AUTH_WRITER=sdk-writer:" + password,
-		"AUTH_READER=sdk-reader:" + password,
+		"AUTH_READER=sdk-reader:" + named.Data.Secret,
 		"AUTH_NOBODY=sdk-nobody:" + password,
 		"AUTH_WRONG=sdk-wrong:not-" + password,
 		"AUTH_TOKEN_SECONDS=" + strconv.Itoa(s.token),

@@ -24,7 +24,7 @@ export interface Me {
   roles: string[];
   global: Record<Area, Right>;
   /** What they may do on all of a namespace; part: on some of it, reads: and see that. */
-  namespaces: Record<string, { config: Right; naming: Right; part: boolean; reads: boolean }>;
+  namespaces: Record<string, { config: Right; naming: Right; part: boolean; reads: boolean; owner?: boolean }>;
   /** How far the events were when this was said. */
   events: EventsAt;
 }

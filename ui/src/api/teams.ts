@@ -8,6 +8,8 @@ export interface Rights {
   namespaceId: string;
   config: Level;
   naming: Level;
+  /** Its members own the namespace. */
+  owner?: boolean;
 }
 
 /** A role with its users, permissions and receivers. */
@@ -19,6 +21,8 @@ export interface Team {
   /** The permissions that rights cannot express. */
   other: { resource: string; action: string }[];
   receivers: string[];
+  /** The caller may change its members, and delete it. */
+  mayStaff: boolean;
 }
 
 /** What it does not name stays as it is. */
@@ -31,6 +35,9 @@ export interface TeamChange {
   tell: string[];
   untell: string[];
 }
+
+/** Whether a name is that of a user or a group of a directory or a provider, which have no password here. */
+export const isOutside = (name: string) => /^(LDAP|OIDC|GROUP)_/.test(name);
 
 const root = 'v3/console/ext';
 

@@ -42,7 +42,8 @@ export const synonyms: Record<PlaceId, string> = {
   users: 'users accounts access reset password 用户 账号 密码',
   roles: 'roles rbac 角色',
   permissions: 'permissions rights rbac grant explain 权限 授权',
-  sessions: 'sessions tokens logout 会话 令牌',
+  tokens: 'tokens api keys credentials 令牌 密钥 凭据',
+  sessions: 'sessions logout 会话',
 };
 
 // Whether a text begins with a word but for one letter that is wrong, missing or too many, or two that are swapped.

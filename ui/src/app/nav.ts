@@ -3,7 +3,7 @@ import type { Pending } from '../api/overview';
 import type { Capabilities, Me } from '../api/session';
 import type { Dictionary } from '../i18n/dictionary';
 import type { Search } from './query';
-import { may, mayGlobal, seenIn } from './server';
+import { may, mayGlobal, ownsSome, seenIn } from './server';
 
 export type PlaceId = keyof Dictionary['nav']['places'];
 
@@ -82,7 +82,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       [
         place(me.admin || seenIn(me).length > 0, 'changes', '/changes'),
         place(config || Boolean(waiting), 'approvals', `${at}/drafts`, { search: waits, count: waiting }),
-        place(me.admin, 'timemachine', '/timemachine'),
+        place(ownsSome(me), 'timemachine', '/timemachine'),
         place(Boolean(has.features.audit) && reads('audit'), 'audit', '/audit', { letter: 'a' }),
       ],
       [place(config, 'history', '/changes', { search: { ns, kinds: 'config' }, letter: 'r' })],
@@ -91,7 +91,7 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       t.nav.alarms,
       Bell,
       [place(true, 'alarms', '/alarms', { count: firing }), place(reads('settings'), 'doctor', '/cluster/doctor')],
-      (['thresholds', 'silences', 'receivers'] as const).map((tab) => place(me.admin || tab === 'thresholds', tab, '/alarms', { search: { tab } })),
+      (['thresholds', 'silences', 'receivers'] as const).map((tab) => place({ thresholds: true, silences: ownsSome(me), receivers: me.admin }[tab], tab, '/alarms', { search: { tab } })),
     ),
     entry(t.nav.cluster, Network, [
       place(reads('cluster'), 'nodes', '/cluster/nodes', { letter: 'n' }),
@@ -101,11 +101,12 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       place(has.modules.naming && reads('switches'), 'switches', '/cluster/switches'),
     ]),
     entry(t.nav.access, KeyRound, [
-      place(reads('permissions'), 'teams', '/teams'),
+      place(ownsSome(me), 'teams', '/teams'),
       place(true, 'namespaces', '/namespaces', { letter: 'm' }),
       place(reads('users'), 'users', '/access/users', { letter: 'u' }),
       place(reads('roles'), 'roles', '/access/roles'),
       place(reads('permissions'), 'permissions', '/access/permissions'),
+      place(me.loginRequired && Boolean(me.username), 'tokens', '/access/tokens'),
       place(me.loginRequired && Boolean(me.username), 'sessions', '/access/sessions'),
     ]),
   ].filter((one) => one.views.length);

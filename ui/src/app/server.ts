@@ -30,3 +30,11 @@ export const seenIn = (me: Me) => Object.keys(me.namespaces).filter((ns) => may(
 export function mayGlobal(me: Me, area: Area, action: 'r' | 'w'): boolean {
   return me.admin || me.global[area].includes(action);
 }
+
+/** Whether the caller manages a namespace. What has none is for administrators. */
+export const owns = (me: Me, ns: string | undefined) => me.admin || Boolean(ns && me.namespaces[ns]?.owner);
+
+/** The namespaces that the caller owns without being an administrator. */
+export const owned = (me: Me) => Object.keys(me.namespaces).filter((ns) => me.namespaces[ns]?.owner);
+
+export const ownsSome = (me: Me) => me.admin || owned(me).length > 0;

@@ -18,9 +18,10 @@ import { splits } from './en/splits';
 import { steering } from './en/steering';
 import { summary } from './en/summary';
 import { teams } from './en/teams';
+import { tokens } from './en/tokens';
 import { why } from './en/why';
 
 export const en = {
   ...common, ...shell, ...configs, ...naming, ...backups, ...cards, ...dns, ...drafts, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin,
-  ...changes, ...byKey, ...rollouts, ...splits, ...summary, ...teams, ...why,
+  ...changes, ...byKey, ...rollouts, ...splits, ...summary, ...teams, ...tokens, ...why,
 };

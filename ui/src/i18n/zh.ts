@@ -19,9 +19,10 @@ import { splits } from './zh/splits';
 import { steering } from './zh/steering';
 import { summary } from './zh/summary';
 import { teams } from './zh/teams';
+import { tokens } from './zh/tokens';
 import { why } from './zh/why';
 
 export const zh: Dictionary = {
   ...common, ...shell, ...configs, ...naming, ...backups, ...cards, ...dns, ...drafts, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin,
-  ...changes, ...byKey, ...rollouts, ...splits, ...summary, ...teams, ...why,
+  ...changes, ...byKey, ...rollouts, ...splits, ...summary, ...teams, ...tokens, ...why,
 };

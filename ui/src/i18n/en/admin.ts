@@ -270,7 +270,7 @@ export const admin = {
     userCreated: (name: string) => `${name} created.`,
     nameMissing: 'Give the user name',
     resetTitle: (name: string) => `Reset the password of ${name}`,
-    resetText: 'All sessions and tokens of this user end.',
+    resetText: 'All sessions and logins of this user end. Named tokens stay valid until you revoke them.',
     passwordReset: (name: string) => `${name} has a new password.`,
     deleteUser: (name: string) => `Delete the user ${name}?`,
     deleteUserText: 'Their roles, sessions and tokens go too.',
@@ -327,7 +327,7 @@ export const admin = {
     endOthersText: 'All other browsers in which you are logged in have to log in again, also those that are not listed here. This one stays.',
     endAll: (name: string) => `End all sessions of ${name}?`,
     endAllText: 'All their browsers have to log in again, also those that are not listed here.',
-    tokensStay: 'Tokens of programs and SDKs go on. To end these too, change the password.',
+    tokensStay: 'Programs and SDKs stay logged in. To end that too, change the password or revoke their tokens.',
     sessionsEnded: (n: number) => (n === 1 ? 'One session ended.' : `${n} sessions ended.`),
   },
   audit: {

@@ -71,6 +71,7 @@ export const shell = {
       users: 'Users',
       roles: 'Roles',
       permissions: 'Permissions',
+      tokens: 'Tokens',
       sessions: 'Sessions',
     },
     settings: 'Settings',
@@ -120,7 +121,7 @@ export const shell = {
     codeMissing: 'Give the setup code from the log of the server',
     create: 'Create the administrator',
     makeAdmin: 'Create an administrator',
-    passwordText: 'All your other sessions and tokens end.',
+    passwordText: 'All your other sessions and logins end. Your named tokens stay valid.',
     passwordChanged: 'The password is changed. Your other sessions have ended.',
   },
   palette: {

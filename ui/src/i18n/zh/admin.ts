@@ -266,7 +266,7 @@ export const admin: Pick<Dictionary, 'overview' | 'doctor' | 'nodes' | 'switches
     userCreated: (name) => `已创建 ${name}。`,
     nameMissing: '请输入用户名',
     resetTitle: (name) => `重置 ${name} 的密码`,
-    resetText: '该用户的所有会话与令牌都将失效。',
+    resetText: '该用户的所有会话与登录都将失效。命名令牌在吊销之前继续有效。',
     passwordReset: (name) => `${name} 的密码已重置。`,
     deleteUser: (name) => `删除用户 ${name}？`,
     deleteUserText: '其角色、会话与令牌将一并删除。',
@@ -323,7 +323,7 @@ export const admin: Pick<Dictionary, 'overview' | 'doctor' | 'nodes' | 'switches
     endOthersText: '您登录的所有其他浏览器都需要重新登录，包括未在此列出的。当前会话保留。',
     endAll: (name) => `结束 ${name} 的所有会话？`,
     endAllText: '其所有浏览器都需要重新登录，包括未在此列出的。',
-    tokensStay: '程序与 SDK 的令牌继续有效；如需一并失效，请修改密码。',
+    tokensStay: '程序与 SDK 的登录继续有效；如需一并失效，请修改密码或吊销其令牌。',
     sessionsEnded: (n) => `已结束 ${n} 个会话。`,
   },
   audit: {

@@ -182,6 +182,8 @@ export const changes: Pick<Dictionary, 'changes'> = {
       draft: () => '变更单',
       zone: (name) => ` DNS 区域 ${name}`,
       user: (name) => `用户 ${name}`,
+      token: (name) => `令牌 ${name}`,
+      identity: (name) => `${name} 的用户组`,
       receiver: (name) => `告警接收方 ${name}`,
       silence: (name) => `告警静默（${name}）`,
     },

@@ -73,6 +73,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
       users: '用户',
       roles: '角色',
       permissions: '权限',
+      tokens: '令牌',
       sessions: '会话',
     },
     settings: '设置',
@@ -122,7 +123,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
     codeMissing: '请输入服务器日志中的初始化码',
     create: '创建管理员',
     makeAdmin: '创建管理员',
-    passwordText: '您的其他会话和令牌都将失效。',
+    passwordText: '您的其他会话和登录都将失效，命名令牌继续有效。',
     passwordChanged: '密码已修改，您的其他会话已结束。',
   },
   palette: {

@@ -5,9 +5,10 @@ import { PageHead } from '../../ui/page';
 import { PermissionsTab } from './permissions';
 import { RolesTab } from './roles';
 import { SessionsTab } from './sessions';
+import { TokensTab } from './tokens';
 import { UsersTab } from './users';
 
-/** The tables under the teams, and who is logged in. */
+/** The tables under the teams, who is logged in, and the tokens of programs. */
 export function AccessPage() {
   const t = useT();
   const me = useMe();
@@ -17,12 +18,13 @@ export function AccessPage() {
     { key: 'roles', View: RolesTab, shown: mayGlobal(me, 'roles', 'r') },
     { key: 'permissions', View: PermissionsTab, shown: mayGlobal(me, 'permissions', 'r') },
     { key: 'sessions', View: SessionsTab, shown: me.loginRequired && Boolean(me.username) },
+    { key: 'tokens', View: TokensTab, shown: me.loginRequired && Boolean(me.username) },
   ] as const;
   const views = all.filter((view) => view.shown);
   const { key, View } = views.find((view) => view.key === name) ?? views[0] ?? all[0];
   return (
     <>
-      <PageHead title={t.access[key]} text={key === 'sessions' ? undefined : t.access.text} />
+      <PageHead title={t.nav.places[key]} text={key === 'tokens' ? t.tokens.text : key === 'sessions' ? undefined : t.access.text} />
       <View />
     </>
   );

@@ -4,7 +4,7 @@ import { Bell, BellOff, Plus } from 'lucide-react';
 import { useState } from 'react';
 import { alarmsKey, listAlarms, receiversQuery, type Alarm } from '../../api/reliability';
 import { useAddress, usePaging } from '../../app/query';
-import { useMe } from '../../app/server';
+import { owns, ownsSome, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
@@ -42,7 +42,7 @@ function AlarmState({ alarm }: { alarm: Alarm }) {
 
 function Alarms({ ended }: { ended: boolean }) {
   const t = useT();
-  const { admin } = useMe();
+  const me = useMe();
   const { page, size } = usePaging();
   const [silencing, setSilencing] = useState<Alarm>();
   const asked = { ended, language: useStore(settings).language, pageNo: page, pageSize: size };
@@ -61,7 +61,7 @@ function Alarms({ ended }: { ended: boolean }) {
           { key: 'notified', title: t.alarms.notified, width: '7.5rem', wide: true, cell: (alarm) => (alarm.notified ? duration((alarm.notified - alarm.since) / 1000) : '–') },
           ended
             ? { key: 'lasted', title: t.alarms.lasted, width: '8rem', narrow: '5rem', align: 'end', cell: (alarm) => duration((alarm.ended! - alarm.since) / 1000) }
-            : { key: 'act', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (alarm) => admin && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} /> },
+            : { key: 'act', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (alarm) => owns(me, alarm.subject.namespaceId) && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} /> },
         ]}
         empty={<Blank icon={Bell} title={ended ? t.alarms.noneEnded : t.alarms.none} text={t.alarms.noneText} />}
       />
@@ -73,7 +73,8 @@ function Alarms({ ended }: { ended: boolean }) {
 /** What is wrong in all namespaces, and who is told. */
 export function AlarmsPage() {
   const t = useT();
-  const { admin } = useMe();
+  const me = useMe();
+  const { admin } = me;
   const [search, change] = useAddress();
   const [adding, setAdding] = useState<'receiver' | 'silence'>();
   const receivers = useQuery({ ...receiversQuery, enabled: admin, refetchInterval: useRefresh() }).data;
@@ -83,7 +84,8 @@ export function AlarmsPage() {
     { key: 'firing', title: t.alarms.states.firing, content: () => <Alarms ended={false} /> },
     { key: 'ended', title: t.alarms.ended, content: () => <Alarms ended /> },
     { key: 'thresholds', title: t.nav.places.thresholds, content: () => <Thresholds /> },
-    ...(admin ? [{ key: 'silences', title: t.alarms.silences, content: () => <Silences /> }, { key: 'receivers', title: t.alarms.receivers, content: () => <Receivers /> }] : []),
+    ...(ownsSome(me) ? [{ key: 'silences', title: t.alarms.silences, content: () => <Silences /> }] : []),
+    ...(admin ? [{ key: 'receivers', title: t.alarms.receivers, content: () => <Receivers /> }] : []),
   ];
   const tab = tabs.find((one) => one.key === search.tab)?.key ?? 'firing';
   const show = (next: string) => change({ tab: next === 'firing' ? undefined : next, page: undefined }, true);
@@ -92,10 +94,10 @@ export function AlarmsPage() {
       <PageHead
         title={t.alarms.title}
         text={t.alarms.text}
-        actions={admin && (
+        actions={ownsSome(me) && (
           <>
             <Button writes icon={BellOff} onClick={() => { show('silences'); setAdding('silence'); }}>{t.alarms.addSilence}</Button>
-            <Button writes data-key="n" look="primary" icon={Plus} onClick={() => { show('receivers'); setAdding('receiver'); }}>{t.alarms.addReceiver}</Button>
+            {admin && <Button writes data-key="n" look="primary" icon={Plus} onClick={() => { show('receivers'); setAdding('receiver'); }}>{t.alarms.addReceiver}</Button>}
           </>
         )}
       />

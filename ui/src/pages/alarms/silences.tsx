@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { BellOff } from 'lucide-react';
 import { addSilence, alarmsKey, endSilence, silencesQuery, type Alarm } from '../../api/reliability';
 import { useAct } from '../../app/mutate';
+import { owned, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { duration } from '../../lib/time';
 import { Button } from '../../ui/button';
@@ -20,7 +21,8 @@ const minutes = [30, 120, 480, 1440, 10_080, 43_200];
 export function SilenceForm({ alarm, onClose }: { alarm?: Alarm; onClose: () => void }) {
   const t = useT();
   const titles = useConditions();
-  const { namespaceId = '', groupName = '', name = '*' } = alarm?.subject ?? {};
+  const me = useMe();
+  const { namespaceId = owned(me)[0] ?? '', groupName = '', name = '*' } = alarm?.subject ?? {};
   const { draft, edited, line, choice } = useDraft({ condition: alarm?.condition ?? '', namespaceId, groupName, name, duration: '120m', comment: '' });
   const act = useAct({ run: () => addSilence(draft), done: t.common.saved, stale: [alarmsKey], then: onClose, fail: () => true });
   const all = { placeholder: t.common.all };
@@ -29,7 +31,7 @@ export function SilenceForm({ alarm, onClose }: { alarm?: Alarm; onClose: () => 
       <div className="grid gap-3 sm:grid-cols-2">
         {choice('condition', t.alarms.condition, { '': t.common.all, ...titles })}
         {choice('duration', t.alarms.lasted, Object.fromEntries(minutes.map((n) => [`${n}m`, duration(n * 60)])))}
-        {line('namespaceId', t.common.namespace, false, all)}
+        {me.admin ? line('namespaceId', t.common.namespace, false, all) : choice('namespaceId', t.common.namespace, Object.fromEntries(owned(me).map((ns) => [ns, ns])))}
         {line('groupName', t.common.group, false, all)}
       </div>
       {line('name', t.common.name, t.alarms.nameHint, all)}

@@ -3,7 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { ChevronRight, History, Undo2 } from 'lucide-react';
 import { Fragment, useState, type ReactNode } from 'react';
 import { changesKey, listChanges, type Asked, type ChangeEvent } from '../../api/changes';
-import { may, mayGlobal, useMe } from '../../app/server';
+import { may, mayGlobal, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { clock } from '../../lib/time';
@@ -92,7 +92,7 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
   // Outside of namespaces only the server knows who may.
   const writable = (event: ChangeEvent) => {
     const { namespaceId, kind } = event.subject;
-    if (isOfNamespace(event)) return mayGlobal(me, 'namespaces', 'w');
+    if (isOfNamespace(event)) return kind === 'protection' ? owns(me, namespaceId) : mayGlobal(me, 'namespaces', 'w');
     return !namespaceId || may(me, namespaceId, isConfig(event) || isSet(event) || kind === 'description' ? 'config' : 'naming', 'w');
   };
   const open = new Set(rows.filter((row) => undoable(row).length > 0 && undoable(row).every(writable)));

@@ -37,6 +37,8 @@ export const checks: Record<string, [string, string]> = {
   no_admin: ['尚未创建管理员。', '在控制台中创建，或启动时设置 pharos.auth.admin.password。'],
   default_password: ['有用户仍在使用 Nacos 1.x 的默认密码。', '在控制台中修改该用户的密码。用户名见服务日志。'],
   applications_govern: ['以下账号会注册实例，同时还能使用服务的管理接口，而“谁能调用”的限制对这些接口不生效：{users}。', '为应用的账号授予 discovery/NAME 权限，取代 naming/NAME、* 或管理员角色。请在不再有旧版服务器使用这些账号之后再操作。'],
+  admin_password_held: ['以下程序最近发送过管理员的密码：{programs}。', '用 `pharos token create` 为每个程序创建令牌并作为其密码，然后修改管理员密码。'],
+  token_expires: ['以下令牌仍在使用，但将在 14 天内过期：{tokens}。', '用 `pharos token create` 为相应的程序创建新令牌，然后吊销这些令牌。'],
   auth_open: ['客户端无需登录即可读写。', '先为客户端分配账号，再设置 nacos.core.auth.enabled=true。'],
   management_open: ['控制台和管理 API 无需登录。', '设置 nacos.core.auth.admin.enabled=true 和 nacos.core.auth.console.enabled=true。客户端不受影响。'],
   admin_api_open: ['任何人无需登录即可通过管理 API 读取和修改配置与服务。', '先为调用它的脚本分配账号，再删除 nacos.core.auth.admin.enabled=false。'],

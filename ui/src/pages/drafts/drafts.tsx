@@ -6,7 +6,7 @@ import { draftKeys, listDrafts } from '../../api/drafts';
 import { Everywhere, within } from '../../app/everywhere';
 import { useReviewPolicy } from '../../app/policy';
 import { useAddress, usePath } from '../../app/query';
-import { useMe } from '../../app/server';
+import { owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
@@ -35,7 +35,7 @@ export function DraftsPage() {
       <PageHead
         title={t.drafts.title}
         text={!of ? t.drafts.everywhere : policy === undefined ? t.common.loading : policy ? t.drafts.required : t.drafts.notRequired}
-        actions={me.admin && policy !== undefined && <Button writes icon={ShieldCheck} onClick={() => setEditing(true)}>{t.drafts.policy}</Button>}
+        actions={owns(me, ns) && policy !== undefined && <Button writes icon={ShieldCheck} onClick={() => setEditing(true)}>{t.drafts.policy}</Button>}
       />
       <Card flush>
         <div className="gutter flex flex-wrap items-center gap-x-5 border-b border-line py-2">

@@ -8,7 +8,7 @@ import type { Namespace } from '../../api/types';
 import { useAct } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
 import { useAddress, useTyped } from '../../app/query';
-import { mayGlobal, useMe } from '../../app/server';
+import { mayGlobal, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
@@ -113,10 +113,10 @@ export function NamespacesPage() {
                     width: '3.5rem',
                     align: 'end',
                     cell: (one) =>
-                      writes && (
+                      owns(me, one.namespace || 'public') && (
                         <Menu trigger={<IconButton label={t.configs.actionsOf(one.namespaceShowName)} icon={Ellipsis} />}>
                           <MenuItem onSelect={() => setRuled(one)}>{t.policy.set}</MenuItem>
-                          {one.type !== 0 && (
+                          {writes && one.type !== 0 && (
                             <>
                               <MenuItem onSelect={() => setEditing(one)}>{t.common.edit}</MenuItem>
                               <MenuLine />

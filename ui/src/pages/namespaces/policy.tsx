@@ -4,12 +4,13 @@ import { useState } from 'react';
 import { draftKeys, liftReview, requireReview } from '../../api/drafts';
 import { colors, listPolicies, policiesKey, setPolicy, type Color, type Policy } from '../../api/policy';
 import { receiversQuery } from '../../api/reliability';
-import { teamsQuery, userNamesQuery, type Team } from '../../api/teams';
+import { isOutside, teamsQuery, userNamesQuery, type Team } from '../../api/teams';
 import type { Namespace } from '../../api/types';
 import { EnvironmentBadge } from '../../app/environment';
 import { useAct } from '../../app/mutate';
 import { useNamespaceName } from '../../app/namespace';
 import { usePolicy, useReviewPolicy } from '../../app/policy';
+import { useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
 import { FormDialog } from '../../ui/dialog';
@@ -65,8 +66,9 @@ function Told({ ns, teams }: { ns: string; teams: Team[] }) {
 export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void }) {
   const t = useT();
   const name = useNamespaceName(ns);
+  const { admin } = useMe();
   const teams = useQuery(teamsQuery).data;
-  const users = useQuery({ ...userNamesQuery, enabled: Boolean(teams?.length) }).data; // closed until there is an administrator
+  const users = useQuery({ ...userNamesQuery, enabled: admin && Boolean(teams?.length) }).data; // closed until there is an administrator
   const known = useQuery({ queryKey: policiesKey, queryFn: listPolicies }).data;
   const review = useReviewPolicy(ns);
   // Only edits are state: the two halves come when they come, and one that is not edited is not written.
@@ -81,7 +83,7 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
     if (edits) await setPolicy(policy);
   };
   const act = useAct({ run, done: t.common.saved, stale: [policiesKey, draftKeys.all], then: onClose, fail: () => true });
-  const strangers = approvers.split(',').map((one) => one.trim()).filter((one) => one && users && !users.includes(one) && !one.startsWith('LDAP_'));
+  const strangers = approvers.split(',').map((one) => one.trim()).filter((one) => one && users && !users.includes(one) && !isOutside(one));
   const unknown = strangers.length > 0 && t.teams.strangers(listed(strangers));
   return (
     <FormDialog open size="large" onClose={onClose} title={t.policy.title(name)} submit={t.common.save} why={(!known || review === undefined) && t.common.loading} busy={act.isPending} onSubmit={() => act.mutate()}>
@@ -102,7 +104,7 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
             <>
               <Field label={t.drafts.approvers} hint={unknown || t.drafts.approversHint}>{(props) => <Input {...props} value={approvers} onChange={(event) => editReview({ approvers: event.target.value })} />}</Field>
               <Field label={t.drafts.exempt} hint={t.drafts.exemptHint}>{(props) => <Input {...props} value={exempt} onChange={(event) => editReview({ exempt: event.target.value })} />}</Field>
-              {teams && <Told ns={ns} teams={teams} />}
+              {teams && admin && <Told ns={ns} teams={teams} />}
             </>
           )}
         </Part>

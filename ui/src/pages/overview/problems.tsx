@@ -4,7 +4,7 @@ import { lazy, Suspense, useState, type ReactNode } from 'react';
 import type { Overview, Problem } from '../../api/overview';
 import type { Alarm } from '../../api/reliability';
 import type { Me } from '../../api/session';
-import { mayGlobal, useMe } from '../../app/server';
+import { mayGlobal, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { Advice, ServerText } from '../../ui/advice';
@@ -63,7 +63,7 @@ function Row({ problem, onSilence }: { problem: Problem; onSilence: () => void }
         {cure && <p className="pl-4 text-xs text-fg-2"><Advice text={cure} /></p>}
       </div>
       <div className="ml-auto flex max-w-full items-center gap-1">
-        {me.admin && params.condition && !params.silenced && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={onSilence} />}
+        {owns(me, target?.namespaceId) && params.condition && !params.silenced && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={onSilence} />}
         {remedy && <Link to={remedy.to} search={remedy.search ?? {}} className={`${buttonLink()} max-w-56`}><span className="truncate">{remedy.text}</span></Link>}
       </div>
     </li>

@@ -6,7 +6,7 @@ import { dnsKeys, getNames } from '../../api/dns';
 import { alarmsKey, listAlarms, type Alarm } from '../../api/reliability';
 import type { ServiceDetail } from '../../api/types';
 import { usePath } from '../../app/query';
-import { useMe } from '../../app/server';
+import { owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
@@ -43,7 +43,7 @@ const tones = { error: 'bad', warning: 'warn', note: 'info' } as const;
 
 function Firing() {
   const t = useT();
-  const { admin } = useMe();
+  const me = useMe();
   const [silencing, setSilencing] = useState<Alarm>();
   const asked = { ...useCardRef(), language: useStore(settings).language };
   const alarms = useQuery({ queryKey: [...alarmsKey, asked], queryFn: () => listAlarms(asked), refetchInterval: useRefresh() }).data?.pageItems;
@@ -56,7 +56,7 @@ function Firing() {
             <Strip
               tone={tones[alarm.severity]}
               icon={BellRing}
-              action={<span className="ml-auto flex items-center gap-3"><To tab="instances">{t.summary.instances}</To>{alarm.silenced ? <Badge>{t.alarms.states.silenced}</Badge> : admin && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} />}</span>}
+              action={<span className="ml-auto flex items-center gap-3"><To tab="instances">{t.summary.instances}</To>{alarm.silenced ? <Badge>{t.alarms.states.silenced}</Badge> : owns(me, alarm.subject.namespaceId) && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} />}</span>}
             >
               <b className="font-semibold"><ServerText text={alarm.summary} /></b> · <Time at={alarm.since} />
               <span className="block text-xs text-fg-2"><Advice text={alarm.advice} /></span>

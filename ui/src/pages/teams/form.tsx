@@ -4,10 +4,11 @@ import { useState } from 'react';
 import { accessKeys } from '../../api/access';
 import { namespacesKey } from '../../api/core';
 import { alarmsKey, receiversQuery } from '../../api/reliability';
-import { saveTeam, teamsQuery, userNamesQuery, type Level, type Rights, type Team, type TeamChange } from '../../api/teams';
+import { isOutside, saveTeam, teamsQuery, userNamesQuery, type Level, type Rights, type Team, type TeamChange } from '../../api/teams';
 import { useAct } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
 import { usePasswordProblem } from '../../app/password';
+import { owned, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { IconButton } from '../../ui/button';
@@ -20,7 +21,7 @@ import { Refusal } from '../dns/write';
 import { Adder, Part } from './parts';
 import { listed, Sentences } from './sentences';
 
-const blank: Team = { name: '', admin: false, members: [], rights: [], other: [], receivers: [] };
+const blank: Team = { name: '', admin: false, members: [], rights: [], other: [], receivers: [], mayStaff: true };
 
 const without = (all: string[], some: string[]) => all.filter((one) => !some.includes(one));
 
@@ -31,7 +32,7 @@ function difference(was: Team, now: Team): Omit<TeamChange, 'passwords' | 'newNa
   return {
     join: without(now.members, was.members),
     leave: without(was.members, now.members),
-    rights: ids.filter((id) => of(was, id).config !== of(now, id).config || of(was, id).naming !== of(now, id).naming).map((id) => of(now, id)),
+    rights: ids.filter((id) => (['config', 'naming', 'owner'] as const).some((key) => (of(was, id)[key] || '') !== (of(now, id)[key] || ''))).map((id) => of(now, id)),
     tell: without(now.receivers, was.receivers),
     untell: without(was.receivers, now.receivers),
   };
@@ -43,7 +44,7 @@ function RightsRow({ rights, title, isNew, onChange }: { rights: Rights; title: 
   const level = (kind: 'config' | 'naming', label: string) => (
     <Field label={label}>
       {(props) => (
-        <Select {...props} aria-label={words.kindIn(label, title)} value={rights[kind]} onChange={(event) => onChange({ ...rights, [kind]: event.target.value as Level })}>
+        <Select {...props} aria-label={words.kindIn(label, title)} disabled={rights.owner} value={rights.owner ? 'rw' : rights[kind]} onChange={(event) => onChange({ ...rights, [kind]: event.target.value as Level })}>
           {(['', 'r', 'rw'] as const).map((one) => <option key={one} value={one}>{words.levels[one || 'none']}</option>)}
         </Select>
       )}
@@ -55,6 +56,7 @@ function RightsRow({ rights, title, isNew, onChange }: { rights: Rights; title: 
       {level('config', t.nav.configs)}
       {level('naming', t.nav.services)}
       <IconButton label={words.drop(title)} icon={X} onClick={() => onChange()} />
+      <Checkbox className="col-span-full mt-1" label={words.ownerOf(title)} checked={Boolean(rights.owner)} onChange={(owner) => onChange({ ...rights, owner, ...(owner && { config: 'rw', naming: 'rw' }) })} />
     </div>
   );
 }
@@ -65,9 +67,11 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   const words = t.teams;
   const weak = usePasswordProblem();
   const teams = useQuery(teamsQuery);
-  const users = useQuery(userNamesQuery).data;
-  const namespaces = useNamespaces().data;
-  const receivers = useQuery(receiversQuery).data ?? [];
+  const me = useMe();
+  const users = useQuery({ ...userNamesQuery, enabled: me.admin }).data;
+  const namespaces = useNamespaces().data?.filter((one) => owns(me, one.namespace || 'public'));
+  const receivers = useQuery({ ...receiversQuery, enabled: me.admin }).data ?? [];
+  const prefixes = owned(me).map((ns) => `${ns}/`);
   const [was, setWas] = useState(old ?? blank);
   const [team, setTeam] = useState(was);
   const [passwords, setPasswords] = useState(new Map<string, string>());
@@ -80,7 +84,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   const name = team.name.trim();
   const change = difference(was, team);
   const known = (id: string) => namespaces?.find((one) => (one.namespace || 'public') === id);
-  const newUsers = change.join.filter((user) => users && !users.includes(user) && !user.startsWith('LDAP_')); // those of a directory have no row
+  const newUsers = change.join.filter((user) => users && !users.includes(user) && !isOutside(user));
   const newNamespaces = change.rights.filter((one) => namespaces && !known(one.namespaceId) && (one.config || one.naming)).map((one) => one.namespaceId);
   const orphans = change.untell.filter((one) => receivers.find((receiver) => receiver.name === one)?.teams?.every((other) => other === name));
   const general = receivers.filter((one) => !one.teams).map((one) => one.name);
@@ -102,20 +106,22 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   });
 
   const placeOf = (text: string) => (known(text) ? text : (namespaces?.find((one) => one.namespaceShowName === text)?.namespace ?? text));
-  const badId = place.trim() !== '' && !known(placeOf(place.trim())) && !/^[\w-]{1,128}$/.test(place.trim()) && t.namespaces.badId;
+  const badId = place.trim() !== '' && !known(placeOf(place.trim())) && (me.admin ? !/^[\w-]{1,128}$/.test(place.trim()) && t.namespaces.badId : words.notOwned);
+  const misnamed = !old && !me.admin && !prefixes.some((prefix) => name.startsWith(prefix)) && words.prefixed(prefixes[0] ?? '');
   const taken = name !== was.name && !act.isPending && teams.data?.some((one) => one.name.toLowerCase() === name.toLowerCase()) && words.taken;
   const unsafe = newUsers.find((user) => weak(passwords.get(user) ?? ''));
   const typed = member.trim() || place.trim();
-  const why = (!name && words.nameMissing) || taken || (typed && words.pending(typed)) || (!team.members.length && words.memberMissing)
+  const why = (!name && words.nameMissing) || taken || misnamed || (typed && words.pending(typed)) || (team.mayStaff && !team.members.length && words.memberMissing)
     || (unsafe && words.passwordMissing(unsafe, weak(''))) || (adding && !draft.secretUrl && words.urlMissing);
   const { mail: _, ...types } = t.alarms.types;
   return (
     <FormDialog open size="large" sticky={team !== (old ?? blank) || adding} onClose={onClose} title={old ? words.through(old.name) : words.create} submit={t.common.save} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
       <div className="grid gap-5 md:grid-cols-[minmax(0,1fr)_17rem]">
         <div className="flex min-w-0 flex-col gap-5">
-          {!old && <Field label={t.common.name} error={taken}>{(props) => <Input {...props} autoFocus maxLength={50} readOnly={was !== blank} value={team.name} onChange={(event) => edit({ name: event.target.value })} />}</Field>}
+          {!old && <Field label={t.common.name} hint={misnamed} error={taken}>{(props) => <Input {...props} autoFocus maxLength={50} readOnly={was !== blank} value={team.name} onChange={(event) => edit({ name: event.target.value })} />}</Field>}
           <Part title={words.members}>
-            <Adder label={words.addMember} hint={words.memberHint} known={without(users ?? [], team.members).map((user) => [user, ''])} text={member} onText={setMember} onAdd={(user) => edit({ members: [...new Set([...team.members, user])] })} />
+            {!team.mayStaff && <p className="text-xs text-fg-3">{words.staffedByAdmins}</p>}
+            {team.mayStaff && <Adder label={words.addMember} hint={me.admin ? words.memberHint : words.ownersMemberHint} known={without(users ?? [], team.members).map((user) => [user, ''])} text={member} onText={setMember} onAdd={(user) => edit({ members: [...new Set([...team.members, user])] })} />}
             {team.members.map((user) => (
               <div key={user} className="flex items-center gap-2">
                 <span className="min-w-0 flex-1 font-medium wrap-anywhere">{user} {newUsers.includes(user) && <Badge level="info">{words.newUser}</Badge>}</span>
@@ -124,7 +130,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
                     <Password aria-label={words.passwordOf(user)} placeholder={words.passwordOf(user)} autoComplete="new-password" value={passwords.get(user) ?? ''} onChange={(event) => setPasswords(new Map(passwords).set(user, event.target.value))} />
                   </div>
                 )}
-                <IconButton label={words.drop(user)} icon={X} onClick={() => edit({ members: without(team.members, [user]) })} />
+                {team.mayStaff && <IconButton label={words.drop(user)} icon={X} onClick={() => edit({ members: without(team.members, [user]) })} />}
               </div>
             ))}
             {unsafe && <p className="text-xs text-fg-3">{t.login.rules(8)}</p>}
@@ -132,7 +138,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
           <Part title={t.nav.namespaces}>
             <Adder
               label={words.addNamespace}
-              hint={words.namespaceHint}
+              hint={me.admin ? words.namespaceHint : words.ownersNamespaceHint}
               error={badId}
               known={(namespaces ?? []).filter((one) => !team.rights.some(({ namespaceId }) => namespaceId === one.namespace)).map((one) => [one.namespace, one.namespaceShowName])}
               text={place}
@@ -143,25 +149,27 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
               <RightsRow key={one.namespaceId} rights={one} title={known(one.namespaceId)?.namespaceShowName || one.namespaceId} isNew={newNamespaces.includes(one.namespaceId)} onChange={(next) => edit({ rights: team.rights.flatMap((other) => (other === one ? (next ?? []) : other)) })} />
             ))}
           </Part>
-          <Part title={words.messages} hint={words.messagesHint}>
-            {receivers.filter((one) => one.teams).map((one) => (
-              <Checkbox key={one.name} label={`${one.name} (${t.alarms.types[one.type]})`} checked={team.receivers.includes(one.name)} onChange={(on) => edit({ receivers: on ? [...team.receivers, one.name] : without(team.receivers, [one.name]) })} />
-            ))}
-            {(adding || !receivers.some((one) => one.name === name)) && <Checkbox label={words.newReceiver} checked={adding} onChange={setAdding} />}
-            {adding && (
-              <div className="grid gap-3 sm:grid-cols-2">
-                {choice('type', t.alarms.type, types)}
-                {signs && line('secret', t.alarms.secret, false, { type: 'password', autoComplete: 'new-password', placeholder: t.alarms.optional })}
-                <div className="sm:col-span-2">{line('secretUrl', 'URL', t.alarms.urlHint)}</div>
-              </div>
-            )}
-            {general.length > 0 && <p className="text-xs text-fg-3 wrap-anywhere">{words.general(listed(general))}</p>}
-          </Part>
+          {me.admin && (
+            <Part title={words.messages} hint={words.messagesHint}>
+              {receivers.filter((one) => one.teams).map((one) => (
+                <Checkbox key={one.name} label={`${one.name} (${t.alarms.types[one.type]})`} checked={team.receivers.includes(one.name)} onChange={(on) => edit({ receivers: on ? [...team.receivers, one.name] : without(team.receivers, [one.name]) })} />
+              ))}
+              {(adding || !receivers.some((one) => one.name === name)) && <Checkbox label={words.newReceiver} checked={adding} onChange={setAdding} />}
+              {adding && (
+                <div className="grid gap-3 sm:grid-cols-2">
+                  {choice('type', t.alarms.type, types)}
+                  {signs && line('secret', t.alarms.secret, false, { type: 'password', autoComplete: 'new-password', placeholder: t.alarms.optional })}
+                  <div className="sm:col-span-2">{line('secretUrl', 'URL', t.alarms.urlHint)}</div>
+                </div>
+              )}
+              {general.length > 0 && <p className="text-xs text-fg-3 wrap-anywhere">{words.general(listed(general))}</p>}
+            </Part>
+          )}
         </div>
         <div role="status" className="flex flex-col gap-2 self-start rounded-lg bg-sunken p-3 text-sm wrap-anywhere md:sticky md:top-0">
           <h3 className="font-semibold">{words.outcome}</h3>
           <Sentences team={team} otherTitle={words.keptOther} />
-          <p>{told.length ? words.told(listed(told)) : words.untold}</p>
+          {me.admin && <p>{told.length ? words.told(listed(told)) : words.untold}</p>}
           {newUsers.length > 0 && <p>{words.newUsers(listed(newUsers))}</p>}
           {newNamespaces.length > 0 && <p>{words.newNamespaces(listed(newNamespaces))}</p>}
           {change.leave.length > 0 && <p>{words.leaving(listed(change.leave))}</p>}

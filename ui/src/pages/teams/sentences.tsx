@@ -8,13 +8,14 @@ export function listed(names: string[], most = 12): string {
   return document.documentElement.lang === 'en' ? new Intl.ListFormat('en-GB').format(shown) : shown.join('、');
 }
 
-function deeds({ config, naming }: Rights): string {
-  const { verbs, things, and } = texts().teams;
+function deeds({ config, naming, owner }: Rights): string {
+  const { verbs, things, and, asOwners } = texts().teams;
+  if (owner) return asOwners;
   const deed = (level: Level, what: string) => (level ? [verbs[level](what)] : []);
   return (config === naming ? deed(config, things.both) : [...deed(config, things.config), ...deed(naming, things.naming)]).join(and);
 }
 
-const weight = (one: Rights) => one.config.length + one.naming.length;
+const weight = (one: Rights) => (one.owner ? 5 : one.config.length + one.naming.length);
 
 /** What the members of a team may do, the widest rights first. otherTitle leads the permissions that have no words. */
 export function Sentences({ team, otherTitle }: { team: Pick<Team, 'admin' | 'members' | 'rights' | 'other'>; otherTitle?: string }) {

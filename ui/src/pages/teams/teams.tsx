@@ -6,7 +6,7 @@ import { deleteTeam, teamsQuery, type Team } from '../../api/teams';
 import { useAct } from '../../app/mutate';
 import { useNamespaces } from '../../app/namespace';
 import { useAddress, usePaging, useTyped } from '../../app/query';
-import { mayGlobal, useMe } from '../../app/server';
+import { ownsSome, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Button, IconButton } from '../../ui/button';
 import { Confirm } from '../../ui/confirm';
@@ -20,6 +20,7 @@ import { listed, Sentences } from './sentences';
 function Row({ team, writes }: { team: Team; writes: boolean }) {
   const t = useT();
   const words = t.teams;
+  const { admin } = useMe();
   const [dialog, setDialog] = useState<'edit' | 'delete'>();
   const close = () => setDialog(undefined);
   const remove = useAct({ run: () => deleteTeam(team.name), done: words.removed(team.name), stale: [accessKeys.all], then: close });
@@ -27,13 +28,13 @@ function Row({ team, writes }: { team: Team; writes: boolean }) {
     <li className="gutter flex items-start gap-2 py-3 text-sm">
       <div className="flex min-w-0 flex-1 flex-col gap-0.5">
         <h2 className="font-semibold wrap-anywhere">{team.admin ? words.administrators : team.name}</h2>
-        <Sentences team={team} />
-        {!team.admin && <p className="text-fg-2 wrap-anywhere">{team.receivers.length ? words.told(listed(team.receivers)) : words.untold}</p>}
+        {team.members.length > 0 || admin ? <Sentences team={team} /> : <p className="text-fg-2">{words.nothingOfYours}</p>}
+        {admin && !team.admin && <p className="text-fg-2 wrap-anywhere">{team.receivers.length ? words.told(listed(team.receivers)) : words.untold}</p>}
       </div>
       {writes && !team.admin && (
         <span className="inline-flex">
           <IconButton label={words.edit(team.name)} icon={Pencil} onClick={() => setDialog('edit')} />
-          <IconButton label={words.remove(team.name)} icon={Trash2} onClick={() => setDialog('delete')} />
+          {team.mayStaff && <IconButton label={words.remove(team.name)} icon={Trash2} onClick={() => setDialog('delete')} />}
         </span>
       )}
       {dialog === 'edit' && <TeamForm old={team} onClose={close} />}
@@ -48,7 +49,7 @@ function Row({ team, writes }: { team: Team; writes: boolean }) {
 export function TeamsPage() {
   const t = useT();
   const words = t.teams;
-  const writes = mayGlobal(useMe(), 'permissions', 'w');
+  const writes = ownsSome(useMe());
   const [search, change] = useAddress();
   const { page, size, go } = usePaging();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));

@@ -1,0 +1,79 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+const tokenPath = "/v3/console/ext/token" //nolint:gosec // a route
+
+func tokenCommands() []*Command {
+	return []*Command{
+		{Name: "token list", Summary: "list your tokens, or as an administrator all", Run: listTokens},
+		{Name: "token create", Args: "NAME [RESOURCE=r|w|rw...]", Summary: "make a token that a program uses as its password, and print it once", Run: createToken, Flags: func(f *flag.FlagSet) {
+			f.Duration("valid", 90*24*time.Hour, "the `time` until it expires")
+			f.Bool("admin", false, "give it the rights of an administrator, in place of a scope")
+		}},
+		{Name: "token revoke", Args: "NAME", Summary: "end a token on all nodes, and the connections that use it", Run: revokeToken, Flags: func(f *flag.FlagSet) {
+			f.String("of", "", "the `user` who made it, if not you")
+		}},
+	}
+}
+
+func listTokens(ctx context.Context, c *Call) error {
+	rows, err := client.Do[[]auth.NamedToken](ctx, c.Client, http.MethodGet, tokenPath+"s", nil)
+	if err != nil {
+		return err
+	}
+	return Table(c, rows, "NAME\tUSER\tSCOPE\tEXPIRES\tLAST USED", func(t auth.NamedToken) []any {
+		scope, used := strings.Join(mapped(t.Scope, func(p auth.Permission) string { return p.Resource + "=" + p.Action }), " "), "never"
+		if t.Admin {
+			scope = "administrator"
+		}
+		if t.Used != 0 {
+			used = time.UnixMilli(t.Used).Format(time.RFC3339)
+		}
+		return []any{t.Name, t.Maker, scope, time.UnixMilli(t.Expires).Format(time.RFC3339), used}
+	})
+}
+
+func createToken(ctx context.Context, c *Call) error {
+	scope := []auth.Permission{}
+	for _, arg := range c.Args[1:] {
+		i := strings.LastIndexByte(arg, '=')
+		if i < 0 {
+			return Usagef("a permission is RESOURCE=r, =w or =rw, such as 'shop:*:config/*=r'; not %q", arg)
+		}
+		scope = append(scope, auth.Permission{Resource: arg[:i], Action: arg[i+1:]})
+	}
+	text, err := json.Marshal(scope)
+	if err != nil {
+		return err
+	}
+	type made struct {
+		auth.NamedToken
+
+		Secret string `json:"secret"`
+	}
+	t, err := client.Do[made](ctx, c.Client, http.MethodPost, tokenPath, url.Values{
+		"name": {c.Args[0]}, "scope": {string(text)}, "admin": {strconv.FormatBool(Flag[bool](c, "admin"))}, "duration": {Flag[time.Duration](c, "valid").String()},
+	})
+	if err != nil {
+		return err
+	}
+	return c.Print(t, func() error { return c.Printf("%s\n", Printable(t.Secret)) })
+}
+
+func revokeToken(ctx context.Context, c *Call) error {
+	_, err := client.Do[bool](ctx, c.Client, http.MethodDelete, tokenPath, url.Values{"name": {c.Args[0]}, "username": {Flag[string](c, "of")}})
+	return err
+}

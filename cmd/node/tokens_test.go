@@ -1,0 +1,171 @@
+package node
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/review"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+const (
+	postToken  = "POST /v3/console/ext/token"
+	readShop   = "GET /v1/cs/configs?tenant=shop&group=G&dataId=a"
+	writeShop  = "POST /v1/cs/configs?tenant=shop&group=G&dataId=a&content=2"
+	refusedFor = "authorization failed"
+)
+
+// scopeOf returns the JSON of permissions such as shop:*:*=r.
+func scopeOf(permissions ...string) string {
+	scope := []auth.Permission{}
+	for _, p := range permissions {
+		resource, action, _ := strings.Cut(p, "=")
+		scope = append(scope, auth.Permission{Resource: resource, Action: action})
+	}
+	text, _ := json.Marshal(scope)
+	return string(text)
+}
+
+// token makes a token, as which the test can call under its name. Without a scope it is an administrator.
+func (f *floor) token(maker, name string, scope ...string) string {
+	f.t.Helper()
+	var made struct{ Secret string }
+	f.done(maker, withForm(postToken, "name", name, "scope", scopeOf(scope...), "admin", fmt.Sprint(len(scope) == 0)), &made)
+	f.tokens[name] = made.Secret
+	return made.Secret
+}
+
+func TestATokenHasItsScopeWithinTheRightsOfItsMaker(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	f.member("carl", "shop")
+	f.do(writeShop)
+	secret := f.token("carl", "ci", "shop:*:config/*=r")
+	f.done("ci", request{line: readShop}, nil)
+	f.done("", request{line: readShop + "&username=any&password=" + secret}, nil)
+	f.refused("ci", request{line: writeShop}, refusedFor)
+	f.refused("ci", request{line: "GET /v1/ns/instance/list?namespaceId=shop&serviceName=pay"}, refusedFor)
+
+	st.Must(t, f.auth.RemovePermission(t.Context(), "carl", "shop:*:*", "rw"))
+	f.refused("ci", request{line: readShop}, refusedFor)
+	st.Must(t, f.auth.AddPermission(t.Context(), "carl", "shop:G:*", "r"))
+	f.done("ci", request{line: readShop}, nil)
+
+	st.Must(t, f.auth.ChangePassword(t.Context(), "carl", "another long password"))
+	f = f.restart()
+	f.tokens["ci"] = secret
+	f.done("ci", request{line: readShop}, nil)
+
+	st.Must(t, f.auth.RemoveUser(t.Context(), "carl"))
+	f.refused("ci", request{line: readShop}, "token expired")
+	f.member("carl", "shop")
+	f.refused("ci", request{line: readShop}, "token expired")
+}
+
+func TestRefusedTokens(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	f.member("carl", "shop")
+	f.token("carl", "ci", "shop:*:*=rw")
+	f.token("ann", "root")
+	shop := scopeOf("shop:*:*=r")
+	for _, c := range []struct {
+		who  string
+		form []string
+		want string
+	}{
+		{"carl", []string{"name", "ci", "scope", shop}, "already"},
+		{"carl", []string{"name", "a b", "scope", shop}, "1 to 40"},
+		{"carl", []string{"name", "x"}, "either a scope"},
+		{"carl", []string{"name", "x", "admin", "true"}, "only an administrator"},
+		{"carl", []string{"name", "x", "scope", "shop"}, "JSON list"},
+		{"carl", []string{"name", "x", "scope", scopeOf("*:*:*=r")}, "narrow the scope"},
+		{"carl", []string{"name", "x", "scope", scopeOf("shop:*:reveal/*=r")}, "narrow the scope"},
+		{"carl", []string{"name", "x", "scope", scopeOf("shop:*:owner/*=rw")}, "narrow the scope"},
+		{"carl", []string{"name", "x", "scope", scopeOf("shop:*:*=x")}, "action must be"},
+		{"carl", []string{"name", "x", "scope", shop, "duration", "0s"}, "must expire"},
+		{"carl", []string{"name", "x", "scope", shop, "duration", "90000h"}, "must expire"},
+		{"ann", []string{"name", "x", "scope", scopeOf("console/users=rw")}, "rights of an administrator"},
+		{"ci", []string{"name", "x", "scope", shop}, "a token cannot"},
+		{"root", []string{"name", "x", "scope", shop}, "a token cannot"},
+	} {
+		f.refused(c.who, withForm(postToken, c.form...), c.want)
+	}
+	f.refused("carl", request{line: "DELETE /v3/console/ext/token?name=root&username=ann"}, "only its maker")
+	f.refused("", withForm("POST /v3/console/ext/session", "username", "carl", "password", f.tokens["ci"]), "password is wrong")
+	f.refused("carl", withForm("PUT /v3/console/ext/me/password", "old", f.tokens["ci"], "new", "chosen by a thief"), "password is wrong")
+	f.refused("ci", withForm("PUT /v1/auth/users", "username", "carl", "newPassword", "chosen by a thief"), refusedFor)
+
+	for who, want := range map[string]string{"carl": "ci", "ann": "root, ci", "ci": ""} {
+		var all []auth.NamedToken
+		f.done(who, request{line: "GET /v3/console/ext/tokens"}, &all)
+		st.Equal(t, "the tokens that "+who+" sees", st.Join(all, func(x auth.NamedToken) string { return x.Name }), want)
+	}
+}
+
+func TestTheSecretOfATokenIsStoredNowhere(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	secret := f.token("ann", "ci", "shop:*:*=rw")
+	f.done("", request{line: writeShop + "&username=ci&password=" + secret}, nil)
+	for _, page := range []string{"/v3/console/ext/tokens", "/v3/console/ext/timeline", "/v1/auth/audit"} {
+		if status, body := f.try("ann", request{line: "GET " + page}); status != http.StatusOK || !strings.Contains(body, "ci") || strings.Contains(body, secret) || strings.Contains(body, `"hash"`) {
+			t.Errorf("%s: %d %s", page, status, body)
+		}
+	}
+	files, err := filepath.Glob(filepath.Join(f.set.Data.Dir, "*.*"))
+	st.Must(t, err)
+	named := false
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		st.Must(t, err)
+		if named = named || strings.Contains(string(text), "ann (token ci)"); strings.Contains(string(text), secret) {
+			t.Errorf("%s has the secret", file)
+		}
+	}
+	st.Equal(t, "a file names the token", named, true)
+}
+
+func TestATokenIsNoSecondPersonInAReview(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	f.do("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
+	f.token("ann", "ci", "shop:*:*=rw")
+	f.token("ann", "other", "shop:*:*=rw")
+	f.token("bob", "root")
+	var d review.Draft
+	f.done("ci", withForm("POST /v3/admin/cs/config/propose", "namespaceId", "shop", "groupName", "G", "dataId", "a", "content", "1"), &d)
+	st.Equal(t, "the author", d.Author, "ann (token ci)")
+	for who, want := range map[string]string{"ann": "you wrote this draft", "other": "you wrote this draft", "root": "a token cannot review"} {
+		f.refused(who, withForm("POST /v3/admin/cs/draft/approve", "draftId", d.ID), want)
+	}
+	f.refused("other", withForm("POST /v3/admin/cs/draft/withdraw", "draftId", d.ID), "only its author")
+	f.done("ann", withForm("POST /v3/admin/cs/draft/withdraw", "draftId", d.ID), nil)
+}
+
+func TestTheDoctorNamesProgramsWithAnAdministratorsPassword(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	f.member("carl", "shop")
+	for agent, login := range map[string][2]string{
+		"Nacos-Java-Client:v2.5.1": {"bob", testPassword}, "Mozilla/5.0": {"bob", testPassword}, "pharos login": {"bob", testPassword},
+		"of carl": {"carl", testPassword}, "with a token": {"bob", f.token("bob", "root")},
+	} {
+		w := f.call(http.MethodPost, "/nacos/v1/auth/users/login?"+form("username", login[0], "password", login[1]).Encode(), func(r *http.Request) { r.Header.Set("User-Agent", agent) })
+		st.Equal(t, "the login of "+agent, w.Code, http.StatusOK)
+	}
+	const finding = "password: Nacos-Java-Client:v2.5.1 at 192.0.2.1 as bob."
+	if _, report := f.try("ann", request{line: "GET /v3/admin/core/doctor"}); !strings.Contains(report, finding) {
+		t.Errorf("the report lacks %q: %s", finding, report)
+	}
+	st.Must(t, f.auth.ChangePassword(t.Context(), "bob", "another long password"))
+	if _, report := f.try("ann", request{line: "GET /v3/admin/core/doctor"}); strings.Contains(report, "admin_password_held") {
+		t.Errorf("the finding outlasts its cure: %s", report)
+	}
+}

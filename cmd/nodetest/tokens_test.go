@@ -1,0 +1,101 @@
+package nodetest_test
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/cmd/settings"
+)
+
+const tokenRoute = "/v3/console/ext/token"
+
+// enforcing starts three nodes that need a login, and returns that of their administrator.
+func enforcing(t *testing.T) (l *nodetest.Lab, admin string) {
+	t.Helper()
+	l = nodetest.New(t, 3)
+	for _, m := range l.Nodes {
+		m.Tune(func(s *settings.Settings) { s.Auth.Enabled, s.Auth.AdminPassword = settings.Yes, "the-first-one" })
+		m.Start()
+	}
+	l.Ready()
+	return l, login(t, l.Nodes[0], "nacos", "the-first-one")
+}
+
+func makeToken(t *testing.T, m *nodetest.Member, admin, name, duration string) string {
+	t.Helper()
+	_, body := m.Call(http.MethodPost, tokenRoute, url.Values{"name": {name}, "duration": {duration}, "scope": {`[{"resource":":*:*","action":"rw"}]`}}, "accessToken", admin)
+	_, rest, ok := strings.Cut(body, `"secret":"`)
+	if !ok {
+		t.Fatalf("the token %s: %s", name, body)
+	}
+	secret, _, _ := strings.Cut(rest, `"`)
+	return secret
+}
+
+func (s *sdk) ended() bool {
+	select {
+	case <-s.closed:
+		return true
+	default:
+		return false
+	}
+}
+
+func TestARevokedTokenEndsOnAllNodesWithinASecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, admin := enforcing(t)
+		secret, other := makeToken(t, l.Nodes[0], admin, "orders", "1h"), makeToken(t, l.Nodes[0], admin, "other", "10s")
+		connect := func(m *nodetest.Member, password string) *sdk {
+			s := dial(t, l, m, "naming")
+			s.header = map[string]string{"accessToken": login(t, m, "anybody", password)}
+			s.register("pay", "10.2.0.1")
+			return s
+		}
+		var streams []*sdk
+		for _, m := range l.Nodes {
+			s := connect(m, secret)
+			defer s.close()
+			streams = append(streams, s)
+		}
+		bystander := connect(l.Nodes[1], other)
+		defer bystander.close()
+
+		if status, body := l.Nodes[2].Call(http.MethodDelete, tokenRoute+"?name=orders", nil, "accessToken", admin); status != http.StatusOK {
+			t.Fatalf("the revocation: %d %s", status, body)
+		}
+		makeToken(t, l.Nodes[2], admin, "orders", "1h") // its name does not keep the old one alive
+		time.Sleep(time.Second)
+		for i, m := range l.Nodes {
+			if status, _ := m.Get("/v1/ns/instance/list", url.Values{"serviceName": {"pay"}}, "accessToken", secret); status != http.StatusForbidden || !streams[i].ended() {
+				t.Errorf("node %d: a call gets %d, and the stream has ended: %v", i, status, streams[i].ended())
+			}
+		}
+		if bystander.ended() {
+			t.Error("the stream of another token has ended")
+		}
+		if time.Sleep(10 * time.Second); !bystander.ended() {
+			t.Error("a stream outlasts the expiry of its token")
+		}
+	})
+}
+
+func TestAllNodesKnowTheLastUseOfAToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, admin := enforcing(t)
+		secret := makeToken(t, l.Nodes[0], admin, "orders", "1h")
+		unused := func() bool {
+			_, body := l.Nodes[2].Get(tokenRoute+"s", nil, "accessToken", admin)
+			return !strings.Contains(body, `"lastUsed":`) || strings.Contains(body, `"lastUsed":0`)
+		}
+		if time.Sleep(20 * time.Second); !unused() {
+			t.Error("a new token has been used")
+		}
+		login(t, l.Nodes[1], "anybody", secret)
+		l.Eventually(20*time.Second, func() bool { return !unused() })
+	})
+}

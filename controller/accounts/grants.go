@@ -1,0 +1,83 @@
+package accounts
+
+import (
+	"cmp"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+type roleView struct {
+	Role string `json:"role"`
+	User string `json:"username"`
+}
+
+func (a *users) roles(q *middleware.Request) (any, error) {
+	blur, err := search(q)
+	if err != nil {
+		return nil, err
+	}
+	return paged(q, a.Auth.Roles(q.Params.Get("username"), q.Params.Get("role"), blur), func(b auth.RoleBinding) roleView { return roleView(b) })
+}
+
+func (a *users) addRole(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	role, user := f.Declared("role", "String"), f.Declared("username", "String")
+	if err := cmp.Or(f.Err, q.Viewer().MayStaff(role)); err != nil {
+		return nil, err
+	}
+	return dialect.RestOK("add role ok!"), a.Auth.AddRole(q.Context(), role, user)
+}
+
+func (a *users) removeRole(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	role, user := f.Declared("role", "String"), q.Params.Get("username")
+	if err := cmp.Or(f.Err, q.Viewer().MayStaff(role)); err != nil {
+		return nil, err
+	}
+	return dialect.RestOK("delete role of user " + user + " ok!"), a.Auth.RemoveRole(q.Context(), role, user)
+}
+
+type grantView struct {
+	Role     string `json:"role"`
+	Resource string `json:"resource"`
+	Action   string `json:"action"`
+}
+
+// permissions lists permissions; without the parameter search it reports whether one
+// exists.
+func (a *users) permissions(q *middleware.Request) (any, error) {
+	if q.Params.Get("search") == "" {
+		f := form.Of(q)
+		role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
+		if err := cmp.Or(f.Err, q.Viewer().MayGrant(resource)); err != nil {
+			return nil, err
+		}
+		return dialect.Success(a.Auth.HasPermission(role, resource, action)), nil
+	}
+	blur, err := search(q)
+	if err != nil {
+		return nil, err
+	}
+	return paged(q, q.Viewer().Owned(a.Auth.Permissions(q.Params.Get("role"), blur)), func(g auth.Grant) grantView { return grantView(g) })
+}
+
+func (a *users) addPermission(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
+	if err := cmp.Or(f.Err, q.Viewer().MayGrant(resource)); err != nil {
+		return nil, err
+	}
+	return dialect.RestOK("add permission ok!"), a.Auth.AddPermission(q.Context(), role, resource, action)
+}
+
+func (a *users) removePermission(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	role, resource, action := f.Declared("role", "String"), f.Declared("resource", "String"), f.Declared("action", "String")
+	if err := cmp.Or(f.Err, q.Viewer().MayGrant(resource)); err != nil {
+		return nil, err
+	}
+	return dialect.RestOK("delete permission ok!"), a.Auth.RemovePermission(q.Context(), role, resource, action)
+}

@@ -1,0 +1,54 @@
+package accounts
+
+import (
+	"cmp"
+	"encoding/json"
+	"time"
+
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+// tokens answers requests about named tokens.
+type tokens struct{ Deps }
+
+// list lists the caller's tokens, and to an administrator those of all users.
+func (a *tokens) list(q *middleware.Request) (any, error) {
+	if q.Viewer().Admin() {
+		return a.Auth.NamedTokens(nil), nil
+	}
+	return a.Auth.NamedTokens(&q.User), nil
+}
+
+func (a *tokens) create(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	t := auth.NamedToken{Name: f.Required("name"), Admin: f.Strict("admin")}
+	valid, err := time.ParseDuration(f.Optional("duration", "2160h"))
+	if err != nil {
+		f.Fail(service.BadParam, "duration must be a length of time such as 12h or 2160h")
+	}
+	if scope := f.Text("scope"); scope != "" && json.Unmarshal([]byte(scope), &t.Scope) != nil {
+		f.Fail(service.BadParam, `scope must be a JSON list such as [{"resource":"shop:*:config/*","action":"r"}]`)
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	q.Gin.Writer.Header().Set("Cache-Control", "no-store")
+	secret, t, err := a.Auth.CreateToken(q.Context(), q.User, t, valid)
+	return struct {
+		auth.NamedToken
+
+		Secret string `json:"secret"`
+	}{t, secret}, err
+}
+
+func (a *tokens) revoke(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	maker, name := cmp.Or(f.Text("username"), auth.Person(q.User)), f.Required("name")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.Auth.RevokeToken(q.Context(), q.Viewer(), maker, name)
+}

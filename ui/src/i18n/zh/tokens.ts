@@ -1,0 +1,33 @@
+import type { Dictionary } from '../dictionary';
+
+export const tokens: Pick<Dictionary, 'tokens'> = {
+  tokens: {
+    text: '程序以令牌代替密码。令牌的权限不会超过其创建者。',
+    create: '新建令牌',
+    find: '查找令牌、用户或资源',
+    none: '还没有令牌',
+    noneText: '为每条流水线、每个代理和应用各建一个，以便单独吊销。',
+    scope: '权限范围',
+    admin: '管理员的全部权限',
+    valid: '有效期',
+    days: (n) => `${n} 天`,
+    used: '最近使用',
+    never: '从未使用',
+    expired: '已过期',
+    nameHint: '字母、数字以及 _ . -',
+    nameMissing: '请输入令牌名称',
+    scopeMissing: '请为令牌选择权限',
+    configs: { '': '无权限', r: '只读', rw: '读写' },
+    services: { '': '无权限', lookUp: '查询', register: '查询和注册', manage: '管理' },
+    further: '其他权限',
+    furtherHint: '每行一项，例如 shop:PAY:config/orders*=r',
+    badLine: (line) => `请以 =r、=w 或 =rw 结尾：${line}`,
+    made: (name) => `令牌 ${name}`,
+    once: '请立即复制，令牌不会再次显示。',
+    use: '在 SDK 中将其作为密码（用户名任意），或通过 PHAROS_PASSWORD 交给命令行。',
+    revoke: '吊销',
+    revokeOne: (name) => `吊销令牌 ${name}`,
+    revokeText: '使用该令牌的程序将立即被拒绝，其 gRPC 连接会断开，经由这些连接注册的实例随之下线。',
+    revoked: (name) => `已吊销令牌 ${name}。`,
+  },
+};

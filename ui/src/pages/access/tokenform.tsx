@@ -1,0 +1,74 @@
+import { useState } from 'react';
+import { createToken, tokensQuery, type Permission } from '../../api/tokens';
+import { useAct } from '../../app/mutate';
+import { useNamespace, useNamespaces } from '../../app/namespace';
+import { useMe } from '../../app/server';
+import { useT } from '../../i18n';
+import { Button } from '../../ui/button';
+import { Checkbox } from '../../ui/choice';
+import { CopyButton } from '../../ui/copybutton';
+import { Dialog, FormDialog } from '../../ui/dialog';
+import { Area, Field } from '../../ui/field';
+import { useDraft } from '../alarms/draft';
+import { Refusal } from '../dns/write';
+
+const lifetimes = [7, 30, 90, 365, 1095];
+
+// What each choice for services stands for, behind the namespace.
+const onServices: Record<string, string> = { lookUp: 'discovery/*=r', register: 'discovery/*=rw', manage: 'naming/*=rw' };
+
+const isPermission = (line: string) => /.=(r|w|rw)$/.test(line);
+
+function permissionOf(line: string): Permission {
+  const at = line.lastIndexOf('=');
+  return { resource: line.slice(0, at), action: line.slice(at + 1) };
+}
+
+function Secret({ name, secret, onClose }: { name: string; secret: string; onClose: () => void }) {
+  const t = useT();
+  return (
+    <Dialog open sticky onClose={onClose} title={t.tokens.made(name)} description={t.tokens.once} footer={<><CopyButton wide text={secret} /><Button look="primary" onClick={onClose}>{t.common.close}</Button></>}>
+      <code className="block rounded-lg bg-sunken p-3 font-mono text-sm wrap-anywhere select-all">{secret}</code>
+      <p className="mt-3 text-sm text-fg-2">{t.tokens.use}</p>
+    </Dialog>
+  );
+}
+
+/** Makes a token, and shows its secret once. */
+export function TokenForm({ onClose }: { onClose: () => void }) {
+  const t = useT();
+  const words = t.tokens;
+  const me = useMe();
+  const here = useNamespace();
+  const namespaces = Object.fromEntries((useNamespaces().data ?? []).map((one) => [one.namespace || 'public', one.namespaceShowName]));
+  const { draft, edited, line, choice } = useDraft({ name: '', days: '90', ns: here, configs: 'r', services: '' });
+  const [admin, setAdmin] = useState(false);
+  const [further, setFurther] = useState('');
+  const name = draft.name.trim();
+  const chosen = [draft.configs && `config/*=${draft.configs}`, onServices[draft.services]].filter(Boolean).map((right) => `${draft.ns}:*:${right}`);
+  const lines = admin ? [] : [...chosen, ...further.split('\n').map((one) => one.trim()).filter(Boolean)];
+  const odd = lines.find((one) => !isPermission(one));
+  const act = useAct({ run: () => createToken(name, draft.days, admin, lines.map(permissionOf)), stale: [tokensQuery.queryKey], fail: () => true });
+  if (act.data) return <Secret name={act.data.name} secret={act.data.secret} onClose={onClose} />;
+  const why = (!name && words.nameMissing) || (!admin && !lines.length && words.scopeMissing) || (odd && words.badLine(odd));
+  return (
+    <FormDialog open sticky={edited} onClose={onClose} title={words.create} submit={t.common.create} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
+      <div className="grid items-start gap-3 sm:grid-cols-2">
+        {line('name', t.common.name, words.nameHint, { autoFocus: true, maxLength: 40 })}
+        {choice('days', words.valid, Object.fromEntries(lifetimes.map((n) => [n, words.days(n)])))}
+      </div>
+      {me.admin && <Checkbox checked={admin} onChange={setAdmin} label={words.admin} />}
+      {!admin && (
+        <>
+          {choice('ns', t.common.namespace, namespaces)}
+          <div className="grid gap-3 sm:grid-cols-2">
+            {choice('configs', t.nav.configs, words.configs)}
+            {choice('services', t.nav.services, words.services)}
+          </div>
+          <Field label={words.further} hint={words.furtherHint}>{(props) => <Area {...props} rows={2} className="font-mono" value={further} onChange={(event) => setFurther(event.target.value)} />}</Field>
+        </>
+      )}
+      <Refusal error={act.error} />
+    </FormDialog>
+  );
+}

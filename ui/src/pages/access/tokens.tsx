@@ -1,0 +1,81 @@
+import { useQuery } from '@tanstack/react-query';
+import { KeyRound, Plus, Trash2 } from 'lucide-react';
+import { useState } from 'react';
+import { revokeToken, tokensQuery, type Token } from '../../api/tokens';
+import { useAct } from '../../app/mutate';
+import { useAddress, usePaging, useTyped } from '../../app/query';
+import { useT } from '../../i18n';
+import { Button, IconButton } from '../../ui/button';
+import { Confirm } from '../../ui/confirm';
+import { SearchInput } from '../../ui/field';
+import { Card } from '../../ui/page';
+import { Pager } from '../../ui/pager';
+import { Blank, Loaded, NoMatch, RowSkeleton } from '../../ui/states';
+import { Badge } from '../../ui/status';
+import { Table } from '../../ui/table';
+import { Time } from '../../ui/time';
+import { TokenForm } from './tokenform';
+
+function Revoke({ token, onClose }: { token: Token; onClose: () => void }) {
+  const words = useT().tokens;
+  const act = useAct({ run: () => revokeToken(token), done: words.revoked(token.name), stale: [tokensQuery.queryKey], then: onClose });
+  return <Confirm open onClose={onClose} title={words.revokeOne(token.name)} submit={words.revoke} busy={act.isPending} onConfirm={() => act.mutate()}><p>{words.revokeText}</p></Confirm>;
+}
+
+function Scope({ token }: { token: Token }) {
+  const t = useT();
+  if (token.admin) return <span className="font-medium">{t.tokens.admin}</span>;
+  return (
+    <ul className="py-1">
+      {token.scope?.map(({ resource, action }) => <li key={`${resource} ${action}`} className="wrap-anywhere"><code className="font-mono text-xs">{resource}</code> · {t.access.actions[action as 'r']}</li>)}
+    </ul>
+  );
+}
+
+/** The caller's named tokens, and for an administrator those of all users. */
+export function TokensTab() {
+  const t = useT();
+  const words = t.tokens;
+  const [search, change] = useAddress();
+  const { page, size, go } = usePaging();
+  const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
+  const [creating, setCreating] = useState(false);
+  const [revoking, setRevoking] = useState<Token>();
+  const query = useQuery({ ...tokensQuery, refetchInterval: 30_000 });
+  const wanted = (search.q ?? '').toLowerCase();
+  const matches = (one: Token) => [one.name, one.username, ...(one.scope ?? []).map(({ resource }) => resource)].some((text) => text.toLowerCase().includes(wanted));
+  return (
+    <Card flush>
+      <div className="flex flex-wrap items-center justify-between gap-2 gutter border-b border-line py-3">
+        <SearchInput data-filter label={words.find} value={q} onChange={setQ} className="w-full sm:w-72" />
+        <Button writes data-key="n" look="primary" icon={Plus} onClick={() => setCreating(true)}>{words.create}</Button>
+      </div>
+      <Loaded query={query} shape={<RowSkeleton />}>
+        {(all) => {
+          const found = all.filter(matches);
+          if (!all.length) return <Blank icon={KeyRound} title={words.none} text={words.noneText} />;
+          if (!found.length) return <NoMatch onClear={() => change({ q: undefined })} />;
+          return (
+            <>
+              <Table
+                label={t.nav.places.tokens}
+                rows={found.slice((page - 1) * size, page * size)}
+                rowKey={(one) => `${one.username} ${one.name}`}
+                columns={[
+                  { key: 'name', title: t.common.name, width: '22%', cell: (one) => <span className="block py-1 font-medium wrap-anywhere">{one.name}<span className="block text-xs font-normal text-fg-2">{one.username}</span></span> },
+                  { key: 'scope', title: words.scope, cell: (one) => <Scope token={one} /> },
+                  { key: 'used', title: words.used, wide: true, width: '9rem', cell: (one) => (one.lastUsed ? <Time at={one.lastUsed} /> : words.never) },
+                  { key: 'expires', title: t.access.expires, width: '9rem', narrow: '6rem', cell: (one) => (one.expires <= query.dataUpdatedAt ? <Badge level="bad">{words.expired}</Badge> : <Time at={one.expires} />) },
+                  { key: 'acts', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (one) => <IconButton label={words.revokeOne(one.name)} icon={Trash2} onClick={() => setRevoking(one)} /> },
+                ]}
+              />
+              {(page > 1 || found.length > size) && <Pager page={page} size={size} total={found.length} onChange={go} />}
+            </>
+          );
+        }}
+      </Loaded>
+      {creating && <TokenForm onClose={() => setCreating(false)} />}
+      {revoking && <Revoke token={revoking} onClose={() => setRevoking(undefined)} />}
+    </Card>
+  );
+}
