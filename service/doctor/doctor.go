@@ -85,8 +85,8 @@ type exam struct {
 	Shared   map[string]string `json:"shared"`
 	Current  bool              `json:"current"` // a majority has just confirmed that it has all writes
 	Links    []link            `json:"links"`
-	Old      []string          `json:"old"`  // clients
-	Wide     []string          `json:"wide"` // accounts of applications
+	Old      []string          `json:"old"`     // clients
+	Wide     []string          `json:"wide"`    // accounts of applications
 	Holders  []string          `json:"holders"` // programs with an administrator's password
 	Unsaved  bool              `json:"unsaved"`
 	Findings Findings          `json:"findings"`
