@@ -94,7 +94,7 @@ func whoMay(a *middleware.Access) string {
 	}
 	switch {
 	case a.Owners:
-		said += ", or an owner for theirs"
+		said += ", or an owner"
 	case a.Self:
 		said += ", their own"
 	case a.Each:

@@ -123,6 +123,9 @@ func TestTheSecretOfATokenIsStoredNowhere(t *testing.T) {
 	st.Must(t, err)
 	named := false
 	for _, file := range files {
+		if info, err := os.Stat(file); err == nil && info.IsDir() {
+			continue
+		}
 		text, err := os.ReadFile(file)
 		st.Must(t, err)
 		if named = named || strings.Contains(string(text), "ann (token ci)"); strings.Contains(string(text), secret) {

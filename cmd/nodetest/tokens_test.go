@@ -65,7 +65,7 @@ func TestARevokedTokenEndsOnAllNodesWithinASecond(t *testing.T) {
 		bystander := connect(l.Nodes[1], other)
 		defer bystander.close()
 
-		if status, body := l.Nodes[2].Call(http.MethodDelete, tokenRoute+"?name=orders", nil, "accessToken", admin); status != http.StatusOK {
+		if status, body := l.Nodes[2].Call(http.MethodDelete, tokenRoute, url.Values{"name": {"orders"}}, "accessToken", admin); status != http.StatusOK {
 			t.Fatalf("the revocation: %d %s", status, body)
 		}
 		makeToken(t, l.Nodes[2], admin, "orders", "1h") // its name does not keep the old one alive
