@@ -118,7 +118,7 @@ func (b *bench) climb(ctx context.Context, a axis) (d band, err error) {
 		}
 	}
 	d.curves = append(d.curves, memory, start)
-	return d, nil
+	return d, s.profileMisses(ctx, b.misses, a.key, &d, a.probes(s))
 }
 
 func growthAdmin() url.Values {

@@ -31,6 +31,7 @@ type bench struct {
 	pid     int           // its process, for CPU and memory
 	release string        // path of the last release's binary; "" measures none
 	page    string        // whose figures the run replaces; "" only prints them
+	misses  string        // the directory for profiles of missed goals; "" records none
 	rnacos  string        // path of another server's binary; "" measures none
 	coredns string        // path of the binary that the measure dns compares with
 	args    string        // further arguments of the server, by spaces
@@ -92,6 +93,7 @@ func run(ctx context.Context, args []string) error {
 	f.StringVar(&b.pharos, "pharos", "pharos", "path of the `binary`")
 	f.StringVar(&b.release, "release", "", "path of the `binary` of the last release, to compare with")
 	f.StringVar(&b.page, "page", "", "Markdown `file` whose figures this run replaces")
+	f.StringVar(&b.misses, "profiles", "", "`directory` for a CPU profile of each operation that misses its goal in the measure growth")
 	f.StringVar(&b.rnacos, "rnacos", "", "path of the `binary` of r-nacos, to compare with")
 	f.StringVar(&b.coredns, "coredns", ".bin/coredns", "path of the `binary` of CoreDNS, for the measure dns")
 	f.StringVar(&b.base, "base", "", "`http://host:port` of a server that runs already")
