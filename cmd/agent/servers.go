@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
@@ -90,7 +91,11 @@ func newServers(ctx context.Context, f *File, o Options) (*servers, error) {
 		return errors.New("the server redirects: name its final address in servers")
 	}}}
 	for _, address := range f.Servers {
-		c, err := client.New(client.Options{Server: address, User: f.User, Password: password, Program: "pharos agent", HTTP: s.http, LoginV1: true, LoginPause: loginPause})
+		user := f.User
+		if user == "" && auth.IsNamed(password) { // which needs none
+			user = "token"
+		}
+		c, err := client.New(client.Options{Server: address, User: user, Password: password, Program: "pharos agent", HTTP: s.http, LoginV1: true, LoginPause: loginPause})
 		if err != nil {
 			return nil, err
 		}

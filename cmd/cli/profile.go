@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
@@ -129,6 +130,9 @@ func login(ctx context.Context, c *Call, all *profiles, name string) (err error)
 		return err
 	}
 	token, expires, err := c.Client.Token(ctx)
+	if auth.IsNamed(token) {
+		return Usagef("a token needs no login, and is not saved: keep it in PHAROS_PASSWORD")
+	}
 	if token != "" {
 		p.Token, p.Expires = token, expires.Format(time.RFC3339)
 	}

@@ -99,6 +99,13 @@ func TestAnOwnerGrantsOnlyInTheNamespace(t *testing.T) {
 		f.refused("olga", c.request, c.want)
 	}
 	st.Equal(t, "after the refusals", f.teamState(), before)
+	f.done("olga", request{line: "DELETE /v3/console/ext/team?name=shop/wide"}, nil)
+	st.Equal(t, "what an owner leaves of a team with rights elsewhere", f.team("shop/wide"), "[] [{public r }] [] []")
+
+	f.done("ann", withForm(putTeam, "name", "SHOP/ops", "join", `["carl"]`), nil)
+	st.Must(t, f.auth.AddPermission(t.Context(), "carl", "SHOP:*:*", "r"))
+	f.refused("olga", request{line: "DELETE /v3/auth/role?role=shop/%C3%B6ps"}, "may take the team")
+	f.refused("olga", request{line: "DELETE /v3/auth/permission?role=carl&resource=shop:*:*&action=r"}, "only by case")
 }
 
 func TestAnOwnerSetsThePolicySilencesAndRestores(t *testing.T) {

@@ -172,3 +172,16 @@ func TestTheDoctorNamesProgramsWithAnAdministratorsPassword(t *testing.T) {
 		t.Errorf("the finding outlasts its cure: %s", report)
 	}
 }
+
+func TestIntentionsHoldForTheTokensOfAUser(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	f.token("bob", "web", "shop:*:discovery/*=r")
+	f.token("ann", "batch", "shop:*:discovery/*=r")
+	const list = "GET /v1/ns/instance/list?namespaceId=shop&serviceName=pay"
+	for _, rule := range [][]string{{"default", "allow", "deny", "user:bob"}, {"default", "deny", "allow", "user:ann (token batch)"}} {
+		f.done("ann", withForm("PUT /v3/admin/governance/intention?namespaceId=shop&serviceName=pay&mode=enforce", rule...), nil)
+		f.done("batch", request{line: list}, nil)
+		f.refused("web", request{line: list}, "")
+	}
+}

@@ -34,7 +34,7 @@ func (a *users) addRole(q *middleware.Request) (any, error) {
 func (a *users) removeRole(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	role, user := f.Declared("role", "String"), q.Params.Get("username")
-	if err := cmp.Or(f.Err, q.Viewer().MayStaff(role)); err != nil {
+	if err := cmp.Or(f.Err, q.Viewer().MayDismiss(role)); err != nil {
 		return nil, err
 	}
 	return dialect.RestOK("delete role of user " + user + " ok!"), a.Auth.RemoveRole(q.Context(), role, user)

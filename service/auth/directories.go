@@ -29,13 +29,20 @@ func (x *directories) open(ctx context.Context, store doctable.Store) (err error
 		return nil
 	}
 	tokens := doctable.Kind{Name: "token", Plural: "tokens", Total: maxTokens, Secret: true, Resource: "console/users"}
-	x.named, err = doctable.Open(ctx, store, tokens, doctable.Hooks[namedToken]{Changed: func(doctable.Key, *namedToken) { x.changes.Add(1) }})
+	x.named, err = doctable.Open(ctx, store, tokens, doctable.Hooks[namedToken]{Changed: x.tokenChanged})
 	if err != nil {
 		return err
 	}
 	people := doctable.Kind{Name: "identity", Plural: "users of a directory or a provider", Total: maxOutsiders, Resource: "console/users"}
 	x.outsiders, err = doctable.Open(ctx, store, people, doctable.Hooks[outsider]{Changed: func(doctable.Key, *outsider) { x.changes.Add(1) }})
 	return err
+}
+
+// tokenChanged leaves out a change of a known token, as that is only its last use.
+func (x *directories) tokenChanged(_ doctable.Key, t *namedToken) {
+	if d := x.present.Load(); t == nil || d == nil || d.tokens[t.hash()] == nil {
+		x.changes.Add(1)
+	}
 }
 
 // Load returns the directory with all that this node knows.

@@ -28,6 +28,11 @@ func (i Importer) User(ctx context.Context, name, hash string, replace bool) err
 	if replace {
 		return stored(i.To.commit(ctx, persistence.UpdatePassword{Name: name, Password: hash}))
 	}
+	if i.To.hashOf(name) == "" { // the tokens of an earlier user of this name
+		if err := i.To.forget(ctx, name); err != nil {
+			return err
+		}
+	}
 	return i.add(ctx, persistence.CreateUser{Name: name, Password: hash})
 }
 

@@ -82,7 +82,7 @@ func (s *Service) CreateToken(ctx context.Context, maker string, t NamedToken, v
 	hash := sha256.Sum256([]byte(secret))
 	ref := doctable.Ref{Key: doctable.Key{Name: actingName(maker, t.Name)}, Author: maker}
 	_, err = s.dir.named.Change(ctx, ref, func(old doctable.Record[namedToken]) (*namedToken, error) {
-		if old.Value != nil || s.dir.Load().users[ref.Key.Name] != nil {
+		if old.Value != nil || s.hashOf(ref.Key.Name) != "" {
 			return nil, service.Errorf(service.Conflict, "you have a token %s already: revoke it, or choose another name", t.Name)
 		}
 		return &namedToken{t, hex.EncodeToString(hash[:])}, nil

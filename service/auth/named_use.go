@@ -39,9 +39,9 @@ func (t *namedToken) hash() (h [sha256.Size]byte) {
 	return h
 }
 
-// addToken makes the account of a token, unless a user has its name. before may be nil.
+// addToken makes the account of a token, unless a user who can log in has its name. before may be nil.
 func (d *directory) addToken(name string, t *namedToken, before *directory) {
-	if t == nil || d.account(name) != nil || Person(t.Maker) != t.Maker {
+	if u := d.users[name]; t == nil || u != nil && u.hash != "" || Person(t.Maker) != t.Maker {
 		return
 	}
 	maker := d.account(t.Maker)
@@ -103,11 +103,14 @@ func (s *Service) storeUses(ctx context.Context) {
 	defer cancel()
 	for _, p := range s.dir.Load().tokens {
 		used := p.used.Load()
-		if used-p.Used < storeUseEvery.Milliseconds() {
+		due := func(t *namedToken) bool {
+			return t != nil && t.Hash == p.Hash && used-t.Used >= storeUseEvery.Milliseconds()
+		}
+		if !due(s.dir.named.Get(p.account.name)) {
 			continue
 		}
 		err := s.dir.named.Update(ctx, p.account.name, func(old *namedToken) (*namedToken, error) {
-			if old == nil || old.Hash != p.Hash || used-old.Used < storeUseEvery.Milliseconds() {
+			if !due(old) {
 				return old, nil
 			}
 			next := *old

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/service"
 )
@@ -46,9 +47,15 @@ func (v Viewer) MayGrant(resource string) error {
 		return service.Errorf(service.Forbidden, "an owner grants rights in a namespace: write the resource as namespace:group:kind/name")
 	case strings.ContainsFunc(resource, odd):
 		return service.Errorf(service.Forbidden, "an owner may use only letters, digits and _ - . : * / @ in a resource")
-	default:
+	case !v.Owns(r.Namespace):
 		return v.MustOwn(r.Namespace)
 	}
+	for _, rules := range v.auth.dir.Load().roles {
+		if slices.ContainsFunc(rules, func(p rule) bool { return v.mistaken(p.resource, resource, ":") }) {
+			return service.Errorf(service.Forbidden, "a namespace of somebody else differs from yours only by case: ask an administrator")
+		}
+	}
+	return nil
 }
 
 // Owned leaves of some permissions those in the namespaces that the user owns.
@@ -74,19 +81,40 @@ func reached(pattern string) Resource {
 	return Resource{Namespace: parts[0], Group: parts[1], Kind: kind, Name: name}
 }
 
-// MayStaff returns why the user may not change who has a role. An owner may for the roles that are
-// named after the namespace, as "shop/readers" is, unless they have rights elsewhere: any other
-// role may get those later, or stand for a team in alarms.
-func (v Viewer) MayStaff(role string) error {
+// MayDismiss returns why the user may not take a role from somebody. An owner may for the roles that
+// are named after the namespace, as "shop/readers" is: any other role may stand for a team in alarms,
+// or get rights elsewhere later.
+func (v Viewer) MayDismiss(role string) error {
 	if v.Admin() {
 		return nil
 	}
-	namespace, _, named := strings.Cut(role, "/")
-	if !named || namespace == "" || !v.Owns(namespace) {
+	if namespace, _, named := strings.Cut(role, "/"); !named || namespace == "" || !v.Owns(namespace) {
 		return service.Errorf(service.Forbidden, "an owner chooses the members only of teams whose name begins with the namespace and a slash, as shop/readers does")
+	}
+	for other := range v.auth.dir.Load().roles {
+		if other != role && v.mistaken(other, role, "/") {
+			return service.Errorf(service.Forbidden, "a database may take the team %s for %s: choose another name", role, other)
+		}
+	}
+	return v.auth.CheckTeam(role)
+}
+
+// mistaken reports whether a stored name, which begins with a namespace of somebody else, is one
+// that Nacos's tables in a MySQL may not tell from the user's: they ignore case and accents.
+func (v Viewer) mistaken(stored, own, separator string) bool {
+	theirs, _, _ := strings.Cut(stored, separator)
+	mine, _, _ := strings.Cut(own, separator)
+	return strings.EqualFold(theirs, mine) && !v.Owns(theirs) && utf8.RuneCountInString(stored) == utf8.RuneCountInString(own)
+}
+
+// MayStaff returns why the user may not give somebody a role. Beyond MayDismiss, the role must have no
+// rights outside an owner's namespaces.
+func (v Viewer) MayStaff(role string) error {
+	if err := v.MayDismiss(role); err != nil || v.Admin() {
+		return err
 	}
 	if slices.ContainsFunc(v.auth.dir.Load().roles[role], func(p rule) bool { return !v.ownsAll(p.resource) }) {
 		return service.Errorf(service.Forbidden, "the team %s has rights outside your namespaces: ask an administrator", role)
 	}
-	return v.auth.CheckTeam(role)
+	return nil
 }

@@ -176,7 +176,7 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 		return service.Errorf(service.BadParam, "role '%s' is not permitted to create!", AdminRole)
 	case strings.TrimSpace(role) == "" || utf8.RuneCountInString(role) > maxName:
 		return service.Errorf(service.BadParam, "role must have from 1 to %d characters", maxName)
-	case !s.mayHaveRoles(user):
+	case !s.mayHaveRoles(user), Person(user) != user && s.hashOf(user) == "": // a token has a scope
 		return service.Errorf(service.BadParam, "user '%s' not found!", user)
 	}
 	err := s.commit(ctx, persistence.AddRole{Role: role, User: user})

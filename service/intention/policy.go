@@ -13,6 +13,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/rules"
@@ -59,7 +60,8 @@ type Sources struct {
 }
 
 func (s *Sources) match(c naming.Caller, address netip.Addr) bool {
-	return slices.Contains(s.apps, c.App) || slices.Contains(s.users, c.User) || s.networks.Contains(address)
+	user := slices.Contains(s.users, c.User) || slices.Contains(s.users, auth.Person(c.User)) // a token is also its maker
+	return user || slices.Contains(s.apps, c.App) || s.networks.Contains(address)
 }
 
 func parseSources(texts []string) (s Sources, err error) {

@@ -79,8 +79,11 @@ func (c *Change) allowed(who auth.Viewer) error {
 			return err
 		}
 	}
-	if len(c.Join)+len(c.Leave) > 0 {
+	switch {
+	case len(c.Join) > 0:
 		return who.MayStaff(c.Name)
+	case len(c.Leave) > 0:
+		return who.MayDismiss(c.Name)
 	}
 	return nil
 }
@@ -234,13 +237,13 @@ func (s *Service) receivers(ctx context.Context, c *Change) (p plan, _ error) {
 }
 
 // Remove takes a team's permissions and then its members, who stay users. Receivers keep its name,
-// which service cards may have too.
+// which service cards may have too. An owner takes only the permissions in its namespaces.
 func (s *Service) Remove(ctx context.Context, who auth.Viewer, name string) error {
 	s.Auth.Fresh(ctx, 0)
-	if err := cmp.Or(who.MayStaff(name), s.Auth.CheckTeam(name)); err != nil {
+	if err := cmp.Or(who.MayDismiss(name), s.Auth.CheckTeam(name)); err != nil {
 		return err
 	}
-	p := s.replace(ctx, s.Auth.Permissions(name, false), nil)
+	p := s.replace(ctx, who.Owned(s.Auth.Permissions(name, false)), nil)
 	for _, b := range s.Auth.Roles("", name, false) {
 		p = append(p, func() error { return s.Auth.RemoveRole(ctx, name, b.User) })
 	}

@@ -63,7 +63,7 @@ func (s *Service) List(who auth.Viewer) []*Team {
 	byName := map[string]*Team{}
 	of := func(role string) *Team {
 		if byName[role] == nil {
-			byName[role] = &Team{role, role == auth.AdminRole, []string{}, []Rights{}, []Permission{}, []string{}, role != auth.AdminRole && who.MayStaff(role) == nil}
+			byName[role] = &Team{role, role == auth.AdminRole, []string{}, []Rights{}, []Permission{}, []string{}, role != auth.AdminRole && who.MayDismiss(role) == nil}
 		}
 		return byName[role]
 	}

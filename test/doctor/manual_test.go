@@ -148,5 +148,5 @@ func TestSecuredCluster(t *testing.T) {
 
 	c.Nodes[1].Kill()
 	c.Nodes[2].Kill()
-	finds(t, first, "node_down no_quorum no_backups no_receiver", "Start it", admin...)
+	finds(t, first, "node_down no_quorum admin_password_held no_backups no_receiver", "Start it", admin...)
 }

@@ -23,6 +23,13 @@ func TestManual(t *testing.T) {
 	d.play(read(t, "test/review/testdata/drafts.txt"))
 }
 
+func TestAPipelineWithAToken(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	d.want("POST /v3/auth/user/admin?password="+password, "^200")
+	d.play(read(t, "test/review/testdata/tokens.txt"))
+}
+
 func TestMirrorEdgeCases(t *testing.T) {
 	t.Parallel()
 	newDesk(t).play(read(t, "test/review/testdata/mirror.txt"))
