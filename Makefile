@@ -148,7 +148,7 @@ crash: modules ## kill a publishing process 1,000 times and look at what it left
 
 .PHONY: backup-kills backup-s3
 backup-kills: modules ## kill backups and restores 20 times each and look at what they left
-	PHAROS_KILLS=20 $(ALONE) go test ./test/backup -run '^Test(Kills|MySQL)$$' -count=1 -v -timeout 30m
+	PHAROS_KILLS=20 $(ALONE) go test ./test/backup -run '^Test(Kills|Database)$$' -count=1 -v -timeout 30m
 
 backup-s3: modules ## backups against SeaweedFS: the program WEED, or one that micromamba installs
 	$(if $(WEED),,test -x $(BIN)/seaweedfs/bin/weed || micromamba create -q -y -p $(BIN)/seaweedfs -c conda-forge seaweedfs)

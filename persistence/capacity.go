@@ -59,12 +59,27 @@ func (q *Quotas) bump(tx *txn, who CapacityOf, d int, now time.Time) error {
 	if d < 0 {
 		set = "CASE WHEN `usage` > 0 THEN `usage` - 1 ELSE 0 END"
 	}
-	n, err := tx.exec("UPDATE "+table+" SET `usage` = "+set+", gmt_modified = ? WHERE "+column+" = ?", tx.lay.at(tx.lay.second(now)), who.Name)
-	if err != nil || n > 0 {
-		return err
+	move := func() (int64, error) {
+		return tx.exec("UPDATE "+table+" SET `usage` = "+set+", gmt_modified = ? WHERE "+column+" = ?", tx.lay.at(tx.lay.second(now)), who.Name)
 	}
-	_, err = tx.makeCapacity(who, *q, now)
+	n, err := move()
+	if err == nil && n == 0 {
+		n, err = tx.makeCapacity(who, *q, now)
+	}
+	if err == nil && n == 0 { // another writer has made the row, and could not count this one's config
+		_, err = move()
+	}
 	return err
+}
+
+// newCapacity returns the start of the statement that inserts rows of capacity, and the values of
+// their last columns. Before those come the name, the quota, the usage, and two times.
+func (l *layout) newCapacity(table, column string) (insert, zeros string) {
+	limits, zeros := "max_size, max_aggr_count, max_aggr_size", "0, 0, 0"
+	if l.historyMost {
+		limits, zeros = limits+", max_history_count", zeros+", 0"
+	}
+	return "INSERT INTO " + table + " (" + column + ", quota, `usage`, gmt_create, gmt_modified, " + limits + ") ", zeros
 }
 
 // makeCapacity inserts the row with the present usage counted. It changes nothing
@@ -87,8 +102,8 @@ func (t *txn) makeCapacity(who CapacityOf, q Quotas, now time.Time) (n int64, er
 		quota = usage + std*q.Percent/100
 	}
 	at := t.lay.at(t.lay.second(now))
-	return t.exec("INSERT INTO "+table+" ("+column+", quota, `usage`, max_size, max_aggr_count, max_aggr_size, gmt_create, gmt_modified) VALUES (?,?,?,0,0,0,?,?)"+t.lay.orSkip(column),
-		who.Name, quota, usage, at, at)
+	insert, zeros := t.lay.newCapacity(table, column)
+	return t.exec(insert+"VALUES (?,?,?,?,?,"+zeros+")"+t.lay.orSkip(column), who.Name, quota, usage, at, at)
 }
 
 func (t *txn) countUsage(who CapacityOf) (n int64, err error) {
@@ -151,8 +166,8 @@ func (o InitCapacity) run(tx *txn) (Result, error) {
 		if std <= 0 {
 			std = math.MaxInt64 // none is reached
 		}
-		n, err := tx.exec("INSERT INTO "+t.table+" ("+t.column+", quota, `usage`, max_size, max_aggr_count, max_aggr_size, gmt_create, gmt_modified) "+
-			"SELECT "+t.column+", CASE WHEN COUNT(*) >= ? THEN COUNT(*) + ? ELSE 0 END, COUNT(*), 0, 0, 0, ?, ? FROM config_info WHERE "+t.of+
+		insert, zeros := tx.lay.newCapacity(t.table, t.column)
+		n, err := tx.exec(insert+"SELECT "+t.column+", CASE WHEN COUNT(*) >= ? THEN COUNT(*) + ? ELSE 0 END, COUNT(*), ?, ?, "+zeros+" FROM config_info WHERE "+t.of+
 			" GROUP BY "+t.column+tx.lay.orSkip(t.table+"."+t.column),
 			std, t.std*o.Quotas.Percent/100, at, at)
 		if err != nil {

@@ -91,7 +91,7 @@ func (o PublishConfig) Earlier() Op {
 func (PublishConfig) refusesFirst() {}
 
 func (o PublishConfig) run(tx *txn) (Result, error) {
-	if !fits(o) || !tagsFit(o.Tags) { // as MySQL would refuse it
+	if !fits(o) || !tagsFit(o.Tags) { // as an external database would refuse it
 		return Result{}, ErrValue
 	}
 	old, err := tx.stored(o.ConfigKey)
@@ -138,7 +138,7 @@ func (o PublishConfig) insert(tx *txn) (Result, error) {
 func (o PublishConfig) insertRow(tx *txn, tenant, sealed string) (int64, error) {
 	q := "INSERT INTO config_info (data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, c_desc, c_use, effect, type, c_schema"
 	at := tx.lay.at(tx.lay.second(o.Time))
-	args := append(make([]any, 0, 16), o.DataID, o.Group, tenant, deref(o.AppName), sealed, o.MD5, o.SrcIP, o.SrcUser, at, at,
+	args := append(make([]any, 0, 16), o.DataID, o.Group, tenant, deref(o.AppName), sealed, o.MD5, tx.lay.address(o.SrcIP), o.SrcUser, at, at,
 		o.Desc, o.Use, o.Effect, o.Type, o.Schema)
 	if tx.lay.configKey {
 		q, args = q+", encrypted_data_key) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)", append(args, o.EncryptedDataKey)
@@ -172,7 +172,7 @@ func (o PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
 		o.keep(old)
 	}
 	q := "UPDATE config_info SET content = ?, md5 = ?, src_ip = ?, src_user = ?, gmt_modified = ?, app_name = ?, c_desc = ?, c_use = ?, effect = ?, type = ?, c_schema = ?"
-	args := append(make([]any, 0, 13), sealed, o.MD5, o.SrcIP, o.SrcUser, tx.lay.at(res.Time), app, o.Desc, o.Use, o.Effect, o.Type, o.Schema)
+	args := append(make([]any, 0, 13), sealed, o.MD5, tx.lay.address(o.SrcIP), o.SrcUser, tx.lay.at(res.Time), app, o.Desc, o.Use, o.Effect, o.Type, o.Schema)
 	if tx.lay.configKey {
 		q, args = q+", encrypted_data_key = ?", append(args, o.EncryptedDataKey)
 	}

@@ -30,7 +30,7 @@ func (l *layout) configCols(content, tags bool) string {
 func (l *layout) configColsWith(body string, tags bool) string {
 	tagCol := "NULL"
 	if tags {
-		tagCol = l.tagsOf("c")
+		tagCol = l.tags
 	}
 	return "c.id, c.data_id, c.group_id, c.tenant_id, " + body + ", c.md5, " + l.dataKeyOf("c") +
 		", c.app_name, c.type, c.src_user, c.src_ip, c.c_desc, c.c_use, c.effect, c.c_schema, c.gmt_create, c.gmt_modified, " + tagCol
@@ -141,7 +141,7 @@ func (d *DB) ConfigSizes(ctx context.Context, after int64, limit int) ([]ConfigI
 }
 
 // ConfigsSince reads up to limit configs that were changed at or after a time, without
-// their content, by that time. MySQL rounds times to seconds: start some seconds early.
+// their content, by that time. An external database rounds times to seconds: start some seconds early.
 func (d *DB) ConfigsSince(ctx context.Context, since time.Time, limit int) ([]ConfigInfo, error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -238,7 +238,7 @@ func (q ConfigSearch) where(l *layout) (from string, w []string, args []any) {
 		}
 	}
 	if q.AppName != "" {
-		w, args = append(w, "c.app_name = ?"), append(args, q.AppName)
+		w, args = append(w, l.padded.of("c.app_name")+" = ?"), append(args, q.AppName)
 	}
 	if len(q.Types) > 0 {
 		w = append(w, "c.type IN (?"+strings.Repeat(",?", len(q.Types)-1)+")")
@@ -258,7 +258,7 @@ func (q ConfigSearch) where(l *layout) (from string, w []string, args []any) {
 
 func (q ConfigSearch) whereTags(l *layout, from string, w []string, args []any) (string, []string, []any) {
 	if !q.TagPatterns {
-		w = append(w, "r.tag_name IN (?"+strings.Repeat(",?", len(q.Tags)-1)+")")
+		w = append(w, l.padded.of("r.tag_name")+" IN (?"+strings.Repeat(",?", len(q.Tags)-1)+")")
 		for _, t := range q.Tags {
 			args = append(args, t)
 		}

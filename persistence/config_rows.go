@@ -17,14 +17,6 @@ type storedConfig struct {
 	tags    *string
 }
 
-// tagsOf selects the tags of the config c, in the order they were given.
-func (l *layout) tagsOf(c string) string {
-	if l.mysql {
-		return "(SELECT GROUP_CONCAT(t.tag_name ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = " + c + ".id)"
-	}
-	return "(SELECT group_concat(tag_name, ',') FROM (SELECT t.tag_name FROM config_tags_relation t WHERE t.id = " + c + ".id ORDER BY t.nid))"
-}
-
 // dataKeyOf selects the encrypted data key of the config c.
 func (l *layout) dataKeyOf(c string) string {
 	if l.configKey {
@@ -38,17 +30,22 @@ func (l *layout) dataKeyOf(c string) string {
 func (t *txn) stored(k ConfigKey) (*storedConfig, error) {
 	lock := ""
 	where, args := " FROM config_info c WHERE c.data_id = ? AND c.group_id = ? AND c.tenant_id = ?", []any{k.DataID, k.Group, t.lay.tenant(k.Tenant)}
-	if t.lay.mysql {
-		// The row is found first and locked by its id: to lock a row that does not exist
-		// would lock the gap around it, in which no other config could be inserted.
+	if t.lay.external {
+		// The row is found first and read by its id. MySQL locks it in the second step: to lock a row
+		// that does not exist would lock the gap around it, in which no other config could be inserted.
+		// PostgreSQL locks it in the first: a statement that has waited sees the tags of before.
+		early := ""
+		if lock = " FOR UPDATE"; t.lay.dialect == postgresDialect {
+			early, lock = lock, ""
+		}
 		var id int64
-		if ok, err := t.one("SELECT c.id"+where, args, &id); !ok {
+		if ok, err := t.one("SELECT c.id"+where+early, args, &id); !ok {
 			return nil, err
 		}
-		where, args, lock = " FROM config_info c WHERE c.id = ?", []any{id}, " FOR UPDATE"
+		where, args = " FROM config_info c WHERE c.id = ?", []any{id}
 	}
 	var c storedConfig
-	q := "SELECT c.id, c.md5, c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + t.lay.dataKeyOf("c") + ", " + t.lay.tagsOf("c")
+	q := "SELECT c.id, c.md5, c.app_name, c.src_user, c.type, c.c_desc, c.c_use, c.effect, c.c_schema, " + t.lay.dataKeyOf("c") + ", " + t.lay.tags
 	ok, err := t.one(q+where+lock, args, &c.id, text{&c.md5}, text{&c.appName}, &c.srcUser, &c.typ, &c.desc, &c.use, &c.effect, &c.schema, text{&c.dataKey}, &c.tags)
 	if !ok {
 		return nil, err

@@ -28,12 +28,12 @@ const (
 )
 
 // ErrForeignCopy is returned for a copy that another store has written, or a newer state of this one.
-var ErrForeignCopy = errors.New("the MySQL has the copy of another server's data, or of newer data")
+var ErrForeignCopy = errors.New("the database has the copy of another server's data, or of newer data")
 
 // errCopyMoved means that another writer was faster, or may still be at work. The next round judges anew.
 var errCopyMoved = errors.New("the copy has changed meanwhile")
 
-// copyHead describes the copy in a MySQL. The zero value is no copy.
+// copyHead describes the copy in an external database. The zero value is no copy.
 type copyHead struct {
 	store   string // the identity of the embedded database
 	owner   string // the token of its claim
@@ -44,7 +44,7 @@ type copyHead struct {
 
 type digest = [sha256.Size]byte
 
-// Copy keeps those rows of an embedded database in a MySQL that have no place in Nacos's tables,
+// Copy keeps those rows of an embedded database in an external database that have no place in Nacos's tables,
 // so that they outlast the loss of all disks. The embedded database stays the authority.
 // One goroutine uses it.
 type Copy struct {
@@ -292,11 +292,11 @@ func (c *Copy) update(ctx context.Context, head copyHead, token string) error {
 		if err := d.write(tx); err != nil {
 			return err
 		}
-		verb := "REPLACE"
+		query := "UPDATE pharos_copy SET store = ?, owner = ?, log_index = ?, version = ?, beat = ? WHERE id = 1"
 		if head.owner == "" { // an absent row may not be locked
-			verb = "INSERT"
+			query = "INSERT INTO pharos_copy (id, store, owner, log_index, version, beat) VALUES (1,?,?,?,?,?)"
 		}
-		_, err := tx.exec(verb+" INTO pharos_copy (id, store, owner, log_index, version, beat) VALUES (1,?,?,?,?,?)", store, token, d.index, version, version)
+		_, err := tx.exec(query, store, token, d.index, version, version)
 		return err
 	})
 	if err == nil {

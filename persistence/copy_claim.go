@@ -17,7 +17,7 @@ const (
 	fenceJump = time.Hour
 )
 
-// claim is the right of an embedded database to the copy in a MySQL. The identity would not do:
+// claim is the right of an embedded database to the copy in an external database. The identity would not do:
 // a store that begins from a copy or a backup keeps it, and the former one may come back.
 type claim struct {
 	Token string `json:"token"`
@@ -56,7 +56,7 @@ func (d *DB) putClaim(ctx context.Context, write func(context.Context, Op) (Resu
 }
 
 // claim returns that of the embedded database, which gets one as soon as it has data and
-// the MySQL has no copy.
+// the external database has no copy.
 func (c *Copy) claim(ctx context.Context, head copyHead) (claim, error) {
 	own, err := c.from.claim(ctx)
 	if err != nil || own.Token != "" {
@@ -87,7 +87,7 @@ func (c *Copy) mayTakeOver(ctx context.Context, own claim, head copyHead) error 
 	}
 }
 
-// RenewClaim keeps the right to the copy in a MySQL for a file whose index is about to be
+// RenewClaim keeps the right to the copy in an external database for a file whose index is about to be
 // forgotten. The file must follow no log.
 func (d *DB) RenewClaim(ctx context.Context) error {
 	own, err := d.claim(ctx)

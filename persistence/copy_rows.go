@@ -42,7 +42,7 @@ func (c *Copy) open(stored string) (string, error) {
 	return string(row), err
 }
 
-// ownColumns returns the columns of each table of an SQLite file that a MySQL does not take over.
+// ownColumns returns the columns of each table of an SQLite file that an external database does not take over.
 func (s source) ownColumns(ctx context.Context) (map[string][]string, error) {
 	all, shared := map[string][]string{}, sharedTables()
 	const tables = "(SELECT m.name AS t, p.name AS c FROM sqlite_master m, pragma_table_info(m.name) p " +

@@ -14,7 +14,7 @@ import (
 // has each byte and gives later fencing tokens.
 func TestCopy(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
-	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
 	keep := func(c *persistence.Copy) {
 		t.Helper()
 		if err := c.Keep(ctx); err != nil {

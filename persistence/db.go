@@ -17,7 +17,7 @@ import (
 // ErrClosed is returned for a write to a closed database.
 var ErrClosed = errors.New("the database is closed")
 
-// DB is one database: an SQLite file, or a MySQL that Pharos shares with other
+// DB is one database: an SQLite file, or a MySQL or PostgreSQL that Pharos shares with other
 // nodes.
 type DB struct {
 	log       *slog.Logger
@@ -28,7 +28,7 @@ type DB struct {
 	reported   atomic.Int64 // unix ns of the last failed write that was logged
 	unreported atomic.Int64 // failed writes since
 
-	file *file     // nil for MySQL
+	file *file     // nil for an external database
 	ext  *external // nil for SQLite
 }
 
@@ -81,7 +81,7 @@ func OpenFile(path string, o Options) (*DB, error) {
 func (d *DB) Observe(fn func(Op, Result)) { d.observers = append(d.observers, fn) }
 
 // ObserveRestore registers fn to be called when all rows may have changed at once,
-// because a snapshot replaced them or a MySQL is available again. Call it before the
+// because a snapshot replaced them or an external database is available again. Call it before the
 // first write.
 func (d *DB) ObserveRestore(fn func()) { d.restored = append(d.restored, fn) }
 
@@ -115,7 +115,7 @@ func (d *DB) Apply(ctx context.Context, op Op) (res Result, err error) {
 const reportEvery = time.Minute
 
 // report logs a write that failed for a reason that the operator can remove, such as a
-// full disk or a missing privilege. That a MySQL is unavailable is logged by watch.
+// full disk or a missing privilege. That an external database is unavailable is logged by watch.
 func (d *DB) report(op Op, err error) {
 	var r Refusal
 	switch {
@@ -129,6 +129,16 @@ func (d *DB) report(op Op, err error) {
 	}
 	d.unreported.Add(-n)
 	d.log.Error("a write failed", "op", fmt.Sprintf("%T", op), "failed", n, "error", err)
+}
+
+// Product names the kind of the database: SQLite, MySQL or PostgreSQL.
+func (d *DB) Product() string { return d.dialect().name }
+
+func (d *DB) dialect() *dialect {
+	if d.ext == nil {
+		return sqliteDialect
+	}
+	return dialectOf(d.ext.sources[0].g)
 }
 
 // Close waits for what is being written and closes the database.

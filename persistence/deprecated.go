@@ -1,6 +1,8 @@
 package persistence
 
 import (
+	"context"
+
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
@@ -34,3 +36,20 @@ type Source = jdbc.Source
 //
 // Deprecated: use [DB.HoldWriters].
 func (d *DB) Still(k ConfigKey) (release func()) { return d.HoldWriters(k) }
+
+// MySQLOptions has been renamed.
+//
+// Deprecated: use [ExternalOptions].
+type MySQLOptions = ExternalOptions
+
+// OpenMySQL has been renamed.
+//
+// Deprecated: use [OpenExternal].
+func OpenMySQL(ctx context.Context, o ExternalOptions) (*DB, error) { return OpenExternal(ctx, o) }
+
+// PingMySQL has been renamed.
+//
+// Deprecated: use [PingExternal].
+func PingMySQL(ctx context.Context, sources []jdbc.Source) ([]SourceState, error) {
+	return PingExternal(ctx, sources)
+}

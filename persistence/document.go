@@ -40,7 +40,7 @@ type PutDocument struct {
 func (PutDocument) code() opCode { return opPutDocument }
 
 func (o PutDocument) run(tx *txn) (Result, error) {
-	if tx.lay.mysql {
+	if tx.lay.external {
 		return Result{}, ErrUnsupported
 	}
 	for _, create := range []string{createDocuments, indexDocuments} {
@@ -110,7 +110,7 @@ func (d *DB) DocumentHistory(ctx context.Context, kind, key string) ([]Document,
 
 func (d *DB) documents(ctx context.Context, clause string, args ...any) ([]Document, error) {
 	s, err := d.source(live)
-	if err != nil || s.lay.mysql {
+	if err != nil || s.lay.external {
 		return nil, err
 	}
 	if found, err := s.one(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_documents'", nil, new(int)); !found {

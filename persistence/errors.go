@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/go-sql-driver/mysql"
 	"github.com/ncruces/go-sqlite3"
 )
 
@@ -34,10 +33,7 @@ func cause(err error) string {
 	if r, ok := errors.AsType[reason](err); ok {
 		return string(r)
 	}
-	if m, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		return serverErrors[m.Number].why
-	}
-	return ""
+	return described(err).why
 }
 
 // ErrDenied is returned for a write that the database's user has no privilege for.
@@ -45,8 +41,8 @@ var ErrDenied = errors.New("the database user may not do this")
 
 // translate wraps a driver's error in the error of this package that it means.
 func (l *layout) translate(err error) error {
-	if l.mysql {
-		return translateMySQL(err)
+	if l.external {
+		return translateExternal(err)
 	}
 	return translateSQLite(err)
 }

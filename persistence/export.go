@@ -47,7 +47,7 @@ func (q ConfigExport) where(l *layout) (cond string, args []any) {
 		w, args = append(w, "c.group_id = ?"), append(args, q.Group)
 	}
 	if q.AppName != "" {
-		w, args = append(w, "c.app_name = ?"), append(args, q.AppName)
+		w, args = append(w, l.padded.of("c.app_name")+" = ?"), append(args, q.AppName)
 	}
 	return strings.Join(w, " AND "), args
 }

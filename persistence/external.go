@@ -13,6 +13,7 @@ import (
 	"time"
 
 	gormmysql "gorm.io/driver/mysql"
+	"gorm.io/driver/postgres"
 	"gorm.io/gorm"
 
 	"github.com/pharos-registry/pharos/persistence/jdbc"
@@ -33,8 +34,8 @@ const (
 	longestPause = 200 * time.Millisecond
 )
 
-// MySQLOptions are what a MySQL database is opened with.
-type MySQLOptions struct {
+// ExternalOptions are what a MySQL or a PostgreSQL is opened with.
+type ExternalOptions struct {
 	Sources []jdbc.Source // in the order of preference; the first that can be written to is the master
 	Pool    Pool
 	Log     *slog.Logger
@@ -66,16 +67,16 @@ type Pool struct {
 	Test     time.Duration // for the test of a connection
 }
 
-// external is a MySQL database: several data sources, one of them the master.
+// external is a MySQL or a PostgreSQL: several data sources, one of them the master.
 type external struct {
 	db      *DB
 	pool    Pool
 	sources []*dataSource
 	mirror  *mirror // nil keeps none
 	order   order   // of notifications
-	oneGray bool    // see MySQLOptions.OneGrayModel
-	foreign bool    // see MySQLOptions.Foreign
-	layout  string  // see MySQLOptions.Layout
+	oneGray bool    // see ExternalOptions.OneGrayModel
+	foreign bool    // see ExternalOptions.Foreign
+	layout  string  // see ExternalOptions.Layout
 	zone    keptZone
 
 	now atomic.Pointer[connected] // nil while the database is unavailable
@@ -108,10 +109,10 @@ type connected struct {
 	lay *layout
 }
 
-// OpenMySQL opens a MySQL database that has Nacos's schema, or creates the schema in an
+// OpenExternal opens a MySQL or a PostgreSQL that has Nacos's schema, or creates the schema in an
 // empty one. If the database is unavailable and there is a mirror of it, the start uses
 // the mirror.
-func OpenMySQL(ctx context.Context, o MySQLOptions) (*DB, error) {
+func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 	d := &DB{log: Options{Log: o.Log}.logger(), ring: o.Keys}
 	e := &external{db: d, pool: o.Pool, oneGray: o.OneGrayModel, foreign: o.Foreign, layout: o.Layout, order: order{seed: maphash.MakeSeed()}, kick: make(chan struct{}, 1)}
 	d.ext = e
@@ -139,7 +140,7 @@ func OpenMySQL(ctx context.Context, o MySQLOptions) (*DB, error) {
 	}
 	if err == nil && e.mirror != nil {
 		// Contents are read from the mirror, so it is brought up to date first: nothing is
-		// missing if the MySQL becomes unavailable right afterwards.
+		// missing if the external database becomes unavailable right afterwards.
 		if err := e.mirror.catchUp(ctx); err != nil {
 			d.log.Warn("the copy of the database could not be brought up to date", "error", err)
 		}
@@ -187,19 +188,17 @@ func (e *external) add(t *jdbc.Target) error {
 	pool.SetConnMaxLifetime(e.pool.Lifetime)
 	cfg := gormConfig()
 	cfg.DisableAutomaticPing = true
-	g, err := gorm.Open(gormmysql.New(gormmysql.Config{Conn: pool, SkipInitializeWithVersion: true, DisableWithReturning: true}), cfg)
+	kind := gormmysql.New(gormmysql.Config{Conn: pool, SkipInitializeWithVersion: true, DisableWithReturning: true})
+	if t.Postgres != nil {
+		kind = postgres.New(postgres.Config{Conn: pool})
+	}
+	g, err := gorm.Open(kind, cfg)
 	if err != nil {
 		return errors.Join(err, pool.Close())
 	}
 	e.sources = append(e.sources, &dataSource{name: name, link: link, g: g, loc: t.Loc, layout: t.Layout})
 	return nil
 }
-
-// quiet drops what the driver would log.
-type quiet struct{}
-
-// Print does nothing: what matters comes back as an error.
-func (quiet) Print(...any) {}
 
 func (e *external) closeSources() error {
 	var err error
@@ -260,7 +259,7 @@ func (e *external) source(k kind) (source, error) {
 				return err
 			}
 			defer free()
-			err = translateMySQL(runQuery(ctx, c.g.Statement.ConnPool, query, args, fn))
+			err = translateExternal(runQuery(ctx, c.g.Statement.ConnPool, query, args, fn))
 			e.failed(err)
 			return err
 		},
@@ -286,7 +285,7 @@ func (e *external) slot(ctx context.Context) (free func(), err error) {
 	}
 }
 
-// needs is an op that writes to a table of Pharos, which a MySQL may lack.
+// needs is an op that writes to a table of Pharos, which an external database may lack.
 type needs interface{ needs(l *layout) string }
 
 // apply runs an op in a transaction of its own.
@@ -335,7 +334,7 @@ func (e *external) apply(ctx context.Context, op Op) (Result, error) {
 func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) error {
 	for try := 1; ; try++ {
 		age := s.link.age.Load()
-		err := translateMySQL(s.g.WithContext(ctx).Transaction(fn))
+		err := translateExternal(s.g.WithContext(ctx).Transaction(fn))
 		ok := false
 		switch classOf(err) {
 		case exists: // another transaction has just inserted the row that this one missed, or it has been there before

@@ -8,12 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/go-sql-driver/mysql"
 	"gorm.io/gorm"
 )
 
 // begin connects for the first time.
-func (e *external) begin(ctx context.Context, o MySQLOptions) error {
+func (e *external) begin(ctx context.Context, o ExternalOptions) error {
 	if err := e.recallZone(ctx, o); err != nil {
 		return err
 	}
@@ -28,7 +27,7 @@ func (e *external) begin(ctx context.Context, o MySQLOptions) error {
 func (e *external) firstProbe(ctx context.Context) error {
 	const most = 3
 	err := e.probe(ctx)
-	for i := 1; i < most && errors.Is(err, mysql.ErrInvalidConn); i++ {
+	for i := 1; i < most && broken(err); i++ {
 		select {
 		case <-time.After(retryEvery):
 		case <-ctx.Done():
@@ -90,7 +89,7 @@ func (e *external) probe(ctx context.Context) error {
 		s.down.Store(nil)
 		if c := e.now.Load(); c != nil && c.dataSource == s {
 			run := func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
-				return translateMySQL(runQuery(ctx, s.g.Statement.ConnPool, query, args, fn))
+				return translateExternal(runQuery(ctx, s.g.Statement.ConnPool, query, args, fn))
 			}
 			// A node of Galera without a majority refuses only statements that read a table.
 			err := run(ctx, "SELECT id FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })
@@ -123,9 +122,9 @@ func (e *external) test(ctx context.Context, s *dataSource) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	age := s.link.age.Load()
-	off, err := writesOff(ctx, s.g.Statement.ConnPool)
+	off, err := s.writesOff(ctx, s.g.Statement.ConnPool)
 	if err != nil {
-		return translateMySQL(err)
+		return translateExternal(err)
 	}
 	if off && s.elsewhere(ctx) {
 		s.link.renew(age)
@@ -142,14 +141,13 @@ func (e *external) test(ctx context.Context, s *dataSource) error {
 // host name may belong to another server by now.
 func (s *dataSource) elsewhere(ctx context.Context) bool {
 	pool := sql.OpenDB(s.link)
-	off, err := writesOff(ctx, pool)
+	off, err := s.writesOff(ctx, pool)
 	return errors.Join(err, pool.Close()) == nil && !off
 }
 
-// writesOff reports whether a server takes no writes. A reader of Aurora sets
-// innodb_read_only.
-func writesOff(ctx context.Context, pool gorm.ConnPool) (off bool, err error) {
-	err = runQuery(ctx, pool, "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'innodb_read_only')", nil, func(r *sql.Rows) error {
+// writesOff reports whether a server takes no writes.
+func (s *dataSource) writesOff(ctx context.Context, pool gorm.ConnPool) (off bool, err error) {
+	err = runQuery(ctx, pool, dialectOf(s.g).readOnly, nil, func(r *sql.Rows) error {
 		var name, value string
 		err := r.Scan(&name, &value)
 		off = off || switchedOn(value)
@@ -164,14 +162,17 @@ func switchedOn(value string) bool { return value != "0" && !strings.EqualFold(v
 
 // ensureSchema creates the tables unless they exist. g holds the lock of the schema.
 func (e *external) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) (*layout, error) {
-	if lay, made, err := mysqlLayout(ctx, g, s.loc); made && err == nil || err != nil && !halfMade(ctx, g) {
+	if lay, made, err := externalLayout(ctx, g, s.loc); made && err == nil || err != nil && !halfMade(ctx, g) {
 		return lay, err
 	}
 	if err := createSchema(ctx, g); err != nil {
 		return nil, err
 	}
 	e.db.log.Info("made Nacos's tables in an empty database", "database", s.name)
-	lay, _, err := mysqlLayout(ctx, g, s.loc)
+	lay, made, err := externalLayout(ctx, g, s.loc)
+	if !made {
+		return nil, firstErr(err, reason("its user may not use the tables of Nacos: grant SELECT, INSERT, UPDATE and DELETE on them"))
+	}
 	return lay, err
 }
 
@@ -179,7 +180,7 @@ func (e *external) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) 
 func (e *external) connect(ctx context.Context, s *dataSource) (*connected, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	lay, made, err := mysqlLayout(ctx, s.g, s.loc)
+	lay, made, err := externalLayout(ctx, s.g, s.loc)
 	if e.foreign && !made && err == nil {
 		return nil, reason("it has no tables of Nacos: check the name of the database")
 	}
@@ -189,18 +190,21 @@ func (e *external) connect(ctx context.Context, s *dataSource) (*connected, erro
 			return err
 		})
 	}
+	if err == nil && lay.dialect == postgresDialect {
+		err = e.takePostgres(ctx, (&txn{s.g, lay, nil}).source())
+	}
 	if err == nil {
 		lay.public, err = e.decidePublic(ctx, s, lay)
 	}
 	if err != nil {
-		return nil, translateMySQL(err)
+		return nil, translateExternal(err)
 	}
 	if e.foreign { // it is only read
 		return &connected{s, lay}, nil
 	}
 	if lay.public != "" {
 		if err := migrateTwins(ctx, s, lay); err != nil {
-			return nil, translateMySQL(err)
+			return nil, translateExternal(err)
 		}
 	}
 	if lay.gray && e.oneGray {
@@ -208,7 +212,7 @@ func (e *external) connect(ctx context.Context, s *dataSource) (*connected, erro
 	}
 	if lay.gray && (lay.beta || lay.tag) {
 		if err := e.migrateLegacy(ctx, s, lay); err != nil {
-			return nil, translateMySQL(err)
+			return nil, translateExternal(err)
 		}
 	}
 	e.describe(s, lay)
@@ -224,5 +228,5 @@ func (e *external) describe(s *dataSource, lay *layout) {
 	if !lay.historyExt {
 		without = append(without, "history of gray copies", "details in history")
 	}
-	e.db.log.Info("uses the MySQL database", "database", s.name, "public_namespace", lay.public, "without", strings.Join(without, ", "))
+	e.db.log.Info("uses the external database", "kind", lay.name, "database", s.name, "public_namespace", lay.public, "without", strings.Join(without, ", "))
 }

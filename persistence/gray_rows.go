@@ -24,7 +24,7 @@ func (l *layout) graySource() string {
 		parts = append(parts, "SELECT id * 2 + 1 AS id, data_id, group_id, tenant_id, CONCAT('tag_', tag_id) AS gray_name, tag_id AS gray_rule, app_name, content, md5, '' AS encrypted_data_key, src_user, src_ip, gmt_create, gmt_modified FROM config_info_tag")
 	}
 	if len(parts) == 0 {
-		return "(SELECT 0 AS id, '' AS data_id, '' AS group_id, '' AS tenant_id, '' AS gray_name, '' AS gray_rule, '' AS app_name, '' AS content, '' AS md5, '' AS encrypted_data_key, '' AS src_user, '' AS src_ip, 0 AS gmt_create, 0 AS gmt_modified FROM config_info WHERE 1 = 0) g"
+		return "(SELECT 0 AS id, '' AS data_id, '' AS group_id, '' AS tenant_id, '' AS gray_name, '' AS gray_rule, '' AS app_name, '' AS content, '' AS md5, '' AS encrypted_data_key, '' AS src_user, '' AS src_ip, gmt_create, gmt_modified FROM config_info WHERE 1 = 0) g"
 	}
 	return "(" + strings.Join(parts, " UNION ALL ") + ") g"
 }
@@ -48,10 +48,10 @@ func (l *layout) scanGray(r *sql.Rows, g *Gray) error {
 }
 
 // storedGray reads a gray copy, its content as it is stored; nil when there is
-// none. In MySQL others cannot change it until the transaction ends.
+// none. In an external database others cannot change it until the transaction ends.
 func (t *txn) storedGray(k ConfigKey, name string) (*Gray, error) {
 	from, lock := t.lay.graySource(), ""
-	if t.lay.gray && t.lay.mysql {
+	if t.lay.gray && t.lay.external {
 		from, lock = "config_info_gray g", " FOR UPDATE"
 	}
 	args := []any{k.DataID, k.Group, t.lay.tenant(k.Tenant), name}
@@ -121,12 +121,12 @@ func (o PublishGray) upsertLegacy(tx *txn, table, more string, moreArgs []any, c
 	if ok {
 		set := strings.ReplaceAll(cols, ",", " = ?,") + " = ?"
 		_, err := tx.exec("UPDATE "+table+" SET "+set+", app_name = ?, content = ?, md5 = ?, src_ip = ?, src_user = ?, gmt_modified = ? WHERE id = ?",
-			append(args, o.AppName, sealed, o.MD5, o.SrcIP, o.SrcUser, when, id)...)
+			append(args, o.AppName, sealed, o.MD5, tx.lay.address(o.SrcIP), o.SrcUser, when, id)...)
 		return id, err
 	}
 	return tx.insert("INSERT INTO "+table+" ("+cols+", data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified) VALUES (?"+
 		strings.Repeat(",?", len(args)+9)+")",
-		append(args, o.DataID, o.Group, tenant, o.AppName, sealed, o.MD5, o.SrcIP, o.SrcUser, when, when)...)
+		append(args, o.DataID, o.Group, tenant, o.AppName, sealed, o.MD5, tx.lay.address(o.SrcIP), o.SrcUser, when, when)...)
 }
 
 func (t *txn) removeLegacyGray(k ConfigKey, name string) error {

@@ -3,11 +3,11 @@ package persistence
 import "context"
 
 // heldMost limits the contents that are held for the mirror, in bytes. What does not fit
-// is read from the MySQL again.
+// is read from the external database again.
 const heldMost = 16 << 20
 
 // held has the contents of the last writes until the mirror has them too, so that a
-// write that was answered is not lost to readers if the MySQL becomes unavailable right
+// write that was answered is not lost to readers if the external database becomes unavailable right
 // afterwards. Its zero value is ready to use. The mirror's lock guards it.
 type held struct {
 	texts map[heldKey]heldText

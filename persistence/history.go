@@ -33,7 +33,7 @@ func (t *txn) addHistory(h historyRow) error {
 	}
 	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
 	at := t.lay.at(t.lay.second(h.by.Time))
-	args := append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.lay.tenant(h.key.Tenant), h.app, h.sealed, h.md5, h.by.SrcIP, h.by.SrcUser, at, at, h.op)
+	args := append(make([]any, 0, 16), h.id, h.key.DataID, h.key.Group, t.lay.tenant(h.key.Tenant), h.app, h.sealed, h.md5, t.lay.address(h.by.SrcIP), h.by.SrcUser, at, at, h.op)
 	marks := ") VALUES (?,?,?,?,?,?,?,?,?,?,?,?"
 	if t.lay.historyKey {
 		q, marks, args = q+", encrypted_data_key", marks+",?", append(args, h.dataKey)
@@ -55,7 +55,7 @@ func (t *txn) copyHistory(old *storedConfig, by Writer, op string) error {
 	at := t.lay.at(t.lay.second(by.Time))
 	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
 	sel := ") SELECT id, data_id, group_id, tenant_id, app_name, content, md5, ?, ?, ?, ?, ?"
-	args := append(make([]any, 0, 10), by.SrcIP, by.SrcUser, at, at, op)
+	args := append(make([]any, 0, 10), t.lay.address(by.SrcIP), by.SrcUser, at, at, op)
 	if t.lay.historyKey {
 		q += ", encrypted_data_key"
 		if t.lay.configKey {
@@ -87,11 +87,7 @@ func (PurgeHistory) refusesFirst() {}
 func (o PurgeHistory) run(tx *txn) (Result, error) {
 	var res Result
 	if !o.Before.IsZero() {
-		q := "DELETE FROM his_config_info WHERE gmt_modified < ? LIMIT ?"
-		if !tx.lay.mysql {
-			q = "DELETE FROM his_config_info WHERE nid IN (SELECT nid FROM his_config_info WHERE gmt_modified < ? ORDER BY gmt_modified, nid LIMIT ?)"
-		}
-		n, err := tx.exec(q, tx.lay.at(o.Before), o.Limit)
+		n, err := tx.exec(tx.lay.purge("gmt_modified < ?", "gmt_modified, nid"), tx.lay.at(o.Before), o.Limit)
 		if err != nil {
 			return Result{}, err
 		}
@@ -120,17 +116,13 @@ func (o PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 			break
 		}
 		args := []any{k.DataID, k.Group, k.Tenant}
-		const where = " WHERE data_id = ? AND group_id = ? AND tenant_id = ?"
+		const of = "data_id = ? AND group_id = ? AND tenant_id = ?"
 		var last int64
-		ok, err := tx.one("SELECT nid FROM his_config_info"+where+" ORDER BY nid DESC LIMIT 1 OFFSET ?", append(args, o.Keep), &last)
+		ok, err := tx.one("SELECT nid FROM his_config_info WHERE "+of+" ORDER BY nid DESC LIMIT 1 OFFSET ?", append(args, o.Keep), &last)
 		if err != nil || !ok {
 			return n, err
 		}
-		q := "DELETE FROM his_config_info" + where + " AND nid <= ? ORDER BY nid LIMIT ?"
-		if !tx.lay.mysql {
-			q = "DELETE FROM his_config_info WHERE nid IN (SELECT nid FROM his_config_info" + where + " AND nid <= ? ORDER BY nid LIMIT ?)"
-		}
-		m, err := tx.exec(q, append(args, last, limit-int(n))...)
+		m, err := tx.exec(tx.lay.purge(of+" AND nid <= ?", "nid"), append(args, last, limit-int(n))...)
 		if err != nil {
 			return n, err
 		}

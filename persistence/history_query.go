@@ -113,7 +113,7 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 	add := func(c string, v any) { cond, args = cond+" AND "+c, append(args, v) }
 	if f.Tenant != nil {
 		column := "h.tenant_id"
-		if !s.lay.mysql && !f.From.IsZero() && !f.To.IsZero() {
+		if !s.lay.external && !f.From.IsZero() && !f.To.IsZero() {
 			column = "+" + column // makes SQLite take the index of times, which has fewer rows to read
 		}
 		add(column+" = ?", s.lay.tenant(*f.Tenant))
@@ -138,7 +138,7 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 
 // RemovedSince reads up to limit rows of removals written at or after a time, with a nid
 // over after, by nid and without content: a node finds there what other nodes removed.
-// MySQL rounds times to seconds: start some seconds early.
+// An external database rounds times to seconds: start some seconds early.
 func (d *DB) RemovedSince(ctx context.Context, since time.Time, after int64, limit int) ([]History, error) {
 	s, err := d.source(live)
 	if err != nil {

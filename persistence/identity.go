@@ -12,7 +12,7 @@ import (
 // kindStore is the kind of the documents that describe the store itself, and are nobody's data.
 const kindStore = "store"
 
-// identityName names the identity among those documents, and among the marks of a MySQL.
+// identityName names the identity among those documents, and among the marks of an external database.
 const identityName = "id"
 
 // generationName names the document that a restore renews.
@@ -22,11 +22,11 @@ const generationName = "generation"
 // empty ones after a lost disk. A field is "" where it is not known.
 type Identity struct {
 	Embedded string `json:"embedded"` // the log replicates it, and a restore keeps it: see Generation
-	Rows     string `json:"rows"`     // of the store of configs: a MySQL, or else the same
+	Rows     string `json:"rows"`     // of the store of configs: an external database, or else the same
 }
 
 // Identity returns that of a database, and gives it one when it is first asked. write makes the
-// writes to an embedded database. It is "" for a MySQL in which the account may create no table.
+// writes to an embedded database. It is "" for an external database in which the account may create no table.
 func (d *DB) Identity(ctx context.Context, write func(context.Context, Op) (Result, error)) (string, error) {
 	if d.ext != nil {
 		id, err := d.mark(ctx, identityName)
@@ -51,7 +51,7 @@ func (d *DB) Identity(ctx context.Context, write func(context.Context, Op) (Resu
 }
 
 // Generation tells a restored embedded database from the one that was backed up, which has the
-// same identity and may have had more. It is "" for one that was never restored, and for a MySQL.
+// same identity and may have had more. It is "" for one that was never restored, and for an external database.
 func (d *DB) Generation(ctx context.Context) (string, error) {
 	if d.ext != nil {
 		return "", nil
@@ -109,5 +109,5 @@ func (d *DB) Predates(ctx context.Context, t time.Time) (bool, error) {
 	if found, err := s.one(ctx, "SELECT 1 FROM config_info WHERE gmt_create < ? LIMIT 1", []any{s.lay.at(t)}, new(int)); found || err != nil {
 		return found, err
 	}
-	return s.one(ctx, "SELECT 1 FROM tenant_info WHERE gmt_create < ? LIMIT 1", []any{t.UnixMilli()}, new(int))
+	return s.one(ctx, "SELECT 1 FROM tenant_info WHERE gmt_create < ? LIMIT 1", []any{s.lay.tenantAt(t)}, new(int))
 }

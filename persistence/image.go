@@ -17,7 +17,7 @@ import (
 type Image struct{ DB *DB }
 
 // WriteImage copies the state of one moment to a new file while writes go on. rows is the
-// embedded database itself, or the MySQL beside it.
+// embedded database itself, or the external database beside it.
 func WriteImage(ctx context.Context, path string, embedded, rows *DB) error {
 	if rows.ext == nil {
 		return embedded.file.vacuumInto(path)
@@ -87,7 +87,7 @@ func (m Image) transact(fn func(*txn) error) error {
 	})
 }
 
-// DropShared removes the rows that belong into a MySQL if there is one.
+// DropShared removes the rows that belong into an external database if there is one.
 func (m Image) DropShared(ctx context.Context) error {
 	err := m.transact(func(tx *txn) error {
 		for _, table := range sharedTables() {

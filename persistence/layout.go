@@ -8,8 +8,10 @@ import (
 // layout describes a database: its dialect, and which of the tables
 // and columns that differ between versions of Nacos it has.
 type layout struct {
-	mysql bool
-	loc   *time.Location // of the DATETIME columns
+	*dialect
+
+	external bool
+	loc      *time.Location // of the columns that have a time without a zone
 
 	// public is the public namespace in tenant_id: "" for Nacos 1.x and 2.x,
 	// "public" for 3.x, which keeps a copy under "" as well.
@@ -24,13 +26,19 @@ type layout struct {
 	tag        bool // the table config_info_tag
 	aggr       bool // the table config_info_aggr
 	third      bool // the table ai_resource, of Nacos 3.2; before it, 3.x has the schema of 2.5
+	historyMost bool // max_history_count in the tables of capacity, which may have no default
+
+	// The schemas for PostgreSQL differ in these, too.
+	tenantTimes  bool     // tenant_info has times, not milliseconds
+	addressWidth int      // of src_ip, if not every address fits
+	serials      []serial // the columns that the database numbers
 
 	own *own // the tables of Pharos; nil for SQLite, which has them all
 }
 
 // sqliteLayout returns the layout of the embedded schema.
 func sqliteLayout() *layout {
-	return &layout{configKey: true, historyKey: true, historyExt: true, gray: true, aggr: true}
+	return &layout{dialect: sqliteDialect, configKey: true, historyKey: true, historyExt: true, gray: true, aggr: true}
 }
 
 // tenant returns a namespace as the database stores it.
@@ -51,18 +59,39 @@ func (l *layout) tenantOf(stored string) string {
 
 // at returns a time as the database stores it.
 func (l *layout) at(t time.Time) any {
-	if l.mysql {
+	if l.external {
 		return t.In(l.loc).Truncate(time.Millisecond)
 	}
 	return t.UnixMilli()
 }
 
-// second returns t as a column of configs keeps it: MySQL's to the second, SQLite's to the millisecond.
+// second returns t as a column of configs keeps it: an external database's to the second, SQLite's to the millisecond.
 func (l *layout) second(t time.Time) time.Time {
-	if l.mysql {
+	if l.external {
 		return t.Truncate(time.Second)
 	}
 	return t.Truncate(time.Millisecond)
+}
+
+// tenantAt returns a time as tenant_info stores it.
+func (l *layout) tenantAt(t time.Time) any {
+	if l.tenantTimes {
+		return l.at(t)
+	}
+	return t.UnixMilli()
+}
+
+// widestAddress is how many characters the address of a writer may have.
+const widestAddress = 50
+
+// address returns that of a writer as src_ip holds it. A column that is too narrow for IPv6 gets
+// its beginning, and a mark of that.
+func (l *layout) address(ip string) string {
+	const mark = "..."
+	if l.addressWidth <= len(mark) || fit(ip, l.addressWidth) {
+		return ip
+	}
+	return string([]rune(ip)[:l.addressWidth-len(mark)]) + mark
 }
 
 // like compares column with a text. In the text "*" is any text if star is set, and any
@@ -70,7 +99,7 @@ func (l *layout) second(t time.Time) time.Time {
 // those with a meaning to the database included. It is case-sensitive.
 func (l *layout) like(column, text string, star, inside bool) (clause, arg string) {
 	operator, anything, escape := " GLOB ?", "*", escapeGlob
-	if l.mysql {
+	if l.external {
 		operator, anything, escape = " LIKE ?", "%", escapeLike
 	}
 	parts := []string{text}
@@ -95,14 +124,5 @@ var (
 	escapeGlob = strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]")
 )
 
-// orSkip ends an INSERT that changes nothing where the row exists; column is any one of
-// the table's.
-func (l *layout) orSkip(column string) string {
-	if l.mysql {
-		return " ON DUPLICATE KEY UPDATE " + column + " = " + column
-	}
-	return " ON CONFLICT DO NOTHING"
-}
-
 // owns reports whether the database has this table of Pharos.
-func (l *layout) owns(table string) bool { return !l.mysql || l.own.has(table) }
+func (l *layout) owns(table string) bool { return !l.external || l.own.has(table) }

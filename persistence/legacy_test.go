@@ -30,7 +30,7 @@ func TestBothGrayModels(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, name)}})
+	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}})
 	lamp := persistence.ConfigKey{Group: "shade", DataID: "lamp"}
 	g := must(db.GraysOf(t.Context(), lamp))(t)
 	if len(g) != 3 || g[0].Name != "beta" || g[0].Rule != persistence.BetaRule("198.51.100.1,198.51.100.2").String() || *g[0].SrcUser != "nacos_auto_migrate" ||
@@ -46,7 +46,7 @@ func TestBothGrayModels(t *testing.T) {
 	if n := count(t, raw, "config_info_tag", "data_id = 'lamp'") + count(t, raw, "config_info_gray", "data_id = 'lamp'"); n != 1+2 {
 		t.Errorf("%d rows left", n)
 	}
-	alone := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, name)}, OneGrayModel: true})
+	alone := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}, OneGrayModel: true})
 	op.Content, op.MD5 = "c", digest("c")
 	mustApply(t, alone, op)
 	if n := count(t, raw, "config_info_beta", "data_id = 'lamp' AND content = 'b'"); n != 1 {
@@ -61,7 +61,7 @@ func TestTimeZone(t *testing.T) {
 	name := s.Create("nacos")
 	src := source(s, name)
 	src.URL += "&serverTimezone=Asia/Shanghai"
-	db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{src}})
+	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 	mustApply(t, db, publish("a", "one"))
 	shanghai := must(time.LoadLocation("Asia/Shanghai"))(t)
 	if n := count(t, s.DB(name), "config_info", "gmt_modified = '"+now.In(shanghai).Format(time.DateTime)+"'"); n != 1 {
@@ -83,8 +83,8 @@ func TestSealedMySQL(t *testing.T) {
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
 	s.Load(name, filepath.Join("testdata", "mysql", "nacos-2.5.1.sql"))
-	o := persistence.MySQLOptions{Sources: []jdbc.Source{source(s, name)}, Keys: ring(t, false, "k"), Mirror: filepath.Join(t.TempDir(), "copy.db")}
-	db := openMySQL(t, o)
+	o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}, Keys: ring(t, false, "k"), Mirror: filepath.Join(t.TempDir(), "copy.db")}
+	db := openExternal(t, o)
 	if r := must(db.Reseal(t.Context()))(t); r.Rows != 55+9+97 || r.Failed != 0 {
 		t.Errorf("%+v", r)
 	}
@@ -101,11 +101,11 @@ func TestSealedMySQL(t *testing.T) {
 func TestSealedCopy(t *testing.T) {
 	s := mariadb.Start(t)
 	path := filepath.Join(t.TempDir(), "copy.db")
-	o := persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}, Mirror: path}
+	o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}, Mirror: path}
 	in := func(keys *seal.Keyring, fn func(*persistence.DB)) {
 		t.Helper()
 		o.Keys = keys
-		db := must(persistence.OpenMySQL(t.Context(), o))(t)
+		db := must(persistence.OpenExternal(t.Context(), o))(t)
 		fn(db)
 		if err := db.Close(); err != nil {
 			t.Fatal(err)

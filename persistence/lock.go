@@ -52,7 +52,7 @@ func (c LockClaim) repeats(r lockRow) bool   { return c.Origin == r.origin && c.
 func (c LockClaim) overtaken(r lockRow) bool { return c.Origin == r.origin && c.Serial < r.serial }
 
 func lockTables(tx *txn) error {
-	if tx.lay.mysql {
+	if tx.lay.external {
 		return ErrUnsupported
 	}
 	if _, err := tx.exec(createLocks); err != nil {
@@ -203,7 +203,7 @@ func (o PurgeLocks) run(tx *txn) (Result, error) {
 // Leases returns when the lease of each lock ends, or has ended if it is not purged yet.
 func (d *DB) Leases(ctx context.Context) (map[LockKey]time.Time, error) {
 	s, err := d.source(live)
-	if err != nil || s.lay.mysql {
+	if err != nil || s.lay.external {
 		return nil, err
 	}
 	if found, err := s.one(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_locks'", nil, new(int)); !found {

@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// marks is the table of facts about a MySQL itself. They stay with that database: backups
+// marks is the table of facts about an external database itself. They stay with that database: backups
 // and the local copy do not have them.
 const marks = "pharos_marks"
 
@@ -18,7 +18,7 @@ func (putMark) code() opCode { return 0 }
 func (putMark) needs(*layout) string { return marks }
 
 func (o putMark) run(tx *txn) (Result, error) {
-	if !tx.lay.mysql {
+	if !tx.lay.external {
 		return Result{}, ErrUnsupported
 	}
 	found, err := tx.one("SELECT 1 FROM pharos_marks WHERE name = ?", []any{o.Name}, new(int))
@@ -32,7 +32,7 @@ func (o putMark) run(tx *txn) (Result, error) {
 // mark returns the value of a mark, "" if there is none.
 func (d *DB) mark(ctx context.Context, name string) (value string, err error) {
 	s, err := d.source(live)
-	if err != nil || !s.lay.mysql {
+	if err != nil || !s.lay.external {
 		return "", err
 	}
 	if err := s.lay.own.look(ctx, s.run); err != nil || !s.lay.owns(marks) { // another node may have been the first to need it

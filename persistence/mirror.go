@@ -2,8 +2,8 @@ package persistence
 
 import (
 	"context"
-	"database/sql"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// mirrorPage is how many rows of a MySQL are compared at a time.
+	// mirrorPage is how many rows of an external database are compared at a time.
 	mirrorPage = 1000
 	// followEvery is how often what other nodes changed is copied.
 	followEvery = 30 * time.Second
@@ -19,12 +19,12 @@ const (
 	compareEvery = 10 * time.Minute
 )
 
-// mirror keeps a copy of what a MySQL holds, except history and capacity, in an SQLite
-// file on this disk. Reads are answered from it, and a start can use it, while the MySQL
+// mirror keeps a copy of what an external database holds, except history and capacity, in an SQLite
+// file on this disk. Reads are answered from it, and a start can use it, while the external database
 // is unavailable.
 type mirror struct {
 	db  *DB // the copy
-	src *DB // the MySQL
+	src *DB // the external database
 
 	kick chan struct{}
 
@@ -51,7 +51,7 @@ func (m *mirror) empty(ctx context.Context) bool {
 	return err != nil || at.IsZero()
 }
 
-// complete records that the mirror has all that the MySQL has.
+// complete records that the mirror has all that the external database has.
 func (m *mirror) complete(ctx context.Context) error {
 	first := m.empty(ctx)
 	if _, err := m.db.Apply(ctx, markMoved{time.Now()}); err != nil {
@@ -263,29 +263,21 @@ func (m *mirror) mirrorSmall(ctx context.Context) error {
 	return nil
 }
 
-// rawRows reads a table as text, with null for a NULL.
-func rawRows(ctx context.Context, s source, table, cols string) ([][]string, error) {
-	n := strings.Count(cols, ",") + 1
-	order := cols
-	if strings.HasPrefix(cols, "id,") {
-		order = "id"
-	}
-	return list(ctx, s, "SELECT "+cols+" FROM "+table+" ORDER BY "+order, nil, func(r *sql.Rows, row *[]string) error {
-		vals, dest := make([]sql.NullString, n), make([]any, n)
-		for i := range vals {
-			dest[i] = &vals[i]
-		}
-		if err := r.Scan(dest...); err != nil {
-			return err
-		}
-		for _, v := range vals {
-			if !v.Valid {
-				v.String = null
+// rawRows reads a table as text, with null for a NULL. It sorts the rows itself, as each database
+// has a collation of its own.
+func rawRows(ctx context.Context, s source, table, cols string) (all [][]string, _ error) {
+	err := s.values(ctx, strings.Split(cols, ", "), table, func(row []any) error {
+		texts := make([]string, len(row))
+		for i, v := range row {
+			if texts[i] = null; v != nil {
+				texts[i] = fmt.Sprint(v)
 			}
-			*row = append(*row, v.String)
 		}
+		all = append(all, texts)
 		return nil
 	})
+	slices.SortFunc(all, slices.Compare)
+	return all, s.lay.translate(err)
 }
 
 // null stands for a NULL in the rows of rawRows.

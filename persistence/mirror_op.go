@@ -2,7 +2,7 @@ package persistence
 
 import "strings"
 
-// mirrorRows replaces rows of the mirror by those of the MySQL. It has no code, as it
+// mirrorRows replaces rows of the mirror by those of the external database. It has no code, as it
 // is never written to a log.
 type mirrorRows struct {
 	IDs      []int64     // configs to remove

@@ -25,7 +25,7 @@ type Moved struct {
 	Denied string
 }
 
-// Move copies all that belongs into a MySQL from an SQLite file to another database, which
+// Move copies all that belongs into an external database from an SQLite file to another database, which
 // keeps what it has of the same name. After an interruption it can be run again. A complete
 // move is recorded there and not repeated, as that would bring back what was deleted since.
 func Move(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
@@ -45,7 +45,7 @@ func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) 
 	// The tables come before the configs, so that parts can tell a config that was there from one that came with them.
 	for _, step := range []func(context.Context, *DB, *DB) error{m.tables, m.logouts, m.configs, m.grays, m.history} {
 		if err := step(ctx, from, to); err != nil {
-			return m, explainMisfit(err)
+			return m, to.dialect().explainMisfit(err)
 		}
 	}
 	if _, err := to.Apply(ctx, CorrectUsage{now}); err != nil {

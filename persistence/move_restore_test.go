@@ -40,11 +40,11 @@ func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
 	s.Load(s.Create("old"), filepath.Join("testdata", "mysql", "nacos-2.0.3.sql"))
 	empty := func(name string) *persistence.DB {
-		o := persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create(name))}}
-		openMySQL(t, o)
+		o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create(name))}}
+		openExternal(t, o)
 		// A database that was upgraded from Nacos 2.0 still has the table of parts.
 		must(s.DB(name).ExecContext(ctx, "CREATE TABLE config_info_aggr LIKE old.config_info_aggr"))(t)
-		return openMySQL(t, o)
+		return openExternal(t, o)
 	}
 	if err := (persistence.Image{DB: from}).Load(ctx, empty("restored"), false, func() error { return nil }); err != nil {
 		t.Fatal(err)
@@ -65,7 +65,7 @@ func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 func TestMoveIntoNacos20(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
 	s.Load(s.Create("nacos"), filepath.Join("testdata", "mysql", "nacos-2.0.3.sql"))
-	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, "nacos")}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, "nacos")}})
 	both := []persistence.Op{
 		persistence.CreateTenant{ID: "both", Name: "Both", Time: now},
 		publish("there", "x"),
@@ -141,8 +141,8 @@ func TestRestoreIntoTheLayoutOfNacos3(t *testing.T) {
 		persistence.PublishGray{ConfigKey: k, Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("127.0.0.1"), Content: "g", MD5: digest("g")},
 	)
 	s := mariadb.Start(t)
-	o := persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("third"))}, Layout: "3"}
-	if err := (persistence.Image{DB: from}).Load(ctx, openMySQL(t, o), false, func() error { return nil }); err != nil {
+	o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("third"))}, Layout: "3"}
+	if err := (persistence.Image{DB: from}).Load(ctx, openExternal(t, o), false, func() error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	for _, table := range []string{"config_info", "config_info_gray", "his_config_info"} {

@@ -118,8 +118,8 @@ func (o moveTable) limits(ctx context.Context, tx *txn, key string) error {
 
 func (t *txn) columnsOf(ctx context.Context, table string) ([]string, error) {
 	query := "SELECT name FROM pragma_table_info(?)"
-	if t.lay.mysql {
-		query = "SELECT LOWER(column_name) FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = ? ORDER BY ordinal_position"
+	if t.lay.external {
+		query = "SELECT LOWER(column_name) FROM information_schema.columns WHERE " + t.lay.here + " AND table_name = ? ORDER BY ordinal_position"
 	}
 	cols, err := list(ctx, t.source(), query, []any{table}, scanText)
 	if err == nil && len(cols) == 0 {
@@ -129,10 +129,9 @@ func (t *txn) columnsOf(ctx context.Context, table string) ([]string, error) {
 }
 
 // explainMisfit adds the cure to an error of a value that a table does not take.
-func explainMisfit(err error) error {
+func (d *dialect) explainMisfit(err error) error {
 	if !errors.Is(err, ErrValue) {
 		return err
 	}
-	return fmt.Errorf("%w; tables in utf8 take no emoji: name a database without tables, "+
-		"or run ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_bin for the table", err)
+	return fmt.Errorf("%w; %s", err, d.misfit)
 }

@@ -34,7 +34,7 @@ func TestMove(t *testing.T) {
 	mustApply(t, from, persistence.PutPreference{User: "u", Name: "theme", Value: "dark", Bounds: persistence.PreferenceBounds{Names: 1, Bytes: 9, Rows: 1}})
 
 	s := mariadb.Start(t)
-	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
 	mustApply(t, to, publish("there", "of its own"))
 	m := must(persistence.Move(t.Context(), from, to, now))(t)
 	want := persistence.Moved{
@@ -97,7 +97,7 @@ func replica(t *testing.T, ops ...persistence.Op) *persistence.DB {
 // A move from one node counts for its replicas, but neither for another server nor for another MySQL.
 func TestMoveHappensOnce(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
-	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
 	log := []persistence.Op{persistence.CreateUser{Name: "leaver", Password: "p"}, publish("a", "x"), publish("b", "x")}
 	a, lagging := replica(t, log...), replica(t, log[:2]...)
 	must(persistence.Move(ctx, a, to, now))(t)
@@ -120,7 +120,7 @@ func TestMoveHappensOnce(t *testing.T) {
 	if m := must(persistence.MoveAgain(ctx, lagging, to, now))(t); m.Users != 1 {
 		t.Errorf("on demand: %+v", m)
 	}
-	other := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("other"))}})
+	other := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("other"))}})
 	if m := must(persistence.Move(ctx, a, other, now))(t); m.Configs != 2 {
 		t.Errorf("another MySQL: %+v", m)
 	}
@@ -139,7 +139,7 @@ func TestMoveCarriesEmojiAndQuotas(t *testing.T) {
 		persistence.PublishGray{ConfigKey: key("a"), Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("10.0.0.1"), Content: emoji, MD5: digest(emoji)},
 		persistence.CreateTenant{ID: "dev", Name: emoji, Time: now}, persistence.CreateUser{Name: emoji, Password: "p", First: emoji},
 		persistence.PutPreference{User: emoji, Name: "n", Value: emoji, Bounds: persistence.PreferenceBounds{Names: 1, Bytes: 99, Rows: 1}})
-	to := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
 	mustApply(t, to, limit("there", 9, 0))
 
 	must(s.DB("nacos").ExecContext(ctx, "ALTER TABLE his_config_info CONVERT TO CHARACTER SET utf8"))(t)

@@ -1,66 +1,24 @@
 package persistence
 
-import (
-	"context"
-	"database/sql/driver"
-	"errors"
-	"fmt"
-	"io"
-	"net"
-
-	"github.com/go-sql-driver/mysql"
-)
-
-// class is what an error of a MySQL means for the statement.
-type class uint8
-
-const (
-	other     class = iota // any other failure
-	exists                 // the row exists; another transaction may just have inserted it
-	misfit                 // the column cannot hold the value
-	forbidden              // the database user may not do it
-	oversize               // the statement is larger than the server takes
-	again                  // another transaction was faster: a new try reads its result
-	readOnly               // the server takes no writes: another one may have replaced it
-	away                   // the server cannot serve now
-	unfit                  // the settings do not fit the server
-)
-
-// serverError describes an error number.
-type serverError struct {
-	class class
-	why   string // for callers, if it needs an operator; "" is a database that does not answer
-}
-
-// errCertificate is the reason for any fault of a certificate.
-const errCertificate reason = "its certificate is not trusted, which db.url demands"
+import "github.com/go-sql-driver/mysql"
 
 // driverErrors explains errors of the driver to the author of a URL.
 //
 //nolint:gochecknoglobals // a table
 var driverErrors = map[error]reason{
-	mysql.ErrNoTLS:             "it has no TLS, which db.url demands",
+	mysql.ErrNoTLS:             errNoTLS,
 	mysql.ErrCleartextPassword: "it wants the password in the clear: demand TLS with sslMode=REQUIRED in db.url",
 	mysql.ErrUnknownPlugin:     "it asks db.user for a kind of login that is not known here",
 	mysql.ErrOldPassword:       "it asks db.user for the login of MySQL 4.0: set the password again there",
 }
 
-// Reasons that several numbers share.
-const (
-	whyFull     = "its disk is full"
-	whyReadOnly = "it is read-only"
-	whyLimit    = "it takes no more connections"
-	whyLogin    = "it refuses the login: look at db.user and db.password"
-	whyGroup    = "its cluster takes no writes on this node"
-)
-
-// serverErrors has every number that is classified. Names and texts are those of the
+// errorNumbers has every number that is classified. Names and texts are those of the
 // MySQL 8.4 Error Message Reference (dev.mysql.com/doc/mysql-errors/8.4/en) and of
 // MariaDB's Error Codes (mariadb.com/kb/en/mariadb-error-codes); further reasons for a
 // class are given beside it.
 //
 //nolint:gochecknoglobals // a table
-var serverErrors = map[uint16]serverError{
+var errorNumbers = map[uint16]serverError{
 	1062: {class: exists}, // ER_DUP_ENTRY
 	1586: {class: exists}, // ER_DUP_ENTRY_WITH_KEY_NAME
 
@@ -110,7 +68,7 @@ var serverErrors = map[uint16]serverError{
 	1226: {class: away, why: whyLimit}, // ER_USER_LIMIT_REACHED
 
 	1045: {class: unfit, why: whyLogin},                                                                        // ER_ACCESS_DENIED_ERROR
-	1049: {class: unfit, why: "it has no database of the name in db.url"},                                      // ER_BAD_DB_ERROR
+	1049: {class: unfit, why: whyNoDatabase},                                      // ER_BAD_DB_ERROR
 	1698: {class: unfit, why: whyLogin},                                                                        // ER_ACCESS_DENIED_NO_PASSWORD_ERROR
 	1820: {class: unfit, why: "the password of db.user has expired"},                                           // ER_MUST_CHANGE_PASSWORD
 	1862: {class: unfit, why: "the password of db.user has expired"},                                           // ER_MUST_CHANGE_PASSWORD_LOGIN
@@ -135,45 +93,4 @@ var serverErrors = map[uint16]serverError{
 	3024: {class: away}, // ER_QUERY_TIMEOUT
 	3169: {class: away}, // ER_SESSION_WAS_KILLED
 	4031: {class: away}, // ER_CLIENT_INTERACTION_TIMEOUT
-}
-
-// classOf returns the class of an error of a MySQL, also of a wrapped one.
-func classOf(err error) class {
-	if m, ok := errors.AsType[*mysql.MySQLError](err); ok {
-		return serverErrors[m.Number].class
-	}
-	return other
-}
-
-// denied reports whether the database user lacks a privilege.
-func denied(err error) bool { return classOf(err) == forbidden }
-
-// translateMySQL wraps an error of the driver in the one of this package that it means.
-// The text has no settings of the connection except the user and the host.
-func translateMySQL(err error) error {
-	if err == nil || known(err) {
-		return err
-	}
-	switch classOf(err) {
-	case exists:
-		return fmt.Errorf("%w: %w", ErrExists, err)
-	case misfit:
-		return fmt.Errorf("%w: %w", ErrValue, err)
-	case forbidden:
-		return fmt.Errorf("%w: %w", ErrDenied, err)
-	case again, readOnly, away:
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
-	case unfit:
-		return fmt.Errorf("%w: %w: %w", ErrUnavailable, errUnfit, err)
-	case oversize, other:
-	}
-	var n net.Error
-	switch {
-	case errors.Is(err, context.Canceled):
-		return err
-	case errors.As(err, &n), errors.Is(err, driver.ErrBadConn), errors.Is(err, mysql.ErrInvalidConn), errors.Is(err, io.EOF),
-		errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, context.DeadlineExceeded), errors.Is(err, net.ErrClosed):
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
-	}
-	return err
 }

@@ -25,7 +25,7 @@ func TestMySQLErrors(t *testing.T) {
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
 	var log bytes.Buffer
-	db := openMySQL(t, persistence.MySQLOptions{
+	db := openExternal(t, persistence.ExternalOptions{
 		Sources: []jdbc.Source{source(s, name)}, Pool: persistence.Pool{Max: 1}, Log: slog.New(slog.NewTextHandler(&log, nil)),
 	})
 	raw := s.DB(name)
@@ -75,7 +75,7 @@ func TestMySQLFailoverBehindName(t *testing.T) {
 	var src jdbc.Source
 	for i, s := range servers {
 		direct := source(s, s.Create("nacos"))
-		mustApply(t, openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{direct}}), publish("where", strconv.Itoa(i)))
+		mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{direct}}), publish("where", strconv.Itoa(i)))
 		for _, q := range []string{"CREATE USER app@'127.0.0.1' IDENTIFIED BY 'app'", "GRANT ALL ON nacos.* TO app@'127.0.0.1'"} { // without the privilege to write to a read-only server
 			if _, err := s.DB("").ExecContext(t.Context(), q); err != nil {
 				t.Fatal(err)
@@ -93,7 +93,7 @@ func TestMySQLFailoverBehindName(t *testing.T) {
 		name.to.Store(int64(servers[to].Port))
 	}
 	lead(1, 0)
-	db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{src}})
+	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 	told := make(chan struct{}, 8)
 	db.ObserveRestore(func() { told <- struct{}{} })
 	where := func() string { return must(db.Config(t.Context(), key("where")))(t).Content }

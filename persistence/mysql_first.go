@@ -60,7 +60,7 @@ func (f *firstTime) ask(ctx context.Context, c *mysql.Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, in.Close()) }()
-	m, ok := in.(mysqlConn)
+	m, ok := in.(driverConn)
 	if !ok {
 		return errDriver
 	}
@@ -72,14 +72,14 @@ func (f *firstTime) ask(ctx context.Context, c *mysql.Config) (err error) {
 	}
 	if f.kept != nil {
 		if _, err = m.ExecContext(ctx, "USE "+database, nil); err == nil {
-			f.loc, err = f.kept.choose(ctx, &conn{mysqlConn: m})
+			f.loc, err = f.kept.choose(ctx, &conn{driverConn: m}, mysqlDialect)
 		}
 		return err
 	}
 	if !f.Zoned {
 		return nil
 	}
-	name, err := (&conn{mysqlConn: m}).one(ctx, "SELECT IF(@@session.time_zone = 'SYSTEM', @@system_time_zone, @@session.time_zone)")
+	name, err := (&conn{driverConn: m}).one(ctx, "SELECT IF(@@session.time_zone = 'SYSTEM', @@system_time_zone, @@session.time_zone)")
 	if err != nil {
 		return err
 	}

@@ -14,13 +14,13 @@ import (
 )
 
 // nacosDump loads the database of a real Nacos, and returns options without a time zone for it.
-func nacosDump(t *testing.T, s *mariadb.Server, version string) (*sql.DB, persistence.MySQLOptions) {
+func nacosDump(t *testing.T, s *mariadb.Server, version string) (*sql.DB, persistence.ExternalOptions) {
 	t.Helper()
 	name := s.Create("nacos")
 	s.Load(name, filepath.Join("testdata", "mysql", "nacos-"+version+".sql"))
 	src := source(s, name)
 	src.URL = regexp.MustCompile(`(server|connection)Time[zZ]one=[^&]*`).ReplaceAllString(src.URL, "")
-	return s.DB(name), persistence.MySQLOptions{Sources: []jdbc.Source{src}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
+	return s.DB(name), persistence.ExternalOptions{Sources: []jdbc.Source{src}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
 }
 
 func runSQL(t *testing.T, raw *sql.DB, statements string) {
@@ -36,9 +36,9 @@ func appRow(tenant, content, year, user string) string {
 }
 
 // servedApp opens the database, and returns the content of G/app, or "refused".
-func servedApp(t *testing.T, o persistence.MySQLOptions) (string, persistence.Doubts) {
+func servedApp(t *testing.T, o persistence.ExternalOptions) (string, persistence.Doubts) {
 	t.Helper()
-	db, err := persistence.OpenMySQL(t.Context(), o)
+	db, err := persistence.OpenExternal(t.Context(), o)
 	if err != nil {
 		if !strings.Contains(err.Error(), "G/app") || !strings.Contains(strings.ToLower(err.Error()), "layout=2") {
 			t.Fatalf("the refusal lacks the row or the setting: %v", err)
@@ -101,7 +101,7 @@ func TestPublicNamespace(t *testing.T) {
 			if o.Layout = tt.layout; tt.layout != "" {
 				src.URL += "&pharosLayout=" + tt.layout
 			}
-			if got, _ := servedApp(t, persistence.MySQLOptions{Sources: []jdbc.Source{src}, Foreign: true}); got != tt.mover {
+			if got, _ := servedApp(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}, Foreign: true}); got != tt.mover {
 				t.Errorf("a move reads %q, want %q", got, tt.mover)
 			}
 			if err := persistence.CheckLayout(t.Context(), o); (err != nil) != (tt.server == "refused") {
@@ -146,17 +146,17 @@ func TestPublicNamespace(t *testing.T) {
 func TestZoneIsChosenOnce(t *testing.T) {
 	const east, west = "GMT+14:30", "GMT-12:30" // no machine is in these
 	s := mariadb.Start(t)
-	check := func(t *testing.T, o persistence.MySQLOptions, offered string, want *time.Location, warns bool) {
+	check := func(t *testing.T, o persistence.ExternalOptions, offered string, want *time.Location, warns bool) {
 		t.Helper()
 		o.Zone = offered
-		db := must(persistence.OpenMySQL(t.Context(), o))(t)
+		db := must(persistence.OpenExternal(t.Context(), o))(t)
 		defer func() { _ = db.Close() }()
 		c, d := must(db.Config(t.Context(), persistence.ConfigKey{Group: "G", DataID: "app"}))(t), must(db.Doubts(t.Context()))(t)
 		if !c.Modified.Equal(time.Date(2020, 1, 1, 0, 0, 0, 0, want)) || (d.Zone != "") != warns {
 			t.Errorf("offered %q: %v with %+v, want midnight in %v", offered, c.Modified, d, want)
 		}
 	}
-	fill := func(t *testing.T) (*sql.DB, persistence.MySQLOptions) {
+	fill := func(t *testing.T) (*sql.DB, persistence.ExternalOptions) {
 		t.Helper()
 		raw, o := nacosDump(t, s, "2.5.1")
 		runSQL(t, raw, appRow("", "real", "2020", "ann"))
@@ -190,7 +190,7 @@ func TestZoneIsChosenOnce(t *testing.T) {
 		runSQL(t, raw, "DELETE FROM config_info; DELETE FROM tenant_info;")
 		command := o
 		command.Mirror, command.Zone = "", east
-		if err := must(persistence.OpenMySQL(t.Context(), command))(t).Close(); err != nil {
+		if err := must(persistence.OpenExternal(t.Context(), command))(t).Close(); err != nil {
 			t.Fatal(err)
 		}
 		runSQL(t, raw, appRow("", "real", "2020", "ann")+"CREATE TABLE pharos_preferences (username varchar(50), name varchar(50), value text);")

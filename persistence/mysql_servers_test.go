@@ -25,7 +25,7 @@ func TestMySQLAwkward(t *testing.T) {
 	t.Run("TLS of a MySQL 5.7", func(t *testing.T) {
 		src := src
 		src.URL += "&sslMode=REQUIRED"
-		mustApply(t, openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{src}}), publish("tls", "one"))
+		mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}}), publish("tls", "one"))
 	})
 	t.Run("a key store of Java", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "trust.p12")
@@ -40,7 +40,7 @@ func TestMySQLAwkward(t *testing.T) {
 		} {
 			src := src
 			src.URL += "&" + more
-			db, err := persistence.OpenMySQL(t.Context(), persistence.MySQLOptions{Sources: []jdbc.Source{src}})
+			db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 			if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 				t.Errorf("%s: %v", more, err)
 			}
@@ -51,9 +51,9 @@ func TestMySQLAwkward(t *testing.T) {
 	})
 	t.Run("no TLS where it is demanded", func(t *testing.T) {
 		src := source(plain, plain.Create("nacos"))
-		mustApply(t, openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{src}}), publish("a", "one"))
+		mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}}), publish("a", "one"))
 		src.URL += "&requireSSL=true"
-		if _, err := persistence.OpenMySQL(t.Context(), persistence.MySQLOptions{Sources: []jdbc.Source{src}}); err == nil || !strings.Contains(err.Error(), "it has no TLS, which db.url demands") {
+		if _, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}}); err == nil || !strings.Contains(err.Error(), "it has no TLS, which db.url demands") {
 			t.Errorf("%v", err)
 		}
 	})
@@ -64,7 +64,7 @@ func TestMySQLAwkward(t *testing.T) {
 		name := plain.Create("zoned")
 		src := source(plain, name)
 		src.URL = strings.Replace(src.URL, "serverTimezone=UTC", "connectionTimeZone=SERVER", 1)
-		db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{src}})
+		db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 		mustApply(t, db, publish("zoned", "text"))
 		var stored string
 		if err := plain.DB(name).QueryRowContext(t.Context(), "SELECT CAST(gmt_modified AS CHAR) FROM config_info").Scan(&stored); err != nil {
@@ -77,7 +77,7 @@ func TestMySQLAwkward(t *testing.T) {
 			t.Errorf("%v is read, not %v", c.Modified, now)
 		}
 	})
-	db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{src}})
+	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 	t.Run("letters", func(t *testing.T) {
 		const text = "配置中心 héllo"
 		mustApply(t, db, publish("letters", text))

@@ -59,9 +59,9 @@ func TestTakeoverWithStrays(t *testing.T) {
 				t.Fatal("no stray row was made")
 			}
 			before := checksums(t, raw)
-			o := persistence.MySQLOptions{Sources: []jdbc.Source{source(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
+			o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")}
 			if tt.refused {
-				if _, err := persistence.OpenMySQL(t.Context(), o); err == nil || !strings.Contains(err.Error(), "pharos.db.layout") {
+				if _, err := persistence.OpenExternal(t.Context(), o); err == nil || !strings.Contains(err.Error(), "pharos.db.layout") {
 					t.Fatalf("want a refusal that names the setting: %v", err)
 				}
 				if d := cmp.Diff(before, checksums(t, raw)); d != "" {
@@ -69,7 +69,7 @@ func TestTakeoverWithStrays(t *testing.T) {
 				}
 				o.Layout = tt.version[:1]
 			}
-			db, n := openMySQL(t, o), readNacos(t, tt.version)
+			db, n := openExternal(t, o), readNacos(t, tt.version)
 			for _, want := range n.Configs {
 				c := must(db.Config(t.Context(), n.key(want)))(t)
 				if c == nil {

@@ -24,7 +24,7 @@ type Result struct {
 	ID      int64       // the id of the row, if the op inserts one
 	N       int64       // how many rows it touched, for ops whose comment says so
 	Created bool        // the row is new
-	Time    time.Time   // the time as the database keeps it: MySQL's columns of configs hold seconds
+	Time    time.Time   // the time as the database keeps it: an external one keeps seconds for configs
 	Keys    []ConfigKey // the configs it touched, if the op does not name them
 
 	// The fields of a published config that its op may leave unchanged, as they are

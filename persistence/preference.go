@@ -39,7 +39,7 @@ func (o PutPreference) run(tx *txn) (Result, error) {
 		return Result{N: n}, err
 	}
 	var names, bytes, rows int64
-	if _, err := tx.one("SELECT COUNT(*), COALESCE(SUM(LENGTH(CAST(value AS "+tx.lay.bytes()+"))), 0) FROM pharos_preferences WHERE username = ?", []any{o.User}, &names, &bytes); err != nil {
+	if _, err := tx.one("SELECT COUNT(*), COALESCE(SUM("+tx.lay.size.of("value")+"), 0) FROM pharos_preferences WHERE username = ?", []any{o.User}, &names, &bytes); err != nil {
 		return Result{}, err
 	}
 	if _, err := tx.one("SELECT COUNT(*) FROM pharos_preferences", nil, &rows); err != nil {
@@ -50,14 +50,6 @@ func (o PutPreference) run(tx *txn) (Result, error) {
 	}
 	_, err = tx.exec("INSERT INTO pharos_preferences (username, name, value) VALUES (?,?,?)", o.User, o.Name, o.Value)
 	return Result{N: 1}, err
-}
-
-// bytes returns the type that CAST needs to count the bytes of a text.
-func (l *layout) bytes() string {
-	if l.mysql {
-		return "BINARY"
-	}
-	return "BLOB"
 }
 
 // Preference is one preference of a user.

@@ -25,8 +25,8 @@ func Foreign(path string) bool {
 	return n > 0 && string(head) != magic
 }
 
-// PingMySQL logs in to each database, and creates nothing. The error is for an invalid URL.
-func PingMySQL(ctx context.Context, sources []jdbc.Source) (states []SourceState, err error) {
+// PingExternal logs in to each database, and creates nothing. The error is for an invalid URL.
+func PingExternal(ctx context.Context, sources []jdbc.Source) (states []SourceState, err error) {
 	for i, s := range sources {
 		targets, err := s.Targets()
 		if err != nil {

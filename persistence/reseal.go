@@ -18,7 +18,7 @@ const (
 	resealBytes = 4 << 20
 )
 
-// Resealed counts what Reseal did, without the mirror of a MySQL.
+// Resealed counts what Reseal did, without the mirror of an external database.
 type Resealed struct {
 	Rows   int64 // rows that were rewritten
 	Failed int64 // rows that could not be opened, see the log
@@ -27,7 +27,7 @@ type Resealed struct {
 // Reseal goes over all contents, including those of gray copies and of history, and
 // stores each as the keyring does now: to be called after a key was added, replaced or
 // removed. Reads and writes go on meanwhile. Afterwards an SQLite file has no content
-// left that was stored in another way, not even in its free pages; the mirror of a MySQL
+// left that was stored in another way, not even in its free pages; the mirror of an external database
 // is such a file.
 func (d *DB) Reseal(ctx context.Context) (done Resealed, err error) {
 	if d.ext != nil && d.ext.mirror != nil {

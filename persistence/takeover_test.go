@@ -31,7 +31,7 @@ func TestTakeover(t *testing.T) {
 			name := s.Create("nacos_" + strings.ReplaceAll(version, ".", "_"))
 			s.Load(name, filepath.Join("testdata", "mysql", "nacos-"+version+".sql"))
 			before := schemaOf(t, s.DB(name))
-			db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")})
+			db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}, Mirror: filepath.Join(t.TempDir(), "copy.db")})
 			n := readNacos(t, version)
 			n.checkConfigs(t, db)
 			n.checkGrays(t, db)

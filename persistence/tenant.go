@@ -34,7 +34,7 @@ func (o CreateTenant) run(tx *txn) (Result, error) {
 	if n, err := tx.countTenant(o.ID); err != nil || n > 0 {
 		return Result{}, firstErr(err, ErrExists)
 	}
-	at := o.Time.UnixMilli()
+	at := tx.lay.tenantAt(o.Time)
 	id, err := tx.insert("INSERT INTO tenant_info (kp, tenant_id, tenant_name, tenant_desc, create_source, gmt_create, gmt_modified) VALUES (?,?,?,?,?,?,?)",
 		kp, o.ID, o.Name, o.Desc, "nacos", at, at)
 	return Result{ID: id, N: 1, Time: o.Time}, err
@@ -48,7 +48,7 @@ func (t *txn) countTenant(id string) (n int64, err error) {
 // ofTenant returns the condition for the row of a namespace. An SQLite file has no index
 // for the id alone: without kp each query would read all rows.
 func (l *layout) ofTenant() string {
-	if l.mysql {
+	if l.external {
 		return "tenant_id = ?"
 	}
 	return "kp = '" + kp + "' AND tenant_id = ?"
@@ -70,7 +70,7 @@ func (o UpdateTenant) run(tx *txn) (Result, error) {
 		return Result{}, ErrValue
 	}
 	n, err := tx.exec("UPDATE tenant_info SET tenant_name = ?, tenant_desc = ?, gmt_modified = ? WHERE tenant_id = ? AND kp = ?",
-		o.Name, o.Desc, o.Time.UnixMilli(), o.ID, kp)
+		o.Name, o.Desc, tx.lay.tenantAt(o.Time), o.ID, kp)
 	return Result{N: n, Time: o.Time}, err
 }
 
@@ -113,8 +113,5 @@ func (d *DB) Tenant(ctx context.Context, id string) (*Tenant, error) {
 }
 
 func scanTenant(r *sql.Rows, t *Tenant) error {
-	var created, modified int64
-	err := r.Scan(text{&t.ID}, text{&t.Name}, &t.Desc, &created, &modified)
-	t.Created, t.Modified = time.UnixMilli(created).UTC(), time.UnixMilli(modified).UTC()
-	return err
+	return r.Scan(text{&t.ID}, text{&t.Name}, &t.Desc, stamp{&t.Created}, stamp{&t.Modified})
 }

@@ -15,7 +15,7 @@ import (
 // Contents are read one by one when they are needed: a server keeps only the description
 // of a config in memory.
 //
-// If the database is a MySQL, they are read from the mirror as far as it has them.
+// If the database is an external one, they are read from the mirror as far as it has them.
 
 // Text is the content of one copy of a config, as a query for many returns it.
 type Text struct {
@@ -126,16 +126,10 @@ func (d *DB) Notified(ctx context.Context, k ConfigKey) error {
 // measure selects what sizeOf needs of a column: its length, and how it begins where
 // it may be sealed. The rest of the content is not read.
 func (s source) measure(column string) string {
-	head := strconv.Itoa(seal.Head)
-	switch {
-	case s.lay.mysql && s.ring == nil:
-		return "LENGTH(CONVERT(" + column + " USING utf8mb4))"
-	case s.lay.mysql:
-		return "CONCAT(LENGTH(CONVERT(" + column + " USING utf8mb4)), ' ', LEFT(" + column + ", " + head + "))"
-	case s.ring == nil:
-		return "octet_length(" + column + ")"
+	if s.ring == nil {
+		return s.lay.size.of(column)
 	}
-	return "octet_length(" + column + ") || ' ' || substr(" + column + ", 1, " + head + ")"
+	return "CONCAT(" + s.lay.size.of(column) + ", ' ', substr(" + column + ", 1, " + strconv.Itoa(seal.Head) + "))"
 }
 
 // sizeOf returns how many bytes a content has, whether it is sealed or not.

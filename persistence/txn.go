@@ -31,6 +31,10 @@ func (t *txn) exec(query string, args ...any) (n int64, err error) {
 
 // insert runs an INSERT and returns the id that the database gave the row.
 func (t *txn) insert(query string, args ...any) (id int64, err error) {
+	if t.lay.returning != "" {
+		_, err = t.one(query+t.lay.returning, args, &id)
+		return id, err
+	}
 	res, err := t.Statement.ConnPool.ExecContext(t.Statement.Context, query, args...)
 	if err != nil {
 		return 0, t.lay.translate(err)
@@ -109,7 +113,7 @@ func page[T any](ctx context.Context, s source, cols, rest string, args []any, o
 // maxRows limits the rows of one answer, as Nacos does.
 const maxRows = 50000
 
-// stamp scans a time: milliseconds in SQLite, a DATETIME in MySQL.
+// stamp scans a time: milliseconds, or a column of times.
 type stamp struct{ t *time.Time }
 
 // Scan takes what the driver has read.
@@ -121,8 +125,12 @@ func (s stamp) Scan(v any) error {
 		*s.t = time.UnixMilli(v).UTC()
 	case time.Time:
 		*s.t = v.UTC()
-	default:
-		return fmt.Errorf("a time cannot be read from %T", v)
+	default: // such as an unsigned number
+		var ms sql.NullInt64
+		if ms.Scan(v) != nil {
+			return fmt.Errorf("a time cannot be read from %T", v)
+		}
+		*s.t = time.UnixMilli(ms.Int64).UTC()
 	}
 	return nil
 }

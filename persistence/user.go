@@ -33,6 +33,9 @@ func (o CreateUser) run(tx *txn) (Result, error) {
 	if !fits(o) {
 		return Result{}, ErrValue
 	}
+	if err := tx.holdUsers(); err != nil {
+		return Result{}, err
+	}
 	var n int64
 	if o.First != "" {
 		if _, err := tx.one("SELECT COUNT(*) FROM roles WHERE role = ?", []any{o.First}, &n); err != nil || n > 0 {
@@ -154,11 +157,11 @@ var ErrNarrow = fmt.Errorf("%w: the column permissions.resource is too narrow", 
 // in strict mode would cut it off, and so grant something else.
 func (t *txn) holdsResource(resource string) error {
 	const narrowest = 128 // Nacos 2.5
-	if !t.lay.mysql || fit(resource, narrowest) {
+	if !t.lay.external || fit(resource, narrowest) {
 		return nil
 	}
 	var most int
-	_, err := t.one("SELECT character_maximum_length FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = 'permissions' AND column_name = 'resource'", nil, &most)
+	_, err := t.one("SELECT COALESCE(character_maximum_length, 512) FROM information_schema.columns WHERE "+t.lay.here+" AND table_name = 'permissions' AND column_name = 'resource'", nil, &most)
 	if err == nil && !fit(resource, most) {
 		return ErrNarrow
 	}

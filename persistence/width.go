@@ -33,7 +33,7 @@ func (k ConfigKey) widths() []width {
 
 func (o PublishConfig) widths() []width {
 	return append(
-		o.ConfigKey.widths(), width{"srcIp", o.SrcIP, 50}, width{"note", o.Note, maxNote}, width{"encryptedDataKey", o.EncryptedDataKey, 1024},
+		o.ConfigKey.widths(), width{"srcIp", o.SrcIP, widestAddress}, width{"note", o.Note, maxNote}, width{"encryptedDataKey", o.EncryptedDataKey, 1024},
 		width{"appName", deref(o.AppName), 128}, width{"type", deref(o.Type), 64}, width{"desc", deref(o.Desc), 256}, width{"use", deref(o.Use), 64},
 		width{"effect", deref(o.Effect), 64},
 	)

@@ -31,7 +31,7 @@ type PutZone struct {
 func (PutZone) code() opCode { return opPutZone }
 
 func (o PutZone) run(tx *txn) (Result, error) {
-	if tx.lay.mysql {
+	if tx.lay.external {
 		return Result{}, ErrUnsupported
 	}
 	if _, err := tx.exec(createZones); err != nil {
@@ -56,7 +56,7 @@ func (o PutZone) run(tx *txn) (Result, error) {
 // Zones lists all DNS zones, by name.
 func (d *DB) Zones(ctx context.Context) ([]Zone, error) {
 	s, err := d.source(live)
-	if err != nil || s.lay.mysql {
+	if err != nil || s.lay.external {
 		return nil, err
 	}
 	if found, err := s.one(ctx, "SELECT 1 FROM sqlite_master WHERE name = 'pharos_dns_zones'", nil, new(int)); !found {

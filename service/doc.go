@@ -32,7 +32,7 @@
 //	  keypaths     the formats of configs: their keys and their faults
 //	  mask         hiding secrets
 //	  review       drafts and approvals
-//	  shared       several servers on one MySQL
+//	  shared       several servers on one database
 //
 //	dns: base naming
 //	  resolve      the names of services

@@ -22,13 +22,13 @@ func migrationCommands() []*Command {
 		f.Int("max-deletions", 0, "carry up to `N` deletions at once; by default 20, and not all that a side had")
 	}
 	return []*Command{
-		{Name: "migrate", Summary: "with --from: move a Nacos, its MySQL or its exports to the server", Offline: true, Run: migrate, Flags: func(f *flag.FlagSet) {
+		{Name: "migrate", Summary: "with --from: move a Nacos, its database or its exports to the server", Offline: true, Run: migrate, Flags: func(f *flag.FlagSet) {
 			shared(f)
 			f.String("from", "", "the `source`: the address of a server, a JDBC URL, or a directory of exports")
 			f.String("from-user", "nacos", "the `name` of its administrator, with the password in PHAROS_FROM_PASSWORD")
 			f.String("from-ca", "", "a PEM `file` with the certificates to trust for the source")
-			f.String("from-db", "", "the JDBC `URL` of that server's MySQL, to read what its API does not show")
-			f.String("db-user", "nacos", "the `name` of the MySQL user, with the password in PHAROS_DB_PASSWORD")
+			f.String("from-db", "", "the JDBC `URL` of that server's MySQL or PostgreSQL, to read what its API does not show")
+			f.String("db-user", "nacos", "the `name` of the database user, with the password in PHAROS_DB_PASSWORD")
 			f.Bool("follow", false, "keep running: follow configs and mirror instances, in both directions")
 			f.Bool("records", false, "from another Pharos, also move service cards, intentions and objectives")
 			f.Bool("one-way", false, "with --follow: write no configs and namespaces to the source")

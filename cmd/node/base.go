@@ -47,8 +47,8 @@ type storagePart struct {
 	self   string          // the address or name by which others know this node
 	used   bool            // the data directory has a database from before this start
 	db     *persistence.DB // in the data directory
-	rows   *persistence.DB // of configs, namespaces and users: db, or a MySQL
-	copier *copier         // nil without a MySQL
+	rows   *persistence.DB // of configs, namespaces and users: db, or an external database
+	copier *copier         // nil without an external database
 	ops    *ops.Service
 
 	// watched makes a write and records it in the timeline; nil until that is built.
@@ -155,7 +155,7 @@ func (n *storagePart) openStorage(ctx context.Context) (err error) {
 	return nil
 }
 
-// store returns where records are kept: in the embedded database, also beside a MySQL.
+// store returns where records are kept: in the embedded database, also beside an external database.
 func (n *base) store() doctable.Store {
 	return doctable.Store{DB: n.db, Write: n.writer(n.db), Current: n.confirm(n.db), Log: n.log, Registry: &n.records}
 }

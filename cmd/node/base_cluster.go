@@ -174,7 +174,7 @@ func (n *storagePart) operations() *ops.Cluster {
 }
 
 // configsReady returns why clients should not use the configs of this node yet, nil if they may.
-// Those in a MySQL do not need the log, so a node that finds no leader does not wait for one.
+// Those in an external database do not need the log, so a node that finds no leader does not wait for one.
 func (n *storagePart) configsReady() error {
 	err := n.ready()
 	if n.rows != n.db && n.cutOff.Load() && (errors.Is(err, errCatchingUp) || errors.Is(err, errLoading)) {
@@ -183,7 +183,7 @@ func (n *storagePart) configsReady() error {
 	return err
 }
 
-// knowsPolicies refuses a write to a MySQL that a review policy may forbid. Policies are in the
+// knowsPolicies refuses a write to an external database that a review policy may forbid. Policies are in the
 // log, and one may have been set while this node was down.
 func (n *storagePart) knowsPolicies() error {
 	if n.raft == nil || n.rows == n.db || n.synced.Load() {

@@ -20,14 +20,14 @@ const (
 	copyRetry = time.Second // after a round that failed
 	copyLast  = 2 * time.Second
 
-	// newMark is in a new data directory until the MySQL was asked for a copy.
+	// newMark is in a new data directory until the external database was asked for a copy.
 	newMark = "begin.pending"
 
 	// atRisk is what only the embedded database has, unless it is copied.
 	atRisk = "review policies, drafts, intentions, alarm receivers, DNS zones, persistent instances and locks"
 )
 
-// copier keeps the embedded database in the MySQL while this node leads.
+// copier keeps the embedded database in the external database while this node leads.
 type copier struct {
 	n       *storagePart
 	copy    *persistence.Copy
@@ -75,7 +75,7 @@ func (n *storagePart) seed(ctx context.Context) error {
 		if !errors.Is(err, persistence.ErrUnavailable) {
 			return err
 		}
-		n.log.Warn("a new cluster waits for the MySQL, which may have its data", "error", err)
+		n.log.Warn("a new cluster waits for the database, which may have its data", "error", err)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -87,18 +87,18 @@ func (n *storagePart) seed(ctx context.Context) error {
 func (c *copier) begin(ctx context.Context) error {
 	began, err := c.copy.Begin(ctx)
 	if err != nil {
-		return fmt.Errorf("the data directory is empty, and its copy in the MySQL cannot be read: %w; "+
+		return fmt.Errorf("the data directory is empty, and its copy in the database cannot be read: %w; "+
 			"to begin without "+atRisk+", run DELETE FROM pharos_copy", err)
 	}
 	if began {
-		c.n.log.Warn("the data directory was empty: this server begins from the copy in the MySQL, which may lack the last second of changes")
+		c.n.log.Warn("the data directory was empty: this server begins from the copy in the database, which may lack the last second of changes")
 	}
 	return nil
 }
 
 func (c *copier) run(ctx context.Context) error {
 	n := c.n
-	err := service.LeaderLoop{Name: "copy in MySQL", Leads: n.leads, Elected: n.elected, Every: copyRetry, Log: n.log}.Run(ctx, c.keep)
+	err := service.LeaderLoop{Name: "copy in the database", Leads: n.leads, Elected: n.elected, Every: copyRetry, Log: n.log}.Run(ctx, c.keep)
 	if c.leading = c.leading && n.leads(); c.leading {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), copyLast)
 		defer cancel()
@@ -135,7 +135,7 @@ func (c *copier) close() error {
 	defer cancel()
 	c.round(ctx)
 	if err := c.copy.Release(ctx); err != nil {
-		c.n.log.Debug("the MySQL was not told of the stop", "error", err)
+		c.n.log.Debug("the database was not told of the stop", "error", err)
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (c *copier) round(ctx context.Context) {
 	case err == nil:
 		c.problem.Store(nil)
 	case c.problem.Swap(&err) == nil:
-		n.log.Warn("the data of this server is not copied to the MySQL, and is lost with the data directory: \"pharos doctor\" says what to do",
+		n.log.Warn("the data of this server is not copied to the database, and is lost with the data directory: \"pharos doctor\" says what to do",
 			"at_risk", atRisk, "why", whyNotCopied(err))
 	}
 }

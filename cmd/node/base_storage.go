@@ -19,7 +19,7 @@ import (
 // databaseFile is the embedded database, in the data directory.
 const databaseFile = "pharos.db"
 
-// mirrorFile is the copy of a MySQL, in the data directory.
+// mirrorFile is the copy of an external database, in the data directory.
 const mirrorFile = "mysql-copy.db"
 
 // OpenEmbedded locks the data directory for this process and opens the database in it.
@@ -77,7 +77,7 @@ func reclaim(dir, path string, log *slog.Logger) error {
 	return err
 }
 
-// openRows opens the database of configs, namespaces and users: a MySQL if one is
+// openRows opens the database of configs, namespaces and users: an external database if one is
 // configured, else that of the data directory.
 func (n *storagePart) openRows(ctx context.Context) error {
 	set := n.set.Storage
@@ -85,7 +85,7 @@ func (n *storagePart) openRows(ctx context.Context) error {
 	if !set.External() {
 		return nil
 	}
-	o, err := MySQL(n.set)
+	o, err := External(n.set)
 	if err := errors.Join(err, n.markNew()); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (n *storagePart) openRows(ctx context.Context) error {
 	if err := private(o.Mirror); err != nil {
 		return err
 	}
-	rows, err := persistence.OpenMySQL(ctx, o)
+	rows, err := persistence.OpenExternal(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -108,11 +108,16 @@ func (n *storagePart) openRows(ctx context.Context) error {
 	return n.warnLeftBehind(ctx)
 }
 
-// MySQL returns the options for the configured MySQL, without a logger and a mirror.
-func MySQL(all settings.Settings) (persistence.MySQLOptions, error) {
+// MySQL has been renamed.
+//
+// Deprecated: use [External].
+func MySQL(all settings.Settings) (persistence.ExternalOptions, error) { return External(all) }
+
+// External returns the options for the configured external database, without a logger and a mirror.
+func External(all settings.Settings) (persistence.ExternalOptions, error) {
 	set := all.Storage
 	keys, err := Keys(all.Config)
-	o := persistence.MySQLOptions{
+	o := persistence.ExternalOptions{
 		Keys: keys, OneGrayModel: !all.Config.GrayCompatible, Layout: set.Layout, Zone: set.Zone,
 		Pool: persistence.Pool{
 			Max: set.Pool.Max, Idle: set.Pool.MinIdle, IdleTime: set.Pool.IdleTimeout, Lifetime: set.Pool.MaxLifetime,
@@ -162,15 +167,15 @@ func (n *storagePart) reseal(ctx context.Context) error {
 }
 
 // leftBehind counts the rows of the embedded database that are not used, and were never moved
-// to a MySQL, by this node or by another one.
+// to an external database, by this node or by another one.
 func (n *storagePart) leftBehind(ctx context.Context) (none persistence.Contents, err error) {
 	left, err := n.db.Contents(ctx)
 	if err != nil || left.Empty() {
 		return none, err
 	}
-	// This leaves a note in the file, which answers also while the MySQL is away.
+	// This leaves a note in the file, which answers also while the external database is away.
 	if _, err := persistence.MovedTo(ctx, n.db, n.rows); err != nil {
-		n.log.Debug("the MySQL does not tell whether the embedded rows were moved", "error", err)
+		n.log.Debug("the external database does not tell whether the embedded rows were moved", "error", err)
 	}
 	if moved, err := n.db.MovedAt(ctx); err != nil || !moved.IsZero() {
 		return none, err
@@ -183,7 +188,7 @@ func (n *storagePart) warnLeftBehind(ctx context.Context) error {
 	if err != nil || left.Empty() {
 		return err
 	}
-	n.log.Warn("the embedded database holds rows that are not used while a MySQL is: stop the server and run \"pharos storage migrate\" with the same settings to bring them over; "+
+	n.log.Warn("the embedded database holds rows that are not used while an external one is: stop the server and run \"pharos storage migrate\" with the same settings to bring them over; "+
 		"in a cluster on one node only",
 		"configs", left.Configs, "gray", left.Grays, "namespaces", left.Tenants, "users", left.Users, "data", n.set.Data.Dir)
 	return nil

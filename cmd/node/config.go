@@ -66,7 +66,7 @@ func (n *configPart) loadConfigs(ctx context.Context, places config.Places) erro
 	if n.rows == n.db && n.raft != nil {
 		n.reloads = append(n.reloads, n.config.Load)
 	} else {
-		n.rows.ObserveRestore(n.config.Reload) // as after a MySQL was unavailable
+		n.rows.ObserveRestore(n.config.Reload) // as after an external database was unavailable
 	}
 	return n.config.Load(ctx)
 }

@@ -31,7 +31,7 @@ func (n *Node) greet() {
 		data = abs
 	}
 	if n.rows != n.db {
-		data += "; configs and users are in MySQL"
+		data += "; configs and users are in " + n.rows.Product()
 	}
 	lines := []string{
 		"Pharos " + n.version + " is running.",

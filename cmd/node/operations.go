@@ -83,7 +83,7 @@ func newOperations(below *governancePart, names *dnsPart, clients *rpc.Server, l
 }
 
 // clearNamespace removes the records of a namespace that is deleted, and ends the measuring of its
-// services. Both are in the log, also beside a MySQL.
+// services. Both are in the log, also beside an external database.
 func (n *operationsPart) clearNamespace(ctx context.Context, id string) error {
 	err := n.current(ctx)
 	if err == nil {

@@ -110,11 +110,11 @@ func (p *preflight) databases(ctx context.Context) {
 	if file := filepath.Join(p.set.Data.Dir, databaseFile); persistence.Foreign(file) {
 		p.found.Add("database_damaged", "", "file", file)
 	}
-	o, err := MySQL(p.set)
+	o, err := External(p.set)
 	if p.refused(err) || !p.set.Storage.External() {
 		return
 	}
-	states, err := persistence.PingMySQL(ctx, o.Sources)
+	states, err := persistence.PingExternal(ctx, o.Sources)
 	if !p.refused(err) {
 		o.Mirror = filepath.Join(p.set.Data.Dir, mirrorFile)
 		p.refused(persistence.CheckLayout(ctx, o))

@@ -21,7 +21,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/service/transfer"
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 )
 
 // These tests take every kind that a node declares. A new kind needs a line here only if the zero
@@ -113,11 +113,15 @@ func TestRecordsArriveWithASnapshot(t *testing.T) {
 	}
 }
 
-func TestRecordsSurviveALostDirectoryOnMySQL(t *testing.T) {
+func TestRecordsSurviveALostDirectory(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.Each(t, testRecordsSurviveALostDirectory)
+}
+
+func testRecordsSurviveALostDirectory(t *testing.T, db database.Server) {
+	t.Helper()
 	keys, set := db.Settings(db.Create("records")), floorSettings(t.TempDir())
-	set.Storage.Platform, set.Storage.Sources = "mysql", []settings.DataSource{{URL: keys["db.url.0"], User: keys["db.user.0"], Password: keys["db.password.0"]}}
+	set.Storage.Platform, set.Storage.Sources = keys["spring.datasource.platform"], []settings.DataSource{{URL: keys["db.url.0"], User: keys["db.user.0"], Password: keys["db.password.0"]}}
 	f := openFloor(t, set)
 	f.writeRecords()
 	st.Must(t, f.copier.copy.Keep(t.Context()))

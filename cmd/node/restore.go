@@ -13,7 +13,7 @@ import (
 )
 
 // restoreMark is in the data directory, with the checksum of the backup, while only one of the
-// MySQL and the embedded database may have been restored.
+// external and the embedded database may have been restored.
 const restoreMark = "restore.pending"
 
 // unfinishedRestore keeps a server from starting with half of its data.
@@ -24,11 +24,11 @@ func unfinishedRestore(dir string) error {
 	return nil
 }
 
-// Restore fills the data directory of a new server, and its MySQL, from a backup.
+// Restore fills the data directory of a new server, and its external database, from a backup.
 type Restore struct {
 	Settings    *settings.Settings
 	From        string // a file, or the name of a backup in the store of the settings
-	KeepMySQL   bool   // restore only what is not in the MySQL
+	KeepMySQL   bool   // restore only what is not in the external database, of either kind
 	WithoutKeys bool   // accept contents that cannot be decrypted
 }
 
@@ -54,8 +54,8 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 		}
 	}
 	if r.Settings.Storage.External() {
-		if err := r.loadMySQL(ctx, a); err != nil {
-			return nil, fmt.Errorf("the MySQL: %w", err)
+		if err := r.loadExternal(ctx, a); err != nil {
+			return nil, fmt.Errorf("the external database: %w", err)
 		}
 		if err := errors.Join(a.Image.DropShared(ctx), a.Image.ClaimCopy(ctx)); err != nil {
 			return nil, err
@@ -73,7 +73,7 @@ func (r Restore) Run(ctx context.Context) (_ *backup.Manifest, err error) {
 func (r Restore) check() error {
 	dir := r.Settings.Data.Dir
 	if r.KeepMySQL && !r.Settings.Storage.External() {
-		return errors.New("--keep-mysql needs the settings of a server with a MySQL")
+		return errors.New("--keep-database needs the settings of a server with a MySQL or a PostgreSQL")
 	}
 	for _, name := range []string{databaseFile, raftDir} {
 		if exists(filepath.Join(dir, name)) && unfinishedRestore(dir) == nil {
@@ -99,12 +99,12 @@ func (r Restore) open(ctx context.Context) (*backup.Archive, error) {
 	return backup.Fetch(ctx, store, r.From, temp, keys)
 }
 
-func (r Restore) loadMySQL(ctx context.Context, a *backup.Archive) error {
-	o, err := MySQL(*r.Settings)
+func (r Restore) loadExternal(ctx context.Context, a *backup.Archive) error {
+	o, err := External(*r.Settings)
 	if err != nil || r.KeepMySQL {
 		return err
 	}
-	to, err := persistence.OpenMySQL(ctx, o)
+	to, err := persistence.OpenExternal(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -119,7 +119,7 @@ func (r Restore) loadMySQL(ctx context.Context, a *backup.Archive) error {
 		})
 	})
 	if errors.Is(err, persistence.ErrExists) && !empty {
-		err = errors.New("it has data already: name an empty database, or add --keep-mysql to restore only what is not in it")
+		err = errors.New("it has data already: name an empty database, or add --keep-database to restore only what is not in it")
 	}
 	return errors.Join(err, to.Close())
 }

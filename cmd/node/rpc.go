@@ -68,7 +68,7 @@ func (n *Node) openFuzzy() rpc.Fuzzy {
 	return f
 }
 
-// openLocks builds the locks. They are in the embedded database, also beside a MySQL.
+// openLocks builds the locks. They are in the embedded database, also beside an external database.
 func (n *Node) openLocks() rpc.Locks {
 	set := n.set.Locks
 	s := lock.New(lock.Options{DB: n.db, Write: n.writer(n.db), Leads: n.leads, Elected: n.elected, Log: n.log, Lease: set.Lease, MaxLease: set.MaxLease, Max: set.Max})

@@ -45,7 +45,7 @@ func commands() []*cli.Command {
 			Example: "pharos agent agent.yaml --check\npharos agent agent.yaml",
 		},
 		{
-			Name: "storage migrate", Former: "migrate", Summary: "bring the embedded database's rows over to the MySQL of the settings, once", Local: true, Run: migrate,
+			Name: "storage migrate", Former: "migrate", Summary: "bring the embedded database's rows over to the MySQL or PostgreSQL of the settings, once", Local: true, Run: migrate,
 			Flags:   func(f *flag.FlagSet) { server(f); f.Bool("again", false, "also if they were brought over before") },
 			Example: "pharos storage migrate --data /var/lib/pharos --config conf/application.properties",
 		},
@@ -53,7 +53,8 @@ func commands() []*cli.Command {
 			Name: "storage restore", Former: "restore", Args: "BACKUP", Summary: "fill the storage of a new server, named by its flags, from a backup", Local: true, Run: restore,
 			Flags: func(f *flag.FlagSet) {
 				server(f)
-				f.Bool("keep-mysql", false, "leave MySQL as it is, and restore only the data directory")
+				f.Bool("keep-database", false, "leave the MySQL or PostgreSQL as it is, and restore only the data directory")
+				f.Bool("keep-mysql", false, "the same as --keep-database")
 				f.Bool("without-keys", false, "also if an encryption key is lost; its configs stay unreadable")
 			},
 			Example: "pharos storage restore monday.zip --data /var/lib/pharos",

@@ -14,7 +14,7 @@ import (
 )
 
 // migrate copies the configs, namespaces, users and quotas of the data directory to the
-// configured MySQL. The server that uses the directory must be stopped.
+// configured external database. The server that uses the directory must be stopped.
 func migrate(ctx context.Context, c *cli.Call) (err error) {
 	move := persistence.Move
 	if cli.Flag[bool](c, "again") {
@@ -25,7 +25,7 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	if !l.Settings.Storage.External() {
-		return cli.Usagef("there is no MySQL to bring the rows to: give the settings that the server is to start with (spring.sql.init.platform=mysql and db.*); to move from another server, run pharos migrate --from")
+		return cli.Usagef("there is no external database to bring the rows to: give the settings that the server is to start with (spring.sql.init.platform=mysql or postgresql, and db.*); to move from another server, run pharos migrate --from")
 	}
 	handOver := node.HandOver(&l.Settings)
 	defer func() { err = errors.Join(err, handOver()) }()
@@ -42,12 +42,12 @@ func migrate(ctx context.Context, c *cli.Call) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, release()) }()
-	o, err := node.MySQL(l.Settings)
+	o, err := node.External(l.Settings)
 	if err != nil {
 		return err
 	}
 	o.Log = log.Logger
-	to, err := persistence.OpenMySQL(ctx, o)
+	to, err := persistence.OpenExternal(ctx, o)
 	if err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 
 // restore fills the storage of a new server from a backup.
 func restore(ctx context.Context, c *cli.Call) (err error) {
-	r := node.Restore{KeepMySQL: cli.Flag[bool](c, "keep-mysql"), WithoutKeys: cli.Flag[bool](c, "without-keys")}
+	r := node.Restore{KeepMySQL: cli.Flag[bool](c, "keep-database") || cli.Flag[bool](c, "keep-mysql"), WithoutKeys: cli.Flag[bool](c, "without-keys")}
 	l, err := load(c)
 	if err != nil {
 		return err

@@ -50,7 +50,7 @@ func openDirectory(dir string) (*link.Side, error) {
 		}
 	}
 	if len(e.records) == 0 {
-		return nil, errors.New("the source must be http://HOST:8848/nacos, jdbc:mysql://HOST/DATABASE, or a directory with NAMESPACE/*.zip or exported Derby tables: see docs/migration.md")
+		return nil, errors.New("the source must be http://HOST:8848/nacos, jdbc:mysql://HOST/DATABASE, jdbc:postgresql://HOST/DATABASE, or a directory with NAMESPACE/*.zip or exported Derby tables: see docs/migration.md")
 	}
 	return side, nil
 }

@@ -1,4 +1,4 @@
-// Package remote opens the sides of a link: a running Nacos, r-nacos or Pharos, the MySQL of
+// Package remote opens the sides of a link: a running Nacos, r-nacos or Pharos, the database of
 // one, or a directory of exports.
 package remote
 
@@ -61,7 +61,7 @@ func Open(ctx context.Context, e Endpoint) (*link.Side, error) {
 	if err != nil {
 		return nil, err
 	}
-	side.Source, side.Product = backed{db.Source, side.Source}, side.Product+" with its MySQL"
+	side.Source, side.Product = backed{db.Source, side.Source}, side.Product+" with its "+db.Product
 	side.Kinds, side.BetaOnly, side.Pharos = slices.Concat(side.Kinds, db.Kinds), false, false
 	side.Limits = slices.DeleteFunc(side.Limits, func(s string) bool { return strings.HasSuffix(s, useDatabase) })
 	return side, nil
@@ -72,7 +72,7 @@ func openDatabase(ctx context.Context, s jdbc.Source) (*link.Side, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the JDBC URL: %w", err)
 	}
-	db, err := persistence.OpenMySQL(ctx, persistence.MySQLOptions{
+	db, err := persistence.OpenExternal(ctx, persistence.ExternalOptions{
 		Sources: []jdbc.Source{s}, Pool: persistence.Pool{Max: 4, Idle: 4}, Foreign: true, Log: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
@@ -80,7 +80,7 @@ func openDatabase(ctx context.Context, s jdbc.Source) (*link.Side, error) {
 	}
 	context.AfterFunc(ctx, func() { _ = db.Close() }) // it was only read
 	return &link.Side{
-		Source: transfer.Rows{DB: db}, Name: targets[0].Addr + "/" + targets[0].DBName, Product: "MySQL",
+		Source: transfer.Rows{DB: db}, Name: targets[0].Addr + "/" + targets[0].DBName, Product: db.Product(),
 		Kinds: slices.DeleteFunc(transfer.Durable(), transfer.Kind.IsNaming), Limits: []string{noServices},
 	}, nil
 }

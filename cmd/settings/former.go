@@ -248,19 +248,28 @@ func (f *former) hasProfile(names string) bool {
 	})
 }
 
-// database reports a MySQL that Nacos would use without a platform: it does in a cluster, which is
+// database reports a database that Nacos would use without a platform: it does in a cluster, which is
 // the default of its image.
 func (f *former) database() {
 	source, named := f.sources["db.url.0"]
+	if slices.ContainsFunc(f.Ignored, func(key string) bool { return strings.HasPrefix(key, "nacos.plugin.datasource.db.url") }) {
+		f.add("nacos.plugin.datasource.db.url names a database as Nacos 3.3 does, while Pharos uses its embedded one",
+			"set spring.sql.init.platform, and write db.* in the place of nacos.plugin.datasource.db.*")
+	}
+	k, _ := find("db.url.0", f.keys)
 	if f.r.env["MYSQL_MASTER_SERVICE_HOST"] != "" && f.r.env["MYSQL_MASTER_SERVICE_DB_NAME"] != "" {
 		source, named = "environment MYSQL_MASTER_SERVICE_HOST", true
-	} else if k, _ := find("db.url.0", f.keys); k.value.String() == "" {
+	} else if k.value.String() == "" {
 		return
 	}
 	cluster := !f.Settings.Cluster.Standalone || strings.HasPrefix(source, "environment MYSQL_") && !f.saidStandalone()
 	if named && cluster && !f.Settings.Storage.Embedded {
-		f.add(source+" names a MySQL, which Nacos uses in a cluster even without a platform, while Pharos uses its embedded database",
-			"set SPRING_DATASOURCE_PLATFORM=mysql (spring.sql.init.platform) for the MySQL, or EMBEDDED_STORAGE=embedded (embeddedStorage) to do without it")
+		platform, product := platformOf(k.value.String()), "MySQL"
+		if platform == postgresql {
+			product = "PostgreSQL"
+		}
+		f.add(source+" names a "+product+", which Nacos uses in a cluster even without a platform, while Pharos uses its embedded database",
+			"set SPRING_DATASOURCE_PLATFORM="+platform+" (spring.sql.init.platform) for the "+product+", or EMBEDDED_STORAGE=embedded (embeddedStorage) to do without it")
 	}
 }
 

@@ -125,7 +125,10 @@ func TestRefusedOptionsOfNacos(t *testing.T) {
 		{args: "-s nacos-server"},
 		{env: "FUNCTION_MODE=ai"},
 		{env: "NACOS_AUTH_SYSTEM_TYPE=oidc"},
+		{env: "SPRING_DATASOURCE_PLATFORM=oracle;DB_URL_0=jdbc:oracle:thin:@db:1521:XE"},
 		{env: "SPRING_DATASOURCE_PLATFORM=postgresql"},
+		{env: "SPRING_DATASOURCE_PLATFORM=postgresql;MYSQL_SERVICE_HOST=db;MYSQL_SERVICE_DB_NAME=nacos"},
+		{env: "SPRING_DATASOURCE_PLATFORM=mysql;DB_URL_0=jdbc:postgresql://db/nacos"},
 		{env: "SPRING_DATASOURCE_PLATFORM=mysql;MYSQL_SERVICE_HOST=db;MYSQL_SERVICE_DB_NAME=nacos;MYSQL_DATABASE_NUM=2"},
 	} {
 		if _, err := settings.Load(strings.Fields(tt.args), strings.Split(tt.env, ";")); err == nil {

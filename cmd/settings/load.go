@@ -174,11 +174,8 @@ func (l *Loaded) settle() error {
 		s.Storage.Number = 1
 	}
 	s.Storage.settle()
-	for i, src := range s.Storage.Sources {
-		if src.URL == "" {
-			return fmt.Errorf("db.url.%d is missing: the platform is %s (%s) and db.num is %d; allowed is jdbc:mysql://host:port/database?parameters",
-				i, s.Storage.Platform, l.source("spring.sql.init.platform"), s.Storage.Number)
-		}
+	if err := s.Storage.check(l.source("spring.sql.init.platform")); err != nil {
+		return err
 	}
 	if (s.TLS.CertFile == "") != (s.TLS.KeyFile == "") {
 		return errors.New("nacos.remote.server.rpc.tls.certChainFile and certPrivateKey are needed both or neither")

@@ -43,14 +43,16 @@ func notPathRune(r rune) bool {
 	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-._~", r)
 }
 
-// platform is mysql or nothing; Nacos calls its embedded database derby.
+// platform is mysql, postgresql or nothing; Nacos calls its embedded database derby.
 func platform(at *string) value {
-	return field[string]{at: at, show: same, allowed: "mysql, or empty for the embedded database", empty: true, parse: func(s string) (string, error) {
+	return field[string]{at: at, show: same, allowed: "mysql, postgresql, or empty for the embedded database", empty: true, parse: func(s string) (string, error) {
 		switch strings.ToLower(s) {
 		case "", "derby", "embedded", "sqlite":
 			return "", nil
 		case "mysql", "mariadb":
 			return "mysql", nil
+		case postgresql:
+			return postgresql, nil
 		default:
 			return "", errIll
 		}
@@ -58,9 +60,9 @@ func platform(at *string) value {
 }
 
 func jdbcURL(at *string) value {
-	return field[string]{at: at, show: same, allowed: "jdbc:mysql://host:port/database?parameters", empty: true, parse: func(s string) (string, error) {
-		if s == "" {
-			return "", nil
+	return field[string]{at: at, show: same, allowed: "jdbc:mysql://host:port/database?parameters, or the same with jdbc:postgresql", empty: true, parse: func(s string) (string, error) {
+		if s == "" || platformOf(s) == postgresql { // all parts of the latter have defaults
+			return s, nil
 		}
 		scheme, rest, ok := strings.Cut(s, "://")
 		rest, _, _ = strings.Cut(rest, "?")

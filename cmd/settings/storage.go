@@ -1,8 +1,10 @@
 package settings
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -11,9 +13,9 @@ import (
 const maxDataSources = 16
 
 // Storage has the place of durable rows: the embedded database of the data directory, or
-// an external MySQL.
+// an external MySQL or PostgreSQL.
 type Storage struct {
-	Platform string       // spring.sql.init.platform, formerly spring.datasource.platform: "mysql", or "" for embedded
+	Platform string       // spring.sql.init.platform, formerly spring.datasource.platform: "mysql", "postgresql", or "" for embedded
 	Number   int          // db.num: how many of Sources there are
 	Sources  []DataSource // one for each of db.num; empty when embedded
 	Pool     Pool
@@ -27,7 +29,7 @@ type Storage struct {
 
 // DataSource is one external database.
 type DataSource struct {
-	URL      string // db.url.N: jdbc:mysql://host:port/database?parameters
+	URL      string // db.url.N: jdbc:mysql://host:port/database?parameters, or jdbc:postgresql://…
 	User     string // db.user.N, else db.user, else db.user.0
 	Password string // db.password.N, likewise. Secret
 }
@@ -51,7 +53,7 @@ func defaultStorage() Storage {
 	}
 }
 
-// External reports whether configs, namespaces and users are in a MySQL.
+// External reports whether configs, namespaces and users are in an external database.
 func (s Storage) External() bool { return s.Platform != "" }
 
 // keys has keys for the greatest possible number of data sources; settle reduces Sources
@@ -61,7 +63,7 @@ func (s *Storage) keys() []key {
 	keys := []key{
 		{
 			name: "spring.sql.init.platform", aliases: []string{"spring.datasource.platform"}, env: []string{"SPRING_DATASOURCE_PLATFORM"},
-			doc: "mysql uses the databases of db.*; empty the embedded one", value: platform(&s.Platform),
+			doc: "mysql and postgresql use the databases of db.*; empty the embedded one", value: platform(&s.Platform),
 		},
 		{name: "db.num", env: []string{"MYSQL_DATABASE_NUM"}, doc: "number of external databases; needed with a platform", value: number(&s.Number, 0, maxDataSources)},
 	}
@@ -71,7 +73,7 @@ func (s *Storage) keys() []key {
 	const pool, day = "db.pool.config.", 24 * time.Hour
 	return append(
 		keys,
-		key{name: "pharos.db.layout", doc: "whether the MySQL has the public namespace as Nacos 1 and 2 store it, or as 3 does; empty finds it out", value: oneOf(&s.Layout, "", "2", "3")},
+		key{name: "pharos.db.layout", doc: "whether the external database has the public namespace as Nacos 1 and 2 store it, or as 3 does; empty finds it out", value: oneOf(&s.Layout, "", "2", "3")},
 		key{name: pool + "maximumPoolSize", doc: "most connections to one database", value: number(&s.Pool.Max, 1, 10_000)},
 		key{name: pool + "minimumIdle", doc: "idle connections kept open", value: number(&s.Pool.MinIdle, 0, 10_000)},
 		key{name: pool + "connectionTimeout", env: []string{"DB_POOL_CONNECTION_TIMEOUT"}, doc: "wait for a connection, ms", value: millis(&s.Pool.ConnectionTimeout, time.Millisecond, time.Hour)},
@@ -80,7 +82,7 @@ func (s *Storage) keys() []key {
 		key{name: pool + "maxLifetime", doc: "any connection is closed after this, ms", value: millis(&s.Pool.MaxLifetime, 0, day)},
 		key{name: "nacos.plugin.datasource.log.enabled", inert: true, doc: "log SQL", value: boolean(&s.LogSQL)},
 		key{name: "nacos.config.derby.ops.enabled", inert: true, doc: "raw SQL is never run", value: boolean(&s.DerbyOps)},
-		key{name: "embeddedStorage", env: []string{"EMBEDDED_STORAGE"}, doc: "a cluster without a platform uses the embedded database, although db.url names a MySQL", value: embedded(&s.Embedded)},
+		key{name: "embeddedStorage", env: []string{"EMBEDDED_STORAGE"}, doc: "a cluster without a platform uses the embedded database, although db.url names another", value: embedded(&s.Embedded)},
 	)
 }
 
@@ -95,6 +97,31 @@ func (s *Storage) sourceKeys(i int) []key {
 		{name: "db.user." + n, aliases: user, quiet: i > 0, lazy: true, doc: "its user; db.user.0 where one has none", value: text(&src.User)},
 		{name: "db.password." + n, aliases: password, quiet: i > 0, lazy: true, secret: true, doc: "its password; db.password.0 where one has none", value: text(&src.Password)},
 	}
+}
+
+const postgresql = "postgresql"
+
+// platformOf returns the platform of a JDBC URL.
+func platformOf(url string) string {
+	if strings.HasPrefix(url, "jdbc:"+postgresql+":") {
+		return postgresql
+	}
+	return "mysql"
+}
+
+// check refuses URLs that are missing, or of another platform. source is where the platform was set.
+func (s *Storage) check(source string) error {
+	for i, src := range s.Sources {
+		switch {
+		case src.URL == "":
+			return fmt.Errorf("db.url.%d is missing: the platform is %s (%s) and db.num is %d; allowed is jdbc:%[2]s://host:port/database?parameters",
+				i, s.Platform, source, s.Number)
+		case platformOf(src.URL) != s.Platform:
+			return fmt.Errorf("db.url.%d is a URL of %s, but the platform is %s (%s): change the platform, or set db.url.%[1]d (DB_URL_%[1]d) to jdbc:%[3]s://host:port/database",
+				i, platformOf(src.URL), s.Platform, source)
+		}
+	}
+	return nil
 }
 
 // settle reduces Sources to those in use, each with its user.

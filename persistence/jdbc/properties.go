@@ -12,11 +12,14 @@ import (
 	"unicode"
 
 	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5"
 )
 
-// Target is one host of a MySQL with all that the URL says of its connections.
+// Target is one host of a database with all that the URL says of its connections.
 type Target struct {
-	*mysql.Config
+	*mysql.Config // for a PostgreSQL it has only Addr, DBName and Loc
+
+	Postgres *pgx.ConnConfig // nil for a MySQL
 
 	Create bool   // the database is to be created where it is missing
 	Zoned  bool   // the DATETIME columns are in the time zone of the server, not in Loc
@@ -65,12 +68,7 @@ var taken = map[string]func(t *Target, v string) error{
 		}
 		return nil
 	},
-	"pharoslayout": func(t *Target, v string) error {
-		if t.Layout = v; v != "2" && v != "3" {
-			return fmt.Errorf("pharosLayout in the database's URL is %q: 2 or 3 is needed", clip(v))
-		}
-		return nil
-	},
+	"pharoslayout": setLayout,
 	"connectiontimezone": setZone,
 	"localsocketaddress": setLocalAddress,
 	"maxallowedpacket":   checkPacket,
@@ -99,11 +97,29 @@ var taken = map[string]func(t *Target, v string) error{
 	"tlsciphersuites": func(t *Target, v string) error { t.ssl.suites = v; return nil },
 }
 
-// refused has the properties that would matter and are not supported, with the
+// refusals has properties that would matter and are not supported, with the
 // reason; harmless lists the values that change nothing.
+type refusals map[string]struct{ name, harmless, why string }
+
+// apply gives t the properties that are taken.
+func (p properties) apply(t *Target, taken map[string]func(*Target, string) error, refused refusals) error {
+	for k, v := range p {
+		if r, ok := refused[k]; ok && v != "" && !containsWord(r.harmless, v) {
+			return fmt.Errorf("%s in the database's URL %s", r.name, r.why)
+		}
+		if take, ok := taken[k]; ok {
+			if err := take(t, v); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// refused has those of Connector/J.
 //
 //nolint:gochecknoglobals // a table
-var refused = map[string]struct{ name, harmless, why string }{
+var refused = refusals{
 	"socketfactory": {
 		"socketFactory", "com.mysql.cj.protocol.StandardSocketFactory com.mysql.jdbc.StandardSocketFactory",
 		"is a class of Java, which cannot run here: name the host that it connects to, or run the provider's proxy and name that",
@@ -130,15 +146,8 @@ func (p properties) target() (*Target, error) {
 		"character_set_client": "utf8mb4", "character_set_results": "utf8mb4", "collation_connection": "utf8mb4_general_ci",
 		"sql_mode": strict("@@sql_mode"),
 	}
-	for k, v := range p {
-		if r, ok := refused[k]; ok && v != "" && !containsWord(r.harmless, v) {
-			return nil, fmt.Errorf("%s in the database's URL %s", r.name, r.why)
-		}
-		if take, ok := taken[k]; ok {
-			if err := take(t, v); err != nil {
-				return nil, err
-			}
-		}
+	if err := p.apply(t, taken, refused); err != nil {
+		return nil, err
 	}
 	if c.DBName == "" {
 		return nil, errors.New("the database's URL names no database: write jdbc:mysql://host:port/database")
@@ -154,6 +163,13 @@ func (p properties) target() (*Target, error) {
 		return nil, err
 	}
 	return t, t.ssl.apply(c)
+}
+
+func setLayout(t *Target, v string) error {
+	if t.Layout = v; v != "2" && v != "3" {
+		return fmt.Errorf("pharosLayout in the database's URL is %q: 2 or 3 is needed", clip(v))
+	}
+	return nil
 }
 
 func beyondASCII(r rune) bool { return r > unicode.MaxASCII }

@@ -1,5 +1,5 @@
-// Package jdbc reads the URLs by which Java programs name a MySQL, so that db.url of
-// Nacos's settings means here what it means to Connector/J.
+// Package jdbc reads the URLs by which Java programs name a MySQL or a PostgreSQL, so that
+// db.url of Nacos's settings means here what it means to Connector/J and to pgJDBC.
 package jdbc
 
 import (
@@ -14,9 +14,9 @@ import (
 	"strings"
 )
 
-// Source names a MySQL database as Nacos's settings do.
+// Source names a database as Nacos's settings do.
 type Source struct {
-	URL      string // jdbc:mysql://host:port/database?parameters
+	URL      string // jdbc:mysql://host:port/database?parameters, or jdbc:postgresql://…
 	User     string
 	Password string
 }
@@ -31,6 +31,9 @@ var urlForm = regexp.MustCompile(`^([\w+:%]+)\s*(?://([^/?#]*))?\s*(?:/([^?#]*))
 // Targets reads the source: the hosts of the URL that may be written to. An error
 // names the parameter, never the password.
 func (s Source) Targets() ([]*Target, error) {
+	if rest, ok := strings.CutPrefix(strings.TrimSpace(s.URL), postgresScheme); ok && len(s.URL) <= maxURL {
+		return s.postgresTargets(rest)
+	}
 	parts := urlForm.FindStringSubmatch(strings.TrimSpace(s.URL))
 	if parts == nil || len(s.URL) > maxURL || !strings.Contains(parts[1], ":") {
 		return nil, errors.New("the database's URL is not of the form jdbc:mysql://host:port/database?parameters")
@@ -86,7 +89,7 @@ func readScheme(scheme string) (replicated bool, err error) {
 		if strings.Contains(s, "+srv") {
 			return false, errSRV
 		}
-		return false, fmt.Errorf("the database's URL begins with %q: only jdbc:mysql:// and jdbc:mariadb:// are known", clip(scheme))
+		return false, fmt.Errorf("the database's URL begins with %q: only jdbc:postgresql://, jdbc:mysql:// and jdbc:mariadb:// are known", clip(scheme))
 	}
 }
 

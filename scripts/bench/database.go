@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -8,40 +9,37 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"github.com/pharos-registry/pharos/test/postgres"
 )
 
-// database is a kind of external database: a row of the table.
-type database struct {
-	title   string
-	release bool // the release can use it
-	// start runs one in an empty directory, and returns the arguments that make a server use it.
-	start func(ctx context.Context, dir string, port int) (t *target, args string, err error)
-}
+// postgresGoal is the least rate of publishing on a PostgreSQL, as a share of that on a MySQL.
+const postgresGoal = 0.8
 
-// databases measures publishing on each external database, of which each server gets its own.
+// databases measures publishing on external databases, of which each server gets its own.
 func (b *bench) databases(ctx context.Context) error {
 	b.printf("\n%s Pairs are Pharos; the release.", b.method())
-	b.table("HTTP publish 1 KB on", "requests/s", "CPU µs of the server", "÷ release", "CPU µs of the database", "p99 ms")
-	for _, db := range []database{{"MySQL (MariaDB)", true, startMariaDB}} {
-		at := []place{ofPharos}
-		if db.release && b.release != "" {
-			at = append(at, ofRelease)
-		}
-		start := func(ctx context.Context, p place) (*contender, error) { return b.onDatabase(ctx, db, p) }
-		err := compare(ctx, at, start, func(l lineup) error {
-			return b.contests(ctx, l, []*operation{b.population().httpPublish()}, true, func(_ *operation, t *tally) {
-				b.line(db.title, t.pair(ofRelease, perSecond), t.pair(ofRelease, serverCPU), t.cpuTo(ofRelease),
-					t.pair(ofRelease, databaseCPU), t.pair(ofRelease, latency))
-			})
-		})
-		if err != nil {
-			return fmt.Errorf("%s: %w", db.title, err)
-		}
+	b.table("HTTP publish 1 KB on", "requests/s", "÷ MySQL (goal)", "CPU µs of the server", "÷ release", "CPU µs of the database", "p99 ms")
+	at := []place{ofPharos, ofPostgres}
+	if b.release != "" {
+		at = append(at, ofRelease)
 	}
-	return nil
+	return compare(ctx, at, b.onDatabase, func(l lineup) error {
+		return b.contests(ctx, l, []*operation{b.population().httpPublish()}, true, func(_ *operation, t *tally) {
+			b.line("MySQL (MariaDB)", t.pair(ofRelease, perSecond), "", t.pair(ofRelease, serverCPU), t.cpuTo(ofRelease),
+				t.pair(ofRelease, databaseCPU), t.pair(ofRelease, latency))
+			rate := t.of(ofPostgres, perSecond)
+			b.line("PostgreSQL", rate, atLeast(rate/t.of(ofPharos, perSecond), postgresGoal), t.of(ofPostgres, serverCPU), "",
+				t.of(ofPostgres, databaseCPU), t.of(ofPostgres, latency))
+		})
+	})
 }
 
-func (b *bench) onDatabase(ctx context.Context, db database, p place) (*contender, error) {
+func (b *bench) onDatabase(ctx context.Context, p place) (*contender, error) {
+	start := startMariaDB
+	if p == ofPostgres {
+		start = startPostgres
+	}
 	port, err := freePort()
 	if err != nil {
 		return nil, err
@@ -50,7 +48,7 @@ func (b *bench) onDatabase(ctx context.Context, db database, p place) (*contende
 	if err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	t, args, err := db.start(ctx, dir, port)
+	t, args, err := start(ctx, dir, port)
 	if err != nil {
 		_ = os.RemoveAll(dir)
 		return nil, err
@@ -74,7 +72,46 @@ func (b *bench) onDatabase(ctx context.Context, db database, p place) (*contende
 	return c, nil
 }
 
-// startMariaDB starts one with its defaults, by which a commit is on the disk.
+// startPostgres is startMariaDB for a PostgreSQL.
+func startPostgres(ctx context.Context, dir string, port int) (*target, string, error) {
+	c := postgres.Cluster{Dir: dir, Port: port}
+	if err := c.Create(ctx); err != nil {
+		return nil, "", err
+	}
+	if err := c.Start(ctx); err != nil {
+		return nil, "", err
+	}
+	err := c.Run(ctx, fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%s'", benchUser, benchPassword), "CREATE DATABASE nacos OWNER "+benchUser)
+	if err != nil {
+		c.Crash()
+		return nil, "", err
+	}
+	host := "127.0.0.1:" + strconv.Itoa(port)
+	t := &target{name: "PostgreSQL", host: host, port: port, pid: c.PID(), kill: c.Crash, forks: true}
+	return t, onPlatform("postgresql", host+"/nacos"), nil
+}
+
+// onPlatform returns the arguments that make a server use a database.
+func onPlatform(platform, url string) string {
+	return fmt.Sprintf("--set spring.datasource.platform=%s --set db.num=1 --set db.url.0=jdbc:%[1]s://%s --set db.user.0=%s --set db.password.0=%s "+
+		"--set db.pool.config.connectionTimeout=20000", // on a busy machine a publish waits, and is not refused
+		platform, url, benchUser, benchPassword)
+}
+
+// childrenCPU is the processor time of the living children of a process.
+func childrenCPU(pid int) (sum time.Duration) {
+	all, _ := filepath.Glob("/proc/[0-9]*/status") // the pattern is sound
+	for _, file := range all {
+		if text, _ := os.ReadFile(file); bytes.Contains(text, fmt.Appendf(nil, "\nPPid:\t%d\n", pid)) { // else it has ended
+			child, _ := strconv.Atoi(filepath.Base(filepath.Dir(file)))
+			sum += (&target{pid: child}).cpu()
+		}
+	}
+	return sum
+}
+
+// startMariaDB runs one in an empty directory with its defaults, by which a commit is on the disk.
+// It returns the arguments that make a server use it.
 func startMariaDB(ctx context.Context, dir string, port int) (*target, string, error) {
 	options := []string{"--no-defaults", "--datadir=" + filepath.Join(dir, "data"), "--tmpdir=" + dir}
 	if os.Getuid() == 0 {
@@ -105,9 +142,7 @@ func startMariaDB(ctx context.Context, dir string, port int) (*target, string, e
 			return nil, "", fmt.Errorf("it does not answer:\n%s", text)
 		}
 	}
-	return t, fmt.Sprintf("--set spring.datasource.platform=mysql --set db.num=1 --set db.user.0=%s --set db.password.0=%s "+
-		"--set db.pool.config.connectionTimeout=20000 "+ // on a busy machine a publish waits, and is not refused
-		"--set db.url.0=jdbc:mysql://%s/nacos?characterEncoding=utf8&serverTimezone=UTC", benchUser, benchPassword, host), nil
+	return t, onPlatform("mysql", host+"/nacos?characterEncoding=utf8&serverTimezone=UTC"), nil
 }
 
 // greets tells whether a server speaks first on a connection, as a MySQL does once it is ready.

@@ -28,11 +28,12 @@ const (
 	ofRnacos
 	ofRelease
 	ofBare
+	ofPostgres // Pharos on a PostgreSQL, beside Pharos on a MySQL
 	places
 )
 
 func (p place) String() string {
-	return [places]string{"Pharos", "r-nacos", "the release", "bare Gin"}[p]
+	return [places]string{"Pharos", "r-nacos", "the release", "bare Gin", "Pharos on PostgreSQL"}[p]
 }
 
 // contenderError is a failure of one contender.

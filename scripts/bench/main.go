@@ -54,7 +54,7 @@ func measures() []measure {
 		{"ops", "each operation over HTTP and gRPC under load, beside r-nacos, the release and bare Gin", (*bench).ops},
 		{"auth", "the same with authorization enforced", (*bench).auth},
 		{"push", "a change until 1,000 gRPC subscribers are told, beside r-nacos and the release", (*bench).push},
-		{"databases", "publish on a MySQL, beside the release", (*bench).databases},
+		{"databases", "publish on a MySQL, beside the release and a PostgreSQL", (*bench).databases},
 		{"grpc", "10,000 gRPC connections: memory and CPU at rest, fan-out, and all reconnecting at once", func(b *bench, ctx context.Context) error { return b.connections(ctx, true) }},
 		{"polls", "the same with long polls", func(b *bench, ctx context.Context) error { return b.connections(ctx, false) }},
 		{"notifications", "longpoll, listeners, udp and notice", notifications().run},

@@ -115,11 +115,17 @@ func (c *contest) saturate(ctx context.Context) error {
 }
 
 // steady measures the p99 of Pharos and of r-nacos, or else of the release, at half the rate of the
-// slower one. At saturation on shared cores it would measure the scheduler.
+// slower one; of databases it measures all. At saturation on shared cores it would measure the scheduler.
 func (c *contest) steady(ctx context.Context) error {
 	both := slices.DeleteFunc(slices.Clone(c.entered), func(p place) bool { return p == ofBare })
 	both = both[:min(2, len(both))]
-	rate := min(c.tally.of(both[0], perSecond), c.tally.of(both[len(both)-1], perSecond)) / 2
+	if c.traffic[ofPostgres] != nil {
+		both = c.entered
+	}
+	rate := c.tally.of(both[0], perSecond) / 2
+	for _, p := range both {
+		rate = min(rate, c.tally.of(p, perSecond)/2)
+	}
 	return c.turns(ctx, c.rounds, both, func(t *traffic, f *figures) error { return t.steady(ctx, rate, c.length, f) })
 }
 

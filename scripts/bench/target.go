@@ -28,6 +28,7 @@ type target struct {
 	host  string // host:port
 	port  int
 	pid   int
+	forks bool // its children do the work
 	data  string        // its data directory, "" if that is not known
 	ready time.Duration // from its start to the first ready answer
 	stop  func()        // ends it; its data stay
@@ -189,6 +190,9 @@ func (t *target) cpu() time.Duration {
 	d, err := server.CPU(t.pid)
 	if err != nil {
 		return 0
+	}
+	if t.forks {
+		d += childrenCPU(t.pid)
 	}
 	return d
 }

@@ -154,7 +154,7 @@ func untagged(name string) (_, tag string) {
 
 // own returns the scheduled backups that are of the present data, newest first. The others may be
 // all that is left of a lost disk. Those of earlier releases have no tag: they count if they are
-// the only others, and the data is older than the last of them. The age of a MySQL says nothing
+// the only others, and the data is older than the last of them. The age of an external database says nothing
 // of the data directory beside it.
 func (s *Service) own(ctx context.Context, all []File, tag string) ([]File, error) {
 	var own, earlier []File

@@ -31,7 +31,7 @@ const maxManual = 100
 
 // Options are what a Service needs.
 type Options struct {
-	Embedded, Rows *persistence.DB // the same one without a MySQL
+	Embedded, Rows *persistence.DB // the same one without an external database
 	Keys           *seal.Keyring
 	Current        func(context.Context) error // waits for the writes of other nodes
 	Store          Store

@@ -99,7 +99,7 @@ func TestPromotionOnMySQL(t *testing.T) {
 			name := m.Create("nacos")
 			m.Load(name, "../../persistence/testdata/mysql/nacos-"+version+".sql")
 			set := m.Settings(name)
-			db, err := persistence.OpenMySQL(t.Context(), persistence.MySQLOptions{
+			db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{
 				Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}},
 			})
 			st.Must(t, err)

@@ -33,7 +33,7 @@ const (
 
 // Journal is where change sets are kept until they are complete.
 type Journal struct {
-	DB      *persistence.DB // the embedded one, also beside a MySQL
+	DB      *persistence.DB // the embedded one, also beside an external database
 	Write   Writer
 	Current func(context.Context) error // as in Options
 	Keys    *seal.Keyring               // a set has contents, which may have to be encrypted at rest

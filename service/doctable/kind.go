@@ -1,7 +1,7 @@
 // Package doctable is the one table of records: small replicated JSON documents such as service
 // cards, intentions and drafts. A feature declares a Kind, and with that its records have
 // revisions, authors, a history and limits; they are reloaded after a snapshot, shown live, and
-// removed with their owner. Backups and the copy in MySQL take all kinds alike.
+// removed with their owner. Backups and the copy in the external database take all kinds alike.
 package doctable
 
 import (

@@ -85,13 +85,13 @@ var checks = [...]Check{
 	{"data_unwritable", Bad, "The data directory {dir} cannot be written: {error}.", "Free space, mount it read-write, and give it to the server's user; or choose another --data."},
 	{"network_disk", Warn, "The data directory is on {type}, whose locks are unreliable.", "Stop the server, and move the directory to a local disk or a block volume."},
 	{"backups_foreign", Warn, "{target} has {count} scheduled backups of other data than this server has. They are kept.", "If the server has lost its data, restore the last of them with `pharos storage restore`. Otherwise remove them with `pharos backup delete`."},
-	{"rows_left_behind", Warn, "The embedded database has {configs} configs and {users} users that are not served while MySQL is.", "Stop the server and run `pharos storage migrate` with the same settings; in a cluster on one node only."},
+	{"rows_left_behind", Warn, "The embedded database has {configs} configs and {users} users that are not served while an external database is.", "Stop the server and run `pharos storage migrate` with the same settings; in a cluster on one node only."},
 	{
-		"copy_failing", Warn, "Review policies, intentions, receivers, zones and persistent instances are not copied to the MySQL, and are lost with the data directory: {error}.",
+		"copy_failing", Warn, "Review policies, intentions, receivers, zones and persistent instances are not copied to the external database, and are lost with the data directory: {error}.",
 		"Let the database user create and write the tables pharos_copy and pharos_copy_rows, and restart. Until then keep the data directory on a volume, and take backups.",
 	},
 	{
-		"copy_foreign", Warn, "The MySQL has the copy of another server's data, or of newer data. This server's review policies, intentions, receivers, zones and persistent instances are not copied.",
+		"copy_foreign", Warn, "The external database has the copy of another server's data, or of newer data. This server's review policies, intentions, receivers, zones and persistent instances are not copied.",
 		"Keep the data directory on a volume. If the other server is gone: to go on with its data, start with empty data directories; to copy this server's data, run `DELETE FROM pharos_copy`.",
 	},
 	{

@@ -81,7 +81,7 @@ func (s *Service) List(ctx context.Context) ([]Namespace, error) {
 	return all, nil
 }
 
-// Named is List without the numbers of configs, for which a MySQL reads them all.
+// Named is List without the numbers of configs, for which an external database reads them all.
 func (s *Service) Named(ctx context.Context) ([]Namespace, error) {
 	rows, err := s.tenants(ctx)
 	if err != nil {

@@ -47,7 +47,7 @@ type Version struct {
 
 func (v *Version) exists() bool { return *v != Version{} }
 
-// is reports whether v is still the version that was read earlier. A move to a MySQL in between
+// is reports whether v is still the version that was read earlier. A move to an external database in between
 // has cut its time to the second.
 func (v *Version) is(earlier Version) bool {
 	if v.Modified == time.UnixMilli(earlier.Modified).Truncate(time.Second).UnixMilli() {

@@ -1,5 +1,5 @@
 // Package shared keeps a node's memory in step with a database that other programs write
-// to: the other nodes of a cluster with one MySQL, or a Nacos beside this server. A node
+// to: the other nodes of a cluster with one external database, or a Nacos beside this server. A node
 // reports to the others which rows it has changed, they read these again, and polls find
 // what was lost.
 package shared

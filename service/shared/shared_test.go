@@ -19,7 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/shared"
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
@@ -35,8 +35,12 @@ type node struct {
 }
 
 func TestOneDatabase(t *testing.T) {
-	s := mariadb.Start(t)
-	for name, fn := range map[string]func(*testing.T, *mariadb.Server){
+	database.EachLong(t, testOneDatabase)
+}
+
+func testOneDatabase(t *testing.T, s database.Server) {
+	t.Helper()
+	for name, fn := range map[string]func(*testing.T, database.Server){
 		"peers are told":               testPeersAreTold,
 		"switches of others":           testSwitchesOfOthers,
 		"users of others":              testUsersOfOthers,
@@ -49,7 +53,7 @@ func TestOneDatabase(t *testing.T) {
 }
 
 // several starts nodes on one database, each with a way to the others.
-func several(t *testing.T, s *mariadb.Server, n int, set func(*shared.Options)) (nodes []*node, net *peertest.Network, raw *sql.DB) {
+func several(t *testing.T, s database.Server, n int, set func(*shared.Options)) (nodes []*node, net *peertest.Network, raw *sql.DB) {
 	t.Helper()
 	name := s.Create("nacos")
 	net = peertest.NewNetwork()
@@ -61,12 +65,12 @@ func several(t *testing.T, s *mariadb.Server, n int, set func(*shared.Options)) 
 
 func host(i int) string { return "10.0.0." + strconv.Itoa(i) + ":7848" }
 
-func start(t *testing.T, s *mariadb.Server, name string, net *peertest.Network, i, n int, set func(*shared.Options)) *node {
+func start(t *testing.T, s database.Server, name string, net *peertest.Network, i, n int, set func(*shared.Options)) *node {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	keys := s.Settings(name)
 	source := jdbc.Source{URL: keys["db.url.0"], User: keys["db.user.0"], Password: keys["db.password.0"]}
-	db, err := persistence.OpenMySQL(t.Context(), persistence.MySQLOptions{
+	db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{
 		Sources: []jdbc.Source{source}, Pool: persistence.Pool{Max: 10}, Log: log, Mirror: filepath.Join(t.TempDir(), "copy.db"),
 	})
 	if err != nil {
@@ -182,7 +186,7 @@ func (x *node) comes(k config.Key, ip, want string) {
 var app = config.Key{Tenant: "dev", Group: "G", DataID: "app"}
 
 // The other nodes show a write at once, and wake the clients that wait for it.
-func testPeersAreTold(t *testing.T, s *mariadb.Server) {
+func testPeersAreTold(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, _, _ := several(t, s, 3, func(*shared.Options) {})
 	a, b, c := nodes[0], nodes[1], nodes[2]
@@ -216,7 +220,7 @@ func testPeersAreTold(t *testing.T, s *mariadb.Server) {
 }
 
 // The switches are a config like any other, and count on every node.
-func testSwitchesOfOthers(t *testing.T, s *mariadb.Server) {
+func testSwitchesOfOthers(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, _, _ := several(t, s, 2, func(*shared.Options) {})
 	k := config.Key{Group: "G", DataID: "com.alibaba.nacos.meta.switch"}
@@ -236,7 +240,7 @@ func testSwitchesOfOthers(t *testing.T, s *mariadb.Server) {
 
 // A user that was created on one node can log in at another at once, and when their
 // password is changed there, their tokens are void here.
-func testUsersOfOthers(t *testing.T, s *mariadb.Server) {
+func testUsersOfOthers(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, _, _ := several(t, s, 2, func(*shared.Options) {})
 	a, b := nodes[0].auth, nodes[1].auth
@@ -260,7 +264,7 @@ func testUsersOfOthers(t *testing.T, s *mariadb.Server) {
 }
 
 // If no peer can be reached, the history shows the changes.
-func testPollFindsWhatWasNotTold(t *testing.T, s *mariadb.Server) {
+func testPollFindsWhatWasNotTold(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, net, _ := several(t, s, 2, func(o *shared.Options) { o.Poll = 50 * time.Millisecond })
 	a, b := nodes[0], nodes[1]
@@ -282,7 +286,7 @@ func testPollFindsWhatWasNotTold(t *testing.T, s *mariadb.Server) {
 }
 
 // A Nacos that writes to the same database sends no notification.
-func testWritesOfANacos(t *testing.T, s *mariadb.Server) {
+func testWritesOfANacos(t *testing.T, s database.Server) {
 	t.Helper()
 	for name, set := range map[string]func(*shared.Options){
 		"by its history":          func(o *shared.Options) { o.Poll = 50 * time.Millisecond },
@@ -296,22 +300,23 @@ func testWritesOfANacos(t *testing.T, s *mariadb.Server) {
 			})
 			x := nodes[0]
 			x.publish(app, "ours")
-			do := func(q string, args ...any) {
+			now := func() string { return time.Now().UTC().Format("'" + time.DateTime + "'") }
+			do := func(q string) {
 				t.Helper()
-				if _, err := raw.ExecContext(t.Context(), q, args...); err != nil {
+				if _, err := raw.ExecContext(t.Context(), q); err != nil {
 					t.Fatal(err)
 				}
 			}
 			history := func(op string) {
 				if name == "by its history" {
-					do("INSERT INTO his_config_info (id, data_id, group_id, tenant_id, content, md5, op_type) VALUES (1, 'app', 'G', 'dev', 'x', 'x', ?)", op)
+					do("INSERT INTO his_config_info (id, data_id, group_id, tenant_id, content, md5, op_type) VALUES (1, 'app', 'G', 'dev', 'x', 'x', '" + op + "')")
 				}
 			}
-			do("UPDATE config_info SET content = 'theirs', md5 = MD5('theirs'), gmt_modified = ? WHERE data_id = 'app'", time.Now())
+			do("UPDATE config_info SET content = 'theirs', md5 = MD5('theirs'), gmt_modified = " + now() + " WHERE data_id = 'app'")
 			history("U")
 			x.comes(app, "", "theirs")
 			other := config.Key{Group: "G", DataID: "other"}
-			do("INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_modified) VALUES ('other', 'G', '', 'new', MD5('new'), ?)", time.Now())
+			do("INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_modified) VALUES ('other', 'G', '', 'new', MD5('new'), " + now() + ")")
 			if name == "by its history" {
 				do("INSERT INTO his_config_info (id, data_id, group_id, tenant_id, content, md5, op_type) VALUES (0, 'other', 'G', '', 'x', 'x', 'I')")
 			}
@@ -328,7 +333,7 @@ func testWritesOfANacos(t *testing.T, s *mariadb.Server) {
 
 // Two nodes that write one config at once end up with the same version, whichever was
 // last.
-func testWritersAtOnce(t *testing.T, s *mariadb.Server) {
+func testWritersAtOnce(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, _, _ := several(t, s, 2, func(*shared.Options) {})
 	var group sync.WaitGroup

@@ -51,7 +51,7 @@ func TestAMoveIntoOldTablesIsNoCreation(t *testing.T) {
 	s, ctx, log := mariadb.Start(t), t.Context(), slog.New(slog.DiscardHandler)
 	s.Load(s.Create("nacos"), filepath.Join("..", "..", "persistence", "testdata", "mysql", "nacos-2.0.3.sql"))
 	set := s.Settings("nacos")
-	rows, err := persistence.OpenMySQL(ctx, persistence.MySQLOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
+	rows, err := persistence.OpenExternal(ctx, persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 	st.Must(t, err)
 	t.Cleanup(func() { st.Must(t, rows.Close()) })
 	configs := config.New(config.Options{DB: rows, Write: rows.Apply, Log: log, MaxContent: 1 << 20, SearchQueue: 1, SearchThreads: 1})

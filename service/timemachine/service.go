@@ -24,7 +24,7 @@ import (
 type Options struct {
 	Backups                  *backup.Service
 	Config                   *config.Service // with a journal; nil: one of its own, over Rows, WriteRows, Keys, Gate, Leads and Peers
-	Embedded, Rows           *persistence.DB // the same one without a MySQL
+	Embedded, Rows           *persistence.DB // the same one without an external database
 	WriteEmbedded, WriteRows config.Writer
 	Records                  *doctable.Registry
 	Keys                     *seal.Keyring

@@ -75,7 +75,7 @@ func (r Rows) directory(ctx context.Context) (all []Entry, _ error) {
 }
 
 // Get reads a record, nil if there is none. Configs never come from the copy that a server
-// keeps for outages of its MySQL: an old value would be taken for a change.
+// keeps for outages of its external database: an old value would be taken for a change.
 func (r Rows) Get(ctx context.Context, k Key) (Record, error) {
 	switch k.Kind {
 	case Namespace:

@@ -29,7 +29,7 @@ type Server struct {
 	Write          func(context.Context, persistence.Op) (persistence.Result, error)
 	Gate           func(config.Key) error      // refuses a config that needs a review, before its history is written
 	Current        func(context.Context) error // waits for the writes of other nodes; may be nil
-	CurrentRecords func(context.Context) error // the same for Records, which are never in a MySQL
+	CurrentRecords func(context.Context) error // the same for Records, which are never in an external database
 	Config         *config.Service             // nil if it is switched off, as is the next
 	Naming         *naming.Service
 	Spaces         *namespace.Service
@@ -109,7 +109,7 @@ func appendConfigs(all []Entry, cache *config.Cache) []Entry {
 	return all
 }
 
-// current fails if reads could be stale: without a leader, or while a MySQL is away.
+// current fails if reads could be stale: without a leader, or while an external database is away.
 func (s *Server) current(ctx context.Context) error {
 	if s.Current == nil {
 		_, err := s.Rows.DB.LastHistory(ctx)

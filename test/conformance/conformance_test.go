@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/test/conformance"
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 )
@@ -38,7 +38,7 @@ type suite struct {
 	talk     string            // a recording of gRPC conversations, in testdata/grpc; there are no files then
 	sdk      string            // the version that the clients of talk give; "" is the recorded one
 	console  string            // a recording of the console's own port, replayed last
-	mariadb  bool              // configs live in MariaDB
+	database database.Kind     // where configs live; "" is the embedded one
 	shards   int               // scenarios are dealt out to so many servers; they keep to their own names
 	skip     []string          // beginnings of the titles of scenarios that do not bind here
 	nodes    int               // of a cluster; 0 is a server that stands alone
@@ -62,16 +62,22 @@ func suites() []suite {
 		{name: "core", files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}},
 		{name: "config", files: []string{"config"}},
 		{name: "config-storage", files: []string{"config-mysql"}, skip: storage},
-		{name: "config-mariadb", repeats: true, files: []string{"config"}, mariadb: true},
-		{name: "config-storage-mariadb", files: []string{"config-mysql"}, mariadb: true},
+		{name: "config-mariadb", repeats: true, files: []string{"config"}, database: database.MariaDB},
+		{name: "config-storage-mariadb", files: []string{"config-mysql"}, database: database.MariaDB},
 		{name: "auth", files: []string{"auth"}, settings: auth},
+		{name: "config-postgresql", files: []string{"config"}, database: database.PostgreSQL},
+		{name: "config-storage-postgresql", files: []string{"config-mysql"}, database: database.PostgreSQL},
+		{name: "auth-postgresql", files: []string{"auth"}, settings: auth, database: database.PostgreSQL},
+		{name: "cluster-config-postgresql", repeats: true, files: []string{"config-mysql"}, database: database.PostgreSQL, nodes: 3},
+		{name: "cluster-auth-postgresql", repeats: true, files: []string{"auth"}, settings: auth, database: database.PostgreSQL, nodes: 3},
+		{name: "v3-postgresql", repeats: true, files: []string{"v3"}, settings: v3, database: database.PostgreSQL},
 		{name: "cluster-naming", files: []string{"naming"}, nodes: 3},
 		{name: "cluster-core", repeats: true, files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}, nodes: 3},
 		{name: "cluster-config", files: []string{"config"}, nodes: 3},
 		{name: "cluster-config-storage", repeats: true, files: []string{"config-mysql"}, skip: storage, nodes: 3},
 		{name: "cluster-auth", repeats: true, files: []string{"auth"}, settings: auth, nodes: 3},
-		{name: "cluster-config-mariadb", repeats: true, files: []string{"config-mysql"}, mariadb: true, nodes: 3},
-		{name: "cluster-auth-mariadb", repeats: true, files: []string{"auth"}, settings: auth, mariadb: true, nodes: 3},
+		{name: "cluster-config-mariadb", repeats: true, files: []string{"config-mysql"}, database: database.MariaDB, nodes: 3},
+		{name: "cluster-auth-mariadb", repeats: true, files: []string{"auth"}, settings: auth, database: database.MariaDB, nodes: 3},
 		{name: "v3", files: []string{"v3"}, settings: v3},
 		{name: "cluster-v3", repeats: true, files: []string{"v3"}, settings: v3, nodes: 3, skip: []string{"the v1 and v2 calls that 3.x refuses"}},
 		{name: "v3-console", settings: v3, console: "v3-console"},
@@ -80,7 +86,7 @@ func suites() []suite {
 		{name: "grpc-config", talk: "config", shards: 3},
 		{name: "grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, shards: 3},
 		{name: "cluster-grpc-v3", talk: "v3", sdk: "3.0.3", settings: v3, nodes: 3},
-		{name: "cluster-grpc-v3-mariadb", repeats: true, talk: "v3", sdk: "3.0.3", settings: v3, mariadb: true, nodes: 3, skip: []string{"v01 ", "v02 ", "v03 ", "v04 ", "v06 ", "v07 "}},
+		{name: "cluster-grpc-v3-mariadb", repeats: true, talk: "v3", sdk: "3.0.3", settings: v3, database: database.MariaDB, nodes: 3, skip: []string{"v01 ", "v02 ", "v03 ", "v04 ", "v06 ", "v07 "}},
 	}
 }
 
@@ -269,8 +275,8 @@ func (s suite) start(t *testing.T) (srv *server.Server, consolePort int) {
 func (s suite) all(t *testing.T) map[string]string {
 	t.Helper()
 	settings := maps.Clone(s.settings)
-	if s.mariadb {
-		db := mariadb.Start(t)
+	if s.database != "" {
+		db := s.database.Start(t)
 		settings = db.Settings(db.Create("nacos"))
 		maps.Copy(settings, s.settings)
 	}

@@ -24,7 +24,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service/doctor"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
@@ -200,7 +200,12 @@ func TestOldClient(t *testing.T) {
 
 func TestDatabase(t *testing.T) {
 	t.Parallel()
-	db, dir := mariadb.Start(t, mariadb.Plain()...), t.TempDir()
+	database.EachLong(t, testDatabase)
+}
+
+func testDatabase(t *testing.T, db database.Server) {
+	t.Helper()
+	dir := t.TempDir()
 	embedded, err := persistence.Open(filepath.Join(dir, "pharos.db"))
 	st.Must(t, err)
 	_, err = embedded.Apply(t.Context(), persistence.CreateUser{Name: "nacos", Password: "$2a$10$EuWPZHzz32dJN7jexM34MOeYirDdFAZm2kuWj7VEOJhhZkDrxfvUu"})
@@ -215,7 +220,7 @@ func TestDatabase(t *testing.T) {
 	s.Restart()
 	finds(t, s.URL(""), "rows_left_behind", "pharos storage migrate")
 	set["db.password.0"] = "wrong"
-	contains(t, preflight(t, set), "ERROR database_down", "Access denied")
+	contains(t, preflight(t, set), "ERROR database_down", map[database.Kind]string{database.MariaDB: "Access denied", database.PostgreSQL: "password authentication failed"}[database.Of(db)])
 	db.Kill()
 	finds(t, s.URL(""), "database_down rows_left_behind", "Start the database")
 }

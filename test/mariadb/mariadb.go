@@ -142,6 +142,13 @@ func (s *Server) Settings(name string) map[string]string {
 	}
 }
 
+// Grant makes an account that may read and write the rows of a database and nothing else. Its
+// password is its name.
+func (s *Server) Grant(name, account string) {
+	s.t.Helper()
+	s.exec(s.admin, fmt.Sprintf("CREATE OR REPLACE USER %s@'127.0.0.1' IDENTIFIED BY '%[1]s'; GRANT SELECT, INSERT, UPDATE, DELETE ON `%s`.* TO %[1]s@'127.0.0.1'", account, name))
+}
+
 // Kill ends the database server as kill -9 does. It leaves the test out when the
 // server was there before the test.
 func (s *Server) Kill() {

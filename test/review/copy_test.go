@@ -8,28 +8,28 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
 const (
 	beganFromCopy = "begins from the copy"
-	notCopied     = "is not copied to the MySQL"
+	notCopied     = "is not copied to the database"
 	publish       = "POST " + app + "&content=new"
 	unreviewed    = "^403.*need a review"
 	putZone       = "POST /v3/admin/dns/zone?zone="
 )
 
 // copied counts the rows of the copy that have a text, in which % is a wildcard.
-func copied(db *mariadb.Server, text string) (n int) {
+func copied(db database.Server, text string) (n int) {
 	conn := db.DB("nacos")
 	defer func() { _ = conn.Close() }()
-	_ = conn.QueryRow("SELECT COUNT(*) FROM pharos_copy_rows WHERE body LIKE ?", "%"+text+"%").Scan(&n) // the table may not exist yet
+	_ = conn.QueryRow("SELECT COUNT(*) FROM pharos_copy_rows WHERE body LIKE '%" + text + "%'").Scan(&n) // the table may not exist yet
 	return n
 }
 
-func awaitCopy(t *testing.T, db *mariadb.Server, text string) {
+func awaitCopy(t *testing.T, db database.Server, text string) {
 	t.Helper()
 	wait.True(t, "the copy has "+text, func() bool { return copied(db, text) > 0 })
 }
@@ -39,7 +39,7 @@ func awaitLog(t *testing.T, s *server.Server, text string) {
 	wait.True(t, "the log says "+text, func() bool { return strings.Contains(s.Log(), text) })
 }
 
-// reviewed starts a server on a MySQL, with a namespace that needs reviews.
+// reviewed starts a server on an external database, with a namespace that needs reviews.
 func reviewed(t *testing.T, set map[string]string) (*server.Server, caller) {
 	t.Helper()
 	s := server.Start(t, server.Options{Settings: set})
@@ -56,7 +56,11 @@ func with(set map[string]string, key, value string) map[string]string {
 
 func TestStandaloneBeginsFromTheCopy(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.Each(t, testStandaloneBeginsFromTheCopy)
+}
+
+func testStandaloneBeginsFromTheCopy(t *testing.T, db database.Server) {
+	t.Helper()
 	s, admin := reviewed(t, db.Settings(db.Create("nacos")))
 	admin.want(putZone+"first.example", "^200")
 	awaitCopy(t, db, "first.example")
@@ -79,7 +83,11 @@ func TestStandaloneBeginsFromTheCopy(t *testing.T) {
 
 func TestCopyIsNotOverwritten(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.EachLong(t, testCopyIsNotOverwritten)
+}
+
+func testCopyIsNotOverwritten(t *testing.T, db database.Server) {
+	t.Helper()
 	set := db.Settings(db.Create("nacos"))
 	first, admin := reviewed(t, set)
 	awaitCopy(t, db, "reviewed namespace")
@@ -129,7 +137,11 @@ func TestCopyIsNotOverwritten(t *testing.T) {
 
 func TestRestoreReplacesTheCopy(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.EachLong(t, testRestoreReplacesTheCopy)
+}
+
+func testRestoreReplacesTheCopy(t *testing.T, db database.Server) {
+	t.Helper()
 	set := db.Settings(db.Create("nacos"))
 	s, admin := reviewed(t, set)
 	file := filepath.Join(t.TempDir(), "backup")
@@ -157,7 +169,11 @@ func TestRestoreReplacesTheCopy(t *testing.T) {
 
 func TestCopyIsSealed(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.EachLong(t, testCopyIsSealed)
+}
+
+func testCopyIsSealed(t *testing.T, db database.Server) {
+	t.Helper()
 	plain := db.Settings(db.Create("nacos"))
 	s, admin := reviewed(t, plain)
 	admin.want("PUT /v3/admin/governance/alarm/receiver?name=ops&type=webhook&secretUrl=http://127.0.0.1:19099/hook&secret=hook-secret&teams=nobody", "^200")
@@ -182,11 +198,14 @@ func TestCopyIsSealed(t *testing.T) {
 
 func TestCopyWithoutTheRightToCreateTables(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.EachLong(t, testCopyWithoutTheRightToCreateTables)
+}
+
+func testCopyWithoutTheRightToCreateTables(t *testing.T, db database.Server) {
+	t.Helper()
 	set := db.Settings(db.Create("nacos"))
 	server.Start(t, server.Options{Settings: set}).Stop() // it creates the tables of Nacos
-	_, err := db.DB("nacos").Exec("CREATE USER narrow@'127.0.0.1' IDENTIFIED BY 'narrow'; GRANT SELECT, INSERT, UPDATE, DELETE ON nacos.* TO narrow@'127.0.0.1'")
-	must(t, err)
+	db.Grant("nacos", "narrow")
 	s, admin := reviewed(t, with(with(set, "db.user.0", "narrow"), "db.password.0", "narrow"))
 	admin.until(askDoctor, "copy_failing.*may not create tables")
 	awaitLog(t, s, notCopied)

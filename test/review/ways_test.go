@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/pharos-registry/pharos/controller/rpc/message"
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -204,9 +204,13 @@ func TestWaysAreComplete(t *testing.T) {
 }
 
 // A policy and a draft are replicated, and outlive the node that took them.
-func TestClusterOnMySQL(t *testing.T) {
+func TestClusterOnADatabase(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.EachLong(t, testClusterOnADatabase)
+}
+
+func testClusterOnADatabase(t *testing.T, db database.Server) {
+	t.Helper()
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: db.Settings(db.Create("nacos"))}).Nodes
 	admin, bob := team(t, nodes[0])
 	admin.until("POST /v1/cs/configs?content=old&config_tags=y,x&"+v1, "^200")

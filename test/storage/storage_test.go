@@ -20,7 +20,7 @@ import (
 
 	_ "github.com/ncruces/go-sqlite3/driver" // the database/sql driver
 
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/need"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
@@ -88,18 +88,25 @@ func (c client) want(t *testing.T, what string, status int, body string, gotStat
 	}
 }
 
-// The MySQL goes away: reads go on, writes get a clear 503, and it recovers by
-// itself; so it does after a start without the MySQL.
-func TestMySQLAway(t *testing.T) {
+// The database goes away: reads go on, writes get a clear 503, and it recovers by
+// itself; so it does after a start without it.
+func TestDatabaseAway(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.Each(t, testDatabaseAway)
+}
+
+func testDatabaseAway(t *testing.T, db database.Server) {
+	t.Helper()
 	s := server.Start(t, server.Options{Settings: db.Settings(db.Create("nacos"))})
 	c, ctx := clientOf(s), t.Context()
 	status, body := c.publish(ctx, "a", "one")
 	c.want(t, "publish", 200, "true", status, body)
-	status, body = c.publish(ctx, "a", strings.Repeat("x", 5<<20))
-	if status != http.StatusRequestEntityTooLarge || !strings.Contains(body, "4194304 bytes or more (max_allowed_packet)") {
-		t.Errorf("more than the database takes: %d %s", status, body)
+	misfit, want, why := strings.Repeat("x", 5<<20), http.StatusRequestEntityTooLarge, "4194304 bytes or more (max_allowed_packet)"
+	if database.Of(db) == database.PostgreSQL {
+		misfit, want, why = "a\x00b", http.StatusBadRequest, "unsupported characters"
+	}
+	if status, body = c.publish(ctx, "a", misfit); status != want || !strings.Contains(body, why) {
+		t.Errorf("what the database does not take: %d %s", status, body)
 	}
 	wait.True(t, "the state is copied", func() bool { return strings.Contains(s.Log(), "is copied to this disk") })
 	wait.True(t, "what was written since then is, too", func() bool { return copied(t, s, "a") })
@@ -130,7 +137,7 @@ func TestMySQLAway(t *testing.T) {
 	c.want(t, "read", 200, "three", status, body)
 }
 
-// copied reports whether the server's copy of the MySQL has a config.
+// copied reports whether the server's copy of the database has a config.
 func copied(t *testing.T, s *server.Server, dataID string) bool {
 	t.Helper()
 	db, err := sql.Open("sqlite3", "file:"+filepath.Join(s.Dir, "mysql-copy.db")+"?mode=ro")
@@ -208,11 +215,15 @@ func historyOf(t *testing.T, s *server.Server, dataID string) int {
 	return n
 }
 
-// Rows of the embedded database are brought over to a MySQL by a command, which
-// a start on the MySQL names when there are such rows.
+// Rows of the embedded database are brought over to an external one by a command, which
+// a start on that names when there are such rows.
 func TestMigrate(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.Each(t, testMigrate)
+}
+
+func testMigrate(t *testing.T, db database.Server) {
+	t.Helper()
 	s := server.Start(t, server.Options{})
 	c, ctx := clientOf(s), t.Context()
 	status, body := c.publish(ctx, "a", "one")

@@ -14,6 +14,7 @@ clusterDomain: cluster.local
 existingSecret: ""
 
 # Any setting, by its variable, such as NACOS_AUTH_ENABLE: true. Put secret ones in envFrom.
+# For an external database: SPRING_DATASOURCE_PLATFORM: mysql or postgresql, with DB_URL_0, DB_USER and DB_PASSWORD.
 env: {}
 envFrom: []
 contextPath: /nacos
@@ -41,7 +42,7 @@ storage:
 networkPolicy:
   enabled: false
   from: [] # the clients; empty is everybody
-  egress: [{}] # besides the nodes and DNS: health checks, UDP pushes, MySQL, webhooks
+  egress: [{}] # besides the nodes and DNS: health checks, UDP pushes, the database, webhooks
 
 resources:
   requests: {cpu: 100m, memory: 256Mi}

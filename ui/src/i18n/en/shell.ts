@@ -142,7 +142,7 @@ export const shell = {
     setShare: 'Choose a service',
     holds: {
       no_leader: 'No node knows a leader.',
-      database_down: 'The MySQL does not answer a node.',
+      database_down: 'The external database does not answer a node.',
       service_down: 'No instance is healthy and in traffic.',
       backup_failing: 'The last scheduled backup has failed.',
       receiver_failing: 'The last message to a receiver has failed.',

@@ -144,7 +144,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
     setShare: '选择服务',
     holds: {
       no_leader: '没有任何节点知道 Leader。',
-      database_down: 'MySQL 对某个节点无响应。',
+      database_down: '外部数据库对某个节点无响应。',
       service_down: '没有健康且在接收流量的实例。',
       backup_failing: '最近一次定时备份失败。',
       receiver_failing: '发往某个接收方的最近一条消息失败。',

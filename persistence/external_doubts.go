@@ -14,16 +14,16 @@ import (
 	"gorm.io/gorm"
 )
 
-// Doubts are signs that a MySQL is not read as Nacos has written it.
+// Doubts are signs that an external database is not read as Nacos has written it.
 type Doubts struct {
 	Mistaken bool          // an earlier version took it for one of Nacos 3, and it is still served so
 	Hidden   string        // names configs whose row under Tenant is not served and differs from what is
 	Tenant   string        // "" or "public"
-	Zone     string        // the time zone that is kept although MySQLOptions.Zone is another one
+	Zone     string        // the time zone that is kept although ExternalOptions.Zone is another one
 	Ahead    time.Duration // by which the last row of the history lies in the future
 }
 
-// Doubts examines a MySQL. The embedded database raises none.
+// Doubts examines an external database. The embedded database raises none.
 func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 	if d.ext == nil {
 		return Doubts{}, nil
@@ -34,7 +34,7 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 	}
 	all, err := readPublic(ctx, c.g)
 	if err != nil {
-		return Doubts{}, translateMySQL(err)
+		return Doubts{}, translateExternal(err)
 	}
 	found := Doubts{Zone: d.ext.zone.unlike()}
 	if c.lay.public == "" {
@@ -52,13 +52,13 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 		}
 		return err
 	})
-	return found, translateMySQL(err)
+	return found, translateExternal(err)
 }
 
-// CheckLayout returns the refusal that OpenMySQL would give to a first start because the layout is
-// not clear. It writes nothing, and leaves all other faults to PingMySQL. A start is a first one
+// CheckLayout returns the refusal that OpenExternal would give to a first start because the layout is
+// not clear, or not complete. It writes nothing, and leaves all other faults to PingExternal. A start is a first one
 // until o.Mirror has been complete.
-func CheckLayout(ctx context.Context, o MySQLOptions) error {
+func CheckLayout(ctx context.Context, o ExternalOptions) error {
 	if !neverComplete(ctx, o.Mirror) {
 		return nil
 	}
@@ -72,7 +72,12 @@ func CheckLayout(ctx context.Context, o MySQLOptions) error {
 	}
 	for _, s := range e.sources {
 		s.link.first.Create = false
-		lay, made, err := mysqlLayout(ctx, s.g, s.loc)
+		lay, made, err := externalLayout(ctx, s.g, s.loc)
+		if made && err == nil && lay.dialect == postgresDialect {
+			if why, ok := e.checkPostgres(ctx, (&txn{s.g, lay, nil}).source()).(reason); ok { //nolint:errorlint // faults of the server come wrapped
+				return why
+			}
+		}
 		if made && err == nil {
 			_, err = e.decidePublic(ctx, s, lay)
 		}

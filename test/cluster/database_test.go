@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -19,19 +19,28 @@ import (
 // blinds keep a node from finding changes in a slower way than the one that is tested. No row
 // has a recent time, which the scan of every 30 s goes by. The history, which is read every
 // 2 s, does not name the configs of the group TOLD: of those only their writer can tell.
-var blinds = []string{
+var blinds = map[database.Kind][]string{database.MariaDB: {
 	"CREATE TRIGGER old_insert BEFORE INSERT ON config_info FOR EACH ROW SET NEW.gmt_modified = '2020-01-01'",
 	"CREATE TRIGGER old_update BEFORE UPDATE ON config_info FOR EACH ROW SET NEW.gmt_modified = '2020-01-01'",
 	"CREATE TRIGGER unnamed BEFORE INSERT ON his_config_info FOR EACH ROW SET NEW.group_id = IF(NEW.group_id = 'TOLD', 'OTHER', NEW.group_id)",
+}, database.PostgreSQL: {
+	"CREATE FUNCTION old() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.gmt_modified = '2020-01-01'; RETURN NEW; END $$",
+	"CREATE TRIGGER old BEFORE INSERT OR UPDATE ON config_info FOR EACH ROW EXECUTE FUNCTION old()",
+	"CREATE FUNCTION unnamed() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.group_id = REPLACE(NEW.group_id, 'TOLD', 'OTHER'); RETURN NEW; END $$",
+	"CREATE TRIGGER unnamed BEFORE INSERT ON his_config_info FOR EACH ROW EXECUTE FUNCTION unnamed()",
+}}
+
+// TestDatabase runs three nodes on one external database.
+func TestDatabase(t *testing.T) {
+	t.Parallel()
+	database.Each(t, testDatabase)
 }
 
-// TestMySQL runs three nodes on one MariaDB.
-func TestMySQL(t *testing.T) {
-	t.Parallel()
-	db := mariadb.Start(t)
+func testDatabase(t *testing.T, db database.Server) {
+	t.Helper()
 	name := db.Create("nacos")
 	l := newLab(t, 3, 1, server.ClusterOptions{Settings: db.Settings(name)})
-	for _, trigger := range blinds {
+	for _, trigger := range blinds[database.Of(db)] {
 		if _, err := db.DB(name).ExecContext(t.Context(), trigger); err != nil {
 			t.Fatal(err)
 		}

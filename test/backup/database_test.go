@@ -13,35 +13,64 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 	st "github.com/pharos-registry/pharos/service/servicetest"
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func database(m *mariadb.Server, name string) keys { return m.Settings(m.Create(name)) }
+func empty(m database.Server, name string) keys { return m.Settings(m.Create(name)) }
 
-func openMySQL(t *testing.T, set keys) *persistence.DB {
+func openExternal(t *testing.T, set keys) *persistence.DB {
 	t.Helper()
-	db, err := persistence.OpenMySQL(t.Context(), persistence.MySQLOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
+	db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}}})
 	st.Must(t, err)
 	t.Cleanup(func() { st.Must(t, db.Close()) })
 	return db
 }
 
-func TestMySQL(t *testing.T) {
+func TestDatabase(t *testing.T) {
 	t.Parallel()
-	m := mariadb.Start(t, mariadb.Plain()...)
-	set := database(m, "backup_source")
+	database.Each(t, testDatabase)
+}
+
+// A backup takes all facts from either kind of database to the other, whose ids go on after them.
+func TestMoveBetweenDatabases(t *testing.T) {
+	t.Parallel()
+	my, pg := database.MariaDB.Start(t), database.PostgreSQL.Start(t)
+	s := start(t, empty(my, "first")).fill()
+	for i, next := range []keys{empty(pg, "second"), empty(my, "third")} {
+		facts, file := s.facts(), s.save()
+		s.Stop()
+		s = restored(t, next, file)
+		same(t, s.facts(), facts)
+		s.do("POST"+config+"app&config_tags=c&content="+strconv.Itoa(i), "POST"+config+"new"+strconv.Itoa(i)+"&content=😀")
+	}
+
+	// The same without a backup, from the tables to a running server.
+	fresh, from := start(t, empty(my, "fourth")), empty(pg, "plain")
+	from["pharos.auth.admin.password"] = password
+	plain := enter(t, server.Start(t, server.Options{Settings: from})).fill()
+	code, out := server.Run(t, []string{"PHAROS_SERVER=" + fresh.URL(""), "PHAROS_USER=nacos", "PHAROS_PASSWORD=" + password, "PHAROS_DB_PASSWORD=" + from["db.password.0"]},
+		"migrate", "--from", from["db.url.0"], "--state", filepath.Join(t.TempDir(), "state.db"))
+	same(t, code, 0)
+	contains(t, out, "PostgreSQL")
+	reads := []string{config + "app", config + "app&tag=blue", " /v1/auth/permissions?search=accurate&pageNo=1&pageSize=99"}
+	same(t, fresh.read(reads...), plain.read(reads...))
+}
+
+func testDatabase(t *testing.T, m database.Server) {
+	t.Helper()
+	set := empty(m, "backup_source")
 	s := start(t, set).fill()
 	file, check := underLoad(t, s)
 	embedded := restored(t, nil, file)
 	check(embedded)
 	check(killedRestore(t, m, embedded.save()))
 
-	restore(t, "--keep-mysql", t.TempDir(), sealed(set), file)
+	restore(t, "--keep-database", t.TempDir(), sealed(set), file)
 	facts := s.facts()
 	s.Stop()
-	s = restored(t, set, file, "--keep-mysql")
+	s = restored(t, set, file, "--keep-database")
 	same(t, s.facts(), facts)
 
 	at := time.Now()
@@ -54,30 +83,33 @@ func TestMySQL(t *testing.T) {
 		killBackups(t, s)
 		killNamespaceRestores(t, s)
 	}
-	for _, version := range []string{"2.0.3", "3.0.3"} {
-		imageOfNacos(t, m, version)
+	if database.Of(m) == database.MariaDB {
+		imageOfNacos(t, m, "2.0.3")
+		imageOfNacos(t, m, "3.0.3")
 	}
 }
 
 // killedRestore interrupts a restore at each stage: creating the tables, before the commit, and after it.
-func killedRestore(t *testing.T, m *mariadb.Server, file string) *site {
+func killedRestore(t *testing.T, m database.Server, file string) *site {
 	t.Helper()
-	set, dir, db := sealed(database(m, "backup_target")), t.TempDir(), m.DB("backup_target")
+	set, dir, db := sealed(empty(m, "backup_target")), t.TempDir(), m.DB("backup_target")
 	count := func(from string) (n int) {
 		st.Must(t, db.QueryRow("SELECT COUNT(*) FROM "+from).Scan(&n))
 		return n
 	}
-	st.Must(t, openMySQL(t, set).Close())
-	_, err := db.Exec("DROP TABLE roles, permissions")
-	st.Must(t, err)
+	st.Must(t, openExternal(t, set).Close())
+	waiting := "pg_stat_activity WHERE query LIKE 'INSERT INTO users%' AND wait_event_type = 'Lock'"
+	if database.Of(m) == database.MariaDB { // PostgreSQL creates all tables or none
+		waiting = "information_schema.processlist WHERE db = DATABASE() AND info LIKE 'INSERT INTO users%'"
+		_, err := db.Exec("DROP TABLE roles, permissions")
+		st.Must(t, err)
+	}
 	blocker, err := db.Begin()
 	st.Must(t, err)
-	_, err = blocker.Exec("INSERT INTO users VALUES ('ann', '', 1)") // the last table
+	_, err = blocker.Exec("INSERT INTO users VALUES ('ann', '', TRUE)") // the last table
 	st.Must(t, err)
 	p := server.Spawn(t, dir, server.Binary(t), flags(dir, set, "restore", file)...)
-	wait.True(t, "the last insert", func() bool {
-		return count("information_schema.processlist WHERE db = DATABASE() AND info LIKE 'INSERT INTO users%'") > 0
-	})
+	wait.True(t, "the last insert", func() bool { return count(waiting) > 0 })
 	p.End(os.Kill)
 	st.Must(t, blocker.Rollback())
 	same(t, count("config_info"), 0)
@@ -95,12 +127,12 @@ func killedRestore(t *testing.T, m *mariadb.Server, file string) *site {
 }
 
 // The databases of real Nacos servers have other tables, and other names for the public namespace.
-func imageOfNacos(t *testing.T, m *mariadb.Server, version string) {
+func imageOfNacos(t *testing.T, m database.Server, version string) {
 	t.Helper()
 	ctx, dir, name := t.Context(), t.TempDir(), "backup_"+strings.ReplaceAll(version, ".", "_")
-	set := database(m, name)
+	set := empty(m, name)
 	m.Load(name, filepath.Join(server.Root(), "persistence/testdata/mysql/nacos-"+version+".sql"))
-	from := openMySQL(t, set)
+	from := openExternal(t, set)
 	_, err := from.Apply(ctx, persistence.PublishConfig{ConfigKey: st.Config("", "cipher-a"), Content: "x", EncryptedDataKey: "wrapped", Writer: persistence.Writer{Time: time.Now()}})
 	st.Must(t, err)
 	embedded, err := persistence.Open(dir + "/embedded")

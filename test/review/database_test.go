@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/server"
 	"github.com/pharos-registry/pharos/test/wait"
 )
@@ -26,9 +26,14 @@ func wipe(t *testing.T, s *server.Server) {
 	must(t, os.Mkdir(s.Dir, 0o700))
 }
 
-func TestDraftSurvivesTheMoveToMySQL(t *testing.T) {
+func TestDraftSurvivesTheMove(t *testing.T) {
 	t.Parallel()
-	db, s := mariadb.Start(t), server.Start(t, server.Options{})
+	database.EachLong(t, testDraftSurvivesTheMove)
+}
+
+func testDraftSurvivesTheMove(t *testing.T, db database.Server) {
+	t.Helper()
+	s := server.Start(t, server.Options{})
 	admin, bob := team(t, s)
 	admin.want("POST "+app+"&content=old", "^200")
 	admin.want(requireReview, "^200")
@@ -51,9 +56,13 @@ func TestDraftSurvivesTheMoveToMySQL(t *testing.T) {
 	admin.want("POST "+drafts+"/approve?draftId="+id, `"applied"`)
 }
 
-func TestNodesOnMySQLThatStartAlone(t *testing.T) {
+func TestNodesThatStartAlone(t *testing.T) {
 	t.Parallel()
-	db := mariadb.Start(t)
+	database.EachLong(t, testNodesThatStartAlone)
+}
+
+func testNodesThatStartAlone(t *testing.T, db database.Server) {
+	t.Helper()
 	nodes := server.StartCluster(t, 3, server.ClusterOptions{Settings: db.Settings(db.Create("nacos"))}).Nodes
 	admin, _ := team(t, nodes[0])
 	admin.until("POST "+app+"&content=old", "^200")

@@ -13,18 +13,19 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/test/database"
 	"github.com/pharos-registry/pharos/test/mariadb"
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-func source(s *mariadb.Server, name string) jdbc.Source {
+func source(s database.Server, name string) jdbc.Source {
 	set := s.Settings(name)
 	return jdbc.Source{URL: set["db.url.0"], User: set["db.user.0"], Password: set["db.password.0"]}
 }
 
-func openMySQL(tb testing.TB, o persistence.MySQLOptions) *persistence.DB {
+func openExternal(tb testing.TB, o persistence.ExternalOptions) *persistence.DB {
 	tb.Helper()
-	db, err := persistence.OpenMySQL(tb.Context(), o)
+	db, err := persistence.OpenExternal(tb.Context(), o)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -36,24 +37,51 @@ func openMySQL(tb testing.TB, o persistence.MySQLOptions) *persistence.DB {
 	return db
 }
 
-func TestOnMariaDB(t *testing.T) {
-	s := mariadb.Start(t)
+func TestOnExternal(t *testing.T) {
+	database.Each(t, testOnExternal)
+}
+
+func testOnExternal(t *testing.T, s database.Server) {
+	t.Helper()
 	for name, fn := range operations {
 		t.Run(name, func(t *testing.T) {
-			fn(t, openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}}))
+			fn(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}}))
 		})
 	}
 	t.Run("writers at once", func(t *testing.T) {
-		db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
+		db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
 		testWritersAtOnce(t, db)
 	})
-	t.Run("one writer at a time may not create", func(t *testing.T) { testMayNotCreate(t, s) })
+	t.Run("nodes at once", func(t *testing.T) {
+		o := at(s, s.Create("nacos"), "")
+		testWritersAtOnce(t, openExternal(t, o), openExternal(t, o), openExternal(t, o))
+	})
+	t.Run("copies of Nacos 3 follow", func(t *testing.T) { testCopiesFollow(t, s) })
+	if m, ok := s.(*mariadb.Server); ok {
+		t.Run("one writer at a time may not create", func(t *testing.T) { testMayNotCreate(t, m) })
+	}
+}
+
+// A start with the layout of Nacos 3 copies what an older server has written under the tenant ''.
+func testCopiesFollow(t *testing.T, s database.Server) {
+	t.Helper()
+	o, op := at(s, s.Create("nacos"), ""), publish("a", "")
+	op.Tenant = ""
+	for _, content := range []string{"new", "changed"} {
+		o.Layout, op.Content, op.MD5 = "2", content, digest(content)
+		mustApply(t, openExternal(t, o), op)
+		o.Layout = "3"
+		if c := must(openExternal(t, o).Config(t.Context(), op.ConfigKey))(t); c == nil || c.Content != content {
+			t.Errorf("%s: %+v", content, c)
+		}
+	}
 }
 
 // Writers of the same and of different configs all succeed, and each leaves its
 // history row.
-func testWritersAtOnce(t *testing.T, db *persistence.DB) {
+func testWritersAtOnce(t *testing.T, nodes ...*persistence.DB) {
 	t.Helper()
+	db := nodes[0]
 	var wg sync.WaitGroup
 	for w := range 16 {
 		wg.Go(func() {
@@ -61,7 +89,7 @@ func testWritersAtOnce(t *testing.T, db *persistence.DB) {
 				op := publish(fmt.Sprint("k", i%4), fmt.Sprint(w, ".", i))
 				op.Tags = new("a,b")
 				op.Count = &persistence.Quotas{Cluster: 100, Group: 100, Tenant: 100}
-				if _, err := db.Apply(t.Context(), op); err != nil {
+				if _, err := nodes[w%len(nodes)].Apply(t.Context(), op); err != nil {
 					t.Error(err)
 				}
 			}
@@ -104,7 +132,7 @@ func testMayNotCreate(t *testing.T, s *mariadb.Server) {
 	var out bytes.Buffer
 	src := source(s, name)
 	src.User, src.Password = "rows", "a secret word"
-	db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{src}, Log: slog.New(slog.NewTextHandler(&out, nil))})
+	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{src}, Log: slog.New(slog.NewTextHandler(&out, nil))})
 	wantRefusal(t, db, persistence.RevokeTokens{User: "x", Before: now}, persistence.ErrUnsupported)
 	sealed := publish("cipher-x", "text")
 	sealed.EncryptedDataKey = "key"
@@ -114,7 +142,7 @@ func testMayNotCreate(t *testing.T, s *mariadb.Server) {
 		t.Errorf("said %d times:\n%s", n, out.String())
 	}
 	s.Create("nacos")
-	_, err := persistence.OpenMySQL(t.Context(), persistence.MySQLOptions{Sources: []jdbc.Source{src}})
+	_, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}})
 	if err == nil || !strings.Contains(err.Error(), "may not create tables") || strings.Contains(err.Error(), "secret word") {
 		t.Errorf("%v", err)
 	}
@@ -122,15 +150,19 @@ func testMayNotCreate(t *testing.T, s *mariadb.Server) {
 
 // Nodes that start together find an empty database, and one of them makes the
 // tables.
-func TestMySQLStartsTogether(t *testing.T) {
+func TestStartsTogether(t *testing.T) {
 	t.Parallel()
-	s := mariadb.Start(t)
+	database.Each(t, testStartsTogether)
+}
+
+func testStartsTogether(t *testing.T, s database.Server) {
+	t.Helper()
 	for round := range 3 {
 		src := source(s, s.Create("nacos"+strconv.Itoa(round)))
 		var group sync.WaitGroup
 		for range 6 {
 			group.Go(func() {
-				db, err := persistence.OpenMySQL(t.Context(), persistence.MySQLOptions{Sources: []jdbc.Source{src}, Pool: persistence.Pool{Max: 1}})
+				db, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{src}, Pool: persistence.Pool{Max: 1}})
 				if err != nil {
 					t.Error(err)
 					return
@@ -163,7 +195,7 @@ func TestMySQLRefusesWhatIsNotNacos(t *testing.T) {
 		"wrong password": {jdbc.Source{URL: source(s, name).URL, User: "nacos", Password: "wrong word"}, "Access denied"},
 		"no host":        {jdbc.Source{URL: "jdbc:mysql://127.0.0.1:1/x"}, "not available"},
 	} {
-		_, err := persistence.OpenMySQL(t.Context(), persistence.MySQLOptions{Sources: []jdbc.Source{tc.src}})
+		_, err := persistence.OpenExternal(t.Context(), persistence.ExternalOptions{Sources: []jdbc.Source{tc.src}})
 		if err == nil || !strings.Contains(err.Error(), tc.want) || strings.Contains(err.Error(), "wrong word") {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -172,14 +204,18 @@ func TestMySQLRefusesWhatIsNotNacos(t *testing.T) {
 
 // The database goes away and comes back: reads go on, writes are refused and
 // work again by themselves; so do they after a start without the database.
-func TestMySQLAway(t *testing.T) {
+func TestExternalAway(t *testing.T) {
 	t.Parallel()
-	s := mariadb.Start(t)
-	o := persistence.MySQLOptions{
+	database.Each(t, testExternalAway)
+}
+
+func testExternalAway(t *testing.T, s database.Server) {
+	t.Helper()
+	o := persistence.ExternalOptions{
 		Sources: []jdbc.Source{source(s, s.Create("nacos"))},
 		Mirror:  filepath.Join(t.TempDir(), "copy.db"),
 	}
-	db := openMySQL(t, o)
+	db := openExternal(t, o)
 	back := make(chan struct{}, 8)
 	db.ObserveRestore(func() { back <- struct{}{} })
 	op := publish("a", "one")
@@ -218,7 +254,7 @@ func TestMySQLAway(t *testing.T) {
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	db = openMySQL(t, o)
+	db = openExternal(t, o)
 	db.ObserveRestore(func() { back <- struct{}{} })
 	check(db)
 	s.Restart()
@@ -233,7 +269,7 @@ func TestMySQLAway(t *testing.T) {
 func TestMySQLFailover(t *testing.T) {
 	t.Parallel()
 	one, two := mariadb.Start(t), mariadb.Start(t)
-	db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(one, one.Create("nacos")), source(two, two.Create("nacos"))}})
+	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(one, one.Create("nacos")), source(two, two.Create("nacos"))}})
 	mustApply(t, db, publish("a", "one"))
 	if _, err := one.DB("").ExecContext(t.Context(), "SET GLOBAL read_only = 1"); err != nil {
 		t.Fatal(err)
@@ -254,7 +290,7 @@ func TestMySQLReadOnlyUser(t *testing.T) {
 	t.Parallel()
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
-	mustApply(t, openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{source(s, name)}}), publish("a", "one"))
+	mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, name)}}), publish("a", "one"))
 	for _, statement := range []string{"CREATE USER reader@'127.0.0.1' IDENTIFIED BY 'only'", "GRANT SELECT ON `" + name + "`.* TO reader@'127.0.0.1'"} {
 		if _, err := s.DB("").ExecContext(t.Context(), statement); err != nil {
 			t.Fatal(err)
@@ -263,7 +299,7 @@ func TestMySQLReadOnlyUser(t *testing.T) {
 	var log bytes.Buffer
 	from := source(s, name)
 	from.User, from.Password = "reader", "only"
-	db := openMySQL(t, persistence.MySQLOptions{Sources: []jdbc.Source{from}, Log: slog.New(slog.NewTextHandler(&log, nil))})
+	db := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{from}, Log: slog.New(slog.NewTextHandler(&log, nil))})
 	if c := must(db.Config(t.Context(), key("a")))(t); c == nil || c.Content != "one" {
 		t.Errorf("%+v", c)
 	}

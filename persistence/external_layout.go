@@ -30,11 +30,13 @@ var nacosTables = map[string]string{
 	"permissions":          "role resource action",
 }
 
-// ownTables is how many tables of Pharos a MySQL can have.
+// ownTables is how many tables of Pharos an external database can have.
 const ownTables = 8
 
-// own has the tables of Pharos that exist in a MySQL.
+// own has the tables of Pharos that exist in an external database.
 type own struct {
+	here string // see dialect
+
 	mu     sync.Mutex // guards the following
 	tables map[string]bool
 	denied map[string]bool // may not be created; logged once
@@ -59,7 +61,7 @@ func (o *own) look(ctx context.Context, run func(ctx context.Context, query stri
 		return nil
 	}
 	var found []string
-	err := run(ctx, "SELECT table_name FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name LIKE 'pharos\\_%'", nil, func(r *sql.Rows) error {
+	err := run(ctx, "SELECT table_name FROM information_schema.tables WHERE "+o.here+" AND table_name LIKE 'pharos!_%' ESCAPE '!'", nil, func(r *sql.Rows) error {
 		var t string
 		err := r.Scan(&t)
 		found = append(found, strings.ToLower(t))
@@ -76,7 +78,7 @@ func (o *own) look(ctx context.Context, run func(ctx context.Context, query stri
 // columns lists the columns of every table of the database, in lower case.
 func columns(ctx context.Context, g *gorm.DB) (map[string][]string, error) {
 	out := map[string][]string{}
-	err := runQuery(ctx, g.Statement.ConnPool, "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = DATABASE()", nil,
+	err := runQuery(ctx, g.Statement.ConnPool, "SELECT table_name, column_name FROM information_schema.columns WHERE "+dialectOf(g).here, nil,
 		func(r *sql.Rows) error {
 			var t, c string
 			if err := r.Scan(&t, &c); err != nil {
@@ -89,9 +91,9 @@ func columns(ctx context.Context, g *gorm.DB) (map[string][]string, error) {
 	return out, err
 }
 
-// mysqlLayout reads the schema of a database of Nacos; decidePublic completes the layout.
+// externalLayout reads the schema of a database of Nacos; decidePublic completes the layout.
 // made is false if it has none of Nacos's tables.
-func mysqlLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layout, made bool, err error) {
+func externalLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layout, made bool, err error) {
 	cols, err := columns(ctx, g)
 	if err != nil {
 		return nil, false, err
@@ -119,7 +121,7 @@ func mysqlLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layo
 	}
 	has := func(table, column string) bool { return slices.Contains(cols[table], column) }
 	lay = &layout{
-		mysql: true, loc: loc,
+		dialect: dialectOf(g), external: true, loc: loc,
 		configKey:  has("config_info", "encrypted_data_key"),
 		historyKey: has("his_config_info", "encrypted_data_key"),
 		historyExt: has("his_config_info", "publish_type") && has("his_config_info", "gray_name") && has("his_config_info", "ext_info"),
@@ -129,22 +131,33 @@ func mysqlLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layo
 		tag:        cols["config_info_tag"] != nil,
 		aggr:       cols["config_info_aggr"] != nil,
 		third:      cols["ai_resource"] != nil,
-		own:        &own{tables: map[string]bool{}, denied: map[string]bool{}},
+		historyMost: has("group_capacity", "max_history_count") && has("tenant_capacity", "max_history_count"),
+		own:        &own{here: dialectOf(g).here, tables: map[string]bool{}, denied: map[string]bool{}},
 	}
 	for t := range cols {
 		if strings.HasPrefix(t, "pharos_") {
 			lay.own.tables[t] = true
 		}
 	}
-	return lay, true, nil
+	if lay.dialect == postgresDialect {
+		err = lay.readPostgres(ctx, (&txn{g, lay, nil}).source())
+	}
+	return lay, true, err
 }
 
 // lockWait is how long a node waits for another one that creates the tables.
 const lockWait = 20 // s
 
+func errSchemaLocked() error {
+	return fmt.Errorf("%w: %w", ErrUnavailable, reason(fmt.Sprintf("another node has been making its tables for %d s", lockWait)))
+}
+
 // locked runs fn on a connection that holds the lock of the schema: nodes that
 // start together wait for each other.
 func locked(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
+	if dialectOf(g) == postgresDialect {
+		return lockedPostgres(ctx, g, fn)
+	}
 	return g.WithContext(ctx).Connection(func(g *gorm.DB) error {
 		const name = "LEFT(CONCAT('pharos schema ', DATABASE()), 64)" // a name has 64 characters at most
 		var held sql.NullInt64
@@ -153,7 +166,7 @@ func locked(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
 			return err
 		}
 		if held.Int64 != 1 {
-			return fmt.Errorf("%w: %w", ErrUnavailable, reason(fmt.Sprintf("another node has been making its tables for %d s", lockWait)))
+			return errSchemaLocked()
 		}
 		err = fn(g)
 		return errors.Join(err, runQuery(ctx, g.Statement.ConnPool, "SELECT RELEASE_LOCK("+name+")", nil, func(r *sql.Rows) error { return r.Scan(&held) }))
@@ -162,9 +175,9 @@ func locked(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
 
 // createSchema creates the tables in an empty database.
 func createSchema(ctx context.Context, g *gorm.DB) error {
-	err := runSchema(ctx, g, "schema/mysql-001-nacos.sql")
+	err := runSchema(ctx, g, dialectOf(g).schema)
 	if denied(err) {
-		return fmt.Errorf("the database is empty and its user may not create tables: grant CREATE, or load Nacos's mysql-schema.sql by hand: %w", err)
+		return fmt.Errorf("the database has no tables that its user may use, and the user may not create tables: grant CREATE, or load Nacos's schema by hand: %w", err)
 	}
 	return err
 }
@@ -174,7 +187,7 @@ func runSchema(ctx context.Context, g *gorm.DB, name string) error {
 	if err != nil {
 		return err
 	}
-	for stmt := range strings.SplitSeq(string(text), ";\n") {
+	for stmt := range strings.SplitSeq(dialectOf(g).types.Replace(string(text)), ";\n") {
 		if strings.TrimSpace(stmt) == "" {
 			continue
 		}
@@ -197,7 +210,10 @@ func (e *external) makeOwn(ctx context.Context, c *connected, table string) erro
 	if o.denied[table] {
 		return ErrUnsupported
 	}
-	err := runSchema(ctx, c.g, "schema/mysql-own-"+table+".sql")
+	err := runSchema(ctx, c.g, "schema/own-"+table+".sql")
+	if classOf(err) == exists { // another node was creating it, too
+		err = nil
+	}
 	switch {
 	case denied(err):
 		o.denied[table] = true
@@ -258,7 +274,7 @@ var errNoDatabase = errors.New("no database was named: db.num and db.url.0 are n
 // halfMade reports whether createSchema was interrupted: the database has its first tables, no
 // others, and no config. MySQL cannot create them in one transaction.
 func halfMade(ctx context.Context, g *gorm.DB) bool {
-	text, _ := schemas.ReadFile("schema/mysql-001-nacos.sql") // embedded
+	text, _ := schemas.ReadFile(dialectOf(g).schema) // embedded
 	tables := strings.Split(string(text), "CREATE TABLE IF NOT EXISTS ")[1:]
 	has, err := columns(ctx, g)
 	if err != nil || len(has) >= len(tables) || slices.ContainsFunc(tables[:len(has)], func(t string) bool { return has[strings.Fields(t)[0]] == nil }) {

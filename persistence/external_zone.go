@@ -21,18 +21,18 @@ const (
 	localZone = "Local" // that of the process, which earlier versions always used
 )
 
-// keptZone is the time zone of the DATETIME columns where the URL names none. It is chosen once
+// keptZone is the time zone of the columns of times where the URL names none. It is chosen once
 // for a database and then kept, as another one would shift all its history. It is in a mark, for
 // the other nodes, and in a file, for an account that may not create tables.
 type keptZone struct {
-	offered string // see MySQLOptions.Zone
+	offered string // see ExternalOptions.Zone
 	file    string // "" without a mirror
 	own     string // what this server has used so far, "" at its first start
 	chosen  atomic.Pointer[time.Location]
 }
 
 // recallZone prepares the choice of the zone. It runs before the first connection.
-func (e *external) recallZone(ctx context.Context, o MySQLOptions) error {
+func (e *external) recallZone(ctx context.Context, o ExternalOptions) error {
 	z := &e.zone
 	z.offered = o.Zone
 	if o.Mirror != "" {
@@ -58,18 +58,18 @@ func (e *external) recallZone(ctx context.Context, o MySQLOptions) error {
 }
 
 // choose returns the zone. c is a connection that uses the database.
-func (z *keptZone) choose(ctx context.Context, c *conn) (*time.Location, error) {
+func (z *keptZone) choose(ctx context.Context, c *conn, d *dialect) (*time.Location, error) {
 	if loc := z.chosen.Load(); loc != nil {
 		return loc, nil
 	}
-	found, err := c.one(ctx, "SELECT GROUP_CONCAT(LOWER(table_name)) FROM information_schema.tables WHERE table_schema = DATABASE() AND (table_name LIKE 'pharos%' OR table_name = 'his_config_info')")
+	found, err := c.one(ctx, "SELECT "+d.joined.of("LOWER(table_name)")+" FROM information_schema.tables WHERE "+d.here+" AND (table_name LIKE 'pharos%' OR table_name = 'his_config_info')")
 	name, tables := "", strings.Split(found, ",")
 	switch {
 	case slices.Contains(tables, marks):
 		name, err = c.one(ctx, "SELECT MAX(value) FROM pharos_marks WHERE name = '"+zoneMark+"'")
 	case z.own == "" && slices.ContainsFunc(earlyTables, func(t string) bool { return slices.Contains(tables, t) }):
 		name = localZone // an earlier version has served it, from a disk that is lost
-	case z.own == "" && slices.Contains(tables, "his_config_info"):
+	case z.own == "" && slices.Contains(tables, "his_config_info") && d == mysqlDialect: // earlier versions knew no other
 		name, err = z.witnessed(ctx, c)
 	}
 	if err != nil {
@@ -79,7 +79,7 @@ func (z *keptZone) choose(ctx context.Context, c *conn) (*time.Location, error) 
 	loc := time.Local //nolint:gosmopolitan // as the Java driver
 	if name != localZone {
 		if loc = jdbc.Zone(name); loc == nil {
-			return nil, fmt.Errorf("the time zone %.64q of TIME_ZONE or user.timezone is not known: name one as Asia/Shanghai, or add serverTimezone to db.url", name)
+			return nil, fmt.Errorf("the time zone %.64q of TIME_ZONE or user.timezone is not known: name one as Asia/Shanghai, or name it in db.url", name)
 		}
 	}
 	z.chosen.Store(loc)

@@ -56,7 +56,8 @@ type publicPairs []publicPair
 
 // readPublic lists the configs of both tenants, or none if publicTenant has none.
 func readPublic(ctx context.Context, g *gorm.DB) (publicPairs, error) {
-	const query = "SELECT group_id, data_id, tenant_id, id, md5, CAST(gmt_create AS CHAR), CAST(gmt_modified AS CHAR), src_user FROM config_info" +
+	instant := dialectOf(g).instant
+	query := "SELECT group_id, data_id, tenant_id, id, md5, " + instant.of("gmt_create") + ", " + instant.of("gmt_modified") + ", src_user FROM config_info" +
 		" WHERE tenant_id IN ('', 'public') AND EXISTS (SELECT 1 FROM config_info WHERE tenant_id = 'public')"
 	all := map[[2]string]publicPair{}
 	err := runQuery(ctx, g.Statement.ConnPool, query, nil, func(r *sql.Rows) error {
@@ -219,7 +220,7 @@ func (e *external) ambiguous(what, names string) error {
 		errAmbiguous, what, names, how)
 }
 
-// usedBefore reports whether this server has had a complete copy of a MySQL.
+// usedBefore reports whether this server has had a complete copy of an external database.
 func (e *external) usedBefore(ctx context.Context) bool {
 	return e.mirror != nil && !e.mirror.empty(ctx)
 }
@@ -246,16 +247,12 @@ func migrateTwins(ctx context.Context, s *dataSource, lay *layout) error {
 	if lay.configKey {
 		cols = append(cols, "encrypted_data_key")
 	}
-	var follow []string
-	for _, c := range cols {
-		follow = append(follow, "p."+c+" = c."+c)
-	}
-	const join = " JOIN config_info p ON p.data_id = c.data_id AND p.group_id = c.group_id AND p.tenant_id = 'public'"
+	const twins = "p.data_id = c.data_id AND p.group_id = c.group_id AND p.tenant_id = 'public'"
 	// The copy gets its own time of creation, as in Nacos: see mistaken.
 	insert := "INSERT INTO config_info (data_id, group_id, tenant_id, src_user, gmt_create, " + strings.Join(cols, ", ") +
-		") SELECT c.data_id, c.group_id, 'public', ?, ?, c." + strings.Join(cols, ", c.") + " FROM config_info c LEFT" + join + " WHERE c.tenant_id = '' AND p.id IS NULL"
-	update := "UPDATE config_info c" + join + " SET " + strings.Join(follow, ", ") +
-		" WHERE c.tenant_id = '' AND p.src_user = ? AND NOT c.src_user <=> p.src_user AND p.md5 <> c.md5 AND p.gmt_modified <= c.gmt_modified"
+		") SELECT c.data_id, c.group_id, 'public', ?, ?, c." + strings.Join(cols, ", c.") + " FROM config_info c LEFT JOIN config_info p ON " + twins + " WHERE c.tenant_id = '' AND p.id IS NULL"
+	update := lay.copyColumns(cols, twins+" AND c.tenant_id = '' AND p.src_user = ? AND COALESCE(c.src_user, '') <> p.src_user"+
+		" AND p.md5 <> c.md5 AND p.gmt_modified <= c.gmt_modified")
 	return s.transact(ctx, func(t *gorm.DB) error {
 		if _, err := t.Statement.ConnPool.ExecContext(ctx, insert, twinUser, lay.second(time.Now())); err != nil {
 			return err

@@ -16,7 +16,7 @@ import (
 // aggregates is the table of the parts from which Nacos 1.x merges configs.
 const aggregates = "config_info_aggr"
 
-// sharedTables returns the tables of the embedded schema whose rows are in the MySQL if there is one.
+// sharedTables returns the tables of the embedded schema whose rows are in the external database if there is one.
 func sharedTables() []string {
 	return []string{
 		"config_info", "config_info_gray", aggregates, "config_tags_relation", "his_config_info", "group_capacity", "tenant_capacity",
@@ -24,7 +24,7 @@ func sharedTables() []string {
 	}
 }
 
-// writeImage copies the embedded file, and adds the rows of one MySQL transaction to the copy.
+// writeImage copies the embedded file, and adds the rows of one transaction of the external database to the copy.
 func (e *external) writeImage(ctx context.Context, path string, embedded *file) error {
 	c := e.now.Load()
 	if c == nil {
@@ -35,11 +35,11 @@ func (e *external) writeImage(ctx context.Context, path string, embedded *file) 
 		return err
 	}
 	defer free()
+	has, err := columns(ctx, c.g) // in the transaction it would fix the snapshot of a PostgreSQL too early
+	if err != nil {
+		return err
+	}
 	return c.g.WithContext(ctx).Transaction(func(g *gorm.DB) error {
-		has, err := columns(ctx, g)
-		if err != nil {
-			return err
-		}
 		from := (&txn{g, c.lay, nil}).source()
 		if err := embedded.copyWith(ctx, path, from); err != nil {
 			return err
@@ -53,7 +53,7 @@ func (e *external) writeImage(ctx context.Context, path string, embedded *file) 
 }
 
 // copyWith copies the file at the moment of a transaction's first read, which fixes the
-// transaction's snapshot. The file has journals of writes to the MySQL, so the two must agree.
+// transaction's snapshot. The file has journals of writes to the external database, so the two must agree.
 func (f *file) copyWith(ctx context.Context, path string, tx source) error {
 	var copyErr error
 	done := make(chan struct{})
@@ -77,7 +77,7 @@ func (f *file) copyWith(ctx context.Context, path string, tx source) error {
 	return copyErr
 }
 
-// fill replaces the shared tables by those of a MySQL that has these columns.
+// fill replaces the shared tables by those of an external database that has these columns.
 func (m Image) fill(ctx context.Context, from source, has map[string][]string) error {
 	if err := m.DropShared(ctx); err != nil { // a migration leaves its source rows behind
 		return err
@@ -165,7 +165,7 @@ func (s source) values(ctx context.Context, cols []string, from string, fn func(
 			case []byte:
 				row[i] = string(v)
 			case time.Time:
-				if row[i] = v.UnixMilli(); !s.lay.mysql { // SQLite's driver parses texts that round-trip in this format
+				if row[i] = v.UnixMilli(); !s.lay.external { // SQLite's driver parses texts that round-trip in this format
 					row[i] = v.Format(time.RFC3339Nano)
 				}
 			}
@@ -179,8 +179,8 @@ func insertInto(table string, cols []string, rows int) string {
 	return "INSERT INTO " + table + " (`" + strings.Join(cols, "`, `") + "`) VALUES " + strings.Repeat(marks, rows)[1:]
 }
 
-// Load copies the shared tables to an empty MySQL in one transaction, and calls begin before
-// it writes. It refuses a MySQL that has rows with ErrExists, unless resumed is set and an earlier
+// Load copies the shared tables to an empty external database in one transaction, and calls begin before
+// it writes. It refuses an external database that has rows with ErrExists, unless resumed is set and an earlier
 // call has committed.
 func (m Image) Load(ctx context.Context, to *DB, resumed bool, begin func() error) error {
 	c := to.ext.now.Load()
@@ -231,10 +231,10 @@ func (m Image) loadTables(ctx context.Context, to *txn, tables []string) error {
 	}
 	for _, table := range tables {
 		if err := m.loadTable(ctx, to, table, has[table], false); err != nil {
-			return fmt.Errorf("table %s: %w", table, explainMisfit(err))
+			return fmt.Errorf("table %s: %w", table, to.lay.explainMisfit(err))
 		}
 	}
-	return nil
+	return to.source().advanceSequences(ctx)
 }
 
 // loadTable inserts the rows of a table, in the columns that to has. With keep, the rows that
@@ -268,6 +268,9 @@ func (m Image) loadTable(ctx context.Context, to *txn, table string, has []strin
 		if ok, err := takes(row); err != nil || !ok {
 			return err
 		}
+		if err := to.lay.holdsRow(cols, row); err != nil {
+			return err
+		}
 		if size+n > packet || len(args) >= batchRows*len(cols) {
 			err = flush()
 		}
@@ -289,6 +292,11 @@ func (t *txn) admission(ctx context.Context, table string, cols []string, keep b
 	switch {
 	case table == "permissions":
 		return func(row []any) (bool, error) { return true, t.holdsResource(field(row, "resource")) }, nil
+	case table == "users" && keep && t.lay.dialect == postgresDialect: // it may have no key
+		return func(row []any) (bool, error) {
+			found, err := t.one("SELECT 1 FROM users WHERE username = ?", []any{field(row, "username")}, new(int))
+			return !found, err
+		}, t.holdUsers()
 	case table == aggregates && keep:
 		kept, err := t.keptConfigs(ctx)
 		return func(row []any) (bool, error) {
@@ -298,7 +306,21 @@ func (t *txn) admission(ctx context.Context, table string, cols []string, keep b
 	return func([]any) (bool, error) { return true, nil }, nil
 }
 
-// convert turns an embedded row into one of MySQL, and returns its bytes of text.
+// holdsRow names the config of a row that a PostgreSQL would refuse. Its own error names none.
+func (l *layout) holdsRow(cols []string, row []any) error {
+	name := slices.Index(cols, "data_id")
+	if l.dialect != postgresDialect || name < 0 {
+		return nil
+	}
+	for i, v := range row {
+		if s, _ := v.(string); !postgresHolds(s) {
+			return fmt.Errorf("%s of the config %q: %w", cols[i], row[name], ErrValue)
+		}
+	}
+	return nil
+}
+
+// convert turns an embedded row into one of an external database, and returns its bytes of text.
 func (l *layout) convert(table string, cols []string, row []any) (size int) {
 	for i, v := range row {
 		s, _ := v.(string)
@@ -306,7 +328,11 @@ func (l *layout) convert(table string, cols []string, row []any) (size int) {
 		switch ms, _ := v.(int64); {
 		case cols[i] == "tenant_id" && slices.Contains(cols, "data_id"):
 			row[i] = l.tenant(s)
-		case !strings.HasPrefix(cols[i], "gmt_"), table == "tenant_info":
+		case cols[i] == "src_ip" && v != nil:
+			row[i] = l.address(s)
+		case !strings.HasPrefix(cols[i], "gmt_"):
+		case table == "tenant_info":
+			row[i] = l.tenantAt(time.UnixMilli(ms))
 		case table == "config_info_gray":
 			row[i] = l.at(time.UnixMilli(ms))
 		default:

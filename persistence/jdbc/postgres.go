@@ -1,0 +1,196 @@
+package jdbc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5"
+)
+
+const postgresScheme = "jdbc:postgresql:"
+
+// postgresTaken has the properties of pgJDBC that change something here, beside the login and TLS.
+// The others are about how Java programs use a connection, and are ignored, as unknown ones are.
+// Among those is serverTimezone, which URLs often keep from a MySQL.
+//
+//nolint:gochecknoglobals // a table
+var postgresTaken = map[string]func(t *Target, v string) error{
+	"currentschema":   startWith("search_path"),
+	"applicationname": startWith("application_name"),
+	"options":         startWith("options"),
+	"requireauth":     func(t *Target, v string) error { t.Postgres.RequireAuth = v; return nil },
+	"connecttimeout": func(t *Target, v string) (err error) {
+		t.Postgres.ConnectTimeout, err = readSeconds("connectTimeout", v)
+		return err
+	},
+	"sockettimeout": setSocketTimeout,
+	"preparethreshold": func(t *Target, v string) error {
+		n, err := strconv.Atoi(v)
+		if err != nil {
+			return fmt.Errorf("prepareThreshold in the database's URL is %q: a number is needed", clip(v))
+		}
+		return unprepared(t, n == 0)
+	},
+	"preparedstatementcachequeries": func(t *Target, v string) error { return unprepared(t, v == "0") },
+	"preferquerymode":               func(t *Target, v string) error { return unprepared(t, v == "simple") },
+	"channelbinding": func(t *Target, v string) error {
+		if t.Postgres.ChannelBinding = v; !containsWord("disable prefer require", v) {
+			return fmt.Errorf("channelBinding in the database's URL is %q: disable, prefer and require are known", clip(v))
+		}
+		return nil
+	},
+	"pharoslayout": setLayout,
+	"pharostimezone": func(t *Target, v string) error {
+		if t.Loc = Zone(v); t.Loc == nil {
+			return fmt.Errorf("pharosTimeZone in the database's URL is %q: a zone such as Asia/Shanghai or GMT+8 is needed", clip(v))
+		}
+		return nil
+	},
+}
+
+const (
+	javaClass     = "is a class of Java, which cannot run here: "
+	nonValidating = "org.postgresql.ssl.NonValidatingFactory"
+	javaTrust     = "org.postgresql.ssl.DefaultJavaSSLFactory"
+)
+
+//nolint:gochecknoglobals // a table
+var postgresRefused = refusals{
+	"socketfactory":                 {"socketFactory", "", javaClass + "name the host that it connects to, or run the provider's proxy and name that"},
+	"authenticationpluginclassname": {"authenticationPluginClassName", "", javaClass + "use an account with a password"},
+	"sslfactory":                    {"sslfactory", "org.postgresql.ssl.LibPQFactory " + nonValidating + " " + javaTrust, javaClass + "use sslmode and sslrootcert"},
+	"sslhostnameverifier":           {"sslhostnameverifier", "org.postgresql.ssl.PGjdbcHostnameVerifier", javaClass + "use sslmode=verify-full or verify-ca"},
+	"sslpasswordcallback":           {"sslpasswordcallback", "", javaClass + "use sslpassword"},
+	"gssencmode":                    {"gssEncMode", "disable allow prefer", "asks for Kerberos, which is not known here: use sslmode and a password"},
+	"service":                       {"service", "", "names an entry of pg_service.conf, which is not read: write its host, database and parameters into the URL"},
+	"replication":                   {"replication", "false", "asks for a connection that runs no transactions: remove it"},
+	"targetservertype": {
+		"targetServerType", "any primary master preferPrimary preferSecondary preferSlave",
+		"asks for a server that takes no writes: remove it, and the primary among the hosts is used",
+	},
+}
+
+// postgresTargets reads what follows the scheme: //host1:port,host2:port/database?parameters, or only
+// database?parameters. Errors repeat nothing of the first part, where a password may be by mistake.
+func (s Source) postgresTargets(rest string) ([]*Target, error) {
+	place, query, _ := strings.Cut(rest, "?")
+	hosts, database := "", place
+	if remote, ok := strings.CutPrefix(place, "//"); ok {
+		var slash bool
+		if hosts, database, slash = strings.Cut(remote, "/"); !slash && hosts != "" {
+			return nil, errPostgresForm
+		}
+	}
+	if strings.Contains(place, "@") || strings.Contains(database, "/") {
+		return nil, errPostgresForm
+	}
+	p := properties{"user": s.User, "password": s.Password, "dbname": unescape(database)} // the URL's own login wins, as in pgJDBC
+	if err := p.read(query, "&"); err != nil {
+		return nil, err
+	}
+	if p["user"] == "" {
+		return nil, errors.New("the database has no user: set db.user")
+	}
+	var out []*Target
+	for host := range strings.SplitSeq(hosts, ",") {
+		t, err := p.postgresTarget(strings.TrimSpace(host))
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, t)
+	}
+	return out, nil
+}
+
+var errPostgresForm = errors.New("the database's URL is not of the form jdbc:postgresql://host:port/database?parameters; the login belongs into db.user and db.password")
+
+// neutral keeps the variables and files of PostgreSQL's own programs from having an effect, as they have none in Java.
+const neutral = "host=localhost port=5432 user=- password=- connect_timeout=0 target_session_attrs=any channel_binding=prefer require_auth='' " +
+	"sslmode=disable sslnegotiation=postgres sslcertmode=allow sslrootcert='' sslcert='' sslkey=''"
+
+// postgresTarget builds the settings of the connections to one host.
+func (p properties) postgresTarget(address string) (*Target, error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		host, port = strings.TrimSuffix(strings.TrimPrefix(address, "["), "]"), "5432"
+	}
+	number, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || number == 0 || strings.ContainsAny(host, "()=[] ") {
+		return nil, errPostgresForm
+	}
+	c, err := pgx.ParseConfig(neutral)
+	if err != nil {
+		return nil, fmt.Errorf("a variable of the environment that begins with PG is in the way: %w", err)
+	}
+	c.Host, c.Port, c.Database = cmp.Or(host, "localhost"), uint16(number), cmp.Or(p["dbname"], p["user"])
+	c.User, c.Password, c.ConnectTimeout = p["user"], p["password"], 3*time.Second
+	c.RuntimeParams = map[string]string{"application_name": "pharos", "client_encoding": "UTF8"}
+	c.StatementCacheCapacity, c.DescriptionCacheCapacity = 128, 128 // lists of values make many statements, and the server keeps each
+	t := &Target{Postgres: c, Config: &mysql.Config{
+		Addr: net.JoinHostPort(c.Host, port), DBName: c.Database, Loc: time.Local, //nolint:gosmopolitan // as pgJDBC: the zone of the process
+	}}
+	if err := p.apply(t, postgresTaken, postgresRefused); err != nil {
+		return nil, err
+	}
+	return t, p.postgresTLS(&c.Config)
+}
+
+// startWith returns what sets a parameter of the server for each connection.
+func startWith(name string) func(*Target, string) error {
+	return func(t *Target, v string) error {
+		if v != "" {
+			t.Postgres.RuntimeParams[name] = v
+		}
+		return nil
+	}
+}
+
+// unprepared leaves no statement prepared on the server if on is set. A pooler may need that.
+func unprepared(t *Target, on bool) error {
+	if on {
+		t.Postgres.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	}
+	return nil
+}
+
+func readSeconds(k, v string) (time.Duration, error) {
+	n, err := strconv.ParseUint(v, 10, 31)
+	if err != nil {
+		return 0, fmt.Errorf("%s in the database's URL is %q: a number of seconds is needed", k, clip(v))
+	}
+	return time.Duration(n) * time.Second, nil //nolint:gosec // it has 31 bits
+}
+
+func setSocketTimeout(t *Target, v string) error {
+	limit, err := readSeconds("socketTimeout", v)
+	if limit > 0 {
+		t.Postgres.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) {
+			c, err := new(net.Dialer).DialContext(ctx, network, addr)
+			if err != nil {
+				return nil, err
+			}
+			return impatient{c, limit}, nil
+		}
+	}
+	return err
+}
+
+// impatient is a connection that is closed if a read takes too long. The driver uses its deadlines itself.
+type impatient struct {
+	net.Conn
+
+	limit time.Duration
+}
+
+// Read reads what the server has sent.
+func (c impatient) Read(b []byte) (int, error) {
+	defer time.AfterFunc(c.limit, func() { _ = c.Close() }).Stop()
+	return c.Conn.Read(b)
+}

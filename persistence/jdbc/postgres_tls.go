@@ -1,0 +1,114 @@
+package jdbc
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// sslMode returns the mode in force. ssl=true means verify-full, as it does since pgJDBC 42.2.5.
+func (p properties) sslMode() string {
+	mode := "prefer"
+	if on, said := p["ssl"]; said && (on == "" || strings.EqualFold(on, "true")) {
+		mode = "verify-full"
+	}
+	mode = cmp.Or(strings.ToLower(p["sslmode"]), mode)
+	if p["sslfactory"] == nonValidating && (mode == "verify-ca" || mode == "verify-full") {
+		return "require"
+	}
+	return mode
+}
+
+func (p properties) postgresTLS(c *pgconn.Config) (err error) {
+	secure := &tls.Config{InsecureSkipVerify: true, ServerName: c.Host} //nolint:gosec // the modes that verify do it below
+	mode := p.sslMode()
+	switch mode {
+	case "disable":
+		return nil
+	case "allow":
+		c.Fallbacks = []*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port, TLSConfig: secure}}
+	case "prefer":
+		c.TLSConfig, c.Fallbacks = secure, []*pgconn.FallbackConfig{{Host: c.Host, Port: c.Port}}
+	case "require":
+		c.TLSConfig = secure
+	case "verify-ca", "verify-full":
+		var t trust
+		if mode == "verify-full" {
+			t.host = c.Host
+		}
+		if t.roots, err = p.postgresRoots(t.host != ""); err != nil {
+			return err
+		}
+		c.TLSConfig, secure.VerifyConnection = secure, t.verify
+	default:
+		return fmt.Errorf("sslmode in the database's URL is %q: disable, allow, prefer, require, verify-ca and verify-full are known", clip(mode))
+	}
+	if p["sslnegotiation"] == "direct" {
+		c.SSLNegotiation, secure.NextProtos = "direct", []string{"postgresql"}
+	}
+	if p["sslkey"] == "" && p["sslcert"] == "" {
+		return nil
+	}
+	own, err := p.postgresCertificate()
+	secure.Certificates = []tls.Certificate{own}
+	return err
+}
+
+// postgresRoots returns the authorities of sslrootcert or of its default file. Without either, those of
+// the system count, but only with the name of the host: anybody has a certificate of one of them.
+func (p properties) postgresRoots(named bool) (*x509.CertPool, error) {
+	home, _ := os.UserHomeDir() // without one, the file is not found
+	text, err := keyStore{name: "sslrootcert", url: cmp.Or(p["sslrootcert"], filepath.Join(home, ".postgresql", "root.crt"))}.read()
+	if p["sslfactory"] == javaTrust || named && p["sslrootcert"] == "" && errors.Is(err, fs.ErrNotExist) {
+		return x509.SystemCertPool()
+	}
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(asPEM(text, "CERTIFICATE")) {
+		return nil, errors.New("sslrootcert in the database's URL is a file without a certificate")
+	}
+	return roots, nil
+}
+
+// postgresCertificate returns the client's certificate: of a PKCS12 file, or of two files in PEM or DER.
+func (p properties) postgresCertificate() (none tls.Certificate, _ error) {
+	store := keyStore{name: "sslkey", url: p["sslkey"], password: p["sslpassword"]}
+	if ext := filepath.Ext(store.url); ext == ".p12" || ext == ".pfx" {
+		return store.certificate()
+	}
+	if store.url == "" || p["sslcert"] == "" {
+		return none, errors.New("sslcert and sslkey in the database's URL are needed both or neither")
+	}
+	key, err := store.read()
+	if err != nil {
+		return none, err
+	}
+	chain, err := keyStore{name: "sslcert", url: p["sslcert"]}.read()
+	if err != nil {
+		return none, err
+	}
+	own, err := tls.X509KeyPair(asPEM(chain, "CERTIFICATE"), asPEM(key, "PRIVATE KEY"))
+	if err != nil {
+		return none, fmt.Errorf("sslcert and sslkey in the database's URL are no certificate and its key; put an encrypted key into a .p12 file: %w", err)
+	}
+	return own, nil
+}
+
+// asPEM returns the content of a file in PEM, if it is in DER.
+func asPEM(text []byte, kind string) []byte {
+	if block, _ := pem.Decode(text); block != nil {
+		return text
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: text})
+}

@@ -1,0 +1,52 @@
+package persistence
+
+// sqlStates has every code of PostgreSQL that is classified, and by their first two characters the
+// classes of codes. The names are those of "Appendix A. PostgreSQL Error Codes" in its manual, of which
+// each installation has a copy in errcodes.txt; further reasons for a class are given beside it.
+//
+//nolint:gochecknoglobals // a table
+var sqlStates = map[string]serverError{
+	"23505": {class: exists}, // unique_violation
+	"42P07": {class: exists}, // duplicate_table: CREATE TABLE IF NOT EXISTS does not wait for another one
+	"42710": {class: exists}, // duplicate_object: likewise, for the type of the table
+
+	"22":    {class: misfit}, // data_exception, such as string_data_right_truncation and character_not_in_repertoire
+	"23":    {class: misfit}, // integrity_constraint_violation, such as not_null_violation
+	"54000": {class: misfit}, // program_limit_exceeded: a key is too long for its index
+
+	"42501": {class: forbidden}, // insufficient_privilege
+
+	"40001": {class: again}, // serialization_failure
+	"40P01": {class: again}, // deadlock_detected
+	"55P03": {class: again}, // lock_not_available: lock_timeout has passed
+	"0A000": {class: again}, // feature_not_supported: a prepared statement has outlived the type of a column, and is prepared anew
+
+	"25006": {class: readOnly, why: whyReadOnly}, // read_only_sql_transaction: a standby, or default_transaction_read_only
+
+	"53100": {class: away, why: whyFull},   // disk_full
+	"53300": {class: away, why: whyLimit},  // too_many_connections
+	"26000": {class: away, why: whyPooler}, // invalid_sql_statement_name
+	"42P05": {class: away, why: whyPooler}, // duplicate_prepared_statement
+
+	"28P01": {class: unfit, why: whyLogin},                                                                    // invalid_password
+	"28":    {class: unfit, why: "it refuses the login: look at db.user, at sslmode and at its pg_hba.conf"}, // invalid_authorization_specification
+	"3D":    {class: unfit, why: whyNoDatabase},                                                               // invalid_catalog_name
+	"3F":    {class: unfit, why: "it has no schema that db.user may use: look at currentSchema in db.url"},   // invalid_schema_name
+
+	"08":    {class: away}, // connection_exception; with transaction_resolution_unknown a commit may have happened, so it is not repeated
+	"40003": {class: away}, // statement_completion_unknown: likewise
+	"25P03": {class: away}, // idle_in_transaction_session_timeout
+	"53":    {class: away}, // insufficient_resources, such as out_of_memory
+	"57":    {class: away}, // operator_intervention, such as query_canceled, admin_shutdown and cannot_connect_now
+	"58":    {class: away}, // system_error, such as io_error
+}
+
+const whyPooler = "a pooler before it does not keep prepared statements: add prepareThreshold=0 to db.url"
+
+// ofState describes a code, by its class if the table does not have it.
+func ofState(code string) serverError {
+	if known, ok := sqlStates[code]; ok {
+		return known
+	}
+	return sqlStates[code[:min(2, len(code))]]
+}

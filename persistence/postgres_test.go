@@ -1,0 +1,305 @@
+package persistence_test
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/persistence/jdbc"
+	"github.com/pharos-registry/pharos/test/database"
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/postgres"
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+// at returns the options for a database, with further parameters in its URL.
+func at(s database.Server, name, parameters string) persistence.ExternalOptions {
+	src := source(s, name)
+	src.URL += parameters
+	return persistence.ExternalOptions{Sources: []jdbc.Source{src}}
+}
+
+func run(t *testing.T, s database.Server, name, statements string) {
+	t.Helper()
+	must(s.DB(name).ExecContext(t.Context(), statements))(t)
+}
+
+func ofNacos(s *postgres.Server, schema string) string {
+	s.Load(s.Create("nacos"), filepath.Join("testdata", "postgresql", schema+".sql"))
+	return "nacos"
+}
+
+func TestPostgreSQL(t *testing.T) {
+	t.Parallel()
+	s := postgres.Start(t)
+	for _, schema := range []string{"nacos-3.2", "plugin-2.2"} {
+		t.Run("takes over "+schema, func(t *testing.T) { testTakesOver(t, s, schema) })
+		t.Run("users of "+schema, func(t *testing.T) { testUsersWithoutAKey(t, s, ofNacos(s, schema)) })
+		t.Run("operations on "+schema, func(t *testing.T) {
+			need.Long(t)
+			for name, fn := range operations {
+				if schema == "plugin-2.2" && slices.Contains([]string{"gray", "notes of changes", "publish keeps history"}, name) {
+					continue // it has no columns for them
+				}
+				run(t, s, ofNacos(s, schema), "TRUNCATE config_info, config_tags_relation, his_config_info, tenant_info, users")
+				t.Run(name, func(t *testing.T) { fn(t, openExternal(t, at(s, "nacos", "&prepareThreshold=0"))) })
+			}
+		})
+	}
+	for name, fn := range map[string]func(*testing.T, *postgres.Server){
+		"refusals": testPostgresRefusals, "errors": testPostgresErrors, "NUL": testNUL, "schemas": testSearchPath, "restore by a narrow user": testNarrowRestore,
+	} {
+		t.Run(name, func(t *testing.T) { fn(t, s) })
+	}
+}
+
+func testTakesOver(t *testing.T, s *postgres.Server, schema string) {
+	t.Helper()
+	const columns = "SELECT CONCAT_WS(' ', table_name, column_name, data_type, character_maximum_length, column_default) FROM information_schema.columns " +
+		"WHERE table_schema = 'public' AND table_name NOT LIKE 'pharos%'"
+	ctx, raw := t.Context(), s.DB(ofNacos(s, schema))
+	before := sortedTexts(t, raw, columns)
+	o := at(s, "nacos", "&pharosTimeZone=Asia/Shanghai&serverTimezone=UTC")
+	o.Mirror = filepath.Join(t.TempDir(), "copy.db")
+	db := openExternal(t, o)
+	theirs, written := persistence.ConfigKey{Group: "G", DataID: "theirs"}, time.Date(2026, 3, 4, 5, 6, 7, 891e6, time.UTC)
+	if c := must(db.Config(ctx, theirs))(t); c == nil || c.Content != "旧" || *c.Tags != "b,a" || !c.Modified.Equal(written) {
+		t.Fatalf("%+v", c)
+	}
+	if h := must(db.HistoryOf(ctx, theirs, 1, 9))(t); h.Total != 1 || h.Items[0].Op != "I" {
+		t.Errorf("%+v", h)
+	}
+
+	ours := publish("ours", "new")
+	ours.SrcIP, ours.Tags, ours.Count = "2001:db8:1111:2222:3333:4444:5555:6666", new("x"), &persistence.Quotas{}
+	mustApply(t, db, ours)
+	ours.ConfigKey = theirs
+	mustApply(t, db, ours)
+	mustApply(t, db, persistence.PublishGray{ConfigKey: theirs, Writer: ours.Writer, Name: "beta", Rule: persistence.BetaRule("127.0.0.1"), Content: "g", MD5: digest("g")})
+	mustApply(t, db, persistence.CreateTenant{ID: "new", Name: "New", Time: now})
+	mustApply(t, db, persistence.InitCapacity{Time: now})
+	if c := must(db.Config(ctx, theirs))(t); *c.SrcIP != "2001:db8:1111:222..." {
+		t.Errorf("the address is %q", *c.SrcIP)
+	}
+	if got := sortedTexts(t, raw, "SELECT to_char(gmt_modified, 'HH24:MI') FROM config_info WHERE data_id = 'ours'"); got[0] != now.UTC().Add(8*time.Hour).Format("15:04") {
+		t.Errorf("%v is stored as %s", now, got)
+	}
+	if h := must(db.HistoryOf(ctx, theirs, 1, 9))(t); h.Items[len(h.Items)-1].Op != "I" {
+		t.Errorf("new history is not after the old: %+v", h)
+	}
+	want := []persistence.Tenant{{ID: "old", Name: "Old", Created: written, Modified: written}, {ID: "new", Name: "New", Created: now.Truncate(time.Millisecond), Modified: now.Truncate(time.Millisecond)}}
+	if d := cmp.Diff(want, must(db.Tenants(ctx))(t)); d != "" {
+		t.Error(d)
+	}
+	wait.True(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, theirs, "beta", "theirs", "new") })
+
+	file := filepath.Join(t.TempDir(), "image")
+	if err := persistence.WriteImage(ctx, file, open(t), db); err != nil {
+		t.Fatal(err)
+	}
+	image := must(persistence.OpenImage(file, nil))(t)
+	all := func(db *persistence.DB) []any {
+		return []any{must(db.Tenants(ctx))(t), must(db.Config(ctx, theirs))(t), must(db.GraysOf(ctx, theirs))(t), must(db.HistoryOf(ctx, theirs, 1, 9))(t)}
+	}
+	if d := cmp.Diff(all(db), all(image.DB)); d != "" {
+		t.Errorf("-database +backup:\n%s", d)
+	}
+	if err := image.DB.Close(); err != nil {
+		t.Error(err)
+	}
+	if d := cmp.Diff(before, sortedTexts(t, raw, columns)); d != "" {
+		t.Errorf("the tables were altered:\n%s", d)
+	}
+}
+
+// Neither nodes that add the same user at once, nor a move, make a second row.
+func testUsersWithoutAKey(t *testing.T, s *postgres.Server, name string) {
+	t.Helper()
+	var nodes sync.WaitGroup
+	const users = 20
+	for _, db := range []*persistence.DB{openExternal(t, at(s, name, "")), openExternal(t, at(s, name, "")), openExternal(t, at(s, name, ""))} {
+		nodes.Go(func() {
+			for i := range users {
+				if _, err := db.Apply(t.Context(), persistence.CreateUser{Name: fmt.Sprint("u", i), Password: "p"}); err != nil && !errors.Is(err, persistence.ErrExists) {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	nodes.Wait()
+	from := replica(t, persistence.CreateUser{Name: "theirs", Password: "p"}, persistence.CreateUser{Name: "moved", Password: "p"})
+	must(persistence.Move(t.Context(), from, openExternal(t, at(s, name, "")), now))(t)
+	if got := sortedTexts(t, s.DB(name), "SELECT username FROM users"); len(got) != users+2 {
+		t.Errorf("%q", got)
+	}
+}
+
+func testPostgresRefusals(t *testing.T, s *postgres.Server) {
+	t.Helper()
+	name := ofNacos(s, "plugin-2.2")
+	opens := func(o persistence.ExternalOptions, want string) {
+		t.Helper()
+		db, err := persistence.OpenExternal(t.Context(), o)
+		if err == nil {
+			err = db.Close()
+		}
+		if got := fmt.Sprint(err, " ", persistence.Advice(err)); (err == nil) != (want == "") || !strings.Contains(got, want) || strings.Contains(got, "wrong word") {
+			t.Errorf("%s: %s; want %q", o.Sources[0].URL, got, want)
+		}
+	}
+	opens(at(s, "nowhere", ""), "no database of the name")
+	opens(at(s, name, "&password=wrong word"), "look at db.user and db.password")
+	opens(at(s, name, "&currentSchema=nowhere"), "look at currentSchema")
+	opens(at(s, name, "&sslmode=verify-full&sslrootcert="+s.Certificate()), "")
+	opens(at(s, name, "&sslmode=require&channelBinding=require"), "")
+	opens(at(s, name, "&ssl=true"), "certificate is not trusted")
+	for _, tc := range []struct{ damage, want, cure string }{
+		{"UPDATE config_info SET tenant_id = NULL", "tenant_id is NULL", "UPDATE config_info SET tenant_id = ''"},
+		{"ALTER TABLE config_info DROP CONSTRAINT config_info_data_id_group_id_tenant_id_key", "CREATE UNIQUE INDEX ON config_info (data_id, group_id, tenant_id)", ""},
+		{"DROP SEQUENCE his_config_info_nid_seq CASCADE", "ALTER TABLE his_config_info ALTER nid ADD GENERATED BY DEFAULT AS IDENTITY", ""},
+	} {
+		run(t, s, name, tc.damage)
+		opens(at(s, name, ""), tc.want)
+		if err := persistence.CheckLayout(t.Context(), at(s, name, "")); err == nil || !strings.Contains(err.Error(), tc.want) {
+			t.Errorf("the preflight after %s: %v", tc.damage, err)
+		}
+		if tc.cure == "" {
+			tc.cure = tc.want
+		}
+		run(t, s, name, tc.cure)
+	}
+	db := openExternal(t, at(s, name, ""))
+	mustApply(t, db, publish("cured", "text"))
+	if last := must(db.LastHistory(t.Context()))(t); last <= 5000000 {
+		t.Errorf("the history goes on at %d", last)
+	}
+}
+
+// What a server says while others are in the way is tried again, and nothing else is.
+func testPostgresErrors(t *testing.T, s *postgres.Server) {
+	t.Helper()
+	name := s.Create("nacos")
+	db := openExternal(t, at(s, name, ""))
+	run(t, s, name, "CREATE SEQUENCE tries")
+	for i, tc := range []struct {
+		code  string
+		times int
+		want  error // nil is that it comes right
+		why   string
+	}{
+		{"40001", 3, nil, ""},
+		{"40P01", 3, nil, ""},
+		{"55P03", 3, nil, ""},
+		{"23505", 3, nil, ""},
+		{"40003", 1, persistence.ErrUnavailable, ""},
+		{"08007", 1, persistence.ErrUnavailable, ""},
+		{"57014", 1, persistence.ErrUnavailable, ""},
+		{"53100", 1, persistence.ErrUnavailable, "its disk is full"},
+		{"26000", 1, persistence.ErrUnavailable, "prepareThreshold=0"},
+		{"25006", 1000, persistence.ErrUnavailable, "it is read-only"},
+		{"22001", 1, persistence.ErrValue, ""},
+		{"42501", 1, persistence.ErrDenied, ""},
+	} {
+		run(t, s, name, fmt.Sprintf("SELECT setval('tries', 1, false); CREATE OR REPLACE FUNCTION fault() RETURNS trigger LANGUAGE plpgsql AS "+
+			"$$ BEGIN IF nextval('tries') <= %d THEN RAISE SQLSTATE '%s'; END IF; RETURN NEW; END $$", tc.times, tc.code))
+		if i == 0 { // it fails the commit, after which nothing tells what has happened
+			run(t, s, name, "CREATE CONSTRAINT TRIGGER fault AFTER INSERT ON config_info INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fault()")
+		}
+		if _, err := db.Apply(t.Context(), publish(tc.code, "text")); !errors.Is(err, tc.want) || !strings.Contains(persistence.Advice(err), tc.why) {
+			t.Errorf("%s, %d times: %v", tc.code, tc.times, err)
+		}
+	}
+}
+
+// PostgreSQL has no text with a NUL, or that is not UTF-8.
+func testNUL(t *testing.T, s *postgres.Server) {
+	t.Helper()
+	o, ctx := at(s, s.Create("nacos"), ""), t.Context()
+	db := openExternal(t, o)
+	for _, odd := range []string{"a\x00b", "a\xffb"} {
+		wantRefusal(t, db, publish("odd", odd), persistence.ErrValue)
+		if u := must(db.User(ctx, odd))(t); u != nil {
+			t.Errorf("%+v", u)
+		}
+	}
+	err := persistence.Image{DB: replica(t, publish("odd", "a\x00b"))}.Load(ctx, db, false, func() error { return nil })
+	if err == nil || !strings.Contains(err.Error(), `content of the config "odd"`) || !strings.Contains(err.Error(), "encryption.key") {
+		t.Errorf("a restore: %v", err)
+	}
+	o.Keys = ring(t, false, "k")
+	db = openExternal(t, o)
+	mustApply(t, db, publish("odd", "a\x00b"))
+	if c, sizes := must(db.Config(ctx, key("odd")))(t), must(db.ConfigSizes(ctx, 0, 9))(t); c.Content != "a\x00b" || sizes[0].Size != 3 {
+		t.Errorf("%+v, %+v", c, sizes)
+	}
+}
+
+// Tables are found along the search path, and made in its first schema.
+func testSearchPath(t *testing.T, s *postgres.Server) {
+	t.Helper()
+	name := ofNacos(s, "nacos-3.2")
+	run(t, s, name, "CREATE SCHEMA nacos; CREATE SCHEMA other") // the first has the name of the user, and so comes before public
+	for parameters, want := range map[string]int64{"": 1, "&currentSchema=other": 0, "&options=-c%20search_path=other": 0} {
+		if got := must(openExternal(t, at(s, name, parameters)).CountConfigs(t.Context()))(t); got != want {
+			t.Errorf("%q: %d configs", parameters, got)
+		}
+	}
+}
+
+// Nacos's script for grants gives no right to set a sequence.
+func testNarrowRestore(t *testing.T, s *postgres.Server) {
+	t.Helper()
+	name := s.Create("nacos")
+	openExternal(t, at(s, name, ""))
+	s.Grant(name, "narrow")
+	db := openExternal(t, at(s, name, "&user=narrow&password=narrow"))
+	var ops []persistence.Op
+	for i := range 20 { // more than a write is tried
+		ops = append(ops, publish(fmt.Sprint(i), "text"))
+	}
+	if err := (persistence.Image{DB: replica(t, ops...)}).Load(t.Context(), db, false, func() error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	if res := mustApply(t, db, publish("next", "text")); res.ID != 21 {
+		t.Errorf("the next config has the id %d", res.ID)
+	}
+	wantRefusal(t, db, persistence.RevokeTokens{User: "x", Before: now}, persistence.ErrUnsupported)
+}
+
+// Of the hosts of a URL the primary is used, and after its crash the standby that is promoted.
+func TestPostgreSQLFailover(t *testing.T) {
+	t.Parallel()
+	primary, ctx := postgres.Start(t, "ssl=off"), t.Context()
+	o := at(primary, primary.Create("nacos"), "&targetServerType=primary")
+	if _, err := persistence.OpenExternal(ctx, at(primary, "nacos", "&sslmode=require")); !strings.Contains(persistence.Advice(err), "it has no TLS") {
+		t.Errorf("TLS is required: %v", err)
+	}
+	standby := primary.Standby()
+	o.Sources[0].URL = strings.Replace(o.Sources[0].URL, "//", fmt.Sprintf("//127.0.0.1:%d,", standby.Port), 1)
+	db := openExternal(t, o)
+	mustApply(t, db, publish("a", "one"))
+	wait.True(t, "the standby has it", func() bool {
+		return standby.DB("nacos").QueryRowContext(ctx, "SELECT 1 FROM config_info").Scan(new(int)) == nil
+	})
+	alone := openExternal(t, at(standby, "nacos", ""))
+	if _, err := alone.Apply(ctx, publish("a", "no")); !strings.Contains(persistence.Advice(err), "it is read-only") || must(alone.Config(ctx, key("a")))(t) == nil {
+		t.Errorf("on the standby alone: %v", err)
+	}
+	primary.Kill()
+	standby.Admin("SELECT pg_promote()")
+	wait.True(t, "the standby is the master", func() bool {
+		_, err := db.Apply(ctx, publish("a", "two"))
+		return err == nil
+	})
+	if h := must(db.HistoryOf(ctx, key("a"), 1, 9))(t); h.Total != 2 {
+		t.Errorf("%+v", h)
+	}
+}

@@ -1,0 +1,73 @@
+// Package database runs a test on each kind of external database.
+package database
+
+import (
+	"database/sql"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/mariadb"
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/postgres"
+)
+
+// Server is a *mariadb.Server or a *postgres.Server.
+type Server interface {
+	Create(name string) string
+	Load(name, file string)
+	Grant(name, account string)
+	DB(name string) *sql.DB
+	Settings(name string) map[string]string
+	Kill()
+	Restart()
+}
+
+// Kind is a kind of database server.
+type Kind string
+
+// The kinds.
+const (
+	MariaDB    Kind = "MariaDB"
+	PostgreSQL Kind = "PostgreSQL"
+)
+
+// Start makes a server for the test.
+func (k Kind) Start(tb testing.TB) Server {
+	tb.Helper()
+	if k == PostgreSQL {
+		return postgres.Start(tb)
+	}
+	return mariadb.Start(tb)
+}
+
+// Of returns the kind of a server.
+func Of(s Server) Kind {
+	if _, ok := s.(*postgres.Server); ok {
+		return PostgreSQL
+	}
+	return MariaDB
+}
+
+// Each runs a test on a server of each kind, side by side.
+func Each(t *testing.T, test func(*testing.T, Server)) {
+	t.Helper()
+	each(t, false, test)
+}
+
+// EachLong is Each for a test that on a PostgreSQL only repeats what others show, and runs there in the long form.
+func EachLong(t *testing.T, test func(*testing.T, Server)) {
+	t.Helper()
+	each(t, true, test)
+}
+
+func each(t *testing.T, repeats bool, test func(*testing.T, Server)) {
+	t.Helper()
+	for _, k := range []Kind{MariaDB, PostgreSQL} {
+		t.Run(string(k), func(t *testing.T) {
+			if repeats && k == PostgreSQL {
+				need.Long(t)
+			}
+			t.Parallel()
+			test(t, k.Start(t))
+		})
+	}
+}

@@ -1,0 +1,181 @@
+// Package postgres starts a PostgreSQL server of its own for a test, as package mariadb does a MariaDB.
+//
+// It is as awkward as real ones are, all at once: it sorts by the rules of a language, has a time zone
+// and a style of dates that no client has, and isolates transactions more strictly by default. The tests'
+// account is no superuser.
+package postgres
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"database/sql"
+	"encoding/pem"
+	"fmt"
+	"math/big"
+	"net"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	_ "github.com/jackc/pgx/v5/stdlib" // the database/sql driver
+
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+// user and password are those of the one account that tests use.
+const (
+	user     = "nacos"
+	password = "nacos"
+)
+
+// Server is one PostgreSQL.
+type Server struct {
+	Port int
+
+	t        testing.TB
+	cluster  Cluster
+	settings []string
+}
+
+// Start makes a database server for the test and waits until it answers; settings are such as
+// "ssl=off". The test is left out where PostgreSQL is not installed, and fails there with CI=true.
+func Start(tb testing.TB, settings ...string) *Server {
+	tb.Helper()
+	s := prepare(tb, settings)
+	s.must(s.cluster.Create(tb.Context(), "--locale-provider=icu", "--icu-locale=en-US", "--wal-segsize=1"))
+	s.certify()
+	s.Restart()
+	s.Admin(fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%s'", user, password))
+	return s
+}
+
+func prepare(tb testing.TB, settings []string) *Server {
+	tb.Helper()
+	need.Process(tb)
+	if _, err := programs(); err != nil {
+		need.Missing(tb, err.Error())
+	}
+	s := &Server{t: tb, Port: server.FreePort(tb), settings: append([]string{
+		"timezone=Asia/Kathmandu", "datestyle=SQL,DMY", "default_transaction_isolation=repeatable read", "ssl=on",
+		"fsync=off", "shared_buffers=16MB", "max_connections=200", // it has to outlive its process, but not the machine
+	}, settings...)}
+	dir, err := os.MkdirTemp("", "pharos-postgres-") //nolint:usetesting // only the test's user can reach that of a test
+	s.must(err)
+	s.cluster = Cluster{Dir: dir, Port: s.Port}
+	tb.Cleanup(func() {
+		s.Kill()
+		_ = os.RemoveAll(dir)
+	})
+	return s
+}
+
+// Standby starts a server that follows this one, and takes no writes until Admin("SELECT pg_promote()").
+func (s *Server) Standby() *Server {
+	s.t.Helper()
+	other := prepare(s.t, s.settings)
+	s.must(other.cluster.fill(s.t.Context(), "pg_basebackup", "-h", s.cluster.Dir, "-p", strconv.Itoa(s.Port), "--write-recovery-conf", "--checkpoint=fast"))
+	other.Restart()
+	return other
+}
+
+// Admin runs statements as the superuser.
+func (s *Server) Admin(statements ...string) {
+	s.t.Helper()
+	s.must(s.cluster.Run(s.t.Context(), statements...))
+}
+
+// Create makes an empty database and gives its name back.
+func (s *Server) Create(name string) string {
+	s.t.Helper()
+	s.Admin(`DROP DATABASE IF EXISTS "`+name+`" WITH (FORCE)`, `CREATE DATABASE "`+name+`" OWNER `+user)
+	return name
+}
+
+// Load runs a file of SQL statements in the database.
+func (s *Server) Load(name, file string) {
+	s.t.Helper()
+	text, err := os.ReadFile(file)
+	s.must(err)
+	_, err = s.DB(name).ExecContext(s.t.Context(), string(text))
+	s.must(err)
+}
+
+// DB opens a database for looking at rows; the test's cleanup closes it. It takes several
+// statements in one call.
+func (s *Server) DB(name string) *sql.DB {
+	s.t.Helper()
+	db, err := sql.Open("pgx", fmt.Sprintf("postgres://%s:%s@127.0.0.1:%d/%s?sslmode=disable&timezone=UTC", user, password, s.Port, name))
+	s.must(err)
+	s.t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+// Settings are the keys that make Pharos use this database, as in Nacos, but with timeouts that a busy
+// machine does not reach.
+func (s *Server) Settings(name string) map[string]string {
+	return map[string]string{
+		"spring.datasource.platform": "postgresql",
+		"db.num":                   "1",
+		"db.url.0": fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/%s?tcpKeepAlive=true&reWriteBatchedInserts=true&connectTimeout=120&socketTimeout=120&pharosTimeZone=UTC",
+			s.Port, name),
+		"db.user.0":     user,
+		"db.password.0": password,
+
+		"db.pool.config.connectionTimeout": "120000",
+	}
+}
+
+// Grant makes an account that may read and write the rows of a database and nothing else, as Nacos's
+// script for that does. Its password is its name.
+func (s *Server) Grant(name, account string) {
+	s.t.Helper()
+	s.Admin(fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD '%[1]s'", account))
+	_, err := s.DB(name).ExecContext(s.t.Context(), strings.ReplaceAll("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO %; "+
+		"GRANT USAGE, SELECT ON ALL SEQUENCES IN SCHEMA public TO %", "%", account))
+	s.must(err)
+}
+
+// Kill ends the database server as a crash does.
+func (s *Server) Kill() { s.cluster.Crash() }
+
+// Restart starts a killed database server on its data and port.
+func (s *Server) Restart() {
+	s.t.Helper()
+	s.must(s.cluster.Start(s.t.Context(), s.settings...))
+}
+
+// Certificate is the file with the server's self-signed certificate, which is for 127.0.0.1.
+func (s *Server) Certificate() string { return filepath.Join(s.cluster.Dir, "data", "server.crt") }
+
+func (s *Server) certify() {
+	s.t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	s.must(err)
+	c := x509.Certificate{
+		SerialNumber: big.NewInt(1), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotBefore: time.Now().AddDate(0, 0, -1), NotAfter: time.Now().AddDate(0, 0, 1),
+	}
+	public, err := x509.CreateCertificate(rand.Reader, &c, &c, key.Public(), key)
+	s.must(err)
+	private, err := x509.MarshalPKCS8PrivateKey(key)
+	s.must(err)
+	for file, block := range map[string]*pem.Block{
+		s.Certificate(): {Type: "CERTIFICATE", Bytes: public},
+		strings.TrimSuffix(s.Certificate(), "crt") + "key": {Type: "PRIVATE KEY", Bytes: private},
+	} {
+		s.must(os.WriteFile(file, pem.EncodeToMemory(block), 0o600))
+		s.must(handOver(file))
+	}
+}
+
+func (s *Server) must(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
