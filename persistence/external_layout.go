@@ -122,17 +122,17 @@ func externalLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *l
 	has := func(table, column string) bool { return slices.Contains(cols[table], column) }
 	lay = &layout{
 		dialect: dialectOf(g), external: true, loc: loc,
-		configKey:  has("config_info", "encrypted_data_key"),
-		historyKey: has("his_config_info", "encrypted_data_key"),
-		historyExt: has("his_config_info", "publish_type") && has("his_config_info", "gray_name") && has("his_config_info", "ext_info"),
-		gray:       cols["config_info_gray"] != nil,
-		beta:       cols["config_info_beta"] != nil,
-		betaKey:    has("config_info_beta", "encrypted_data_key"),
-		tag:        cols["config_info_tag"] != nil,
-		aggr:       cols["config_info_aggr"] != nil,
-		third:      cols["ai_resource"] != nil,
+		configKey:   has("config_info", "encrypted_data_key"),
+		historyKey:  has("his_config_info", "encrypted_data_key"),
+		historyExt:  has("his_config_info", "publish_type") && has("his_config_info", "gray_name") && has("his_config_info", "ext_info"),
+		gray:        cols["config_info_gray"] != nil,
+		beta:        cols["config_info_beta"] != nil,
+		betaKey:     has("config_info_beta", "encrypted_data_key"),
+		tag:         cols["config_info_tag"] != nil,
+		aggr:        cols["config_info_aggr"] != nil,
+		third:       cols["ai_resource"] != nil,
 		historyMost: has("group_capacity", "max_history_count") && has("tenant_capacity", "max_history_count"),
-		own:        &own{here: dialectOf(g).here, tables: map[string]bool{}, denied: map[string]bool{}},
+		own:         &own{here: dialectOf(g).here, tables: map[string]bool{}, denied: map[string]bool{}},
 	}
 	for t := range cols {
 		if strings.HasPrefix(t, "pharos_") {

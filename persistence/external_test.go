@@ -62,7 +62,7 @@ func testOnExternal(t *testing.T, s database.Server) {
 	}
 }
 
-// A start with the layout of Nacos 3 copies what an older server has written under the tenant ''.
+// A start with the layout of Nacos 3 copies what an older server has written under the tenant ”.
 func testCopiesFollow(t *testing.T, s database.Server) {
 	t.Helper()
 	o, op := at(s, s.Create("nacos"), ""), publish("a", "")

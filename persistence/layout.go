@@ -17,15 +17,15 @@ type layout struct {
 	// "public" for 3.x, which keeps a copy under "" as well.
 	public string
 
-	configKey  bool // config_info.encrypted_data_key
-	historyKey bool // his_config_info.encrypted_data_key
-	historyExt bool // his_config_info.publish_type, gray_name, ext_info
-	gray       bool // the table config_info_gray
-	beta       bool // the table config_info_beta
-	betaKey    bool // config_info_beta.encrypted_data_key
-	tag        bool // the table config_info_tag
-	aggr       bool // the table config_info_aggr
-	third      bool // the table ai_resource, of Nacos 3.2; before it, 3.x has the schema of 2.5
+	configKey   bool // config_info.encrypted_data_key
+	historyKey  bool // his_config_info.encrypted_data_key
+	historyExt  bool // his_config_info.publish_type, gray_name, ext_info
+	gray        bool // the table config_info_gray
+	beta        bool // the table config_info_beta
+	betaKey     bool // config_info_beta.encrypted_data_key
+	tag         bool // the table config_info_tag
+	aggr        bool // the table config_info_aggr
+	third       bool // the table ai_resource, of Nacos 3.2; before it, 3.x has the schema of 2.5
 	historyMost bool // max_history_count in the tables of capacity, which may have no default
 
 	// The schemas for PostgreSQL differ in these, too.

@@ -68,7 +68,7 @@ var errorNumbers = map[uint16]serverError{
 	1226: {class: away, why: whyLimit}, // ER_USER_LIMIT_REACHED
 
 	1045: {class: unfit, why: whyLogin},                                                                        // ER_ACCESS_DENIED_ERROR
-	1049: {class: unfit, why: whyNoDatabase},                                      // ER_BAD_DB_ERROR
+	1049: {class: unfit, why: whyNoDatabase},                                                                   // ER_BAD_DB_ERROR
 	1698: {class: unfit, why: whyLogin},                                                                        // ER_ACCESS_DENIED_NO_PASSWORD_ERROR
 	1820: {class: unfit, why: "the password of db.user has expired"},                                           // ER_MUST_CHANGE_PASSWORD
 	1862: {class: unfit, why: "the password of db.user has expired"},                                           // ER_MUST_CHANGE_PASSWORD_LOGIN

@@ -28,9 +28,9 @@ var sqlStates = map[string]serverError{
 	"26000": {class: away, why: whyPooler}, // invalid_sql_statement_name
 	"42P05": {class: away, why: whyPooler}, // duplicate_prepared_statement
 
-	"28P01": {class: unfit, why: whyLogin},                                                                    // invalid_password
+	"28P01": {class: unfit, why: whyLogin},                                                                   // invalid_password
 	"28":    {class: unfit, why: "it refuses the login: look at db.user, at sslmode and at its pg_hba.conf"}, // invalid_authorization_specification
-	"3D":    {class: unfit, why: whyNoDatabase},                                                               // invalid_catalog_name
+	"3D":    {class: unfit, why: whyNoDatabase},                                                              // invalid_catalog_name
 	"3F":    {class: unfit, why: "it has no schema that db.user may use: look at currentSchema in db.url"},   // invalid_schema_name
 
 	"08":    {class: away}, // connection_exception; with transaction_resolution_unknown a commit may have happened, so it is not repeated

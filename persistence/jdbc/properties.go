@@ -68,7 +68,7 @@ var taken = map[string]func(t *Target, v string) error{
 		}
 		return nil
 	},
-	"pharoslayout": setLayout,
+	"pharoslayout":       setLayout,
 	"connectiontimezone": setZone,
 	"localsocketaddress": setLocalAddress,
 	"maxallowedpacket":   checkPacket,

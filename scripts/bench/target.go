@@ -28,7 +28,7 @@ type target struct {
 	host  string // host:port
 	port  int
 	pid   int
-	forks bool // its children do the work
+	forks bool          // its children do the work
 	data  string        // its data directory, "" if that is not known
 	ready time.Duration // from its start to the first ready answer
 	stop  func()        // ends it; its data stay

@@ -28,13 +28,15 @@ var errMissing = errors.New("PostgreSQL (apt-get install postgresql)")
 // programs returns the folder of the server's programs, which Debian keeps outside the PATH.
 func programs() (string, error) {
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is sound
-	if path, err := exec.LookPath("initdb"); err == nil {
-		found = append(found, path)
+	if len(found) > 0 {
+		return filepath.Dir(found[len(found)-1]), nil
 	}
-	if len(found) == 0 {
+	path, err := exec.LookPath("initdb")
+	if err != nil {
 		return "", errMissing
 	}
-	return filepath.Dir(found[len(found)-1]), nil
+	path, err = filepath.EvalSymlinks(path)
+	return filepath.Dir(path), err
 }
 
 func (c *Cluster) command(ctx context.Context, program string, args ...string) (*exec.Cmd, error) {

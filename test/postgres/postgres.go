@@ -121,7 +121,7 @@ func (s *Server) DB(name string) *sql.DB {
 func (s *Server) Settings(name string) map[string]string {
 	return map[string]string{
 		"spring.datasource.platform": "postgresql",
-		"db.num":                   "1",
+		"db.num":                     "1",
 		"db.url.0": fmt.Sprintf("jdbc:postgresql://127.0.0.1:%d/%s?tcpKeepAlive=true&reWriteBatchedInserts=true&connectTimeout=120&socketTimeout=120&pharosTimeZone=UTC",
 			s.Port, name),
 		"db.user.0":     user,
