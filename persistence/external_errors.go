@@ -79,7 +79,11 @@ func translateExternal(err error) error {
 	if err == nil || known(err) {
 		return err
 	}
-	switch classOf(err) {
+	said := described(err)
+	if said.why != "" {
+		err = fmt.Errorf("%s: %w", said.why, err)
+	}
+	switch said.class {
 	case exists:
 		return fmt.Errorf("%w: %w", ErrExists, err)
 	case misfit:

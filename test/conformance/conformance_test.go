@@ -57,6 +57,7 @@ func suites() []suite {
 	}
 	v3 := map[string]string{"nacos.core.auth.enabled": "false", "nacos.core.auth.admin.enabled": "false", "nacos.core.auth.console.enabled": "false"}
 	storage := []string{"c53 storage", "c54 storage", "c56 storage", "c57 storage", "c58 storage"} // properties of MySQL's columns
+	anyCase := []string{"c58 storage"} // MySQL's table of gray copies ignores letter case
 	return []suite{
 		{name: "naming", files: []string{"naming"}},
 		{name: "core", files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}},
@@ -66,9 +67,9 @@ func suites() []suite {
 		{name: "config-storage-mariadb", files: []string{"config-mysql"}, database: database.MariaDB},
 		{name: "auth", files: []string{"auth"}, settings: auth},
 		{name: "config-postgresql", files: []string{"config"}, database: database.PostgreSQL},
-		{name: "config-storage-postgresql", files: []string{"config-mysql"}, database: database.PostgreSQL},
+		{name: "config-storage-postgresql", files: []string{"config-mysql"}, skip: anyCase, database: database.PostgreSQL},
 		{name: "auth-postgresql", files: []string{"auth"}, settings: auth, database: database.PostgreSQL},
-		{name: "cluster-config-postgresql", repeats: true, files: []string{"config-mysql"}, database: database.PostgreSQL, nodes: 3},
+		{name: "cluster-config-postgresql", repeats: true, files: []string{"config-mysql"}, skip: anyCase, database: database.PostgreSQL, nodes: 3},
 		{name: "cluster-auth-postgresql", repeats: true, files: []string{"auth"}, settings: auth, database: database.PostgreSQL, nodes: 3},
 		{name: "v3-postgresql", repeats: true, files: []string{"v3"}, settings: v3, database: database.PostgreSQL},
 		{name: "cluster-naming", files: []string{"naming"}, nodes: 3},

@@ -103,7 +103,7 @@ func testDatabaseAway(t *testing.T, db database.Server) {
 	c.want(t, "publish", 200, "true", status, body)
 	misfit, want, why := strings.Repeat("x", 5<<20), http.StatusRequestEntityTooLarge, "4194304 bytes or more (max_allowed_packet)"
 	if database.Of(db) == database.PostgreSQL {
-		misfit, want, why = "a\x00b", http.StatusBadRequest, "unsupported characters"
+		misfit, want, why = "a\x00b", http.StatusInternalServerError, "unsupported characters" // Nacos's status for what a column refuses
 	}
 	if status, body = c.publish(ctx, "a", misfit); status != want || !strings.Contains(body, why) {
 		t.Errorf("what the database does not take: %d %s", status, body)
