@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -263,7 +264,7 @@ func testNarrowRestore(t *testing.T, s *postgres.Server) {
 	db := openExternal(t, at(s, name, "&user=narrow&password=narrow"))
 	var ops []persistence.Op
 	for i := range 20 { // more than a write is tried
-		ops = append(ops, publish(fmt.Sprint(i), "text"))
+		ops = append(ops, publish(strconv.Itoa(i), "text"))
 	}
 	if err := (persistence.Image{DB: replica(t, ops...)}).Load(t.Context(), db, false, func() error { return nil }); err != nil {
 		t.Fatal(err)

@@ -165,7 +165,7 @@ func readSeconds(k, v string) (time.Duration, error) {
 	if err != nil {
 		return 0, fmt.Errorf("%s in the database's URL is %q: a number of seconds is needed", k, clip(v))
 	}
-	return time.Duration(n) * time.Second, nil //nolint:gosec // it has 31 bits
+	return time.Duration(n) * time.Second, nil
 }
 
 func setSocketTimeout(t *Target, v string) error {

@@ -34,8 +34,8 @@ func TestPostgresURLs(t *testing.T) {
 			} else if c.TLSConfig.VerifyConnection != nil {
 				way = "verified"
 			}
-			for _, f := range c.Fallbacks {
-				way += map[bool]string{true: ",plain", false: ",tls"}[f.TLSConfig == nil]
+			if len(c.Fallbacks) > 0 {
+				way += map[bool]string{true: ",plain", false: ",tls"}[c.Fallbacks[0].TLSConfig == nil]
 			}
 			got = append(got, fmt.Sprintf("%s:%s@%s/%s%s %s", c.User, c.Password, target.Addr, c.Database, c.RuntimeParams["options"], way))
 		}

@@ -57,7 +57,7 @@ func suites() []suite {
 	}
 	v3 := map[string]string{"nacos.core.auth.enabled": "false", "nacos.core.auth.admin.enabled": "false", "nacos.core.auth.console.enabled": "false"}
 	storage := []string{"c53 storage", "c54 storage", "c56 storage", "c57 storage", "c58 storage"} // properties of MySQL's columns
-	anyCase := []string{"c58 storage"} // MySQL's table of gray copies ignores letter case
+	anyCase := []string{"c58 storage"}                                                             // MySQL's table of gray copies ignores letter case
 	return []suite{
 		{name: "naming", files: []string{"naming"}},
 		{name: "core", files: []string{"core"}, settings: map[string]string{"nacos.prometheus.metrics.enabled": "true"}},
