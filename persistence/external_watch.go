@@ -202,21 +202,30 @@ func (e *external) connect(ctx context.Context, s *dataSource) (*connected, erro
 	if e.foreign { // it is only read
 		return &connected{s, lay}, nil
 	}
-	if lay.public != "" {
-		if err := migrateTwins(ctx, s, lay); err != nil {
-			return nil, translateExternal(err)
-		}
-	}
 	if lay.gray && e.oneGray {
 		lay.beta, lay.tag = false, false
 	}
-	if lay.gray && (lay.beta || lay.tag) {
-		if err := e.migrateLegacy(ctx, s, lay); err != nil {
-			return nil, translateExternal(err)
-		}
+	err = e.migrateRows(ctx, s, lay)
+	if class := classOf(err); lay.dialect == postgresDialect && (class == readOnly || class == forbidden) { // it still serves reads
+		e.db.log.Warn("the database takes no writes, so rows that an earlier Nacos has left are not migrated before the next start", "error", err)
+	} else if err != nil {
+		return nil, translateExternal(err)
 	}
 	e.describe(s, lay)
 	return &connected{s, lay}, nil
+}
+
+// migrateRows copies rows to where the layout has them, as Nacos does at its start.
+func (e *external) migrateRows(ctx context.Context, s *dataSource, lay *layout) error {
+	if lay.public != "" {
+		if err := migrateTwins(ctx, s, lay); err != nil {
+			return err
+		}
+	}
+	if lay.gray && (lay.beta || lay.tag) {
+		return e.migrateLegacy(ctx, s, lay)
+	}
+	return nil
 }
 
 // describe logs which features the database has no columns for.

@@ -123,7 +123,7 @@ func dumpTable(ctx context.Context, from source, to *txn, table string, has []st
 	if twins {
 		rows += " WHERE tenant_id <> ''"
 	}
-	insert := insertInto(table, cols, 1)
+	insert := insertInto(table, cols, 1) + skipRepeated(table)
 	return from.values(ctx, cols, rows, func(row []any) error {
 		for i, col := range cols {
 			s, _ := row[i].(string)
@@ -142,6 +142,15 @@ func dumpTable(ctx context.Context, from source, to *txn, table string, has []st
 		_, err := to.exec(insert, row...)
 		return err
 	})
+}
+
+// skipRepeated ends an INSERT into SQLite of a row from outside. Nacos's table of users in PostgreSQL
+// has no key, and a name that is there twice must not stop every copy.
+func skipRepeated(table string) string {
+	if table == "users" {
+		return sqliteDialect.orSkip("")
+	}
+	return ""
 }
 
 // commonColumns returns the columns of an SQLite table that are among others.

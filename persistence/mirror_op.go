@@ -114,7 +114,7 @@ func (o mirrorTable) run(tx *txn) (Result, error) {
 				args[i] = v
 			}
 		}
-		if _, err := tx.exec("INSERT INTO "+o.Table+" ("+o.Columns+") VALUES ("+marks+")", args...); err != nil {
+		if _, err := tx.exec("INSERT INTO "+o.Table+" ("+o.Columns+") VALUES ("+marks+")"+skipRepeated(o.Table), args...); err != nil {
 			return Result{}, err
 		}
 	}

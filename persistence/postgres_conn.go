@@ -46,6 +46,9 @@ func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 // TLS and without.
 func (p postgresConnector) plainly(err error) error {
 	if said, ok := errors.AsType[*pgconn.PgError](err); ok {
+		if classOf(said) == other { // such as a database that allows no connections for now
+			return fmt.Errorf("%w: %w", ErrUnavailable, said)
+		}
 		return said
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {

@@ -36,6 +36,7 @@ var sqlStates = map[string]serverError{
 	"08":    {class: away}, // connection_exception; with transaction_resolution_unknown a commit may have happened, so it is not repeated
 	"40003": {class: away}, // statement_completion_unknown: likewise
 	"25P03": {class: away}, // idle_in_transaction_session_timeout
+	"25P04": {class: away}, // transaction_timeout, since PostgreSQL 17
 	"53":    {class: away}, // insufficient_resources, such as out_of_memory
 	"57":    {class: away}, // operator_intervention, such as query_canceled, admin_shutdown and cannot_connect_now
 	"58":    {class: away}, // system_error, such as io_error

@@ -194,12 +194,13 @@ func (RevokeTokens) needs(*layout) string { return "pharos_revocations" }
 
 func (o RevokeTokens) run(tx *txn) (Result, error) {
 	at := o.Before.UnixMilli()
-	n, err := tx.exec("UPDATE pharos_revocations SET issued_before = CASE WHEN issued_before < ? THEN ? ELSE issued_before END WHERE username = ?", at, at, o.User)
-	if err != nil {
-		return Result{}, err
-	}
-	if n == 0 {
+	const raise = "UPDATE pharos_revocations SET issued_before = CASE WHEN issued_before < ? THEN ? ELSE issued_before END WHERE username = ?"
+	n, err := tx.exec(raise, at, at, o.User)
+	if err == nil && n == 0 {
 		_, err = tx.exec("INSERT INTO pharos_revocations (username, issued_before) VALUES (?,?)"+tx.lay.orSkip("username"), o.User, at)
+	}
+	if err == nil && n == 0 { // another node may have inserted an earlier time meanwhile
+		_, err = tx.exec(raise, at, at, o.User)
 	}
 	return Result{N: 1}, err
 }

@@ -252,7 +252,8 @@ func (f *former) hasProfile(names string) bool {
 // the default of its image.
 func (f *former) database() {
 	source, named := f.sources["db.url.0"]
-	if slices.ContainsFunc(f.Ignored, func(key string) bool { return strings.HasPrefix(key, "nacos.plugin.datasource.db.url") }) {
+	ofPlugin := func(key string) bool { return strings.HasPrefix(key, "nacos.plugin.datasource.db.url") }
+	if slices.ContainsFunc(f.Ignored, ofPlugin) && !f.Settings.Storage.Embedded {
 		f.add("nacos.plugin.datasource.db.url names a database as Nacos 3.3 does, while Pharos uses its embedded one",
 			"set spring.sql.init.platform, and write db.* in the place of nacos.plugin.datasource.db.*")
 	}

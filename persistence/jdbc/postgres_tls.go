@@ -31,6 +31,13 @@ func (p properties) sslMode() string {
 func (p properties) postgresTLS(c *pgconn.Config) (err error) {
 	secure := &tls.Config{InsecureSkipVerify: true, ServerName: c.Host} //nolint:gosec // the modes that verify do it below
 	mode := p.sslMode()
+	if p["sslfactory"] == javaTrust && mode != "disable" { // it checks the certificate in every mode
+		var t trust
+		if t.roots, err = p.postgresRoots(false); err != nil {
+			return err
+		}
+		secure.VerifyConnection = t.verify
+	}
 	switch mode {
 	case "disable":
 		return nil

@@ -303,7 +303,8 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 // stored translates an error of the database for the caller, see service.Stored.
 func stored(err error) error {
 	if errors.Is(err, persistence.ErrNarrow) {
-		return service.Errorf(service.BadParam, "the resource is too long for this database: widen its column, in a MySQL by ALTER TABLE permissions MODIFY resource varchar(512) COLLATE utf8mb4_bin NOT NULL")
+		return service.Errorf(service.BadParam, "the resource is too long for this database: run ALTER TABLE permissions MODIFY resource varchar(512) COLLATE utf8mb4_bin NOT NULL, "+
+			"or in PostgreSQL ALTER TABLE permissions ALTER resource TYPE varchar(512)")
 	}
 	if errors.Is(err, persistence.ErrValue) {
 		return service.Errorf(service.BadParam, "a name, a resource or an action is too long")
