@@ -84,6 +84,7 @@ test-long: coredns ## all that only repeats what CI shows: more storages, seeds,
 	$(MAKE) integrations PRODUCTS=ci
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
+	$(MAKE) sso
 
 coredns: $(BIN)/coredns ## build the CoreDNS that a test and the bench resolve through
 
@@ -188,6 +189,11 @@ ui-check: ui/node_modules/.stamp ## the console's types and unit tests, and whet
 e2e-ui: build ui/node_modules/.stamp ## the console in Debian's Chromium, against the built binary, FILES test files at a time
 	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"
 	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-concurrency=$(FILES) --test-timeout=900000 $(PAGES)
+
+.PHONY: sso
+sso: build ui/node_modules/.stamp ## single sign-on with Keycloak: the console in Chromium, pharos login and the Java SDK; needs Java and Maven
+	mvn -q -B -f test/sso/java package
+	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/sso/keycloak.test.mjs
 
 .PHONY: pictures
 pictures: build ui/node_modules/.stamp ## the console's pictures in docs/images anew; needs Chromium and a Chinese font

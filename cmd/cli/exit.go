@@ -106,7 +106,7 @@ func explained(ctx context.Context, c *Call, err error) error {
 		return err
 	}
 	state, _ := c.Client.Users().Setup(ctx) // if it does not tell, the refusal stands as it is
-	switch {
+	switch state.Needed = state.Needed && !state.Provider(); {
 	case state.Needed && (e.Msg == "user not found!" || e.Key == "login" || e.Status == http.StatusUnauthorized):
 		return Exitf(ExitDenied, "%s", noAdmin(c))
 	case state.Needed:

@@ -118,6 +118,13 @@ func login(ctx context.Context, c *Call, all *profiles, name string) (err error)
 			return err
 		}
 	}
+	switch sso, err := wantsProvider(ctx, c, &p); {
+	case err != nil:
+		return err
+	case sso:
+		all.Current, all.Profiles[name] = name, &p
+		return loginAtProvider(ctx, c, &p)
+	}
 	password, err := setUp(ctx, c, &p)
 	if err == nil && p.User != "" && password == "" {
 		password, err = readPassword(ctx, c, "Password of "+p.User+" at "+p.Server)

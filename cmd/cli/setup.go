@@ -16,6 +16,7 @@ const firstAdmin = "nacos"
 
 func setupFlags(f *flag.FlagSet) {
 	f.Bool("create-admin", false, "if the server has no administrator, create "+firstAdmin+" with this password")
+	f.Bool("sso", false, "log in at the server's identity provider; the default if it has one and no user is named")
 	f.String("code", "", "the one-time `code` in the server's log, to create the administrator from another machine")
 }
 

@@ -11,7 +11,12 @@ import (
 type Setup struct {
 	Needed bool `json:"setupNeeded"`
 	Here   bool `json:"setupHere"` // the caller needs no code to create one
+
+	System string `json:"system"` // who knows users beside the local ones: nacos, ldap or oidc
 }
+
+// Provider reports whether the server has an identity provider. It needs no local administrator then.
+func (s Setup) Provider() bool { return s.System == "oidc" }
 
 // Setup asks without a login, as there may be nobody who could log in.
 func (u Users) Setup(ctx context.Context) (Setup, error) {

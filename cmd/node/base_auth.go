@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/subtle"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -16,6 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/doctor"
+	"github.com/pharos-registry/pharos/service/egress"
 )
 
 // openAuth builds authentication and the guard of the routes.
@@ -36,12 +39,21 @@ func (n *base) openAuth(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	n.auth, err = auth.New(ctx, auth.Options{Store: n.rows, Write: n.writer(n.rows), Signer: signer, Log: n.log, Second: second, Current: n.confirmUsers(), Records: n.store()})
+	o := auth.Options{Store: n.rows, Write: n.writer(n.rows), Signer: signer, Log: n.log, Second: second, Current: n.confirmUsers(), Records: n.store()}
+	if a.SystemType == "oidc" {
+		if o.OIDC, err = providerOf(&a.OIDC, n.egress); err != nil {
+			return err
+		}
+	}
+	n.auth, err = auth.New(ctx, o)
 	if err != nil {
 		return err
 	}
 	n.closers = append(n.closers, n.auth.Close)
 	n.loops = append(n.loops, n.auth.Run)
+	if o.OIDC != nil {
+		n.loops = append(n.loops, n.auth.FollowProvider)
+	}
 	n.followAccounts()
 	n.guard = middleware.NewGuard(middleware.GuardOptions{
 		Auth: n.auth, Client: mode(a.Client()), Management: mode(a.AdminAPI()), Console: new(mode(a.ConsoleAPI())),
@@ -71,7 +83,27 @@ func (n *base) directory() (auth.Authenticator, error) {
 	return auth.NewLDAP(auth.LDAPOptions{
 		URL: l.URL, BaseDN: l.BaseDC, Timeout: l.Timeout, BindDN: l.UserDN, BindPassword: l.Password,
 		Attribute: l.FilterPrefix, CaseSensitive: l.CaseSensitive, CAFile: l.CAFile, Insecure: l.InsecureTLS,
+		GroupAttribute: l.GroupAttribute, GroupFilter: l.GroupFilter, GroupBase: l.GroupBase, AdminGroup: l.AdminGroup,
 	})
+}
+
+// providerTime limits each call to the identity provider, as in Nacos.
+const providerTime = 5 * time.Second
+
+// providerOf returns the identity provider. The rule for outgoing connections holds for it, as
+// the provider names its endpoints itself.
+func providerOf(o *settings.OIDC, rule egress.Rule) (*auth.OIDCOptions, error) {
+	roots, err := egress.Roots(o.CAFile)
+	if err != nil {
+		return nil, fmt.Errorf("pharos.auth.oidc.ca: %w", err)
+	}
+	return &auth.OIDCOptions{
+		Issuer: o.Issuer, ClientID: o.ClientID, ClientSecret: o.ClientSecret, Scope: o.Scope, NameClaim: o.NameClaim, RolesClaim: o.RolesClaim,
+		AdminRole: o.AdminRole, AnyAudience: !o.StrictAudience, NoNonce: !o.StrictNonce, KeysKept: o.KeysKept,
+		HTTP: rule.Client(egress.ClientOptions{
+			Connect: providerTime, Timeout: providerTime, Proxy: http.ProxyFromEnvironment, TLS: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
+		}),
+	}, nil
 }
 
 // tokenSecret returns the configured secret, else the one that all nodes derive from the

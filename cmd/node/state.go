@@ -21,7 +21,7 @@ func (n *storagePart) mode() string {
 func (n *base) state() map[string]*string {
 	set, c := n.set, n.set.Config
 	client, off := set.Auth.Client(), set.Auth.Management() == settings.AuthOff
-	admin := n.auth.HasAdmin()
+	admin := n.auth.HasAdmin() || set.Auth.SystemType == "oidc"
 	m := map[string]*string{"function_mode": nil}
 	if set.Server.Function != settings.FunctionAll {
 		m["function_mode"] = &set.Server.Function

@@ -14,7 +14,7 @@ const (
 
 // Auth has the settings of authentication and authorization.
 type Auth struct {
-	SystemType string // nacos.core.auth.system.type: "nacos" or "ldap"
+	SystemType string // nacos.core.auth.system.type: "nacos", "ldap" or "oidc"
 	Mode       string // pharos.auth.mode: "", "off", "observe" or "enforce"; see Client for the result
 	Enabled    Choice // nacos.core.auth.enabled: the calls of SDKs
 	Admin      Choice // nacos.core.auth.admin.enabled: the management APIs (3.x)
@@ -32,6 +32,7 @@ type Auth struct {
 
 	AdminPassword string // pharos.auth.admin.password: of the first administrator. Secret
 	LDAP          LDAP
+	OIDC          OIDC
 	Audit         Audit
 }
 
@@ -47,6 +48,11 @@ type LDAP struct {
 	IgnorePartial bool          // nacos.core.auth.ldap.ignore.partial.result.exception
 	InsecureTLS   bool          // pharos.auth.ldap.insecure: accept any certificate, as Nacos does
 	CAFile        string        // pharos.auth.ldap.ca: the authorities for ldaps:// certificates
+
+	GroupAttribute string // pharos.auth.ldap.group.attribute
+	GroupFilter    string // pharos.auth.ldap.group.filter
+	GroupBase      string // pharos.auth.ldap.group.base
+	AdminGroup     string // pharos.auth.ldap.group.admin
 }
 
 // Audit is the append-only log of management writes and denied calls.
@@ -61,8 +67,9 @@ func defaultAuth() Auth {
 		SystemType: "nacos", Caching: true, TokenExpire: 5 * time.Hour,
 		LDAP: LDAP{
 			URL: "ldap://localhost:389", BaseDC: "dc=example,dc=org", Timeout: 3 * time.Second,
-			UserDN: "cn=admin,dc=example,dc=org", Password: "password", FilterPrefix: "uid", CaseSensitive: true,
+			UserDN: "cn=admin,dc=example,dc=org", Password: "password", FilterPrefix: "uid", CaseSensitive: true, GroupAttribute: "memberOf",
 		},
+		OIDC:  defaultOIDC(),
 		Audit: Audit{MaxSize: 100 << 20, MaxTotal: 1 << 30},
 	}
 }
@@ -114,7 +121,7 @@ func (a Auth) modeOf(own, other Choice) AuthMode {
 func (a *Auth) keys() []key {
 	const p, token = "nacos.core.auth.", "nacos.core.auth.plugin.nacos.token." //nolint:gosec // the names of settings
 	return []key{
-		{name: p + "system.type", env: []string{"NACOS_AUTH_SYSTEM_TYPE"}, doc: "who knows the passwords: nacos or ldap", value: oneOf(&a.SystemType, "nacos", "ldap")},
+		{name: p + "system.type", env: []string{"NACOS_AUTH_SYSTEM_TYPE"}, doc: "who knows users beside the local ones: nobody (nacos), a directory (ldap) or an identity provider (oidc)", value: oneOf(&a.SystemType, "nacos", "ldap", "oidc")},
 		{name: "pharos.auth.mode", doc: "off, observe or enforce; empty follows nacos.core.auth.enabled, and is observe when that is not said", value: oneOf(&a.Mode, "", string(AuthOff), string(AuthObserve), string(AuthEnforce))},
 		{name: p + "enabled", env: []string{"NACOS_AUTH_ENABLE"}, doc: "true denies, false lets everything through but credentials; not said observes", value: choice(&a.Enabled)},
 		{name: p + "admin.enabled", env: []string{"NACOS_AUTH_ADMIN_ENABLE"}, doc: "the same for the admin API; not said follows nacos.core.auth.enabled, or a true for the console", value: choice(&a.Admin)},
@@ -153,5 +160,9 @@ func (l *LDAP) keys() []key {
 		{name: p + "ignore.partial.result.exception", inert: true, doc: "take referrals that a directory answers for success", value: boolean(&l.IgnorePartial)},
 		{name: "pharos.auth.ldap.insecure", doc: "accept any certificate of the directory", value: boolean(&l.InsecureTLS)},
 		{name: "pharos.auth.ldap.ca", doc: "PEM file of authorities for ldaps://; empty uses the system's", value: text(&l.CAFile)},
+		{name: "pharos.auth.ldap.group.attribute", doc: "attribute of a user that holds the DNs of their groups; empty reads none", value: text(&l.GroupAttribute)},
+		{name: "pharos.auth.ldap.group.filter", doc: "search for a user's groups, such as (member={dn}) or (memberUid={user}); empty makes none", value: text(&l.GroupFilter)},
+		{name: "pharos.auth.ldap.group.base", doc: "only groups below this DN count; empty takes all", value: text(&l.GroupBase)},
+		{name: "pharos.auth.ldap.group.admin", doc: "DN of the group whose members are administrators", value: text(&l.AdminGroup)},
 	}
 }

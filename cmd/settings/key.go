@@ -20,6 +20,7 @@ type key struct {
 	masked  bool     // shown without the secrets that can be inside
 	exact   bool     // no other spelling is accepted
 	quiet   bool     // shown only when set
+	sso     bool     // read only with an identity provider, so a broken one may stand
 	inert   bool     // accepted, but without effect in this version
 	lazy    bool     // read only with an external database, so a broken one may stand
 	value   value

@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -143,6 +144,9 @@ func (l *Loaded) read(r *reader, k key) error {
 	if k.lazy && !l.Settings.Storage.External() { // Nacos would not read it either
 		return nil
 	}
+	if k.sso && l.Settings.Auth.SystemType != "oidc" {
+		return nil
+	}
 	why := k.quoted(e.value)
 	if !errors.Is(err, errIll) {
 		why += " (" + oneLine(err.Error()) + ")"
@@ -186,7 +190,7 @@ func (l *Loaded) settle() error {
 	if s.TLS.ClientCert && s.TLS.ClientCA == "" {
 		return errors.New("nacos.remote.server.rpc.tls.mutualAuthEnable needs trustCollectionCertFile, the authorities whose certificates are accepted")
 	}
-	if err := s.DNS.settle(s.Server.DNSPort); err != nil {
+	if err := cmp.Or(s.DNS.settle(s.Server.DNSPort), s.Auth.settle()); err != nil {
 		return err
 	}
 	// The console's default port may conflict: it is then in use, which is only a warning.

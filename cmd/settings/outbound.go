@@ -22,7 +22,7 @@ func (o *Outbound) keys() []key {
 		{
 			name: egress.AllowKey, value: networks(&o.Allow),
 			doc: "networks that health checks, checks of zones, UDP pushes, alarms, backups to S3, the OpenTelemetry collector, " +
-				"an address server and the doctor's probes may reach",
+				"the identity provider, an address server and the doctor's probes may reach",
 		},
 		{name: egress.DenyKey, doc: "networks that they never reach, also where they are allowed", value: networks(&o.Deny)},
 	}

@@ -80,6 +80,7 @@ func (s *Settings) sections() []section {
 		{"Locks", s.Locks.keys()},
 		{"Authentication and authorization", s.Auth.keys()},
 		{"LDAP", s.Auth.LDAP.keys()},
+		{"OIDC", s.Auth.OIDC.keys()},
 		{"Logging", s.Log.keys()},
 		{"Metrics", s.Metrics.keys()},
 		{"Doctor", s.Doctor.keys()},

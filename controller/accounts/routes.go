@@ -4,6 +4,7 @@ package accounts
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/pharos-registry/pharos/controller/dialect"
 	"github.com/pharos-registry/pharos/middleware"
@@ -52,7 +53,7 @@ func own(do middleware.Action, resource string) middleware.Access {
 
 // Routes returns the routes of Nacos's API.
 func Routes(d Deps) []middleware.Route {
-	return dialect.NacosRows(append(v1Routes(d), v3Routes(d)...))
+	return dialect.NacosRows(slices.Concat(v1Routes(d), v3Routes(d), signOnRoutes(d)))
 }
 
 // v1Routes returns the routes below /v1/auth.

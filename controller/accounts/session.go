@@ -111,12 +111,13 @@ func (a *sessions) giveSession(q *middleware.Request, user string) (expires int6
 }
 
 func (a *sessions) setCookie(q *middleware.Request, value string, expires time.Time) {
-	r := q.HTTP()
 	http.SetCookie(q.Gin.Writer, &http.Cookie{ //nolint:gosec // Secure only over TLS: otherwise the browser would not send it
 		Name: middleware.SessionCookie, Value: value, Path: "/", Expires: expires, HttpOnly: true, SameSite: http.SameSiteStrictMode,
-		Secure: r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https",
+		Secure: secure(q.HTTP()),
 	})
 }
+
+func secure(r *http.Request) bool { return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" }
 
 // loggedIn answers a caller who has just authenticated.
 func (a *sessions) loggedIn(q *middleware.Request, user string) (any, error) {

@@ -145,8 +145,9 @@ func (a *users) changeOwnPassword(q *middleware.Request) (any, error) {
 const maskedHash = "******"
 
 type userView struct {
-	Name     string `json:"username"`
-	Password string `json:"password"`
+	Name     string   `json:"username"`
+	Password string   `json:"password"`
+	Groups   []string `json:"groups,omitempty"` // of a user from outside
 }
 
 func (a *users) list(q *middleware.Request) (any, error) {
@@ -154,7 +155,7 @@ func (a *users) list(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return paged(q, a.Auth.Users(q.Params.Get("username"), blur), func(n string) userView { return userView{n, maskedHash} })
+	return paged(q, a.Auth.Users(q.Params.Get("username"), blur), func(n string) userView { return userView{n, maskedHash, a.Auth.GroupsOf(n)} })
 }
 
 func (a *users) names(q *middleware.Request) (any, error) {

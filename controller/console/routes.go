@@ -31,7 +31,7 @@ type About struct {
 	Nacos      string // the compatible version of Nacos
 	Mode       string // standalone or cluster
 	Function   string // all, naming or config
-	AuthSystem string // nacos or ldap
+	AuthSystem string // nacos, ldap or oidc
 	Enforced   bool   // SDKs have to log in
 
 	// Build returns the version of the front-end, "" if its files may change at any time. It

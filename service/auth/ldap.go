@@ -32,14 +32,20 @@ type LDAPOptions struct {
 	CaseSensitive bool   // false: names are lower-cased
 	CAFile        string // PEM; "" trusts what the system trusts
 	Insecure      bool   // accept any certificate
+
+	GroupAttribute string // of a user, with the DNs of their groups, such as memberOf; "" for none
+	GroupFilter    string // finds their groups, with {dn} or {user} for the user; "" for no search
+	GroupBase      string // only groups below this DN count; "" for all
+	AdminGroup     string // the DN of the group of administrators; "" for none
 }
 
 // LDAP authenticates users against a directory. It stores no passwords, nor anything that
 // could replace one.
 type LDAP struct {
-	o     LDAPOptions
-	tls   *tls.Config
-	slots chan struct{} // limits the concurrent connections
+	o      LDAPOptions
+	groups groupRules
+	tls    *tls.Config
+	slots  chan struct{} // limits the concurrent connections
 }
 
 // ldapAtOnce is how many logins are checked with the directory at once.
@@ -54,6 +60,9 @@ func NewLDAP(o LDAPOptions) (*LDAP, error) {
 		return nil, fmt.Errorf("nacos.core.auth.ldap.url: %q is not ldap://host:port or ldaps://host:port", o.URL)
 	}
 	l := &LDAP{o: o, slots: make(chan struct{}, ldapAtOnce), tls: &tls.Config{ServerName: u.Hostname(), InsecureSkipVerify: o.Insecure, MinVersion: tls.VersionTLS12}} //nolint:gosec // the operator's own word
+	if l.groups, err = parseGroupRules(&o); err != nil {
+		return nil, err
+	}
 	if o.CAFile != "" {
 		pem, err := os.ReadFile(o.CAFile)
 		if err != nil {
@@ -73,8 +82,13 @@ const nobody = "pharos-nobody-7f3a"
 // Authenticate implements Authenticator: it finds the user with the account of the
 // configuration, then binds as that user.
 func (l *LDAP) Authenticate(ctx context.Context, user, password string) (string, error) {
+	m, err := l.login(ctx, user, password)
+	return m.name, err
+}
+
+func (l *LDAP) login(ctx context.Context, user, password string) (member, error) {
 	if password == "" { // a bind without a password succeeds for anybody (RFC 4513 §5.1.2)
-		return "", service.Errorf(service.Unauthorized, msgUnknown)
+		return member{}, service.Errorf(service.Unauthorized, msgUnknown)
 	}
 	if !l.o.CaseSensitive {
 		user = strings.ToLower(user)
@@ -83,33 +97,33 @@ func (l *LDAP) Authenticate(ctx context.Context, user, password string) (string,
 	case l.slots <- struct{}{}:
 		defer func() { <-l.slots }()
 	case <-ctx.Done():
-		return "", service.Wrap(service.Unavailable, ctx.Err(), "the login was not waited for")
+		return member{}, service.Wrap(service.Unavailable, ctx.Err(), "the login was not waited for")
 	}
 	c, err := l.dial(ctx)
 	if err != nil {
-		return "", service.Wrap(service.Unavailable, err, "the directory does not answer")
+		return member{}, service.Wrap(service.Unavailable, err, "the directory does not answer")
 	}
 	defer func() { _ = c.Close() }()
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
 	c.SetTimeout(l.o.Timeout)
 	if err := c.Bind(l.o.BindDN, l.o.BindPassword); err != nil {
-		return "", service.Wrap(service.Unavailable, err, "the directory refuses the account that searches")
+		return member{}, service.Wrap(service.Unavailable, err, "the directory refuses the account that searches")
 	}
-	dn, err := l.find(c, user)
+	entry, err := l.find(c, user)
 	if err != nil {
 		if service.CodeOf(err) == service.Unauthorized { // so that it takes as long as for an existing user
 			_ = c.Bind("cn="+nobody+","+l.o.BaseDN, password)
 		}
-		return "", err
+		return member{}, err
 	}
-	switch err := c.Bind(dn, password); {
+	switch err := c.Bind(entry.DN, password); {
 	case err == nil:
-		return ldapPrefix + user, nil
+		return l.describe(c, user, entry), nil
 	case refusesAccount(err):
-		return "", service.Wrap(service.Unauthorized, err, msgUnknown)
+		return member{}, service.Wrap(service.Unauthorized, err, msgUnknown)
 	default:
-		return "", service.Wrap(service.Unavailable, err, "the directory does not answer")
+		return member{}, service.Wrap(service.Unavailable, err, "the directory does not answer")
 	}
 }
 
@@ -135,18 +149,22 @@ func (l *LDAP) dial(ctx context.Context) (*ldap.Conn, error) {
 	return ldap.DialURL(l.o.URL, ldap.DialWithDialer(d), ldap.DialWithTLSConfig(l.tls))
 }
 
-// find returns the DN of the one entry with the user's name.
-func (l *LDAP) find(c *ldap.Conn, user string) (string, error) {
+// find returns the one entry with the user's name.
+func (l *LDAP) find(c *ldap.Conn, user string) (*ldap.Entry, error) {
 	filter := "(" + l.o.Attribute + "=" + ldap.EscapeFilter(user) + ")"
+	wanted := []string{l.o.Attribute}
+	if l.o.GroupAttribute != "" {
+		wanted = append(wanted, l.o.GroupAttribute)
+	}
 	res, err := c.Search(ldap.NewSearchRequest(l.o.BaseDN, ldap.ScopeWholeSubtree, ldap.NeverDerefAliases,
-		2, int(l.o.Timeout.Seconds()), false, filter, []string{"dn"}, nil))
+		2, int(l.o.Timeout.Seconds()), false, filter, wanted, nil))
 	switch {
 	case ldap.IsErrorWithCode(err, ldap.LDAPResultNoSuchObject):
-		return "", service.Errorf(service.Unauthorized, msgUnknown)
+		return nil, service.Errorf(service.Unauthorized, msgUnknown)
 	case err != nil && !ldap.IsErrorWithCode(err, ldap.LDAPResultSizeLimitExceeded):
-		return "", service.Wrap(service.Unavailable, err, "the directory does not answer")
+		return nil, service.Wrap(service.Unavailable, err, "the directory does not answer")
 	case err != nil || len(res.Entries) != 1: // none, or several
-		return "", service.Wrap(service.Unauthorized, errors.Join(err), msgUnknown)
+		return nil, service.Wrap(service.Unauthorized, errors.Join(err), msgUnknown)
 	}
-	return res.Entries[0].DN, nil
+	return res.Entries[0], nil
 }

@@ -34,12 +34,14 @@ include /etc/ldap/schema/cosine.schema
 include /etc/ldap/schema/inetorgperson.schema
 modulepath /usr/lib/ldap
 moduleload back_mdb
+moduleload memberof
 pidfile %[1]s/slapd.pid
 database mdb
 suffix "dc=example,dc=org"
 rootdn "cn=admin,dc=example,dc=org"
 rootpw %[2]s
 directory %[1]s/data
+overlay memberof
 `, dir, directoryRoot)
 	path := filepath.Join(dir, "slapd.conf")
 	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {

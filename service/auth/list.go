@@ -27,10 +27,10 @@ func matcher(pattern string, blur bool) func(string) bool {
 	}
 }
 
-// Users lists the names of users in the table, sorted.
+// Users lists the names of users in the table, and of those from outside who have logged in, sorted.
 func (s *Service) Users(pattern string, blur bool) []string {
 	match := matcher(pattern, blur)
-	var all []string
+	all := s.outsiderNames(match)
 	for name, u := range s.dir.Load().users {
 		if u.hash != "" && match(name) {
 			all = append(all, name)

@@ -25,6 +25,11 @@ func (s *Service) Login(ctx context.Context, user, password, address string) (Se
 	if err != nil {
 		return Session{}, err
 	}
+	return s.issue(name)
+}
+
+// issue returns a new token of a user who has been authenticated.
+func (s *Service) issue(name string) (Session, error) {
 	d := s.dir.Load()
 	at := time.Now()
 	// A token from the second of the cut-off would be void: this one is dated to the next
@@ -118,7 +123,7 @@ func (s *Service) prove(ctx context.Context, user, hash, password string) (strin
 	case s.o.Second == nil:
 		return "", ErrAnonymous
 	}
-	name, err := s.o.Second.Authenticate(ctx, user, password)
+	name, err := s.second(ctx, user, password)
 	if err != nil && service.CodeOf(err) != service.Unauthorized {
 		s.o.Log.Warn("the directory cannot say whether a password is right", "error", err)
 	}

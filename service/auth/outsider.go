@@ -4,9 +4,13 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/norm"
+
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
@@ -28,6 +32,7 @@ type outsider struct {
 	Subject string   `json:"subject,omitempty"` // the provider's id, which stays when a name is given to somebody else
 	Groups  []string `json:"groups,omitempty"`  // sorted
 	Admin   bool     `json:"admin,omitempty"`
+	Since   int64    `json:"since,omitempty"` // unix seconds when the provider said so
 }
 
 // local reports whether a name with the provider's prefix is that of a user in the table. That does
@@ -56,8 +61,12 @@ func (d *directory) addOutsider(name string, o *outsider) {
 	u.rules, d.derived[name] = d.rulesOf(u.roles), u
 }
 
+// keyName is the key of the refusals that an administrator has to resolve.
+const keyName = "sso_name"
+
 // admit stores what a directory or a provider has said of a user, whose name has its prefix. It
-// writes only what has changed, so a known user can log in while the cluster has no majority.
+// writes only what has changed, so a known user can log in while the cluster has no majority. What
+// was said earlier than the record changes nothing: an old token must not bring back a group.
 func (s *Service) admit(ctx context.Context, name string, o outsider) error {
 	// A group whose name the table cannot hold has no roles.
 	o.Groups = slices.DeleteFunc(slices.Clone(o.Groups), func(g string) bool { return utf8.RuneCountInString(groupPrefix+g) > maxName })
@@ -66,26 +75,90 @@ func (s *Service) admit(ctx context.Context, name string, o outsider) error {
 	case s.dir.outsiders == nil:
 		return errNoRecords
 	case s.dir.Load().local(name) || Person(name) != name:
-		return service.Errorf(service.Forbidden, "the name %s belongs to a local user or a token: ask an administrator", name)
+		return service.Errorf(service.Forbidden, "the name %s belongs to a local user or a token: ask an administrator", name).Keyed(keyName)
 	case len(o.Groups) > maxGroups:
-		return service.Errorf(service.Forbidden, "%s is in more than %d groups: have only those sent that matter here", name, maxGroups)
+		return service.Errorf(service.Forbidden, "%s is in more than %d groups: have only those sent that matter here", name, maxGroups).Keyed(keyName)
 	}
-	same := func(old *outsider) bool {
-		return old != nil && old.Subject == o.Subject && old.Admin == o.Admin && slices.Equal(old.Groups, o.Groups)
-	}
-	if same(s.dir.outsiders.Get(name)) {
-		return nil
-	}
-	_, err := s.dir.outsiders.Change(ctx, doctable.Ref{Key: doctable.Key{Name: name}, Author: name}, func(old doctable.Record[outsider]) (*outsider, error) {
+	next := func(old *outsider) (*outsider, error) {
 		switch {
-		case old.Value != nil && old.Value.Subject != o.Subject:
-			return nil, service.Errorf(service.Forbidden, "somebody else has logged in as %s before: an administrator has to delete that user first", name)
-		case same(old.Value):
-			return old.Value, nil
+		case old == nil:
+			return &o, s.checkLookalike(name)
+		case old.Subject != o.Subject:
+			return nil, service.Errorf(service.Forbidden, "somebody else has logged in as %s before: an administrator has to delete that user first", name).Keyed(keyName)
+		case o.Since < old.Since, old.Admin == o.Admin && slices.Equal(old.Groups, o.Groups):
+			return old, nil
 		}
 		return &o, nil
+	}
+	known := s.dir.outsiders.Get(name)
+	if want, err := next(known); err != nil || want == known {
+		return err
+	}
+	ctx = audit.With(ctx, nil) // the timeline has the login, and nothing to undo
+	_, err := s.dir.outsiders.Change(ctx, doctable.Ref{Key: doctable.Key{Name: name}, Author: name}, func(old doctable.Record[outsider]) (*outsider, error) {
+		return next(old.Value)
 	})
 	return err
+}
+
+// folded returns what a name is to a MySQL that ignores case, accents and spaces at the end.
+func folded(name string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Mn, r) {
+			return -1
+		}
+		return unicode.ToUpper(r)
+	}, norm.NFKD.String(strings.TrimRight(name, " ")))
+}
+
+// checkLookalike refuses a new user of the provider whom a MySQL would take for another user: they
+// would share preferences and revocations, and be deleted together.
+func (s *Service) checkLookalike(name string) error {
+	if !strings.HasPrefix(name, oidcPrefix) {
+		return nil
+	}
+	d, want := s.dir.Load(), folded(name)
+	for _, accounts := range []map[string]*account{d.users, d.derived} {
+		for other, u := range accounts {
+			if other != name && (u.hash != "" || d.derived[other] != nil) && folded(other) == want {
+				return service.Errorf(service.Forbidden, "the name %s is too like that of the user %s: ask an administrator", name, other).Keyed(keyName)
+			}
+		}
+	}
+	return nil
+}
+
+// checkLocalName refuses a local user who would get the roles of a group or of the provider's user.
+func (s *Service) checkLocalName(name string) error {
+	prefix, _, cut := strings.Cut(folded(name), "_")
+	if prefix += "_"; cut && (prefix == oidcPrefix && s.provider != nil || prefix == groupPrefix && s.hasGroups()) {
+		return service.Errorf(service.BadParam, "names that begin with %s get roles without a password: give this one a role, or choose another name", prefix)
+	}
+	return nil
+}
+
+func (s *Service) hasGroups() bool { return s.provider != nil || s.o.Second != nil }
+
+// outsiderNames returns the users from outside who have logged in, and have no row.
+func (s *Service) outsiderNames(match func(string) bool) (all []string) {
+	d := s.dir.Load()
+	for name, u := range d.derived {
+		if row := d.users[name]; u.maker == nil && (row == nil || row.hash == "") && match(name) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+// GroupsOf returns the groups that a user from outside had at their last login, sorted.
+func (s *Service) GroupsOf(user string) []string {
+	if s.dir.outsiders == nil {
+		return nil
+	}
+	if o := s.dir.outsiders.Get(user); o != nil {
+		return slices.Clone(o.Groups)
+	}
+	return nil
 }
 
 // forget removes the records of a user, so that a later one of the same name does not inherit them.
@@ -111,5 +184,5 @@ func (s *Service) exists(d *directory, name string) bool {
 	if u := d.users[name]; u != nil && u.hash != "" {
 		return true
 	}
-	return s.o.Second != nil && strings.HasPrefix(name, ldapPrefix)
+	return s.o.Second != nil && strings.HasPrefix(name, ldapPrefix) || s.ofProvider(d, name)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth/internal/idp"
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
@@ -68,6 +69,7 @@ type Options struct {
 	Current func(ctx context.Context) error
 	// Records keeps named tokens and the groups of users. Without a DB there are none.
 	Records doctable.Store
+	OIDC    *OIDCOptions // nil: there is no identity provider
 }
 
 // Service is authentication and authorization.
@@ -75,6 +77,7 @@ type Service struct {
 	o         Options
 	passwords *passwords
 	guard     *guard
+	provider  *idp.Provider // nil without one
 	dir       directories
 	tokens    service.Cache[string, Token] // with verified signatures; expiry and cut-off are checked each time
 
@@ -97,6 +100,9 @@ type Service struct {
 // then no user is known until it is back.
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{o: o, guard: newGuard(), stale: make(chan struct{}, 1)}
+	if o.OIDC != nil {
+		s.provider = idp.New(*o.OIDC, o.Log)
+	}
 	var err error
 	if s.passwords, err = newPasswords(); err != nil {
 		return nil, err
@@ -224,8 +230,8 @@ func (s *Service) HasAdmin() bool { return s.dir.Load().admin }
 
 // Settled reports whether management is closed to unknown callers: from the first
 // administrator on, for as long as the server runs, even if that user is removed; and
-// while it is unknown whether there is one.
-func (s *Service) Settled() bool { return s.admin.Load() || !s.known.Load() }
+// while it is unknown whether there is one. An identity provider can name one at any time.
+func (s *Service) Settled() bool { return s.admin.Load() || !s.known.Load() || s.provider != nil }
 
 // Token returns the user of a token. That of a named token is a name of its own.
 func (s *Service) Token(token string) (string, error) {
@@ -241,15 +247,16 @@ func (s *Service) Token(token string) (string, error) {
 }
 
 func (s *Service) token(token string) (Token, error) {
+	now := time.Now()
 	t, ok := s.tokens.GetIfPresent(token)
-	if !ok {
+	if ok = ok && !s.outdated(t, now); !ok {
 		var err error
-		if t, err = s.o.Signer.Verify(token); err != nil {
+		if t, err = s.verify(token); err != nil {
 			return Token{}, err
 		}
 	}
 	switch {
-	case !t.live(time.Now()):
+	case !t.live(now):
 		return Token{}, ErrExpired
 	case s.void(t):
 		return Token{}, ErrExpired

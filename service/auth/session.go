@@ -65,49 +65,52 @@ func (s *sessions) over(id string) bool {
 	return ok
 }
 
-// sessionKey returns the key that signs sessions. The key of the tokens cannot be
-// computed from it.
-func (s *Signer) sessionKey() []byte {
+// forSession is what sessions are sealed for.
+const forSession = "pharos console session 1"
+
+// sum signs a text with the key of a purpose. Neither the key of the tokens nor that of another
+// purpose can be computed from it.
+func (s *Signer) sum(purpose, text string) []byte {
 	m := hmac.New(sha256.New, s.key)
-	_, _ = m.Write([]byte("pharos console session 1")) // a hash takes all
+	_, _ = m.Write([]byte(purpose)) // a hash takes all
+	m = hmac.New(sha256.New, m.Sum(nil))
+	_, _ = m.Write([]byte(text))
 	return m.Sum(nil)
 }
 
-func (s *Signer) seal(c ConsoleSession) (string, error) {
-	b, err := json.Marshal(c)
+// sealFor returns a value as a text that its holder can read, but not change.
+func (s *Signer) sealFor(purpose string, v any) (string, error) {
+	b, err := json.Marshal(v)
 	if err != nil {
 		return "", err
 	}
 	body := base64.RawURLEncoding.EncodeToString(b)
-	m := hmac.New(sha256.New, s.sessionKey())
-	_, _ = m.Write([]byte(body))
-	return body + "." + base64.RawURLEncoding.EncodeToString(m.Sum(nil)), nil
+	return body + "." + base64.RawURLEncoding.EncodeToString(s.sum(purpose, body)), nil
 }
 
-func (s *Signer) open(text string) (c ConsoleSession, err error) {
-	invalid := service.Errorf(service.Unauthorized, msgInvalid)
-	body, sum, ok := strings.Cut(text, ".")
-	if !ok || len(text) > maxSession {
-		return c, invalid
-	}
+// openFor decodes a text, and reports whether it was sealed for the purpose.
+func (s *Signer) openFor(purpose, text string, into any) bool {
+	body, sum, _ := strings.Cut(text, ".")
 	got, err := base64.RawURLEncoding.DecodeString(sum)
-	if err != nil {
-		return c, invalid
-	}
-	m := hmac.New(sha256.New, s.sessionKey())
-	_, _ = m.Write([]byte(body))
-	if !hmac.Equal(got, m.Sum(nil)) {
-		return c, invalid
+	if err != nil || !hmac.Equal(got, s.sum(purpose, body)) {
+		return false
 	}
 	b, err := base64.RawURLEncoding.DecodeString(body)
-	if err != nil {
-		return c, invalid
-	}
-	if err := json.Unmarshal(b, &c); err != nil {
-		return c, invalid
+	return err == nil && json.Unmarshal(b, into) == nil
+}
+
+func (s *Signer) seal(c ConsoleSession) (string, error) { return s.sealFor(forSession, c) }
+
+func (s *Signer) open(text string) (c ConsoleSession, err error) {
+	if len(text) > maxSession || !s.openFor(forSession, text, &c) {
+		return ConsoleSession{}, service.Errorf(service.Unauthorized, msgInvalid)
 	}
 	return c, nil
 }
+
+// longestProvided limits a session that rests on the identity provider, which may have changed
+// its mind since.
+const longestProvided = 12 * time.Hour
 
 // OpenSession begins a session of a user who has been authenticated. The text is only for
 // that user's browser.
@@ -119,7 +122,11 @@ func (s *Service) OpenSession(user string) (text string, c ConsoleSession, err e
 		}
 		at = time.Unix(cut+1, 0)
 	}
-	c = ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second), Expires: at.Add(s.o.Signer.valid).Truncate(time.Second)}
+	valid := s.o.Signer.valid
+	if s.ofProvider(s.dir.Load(), user) {
+		valid = min(valid, longestProvided)
+	}
+	c = ConsoleSession{ID: rand.Text(), User: user, Issued: at.Truncate(time.Second), Expires: at.Add(valid).Truncate(time.Second)}
 	text, err = s.o.Signer.seal(c)
 	return text, c, err
 }
@@ -138,10 +145,10 @@ func (s *Service) Session(text string) (ConsoleSession, error) {
 
 // RenewSession extends a session that has less than half of its time left to the full
 // time. It remains the same session, so that whatever ends it still does. The text is ""
-// if it is too early.
+// if it is too early, or if the identity provider has to be asked again.
 func (s *Service) RenewSession(c ConsoleSession) (text string, _ ConsoleSession, err error) {
 	now := time.Now()
-	if c.Expires.Sub(now) >= s.o.Signer.valid/2 {
+	if c.Expires.Sub(now) >= s.o.Signer.valid/2 || s.ofProvider(s.dir.Load(), c.User) {
 		return "", c, nil
 	}
 	c.Expires = now.Add(s.o.Signer.valid).Truncate(time.Second)

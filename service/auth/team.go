@@ -53,7 +53,7 @@ func (s *Service) CheckMember(ctx context.Context, name, password string) (creat
 	}
 	u := s.dir.Load().users[name]
 	if u == nil || u.hash == "" {
-		return true, nil
+		return true, s.checkLocalName(name)
 	}
 	same, err := s.passwords.check(ctx, u.hash, password)
 	if err == nil && !same {

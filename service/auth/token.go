@@ -97,7 +97,9 @@ func (s *Signer) Sign(user string, at time.Time) (string, error) {
 type Token struct {
 	User    string
 	Expires time.Time
-	Issued  time.Time // computed with the present validity, as a token does not contain it
+	Issued  time.Time // computed with the present validity, as a token of ours does not contain it
+
+	keys uint64 // the generation of the provider's keys that it was verified with; 0 for one of ours
 }
 
 // header returns the algorithm of a token's header, nil for any other form than that of Nacos.

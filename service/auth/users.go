@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -21,7 +22,7 @@ const maxName = 50
 
 // CreateUser adds a user without any role.
 func (s *Service) CreateUser(ctx context.Context, name, password string) error {
-	if err := checkUser(name, password); err != nil {
+	if err := cmp.Or(checkUser(name, password), s.checkLocalName(name)); err != nil {
 		return err
 	}
 	s.Fresh(ctx, 0) // the decision rests on this node's data
@@ -186,9 +187,10 @@ func (s *Service) AddRole(ctx context.Context, role, user string) error {
 	return stored(err)
 }
 
-// mayHaveRoles reports whether a user is known, or could be a user or a group of a directory.
+// mayHaveRoles reports whether a user is known, or could be a user or a group from outside.
 func (s *Service) mayHaveRoles(user string) bool {
-	return s.exists(s.dir.Load(), user) || s.o.Second != nil && strings.HasPrefix(user, groupPrefix)
+	return s.exists(s.dir.Load(), user) || s.hasGroups() && strings.HasPrefix(user, groupPrefix) ||
+		s.provider != nil && strings.HasPrefix(user, oidcPrefix) && Person(user) == user
 }
 
 // RemoveRole takes a role from a user, or from all users if user is blank. The last

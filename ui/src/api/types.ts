@@ -70,6 +70,8 @@ export interface Subscriber {
 
 export interface UserRow {
   username: string;
+  /** Of a user of the directory or the provider, at their last login. */
+  groups?: string[];
 }
 
 export interface RoleRow {

@@ -15,6 +15,7 @@ import { openPalette } from './keys';
 import { goLive, goSilent, link } from './live';
 import { PasswordDialog } from './password';
 import { caller, leaving, useMe } from './server';
+import { leaveToLogOut, ofProvider } from './sso';
 import { NamespaceSwitch } from './switcher';
 
 export function Logo() {
@@ -64,6 +65,7 @@ async function leave() {
     complain(error);
     return;
   }
+  if (ofProvider(caller.get()!.username)) return leaveToLogOut();
   location.hash = '';
   location.reload();
 }
@@ -80,7 +82,7 @@ function UserMenu({ onPassword }: { onPassword: () => void }) {
       <MenuItem icon={Settings} onSelect={() => go('/settings')}>{t.nav.settings}</MenuItem>
       {me.username && me.loginRequired && (
         <>
-          <MenuItem icon={UserRound} onSelect={onPassword}>{t.nav.password}</MenuItem>
+          {!ofProvider(me.username) && <MenuItem icon={UserRound} onSelect={onPassword}>{t.nav.password}</MenuItem>}
           <MenuItem icon={MonitorSmartphone} onSelect={() => go('/access/sessions')}>{t.access.sessions}</MenuItem>
           <MenuLine />
           <MenuItem icon={LogOut} onSelect={() => void leave()}>{t.nav.logOut}</MenuItem>

@@ -1,6 +1,7 @@
+import { KeyRound } from 'lucide-react';
 import { useEffect, useState, type ReactNode } from 'react';
 import { ApiError } from '../api/errors';
-import { logIn, setUp, type Me } from '../api/session';
+import { getMe, logIn, setUp, type Me } from '../api/session';
 import { useT } from '../i18n';
 import { errorText } from '../i18n/errors';
 import { change, settings } from '../lib/settings';
@@ -12,6 +13,7 @@ import { Field, Input, Password } from '../ui/field';
 import { Logo } from './header';
 import { usePasswordProblem } from './password';
 import { useServer } from './server';
+import { hasProvider, leaveToLogIn, logInBeside, ofProvider, onLoginBeside, outcome } from './sso';
 
 /** The card on an otherwise empty page. */
 function Entrance({ title, text, children }: { title: string; text?: string; children: ReactNode }) {
@@ -54,9 +56,32 @@ function useCountdown(): [number, (seconds: number) => void] {
   return [left, setLeft];
 }
 
-/** Name and password; used on the page of its own and over a page whose session ended. */
-export function LoginForm({ name = '', onDone }: { name?: string; onDone: (me: Me) => void }) {
+/** The way to the identity provider, above the form for local users. Over a page it opens another tab. */
+function SingleSignOn({ beside, onDone }: { beside: boolean; onDone: (me: Me) => void }) {
   const t = useT();
+  const keys = t.errorKeys as Record<string, string>;
+  const problem = !beside && Object.hasOwn(keys, outcome) && keys[outcome];
+  useEffect(() => (beside ? onLoginBeside(() => void getMe().then(onDone, () => undefined)) : undefined), [beside, onDone]);
+  return (
+    <>
+      {problem && (
+        <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">
+          {problem}
+        </p>
+      )}
+      <Button look="primary" icon={KeyRound} autoFocus onClick={beside ? logInBeside : leaveToLogIn} className="h-9 w-full">
+        {t.login.sso}
+      </Button>
+      <p className="flex items-center gap-3 text-xs text-fg-2 before:h-px before:flex-1 before:bg-line after:h-px after:flex-1 after:bg-line">{t.login.orLocal}</p>
+    </>
+  );
+}
+
+/** Name and password; used on the page of its own, without a name, and over a page whose session ended. */
+export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: Me) => void }) {
+  const t = useT();
+  const sso = hasProvider();
+  const name = was && !ofProvider(was) ? was : '';
   const [username, setUsername] = useState(name);
   const [password, setPassword] = useState('');
   const [problem, setProblem] = useState('');
@@ -84,8 +109,9 @@ export function LoginForm({ name = '', onDone }: { name?: string; onDone: (me: M
         void submit();
       }}
     >
+      {sso && <SingleSignOn beside={was !== undefined} onDone={onDone} />}
       <Field label={t.login.user}>
-        {(props) => <Input {...props} required autoFocus={!name} autoComplete="username" autoCapitalize="none" value={username} onChange={(event) => setUsername(event.target.value)} />}
+        {(props) => <Input {...props} required autoFocus={!name && !sso} autoComplete="username" autoCapitalize="none" value={username} onChange={(event) => setUsername(event.target.value)} />}
       </Field>
       <Field label={t.login.password}>
         {(props) => <Password {...props} required autoFocus={Boolean(name)} autoComplete="current-password" value={password} onChange={(event) => setPassword(event.target.value)} />}
@@ -95,7 +121,7 @@ export function LoginForm({ name = '', onDone }: { name?: string; onDone: (me: M
           {left > 0 ? t.login.wait(left) : problem}
         </p>
       )}
-      <Button look="primary" type="submit" busy={busy} disabled={left > 0} onClick={() => undefined} className="h-9 w-full">
+      <Button look={sso ? 'plain' : 'primary'} type="submit" busy={busy} disabled={left > 0} onClick={() => undefined} className="h-9 w-full">
         {t.login.logIn}
       </Button>
     </form>
@@ -104,9 +130,17 @@ export function LoginForm({ name = '', onDone }: { name?: string; onDone: (me: M
 
 export function LoginPage({ onDone }: { onDone: (me: Me) => void }) {
   const t = useT();
+  const has = useServer();
+  const [first, setFirst] = useState(false);
+  if (has.auth.setupNeeded && (first || !hasProvider())) return <SetupPage onDone={onDone} />;
   return (
     <Entrance title={t.login.title}>
       <LoginForm onDone={onDone} />
+      {has.auth.setupNeeded && (
+        <button type="button" className="mt-4 h-6 w-full text-xs text-fg-2 underline" onClick={() => setFirst(true)}>
+          {t.login.makeLocal}
+        </button>
+      )}
     </Entrance>
   );
 }
@@ -199,7 +233,7 @@ export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
   );
 }
 
-export function SetupPage({ onDone }: { onDone: (me: Me) => void }) {
+function SetupPage({ onDone }: { onDone: (me: Me) => void }) {
   const t = useT();
   return (
     <Entrance title={t.login.setup} text={t.login.setupText}>

@@ -12,10 +12,11 @@ import { Failure } from '../ui/states';
 import { Toasts } from '../ui/toast';
 import { client } from './client';
 import { goLive } from './live';
-import { LoginForm, LoginPage, SetupForm, SetupPage } from './login';
+import { LoginForm, LoginPage, SetupForm } from './login';
 import { router } from './router';
 import { beginWhere } from './namespace';
 import { caller, leaving, seenIn, server } from './server';
+import { announceLogin } from './sso';
 
 async function whoIsIt(): Promise<Me | undefined> {
   try {
@@ -31,6 +32,7 @@ async function findOut(): Promise<void> {
   server.set(has);
   if (me) beginWhere(seenIn(me));
   caller.set(me);
+  if (me) announceLogin();
 }
 
 function enter(me: Me): void {
@@ -92,7 +94,7 @@ function Inside() {
   if (problem) return <main><Failure error={problem} onRetry={() => setRound(round + 1)} /></main>;
   if (!has || gone) return null;
   if (me) return <RouterProvider router={router} />;
-  return has.auth.setupNeeded ? <SetupPage onDone={enter} /> : <LoginPage onDone={enter} />;
+  return <LoginPage onDone={enter} />;
 }
 
 export function Root() {

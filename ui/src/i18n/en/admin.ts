@@ -265,6 +265,7 @@ export const admin = {
     rolesOf: 'Show roles',
     permissionsOf: 'Show permissions',
     findUser: 'Find a user',
+    groups: (names: string) => `Has the roles of ${names}`,
     findRole: 'Find a role',
     createUser: 'New user',
     userCreated: (name: string) => `${name} created.`,

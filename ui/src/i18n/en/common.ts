@@ -115,6 +115,13 @@ export const common = {
   },
   errorKeys: {
     password: 'The name or the password is wrong.',
+    sso_down: 'The identity provider does not answer. Try again later, or log in as a local user.',
+    sso_busy: 'Too many people are logging in at once. Try again in a moment.',
+    sso_lapsed: 'This login took too long, or began in another tab or at another address. Try again, with cookies allowed.',
+    sso_denied: 'The identity provider has declined the login. Ask its administrator for access to this application.',
+    sso_refused: 'The identity provider and this server do not agree. Ask an administrator: the server’s log says why.',
+    sso_name: 'The identity provider knows you, but this server cannot take your account, usually as its name is in use. Ask an administrator: the audit log says why.',
+    sso_logout: 'You are logged out here. The identity provider does not answer, so your session there may go on: close the browser.',
     csrf: 'The request did not come from this page.',
     setup: 'From here the first administrator can only be made with the setup code of the server’s log.',
     exists: 'There is already one of that name.',

@@ -261,6 +261,7 @@ export const admin: Pick<Dictionary, 'overview' | 'doctor' | 'nodes' | 'switches
     rolesOf: '查看角色',
     permissionsOf: '查看权限',
     findUser: '查找用户',
+    groups: (names) => `继承以下组的角色：${names}`,
     findRole: '查找角色',
     createUser: '新建用户',
     userCreated: (name) => `已创建 ${name}。`,

@@ -3,6 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { KeyRound, Plus, Trash2, Users } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, createUser, deleteUser, listUsers, resetPassword } from '../../api/access';
+import type { UserRow } from '../../api/types';
 import { useAct } from '../../app/mutate';
 import { usePasswordProblem } from '../../app/password';
 import { useAddress, usePaging, useTyped } from '../../app/query';
@@ -44,6 +45,16 @@ function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
   );
 }
 
+function UserName({ user }: { user: UserRow }) {
+  const t = useT();
+  return (
+    <span className="block min-w-32 font-medium wrap-anywhere">
+      {user.username}
+      {user.groups && <span className="line-clamp-3 text-xs font-normal text-fg-2">{t.access.groups(user.groups.map((group) => `GROUP_${group}`).join(', '))}</span>}
+    </span>
+  );
+}
+
 export function UsersTab() {
   const t = useT();
   const me = useMe();
@@ -68,7 +79,7 @@ export function UsersTab() {
         query={query}
         rowKey={(row) => row.username}
         columns={[
-          { key: 'name', title: t.login.user, cell: (row) => <span className="block min-w-32 font-medium wrap-anywhere">{row.username}</span> },
+          { key: 'name', title: t.login.user, cell: (row) => <UserName user={row} /> },
           { key: 'roles', title: t.access.roles, width: '10rem', wide: true, cell: (row) => <Link to="/access/$name" params={{ name: 'roles' }} search={{ q: row.username }} className={`${linkLook} whitespace-nowrap`}>{t.access.rolesOf}</Link> },
           { key: 'explain', title: t.access.permissions, width: '12rem', narrow: '30%', cell: (row) => <button type="button" onClick={() => change({ user: row.username })} className={`${linkLook} text-left`}>{t.access.explainOf}</button> },
           {
@@ -80,7 +91,7 @@ export function UsersTab() {
             cell: (row) =>
               !why && (
                 <span className="inline-flex">
-                  <IconButton label={t.access.resetTitle(row.username)} icon={KeyRound} onClick={() => setDialog({ kind: 'reset', name: row.username })} />
+                  {!/^(OIDC|LDAP)_/.test(row.username) && <IconButton label={t.access.resetTitle(row.username)} icon={KeyRound} onClick={() => setDialog({ kind: 'reset', name: row.username })} />}
                   <IconButton label={t.access.deleteUser(row.username)} icon={Trash2} disabled={row.username === me.username} onClick={() => setDialog({ kind: 'delete', name: row.username })} />
                 </span>
               ),

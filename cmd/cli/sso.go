@@ -1,0 +1,40 @@
+package cli
+
+import (
+	"context"
+	"strings"
+	"time"
+)
+
+// wantsProvider reports whether a login goes to the server's identity provider: if it has one,
+// unless a local user is meant.
+func wantsProvider(ctx context.Context, c *Call, p *profile) (bool, error) {
+	local := Flag[bool](c, "create-admin") || p.User != "" && !strings.HasPrefix(p.User, "OIDC_")
+	if Flag[bool](c, "sso") {
+		if c.given("user") || Flag[bool](c, "create-admin") {
+			return false, Usagef("with --sso the identity provider says who you are: leave out --user and --create-admin")
+		}
+		local = false
+	}
+	if local {
+		return false, nil
+	}
+	if err := dial(c, *p, ""); err != nil {
+		return false, err
+	}
+	state, _ := c.Client.Users().Setup(ctx) // a server that does not tell is left to the login
+	return state.Provider() || Flag[bool](c, "sso"), nil
+}
+
+// loginAtProvider has the user log in with a browser, on any machine, and fills in the profile.
+func loginAtProvider(ctx context.Context, c *Call, p *profile) error {
+	l, err := c.Client.Users().LoginAtProvider(ctx, func(address, code string) {
+		c.Notef("Open %s in a browser, and enter or confirm the code %s there.", address, code)
+	})
+	if err != nil {
+		return err
+	}
+	p.User, p.Token, p.Expires = l.User, l.Token, l.Expires.Format(time.RFC3339)
+	c.Notef("Logged in as %s.", l.User)
+	return nil
+}

@@ -1,0 +1,56 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+const devicePath = "/v1/auth/oidc/device"
+
+// Login is a user with a token for [Options].
+type Login struct {
+	User    string
+	Token   string
+	Expires time.Time
+}
+
+// LoginAtProvider logs in at the server's identity provider, by the device flow. It has tell show
+// the user where to do that and with which code, and waits until they have, or until it lapses.
+func (u Users) LoginAtProvider(ctx context.Context, tell func(address, code string)) (Login, error) {
+	begun, err := Do[struct {
+		DeviceCode, UserCode, URL string
+		Interval                  int64 // seconds
+	}](ctx, u.c, http.MethodPost, devicePath, nil)
+	if err != nil {
+		return Login{}, err
+	}
+	tell(begun.URL, begun.UserCode)
+	const slower, patience = 5 * time.Second, 3 // RFC 8628 §3.5; failures in a row
+	interval := time.Duration(max(1, begun.Interval)) * time.Second
+	for failures := 0; ; {
+		select {
+		case <-ctx.Done():
+			return Login{}, ctx.Err()
+		case <-time.After(interval):
+		}
+		polled, err := Do[struct {
+			AccessToken, Username string
+			TokenTTL              int64 // seconds
+			SlowDown              bool
+		}](ctx, u.c, http.MethodPost, devicePath+"/token", url.Values{"deviceCode": {begun.DeviceCode}})
+		if failures++; err == nil {
+			failures = 0
+		}
+		switch {
+		case err != nil && (failures == patience || !errors.Is(err, ErrUnavailable)):
+			return Login{}, err
+		case polled.AccessToken != "":
+			return Login{polled.Username, polled.AccessToken, time.Now().Add(time.Duration(polled.TokenTTL) * time.Second)}, nil
+		case polled.SlowDown:
+			interval += slower
+		}
+	}
+}

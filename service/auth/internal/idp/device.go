@@ -1,0 +1,128 @@
+package idp
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"golang.org/x/oauth2"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+// The server relays the device flow (RFC 8628) call by call, so a command line needs neither the
+// secret nor a client of its own, and no node keeps anything. The library cannot do that: it
+// begins without the client's secret, and polls until the end.
+
+// Device is what a command line tells its user.
+type Device struct {
+	URL      string // where they log in, with the code in it if the provider offers that
+	UserCode string
+	Interval time.Duration // between polls
+}
+
+// The answers to a poll that comes before the login.
+var (
+	ErrPending  = errors.New("authorization_pending")
+	ErrSlowDown = errors.New("slow_down")
+)
+
+var errNoDevices = service.Errorf(service.BadParam, "the identity provider has no device flow: log in at the console and make a token")
+
+// BeginDevice begins the login of a command line.
+func (p *Provider) BeginDevice(ctx context.Context) (_ Device, a Attempt, _ error) {
+	d, err := p.within(ctx, p.o.KeysKept)
+	if err != nil {
+		return Device{}, a, err
+	}
+	if d.Device == "" {
+		return Device{}, a, errNoDevices
+	}
+	var begun oauth2.DeviceAuthResponse
+	a.Verifier = oauth2.GenerateVerifier() // Keycloak demands PKCE here too, if it does of browsers
+	err = p.post(ctx, d, d.Device, &begun, url.Values{
+		"scope":          {strings.Join(p.client(d, "").Scopes, " ")},
+		"code_challenge": {oauth2.S256ChallengeFromVerifier(a.Verifier)}, "code_challenge_method": {"S256"},
+	})
+	if err != nil {
+		return Device{}, a, err
+	}
+	if begun.DeviceCode == "" || begun.VerificationURI == "" {
+		return Device{}, a, p.Declined("no device_code", "its answer to the beginning of a device flow is not complete")
+	}
+	a.State, a.Expires = begun.DeviceCode, time.Now().Add(loginTime).Unix()
+	const usual, longest = 5, 60 // seconds
+	interval := min(cmp.Or(max(begun.Interval, 0), usual), longest)
+	return Device{URL: cmp.Or(begun.VerificationURIComplete, begun.VerificationURI), UserCode: begun.UserCode, Interval: time.Duration(interval) * time.Second}, a, nil
+}
+
+// PollDevice asks once who has logged in.
+func (p *Provider) PollDevice(ctx context.Context, a *Attempt) (Person, error) {
+	if time.Now().Unix() > a.Expires {
+		return Person{}, ErrLapsed
+	}
+	d, err := p.within(ctx, p.o.KeysKept)
+	if err != nil {
+		return Person{}, err
+	}
+	var tokens struct {
+		ID     string `json:"id_token"`
+		Access string `json:"access_token"`
+	}
+	err = p.post(ctx, d, d.Token, &tokens, url.Values{
+		"grant_type": {"urn:ietf:params:oauth:grant-type:device_code"}, "device_code": {a.State}, "code_verifier": {a.Verifier},
+	})
+	if err != nil {
+		return Person{}, err
+	}
+	return p.loggedIn(ctx, tokens.ID, tokens.Access, "")
+}
+
+// post sends a form as the client, and decodes the answer.
+func (p *Provider) post(ctx context.Context, d *published, at string, into any, form url.Values) error {
+	if !p.devices.allows() {
+		return errBusy
+	}
+	basic := p.client(d, "").Endpoint.AuthStyle == oauth2.AuthStyleInHeader
+	if form.Set("client_id", p.o.ClientID); !basic && p.o.ClientSecret != "" {
+		form.Set("client_secret", p.o.ClientSecret)
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, at, strings.NewReader(form.Encode()))
+	if err != nil {
+		return p.down(err)
+	}
+	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	req.Header.Set("Accept", "application/json")
+	if basic {
+		req.SetBasicAuth(url.QueryEscape(p.o.ClientID), url.QueryEscape(p.o.ClientSecret))
+	}
+	resp, err := p.o.HTTP.Do(req)
+	if err != nil {
+		return p.down(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return p.down(err)
+	}
+	var refusal struct {
+		Code        string `json:"error"`
+		Description string `json:"error_description"`
+	}
+	_ = json.Unmarshal(body, &refusal) // any other answer has no code
+	switch {
+	case refusal.Code == ErrPending.Error():
+		return ErrPending
+	case refusal.Code == ErrSlowDown.Error():
+		return ErrSlowDown
+	case refusal.Code != "" || resp.StatusCode != http.StatusOK || json.Unmarshal(body, into) != nil:
+		return p.failed(resp.StatusCode, refusal.Code, refusal.Description)
+	}
+	return nil
+}

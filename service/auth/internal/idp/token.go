@@ -1,0 +1,167 @@
+package idp
+
+import (
+	"cmp"
+	"context"
+	"crypto"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"github.com/go-jose/go-jose/v4"
+)
+
+// maxToken limits a token, in bytes.
+const maxToken = 32 << 10
+
+// algorithms are those with public keys: with any other, whoever can check a token can make one.
+//
+//nolint:gochecknoglobals // a table
+var algorithms = []jose.SignatureAlgorithm{
+	jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.ES512, jose.EdDSA,
+}
+
+// Person is whom a token is about: somebody, or a program.
+type Person struct {
+	Subject, Name   string
+	Groups          []string
+	Admin           bool
+	Issued, Expires time.Time
+}
+
+// claims is the payload of a token, or an object in it.
+type claims map[string]any
+
+func (c claims) text(name string) string {
+	s, _ := c[name].(string)
+	return s
+}
+
+func (c claims) time(name string) time.Time {
+	if f, ok := c[name].(float64); ok && f > 0 && f < 1<<40 {
+		return time.Unix(int64(f), 0)
+	}
+	return time.Time{}
+}
+
+func (c claims) object(name string) claims {
+	m, _ := c[name].(map[string]any)
+	return m
+}
+
+// list returns the texts of a claim, nil if it is absent. Some providers send a list of one as a text.
+func (c claims) list(name string) []string {
+	switch v := c[name].(type) {
+	case string:
+		return []string{v}
+	case []any:
+		all := []string{}
+		for _, x := range v {
+			if s, ok := x.(string); ok {
+				all = append(all, s)
+			}
+		}
+		return all
+	}
+	return nil
+}
+
+// person reads the name and the roles from the claims that Nacos reads, in its order, so that
+// nobody is an administrator here who is none there.
+func (p *Provider) person(c claims) Person {
+	var roles []string
+	for _, roles = range [][]string{
+		c.list(p.o.RolesClaim), c.object("realm_access").list("roles"), c.object("resource_access").object(p.o.ClientID).list("roles"), c.list("groups"),
+	} {
+		if roles != nil {
+			break
+		}
+	}
+	return Person{
+		Subject: c.text("sub"), Name: cmp.Or(c.text(p.o.NameClaim), c.text("preferred_username"), c.text("email"), c.text("sub")),
+		Groups: slices.Concat(roles, c.list("groups")), Admin: slices.Contains(roles, p.o.AdminRole),
+		Issued: c.time("iat"), Expires: c.time("exp"),
+	}
+}
+
+// Bearer returns whom the token of a call is about.
+func (p *Provider) Bearer(ctx context.Context, token string) (Person, error) {
+	c, err := p.verify(ctx, token, func(c claims) bool { return p.o.AnyAudience || p.ours(c) }, p.refuse)
+	if err != nil {
+		return Person{}, err
+	}
+	if strings.HasPrefix(c.text("nonce"), noncePrefix) { // a logout has it in a URL
+		return Person{}, p.refuse("use", "it is the ID token of a login at the console")
+	}
+	return p.person(c), nil
+}
+
+// ours reports whether a token is for this server, or was issued to its client.
+func (p *Provider) ours(c claims) bool {
+	return slices.Contains(c.list("aud"), p.o.ClientID) || cmp.Or(c.text("azp"), c.text("client_id")) == p.o.ClientID
+}
+
+// verify returns the claims of a valid token. What can be refused without a key is refused first,
+// so that it neither costs a signature nor has the keys read.
+func (p *Provider) verify(ctx context.Context, token string, meant func(claims) bool, refuse func(reason, detail string) error) (claims, error) {
+	if len(token) > maxToken {
+		return nil, refuse("form", fmt.Sprintf("it has more than %d bytes", maxToken))
+	}
+	jws, err := jose.ParseSignedCompact(token, algorithms)
+	if e, ok := errors.AsType[*jose.ErrUnexpectedSignatureAlgorithm](err); ok {
+		return nil, refuse("algorithm", fmt.Sprintf("it has %q, and needs one with a public key", e.Got))
+	}
+	var c claims
+	if err != nil || json.Unmarshal(jws.UnsafePayloadWithoutVerification(), &c) != nil {
+		return nil, refuse("form", "it is no signed JWT")
+	}
+	switch {
+	case !sameIssuer(c.text("iss"), p.o.Issuer):
+		return nil, refuse("issuer", fmt.Sprintf("%q is expected, and it has %q", p.o.Issuer, c.text("iss")))
+	case !meant(c):
+		return nil, refuse("audience", fmt.Sprintf("%q is expected, and it has %q for the client %q", p.o.ClientID, c.list("aud"), c.text("azp")))
+	case c.text("sub") == "" || c.time("iat").IsZero() || c.time("exp").IsZero():
+		return nil, refuse("claims", "it needs sub, iat and exp")
+	case c.time("exp").Before(time.Now()):
+		return nil, refuse("expired", "it has expired at "+c.time("exp").UTC().Format(time.RFC3339))
+	}
+	head := &jws.Signatures[0].Header
+	signed := func(d *published) error {
+		config := &oidc.Config{SkipClientIDCheck: true, SupportedSigningAlgs: []string{head.Algorithm}}
+		_, err := oidc.NewVerifier(c.text("iss"), &oidc.StaticKeySet{PublicKeys: d.keysFor(head)}, config).Verify(ctx, token)
+		return err
+	}
+	known := p.known.Load()
+	if len(known.keysFor(head)) == 0 || head.KeyID == "" && signed(known) != nil { // the provider may have a new key
+		if known, err = p.refresh(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if len(known.keysFor(head)) == 0 {
+		return nil, refuse("key", fmt.Sprintf("the provider has no key %q for %s", head.KeyID, head.Algorithm))
+	}
+	if err := signed(known); err != nil {
+		if c.time("nbf").After(time.Now()) {
+			return nil, refuse("time", "it is not valid yet: compare the clocks")
+		}
+		return nil, refuse("signature", err.Error())
+	}
+	return c, nil
+}
+
+// keysFor returns the keys that may have signed a token. d may be nil.
+func (d *published) keysFor(head *jose.Header) (keys []crypto.PublicKey) {
+	if d == nil {
+		return nil
+	}
+	for i := range d.keys {
+		if k := &d.keys[i]; (head.KeyID == "" || k.KeyID == head.KeyID) && (k.Algorithm == "" || k.Algorithm == head.Algorithm) {
+			keys = append(keys, k.Key)
+		}
+	}
+	return keys
+}

@@ -1,0 +1,137 @@
+package auth
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-ldap/ldap/v3"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+// member is what a directory says of a user whose password is right.
+type member struct {
+	outsider
+
+	name string
+	// own is set if the name is spelled as the directory has it. Directories ignore case and
+	// spaces, and one person must not have their groups under many names.
+	own bool
+	err error // why the groups are not complete
+}
+
+// groupRules are the options about groups, parsed.
+type groupRules struct {
+	base, admins *ldap.DN // nil if not set
+}
+
+func parseGroupRules(o *LDAPOptions) (r groupRules, err error) {
+	if o.GroupBase != "" {
+		if r.base, err = ldap.ParseDN(o.GroupBase); err != nil {
+			return r, fmt.Errorf("pharos.auth.ldap.group.base: %w", err)
+		}
+	}
+	if o.AdminGroup != "" {
+		if r.admins, err = ldap.ParseDN(o.AdminGroup); err != nil {
+			return r, fmt.Errorf("pharos.auth.ldap.group.admin needs a DN such as cn=admins,ou=groups,dc=example,dc=org: %w", err)
+		}
+	}
+	if o.GroupFilter != "" {
+		filter := groupFilter(o.GroupFilter, "cn=a", "a")
+		if _, err = ldap.CompileFilter(filter); err != nil || filter == o.GroupFilter {
+			return r, fmt.Errorf("pharos.auth.ldap.group.filter: %q is no filter with {dn} or {user}, such as (member={dn})", o.GroupFilter)
+		}
+	}
+	return r, nil
+}
+
+func groupFilter(pattern, dn, user string) string {
+	return strings.NewReplacer("{dn}", ldap.EscapeFilter(dn), "{user}", ldap.EscapeFilter(user)).Replace(pattern)
+}
+
+// describe returns a user with their groups. c is bound as the user.
+func (l *LDAP) describe(c *ldap.Conn, user string, entry *ldap.Entry) member {
+	spelled := entry.GetEqualFoldAttributeValue(l.o.Attribute)
+	m := member{name: ldapPrefix + user, own: spelled == user || !l.o.CaseSensitive && strings.ToLower(spelled) == user}
+	groups := entry.GetEqualFoldAttributeValues(l.o.GroupAttribute)
+	if m.own && l.o.GroupFilter != "" {
+		var found []string
+		found, m.err = l.searchGroups(c, groupFilter(l.o.GroupFilter, entry.DN, spelled))
+		groups = append(groups, found...)
+	}
+	for _, text := range groups {
+		dn, err := ldap.ParseDN(text)
+		if err != nil || len(dn.RDNs) == 0 || len(dn.RDNs[0].Attributes) == 0 {
+			continue
+		}
+		m.Admin = m.Admin || l.groups.admins != nil && l.groups.admins.EqualFold(dn)
+		if l.groups.base == nil || l.groups.base.AncestorOfFold(dn) {
+			m.Groups = append(m.Groups, dn.RDNs[0].Attributes[0].Value)
+		}
+	}
+	return m
+}
+
+// searchGroups returns the DNs of the groups that match a filter.
+func (l *LDAP) searchGroups(c *ldap.Conn, filter string) (all []string, _ error) {
+	if err := c.Bind(l.o.BindDN, l.o.BindPassword); err != nil {
+		return nil, err
+	}
+	base := l.o.GroupBase
+	if base == "" {
+		base = l.o.BaseDN
+	}
+	res, err := c.Search(ldap.NewSearchRequest(base, ldap.ScopeWholeSubtree, ldap.NeverDerefAliases,
+		maxGroups, int(l.o.Timeout.Seconds()), false, filter, []string{"dn"}, nil))
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range res.Entries {
+		all = append(all, e.DN)
+	}
+	return all, nil
+}
+
+// second checks a password with the second authenticator, and stores the groups of LDAP. If they
+// cannot be read or stored, the login fails only if the user would keep rights that they may have lost.
+func (s *Service) second(ctx context.Context, user, password string) (string, error) {
+	l, ok := s.o.Second.(*LDAP)
+	if !ok || s.dir.outsiders == nil {
+		return s.o.Second.Authenticate(ctx, user, password)
+	}
+	m, err := l.login(ctx, user, password)
+	if err != nil {
+		return "", err
+	}
+	if Person(m.name) != m.name {
+		return "", ErrAnonymous
+	}
+	if !m.own {
+		if s.dir.outsiders.Get(m.name) == nil {
+			return m.name, nil
+		}
+		m.outsider = outsider{} // the directory has changed the spelling
+	}
+	if err = m.err; err == nil {
+		ctx, cancel := context.WithTimeout(ctx, freshTime)
+		defer cancel()
+		err = s.admit(ctx, m.name, m.outsider)
+	}
+	if err != nil && s.hasMore(m.name, &m.outsider) {
+		return "", service.Wrap(service.Unavailable, err, "the groups of the user cannot be read or stored: try again")
+	}
+	if err != nil {
+		s.o.Log.Warn("a user of the directory has logged in without their groups", "user", m.name, "error", err)
+	}
+	return m.name, nil
+}
+
+// hasMore reports whether what is stored of a user gives them a right that o does not.
+func (s *Service) hasMore(name string, o *outsider) bool {
+	old, d := s.dir.outsiders.Get(name), s.dir.Load()
+	return old != nil && (old.Admin && !o.Admin || slices.ContainsFunc(old.Groups, func(g string) bool {
+		return d.users[groupPrefix+g] != nil && !slices.Contains(o.Groups, g)
+	}))
+}

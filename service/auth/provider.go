@@ -1,0 +1,104 @@
+package auth
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth/internal/idp"
+)
+
+// OIDCOptions name an identity provider, this server as its client, and the claims that matter.
+type OIDCOptions = idp.Options
+
+// everyone is the group that all users of the provider are in.
+const everyone = "everyone"
+
+// callTime limits how long a call with a new token waits for keys and for the log. SDKs give up
+// after three seconds.
+const callTime = 2500 * time.Millisecond
+
+// FollowProvider keeps the keys of the identity provider fresh until ctx ends.
+func (s *Service) FollowProvider(ctx context.Context) error {
+	if s.provider == nil {
+		return nil
+	}
+	if !s.dir.Load().staffed() {
+		s.o.Log.Warn("unlike in Nacos, users and programs of the identity provider have no rights until they or their groups have a role: see docs/sso.md",
+			"all_of_them", groupPrefix+everyone, "administrators", s.o.OIDC.AdminRole)
+	}
+	return s.provider.Run(ctx)
+}
+
+// staffed reports whether any group or user of the provider has a role.
+func (d *directory) staffed() bool {
+	for name, u := range d.users {
+		if u.hash == "" && (strings.HasPrefix(name, groupPrefix) || strings.HasPrefix(name, oidcPrefix)) {
+			return true
+		}
+	}
+	return false
+}
+
+// ofProvider reports whether a name is that of somebody whom the provider has vouched for.
+func (s *Service) ofProvider(d *directory, name string) bool {
+	if s.provider == nil || !strings.HasPrefix(name, oidcPrefix) {
+		return false
+	}
+	u := d.derived[name]
+	return u != nil && u.maker == nil
+}
+
+// providedName returns the name of the provider's user here. One that Nacos's columns cannot hold
+// ends in a digest.
+func providedName(theirs string) (string, error) {
+	if theirs != strings.TrimSpace(theirs) || strings.ContainsFunc(theirs, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return "", service.Errorf(service.Forbidden, "the provider's name for this user has hidden characters: change it there").Keyed(keyName)
+	}
+	const digest = len("~12345678")
+	name := []rune(oidcPrefix + theirs)
+	if len(name) > maxName {
+		return fmt.Sprintf("%s~%.4x", string(name[:maxName-digest]), sha256.Sum256([]byte(theirs))), nil
+	}
+	return string(name), nil
+}
+
+func (s *Service) admitPerson(ctx context.Context, name string, who *idp.Person) error {
+	return s.admit(ctx, name, outsider{
+		Subject: who.Subject, Groups: append(who.Groups, everyone), Admin: who.Admin, Since: min(who.Issued.Unix(), time.Now().Unix()),
+	})
+}
+
+// verify checks a token that is not remembered: one of ours, or one of the provider.
+//
+//nolint:contextcheck,nolintlint // Token has no context, so callTime limits it; contextcheck reads this line itself
+func (s *Service) verify(token string) (Token, error) {
+	if s.provider == nil || header(token) != nil {
+		return s.o.Signer.Verify(token)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), callTime)
+	defer cancel()
+	keys := s.provider.Generation()
+	who, err := s.provider.Bearer(ctx, token)
+	if err != nil {
+		return Token{}, err
+	}
+	t := Token{Expires: who.Expires, Issued: who.Issued, keys: keys}
+	if t.User, err = providedName(who.Name); err != nil {
+		return Token{}, err
+	}
+	if s.dir.Load().revoked(t) { // it must not bring back a user who was deleted
+		return Token{}, ErrExpired
+	}
+	return t, s.admitPerson(ctx, t.User, &who)
+}
+
+// outdated reports whether a remembered token of the provider has to be verified again, which also
+// logs why it is refused.
+func (s *Service) outdated(t Token, now time.Time) bool {
+	return t.keys != 0 && (t.keys != s.provider.Generation() || !t.live(now) || !s.ofProvider(s.dir.Load(), t.User))
+}

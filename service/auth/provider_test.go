@@ -1,0 +1,267 @@
+package auth
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/test/sso"
+	"github.com/pharos-registry/pharos/test/wait"
+)
+
+// outside is a service that keeps records, with a count of their writes.
+type outside struct {
+	*Service
+
+	db     *persistence.DB
+	writes atomic.Int64
+	away   atomic.Bool // records cannot be written
+}
+
+func openOutside(tb testing.TB, o Options) *outside {
+	tb.Helper()
+	x := &outside{}
+	_, x.db = open(tb)
+	o.Store, o.Write, o.Signer, o.Log = x.db, x.db.Apply, signer(tb), slog.New(slog.DiscardHandler)
+	o.Records = doctable.Store{DB: x.db, Log: o.Log, Registry: &doctable.Registry{}, Write: func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		if x.writes.Add(1); x.away.Load() {
+			return persistence.Result{}, service.Errorf(service.Unavailable, "no leader")
+		}
+		return x.db.Apply(ctx, op)
+	}}
+	var err error
+	if x.Service, err = New(tb.Context(), o); err != nil {
+		tb.Fatal(err)
+	}
+	var loop sync.WaitGroup
+	loop.Go(func() { _ = x.FollowProvider(tb.Context()) })
+	tb.Cleanup(loop.Wait)
+	return x
+}
+
+func withProvider(tb testing.TB, change func(*OIDCOptions)) (*outside, *sso.Provider) {
+	tb.Helper()
+	p := sso.Start(tb)
+	o := &OIDCOptions{
+		Issuer: p.URL + "/", ClientID: sso.Client, ClientSecret: sso.Secret, NameClaim: "login", RolesClaim: "roles", AdminRole: "nacos-admin",
+		KeysKept: time.Hour, HTTP: p.Client(),
+	}
+	if change != nil {
+		change(o)
+	}
+	x := openOutside(tb, Options{OIDC: o})
+	wait.Eventually(tb, func() error { // the keys are known from then on
+		_, _, err := x.BeginLogin(tb.Context(), "", "")
+		return err
+	})
+	return x, p
+}
+
+// accepts returns the user of a token. On a busy machine a call may run out of time, and is repeated.
+func (x *outside) accepts(tb testing.TB, token string) (user string) {
+	tb.Helper()
+	var err error
+	wait.True(tb, "a verdict", func() bool {
+		user, err = x.Token(token)
+		return !service.Is(err, service.Unavailable)
+	})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	return user
+}
+
+func TestClaimsOfTheProvider(t *testing.T) {
+	t.Parallel()
+	s, p := withProvider(t, nil)
+	admin, long := []string{"nacos-admin"}, strings.Repeat("é", 46)
+	for user, c := range map[string]struct {
+		claims       sso.Claims
+		name, groups string
+		admin        bool
+	}{
+		"nacos":  {nil, "OIDC_nacos", "everyone", false},
+		"named":  {sso.Claims{"login": "chosen"}, "OIDC_chosen", "everyone", false},
+		"mail":   {sso.Claims{"preferred_username": nil, "email": "a@example.com"}, "OIDC_a@example.com", "everyone", false},
+		"robot":  {sso.Claims{"preferred_username": nil, "aud": "account", "azp": sso.Client}, "OIDC_id of robot", "everyone", false},
+		"roles":  {sso.Claims{"roles": admin, "groups": []any{"devs", 7, long}}, "OIDC_roles", "devs everyone nacos-admin", true},
+		"one":    {sso.Claims{"roles": "devs"}, "OIDC_one", "devs everyone", false},
+		"realm":  {sso.Claims{"realm_access": sso.Claims{"roles": admin}}, "OIDC_realm", "everyone nacos-admin", true},
+		"client": {sso.Claims{"resource_access": sso.Claims{sso.Client: sso.Claims{"roles": admin}}}, "OIDC_client", "everyone nacos-admin", true},
+		"other":  {sso.Claims{"resource_access": sso.Claims{"wiki": sso.Claims{"roles": admin}}}, "OIDC_other", "everyone", false},
+		"groups": {sso.Claims{"groups": admin}, "OIDC_groups", "everyone nacos-admin", true},
+		"behind": {sso.Claims{"roles": []string{}, "groups": admin}, "OIDC_behind", "everyone nacos-admin", false},
+	} {
+		name := s.accepts(t, p.Token(user, c.claims))
+		if groups := strings.Join(s.GroupsOf(name), " "); name != c.name || groups != c.groups || s.IsAdmin(name) != c.admin {
+			t.Errorf("%s: %s in %s, administrator: %t", user, name, groups, s.IsAdmin(name))
+		}
+	}
+	first, second := s.accepts(t, p.Token(long+"1", nil)), s.accepts(t, p.Token(long+"2", nil))
+	if err := errors.Join(s.AddRole(t.Context(), "r", first), s.Logout(t.Context(), second)); err != nil || first == second {
+		t.Errorf("long names become %s and %s: %v", first, second, err)
+	}
+}
+
+func TestProviderMakesNoLocalUser(t *testing.T) {
+	t.Parallel()
+	s, p := withProvider(t, nil)
+	ctx := t.Context()
+	for _, name := range []string{"OIDC_li", "oidc_rené"} { // of the time before the provider
+		if err := s.commit(ctx, persistence.CreateUser{Name: name, Password: shippedHash}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	s.accepts(t, p.Token("ann", nil))
+	for name, subject := range map[string]string{"li": "1", "LI": "2", "Rene": "3", "ann": "4", "Ann": "5", "ann ": "6", "a\u200bnn": "7", "ann (token ci)": "8"} {
+		if user, err := s.Token(p.Token(name, sso.Claims{"sub": subject})); !service.Is(err, service.Forbidden) {
+			t.Errorf("%q is %q: %v", name, user, err)
+		}
+	}
+	for _, name := range []string{"OIDC_bob", "oidc_ann", "GROUP_devs", "Gröup_devs"} {
+		if err := s.CreateUser(ctx, name, password); !service.Is(err, service.BadParam) {
+			t.Errorf("the local user %s: %v", name, err)
+		}
+	}
+	if _, err := s.Login(ctx, "OIDC_ann", password, ""); !service.Is(err, service.Unauthorized) {
+		t.Errorf("with a password: %v", err)
+	}
+}
+
+func TestNewestGroupsHold(t *testing.T) {
+	t.Parallel()
+	s, p := withProvider(t, nil)
+	ctx, dev := t.Context(), Resource{Namespace: "dev", Group: "G", Kind: Config, Name: "d"}
+	if err := errors.Join(s.AddRole(ctx, "r", "GROUP_devs"), s.AddPermission(ctx, "r", "dev:*:*", "r")); err != nil {
+		t.Fatal(err)
+	}
+	before := sso.Claims{"groups": []string{"devs"}, "iat": time.Now().Add(-time.Minute).Unix()}
+	old, unseen, fresh := p.Token("ann", before), p.Token("ann", before), p.Token("ann", nil)
+	if err := s.Authorize(s.accepts(t, old), dev, Read); err != nil {
+		t.Fatalf("by her group: %v", err)
+	}
+	for _, token := range slices.Repeat([]string{fresh, old, unseen, p.Token("ann", nil)}, 3) {
+		if s.Authorize(s.accepts(t, token), dev, Read) == nil {
+			t.Error("she has the rights of a group that she has left")
+		}
+	}
+	if n := s.writes.Load(); n != 2 {
+		t.Errorf("%d writes for one change of groups", n)
+	}
+	s.away.Store(true)
+	s.accepts(t, p.Token("ann", nil))
+	s.away.Store(false)
+
+	if err := s.RemoveUser(ctx, "OIDC_ann"); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Token(fresh); !errors.Is(err, ErrExpired) || len(s.Users("", false)) > 0 {
+		t.Errorf("the token of a deleted user: %v, with the users %v", err, s.Users("", false))
+	}
+	s.accepts(t, p.Token("ann", sso.Claims{"sub": "her successor", "iat": time.Now().Unix() + 2}))
+}
+
+func TestKeysRotate(t *testing.T) {
+	t.Parallel()
+	s, p := withProvider(t, nil)
+	old := p.Token("ann", nil)
+	s.accepts(t, old)
+	key := p.Rotate()
+	s.accepts(t, p.Token("ann", nil))
+	s.accepts(t, old)
+
+	p.Withdraw()
+	began, reads := time.Now(), p.KeyReads.Load()
+	var callers sync.WaitGroup
+	for i := range 50 {
+		key.KeyID = strings.Repeat("k", i+1)
+		token := p.Sign(jose.SigningKey{Algorithm: jose.RS256, Key: key}, "ann", nil)
+		callers.Go(func() {
+			if _, err := s.Token(token); err == nil {
+				t.Error("a token with an unknown key is accepted")
+			}
+		})
+	}
+	callers.Wait()
+	if n, most := p.KeyReads.Load()-reads, int64(time.Since(began).Seconds())+1; n > most {
+		t.Errorf("the keys were read %d times, more than once a second", n)
+	}
+	wait.True(t, "the refusal of a remembered token whose key is gone", func() bool {
+		_, err := s.Token(old)
+		return service.Is(err, service.Unauthorized)
+	})
+
+	p.Down.Store(true)
+	key.KeyID = "next"
+	if _, err := s.Token(p.Sign(jose.SigningKey{Algorithm: jose.RS256, Key: key}, "ann", nil)); !service.Is(err, service.Unavailable) {
+		t.Errorf("a new key while the provider is down: %v", err)
+	}
+	s.accepts(t, p.Token("bob", nil))
+}
+
+func TestLenientSettings(t *testing.T) {
+	t.Parallel()
+	s, p := withProvider(t, func(o *OIDCOptions) { o.AnyAudience, o.NoNonce = true, true })
+	s.accepts(t, p.Token("ann", sso.Claims{"aud": "wiki"}))
+	for name, c := range map[string]struct {
+		claims sso.Claims
+		works  bool
+	}{
+		"no nonce":         {sso.Claims{"nonce": nil}, true},
+		"another nonce":    {sso.Claims{"nonce": "n"}, false},
+		"another audience": {sso.Claims{"aud": "wiki"}, false},
+	} {
+		at, ticket, err := s.BeginLogin(t.Context(), "http://console/callback", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		back, _ := url.Parse(p.LogIn(at, "ann", c.claims))
+		if _, err := s.FinishLogin(t.Context(), Callback{Ticket: ticket, State: back.Query().Get("state"), Code: back.Query().Get("code")}); c.works != (err == nil) {
+			t.Errorf("a login with %s: %v", name, err)
+		}
+		if _, err := s.Session(ticket); err == nil {
+			t.Error("a ticket is taken for a session")
+		}
+	}
+}
+
+func TestProviderIsAskedAgain(t *testing.T) {
+	t.Parallel()
+	s, p := withProvider(t, nil)
+	s.o.Signer.valid = 1000 * time.Hour
+	_, c, err := s.OpenSession(s.accepts(t, p.Token("ann", nil)))
+	if err != nil || c.Expires.Sub(c.Issued) != longestProvided {
+		t.Fatalf("%+v, %v", c, err)
+	}
+	if text, _, err := s.RenewSession(c); text != "" || err != nil {
+		t.Errorf("the session is extended: %v", err)
+	}
+}
+
+// What a call with a remembered token of the provider pays, as large as those of Keycloak.
+func BenchmarkProviderToken(b *testing.B) {
+	s, p := withProvider(b, nil)
+	if err := errors.Join(s.AddRole(b.Context(), "r", "GROUP_devs"), s.AddPermission(b.Context(), "r", "dev:*:*", "r")); err != nil {
+		b.Fatal(err)
+	}
+	token := p.Token("ann", sso.Claims{"groups": []string{"devs"}, "more": strings.Repeat("x", 600)})
+	s.accepts(b, token)
+	b.ReportAllocs()
+	for b.Loop() {
+		if user, err := s.Token(token); err != nil || s.Authorize(user, Resource{Namespace: "dev", Group: "G", Kind: Config, Name: "d"}, Read) != nil {
+			b.Fatal(err)
+		}
+	}
+}

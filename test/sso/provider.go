@@ -1,0 +1,197 @@
+// Package sso has a small identity provider for tests. It refuses what a real one does: a wrong
+// secret, redirect URI or verifier, and a code that was used before.
+package sso
+
+import (
+	"crypto/rand"
+	"crypto/rsa"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+	"golang.org/x/oauth2"
+)
+
+// The client that the provider knows.
+const (
+	Client = "pharos"
+	Secret = "hidden client/secret+1"
+)
+
+// Claims are the payload of a token. A claim that is nil is left out.
+type Claims map[string]any
+
+// Provider is an identity provider on loopback.
+type Provider struct {
+	*httptest.Server
+
+	Down     atomic.Bool  // it answers 503
+	KeyReads atomic.Int64 // how often its keys were fetched
+
+	tb     testing.TB
+	mu     sync.Mutex        // guards the following fields
+	keys   []jose.JSONWebKey // the last one signs
+	grants map[string]*grant // by code
+}
+
+// grant is a login that has begun.
+type grant struct {
+	asked url.Values
+	who   Claims // nil until somebody has logged in
+}
+
+// Start starts a provider with one key. It ends with the test.
+func Start(tb testing.TB) *Provider {
+	tb.Helper()
+	p := &Provider{tb: tb, grants: map[string]*grant{}}
+	p.Rotate()
+	p.Server = httptest.NewServer(http.HandlerFunc(p.serve))
+	tb.Cleanup(p.Close)
+	return p
+}
+
+// Rotate signs with a new key from here on, and returns it.
+func (p *Provider) Rotate() jose.JSONWebKey {
+	private, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		p.tb.Fatal(err)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.keys = append(p.keys, jose.JSONWebKey{Key: private, KeyID: rand.Text(), Algorithm: "RS256", Use: "sig"})
+	return p.keys[len(p.keys)-1]
+}
+
+// Withdraw forgets all keys but the one that signs.
+func (p *Provider) Withdraw() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.keys = p.keys[len(p.keys)-1:]
+}
+
+// Token returns a token of a user that is valid, unless the claims say otherwise.
+func (p *Provider) Token(user string, c Claims) string {
+	p.mu.Lock()
+	key := p.keys[len(p.keys)-1]
+	p.mu.Unlock()
+	return p.Sign(jose.SigningKey{Algorithm: jose.RS256, Key: key}, user, c)
+}
+
+// Sign is Token with any key.
+func (p *Provider) Sign(key jose.SigningKey, user string, c Claims) string {
+	now := time.Now()
+	all := Claims{"iss": p.URL, "aud": Client, "sub": "id of " + user, "preferred_username": user, "iat": now.Unix(), "exp": now.Add(time.Hour).Unix(), "jti": rand.Text()}
+	maps.Copy(all, c)
+	maps.DeleteFunc(all, func(_ string, v any) bool { return v == nil })
+	payload, err := json.Marshal(all)
+	if err != nil {
+		p.tb.Fatal(err)
+	}
+	signer, err := jose.NewSigner(key, (&jose.SignerOptions{}).WithType("JWT"))
+	if err != nil {
+		p.tb.Fatal(err)
+	}
+	signed, err := signer.Sign(payload)
+	if err != nil {
+		p.tb.Fatal(err)
+	}
+	text, _ := signed.CompactSerialize() // it has one signature
+	return text
+}
+
+// LogIn is a user at the address that a server has sent their browser to. It returns the callback.
+func (p *Provider) LogIn(at, user string, c Claims) string {
+	u, err := url.Parse(at)
+	if err != nil {
+		p.tb.Fatal(err)
+	}
+	asked, code := u.Query(), rand.Text()
+	if !strings.HasPrefix(at, p.URL+"/authorize?") || asked.Get("response_type") != "code" || asked.Get("client_id") != Client || !strings.Contains(asked.Get("scope"), "openid") {
+		p.tb.Fatalf("the provider refuses %s", at)
+	}
+	p.mu.Lock()
+	p.grants[code] = &grant{asked: asked}
+	p.mu.Unlock()
+	p.Confirm(code, user, c)
+	return asked.Get("redirect_uri") + "?" + url.Values{"code": {code}, "state": {asked.Get("state")}}.Encode()
+}
+
+// Confirm is a user who enters the code of a device.
+func (p *Provider) Confirm(code, user string, c Claims) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	g := p.grants[code]
+	g.who = Claims{"sub": "id of " + user, "preferred_username": user, "nonce": g.asked.Get("nonce")}
+	maps.Copy(g.who, c)
+}
+
+func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
+	status, answer := p.answer(r)
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(answer)
+}
+
+func refusal(code string) (status int, answer any) { return http.StatusBadRequest, Claims{"error": code} }
+
+func (p *Provider) answer(r *http.Request) (status int, answer any) {
+	id, secret, _ := r.BasicAuth()
+	switch {
+	case p.Down.Load():
+		return http.StatusServiceUnavailable, "down"
+	case r.URL.Path == "/.well-known/openid-configuration":
+		return http.StatusOK, Claims{
+			"issuer": p.URL, "authorization_endpoint": p.URL + "/authorize", "token_endpoint": p.URL + "/token", "jwks_uri": p.URL + "/keys",
+			"device_authorization_endpoint": p.URL + "/device", "end_session_endpoint": p.URL + "/logout?realm=a",
+		}
+	case r.URL.Path == "/keys":
+		p.KeyReads.Add(1)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		keys := []any{Claims{"kty": "unknown"}}
+		for _, k := range p.keys {
+			keys = append(keys, k.Public())
+		}
+		return http.StatusOK, Claims{"keys": keys}
+	case r.Method != http.MethodPost || r.ParseForm() != nil || id != Client || secret != url.QueryEscape(Secret):
+		return http.StatusUnauthorized, Claims{"error": "invalid_client"}
+	case r.URL.Path == "/device":
+		code := rand.Text()
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.grants[code] = &grant{asked: r.PostForm}
+		return http.StatusOK, Claims{"device_code": "of " + code, "user_code": code, "verification_uri": p.URL + "/confirm", "expires_in": 600, "interval": 1}
+	}
+	return p.exchange(r.PostForm)
+}
+
+func (p *Provider) exchange(form url.Values) (status int, answer any) {
+	code := form.Get("code")
+	if form.Get("grant_type") == "urn:ietf:params:oauth:grant-type:device_code" {
+		code = strings.TrimPrefix(form.Get("device_code"), "of ")
+	}
+	var g grant
+	p.mu.Lock()
+	if known := p.grants[code]; known != nil {
+		if g = *known; g.who != nil {
+			delete(p.grants, code)
+		}
+	}
+	p.mu.Unlock()
+	switch {
+	case g.asked.Get("code_challenge_method") != "S256", g.asked.Get("code_challenge") != oauth2.S256ChallengeFromVerifier(form.Get("code_verifier")),
+		g.asked.Get("redirect_uri") != form.Get("redirect_uri"):
+		return refusal("invalid_grant")
+	case g.who == nil:
+		return refusal("authorization_pending")
+	}
+	return http.StatusOK, Claims{"token_type": "Bearer", "access_token": "opaque", "id_token": p.Token("", g.who)}
+}
