@@ -4,12 +4,14 @@ import (
 	"context"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/auth"
 )
 
 // wantsProvider reports whether a login goes to the server's identity provider: if it has one,
 // unless a local user is meant.
 func wantsProvider(ctx context.Context, c *Call, p *profile) (bool, error) {
-	local := Flag[bool](c, "create-admin") || p.User != "" && !strings.HasPrefix(p.User, "OIDC_")
+	local := Flag[bool](c, "create-admin") || p.User != "" && !strings.HasPrefix(p.User, "OIDC_") || auth.IsNamed(c.Getenv("PHAROS_PASSWORD"))
 	if Flag[bool](c, "sso") {
 		if c.given("user") || Flag[bool](c, "create-admin") {
 			return false, Usagef("with --sso the identity provider says who you are: leave out --user and --create-admin")
