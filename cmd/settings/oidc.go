@@ -20,10 +20,10 @@ type OIDC struct {
 	StrictAudience bool          // strict-audience-validation
 	CAFile         string        // pharos.auth.oidc.ca
 
-	validation   string        // token-validation-method: Nacos checks JWTs whatever it says
-	autoCreate   bool          // auto-create-user: Nacos does not read it
-	judge        string        // authorization-endpoint: refused
-	judgeTimeout time.Duration // authorization-timeout-ms
+	Validation   string        // token-validation-method: Nacos checks JWTs whatever it says
+	AutoCreate   bool          // auto-create-user: Nacos does not read it
+	Judge        string        // authorization-endpoint: refused
+	JudgeTimeout time.Duration // authorization-timeout-ms
 }
 
 const oidcKeys = "nacos.core.auth.plugin.oidc."
@@ -31,7 +31,7 @@ const oidcKeys = "nacos.core.auth.plugin.oidc."
 func defaultOIDC() OIDC {
 	return OIDC{
 		Scope: "openid profile email", NameClaim: "preferred_username", RolesClaim: "roles", AdminRole: "nacos-admin", KeysKept: time.Hour,
-		StrictNonce: true, StrictAudience: true, validation: "jwt", autoCreate: true, judgeTimeout: 5 * time.Second,
+		StrictNonce: true, StrictAudience: true, Validation: "jwt", AutoCreate: true, JudgeTimeout: 5 * time.Second,
 	}
 }
 
@@ -48,10 +48,10 @@ func (o *OIDC) keys() []key {
 		{name: "jwks-cache-ttl-seconds", doc: "how soon a key that the provider has withdrawn is refused, s; new keys are read at once", value: seconds(&o.KeysKept, time.Second, year)},
 		{name: "strict-nonce-validation", doc: "false accepts an ID token without a nonce", value: boolean(&o.StrictNonce)},
 		{name: "strict-audience-validation", doc: "false accepts calls with tokens that are meant for other applications", value: boolean(&o.StrictAudience)},
-		{name: "token-validation-method", inert: true, doc: "tokens are always checked as JWTs, as in Nacos", value: filled(&o.validation)},
-		{name: "auto-create-user", inert: true, doc: "a user is always recorded at the first login, without rights", value: boolean(&o.autoCreate)},
-		{name: "authorization-endpoint", masked: true, doc: "must be empty: roles decide here, and no other service is asked", value: text(&o.judge)},
-		{name: "authorization-timeout-ms", inert: true, doc: "no other service is asked", value: millis(&o.judgeTimeout, time.Millisecond, year)},
+		{name: "token-validation-method", inert: true, doc: "tokens are always checked as JWTs, as in Nacos", value: filled(&o.Validation)},
+		{name: "auto-create-user", inert: true, doc: "a user is always recorded at the first login, without rights", value: boolean(&o.AutoCreate)},
+		{name: "authorization-endpoint", masked: true, doc: "must be empty: roles decide here, and no other service is asked", value: text(&o.Judge)},
+		{name: "authorization-timeout-ms", inert: true, doc: "no other service is asked", value: millis(&o.JudgeTimeout, time.Millisecond, year)},
 	}
 	for i := range all {
 		k := &all[i]
@@ -67,7 +67,7 @@ func (a *Auth) settle() error {
 		return nil
 	case o.Issuer == "" || o.ClientID == "":
 		return errors.New("nacos.core.auth.system.type is oidc, which needs " + oidcKeys + "issuer-uri and client-id")
-	case o.judge != "":
+	case o.Judge != "":
 		return errors.New(oidcKeys + "authorization-endpoint is set, but Pharos asks no other service who may do what: " +
 			"remove it, and give roles to the provider's groups (docs/sso.md)")
 	}

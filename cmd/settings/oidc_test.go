@@ -13,11 +13,11 @@ func TestProviderSettings(t *testing.T) {
 	const named = "NACOS_AUTH_SYSTEM_TYPE=oidc " + p + "ISSUER_URI=https://id.example " + p + "CLIENT_ID=c "
 	for env, refusal := range map[string]string{
 		named: "",
-		named + p + "TOKEN_VALIDATION_METHOD=introspection " + p + "AUTO_CREATE_USER=false":                              "",
+		named + p + "TOKEN_VALIDATION_METHOD=introspection " + p + "AUTO_CREATE_USER=false":                                   "",
 		"NACOS_AUTH_SYSTEM_TYPE=oidc NACOS_PLUGIN_AUTH_OIDC_ISSUER_URI=https://id.example NACOS_PLUGIN_AUTH_OIDC_CLIENT_ID=c": "",
-		"NACOS_AUTH_SYSTEM_TYPE=oidc " + p + "CLIENT_ID=c":                                                               "issuer-uri",
-		named + p + "AUTHORIZATION_ENDPOINT=https://id.example/may":                                                      "authorization-endpoint",
-		named + p + "STRICT_AUDIENCE_VALIDATION=maybe":                                                                   "strict-audience-validation",
+		"NACOS_AUTH_SYSTEM_TYPE=oidc " + p + "CLIENT_ID=c":                                                                    "issuer-uri",
+		named + p + "AUTHORIZATION_ENDPOINT=https://id.example/may":                                                           "authorization-endpoint",
+		named + p + "STRICT_AUDIENCE_VALIDATION=maybe":                                                                        "strict-audience-validation",
 		// Without a provider its keys stop no start.
 		p + "ISSUER_URI=<yours> " + p + "AUTHORIZATION_ENDPOINT=https://id.example/may": "",
 	} {

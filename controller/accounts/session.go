@@ -118,7 +118,9 @@ func (a *sessions) setCookie(q *middleware.Request, value string, expires time.T
 	})
 }
 
-func secure(r *http.Request) bool { return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https" }
+func secure(r *http.Request) bool {
+	return r.TLS != nil || r.Header.Get("X-Forwarded-Proto") == "https"
+}
 
 // loggedIn answers a caller who has just authenticated.
 func (a *sessions) loggedIn(q *middleware.Request, user string) (any, error) {

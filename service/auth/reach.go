@@ -32,7 +32,9 @@ func (s *Service) Reach(user, namespace string) Reach {
 }
 
 // Actions returns what a user may do to r: "", "r", "w" or "rw".
-func (s *Service) Actions(user string, r Resource) string { return s.dir.Load().account(user).actions(r) }
+func (s *Service) Actions(user string, r Resource) string {
+	return s.dir.Load().account(user).actions(r)
+}
 
 func (u *account) actions(r Resource) string {
 	read, write := u.decide(r, Read).Allowed, u.decide(r, Write).Allowed

@@ -100,7 +100,7 @@ func (s *Service) CreateAdmin(ctx context.Context, password string) (string, err
 // not inherit them, and makes their tokens void. It is no error if there is no such user.
 // An administrator cannot be removed.
 func (s *Service) RemoveUser(ctx context.Context, name string) error {
-	s.Fresh(ctx, 0) // the decision rests on this node's data
+	s.Fresh(ctx, 0)                                         // the decision rests on this node's data
 	if u := s.dir.Load().users[name]; u != nil && u.admin { // one by a provider's word may go
 		return service.Errorf(service.BadParam, "cannot delete admin: %s", name)
 	}

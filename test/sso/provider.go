@@ -140,7 +140,9 @@ func (p *Provider) serve(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer)
 }
 
-func refusal(code string) (status int, answer any) { return http.StatusBadRequest, Claims{"error": code} }
+func refusal(code string) (status int, answer any) {
+	return http.StatusBadRequest, Claims{"error": code}
+}
 
 func (p *Provider) answer(r *http.Request) (status int, answer any) {
 	id, secret, _ := r.BasicAuth()

@@ -141,15 +141,17 @@ func TestLoginsRefused(t *testing.T) {
 		callback func(b *browser) string
 		key      string
 	}{
-		"no login was begun":    {func(*browser) string { return begin(newBrowser(t), nil) }, "sso_lapsed"},
-		"another's callback":    {func(b *browser) string { begin(b, nil); return begin(newBrowser(t), nil) }, "sso_lapsed"},
-		"another's code":        {func(b *browser) string { return code.ReplaceAllString(begin(b, nil), code.FindString(begin(newBrowser(t), nil))) }, "sso_lapsed"},
-		"declined":              {func(b *browser) string { return code.ReplaceAllString(begin(b, nil), "error=access_denied") }, "sso_denied"},
-		"an error with a text":  {func(b *browser) string { return code.ReplaceAllString(begin(b, nil), "error=call+0123") }, "sso_refused"},
-		"another nonce":         {func(b *browser) string { return begin(b, sso.Claims{"nonce": "n"}) }, "sso_refused"},
-		"no nonce":              {func(b *browser) string { return begin(b, sso.Claims{"nonce": nil}) }, "sso_refused"},
-		"another audience":      {func(b *browser) string { return begin(b, sso.Claims{"aud": "wiki", "azp": sso.Client}) }, "sso_refused"},
-		"the name of another":   {func(b *browser) string { return begin(b, sso.Claims{"sub": "2"}) }, "sso_name"},
+		"no login was begun": {func(*browser) string { return begin(newBrowser(t), nil) }, "sso_lapsed"},
+		"another's callback": {func(b *browser) string { begin(b, nil); return begin(newBrowser(t), nil) }, "sso_lapsed"},
+		"another's code": {func(b *browser) string {
+			return code.ReplaceAllString(begin(b, nil), code.FindString(begin(newBrowser(t), nil)))
+		}, "sso_lapsed"},
+		"declined":             {func(b *browser) string { return code.ReplaceAllString(begin(b, nil), "error=access_denied") }, "sso_denied"},
+		"an error with a text": {func(b *browser) string { return code.ReplaceAllString(begin(b, nil), "error=call+0123") }, "sso_refused"},
+		"another nonce":        {func(b *browser) string { return begin(b, sso.Claims{"nonce": "n"}) }, "sso_refused"},
+		"no nonce":             {func(b *browser) string { return begin(b, sso.Claims{"nonce": nil}) }, "sso_refused"},
+		"another audience":     {func(b *browser) string { return begin(b, sso.Claims{"aud": "wiki", "azp": sso.Client}) }, "sso_refused"},
+		"the name of another":  {func(b *browser) string { return begin(b, sso.Claims{"sub": "2"}) }, "sso_name"},
 	} {
 		b := newBrowser(t)
 		if to := b.get(c.callback(b)); to != "../../../#/login?sso="+c.key {
@@ -165,11 +167,11 @@ func TestLoginsRefused(t *testing.T) {
 		query, base string
 		header      []string
 	}{
-		"a link names another site":    {"base=https://other.example/&page=//other.example", s.URL(""), []string{"Sec-Fetch-Site", "cross-site"}},
-		"a line break":                 {"page=%0d%0aLocation:+https://other.example", s.URL(""), nil},
-		"a proxy with TLS":             {"", "https://ops.example/nacos", []string{"X-Forwarded-Host", "ops.example", "X-Forwarded-Proto", "https"}},
-		"the page, behind a proxy":     {"base=https://ops.example/tools/", "https://ops.example/tools", []string{"Sec-Fetch-Site", "same-origin"}},
-		"the page, with another path":  {"base=" + s.Base() + "/tools/", s.Base() + "/tools", nil},
+		"a link names another site":   {"base=https://other.example/&page=//other.example", s.URL(""), []string{"Sec-Fetch-Site", "cross-site"}},
+		"a line break":                {"page=%0d%0aLocation:+https://other.example", s.URL(""), nil},
+		"a proxy with TLS":            {"", "https://ops.example/nacos", []string{"X-Forwarded-Host", "ops.example", "X-Forwarded-Proto", "https"}},
+		"the page, behind a proxy":    {"base=https://ops.example/tools/", "https://ops.example/tools", []string{"Sec-Fetch-Site", "same-origin"}},
+		"the page, with another path": {"base=" + s.Base() + "/tools/", s.Base() + "/tools", nil},
 	} {
 		b := newBrowser(t)
 		callback := p.LogIn(b.get(s.URL(routes+"/login?"+c.query), c.header...), "ann", nil)

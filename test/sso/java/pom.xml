@@ -12,7 +12,7 @@
     <dependency>
       <groupId>com.alibaba.nacos</groupId>
       <artifactId>nacos-client</artifactId>
-      <version>3.2.4</version>
+      <version>3.2.1</version>
     </dependency>
   </dependencies>
   <build>

@@ -63,7 +63,9 @@ func (p *Provider) Begin(ctx context.Context, callback string) (at string, a Att
 }
 
 // nonce is a hash of the verifier, as only the browser of the attempt has that.
-func (a *Attempt) nonce() string { return noncePrefix + oauth2.S256ChallengeFromVerifier(a.Verifier+a.State) }
+func (a *Attempt) nonce() string {
+	return noncePrefix + oauth2.S256ChallengeFromVerifier(a.Verifier+a.State)
+}
 
 // Answers reports whether the attempt still runs, and a callback with a state belongs to it.
 func (a *Attempt) Answers(state string) bool {
