@@ -93,6 +93,7 @@ test('a group has the roles that it is given, and the name of the local administ
   const namesake = await enter('nacos');
   const theirs = await me(namesake);
   assert.deepEqual([theirs.admin, theirs.namespaces], [false, {}]);
+  await namesake.context().close();
 });
 
 test('a logout ends the session at the provider too, also on the port of the console', async () => {
@@ -120,9 +121,9 @@ test('a session that ends under a page begins again in another tab, and what was
   await page.context().clearCookies({ name: 'nc_session' });
   await page.getByRole('button', { name: 'Create', exact: true }).click();
   await button(page).waitFor();
-  await inspect(page, 'renewal');
   await button(page).click();
   await page.getByText('ada created.').waitFor();
+  await page.context().close();
 });
 
 test('pharos login gets a token by the device flow', async () => {

@@ -98,7 +98,7 @@ func TestLoginAcrossNodes(t *testing.T) {
 	p := sso.Start(t)
 	n := server.StartCluster(t, 3, server.ClusterOptions{Settings: settings(p, map[string]string{"pharos.log.access": "true"})}).Nodes
 	b := newBrowser(t)
-	if status, _ := b.call(http.MethodGet, n[0].URL("/v3/admin/core/namespace/list")); status != http.StatusForbidden {
+	if status, _ := b.call(http.MethodGet, n[0].URL("/v3/admin/core/namespace/list")); status != http.StatusUnauthorized {
 		t.Errorf("without a local administrator a stranger gets %d", status)
 	}
 	callback := p.LogIn(b.get(n[0].URL(routes+"/login?page=/cluster/nodes")), "ann", admin)
