@@ -38,9 +38,9 @@ func signOnRoutes(d Deps) []middleware.Route {
 	const get, post = http.MethodGet, http.MethodPost
 	a := &signOn{sessions{d}}
 	return []middleware.Route{
-		{Method: get, Path: ssoPath + "/login", Dialect: toLoginPage, Access: open, Do: a.begin},
-		{Method: get, Path: ssoPath + "/callback", Dialect: toLoginPage, Access: open, Login: true, Audited: true, Do: a.finish},
-		{Method: get, Path: ssoPath + "/logout", Dialect: toLoginPage, Access: open, Do: a.leave},
+		{Method: get, Path: ssoPath + "/login", Dialect: browser, Access: open, Do: a.begin},
+		{Method: get, Path: ssoPath + "/callback", Dialect: browser, Access: open, Login: true, Audited: true, Do: a.finish},
+		{Method: get, Path: ssoPath + "/logout", Dialect: browser, Access: open, Do: a.leave},
 		{Method: post, Path: ssoPath + "/device", Dialect: dialect.V2, Access: open, Do: a.beginDevice},
 		{Method: post, Path: ssoPath + "/device/token", Dialect: dialect.V2, Access: open, Login: true, Do: a.finishDevice},
 	}
@@ -52,9 +52,9 @@ func redirect(to string) middleware.Raw {
 	}}
 }
 
-// toLoginPage is the dialect of pages that a browser passes through. The login page explains a
+// browser is the dialect of pages that a browser passes through. The login page explains a
 // failure by its key, so that no link can put a text there.
-func toLoginPage(q *middleware.Request, v any, err error) {
+func browser(q *middleware.Request, v any, err error) {
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code != service.NotFound {
 		key := e.Key
 		if !strings.HasPrefix(key, "sso_") {

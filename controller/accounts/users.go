@@ -148,6 +148,7 @@ type userView struct {
 	Name     string   `json:"username"`
 	Password string   `json:"password"`
 	Groups   []string `json:"groups,omitempty"` // of a user from outside
+	Admin    bool     `json:"admin,omitempty"`  // such a user is an administrator, which no role shows
 }
 
 func (a *users) list(q *middleware.Request) (any, error) {
@@ -155,7 +156,10 @@ func (a *users) list(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return paged(q, a.Auth.Users(q.Params.Get("username"), blur), func(n string) userView { return userView{n, maskedHash, a.Auth.GroupsOf(n)} })
+	return paged(q, a.Auth.Users(q.Params.Get("username"), blur), func(n string) userView {
+		groups := a.Auth.GroupsOf(n)
+		return userView{n, maskedHash, groups, groups != nil && a.Auth.IsAdmin(n)}
+	})
 }
 
 func (a *users) names(q *middleware.Request) (any, error) {

@@ -150,13 +150,14 @@ func (s *Service) outsiderNames(match func(string) bool) (all []string) {
 	return all
 }
 
-// GroupsOf returns the groups that a user from outside had at their last login, sorted.
+// GroupsOf returns the groups that a user from outside had at their last login, sorted; nil for
+// any other user.
 func (s *Service) GroupsOf(user string) []string {
 	if s.dir.outsiders == nil {
 		return nil
 	}
 	if o := s.dir.outsiders.Get(user); o != nil {
-		return slices.Clone(o.Groups)
+		return append([]string{}, o.Groups...)
 	}
 	return nil
 }

@@ -73,6 +73,8 @@ test('an administrator of the provider gets in without a local one, and comes ba
   await page.getByRole('row', { name: /OIDC_ann.*GROUP_nacos-admin/ }).waitFor();
   assert.equal(page.url(), `${server.outside}#/access/users?q=ann`);
   await inspect(page, 'users');
+  await page.getByRole('button', { name: 'What may they do?' }).click();
+  await page.getByRole('dialog').getByText('OIDC_ann may do everything').waitFor();
   await done(page);
 });
 
@@ -123,6 +125,8 @@ test('a session that ends under a page begins again in another tab, and what was
   await button(page).waitFor();
   await button(page).click();
   await page.getByText('ada created.').waitFor();
+  await page.getByRole('row', { name: /OIDC_bob/ }).getByRole('button', { name: 'What may they do?' }).click();
+  await page.getByRole('dialog').getByText(/OIDC_bob may .* in shop/).waitFor();
   await page.context().close();
 });
 

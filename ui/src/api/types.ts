@@ -72,6 +72,8 @@ export interface UserRow {
   username: string;
   /** Of a user of the directory or the provider, at their last login. */
   groups?: string[];
+  /** Such a user is an administrator, which no role shows. */
+  admin?: boolean;
 }
 
 export interface RoleRow {

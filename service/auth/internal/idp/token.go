@@ -129,28 +129,28 @@ func (p *Provider) verify(ctx context.Context, token string, meant func(claims) 
 	case c.time("exp").Before(time.Now()):
 		return nil, refuse("expired", "it has expired at "+c.time("exp").UTC().Format(time.RFC3339))
 	}
-	head := &jws.Signatures[0].Header
-	signed := func(d *published) error {
+	head, known := &jws.Signatures[0].Header, p.known.Load()
+	signed := func() error {
 		config := &oidc.Config{SkipClientIDCheck: true, SupportedSigningAlgs: []string{head.Algorithm}}
-		_, err := oidc.NewVerifier(c.text("iss"), &oidc.StaticKeySet{PublicKeys: d.keysFor(head)}, config).Verify(ctx, token)
+		_, err := oidc.NewVerifier(c.text("iss"), &oidc.StaticKeySet{PublicKeys: known.keysFor(head)}, config).Verify(ctx, token)
 		return err
 	}
-	known := p.known.Load()
-	if len(known.keysFor(head)) == 0 || head.KeyID == "" && signed(known) != nil { // the provider may have a new key
+	if err = signed(); err != nil { // the provider may have a new key, even under an old id
 		if known, err = p.refresh(ctx); err != nil {
 			return nil, err
 		}
+		err = signed()
 	}
-	if len(known.keysFor(head)) == 0 {
+	switch {
+	case err == nil:
+		return c, nil
+	case len(known.keysFor(head)) == 0:
 		return nil, refuse("key", fmt.Sprintf("the provider has no key %q for %s", head.KeyID, head.Algorithm))
-	}
-	if err := signed(known); err != nil {
-		if c.time("nbf").After(time.Now()) {
-			return nil, refuse("time", "it is not valid yet: compare the clocks")
-		}
+	case c.time("nbf").After(time.Now()):
+		return nil, refuse("time", "it is not valid yet: compare the clocks")
+	default:
 		return nil, refuse("signature", err.Error())
 	}
-	return c, nil
 }
 
 // keysFor returns the keys that may have signed a token. d may be nil.

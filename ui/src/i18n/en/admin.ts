@@ -35,6 +35,7 @@ export const admin = {
       no_reserve: 'Start the lost node again, or replace it.',
       unknown_namespace: 'Create it to see them, or correct the clients.',
       setup_needed: 'Until there is one, anybody can read and change configs and services, without a login.',
+      no_local_admin: 'Create a local one, who gets in while the identity provider is down.',
       auth_open: 'Give the clients accounts, then set `nacos.core.auth.enabled=true`.',
       console_open: 'Set `nacos.core.auth.console.enabled=true`. Clients are not affected.',
     },

@@ -31,6 +31,7 @@ export const admin: Pick<Dictionary, 'overview' | 'doctor' | 'nodes' | 'switches
       no_leader: '请恢复过半数节点。',
       no_reserve: '请重启或更换失去的节点。',
       unknown_namespace: '创建后即可查看；如果是客户端写错了，请修改客户端。',
+      no_local_admin: '请创建本地管理员，以便身份提供商故障时仍能登录。',
       setup_needed: '创建管理员之前，任何人无需登录即可读取和修改配置与服务。',
       auth_open: '先为客户端分配账号，再设置 `nacos.core.auth.enabled=true`。',
       console_open: '设置 `nacos.core.auth.console.enabled=true`。客户端不受影响。',

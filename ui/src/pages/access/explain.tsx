@@ -4,6 +4,7 @@ import { ShieldCheck, ShieldX } from 'lucide-react';
 import { useState } from 'react';
 import { explain, type Explanation, type Question } from '../../api/session';
 import { teamsQuery } from '../../api/teams';
+import type { UserRow } from '../../api/types';
 import { useNamespaces } from '../../app/namespace';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
@@ -94,15 +95,17 @@ function Check({ user }: { user: string }) {
   );
 }
 
-/** What a user may do, team by team. */
-export function UserRights({ user, onClose }: { user: string; onClose: () => void }) {
+/** What a user may do, team by team. row has what the directory or the provider says of them. */
+export function UserRights({ user, row, onClose }: { user: string; row: UserRow | undefined; onClose: () => void }) {
   const words = useT().teams;
   const query = useQuery(teamsQuery);
   return (
     <Dialog open size="medium" onClose={onClose} title={words.rightsOf(user)}>
       <Loaded query={query}>
         {(all) => {
-          const theirs = all.filter((team) => team.members.includes(user));
+          if (row?.admin) return <p className="text-sm wrap-anywhere">{words.mayAll(user)}</p>;
+          const names = [user, ...(row?.groups ?? []).map((group) => `GROUP_${group}`)];
+          const theirs = all.filter((team) => names.some((name) => team.members.includes(name)));
           if (!theirs.length) return <p className="text-sm wrap-anywhere">{words.noTeam(user)}</p>;
           return theirs.map((team) => (
             <div key={team.name} className="text-sm">

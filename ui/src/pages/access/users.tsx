@@ -3,6 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { KeyRound, Plus, Trash2, Users } from 'lucide-react';
 import { useState } from 'react';
 import { accessKeys, createUser, deleteUser, listUsers, resetPassword } from '../../api/access';
+import { isOutside } from '../../api/teams';
 import type { UserRow } from '../../api/types';
 import { useAct } from '../../app/mutate';
 import { usePasswordProblem } from '../../app/password';
@@ -91,7 +92,7 @@ export function UsersTab() {
             cell: (row) =>
               !why && (
                 <span className="inline-flex">
-                  {!/^(OIDC|LDAP)_/.test(row.username) && <IconButton label={t.access.resetTitle(row.username)} icon={KeyRound} onClick={() => setDialog({ kind: 'reset', name: row.username })} />}
+                  {!isOutside(row.username) && <IconButton label={t.access.resetTitle(row.username)} icon={KeyRound} onClick={() => setDialog({ kind: 'reset', name: row.username })} />}
                   <IconButton label={t.access.deleteUser(row.username)} icon={Trash2} disabled={row.username === me.username} onClick={() => setDialog({ kind: 'delete', name: row.username })} />
                 </span>
               ),
@@ -101,7 +102,7 @@ export function UsersTab() {
         onClear={() => change({ q: undefined, page: undefined })}
         empty={<Blank icon={Users} title={t.access.noUsers} />}
       />
-      {search.user && <UserRights key={search.user} user={search.user} onClose={() => change({ user: undefined })} />}
+      {search.user && <UserRights key={search.user} user={search.user} row={query.data?.pageItems.find((row) => row.username === search.user)} onClose={() => change({ user: undefined })} />}
       {dialog?.kind === 'create' && <UserForm onClose={close} />}
       {dialog?.kind === 'reset' && <UserForm name={dialog.name} onClose={close} />}
       {dialog?.kind === 'delete' && (

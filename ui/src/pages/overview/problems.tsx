@@ -5,6 +5,7 @@ import type { Overview, Problem } from '../../api/overview';
 import type { Alarm } from '../../api/reliability';
 import type { Me } from '../../api/session';
 import { mayGlobal, owns, useMe } from '../../app/server';
+import { hasProvider } from '../../app/sso';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { Advice, ServerText } from '../../ui/advice';
@@ -47,7 +48,7 @@ function Row({ problem, onSilence }: { problem: Problem; onSilence: () => void }
   const me = useMe();
   const { kind, params, target } = problem;
   const cause = (t.overview.problems as Record<string, (params: Record<string, string>) => string>)[kind]?.(params);
-  const cure = (t.overview.cures as Record<string, string>)[kind] ?? params.advice;
+  const cure = kind === 'setup_needed' && hasProvider() ? t.overview.cures.no_local_admin : ((t.overview.cures as Record<string, string>)[kind] ?? params.advice);
   const remedy = remedyOf(problem, t, me);
   return (
     <li className="flex flex-wrap items-center gap-x-3 gap-y-1.5 gutter border-t border-line py-2 text-sm">
