@@ -84,7 +84,6 @@ test-long: coredns ## all that only repeats what CI shows: more storages, seeds,
 	$(MAKE) integrations PRODUCTS=ci
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
-	$(MAKE) sso
 
 coredns: $(BIN)/coredns ## build the CoreDNS that a test and the bench resolve through
 

@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"crypto/x509"
 	"encoding/base64"
+	"encoding/pem"
 	"io"
 	"maps"
 	"net/http"
 	"net/http/cookiejar"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"os/exec"
@@ -244,6 +246,21 @@ func TestProviderDown(t *testing.T) {
 	closed := server.Start(t, server.Options{Settings: settings(p, map[string]string{"pharos.outbound.deny": "loopback"})})
 	has(t, "the login at a provider that may not be reached", b.get(closed.URL(routes+"/login")), "sso_down")
 	wait.True(t, "the setting in the log", func() bool { return strings.Contains(closed.Log(), "pharos.outbound.deny") })
+}
+
+func TestPrivateAuthority(t *testing.T) {
+	t.Parallel()
+	p := sso.Start(t)
+	p.Server = httptest.NewTLSServer(p.Config.Handler)
+	t.Cleanup(p.Close)
+	file := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for ca, want := range map[string]string{"": "sso_down", file: p.URL + "/authorize?"} {
+		s := server.Start(t, server.Options{Settings: settings(p, map[string]string{"pharos.auth.oidc.ca": ca})})
+		has(t, "the login", newBrowser(t).get(s.URL(routes+"/login")), want)
+	}
 }
 
 func TestCommandLine(t *testing.T) {
