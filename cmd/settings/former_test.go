@@ -29,6 +29,9 @@ func TestSignsOfNacos(t *testing.T) {
 		{env: cluster, file: "conf/application.properties", content: url, sign: "application.properties:1"},
 		{env: cluster, file: "conf/application.properties", content: "db.url.0=jdbc:mysql://${MYSQL_SERVICE_HOST}/x"},
 		{file: "conf/application.properties", content: url},
+		{env: cluster + "DB_URL_0=jdbc:postgresql://db/nacos", sign: "SPRING_DATASOURCE_PLATFORM=postgresql"},
+		{env: cluster + "DB_URL_0=jdbc:postgresql://db/nacos;SPRING_DATASOURCE_PLATFORM=postgresql"},
+		{file: "conf/application.properties", content: "nacos.plugin.datasource." + url, sign: "Nacos 3.3", ignored: "nacos.plugin.datasource.db.url.0"},
 		{file: "data/derby-data/service.properties", sign: "derby-data"},
 		{env: "PHAROS_DATA=elsewhere", file: "data/derby-data/service.properties", sign: "derby-data"},
 		{env: "JAVA_OPT=-Dnacos.home=old", file: "old/data/derby-data/service.properties", sign: "derby-data"},
@@ -125,7 +128,10 @@ func TestRefusedOptionsOfNacos(t *testing.T) {
 		{args: "-s nacos-server"},
 		{env: "FUNCTION_MODE=ai"},
 		{env: "NACOS_AUTH_SYSTEM_TYPE=oidc"},
+		{env: "SPRING_DATASOURCE_PLATFORM=oracle;DB_URL_0=jdbc:oracle:thin:@db:1521:XE"},
 		{env: "SPRING_DATASOURCE_PLATFORM=postgresql"},
+		{env: "SPRING_DATASOURCE_PLATFORM=postgresql;MYSQL_SERVICE_HOST=db;MYSQL_SERVICE_DB_NAME=nacos"},
+		{env: "SPRING_DATASOURCE_PLATFORM=mysql;DB_URL_0=jdbc:postgresql://db/nacos"},
 		{env: "SPRING_DATASOURCE_PLATFORM=mysql;MYSQL_SERVICE_HOST=db;MYSQL_SERVICE_DB_NAME=nacos;MYSQL_DATABASE_NUM=2"},
 	} {
 		if _, err := settings.Load(strings.Fields(tt.args), strings.Split(tt.env, ";")); err == nil {
