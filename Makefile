@@ -189,6 +189,11 @@ e2e-ui: build ui/node_modules/.stamp ## the console in Debian's Chromium, agains
 	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"
 	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-concurrency=$(FILES) --test-timeout=900000 $(PAGES)
 
+.PHONY: sso
+sso: build ui/node_modules/.stamp ## single sign-on with Keycloak: the console in Chromium, pharos login and the Java SDK; needs Java and Maven
+	mvn -q -B -f test/sso/java package
+	PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos ALONE_INTERFACE=eth0 $(ALONE) node --test --test-timeout=900000 test/sso/keycloak.test.mjs
+
 .PHONY: pictures
 pictures: build ui/node_modules/.stamp ## the console's pictures in docs/images anew; needs Chromium and a Chinese font
 	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"

@@ -70,6 +70,10 @@ export interface Subscriber {
 
 export interface UserRow {
   username: string;
+  /** Of a user of the directory or the provider, at their last login. */
+  groups?: string[];
+  /** Such a user is an administrator, which no role shows. */
+  admin?: boolean;
 }
 
 export interface RoleRow {
