@@ -2,10 +2,10 @@ package node
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -36,7 +36,7 @@ func scopeOf(permissions ...string) string {
 func (f *floor) token(maker, name string, scope ...string) string {
 	f.t.Helper()
 	var made struct{ Secret string }
-	f.done(maker, withForm(postToken, "name", name, "scope", scopeOf(scope...), "admin", fmt.Sprint(len(scope) == 0)), &made)
+	f.done(maker, withForm(postToken, "name", name, "scope", scopeOf(scope...), "admin", strconv.FormatBool(len(scope) == 0)), &made)
 	f.tokens[name] = made.Secret
 	return made.Secret
 }

@@ -11,7 +11,7 @@ import (
 
 // The secret of a named token is a prefix, by which scanners can find it, and 130 random bits.
 const (
-	secretPrefix = "pharos_" //nolint:gosec // only the prefix
+	secretPrefix = "pharos_"
 	secretLength = 26
 )
 

@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/pharos-registry/pharos/service"
-	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/egress"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/rules"
