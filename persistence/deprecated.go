@@ -37,11 +37,6 @@ type Source = jdbc.Source
 // Deprecated: use [DB.HoldWriters].
 func (d *DB) Still(k ConfigKey) (release func()) { return d.HoldWriters(k) }
 
-// MySQLOptions has been renamed.
-//
-// Deprecated: use [ExternalOptions].
-type MySQLOptions = ExternalOptions
-
 // OpenMySQL has been renamed.
 //
 // Deprecated: use [OpenExternal].

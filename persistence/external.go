@@ -35,7 +35,10 @@ const (
 )
 
 // ExternalOptions are what a MySQL or a PostgreSQL is opened with.
-type ExternalOptions struct {
+type ExternalOptions = MySQLOptions
+
+// MySQLOptions are the ExternalOptions, under the name that releases have exported.
+type MySQLOptions struct {
 	Sources []jdbc.Source // in the order of preference; the first that can be written to is the master
 	Pool    Pool
 	Log     *slog.Logger

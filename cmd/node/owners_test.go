@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -39,7 +40,7 @@ func TestRoutesForTokensAndOwners(t *testing.T) {
 		if r.Access.Class == middleware.Public || strings.HasSuffix(r.Path, "/logout") || strings.HasSuffix(r.Path, "/events") {
 			continue
 		}
-		row := r.Path + "\t" + r.Method
+		row := []string{r.Path, r.Method}
 		for _, who := range []string{"member", "owner", "neighbour", "reader", "application", "owning"} {
 			ctx, leave := context.WithCancel(t.Context())
 			if leave(); r.Access.Owners { // all others have decided before they wait or write
@@ -49,10 +50,10 @@ func TestRoutesForTokensAndOwners(t *testing.T) {
 				q.Header.Set("Accesstoken", f.tokens[who])
 				*q = *q.WithContext(ctx)
 			})
-			row += map[bool]string{true: "\t-", false: "\tyes"}[refusal(w.Code)]
+			row = append(row, map[bool]string{true: "-", false: "yes"}[refusal(w.Code)])
 		}
-		if strings.Contains(row, "\t-") {
-			rows = append(rows, row)
+		if slices.Contains(row, "-") {
+			rows = append(rows, strings.Join(row, "\t"))
 		}
 	}
 	samePage(t, "rights.txt", "PATH\tMETHOD\tshop:*:*\tOWNER\tOTHER OWNER\tTOKEN config=r\tTOKEN discovery=rw\tTOKEN owner", rows)

@@ -34,7 +34,7 @@ func (x *directories) open(ctx context.Context, store doctable.Store) (err error
 		return err
 	}
 	people := doctable.Kind{Name: "identity", Plural: "users of a directory or a provider", Total: maxOutsiders, Resource: "console/users"}
-	x.outsiders, err = doctable.Open(ctx, store, people, doctable.Hooks[outsider]{Changed: func(doctable.Key, *outsider) { x.changes.Add(1) }})
+	x.outsiders, err = doctable.Open(ctx, store, people, doctable.Hooks[outsider]{Changed: x.outsiderChanged})
 	return err
 }
 
@@ -43,6 +43,17 @@ func (x *directories) tokenChanged(_ doctable.Key, t *namedToken) {
 	if d := x.present.Load(); t == nil || d == nil || d.tokens[t.hash()] == nil {
 		x.changes.Add(1)
 	}
+}
+
+// outsiderChanged leaves out a login that changes no right, unless a directory is being made: that
+// may have read an earlier change.
+func (x *directories) outsiderChanged(k doctable.Key, o *outsider) {
+	if d := x.present.Load(); o != nil && d != nil && d.records == x.changes.Load() {
+		if u := d.derived[k.Name]; u != nil && u.from != nil && u.from.alike(o) {
+			return
+		}
+	}
+	x.changes.Add(1)
 }
 
 // Load returns the directory with all that this node knows.

@@ -33,7 +33,8 @@ type account struct {
 	roles      []string // sorted
 	rules      [][]rule // of each role, or the scope of a token
 	admin      bool
-	maker      *account // of a token, which may do only what its maker may too
+	from       *outsider // of a user from outside
+	maker      *account  // of a token, which may do only what its maker may too
 }
 
 // account returns the one with a name, nil if there is none.

@@ -108,10 +108,10 @@ func (s *Service) second(ctx context.Context, user, password string) (string, er
 	if Person(m.name) != m.name {
 		return "", ErrAnonymous
 	}
+	if s.dir.outsiders.Get(m.name) == nil && (!m.own || m.err == nil && m.alike(&outsider{})) { // there is nothing to store
+		return m.name, nil
+	}
 	if !m.own {
-		if s.dir.outsiders.Get(m.name) == nil {
-			return m.name, nil
-		}
 		m.outsider = outsider{} // the directory has changed the spelling
 	}
 	if err = m.err; err == nil {

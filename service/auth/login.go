@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -81,7 +82,7 @@ func (s *Service) password(ctx context.Context, user, password, address string, 
 	if user == "" || password == "" || len(user) > maxLogin || IsNamed(password) { // a token must not reach a directory
 		return "", ErrAnonymous
 	}
-	version, hash := s.Version(), s.hashOf(user)
+	version, hash := s.Version(), s.hashFor(user, password)
 	if s.passwords.right(hash, password) {
 		return user, nil
 	}
@@ -91,7 +92,7 @@ func (s *Service) password(ctx context.Context, user, password, address string, 
 	}
 	name, err := s.prove(ctx, user, hash, password)
 	if service.Is(err, service.Unauthorized) && patient && s.Fresh(ctx, version) {
-		if now := s.hashOf(user); now != hash {
+		if now := s.hashFor(user, password); now != hash {
 			name, err = s.prove(ctx, user, now, password)
 		}
 	}
@@ -101,6 +102,15 @@ func (s *Service) password(ctx context.Context, user, password, address string, 
 	}
 	s.guard.end(p, err == nil)
 	return name, err
+}
+
+// hashFor returns the hash that a login is checked with. Nacos gives each user of a directory a row
+// with one shared password, by default "nacos", which must not lead to their roles and groups.
+func (s *Service) hashFor(user, password string) string {
+	if strings.HasPrefix(user, ldapPrefix) && (s.GroupsOf(user) != nil || s.o.Second != nil && password == "nacos") {
+		return ""
+	}
+	return s.hashOf(user)
 }
 
 // hashOf returns the hash of a user's password, "" if there is none.

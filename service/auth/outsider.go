@@ -35,6 +35,11 @@ type outsider struct {
 	Since   int64    `json:"since,omitempty"` // unix seconds when the provider said so
 }
 
+// alike reports whether two records give the same rights.
+func (o *outsider) alike(other *outsider) bool {
+	return o.Admin == other.Admin && slices.Equal(o.Groups, other.Groups)
+}
+
 // local reports whether a name with the provider's prefix is that of a user in the table. That does
 // not hold for LDAP, as Nacos makes a row for each of its users.
 func (d *directory) local(name string) bool {
@@ -47,7 +52,7 @@ func (d *directory) addOutsider(name string, o *outsider) {
 	if o == nil || d.local(name) {
 		return
 	}
-	u := &account{name: name, admin: o.Admin}
+	u := &account{name: name, admin: o.Admin, from: o}
 	if own := d.users[name]; own != nil {
 		u.roles, u.admin = slices.Clone(own.roles), u.admin || own.admin
 	}
@@ -85,7 +90,7 @@ func (s *Service) admit(ctx context.Context, name string, o outsider) error {
 			return &o, s.checkLookalike(name)
 		case old.Subject != o.Subject:
 			return nil, service.Errorf(service.Forbidden, "somebody else has logged in as %s before: an administrator has to delete that user first", name).Keyed(keyName)
-		case o.Since < old.Since, old.Admin == o.Admin && slices.Equal(old.Groups, o.Groups):
+		case o.Since < old.Since, old.alike(&o):
 			return old, nil
 		}
 		return &o, nil
@@ -99,6 +104,24 @@ func (s *Service) admit(ctx context.Context, name string, o outsider) error {
 		return next(old.Value)
 	})
 	return err
+}
+
+// confirm notes that the provider has said the same of a user again, so that no earlier token
+// changes their groups. Without a majority the login still counts.
+func (s *Service) confirm(ctx context.Context, name string, since int64) {
+	ctx, cancel := context.WithTimeout(audit.With(ctx, nil), freshTime)
+	defer cancel()
+	err := s.dir.outsiders.Update(ctx, name, func(old *outsider) (*outsider, error) {
+		if old == nil || old.Since >= since {
+			return old, nil
+		}
+		next := *old
+		next.Since = since
+		return &next, nil
+	})
+	if err != nil {
+		s.o.Log.Debug("the time of a login is not stored", "user", name, "error", err)
+	}
 }
 
 // folded returns what a name is to a MySQL that ignores case, accents and spaces at the end.

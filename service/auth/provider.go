@@ -78,7 +78,11 @@ func (s *Service) admitPerson(ctx context.Context, name string, who *idp.Person)
 //nolint:contextcheck,nolintlint // Token has no context, so callTime limits it; contextcheck reads this line itself
 func (s *Service) verify(token string) (Token, error) {
 	if s.provider == nil || header(token) != nil {
-		return s.o.Signer.Verify(token)
+		t, err := s.o.Signer.Verify(token)
+		if s.o.Signer.valid > longestProvided && s.ofProvider(s.dir.Load(), t.User) { // the provider is asked again, as for a session
+			t.Expires = t.Issued.Add(longestProvided)
+		}
+		return t, err
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), callTime)
 	defer cancel()

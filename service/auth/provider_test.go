@@ -248,6 +248,42 @@ func TestProviderIsAskedAgain(t *testing.T) {
 	if text, _, err := s.RenewSession(c); text != "" || err != nil {
 		t.Errorf("the session is extended: %v", err)
 	}
+	for age, works := range map[time.Duration]bool{longestProvided - time.Hour: true, longestProvided + time.Hour: false} {
+		token, _ := s.o.Signer.Sign("OIDC_ann", time.Now().Add(-age))
+		if _, err := s.Token(token); works != (err == nil) {
+			t.Errorf("the token of a command line after %v: %v", age, err)
+		}
+	}
+}
+
+func TestALoginOutdatesEarlierTokens(t *testing.T) {
+	t.Parallel()
+	s, p := withProvider(t, nil)
+	s.accepts(t, p.Token("ann", sso.Claims{"iat": time.Now().Add(-2 * time.Minute).Unix()}))
+	kept := p.Token("ann", sso.Claims{"roles": "nacos-admin", "iat": time.Now().Add(-time.Minute).Unix()})
+	wait.True(t, "the login is stored", func() bool { // which is given up on a busy machine
+		at, ticket, _ := s.BeginLogin(t.Context(), "http://console/callback", "")
+		back, _ := url.Parse(p.LogIn(at, "ann", nil))
+		_, err := s.FinishLogin(t.Context(), Callback{Ticket: ticket, State: back.Query().Get("state"), Code: back.Query().Get("code")})
+		return err == nil && s.dir.outsiders.Get("OIDC_ann").Since > time.Now().Add(-time.Minute).Unix()
+	})
+	if s.IsAdmin(s.accepts(t, kept)) {
+		t.Error("a token from before her login has made her an administrator")
+	}
+	if _, err := s.Token(kept + "\n"); !service.Is(err, service.Unauthorized) {
+		t.Errorf("another spelling of the token: %v", err)
+	}
+}
+
+func TestTheRowThatNacosMakesForLDAPIsNoLogin(t *testing.T) {
+	t.Parallel()
+	s := openOutside(t, Options{})
+	if err := errors.Join(s.commit(t.Context(), persistence.CreateUser{Name: "LDAP_ann", Password: shippedHash}), s.admit(t.Context(), "LDAP_ann", outsider{Admin: true})); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Login(t.Context(), "LDAP_ann", "nacos", ""); !service.Is(err, service.Unauthorized) {
+		t.Errorf("the shared password: %v", err)
+	}
 }
 
 // What a call with a remembered token of the provider pays, as large as those of Keycloak.

@@ -80,7 +80,10 @@ func (s *Service) arrive(ctx context.Context, who *idp.Person) (string, error) {
 		return "", err
 	}
 	s.Fresh(ctx, 0) // the decision rests on this node's data
-	return name, s.admitPerson(ctx, name, who)
+	if err = s.admitPerson(ctx, name, who); err == nil {
+		s.confirm(ctx, name, min(who.Issued.Unix(), time.Now().Unix()))
+	}
+	return name, err
 }
 
 // LogoutAt returns where a browser ends its session at the provider, "" if there is no such place.
@@ -135,5 +138,6 @@ func (s *Service) FinishDevice(ctx context.Context, ticket string) (_ Session, s
 		return Session{}, false, err
 	}
 	session, err := s.issue(name)
+	session.TTL = min(session.TTL, longestProvided)
 	return session, false, err
 }

@@ -90,6 +90,9 @@ func (p *Provider) Finish(ctx context.Context, a *Attempt, code string) (_ Perso
 	}
 	idToken, _ = t.Extra("id_token").(string)
 	who, err := p.loggedIn(ctx, idToken, t.AccessToken, a.nonce())
+	if p.o.NoNonce { // without our nonce it would pass as the token of a call, and a logout has it in a URL
+		idToken = ""
+	}
 	return who, idToken, err
 }
 

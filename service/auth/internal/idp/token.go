@@ -111,6 +111,9 @@ func (p *Provider) verify(ctx context.Context, token string, meant func(claims) 
 	if len(token) > maxToken {
 		return nil, refuse("form", fmt.Sprintf("it has more than %d bytes", maxToken))
 	}
+	if strings.ContainsAny(token, "\r\n") { // Base64 ignores them, so one token could fill the cache with its spellings
+		return nil, refuse("form", "it has a line break")
+	}
 	jws, err := jose.ParseSignedCompact(token, algorithms)
 	if e, ok := errors.AsType[*jose.ErrUnexpectedSignatureAlgorithm](err); ok {
 		return nil, refuse("algorithm", fmt.Sprintf("it has %q, and needs one with a public key", e.Got))
