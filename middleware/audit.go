@@ -35,8 +35,7 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 				write(seen.record(q))
 			}
 			cause := saidNo(v, err)
-			stranger := cause != nil && r.Access.Class == Public && r.Audited && q.User == "" // whose failures must not displace changes
-			if refused := stranger || denial(cause); audited(r, q, refused) {
+			if refused := denial(cause); audited(r, q, refused) {
 				rec := record(q, cause, refused)
 				describe(l, q, &rec)
 				write(rec)

@@ -41,7 +41,7 @@ func signOnRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: ssoPath + "/login", Dialect: browser, Access: open, Do: a.begin},
 		{Method: get, Path: ssoPath + "/callback", Dialect: browser, Access: open, Login: true, Audited: true, Do: a.finish},
 		{Method: get, Path: ssoPath + "/logout", Dialect: browser, Access: open, Do: a.leave},
-		{Method: post, Path: ssoPath + "/device", Dialect: dialect.V2, Access: open, Do: a.beginDevice},
+		{Method: post, Path: ssoPath + "/device", Dialect: dialect.V2, Access: open, Login: true, Do: a.beginDevice},
 		{Method: post, Path: ssoPath + "/device/token", Dialect: dialect.V2, Access: open, Login: true, Do: a.finishDevice},
 	}
 }

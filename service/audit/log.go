@@ -83,7 +83,7 @@ func (l *Log) Append(r Record) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	out := l.out
-	if r.Outcome == Denied {
+	if r.Outcome == Denied || r.Outcome == Failed && r.User == "" && r.Resource == "" { // anybody can fail at a route without a permission
 		out = l.denied
 	}
 	_, err = out.Write(append(b, '\n'))
