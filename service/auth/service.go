@@ -310,8 +310,8 @@ func (s *Service) commit(ctx context.Context, op persistence.Op) error {
 // stored translates an error of the database for the caller, see service.Stored.
 func stored(err error) error {
 	if errors.Is(err, persistence.ErrNarrow) {
-		return service.Errorf(service.BadParam, "the resource is too long for this database: run ALTER TABLE permissions MODIFY resource varchar(512) COLLATE utf8mb4_bin NOT NULL, "+
-			"or in PostgreSQL ALTER TABLE permissions ALTER resource TYPE varchar(512)")
+		return service.Errorf(service.BadParam, "the resource is too long for this database: a PostgreSQL needs ALTER TABLE permissions ALTER resource TYPE varchar(512); "+
+			"in a MySQL run ALTER TABLE permissions MODIFY resource varchar(512) COLLATE utf8mb4_bin NOT NULL")
 	}
 	if errors.Is(err, persistence.ErrValue) {
 		return service.Errorf(service.BadParam, "a name, a resource or an action is too long")
