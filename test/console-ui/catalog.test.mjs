@@ -44,7 +44,7 @@ test('a card is edited beside another writer, and its deprecation marks the call
   await save();
   await dialog.waitFor({ state: 'detached' });
   await page.getByText('orders is deprecated. End date: 2030-06-30. Used in the last 7 days by billing, web.').waitFor();
-  await page.getByText(markup).waitFor();
+  await page.getByText(markup, { exact: true }).waitFor(); // the list of changes may have it too
   assert.equal(await page.getByRole('link', { name: 'Runbook' }).getAttribute('href'), 'https://wiki.example/orders');
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);

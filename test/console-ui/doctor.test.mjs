@@ -7,7 +7,7 @@ import { api } from './seed.mjs';
 import { done, password, stage } from './stage.mjs';
 
 const on = stage({
-  settings: { 'nacos.core.auth.enabled': 'true', 'pharos.auth.admin.password': password, 'pharos.doctor.skip': 'disk_low,network_disk,open_files,settings_ignored,single_node,no_backups,no_receiver' },
+  settings: { 'nacos.core.auth.enabled': 'true', 'pharos.auth.admin.password': password, 'pharos.doctor.skip': 'disk_low,network_disk,open_files,settings_ignored,single_node,no_backups,no_receiver,admin_password_held' },
   fill: async (server) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken),
 });
 const { skip, at } = on;
