@@ -119,8 +119,29 @@ func (a *Applier) open(ctx context.Context, kind, key string) (persistence.Docum
 // ErrBusy refuses a set whose Lock another one holds.
 var ErrBusy = service.Errorf(service.Conflict, "other changes are being applied to this namespace: nothing was written, try again")
 
+func journalKey(tenant, lock string) string { return tenant + "\n" + lock }
+
+// Unlocked returns ErrBusy if the journal has a set with this Lock, whichever node works on it.
+func (s *Service) Unlocked(ctx context.Context, tenant, lock string) error {
+	if s.journal == nil {
+		return nil
+	}
+	if err := s.journal.current(ctx); err != nil {
+		return service.Stored(err)
+	}
+	return s.journal.vacant(ctx, journalKey(tenant, lock))
+}
+
+func (a *Applier) vacant(ctx context.Context, key string) error {
+	d, err := a.open(ctx, journalKind, key)
+	if err == nil && d.Body != "" {
+		return ErrBusy
+	}
+	return err
+}
+
 func (a *Applier) begin(ctx context.Context, c *Set) (_ *journalEntry, err error) {
-	e := &journalEntry{key: c.Tenant + "\n" + cmp.Or(c.Lock, rand.Text())}
+	e := &journalEntry{key: journalKey(c.Tenant, cmp.Or(c.Lock, rand.Text()))}
 	if _, taken := a.working.LoadOrStore(e.key, e); taken {
 		return nil, ErrBusy
 	}
@@ -129,8 +150,8 @@ func (a *Applier) begin(ctx context.Context, c *Set) (_ *journalEntry, err error
 			a.working.Delete(e.key)
 		}
 	}()
-	if d, err := a.open(ctx, journalKind, e.key); err != nil || d.Body != "" {
-		return nil, cmp.Or[error](err, ErrBusy)
+	if err := a.vacant(ctx, e.key); err != nil {
+		return nil, err
 	}
 	body, err := a.encode(c)
 	if err != nil {

@@ -33,6 +33,8 @@ type lab struct {
 	stop     func()
 	writes   atomic.Int64 // until the node dies, after the commit of the last one
 	full     atomic.Bool  // b cannot be stored
+
+	planning atomic.Pointer[func()] // runs once, when a change of b is about to be checked
 }
 
 func newLab(t *testing.T) *lab {
@@ -42,7 +44,12 @@ func newLab(t *testing.T) *lab {
 	gate, err := review.NewGate(t.Context(), store, false)
 	st.Must(t, err)
 	l.o = review.Options{Store: store, Gate: gate, Leads: func() bool { return true }}
-	l.o.Configs = config.New(config.Options{DB: l.c.DB, Write: l.write, Log: log, MaxContent: 16 << 20, Gate: gate.Admit})
+	l.o.Configs = config.New(config.Options{DB: l.c.DB, Write: l.write, Log: log, MaxContent: 16 << 20, Gate: func(k config.Key) error {
+		if fn := l.planning.Load(); k.DataID == "b" && fn != nil && l.planning.CompareAndSwap(fn, nil) {
+			(*fn)()
+		}
+		return gate.Admit(k)
+	}})
 	l.ann, l.bob = l.user("rw", "prod:*:*"), l.user("rw", "prod:*:*")
 	l.restart()
 	st.Must(t, l.publish(t.Context(), "old", "a", "b"))
@@ -202,6 +209,30 @@ func TestAppliedOnceAfterACrashAtEachWrite(t *testing.T) {
 			l.restart()
 			st.Equal(t, "outcome", l.outcome(id), fmt.Sprintf("applied: v%d %d, v%[1]d %d", n, n+1))
 		}
+	})
+}
+
+// After a crash the journal completes the set of a draft, while the leader plans that draft again.
+func TestNotRefusedOverItsOwnWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLab(t)
+		synctest.Wait()
+		journal := config.NewApplier(l.o.Configs, config.Journal{DB: l.c.DB, Write: l.write})
+		resume := func(writes int64) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
+			defer cancel()
+			l.writes.Store(writes)
+			_ = journal.Run(ctx)
+			l.writes.Store(1 << 30)
+		}
+		id := l.propose("new", "b")
+		l.writes.Store(3) // approved, in the journal, applying
+		_ = l.decide(l.bob, id, review.Approved)
+		l.planning.Store(new(func() { resume(1) }))
+		l.restart()
+		st.Equal(t, "before the journal has ended", l.outcome(id), "applying: old 1, new 2")
+		resume(1 << 30)
+		st.Equal(t, "outcome", l.outcome(id), "applied: old 1, new 2")
 	})
 }
 

@@ -76,8 +76,14 @@ func (s *Service) apply(ctx context.Context, id string) error {
 	if err == nil || config.Transient(err) || errors.Is(err, config.ErrBusy) {
 		return err
 	}
+	// The plan may have met the writes of an earlier attempt, which the journal is completing. Then that one decides.
+	if busy := s.o.Configs.Unlocked(ctx, config.Namespace(d.Namespace), lockOf(d)); busy != nil {
+		return busy
+	}
 	return s.close(ctx, id, state, service.Text(err))
 }
+
+func lockOf(d *Draft) string { return draftKind + " " + d.ID }
 
 // plan returns the change set of a draft, and the state that the draft gets if that is refused.
 func (s *Service) plan(ctx context.Context, d *Draft) (*config.Set, State, error) {
@@ -102,7 +108,7 @@ func (s *Service) plan(ctx context.Context, d *Draft) (*config.Set, State, error
 			run.Overtaken = append(run.Overtaken, c.String()+": "+service.Text(&config.OvertakenError{}))
 		}
 	}
-	set.Lock, err = draftKind+" "+d.ID, set.Add(draftKind, run)
+	set.Lock, err = lockOf(d), set.Add(draftKind, run)
 	set.Extras = append(set.Extras, all.Extras...)
 	return set, Outdated, err
 }
