@@ -3,6 +3,8 @@ package config
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 
 	"github.com/pharos-registry/pharos/persistence"
 )
@@ -44,24 +46,26 @@ type reread struct {
 	grays []persistence.Gray
 }
 
-// stored returns a config as the database has it. A copy that cannot be read stays as it
-// was; gray copies without a formal one are not shown, see Cache.removeFormal.
+// stored returns a config as the database has it, and as Load shows it. A formal copy that cannot be
+// read stays as it was.
 func (s *Service) stored(ctx context.Context, k Key, was *Item) (r reread, err error) {
-	if r.row, err = s.db.LiveConfig(ctx, k); err != nil || r.row == nil {
+	if r.row, err = s.db.LiveConfig(ctx, k); err != nil {
 		return r, err
 	}
-	if r.grays, err = s.db.LiveGrays(ctx, k); err != nil {
+	if r.grays, err = s.currentGrays(ctx, k, r.row != nil); err != nil {
 		return r, err
 	}
-	formal := s.copyOf(r.row, deref(r.row.Tags))
-	if formal == nil {
-		if was == nil || was.Formal == nil {
-			r.now = was
-			return r, nil
+	if r.row != nil {
+		formal := s.copyOf(r.row, deref(r.row.Tags))
+		if formal == nil {
+			if was == nil || was.Formal == nil {
+				r.now = was
+				return r, nil
+			}
+			formal = was.Formal
 		}
-		formal = was.Formal
+		r.now = (*Item)(nil).withFormal(formal)
 	}
-	r.now = (*Item)(nil).withFormal(formal)
 	for i := range r.grays {
 		if g, ok := s.grayOf(&r.grays[i]); ok {
 			r.now = r.now.withGray(g)
@@ -70,9 +74,20 @@ func (s *Service) stored(ctx context.Context, k Key, was *Item) (r reread, err e
 	return r, nil
 }
 
+// currentGrays reads the gray copies of a config, without those that a Nacos has left behind when it
+// removed the formal one.
+func (s *Service) currentGrays(ctx context.Context, k Key, formal bool) ([]persistence.Gray, error) {
+	grays, err := s.db.LiveGrays(ctx, k)
+	if err != nil || formal || len(grays) == 0 {
+		return grays, err
+	}
+	removed, err := s.db.RemovedAt(ctx, k)
+	return slices.DeleteFunc(grays, func(g persistence.Gray) bool { return removed.After(g.Modified) }), err
+}
+
 // put replaces was by now, unless the item has changed meanwhile.
 func (s *Service) put(k Key, was, now *Item) bool {
-	if was == now || sameContent(was, now) && was.Formal != nil && was.Formal.sameRow(now.Formal) {
+	if was == now || sameContent(was, now) && (was.Formal == nil || was.Formal.sameRow(now.Formal)) {
 		return true // what was rendered of it stays valid
 	}
 	return s.cache.swap(k, was, now)
@@ -92,11 +107,14 @@ func (s *Service) Compare(ctx context.Context, keys []Key) (stale int, err error
 	}
 	var errs error
 	for _, k := range keys {
-		if sameAs(s.cache.Get(k), there[k]) {
+		was := s.cache.Get(k)
+		if sameAs(was, there[k]) {
 			continue
 		}
-		stale++
 		errs = errors.Join(errs, s.Refresh(ctx, k))
+		if there[k].Formal || s.cache.Get(k) != was { // gray copies that were left behind differ for good
+			stale++
+		}
 	}
 	return stale, errs
 }
@@ -116,10 +134,10 @@ func (s *Service) redescribe(ctx context.Context, rows []Row, tags map[int64]str
 // sameAs reports whether an item is in the state of a digest. A row without an md5 counts
 // as equal.
 func sameAs(it *Item, d persistence.Digest) bool {
-	if it == nil || it.Formal == nil || !d.Formal {
-		return (it == nil || it.Formal == nil) == !d.Formal
+	if it == nil {
+		return !d.Formal && len(d.Grays) == 0
 	}
-	if d.MD5 != "" && it.Formal.MD5 != d.MD5 {
+	if (it.Formal != nil) != d.Formal || d.MD5 != "" && it.Formal.MD5 != d.MD5 {
 		return false
 	}
 	shown := 0
@@ -172,12 +190,31 @@ func (s *Service) CompareAll(ctx context.Context) (stale int, err error) {
 			break
 		}
 	}
-	var gone []Key
-	s.cache.each(func(e *entry) {
-		if !seen[e.key] {
-			gone = append(gone, e.key)
-		}
-	})
-	n, err := s.Compare(ctx, gone)
+	rest, err := s.withoutRow(ctx, seen)
+	if err != nil {
+		return stale, err
+	}
+	n, err := s.Compare(ctx, rest)
 	return stale + n, err
+}
+
+// withoutRow returns the configs that have no formal row, but are shown here or have a gray copy.
+func (s *Service) withoutRow(ctx context.Context, formal map[Key]bool) ([]Key, error) {
+	rest := map[Key]bool{}
+	add := func(k Key) {
+		if !formal[k] {
+			rest[k] = true
+		}
+	}
+	s.cache.each(func(e *entry) { add(e.key) })
+	for after := int64(0); ; {
+		rows, err := s.db.GraySizes(ctx, after, loadPage)
+		for i := range rows {
+			after = rows[i].ID
+			add(rows[i].ConfigKey)
+		}
+		if err != nil || len(rows) < loadPage {
+			return slices.Collect(maps.Keys(rest)), err
+		}
+	}
 }

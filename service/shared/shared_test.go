@@ -46,6 +46,7 @@ func testOneDatabase(t *testing.T, s database.Server) {
 		"users of others":              testUsersOfOthers,
 		"poll finds what was not told": testPollFindsWhatWasNotTold,
 		"writes of a nacos":            testWritesOfANacos,
+		"gray copies alone":            testGrayCopiesAlone,
 		"writers at once":              testWritersAtOnce,
 	} {
 		t.Run(name, func(t *testing.T) { fn(t, s) })
