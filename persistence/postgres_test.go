@@ -58,6 +58,7 @@ func TestPostgreSQL(t *testing.T) {
 	for name, fn := range map[string]func(*testing.T, *postgres.Server){
 		"refusals": testPostgresRefusals, "errors": testPostgresErrors, "NUL": testNUL, "schemas": testSearchPath, "restore by a narrow user": testNarrowRestore,
 		"a user twice": testRepeatedUser, "no writes, then no connections": testClosedDatabase,
+		"a sequence far behind": testFarBehind, "revocations at once": testRevocationsAtOnce,
 	} {
 		t.Run(name, func(t *testing.T) { fn(t, s) })
 	}
@@ -309,6 +310,44 @@ func testNarrowRestore(t *testing.T, s *postgres.Server) {
 		t.Errorf("the next config has the id %d", res.ID)
 	}
 	wantRefusal(t, db, persistence.RevokeTokens{User: "x", Before: now}, persistence.ErrUnsupported)
+}
+
+// A sequence that is millions behind is set by a user who may, and is not drawn up by one who may not.
+func testFarBehind(t *testing.T, s *postgres.Server) {
+	t.Helper()
+	const far = 1 << 40
+	name := s.Create("nacos")
+	mustApply(t, openExternal(t, at(s, name, "")), publish("copied", "text"))
+	run(t, s, name, fmt.Sprint("UPDATE config_info SET id = ", int64(far)))
+	s.Grant(name, "drawer")
+	narrow := mustApply(t, openExternal(t, at(s, name, "&user=drawer&password=drawer")), publish("a", "text"))
+	owner := mustApply(t, openExternal(t, at(s, name, "")), publish("b", "text"))
+	if narrow.ID != 2 || owner.ID != far+1 {
+		t.Errorf("the ids are %d and %d", narrow.ID, owner.ID)
+	}
+}
+
+// Of two nodes that revoke a user's tokens for the first time, the later time stands.
+func testRevocationsAtOnce(t *testing.T, s *postgres.Server) {
+	t.Helper()
+	name, ctx := s.Create("nacos"), t.Context()
+	db, raw := openExternal(t, at(s, name, "")), s.DB(name)
+	mustApply(t, db, persistence.RevokeTokens{User: "makes the table", Before: now})
+	other := must(raw.BeginTx(ctx, nil))(t)
+	must(other.ExecContext(ctx, "INSERT INTO pharos_revocations (username, issued_before) VALUES ('ann', 1)"))(t)
+	done := make(chan error, 1)
+	go func() {
+		_, err := db.Apply(ctx, persistence.RevokeTokens{User: "ann", Before: now})
+		done <- err
+	}()
+	wait.True(t, "a wait for the other node", func() bool {
+		return raw.QueryRowContext(ctx, "SELECT 1 FROM pg_locks WHERE NOT granted").Scan(new(int)) == nil
+	})
+	var stands int64
+	err := errors.Join(other.Commit(), <-done, raw.QueryRowContext(ctx, "SELECT issued_before FROM pharos_revocations WHERE username = 'ann'").Scan(&stands))
+	if err != nil || stands != now.UnixMilli() {
+		t.Errorf("revoked before %d: %v", stands, err)
+	}
 }
 
 // Of the hosts of a URL the primary is used, and after its crash the standby that is promoted.
