@@ -273,6 +273,8 @@ func (a *Applier) resume(ctx context.Context, d *persistence.Document) error {
 	}
 	if err == nil {
 		a.s.o.Log.Info("completed changes from the journal", "what", c.Name, "namespace", service.NamespaceID(c.Tenant), "done", out.Done, "skipped", out.Skipped)
+	} else {
+		a.s.o.Log.Warn("changes in the journal are refused, and some of them may have been made", "what", c.Name, "namespace", service.NamespaceID(c.Tenant), "error", err)
 	}
 	return a.end(ctx, d.Kind, d.Key, d.Revision)
 }

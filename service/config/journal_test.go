@@ -18,27 +18,69 @@ import (
 	"github.com/pharos-registry/pharos/service/servicetest"
 )
 
+// journalLab has two nodes on one database. The first fails when no write is left to it.
+type journalLab struct {
+	db            *persistence.DB
+	failing, s    *config.Service
+	dying, leader *config.Applier
+	left          atomic.Int64
+}
+
+func newJournalLab(t *testing.T) *journalLab {
+	t.Helper()
+	db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
+	servicetest.Must(t, err)
+	t.Cleanup(func() { servicetest.Must(t, db.Close()) })
+	keys, err := seal.NewKeyring([]seal.Key{seal.KeyOf(make([]byte, 32))}, false)
+	servicetest.Must(t, err)
+	node := func(write config.Writer) (*config.Service, *config.Applier) {
+		s := config.New(config.Options{DB: db, Write: write, Log: slog.New(slog.DiscardHandler), MaxContent: 100})
+		return s, config.NewApplier(s, config.Journal{DB: db, Write: write, Keys: keys})
+	}
+	j := &journalLab{db: db}
+	j.failing, j.dying = node(func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		if j.left.Add(-1) < 0 {
+			return persistence.Result{}, persistence.ErrClosed
+		}
+		return db.Apply(context.WithoutCancel(ctx), op)
+	})
+	j.s, j.leader = node(db.Apply)
+	return j
+}
+
+func (j *journalLab) resume(t *testing.T) {
+	t.Helper()
+	running, stop := context.WithTimeout(t.Context(), time.Minute)
+	defer stop()
+	servicetest.Must(t, j.leader.Run(running))
+}
+
+// An undo of several changes writes one config several times.
+func TestJournalCompletesTheWritesOfOneConfig(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := newJournalLab(t)
+		for made := range int64(4) {
+			k, set := config.Key{Group: "G", DataID: strconv.FormatInt(made, 10)}, j.failing.NewSet("undo", "", config.Author{})
+			for _, content := range []string{"c", "b", "a"} {
+				servicetest.Must(t, j.failing.Publish(set.Plan(t.Context()), config.Publish{Key: k, Content: content}))
+			}
+			j.left.Store(1 + made)
+			_, err := set.Apply(t.Context())
+			servicetest.Equal(t, "interrupted", config.Transient(err), true)
+			j.resume(t)
+			history, err := j.s.History(t.Context(), k, 1, 1)
+			servicetest.Must(t, err)
+			servicetest.Equal(t, "after "+k.DataID+" writes", []any{j.s.MD5(k, ""), int(history.Total)}, []any{config.Digest("a"), 3})
+		}
+	})
+}
+
 // TestJournal lets a node fail after each of the five writes of a change set, and another resume.
 func TestJournal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
-		db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
-		servicetest.Must(t, err)
-		defer func() { servicetest.Must(t, db.Close()) }()
-		keys, err := seal.NewKeyring([]seal.Key{seal.KeyOf(make([]byte, 32))}, false)
-		servicetest.Must(t, err)
-		node := func(write config.Writer) (*config.Service, *config.Applier) {
-			s := config.New(config.Options{DB: db, Write: write, Log: slog.New(slog.DiscardHandler), MaxContent: 100})
-			return s, config.NewApplier(s, config.Journal{DB: db, Write: write, Keys: keys})
-		}
-		var left atomic.Int64
-		_, dying := node(func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
-			if left.Add(-1) < 0 {
-				return persistence.Result{}, persistence.ErrClosed
-			}
-			return db.Apply(context.WithoutCancel(ctx), op)
-		})
-		s, leader := node(db.Apply)
+		j := newJournalLab(t)
+		db, s, dying, leader, left := j.db, j.s, j.dying, j.leader, &j.left
 		all := func(config.Key) error { return nil }
 		for i, x := range []struct {
 			writes    int64
@@ -74,9 +116,7 @@ func TestJournal(t *testing.T) {
 				servicetest.Equal(t, "in clear text", strings.Contains(open[0].Body, "new!"), false)
 				put("b", x.meanwhile)
 			}
-			running, stop := context.WithTimeout(ctx, time.Minute)
-			servicetest.Must(t, leader.Run(running))
-			stop()
+			j.resume(t)
 			got := []string{"-", "-", "-"}
 			for i, step := range set.Steps {
 				if row, _ := s.Detail(ctx, config.Key{Group: group, DataID: step.DataID}); row != nil {

@@ -148,9 +148,9 @@ func (c *Set) writeAll(ctx context.Context, e *journalEntry) error {
 // writeInTurn makes the writes of one config, up to the first that is refused.
 func (c *Set) writeInTurn(ctx context.Context, e *journalEntry, writes []*Write, halted *atomic.Bool) error {
 	refused := halted.Load()
-	for _, w := range writes {
+	for i, w := range writes {
 		if w.Err = errFollows; !refused {
-			w.Err = c.write(ctx, e, w)
+			w.Err = c.write(ctx, e, w, writes[i+1:])
 		}
 		if refused = w.Err != nil; Transient(w.Err) {
 			return w.Err
@@ -169,9 +169,9 @@ func Overtook(err error) bool {
 	return service.Is(err, service.Conflict) || service.Is(err, service.Stale)
 }
 
-// write makes a write unless it has been made. A write by somebody else since the plan wins, as it
-// would have a moment later.
-func (c *Set) write(ctx context.Context, e *journalEntry, w *Write) (err error) {
+// write makes a write unless an earlier attempt has made it, and perhaps some later ones of its
+// config. A write by somebody else since the plan wins, as it would have a moment later.
+func (c *Set) write(ctx context.Context, e *journalEntry, w *Write, later []*Write) (err error) {
 	if ctx.Err() != nil {
 		return service.Stored(ctx.Err())
 	}
@@ -192,7 +192,8 @@ func (c *Set) write(ctx context.Context, e *journalEntry, w *Write) (err error) 
 	if err = refusalOf(err); !Overtook(err) {
 		return err
 	}
-	if now, unread := c.s.present(ctx, w.Key, w.Gray); unread != nil || now == w.After {
+	now, unread := c.s.present(ctx, w.Key, w.Gray)
+	if unread != nil || now == w.After || slices.ContainsFunc(later, func(l *Write) bool { return l.Gray == w.Gray && l.After == now }) {
 		return unread
 	}
 	return err
