@@ -1,6 +1,7 @@
 package timemachine_test
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,9 +16,9 @@ import (
 )
 
 // withBackups returns the time machine of the first node, and its backups.
-func withBackups(t *testing.T, c *st.Cluster) (*timemachine.Service, *backup.Service) {
+func withBackups(t *testing.T, c *st.Cluster, write config.Writer) (*timemachine.Service, *backup.Service) {
 	t.Helper()
-	o := options(c, 0, c.DB.Apply)
+	o := options(c, 0, write)
 	o.Naming = true
 	o.Backups = backup.New(backup.Options{Embedded: c.DB, Rows: c.DB, Current: current, Store: backup.Directory(t.TempDir()), Temp: t.TempDir(), Log: o.Log})
 	t.Cleanup(func() { st.Must(t, o.Backups.Close()) })
@@ -30,7 +31,7 @@ func TestRestoreFromABackup(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, ctx := st.New(t, 1), t.Context()
-		m, backups := withBackups(t, c)
+		m, backups := withBackups(t, c, c.DB.Apply)
 		c.Start()
 		n, orders := c.Nodes[0], st.Service("shop", "orders")
 		_, err := c.DB.Apply(ctx, persistence.CreateTenant{ID: "shop", Name: "Shop", Time: time.Now()})
@@ -78,10 +79,35 @@ func TestRestoreFromABackup(t *testing.T) {
 	})
 }
 
+// A leader that gets no answer from a node completes that node's restore beside it.
+func TestRestoreByTwoNodesAtOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c, ctx := st.New(t, 1), t.Context()
+		m, backups := withBackups(t, c, func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+			if _, creates := op.(persistence.CreateTenant); creates {
+				_, _ = c.DB.Apply(ctx, op) // by the other node
+			}
+			return c.DB.Apply(ctx, op)
+		})
+		c.Start()
+		_, err := c.DB.Apply(ctx, persistence.CreateTenant{ID: "shop", Name: "Shop", Time: time.Now()})
+		st.Must(t, err)
+		f, err := backups.Create(ctx)
+		st.Must(t, err)
+		_, err = c.DB.Apply(ctx, persistence.RemoveTenant{ID: "shop"})
+		st.Must(t, err)
+		out, err := m.Restore(ctx, &timemachine.Request{Query: timemachine.Query{Tenant: "shop", Backup: f.Name}})
+		st.Must(t, err)
+		st.Equal(t, "restored", out, timemachine.Restored{Done: 1, Skipped: []string{}})
+	})
+}
+
 func TestRefusedQueries(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		m, _ := withBackups(t, st.New(t, 1))
+		c := st.New(t, 1)
+		m, _ := withBackups(t, c, c.DB.Apply)
 		for what, q := range map[string]timemachine.Query{
 			"neither a backup nor a time": {},
 			"both":                        {Backup: "a.zip", At: time.Now()},

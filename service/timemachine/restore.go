@@ -188,10 +188,27 @@ func (s *Service) finisher(first bool) func(context.Context, []byte, *config.App
 			}
 			err = g.Wait()
 		}
+		if err == nil {
+			err = s.clearMade(ctx, &p, skipped)
+		}
 		skipped = slices.DeleteFunc(skipped, func(why string) bool { return why == "" })
 		out.Done, out.Skipped = out.Done+len(p.Steps)-len(skipped), append(out.Skipped, skipped...)
 		return service.Stored(err)
 	}
+}
+
+// clearMade forgets why steps were skipped that another node has made, as it completes the same set.
+func (s *Service) clearMade(ctx context.Context, p *plan, skipped []string) error {
+	if cmp.Or(skipped...) == "" {
+		return nil
+	}
+	now, err := s.read(ctx, s.o.Embedded, s.o.Rows, p.Tenant)
+	for i := range p.Steps {
+		if err == nil && now[p.Steps[i].Key].digest == p.Steps[i].To {
+			skipped[i] = ""
+		}
+	}
+	return err
 }
 
 // apply makes a step on an item with the digest now, or says why it never will. A write by
