@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -266,6 +267,28 @@ func TestEveryWayIsCompletedAfterAKill(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Else the rules that the first save has written would belong to no policy.
+func TestIntentionsWaitForAnInterruptedSave(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	p := f.prepare("intentions")
+	var mended atomic.Bool
+	f.intercept(func(k config.Key, write func() error) error {
+		if k == p.Keys[1] && !mended.Load() {
+			return persistence.ErrUnavailable
+		}
+		return write()
+	})
+	f.refused("ann", p.request, "will be completed")
+	withoutRules := request{line: strings.TrimSuffix(p.line, "&dubbo=a,b")}
+	f.refused("ann", withoutRules, "other changes are being applied")
+	mended.Store(true)
+	f.run(f.applier.Run)
+	wait.Equal(t, "sets in the journal", 0, f.unfinished)
+	st.Equal(t, "rules and intentions", []any{p.changed(f), f.hasIntentions()}, []any{[2]bool{true, true}, true})
+	f.done("ann", withoutRules, nil)
 }
 
 func TestJournalsOf66254baAreCompleted(t *testing.T) {

@@ -154,6 +154,10 @@ type pending struct {
 // plan returns the change set of a new policy, nil if no rule changes.
 func (s *Service) plan(ctx context.Context, ref Ref, old doctable.Record[Policy], next *Policy) (set *config.Set, _ error) {
 	commits, err := s.prepare(ctx, ref, old.Value, next)
+	lock := extraKind + " " + ref.Key.Grouped()
+	if err == nil && s.rules != nil { // an interrupted set has written rules that the stored policy does not know
+		err = s.rules.Configs().Unlocked(ctx, tenantOf(ref.Key), lock)
+	}
 	if err == nil && old.Value == nil {
 		err = s.gate.policies.Room(ref.Key.Namespace)
 	}
@@ -161,6 +165,7 @@ func (s *Service) plan(ctx context.Context, ref Ref, old doctable.Record[Policy]
 		return set, err
 	}
 	set = s.rules.Configs().NewSet("intentions", tenantOf(ref.Key), ref.By)
+	set.Lock = lock
 	for _, commit := range commits {
 		if err := commit(set.Plan(ctx), ref.By); err != nil {
 			return nil, err
