@@ -48,12 +48,9 @@ func (x *directories) tokenChanged(_ doctable.Key, t *namedToken) {
 // outsiderChanged leaves out a login that changes no right, unless a directory is being made: that
 // may have read an earlier change.
 func (x *directories) outsiderChanged(k doctable.Key, o *outsider) {
-	if d := x.present.Load(); o != nil && d != nil && d.records == x.changes.Load() {
-		if u := d.derived[k.Name]; u != nil && u.from != nil && u.from.alike(o) {
-			return
-		}
+	if d := x.present.Load(); o == nil || d == nil || d.records != x.changes.Load() || !d.shows(k.Name, o) {
+		x.changes.Add(1)
 	}
-	x.changes.Add(1)
 }
 
 // Load returns the directory with all that this node knows.

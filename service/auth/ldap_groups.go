@@ -115,7 +115,7 @@ func (s *Service) second(ctx context.Context, user, password string) (string, er
 		m.outsider = outsider{} // the directory has changed the spelling
 	}
 	if err = m.err; err == nil {
-		ctx, cancel := context.WithTimeout(ctx, freshTime)
+		ctx, cancel := s.forMajority(ctx)
 		defer cancel()
 		err = s.admit(ctx, m.name, m.outsider)
 	}

@@ -66,6 +66,13 @@ func (d *directory) addOutsider(name string, o *outsider) {
 	u.rules, d.derived[name] = d.rulesOf(u.roles), u
 }
 
+// shows reports whether a user has the rights of a record. While another call stores that, it can be
+// read a moment before it counts.
+func (d *directory) shows(name string, o *outsider) bool {
+	u := d.derived[name]
+	return u != nil && u.from != nil && u.from.alike(o)
+}
+
 // keyName is the key of the refusals that an administrator has to resolve.
 const keyName = "sso_name"
 
@@ -96,7 +103,7 @@ func (s *Service) admit(ctx context.Context, name string, o outsider) error {
 		return &o, nil
 	}
 	known := s.dir.outsiders.Get(name)
-	if want, err := next(known); err != nil || want == known {
+	if want, err := next(known); err != nil || want == known && s.dir.Load().shows(name, known) {
 		return err
 	}
 	ctx = audit.With(ctx, nil) // the timeline has the login, and nothing to undo
@@ -106,10 +113,19 @@ func (s *Service) admit(ctx context.Context, name string, o outsider) error {
 	return err
 }
 
+// forMajority limits the wait for a write that a login can do without. A server that shares its
+// users with no other needs no majority, and waits for its disk.
+func (s *Service) forMajority(ctx context.Context) (context.Context, context.CancelFunc) {
+	if s.o.Current == nil {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, freshTime)
+}
+
 // confirm notes that the provider has said the same of a user again, so that no earlier token
 // changes their groups. Without a majority the login still counts.
 func (s *Service) confirm(ctx context.Context, name string, since int64) {
-	ctx, cancel := context.WithTimeout(audit.With(ctx, nil), freshTime)
+	ctx, cancel := s.forMajority(audit.With(ctx, nil))
 	defer cancel()
 	err := s.dir.outsiders.Update(ctx, name, func(old *outsider) (*outsider, error) {
 		if old == nil || old.Since >= since {
