@@ -106,7 +106,7 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   });
 
   const placeOf = (text: string) => (known(text) ? text : (namespaces?.find((one) => one.namespaceShowName === text)?.namespace ?? text));
-  const badId = place.trim() !== '' && !known(placeOf(place.trim())) && (me.admin ? !/^[\w-]{1,128}$/.test(place.trim()) && t.namespaces.badId : words.notOwned);
+  const badId = place.trim() !== '' && !known(placeOf(place.trim())) && (me.admin ? !/^[\w-]{1,128}$/.test(place.trim()) && t.namespaces.badId : namespaces !== undefined && words.notOwned);
   const misnamed = !old && !me.admin && !prefixes.some((prefix) => name.startsWith(prefix)) && words.prefixed(prefixes[0] ?? '');
   const taken = name !== was.name && !act.isPending && teams.data?.some((one) => one.name.toLowerCase() === name.toLowerCase()) && words.taken;
   const unsafe = newUsers.find((user) => weak(passwords.get(user) ?? ''));
