@@ -362,8 +362,9 @@ func TestPostgreSQLFailover(t *testing.T) {
 	o.Sources[0].URL = strings.Replace(o.Sources[0].URL, "//", fmt.Sprintf("//127.0.0.1:%d,", standby.Port), 1)
 	db := openExternal(t, o)
 	mustApply(t, db, publish("a", "one"))
+	copied := standby.DB("nacos")
 	wait.True(t, "the standby has it", func() bool {
-		return standby.DB("nacos").QueryRowContext(ctx, "SELECT 1 FROM config_info").Scan(new(int)) == nil
+		return copied.QueryRowContext(ctx, "SELECT 1 FROM config_info").Scan(new(int)) == nil
 	})
 	alone := openExternal(t, at(standby, "nacos", ""))
 	if _, err := alone.Apply(ctx, publish("a", "no")); !strings.Contains(persistence.Advice(err), "it is read-only") || must(alone.Config(ctx, key("a")))(t) == nil {

@@ -55,6 +55,9 @@ export async function startKeycloak(port, consoles) {
     ended.then(() => log.includes('Listening on') || Promise.reject(new Error(`Keycloak has ended:\n${log}`))),
   ]);
   const token = async (at, form) => (await (await fetch(`${at}/protocol/openid-connect/token`, { method: 'POST', body: new URLSearchParams(form) })).json()).access_token;
+  // Its first answers load many classes, which on a busy machine takes longer than Pharos waits for a provider.
+  await Promise.all(['.well-known/openid-configuration', 'protocol/openid-connect/certs'].map(async (below) => (await fetch(`${issuerAt(port)}/${below}`)).json()));
+  await token(issuerAt(port), { grant_type: 'client_credentials', client_id: 'orders', client_secret: secret });
   return {
     stop: () => (kill(), ended),
     /** A token by client credentials. */

@@ -137,7 +137,9 @@ func TestLoginsRefused(t *testing.T) {
 	p := sso.Start(t)
 	s := server.Start(t, server.Options{Settings: settings(p, nil)})
 	begin := func(b *browser, c sso.Claims) string { return p.LogIn(b.get(s.URL(routes+"/login")), "ann", c) }
-	newBrowser(t).get(s.URL(me), "Authorization", "Bearer "+p.Token("ann", nil))
+	ann := newBrowser(t)
+	ann.get(begin(ann, nil))
+	has(t, "the first login", ann.get(s.URL(me)), `"username":"OIDC_ann"`)
 	code := regexp.MustCompile(`code=\w+`)
 	for name, c := range map[string]struct {
 		callback func(b *browser) string
