@@ -312,11 +312,17 @@ func (s *Syncer) overtaken(from string, recs []Record) (gone []Record) {
 	return gone
 }
 
-// state returns what this node knows of id: the record or, if that is later, its removal.
+// state returns what this node knows of id: the record or, if that is later, its removal. A record
+// that was dated back behind its removal goes here too, as no peer would send the removal again.
 func (s *Syncer) state(id string) (Record, bool) {
 	r, ok := s.opt.Store.Encode(id)
-	if at, dead := s.tombs.ends(id, r.Version); dead {
-		return Record{ID: id, Version: at, Gone: true}, true
+	at, dead := s.tombs.ends(id, r.Version)
+	if !dead {
+		return r, ok
 	}
-	return r, ok
+	gone := Record{ID: id, Version: at, Gone: true}
+	if ok {
+		s.opt.Store.Merge(s.opt.Members.Self(), []Record{gone})
+	}
+	return gone, true
 }

@@ -225,15 +225,15 @@ func TestStalledRegistrationLosesToLaterDeregistration(t *testing.T) {
 		ip, done := l.ownedBy(0), make(chan error)
 		for _, name := range []string{"gone", "kept"} {
 			go func() {
-				done <- l.nodes[0].s.Register(context.WithValue(t.Context(), stallKey{}, 3*time.Second), reg(name, ip, 80))
+				done <- l.nodes[0].s.Register(context.WithValue(t.Context(), stallKey{}, 2500*time.Millisecond), reg(name, ip, 80))
 			}()
 		}
 		time.Sleep(time.Second)
 		if err := errors.Join(l.nodes[2].s.Deregister(t.Context(), reg("gone", ip, 80)), <-done, <-done); err != nil {
 			t.Fatal(err)
 		}
+		l.all("gone", "", 100*time.Millisecond) // before any digest
 		l.all("kept", ip, time.Second)
-		l.all("gone", "", time.Second)
 	})
 }
 
