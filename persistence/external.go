@@ -335,11 +335,12 @@ func (e *external) apply(ctx context.Context, op Op) (Result, error) {
 // another transaction was faster; and on a new connection if the server of this one no
 // longer takes writes, as an old master does after a fail-over.
 func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) error {
+	var level isolation
 	for try := 1; ; try++ {
 		age := s.link.age.Load()
-		err := translateExternal(s.g.WithContext(ctx).Transaction(fn))
+		err := translateExternal(s.g.WithContext(ctx).Transaction(fn, &sql.TxOptions{Isolation: level.next}))
 		ok := false
-		switch classOf(err) {
+		switch level.after(err) {
 		case exists: // another transaction has just inserted the row that this one missed, or it has been there before
 			ok = try < attempts/3
 		case again:

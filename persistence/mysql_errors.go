@@ -1,6 +1,11 @@
 package persistence
 
-import "github.com/go-sql-driver/mysql"
+import (
+	"database/sql"
+	"errors"
+
+	"github.com/go-sql-driver/mysql"
+)
 
 // driverErrors explains errors of the driver to the author of a URL.
 //
@@ -93,4 +98,25 @@ var errorNumbers = map[uint16]serverError{
 	3024: {class: away}, // ER_QUERY_TIMEOUT
 	3169: {class: away}, // ER_SESSION_WAS_KILLED
 	4031: {class: away}, // ER_CLIENT_INTERACTION_TIMEOUT
+}
+
+// isolation is the level for the next try of a transaction. With innodb_snapshot_isolation, MariaDB
+// fails a transaction that locks a row which has changed since it began, even a neighbour's, so a
+// writer can lose each of its tries. Under READ COMMITTED it waits for its turn.
+type isolation struct {
+	next    sql.IsolationLevel
+	refused bool
+}
+
+// after takes the result of a try, and returns its class.
+func (i *isolation) after(err error) class {
+	const checkRead, binlogOfStatements = 1020, 1665 // ER_CHECKREAD, ER_BINLOG_STMT_MODE_AND_ROW_ENGINE
+	switch m, ok := errors.AsType[*mysql.MySQLError](err); {
+	case ok && m.Number == checkRead && !i.refused:
+		i.next = sql.LevelReadCommitted
+	case ok && m.Number == binlogOfStatements && i.next == sql.LevelReadCommitted:
+		*i = isolation{refused: true}
+		return again
+	}
+	return classOf(err)
 }

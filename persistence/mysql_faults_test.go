@@ -66,6 +66,18 @@ func TestMySQLErrors(t *testing.T) {
 	}
 }
 
+// A transaction that has lost to another is tried under READ COMMITTED, which a binary log of statements refuses.
+func TestMySQLConflictWithALogOfStatements(t *testing.T) {
+	t.Parallel()
+	s := mariadb.Start(t, "--log-bin", "--server-id=1", "--binlog-format=STATEMENT", "--log-bin-trust-function-creators")
+	o := at(s, s.Create("nacos"), "")
+	o.Pool.Max = 1
+	db := openExternal(t, o)
+	run(t, s, "nacos", "CREATE TRIGGER fault BEFORE INSERT ON config_info FOR EACH ROW BEGIN IF COALESCE(@lost, 0) < 2 THEN "+
+		"SET @lost = COALESCE(@lost, 0) + 1; SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020, MESSAGE_TEXT = 'x'; END IF; END")
+	mustApply(t, db, publish("a", "text"))
+}
+
 // A name leads to another server, whose old one goes on answering, read-only: both
 // writes and reads leave it.
 func TestMySQLFailoverBehindName(t *testing.T) {
