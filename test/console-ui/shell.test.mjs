@@ -193,6 +193,21 @@ test('by keyboard: skip link, palette, going to a page, rows', { skip }, async (
   await page.context().close();
 });
 
+test('a page that is drawn anew between g and its letter still goes there', { skip }, async () => {
+  const page = await openPage(browser, { allow });
+  await page.goto(server.outside);
+  await login(page);
+  await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor();
+  // An event has the time when it was made, however long the drawing takes.
+  const keys = await page.evaluateHandle(() => ['g', 'c'].map((key) => new KeyboardEvent('keydown', { key })));
+  await keys.evaluate(([g]) => dispatchEvent(g));
+  await page.goto(`${server.outside}#/ns/prod/services`);
+  await page.getByRole('heading', { level: 1, name: 'Services' }).waitFor();
+  await keys.evaluate(([, c]) => dispatchEvent(c));
+  await page.getByRole('heading', { level: 1, name: 'Configs' }).waitFor();
+  await page.context().close();
+});
+
 test('bookmarks of the old console lead to the same thing', { skip }, async () => {
   const page = await openPage(browser, { allow });
   await page.goto(server.outside);

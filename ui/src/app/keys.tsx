@@ -1,5 +1,5 @@
 import { useNavigate } from '@tanstack/react-router';
-import { useEffect } from 'react';
+import { useLayoutEffect, useRef } from 'react';
 import { useT } from '../i18n';
 import type { Dictionary } from '../i18n/dictionary';
 import { neighbour } from '../lib/rows';
@@ -63,8 +63,8 @@ function single(event: KeyboardEvent): void {
 export function Keys({ entries }: { entries: Entry[] }) {
   const state = useStore(shown);
   const navigate = useNavigate();
-  useEffect(() => {
-    let afterG = -Infinity;
+  const afterG = useRef(-Infinity); // it outlives the listener, which is replaced whenever the entries are
+  useLayoutEffect(() => {
     const onKey = (event: KeyboardEvent) => {
       if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === 'k') {
         event.preventDefault();
@@ -74,8 +74,8 @@ export function Keys({ entries }: { entries: Entry[] }) {
       const combined = (event.ctrlKey || event.metaKey || event.altKey) && !event.getModifierState('AltGraph');
       if (combined || event.defaultPrevented || typing(event.target) || choosing(event.target) || shown.get() || !settings.get().shortcuts) return;
       // When they were pressed counts, not when a busy page came to hear of it.
-      const went = !onTop() && event.timeStamp - afterG < 1000 && entries.flatMap(placesOf).find((item) => item.letter === event.key);
-      afterG = event.key === 'g' ? event.timeStamp : -Infinity;
+      const went = !onTop() && event.timeStamp - afterG.current < 1000 && entries.flatMap(placesOf).find((item) => item.letter === event.key);
+      afterG.current = event.key === 'g' ? event.timeStamp : -Infinity;
       if (went) void navigate({ to: went.to, search: went.search ?? {} });
       else single(event);
     };
