@@ -194,6 +194,13 @@ type Route struct {
 	Unmasked bool                // programs read configs by it, so secrets are hidden only on the console's port
 	Stays    bool                // if its module is switched off it says so; other routes are unknown then
 	Do       Handler
+
+	// Action names the operation in previews, such as "publish". A route that has an Action gets a
+	// second endpoint, ending in /dry-run, which returns a service.Preview and writes nothing.
+	Action string
+	// Unrecorded keeps the route's requests out of the change history, because they change nothing
+	// that other users can see.
+	Unrecorded bool
 }
 
 // PerPath returns a copy of the row for each of its paths, with that one as Path. Middlewares,

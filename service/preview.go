@@ -1,0 +1,109 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"sync"
+)
+
+// Preview describes what a write would do. The server computes it by running the write as a dry run.
+type Preview struct {
+	Action           string   `json:"action"` // the operation, such as publish, undo or replace
+	Namespace        string   `json:"namespaceId"`
+	RequiresApproval bool     `json:"requiresApproval"` // the write must be submitted as a change request
+	Effects          []Effect `json:"effects"`          // empty if the write would change nothing
+}
+
+// Effect is the change to one subject, as its clients would see it.
+type Effect struct {
+	Subject
+
+	// Action is create, update, delete, metadata, rollout-start, rollout-update, rollout-pause,
+	// rollout-promote, rollout-abort or rollout-end.
+	Action string `json:"action"`
+	Part   string `json:"part,omitempty"` // the name of a config's rollout, or an instance or cluster of a service
+
+	// Before is the content that the affected clients receive now, and After is the content that they
+	// would receive. Nil means none. For a subject that is neither a config nor a service rollout,
+	// they hold its state as indented JSON.
+	Before *string `json:"before"`
+	After  *string `json:"after"`
+	Type   string  `json:"type,omitempty"` // the format of the content, such as yaml
+
+	Truncated     bool `json:"truncated,omitempty"`     // the preview is too large, so Before and After are omitted
+	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // a masked value changes
+
+	Attributes []AttributeChange `json:"attributes,omitempty"`
+	Clients    *AffectedClients  `json:"clients,omitempty"` // nil if the subject has no listeners or subscribers
+	Traffic    []TrafficChange   `json:"traffic,omitempty"`
+	Warnings   []Warning         `json:"warnings,omitempty"`
+}
+
+// AttributeChange is a change to something other than content, such as a config's description or a
+// rollout's target.
+type AttributeChange struct {
+	Name   string `json:"name"`
+	Before string `json:"before"`
+	After  string `json:"after"`
+}
+
+// AffectedClients counts the listeners of a config or the subscribers of a service, on all nodes.
+type AffectedClients struct {
+	Affected   int  `json:"affected"`
+	Total      int  `json:"total"`
+	Incomplete bool `json:"incomplete,omitempty"` // a node is unreachable, so the counts may be too low
+}
+
+// TrafficChange is the percentage of traffic that one version receives before and after a write. For
+// a config, Name is "stable" or the name of a rollout, and the percentages refer to current listeners.
+type TrafficChange struct {
+	Name   string  `json:"name"`
+	Canary bool    `json:"canary,omitempty"` // this is the version that is being rolled out
+	Before float64 `json:"before"`
+	After  float64 `json:"after"`
+}
+
+// Warning is a consequence of a write that its author may not expect. Key and Params let the console
+// translate Message.
+type Warning struct {
+	Key     string            `json:"key"`
+	Message string            `json:"message"`
+	Params  map[string]string `json:"params,omitempty"`
+}
+
+// DryRun collects the effects of a write that is being previewed. It is safe for concurrent use.
+//
+// The node's shared writer rejects every write whose context has a DryRun. A service that supports
+// previews therefore validates the request as usual, and then calls Add instead of writing.
+type DryRun struct {
+	mu      sync.Mutex
+	effects []Effect
+}
+
+type dryRunKey struct{}
+
+// WithDryRun returns a context in which nothing can be written, and the collector of its effects.
+func WithDryRun(ctx context.Context) (context.Context, *DryRun) {
+	d := &DryRun{}
+	return context.WithValue(ctx, dryRunKey{}, d), d
+}
+
+// DryRunOf returns the dry run that ctx belongs to, or nil.
+func DryRunOf(ctx context.Context) *DryRun {
+	d, _ := ctx.Value(dryRunKey{}).(*DryRun)
+	return d
+}
+
+// Add records an effect.
+func (d *DryRun) Add(e Effect) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.effects = append(d.effects, e)
+}
+
+// Effects returns the recorded effects in order.
+func (d *DryRun) Effects() []Effect {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.effects)
+}
