@@ -49,7 +49,7 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 // beats, which have a Tag, are not.
 func acts(r *Route) bool {
 	a := &r.Access
-	return r.Audited && a.Action != Read || a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)
+	return !r.DryRun && (r.Audited && a.Action != Read || a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil))
 }
 
 // Acting gives the writes of an authorized call its caller, for the timeline. It goes inside
@@ -99,7 +99,7 @@ func audited(r *Route, q *Request, refused bool) bool {
 		a = &r.Access
 	}
 	writes := a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)
-	return !q.anonymous && (refused || r.Audited || writes && !r.Login)
+	return !q.anonymous && (refused || r.Audited || writes && !r.Login && !r.DryRun)
 }
 
 // Verdict is an answer that is a value but means a refusal, in an envelope that HTTP does

@@ -201,6 +201,8 @@ type Route struct {
 	// Unrecorded keeps the route's requests out of the change history, because they change nothing
 	// that other users can see.
 	Unrecorded bool
+	// DryRun marks a /dry-run endpoint. It requires write permission, but is audited like a read.
+	DryRun bool
 }
 
 // PerPath returns a copy of the row for each of its paths, with that one as Path. Middlewares,

@@ -30,7 +30,7 @@ type Effect struct {
 	After  *string `json:"after"`
 	Type   string  `json:"type,omitempty"` // the format of the content, such as yaml
 
-	Truncated     bool `json:"truncated,omitempty"`     // the preview is too large, so Before and After are omitted
+	Truncated     bool `json:"truncated,omitempty"`     // Before and After are omitted: the preview is too large, or the caller may not read them
 	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // a masked value changes
 
 	Attributes []AttributeChange `json:"attributes,omitempty"`
@@ -78,6 +78,7 @@ type Warning struct {
 type DryRun struct {
 	mu      sync.Mutex
 	effects []Effect
+	secrets []string
 }
 
 type dryRunKey struct{}
@@ -106,4 +107,19 @@ func (d *DryRun) Effects() []Effect {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clone(d.effects)
+}
+
+// Conceal records that the write replaces one secret by another. Wherever the preview masks secrets,
+// it also masks these two values.
+func (d *DryRun) Conceal(oldValue, newValue string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.secrets = []string{oldValue, newValue}
+}
+
+// Secrets returns the old and new value that were passed to Conceal, or nil.
+func (d *DryRun) Secrets() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.secrets)
 }

@@ -68,7 +68,7 @@ func (n *Node) openAPI() (err error) {
 	return nil
 }
 
-// routes returns the route table. Drafts add a twin to each row that can be proposed.
+// routes returns the route table. The drafts package adds the /propose and /dry-run variants.
 func (n *Node) routes() [][]middleware.Route {
 	all := slices.Concat(n.baseRoutes(), n.namingRoutes(), n.configRoutes(), n.governanceRoutes(), n.operationsRoutes())
 	all = append(all, domains.Routes(n.domains))

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
 )
 
 // leaderTime is how long a write or a read waits for a leader. SDKs give up after three
@@ -120,6 +121,9 @@ func (n *storagePart) writer(db *persistence.DB) func(context.Context, persisten
 	}
 	write = tracedWriter(n.observer.Tracer, write)
 	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+		if config.IsDryRun(ctx) { // a service that does not support dry runs must fail instead of writing
+			return persistence.Result{}, service.Errorf(service.Unsupported, "this operation does not support dry runs or change requests, so nothing was written")
+		}
 		if name, most := persistence.TooLong(op); name != "" {
 			return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, most)
 		}

@@ -39,7 +39,7 @@ func newConfig(ctx context.Context, b *base, places config.Places) (n *configPar
 	}
 	n.listening = listeners.New(n.config, n.others, n.auth)
 	n.applier = config.NewApplier(n.config, config.Journal{DB: n.db, Write: n.writer(n.db), Current: n.confirm(n.db), Keys: n.keys, Peers: n.others})
-	if n.drafts, err = review.New(ctx, review.Options{Store: n.store(), Gate: n.gate, Configs: n.config, Keys: n.keys, Leads: n.leads, Elected: n.elected}); err != nil {
+	if n.drafts, err = review.New(ctx, review.Options{Store: n.store(), Gate: n.gate, Configs: n.config, Listeners: n.listening, Keys: n.keys, Leads: n.leads, Elected: n.elected}); err != nil {
 		return nil, err
 	}
 	n.loops = append(n.loops, n.config.Run, n.config.FollowPlaces, n.applier.Run, n.drafts.Run)

@@ -146,6 +146,7 @@ func marksOf(r *middleware.Route) string {
 		{"credentials", r.Access.Credentials},
 		{"obeys intentions", r.Lookup != nil},
 		{"can be proposed", r.Proposes},
+		{"has a dry run", r.Action != "" && !r.DryRun},
 		{"audited", r.Audited},
 		{"login", r.Login},
 		{"console only", r.Ours},

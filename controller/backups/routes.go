@@ -49,9 +49,9 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/timemachine", Access: read.OrOwner(), Do: a.view},
 		{Method: get, Path: "/timemachine/namespaces", Access: read.OrOwner(), Do: a.namespaces},
 		{Method: get, Path: "/timemachine/item", Access: read.OrOwner(), Do: a.item},
-		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Do: a.restore},
+		{Method: post, Path: "/timemachine/restore", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restore},
 		// A parameter would not do: an older server would ignore it and restore everything.
-		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Do: a.restoreChosen},
+		{Method: post, Path: "/timemachine/restore/chosen", Access: write.OrOwner(), Proposes: true, Action: "restore-namespace", Do: a.restoreChosen},
 	}))
 }
 

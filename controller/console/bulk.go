@@ -44,7 +44,7 @@ func BulkRoutes(d BulkDeps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: post, Path: "/bulk/plan", Access: read.Open(), MaxBody: maxBulkBody, Do: a.plan}, // it changes nothing
 		{Method: get, Path: "/bulk/:id", Access: read.Open(), Do: a.get},
-		{Method: post, Path: "/bulk/:id/apply", Access: write.Open(), Proposes: true, Do: a.apply},
+		{Method: post, Path: "/bulk/:id/apply", Access: write.Open(), Proposes: true, Action: "bulk", Do: a.apply},
 		{Method: post, Path: "/bulk/:id/undo-plan", Access: read.Open(), Do: a.planUndo},
 	}))
 }

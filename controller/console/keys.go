@@ -33,10 +33,10 @@ func KeyRoutes(keys *bykey.Service, spaces *namespace.Service, masker *mask.Mask
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
 		{Method: post, Path: "/keys/find", Access: read.Open(), Do: a.find},
 		{Method: post, Path: "/keys/replace/preview", Access: read.Open(), MaxBody: maxBulkBody, Do: a.preview},
-		{Method: post, Path: "/keys/replace", Access: write.Open(), MaxBody: maxBulkBody, Proposes: true, Do: a.replace},
+		{Method: post, Path: "/keys/replace", Access: write.Open(), MaxBody: maxBulkBody, Proposes: true, Action: "replace", Do: a.replace},
 		{Method: get, Path: "/keys/compare", Access: read.Open(), Do: a.compare},
 		{Method: post, Path: "/keys/copy/preview", Access: read.Open(), MaxBody: maxBulkBody, Do: a.previewCopy},
-		{Method: post, Path: "/keys/copy", Access: write.Open(), MaxBody: maxBulkBody, Proposes: true, Do: a.copyKeys},
+		{Method: post, Path: "/keys/copy", Access: write.Open(), MaxBody: maxBulkBody, Proposes: true, Action: "copy", Do: a.copyKeys},
 	}))
 }
 

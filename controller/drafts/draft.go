@@ -30,16 +30,7 @@ func audit(q *middleware.Request, d *review.Draft) {
 // propose returns a handler that saves as a draft what write would change.
 func (a *handlers) propose(write middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
-		request := q.Gin.Request
-		defer func() { q.Gin.Request = request }()
-		d, err := a.Drafts.Propose(q.Context(), a.actor(q), form.Signed(q).Note, func(ctx context.Context) error {
-			q.Gin.Request = request.WithContext(ctx)
-			answer, err := write(q)
-			if r, ok := answer.(dialect.Result); ok && err == nil && r.Code != 0 { // how import and clone refuse
-				return service.Errorf(service.BadParam, "%s", r.Message)
-			}
-			return err
-		})
+		d, err := a.Drafts.Propose(q.Context(), a.actor(q), form.Signed(q).Note, func(ctx context.Context) error { return runIn(ctx, q, write) })
 		audit(q, d)
 		return d, err
 	}

@@ -24,8 +24,9 @@ type handlers struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = "all approvers closed draftId exempt"
 
-// Routes returns the routes below /v3/admin/cs/draft and, for each one of others that Proposes, a
-// copy that ends in /propose. A parameter would not do: an older server would ignore it and publish.
+// Routes returns the routes under /v3/admin/cs/draft, and the variants of the routes in others: a route
+// with Proposes gets one that ends in /propose, and a route with an Action gets one that ends in /dry-run.
+// These are paths and not parameters, because an older server would ignore a parameter and write.
 func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 	const get, post, base = http.MethodGet, http.MethodPost, "/v3/admin/cs/draft"
 	a := &handlers{d}
@@ -45,12 +46,25 @@ func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 	for _, table := range others {
 		for _, r := range table {
 			if r.Proposes {
-				r.Path, r.Paths, r.Module, r.Do = r.Path+"/propose", nil, middleware.Config, a.propose(r.Do)
-				r.Access.Early = middleware.Local // a draft would outlast the set-up
-				r.Unmasked, r.Proposes = false, false
-				rows = append(rows, r)
+				rows = append(rows, a.proposeRoute(r))
+			}
+			if r.Action != "" {
+				rows = append(rows, a.dryRunRoute(r))
 			}
 		}
 	}
 	return rows
+}
+
+func (a *handlers) proposeRoute(r middleware.Route) middleware.Route {
+	r.Path, r.Paths, r.Module, r.Do = r.Path+"/propose", nil, middleware.Config, a.propose(r.Do)
+	r.Access.Early = middleware.Local // a change request would outlast the initial setup
+	r.Unmasked, r.Proposes, r.Action = false, false, ""
+	return r
+}
+
+func (a *handlers) dryRunRoute(r middleware.Route) middleware.Route {
+	r.Path, r.Paths, r.Do = r.Path+"/dry-run", nil, a.preview(r.Do)
+	r.Unmasked, r.Proposes, r.DryRun = false, false, true
+	return r
 }

@@ -107,8 +107,8 @@ func SteeringRoutes(d SteeringDeps) []middleware.Route {
 		{Method: get, Path: base + "/split/preview", Access: read.Open(), Do: a.previewSplit},
 		{Method: get, Path: base + "/split/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource).Open(), Do: a.listSplits},
 		{Method: get, Path: base + "/intention", Access: read.Open(), Do: a.intentions},
-		{Method: put, Path: base + "/intention", Access: write, Proposes: true, Do: a.saveIntentions},
-		{Method: del, Path: base + "/intention", Access: write, Proposes: true, Do: a.removeIntentions},
+		{Method: put, Path: base + "/intention", Access: write, Proposes: true, Action: "intention", Do: a.saveIntentions},
+		{Method: del, Path: base + "/intention", Access: write, Proposes: true, Action: "intention", Do: a.removeIntentions},
 		{Method: get, Path: base + "/intention/denied", Access: read.Open(), Do: a.denied},
 		{Method: get, Path: base + "/intention/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource).Open(), Do: a.listIntentions},
 	}))

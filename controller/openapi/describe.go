@@ -15,6 +15,7 @@ const (
 	ignoredText = "Accepted, but has no effect on this operation."
 	bodyParam   = "body"
 	propose     = "/propose"
+	dryRun      = "/dry-run"
 )
 
 // descriptions is the parsed content of the api*.txt files.
@@ -162,20 +163,25 @@ func (s *section) lookup(name string) *param {
 
 func (s *section) description() string { return strings.TrimSpace(s.text) }
 
-// operation returns the description of an endpoint, or nil. A /propose endpoint combines the
-// description of "* /propose" with that of the write that it submits.
+// operation returns the description of an endpoint, or nil. A /propose or /dry-run endpoint combines
+// the description of that variant, such as "* /propose", with the description of the write.
 func (d *descriptions) operation(method, path string) *section {
-	base, proposes := strings.CutSuffix(path, propose)
-	op, variant := d.byEndpoint[method+" "+base], d.byEndpoint["* "+propose]
-	if !proposes || op == nil || variant == nil {
-		return op
+	for _, v := range []struct{ suffix, title, text string }{
+		{propose, " as a change request", "stores the changes for approval instead of writing them. Returns the change request."},
+		{dryRun, " as a dry run", "writes nothing. Returns a preview of the changes."},
+	} {
+		base, found := strings.CutSuffix(path, v.suffix)
+		op, variant := d.byEndpoint[method+" "+base], d.byEndpoint["* "+v.suffix]
+		if found && op != nil && variant != nil {
+			return &section{
+				title:  op.title + v.title,
+				text:   fmt.Sprintf("Accepts the parameters of `%s %s`, but %s", method, base, v.text),
+				params: slices.Concat(variant.params, op.params),
+				parent: op.parent,
+			}
+		}
 	}
-	return &section{
-		title:  op.title + " as a change request",
-		text:   fmt.Sprintf("Accepts the parameters of `%s %s`, but stores the changes for approval instead of writing them. Returns the change request.", method, base),
-		params: slices.Concat(variant.params, op.params),
-		parent: op.parent,
-	}
+	return d.byEndpoint[method+" "+path]
 }
 
 // paramText returns the description of a parameter for the OpenAPI document, or "".

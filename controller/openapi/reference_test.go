@@ -91,8 +91,9 @@ func (a *api) reference() string {
 func (a *api) endpointLines(op *section) string {
 	names, width := slices.Clone(op.endpoints), 0
 	for i, endpoint := range op.endpoints {
-		if a.access[endpoint+propose] != "" {
-			names[i] += "[" + propose + "]"
+		variants := slices.DeleteFunc([]string{propose, dryRun}, func(suffix string) bool { return a.access[endpoint+suffix] == "" })
+		if len(variants) > 0 {
+			names[i] += "[" + strings.Join(variants, "|") + "]"
 		}
 		width = max(width, len(names[i]))
 	}
@@ -100,7 +101,7 @@ func (a *api) endpointLines(op *section) string {
 		if access := a.access[endpoint]; access != "" {
 			names[i] = fmt.Sprintf("%-*s  # %s", width, names[i], whoMayCall(access))
 		} else {
-			names[i] = "METHOD PATH" + propose
+			names[i] = "METHOD PATH" + strings.TrimPrefix(endpoint, "* ")
 		}
 	}
 	return strings.Join(names, "\n")

@@ -39,7 +39,7 @@ func Routes(d Deps) []middleware.Route {
 		{Method: get, Path: base + "/list", Access: readEach.Open(), Do: a.list},
 		{Method: get, Path: base, Access: read.Open(), Do: a.rule},
 		{Method: post, Path: base + "/preview", Access: read.Open(), MaxBody: encoded, Do: a.preview},
-		{Method: post, Path: base, Access: write.Open(), MaxBody: encoded, Proposes: true, Do: a.publish},
-		{Method: del, Path: base, Access: write.Open(), Proposes: true, Do: a.remove},
+		{Method: post, Path: base, Access: write.Open(), MaxBody: encoded, Proposes: true, Action: "rule", Do: a.publish},
+		{Method: del, Path: base, Access: write.Open(), Proposes: true, Action: "rule", Do: a.remove},
 	}))
 }

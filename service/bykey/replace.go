@@ -229,6 +229,9 @@ func (s *Service) Replace(ctx context.Context, who *bulk.Actor, tenant string, r
 	if p.Secret && r.In(who.By.Note) {
 		return nil, service.Errorf(service.BadParam, "the note contains the old or new secret; remove the secret, because notes are stored in the history")
 	}
+	if run := service.DryRunOf(ctx); run != nil && p.Secret {
+		run.Conceal(r.Query.Value, r.With)
+	}
 	set := s.configs.NewSet("replace", tenant, who.By)
 	for _, c := range p.Changes {
 		if c.Problem != "" {

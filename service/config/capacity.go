@@ -21,7 +21,9 @@ type CapacityChange struct{ Quota, MaxSize, MaxAggrCount, MaxAggrSize *int64 }
 // Capacity reads the capacity of a group or namespace. It creates the row if there is none.
 func (s *Service) Capacity(ctx context.Context, of CapacityOf) (*Capacity, error) {
 	c, err := s.db.Capacity(ctx, of)
-	if err == nil && c == nil {
+	if err == nil && c == nil && IsDryRun(ctx) {
+		c = &Capacity{Usage: int64(s.countConfigs(of))}
+	} else if err == nil && c == nil {
 		if _, err = s.o.Write(ctx, persistence.EnsureCapacity{Of: of, Quotas: s.o.Quotas, Time: time.Now()}); err == nil {
 			c, err = s.db.Capacity(ctx, of)
 		}
@@ -82,20 +84,23 @@ func (s *Service) recount(ctx context.Context) error {
 // agrees reports whether each counter has the number of its configs.
 func (s *Service) agrees(usages map[CapacityOf]int64) bool {
 	for of, usage := range usages {
-		var n int
-		switch {
-		case of.Tenant:
-			n = s.cache.counts(&of.Name).Total
-		case of.Name == "":
-			n = s.cache.counts(nil).Total
-		default:
-			n = s.cache.inGroup(of.Name)
-		}
-		if int64(n) != usage {
+		if int64(s.countConfigs(of)) != usage {
 			return false
 		}
 	}
 	return true
+}
+
+// countConfigs returns the number of configs that count toward a capacity.
+func (s *Service) countConfigs(of CapacityOf) int {
+	switch {
+	case of.Tenant:
+		return s.cache.counts(&of.Name).Total
+	case of.Name == "":
+		return s.cache.counts(nil).Total
+	default:
+		return s.cache.inGroup(of.Name)
+	}
 }
 
 // checkQuotas refuses a publish that exceeds a quota, if quotas are checked. It checks

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
 )
 
 type (
@@ -23,8 +24,11 @@ func DryRun(ctx context.Context, record Writer) context.Context {
 	return context.WithValue(ctx, dryRunKey{}, record)
 }
 
-// IsDryRun reports whether ctx comes from DryRun.
-func IsDryRun(ctx context.Context) bool { return ctx.Value(dryRunKey{}) != nil }
+// IsDryRun reports whether nothing may be written in ctx, because it comes from DryRun or from
+// service.WithDryRun.
+func IsDryRun(ctx context.Context) bool {
+	return ctx.Value(dryRunKey{}) != nil || service.DryRunOf(ctx) != nil
+}
 
 // GatedWriter returns the writer of s, for a service that makes ops on configs itself.
 func GatedWriter(s *Service) Writer { return s.o.Write }
@@ -43,8 +47,11 @@ func (o *Options) admit(ctx context.Context, keys ...Key) error {
 	return nil
 }
 
-// gated puts the gate before write. The service has no other way to the database.
-func (o *Options) gated(write Writer) Writer {
+// gated returns a writer that checks each op against the approval gate, and then plans or performs it.
+// The service has no other way to the database. An op that is not listed here is rejected, so that a
+// new kind of config write cannot bypass approvals.
+func (s *Service) gated(write Writer) Writer {
+	o := &s.o
 	return func(ctx context.Context, op persistence.Op) (_ persistence.Result, err error) {
 		switch x := op.(type) {
 		case persistence.PublishConfig:
@@ -56,11 +63,16 @@ func (o *Options) gated(write Writer) Writer {
 		case persistence.PublishGray:
 			err = o.admit(ctx, x.ConfigKey)
 		case persistence.RemoveGray:
-			err = o.admit(ctx, x.ConfigKey)
+			// Aborting a rollout returns its clients to the stable version, which is already approved.
+			if s.Copy(x.ConfigKey, "") == nil {
+				err = o.admit(ctx, x.ConfigKey)
+			}
 		case persistence.RemoveConfigs:
 			op, err = o.admitIDs(ctx, x)
-		default: // housekeeping
-			return write(ctx, op)
+		case persistence.EnsureCapacity, persistence.UpdateCapacity, persistence.InitCapacity, persistence.CorrectUsage, persistence.PurgeHistory:
+			return write(ctx, op) // these change no config
+		default:
+			err = service.Errorf(service.Internal, "the approval gate does not support the operation %T, so nothing was written", op)
 		}
 		if err != nil {
 			return persistence.Result{}, err

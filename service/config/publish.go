@@ -73,7 +73,7 @@ type Publish struct {
 // Publish writes a version of a config. When it returns, the version can be read, and its
 // waiters are being notified.
 func (s *Service) Publish(ctx context.Context, p Publish) error {
-	s.publishes.Add(1)
+	s.countPublish(ctx)
 	if err := p.check(s.o.MaxContent); err != nil {
 		return err
 	}
@@ -91,9 +91,15 @@ func (s *Service) Publish(ctx context.Context, p Publish) error {
 	return s.publishFormal(ctx, p, p.Absent)
 }
 
+func (s *Service) countPublish(ctx context.Context) {
+	if service.DryRunOf(ctx) == nil {
+		s.publishes.Add(1)
+	}
+}
+
 // PublishGray writes a gray copy with a name and a rule of the caller's choice.
 func (s *Service) PublishGray(ctx context.Context, p Publish, name string, rule GrayRule) error {
-	s.publishes.Add(1)
+	s.countPublish(ctx)
 	if err := cmp.Or(p.check(s.o.MaxContent), checkGray(name, rule)); err != nil {
 		return err
 	}

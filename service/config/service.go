@@ -103,7 +103,7 @@ func New(o Options) *Service {
 		o.Leads, o.Elected = func() bool { return true }, func() <-chan struct{} { return nil }
 	}
 	s := &Service{o: o, db: o.DB, cache: NewCache(), reload: make(chan struct{}, 1), finishers: map[string]Finisher{}}
-	s.o.Write = s.o.gated(o.Write)
+	s.o.Write = s.gated(o.Write)
 	s.texts = newTexts(o.DB, cmp.Or(o.Cache, defaultCache))
 	s.cache.replaced = s.texts.replaced
 	s.cache.places.Places = o.Places

@@ -132,7 +132,11 @@ func (c *Set) record(ctx context.Context, op persistence.Op) (none persistence.R
 	case !exists && want.present, exists && want.md5 != "" && want.md5 != w.Before:
 		return none, persistence.ErrConflict
 	}
-	w.Op = guarded(op, w.Before)
+	if w.Op = guarded(op, w.Before); c.sink != nil {
+		if err := c.checkPlanned(w); err != nil {
+			return none, err
+		}
+	}
 	return none, c.add(ctx, w)
 }
 

@@ -55,7 +55,10 @@ func (c *Set) Apply(ctx context.Context) (*Applied, error) {
 
 func (c *Set) propose(ctx context.Context) error {
 	outer, _ := ctx.Value(setKey{}).(*Set)
-	record, _ := ctx.Value(dryRunKey{}).(Writer)
+	record, ok := ctx.Value(dryRunKey{}).(Writer)
+	if !ok {
+		return service.Errorf(service.Internal, "this dry run does not support config changes")
+	}
 	for _, w := range c.Writes {
 		if _, err := record(ctx, w.Op); err != nil {
 			return refusalOf(err)

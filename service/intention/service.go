@@ -126,6 +126,9 @@ func (s *Service) replace(ctx context.Context, ref Ref, edit func(*Policy) (*Pol
 		if err == nil {
 			set, err = s.plan(ctx, ref, old, next)
 		}
+		if run := service.DryRunOf(ctx); run != nil && err == nil {
+			previewPolicy(run, ref.Key, old.Value, next)
+		}
 		if set != nil || config.IsDryRun(ctx) {
 			return old.Value, err
 		}
@@ -142,6 +145,30 @@ func (s *Service) replace(ctx context.Context, ref Ref, edit func(*Policy) (*Pol
 }
 
 const extraKind = "intentions"
+
+// previewPolicy adds the change of a policy to a dry run. Either policy can be nil.
+func previewPolicy(run *service.DryRun, k naming.Key, old, next *Policy) {
+	format := func(p *Policy) *string {
+		if p == nil {
+			return nil
+		}
+		b, _ := json.MarshalIndent(p, "", "  ") // a policy always encodes
+		return new(string(b))
+	}
+	e := service.Effect{
+		Subject: service.Subject{Kind: extraKind, Namespace: k.Namespace, Group: k.Group, Name: k.Service},
+		Action:  "update", Before: format(old), After: format(next), Type: "json",
+	}
+	switch {
+	case old == nil && next == nil, old != nil && next != nil && *e.Before == *e.After:
+		return
+	case old == nil:
+		e.Action = "create"
+	case next == nil:
+		e.Action = "delete"
+	}
+	run.Add(e)
+}
 
 // pending is a policy that is stored after its rules.
 type pending struct {

@@ -24,6 +24,9 @@ func (s *Service) Check(ctx context.Context, c Consent, confirm, noted []string)
 	if !utf8.ValidString(c.Note) || utf8.RuneCountInString(c.Note) > maxNote {
 		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNote)
 	}
+	if service.DryRunOf(ctx) != nil { // users confirm and explain a write after they have seen its preview
+		return nil
+	}
 	all, err := s.Policies(ctx)
 	if err != nil {
 		return err

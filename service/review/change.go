@@ -64,6 +64,10 @@ type Change struct {
 	After  Version `json:"after,omitzero"`
 
 	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // in a View: masked values change
+
+	// Stable is the stable version at the time that a rollout change was submitted, for the preview of
+	// a closed change request. It is stored only if there is room, and a View never includes it.
+	Stable *Version `json:"stable,omitempty"`
 }
 
 func text(s *string) string { return *cmp.Or(s, new("")) }
@@ -123,6 +127,8 @@ type recorder struct {
 	tenant  string
 	changes map[Target]Change
 	size    int
+
+	stableSize int // bytes of content in Change.Stable
 }
 
 // after returns what an op makes of a version.
@@ -150,23 +156,53 @@ func published(o *persistence.PublishConfig, before *Version) Version {
 	}}
 }
 
-func (r *recorder) record(ctx context.Context, w *config.Write) (err error) {
-	t := Target{w.Key.Group, w.Key.DataID, w.Gray}
-	c, again := r.changes[t]
-	if !again {
-		if c.Before, err = read(ctx, r.configs, w.Key, w.Gray); err != nil {
-			return err
+// applyWrite returns the change to a copy after a planned write. earlier is the change that previous
+// writes have made to the same copy, or nil.
+func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, earlier *Change) (c *Change, err error) {
+	if earlier != nil {
+		c = new(*earlier)
+	} else {
+		c = &Change{Target: Target{w.Key.Group, w.Key.DataID, w.Gray}}
+		if c.Before, err = read(ctx, configs, w.Key, w.Gray); err != nil {
+			return nil, err
 		}
 		if c.Before.exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny {
-			return &config.OvertakenError{}
+			return nil, &config.OvertakenError{}
 		}
-		c.Target, c.After = t, c.Before
+		c.After = c.Before
 	}
-	if c.After = after(w.Op, c.After); c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes {
-		delete(r.changes, t)
+	c.After = after(w.Op, c.After)
+	return c, nil
+}
+
+func (c *Change) unchanged() bool {
+	return c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes
+}
+
+func (r *recorder) record(ctx context.Context, w *config.Write) error {
+	var earlier *Change
+	if c, ok := r.changes[Target{w.Key.Group, w.Key.DataID, w.Gray}]; ok {
+		earlier = &c
+	}
+	c, err := applyWrite(ctx, r.configs, w, earlier)
+	if err != nil {
+		return err
+	}
+	if c.unchanged() {
+		delete(r.changes, c.Target)
 		return nil
 	}
-	return r.add(w.Key.Tenant, &c)
+	if c.Gray != "" && c.Stable == nil {
+		const maxStableBytes = maxBytes / 16 // in total, so that they rarely push a request over its limit
+		stable, err := read(ctx, r.configs, w.Key, "")
+		if err != nil {
+			return err
+		}
+		if r.stableSize += len(stable.Content); r.stableSize <= maxStableBytes {
+			c.Stable = &stable
+		}
+	}
+	return r.add(w.Key.Tenant, c)
 }
 
 func (r *recorder) add(tenant string, c *Change) error {

@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/listeners"
 )
 
 const (
@@ -38,6 +39,9 @@ type Options struct {
 	Keys    *seal.Keyring // encrypts contents at rest; may be nil
 	Leads   func() bool
 	Elected func() <-chan struct{} // as in service.LeaderLoop
+
+	// Listeners finds the clients that a preview reports. If it is nil, previews omit them.
+	Listeners *listeners.Service
 }
 
 // Service keeps drafts. Their contents are read from the database when they are needed.
@@ -194,6 +198,9 @@ type View struct {
 	Stale   []string `json:"stale,omitempty"`   // of an open draft: the configs that have changed since
 	Gray    []string `json:"gray,omitempty"`    // of an open draft: the running gray copies of its configs that it does not name
 	Refusal string   `json:"refusal,omitempty"` // the key of the error that an approval would get
+
+	// Preview shows Changes as clients would see them.
+	Preview *service.Preview `json:"preview,omitempty"`
 }
 
 func (s *Service) find(ctx context.Context, who Actor, id string) (*Draft, error) {
@@ -219,10 +226,14 @@ func (s *Service) Get(ctx context.Context, who Actor, id string) (v View, err er
 		v.Stale, err = s.stale(ctx, v.Draft, v.Changes)
 		v.Gray = s.running(v.Draft)
 	}
+	if err == nil {
+		v.Preview, err = s.previewOf(ctx, who, v.Draft, v.Changes)
+	}
 	if e := who.mayReview(v.Draft, s.o.Gate.policy(v.Namespace)); e != nil {
 		v.Refusal = e.Key
 	}
 	for i := range v.Changes {
+		v.Changes[i].Stable = nil
 		who.hide(v.key(v.Changes[i].Target), &v.Changes[i])
 	}
 	return v, err

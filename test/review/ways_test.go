@@ -194,7 +194,7 @@ func compareWithDraft(admin, bob caller, way, before string) {
 }
 
 func TestWaysAreComplete(t *testing.T) {
-	harmless := regexp.MustCompile(`/(propose|preview|repush)$|/draft/`)
+	harmless := regexp.MustCompile(`/(propose|dry-run|preview|repush)$|/draft/`)
 	for _, row := range regexp.MustCompile(`(?m)^(\S+) +(\S+) .*: write config`).FindAllStringSubmatch(read(t, "cmd/node/testdata/routes.txt"), -1) {
 		tried := regexp.MustCompile("^" + regexp.QuoteMeta(row[2]+" "+row[1]) + "[?&]")
 		if !harmless.MatchString(row[1]) && !slices.ContainsFunc(ways(), tried.MatchString) {

@@ -1,0 +1,31 @@
+package drafts
+
+import (
+	"context"
+
+	"github.com/pharos-registry/pharos/controller/dialect"
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+)
+
+// preview returns a handler that describes what write would do, and writes nothing.
+func (a *handlers) preview(write middleware.Handler) middleware.Handler {
+	return func(q *middleware.Request) (any, error) {
+		return a.Drafts.Preview(q.Context(), a.actor(q), q.Route.Action, service.NamespaceID(form.Tenant(q)), func(ctx context.Context) error {
+			return runIn(ctx, q, write)
+		})
+	}
+}
+
+// runIn calls a handler with a different context, and discards its response.
+func runIn(ctx context.Context, q *middleware.Request, write middleware.Handler) error {
+	request := q.Gin.Request
+	defer func() { q.Gin.Request = request }()
+	q.Gin.Request = request.WithContext(ctx)
+	response, err := write(q)
+	if r, ok := response.(dialect.Result); ok && err == nil && r.Code != 0 { // import and clone report errors this way
+		return service.Errorf(service.BadParam, "%s", r.Message)
+	}
+	return err
+}

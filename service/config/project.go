@@ -1,0 +1,57 @@
+package config
+
+import (
+	"context"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+)
+
+// CatchUp waits until this node has applied every config write that was acknowledged before the call.
+func (s *Service) CatchUp(ctx context.Context) error {
+	if s.o.Current == nil {
+		return nil
+	}
+	return service.Stored(s.o.Current(ctx))
+}
+
+// Project returns the item of k as it would be after one of its copies got the digest md5, or was
+// removed if md5 is empty. For a gray copy, rule is its rule as stored. The cache does not change.
+func (s *Service) Project(k Key, it *Item, name, md5, rule string) *Item {
+	switch {
+	case name == "" && md5 == "":
+		return nil
+	case name == "":
+		return it.withFormal(&Copy{MD5: md5})
+	case md5 == "":
+		return it.withoutGray(name)
+	}
+	stored, _ := persistence.ParseGrayRule(rule)
+	compiled, ok := s.compileFor(k, stored)
+	if !ok { // no client receives a copy whose rule is unknown
+		return it
+	}
+	return it.withGray(gray{compiled, rule, &Copy{MD5: md5, Gray: name}})
+}
+
+// checkPlanned applies the limits that the database would apply to a planned write, so that a dry run
+// fails where the real write would.
+func (c *Set) checkPlanned(w *Write) error {
+	if name, limit := persistence.TooLong(w.Op); name != "" {
+		return bad("too long %s, over %d", name, limit)
+	}
+	op, ok := w.Op.(persistence.PublishGray)
+	if !ok || op.Max == 0 || w.Before != ExpectAbsent {
+		return nil
+	}
+	rollouts := 0
+	for _, g := range c.s.cache.Get(w.Key).Grays() {
+		if c.last[target{w.Key, g.Name}] != ExpectAbsent {
+			rollouts++
+		}
+	}
+	if rollouts >= op.Max {
+		return persistence.ErrTooMany
+	}
+	return nil
+}

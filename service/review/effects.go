@@ -1,0 +1,277 @@
+package review
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// configChange holds the planned changes to one config, and the state that they apply to. It translates
+// stored versions into what clients receive: for example, the start of a rollout stores a new copy,
+// but its clients see a change from the stable content.
+//
+// Copies are identified by their rollout name, which is empty for the stable version.
+type configChange struct {
+	key     config.Key
+	changes []*Change          // the stable version first
+	before  map[string]Version // all copies before the change
+	omitted bool               // the content was dropped to limit memory
+
+	// The following fields are not set for a change request that is no longer open.
+	itemBefore, itemAfter *config.Item
+	clients               *service.AffectedClients // Affected is not set
+	moves                 map[move]int             // number of listeners
+	addresses             map[string][]string      // of the listeners that receive each copy afterward
+}
+
+// move names the copy that a listener receives before a change, and the copy that it receives afterward.
+type move struct{ from, to string }
+
+func (c *configChange) changeOf(name string) *Change {
+	if i := slices.IndexFunc(c.changes, func(x *Change) bool { return x.Gray == name }); i >= 0 {
+		return c.changes[i]
+	}
+	return nil
+}
+
+func (c *configChange) after(name string) Version {
+	if x := c.changeOf(name); x != nil {
+		return x.After
+	}
+	return c.before[name]
+}
+
+// onlyAborts reports whether the change only returns the clients of rollouts to the stable version.
+func (c *configChange) onlyAborts() bool {
+	stable := c.before[""]
+	return stable.exists() && !slices.ContainsFunc(c.changes, func(x *Change) bool { return x.Gray == "" || x.After.exists() })
+}
+
+// promotes reports whether x removes a rollout whose content becomes the stable version.
+func (c *configChange) promotes(x *Change, action string) bool {
+	stable := c.after("")
+	return x.Gray != "" && !x.After.exists() && x.Before.digest() == stable.digest() && (action == "promote" || c.changeOf("") != nil)
+}
+
+// effects returns one effect for each changed copy. If a change moves listeners between different
+// pairs of copies, such as a new target that both adds and removes clients, each pair gets an effect.
+func (c *configChange) effects(action string) (all []service.Effect) {
+	for _, x := range c.changes {
+		name, part, main := c.classify(x, action)
+		if name == "" {
+			continue
+		}
+		moves := c.movesOf(x)
+		retargets := x.Gray != "" && x.Before.Content == x.After.Content
+		if i := slices.Index(moves, main); i >= 0 || !retargets || len(moves) == 0 {
+			moves = append([]move{main}, slices.DeleteFunc(moves, func(m move) bool { return m == main })...)
+		}
+		for i, m := range moves {
+			e := c.effect(name, cmp.Or(part, m.from, m.to), m)
+			if i == 0 {
+				e.Attributes, e.Traffic, e.Warnings = attributeChanges(x), c.traffic(), c.warnings(x)
+			}
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// classify returns the action of a change, its rollout, and the move that shows the change best. The
+// action is empty if the change to the stable version already describes x.
+func (c *configChange) classify(x *Change, action string) (name, rollout string, main move) {
+	if x.Gray == "" {
+		if i := slices.IndexFunc(c.changes, func(g *Change) bool { return c.promotes(g, action) }); i >= 0 && x.After.exists() {
+			return "rollout-promote", c.changes[i].Gray, move{}
+		}
+		return stableAction(x), "", move{}
+	}
+	stable := c.changeOf("")
+	switch {
+	case !x.Before.exists():
+		return "rollout-start", x.Gray, move{"", x.Gray}
+	case x.After.exists() && x.Before.Content != x.After.Content:
+		return "rollout-update", x.Gray, move{x.Gray, x.Gray}
+	case x.After.exists():
+		return "rollout-update", x.Gray, move{"", x.Gray}
+	case !c.promotes(x, action):
+		return "rollout-abort", x.Gray, move{x.Gray, ""}
+	case stable == nil:
+		return "rollout-promote", x.Gray, move{}
+	}
+	return "", "", move{}
+}
+
+func stableAction(x *Change) string {
+	switch {
+	case !x.Before.exists():
+		return "create"
+	case !x.After.exists():
+		return "delete"
+	case x.Before.Content == x.After.Content:
+		return "metadata"
+	}
+	return "update"
+}
+
+// differs reports whether the listeners that make a move receive different content afterward.
+func (c *configChange) differs(m move) bool {
+	before, after := c.before[m.from], c.after(m.to)
+	return before.digest() != after.digest()
+}
+
+// movesOf returns the moves that x causes and that change what listeners receive.
+func (c *configChange) movesOf(x *Change) (all []move) {
+	for m, listeners := range c.moves {
+		cause := c.changeOf(m.from)
+		if cause == nil || m.from == "" || m.to != m.from && c.changeOf(m.to) != nil && m.to != "" {
+			cause = cmp.Or(c.changeOf(m.to), cause)
+		}
+		if listeners > 0 && cause == x && c.differs(m) {
+			all = append(all, m)
+		}
+	}
+	slices.SortFunc(all, func(a, b move) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) })
+	return all
+}
+
+func (c *configChange) effect(action, rollout string, m move) service.Effect {
+	content := func(v Version) *string {
+		if !v.exists() {
+			return nil
+		}
+		return &v.Content
+	}
+	e := service.Effect{
+		Subject: service.Subject{Kind: "config", Namespace: service.NamespaceID(c.key.Tenant), Group: c.key.Group, Name: c.key.DataID},
+		Action:  action, Part: rollout, Before: content(c.before[m.from]), After: content(c.after(m.to)),
+		Type: cmp.Or(c.after("").Attributes.Type, c.before[""].Attributes.Type),
+	}
+	if c.clients != nil {
+		e.Clients = new(*c.clients)
+		if c.differs(m) {
+			e.Clients.Affected = c.moves[m]
+		}
+	}
+	return e
+}
+
+func attributeChanges(x *Change) (all []service.AttributeChange) {
+	const maxValue = 1024 // bytes; a schema can be much longer
+	shorten := func(s string) string {
+		if len(s) > maxValue {
+			return strings.ToValidUTF8(s[:maxValue], "") + "…"
+		}
+		return s
+	}
+	target := func(stored string) string {
+		rule, _ := persistence.ParseGrayRule(stored) // the stable version has none
+		return rule.Expr
+	}
+	before, after := &x.Before.Attributes, &x.After.Attributes
+	candidates := []service.AttributeChange{{Name: "target", Before: target(before.Rule), After: target(after.Rule)}}
+	if x.Gray == "" && x.After.exists() {
+		candidates = []service.AttributeChange{
+			{Name: "type", Before: before.Type, After: after.Type}, {Name: "appName", Before: before.App, After: after.App},
+			{Name: "tags", Before: before.Tags, After: after.Tags}, {Name: "desc", Before: before.Desc, After: after.Desc},
+			{Name: "use", Before: before.Use, After: after.Use}, {Name: "effect", Before: before.Effect, After: after.Effect},
+			{Name: "schema", Before: before.Schema, After: after.Schema},
+		}
+	}
+	for _, a := range candidates {
+		if a.Before != a.After {
+			all = append(all, service.AttributeChange{Name: a.Name, Before: shorten(a.Before), After: shorten(a.After)})
+		}
+	}
+	return all
+}
+
+// traffic returns the percentage of listeners that receive each copy, or nil for a config without
+// listeners or rollouts.
+func (c *configChange) traffic() (all []service.TrafficChange) {
+	names := map[string]bool{"": true}
+	for _, g := range slices.Concat(c.itemBefore.Grays(), c.itemAfter.Grays()) {
+		names[g.Name] = true
+	}
+	if c.clients == nil || c.clients.Total == 0 || len(names) == 1 || c.itemAfter == nil {
+		return nil
+	}
+	before, after := map[string]int{}, map[string]int{}
+	for m, listeners := range c.moves {
+		before[m.from] += listeners
+		after[m.to] += listeners
+	}
+	percent := func(n int) float64 { return math.Round(float64(n)*10000/float64(c.clients.Total)) / 100 }
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		all = append(all, service.TrafficChange{Name: cmp.Or(name, "stable"), Canary: name != "", Before: percent(before[name]), After: percent(after[name])})
+	}
+	return all
+}
+
+func (c *configChange) warnings(x *Change) (all []service.Warning) {
+	if x.Gray == "" && x.After.exists() && x.Before.Content != x.After.Content {
+		all = c.exclusionWarnings(x)
+	}
+	if c.clients == nil {
+		return all
+	}
+	losing := 0
+	for _, m := range c.movesOf(x) {
+		if after := c.after(m.to); !after.exists() {
+			losing += c.moves[m]
+		}
+	}
+	if losing > 0 {
+		all = append(all, service.Warning{
+			Key: "listeners_lose_config", Params: map[string]string{"count": strconv.Itoa(losing)},
+			Message: fmt.Sprintf("%s will be notified that the config no longer exists", countClients(losing)),
+		})
+	}
+	if x.Gray != "" && x.After.exists() && c.clients.Total > 0 && len(c.addresses[x.Gray]) == 0 {
+		all = append(all, service.Warning{
+			Key: "rollout_no_clients", Params: map[string]string{"total": strconv.Itoa(c.clients.Total)},
+			Message: fmt.Sprintf("the rollout reaches none of the clients that listen to this config now (%d); select clients by count or by address", c.clients.Total),
+		})
+	}
+	return all
+}
+
+// exclusionWarnings names the rollouts whose clients will not receive a change to the stable version.
+func (c *configChange) exclusionWarnings(stable *Change) (all []service.Warning) {
+	const maxNamed = 5
+	for _, g := range c.itemAfter.Grays() {
+		if x := c.changeOf(g.Name); g.MD5 == stable.After.digest() || x != nil && x.Before.Content != x.After.Content {
+			continue
+		}
+		count := len(c.addresses[g.Name])
+		unique := slices.Compact(slices.SortedFunc(slices.Values(c.addresses[g.Name]), service.CompareAddresses))
+		addresses := strings.Join(unique[:min(len(unique), maxNamed)], ", ")
+		if len(unique) > maxNamed {
+			addresses += ", …"
+		}
+		who := "none is listening now"
+		if count > 0 {
+			who = countClients(count) + ": " + addresses
+		}
+		all = append(all, service.Warning{
+			Key: "rollout_excluded", Params: map[string]string{"rollout": g.Name, "count": strconv.Itoa(count), "addresses": addresses},
+			Message: fmt.Sprintf("clients of rollout %s (%s) stay on the rollout's content and do not receive this change", g.Name, who),
+		})
+	}
+	return all
+}
+
+func countClients(n int) string {
+	if n == 1 {
+		return "1 client"
+	}
+	return strconv.Itoa(n) + " clients"
+}

@@ -1,0 +1,331 @@
+package review
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/mask"
+	"github.com/pharos-registry/pharos/service/peers"
+)
+
+const (
+	maxPreviewBytes  = 16 << 20        // content in one preview; further effects omit theirs
+	listenersTimeout = 5 * time.Second // for finding the listeners of all configs in a preview
+	listenerQueries  = 16              // concurrent queries to the other nodes
+
+	// changedToken masks a secret that a write adds or changes, so that its line appears in a diff.
+	// It contains the usual token, so content that is copied from a preview cannot be published.
+	changedToken = mask.Token + "(new)"
+)
+
+// Preview runs write as a dry run and describes what it would do. As in a real request, write checks
+// the caller's permissions and input. Action names the operation, and namespace is the ID to report
+// if the write has no effect.
+func (s *Service) Preview(ctx context.Context, who Actor, action, namespace string, write func(context.Context) error) (*service.Preview, error) {
+	if err := s.o.Configs.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	planned := &plannedWrites{configs: s.o.Configs, changes: map[copyID]*Change{}, omitted: map[config.Key]bool{}}
+	dry, run := service.WithDryRun(ctx)
+	dry, _ = s.o.Configs.Propose(dry, planned.record)
+	if err := write(dry); err != nil {
+		return nil, err
+	}
+	all := planned.byConfig()
+	if err := s.loadCurrent(ctx, all); err != nil {
+		return nil, err
+	}
+	p := s.describe(who, action, namespace, all, run.Secrets())
+	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
+		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
+	}
+	if p.Effects = append(p.Effects, run.Effects()...); len(p.Effects) > 0 {
+		p.Namespace = cmp.Or(p.Effects[0].Namespace, namespace)
+	}
+	return p, nil
+}
+
+// previewOf describes the changes of a change request. An open request is compared with what clients
+// receive now. Any other request is compared with the content at its submission.
+func (s *Service) previewOf(ctx context.Context, who Actor, d *Draft, changes []Change) (*service.Preview, error) {
+	planned := &plannedWrites{changes: map[copyID]*Change{}}
+	for _, c := range changes {
+		planned.changes[copyID{d.key(c.Target), c.Gray}] = &c
+	}
+	all := planned.byConfig()
+	load := s.loadSubmitted
+	if d.State == Open {
+		load = s.loadCurrent
+	}
+	if err := load(ctx, all); err != nil {
+		return nil, err
+	}
+	return s.describe(who, "approve", d.Namespace, all, nil), nil
+}
+
+// copyID identifies the stable version of a config, or one of its rollouts.
+type copyID struct {
+	key     config.Key
+	rollout string
+}
+
+// plannedWrites collects the config writes of a dry run. Unlike a change request, it can span
+// namespaces and has no limit on the number of configs.
+type plannedWrites struct {
+	configs *config.Service
+	changes map[copyID]*Change
+	omitted map[config.Key]bool // configs whose content was dropped to limit memory
+	size    int
+}
+
+func (p *plannedWrites) record(ctx context.Context, w *config.Write) error {
+	id := copyID{w.Key, w.Gray}
+	c, err := applyWrite(ctx, p.configs, w, p.changes[id])
+	if err != nil {
+		return err
+	}
+	if c.unchanged() {
+		delete(p.changes, id)
+		return nil
+	}
+	if p.size += len(c.Before.Content) + len(c.After.Content); p.size > maxPreviewBytes {
+		c.Before.omitContent()
+		c.After.omitContent()
+		p.omitted[w.Key] = true
+	}
+	p.changes[id] = c
+	return nil
+}
+
+// omitContent replaces the content by its digest, which still tells versions apart.
+func (v *Version) omitContent() {
+	if v.exists() {
+		v.MD5 = v.digest()
+		v.Content = v.MD5
+	}
+}
+
+// digest returns the MD5 of the content, or "" if the version does not exist.
+func (v *Version) digest() string {
+	if v.MD5 == "" && v.exists() { // a row that was inserted by hand
+		return config.Digest(v.Content)
+	}
+	return v.MD5
+}
+
+// byConfig groups the changes by config, in the order of their names.
+func (p *plannedWrites) byConfig() (all []*configChange) {
+	for _, id := range slices.SortedFunc(maps.Keys(p.changes), func(a, b copyID) int {
+		return cmp.Or(cmp.Compare(a.key.Tenant, b.key.Tenant), cmp.Compare(a.key.Group, b.key.Group), cmp.Compare(a.key.DataID, b.key.DataID), cmp.Compare(a.rollout, b.rollout))
+	}) {
+		if len(all) == 0 || all[len(all)-1].key != id.key {
+			all = append(all, &configChange{key: id.key, before: map[string]Version{}, omitted: p.omitted[id.key]})
+		}
+		c := all[len(all)-1]
+		c.changes, c.before[id.rollout] = append(c.changes, p.changes[id]), p.changes[id].Before
+	}
+	return all
+}
+
+// loadSubmitted adds the stable version that each rollout was compared with at its submission.
+func (s *Service) loadSubmitted(ctx context.Context, all []*configChange) (err error) {
+	for _, c := range all {
+		switch first := c.changes[0]; {
+		case first.Gray == "":
+		case first.Stable != nil:
+			c.before[""] = *first.Stable
+		default: // the request did not store it
+			if c.before[""], err = read(ctx, s.o.Configs, c.key, ""); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// loadCurrent adds the present versions and listeners of each config.
+func (s *Service) loadCurrent(ctx context.Context, all []*configChange) (err error) {
+	size := 0
+	for _, c := range all {
+		c.itemBefore = s.o.Configs.Cache().Get(c.key)
+		c.itemAfter = c.itemBefore
+		for _, x := range c.changes {
+			c.itemAfter = s.o.Configs.Project(c.key, c.itemAfter, x.Gray, x.After.digest(), x.After.Attributes.Rule)
+		}
+		names := []string{""}
+		for _, g := range c.itemBefore.Grays() {
+			names = append(names, g.Name)
+		}
+		for _, name := range names {
+			if _, known := c.before[name]; known {
+				continue
+			}
+			v, err := read(ctx, s.o.Configs, c.key, name)
+			if err != nil {
+				return err
+			}
+			if size += len(v.Content); size > maxPreviewBytes {
+				v.omitContent()
+				c.omitted = true
+			}
+			c.before[name] = v
+		}
+	}
+	s.loadListeners(ctx, all)
+	return nil
+}
+
+// loadListeners lists the listeners of configs that have rollouts. For other configs, whose listeners
+// all receive the same content, it only counts them, in one query.
+func (s *Service) loadListeners(ctx context.Context, all []*configChange) {
+	if s.o.Listeners == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, listenersTimeout)
+	defer cancel()
+	incomplete := func(nodes []peers.Answer) bool {
+		return slices.ContainsFunc(nodes, func(n peers.Answer) bool { return !n.OK })
+	}
+	var g errgroup.Group
+	g.SetLimit(listenerQueries)
+	var plain []*configChange
+	var keys []config.Key
+	for _, c := range all {
+		if len(c.itemBefore.Grays())+len(c.itemAfter.Grays()) == 0 {
+			plain, keys = append(plain, c), append(keys, c.key)
+			continue
+		}
+		g.Go(func() error {
+			lines, nodes := s.o.Listeners.Of(ctx, c.key)
+			c.setListeners(lines, incomplete(nodes))
+			return nil
+		})
+	}
+	if len(keys) > 0 {
+		counts := s.o.Listeners.CountsOf(keys)
+		nodes := s.o.Listeners.AddOthers(ctx, counts, "", keys)
+		for _, c := range plain {
+			c.setListenerCount(counts.All[c.key], incomplete(nodes))
+		}
+	}
+	_ = g.Wait() // the functions return no errors
+}
+
+func (c *configChange) setListeners(lines []listeners.Line, incomplete bool) {
+	c.clients, c.moves = &service.AffectedClients{Total: len(lines), Incomplete: incomplete}, map[move]int{}
+	c.addresses = map[string][]string{}
+	for i := range lines {
+		v := lines[i].Viewer()
+		m := move{copyName(c.itemBefore.View(v)), copyName(c.itemAfter.View(v))}
+		c.moves[m]++
+		c.addresses[m.to] = append(c.addresses[m.to], v.IP)
+	}
+}
+
+func (c *configChange) setListenerCount(total int, incomplete bool) {
+	c.clients = &service.AffectedClients{Total: total, Incomplete: incomplete}
+	c.moves = map[move]int{{}: total}
+}
+
+// copyName returns the rollout that a copy belongs to, or "" for the stable version, even if that does not exist.
+func copyName(c *config.Copy) string {
+	if c == nil {
+		return ""
+	}
+	return c.Gray
+}
+
+func (s *Service) describe(who Actor, action, namespace string, all []*configChange, secrets []string) *service.Preview {
+	p := &service.Preview{Action: action, Namespace: namespace, Effects: []service.Effect{}}
+	for _, c := range all {
+		p.RequiresApproval = p.RequiresApproval || s.o.Gate.Admit(c.key) != nil && !c.onlyAborts()
+		for _, e := range c.effects(action) {
+			if c.omitted || !who.Viewer.Allows(config.Resource(c.key), auth.Read) {
+				e.Before, e.After, e.Attributes, e.Truncated = nil, nil, nil, true
+			} else {
+				who.maskEffect(c.key, &e, secrets)
+			}
+			p.Effects = append(p.Effects, e)
+		}
+	}
+	return p
+}
+
+// maskEffect hides the secrets that the actor may not see. If secrets is not empty, it holds a secret's
+// old and new value, which are hidden even where no key marks them as secret.
+func (a Actor) maskEffect(k config.Key, e *service.Effect, secrets []string) {
+	if !a.Secrets.Hides(k) { // ShowAny records in the audit log that the actor saw the secrets
+		e.Before, e.After = a.Secrets.ShowAny(k, e.Before), a.Secrets.ShowAny(k, e.After)
+		return
+	}
+	before, after := a.Secrets.Text(text(e.Before)), a.Secrets.Text(text(e.After))
+	e.SecretsDiffer = !slices.EqualFunc(before.Places, after.Places, func(x, y mask.Place) bool { return x.Value == y.Value })
+	if e.Before != nil {
+		after.Shown = markChangedSecrets(before, after)
+	}
+	for i, secret := range secrets {
+		if token := []string{mask.Token, changedToken}[min(i, 1)]; secret != "" {
+			before.Shown, after.Shown = hideValue(before.Shown, secret, token), hideValue(after.Shown, secret, token)
+		}
+	}
+	if e.Before != nil {
+		e.Before = &before.Shown
+	}
+	if e.After != nil {
+		e.After = &after.Shown
+	}
+}
+
+// markChangedSecrets returns after.Shown with changedToken for each secret that before does not have at the same key.
+func markChangedSecrets(before, after mask.Text) string {
+	parts := strings.Split(after.Shown, mask.Token)
+	if len(parts) != len(after.Places)+1 { // the content itself contains the token
+		return after.Shown
+	}
+	old := map[[2]string]bool{}
+	for _, p := range before.Places {
+		old[[2]string{p.Path, p.Value}] = true
+	}
+	var b strings.Builder
+	for i, p := range after.Places {
+		b.WriteString(parts[i])
+		if old[[2]string{p.Path, p.Value}] {
+			b.WriteString(mask.Token)
+		} else {
+			b.WriteString(changedToken)
+		}
+	}
+	return b.String() + parts[len(parts)-1]
+}
+
+// hideValue replaces each occurrence of value in masked content by token, and leaves existing tokens intact.
+func hideValue(content, value, token string) string {
+	return strings.NewReplacer(changedToken, changedToken, mask.Token, mask.Token, value, token).Replace(content)
+}
+
+// rollbackWarnings warns if a restore would publish the content that the previous restore removed.
+// The warning is only a hint, so a failure to read the history is ignored.
+func (s *Service) rollbackWarnings(ctx context.Context, c *configChange) []service.Warning {
+	const recent = 50
+	_, rows, _ := s.o.Configs.Releases(ctx, c.key, 1, recent)
+	rows = slices.DeleteFunc(rows, func(r config.Release) bool { return r.Gray != "" })
+	next := c.after("")
+	if len(rows) == 0 || rows[0].MD5 == "" || rows[0].Previous != next.digest() ||
+		!slices.ContainsFunc(rows[1:], func(r config.Release) bool { return r.MD5 == rows[0].MD5 || r.Previous == rows[0].MD5 }) {
+		return nil
+	}
+	return []service.Warning{{
+		Key:     "undoes_rollback",
+		Message: "the last change was a rollback, and this restores the content that it removed; to go further back, choose an earlier version",
+	}}
+}
