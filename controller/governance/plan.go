@@ -3,6 +3,8 @@ package governance
 import (
 	"github.com/pharos-registry/pharos/controller/form"
 	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/rollout"
 )
 
@@ -11,13 +13,20 @@ func (a *steering) confirmed(q *middleware.Request, f *form.Form) error {
 	if f.Err != nil {
 		return f.Err
 	}
-	return a.Namespaces.Check(q.Context(), form.Consent(q), []string{form.Tenant(q)}, nil)
+	return checkConfirmed(a.Namespaces, q, f)
+}
+
+// checkConfirmed checks the confirm parameter against the namespace of the request's service. Unlike
+// config endpoints, these endpoints ignore the tenant parameter.
+func checkConfirmed(namespaces *namespace.Service, q *middleware.Request, f *form.Form) error {
+	return namespaces.Check(q.Context(), form.Consent(q), []string{config.Namespace(f.Namespace())}, nil)
 }
 
 func planOf(f *form.Form) rollout.Request {
 	r := rollout.Defaults(f.Required("kind"))
 	r.Instances, r.Weight, r.Force = f.Required("instances"), f.Decimal("weight", 0), f.Flag("force", false)
 	r.Seconds, r.Timeout, r.Grace = f.Integer("seconds", r.Seconds), f.Integer("timeout", r.Timeout), f.Integer("grace", r.Grace)
+	r.AutoGrace = f.Optional("grace", "") == ""
 	return r
 }
 
@@ -45,7 +54,7 @@ func (a *steering) previewPlan(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.Plans.Preview(k, r)
+	return a.Plans.PreviewContext(q.Context(), k, r)
 }
 
 func (a *steering) startPlan(q *middleware.Request) (any, error) {

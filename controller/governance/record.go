@@ -90,7 +90,7 @@ func (a *records) write(q *middleware.Request, f *form.Form, value []byte) (any,
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.namespaces.Check(q.Context(), form.Consent(q), []string{form.Tenant(q)}, nil); err != nil {
+	if err := checkConfirmed(a.namespaces, q, f); err != nil {
 		return nil, err
 	}
 	revision, err := t.Write(q.Context(), ref, value)

@@ -44,7 +44,7 @@ const askUses = "uses"
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	all allow client clusterName contacts criticality days default deny depth description dubbo focus force format grace groupBy
-	guard id instances ip kind lifecycle links mode others owner port revision seconds sentinelApp sentinelResources share
+	guard id instances ip kind lifecycle links mode others owner port revision safe seconds sentinelApp sentinelResources share
 	successor sunset tag tags team timeout to unowned weight`
 
 // Routes returns the routes below /v3/admin/governance, and the console's graph. It registers
@@ -95,15 +95,15 @@ func SteeringRoutes(d SteeringDeps) []middleware.Route {
 	read, write := middleware.Manage(middleware.Read, middleware.NamingResource), middleware.Manage(middleware.Write, middleware.NamingResource)
 	return middleware.DeclareSafe(safeParams, dialect.V3Rows(middleware.Naming, []middleware.Route{
 		{Method: get, Path: base + "/plan", Access: read.Open(), Do: a.plan},
-		{Method: post, Path: base + "/plan", Access: write, Do: a.startPlan},
+		{Method: post, Path: base + "/plan", Access: write, Action: "plan-start", Do: a.startPlan},
 		{Method: get, Path: base + "/plan/list", Access: read.Open(), Do: a.listPlans},
 		{Method: get, Path: base + "/plan/preview", Access: read.Open(), Do: a.previewPlan},
-		{Method: post, Path: base + "/plan/undo", Access: write, Do: a.undoPlan},
+		{Method: post, Path: base + "/plan/undo", Access: write, Action: "plan-undo", Do: a.undoPlan},
 		{Method: get, Path: base + "/split", Access: read.Open(), Do: a.split},
-		{Method: put, Path: base + "/split", Access: write, Do: a.saveSplit},
-		{Method: del, Path: base + "/split", Access: write, Do: a.endSplit},
-		{Method: post, Path: base + "/split/hold", Access: write, Do: a.holdSplit},
-		{Method: post, Path: base + "/split/back", Access: write, Do: a.rollBackSplit},
+		{Method: put, Path: base + "/split", Access: write, Action: "rollout-set", Do: a.saveSplit},
+		{Method: del, Path: base + "/split", Access: write, Action: "rollout-end", Do: a.endSplit},
+		{Method: post, Path: base + "/split/hold", Access: write, Action: "rollout-pause", Do: a.holdSplit},
+		{Method: post, Path: base + "/split/back", Access: write, Action: "rollout-abort", Do: a.rollBackSplit},
 		{Method: get, Path: base + "/split/preview", Access: read.Open(), Do: a.previewSplit},
 		{Method: get, Path: base + "/split/list", Access: middleware.ManageEach(middleware.Read, middleware.NamingResource).Open(), Do: a.listSplits},
 		{Method: get, Path: base + "/intention", Access: read.Open(), Do: a.intentions},

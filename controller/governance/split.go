@@ -87,9 +87,12 @@ func (a *steering) rollBackSplit(q *middleware.Request) (any, error) {
 
 func (a *steering) endSplit(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ref, force := splitRef(q, &f), f.Flag("force", false)
+	ref, force, safe := splitRef(q, &f), f.Flag("force", false), f.Flag("safe", false)
 	if err := a.confirmed(q, &f); err != nil {
 		return nil, err
+	}
+	if safe && !force {
+		return true, a.Plans.EndSplitSafely(q.Context(), ref)
 	}
 	return true, a.Plans.EndSplit(q.Context(), ref, force)
 }

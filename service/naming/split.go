@@ -1,6 +1,7 @@
 package naming
 
 import (
+	"cmp"
 	"math"
 	"slices"
 )
@@ -28,22 +29,37 @@ func (r *Registry) SetSplit(k Key, split *Split) {
 
 // ViewWith returns the View that a service would have with another split, or with none.
 func (r *Registry) ViewWith(k Key, split *Split) *View {
+	return r.ViewWithOverlays(k, split, func(At, *Overlay) {})
+}
+
+// ViewWithOverlays is like ViewWith, but also lets edit change a copy of each instance's overlay.
+// It stores nothing. edit is called under the lock of the service.
+func (r *Registry) ViewWithOverlays(k Key, split *Split, edit func(At, *Overlay)) *View {
 	e := r.entry(k)
 	if e == nil {
 		return &View{Key: k, Grouped: k.Grouped()}
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.build(split, func(g *registration) *Instance { return e.shown(g, split) })
+	overlay := func(key overlayKey) *Overlay {
+		o := *cmp.Or(e.overlay(key), &Overlay{})
+		edit(At{IP: key.ip, Port: key.port, Cluster: key.cluster}, &o)
+		return &o
+	}
+	return e.build(split, overlay, func(g *registration) *Instance { return split.apply(g.sent, overlay(g.overlayKey())) })
 }
 
 // shown returns the instance of g with its overlay. e.mu is held.
 func (e *entry) shown(g *registration, split *Split) *Instance {
-	o := e.overlay(g.overlayKey())
+	return split.apply(g.sent, e.overlay(g.overlayKey()))
+}
+
+// apply returns a registered instance as the split and an overlay change it. Both may be nil.
+func (s *Split) apply(sent *Instance, o *Overlay) *Instance {
 	if o == nil {
-		return split.enabled(g.sent, nil)
+		return s.enabled(sent, nil)
 	}
-	return o.shown(split.enabled(g.sent, o))
+	return o.shown(s.enabled(sent, o))
 }
 
 // enabled returns what a client sends, enabled if the split says so. An overlay goes on top of
@@ -181,8 +197,15 @@ func (s *Split) weights(all []*Instance, off []bool) []float64 {
 		sums, shares = present, s.shares(present)
 	}
 	both := shares[tierChosen] > 0 && shares[tierOthers] > 0
+	var clusters map[string]sideWeights
+	if both {
+		clusters = mixedClusters(all, tier, weights)
+	}
 	for i, in := range all {
-		switch t := tier[i]; {
+		switch t, c := tier[i], clusters[in.Cluster]; {
+		case shares[t] > 0 && c != sideWeights{}:
+			clusterShare := (c[tierChosen] + c[tierOthers]) / (sums[tierChosen] + sums[tierOthers])
+			weights[i] = shares[t] * clusterShare * min(weights[i]/c[t], 1)
 		case shares[t] > 0 && both:
 			weights[i] = shares[t] * min(weights[i]/sums[t], 1) // an unhealthy one must not set the scale
 		case shares[t] > 0:
@@ -198,19 +221,72 @@ func (s *Split) weights(all []*Instance, off []bool) []float64 {
 	return weights
 }
 
-// makeWhole scales weights to whole numbers from 1 to MaxWeight, as the Go SDK, gateways and SRV
-// records drop fractions. The smallest becomes 100 if there is room, so rounding costs half a percent.
+// sideWeights holds the total weight of the healthy instances in tierChosen and in tierOthers.
+type sideWeights [2]float64
+
+// mixedClusters returns the weights of both sides by cluster, if every cluster that serves has both
+// sides. Dividing the traffic within each cluster then gives the same percentage to callers that
+// stay in their own cluster and to callers that do not. Otherwise no weights can satisfy both kinds
+// of callers, and it returns nil.
+func mixedClusters(all []*Instance, tier []int, weights []float64) map[string]sideWeights {
+	clusters := map[string]sideWeights{}
+	for i, in := range all {
+		if in.Healthy && tier[i] <= tierOthers {
+			c := clusters[in.Cluster]
+			c[tier[i]] += weights[i]
+			clusters[in.Cluster] = c
+		}
+	}
+	for _, c := range clusters {
+		if c[tierChosen] == 0 || c[tierOthers] == 0 {
+			return nil
+		}
+	}
+	return clusters
+}
+
+// makeWhole scales weights to the smallest integers from 1 to MaxWeight that have the same ratio.
+// The Go SDK, gateways and SRV records drop fractions. Round-robin balancers such as APISIX's serve
+// heavy instances first, so large weights delay the first call to a canary.
 func makeWhole(weights []float64, counts func(i int) bool) {
-	smallest, largest := math.Inf(1), 0.0
+	var distinct []float64
 	for i, w := range weights {
 		if counts(i) {
-			smallest, largest = min(smallest, w), max(largest, w)
+			distinct = append(distinct, w)
 		}
 	}
-	factor := min(100/smallest, MaxWeight/largest)
+	slices.Sort(distinct)
+	distinct = slices.Compact(distinct)
+	factor, divisor := integerFactor(distinct), 0
+	scale := func(w float64) int { return int(max(1, math.Round(w*factor))) }
+	for _, w := range distinct {
+		divisor = gcd(divisor, scale(w))
+	}
 	for i, w := range weights {
 		if counts(i) {
-			weights[i] = max(1, math.Round(w*factor))
+			weights[i] = float64(scale(w) / divisor)
 		}
 	}
+}
+
+// integerFactor returns the smallest factor that makes all sorted weights integers of at most
+// MaxWeight. If there is none, it scales the smallest weight to 100 as far as MaxWeight allows, so
+// that rounding changes a weight by at most half a percent.
+func integerFactor(sorted []float64) float64 {
+	const tolerance = 1e-6 // for floating-point error
+	smallest, largest := sorted[0], sorted[len(sorted)-1]
+	for n := 1.0; n*(largest/smallest) <= MaxWeight+tolerance; n++ {
+		factor := n / smallest
+		if !slices.ContainsFunc(sorted, func(w float64) bool { return math.Abs(w*factor-math.Round(w*factor)) > tolerance }) {
+			return factor
+		}
+	}
+	return min(100/smallest, MaxWeight/largest)
+}
+
+func gcd(a, b int) int {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
 }

@@ -17,14 +17,14 @@ func TestSplitWeights(t *testing.T) {
 		share           float64
 		instances, want string // cluster:weight, and then: sick, disabled by the client, or off by an operator
 	}{
-		{10, "old:1 old:1 new:1 new:1", "[900 900 100 100]"},
-		{10, "old:1 new:1 new:3", "[3600 100 300]"},
-		{0.1, "old:1 new:1 new:1", "[10000 5 5]"},
+		{10, "old:1 old:1 new:1 new:1", "[9 9 1 1]"},
+		{10, "old:1 new:1 new:3", "[36 1 3]"},
+		{0.1, "old:1 new:1 new:1", "[1998 1 1]"},
 		{0, "old:0.5 new:1", "[0.5 -1]"},
 		{100, "old:1 new:2", "[-1 2]"},
 		{100, "old:1 new:1:sick", "[1 -1]"},
 		{0, "old:1:off new:1", "[-1 1]"},
-		{50, "old:1 old:0:off new:1 new:1:sick", "[100 0 100 100]"},
+		{50, "old:1 old:0:off new:1 new:1:sick", "[1 0 1 1]"},
 		{100, "old:1:disabled new:1:sick", "[1 -1]"},
 		{0, "old:1:sick new:1:sick", "[1 -1]"},
 	} {
@@ -86,4 +86,41 @@ func wrongWithSplit(split *Split, v *View, off []bool) string {
 		return fmt.Sprint("the share is ", 100*chosen/all, ", not ", split.Share)
 	}
 	return ""
+}
+
+// The weights give the exact percentage, overall and within each cluster, and have no common divisor.
+func TestSplitWeightsAreTheSmallestIntegersInEveryCluster(t *testing.T) {
+	for seed := range uint64(500) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		split := &Split{Share: float64(1 + random.IntN(99)), Chosen: func(in *Instance) bool { return in.IP == "new" }}
+		var all []*Instance
+		for _, cluster := range []string{"east", "west"}[:1+random.IntN(2)] {
+			for _, side := range []string{"old", "new"} {
+				for range 1 + random.IntN(3) {
+					all = append(all, &Instance{IP: side, Cluster: cluster, Weight: 1, Healthy: true, Enabled: true})
+				}
+			}
+		}
+		weights := split.weights(all, make([]bool, len(all)))
+		chosen, total, divisor := map[string]float64{}, map[string]float64{}, 0
+		for i, w := range weights {
+			if w < 1 || w > MaxWeight || w != math.Trunc(w) {
+				t.Fatalf("seed %d: weights %v are not all integers from 1 to %v", seed, weights, MaxWeight)
+			}
+			divisor = gcd(divisor, int(w))
+			for _, scope := range []string{all[i].Cluster, "all clusters"} {
+				if total[scope] += w; split.Chosen(all[i]) {
+					chosen[scope] += w
+				}
+			}
+		}
+		if divisor != 1 {
+			t.Errorf("seed %d: weights %v have the common divisor %d", seed, weights, divisor)
+		}
+		for scope := range total {
+			if got := 100 * chosen[scope] / total[scope]; math.Abs(got-split.Share) > 1e-9 {
+				t.Errorf("seed %d: weights %v give %v%% in %s, want %v%%", seed, weights, got, scope, split.Share)
+			}
+		}
+	}
 }

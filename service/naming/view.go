@@ -67,7 +67,7 @@ func (e *entry) current() *View {
 	if v := e.view.Load(); v != nil {
 		return v
 	}
-	v := e.build(e.split, func(g *registration) *Instance { return g.now.Load() })
+	v := e.build(e.split, e.overlay, func(g *registration) *Instance { return g.now.Load() })
 	if e.last != nil {
 		v.prev = e.last.retire()
 	}
@@ -77,7 +77,7 @@ func (e *entry) current() *View {
 }
 
 // build returns a new View of e. e.mu is held.
-func (e *entry) build(split *Split, shown func(*registration) *Instance) *View {
+func (e *entry) build(split *Split, overlay func(overlayKey) *Overlay, shown func(*registration) *Instance) *View {
 	v := &View{
 		Key: e.key, Grouped: e.grouped, Exists: e.exists, Ephemeral: e.ephemeral,
 		Meta: e.meta, Instances: make([]*Instance, 0, len(e.regs)),
@@ -90,7 +90,7 @@ func (e *entry) build(split *Split, shown func(*registration) *Instance) *View {
 			continue
 		}
 		if v.add(in); sided {
-			off = append(off, e.overlay(g.overlayKey()).switchedOff())
+			off = append(off, overlay(g.overlayKey()).switchedOff())
 		}
 	}
 	if sided {

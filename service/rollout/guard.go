@@ -124,6 +124,7 @@ func (w *watch) next(k naming.Key, d doctable.Record[Split], alarms func() []Ala
 	next.Stepped, next.Decided = d.Revision+1, since
 	if next.Share = max(math.Round((x.Share+x.Rise.Step)*100)/100, minShare); next.Share > x.Rise.Target-x.Rise.Step/2 {
 		next.Share, next.Rise = x.Rise.Target, nil
+		next.Baseline = next.baselineWith(w.o.Naming.View(k), false)
 	}
 	return &next, &audit.Act{User: d.Author, Job: "split", ID: fmt.Sprint("split ", k, since)}
 }

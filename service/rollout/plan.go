@@ -13,6 +13,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -59,6 +60,9 @@ type Plan struct {
 	Shifted  int64    `json:"shifted,omitempty"` // the revision of the document that recorded the last weights
 	Keeps    string   `json:"keeps,omitempty"`   // the terms that it adds to the split, so that they outlive restarts
 	Found    *Split   `json:"found,omitempty"`   // the split before a swap, for its undo
+
+	Baseline string            `json:"baseline,omitempty"` // the Baseline of the split that a swap leaves
+	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
 func (p Plan) running() bool { return p.State != Done && p.State != Undone }

@@ -25,6 +25,9 @@ type Request struct {
 	Timeout   int     `json:"timeout"`          // seconds to wait for subscribers; 0 is no limit
 	Grace     int     `json:"grace"`            // seconds from then until instances are disabled
 	Force     bool    `json:"force,omitempty"`  // go on even if no healthy instance is left
+
+	// AutoGrace extends Grace if a subscriber may cache the instance list.
+	AutoGrace bool `json:"autoGrace,omitempty"`
 }
 
 // Defaults returns the usual request of a kind.

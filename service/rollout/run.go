@@ -90,7 +90,7 @@ func (s *Service) advanceAll(ctx context.Context, k naming.Key) error {
 		switch p := &plans[i]; {
 		case !p.due():
 		case p.State == Confirming:
-			p.confirm(delivery)
+			s.confirm(ctx, k, p, delivery)
 		case p.State == Undoing:
 			p.State, err = Undone, s.steer(ctx, k, p, 0, p.UndoneBy)
 		default:
@@ -123,8 +123,10 @@ func (p *Plan) stepped(revision int64) {
 	}
 }
 
-func (p *Plan) confirm(d Delivery) {
+// confirm starts the grace period when all subscribers have acknowledged or the timeout has passed.
+func (s *Service) confirm(ctx context.Context, k naming.Key, p *Plan, d Delivery) {
 	if p.Delivery = d; d.Pending+d.SilentNodes == 0 || p.Timeout > 0 && time.Now().UnixMilli() >= p.Due {
+		p.allowForCache(s.callerCache(s.callers(ctx, k))) // callers may have subscribed since the plan started
 		p.State, p.Due = Settling, after(float64(p.Grace))
 	}
 }

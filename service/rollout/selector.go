@@ -33,6 +33,11 @@ func without(selector, other string) string {
 	return strings.Join(slices.DeleteFunc(termsOf(selector), func(term string) bool { return slices.Contains(drop, term) }), ",")
 }
 
+// either returns a test that passes if a or b does.
+func either(a, b func(*naming.Instance) bool) func(*naming.Instance) bool {
+	return func(in *naming.Instance) bool { return a(in) || b(in) }
+}
+
 // matcher returns the test for the instances that any of the selectors names.
 func matcher(selectors ...string) func(*naming.Instance) bool {
 	var labels []string

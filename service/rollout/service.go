@@ -92,9 +92,14 @@ func find(plans []Plan, id int64) (i int, err error) {
 	return i, err
 }
 
-// Preview returns the plan that Start would make, or its refusal.
+// Preview is PreviewContext with the background context.
 func (s *Service) Preview(k naming.Key, r Request) (Plan, error) {
-	plans, err := s.add(k, s.List(k), r)
+	return s.PreviewContext(context.Background(), k, r)
+}
+
+// PreviewContext returns the plan that Start would create, or the error that Start would return.
+func (s *Service) PreviewContext(ctx context.Context, k naming.Key, r Request) (Plan, error) {
+	plans, err := s.add(k, s.List(k), r, s.callers(ctx, k))
 	if err != nil {
 		return Plan{}, err
 	}
@@ -103,18 +108,22 @@ func (s *Service) Preview(k naming.Key, r Request) (Plan, error) {
 
 // Start stores a plan for the leader to carry out.
 func (s *Service) Start(ctx context.Context, k naming.Key, r Request, by string) (p Plan, err error) {
+	callers := s.callers(ctx, k)
 	err = s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
-		plans, err := s.add(k, plans, r)
+		plans, err := s.add(k, plans, r, callers)
 		if err == nil {
 			plans[0].Author = by
 			p = plans[0]
 		}
 		return plans, err
 	})
+	if dry := service.DryRunOf(ctx); dry != nil && err == nil {
+		dry.Add(s.startEffect(k, p, callers))
+	}
 	return p, err
 }
 
-func (s *Service) add(k naming.Key, plans []Plan, r Request) (_ []Plan, err error) {
+func (s *Service) add(k naming.Key, plans []Plan, r Request, callers Callers) (_ []Plan, err error) {
 	if err = r.check(); err != nil {
 		return nil, err
 	}
@@ -134,6 +143,11 @@ func (s *Service) add(k naming.Key, plans []Plan, r Request) (_ []Plan, err erro
 	if err = p.inherit(s.splits.Read(k.Record()).Value); err != nil {
 		return nil, err
 	}
+	if p.Kind == Swap {
+		swapped := Split{Instances: p.Instances, Baseline: cmp.Or(p.Found, &Split{}).Baseline}
+		p.Baseline = swapped.baselineWith(v, s.o.Naming.Incomplete())
+	}
+	p.allowForCache(s.callerCache(callers))
 	plans = slices.Insert(plans, 0, p)
 	if p.has(false) && p.obstacle(v, plans) != "" { // a ramp may wait for its instance to become healthy
 		return nil, unsafeError()
@@ -164,7 +178,13 @@ func trimmed(plans []Plan) ([]Plan, error) {
 
 // Undo stops a plan, or takes back a finished one: the leader restores its instances in one write.
 func (s *Service) Undo(ctx context.Context, k naming.Key, id int64, force bool, by string) error {
-	return s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
+	return s.undo(ctx, k, id, force, by, actionUpdate)
+}
+
+// undo implements Undo. action names the effect in a dry run.
+func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, by, action string) error {
+	var undone *Plan
+	err := s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
 		i, err := find(plans, id)
 		if err != nil || plans[i].State == Undoing || plans[i].State == Undone {
 			return nil, err
@@ -179,34 +199,37 @@ func (s *Service) Undo(ctx context.Context, k naming.Key, id int64, force bool, 
 		if !force && s.undoStrands(k, p, plans) {
 			return nil, unsafeError()
 		}
+		undone = p
 		return plans, nil
 	})
+	if dry := service.DryRunOf(ctx); dry != nil && err == nil && undone != nil {
+		dry.Add(s.undoEffect(k, *undone, action, s.callers(ctx, k)))
+	}
+	return err
 }
 
 // undoStrands reports whether undoing p takes away the last instances that serve, as after a
 // swap whose old instances were shut down.
 func (s *Service) undoStrands(k naming.Key, p *Plan, plans []Plan) bool {
-	split := p.standing(*cmp.Or(s.splits.Read(k.Record()).Value, &Split{}), 0)
-	own, leaving, enabled := p.targets(), draining(plans), matcher(split.Instances, split.Others, split.Enables)
-	return slices.ContainsFunc(s.o.Naming.View(k).Instances, serves) && !slices.ContainsFunc(s.o.Naming.ViewWith(k, split.compile()).Instances, func(in *naming.Instance) bool {
-		after := *in
-		if t := own[addressOf(in)]; t != nil {
-			if d, ok := s.o.Naming.DetailOf(k, t.at()); ok && p.owns(t, cmp.Or(d.Set, &naming.Overlay{})) {
-				after.Weight, after.Enabled = *cmp.Or(t.Before.Weight, &d.Sent.Weight), *cmp.Or(t.Before.Enabled, new(d.Sent.Enabled || enabled(in)))
-			}
-		}
-		return serves(&after) && !leaving[addressOf(in)]
-	})
+	c, leaving := s.planChange(k, *p, 0), draining(plans)
+	return slices.ContainsFunc(c.before.Instances, serves) &&
+		!slices.ContainsFunc(c.after.Instances, func(in *naming.Instance) bool { return serves(in) && !leaving[addressOf(in)] })
 }
 
-// change stores what edit makes of the latest plans, unless that is nil.
+// change stores what edit makes of the latest plans, unless that is nil. A dry run only calls edit.
 func (s *Service) change(ctx context.Context, k naming.Key, edit func([]Plan) ([]Plan, error)) error {
 	_, err := s.plans.Change(ctx, doctable.Ref{Key: k.Record()}, func(old doctable.Record[[]Plan]) (*[]Plan, error) {
 		plans, err := edit(plansOf(old))
-		if plans == nil {
+		switch {
+		case plans == nil:
 			return old.Value, err
+		case service.DryRunOf(ctx) == nil:
+			return &plans, err
+		case old.Value == nil:
+			return old.Value, s.plans.Room(k.Namespace)
+		default:
+			return old.Value, nil
 		}
-		return &plans, err
 	})
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"reflect"
 	"slices"
 
 	"github.com/pharos-registry/pharos/service"
@@ -34,6 +35,11 @@ type Split struct {
 	Enables   string  `json:"enables,omitempty"` // instances that plans have enabled, and that stay so after a restart
 	Plan      int64   `json:"plan,omitempty"`    // the swap that has left the sides
 
+	// Baseline identifies the versions that the chosen side competed with, such as "version=1". When
+	// the rollout is finished, an instance of any other version is a later release and gets traffic.
+	// If Baseline is empty, as in the splits that 0.3.0 stored, no instance counts as a later release.
+	Baseline string `json:"baseline,omitempty"`
+
 	// A step of a rise does not count as a decision. It notes its own revision, and when the last decision was.
 	Stepped int64 `json:"stepped,omitempty"`
 	Decided int64 `json:"decided,omitempty"` // unix ms
@@ -57,7 +63,7 @@ func validShare(share float64) bool { return share == 0 || share >= minShare && 
 
 func (x *Split) check() error {
 	switch r := x.Rise; {
-	case len(termsOf(x.Instances, x.Enables)) == 0 || max(len(x.Instances), len(x.Others), len(x.Out), len(x.Enables)) > maxSelector:
+	case len(termsOf(x.Instances, x.Enables)) == 0 || max(len(x.Instances), len(x.Others), len(x.Out), len(x.Enables), len(x.Baseline)) > maxSelector:
 		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelector)
 	case !validShare(x.Share), r != nil && !validShare(r.Target):
 		return service.Errorf(service.BadParam, "share must be 0 or a percentage between %v and 100", minShare)
@@ -85,6 +91,11 @@ func (x *Split) compile() *naming.Split {
 		out := matcher(x.Out)
 		c.Others = func(in *naming.Instance) bool { return !out(in) }
 	}
+	if later := x.laterRelease(); x.Share == everything && x.sided() {
+		c.Chosen = either(c.Chosen, later)
+	} else if c.Others != nil {
+		c.Others = either(c.Others, later)
+	}
 	return c
 }
 
@@ -105,14 +116,15 @@ type SplitRequest struct {
 	Force                    bool // accept a selector that matches no instance yet
 }
 
-// over returns the split that the request makes of old, which may be nil.
-func (r *SplitRequest) over(old *Split, v *naming.View) (*Split, error) {
+// over returns the split that the request makes of old, which may be nil. incomplete says that v
+// may lack instances.
+func (r *SplitRequest) over(old *Split, v *naming.View, incomplete bool) (*Split, error) {
 	old = cmp.Or(old, &Split{})
-	next := Split{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Guard: *cmp.Or(r.Guard, &old.Guard), Enables: old.Enables}
+	next := Split{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Guard: *cmp.Or(r.Guard, &old.Guard), Enables: old.Enables, Baseline: old.Baseline}
 	if next.Guard == "none" {
 		next.Guard = ""
 	}
-	if err := r.choose(&next, v); err != nil {
+	if err := r.choose(&next, v, old.laterTerms(v)); err != nil {
 		return nil, err
 	}
 	switch {
@@ -129,11 +141,15 @@ func (r *SplitRequest) over(old *Split, v *naming.View) (*Split, error) {
 	default:
 		next.Share = *r.Share
 	}
+	// Repeating a promotion or a rollback must not turn a later release into an old version.
+	if repeated := old.finished() && next.finished() && next.Instances == old.Instances && next.Share <= old.Share; !repeated || old.Baseline == "" {
+		next.Baseline = next.baselineWith(v, incomplete)
+	}
 	return &next, next.check()
 }
 
-// choose sets the sides of x.
-func (r *SplitRequest) choose(x *Split, v *naming.View) error {
+// choose sets the sides of x. later selects the releases that have taken over since x finished.
+func (r *SplitRequest) choose(x *Split, v *naming.View, later string) error {
 	instances, others := *cmp.Or(r.Instances, &x.Instances), *cmp.Or(r.Others, &x.Others)
 	if max(len(instances), len(others)) > maxSelector || len(termsOf(instances)) == 0 {
 		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelector)
@@ -149,9 +165,11 @@ func (r *SplitRequest) choose(x *Split, v *naming.View) error {
 		switch former := without(x.Instances, instances); {
 		case r.Others != nil:
 		case x.Share == everything: // the next version takes its share from the one that has all, and those before it stay out
-			others = former
+			others = without(joined(former, later), instances)
 		case x.Share == 0:
-			x.Out = without(joined(x.Out, former), instances)
+			if x.Out = without(joined(x.Out, former), instances); others != "" {
+				others = without(joined(others, later), instances)
+			}
 		default: // it goes on among the others
 			if x.Enables = joined(x.Enables, former); others != "" {
 				others = joined(others, former)
@@ -177,30 +195,53 @@ func (r SplitRef) record() doctable.Ref {
 // PreviewSplit returns who would have which share at the target of a request, or its refusal.
 func (s *Service) PreviewSplit(k naming.Key, r SplitRequest) (Traffic, error) {
 	d := s.splits.Read(k.Record())
-	r.Seconds = min(r.Seconds, 0)
-	next, err := r.over(d.Value, s.o.Naming.View(k))
+	next, err := r.over(d.Value, s.o.Naming.View(k), s.o.Naming.Incomplete())
 	if err != nil {
 		return Traffic{}, err
 	}
-	d.Value = next
-	return s.traffic(d, s.o.Naming.ViewWith(k, next.compile()), true), nil
+	c := s.splitChange(k, d.Value, next)
+	d.Value = c.next
+	t := s.traffic(d, c.after, true)
+	t.Warnings = c.warnings()
+	return t, nil
+}
+
+// changeSplit stores the split that edit returns, and returns its revision. In a dry run it records
+// the effect instead.
+func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old doctable.Record[Split]) (*Split, error)) (int64, error) {
+	dry := service.DryRunOf(ctx)
+	if dry == nil {
+		return s.splits.Change(ctx, ref.record(), edit)
+	}
+	old, err := s.splits.Latest(ctx, ref.record())
+	if err != nil {
+		return 0, err
+	}
+	next, err := edit(old)
+	if err == nil && old.Value == nil {
+		err = s.splits.Room(ref.Key.Namespace)
+	}
+	if err == nil && !reflect.DeepEqual(next, old.Value) {
+		dry.Add(s.splitEffect(ctx, ref.Key, old.Value, next))
+	}
+	return old.Revision, err
 }
 
 // SetSplit starts or changes a split, and returns its revision.
 func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (int64, error) {
-	return s.splits.Change(ctx, ref.record(), func(old doctable.Record[Split]) (*Split, error) {
+	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		for _, p := range s.List(ref.Key) {
 			if p.Kind == Swap && p.running() {
 				return nil, service.Errorf(service.Conflict, "rollout plan %d is swapping the instances of this service; wait for it to finish, or undo it", p.ID).Keyed("plan_running")
 			}
 		}
-		return r.over(old.Value, s.o.Naming.View(ref.Key))
+		return r.over(old.Value, s.o.Naming.View(ref.Key), s.o.Naming.Incomplete())
 	})
 }
 
 // HoldSplit stops a rise where it is.
 func (s *Service) HoldSplit(ctx context.Context, ref SplitRef) (int64, error) {
-	return s.splits.Change(ctx, ref.record(), func(old doctable.Record[Split]) (*Split, error) {
+	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		switch {
 		case !old.Value.sided():
 			return nil, noSplitError()
@@ -219,9 +260,9 @@ func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error
 		return 0, err
 	}
 	if d.Value.sided() && slices.ContainsFunc(s.List(ref.Key), func(p Plan) bool { return p.ID == d.Value.Plan && p.Kind == Swap && p.State != Undone }) {
-		return d.Revision, s.Undo(ctx, ref.Key, d.Value.Plan, false, ref.By)
+		return d.Revision, s.undo(ctx, ref.Key, d.Value.Plan, false, ref.By, actionAbort)
 	}
-	return s.splits.Change(ctx, ref.record(), func(old doctable.Record[Split]) (*Split, error) {
+	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		switch {
 		case !old.Value.sided():
 			return nil, noSplitError()
@@ -234,16 +275,40 @@ func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error
 
 // EndSplit removes a split, so that the instances get traffic by their own weights.
 func (s *Service) EndSplit(ctx context.Context, ref SplitRef, force bool) error {
-	_, err := s.splits.Change(ctx, ref.record(), func(old doctable.Record[Split]) (_ *Split, err error) {
+	return s.endSplit(ctx, ref, force, false)
+}
+
+// EndSplitSafely is like EndSplit without force, but also fails if instances that were rolled back
+// would get traffic.
+func (s *Service) EndSplitSafely(ctx context.Context, ref SplitRef) error {
+	return s.endSplit(ctx, ref, false, true)
+}
+
+func (s *Service) endSplit(ctx context.Context, ref SplitRef, force, safe bool) error {
+	_, err := s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (_ *Split, err error) {
 		switch {
 		case old.Value == nil:
 			err = noSplitError()
 		case !force && slices.ContainsFunc(s.o.Naming.View(ref.Key).Served().Instances, serves) && !slices.ContainsFunc(s.o.Naming.ViewWith(ref.Key, nil).Instances, serves):
 			err = service.Errorf(service.BadParam, "ending the rollout would leave no serving instance, because only the rollout enables them; register them as enabled first, or set force=true").Keyed("split_needed")
+		case safe:
+			err = s.checkRolledBack(ref.Key, old.Value)
 		}
 		return nil, err
 	})
 	return err
+}
+
+// checkRolledBack returns an error if removing x could send traffic to rolled-back instances.
+func (s *Service) checkRolledBack(k naming.Key, x *Split) error {
+	if w := s.splitChange(k, x, nil).rolledBackWarning(); w != nil {
+		return service.Errorf(service.BadParam, "cannot end the rollout: %s; stop those instances first, or set force=true", w.Message).
+			Keyed(w.Key, "instances", w.Params["instances"], "share", w.Params["share"])
+	}
+	if x.rolledBack() != "" && s.o.Naming.Incomplete() {
+		return service.Errorf(service.Unavailable, "cannot check for rolled-back instances, because a node is starting or unreachable; try again later, or set force=true")
+	}
+	return nil
 }
 
 func noSplitError() error {

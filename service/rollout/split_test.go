@@ -62,11 +62,11 @@ func TestSplitFollowsInstancesAndOperators(t *testing.T) {
 	versions(t, func(l *lab) {
 		t := l.t
 		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
-		l.gets(0, "steady: blue 900, green 100")
+		l.gets(0, "steady: blue 9, green 1")
 		l.register("lime", st.Disabled, version("2"))
-		l.gets(0, "steady: blue 1800, green 100, lime 100")
+		l.gets(0, "steady: blue 18, green 1, lime 1")
 		st.Must(t, l.Nodes[0].Naming.Patch(t.Context(), &naming.Patch{Key: orders(), IP: "lime", Port: 80, Cluster: naming.DefaultCluster, Enabled: new(false)}))
-		l.gets(0, "steady: blue 900, green 100")
+		l.gets(0, "steady: blue 9, green 1")
 		st.Equal(t, "own weight", l.Nodes[1].Naming.View(orders()).Instances[0].Weight, 1.0)
 
 		l.split(rollout.SplitRequest{Share: new(100.0)})
@@ -75,7 +75,7 @@ func TestSplitFollowsInstancesAndOperators(t *testing.T) {
 		st.Equal(t, "instances for a caller of the cluster east", len(pinned), 1)
 		l.register("red", version("3"))
 		l.split(rollout.SplitRequest{Instances: new("version=3"), Share: new(50.0)})
-		l.gets(0, "steady: green 100, red 100")
+		l.gets(0, "steady: green 1, red 1")
 		_, err := l.plans[0].RollBackSplit(t.Context(), ref())
 		st.Must(t, err)
 		l.gets(0, "back: green 1")
@@ -93,17 +93,17 @@ func TestSplitRisesHoldsAndIsGuarded(t *testing.T) {
 	versions(t, func(l *lab) {
 		l.alarms.Store(&[]rollout.Alarm{{Key: orders(), Condition: "known", Fired: time.Now().UnixMilli() - 1}})
 		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(50.0), Seconds: 5, Guard: new("back")})
-		l.gets(1, "rising: blue 900, green 100")
+		l.gets(1, "rising: blue 9, green 1")
 		l.elect(1)
-		l.gets(1, "rising: blue 400, green 100")
+		l.gets(1, "rising: blue 4, green 1")
 		_, err := l.plans[0].HoldSplit(l.t.Context(), ref())
 		st.Must(l.t, err)
-		l.gets(5, "held: blue 400, green 100")
+		l.gets(5, "held: blue 4, green 1")
 		l.alarms.Store(&[]rollout.Alarm{{Key: orders(), Condition: "service_shrunk", Fired: time.Now().UnixMilli()}})
 		l.gets(2, "back service_shrunk: blue 1")
 
 		l.split(rollout.SplitRequest{Share: new(50.0), Seconds: 5, Guard: new("hold")})
-		l.gets(1, "rising: blue 900, green 100")
+		l.gets(1, "rising: blue 9, green 1")
 		l.stop("green")
 		l.gets(5, "rising: blue 1")
 		l.gets(7, "held unhealthy: blue 1")
@@ -170,7 +170,7 @@ func TestWhatIsOutOfASplitStaysOut(t *testing.T) {
 		l.register("red", version("3"))
 		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(0.0)})
 		l.split(rollout.SplitRequest{Instances: new("version=3"), Share: new(10.0)})
-		l.gets(0, "steady: blue 900, red 100")
+		l.gets(0, "steady: blue 9, red 1")
 
 		l.register("red", st.Disabled, version("3")) // as before a shutdown
 		l.gets(0, "steady: blue 1")

@@ -44,7 +44,7 @@ func (p Plan) standing(x Split, step int) Split {
 			x.Instances = without(x.Instances, p.Keeps)
 		}
 	case swaps && (step > p.Steps || step == p.Steps && !p.has(false)):
-		return Split{Instances: joined(p.Instances), Share: everything, Plan: p.ID}
+		return Split{Instances: joined(p.Instances), Share: everything, Plan: p.ID, Baseline: p.Baseline}
 	case step > 1:
 	case swaps: // the sides of an earlier swap make way for the weights of this one
 		return Split{Enables: joined(x.Enables, x.Instances, p.Keeps)}
@@ -56,21 +56,30 @@ func (p Plan) standing(x Split, step int) Split {
 	return x
 }
 
+// changesSplit reports whether the steps of p are also recorded in the split.
+func (p Plan) changesSplit() bool { return p.Kind == Swap || p.Keeps != "" }
+
+// splitAfter returns the split record after a step of p. It returns old if the step does not
+// change the record, and nil if there is no record afterward.
+func (p Plan) splitAfter(old *Split, step int) *Split {
+	was := *cmp.Or(old, &Split{})
+	switch next := p.standing(was, step); {
+	case !p.changesSplit() || reflect.DeepEqual(next, was):
+		return old
+	case next.Instances == "" && next.Enables == "":
+		return nil
+	default:
+		return &next
+	}
+}
+
 // stand writes the split of a step. It follows the overlays, so that there is no moment without an instance.
 func (s *Service) stand(ctx context.Context, k naming.Key, p *Plan, step int, by string) error {
-	if p.Kind != Swap && p.Keeps == "" {
+	if !p.changesSplit() {
 		return nil
 	}
 	_, err := s.splits.Change(ctx, doctable.Ref{Key: k.Record(), Author: by}, func(old doctable.Record[Split]) (*Split, error) {
-		was := *cmp.Or(old.Value, &Split{})
-		switch next := p.standing(was, step); {
-		case reflect.DeepEqual(next, was):
-			return old.Value, nil
-		case next.Instances == "" && next.Enables == "":
-			return nil, nil //nolint:nilnil // that removes the record
-		default:
-			return &next, nil
-		}
+		return p.splitAfter(old.Value, step), nil
 	})
 	return err
 }

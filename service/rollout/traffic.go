@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -36,6 +37,8 @@ type Traffic struct {
 	Plans     []Plan   `json:"plans"`    // that run, without their targets
 	Instances []Member `json:"instances,omitempty"`
 	Callers   *Callers `json:"callers,omitempty"`
+
+	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
 // Part is some instances of a service.
@@ -101,7 +104,7 @@ func (s *Service) traffic(d doctable.Record[Split], v *naming.View, members bool
 	k, x := v.Key, cmp.Or(d.Value, &Split{})
 	t := Traffic{
 		Namespace: k.Namespace, Group: k.Group, Service: k.Service, Split: d.Value, State: x.state(), Revision: d.Revision, Modified: d.Modified, Author: d.Author,
-		Chosen: Part{Name: x.Instances}, Others: Part{Name: x.Others}, Versions: []Part{}, Plans: []Plan{},
+		Chosen: Part{Name: x.Instances}, Others: Part{Name: x.Others}, Versions: []Part{}, Plans: []Plan{}, Warnings: x.warnings(v),
 	}
 	isChosen, served, versions := matcher(x.Instances), v.Served().Instances, map[string]*Part{}
 	for i, share := range sharesOf(served) {

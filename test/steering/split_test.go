@@ -53,13 +53,13 @@ func TestSplitOnThreeNodes(t *testing.T) {
 		}
 	}
 	a.ok("PUT", split+"&instances=version=2&share=10&seconds=2")
-	everywhere("900 100")
+	everywhere("9 1")
 	a.until("GET", split, `"state":"steady".*"groups":\[\{"app":"web","weights":"unknown","count":2`)
-	a.until("GET", "/v3/console/ext/instances?serviceName=orders", `"weight":1.0,"effectiveWeight":900`)
+	a.until("GET", "/v3/console/ext/instances?serviceName=orders", `"weight":1.0,"effectiveWeight":9\b`)
 	last.until("GET", governance+"/split/list?all=true", `"chosen":\{"name":"version=2","instances":1,"serving":1,"share":10\}`)
 	a.Kill()
 	a.Launch()
-	everywhere("900 100")
+	everywhere("9 1")
 
 	b.ok("PUT", split+"&share=100")
 	everywhere("1")
@@ -101,10 +101,10 @@ func TestSplitOverDNS(t *testing.T) {
 	n.version("1", "2")
 	n.version("2", "1")
 	n.ok("PUT", split+"&instances=version=2&share=10")
-	getsATenth("450 450 100")
+	getsATenth("9 9 2")
 	n.ok("DELETE", "/v1/ns/instance?serviceName=orders&port=80&ip=10.0.2.1")
 	n.lists("1 1")
 	n.version("2", "1")
 	n.version("2", "2")
-	getsATenth("900 900 100 100")
+	getsATenth("9 9 1 1")
 }

@@ -1,0 +1,215 @@
+package rollout
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"math"
+	"slices"
+	"strconv"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// The values of service.Effect.Action that this package uses.
+const (
+	actionUpdate        = "update" // a plan
+	actionStart         = "rollout-start"
+	actionUpdateRollout = "rollout-update"
+	actionPause         = "rollout-pause"
+	actionPromote       = "rollout-promote"
+	actionAbort         = "rollout-abort"
+	actionEnd           = "rollout-end"
+)
+
+// change is a service now and after a write has taken full effect. All previews derive from it.
+type change struct {
+	old, next     *Split // nil if there is no record
+	before, after *naming.View
+}
+
+// splitChange returns the result of replacing old by next. A gradual increase is at its target.
+func (s *Service) splitChange(k naming.Key, old, next *Split) change {
+	before := s.o.Naming.View(k)
+	if next != nil && next.Rise != nil {
+		risen := *next
+		risen.Share, risen.Rise = next.Rise.Target, nil
+		next = &risen
+	}
+	return change{old, next, before, s.o.Naming.ViewWith(k, next.compile())}
+}
+
+// planChange returns the result of running steps of p in order. Step 0 is the undo.
+func (s *Service) planChange(k naming.Key, p Plan, steps ...int) change {
+	c, targets := change{old: s.splits.Read(k.Record()).Value, before: s.o.Naming.View(k)}, p.targets()
+	c.next = c.old
+	for _, step := range steps {
+		c.next = p.splitAfter(c.next, step)
+	}
+	c.after = s.o.Naming.ViewWithOverlays(k, c.next.compile(), func(at naming.At, o *naming.Overlay) {
+		if t := targets[at]; t != nil && p.owns(t, o) {
+			last := t.setting(steps[len(steps)-1], p.Steps)
+			o.Weight, o.Enabled = last.Weight, last.Enabled
+		}
+	})
+	return c
+}
+
+func (c change) warnings() []service.Warning {
+	return append(present(c.rolledBackWarning()), c.next.warnings(c.after)...)
+}
+
+// removesInstance reports whether an instance that gets traffic now would get none.
+func (c change) removesInstance() bool {
+	serving := map[naming.At]bool{}
+	for _, in := range c.after.Served().Instances {
+		serving[addressOf(in)] = serves(in)
+	}
+	return slices.ContainsFunc(c.before.Served().Instances, func(in *naming.Instance) bool { return serves(in) && !serving[addressOf(in)] })
+}
+
+// traffic returns the percentages of the instances that selector matches, and of all others.
+func (c change) traffic(selector string, canary bool) []service.TrafficChange {
+	selected := matcher(selector)
+	shares := func(v *naming.View) (own, others float64) {
+		for i, share := range sharesOf(v.Served().Instances) {
+			if selected(v.Instances[i]) {
+				own += share
+			} else {
+				others += share
+			}
+		}
+		return rounded(own), rounded(others)
+	}
+	own, others := service.TrafficChange{Name: selector, Canary: canary}, service.TrafficChange{Name: "others"}
+	own.Before, others.Before = shares(c.before)
+	own.After, others.After = shares(c.after)
+	return []service.TrafficChange{own, others}
+}
+
+// effect returns the parts of an effect that splits and plans have in common.
+func (s *Service) effect(c change, action string, callers Callers) service.Effect {
+	k, subscribers := c.before.Key, 0
+	for _, g := range callers.Groups {
+		subscribers += g.Count
+	}
+	return service.Effect{
+		Subject:  service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service},
+		Action:   action,
+		Clients:  &service.AffectedClients{Affected: subscribers, Total: subscribers, Incomplete: s.partial(callers)},
+		Warnings: c.warnings(),
+	}
+}
+
+// immediateEffect is effect for a write that removes instances without a grace period.
+func (s *Service) immediateEffect(c change, action string, callers Callers) service.Effect {
+	e := s.effect(c, action, callers)
+	if c.removesInstance() {
+		e.Warnings = append(e.Warnings, present(s.callerCache(callers))...)
+	}
+	return e
+}
+
+// PreviewRecord returns the effect of replacing the split record of a service by split, which is
+// JSON. An empty value or null removes the record.
+func (s *Service) PreviewRecord(ctx context.Context, key naming.Key, split json.RawMessage) (service.Effect, error) {
+	var next *Split
+	if len(split) > 0 {
+		if err := json.Unmarshal(split, &next); err != nil {
+			return service.Effect{}, service.Wrap(service.BadParam, err, "value is not a valid rollout record; read an existing record to see the expected format")
+		}
+	}
+	if next != nil {
+		if err := next.check(); err != nil {
+			return service.Effect{}, err
+		}
+	}
+	return s.splitEffect(ctx, key, s.splits.Read(key.Record()).Value, next), nil
+}
+
+func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Split) service.Effect {
+	c := s.splitChange(k, old, next)
+	was, will := cmp.Or(old, &Split{}), cmp.Or(next, &Split{})
+	e := s.immediateEffect(c, splitAction(was, will), s.callers(ctx, k))
+	if selector := cmp.Or(will.Instances, was.Instances, will.Enables, was.Enables); selector != "" {
+		e.Traffic = c.traffic(selector, was.sided() || will.sided())
+	}
+	e.Attributes = changedAttributes([]service.AttributeChange{
+		{Name: "instances", Before: was.Instances, After: will.Instances},
+		{Name: "others", Before: was.Others, After: will.Others},
+		{Name: "share", Before: was.targetText(), After: will.targetText()},
+		{Name: "seconds", Before: was.remainingText(), After: will.remainingText()},
+		{Name: "guard", Before: was.Guard, After: will.Guard},
+	})
+	return e
+}
+
+func splitAction(old, next *Split) string {
+	switch {
+	case !next.sided():
+		return actionEnd
+	case next.Instances != old.Instances:
+		return actionStart
+	case next.target() == 0 && old.target() > 0:
+		return actionAbort
+	case next.target() == everything && old.Share < everything:
+		return actionPromote
+	case old.Rise != nil && next.Rise == nil && next.Share == old.Share:
+		return actionPause
+	default:
+		return actionUpdateRollout
+	}
+}
+
+// target returns the percentage of the chosen side after any gradual increase.
+func (x *Split) target() float64 {
+	if x.Rise != nil {
+		return x.Rise.Target
+	}
+	return x.Share
+}
+
+func (x *Split) targetText() string {
+	if !x.sided() {
+		return ""
+	}
+	return formatShare(x.target())
+}
+
+// remainingText returns the seconds that a gradual increase still needs, or "" if there is none.
+func (x *Split) remainingText() string {
+	if x.Rise == nil {
+		return ""
+	}
+	return strconv.Itoa(int(math.Round((x.Rise.Target - x.Share) / x.Rise.Step * x.Rise.Every)))
+}
+
+func changedAttributes(all []service.AttributeChange) []service.AttributeChange {
+	return slices.DeleteFunc(all, func(a service.AttributeChange) bool { return a.Before == a.After })
+}
+
+func (s *Service) startEffect(k naming.Key, p Plan, callers Callers) service.Effect {
+	last, grace := p.Steps, ""
+	if p.has(false) {
+		last, grace = p.Steps+1, strconv.Itoa(p.Grace)
+	}
+	c := s.planChange(k, p, 1, last) // the steps in between do not change the split
+	e := s.effect(c, actionUpdate, callers)
+	e.Traffic, e.Warnings = c.traffic(p.Instances, p.has(true)), append(e.Warnings, p.Warnings...)
+	e.Attributes = changedAttributes([]service.AttributeChange{
+		{Name: "plan", After: p.Kind},
+		{Name: "instances", After: p.Instances},
+		{Name: "seconds", After: strconv.Itoa(p.Seconds)},
+		{Name: "grace", After: grace},
+	})
+	return e
+}
+
+func (s *Service) undoEffect(k naming.Key, p Plan, action string, callers Callers) service.Effect {
+	c := s.planChange(k, p, 0)
+	e := s.immediateEffect(c, action, callers)
+	e.Traffic = c.traffic(p.Instances, p.has(true))
+	e.Attributes = []service.AttributeChange{{Name: "plan", Before: p.Kind}, {Name: "instances", Before: p.Instances}}
+	return e
+}

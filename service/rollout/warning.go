@@ -1,0 +1,196 @@
+package rollout
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+const (
+	// cacheSeconds is the default of spring.cloud.loadbalancer.cache.ttl. That cache sits behind the
+	// Nacos SDK, so it still holds an instance after the SDK has acknowledged the instance's removal.
+	cacheSeconds = 35
+	// cacheGrace is the grace period that covers the cache and then the requests in flight.
+	cacheGrace = cacheSeconds + 10
+
+	maxNames      = 10 // in one warning
+	maxNameLength = 64
+)
+
+// nameList returns a sorted list of limited length for a message.
+func nameList(names []string) string {
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	var shown []string
+	for _, name := range names[:min(len(names), maxNames)] {
+		shown = append(shown, fmt.Sprintf("%.*s", maxNameLength, name))
+	}
+	if len(names) > maxNames {
+		shown = append(shown, "…")
+	}
+	return strings.Join(shown, ", ")
+}
+
+func formatShare(share float64) string { return strconv.FormatFloat(rounded(share), 'f', -1, 64) }
+
+func instanceCount(n int) string {
+	if n == 1 {
+		return "1 instance"
+	}
+	return strconv.Itoa(n) + " instances"
+}
+
+// present returns the warnings that are not nil.
+func present(warnings ...*service.Warning) (all []service.Warning) {
+	for _, w := range warnings {
+		if w != nil {
+			all = append(all, *w)
+		}
+	}
+	return all
+}
+
+// callerCache returns a warning if a subscriber may use Spring Cloud LoadBalancer. A Spring Cloud
+// application is recognized only by an instance that it registers on the same connection. A pure
+// consumer or a 1.x SDK looks like any other client, so only Dubbo consumers are ruled out.
+func (s *Service) callerCache(callers Callers) *service.Warning {
+	var apps []string
+	for _, g := range callers.Groups {
+		if g.Framework != "dubbo" {
+			apps = append(apps, g.App)
+		}
+	}
+	if len(apps) == 0 && !s.partial(callers) {
+		return nil
+	}
+	names, who := nameList(slices.DeleteFunc(apps, func(app string) bool { return app == "" })), "callers"
+	if names != "" {
+		who += " (" + names + ")"
+	}
+	return &service.Warning{
+		Key:     "caller_cache",
+		Message: fmt.Sprintf("%s may use Spring Cloud LoadBalancer, whose cache keeps sending calls to a removed instance for up to %d seconds", who, cacheSeconds),
+		Params:  map[string]string{"seconds": strconv.Itoa(cacheSeconds), "apps": names},
+	}
+}
+
+// partial reports whether callers may lack subscribers.
+func (s *Service) partial(callers Callers) bool {
+	return callers.SilentNodes > 0 || len(callers.Groups) >= maxCallers || s.o.Naming.Incomplete()
+}
+
+// allowForCache extends the grace period of a draining plan, unless the user has set it, and
+// records the warning from callerCache, which may be nil.
+func (p *Plan) allowForCache(cache *service.Warning) {
+	if cache == nil || !p.has(false) {
+		return
+	}
+	if p.AutoGrace {
+		p.Grace = max(p.Grace, cacheGrace)
+	}
+	w := *cache
+	if p.Grace > cacheSeconds {
+		w.Message += fmt.Sprintf("; the drain waits %d seconds", p.Grace)
+	} else {
+		w.Message += fmt.Sprintf("; with grace=%d, calls can still arrive after the drain is done, so omit grace or increase it", p.Grace)
+	}
+	p.Warnings = []service.Warning{w}
+}
+
+// warnings returns the warnings about the state v that x produces. x may be nil.
+func (x *Split) warnings(v *naming.View) []service.Warning {
+	if !x.sided() {
+		return nil
+	}
+	return present(x.exclusionWarning(v), x.clusterWarning(v))
+}
+
+// exclusionWarning reports instances that could serve but get no traffic, except the selected and
+// the rolled-back ones.
+func (x *Split) exclusionWarning(v *naming.View) *service.Warning {
+	count, intended := 0, matcher(x.Instances, x.Out)
+	for i, served := range v.Served().Instances {
+		if in := v.Instances[i]; serves(in) && !serves(served) && !intended(in) {
+			count++
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+	return &service.Warning{
+		Key:     "rollout_excludes_instances",
+		Message: "the rollout withholds all traffic from " + instanceCount(count) + " that could serve; stop an old version, and start a rollout for a new version or end this rollout",
+		Params:  map[string]string{"count": strconv.Itoa(count)},
+	}
+}
+
+// clusterWarning reports the clusters in which a caller that uses only its own cluster gives the
+// chosen side another percentage than other callers do.
+func (x *Split) clusterWarning(v *naming.View) *service.Warning {
+	const tolerance = 0.5 // percentage points, for rounded weights
+	compiled, served := x.compile(), v.Served().Instances
+	if compiled == nil {
+		return nil
+	}
+	type sum struct{ chosen, all float64 }
+	overall := 0.0
+	clusters := map[string]sum{}
+	for i, share := range sharesOf(served) {
+		in := v.Instances[i]
+		if !serves(in) && share == 0 {
+			continue
+		}
+		c := clusters[in.Cluster]
+		if c.all += share; compiled.Chosen(in) {
+			c.chosen, overall = c.chosen+share, overall+share
+		}
+		clusters[in.Cluster] = c
+	}
+	// In a cluster that gets nothing, a lookup by cluster name ignores the rollout.
+	maps.DeleteFunc(clusters, func(_ string, c sum) bool { return c.all > 0 && math.Abs(everything*c.chosen/c.all-overall) <= tolerance })
+	if len(clusters) == 0 {
+		return nil
+	}
+	names := nameList(slices.Collect(maps.Keys(clusters)))
+	return &service.Warning{
+		Key:     "cluster_affinity",
+		Message: "the percentage does not hold for callers that stay in their own cluster (" + names + "), as Spring Cloud Alibaba's load balancer does; run both versions in every cluster",
+		Params:  map[string]string{"clusters": names},
+	}
+}
+
+// rolledBackWarning reports rolled-back instances that c returns to callers. It includes unhealthy
+// ones, which get traffic as soon as they recover.
+func (c change) rolledBackWarning() *service.Warning {
+	selector := c.old.rolledBack()
+	if c.old.sided() && c.next.sided() && c.old.Stopped == nil && c.old.Instances == c.next.Instances {
+		selector = c.old.Out // a rollout that starts at 0% is not rolled back
+	}
+	rolledBack, listed := matcher(selector), map[naming.At]bool{}
+	for _, in := range c.before.Served().Instances {
+		listed[addressOf(in)] = listedWeight(in) > 0
+	}
+	count, total, after := 0, 0.0, c.after.Served().Instances
+	for i, share := range sharesOf(after) {
+		if in := after[i]; rolledBack(in) && listedWeight(in) > 0 && !listed[addressOf(in)] {
+			count, total = count+1, total+share
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+	amount := formatShare(total) + "% of the traffic"
+	if total == 0 {
+		amount = "traffic after recovering"
+	}
+	return &service.Warning{
+		Key:     "rolled_back_gets_traffic",
+		Message: instanceCount(count) + " of a rolled-back version would get " + amount,
+		Params:  map[string]string{"instances": strconv.Itoa(count), "share": formatShare(total)},
+	}
+}
