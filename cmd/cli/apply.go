@@ -200,6 +200,7 @@ func apply(ctx context.Context, c *Call) error {
 	if err := c.Client.Check(ctx, c.Namespace, changes, unchecked(c)); err != nil {
 		return withSkipHint(err)
 	}
+	warnAboutContent(c, changes...)
 	if Flag[bool](c, "dry-run") {
 		return ErrFindings
 	}

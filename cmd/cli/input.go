@@ -15,6 +15,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service/keypaths"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
@@ -178,7 +179,17 @@ func checkOne(ctx context.Context, c *Call, x *client.Config) error {
 	if e, ok := errors.AsType[*client.Error](c.Client.Check(ctx, c.Namespace, []client.Change{change}, false)); ok && e.Key == contentFault {
 		return withSkipHint(e)
 	}
+	warnAboutContent(c, change)
 	return nil
+}
+
+// warnAboutContent prints the warnings of the format check to standard error.
+func warnAboutContent(c *Call, changes ...client.Change) {
+	for _, x := range changes {
+		for _, w := range keypaths.Warnings(x.Type, x.DataID, x.Content) {
+			c.Notef("Warning: %s/%s:%d: %s.", x.Group, x.DataID, w.Line, w.Cause)
+		}
+	}
 }
 
 // allOf joins declarations of flags, which may be nil.

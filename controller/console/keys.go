@@ -41,7 +41,7 @@ func KeyRoutes(keys *bykey.Service, spaces *namespace.Service, masker *mask.Mask
 }
 
 func keyQuery(f *form.Form) keypaths.Query {
-	return keypaths.Query{Key: strings.TrimSpace(f.Text("key")), Value: f.Text("secretValue")}
+	return keypaths.Query{Key: strings.TrimSpace(f.Text("key")), Value: f.Text("secretValue"), Match: f.Text("match")}
 }
 
 func (a *byKey) find(q *middleware.Request) (any, error) {

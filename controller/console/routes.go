@@ -52,7 +52,7 @@ type pages struct{ Deps }
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	action addTags all app appName changedAfter client cluster clusterName desc enabled epoch from health healthy host id ids
-	instance instances ip items key keys kind kinds metadata name node policy port prefer query range removeTags reset
+	instance instances ip items key keys kind kinds match metadata name node policy port prefer query range removeTags reset
 	selection seq series setAppName setDesc setTags setType sourceMd5 sourceNamespaceId state tags targetMd5
 	targetNamespaceId to topics type user value wait weight without`
 

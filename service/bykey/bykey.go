@@ -132,7 +132,7 @@ func veiled(text string, from, to int, hidden []span) string {
 		if s[0] > from || b.Len() == 0 {
 			b.WriteString(text[from:max(from, s[0])] + mask.Token)
 		}
-		from = s[1]
+		from = max(from, s[1])
 	}
 	if b.WriteString(text[min(from, end):end]); max(from, end) < to {
 		b.WriteString("…")
@@ -142,12 +142,29 @@ func veiled(text string, from, to int, hidden []span) string {
 
 // excerpt is veiled with the rest of the line on either side.
 func excerpt(text string, from, to int, hidden []span) string {
-	left, right := max(0, from-around), min(len(text), to+around)
+	left, right := excerptBounds(text, from, to)
+	return strings.Trim(veiled(text, left, right, hidden), indentation)
+}
+
+const indentation = " \t\ufeff"
+
+// excerptParts is like excerpt, but returns the text before, inside and after from..to separately.
+// It returns nil if the inside is hidden.
+func excerptParts(text string, from, to int, hidden []span) *[3]string {
+	if overlaps(hidden, from, to) {
+		return nil
+	}
+	left, right := excerptBounds(text, from, to)
+	return &[3]string{strings.TrimLeft(veiled(text, left, from, hidden), indentation), veiled(text, from, to, nil), veiled(text, to, right, hidden)}
+}
+
+func excerptBounds(text string, from, to int) (left, right int) {
+	left, right = max(0, from-around), min(len(text), to+around)
 	left += strings.LastIndexAny(text[left:from], "\r\n") + 1
 	if i := strings.IndexAny(text[to:right], "\r\n"); i >= 0 {
 		right = to + i
 	}
-	return strings.Trim(veiled(text, left, right, hidden), " \t\ufeff")
+	return left, right
 }
 
 func lineAt(text string, at int) int { return 1 + strings.Count(text[:at], "\n") }

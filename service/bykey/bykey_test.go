@@ -97,7 +97,32 @@ func TestGrayStaysPromotable(t *testing.T) {
 		servicetest.Must(t, err)
 		_, err = s.n.Config.Promote(t.Context(), k, "beta", "", config.ExpectAny, config.Author{})
 		servicetest.Must(t, err)
-		servicetest.Equal(t, "promoted", s.content(k), "password: \"fresh #1\"\nurl: \"db://u:fresh #1@two\"\n")
+		servicetest.Equal(t, "promoted", s.content(k), "password: \"fresh #1\"\nurl: db://u:fresh%20%231@two\n")
+	})
+}
+
+func TestOneOccurrenceIsReplacedAndSecretsStayHidden(t *testing.T) {
+	t.Parallel()
+	run(t, func(t *testing.T, s stage) {
+		t.Helper()
+		k, who := servicetest.Config("dev", "a.yaml"), s.actor(auth.Viewer{})
+		s.n.Publish(k, "nodes: db,db2,db\npassword: hunter2\nnote: hunter2 hunter2x\n")
+		secret, err := s.Find(t.Context(), who, nil, keypaths.Query{Value: "hunter2", Match: keypaths.MatchWord})
+		if servicetest.Must(t, err); strings.Contains(asJSON(secret), "hunter2") {
+			t.Error(asJSON(secret))
+		}
+
+		r := &bykey.Replacement{Query: keypaths.Query{Value: "db", Match: keypaths.MatchWord}, With: "new"}
+		found, err := s.Find(t.Context(), who, nil, r.Query)
+		servicetest.Must(t, err)
+		servicetest.Equal(t, "second hit", *found.Items[0].Hits[1].Parts, [3]string{"nodes: db,db2,", "db", ""})
+		r.Chosen = []bykey.Chosen{{Copy: found.Items[0].Copy, Hits: []int{1}}}
+		_, err = s.Replace(t.Context(), who, "dev", r)
+		servicetest.Refused(t, "hits instead of occurrences", err, service.BadParam)
+		r.Chosen[0].Occurrences = []int{1}
+		_, err = s.Replace(t.Context(), who, "dev", r)
+		servicetest.Must(t, err)
+		servicetest.Equal(t, "content", s.content(k), "nodes: db,db2,new\npassword: hunter2\nnote: hunter2 hunter2x\n")
 	})
 }
 

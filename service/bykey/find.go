@@ -29,6 +29,9 @@ type Hit struct {
 	Path    string `json:"path"`
 	Snippet string `json:"snippet"`
 	Fixed   bool   `json:"fixed"` // it is no value, and cannot be replaced
+	// Parts is the snippet split into the text before the occurrence, the occurrence, and the text after
+	// it. It is nil if the query has no Match, or if the occurrence is a secret.
+	Parts *[3]string `json:"parts,omitempty"`
 
 	discreet string // Snippet without the value that was searched for
 }
@@ -52,11 +55,16 @@ type Found struct {
 	Unread    int      `json:"unread"`    // copies that are encrypted, or cannot be opened
 	Since     int64    `json:"since"`     // unix ms from when on UsedBy is known
 	Partial   bool     `json:"partial"`   // UsedBy may lack somebody: a node has not answered, or had no room
+
+	Match string `json:"match,omitempty"` // the Match of the query; version 0.3.0 ignores it and returns none
 }
 
 func checkQuery(q keypaths.Query) error {
 	if strings.TrimSpace(q.Key+q.Value) == "" {
 		return service.Errorf(service.ParamMissing, "specify a value or a key to search for")
+	}
+	if !slices.Contains([]string{keypaths.MatchValue, keypaths.MatchSubstring, keypaths.MatchWord}, q.Match) {
+		return service.Errorf(service.BadParam, "match must be word or substring")
 	}
 	return cmp.Or(checkValue("the key", q.Key), checkValue("the value", q.Value))
 }
@@ -77,14 +85,14 @@ func (s *Service) Find(ctx context.Context, who *bulk.Actor, tenant *string, q k
 	if err := checkQuery(q); err != nil {
 		return nil, err
 	}
-	f := &search{Service: s, Found: Found{Items: []*Match{}}, who: who, q: q, ends: time.Now().Add(maxTime)}
+	f := &search{Service: s, Found: Found{Items: []*Match{}, Match: q.Match}, who: who, q: q, ends: time.Now().Add(maxTime)}
 	if err := f.run(ctx, tenant); err != nil {
 		return nil, err
 	}
 	slices.SortFunc(f.Items, func(a, b *Match) int { return a.compare(b.Copy) })
 	for _, m := range f.Items {
 		for i := 0; f.Secret && i < len(m.Hits); i++ {
-			m.Hits[i].Snippet = m.Hits[i].discreet
+			m.Hits[i].Snippet, m.Hits[i].Parts = m.Hits[i].discreet, nil
 		}
 	}
 	f.addUsers(ctx)
@@ -140,21 +148,32 @@ func (f *search) look(k config.Key, gray, content string) {
 		return
 	}
 	secrets := f.masker.Spans(text)
-	discreet := merged(secrets, spansOf(hits))
+	discreet := merged(secrets, valueSpans(c.Type, k.DataID, text, f.q))
 	if f.Truncated = f.hits+len(hits) > maxHits; f.Truncated {
 		hits = hits[:maxHits-f.hits]
 	}
 	m := &Match{Copy: Copy{service.NamespaceID(k.Tenant), k.Group, k.DataID, gray, config.Digest(content)}, Locked: f.locked(f.who, k, content)}
 	for _, h := range hits {
 		f.Secret = f.Secret || f.q.Value != "" && overlaps(secrets, h.From, h.To)
-		m.Hits = append(m.Hits, Hit{lineAt(text, h.From), h.Path, excerpt(text, h.From, h.To, secrets), h.Fixed, excerpt(text, h.From, h.To, discreet)})
+		hit := Hit{Line: lineAt(text, h.From), Path: h.Path, Snippet: excerpt(text, h.From, h.To, secrets), Fixed: h.Fixed, discreet: excerpt(text, h.From, h.To, discreet)}
+		if f.q.Match != keypaths.MatchValue && f.q.Value != "" {
+			hit.Parts = excerptParts(text, h.From, h.To, secrets)
+		}
+		m.Hits = append(m.Hits, hit)
 	}
 	if f.hits += len(hits); len(hits) > 0 {
 		f.Items = append(f.Items, m)
 	}
 }
 
-func spansOf(hits []keypaths.Hit) (all []span) {
+// valueSpans returns the places to hide if the value of a query is a secret. They include the
+// occurrences inside longer words.
+func valueSpans(typ, name, text string, q keypaths.Query) (all []span) {
+	hits := keypaths.Find(typ, name, text, q, maxHits+1)
+	if q.Match != keypaths.MatchValue {
+		q.Match = keypaths.MatchValue // one hit covers all literal occurrences in a value
+		hits = append(hits, keypaths.Find(typ, name, text, q, maxHits+1)...)
+	}
 	for _, h := range hits {
 		all = append(all, span{h.From, h.To})
 	}

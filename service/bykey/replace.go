@@ -27,6 +27,9 @@ type Chosen struct {
 	Copy
 
 	Hits []int `json:"hits"`
+	// Occurrences replaces Hits if the query has a Match. Version 0.3.0 numbers hits differently, so
+	// the separate name makes it reject the request instead of changing other values.
+	Occurrences []int `json:"occurrences,omitempty"`
 }
 
 // Replacement puts a value in the place of chosen hits of a query.
@@ -74,12 +77,15 @@ func (r *Replacement) check() error {
 	hits := 0
 	for i := range r.Chosen {
 		c := &r.Chosen[i]
+		if r.Query.Match != keypaths.MatchValue {
+			c.Hits = c.Occurrences
+		}
 		c.Namespace, c.Hits = service.NamespaceID(c.key().Tenant), slices.Compact(slices.Sorted(slices.Values(c.Hits)))
 		if err := config.CheckKey(c.key()); err != nil {
 			return err
 		}
 		if hits += len(c.Hits); len(c.Hits) == 0 || c.Hits[0] < 0 || c.Hits[len(c.Hits)-1] >= maxHits {
-			return service.Errorf(service.BadParam, "hits must contain the indexes of matches that the search found in that config version")
+			return service.Errorf(service.BadParam, "hits (or occurrences, if match is set) must contain the indexes of matches that the search found in that config version")
 		}
 	}
 	slices.SortFunc(r.Chosen, func(a, b Chosen) int { return a.compare(b.Copy) })
@@ -183,8 +189,8 @@ func (s *Service) describe(c *Change, q keypaths.Query, secret bool) {
 		for _, e := range c.edits {
 			was, now = append(was, span{e.From, e.To}), append(now, span{e.NewFrom, e.NewTo})
 		}
-		before = merged(before, append(was, spansOf(keypaths.Find(c.typ, c.DataID, c.before, q, maxHits))...))
-		after = merged(after, append(now, spansOf(keypaths.Find(c.typ, c.DataID, c.after, q, maxHits))...))
+		before = merged(before, append(was, valueSpans(c.typ, c.DataID, c.before, q)...))
+		after = merged(after, append(now, valueSpans(c.typ, c.DataID, c.after, q)...))
 	}
 	for _, e := range c.edits {
 		c.Lines = append(c.Lines, Line{lineAt(c.before, e.From), excerpt(c.before, e.From, e.To, before), excerpt(c.after, e.NewFrom, e.NewTo, after)})

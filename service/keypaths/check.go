@@ -9,7 +9,10 @@ import (
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
+	"github.com/pelletier/go-toml/v2/unstable"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 // Fault is a place at which a client could not read a text.
@@ -38,6 +41,24 @@ func Check(kind, name, text string) []Fault {
 	return []Fault{*f}
 }
 
+// Warnings returns what a user should know about a text that passes Check.
+func Warnings(kind, name, text string) []Fault {
+	switch syntax(kind, name) {
+	case "json":
+		bare := textfile.BlankJSONComments(text)
+		for i := range len(text) {
+			if bare[i] != text[i] {
+				return []Fault{{lineAt(text, i), "standard JSON has no comments; Spring Cloud Alibaba accepts them, but other clients may not"}}
+			}
+		}
+	case "toml":
+		if count, _ := scanTOML(strings.TrimPrefix(text, bom)); count > MaxKeys {
+			return []Fault{{1, fmt.Sprintf("values and duplicate keys are not checked in TOML with more than %d keys and tables; split the config for a full check", MaxKeys)}}
+		}
+	}
+	return nil
+}
+
 func readerOf(kind, name string) func(string) *Fault {
 	if kind = strings.ToLower(kind); kind == "" || kind == "text" {
 		kind = ending(name)
@@ -59,6 +80,7 @@ func conflictMarks(text string) *Fault {
 }
 
 func checkJSON(text string) *Fault {
+	text = textfile.BlankJSONComments(text)
 	if e, ok := errors.AsType[*json.SyntaxError](json.Unmarshal([]byte(text), new(json.RawMessage))); ok {
 		return &Fault{lineAt(strings.TrimRight(text, " \t\r\n"), int(e.Offset)-1), "invalid JSON: " + e.Error()}
 	}
@@ -71,14 +93,10 @@ func checkYAML(text string) *Fault {
 		var doc yaml.Node // which expands no alias
 		switch err := in.Decode(&doc); {
 		case errors.Is(err, io.EOF):
-			return nil
+			return misplacedTab(text)
 		case err != nil:
-			f := &Fault{Cause: strings.TrimPrefix(err.Error(), "yaml: ")}
-			if _, none := fmt.Sscanf(f.Cause, "line %d:", &f.Line); none == nil {
-				_, f.Cause, _ = strings.Cut(f.Cause, ": ")
-			}
-			f.Cause = "invalid YAML: " + f.Cause
-			return f
+			f := textfile.YAMLFault(text, err)
+			return &Fault{f.Line, f.Cause}
 		}
 		if f := duplicateKey(&doc); f != nil {
 			return f
@@ -141,7 +159,33 @@ func checkXML(text string) *Fault {
 	}
 }
 
+// scanTOML checks the syntax of TOML in linear time, and counts its keys and tables.
+func scanTOML(text string) (count int, _ *Fault) {
+	var p unstable.Parser
+	for p.Reset([]byte(text)); p.NextExpression(); {
+		count += countTOMLKeys(p.Expression())
+	}
+	if e, ok := errors.AsType[*unstable.ParserError](p.Error()); ok {
+		// Highlight is a slice of the input, so its capacity gives its offset.
+		return count, &Fault{lineAt(text, cap(p.Data())-cap(e.Highlight)), "invalid TOML: " + e.Message}
+	}
+	return count, nil
+}
+
+func countTOMLKeys(n *unstable.Node) (count int) {
+	if n.Kind == unstable.Key {
+		return 1
+	}
+	for children := n.Children(); children.Next(); {
+		count += countTOMLKeys(children.Node())
+	}
+	return count
+}
+
 func checkTOML(text string) *Fault {
+	if count, f := scanTOML(text); count > MaxKeys { // decoding takes quadratic time
+		return f
+	}
 	err := toml.Unmarshal([]byte(text), new(map[string]any))
 	if err == nil {
 		return nil

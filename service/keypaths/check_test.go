@@ -1,6 +1,9 @@
 package keypaths_test
 
 import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,6 +30,14 @@ func TestCheck(t *testing.T) {
 		{"", "a.toml", "[a]\nb = 1\n", 0, ""},
 		{"", "a.toml", "[a]\nb = \n", 2, "invalid TOML"},
 		{"", "a.properties", "a=1\n<<<<<<< HEAD\nb=1\n=======\nb=2\n>>>>>>> topic\n", 2, "merge conflict"},
+		{"", "a.json", "{\n// why\n\"a\": \"//\" /* and\nwhy */\n}\n", 0, ""},
+		{"", "a.json", "{\n/* open\n}\n", 2, "invalid JSON"},
+		{"", "a.yaml", "a: x\ty\t# c\td\nb\t: 'x\ty'\nc: |\n  x\t\n  \ty\n  \t\nd: [x\t, y]\n", 0, ""},
+		{"", "a.yaml", "a: 1\nb:\t2\n", 2, "tab"},
+		{"", "a.yaml", "a: 1\nb: 'x'\t\n", 2, "tab"},
+		{"", "a.yaml", "a: 1\nb: |\t\n  x\n", 2, "tab"},
+		{"", "a.yaml", "a: x\n  \ty\n", 2, "tab"},
+		{"", "a.yaml", "a: 1\nb: [x,\ty]\n", 2, "tab"},
 		{"html", "a.json", "{", 0, ""},
 		{"", "notes", "{ [ <", 0, ""},
 	} {
@@ -40,8 +51,67 @@ func TestCheck(t *testing.T) {
 	}
 }
 
+func TestJSONCommentsCauseAWarning(t *testing.T) {
+	if got := keypaths.Warnings("", "a.json", "{\n// why\n}"); len(got) != 1 || got[0].Line != 2 {
+		t.Errorf("with a comment: %v", got)
+	}
+	if got := keypaths.Warnings("", "a.json", `{"a": "http://b/*"}`); got != nil {
+		t.Errorf("without a comment: %v", got)
+	}
+}
+
+func TestLargeTOMLGetsOnlyASyntaxCheck(t *testing.T) {
+	text := strings.Repeat("[a]\nb = 1\n", keypaths.MaxKeys/2+1)
+	if faults, warnings := keypaths.Check("toml", "", text), keypaths.Warnings("toml", "", text); faults != nil || len(warnings) != 1 {
+		t.Errorf("faults %v, warnings %v", faults, warnings)
+	}
+	if got := keypaths.Check("toml", "", text+"[c\nd = 1\n"); len(got) != 1 || got[0].Line != keypaths.MaxKeys+3 {
+		t.Errorf("with a syntax error: %v", got)
+	}
+}
+
+// yamlLines generates nested mappings with comments, lists of scalars and lists of mappings.
+func yamlLines(r *rand.Rand, indent, step string, depth int) (lines []string) {
+	for i := range 2 + r.IntN(3) {
+		key := fmt.Sprintf("%skey%d:", indent, i)
+		switch kind := r.IntN(7); {
+		case kind < 3 && depth < 3:
+			lines = append(append(lines, key), yamlLines(r, indent+step, step, depth+1)...)
+		case kind == 3:
+			lines = append(lines, key, indent+step+"- id: a", indent+step+"  uri: lb://a", indent+step+"- id: b", indent+step+"  paths:", indent+step+"    - /b/**")
+		case kind == 4:
+			lines = append(lines, "", indent+"# a comment", key+` "quoted"`)
+		default:
+			lines = append(lines, key+" 8080")
+		}
+	}
+	return lines
+}
+
+func TestYAMLErrorNamesTheLineThatLacksASpace(t *testing.T) {
+	rejected, exact := 0, 0
+	for seed := range uint64(300) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		lines := yamlLines(r, "", []string{"  ", "    "}[seed%2], 0)
+		i := r.IntN(len(lines))
+		broken := slices.Clone(lines)
+		broken[i] = strings.TrimPrefix(lines[i], " ")
+		if got := keypaths.Check("yaml", "", strings.Join(broken, "\n")); got != nil {
+			if rejected++; got[0].Line == i+1 {
+				exact++
+			} else {
+				t.Errorf("seed %d: got line %d, want %d", seed, got[0].Line, i+1)
+			}
+		}
+	}
+	if t.Logf("%d of %d errors name the changed line", exact, rejected); rejected < 100 {
+		t.Errorf("only %d texts were rejected", rejected)
+	}
+}
+
 func FuzzCheck(f *testing.F) {
 	f.Add("a: [1, {b: c}]\n")
+	f.Add("a:\t|\n  b\n'c':\n d: e\t# f\n  g: /* h */")
 	f.Add("<a b='c'>\\u12\\\n34</a>")
 	f.Fuzz(func(t *testing.T, text string) {
 		for _, kind := range []string{"yaml", "json", "properties", "xml", "toml"} {

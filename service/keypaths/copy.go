@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -19,7 +20,9 @@ type Difference struct {
 // pair is two texts of one format.
 type pair struct {
 	source, target *tree
-	from, to       map[string]*node
+	from, to       map[string]*node     // their nodes by ID
+	lists          map[string]listMatch // by the ID of the list
+	exact          map[string]bool      // relaxed paths that one text has in several spellings, which then stay distinct
 }
 
 // propertyDocuments matches the line by which Spring divides properties into documents.
@@ -37,7 +40,7 @@ func readPair(format, source, target string) (*pair, error) {
 	if format == "properties" && propertyDocuments.MatchString(source+"\n"+target) || !slices.Equal(p.source.documents(), p.target.documents()) {
 		return nil, ErrUnread
 	}
-	p.from, p.to = p.source.byPath(), p.target.byPath()
+	p.match()
 	return p, nil
 }
 
@@ -55,21 +58,23 @@ func (t *tree) documents() (all []string) {
 	return all
 }
 
-// byPath returns the nodes that count: of two with one path that is the later one.
-func (t *tree) byPath() map[string]*node {
-	all := make(map[string]*node, len(t.nodes))
-	for _, n := range t.nodes {
-		n.tied = n.tied || all[n.path] != nil && n.style != property // readers differ on which one counts
-		all[n.path] = n
-	}
-	return all
-}
+// leaf reports whether a node is copied as one value.
+func (n *node) leaf() bool { return len(n.members) == 0 || n.whole }
 
-// meaning is the same for two leaves that clients read alike.
+// locked reports whether a node or anything inside it is tied.
+func (n *node) locked() bool { return n.tied || slices.ContainsFunc(n.members, (*node).locked) }
+
+// meaning is the same for two nodes that clients read alike.
 func (n *node) meaning() string {
 	switch {
 	case n.style >= object:
-		return map[style]string{object: "{}", list: "[]"}[n.style]
+		members := make([]string, len(n.members))
+		for i, m := range n.members {
+			content := m.meaning()
+			members[i] = strings.TrimPrefix(m.path[len(n.path):], ".") + ":" + strconv.Itoa(len(content)) + ":" + content
+		}
+		slices.Sort(members)
+		return n.brackets(members)
 	case n.tag == "!!null":
 		return n.tag
 	}
@@ -78,9 +83,9 @@ func (n *node) meaning() string {
 
 func leaves(nodes map[string]*node) map[string]string {
 	all := map[string]string{}
-	for path, n := range nodes {
-		if len(n.members) == 0 {
-			all[path] = n.meaning()
+	for id, n := range nodes {
+		if n.leaf() {
+			all[id] = n.meaning()
 		}
 	}
 	return all
@@ -88,6 +93,9 @@ func leaves(nodes map[string]*node) map[string]string {
 
 // Differences returns the keys in which two texts of a Format differ, in the order of the source,
 // and then those that only the target has. It returns ErrUnread if their keys cannot be matched.
+//
+// In YAML and properties, keys match in any spelling that Spring accepts. List items match by id,
+// name or resource. A list whose items have moved and have no such identity is a single difference.
 func Differences(format, source, target string) ([]Difference, error) {
 	p, err := readPair(format, source, target)
 	if err != nil {
@@ -96,18 +104,18 @@ func Differences(format, source, target string) ([]Difference, error) {
 	var all []Difference
 	from, to := leaves(p.from), leaves(p.to)
 	for _, n := range p.source.nodes {
-		if p.from[n.path] != n || len(n.members) > 0 || from[n.path] == to[n.path] {
+		if p.from[n.id] != n || !n.leaf() || from[n.id] == to[n.id] {
 			continue
 		}
 		place, _ := p.place(n)
 		d := Difference{Path: n.path, Source: &[2]int{n.from, n.to}, Fixed: place == nil}
-		if m := p.to[n.path]; m != nil {
+		if m := p.to[n.id]; m != nil {
 			d.Target = &[2]int{m.from, m.to}
 		}
 		all = append(all, d)
 	}
 	for _, n := range p.target.nodes {
-		if p.to[n.path] == n && len(n.members) == 0 && p.from[n.path] == nil {
+		if p.to[n.id] == n && n.leaf() && p.from[n.id] == nil {
 			all = append(all, Difference{Path: n.path, Target: &[2]int{n.from, n.to}, Fixed: true})
 		}
 	}
@@ -118,17 +126,17 @@ func Differences(format, source, target string) ([]Difference, error) {
 // the nodes that lead from there to the leaf, and is empty if the target has the key.
 func (p *pair) place(leaf *node) (at *node, missing []*node) {
 	n := leaf
-	for ; n != nil && p.to[n.path] == nil; n = n.parent {
+	for ; n != nil && p.to[n.id] == nil; n = n.parent {
 		missing = slices.Insert(missing, 0, n)
 	}
-	if leaf.style == property && n == nil {
+	if leaf.style == property && n == nil && !leaf.tied {
 		return &node{style: property}, missing
 	}
-	if n == nil || leaf.tied {
+	if n == nil || leaf.locked() {
 		return nil, nil
 	}
-	at = p.to[n.path]
-	if at.tied || n == leaf && len(at.members) > 0 || n != leaf && (at.style != n.style || at.merges && len(missing) > 1) {
+	at = p.to[n.id]
+	if at.tied || n == leaf && (!at.leaf() || at.locked()) || n != leaf && (at.style != n.style || at.merges && len(missing) > 1) {
 		return nil, nil
 	}
 	return at, missing
@@ -136,112 +144,67 @@ func (p *pair) place(leaf *node) (at *node, missing []*node) {
 
 // Copy gives target the values that source has at these paths, and adds the keys that it lacks. All
 // else of it stays byte for byte. It returns ErrUnsafe, with the path, unless the result, read again,
-// differs by just that. It reads the target once for each path.
+// differs by just that. It reads the target once for each path. A key of a new list item brings the
+// id, name or resource of that item with it.
 func Copy(format, source, target string, paths []string) (string, error) {
 	p, err := readPair(format, source, target)
 	if err != nil {
 		return "", err
 	}
+	byPath := map[string]*node{}
+	for _, n := range p.source.nodes {
+		if p.from[n.id] == n && n.leaf() {
+			byPath[n.path] = n
+		}
+	}
 	var chosen []*node
 	for _, path := range paths {
-		n := p.from[path]
-		if n == nil || len(n.members) > 0 {
+		if byPath[path] == nil {
 			return "", fmt.Errorf("%s: %w", path, ErrUnsafe)
 		}
-		chosen = append(chosen, n)
+		chosen = append(chosen, byPath[path])
 	}
 	slices.SortFunc(chosen, func(a, b *node) int { return cmp.Compare(a.from, b.from) })
 	for _, n := range chosen {
-		if !p.copy(n) {
+		if !p.addItems(n) || !p.copy(n) {
 			return "", fmt.Errorf("%s: %w", n.path, ErrUnsafe)
 		}
 	}
 	return p.target.text, nil
 }
 
+// addItems creates the list items around a node that the target lacks, by copying their identities.
+func (p *pair) addItems(n *node) bool {
+	if n.parent == nil || p.to[n.id] != nil {
+		return true
+	}
+	if !p.addItems(n.parent) {
+		return false
+	}
+	key := p.lists[n.parent.id].key
+	return key == "" || n.parent.style != list || p.copy(n.member(key))
+}
+
 func (p *pair) copy(leaf *node) bool {
+	if leaf == nil {
+		return false
+	}
 	at, missing := p.place(leaf)
 	if at == nil {
 		return false
 	}
 	t, want := p.target, leaves(p.to)
-	from, to, raw := at.from, at.to, at.gap+p.value(leaf, at.parent != nil && at.parent.flow)
+	var s splice
 	if len(missing) > 0 {
-		from, raw = t.insertion(at, missing, p.value(leaf, at.flow))
-		to = from
-		delete(want, at.path) // if it was empty
+		s = t.insertion(at, p.position(at, missing[0]), missing, p.value(leaf, at.flow))
+		delete(want, at.id) // if it was empty
+	} else {
+		s = p.overwrite(at, leaf)
 	}
-	want[leaf.path] = leaf.meaning()
-	if p.target = parse(t.format, t.text[:from]+raw+t.text[to:]); p.target == nil {
+	want[leaf.id] = leaf.meaning()
+	if p.target = parse(t.format, t.text[:s.from]+s.raw+t.text[s.to:]); p.target == nil {
 		return false
 	}
-	p.to = p.target.byPath()
+	p.to = p.index(p.target)
 	return maps.Equal(leaves(p.to), want)
-}
-
-// value returns a leaf of the source as the target can take it: in one line.
-func (p *pair) value(leaf *node, flow bool) string {
-	raw := p.source.text[leaf.from:leaf.to]
-	switch oneLine := leaf.style != block && !strings.ContainsAny(raw, "\r\n"); {
-	case leaf.style >= object:
-		return leaf.meaning()
-	case leaf.style == property && (!oneLine || strings.IndexAny(raw, "=:") == 0):
-		return p.source.written(leaf)
-	case leaf.gap == " ":
-		return "null"
-	case !oneLine, flow && leaf.style == plain && leaf.tag == strTag && strings.ContainsAny(raw, ",[]{}:?"):
-		return `"` + p.source.escaped(double, leaf.value) + `"`
-	}
-	return raw
-}
-
-// insertion returns where and how the missing nodes become the last member of another.
-func (t *tree) insertion(in *node, missing []*node, value string) (at int, raw string) {
-	eol := "\n"
-	if end := t.until(0, "\r\n"); strings.HasPrefix(t.text[end:], "\r\n") {
-		eol = "\r\n"
-	} else if strings.HasPrefix(t.text[end:], "\r") {
-		eol = "\r"
-	}
-	switch {
-	case in.flow:
-		return t.inBrackets(in, missing, value)
-	case in.style == property && strings.TrimRight(t.text, "\r\n") == t.text:
-		return len(t.text), eol + missing[0].name + "=" + value
-	case in.style == property:
-		return len(t.text), missing[0].name + "=" + value + eol
-	}
-	const step = 2
-	var b strings.Builder
-	for i, n := range missing {
-		if i == 0 || missing[i-1].name != "" { // what follows a dash stays in its line
-			b.WriteString(eol + strings.Repeat(" ", in.column+i*step))
-		} else {
-			b.WriteString(" ")
-		}
-		if n.name == "" {
-			b.WriteString("-")
-		} else {
-			b.WriteString(n.name + ":")
-		}
-	}
-	return t.until(in.to, "\r\n"), b.String() + " " + value
-}
-
-func (t *tree) inBrackets(in *node, missing []*node, raw string) (int, string) {
-	for i, n := range slices.Backward(missing) {
-		brackets := "[]"
-		if n.name != "" {
-			raw, brackets = n.name+": "+raw, "{}"
-		}
-		if i > 0 {
-			raw = brackets[:1] + raw + brackets[1:]
-		}
-	}
-	if len(in.members) == 0 {
-		return in.from + 1, raw
-	}
-	last := in.members[len(in.members)-1]
-	before := t.text[:last.start]
-	return last.to, "," + cmp.Or(before[len(strings.TrimRight(before, spaces)):], " ") + raw
 }

@@ -56,6 +56,10 @@ func TestReplace(t *testing.T) {
 		{"toml", "a = \"old\"\n", "", "old", "new", "a = \"new\"\n"},
 		{"toml", "a = \"old\"\n", "", "old", `\t`, refused},
 		{"text", "old old", "", "old", `"`, `" "`},
+		{"yaml", "a: 10.0.0.1:80,10.0.0.12:80,10.0.0.1:81\n", "", "10.0.0.1", "db", "a: db:80,10.0.0.12:80,db:81\n"},
+		{"yaml", "a: 10.0.0.12\n", "", "10.0.0.1", "10.0.5.1", "a: 10.0.5.12\n"},
+		{"yaml", "a:\n  max_size: 1\nmaxSize: 1\n", "maxSize", "", "2", "a:\n  max_size: 2\nmaxSize: 2\n"},
+		{"json", "{ // old\n\"a\": /* x */ \"old//\" /* y */}", "", "old", "new", "{ // new\n\"a\": /* x */ \"new//\" /* y */}"},
 	} {
 		if got := replaceAll(c.format, c.text, keypaths.Query{Key: c.key, Value: c.value}, c.with); got != c.want {
 			t.Errorf("%q:\n got %q\nwant %q", c.text, got, c.want)
@@ -79,6 +83,25 @@ func TestCopy(t *testing.T) {
 		{"json", `{"a":{"b":[1]},"c":"2"}`, "{\r\n\t\"c\": 1\r\n}", "a.b[0] c", "{\r\n\t\"c\": \"2\",\r\n\t\"a\": {\"b\": [1]}\r\n}"},
 		{"properties", "a=1,\\\n  2\nb : 3\n", "\ufeffa=0\r\n#c\r\na = x\\\r\n y\r\n", "a b", "\ufeffa=0\r\n#c\r\na = 1,2\r\nb=3\r\n"},
 		{"properties", "b=1\n", "a=1\\", "b", refused},
+		// Spring's relaxed spelling.
+		{"yaml", "dataSource:\n  maxPoolSize: 50\n  x: 1\n", "data-source:\n  max-pool-size: 10\n", "dataSource.maxPoolSize dataSource.x", "data-source:\n  max-pool-size: 50\n  x: 1\n"},
+		{"properties", "a.maxSize=5\n", "a.max_size=1\n", "a.maxSize", "a.max_size=5\n"},
+		{"yaml", "a-b: 5\n", "a-b: 1\nab: 2\n", "a-b", "a-b: 5\nab: 2\n"},
+		{"json", `{"aB":5}`, `{"ab":1}`, "aB", `{"ab":1, "aB": 5}`},
+		// List items with an identity.
+		{"yaml", "r:\n- id: a\n  u: 1\n- id: b\n  u: 2\n", "r:\n  # b\n  - id: b\n    u: 3\n", "r[1].u", "r:\n  # b\n  - id: b\n    u: 2\n"},
+		{"yaml", "r:\n- u: 1\n  id: a\n- id: b\n", "r:\n  # b\n  - id: b\n", "r[0].u", "r:\n  - id: a\n    u: 1\n  # b\n  - id: b\n"},
+		{"yaml", "- name: a\n- name: b\n", "- name: b\n", "[0].name", "- name: a\n- name: b\n"},
+		{"json", `[{"resource":"a","n":1},{"resource":"b"}]`, `[{"resource":"b"}]`, "[0].n", `[{"resource": "a", "n": 1},{"resource":"b"}]`},
+		// Shifted lists.
+		{"yaml", "l:\n- x # new\n- a\n", "l:\r\n  - a\r\nb: 1\r\n", "l", "l:\r\n  - x # new\r\n  - a\r\nb: 1\r\n"},
+		{"yaml", "l: [x, {a: 1}]\n", "l:\n- a: 1\n", "l", "l:\n- x\n- {a: 1}\n"},
+		{"yaml", "l:\n- x,y\n- a\n", "l: [a]\n", "l", "l: [\"x,y\", a]\n"},
+		{"yaml", "l: [x, a]\n", "l: [a]\n", "l[0]", refused},
+		{"properties", "r[0].id=a\nr[1].id=b\n", "r[0].id=b\n", "r[1].id", refused},
+		{"properties", "r[0].id=a\nr[0].u=1\nr[1].id=b\n", "r[0].id=a\n", "r[0].u", "r[0].id=a\nr[0].u=1\n"},
+		// JSON with comments.
+		{"json", "{/* s */\"a\": 2, \"b\": 3}", "{\n  \"a\": 1 // why\n}", "a b", "{\n  \"a\": 2, // why\n  \"b\": 3\n}"},
 		{"properties", "a=1\n", "a=2\n#---\na=3\n", "a", refused},
 	} {
 		got, err := keypaths.Copy(c.format, c.source, c.target, strings.Fields(c.paths))
@@ -123,7 +146,7 @@ func (g generator) text() string {
 	switch g.format {
 	case "json":
 		text, _ := json.MarshalIndent(nested, "", "\t")
-		b.Write(text)
+		b.WriteString("// kept\n" + string(text))
 	case "yaml":
 		text, _ := yaml.Marshal(nested)
 		b.WriteString("# kept\n" + string(text))
@@ -141,7 +164,7 @@ func (g generator) read(text string) map[string]any {
 	var err error
 	switch g.format {
 	case "json":
-		err = json.Unmarshal([]byte(text), &nested)
+		err = json.Unmarshal([]byte(strings.TrimPrefix(text, "// kept")), &nested)
 	case "yaml":
 		err = yaml.Unmarshal([]byte(text), &nested)
 	default:
@@ -152,7 +175,7 @@ func (g generator) read(text string) map[string]any {
 			}
 		}
 	}
-	if err != nil || g.format != "json" && !strings.HasPrefix(text, "# kept") {
+	if err != nil || !strings.HasPrefix(strings.TrimLeft(text, "#/"), " kept") {
 		g.t.Fatalf("%q: %v", text, err)
 	}
 	for a, members := range nested {
@@ -165,7 +188,7 @@ func (g generator) read(text string) map[string]any {
 
 func (g generator) replaces(text string) {
 	g.t.Helper()
-	q, with, want := keypaths.Query{Value: "old"}, "n"+g.value(), g.read(text)
+	q, with, want := keypaths.Query{Value: "old", Match: []string{keypaths.MatchValue, keypaths.MatchSubstring}[g.IntN(2)]}, "n"+g.value(), g.read(text)
 	if g.format == "properties" {
 		with = strings.ReplaceAll(with, "😀", "") // the library does not join surrogates, as Java does
 	} else if g.IntN(2) == 0 {
@@ -233,13 +256,20 @@ func FuzzEdit(f *testing.F) {
 	for _, text := range []string{"a: &x [old, {b: 'old'}]\nc: *x\nd: >-\n  old\n---\n? e\n: !!str\n", `{"a":["old",{}]}`, "a=old\\\n b\nc", "<a b='old'>old</a>"} {
 		f.Add(text, "a: {b: 1}\n")
 	}
+	f.Add(`[{"id":"b","u":"x://u:o%40d@h?p=old"} /* old */]`, `[{"id":"a","l":[1,2]},{"id":"b"}]`)
+	f.Add("l:\n- a\nr[0].id: b\n", "l: [b, a]\nr[0].id: a\n")
 	f.Fuzz(func(t *testing.T, text, other string) {
 		for _, format := range []string{"yaml", "json", "properties", "xml"} {
 			replaceAll(format, text, keypaths.Query{Value: "old"}, "n'w")
+			replaceAll(format, text, keypaths.Query{Value: "o@d", Match: keypaths.MatchWord}, "n&w")
+			replaceAll(format, text, keypaths.Query{Value: "old", Match: keypaths.MatchSubstring}, "1.10")
 			replaceAll(format, text, keypaths.Query{Key: "a"}, "1")
 			differences, _ := keypaths.Differences(format, other, text)
 			for _, d := range differences[:min(len(differences), 3)] {
 				after, err := keypaths.Copy(format, other, text, []string{d.Path})
+				if d.Source == nil || err == nil && (strings.Contains(d.Path, "[") || strings.HasPrefix(other[d.Source[0]:], "[")) {
+					continue // a new list item moves the items after it
+				}
 				if c, unread := keypaths.Compare(format, text, after); format == "json" && err == nil && unread == nil && len(c.Added)+len(c.Changed) > 1 {
 					t.Fatalf("%s into %q gives %q", d.Path, text, after)
 				}

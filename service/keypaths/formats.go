@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 // properties reads a text as java.util.Properties does, except that escapes stay as they
@@ -61,7 +63,7 @@ func (k keys) property(line string) bool {
 }
 
 func (k keys) json(text string) bool {
-	in := json.NewDecoder(strings.NewReader(text))
+	in := json.NewDecoder(strings.NewReader(textfile.BlankJSONComments(text)))
 	in.UseNumber()
 	var v any
 	if err := in.Decode(&v); err != nil {

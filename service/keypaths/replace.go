@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"html"
+	"math"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf16"
@@ -17,21 +19,6 @@ import (
 
 // ErrUnsafe is returned for a change after which a client would read anything else than was asked for.
 var ErrUnsafe = errors.New("the change cannot be applied safely")
-
-// Query finds values. With both fields it finds Value below the keys that match.
-type Query struct {
-	Key   string // a part of the path, in any case
-	Value string // a part of the value, exactly; "" is the whole value of the key
-}
-
-// Hit is a place that a Query has found.
-type Hit struct {
-	From, To int
-	Path     string // "" in a comment, and in a text without keys
-	Fixed    bool   // it is no value, and so cannot be replaced
-
-	node *node
-}
 
 // Edit says that the bytes From to To of a text became NewFrom to NewTo of the next one.
 type Edit struct{ From, To, NewFrom, NewTo int }
@@ -44,125 +31,34 @@ func syntax(kind, name string) string {
 	return map[string]string{"yaml": "yaml", "yml": "yaml", "json": "json", "properties": "properties", "xml": "xml", "toml": "toml", "html": "html"}[kind]
 }
 
-// Find returns the first hits in a config's text, at most so many. It also finds a value that is
-// written with escapes, or over several lines.
-func Find(kind, name, text string, q Query, most int) []Hit {
-	if !q.possible(text) {
-		return nil
-	}
-	return q.find(parse(syntax(kind, name), text), text, most)
-}
-
-// possible spares most texts the parser.
-func (q Query) possible(text string) bool {
-	if q.Value != "" {
-		return strings.Contains(text, q.Value) || strings.ContainsAny(text, `\&`) || strings.ContainsAny(q.Value, " '")
-	}
-	lower := strings.ToLower(text)
-	words := strings.FieldsFunc(strings.ToLower(q.Key), func(c rune) bool { return !unicode.IsLetter(c) })
-	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(lower, word) })
-}
-
-func (q Query) find(t *tree, text string, most int) []Hit {
-	var hits []Hit
-	key := strings.ToLower(q.Key)
-	if t == nil && key != "" {
-		return q.inLines(text, most)
-	}
-	for _, n := range cmp.Or(t, &tree{}).nodes {
-		if len(n.members) == 0 && len(hits) < most && strings.Contains(n.value, q.Value) && strings.Contains(strings.ToLower(n.path), key) {
-			h := Hit{From: n.from, To: n.to, Path: n.path, Fixed: !n.scalar(), node: n}
-			if i := strings.Index(text[n.from:n.to], q.Value); i >= 0 {
-				h.From, h.To = n.from+i, n.from+strings.LastIndex(text[n.from:n.to], q.Value)+len(q.Value)
-			}
-			hits = append(hits, h)
-		}
-	}
-	if key == "" {
-		hits = append(hits, q.outside(t, text, hits, most)...)
-		slices.SortStableFunc(hits, func(a, b Hit) int { return cmp.Compare(a.From, b.From) })
-	}
-	return hits[:min(len(hits), most)]
-}
-
-// inLines finds the lines that name a key, in a text whose keys are not known.
-func (q Query) inLines(text string, most int) (hits []Hit) {
-	at := 0
-	for line := range strings.Lines(text) {
-		if i := strings.Index(line, q.Value); i >= 0 && len(hits) < most && strings.Contains(strings.ToLower(line), strings.ToLower(q.Key)) {
-			hits = append(hits, Hit{From: at + i, To: at + i + len(q.Value), Fixed: q.Value == ""})
-		}
-		at += len(line)
-	}
-	return hits
-}
-
-// outside finds the value where it is in none of the nodes that were found.
-func (q Query) outside(t *tree, text string, found []Hit, most int) (hits []Hit) {
-	for at := 0; len(hits) < most; {
-		i := strings.Index(text[at:], q.Value)
-		if i < 0 {
-			break
-		}
-		from := at + i
-		at = from + len(q.Value)
-		for len(found) > 0 && found[0].node.to <= from {
-			found = found[1:]
-		}
-		if len(found) == 0 || found[0].node.from >= at {
-			hits = append(hits, Hit{From: from, To: at, Fixed: t != nil && !t.inComment(from)})
-		}
-	}
-	return hits
-}
-
-func (t *tree) inComment(at int) bool {
-	from := 0 // the end of the last value before it
-	for _, n := range t.nodes {
-		if n.start <= at && len(n.members) == 0 {
-			from = n.to
-		}
-	}
-	if from > at {
-		return false
-	}
-	if t.format == "xml" {
-		return strings.LastIndex(t.text[from:at], "<!--") > strings.LastIndex(t.text[from:at], "-->")
-	}
-	return strings.ContainsAny(t.text[max(from, t.lineStart(at)):at], map[string]string{"yaml": "#", "properties": "#!"}[t.format])
-}
-
 // harmless matches what needs no quoting in any syntax.
 var harmless = regexp.MustCompile(`^[\pL\pN_][\pL\pN_./+=@-]*$`)
 
 // Replace puts a value in the place of the hits with these indexes, which ascend. All other bytes
-// stay, but for the quotes that the value needs. It returns ErrUnsafe unless the result, read
-// again, differs by just that.
+// stay, except for the quotes that the value needs. Inside a URL, the value is percent-encoded. It
+// returns ErrUnsafe unless the result, parsed again, differs by exactly that.
 func Replace(kind, name, text string, q Query, chosen []int, with string) (string, []Edit, error) {
 	format := syntax(kind, name)
 	t := parse(format, text)
 	if len(chosen) == 0 || t == nil && format != "" && !harmless.MatchString(with) {
 		return "", nil, ErrUnsafe
 	}
-	hits := q.find(t, text, slices.Max(chosen)+1)
+	groups := selectHits(q.find(t, text, slices.Max(chosen)+1), chosen)
+	if groups == nil {
+		return "", nil, ErrUnsafe
+	}
 	var b strings.Builder
 	var edits []Edit
 	at := 0
-	for _, i := range chosen {
-		if i < 0 || i >= len(hits) || hits[i].Fixed {
+	for _, hits := range groups {
+		s, ok := t.replacement(hits, q, with)
+		if !ok || s.from < at {
 			return "", nil, ErrUnsafe
 		}
-		from, to, raw := hits[i].From, hits[i].To, with
-		if hits[i].node != nil {
-			from, to, raw = t.rewrite(hits[i], q.Value, with)
-		}
-		if from < at {
-			return "", nil, ErrUnsafe
-		}
-		b.WriteString(text[at:from])
-		edits = append(edits, Edit{from, to, b.Len(), b.Len() + len(raw)})
-		b.WriteString(raw)
-		at = to
+		b.WriteString(text[at:s.from])
+		edits = append(edits, Edit{s.from, s.to, b.Len(), b.Len() + len(s.raw)})
+		b.WriteString(s.raw)
+		at = s.to
 	}
 	b.WriteString(text[at:])
 	if t != nil && !t.readsAs(parse(format, b.String())) {
@@ -171,29 +67,74 @@ func Replace(kind, name, text string, q Query, chosen []int, with string) (strin
 	return b.String(), edits, nil
 }
 
+// selectHits returns the chosen hits in the order of the text, grouped by value. It returns nil if
+// one of them does not exist or cannot be replaced.
+func selectHits(hits []Hit, chosen []int) (groups [][]Hit) {
+	for k, i := range chosen {
+		switch {
+		case i < 0 || i >= len(hits) || hits[i].Fixed || k > 0 && i <= chosen[k-1]:
+			return nil
+		case k > 0 && hits[i].node != nil && hits[i].node == hits[chosen[k-1]].node:
+			groups[len(groups)-1] = append(groups[len(groups)-1], hits[i])
+		default:
+			groups = append(groups, []Hit{hits[i]})
+		}
+	}
+	slices.SortStableFunc(groups, func(a, b []Hit) int { return cmp.Compare(a[0].From, b[0].From) })
+	return groups
+}
+
 func (t *tree) readsAs(other *tree) bool {
 	return other != nil && slices.EqualFunc(t.nodes, other.nodes, func(a, b *node) bool { return a.path == b.path && a.value == b.value })
 }
 
-// rewrite gives the node of a hit its new value, and returns the least that has to be written for it.
-func (t *tree) rewrite(h Hit, old, with string) (from, to int, raw string) {
-	n, was := h.node, t.text[h.node.from:h.node.to]
-	if old == "" {
+// replacement returns the change to the text for the hits in one value, or for one hit outside the
+// values. t is nil if the text has no keys.
+func (t *tree) replacement(hits []Hit, q Query, with string) (splice, bool) {
+	n := hits[0].node
+	switch {
+	case n == nil:
+		raw, ok := hits[0].at.spell(q.Value, with)
+		return splice{hits[0].From, hits[0].To, raw}, ok
+	case q.Value == "":
 		n.value = with
-		return n.from, n.to, n.gap + t.written(n)
+		return splice{n.from, n.to, n.gap + t.written(n)}, true
+	case q.Match == MatchValue:
+		return t.rewrite(n, q.preferWords(n.value, q.occurrences(n.value)), q.Value, with)
 	}
-	n.value = strings.ReplaceAll(n.value, old, with)
-	for _, spelled := range []string{old, t.escaped(n.style, old)} {
-		raw = strings.ReplaceAll(was, spelled, t.escaped(n.style, with))
-		if raw == was || !t.means(n, raw) {
+	all := make([]occurrence, len(hits))
+	for i, h := range hits {
+		all[i] = h.at
+	}
+	return t.rewrite(n, all, q.Value, with)
+}
+
+// rewrite replaces occurrences in the value of a node, and returns the smallest change to the text.
+func (t *tree) rewrite(n *node, all []occurrence, old, with string) (splice, bool) {
+	places := t.locate(n, all)
+	var value, raw strings.Builder
+	inValue, inText := 0, n.from
+	escaped := map[string]string{}
+	for i, o := range all {
+		part, ok := o.spell(old, with)
+		if !ok || value.Len() > MaxText {
+			return splice{}, false
+		}
+		value.WriteString(n.value[inValue:o.from] + part)
+		if inValue = o.to; places == nil {
 			continue
 		}
-		if spelled == old {
-			return h.From, h.To, raw[h.From-n.from : len(raw)-(n.to-h.To)]
+		if escaped[part] == "" {
+			escaped[part] = t.escaped(n.style, part)
 		}
-		return n.from, n.to, raw
+		raw.WriteString(t.text[inText:places[i][0]] + escaped[part])
+		inText = places[i][1]
 	}
-	return n.from, n.to, t.written(n)
+	n.value = value.String() + n.value[inValue:]
+	if places != nil && t.means(n, raw.String()+t.text[inText:n.to]) {
+		return splice{places[0][0], inText, raw.String()[places[0][0]-n.from:]}, true
+	}
+	return splice{n.from, n.to, t.written(n)}, true
 }
 
 // written returns the whole value of a node, in its style if that can hold it.
@@ -218,11 +159,23 @@ func (t *tree) written(n *node) string {
 }
 
 var (
-	// literal matches the numbers and truth values that all readers take as they are typed.
+	// literal matches booleans and decimal numbers.
 	literal = regexp.MustCompile(`^(?:true|false|-?(?:0|[1-9]\d{0,17})(?:\.\d+)?)$`)
-	// oldYAML matches what is a text in YAML 1.2, but not for Spring, which reads 1.1.
-	oldYAML = regexp.MustCompile(`^(?i:y|n|yes|no|on|off|=|[-+]?\d[\d_]*(?::[0-5]?\d)*(?:\.[\d_]*)?)$`)
+	// oldYAML matches the scalars that are not strings in YAML 1.1, which Spring reads.
+	oldYAML = regexp.MustCompile(`^(?i:y|n|yes|no|on|off|=|<<|\d{4}-\d\d?-\d\d?(?:[t ]+\d\d?:\d\d:\d\d.*)?|` +
+		`[-+]?(?:0x[\da-f_]+|0b[01_]+|(?:\d[\d_]*(?::[0-5]?\d)*(?:\.[\d_]*)?|\.[\d_]+)(?:e[-+]?\d+)?))$`)
 )
+
+// printsAsTyped reports whether Java prints a literal unchanged after parsing it. For example, it
+// prints 1.10 as 1.1, and 0.0001 as 1.0E-4.
+func printsAsTyped(raw string) bool {
+	if !strings.Contains(raw, ".") {
+		return raw != "-0"
+	}
+	number, _ := strconv.ParseFloat(raw, 64) // it matches literal
+	size := math.Abs(number)
+	return strconv.FormatFloat(number, 'f', -1, 64) == strings.TrimSuffix(raw, ".0") && (size == 0 || size >= 1e-3 && size < 1e7)
+}
 
 // means reports whether raw, in the place of a node, is read as its value.
 func (t *tree) means(n *node, raw string) bool {
@@ -234,7 +187,7 @@ func (t *tree) means(n *node, raw string) bool {
 	case n.style == property:
 		return strings.IndexAny(raw, " =:") != 0 && unescaped(raw) == n.value
 	case n.style == plain && n.tag != strTag && literal.MatchString(raw):
-		return true
+		return t.format == "json" || printsAsTyped(raw)
 	case t.format == "json":
 		var value string
 		return n.style == double && json.Unmarshal([]byte(raw), &value) == nil && value == n.value

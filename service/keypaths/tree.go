@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
+
+	"github.com/pharos-registry/pharos/service/textfile"
 )
 
 const (
@@ -51,6 +53,9 @@ type node struct {
 	column  int  // of its members, if they do not
 	merges  bool // it takes members from an anchor
 	tied    bool // other keys depend on it, or it has more to it than its value
+
+	id    string // equal for corresponding nodes of a pair; "" inside a list that is copied whole
+	whole bool   // it is a list that is copied as one value
 }
 
 func (n *node) scalar() bool { return n.style < alias }
@@ -59,6 +64,7 @@ func (n *node) scalar() bool { return n.style < alias }
 // each one stands, so that it can be changed without writing the rest again.
 type tree struct {
 	format, text string
+	bare         string // for JSON, the text with spaces instead of comments
 	nodes        []*node
 }
 
@@ -97,14 +103,19 @@ func (t *tree) lineStart(at int) int { return strings.LastIndexAny(t.text[:at], 
 
 func element(of *node) string { return of.path + "[" + strconv.Itoa(len(of.members)) + "]" }
 
+// skipBare is like skip, but also skips JSON comments.
+func (t *tree) skipBare(at int, set string) int {
+	return len(t.bare) - len(strings.TrimLeft(t.bare[at:], set))
+}
+
 func (t *tree) json(begin int) bool {
-	if !json.Valid([]byte(t.text[begin:])) {
+	if t.bare = textfile.BlankJSONComments(t.text); !json.Valid([]byte(t.bare[begin:])) {
 		return false
 	}
-	in := json.NewDecoder(strings.NewReader(t.text[begin:]))
+	in := json.NewDecoder(strings.NewReader(t.bare[begin:]))
 	in.UseNumber()
 	return t.jsonValue(func() (json.Token, int, int) {
-		from := t.skip(begin+int(in.InputOffset()), spaces+",:")
+		from := t.skipBare(begin+int(in.InputOffset()), spaces+",:")
 		token, _ := in.Token() // the text is valid
 		return token, from, begin + int(in.InputOffset())
 	}, &node{}, 0)
@@ -130,7 +141,7 @@ func (t *tree) jsonValue(next func() (token json.Token, from, to int), n *node, 
 		n.value = t.text[n.from:n.to]
 		return true
 	}
-	for end := n.to; !strings.ContainsRune("]}", rune(t.text[t.skip(end, spaces)])); {
+	for end := n.to; !strings.ContainsRune("]}", rune(t.bare[t.skipBare(end, spaces)])); {
 		m := &node{parent: n, path: element(n)}
 		if n.style == object {
 			key, from, to := next()

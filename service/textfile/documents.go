@@ -106,8 +106,12 @@ func parseJSON(ctx context.Context, name, text string) ([]*yaml.Node, error) {
 	return []*yaml.Node{n}, err
 }
 
-func parseYAML(ctx context.Context, text string) (docs []*yaml.Node, err error) {
-	for d := yaml.NewDecoder(until(ctx, text)); ; {
+func parseYAML(ctx context.Context, text string) ([]*yaml.Node, error) {
+	return decodeYAML(until(ctx, text))
+}
+
+func decodeYAML(in io.Reader) (docs []*yaml.Node, err error) {
+	for d := yaml.NewDecoder(in); ; {
 		var doc yaml.Node // which expands no alias
 		switch err := d.Decode(&doc); {
 		case errors.Is(err, io.EOF):
@@ -143,7 +147,16 @@ var advice = [][2]string{
 	{"max depth", "the content is nested too deeply"},
 }
 
+// YAMLFault explains an error that the YAML parser returned for a text, and finds the faulty line.
+func YAMLFault(text string, err error) Fault {
+	return explainYAML("", text, err, func(s string) io.Reader { return strings.NewReader(s) })
+}
+
 func yamlFault(ctx context.Context, name, text string, err error) error {
+	return explainYAML(name, text, err, func(s string) io.Reader { return until(ctx, s) })
+}
+
+func explainYAML(name, text string, err error, open func(string) io.Reader) Fault {
 	if at := strings.IndexFunc(text, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n\u0085", r) }); at >= 0 {
 		return Fault{name, lineAt(text, at), "invalid YAML: found a control character; save the file as plain UTF-8 text"}
 	}
@@ -152,13 +165,16 @@ func yamlFault(ctx context.Context, name, text string, err error) error {
 		_, f.Cause, _ = strings.Cut(f.Cause, ": ")
 	}
 	if len(text) <= maxSought {
-		f.Line = faultyLine(ctx, text)
+		f.Line = faultyLine(text, open)
 	}
 	for _, a := range advice {
 		if strings.Contains(f.Cause, a[0]) {
 			f.Cause = a[1]
 			break
 		}
+	}
+	if f.Cause == indentation && len(text) <= maxSought {
+		f.Line = misindentedLine(text, f.Line)
 	}
 	if strings.HasPrefix(f.Cause, "unknown anchor") {
 		f.Cause = clip(f.Cause) + "; define the anchor earlier with &, or quote any string that starts with *"
@@ -172,9 +188,9 @@ func yamlFault(ctx context.Context, name, text string, err error) error {
 
 // faultyLine returns the first line with which a text fails as the whole does. The parser itself
 // names the start of the enclosing block, and often the line before that.
-func faultyLine(ctx context.Context, text string) int {
+func faultyLine(text string, open func(string) io.Reader) int {
 	failure := func(end int) string {
-		_, err := parseYAML(ctx, "\n"+text[:end]) // the parser takes a block in the first line for none
+		_, err := decodeYAML(open("\n" + text[:end])) // the parser takes a block in the first line for none
 		return fmt.Sprint(err)
 	}
 	var ends []int
@@ -185,6 +201,35 @@ func faultyLine(ctx context.Context, text string) int {
 	}
 	whole := failure(len(text))
 	return 1 + sort.Search(len(ends)-1, func(i int) bool { return failure(ends[i]) == whole })
+}
+
+// misindentedLine returns the line to fix when parsing fails at the given line. If the first entry
+// of a block lacks a space, parsing fails only at the second entry. Of those two lines, the one
+// whose indentation is rarer in the text is at fault.
+func misindentedLine(text string, failed int) int {
+	type entry struct{ line, indent, key int }
+	var entries []entry // up to the line that failed
+	count := map[int]int{}
+	for i, line := range strings.Split(text, "\n") {
+		if rest := strings.TrimLeft(line, " "); strings.TrimSpace(rest) != "" && rest[0] != '#' {
+			e := entry{i + 1, len(line) - len(rest), len(line) - len(strings.TrimLeft(rest, "- "))}
+			if count[e.indent]++; e.line <= failed {
+				entries = append(entries, e)
+			}
+		}
+	}
+	for _, e := range slices.Backward(entries) {
+		last := entries[len(entries)-1]
+		if e.indent >= last.indent {
+			continue
+		}
+		rarer := count[e.indent] < count[last.indent] || count[e.indent] == count[last.indent] && e.indent%2 == 1
+		if rarer && (e.indent == last.indent-1 || e.key == last.indent-1) {
+			return e.line
+		}
+		break
+	}
+	return failed
 }
 
 // jsonComment matches a comment of JSON in what YAML has taken for a text, but no path such as /**/a.

@@ -53,6 +53,24 @@ func JSON(name, text string) ([]byte, error) {
 	return nil, Fault{name, lineAt(text, at), "invalid JSON: " + cause}
 }
 
+// BlankJSONComments replaces the // and /* */ comments of JSON with spaces. Offsets and line numbers
+// do not change. A comment that is not closed stays, so that a JSON parser rejects it.
+func BlankJSONComments(text string) string {
+	b := []byte(text)
+	for i := 0; i < len(b); i++ {
+		switch size := commentSize(b[i:]); {
+		case size < 0:
+			return string(b)
+		case size > 0:
+			blank(b[i : i+size])
+			i += size - 1
+		case b[i] == '"':
+			i = endOfString(b, i)
+		}
+	}
+	return string(b)
+}
+
 // blankExtras overwrites comments and trailing commas with spaces, and leaves all judgement to
 // encoding/json, which bounds the depth. It returns the start of a comment without an end, or -1.
 func blankExtras(b []byte) int {

@@ -1,0 +1,69 @@
+package keypaths
+
+import "strings"
+
+// misplacedTab finds a tab that YAML allows but SnakeYAML, the parser of Spring, rejects. SnakeYAML
+// accepts tabs only in comments, inside scalars, and at the end of an unquoted scalar.
+func misplacedTab(text string) *Fault {
+	if !strings.Contains(text, "\t") {
+		return nil
+	}
+	t := parse("yaml", text)
+	if t == nil {
+		return nil
+	}
+	s := tabScanner{tree: t, found: -1}
+	for _, n := range t.nodes {
+		switch {
+		case n.name == "":
+		case n.name[0] == '"' || n.name[0] == '\'':
+			s.scalar(n.start, n.start+len(n.name), double)
+		default:
+			s.scalar(n.start, n.start+len(n.name), plain)
+		}
+		if n.scalar() && n.from < n.to {
+			s.scalar(n.from, n.to, n.style)
+		}
+	}
+	if s.syntax(len(text)); s.found < 0 {
+		return nil
+	}
+	return &Fault{lineAt(text, s.found), "invalid YAML: Spring cannot read a tab here; replace it with a space"}
+}
+
+// tabScanner moves through a YAML text and records the offset of the first misplaced tab.
+type tabScanner struct {
+	*tree
+
+	at, found int
+}
+
+// syntax advances to end through text that contains no scalars.
+func (s *tabScanner) syntax(end int) {
+	for ; s.at < end && s.found < 0; s.at++ {
+		switch s.text[s.at] {
+		case '#':
+			s.at = s.until(s.at, "\r\n") - 1
+		case '\t':
+			s.found = s.at
+		}
+	}
+}
+
+func (s *tabScanner) scalar(from, to int, how style) {
+	s.syntax(from)
+	switch how {
+	case block:
+		s.syntax(s.until(from, "\r\n")) // the header
+		to = s.skip(to, spaces)
+	case plain:
+		for at := from; at < to && s.found < 0; at++ {
+			if s.text[at] == '\n' && strings.HasPrefix(s.text[s.skip(at+1, " "):], "\t") {
+				s.found = at + 1
+			}
+		}
+		to = s.skip(to, " \t")
+	default:
+	}
+	s.at = max(s.at, to)
+}

@@ -1,0 +1,168 @@
+package keypaths
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// splice replaces the bytes from..to of a text with raw.
+type splice struct {
+	from, to int
+	raw      string
+}
+
+// eol returns the line ending of the first line.
+func (t *tree) eol() string {
+	switch rest := t.text[t.until(0, "\r\n"):]; {
+	case strings.HasPrefix(rest, "\r\n"):
+		return "\r\n"
+	case strings.HasPrefix(rest, "\r"):
+		return "\r"
+	}
+	return "\n"
+}
+
+// value returns a node of the source as the target can take it: in one line.
+func (p *pair) value(n *node, flow bool) string {
+	raw := p.source.text[n.from:n.to]
+	switch oneLine := n.style != block && !strings.ContainsAny(raw, "\r\n"); {
+	case n.style >= object:
+		members := make([]string, len(n.members))
+		for i, m := range n.members {
+			if members[i] = p.value(m, true); m.name != "" {
+				members[i] = m.name + ": " + members[i]
+			}
+		}
+		return n.brackets(members)
+	case n.style == property && (!oneLine || strings.IndexAny(raw, "=:") == 0):
+		return p.source.written(n)
+	case n.gap == " ":
+		return "null"
+	case !oneLine, flow && n.style == plain && n.tag == strTag && strings.ContainsAny(raw, ",[]{}:?"):
+		return `"` + p.source.escaped(double, n.value) + `"`
+	}
+	return raw
+}
+
+func (n *node) brackets(members []string) string {
+	if n.style == object {
+		return "{" + strings.Join(members, ", ") + "}"
+	}
+	return "[" + strings.Join(members, ", ") + "]"
+}
+
+// overwrite replaces a value of the target with a value or a whole list of the source.
+func (p *pair) overwrite(at, n *node) splice {
+	s, t := p.source, p.target
+	switch {
+	case n.whole && t.format == "json":
+		return splice{at.from, at.to, reindent(s.text[n.from:n.to], "", "", t.eol())}
+	case !n.whole || at.flow:
+		return splice{at.from, at.to, at.gap + p.value(n, at.parent != nil && at.parent.flow)}
+	}
+	indent, end := strings.Repeat(" ", at.column), t.until(at.to, "\r\n")
+	if !n.flow {
+		return splice{at.from, end, reindent(s.text[n.from:s.until(n.to, "\r\n")], strings.Repeat(" ", n.column), indent, t.eol())}
+	}
+	items := make([]string, len(n.members))
+	for i, m := range n.members {
+		items[i] = "- " + p.value(m, false)
+	}
+	return splice{at.from, end, strings.Join(items, t.eol()+indent)}
+}
+
+// reindent changes the line endings of raw, and the indentation of all lines but the first.
+func reindent(raw, from, to, eol string) string {
+	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(raw), "\n")
+	for i := 1; i < len(lines); i++ {
+		if rest, ok := strings.CutPrefix(lines[i], from); ok && rest != "" {
+			lines[i] = to + rest
+		}
+	}
+	return strings.Join(lines, eol)
+}
+
+// position returns the index that a new member gets in a node of the target. A list item that is
+// matched by identity goes before the same item as in the source, because the order of routes and
+// rules matters. Anything else goes last.
+func (p *pair) position(in, member *node) int {
+	if in.style == list && p.lists[in.id].key != "" {
+		siblings := member.parent.members
+		for _, next := range siblings[slices.Index(siblings, member)+1:] {
+			if m := p.to[next.id]; m != nil && m.parent == in {
+				return slices.Index(in.members, m)
+			}
+		}
+	}
+	return len(in.members)
+}
+
+// insertion adds the missing nodes to another node, as its member with the given index.
+func (t *tree) insertion(in *node, index int, missing []*node, value string) splice {
+	eol, end := t.eol(), len(t.text)
+	switch {
+	case in.flow:
+		return t.inBrackets(in, index, missing, value)
+	case in.style == property && strings.TrimRight(t.text, "\r\n") == t.text:
+		return splice{end, end, eol + missing[0].name + "=" + value}
+	case in.style == property:
+		return splice{end, end, missing[0].name + "=" + value + eol}
+	}
+	const step = 2
+	var b strings.Builder
+	for i, n := range missing {
+		if i == 0 || missing[i-1].name != "" { // what follows a dash stays in its line
+			b.WriteString(eol + strings.Repeat(" ", in.column+i*step))
+		} else {
+			b.WriteString(" ")
+		}
+		if n.name == "" {
+			b.WriteString("-")
+		} else {
+			b.WriteString(n.name + ":")
+		}
+	}
+	raw := b.String() + " " + value
+	switch {
+	case index > 0:
+		end = t.until(in.members[index-1].to, "\r\n")
+	case in.name != "":
+		end = t.until(in.start, "\r\n")
+	default:
+		end, raw = in.from, strings.TrimLeft(raw, spaces)+eol+strings.Repeat(" ", in.column)
+	}
+	return splice{end, end, raw}
+}
+
+func (t *tree) inBrackets(in *node, index int, missing []*node, raw string) splice {
+	for i, n := range slices.Backward(missing) {
+		brackets := "[]"
+		if n.name != "" {
+			raw, brackets = n.name+": "+raw, "{}"
+		}
+		if i > 0 {
+			raw = brackets[:1] + raw + brackets[1:]
+		}
+	}
+	if len(in.members) == 0 {
+		return splice{in.from + 1, in.from + 1, raw}
+	}
+	neighbor := in.members[max(index-1, 0)]
+	before := t.text[:neighbor.start]
+	space := before[len(strings.TrimRight(before, spaces)):]
+	if index == 0 {
+		return splice{in.from + 1, in.from + 1, space + raw + ","}
+	}
+	// A JSON comment at the end of the neighbor's line stays on that line.
+	end := t.until(neighbor.to, "\r\n")
+	if rest := t.text[neighbor.to:end]; t.format == "json" && strings.ContainsAny(space, "\r\n") && strings.Count(rest, "/*") <= strings.Count(rest, "*/") {
+		switch strings.TrimSpace(t.bare[neighbor.to:end]) {
+		case "":
+			return splice{neighbor.to, end, "," + rest + space + raw}
+		case ",":
+			return splice{end, end, space + raw + ","}
+		}
+	}
+	return splice{neighbor.to, neighbor.to, "," + cmp.Or(space, " ") + raw}
+}

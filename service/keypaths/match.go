@@ -1,0 +1,232 @@
+package keypaths
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// relaxed returns a path in the form in which Spring compares keys: maxPoolSize, max-pool-size and
+// MAX_POOL_SIZE are equal. Text in brackets is literal.
+func relaxed(path string) string {
+	bracketed := false
+	return strings.Map(func(c rune) rune {
+		switch bracketed = c == '[' || bracketed && c != ']'; {
+		case bracketed:
+			return c
+		case c == '-' || c == '_':
+			return -1
+		}
+		return unicode.ToLower(c)
+	}, path)
+}
+
+var listIndex = regexp.MustCompile(`\[\d+\]`)
+
+func withoutIndexes(path string) string { return listIndex.ReplaceAllString(path, "[]") }
+
+// identityKeys returns the keys that can identify a list item, in order of preference.
+func identityKeys() []string { return []string{"id", "name", "resource"} }
+
+// listMatch says how the items of a source list correspond to those of the target list. The zero
+// value matches them by position.
+type listMatch struct {
+	key     string         // the key that identifies an item
+	numbers map[string]int // a number for each value of that key, starting at 1
+	whole   bool           // the items cannot be matched, so the list is copied as one value
+}
+
+// match assigns IDs to the nodes of both texts, so that corresponding nodes have the same ID.
+func (p *pair) match() {
+	p.lists, p.exact = map[string]listMatch{}, map[string]bool{}
+	for _, t := range []*tree{p.source, p.target} {
+		spellings := map[string]string{}
+		for _, n := range t.nodes {
+			key := relaxed(n.path)
+			if other, ok := spellings[key]; ok && other != n.path {
+				p.exact[withoutIndexes(key)] = true
+			}
+			spellings[key] = n.path
+		}
+	}
+	for pending := true; pending; { // each round matches one more level of nested lists
+		p.from, p.to, pending = p.index(p.source), p.index(p.target), false
+		for _, nodes := range []map[string]*node{p.from, p.to} {
+			for id, n := range nodes {
+				if _, done := p.lists[id]; n.style == list && !done {
+					p.lists[id], pending = matchLists(p.from[id].items(), p.to[id].items()), true
+				}
+			}
+		}
+	}
+	if p.source.format == "properties" {
+		p.lockShiftedProperties()
+	}
+}
+
+// index returns the nodes of a text by ID. Of two nodes with the same ID, the later one counts.
+func (p *pair) index(t *tree) map[string]*node {
+	all := make(map[string]*node, len(t.nodes))
+	for _, n := range t.nodes {
+		if n.id = p.idOf(n); n.id == "" {
+			continue
+		}
+		n.whole = n.style == list && p.lists[n.id].whole
+		n.tied = n.tied || all[n.id] != nil && n.style != property // parsers disagree on which one counts
+		all[n.id] = n
+	}
+	return all
+}
+
+// idOf returns "" for a node inside a list whose items are not matched.
+func (p *pair) idOf(n *node) string {
+	prefix, name := "$", n.path
+	if n.parent != nil {
+		prefix, name = n.parent.id, n.path[len(n.parent.path):]
+		m, matched := p.lists[prefix]
+		switch inList := n.parent.style == list; {
+		case prefix == "", inList && (!matched || m.whole):
+			return ""
+		case inList && m.key != "":
+			return prefix + "[#" + strconv.Itoa(m.numbers[n.identity(m.key)]) + "]"
+		case inList:
+			return prefix + name
+		case n.parent.path == "":
+			name = "." + name
+		}
+	}
+	switch {
+	case p.source.format == "json": // most JSON is not read by Spring
+		return prefix + name
+	case len(p.exact) > 0 && p.exact[withoutIndexes(relaxed(n.path))]:
+		return prefix + relaxed(name) + "~" + withoutIndexes(n.path)
+	}
+	return prefix + relaxed(name)
+}
+
+func (n *node) items() []*node {
+	if n == nil || n.style != list {
+		return nil
+	}
+	return n.members
+}
+
+// member returns the scalar that an object has under a key, or nil.
+func (n *node) member(key string) *node {
+	path := below(n.path, key)
+	if i := slices.IndexFunc(n.members, func(m *node) bool { return m.path == path && m.scalar() }); i >= 0 {
+		return n.members[i]
+	}
+	return nil
+}
+
+func (n *node) identity(key string) string {
+	if m := n.member(key); m != nil {
+		return m.value
+	}
+	return ""
+}
+
+func matchLists(source, target []*node) listMatch {
+	for _, key := range identityKeys() {
+		if numbers := map[string]int{}; numberItems(numbers, source, key) && numberItems(numbers, target, key) {
+			return listMatch{key: key, numbers: numbers}
+		}
+	}
+	return listMatch{whole: shifted(summaries(source), summaries(target))}
+}
+
+// numberItems adds the identities of items to numbers. It reports whether each item has a unique one.
+func numberItems(numbers map[string]int, items []*node, key string) bool {
+	seen := map[string]bool{}
+	for _, item := range items {
+		value := item.identity(key)
+		if value == "" || seen[value] {
+			return false
+		}
+		if seen[value] = true; numbers[value] == 0 {
+			numbers[value] = len(numbers) + 1
+		}
+	}
+	return true
+}
+
+// itemSummary is the content of a list item and its identity, which may be empty or not unique.
+type itemSummary struct{ content, identity string }
+
+func summaries(items []*node) []itemSummary {
+	all := make([]itemSummary, len(items))
+	for i, item := range items {
+		all[i].content = item.meaning()
+		for _, key := range identityKeys() {
+			all[i].identity += item.identity(key)
+		}
+	}
+	return all
+}
+
+// shifted reports whether the same position may hold unrelated items in two lists.
+func shifted(source, target []itemSummary) bool {
+	inTarget := map[string]bool{}
+	for _, item := range target {
+		inTarget[item.content] = true
+	}
+	for i := range min(len(source), len(target)) {
+		a, b := source[i], target[i]
+		sameItem := a.identity != "" || len(source) == len(target)
+		if a.content != b.content && (!sameItem || a.identity != b.identity || inTarget[a.content]) {
+			return true
+		}
+	}
+	return false
+}
+
+// lockShiftedProperties prevents copying the keys of a shifted list in properties, where the
+// position of an item is part of each key.
+func (p *pair) lockShiftedProperties() {
+	target := propertyLists(p.target)
+	for name, items := range propertyLists(p.source) {
+		if !shifted(propertySummaries(name, items), propertySummaries(name, target[name])) {
+			continue
+		}
+		for _, item := range items {
+			for _, n := range item {
+				n.tied = true
+			}
+		}
+	}
+}
+
+// propertyLists groups keys such as routes[0].id by the ID of their list, and then by index.
+func propertyLists(t *tree) map[string]map[int][]*node {
+	lists := map[string]map[int][]*node{}
+	for _, n := range t.nodes {
+		for _, m := range listIndex.FindAllStringIndex(n.id, maxDepth) {
+			name := n.id[:m[0]]
+			i, _ := strconv.Atoi(n.id[m[0]+1 : m[1]-1]) // an index that overflows is never reached
+			if lists[name] == nil {
+				lists[name] = map[int][]*node{}
+			}
+			lists[name][i] = append(lists[name][i], n)
+		}
+	}
+	return lists
+}
+
+func propertySummaries(name string, items map[int][]*node) (all []itemSummary) {
+	for i := 0; items[i] != nil; i++ {
+		var content, identity []string
+		for _, n := range items[i] {
+			_, key, _ := strings.Cut(n.id[len(name):], "]")
+			if content = append(content, key+"="+n.value); slices.Contains(identityKeys(), strings.TrimPrefix(key, ".")) {
+				identity = append(identity, n.value)
+			}
+		}
+		slices.Sort(content)
+		slices.Sort(identity)
+		all = append(all, itemSummary{strings.Join(content, "\n"), strings.Join(identity, "\n")})
+	}
+	return all
+}

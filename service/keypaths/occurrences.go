@@ -1,0 +1,227 @@
+package keypaths
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// occurrence is one place where a string contains the value of a Query.
+type occurrence struct {
+	from, to int
+	field    urlField // the part of a URL that contains it, if any
+}
+
+// urlField is a user name, password or parameter value in a URL.
+type urlField struct {
+	from, to  int
+	encoded   bool   // the consumer percent-decodes it
+	safe      string // if encoded, the punctuation that needs no encoding
+	separator string // if not encoded, the character that would end the field
+}
+
+// maxEncodedField is the size in bytes of the longest URL field that is searched in decoded form.
+const maxEncodedField = 1024
+
+var (
+	urlScheme     = regexp.MustCompile(`(?i)[a-z][a-z0-9+.:-]*://`)
+	urlParameter  = regexp.MustCompile(`[?&][^=&#]+=([^&#]*)`)
+	jdbcProperty  = regexp.MustCompile(`;[^=;]+=([^;]*)`)
+	percentEscape = regexp.MustCompile(`%[0-9a-fA-F]{2}`)
+	// urlToken matches a Spring placeholder, a percent escape, or else one character.
+	urlToken = regexp.MustCompile(`(?s)\$\{[\w.-]+(?::[^{}]*)?\}|%[0-9a-fA-F]{2}|.`)
+)
+
+// urlFields returns the fields of all URLs in a string, in order.
+func urlFields(s string) (fields []urlField) {
+	if !strings.Contains(s, "://") {
+		return nil
+	}
+	schemes := urlScheme.FindAllStringIndex(s, -1)
+	for i, m := range schemes {
+		rest := s[m[1]:]
+		if i+1 < len(schemes) {
+			rest = s[m[1]:schemes[i+1][0]]
+		}
+		for _, f := range fieldsAfterScheme(strings.ToLower(s[m[0]:m[1]]), prefixBefore(rest, spaces+`"<>`)) {
+			f.from, f.to = f.from+m[1], f.to+m[1]
+			fields = append(fields, f)
+		}
+	}
+	return fields
+}
+
+func prefixBefore(s, chars string) string {
+	if i := strings.IndexAny(s, chars); i >= 0 {
+		return s[:i]
+	}
+	return s
+}
+
+func fieldsAfterScheme(scheme, rest string) (fields []urlField) {
+	const unreserved = "-._~"
+	parameter, field, from := urlParameter, urlField{encoded: true, safe: unreserved + "/:,"}, len(prefixBefore(rest, "?"))
+	// Other JDBC drivers, such as those of MariaDB and SQL Server, read their parameters literally.
+	if strings.Contains(scheme, "jdbc:") && !strings.Contains(scheme, ":mysql") && !strings.Contains(scheme, ":postgresql") {
+		if field = (urlField{separator: "&"}); len(prefixBefore(rest, ";")) < from {
+			parameter, field.separator, from = jdbcProperty, ";", 0
+		}
+	} else if at := strings.LastIndexByte(prefixBefore(rest, "/?"), '@'); at >= 0 {
+		colon := len(prefixBefore(rest[:at], ":"))
+		fields = []urlField{{to: colon, encoded: true, safe: unreserved}, {from: min(colon+1, at), to: at, encoded: true, safe: unreserved}}
+	}
+	for _, m := range parameter.FindAllStringSubmatchIndex(rest[from:], -1) {
+		field.from, field.to = from+m[2], from+m[3]
+		fields = append(fields, field)
+	}
+	return fields
+}
+
+// spell returns a replacement as it must be written at this occurrence of old. It returns false if
+// the field cannot hold the replacement.
+func (o occurrence) spell(old, with string) (string, bool) {
+	f := o.field
+	if !f.encoded {
+		return with, !strings.ContainsAny(with, f.separator)
+	}
+	typedEncoded := percentEscape.MatchString(old) && o.to-o.from == len(old)
+	return urlToken.ReplaceAllStringFunc(with, func(token string) string {
+		c := token[0]
+		switch {
+		case len(token) > 1 && (c == '$' || c == '%' && typedEncoded):
+			return token
+		case c == '%':
+			return "%25" + token[1:]
+		case c < utf8.RuneSelf && (isWordChar(rune(c)) || strings.Contains(f.safe, token)):
+			return token
+		}
+		return percentEncoded(token)
+	}), true
+}
+
+func percentEncoded(s string) string {
+	var b []byte
+	for i := range len(s) {
+		b = fmt.Appendf(b, "%%%02X", s[i])
+	}
+	return string(b)
+}
+
+// encodedLength returns the length of the prefix of s that percent-decodes to value, or 0.
+func encodedLength(s, value string) int {
+	const digits, lowerCase = "0123456789abcdef", 0x20
+	at := 0
+	for i := range len(value) {
+		switch c := value[i]; {
+		case at == len(s):
+			return 0
+		case s[at] == '%' && at+2 < len(s) && s[at+1]|lowerCase == digits[c>>4] && s[at+2]|lowerCase == digits[c&0xf]:
+			at += 3
+		case s[at] == c, s[at] == '+' && c == ' ':
+			at++
+		default:
+			return 0
+		}
+	}
+	return at
+}
+
+// indexes returns the offsets of the non-overlapping instances of part in s. part must not be empty.
+func indexes(s, part string) (all []int) {
+	for at := 0; ; at += len(part) {
+		i := strings.Index(s[at:], part)
+		if i < 0 {
+			return all
+		}
+		at += i
+		all = append(all, at)
+	}
+}
+
+// occurrences returns the places where s contains q.Value, in order.
+func (q Query) occurrences(s string) []occurrence {
+	if q.Value == "" {
+		return nil
+	}
+	var all []occurrence
+	fields := urlFields(s)
+	if q.Match != MatchValue {
+		all = encodedOccurrences(s, q.Value, fields)
+	}
+	for _, from := range indexes(s, q.Value) {
+		o := occurrence{from: from, to: from + len(q.Value)}
+		for len(fields) > 0 && fields[0].to < o.to {
+			fields = fields[1:]
+		}
+		if len(fields) > 0 && fields[0].from <= from {
+			o.field = fields[0]
+		}
+		all = append(all, o)
+	}
+	slices.SortStableFunc(all, func(a, b occurrence) int { return cmp.Compare(a.from, b.from) })
+	end, inWord := 0, wordChars(q.Value)
+	return slices.DeleteFunc(all, func(o occurrence) bool {
+		if o.from < end || q.Match == MatchWord && !o.isWord(s, inWord) {
+			return true
+		}
+		end = o.to
+		return false
+	})
+}
+
+// encodedOccurrences returns the places where a URL field contains value in percent-encoded form.
+func encodedOccurrences(s, value string, fields []urlField) (all []occurrence) {
+	for _, f := range fields {
+		if !f.encoded || f.to-f.from > maxEncodedField || !strings.ContainsAny(s[f.from:f.to], "%+") {
+			continue
+		}
+		for at := f.from; at < f.to; at++ {
+			if n := encodedLength(s[at:f.to], value); n > 0 && s[at:at+n] != value {
+				all = append(all, occurrence{at, at + n, f})
+			}
+		}
+	}
+	return all
+}
+
+// isWordChar excludes Chinese characters, because Chinese has no spaces between words.
+func isWordChar(c rune) bool {
+	return c == '_' || unicode.IsDigit(c) || unicode.IsLetter(c) && !unicode.Is(unicode.Han, c)
+}
+
+// wordChars returns the test for characters that continue a value. A colon continues an IPv6 address.
+func wordChars(value string) func(rune) bool {
+	if addr, err := netip.ParseAddr(value); err == nil && addr.Is6() {
+		return func(c rune) bool { return c == ':' || isWordChar(c) }
+	}
+	return isWordChar
+}
+
+// isWord reports whether the occurrence is not part of a longer name or number. A dot or hyphen
+// between word characters continues a word, as in 10.0.0.1, 1.9.2 and db-replica.example.com.
+func (o occurrence) isWord(s string, inWord func(rune) bool) bool {
+	continues := func(edge, next, afterNext rune) bool {
+		return inWord(edge) && (inWord(next) || (next == '.' || next == '-') && inWord(afterNext))
+	}
+	first, _ := utf8.DecodeRuneInString(s[o.from:])
+	left, size := utf8.DecodeLastRuneInString(s[:o.from])
+	beforeLeft, _ := utf8.DecodeLastRuneInString(s[:o.from-size])
+	last, _ := utf8.DecodeLastRuneInString(s[:o.to])
+	right, size := utf8.DecodeRuneInString(s[o.to:])
+	afterRight, _ := utf8.DecodeRuneInString(s[o.to+size:])
+	return !continues(first, left, beforeLeft) && !continues(last, right, afterRight)
+}
+
+// preferWords returns the occurrences that are whole words, or all of them if none is.
+func (q Query) preferWords(s string, all []occurrence) []occurrence {
+	inWord := wordChars(q.Value)
+	if words := slices.DeleteFunc(slices.Clone(all), func(o occurrence) bool { return !o.isWord(s, inWord) }); len(words) > 0 {
+		return words
+	}
+	return all
+}
