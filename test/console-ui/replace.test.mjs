@@ -86,13 +86,37 @@ test('a leaked password: who has read it, and replacing it everywhere', { skip }
   assert.equal(await read('prod', 'orders.yaml'), texts['orders.yaml']);
   await approve(await page.getByRole('link', { name: 'Open change request' }).getAttribute('href'));
   await on.to.post('v3/console/ext/config/gray/promote', { namespaceId: 'staging', groupName: 'DEFAULT_GROUP', dataId: 'orders.yaml', name: 'beta', expect: 'any' });
-  assert.equal(await read('staging', 'orders.yaml'), '# orders\ndb:\n  url: "mysql://app:n3w: #\\"pw@db2/orders"\n  password: "n3w: #\\"pw"\n');
+  assert.equal(await read('staging', 'orders.yaml'), '# orders\ndb:\n  url: mysql://app:n3w%3A%20%23%22pw@db2/orders\n  password: "n3w: #\\"pw"\n');
   assert.equal(await read('prod', 'billing.properties'), `db.password = ${fresh}\npool=5\n`);
   await press(page, 'Find');
   await page.getByText('No matches in the configs').waitFor();
   const records = await Promise.all(['audit', 'timeline'].map((what) => on.to.get(`v3/console/ext/${what}`, { pageNo: 1, pageSize: 200, limit: 200 })));
   assert.match(records[0], /keys\/replace/);
   assert.doesNotMatch([...addresses, ...records].join(), /hunter2|n3w/);
+  await done(page);
+});
+
+test('one of two whole-word occurrences is replaced, and the editor keeps CRLF', { skip }, async () => {
+  await on.to.publish('nodes.yaml', 'a: 1\r\nnodes: 10.0.0.1:1,10.0.0.12:2,10.0.0.1:3\r\n', { tenant: 'dev', type: 'yaml' });
+  const page = await on.open({ allow });
+  await page.goto(at('/keys'));
+  await logIn(page);
+  await page.getByLabel('Value contains').fill('10.0.0.1');
+  await page.keyboard.press('Enter');
+  await page.getByRole('checkbox', { name: /match 1 of 2/ }).click();
+  await page.getByLabel('Replace with').fill('10.0.5.7');
+  await inspect(page);
+  await press(page, 'Review 1 change');
+  await page.getByRole('dialog').getByRole('button', { name: /^Replace/ }).click();
+  await page.getByText('1 version published').waitFor();
+  await page.goto(at('/ns/dev/configs/DEFAULT_GROUP/nodes.yaml/edit'));
+  await page.locator('.cm-content[contenteditable=true]').click();
+  await page.keyboard.press('Control+End');
+  await page.keyboard.type('b: 2\n');
+  await page.keyboard.press('Control+s');
+  await page.getByRole('dialog').getByRole('button', { name: /^Publish/ }).click();
+  await page.waitForURL((url) => !url.hash.includes('/edit'));
+  assert.equal(await read('dev', 'nodes.yaml'), 'a: 1\r\nnodes: 10.0.0.1:1,10.0.0.12:2,10.0.5.7:3\r\nb: 2\r\n');
   await done(page);
 });
 

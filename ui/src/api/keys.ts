@@ -9,6 +9,8 @@ const root = 'v3/console/ext/keys';
 export interface Sought {
   key: string;
   secretValue: string;
+  /** Makes each occurrence a hit. Without it, each config value is one hit. */
+  match?: 'word' | 'substring' | undefined;
 }
 
 /** A version of a config, or of one of its gray releases. */
@@ -23,7 +25,7 @@ export interface Copy {
 export type Problem = 'rights' | 'secrets' | 'format' | 'changed' | 'unsafe' | 'invalid';
 
 export interface Match extends Copy {
-  hits: { line: number; path: string; snippet: string; fixed: boolean }[];
+  hits: { line: number; path: string; snippet: string; fixed: boolean; parts?: [before: string, match: string, after: string] }[];
   locked?: Problem;
   usedBy: Rows<Edge>;
 }
@@ -37,6 +39,8 @@ export interface Found {
   unread: number;
   since: number;
   partial: boolean;
+  /** Missing if the node that responded runs version 0.3.0. */
+  match?: Sought['match'];
 }
 
 export interface Replacement extends Sought {
@@ -81,7 +85,7 @@ export interface Compared {
 
 export type ChosenKeys = Transfer & { sourceMd5: string; targetMd5: string; keys: string };
 
-const formOf = (r: Replacement) => ({ ...r, selection: JSON.stringify(r.selection) });
+const formOf = (r: Replacement) => ({ ...r, selection: JSON.stringify(r.match ? r.selection.map(({ hits, ...copy }) => ({ ...copy, occurrences: hits })) : r.selection) });
 
 export const find = (sought: Sought, signal: AbortSignal) => post<Found>(`${root}/find`, { ...sought }, { signal });
 export const previewReplacement = (r: Replacement) => post<{ changes: Change[]; secret: boolean }>(`${root}/replace/preview`, formOf(r));

@@ -61,12 +61,21 @@ function duplicates(text: string): Found[] {
     });
 }
 
-export function checkJSON(text: string): Found[] {
+// A string, which may contain slashes, or a comment. A comment that is not closed extends to the end.
+const stringOrComment = /"(?:[^"\\\n]|\\.)*"?|\/\/.*|\/\*[^]*?(?:\*\/|$)/g;
+
+export function checkJSON(source: string): Found[] {
+  const comments: Found[] = [];
+  const text = source.replace(stringOrComment, (part: string, from: number) => {
+    if (part.startsWith('"') || (part.startsWith('/*') && !part.slice(2).endsWith('*/'))) return part;
+    if (!comments.length) comments.push({ from, to: from + part.length, severity: 'warning', code: 'json_comment' });
+    return part.replace(/[^\r\n]/g, ' ');
+  });
   try {
     JSON.parse(text);
   } catch {
     const { at, code } = stop(text);
     return [{ from: at, to: at + 1, severity: 'error', code, params: { text: text[at] ?? '' } }];
   }
-  return duplicates(text);
+  return [...comments, ...duplicates(text)];
 }

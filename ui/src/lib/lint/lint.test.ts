@@ -14,6 +14,13 @@ test.each([
   ['yaml', 'a: [1, 2\n', ['2:1 error']],
   ['yaml', 'text: |\n  a\n  \tb\n', ['3:1 warning']],
   ['yaml', 'a: 1\n---\na: 1\n', []],
+  ['yaml', 'a: 1\nb:\t2\n', ['2:3 error']],
+  ['yaml', 'a: |\n  x\nb: "x"\t\nc: [x,\ty]\n', ['3:7 error', '4:7 error']],
+  ['yaml', 'a: x\n  \ty\n', ['2:3 error']],
+  ['yaml', 'a: x\ty\t# c\td\nb\t: "x\ty"\n', []],
+  ['json', '{\n // why\n "a": "//" /* and\n why */\n}', ['2:2 warning']],
+  ['json', '{"a": "http://b/*"}', []],
+  ['json', '{\n/* open\n}', ['2:1 error']],
   ['json', '{"a": 1}', []],
   ['json', '{"a": 1,\n "a": 2}', ['2:2 warning']],
   ['json', '{"a": }', ['1:7 error']],
@@ -38,6 +45,25 @@ test.each([
   ['constructor', 'a', []],
 ])('%s: %j', async (type, text, problems) => {
   expect(await found(type, text)).toEqual(problems);
+});
+
+test.each(['  ', '    '])('a YAML error names the line that lacks a space, with the indentation %j', async (step) => {
+  const block = (indent: string, depth: number): string[] => [
+    ...(depth ? [`${indent}first:`, ...block(indent + step, depth - 1)] : []),
+    `${indent}port: 8080`,
+    '',
+    `${indent}# a comment`,
+    `${indent}routes:`,
+    ...['- id: a', '  uri: "lb://a"', '- id: b', '  paths:', '    - /b/**'].map((line) => indent + step + line),
+  ];
+  const lines = block('', 3);
+  let rejected = 0;
+  for (const i of lines.keys()) {
+    const problems = await check('yaml', lines.map((line, at) => (at === i ? line.replace(/^ /, '') : line)).join('\n'));
+    if (problems.length) rejected++;
+    expect(problems.map(({ line }) => line).filter((line) => line !== i + 1)).toEqual([]);
+  }
+  expect(rejected).toBeGreaterThan(20);
 });
 
 test.each([

@@ -1,4 +1,4 @@
-import { LineCounter, parseAllDocuments, type YAMLError } from 'yaml';
+import { CST, Lexer, LineCounter, parseAllDocuments, type YAMLError } from 'yaml';
 import type { LintCode } from '../../i18n/dictionary';
 import type { Found } from './found';
 
@@ -26,7 +26,42 @@ function said(text: string, error: YAMLError, severity: Found['severity']): Foun
   return { from, to, severity, code: codeOf(error, shown), params: { text: shown } };
 }
 
-/** Syntax, duplicate keys and tabs in the indentation of YAML. */
+const maxRepaired = 256 * 1024; // characters of a text that is parsed again to locate an error
+const maxRepairs = 3;
+
+// The parser often notices a missing space only at a later line, and then reports many errors. This
+// finds a line with unusual indentation that makes the text valid when it gets one more space.
+function missingSpace(text: string): Found | undefined {
+  if (text.length > maxRepaired) return undefined;
+  const lines = [...text.matchAll(/^( +)[^\s#].*/gm)].map((match) => ({ from: match.index, indent: match[1]!.length, to: match.index + match[0].length }));
+  const counts = new Map<number, number>();
+  for (const { indent } of lines) counts.set(indent, (counts.get(indent) ?? 0) + 1);
+  const count = (indent: number) => counts.get(indent) ?? 0;
+  const line = lines
+    .filter(({ indent }) => count(indent) < count(indent + 1) || (indent % 2 === 1 && count(indent) === 1))
+    .sort((a, b) => count(a.indent) - count(b.indent) || (b.indent % 2) - (a.indent % 2))
+    .slice(0, maxRepairs)
+    .find(({ from }) => parseAllDocuments(`${text.slice(0, from)} ${text.slice(from)}`, { prettyErrors: false }).every((document) => !document.errors.length));
+  return line && { from: line.from + line.indent, to: line.to, severity: 'error', code: 'yaml_bad_indent' };
+}
+
+// SnakeYAML, the parser of Spring, accepts tabs only in comments, inside scalars, and at the end of an
+// unquoted scalar.
+function misplacedTabs(text: string): Found[] {
+  const found: Found[] = [];
+  let [at, previous, inBlock] = [0, '', false];
+  for (const token of new Lexer().lex(text)) {
+    const type: string = previous === 'scalar' ? (inBlock ? 'block' : 'plain') : (CST.tokenType(token) ?? '');
+    const tab = type === 'plain' ? token.search(/(?<=\n *)\t/) : type === 'space' && previous !== 'plain' ? token.indexOf('\t') : -1;
+    if (tab >= 0) found.push({ from: at + tab, to: at + tab + 1, severity: 'error', code: 'yaml_misplaced_tab' });
+    if (!['scalar', 'doc-mode', 'flow-error-end'].includes(type)) at += token.length; // these are markers, not text
+    inBlock = type === 'block-scalar-header' || (inBlock && type !== 'block');
+    previous = type;
+  }
+  return found;
+}
+
+/** Syntax, duplicate keys and tabs in YAML. */
 export function checkYAML(text: string): Found[] {
   const found: Found[] = [];
   const lineCounter = new LineCounter();
@@ -35,6 +70,11 @@ export function checkYAML(text: string): Found[] {
     for (const error of document.errors) found.push(said(text, error, 'error'));
     for (const warning of document.warnings) found.push(said(text, warning, 'warning'));
   }
+  if (found.some(({ severity }) => severity === 'error')) {
+    const cause = missingSpace(text);
+    return cause ? [cause] : found;
+  }
+  if (text.includes('\t')) found.push(...misplacedTabs(text).slice(0, 200));
   if (!found.length) {
     for (const match of text.matchAll(tabs)) {
       found.push({ from: match.index, to: match.index + match[0].length, severity: 'warning', code: 'yaml_tab' });

@@ -74,9 +74,9 @@ function Choice({ transfer, compared, type, onDone }: Props & { compared: Compar
           {names.map((name, i) => <span key={i} className="wrap-anywhere">{name}</span>)}
         </div>
         <ul tabIndex={0} aria-label={t.compare.keyCount} className="max-h-56 divide-y divide-line overflow-y-auto">
-          {keys.map(({ path, source, target, fixed }) => (
-            <li key={path} className={grid}>
-              <Checkbox quiet label={path} disabled={fixed} checked={paths.includes(path)} onChange={(on) => setPaths(on ? [...paths, path] : paths.filter((one) => one !== path))} />
+          {keys.map(({ path, source, target, fixed }, i) => (
+            <li key={i} className={grid}>
+              <Checkbox quiet label={path} disabled={fixed} checked={!fixed && paths.includes(path)} onChange={(on) => setPaths(on ? [...paths, path] : paths.filter((one) => one !== path))} />
               <span className="text-xs font-medium wrap-anywhere max-md:col-span-2">
                 {path}
                 {fixed && source !== null && <span className="block font-normal text-warn">{t.byKey.tied}</span>}

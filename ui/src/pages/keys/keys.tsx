@@ -7,6 +7,7 @@ import { useT } from '../../i18n';
 import { useStore } from '../../lib/store';
 import { absolute } from '../../lib/time';
 import { Button } from '../../ui/button';
+import { Checkbox } from '../../ui/choice';
 import { Field, Input } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Blank, Loaded, Strip } from '../../ui/states';
@@ -29,14 +30,14 @@ function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDo
       const { namespaceId, groupName, dataId, grayName, md5 } = match;
       return { namespaceId, groupName, dataId, grayName, md5, hits: [...match.hits.keys()].filter((i) => chosen.has(idOf(match, i))) };
     });
-    setReplacement({ ...sought, secretReplacement: value, selection: selection.filter((one) => one.hits.length) });
+    setReplacement({ ...sought, match: found.match, secretReplacement: value, selection: selection.filter((one) => one.hits.length) });
   };
   return (
     <>
       {found.truncated && <Strip>{t.byKey.truncated}</Strip>}
       {found.masked > 0 && <Strip tone="info">{t.byKey.masked(found.masked)}</Strip>}
       {found.unread > 0 && <Strip tone="info">{t.byKey.unread(found.unread)}</Strip>}
-      {!items.length && <Card><Blank icon={SearchX} title={t.byKey.none} text={t.byKey.searched(found.searched)} /></Card>}
+      {!items.length && <Card><Blank icon={SearchX} title={t.byKey.none} text={[t.byKey.searched(found.searched), sought.secretValue && found.match === 'word' && t.byKey.onlyWholeWords].filter(Boolean).join(' ')} /></Card>}
       {items.length > 0 && (
         <>
           <p role="status" className="text-sm text-fg-2">
@@ -72,7 +73,8 @@ export function KeysPage() {
   const [asked, setAsked] = useState(() => ({ key, secretValue: handed.get(), round: 0 }));
   const [typed, setTyped] = useState<Sought>({ key, secretValue: asked.secretValue });
   const [outcomes, setOutcomes] = useState<Outcome[]>();
-  const sought = { key: asked.key, secretValue: asked.secretValue };
+  const [wholeWords, setWholeWords] = useState(true);
+  const sought: Sought = { key: asked.key, secretValue: asked.secretValue, match: wholeWords ? 'word' : 'substring' };
   const ask = (next: Sought) => {
     setAsked({ ...next, round: asked.round + 1 });
     setTyped(next);
@@ -87,7 +89,7 @@ export function KeysPage() {
     if (key !== asked.key) ask({ key, secretValue: '' });
   }, [key]); // eslint-disable-line react-hooks/exhaustive-deps -- only another address is news
   const ready = Boolean(sought.key || sought.secretValue);
-  const query = useQuery({ queryKey: ['keys', asked], queryFn: ({ signal }) => find(sought, signal), enabled: ready, staleTime: Infinity, gcTime: 0, retry: false });
+  const query = useQuery({ queryKey: ['keys', asked, wholeWords], queryFn: ({ signal }) => find(sought, signal), enabled: ready, staleTime: Infinity, gcTime: 0, retry: false });
   const empty = !(typed.key + typed.secretValue).trim();
   return (
     <>
@@ -111,6 +113,9 @@ export function KeysPage() {
           <Field label={t.byKey.key} className="flex-[1_1_12rem]">
             {(props) => <Input {...props} placeholder="datasource.password" value={typed.key} onChange={(event) => setTyped({ ...typed, key: event.target.value })} />}
           </Field>
+          <span className="flex h-8 items-center">
+            <Checkbox label={t.byKey.wholeWords} checked={wholeWords} onChange={setWholeWords} />
+          </span>
           <Button type="submit" icon={Search} busy={query.isFetching} why={empty && t.byKey.start}>{t.byKey.find}</Button>
         </form>
         {outcomes && <Outcomes outcomes={outcomes} />}
@@ -119,7 +124,7 @@ export function KeysPage() {
           <Loaded query={query}>
             {(found) => (
               <Results
-                key={`${asked.round} ${found.items.map((match) => match.md5).join()}`}
+                key={`${asked.round} ${wholeWords} ${found.items.map((match) => match.md5).join()}`}
                 sought={sought}
                 found={found}
                 onDone={(all) => {

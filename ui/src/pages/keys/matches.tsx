@@ -45,7 +45,8 @@ function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean
   const t = useT();
   return match.hits.map((hit, i) => {
     const id = idOf(match, i);
-    const place = [hit.path, t.secrets.line(hit.line)].filter(Boolean).join(' · ');
+    const inLine = match.hits.filter((one) => one.line === hit.line && one.path === hit.path);
+    const place = [hit.path, t.secrets.line(hit.line), inLine.length > 1 && t.byKey.occurrence(inLine.indexOf(hit) + 1, inLine.length)].filter(Boolean).join(' · ');
     const why = match.locked ? t.byKey.problems[match.locked] : hit.fixed && t.byKey.fixed;
     return (
       <li key={id} className="flex items-start gap-2.5">
@@ -56,7 +57,7 @@ function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean
           <span className="text-xs leading-5 text-fg-2 wrap-anywhere">
             {(!alone || match.grayName) && <CopyName gray={match.grayName} />} {place}
           </span>
-          <Snippet text={hit.snippet} />
+          <Snippet text={hit.snippet} parts={hit.parts} />
           {why && <span className="text-xs text-warn">{why}</span>}
         </div>
       </li>

@@ -21,17 +21,29 @@ export function CopyName({ gray }: { gray: string }) {
   return gray ? <Badge level="gray">{t.byKey.gray(gray)}</Badge> : <Badge>{t.byKey.main}</Badge>;
 }
 
-/** A piece of a config, with dots where the server has hidden a secret. */
-export function Snippet({ text }: { text: string }) {
+function Masked({ text }: { text: string }) {
   const t = useT();
+  return text.split(maskToken).map((part, i) => (
+    <Fragment key={i}>
+      {i > 0 && <span role="img" aria-label={t.byKey.hidden}>••••••</span>}
+      {part}
+    </Fragment>
+  ));
+}
+
+/** A piece of a config, with dots where the server has hidden a secret. With parts, the match is highlighted. */
+export function Snippet({ text, parts }: { text: string; parts?: [before: string, match: string, after: string] | undefined }) {
   return (
     <code className="min-w-0 font-mono text-xs wrap-anywhere whitespace-pre-wrap">
-      {text.split(maskToken).map((part, i) => (
-        <Fragment key={i}>
-          {i > 0 && <span role="img" aria-label={t.byKey.hidden}>••••••</span>}
-          {part}
-        </Fragment>
-      ))}
+      {parts ? (
+        <>
+          <Masked text={parts[0]} />
+          <mark className="rounded-sm bg-accent-soft font-semibold text-fg"><Masked text={parts[1]} /></mark>
+          <Masked text={parts[2]} />
+        </>
+      ) : (
+        <Masked text={text} />
+      )}
     </code>
   );
 }

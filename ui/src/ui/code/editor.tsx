@@ -8,6 +8,7 @@ import { drawSelection, EditorView, highlightActiveLine, highlightSpecialChars, 
 import { useEffect, useImperativeHandle, useRef, type Ref } from 'react';
 import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
+import { restoreEndings, withLF } from '../../lib/endings';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { check } from '../../lib/lint/check';
@@ -84,6 +85,7 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
   const parts = useRef({ language: new Compartment(), lint: new Compartment(), look: new Compartment(), wrap: new Compartment(), compare: new Compartment(), secrets: new Compartment() });
   const told = useRef<string[]>([]); // texts that went to onChange and have not come back as the value
   const given = useRef(value);
+  const source = useRef(value); // the last value that did not come from the editor; edits keep its line endings
   const { wrap, editorSize } = useStore(settings);
   const compare = original !== undefined;
 
@@ -131,7 +133,7 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
           EditorView.contentAttributes.of({ 'aria-label': readOnly ? label : `${label}. ${t.editor.leave}`, tabindex: '0' }),
           EditorView.updateListener.of((update) => {
             if (update.docChanged && calls.current.onChange) {
-              const text = update.state.doc.toString();
+              const text = restoreEndings(source.current, update.state.doc.toString());
               told.current.push(text);
               calls.current.onChange(text);
             }
@@ -154,7 +156,9 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
     given.current = value;
     if (back >= 0) {
       told.current.splice(0, back + 1);
-    } else if (changed && editor.state.doc.toString() !== value) {
+    } else if (changed) {
+      source.current = value;
+      if (editor.state.doc.toString() === withLF(value)) return;
       editor.dispatch({ changes: { from: 0, to: editor.state.doc.length, insert: value } });
       told.current = [];
     }
