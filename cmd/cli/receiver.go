@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
@@ -28,8 +29,10 @@ func receiverCommands() []*Command {
 			f.Bool("secret-stdin", false, "read the signing secret or SMTP password from standard input, or prompt for it")
 			f.String("language", "", "`language` of the notifications: en or zh (default for a new receiver: en)")
 			f.String("conditions", "", "send only alarms of these comma-separated `types`; an empty value sends all")
-			f.String("namespaces", "", "send only alarms in the namespaces with these comma-separated `ids`; an empty value sends all")
-			f.String("teams", "", "send only alarms of these comma-separated `teams`; an empty value sends all")
+			f.Bool("alarms", true, "send alarms; use --alarms=false for a receiver that gets only changes")
+			f.String("changes", "", "send changes of these comma-separated `kinds`: "+strings.Join(alarm.ChangeKinds(), ", ")+"; an empty value sends none")
+			f.String("namespaces", "", "send only alarms and changes in the namespaces with these comma-separated `ids`; an empty value sends all")
+			f.String("teams", "", "send only the alarms of, and the changes readable by, these comma-separated `teams`; an empty value sends all")
 			f.String("from", "", "mail only: sender `address`")
 			f.String("to", "", "mail only: comma-separated recipient `addresses`")
 			f.String("smtp-user", "", "mail only: SMTP user `name`")
@@ -49,12 +52,16 @@ func listReceivers(ctx context.Context, c *Call) error {
 		return err
 	}
 	filter := func(items []string) string { return cmp.Or(strings.Join(items, ","), "*") }
-	return Table(c, rows, "NAME\tTYPE\tDESTINATION\tCONDITIONS\tNAMESPACES\tTEAMS\tLAST DELIVERY", func(r alarm.ReceiverView) []any {
+	return Table(c, rows, "NAME\tTYPE\tDESTINATION\tCONDITIONS\tNAMESPACES\tTEAMS\tCHANGES\tLAST DELIVERY", func(r alarm.ReceiverView) []any {
 		last := "-"
 		if r.Last.At != 0 {
 			last = localTime(r.Last.At) + " " + cmp.Or(r.Last.Error, "ok")
 		}
-		return []any{r.Name, r.Type, r.Origin, filter(r.Conditions), filter(r.Namespaces), filter(r.Teams), last}
+		conditions := filter(r.Conditions)
+		if r.NoAlarms {
+			conditions = "-"
+		}
+		return []any{r.Name, r.Type, r.Origin, conditions, filter(r.Namespaces), filter(r.Teams), cmp.Or(strings.Join(r.Changes, ","), "-"), last}
 	})
 }
 
@@ -82,6 +89,12 @@ func setReceiver(ctx context.Context, c *Call) error {
 		"name": {name}, "type": value("type", cmp.Or(old.Type, "webhook")), "secretUrl": value("url"), "language": value("language", old.Language),
 		"conditions": value("conditions", old.Conditions...), "namespaces": value("namespaces", old.Namespaces...), "teams": value("teams", old.Teams...),
 		"from": value("from", old.From), "to": value("to", old.To...), "user": value("smtp-user", old.User),
+	}
+	if c.given("changes") {
+		params["changes"] = value("changes")
+	}
+	if c.given("alarms") {
+		params.Set("alarms", strconv.FormatBool(Flag[bool](c, "alarms")))
 	}
 	if params.Get("secretUrl") == "" && params.Get("type") != old.Type {
 		return Usagef("--url is required to create a receiver or to change its type")

@@ -56,6 +56,7 @@ func (n *governancePart) openAlarms(ctx context.Context) error {
 			"All nodes report the same values, so aggregate with max, not sum.", []string{"condition", "severity", "node"}, nil)})
 	n.naming.AllowDeleteIf(n.alarms.Monitors)
 	n.alarms.Watch(n.waiting)
+	n.alarms.Watch(n.stoppedRollouts)
 	n.alarms.Watch(n.stuckChangeSets)
 	n.loops = append(n.loops, n.alarms.Run)
 	return nil
@@ -93,6 +94,16 @@ func (n *governancePart) waiting() (all []alarm.Finding) {
 			"author", d.Author, "namespace", d.Namespace, "what", changedBy(d))
 		f.Since = d.Created
 		all = append(all, f)
+	}
+	return all
+}
+
+// stoppedRollouts finds the service rollouts that their guards have paused or rolled back.
+func (n *governancePart) stoppedRollouts() (all []alarm.Finding) {
+	for k, x := range n.plans.StoppedByGuard {
+		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+		all = append(all, alarm.Found(alarm.RolloutStopped, of,
+			"instances", x.Instances, "stop", x.Stopped.Act, "reason", x.Stopped.Reason, "percent", strconv.FormatFloat(x.Stopped.From, 'f', -1, 64)))
 	}
 	return all
 }

@@ -103,5 +103,6 @@ func (n *operationsPart) openTimeline(managed *zones.Service) {
 		},
 	})
 	n.watched = n.timeline.Watch
+	n.loops = append(n.loops, n.alarms.NotifyChanges(n.timeline.Feed(n.rows), n.leads, n.elected))
 	n.loops, n.closers = append(n.loops, n.timeline.Run), append(n.closers, n.timeline.Close)
 }

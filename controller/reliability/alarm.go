@@ -47,10 +47,20 @@ func (a *handlers) saveReceiver(q *middleware.Request) (any, error) {
 		}
 		return all
 	}
-	return true, a.Alarms.SaveReceiver(q.Context(), alarm.Receiver{
+	subscription, f := alarm.SubscriptionUpdate{By: q.Viewer()}, form.Of(q)
+	if _, given := q.Params.Lookup("changes"); given {
+		subscription.Changes = new(list("changes"))
+	}
+	if text("alarms") != "" {
+		subscription.Alarms = new(f.Strict("alarms"))
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return true, a.Alarms.UpdateReceiver(q.Context(), alarm.Receiver{
 		Name: text("name"), Language: cmp.Or(text("language"), "en"), Conditions: list("conditions"), Namespaces: list("namespaces"), Teams: list("teams"),
 		Target: notify.Target{Type: text("type"), URL: text("secretUrl"), Secret: q.Params.Get("secret"), User: text("user"), From: text("from"), To: list("to")},
-	})
+	}, subscription)
 }
 
 func (a *handlers) removeReceiver(q *middleware.Request) (any, error) {

@@ -21,7 +21,7 @@ type handlers struct{ Deps }
 
 // safeParams are the parameters of this package's routes whose values may be logged.
 const safeParams = `
-	atMinShare comment condition conditions days duration ended from id minShare name namespaces revision target teams to
+	alarms atMinShare changes comment condition conditions days duration ended from id minShare name namespaces revision target teams to
 	type user`
 
 // Routes returns the routes below /v3/admin/governance/sla and /alarm.

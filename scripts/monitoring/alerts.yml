@@ -128,6 +128,12 @@ groups:
         annotations:
           summary: 'Certificate expiring{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Renew the certificate. Pharos reloads the certificate it presents to clients within 10 seconds. Replacing the certificate used between nodes requires a restart."
+      - alert: PharosRolloutStopped
+        expr: max by (job, node) (pharos_alarms_firing{condition="rollout_stopped"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Rollout stopped automatically{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "Repair the new version and set its percentage again, or stop its instances and end the rollout. Use the service's Traffic tab in the console, or `pharos rollout`."
       - alert: PharosPlanHeld
         expr: max by (job, node) (pharos_alarms_firing{condition="plan_held"}) > 0
         labels: {severity: warning}

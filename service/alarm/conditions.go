@@ -17,6 +17,7 @@ const (
 	CertificateExpiring = "certificate_expiring"
 	ReceiverFailing     = "receiver_failing"
 	PlanHeld            = "plan_held"
+	RolloutStopped      = "rollout_stopped"
 	DraftWaiting        = "draft_waiting"
 )
 
@@ -199,6 +200,20 @@ var table = [...]Condition{
 		},
 		"A certificate that a node presents to clients or to other nodes expires soon.",
 		"Less than 21 days left, and less than a quarter of the certificate's lifetime.",
+	},
+	{
+		RolloutStopped, Warn, 0,
+		Words{"Rollout stopped automatically", "灰度发布被自动停止"},
+		Words{
+			"The guard {stop} the rollout of {instances} in {name} at {percent}% of traffic, because {reason}",
+			"自动保护在 {percent}% 流量时{stop}了 {name} 中 {instances} 的灰度发布，原因：{reason}",
+		},
+		Words{
+			"Repair the new version and set its percentage again, or stop its instances and end the rollout. Use the service's Traffic tab in the console, or `pharos rollout`.",
+			"修复新版本后重新设置流量比例，或停止其实例并结束灰度发布。可在控制台该服务的“流量”标签页中操作，也可以使用 `pharos rollout`。",
+		},
+		"The guard of a service rollout has paused it or rolled it back. The notification gives the reason and the percentage that the new version had. The alarm ends without a notification when a user sets a percentage, rolls back a paused rollout, or ends the rollout.",
+		"",
 	},
 	{
 		PlanHeld, Warn, time.Minute,

@@ -88,7 +88,7 @@ func (s *Service) revise(e *entry, w *world) {
 		return
 	}
 	switch state := s.outcome(e, w); {
-	case e.Subject.Kind == ofDraft: // a decision is final, and no recovery to tell of
+	case e.Subject.Kind == ofDraft, e.Condition == RolloutStopped: // a user has decided, so there is no recovery to report
 		s.ledger.edit(e, func(e *entry) { e.State, e.Ended, e.Told = Resolved, since, nil })
 	case state == Dropped:
 		s.ledger.edit(e, drop)

@@ -3,6 +3,7 @@ package alarm
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -17,7 +18,7 @@ const (
 	maxText      = 512
 )
 
-// Receiver is a target with the alarms that it wants. An empty filter matches all.
+// Receiver is a target with the alarms and changes that it wants. An empty filter matches all.
 type Receiver struct {
 	Name string `json:"name"`
 	notify.Target
@@ -26,6 +27,11 @@ type Receiver struct {
 	Conditions []string `json:"conditions,omitempty"`
 	Namespaces []string `json:"namespaces,omitempty"`
 	Teams      []string `json:"teams,omitempty"` // of service cards, or roles
+
+	// UpdateReceiver sets the following fields from its SubscriptionUpdate.
+	NoAlarms     bool            `json:"noAlarms,omitempty"`
+	Changes      []string        `json:"changes,omitempty"`      // the subscribed ChangeKinds; empty means none
+	ChangesStart json.RawMessage `json:"changesStart,omitempty"` // the position in the change history at which it subscribed
 }
 
 func (s *Service) wants(r *Receiver, a *Alarm) bool {
@@ -33,7 +39,7 @@ func (s *Service) wants(r *Receiver, a *Alarm) bool {
 	if a.Condition == ReceiverFailing && a.Subject.Name == r.Name { // the message would end the alarm that it tells of
 		return false
 	}
-	return in(r.Conditions, a.Condition) && in(r.Namespaces, a.Subject.Namespace) &&
+	return !r.NoAlarms && in(r.Conditions, a.Condition) && in(r.Namespaces, a.Subject.Namespace) &&
 		(len(r.Teams) == 0 || slices.ContainsFunc(r.Teams, func(team string) bool { return s.concerns(team, a) }))
 }
 
@@ -74,9 +80,18 @@ func (r *Receiver) checkFilters() error {
 }
 
 // SaveReceiver creates or replaces a receiver. Without a URL it keeps the stored one, and the
-// stored secret unless it has one. A stored secret never goes to a new URL.
+// stored secret unless it has one. A stored secret never goes to a new URL. The subscription is kept.
 func (s *Service) SaveReceiver(ctx context.Context, r Receiver) error {
+	return s.UpdateReceiver(ctx, r, SubscriptionUpdate{})
+}
+
+// UpdateReceiver is like SaveReceiver, but also changes what the receiver subscribes to.
+func (s *Service) UpdateReceiver(ctx context.Context, r Receiver, u SubscriptionUpdate) error {
 	if err := r.checkFilters(); err != nil {
+		return err
+	}
+	start, err := u.start(ctx, s.changes)
+	if err != nil {
 		return err
 	}
 	return s.receivers.Update(ctx, r.Name, func(old *Receiver) (*Receiver, error) {
@@ -84,7 +99,8 @@ func (s *Service) SaveReceiver(ctx context.Context, r Receiver) error {
 		if old != nil && r.URL == "" && r.Type == old.Type {
 			next.URL, next.Secret = old.URL, cmp.Or(r.Secret, old.Secret)
 		}
-		return &next, next.Check()
+		err := u.apply(&next, old, start)
+		return &next, cmp.Or(err, next.Check())
 	})
 }
 
@@ -109,7 +125,10 @@ func (s *Service) Receivers() []ReceiverView {
 	all := []ReceiverView{}
 	for _, r := range s.receivers.All() {
 		v := ReceiverView{*r, r.Origin(), r.Secret != "", s.deliveries[r.Name]}
-		v.URL, v.Secret = "", ""
+		if d := s.changeDeliveries[r.Name]; d.At > v.Last.At {
+			v.Last = d
+		}
+		v.URL, v.Secret, v.ChangesStart = "", "", nil
 		all = append(all, v)
 	}
 	return all

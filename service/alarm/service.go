@@ -59,6 +59,8 @@ type Service struct {
 	o         Options
 	receivers *doctable.Table[Receiver]
 	silences  *doctable.Table[Silence]
+	positions *doctable.Table[progress] // of the receivers that subscribe to changes
+	changes   ChangeSource
 	sources   []func() []Finding
 	deleted   sync.Map // when an operator last deleted each service, in unix ms
 
@@ -72,13 +74,15 @@ type Service struct {
 	ledger     ledger
 	acting     bool
 	deliveries map[string]Delivery // by receiver
+	// changeDeliveries are separate so that change notifications do not delay alarms.
+	changeDeliveries map[string]Delivery
 }
 
 // New loads receivers, silences and alarms. It registers answers for the other nodes, so call it
 // before the node serves.
 func New(ctx context.Context, o Options) (s *Service, err error) {
 	s = &Service{
-		o: o, pending: map[Cause]int64{}, absent: map[Cause]int64{}, deliveries: map[string]Delivery{},
+		o: o, pending: map[Cause]int64{}, absent: map[Cause]int64{}, deliveries: map[string]Delivery{}, changeDeliveries: map[string]Delivery{},
 		ledger: ledger{all: map[string]*entry{}, active: map[string]*entry{}, unsaved: map[string]*entry{}},
 	}
 	s.load()
@@ -93,6 +97,11 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	if err != nil {
 		return nil, err
 	}
+	// The limit leaves room for the positions of deleted receivers, which the leader removes later.
+	s.positions, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "receiver position", Plural: "receiver positions", Total: 2 * maxReceivers, Secret: true}, doctable.Hooks[progress]{})
+	if err != nil {
+		return nil, err
+	}
 	s.silences, err = doctable.Open(ctx, o.Store, doctable.Kind{Name: "silence", Plural: "silences", Limit: 200, Total: 2000, History: 1, Topic: topic, Resource: "console/alarms"},
 		doctable.Hooks[Silence]{Namespace: func(x *Silence) string { return x.Namespace }})
 	return s, err
@@ -100,7 +109,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 
 // Reload reads receivers and silences again.
 func (s *Service) Reload(ctx context.Context) error {
-	return errors.Join(s.receivers.Reload(ctx), s.silences.Reload(ctx))
+	return errors.Join(s.receivers.Reload(ctx), s.positions.Reload(ctx), s.silences.Reload(ctx))
 }
 
 // Run evaluates and notifies until ctx ends.
@@ -135,6 +144,8 @@ type status struct {
 	Watched       []Finding           `json:",omitempty"` // the same, of conditions that 66254ba does not know
 	Entries       []*entry            `json:",omitempty"`
 	Deliveries    map[string]Delivery `json:",omitempty"`
+
+	ChangeDeliveries map[string]Delivery `json:",omitempty"`
 }
 
 func (s *Service) status(q question) *status {
@@ -146,6 +157,7 @@ func (s *Service) status(q question) *status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st.Acting, st.Entries, st.Deliveries = s.acting, s.ledger.differing(q.Digest), maps.Clone(s.deliveries)
+	st.ChangeDeliveries = maps.Clone(s.changeDeliveries)
 	return st
 }
 
@@ -153,12 +165,18 @@ func (s *Service) learn(st *status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ledger.merge(st.Entries...)
-	for name, d := range st.Deliveries {
-		if d.At >= s.deliveries[name].At {
-			s.deliveries[name] = d
+	s.mergeDeliveries(s.deliveries, st.Deliveries)
+	s.mergeDeliveries(s.changeDeliveries, st.ChangeDeliveries)
+}
+
+// mergeDeliveries keeps the latest delivery to each existing receiver.
+func (s *Service) mergeDeliveries(into, from map[string]Delivery) {
+	for name, d := range from {
+		if d.At >= into[name].At {
+			into[name] = d
 		}
 	}
-	maps.DeleteFunc(s.deliveries, func(name string, _ Delivery) bool { return s.receivers.Get(name) == nil })
+	maps.DeleteFunc(into, func(name string, _ Delivery) bool { return s.receivers.Get(name) == nil })
 }
 
 func (s *Service) round(ctx context.Context) {

@@ -65,7 +65,25 @@ func (f *Finding) Parameters(language string) map[string]string {
 	if f.Condition == ServiceShrunk {
 		all["threshold"] = wording(language).threshold(all["atMost"], all["below"])
 	}
+	if f.Condition == RolloutStopped {
+		all["stop"], all["reason"] = wording(language).guardAction(all["stop"]), wording(language).guardReason(all["reason"])
+	}
 	return all
+}
+
+func (w wording) guardAction(action string) string {
+	if action == "hold" {
+		return w.of("paused", "暂停")
+	}
+	return w.of("rolled back", "回滚")
+}
+
+// guardReason describes the reason of a guard, which is "unhealthy" or the condition of an alarm.
+func (w wording) guardReason(reason string) string {
+	if reason == "unhealthy" {
+		return w.of("the new version's instances were unhealthy or gone", "新版本的实例不健康或已下线")
+	}
+	return fmt.Sprintf(w.of("the alarm \"%s\" fired", "触发了“%s”告警"), conditionOf(reason).Title.In(string(w)))
 }
 
 // threshold is empty for the finding of an earlier release, which has neither percentage.
@@ -93,6 +111,8 @@ func (c *Cause) link(console string) string {
 		return in + "/drafts/" + url.PathEscape(s.Name)
 	case c.Condition == ServiceShrunk:
 		return in + "/services/" + url.PathEscape(s.Group) + "/" + url.PathEscape(s.Name)
+	case c.Condition == RolloutStopped:
+		return in + "/services/" + url.PathEscape(s.Group) + "/" + url.PathEscape(s.Name) + "?tab=traffic"
 	default:
 		return ""
 	}

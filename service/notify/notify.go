@@ -108,6 +108,9 @@ type Message struct {
 	Title  string `json:"title"`
 	Text   string `json:"text"`
 	Alarms any    `json:"alarms"`
+
+	Changes        any `json:"changes,omitempty"`
+	OmittedChanges int `json:"omittedChanges,omitempty"` // the number of changes that exceed the limit of Changes
 }
 
 // Sender sends messages to the networks that its rule allows.

@@ -156,3 +156,11 @@ test('the time machine submits chosen rows, and a config undoes its last change'
   await page.getByRole('row', { name: /free\.yaml.*other/ }).waitFor();
   await done(page);
 });
+
+test('the link of a change notification opens the diff', { skip }, async () => {
+  for (const text of ['size: small', 'size: large']) await on.to.post('v1/cs/configs', { ...config('linked.yaml', 'other'), content: text });
+  const [{ id, at: time }] = JSON.parse(await on.to.get('v3/console/ext/timeline', { name: 'linked.yaml' })).data.items;
+  const page = await enter('nacos', `/changes?from=${time - 1000}&name=linked.yaml&ns=other&open=${id}&to=${time + 1000}`);
+  await page.getByText('large').first().waitFor();
+  await done(page);
+});

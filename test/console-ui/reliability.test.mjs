@@ -68,8 +68,10 @@ test('a receiver is added, edited and tested, and an alarm silenced', { skip }, 
   await click('Save');
   await click('Edit');
   await dialog.getByLabel('Teams').fill('Checkout');
+  await dialog.getByRole('checkbox', { name: 'Traffic and intentions' }).click();
   await click('Save');
   await page.getByText('Checkout').waitFor();
+  await page.getByRole('definition').getByText('Traffic and intentions').waitFor();
   await click('Send test');
   await page.getByText('Delivered').waitFor();
   assert.deepEqual([...paths], ['/send?access_token=abc&sign&timestamp']);

@@ -66,6 +66,9 @@ interface Delivery {
   error?: string;
 }
 
+export const changeKinds = ['configs', 'instances', 'services', 'traffic', 'approvals', 'dns', 'access', 'alarms', 'server'] as const;
+export type ChangeKind = (typeof changeKinds)[number];
+
 export interface Receiver {
   name: string;
   type: 'webhook' | 'dingtalk' | 'wecom' | 'feishu' | 'slack' | 'mail';
@@ -79,6 +82,8 @@ export interface Receiver {
   conditions?: Condition[];
   namespaces?: string[];
   teams?: string[];
+  noAlarms?: boolean;
+  changes?: ChangeKind[];
   lastDelivery?: Delivery;
 }
 

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Pencil, Send, Trash2 } from 'lucide-react';
 import { useState } from 'react';
-import { alarmsKey, deleteReceiver, receiversQuery, saveReceiver, testReceiver, type Condition, type Receiver } from '../../api/reliability';
+import { alarmsKey, changeKinds, deleteReceiver, receiversQuery, saveReceiver, testReceiver, type ChangeKind, type Condition, type Receiver } from '../../api/reliability';
 import { teamsQuery } from '../../api/teams';
 import { useAct } from '../../app/mutate';
 import { useT } from '../../i18n';
@@ -32,11 +32,13 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
   const conditions = Object.keys(titles);
   const [some, setChosen] = useState<readonly Condition[] | undefined>(old?.conditions);
   const chosen = some ?? conditions;
+  const [alarms, setAlarms] = useState(!old?.noAlarms);
+  const [changes, setChanges] = useState<readonly ChangeKind[]>(old?.changes ?? []);
   const mail = draft.type === 'mail';
   const signs = draft.type !== 'wecom' && draft.type !== 'slack';
-  const run = () => saveReceiver({ ...draft, ...(!mail && { user: '', from: '', to: '' }), ...(!signs && { secret: '' }), conditions: chosen.length < conditions.length ? chosen.join() : '' });
+  const run = () => saveReceiver({ ...draft, ...(!mail && { user: '', from: '', to: '' }), ...(!signs && { secret: '' }), conditions: chosen.length < conditions.length ? chosen.join() : '', alarms: String(alarms), changes: changes.join() });
   const act = useAct({ run, done: t.common.saved, stale: [alarmsKey, teamsQuery.queryKey], then: onClose, fail: () => true });
-  const incomplete = !draft.name.trim() || !(old || draft.secretUrl) || !chosen.length;
+  const incomplete = !draft.name.trim() || !(old || draft.secretUrl) || !(alarms ? chosen : changes).length;
   const taken = !old && others?.some((one) => one.name === draft.name.trim());
   const all = { placeholder: t.common.all };
   return (
@@ -52,9 +54,15 @@ export function ReceiverForm({ old, onClose }: { old?: Receiver; onClose: () => 
       {mail && line('to', words.to, t.cards.commas)}
       <fieldset className="grid gap-2 sm:grid-cols-2">
         <legend className="mb-2 text-xs font-medium text-fg-2">{words.title}</legend>
-        {conditions.map((one) => <Checkbox key={one} label={titles[one] ?? one} checked={chosen.includes(one)} onChange={(on) => setChosen(conditions.filter((other) => (other === one ? on : chosen.includes(other))))} />)}
+        <div className="sm:col-span-2"><Checkbox label={words.sendAlarms} checked={alarms} onChange={setAlarms} /></div>
+        {alarms && conditions.map((one) => <Checkbox key={one} label={titles[one] ?? one} checked={chosen.includes(one)} onChange={(on) => setChosen(conditions.filter((other) => (other === one ? on : chosen.includes(other))))} />)}
       </fieldset>
-      {chosen.includes('service_shrunk') && <p className="text-xs text-fg-2">{t.teams.threshold(titles.service_shrunk ?? '')}</p>}
+      {alarms && chosen.includes('service_shrunk') && <p className="text-xs text-fg-2">{t.teams.threshold(titles.service_shrunk ?? '')}</p>}
+      <fieldset className="grid gap-2 sm:grid-cols-3">
+        <legend className="mb-2 text-xs font-medium text-fg-2">{words.changes}</legend>
+        {changeKinds.map((one) => <Checkbox key={one} label={words.changeKinds[one]} checked={changes.includes(one)} onChange={(on) => setChanges(changeKinds.filter((other) => (other === one ? on : changes.includes(other))))} />)}
+      </fieldset>
+      {changes.length > 0 && <p className="text-xs text-fg-2">{words.changesHint}</p>}
       <div className="grid gap-3 sm:grid-cols-2">
         {line('namespaces', t.nav.namespaces, words.namespacesHint, all)}
         {line('teams', words.teams, words.teamsHint, all)}
@@ -87,7 +95,8 @@ function ReceiverCard({ receiver }: { receiver: Receiver }) {
       <Facts
         items={[
           [words.to, joined(receiver.to) || receiver.origin],
-          [words.title, joined(receiver.conditions?.map((one) => titles[one] ?? one)) || t.common.all],
+          [words.title, receiver.noAlarms ? words.noAlarmsSent : joined(receiver.conditions?.map((one) => titles[one] ?? one)) || t.common.all],
+          receiver.changes && [words.changes, joined(receiver.changes.map((one) => words.changeKinds[one] ?? one))],
           receiver.namespaces && [t.nav.namespaces, joined(receiver.namespaces)],
           receiver.teams && [words.teams, joined(receiver.teams)],
           [words.last, last && <><State level={last.error ? 'bad' : 'ok'}>{last.error ? words.failed : words.delivered}</State> <Time at={last.at} /><div className="text-xs text-bad">{last.error}</div></>],

@@ -3,6 +3,7 @@ import { Link } from '@tanstack/react-router';
 import { ChevronRight, History, Undo2 } from 'lucide-react';
 import { Fragment, useState, type ReactNode } from 'react';
 import { changesKey, listChanges, type Asked, type ChangeEvent } from '../../api/changes';
+import { useAddress } from '../../app/query';
 import { may, mayGlobal, owns, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
@@ -47,7 +48,10 @@ interface LineProps {
 function Line({ row, compact, everywhere, box, onUndo }: LineProps) {
   const t = useT();
   const words = t.changes;
-  const [open, setOpen] = useState(false);
+  const [search] = useAddress();
+  const [toggled, setOpen] = useState<boolean>();
+  // The link in a change notification names the event to expand.
+  const open = toggled ?? [...row.events, ...row.configs].some((event) => event.id === search.open);
   const { at, subject, note, approver, call } = row.head;
   const text = summary(row, words);
   const undid = note === 'undo' || call?.endsWith('/timeline/undo');

@@ -1,0 +1,209 @@
+package alarm
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/doctable"
+	"github.com/pharos-registry/pharos/service/notify"
+)
+
+// The leader sends change notifications. There is no queue: each receiver has a position in the change
+// history, which is stored as a record after a delivery succeeds. Delivery is therefore at least once.
+const (
+	changePoll = 2 * time.Second
+	// changeMaxWait limits how long a notification waits for the history to stop growing. The wait
+	// keeps a bulk change in one notification.
+	changeMaxWait = 30 * time.Second
+	// changeInterval is the minimum time between two change notifications to a receiver. Together with
+	// alarms, a receiver gets at most 8 notifications a minute. Chat bots allow 20.
+	changeInterval = 10 * time.Second
+	// checkpointInterval is how often a position is stored if it has only skipped unwanted changes.
+	checkpointInterval = time.Minute
+	storageTimeout     = 10 * time.Second
+)
+
+// progress records which changes a receiver has been notified of.
+type progress struct {
+	Start    json.RawMessage `json:"start"` // identifies the subscription; see Receiver.ChangesStart
+	Position json.RawMessage `json:"position"`
+	Sent     int64           `json:"sent,omitempty"` // the last successful delivery, in unix ms
+}
+
+// subscriber is the leader's state for one receiver.
+type subscriber struct {
+	busy atomic.Bool // the goroutine that sets it owns the other fields
+
+	progress     progress
+	unsaved      bool
+	saveAt       time.Time
+	readAt       time.Time // the earliest time of the next read
+	version      string    // of the history, when it was last read completely
+	pendingSince time.Time // when the history first differed from version
+}
+
+// NotifyChanges sets the source of change notifications, and returns the loop that sends them while
+// this node leads. Call it before the node serves.
+func (s *Service) NotifyChanges(source ChangeSource, leads func() bool, elected func() <-chan struct{}) func(context.Context) error {
+	s.changes = source
+	loop := service.LeaderLoop{Name: "send change notifications", Leads: leads, Elected: elected, Every: changePoll, Log: s.o.Log}
+	return func(ctx context.Context) error { return loop.Run(ctx, s.followChanges) }
+}
+
+// followChanges runs for one term of leadership. Each receiver is served by its own goroutine, so a
+// slow receiver does not delay the others.
+func (s *Service) followChanges(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	tick := time.NewTicker(changePoll)
+	defer tick.Stop()
+	subscribers, previous := map[string]*subscriber{}, ""
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		s.removeUnsubscribed(ctx, subscribers)
+		currentVersion := sync.OnceValue(func() string { return s.historyVersion(ctx) })
+		last := previous
+		for _, record := range s.receivers.Records {
+			r := record.Value
+			if len(r.Changes) == 0 {
+				continue
+			}
+			if subscribers[r.Name] == nil {
+				subscribers[r.Name] = &subscriber{}
+			}
+			sub, version := subscribers[r.Name], currentVersion()
+			previous = version
+			if sub.busy.CompareAndSwap(false, true) {
+				wg.Go(func() { s.serve(ctx, r, sub, version, version == last) })
+			}
+		}
+	}
+}
+
+func (s *Service) historyVersion(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, changePoll)
+	defer cancel()
+	return s.changes.Version(ctx)
+}
+
+// removeUnsubscribed discards the state of receivers that were deleted or no longer subscribe.
+func (s *Service) removeUnsubscribed(ctx context.Context, subscribers map[string]*subscriber) {
+	unsubscribed := func(name string) bool {
+		r := s.receivers.Get(name)
+		return r == nil || len(r.Changes) == 0
+	}
+	for name, sub := range subscribers {
+		if unsubscribed(name) && !sub.busy.Load() {
+			delete(subscribers, name)
+		}
+	}
+	for key := range s.positions.Records {
+		if unsubscribed(key.Name) {
+			ctx, cancel := context.WithTimeout(ctx, changePoll)
+			_ = s.positions.Remove(ctx, key.Name) // the next poll tries again
+			cancel()
+		}
+	}
+}
+
+// serve does what is due for one receiver. Quiet reports that the history has not grown since the last poll.
+func (s *Service) serve(ctx context.Context, r *Receiver, sub *subscriber, version string, quiet bool) {
+	defer sub.busy.Store(false)
+	err := s.loadProgress(ctx, r, sub)
+	if err == nil && sub.due(version, quiet) {
+		err = s.sendChanges(ctx, r, sub, version)
+	}
+	if err = errors.Join(err, s.saveProgress(ctx, r.Name, sub)); err != nil && ctx.Err() == nil {
+		s.o.Log.Warn("failed to process change notifications; will retry", "receiver", r.Name, "error", err)
+	}
+}
+
+func (sub *subscriber) due(version string, quiet bool) bool {
+	if version == sub.version {
+		return false
+	}
+	if sub.pendingSince.IsZero() {
+		sub.pendingSince = time.Now()
+	}
+	return !time.Now().Before(sub.readAt) && (quiet || time.Since(sub.pendingSince) >= changeMaxWait)
+}
+
+// loadProgress reads the stored position at the start of a term or of a subscription.
+func (s *Service) loadProgress(ctx context.Context, r *Receiver, sub *subscriber) error {
+	if sub.progress.Start != nil && bytes.Equal(sub.progress.Start, r.ChangesStart) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, storageTimeout)
+	defer cancel()
+	stored, err := s.positions.Latest(ctx, doctable.Ref{Key: doctable.Key{Name: r.Name}})
+	if err != nil {
+		return err
+	}
+	sub.progress, sub.version, sub.unsaved = progress{Start: r.ChangesStart, Position: r.ChangesStart}, "", false
+	if p := stored.Value; p != nil && bytes.Equal(p.Start, r.ChangesStart) {
+		sub.progress, sub.readAt = *p, time.Now().Add(min(changeInterval, changeInterval-age(p.Sent)))
+	}
+	return nil
+}
+
+func (s *Service) sendChanges(ctx context.Context, r *Receiver, sub *subscriber, version string) error {
+	reading, cancel := context.WithTimeout(ctx, storageTimeout)
+	defer cancel()
+	sub.readAt = time.Now().Add(groupInterval) // the retry delay, unless this attempt succeeds
+	batch, err := s.changes.Read(reading, r, sub.progress.Position)
+	if err != nil {
+		return err
+	}
+	if len(batch.Changes) > 0 && !s.deliverChanges(ctx, r, batch.Changes) {
+		return nil
+	}
+	sub.unsaved = sub.unsaved || !bytes.Equal(sub.progress.Position, batch.Next)
+	sub.progress.Position, sub.version, sub.pendingSince, sub.readAt = batch.Next, version, time.Time{}, time.Time{}
+	if batch.Incomplete {
+		sub.version, sub.readAt = "", time.Now().Add(changeInterval)
+	}
+	if len(batch.Changes) > 0 {
+		sub.progress.Sent, sub.saveAt, sub.readAt = time.Now().UnixMilli(), time.Time{}, time.Now().Add(changeInterval)
+	}
+	return nil
+}
+
+// deliverChanges makes one attempt, and reports whether the notification arrived.
+func (s *Service) deliverChanges(ctx context.Context, r *Receiver, changes []Change) bool {
+	err := s.o.Send(ctx, &r.Target, wording(r.Language).changeMessage(changes, s.o.Peers.Self(), s.o.Console, r.MaxText()))
+	if err != nil && ctx.Err() != nil { // the term has ended, which is not the receiver's failure
+		return false
+	}
+	d := Delivery{At: time.Now().UnixMilli()}
+	if err != nil {
+		d.Error = err.Error()
+		s.o.Log.Warn("failed to send change notification", "receiver", r.Name, "error", err)
+	}
+	s.learn(&status{ChangeDeliveries: map[string]Delivery{r.Name: d}})
+	return err == nil || errors.Is(err, notify.ErrPartial)
+}
+
+// saveProgress stores the position even if the term has just ended, to prevent a duplicate. The write
+// has no audit.Act, so it is not in the change history.
+func (s *Service) saveProgress(ctx context.Context, name string, sub *subscriber) error {
+	if !sub.unsaved || time.Now().Before(sub.saveAt) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changePoll)
+	defer cancel()
+	err := s.positions.Update(ctx, name, func(*progress) (*progress, error) { return new(sub.progress), nil })
+	if err == nil {
+		sub.unsaved, sub.saveAt = false, time.Now().Add(checkpointInterval)
+	}
+	return err
+}

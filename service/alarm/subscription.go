@@ -1,0 +1,81 @@
+package alarm
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+// ChangeKinds returns the kinds of changes that a receiver can subscribe to.
+func ChangeKinds() []string {
+	return []string{"configs", "instances", "services", "traffic", "approvals", "dns", "access", "alarms", "server"}
+}
+
+// ChangeSource reads the change history for subscribed receivers. A position is a JSON value that
+// only the source interprets. It must be valid on every node.
+type ChangeSource interface {
+	// End returns the position after all existing changes.
+	End(ctx context.Context) (json.RawMessage, error)
+	// Version returns a value that changes when the history grows. It must be cheap.
+	Version(ctx context.Context) string
+	// Read returns the changes after a position that the receiver may get, oldest first.
+	Read(ctx context.Context, r *Receiver, position json.RawMessage) (ChangeBatch, error)
+}
+
+// ChangeBatch is the result of ChangeSource.Read.
+type ChangeBatch struct {
+	Changes    []Change
+	Next       json.RawMessage // the position after Changes
+	Incomplete bool            // more changes may follow even if the version stays the same
+}
+
+// SubscriptionUpdate changes what a receiver subscribes to. A nil field keeps its stored value.
+type SubscriptionUpdate struct {
+	Changes *[]string // see ChangeKinds; an empty list unsubscribes
+	Alarms  *bool
+	By      auth.Viewer
+}
+
+// start validates the update. If it subscribes to changes, start returns the position at which a new
+// subscription begins.
+func (u *SubscriptionUpdate) start(ctx context.Context, source ChangeSource) (position json.RawMessage, _ error) {
+	if u.Changes == nil || len(*u.Changes) == 0 {
+		return position, nil
+	}
+	if i := slices.IndexFunc(*u.Changes, func(kind string) bool { return !slices.Contains(ChangeKinds(), kind) }); i >= 0 {
+		return nil, service.Errorf(service.BadParam, "unknown kind of change %q; valid kinds are %s", oneLine((*u.Changes)[i]), strings.Join(ChangeKinds(), ", "))
+	}
+	if source == nil {
+		return nil, service.Errorf(service.Unavailable, "cannot subscribe to changes because this server has no change history")
+	}
+	return source.End(ctx)
+}
+
+// apply sets the subscription of next, which replaces old. Old is nil for a new receiver.
+func (u *SubscriptionUpdate) apply(next, old *Receiver, start json.RawMessage) error {
+	if old == nil {
+		old = &Receiver{}
+	}
+	next.Changes, next.ChangesStart, next.NoAlarms = old.Changes, old.ChangesStart, old.NoAlarms
+	if u.Changes != nil {
+		next.Changes = slices.DeleteFunc(ChangeKinds(), func(kind string) bool { return !slices.Contains(*u.Changes, kind) })
+	}
+	if u.Alarms != nil {
+		next.NoAlarms = !*u.Alarms
+	}
+	switch subscribed := len(next.Changes) > 0; {
+	case !subscribed && next.NoAlarms:
+		return service.Errorf(service.BadParam, "the receiver would get neither alarms nor changes; enable alarms, or subscribe to a kind of change")
+	case !subscribed:
+		next.Changes, next.ChangesStart = nil, nil
+	case !u.By.Admin(): // any edit, such as a new URL or filter, could reveal changes to the caller
+		return service.Errorf(service.Forbidden, "only an administrator can save a receiver that subscribes to changes, because its notifications reveal the change history")
+	case len(old.Changes) == 0:
+		next.ChangesStart = start
+	}
+	return nil
+}

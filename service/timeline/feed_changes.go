@@ -1,0 +1,259 @@
+package timeline
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+)
+
+// timeRounding is how far an external database may round the time of a row, in milliseconds.
+const timeRounding = 1000
+
+// changeKind returns the one of alarm.ChangeKinds that an event belongs to, or "" if the event is never
+// reported. That applies to logins, to calls that store nothing, and to the timed steps of a rollout.
+func changeKind(e *Event) string {
+	if e.Action == called || e.Job == "split" || strings.HasPrefix(e.Job, "plan ") {
+		return ""
+	}
+	switch e.Subject.Kind {
+	case ofConfig, ofLabels, ofSet:
+		return "configs"
+	case ofInstance, ofHealth:
+		return "instances"
+	case ofService, ofCluster, "card", "objective":
+		return "services"
+	case "split", "plans", "intentions":
+		return "traffic"
+	case "draft", "reviewed namespace":
+		return "approvals"
+	case ofZone:
+		return "dns"
+	case ofUser, ofPassword, ofRole, ofPermission, "token", ofNamespace, ofProtection:
+		return "access"
+	case "receiver", "silence":
+		return "alarms"
+	case ofSwitch:
+		return "server"
+	}
+	return ""
+}
+
+// wants reports whether a receiver subscribes to an event. The receiver of a team gets only the events
+// that the team has permission to read.
+func (f *feed) wants(r *alarm.Receiver, e *Event) bool {
+	if e.Subject.Kind == "draft" { // only the decisions of users, not the progress of applying the request
+		if action, _ := describe(e); action == e.Action {
+			return false
+		}
+	}
+	subscribed := func(id string) bool { return slices.Contains(r.Namespaces, id) }
+	reads := func(team string) bool { return f.s.o.Auth.RoleAllows(team, f.s.resource(&e.Subject), auth.Read) }
+	return slices.Contains(r.Changes, changeKind(e)) &&
+		(len(r.Namespaces) == 0 || subscribed(e.Subject.Namespace) || slices.ContainsFunc(affectedNamespaces(e), subscribed)) &&
+		(len(r.Teams) == 0 || slices.ContainsFunc(r.Teams, reads))
+}
+
+// operation is the events that one request or job caused, of one kind and in one namespace.
+type operation struct {
+	events []*Event
+	set    *Event // the change set that wrote the events, if any
+	action string // overrides the action that the events imply
+}
+
+// operationKey identifies an operation. The config history does not record requests, but the rows of a
+// batch deletion have the same author and time.
+type operationKey struct {
+	kind, namespace, act string
+	user, address, note  string
+	at                   int64
+}
+
+func keyOf(e, set *Event) operationKey {
+	k := operationKey{kind: changeKind(e), namespace: e.Subject.Namespace}
+	if e.Release == "" || set != nil {
+		e = cmp.Or(set, e)
+		k.act = cmp.Or(e.Act, e.ID)
+	} else if k.act = e.ID; e.Action == deleted {
+		k.act, k.user, k.address, k.note, k.at = "", e.User, e.Address, e.Note, e.At
+	}
+	return k
+}
+
+// changesOf returns one change for each operation that a receiver subscribes to, oldest first.
+func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []*Event) []alarm.Change {
+	sets, byKey, published := setsOfRows(events, rows), map[operationKey]*operation{}, map[config.Key]*operation{}
+	var operations []*operation
+	for _, e := range slices.Concat(rows, events) {
+		if e.Subject.Kind == ofSet || !f.wants(r, e) {
+			continue
+		}
+		if op := published[e.Subject.config()]; op != nil && f.promotes(ctx, op, e) {
+			op.action = "rollout-promote"
+			delete(published, e.Subject.config())
+			continue
+		}
+		key := keyOf(e, sets[e])
+		if byKey[key] == nil {
+			byKey[key] = &operation{set: sets[e]}
+			operations = append(operations, byKey[key])
+		}
+		op := byKey[key]
+		if op.events = append(op.events, e); e.Release != "" && e.Subject.Part == "" && e.Action != deleted {
+			published[e.Subject.config()] = op
+		}
+	}
+	changes := make([]alarm.Change, len(operations))
+	for i, op := range operations {
+		changes[i] = op.change()
+	}
+	slices.SortStableFunc(changes, func(a, b alarm.Change) int { return cmp.Compare(a.At, b.At) })
+	return changes
+}
+
+// promotes reports whether e removes a rollout whose content op has just published to all clients.
+func (f *feed) promotes(ctx context.Context, op *operation, e *Event) bool {
+	publish := op.events[0]
+	if e.Release == "" || e.Subject.Part == "" || e.Action != deleted || len(op.events) > 1 || publish.User != e.User {
+		return false
+	}
+	nid, _ := strconv.ParseInt(publish.Release, 10, 64)
+	_, made, err := f.s.o.Config.MadeBy(ctx, nid)
+	return err == nil && made.After == replacedDigest(e)
+}
+
+// replacedDigest returns the digest of the version that a row of config history replaced.
+func replacedDigest(row *Event) string {
+	var before struct{ MD5 string }
+	if json.Unmarshal(row.Before, &before) != nil {
+		return config.ExpectAbsent
+	}
+	return before.MD5
+}
+
+// setsOfRows returns the change set that wrote each row. A set names its writes by config and replaced version.
+func setsOfRows(events, rows []*Event) map[*Event]*Event {
+	bySubject, sets := map[Subject][]*Event{}, map[*Event]*Event{}
+	for _, row := range slices.Backward(rows) {
+		bySubject[row.Subject] = append(bySubject[row.Subject], row)
+	}
+	for _, set := range slices.Backward(events) {
+		unclaimed := func(row *Event) bool { return sets[row] == nil && row.At <= set.At+timeRounding }
+		for _, m := range set.Configs {
+			candidates := bySubject[subject(ofConfig, set.Subject.Namespace, m.Group, m.DataID, m.Gray)]
+			if i := slices.IndexFunc(candidates, func(row *Event) bool { return unclaimed(row) && replacedDigest(row) == m.Before }); i >= 0 {
+				sets[candidates[i]] = set
+			}
+		}
+		// The event of a very large set lists only its first writes.
+		for i, unlisted := len(rows)-1, set.Count-len(set.Configs); i >= 0 && unlisted > 0; i-- {
+			if row := rows[i]; unclaimed(row) && row.Subject.Namespace == set.Subject.Namespace && row.User == set.User {
+				sets[row] = set
+				unlisted--
+			}
+		}
+	}
+	return sets
+}
+
+func (op *operation) change() alarm.Change {
+	first := op.events[0]
+	c := alarm.Change{
+		ID: first.ID, At: first.At, Kind: changeKind(first), Namespace: first.Subject.Namespace,
+		User: first.User, Address: first.Address, Approver: first.Approver, Note: first.Note,
+	}
+	c.Action, c.Percent = describe(first)
+	listed := map[Subject]bool{}
+	for _, e := range op.events {
+		if stable := (Subject{Subject: e.Subject.Subject}); listed[e.Subject] || e.Release != "" && listed[stable] {
+			continue // a config and its rollouts count once
+		}
+		listed[e.Subject] = true
+		c.Subjects = append(c.Subjects, alarm.ChangeSubject{Subject: e.Subject.Subject, Part: e.Subject.Part})
+		if action, _ := describe(e); action != c.Action {
+			c.Action = updated
+		}
+	}
+	if c.Count = len(c.Subjects); c.Count > 1 {
+		c.Percent = nil
+	}
+	if op.set != nil && slices.Contains([]string{"import", "clone", "apply", "replace", "copy", "restore", "promote", "undo"}, op.set.Subject.Name) {
+		c.Action = op.set.Subject.Name
+	}
+	c.Action, c.Link = cmp.Or(op.action, c.Action), op.route()
+	return c
+}
+
+// route returns the console route that shows the operation with its diff expanded.
+func (op *operation) route() string {
+	head := cmp.Or(op.set, op.events[len(op.events)-1])
+	q := url.Values{
+		"open": {head.ID},
+		"from": {strconv.FormatInt(min(op.events[0].At, head.At)-timeRounding, 10)},
+		"to":   {strconv.FormatInt(max(op.events[len(op.events)-1].At, head.At)+timeRounding, 10)},
+	}
+	if head.Subject.Namespace != "" {
+		q.Set("ns", head.Subject.Namespace)
+	}
+	if head.Release != "" && len(op.events) == 1 { // other changes of the same second could fill the first page
+		q.Set("name", head.Subject.Name)
+	}
+	return "/changes?" + strings.ReplaceAll(q.Encode(), "+", "%20")
+}
+
+// describe returns the action of an event and, for a service rollout, the percentage of its new version.
+func describe(e *Event) (action string, percent *float64) {
+	var before, after struct {
+		State   string
+		Enabled bool
+	}
+	_, _ = json.Unmarshal(e.Before, &before), json.Unmarshal(e.After, &after) // a missing state has zero values
+	switch kind := e.Subject.Kind; {
+	case kind == "split":
+		return describeRollout(e)
+	case kind == ofConfig && e.Subject.Part != "":
+		action = map[string]string{created: "rollout-start", updated: "rollout-update", deleted: "rollout-abort"}[e.Action]
+	case kind == ofConfig && e.Action == updated:
+		action = "publish"
+	case kind == ofLabels:
+		action = "metadata"
+	case kind == ofInstance && e.Action == updated && before.Enabled != after.Enabled:
+		action = map[bool]string{true: "enable", false: "disable"}[after.Enabled]
+	case kind == "draft":
+		action = map[string]string{"open": "submit", "approved": "approve", "rejected": "reject", "withdrawn": "withdraw"}[after.State]
+	}
+	return cmp.Or(action, e.Action), nil
+}
+
+func describeRollout(e *Event) (action string, percent *float64) {
+	var before, after struct {
+		Instances string
+		Share     float64
+		Rise      *struct{ Target float64 }
+		Stopped   struct{ Act string }
+	}
+	_, _ = json.Unmarshal(e.Before, &before), json.Unmarshal(e.After, &after) // a missing state has zero values
+	if percent = &after.Share; after.Rise != nil {
+		percent = &after.Rise.Target
+	}
+	switch stopped := after.Stopped != before.Stopped; {
+	case e.Action == deleted:
+		return "rollout-end", nil
+	case stopped && after.Stopped.Act == "back":
+		return "rollout-abort", nil
+	case stopped && after.Stopped.Act == "hold":
+		return "rollout-pause", percent
+	case after.Instances != before.Instances:
+		return "rollout-start", percent
+	case after.Share == 100 && before.Share < 100:
+		return "rollout-promote", nil
+	}
+	return "rollout-update", percent
+}
