@@ -87,6 +87,7 @@ test-long: coredns ## run the extended tests: more storage types, seeds, themes 
 	scripts/bench/run -seconds 1 -rounds 1 -n 200 -hold 1s million join growth storms
 	$(MAKE) e2e
 	$(MAKE) integrations PRODUCTS=ci
+	$(MAKE) integrations PRODUCTS=parsers
 	$(MAKE) integrations-prepare PRODUCTS=rules-sentinel
 	$(MAKE) e2e-ui FILES=2
 	$(MAKE) sso-dex
@@ -182,7 +183,7 @@ e2e: ## test the Java, Go, Node.js and Python SDKs against the server
 	PHAROS_SDK=1 ALONE_INTERFACE=eth0 $(ALONE) go test ./test/sdk -count=1 -v -timeout 20m
 
 integrations: integrations-prepare ## test PRODUCTS (all, ci or a list of IDs) through failures of one and three nodes; "all" regenerates the compatibility page
-	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS)$$' -count=1 $(if $(CI),,-v) -timeout 40m
+	PHAROS_PRODUCTS=$(PRODUCTS) ALONE_INTERFACE=eth0 $(ALONE) go test ./test/integrations -run '^Test(Products|Examples|JavaOverTLS|Parsers)$$' -count=1 $(if $(CI),,-v) -timeout 40m
 
 integrations-prepare: modules ## download and build PRODUCTS without testing them
 	PHAROS_PRODUCTS=$(PRODUCTS) go test ./test/integrations -run '^TestPrepare$$' -count=1 -v -timeout 60m

@@ -55,11 +55,27 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, was, next Acc
 			return func(ctx context.Context, by config.Author) error { return s.Remove(ctx, c.Ref, c.Expect, by) }, nil
 		}
 	}
-	if err != nil || reflect.DeepEqual(before, after) {
+	if err != nil {
 		return nil, err
 	}
-	if d, err := s.Preview(ctx, c); err != nil || len(d.Problems) > 0 { // the cause may quote a secret
-		return nil, service.Wrap(service.BadParam, err, k.DataID+" contains invalid rules; fix it on the console's Rules page first")
+	// A config that already has the rule is rewritten if it has problems, such as a comment that
+	// keeps clients from loading it.
+	unchanged := reflect.DeepEqual(before, after)
+	if unchanged && (len(r.Problems) == 0 || len(next.Callers) == 0) {
+		return nil, nil
+	}
+	return s.prepareCommit(ctx, c, unchanged)
+}
+
+// prepareCommit checks a change. An optional change is skipped if the rule would still have problems.
+func (s *Service) prepareCommit(ctx context.Context, c Change, optional bool) (Commit, error) {
+	dropZeroWeights(c.Value)
+	switch d, err := s.Preview(ctx, c); {
+	case err == nil && len(d.Problems) == 0:
+	case optional:
+		return nil, ctx.Err()
+	default: // the cause may quote a secret
+		return nil, service.Wrap(service.BadParam, err, c.Key.DataID+" contains invalid rules; fix it on the console's Rules page first")
 	}
 	return func(ctx context.Context, by config.Author) error {
 		_, err := s.Publish(ctx, c, by)

@@ -23,6 +23,7 @@ type place struct {
 	path     string
 	target   string // the data id without the kind's suffix
 	root     any
+	parser   parser
 	problems *[]Problem
 }
 
@@ -44,7 +45,7 @@ func (p place) add(problem Problem) {
 
 func validate(f Field, target string, v any) []Problem {
 	problems := []Problem{}
-	place{target: target, root: v, problems: &problems}.value(f, v)
+	place{target: target, root: v, parser: f.parser, problems: &problems}.value(f, v)
 	return problems
 }
 
@@ -56,6 +57,9 @@ func (p place) value(f Field, v any) {
 		}
 		return
 	}
+	if p.parser == springBinder && hasPlaceholder(v) && f.Type != Text && f.Short == nil {
+		return
+	}
 	if isText && f.Short != nil {
 		p.value(*f.Short, v)
 		return
@@ -64,15 +68,35 @@ func (p place) value(f Field, v any) {
 		p.add(Problem{p.path, "type", string(f.Type), f.Type.instead(v)})
 		return
 	}
-	p.bounds(f, v)
-	for _, c := range f.active(v) {
-		p.in(c.Name).value(c, member(v, c.Name))
+	if p.parser.misspelledInteger(f, v) {
+		p.fail("digits", "must be written as plain digits, without quotes")
 	}
+	p.bounds(f, v)
+	p.fields(f, v)
 	for i, item := range items(v) {
 		p.item(i).value(*f.Item, item)
 	}
 	if f.check != nil {
 		f.check(p, v)
+	}
+}
+
+// fields validates the members of an object.
+func (p place) fields(f Field, v any) {
+	for _, c := range f.active(v) {
+		x, given := members(v)[c.Name]
+		if given && x == nil && p.parser.misreadsNull(c) {
+			p.in(c.Name).fail("null", "must not be null, which Spring applications reject or read as 0 or false; omit the field to use its default")
+		}
+		p.in(c.Name).value(c, x)
+	}
+	if p.parser != sentinelParser {
+		return
+	}
+	for _, c := range f.ignoredFields(v) {
+		if !c.convertible(member(v, c.Name)) {
+			p.in(c.Name).fail("unused", "has the wrong type, so clients cannot load the rule; remove the field, which this rule does not use")
+		}
 	}
 }
 

@@ -27,7 +27,14 @@ func TestProblems(t *testing.T) {
 		{"a.condition-router", "{'key':'a','configVersion':'v3.1','conditions':['=> a=1']}", "/conditions/0 type"},
 		{"a.B:1:g.configurators", "{'key':'a.B:1:g','configs':[{'parameters':{'a':'1&2'}}]}", "/scope required, /key key, /configs/0/side required, /configs/0/parameters parameter"},
 		{"a.script-router", "{'key':'a','script':'x'}", "/enabled required"},
-		{"edge", "[{'id':'a','uri':'orders:80','predicates':['Path']},{'id':'a','uri':'lb://a_b'}]", "/0/uri uri, /0/predicates/0 syntax, /1/uri uri, /1/predicates required, /1/id duplicate"},
+		{"edge", "[{'id':'a','uri':'orders:80','predicates':['Path']},{'id':'a','uri':'lb://a_b'}]", "/0/uri uri, /0/predicates/0 syntax, /1/uri uri, /1/predicates required"},
+		{"edge", "[{'uri':'lb://a','order':'${o:1}','predicates':'${p}'},'${route}']", ""},
+		{"edge", "[{'uri':'lb://a','order':null,'predicates':['Path=/']}]", "/0/order null"},
+		{"a-system-rules", "[{'qps':100,'avgRt':null}]", "/0/avgRt null"},
+		{"a-flow-rules", "[{'resource':'r','count':1,'grade':null,'strategy':null,'limitApp':null}]", "/0/grade null"},
+		{"a-flow-rules", "[{'resource':'r','count':1,'warmUpPeriodSec':'soon'}]", "/0/warmUpPeriodSec unused"},
+		{"a-degrade-rules", "[{'resource':'r','count':1,'timeWindow':'5.0'}]", "/0/timeWindow digits"},
+		{"a.condition-router", "{'key':'a','configVersion':'v3.1','conditions':[{'to':[{'weight':1},{'weight':0}]},{'to':[{'weight':0}]}]}", "/conditions/0/to/1/weight zeroWeight"},
 	} {
 		k := kindFor(t, "", c[0], "spring.cloud.gateway.routes: []")
 		got := validate(k.Root, k.target(c[0]), value(t, c[1]))

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 // Lists are required: on an empty one Dubbo 3.3 may keep the rule that it had.
 
 func dubbo(id, suffix, target string, root Field, start record) *Kind {
-	k := &Kind{ID: "dubbo-" + id, Product: "Dubbo", Group: "dubbo", Suffixes: []string{suffix}, Target: target, Format: formatYAML, Root: root}
+	k := &Kind{ID: "dubbo-" + id, Product: "Dubbo", Group: "dubbo", Suffixes: []string{suffix}, Target: target, Format: formatYAML, Root: root.readBy(dubboParser)}
 	if root.Type == Object {
 		k.start = func(name string) any {
 			scope, key := scopeOf(name)
@@ -27,8 +28,8 @@ func dubbo(id, suffix, target string, root Field, start record) *Kind {
 
 func dubboKinds() []*Kind {
 	script := object("rule",
-		text("configVersion").advanced(), ruleKey(), flag("enabled", false).required(), flag("force", false),
-		text("type").as("language").or("javascript"), field("script", Code).required(),
+		configVersion(), ruleKey(), flag("enabled", false).required(), flag("force", false), priority(),
+		text("type").exactType().as("language").or("javascript"), field("script", Code).exactType().required(),
 	)
 	return []*Kind{
 		dubbo("tag", ".tag-router", "application", tagRule(), nil),
@@ -50,7 +51,22 @@ func scopeOf(target string) (scope, key string) {
 	return "service", strings.Trim(parts[2]+"/"+parts[0]+":"+parts[1], "/:")
 }
 
-func ruleKey() Field { return text("key").as("ruleKey").required().advanced() }
+func configVersion() Field { return text("configVersion").exactType().advanced() }
+
+func priority() Field { return integer("priority", math.MinInt32).advanced() }
+
+// labels is a mapping that Dubbo converts to strings.
+func labels(name string) Field {
+	return field(name, Map).checked(func(at place, v any) {
+		for _, key := range slices.Sorted(maps.Keys(members(v))) {
+			if x := member(v, key); x == nil || !Text.holds(x) {
+				at.fail("label", "must have a single value for label", key)
+			}
+		}
+	})
+}
+
+func ruleKey() Field { return text("key").as("ruleKey").exactType().required().advanced() }
 
 func ruleScope() Field {
 	return oneOf("scope", "application", "service").advanced().checked(func(at place, v any) {
@@ -82,12 +98,12 @@ func checkMatch(at place, v any) {
 }
 
 func tagRule() Field {
-	tag := object("tag", text("name").required().like("gray"), paramMatches("match").checked(checkMatch), addresses("addresses")).checked(func(at place, v any) {
+	tag := object("tag", text("name").exactType().required().like("gray"), paramMatches("match").checked(checkMatch), addresses("addresses")).checked(func(at place, v any) {
 		if (len(items(member(v, "match"))) == 0) == (len(items(member(v, "addresses"))) == 0) {
 			at.fail("either", "must have either match or addresses, but not both")
 		}
 	})
-	return object("rule", text("configVersion").advanced(), ruleKey(), flag("enabled", true), flag("force", false),
+	return object("rule", configVersion(), ruleKey(), flag("enabled", true), flag("force", false), priority(),
 		list("tags", tag).required().checked(unique("name")))
 }
 
@@ -106,13 +122,40 @@ func conditionRule() Field {
 	}
 	weighted := object("route",
 		object("from", expression("match", "method=get,list & zone=a")),
-		list("to", object("destination", expression("match", "env=gray"), integer("weight", 0).or(100))),
+		list("to", object("destination", expression("match", "env=gray"), integer("weight", 0).or(100))).checked(checkWeights),
 	)
 	return object("rule",
-		oneOf("configVersion", "v2.7", "v3.0", "v3.1").or("v2.7"), ruleScope(), ruleKey(), flag("enabled", true), flag("force", false), flag("runtime", true).advanced(),
+		oneOf("configVersion", "v2.7", "v3.0", "v3.1").or("v2.7"), ruleScope(), ruleKey(), flag("enabled", true), flag("force", false), priority(), flag("runtime", true).advanced(),
 		list("conditions", expression("condition", "method=get,list & zone=a => env!=gray")).required().when("configVersion", "v2.7", "v3.0"),
 		list("conditions", weighted).as("routes").required().when("configVersion", "v3.1"),
 	)
+}
+
+func hasZeroWeight(destination any) bool { return numberOr(destination, "weight", 1) == 0 }
+
+// checkWeights finds destinations that are meant to get no calls. Dubbo replaces a weight of 0
+// with 100 in a condition, and with 1 in a mesh rule.
+func checkWeights(at place, v any) {
+	for i, destination := range items(v) {
+		if len(items(v)) > 1 && hasZeroWeight(destination) {
+			at.item(i).in("weight").fail("zeroWeight", "must not be 0, because Dubbo still sends calls to such a destination; remove the destination instead")
+		}
+	}
+}
+
+// dropZeroWeights removes the destinations with a weight of 0 from a condition rule, so that presets
+// and intentions can edit a rule that has them. If all weights are 0, it removes only the weights.
+func dropZeroWeights(rule any) {
+	for _, condition := range items(member(rule, "conditions")) {
+		to := items(member(condition, "to"))
+		if rest := slices.DeleteFunc(slices.Clone(to), hasZeroWeight); len(rest) > 0 {
+			members(condition)["to"] = rest
+			continue
+		}
+		for _, destination := range to {
+			delete(members(destination), "weight")
+		}
+	}
 }
 
 func configuratorRule() Field {
@@ -130,7 +173,7 @@ func configuratorRule() Field {
 			at.fail("key", "must match the data ID; expected", want)
 		}
 	})
-	return object("rule", text("configVersion").advanced(), ruleScope().required(), key, flag("enabled", true), list("configs", override).required())
+	return object("rule", configVersion(), ruleScope().required(), key, flag("enabled", true), list("configs", override).required())
 }
 
 // checkParameters finds what breaks the URL into which Dubbo joins parameters without escaping them.
@@ -145,13 +188,13 @@ func checkParameters(at place, v any) {
 func meshRule() Field {
 	const version = "service.dubbo.apache.org/v1alpha1"
 	detail := object("route", text("name"),
-		list("match", object("condition", field("sourceLabels", Map), object("method", stringMatch("name_match").as("name")))),
-		list("route", object("destination", object("destination", text("host"), text("subset").required()).required(), integer("weight", 0))).as("to").required(),
+		list("match", object("condition", labels("sourceLabels"), object("method", stringMatch("name_match").as("name")))),
+		list("route", object("destination", object("destination", text("host"), text("subset").required()).required(), integer("weight", 0).exactType())).as("to").required().checked(checkWeights),
 	)
 	return object("rule",
 		text("apiVersion").as("configVersion").required().or(version).advanced(),
 		oneOf("kind", "DestinationRule", "VirtualService").required().or("DestinationRule"), field("metadata", Map).advanced(),
-		object("spec", text("host"), list("subsets", object("subset", text("name").required(), field("labels", Map))).required().checked(unique("name"))).
+		object("spec", text("host"), list("subsets", object("subset", text("name").required(), labels("labels"))).required().checked(unique("name"))).
 			as("instances").required().when("kind", "DestinationRule"),
 		object("spec", list("hosts", text("host")), list("dubbo", object("rule",
 			text("name"), list("services", stringMatch("interface")), list("routedetail", detail).as("routes").required(),

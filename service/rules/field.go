@@ -37,7 +37,10 @@ type Field struct {
 	Item     *Field   `json:"item,omitempty"`   // of a List
 	Short    *Field   `json:"short,omitempty"`  // the text that may stand for an Object
 
-	check func(at place, v any) // what the members above cannot express
+	check  func(at place, v any) // what the members above cannot express
+	expand func(string) any      // converts the one-line form of an Object
+	parser parser                // set on the root of a kind
+	cast   bool                  // see exactType
 }
 
 // Option is a value of a Choice. Without a label the console shows the value.
@@ -61,6 +64,8 @@ func flag(name string, assumed bool) Field { return field(name, Flag).or(assumed
 func integer(name string, least int64) Field {
 	return field(name, Integer).within(least, math.MaxInt32)
 }
+
+func long(name string, least int64) Field { return field(name, Integer).within(least, math.MaxInt64) }
 
 func number(name string, least int64) Field { return field(name, Number).within(least, math.MaxInt64) }
 

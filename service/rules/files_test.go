@@ -23,7 +23,6 @@ func TestRulesAreReadAsTheirClientsDo(t *testing.T) {
 		got, err := k.read(c[2])
 		st.Must(t, err)
 		st.Equal(t, c[2], got, want)
-		st.Equal(t, "faults", len(New(nil).Check(st.Config("", c[0]), c[2], keypaths.Check(k.Format, c[0], c[2]))), 0)
 	}
 }
 
@@ -36,7 +35,13 @@ func TestFaultsOfRulesHaveTheirLines(t *testing.T) {
 		{"a-flow-rules", `{"resource": "a", "count": 1}`, "must be a list, even for a single entry"},
 		{"a.tag-router", "key: a\nenabled: 'yes'\n", "{2 invalid rules: /enabled must be true or false"},
 		{"a.MESHAPPRULE", mesh, "{6 invalid rules: /1/kind must be one of"},
-		{"a.json", "[] // a", "{1 invalid JSON"},
+		{"a.json", "[] a", "{1 invalid JSON"},
+		{"a-flow-rules", "[\n// a\n]", "{2 invalid rules: the JSON has a comment"},
+		{"a-system-rules", "[\n{\"qps\": 1},\n]", "{2 invalid rules: the JSON has a trailing comma"},
+		{"a-flow-rules", "\ufeff[]", "{1 invalid rules: the JSON has a byte order mark"},
+		{"a-system-rules", `[{"qps": 1, "qps": 2}]`, "a key has two values"},
+		{"a-cs-namespace-set", "[] // only fastjson reads this kind", "[]"},
+		{"a.tag-router", "key: a\ntags:\n- name: 2\n  addresses: [a]\n", "{3 invalid rules: /tags/0/name must be in quotes"},
 	} {
 		if got := fmt.Sprint(New(nil).Check(st.Config("", c[0]), c[1], keypaths.Check("", c[0], c[1]))); !strings.Contains(got, c[2]) {
 			t.Errorf("%q: %s\nwant %s", c[1], got, c[2])

@@ -7,11 +7,13 @@ import (
 )
 
 func gatewayKinds() []*Kind {
-	routes := list("routes", object("route",
+	route := object("route",
 		text("id").like("orders"), text("uri").required().like("lb://orders").checked(checkURI), integer("order", math.MinInt32).or(0),
 		list("predicates", factory("predicate", "Path=/orders/**", true)).required(),
 		list("filters", factory("filter", "StripPrefix=1", false)), field("metadata", Map).advanced(),
-	)).checked(unique("id"))
+	)
+	route.expand = expandRoute
+	routes := list("routes", route).readBy(springBinder)
 	kind := func(id, path string) *Kind {
 		return &Kind{
 			ID: id, Product: "Spring Cloud Gateway", Group: "DEFAULT_GROUP", Suffixes: []string{".yaml", ".yml"}, Target: "application",
@@ -30,7 +32,7 @@ func gatewayKinds() []*Kind {
 func factory(name, example string, needsArgs bool) Field {
 	short := text(name).required().like(example).checked(func(at place, v any) {
 		called, _, hasArgs := strings.Cut(str(v), "=")
-		if !strings.HasPrefix(called, "${") && (called == "" || strings.ContainsAny(called, " /:,") || needsArgs && !hasArgs) {
+		if !strings.HasPrefix(called, "${") && (called == "" || javaNonString.MatchString(called) || strings.ContainsAny(called, " /:,") || needsArgs && !hasArgs) {
 			at.fail("syntax", "must look like", example)
 		}
 	})
@@ -40,7 +42,7 @@ func factory(name, example string, needsArgs bool) Field {
 }
 
 func checkURI(at place, v any) {
-	if strings.Contains(str(v), "${") { // Spring resolves it first
+	if hasPlaceholder(v) {
 		return
 	}
 	// To Java a name with an underscore is no host, and host:port has the scheme "host".

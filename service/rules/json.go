@@ -23,7 +23,7 @@ func ParseValue(content string) (any, error) {
 }
 
 // parseJSON returns the same tree as for YAML, which keeps the order of keys and the spelling of
-// numbers. Like Sentinel's fastjson, it passes over comments, trailing commas and a byte-order mark.
+// numbers. It skips comments, trailing commas and a byte order mark, which lenientJSON reports.
 func parseJSON(content string) (*yaml.Node, error) {
 	text, err := textfile.Text("", []byte(content))
 	if err != nil {

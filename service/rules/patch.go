@@ -128,7 +128,7 @@ func scalar(v any) *yaml.Node {
 	case string:
 		n.Tag = "!!str"
 		// Java reads YAML 1.1, in which these are booleans and 10:30 is a number.
-		if slices.Contains([]string{"yes", "no", "on", "off"}, strings.ToLower(v)) || strings.Trim(v, "0123456789:") == "" {
+		if slices.Contains([]string{"yes", "no", "on", "off"}, strings.ToLower(v)) || strings.Trim(v, "0123456789:") == "" || javaNonString.MatchString(v) {
 			n.Style = yaml.DoubleQuotedStyle
 		}
 	}

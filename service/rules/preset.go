@@ -101,6 +101,9 @@ func weightedCondition(condition string) record {
 	return record{"from": record{"match": strings.TrimSpace(from)}, "to": destinations}
 }
 
+// weightPerPercent is large because Dubbo gives the first destination one extra unit of weight.
+const weightPerPercent = 100
+
 // shift names both versions: to Dubbo a provider without the parameter does not match env!=gray either.
 func shift(rules, in any) (any, error) {
 	rule, prefix, percent := members(rules), word(in, "parameter")+"=", numberOr(in, "percent", 0)
@@ -112,16 +115,14 @@ func shift(rules, in any) (any, error) {
 	}
 	conditions, c := upsert(conditions, func(c any) bool {
 		to := items(member(c, "to"))
-		return word(member(c, "from"), "match") == "" && len(to) == 2 && strings.HasPrefix(word(to[0], "match"), prefix) && strings.HasPrefix(word(to[1], "match"), prefix)
+		shifted := len(to) == 2 || len(to) == 1 && numberOr(to[0], "weight", 0) == 100*weightPerPercent
+		return shifted && word(member(c, "from"), "match") == "" &&
+			!slices.ContainsFunc(to, func(d any) bool { return !strings.HasPrefix(word(d, "match"), prefix) })
 	})
-	// Dubbo gives the first destination one unit of weight too much: so units are small, and a weight of 0 is never first.
-	to := []any{
-		record{"match": prefix + word(in, "stable"), "weight": 100 * (100 - percent)},
-		record{"match": prefix + word(in, "canary"), "weight": 100 * percent},
-	}
-	if percent == 100 {
-		slices.Reverse(to)
-	}
+	to := slices.DeleteFunc([]any{
+		record{"match": prefix + word(in, "stable"), "weight": weightPerPercent * (100 - percent)},
+		record{"match": prefix + word(in, "canary"), "weight": weightPerPercent * percent},
+	}, hasZeroWeight)
 	c["from"], c["to"] = record{"match": ""}, to
 	rule["configVersion"], rule["conditions"] = "v3.1", conditions
 	return rule, nil

@@ -9,7 +9,7 @@ import (
 // rule with no more than a line in its own log.
 
 func sentinel(id string, root Field, suffixes ...string) *Kind {
-	return &Kind{ID: "sentinel-" + id, Product: "Sentinel", Group: "SENTINEL_GROUP", Suffixes: suffixes, Target: "application", Format: formatJSON, Root: root}
+	return &Kind{ID: "sentinel-" + id, Product: "Sentinel", Group: "SENTINEL_GROUP", Suffixes: suffixes, Target: "application", Format: formatJSON, Root: root.readBy(sentinelParser)}
 }
 
 func sentinelKinds() []*Kind {
@@ -31,7 +31,7 @@ func sentinelKinds() []*Kind {
 
 func clusterKinds() []*Kind {
 	port := integer("port", 1).within(1, math.MaxUint16).required().like("18730")
-	return []*Kind{
+	kinds := []*Kind{
 		sentinel("cluster-map", list("rules", object("tokenServer",
 			text("machineId").required().like("10.0.0.1@8719"), text("ip").as("address").required(), port,
 			list("clientSet", text("machineId").like("10.0.0.2@8719")),
@@ -44,6 +44,10 @@ func clusterKinds() []*Kind {
 		).checked(window("intervalMs")), "-cs-flow-config"),
 		sentinel("cluster-namespaces", list("applications", text("application")), "-cs-namespace-set"),
 	}
+	for _, k := range kinds {
+		k.Root.parser = fastjsonParser
+	}
+	return kinds
 }
 
 func resource() Field  { return text("resource").required().like("/orders") }
@@ -90,7 +94,7 @@ func checkRegex(at place, v any) {
 
 func clusterConfig(fallsBack bool) Field {
 	return object("clusterConfig",
-		field("flowId", Integer).within(1, math.MaxInt64).required(), numbered("thresholdType", "perInstance", "total"),
+		long("flowId", 1).required(), numbered("thresholdType", "perInstance", "total"),
 		flag("fallbackToLocalWhenFail", fallsBack), integer("windowIntervalMs", 1).as("statIntervalMs").or(1000), integer("sampleCount", 1).or(10),
 	).required().when("clusterMode", "true").advanced().checked(window("windowIntervalMs"))
 }
@@ -116,8 +120,8 @@ func degradeRule() Field {
 
 func systemRule() Field {
 	limits := []Field{ // -1 is no limit
-		number("qps", -1), integer("maxThread", -1).as("threads"), integer("avgRt", -1),
-		number("highestCpuUsage", -1).within(-1, 1), number("highestSystemLoad", -1),
+		number("qps", -1).or(-1), long("maxThread", -1).as("threads").or(-1), long("avgRt", -1).or(-1),
+		number("highestCpuUsage", -1).within(-1, 1).or(-1), number("highestSystemLoad", -1).or(-1),
 	}
 	return object("rule", limits...).checked(func(at place, v any) {
 		for _, f := range limits {
@@ -133,7 +137,7 @@ func pacing() Field { return numbered("controlBehavior", "reject", "", "queue").
 
 func paramRule() Field {
 	return object("rule",
-		resource(), integer("paramIdx", math.MinInt32).required().or(0), grade(), threshold(), integer("durationInSec", 1).or(1).when("grade", "1"), pacing(),
+		resource(), integer("paramIdx", math.MinInt32).required().or(0), grade(), threshold(), long("durationInSec", 1).or(1).when("grade", "1"), pacing(),
 		integer("burstCount", 0).as("burst").or(0).when("controlBehavior", "0"), integer("maxQueueingTimeMs", 0).or(0).when("controlBehavior", "2"),
 		list("paramFlowItemList", object("exception",
 			text("object").as("value").required(), text("classType").or("java.lang.String"), integer("count", 0).required(),
@@ -144,7 +148,7 @@ func paramRule() Field {
 
 func gatewayRule() Field {
 	return object("rule",
-		resource().like("orders"), numbered("resourceMode", "route", "apiName"), grade(), threshold(), integer("intervalSec", 1).as("durationInSec").or(1), pacing(),
+		resource().like("orders"), numbered("resourceMode", "route", "apiName"), grade(), threshold(), long("intervalSec", 1).as("durationInSec").or(1), pacing(),
 		integer("burst", 0).or(0).when("controlBehavior", "0"),
 		integer("maxQueueingTimeoutMs", 0).as("maxQueueingTimeMs").or(500).when("controlBehavior", "2"),
 		object("paramItem",

@@ -74,15 +74,15 @@ func (s *Service) Get(ctx context.Context, ref Ref) (*Rule, error) {
 }
 
 func (r *Rule) parse(target string) {
-	switch v, err := r.kind.read(r.Content); {
+	switch v, problems, err := r.kind.decode(r.Content); {
 	case err != nil:
 		r.Unreadable = err.Error()
 	case v == nil:
-		r.Value = r.kind.blank(target)
+		r.Value, r.Problems = r.kind.blank(target), append(r.Problems, problems...)
 	case !r.kind.Root.Type.holds(v):
 		r.Unreadable = "the content " + r.kind.Root.Type.instead(v)
 	default:
-		r.Value, r.Problems = v, validate(r.kind.Root, target, v)
+		r.Value, r.Problems = v, slices.Insert(validate(r.kind.Root, target, v), 0, problems...)
 	}
 }
 
@@ -151,7 +151,9 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 		if d.Value, err = preset.apply(r.Value, c.Value); err != nil {
 			return nil, err
 		}
+		dropZeroWeights(d.Value)
 	}
+	d.Value = r.kind.Root.parser.normalize(r.kind.Root, r.kind.shape(d.Value))
 	if mask.Holds(fmt.Sprint(d.Value)) {
 		return nil, service.Errorf(service.BadParam, "the rule still contains the placeholder %s for masked secrets; replace each placeholder with the real value", mask.Token).Keyed("masked")
 	}
@@ -210,8 +212,8 @@ func (s *Service) Publish(ctx context.Context, c Change, by config.Author) (*con
 	return s.configs.PublishExpecting(ctx, config.Publish{Key: c.Key, Content: d.Content, NewType: d.kind.Format, By: by}, d.MD5)
 }
 
-// Check returns the problems of a config that holds rules, for config.Service.CheckContent. The
-// faults of its format stand, but for the JSON of rules, in which clients also read comments.
+// Check returns the problems of a config that holds rules, for config.Service.CheckContent. It keeps
+// the faults of the config's format, but replaces those of Sentinel's JSON with more specific ones.
 func (s *Service) Check(k config.Key, content string, found []keypaths.Fault) (faults []keypaths.Fault) {
 	r := Rule{Content: content, kind: cmp.Or(s.catalog().byName(k.DataID), s.catalog().byContent(content))}
 	if r.kind == nil || len(content) > MaxBytes || len(found) > 0 && r.kind.Format != formatJSON {

@@ -23,6 +23,7 @@ func start(t *testing.T) (*Service, *st.Node) {
 func TestPresets(t *testing.T) {
 	const zone, block = "{'from':{'match':''},'to':[{'match':'z=$z'}]}", "{'from':{'match':'a=1'},'to':[]}"
 	const shifted = "[" + block + "," + zone + ",{'from':{'match':''},'to':[{'match':'e=%s','weight':%d},{'match':'e=%s','weight':%d}]}]"
+	const only = "[" + block + "," + zone + ",{'from':{'match':''},'to':[{'match':'e=%s','weight':10000}]}]"
 	synctest.Test(t, func(t *testing.T) {
 		s, n := start(t)
 		n.Publish(st.Config("", "a.condition-router"), "key: a\nconditions: [consumer.a=1 =>]")
@@ -40,7 +41,9 @@ func TestPresets(t *testing.T) {
 			{"a.condition-router", "keep-zone", "{'parameter':'z'}", "conditions", "['consumer.a=1 =>','=> z=$z']"},
 			{"a.condition-router", "shift", "{'parameter':'e','stable':'p','canary':'g','percent':10}", "conditions", fmt.Sprintf(shifted, "p", 9000, "g", 1000)},
 			{"a.condition-router", "keep-zone", "{'parameter':'z'}", "conditions", fmt.Sprintf(shifted, "p", 9000, "g", 1000)},
-			{"a.condition-router", "shift", "{'parameter':'e','stable':'p','canary':'g','percent':100}", "conditions", fmt.Sprintf(shifted, "g", 10000, "p", 0)},
+			{"a.condition-router", "shift", "{'parameter':'e','stable':'p','canary':'g','percent':100}", "conditions", fmt.Sprintf(only, "g")},
+			{"a.condition-router", "shift", "{'parameter':'e','stable':'p','canary':'g','percent':0}", "conditions", fmt.Sprintf(only, "p")},
+			{"a.condition-router", "shift", "{'parameter':'e','stable':'p','canary':'g','percent':10}", "conditions", fmt.Sprintf(shifted, "p", 9000, "g", 1000)},
 			{"off.condition-router", "keep-zone", "{'parameter':'z'}", "", ""},
 			{"no-suffix", "keep-zone", "{'parameter':'z'}", "", ""},
 			{"a.B:1:g.configurators", "mock", "{'result':'null'}", "key", "'g/a.B:1'"},

@@ -3,6 +3,7 @@ package rules
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"reflect"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/pharos-registry/pharos/service/keypaths"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
@@ -71,16 +73,62 @@ func (k *Kind) tree(content string) (*yaml.Node, error) {
 	return docs[0], nil
 }
 
-func (k *Kind) read(content string) (any, error) {
-	n, err := k.tree(content)
-	if err != nil {
-		return nil, err
+// load returns the tree of the rules, and the problems that only their text shows. Printing the
+// tree gives a text without these problems.
+func (k *Kind) load(content string) (n *yaml.Node, problems []Problem, err error) {
+	if n, err = k.tree(content); err != nil {
+		return nil, nil, err
 	}
-	return boundedValue(n)
+	if !new(budget).fits(n, 0) {
+		return nil, nil, errTooLarge
+	}
+	if k.Format == formatYAML {
+		for _, f := range keypaths.Check(formatYAML, "", content) {
+			problems = append(problems, Problem{Key: "yaml", Message: fmt.Sprintf("line %d: %s", f.Line, f.Cause)})
+		}
+	}
+	if k.Path == "" { // an application's config is edited in place
+		at := place{parser: k.Root.parser, problems: &problems}
+		if keys := dropDuplicateKeys(n); len(keys) > 0 && k.Format == formatJSON {
+			at.fail("duplicateKey", "a key has two values, and clients disagree on which one applies; remove one value of", keys[0])
+		}
+		at.quoteStrings(k.Root, n)
+	}
+	if k.Root.parser == sentinelParser {
+		if problem, line := lenientJSON(content); line > 0 {
+			problems = append(problems, problem)
+		}
+	}
+	return n, problems, nil
+}
+
+// decode returns the value of the rules, and the problems that only their text shows.
+func (k *Kind) decode(content string) (any, []Problem, error) {
+	n, problems, err := k.load(content)
+	if err != nil {
+		return nil, nil, err
+	}
+	return k.shape(valueOf(n)), problems, nil
+}
+
+// shape converts the alternative forms that the client accepts to the form of k.Root.
+func (k *Kind) shape(v any) any {
+	if k.Root.parser == springBinder {
+		return bind(k.Root, v)
+	}
+	return v
+}
+
+func (k *Kind) read(content string) (any, error) {
+	v, _, err := k.decode(content)
+	return v, err
 }
 
 // line returns the line of a problem's path in a content that read has accepted, or 0.
 func (k *Kind) line(content, path string) int {
+	if _, line := lenientJSON(content); k.Format == formatJSON && path == "" && line > 0 {
+		return line
+	}
 	n, err := k.tree(content)
 	if k.Format == formatJSON { // whose tree has no lines
 		n, err = textfile.Document(context.Background(), "", content)
@@ -94,7 +142,7 @@ func (k *Kind) line(content, path string) int {
 // write returns content with v as its rules. It refuses a result that does not read back as v,
 // or that alters another setting.
 func (k *Kind) write(content string, v any) (string, error) {
-	if was, err := k.read(content); err != nil || reflect.DeepEqual(was, v) {
+	if was, problems, err := k.decode(content); err != nil || len(problems) == 0 && reflect.DeepEqual(was, v) {
 		return content, err
 	}
 	out, err := k.render(content, v)
@@ -115,7 +163,7 @@ func (k *Kind) render(content string, v any) (string, error) {
 	if k.Path != "" {
 		return setProperty(content, k.Path, v, k.Root)
 	}
-	old, err := k.tree(content)
+	old, _, err := k.load(content)
 	if err != nil {
 		return "", err
 	}

@@ -71,14 +71,7 @@ func (b *budget) fits(n *yaml.Node, depth int) bool {
 	return n.Alias == nil || b.fits(n.Alias, depth+1)
 }
 
-func boundedValue(n *yaml.Node) (any, error) {
-	if !new(budget).fits(n, 0) {
-		return nil, errTooLarge
-	}
-	return valueOf(n), nil
-}
-
-// valueOf returns the value of a tree that boundedValue has accepted.
+// valueOf returns the value of a tree that fits the budget.
 func valueOf(n *yaml.Node) any {
 	switch n.Kind {
 	case yaml.DocumentNode:

@@ -115,7 +115,7 @@ test('a form changes one field and keeps the others, in Chinese on a phone', { s
     assert.ok(await page.evaluate(() => [document.documentElement, document.querySelector('main')].every((one) => one.scrollWidth <= one.clientWidth)), `${dataId} fits`);
     const [answer] = await Promise.all([page.waitForResponse(/rule\/preview/), page.locator('main button:has(.lucide-send)').click()]);
     const after = leaves((await answer.json()).data.value);
-    const before = leaves(JSON.parse(await on.to.get(rule, { groupName: 'G', dataId })).data.value);
+    const before = leaves(JSON.parse(await on.to.get(rule, { groupName: 'G', dataId })).data.value).filter((leaf) => !leaf.endsWith('=null')); // publishing omits nulls
     assert.deepEqual([after.length, before.filter((leaf) => !after.includes(leaf)).length], [before.length, 1], dataId);
     await press(page.getByRole('dialog'), '发布');
     await page.getByRole('dialog').waitFor({ state: 'detached' });

@@ -77,7 +77,7 @@ func selected(t *testing.T) []*product {
 	if which == "" {
 		need.Target(t, "integrations")
 	}
-	all := append(products(t), examples()...)
+	all := append(append(products(t), examples()...), parsers())
 	switch which {
 	case "all":
 		return all

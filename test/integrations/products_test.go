@@ -28,7 +28,7 @@ type result struct {
 
 // TestProducts runs the scenario for the selected products on one node and on three.
 func TestProducts(t *testing.T) {
-	all, seed := slices.DeleteFunc(selected(t), (*product).isExample), rand.Uint64()
+	all, seed := slices.DeleteFunc(selected(t), func(p *product) bool { return p.isExample() || p.ID == parsers().ID }), rand.Uint64()
 	if given := os.Getenv("PHAROS_SEED"); given != "" {
 		var err error
 		if seed, err = strconv.ParseUint(given, 10, 64); err != nil {

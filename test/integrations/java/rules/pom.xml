@@ -10,6 +10,7 @@
     <module>poms/sentinel.xml</module>
     <module>poms/dubbo.xml</module>
     <module>poms/gateway.xml</module>
+    <module>poms/parsers.xml</module>
   </modules>
   <properties>
     <maven.compiler.source>17</maven.compiler.source>

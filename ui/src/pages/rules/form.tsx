@@ -106,7 +106,7 @@ function Items(props: Props) {
   const { label, hint, error } = useWords(props);
   const [shown, setShown] = useState(listStep);
   const item = schema.item!;
-  const items: unknown[] = Array.isArray(props.value) ? props.value : [];
+  const items: unknown[] = Array.isArray(props.value) ? props.value : typeof props.value === 'string' ? [props.value] : []; // a placeholder can stand for a list
   const name = wordFor(t.rules.labels, item.label);
   const add = (value: unknown) => {
     setShown(Infinity);

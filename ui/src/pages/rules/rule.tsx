@@ -70,7 +70,7 @@ function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule })
         actions={
           <>
             {exists && !kind.path && <Button writes icon={Trash2} why={refused} onClick={() => setDeleting(rule.md5)}>{t.common.delete}</Button>}
-            <Button writes look="primary" icon={Send} busy={review.busy} why={refused || outdated || (exists && !edit && t.rules.unchanged)} onClick={() => review.start({ ...at, expect: md5, content: JSON.stringify(value) })}>{t.edit.review}</Button>
+            <Button writes look="primary" icon={Send} busy={review.busy} why={refused || outdated || (exists && !edit && !rule.problems.length && t.rules.unchanged)} onClick={() => review.start({ ...at, expect: md5, content: JSON.stringify(value) })}>{t.edit.review}</Button>
           </>
         }
       />

@@ -1,0 +1,225 @@
+package rules
+
+import (
+	"maps"
+	"math"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/pharos-registry/pharos/service/textfile"
+)
+
+// parser identifies the Java code that reads a kind of rules. Each converts values differently.
+type parser int
+
+const (
+	_ parser = iota // the inputs of a preset, which no client reads
+	// sentinelParser stands for both Sentinel's fastjson and the stricter Jackson of Spring Cloud Alibaba.
+	sentinelParser
+	fastjsonParser // for the settings of a Sentinel cluster, which Spring Cloud Alibaba does not read
+	dubboParser    // SnakeYAML, followed by casts
+	springBinder   // Spring Boot's relaxed binding, after placeholders are resolved
+)
+
+func (f Field) readBy(p parser) Field { f.parser = p; return f }
+
+// exactType marks a field that Dubbo casts to its Java type, so that a scalar of another type drops the rule.
+func (f Field) exactType() Field { f.cast = true; return f }
+
+// primitive reports whether the Java type of the field cannot hold null.
+func (f Field) primitive() bool {
+	return f.Type == Integer || f.Type == Number || f.Type == Flag || f.Type == Choice
+}
+
+// misreadsNull reports whether null in an optional field does not give the default. Jackson reads
+// it as 0 or false, and Spring's binder fails.
+func (p parser) misreadsNull(f Field) bool {
+	defaultIsZero := str(f.Default) == "0" || str(f.Default) == "false"
+	return f.primitive() && !f.Required && (p == springBinder || p == sentinelParser && !defaultIsZero)
+}
+
+// misspelledInteger reports whether v is a string that the parser does not read as that integer.
+func (p parser) misspelledInteger(f Field, v any) bool {
+	s, isText := v.(string)
+	if !isText || f.Type != Integer || !f.Type.holds(v) {
+		return false
+	}
+	n, err := strconv.ParseInt(s, 10, 64)
+	isYAML := p == dubboParser || p == springBinder // in which 010 is 8
+	return p != 0 && (f.cast || err != nil || isYAML && s != strconv.FormatInt(n, 10))
+}
+
+// ignoredFields returns the fields that have no effect in the object v. Jackson still converts them.
+func (f Field) ignoredFields(v any) []Field {
+	active := f.active(v)
+	return slices.DeleteFunc(slices.Clone(f.Fields), func(c Field) bool {
+		return slices.ContainsFunc(active, func(a Field) bool { return a.Name == c.Name })
+	})
+}
+
+// convertible reports whether Jackson can convert v to the Java type of the field.
+func (f Field) convertible(v any) bool {
+	if v == nil || v == "" && f.primitive() {
+		return true
+	}
+	if f.Type == Choice || f.Type == Integer {
+		n, isNumber := numeric(v)
+		_, err := strconv.ParseInt(str(v), 10, 64)
+		_, isText := v.(string)
+		isLong := f.Range != nil && f.Range[1] > math.MaxInt32
+		return isNumber && (!isText || err == nil) && (isLong || math.Abs(n) <= math.MaxInt32)
+	}
+	return f.Type.holds(v) && !slices.ContainsFunc(f.Fields, func(c Field) bool { return !c.convertible(member(v, c.Name)) })
+}
+
+// normalize returns a copy of v in the spelling that all clients read as Pharos does. For example,
+// it omits null fields, so that clients use their defaults.
+func (p parser) normalize(f Field, v any) any {
+	switch {
+	case items(v) != nil:
+		var item Field
+		if f.Item != nil {
+			item = *f.Item
+		}
+		out := make([]any, len(items(v)))
+		for i, x := range items(v) {
+			out[i] = p.normalize(item, x)
+		}
+		return out
+	case members(v) != nil:
+		return p.normalizeRecord(f, members(v))
+	case p.misspelledInteger(f, v):
+		if n, _ := numeric(v); math.Abs(n) < maxExact {
+			return n
+		}
+	case f.cast && f.Type != Integer && v != nil:
+		return str(v)
+	}
+	return v
+}
+
+func (p parser) normalizeRecord(f Field, v record) record {
+	out, known := maps.Clone(v), map[string]Field{}
+	for _, c := range f.active(v) {
+		known[c.Name] = c
+	}
+	for name, x := range v {
+		c, isKnown := known[name]
+		if out[name] = p.normalize(c, x); x == nil && (isKnown || p == sentinelParser) {
+			delete(out, name)
+		}
+	}
+	if p == sentinelParser {
+		for _, c := range f.ignoredFields(v) {
+			if !c.convertible(out[c.Name]) {
+				delete(out, c.Name)
+			}
+		}
+	}
+	return out
+}
+
+// lenientJSON returns a problem, and its line, if content has syntax that only fastjson accepts.
+func lenientJSON(content string) (problem Problem, line int) {
+	strict, err := textfile.JSON("", content)
+	if err != nil || string(strict) == content {
+		return Problem{}, 0
+	}
+	at, what := 0, "a byte order mark"
+	if !strings.HasPrefix(content, "\ufeff") {
+		for strict[at] == content[at] { // textfile.JSON only overwrites bytes
+			at++
+		}
+		if what = "a comment"; content[at] == ',' {
+			what = "a trailing comma"
+		}
+	}
+	message := "the JSON has " + what + ", so Spring Cloud Alibaba loads none of its rules; remove it"
+	return Problem{Key: "strictJSON", Message: message}, 1 + strings.Count(content[:at], "\n")
+}
+
+var (
+	// javaNonString matches the unquoted scalars that SnakeYAML reads as numbers or dates.
+	javaNonString = regexp.MustCompile(`^([-+]?(0b[01_]+|0x[0-9a-fA-F_]+|0[0-7_]*|[1-9][0-9_]*(:[0-5]?[0-9])*|` +
+		`([0-9][0-9_]*(:[0-5]?[0-9])*\.[0-9_]*|\.[0-9_]+)([eE][-+]?[0-9]+)?|[0-9][0-9_]*[eE][-+]?[0-9]+|\.(inf|Inf|INF))|\.(nan|NaN|NAN)|` +
+		`\d{4}-\d\d-\d\d|\d{4}-\d\d?-\d\d?([Tt]| +)\d\d?:\d\d:\d\d(\.\d*)?( *(Z|[-+]\d\d?(:\d\d)?))?)$`)
+	// javaKeepsSpelling matches the numbers and booleans that Java prints as they were written.
+	javaKeepsSpelling = regexp.MustCompile(`^(true|false|0|-?[1-9]\d*|-?([1-9]\d{0,6}\.(0|\d{0,7}[1-9])|0\.0|0\.0{0,2}[1-9](\d{0,7}[1-9])?))$`)
+)
+
+// quoteStrings reports the unquoted scalars under n that the client would reject or alter, such as the
+// version 1.10. It quotes them in the tree, so that the value has them as they were written.
+func (p place) quoteStrings(f Field, n *yaml.Node) {
+	switch {
+	case n.Kind == yaml.DocumentNode:
+		p.quoteStrings(f, n.Content[0])
+	case n.Kind == yaml.AliasNode:
+		p.quoteStrings(f, n.Alias)
+	case n.Kind == yaml.SequenceNode && f.Item != nil:
+		for i, c := range n.Content {
+			p.item(i).quoteStrings(*f.Item, c)
+		}
+	case n.Kind == yaml.MappingNode:
+		p.quoteMembers(f, n)
+	case f.Type != Text && f.Type != Code:
+	case p.parser.nonString(n) && (f.cast || !javaKeepsSpelling.MatchString(n.Value) || str(scalarOf(n)) != n.Value):
+		p.fail("quote", "must be in quotes, because the client would otherwise reject or alter the value", n.Value)
+		n.Tag, n.Style = "!!str", yaml.DoubleQuotedStyle
+	}
+}
+
+// nonString reports whether the parser reads a node as a number, boolean or date.
+func (p parser) nonString(n *yaml.Node) bool {
+	if p != dubboParser {
+		return n.Tag == jsonNumber
+	}
+	_, isFlag := scalarOf(n).(bool)
+	return n.Kind == yaml.ScalarNode && n.Style == 0 && (isFlag || javaNonString.MatchString(n.Value))
+}
+
+// dropDuplicateKeys removes all but the last entry for each key, and returns the keys that had
+// different values.
+func dropDuplicateKeys(n *yaml.Node) (conflicts []string) {
+	for _, c := range n.Content {
+		conflicts = append(conflicts, dropDuplicateKeys(c)...)
+	}
+	if n.Kind != yaml.MappingNode {
+		return conflicts
+	}
+	values := recordOf(n)
+	last := map[string]int{}
+	for i := 0; i < len(n.Content); i += 2 {
+		last[n.Content[i].Value] = i
+	}
+	var kept []*yaml.Node
+	for i := 0; i < len(n.Content); i += 2 {
+		if key := n.Content[i]; last[key.Value] == i || key.Tag == "!!merge" {
+			kept = append(kept, key, n.Content[i+1])
+		} else if !reflect.DeepEqual(valueOf(n.Content[i+1]), values[key.Value]) {
+			conflicts = append(conflicts, key.Value)
+		}
+	}
+	n.Content = kept
+	return conflicts
+}
+
+func (p place) quoteMembers(f Field, n *yaml.Node) {
+	fields := f.active(valueOf(n))
+	for i := 0; i < len(n.Content); i += 2 {
+		name, value := n.Content[i].Value, n.Content[i+1]
+		_, isFlag := scalarOf(value).(bool)
+		switch j := slices.IndexFunc(fields, func(c Field) bool { return c.Name == name }); {
+		case n.Content[i].Tag == "!!merge":
+			p.quoteStrings(f, value)
+		case j >= 0:
+			p.in(name).quoteStrings(fields[j], value)
+		case f.Type == Map && !isFlag: // "accesslog: on" does mean true
+			p.in(name).quoteStrings(text(name), value)
+		}
+	}
+}
