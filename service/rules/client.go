@@ -166,8 +166,12 @@ func (p place) quoteStrings(f Field, n *yaml.Node) {
 		}
 	case n.Kind == yaml.MappingNode:
 		p.quoteMembers(f, n)
-	case f.Type != Text && f.Type != Code:
-	case p.parser.nonString(n) && (f.cast || !javaKeepsSpelling.MatchString(n.Value) || str(scalarOf(n)) != n.Value):
+	case f.Type != Text && f.Type != Code, !p.parser.nonString(n):
+	case !f.cast && javaKeepsSpelling.MatchString(n.Value):
+		if str(scalarOf(n)) != n.Value { // to the client, JSON's 5.0 is the string "5.0"
+			n.Tag = "!!str"
+		}
+	default:
 		p.fail("quote", "must be in quotes, because the client would otherwise reject or alter the value", n.Value)
 		n.Tag, n.Style = "!!str", yaml.DoubleQuotedStyle
 	}
@@ -191,12 +195,15 @@ func dropDuplicateKeys(n *yaml.Node) (conflicts []string) {
 	if n.Kind != yaml.MappingNode {
 		return conflicts
 	}
-	values := recordOf(n)
 	last := map[string]int{}
 	for i := 0; i < len(n.Content); i += 2 {
 		last[n.Content[i].Value] = i
 	}
+	if 2*len(last) == len(n.Content) {
+		return conflicts
+	}
 	var kept []*yaml.Node
+	values := recordOf(n)
 	for i := 0; i < len(n.Content); i += 2 {
 		if key := n.Content[i]; last[key.Value] == i || key.Tag == "!!merge" {
 			kept = append(kept, key, n.Content[i+1])

@@ -235,7 +235,7 @@ func readConfigs(samples []sample) (all []reading) {
 			switch keys := slices.Sorted(maps.Keys(properties)); {
 			case err != nil || slices.Equal(keys, changes.Added):
 				return ""
-			case len(keys) > 0 && len(keys)+strings.Count(s.Text, "{}")+strings.Count(s.Text, "[]") == len(changes.Added):
+			case len(keys) < len(changes.Added) && len(keys)+strings.Count(s.Text, "{}")+strings.Count(s.Text, "[]") == len(changes.Added):
 				return "no property for an empty mapping or list"
 			default:
 				return fmt.Sprintf("the keys are %q, not %q", keys, changes.Added)
@@ -294,6 +294,7 @@ var exceptions = []exception{
 		"Sentinel loads a rule with an undefined constant, and then ignores the constant or the rule"),
 	except(`sentinel-system`+stricter+`/0/\w+ must be at (least -1|most 1)$`, "Sentinel ignores such a limit"),
 	except(`sentinel-param`+stricter+`/0/paramFlowItemList/0/(object is required|count must be at least 0)`, "Sentinel skips such an item"),
+	except(`sentinel-\w+`+stricter+`a key has two values`, "fastjson uses the first or the last value, depending on the field"),
 	except(`dubbo-\w+: Pharos rejects: invalid YAML: key \S+ is already defined`, "Dubbo silently drops the first value"),
 	except(`dubbo-\w+`+stricter+`(/key|/scope|/configVersion|/\d/apiVersion|/configs/0/side) (is required|must be one of|must match|does not match)`,
 		"Dubbo's rule format defines these fields, although its parser does not check them"),

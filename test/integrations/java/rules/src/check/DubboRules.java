@@ -133,6 +133,7 @@ public final class DubboRules {
   private void shift() throws Exception {
     shift(100);
     obeys("all shifted", "gray", () -> answers(null));
+    expect("calls to the old version at 100 %", 0L, Stream.generate(remote::env).limit(1000).filter("prod"::equals).count());
     shift(10);
     obeys("a tenth shifted", true, () -> answers(null).contains("prod"));
     long gray = Stream.generate(remote::env).limit(1000).filter("gray"::equals).count();
