@@ -149,9 +149,12 @@ func (k *Kind) write(content string, v any) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	back, err := k.read(out)
+	back, problems, err := k.decode(out)
 	if errors.Is(err, errTooLarge) {
 		return "", err
+	}
+	if len(problems) > 0 { // outside the routes of an application's config
+		return "", errors.New(problems[0].Message)
 	}
 	if err != nil || !reflect.DeepEqual(back, v) || k.Path != "" && !slices.Equal(otherSettings(content, k.Path), otherSettings(out, k.Path)) {
 		return "", errLayout
