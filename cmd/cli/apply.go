@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/stray"
 )
@@ -72,6 +73,8 @@ type plan struct {
 	Steps     []step `json:"changes"`
 	Unchanged int    `json:"unchanged"`
 	Kept      int    `json:"kept"` // configs without a file that are not deleted
+
+	Preview *service.Preview `json:"preview,omitempty"`
 
 	spared int // those of them that --prune keeps too
 }
@@ -140,10 +143,17 @@ func pathsOf[A, B any](a map[string]A, b map[string]B) []string {
 
 func (p *plan) String() string {
 	var b strings.Builder
+	for _, s := range p.Steps {
+		fmt.Fprintf(&b, "%s %s\n%s", s.Action, s.Path, s.Diff)
+	}
+	return visible(b.String()) + p.summary()
+}
+
+func (p *plan) summary() string {
+	var b strings.Builder
 	n := map[string]int{}
 	for _, s := range p.Steps {
 		n[s.Action]++
-		fmt.Fprintf(&b, "%s %s\n%s", s.Action, s.Path, s.Diff)
 	}
 	fmt.Fprintf(&b, "Plan: %d to create, %d to update, %d to delete, %d unchanged.\n", n["create"], n["update"], n["delete"], p.Unchanged)
 	if p.Kept > p.spared {
@@ -152,7 +162,16 @@ func (p *plan) String() string {
 	if p.spared > 0 {
 		fmt.Fprintf(&b, "Skipped: %d named like an ignored, hidden or temporary file.\n", p.spared)
 	}
-	return visible(b.String())
+	return b.String()
+}
+
+// print prints the plan, with the server's preview instead of the steps if a person reviews it.
+func (p *plan) print(c *Call) error {
+	if isReviewed(c) && hasAllDiffs(p.Preview) {
+		return c.Printf("%s%s", formatPreview(c, p.Preview), p.summary())
+	}
+	defer noteWarnings(c, p.Preview)
+	return c.Print(p, func() error { return c.Printf("%s", p) })
 }
 
 // planTree returns the plan for the tree that the arguments name, or all faults of that tree.
@@ -193,12 +212,19 @@ func apply(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.Print(p, func() error { return c.Printf("%s", p) }); err != nil || len(p.Steps) == 0 {
-		return err
+	if len(p.Steps) == 0 {
+		return p.print(c)
 	}
 	changes := p.changes()
-	if err := c.Client.Check(ctx, c.Namespace, changes, unchecked(c)); err != nil {
-		return withSkipHint(err)
+	p.Preview, err = optionalPreview(ctx, c, func(given client.Consent) error {
+		_, err := c.Client.Apply(ctx, c.Namespace, changes, given)
+		return err
+	})
+	if p.Preview == nil && err == nil { // a preview includes this check
+		err = c.Client.Check(ctx, c.Namespace, changes, unchecked(c))
+	}
+	if err = cmp.Or(p.print(c), withSkipHint(err)); err != nil {
+		return err
 	}
 	warnAboutContent(c, changes...)
 	if Flag[bool](c, "dry-run") {

@@ -210,18 +210,30 @@ func restorePast(ctx context.Context, c *Call) error {
 	if len(all) == 0 {
 		return c.Print(all, func() error { return c.Printf("Nothing to restore.\n") })
 	}
-	if err := printPast(c, all); err != nil || Flag[bool](c, "dry-run") {
+	if err := printPast(c, all); err != nil {
+		return err
+	}
+	return confirmRestore(ctx, c, func(given client.Consent) error {
+		skipped, err := backupsOf(c).Restore(ctx, p, seen, prune, given)
+		if len(skipped) > 0 {
+			return Exitf(ExitConflict, "some items were restored, but these were skipped: %s", strings.Join(skipped, "; "))
+		}
+		return err
+	})
+}
+
+// confirmRestore previews a restore, prompts for confirmation, and applies it.
+func confirmRestore(ctx context.Context, c *Call, write writeFunc) error {
+	p, err := optionalPreview(ctx, c, write)
+	if err = cmp.Or(err, appendPreview(c, p)); err != nil || Flag[bool](c, "dry-run") {
 		return cmp.Or(err, ErrFindings)
 	}
 	if err := approve(ctx, c, "Restore these items in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
 		return err
 	}
-	skipped, err := backupsOf(c).Restore(ctx, p, seen, prune, consent(c))
-	switch {
+	switch err = write(consent(c)); {
 	case ExitCode(err) == ExitUnavailable, err != nil && ctx.Err() != nil:
 		c.Notef("The outcome is unknown: the server applies either all changes or none. Run the command with --dry-run to check.")
-	case len(skipped) > 0:
-		return Exitf(ExitConflict, "some items were restored, but these were skipped: %s", strings.Join(skipped, "; "))
 	case err == nil:
 		c.Notef("Restored.")
 	}

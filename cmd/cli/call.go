@@ -27,6 +27,7 @@ type Call struct {
 
 	command *Command
 	flags   *flag.FlagSet
+	warned  map[string]bool // the warnings that were shown
 }
 
 // Flag returns the value of a flag that the command has declared with the type T.

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -30,7 +32,7 @@ func changeCommands() []*Command {
 				f.String("by", "", "show only changes made by this `user`")
 			}),
 		},
-		{Name: "changes undo", Args: "ID...", Summary: "Undo changes by ID; fails if an item was modified again later", Run: undoChanges, Flags: proposalFlags},
+		{Name: "changes undo", Args: "ID...", Summary: "Undo changes by ID; fails if they conflict with later changes", Run: undoChanges, Flags: allOf(proposalFlags, dryRunFlag)},
 	}
 }
 
@@ -122,14 +124,36 @@ func listChanges(ctx context.Context, c *Call) error {
 	return Table(c, rows, "ID\tTIME\tCHANGE", func(x toldEvent) []any { return []any{x.ID, localTime(x.At), x.Sentence} })
 }
 
-func undoChanges(ctx context.Context, c *Call) error {
-	skipped, err := historyOf(c).Undo(ctx, c.Args, consent(c))
-	if len(skipped) > 0 {
-		return Exitf(ExitConflict, "some changes were undone, but these were skipped: %s", strings.Join(skipped, "; "))
-	} else if err == nil {
-		c.Notef("Undone.")
+func undoChanges(ctx context.Context, c *Call) (err error) {
+	write := func(given client.Consent) error {
+		skipped, err := historyOf(c).Undo(ctx, c.Args, given)
+		if len(skipped) > 0 {
+			return Exitf(ExitConflict, "some changes were undone, but these were skipped: %s", strings.Join(skipped, "; "))
+		}
+		return err
+	}
+	if c.isOn("dry-run") {
+		err = runDryRun(c, write)
+	} else {
+		err = c.confirm(warnAndWrite(ctx, c, write), "Undone.")
+	}
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "undo_conflict" {
+		printUndoConflict(c, e)
 	}
 	return err
+}
+
+// printUndoConflict prints the conflicting lines to standard error, with the markers that Git uses.
+func printUndoConflict(c *Call, e *client.Error) {
+	lines := func(param string) string {
+		text := e.Param(param)
+		if text != "" && !strings.HasSuffix(text, "\n") {
+			text += "\n"
+		}
+		return visible(text)
+	}
+	c.Notef("Conflict in %s at line %s:", e.Param("subject"), e.Param("line"))
+	_, _ = io.WriteString(c.Stderr, "<<<<<<< current\n"+lines("current")+"=======\n"+lines("restored")+">>>>>>> after the undo\n")
 }
 
 // sentence says who has done what.

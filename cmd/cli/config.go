@@ -12,6 +12,7 @@ import (
 
 	"github.com/pharos-registry/pharos/cmd/client"
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
+	"github.com/pharos-registry/pharos/service"
 )
 
 func configCommands() []*Command {
@@ -23,18 +24,19 @@ func configCommands() []*Command {
 			f.String("type", "", "config `type`: "+configTypes+" (default: the current type, or the extension of NAME for a new config)")
 			f.String("md5", "", "publish only if the current content has this MD5 `digest`")
 			checkFlag(f)
+			dryRunFlag(f)
 			proposalFlags(f)
 		}},
 		n.edit(), n.diff(),
-		{Name: "config delete", Args: "NAME...", Summary: "Delete configs", Run: deleteConfigs, Flags: proposalFlags},
+		{Name: "config delete", Args: "NAME...", Summary: "Delete configs", Run: deleteConfigs, Flags: allOf(proposalFlags, dryRunFlag)},
 		{
 			Name: "config history", Args: "NAME [VERSION]", Summary: "List the versions of a config, or print one version", Run: showHistory,
 			Flags: allOf(limitFlag, func(f *flag.FlagSet) { f.Bool("diff", false, "show the diff of each version") }),
 		},
-		{Name: "config rollback", Args: "NAME [VERSION]", Summary: "Roll back a config to the previous version, or to VERSION", Run: rollBack, Flags: allOf(yesFlag, proposalFlags)},
+		{Name: "config rollback", Args: "NAME [VERSION]", Summary: "Roll back a config to the previous version, or to VERSION", Run: rollBack, Flags: allOf(yesFlag, proposalFlags, dryRunFlag)},
 		watching("config", n.get(), list),
 		{Name: "config export", Args: "DIR|FILE.zip", Summary: "Export configs to a new directory or a ZIP archive", Run: exportConfigs},
-		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: allOf(proposalFlags, func(f *flag.FlagSet) {
+		{Name: "config import", Args: "FILE.zip", Summary: "Import configs from a ZIP archive", Run: importConfigs, Flags: allOf(proposalFlags, dryRunFlag, func(f *flag.FlagSet) {
 			f.Bool("overwrite", false, "replace existing configs instead of skipping them")
 		})},
 		{Name: "config apply", Args: "DIR", Summary: "Update the configs of a namespace to match a directory or Git revision", Run: apply, Flags: applyFlags},
@@ -95,6 +97,10 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	publish := func(ctx context.Context, text string) writeFunc {
+		next.Content = text
+		return func(given client.Consent) error { return c.Client.ReplaceConfig(ctx, next, now.MD5, given) }
+	}
 	return &document{
 		text: now.Content, value: now, missing: err, suffix: "." + typeOf(cmp.Or(path.Ext(next.DataID), "."+now.Type)),
 		parse: func(ctx context.Context, text string) (string, error) {
@@ -107,8 +113,10 @@ func openConfig(ctx context.Context, c *Call) (*document, error) {
 			if now.DataKey != "" {
 				return errors.New("this config uses client-side encryption; publish it with the client that encrypted it")
 			}
-			next.Content = text
-			return c.Client.ReplaceConfig(ctx, next, now.MD5, consent(c))
+			return publish(ctx, text)(consent(c))
+		},
+		preview: func(ctx context.Context, text string) (*service.Preview, error) {
+			return optionalPreview(ctx, c, publish(ctx, text))
 		},
 	}, nil
 }
@@ -141,8 +149,20 @@ func setConfig(ctx context.Context, c *Call) error {
 	if stray != nil {
 		c.Notef("Warning: %v", stray)
 	}
+	return publishConfig(ctx, c, next, md5)
+}
+
+func publishConfig(ctx context.Context, c *Call, next client.Config, md5 string) error {
+	write := func(given client.Consent) error { return c.Client.ReplaceConfig(ctx, next, cmp.Or(md5, "any"), given) }
+	if c.isOn("dry-run") {
+		return runDryRun(c, write)
+	}
+	err := warnAbout(ctx, c, write)
+	if err != nil {
+		return err
+	}
 	if consents(c) {
-		err = c.Client.ReplaceConfig(ctx, next, cmp.Or(md5, "any"), consent(c))
+		err = write(consent(c))
 	} else {
 		err = c.Client.PublishConfig(ctx, next, md5)
 	}
@@ -186,16 +206,35 @@ func deleteConfigs(ctx context.Context, c *Call) error {
 			changes = append(changes, change)
 		}
 	}
+	write := func(given client.Consent) error {
+		skipped, err := c.Client.Apply(ctx, c.Namespace, changes, given)
+		if len(skipped) > 0 {
+			return Exitf(ExitConflict, "some configs were deleted, but these were skipped: %s", strings.Join(skipped, "; "))
+		}
+		return err
+	}
+	if !c.isOn("dry-run") {
+		return removeConfigs(ctx, c, changes, write)
+	}
+	p, err := fetchPreview(c, write)
+	if err != nil {
+		return err
+	}
+	p.Action = "delete" // the server calls every change set "apply"
+	return reportPreview(c, p)
+}
+
+// removeConfigs deletes configs through the Nacos API, or with write if the flags require it.
+func removeConfigs(ctx context.Context, c *Call, changes []client.Change, write writeFunc) error {
+	if err := warnAbout(ctx, c, write); err != nil {
+		return err
+	}
 	subject := countOf(int64(len(changes)), "config")
 	if len(changes) == 1 {
 		subject = fmt.Sprintf("config %q", changes[0].DataID)
 	}
 	if consents(c) {
-		skipped, err := c.Client.Apply(ctx, c.Namespace, changes, consent(c))
-		if len(skipped) > 0 {
-			return Exitf(ExitConflict, "some configs were deleted, but these were skipped: %s", strings.Join(skipped, "; "))
-		}
-		return c.confirm(err, "%s deleted", subject)
+		return c.confirm(write(consent(c)), "%s deleted", subject)
 	}
 	for _, x := range counted(c, "Deleted", changes) {
 		if err := c.Client.RemoveConfig(ctx, client.ConfigKey{Namespace: c.Namespace, Group: x.Group, DataID: x.DataID}); err != nil {
@@ -234,7 +273,15 @@ func importConfigs(ctx context.Context, c *Call) error {
 		return err
 	}
 	ctx = client.WithProgress(ctx, c.tally("Imported").tell)
-	n, err := c.Client.ImportConfigs(ctx, c.Namespace, []byte(zip), Flag[bool](c, "overwrite"), consent(c))
+	var n client.Imported
+	write := func(given client.Consent) (err error) {
+		n, err = c.Client.ImportConfigs(ctx, c.Namespace, []byte(zip), Flag[bool](c, "overwrite"), given)
+		return err
+	}
+	if c.isOn("dry-run") {
+		return runDryRun(c, write)
+	}
+	err = warnAndWrite(ctx, c, write)
 	if c.confirm(err, "%s imported", countOf(int64(n.Written), "config")) != nil {
 		return err
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/aymanbagabas/go-udiff"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
@@ -32,6 +33,8 @@ type document struct {
 	take func(ctx context.Context, from source) (string, error)
 	// write stores what either has returned, unless the document has changed since it was read.
 	write func(ctx context.Context, text string) error
+	// preview returns the server's preview of write, or nil. The field is nil for documents without previews.
+	preview func(ctx context.Context, text string) (*service.Preview, error)
 }
 
 // source is YAML or JSON from a file, with the lines that it has there.
@@ -194,7 +197,13 @@ func save(ctx context.Context, c *Call, d *document, name, text string) (err err
 		c.Notef("No changes.")
 		return nil
 	}
-	if err := printDiff(c, unified(c.Args[0], d.stored(), text)); err != nil {
+	var p *service.Preview
+	if d.preview != nil {
+		if p, err = d.preview(ctx, text); err != nil {
+			return err
+		}
+	}
+	if err := printBeforePrompt(c, p, unified(c.Args[0], d.stored(), text)); err != nil {
 		return err
 	}
 	if err := approve(ctx, c, "Save these changes to "+c.Server+"?"); err != nil {

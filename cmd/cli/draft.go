@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 )
 
 func draftCommands() []*Command {
@@ -22,6 +23,10 @@ func draftCommands() []*Command {
 		{Name: "change-request submit", Args: "NAME [FILE]", Summary: "Submit a config change for approval", Run: submitDraft, Flags: allOf(consentFlags, checkFlag, func(f *flag.FlagSet) {
 			f.Bool("delete", false, "request deletion of the config")
 		})},
+		{
+			Name: "change-request resubmit", Args: "ID [NAME=FILE...]", Run: resubmitDraft, Flags: consentFlags,
+			Summary: "Submit a closed change request again, optionally with edited content for its configs",
+		},
 		{Name: "change-request approve", Args: "ID", Summary: "Approve and publish another user's change request", Run: approveDraft, Flags: allOf(comment, yesFlag)},
 		{Name: "change-request reject", Args: "ID", Summary: "Reject another user's change request", Run: deciding("reject", "rejected"), Flags: comment},
 		{Name: "change-request withdraw", Args: "ID", Summary: "Withdraw your own change request", Run: deciding("withdraw", "withdrawn"), Flags: comment},
@@ -51,7 +56,7 @@ func drafted(c *Call, err error) error {
 }
 
 func submitDraft(ctx context.Context, c *Call) error {
-	k, given := configKey(c, c.Args[0]), consent(c)
+	k := configKey(c, c.Args[0])
 	change := client.Change{Group: k.Group, DataID: k.DataID, Expect: client.Absent, Type: typeOf(k.DataID), Remove: Flag[bool](c, "delete")}
 	if change.Remove == (len(c.Args) > 1) {
 		return Usagef("specify either FILE or --delete, but not both")
@@ -68,9 +73,56 @@ func submitDraft(ctx context.Context, c *Call) error {
 			return err
 		}
 	}
-	given.Draft = true
-	_, err = c.Client.Apply(ctx, c.Namespace, []client.Change{change}, given)
-	return withSkipHint(err)
+	return withSkipHint(warnAndWrite(ctx, c, func(given client.Consent) error {
+		given.Draft = true
+		_, err := c.Client.Apply(ctx, c.Namespace, []client.Change{change}, given)
+		return err
+	}))
+}
+
+func resubmitDraft(ctx context.Context, c *Call) error {
+	old, err := c.Client.Drafts().Get(ctx, c.Args[0])
+	if err != nil {
+		return err
+	}
+	contents := map[string]string{}
+	for _, arg := range c.Args[1:] {
+		name, file, ok := strings.Cut(arg, "=")
+		if !ok {
+			return Usagef("invalid argument %q; use NAME=FILE or GROUP/NAME=FILE", arg)
+		}
+		key, err := contentKey(c, &old, name)
+		if err != nil {
+			return err
+		}
+		contents[key], err = readFile(ctx, c, file)
+		if err = cmp.Or(err, checkContent(contents[key])); err != nil {
+			return err
+		}
+	}
+	d, err := c.Client.Drafts().Resubmit(ctx, old.ID, contents, consent(c))
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "resubmit_conflict" {
+		return fmt.Errorf("%w (save the merged content in a file, and add the argument %q)", err, e.Param("subject")+"=FILE")
+	} else if err != nil {
+		return err
+	}
+	return drafted(c, &client.DraftedError{Draft: d})
+}
+
+// contentKey returns the key by which the server identifies a config of a change request. The name
+// of a rollout is needed only if the request changes several versions of the config.
+func contentKey(c *Call, d *client.Draft, name string) (string, error) {
+	if !strings.Contains(name, "/") {
+		name = cmp.Or(c.Group, defaultGroup) + "/" + name
+	}
+	keys := mapped(d.Configs, func(x client.DraftChange) string { return strings.TrimSpace(x.Group + "/" + x.DataID + " " + x.Gray) })
+	if slices.Contains(keys, name) {
+		return name, nil
+	}
+	if rollouts := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !strings.HasPrefix(key, name+" ") }); len(rollouts) == 1 {
+		return rollouts[0], nil
+	}
+	return "", Usagef("%q does not identify a config of this change request; use one of: %s", name, strings.Join(keys, ", "))
 }
 
 func listDrafts(ctx context.Context, c *Call) error {
@@ -86,12 +138,47 @@ func getDraft(ctx context.Context, c *Call) error {
 	if err != nil {
 		return err
 	}
-	return c.Print(d, func() error { return c.Printf("%s", describeDraft(&d)) })
+	defer noteWarnings(c, draftPreview(&d))
+	return c.Print(d, func() error { return c.Printf("%s", describeDraft(c, &d)) })
 }
 
-func describeDraft(d *client.Draft) string {
+// draftPreview returns the server's preview of a change request, or nil if it has none.
+func draftPreview(d *client.Draft) *service.Preview {
+	p, _ := decodePreview(d.Preview)
+	return p
+}
+
+// submittedEffects returns the changes of a change request as they were submitted.
+func submittedEffects(d *client.Draft) []service.Effect {
+	return mapped(d.Changes, func(x client.DraftChange) service.Effect {
+		e := service.Effect{
+			Subject: service.Subject{Kind: configKind, Namespace: d.Namespace, Group: x.Group, Name: x.DataID},
+			Action:  "update", Part: x.Gray, Before: &x.Before.Content, After: &x.After.Content, SecretsDiffer: x.SecretsDiffer,
+		}
+		if x.Before.Content == "" {
+			e.Action = "create"
+		} else if x.After.Content == "" {
+			e.Action = "delete"
+		}
+		for _, key := range pathsOf(x.Before.Attributes, x.After.Attributes) {
+			if was, now := x.Before.Attributes[key], x.After.Attributes[key]; was != now {
+				e.Attributes = append(e.Attributes, service.AttributeChange{Name: key, Before: was, After: now})
+			}
+		}
+		return e
+	})
+}
+
+// describeDraft formats a change request with its preview. If the server provided no complete
+// preview, it shows the changes as they were submitted.
+func describeDraft(c *Call, d *client.Draft) string {
+	p := draftPreview(d)
+	if !hasAllDiffs(p) {
+		p = &service.Preview{Effects: submittedEffects(d)}
+	}
 	var b strings.Builder
 	for _, line := range [][2]string{
+		{"Action", p.Action},
 		{"Namespace", d.Namespace},
 		{"State", d.State},
 		{"Author", d.Author},
@@ -109,28 +196,7 @@ func describeDraft(d *client.Draft) string {
 	for _, says := range d.Also {
 		fmt.Fprintf(&b, "%s\n", Printable(says))
 	}
-	for _, x := range d.Changes {
-		name, action := x.Group+"/"+x.DataID, "update"
-		if x.Before.Content == "" {
-			action = "create"
-		} else if x.After.Content == "" {
-			action = "delete"
-		}
-		if x.Gray != "" {
-			action += " rollout " + x.Gray + " of"
-		}
-		fmt.Fprintf(&b, "%s %s\n", action, name)
-		for _, key := range pathsOf(x.Before.Attributes, x.After.Attributes) {
-			if was, now := x.Before.Attributes[key], x.After.Attributes[key]; was != now {
-				fmt.Fprintf(&b, "%s: %q -> %q\n", key, was, now)
-			}
-		}
-		if x.SecretsDiffer {
-			b.WriteString("This change modifies secrets that you do not have permission to view.\n")
-		}
-		b.WriteString(unified(name, x.Before.Content, x.After.Content))
-	}
-	return visible(b.String())
+	return visible(b.String()) + formatEffects(c, p.Effects)
 }
 
 func approveDraft(ctx context.Context, c *Call) error {
@@ -138,6 +204,10 @@ func approveDraft(ctx context.Context, c *Call) error {
 		if err := getDraft(ctx, c); err != nil {
 			return err
 		}
+	} else if d, err := c.Client.Drafts().Get(ctx, c.Args[0]); err == nil {
+		noteWarnings(c, draftPreview(&d))
+	} else if errors.Is(err, client.ErrDenied) { // the approval must not repeat a failed login
+		return err
 	}
 	if err := approve(ctx, c, "Approve and publish on "+c.Server+"?"); err != nil {
 		return err
@@ -148,8 +218,11 @@ func approveDraft(ctx context.Context, c *Call) error {
 func deciding(verb, outcome string) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
 		d, err := c.Client.Drafts().Decide(ctx, c.Args[0], verb, Flag[string](c, "note"))
-		if c.confirm(err, "change request %q %s", c.Args[0], outcome) != nil {
+		if err != nil {
 			return err
+		}
+		if Flag[string](c, "o") != "" { // otherwise, the output is the confirmation
+			c.Notef("change request %q %s", c.Args[0], outcome)
 		}
 		return c.Print(d, func() error { return c.Printf("The change request is %s.\n", Printable(d.State)) })
 	}

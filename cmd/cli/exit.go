@@ -112,7 +112,7 @@ func flagFor(e *client.Error) (name, hint string) {
 	case e == nil:
 	case e.Key == "unconfirmed":
 		return "confirm", "add --confirm with the namespace ID"
-	case e.Key == "plan_unsafe", e.Key == "split_needed":
+	case e.Key == "plan_unsafe", e.Key == "split_needed", e.Key == "rolled_back_gets_traffic":
 		return "force", "add --force"
 	case e.Key == "note_required":
 		return "note", "add --note"

@@ -74,7 +74,7 @@ func takeGroup(c *Call, command string) error {
 	case "config list", "config get", "config set", "config edit", "config diff", "config watch", "config history", "config rollback",
 		"rule get", "rule set", "rule edit", "rule diff", "rule delete", "rule watch", "change-request submit", "explain config", "backup show":
 	default:
-		if prefix = ofConfig; !strings.HasPrefix(command, "rollout ") {
+		if prefix = ofConfig; !isRolloutCommand(command) {
 			return nil
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 )
 
 func limitFlag(f *flag.FlagSet) {
@@ -136,9 +137,18 @@ func rollbackTarget(ctx context.Context, c *Call, all []client.Version, md5 stri
 		return !strings.HasPrefix(v.Kind, "gray") && v.MD5 != md5
 	})
 	if i < 0 {
+		noteRollout(ctx, c)
 		return client.Version{}, Exitf(ExitNotFound, "%s has no earlier version to roll back to", c.Args[0])
 	}
 	return historyOf(c).Version(ctx, all[i].TimelineEntry)
+}
+
+// noteRollout points to "rollout undo" if a rollback finds nothing to do while the config has a rollout.
+func noteRollout(ctx context.Context, c *Call) {
+	k := configKey(c, c.Args[0])
+	if x, _ := c.Client.Rollouts().Config(ctx, k); x.Name != "" { // only for the note
+		c.Notef("This config has a rollout. %s", undoRolloutHint(service.Subject{Namespace: k.Namespace, Group: k.Group, Name: k.DataID}))
+	}
 }
 
 func rollBack(ctx context.Context, c *Call) error {
@@ -157,23 +167,29 @@ func rollBack(ctx context.Context, c *Call) error {
 		return err
 	}
 	content, md5, err := versionText(&v)
+	write := func(given client.Consent) error { return historyOf(c).Restore(ctx, v.TimelineEntry, now.MD5, given) }
 	switch {
 	case err != nil:
 		return err
+	case c.isOn("dry-run"):
+		return runDryRun(c, write)
 	case md5 == now.MD5:
 		c.Notef("No changes.")
+		noteRollout(ctx, c)
 		return nil
-	case content == now.Content:
-		c.Notef("This change modifies secrets that you do not have permission to view.")
 	}
-	if err := printDiff(c, unified(pathOf(v.ConfigKey), now.Content, content)); err != nil {
+	p, err := optionalPreview(ctx, c, write)
+	if err != nil {
+		return err
+	}
+	if content == now.Content && (p == nil || !isReviewed(c)) { // a printed preview says this itself
+		c.Notef(hiddenSecrets)
+	}
+	if err := printBeforePrompt(c, p, unified(pathOf(v.ConfigKey), now.Content, content)); err != nil {
 		return err
 	}
 	if err := approve(ctx, c, "Roll back to "+v.Name+" in namespace "+cmp.Or(c.Namespace, publicNamespace)+" on "+c.Server+"?"); err != nil {
 		return err
 	}
-	if err = historyOf(c).Restore(ctx, v.TimelineEntry, now.MD5, consent(c)); err == nil {
-		c.Notef("Rolled back to %s.", v.Name)
-	}
-	return err
+	return c.confirm(write(consent(c)), "Rolled back to %s.", v.Name)
 }

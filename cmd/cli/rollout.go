@@ -23,12 +23,16 @@ func rolloutCommands() []*Command {
 	force := func(f *flag.FlagSet) {
 		f.Bool("force", false, "services only: start before matching instances exist, continue after a rollback or guard action, or end even if the serving instances become disabled")
 	}
-	moves := allOf(proposalFlags, force, func(f *flag.FlagSet) {
+	dryRun := func(f *flag.FlagSet) { f.Bool("dry-run", false, "preview this step without applying it") }
+	safe := func(f *flag.FlagSet) {
+		f.Bool("safe", false, "fail if instances that were rolled back would get traffic again")
+	}
+	moves := allOf(proposalFlags, force, dryRun, func(f *flag.FlagSet) {
 		f.Duration("over", 0, "services only: increase the percentage gradually over this period")
-		f.Bool("dry-run", false, "show which instances or clients would be selected, without changing anything")
 	})
 	aims := allOf(moves, func(f *flag.FlagSet) {
 		f.Float64("share", 0, "`percentage` of a service's calls or a config's clients that get the new version")
+		f.Uint("clients", 0, "configs only: `number` of current listeners that get the new version")
 		f.String("to", "", "`list` that selects the canary instances (version=2,cluster=east,IP:PORT) or config clients (label:K=V,zone:Z,net:CIDR,IP)")
 		f.String("guard", "", "services only: `action` if the service becomes unhealthy: back (roll back), hold (pause) or none")
 	})
@@ -38,17 +42,24 @@ func rolloutCommands() []*Command {
 		{Name: "rollout status", Args: one, Summary: "Show the rollout status of service/NAME or config/NAME", Run: byKind(serviceStatus, configStatus)},
 		{Name: "rollout start", Args: one + " [FILE]", Summary: "Start a canary rollout of service instances or of new config content", Flags: allOf(aims, checkFlag), Run: byKind(startService, startConfig)},
 		{Name: "rollout set", Args: one, Summary: "Set the canary percentage, or add clients to a config rollout", Flags: aims, Run: byKind(widenService, widenConfig)},
-		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: consentFlags, Run: byKind(stopService("hold"), onlyServices)},
+		{Name: "rollout pause", Args: one, Summary: "Pause a service rollout at its current percentage", Flags: allOf(consentFlags, dryRun), Run: byKind(stopService("hold"), onlyServices)},
 		{Name: "rollout promote", Args: one, Summary: "Send the new version to all clients", Flags: moves, Run: byKind(promoteService, promoteConfig)},
-		{Name: "rollout undo", Args: one, Summary: "Roll back all clients to the old version", Flags: proposalFlags, Run: byKind(stopService("back"), rollBackConfig)},
-		{Name: "rollout end", Args: one, Summary: "Remove a service rollout, so that all instances use their own weights again", Flags: allOf(consentFlags, force), Run: byKind(stopService("end"), onlyServices)},
+		{Name: "rollout undo", Args: one, Summary: "Roll back all clients to the old version", Flags: allOf(proposalFlags, dryRun), Run: byKind(stopService("back"), rollBackConfig)},
+		{Name: "rollout end", Args: one, Summary: "Remove a service rollout, so that all instances use their own weights again", Flags: allOf(consentFlags, force, safe, dryRun), Run: byKind(stopService("end"), onlyServices)},
 	}
+}
+
+func isRolloutCommand(name string) bool { return strings.HasPrefix(name, "rollout ") }
+
+// stateName returns the word that people see for the API's name of a rollout state.
+func stateName(state string) string {
+	return cmp.Or(map[string]string{"held": "paused", "back": "rolled back", "all": "promoted"}[state], state)
 }
 
 func byKind(service, config rolloutAct) func(context.Context, *Call) error {
 	return func(ctx context.Context, c *Call) error {
 		if name, ok := strings.CutPrefix(c.Args[0], ofService); ok && name != "" {
-			if err := refuseFlags(c, "configs", "draft", "skip-check"); err != nil {
+			if err := refuseFlags(c, "configs", "draft", "skip-check", "clients"); err != nil {
 				return err
 			}
 			return service(ctx, c, name)
@@ -113,7 +124,7 @@ type listedRollout struct {
 }
 
 func listRollouts(ctx context.Context, c *Call) error {
-	return printList(ctx, c, findRollouts, "NAME\tGROUP\tTO\tSTATE\tPROGRESS", func(r listedRollout) []any { return []any{r.Name, r.Group, r.To, r.State, r.Progress} })
+	return printList(ctx, c, findRollouts, "NAME\tGROUP\tTO\tSTATE\tPROGRESS", func(r listedRollout) []any { return []any{r.Name, r.Group, r.To, stateName(r.State), r.Progress} })
 }
 
 func findRollouts(ctx context.Context, c *Call) ([]listedRollout, error) {

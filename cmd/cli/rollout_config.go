@@ -9,11 +9,12 @@ import (
 	"strings"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 )
 
 const (
 	shareTerm   = "share:"
-	dryRunNote  = "Dry run: nothing was changed."
+	countTerm   = "count:"
 	partialNote = "The results are incomplete because the list was truncated or a node is unreachable."
 )
 
@@ -70,8 +71,27 @@ func printConfig(c *Call, x client.ConfigRollout) error {
 	})
 }
 
-func previewConfig(ctx context.Context, c *Call, name string, to []string) error {
+// stepConfig previews or applies a write that gives the content of a rollout to the clients in to.
+func stepConfig(ctx context.Context, c *Call, name string, to []string, write writeFunc) error {
+	byCount := slices.ContainsFunc(to, func(item string) bool { return strings.HasPrefix(item, countTerm) })
+	switch dryRun := c.isOn("dry-run"); {
+	case dryRun && byCount:
+		return runDryRun(c, write)
+	case dryRun:
+		return previewConfig(ctx, c, name, to, write)
+	case byCount: // an older server would store the count as an address
+		return showConfig(ctx, c, name, previewAndWrite(c, "--clients", write))
+	}
+	return showConfig(ctx, c, name, warnAndWrite(ctx, c, write))
+}
+
+// previewConfig prints the clients that a rollout would select, followed by the preview.
+func previewConfig(ctx context.Context, c *Call, name string, to []string, write writeFunc) error {
 	x, err := c.Client.Rollouts().PreviewConfig(ctx, configKey(c, name), to)
+	if err != nil {
+		return err
+	}
+	p, err := optionalPreview(ctx, c, write)
 	if err != nil {
 		return err
 	}
@@ -79,7 +99,13 @@ func previewConfig(ctx context.Context, c *Call, name string, to []string) error
 		c.Notef(partialNote)
 	}
 	line := fmt.Sprintf("%s: to %s (%d of %d listeners selected)", c.Args[0], strings.Join(to, ","), x.Chosen, x.Total)
-	return report(c, x, []string{line}, x.Clients, "CLIENT\tAPP", func(l client.RolloutListener) []any { return []any{l.IP, cmp.Or(l.App, "-")} })
+	result := struct {
+		client.ConfigRollout
+
+		Preview *service.Preview `json:"preview,omitempty"`
+	}{x, p}
+	err = report(c, result, []string{line}, x.Clients, "CLIENT\tAPP", func(l client.RolloutListener) []any { return []any{l.IP, cmp.Or(l.App, "-")} })
+	return cmp.Or(err, appendPreview(c, p))
 }
 
 // audience adds the items of the flags to a list. A share replaces the one before.
@@ -88,8 +114,15 @@ func audience(c *Call, old []string) ([]string, error) {
 	if c.given("share") {
 		more = append(more, shareTerm+decimal(Flag[float64](c, "share")))
 	}
+	if c.given("clients") {
+		n := Flag[uint](c, "clients")
+		if n == 0 {
+			return nil, Usagef("--clients must be at least 1")
+		}
+		more = append(more, fmt.Sprint(countTerm, n))
+	}
 	if more = slices.DeleteFunc(mapped(more, strings.TrimSpace), func(item string) bool { return item == "" }); len(more) == 0 {
-		return nil, Usagef("select the canary clients with --share 10 or --to label:K=V,zone:Z,net:CIDR,IP")
+		return nil, Usagef("select the canary clients with --clients 1, --share 10 or --to label:K=V,zone:Z,net:CIDR,IP")
 	}
 	to := slices.Clone(old)
 	for _, item := range more {
@@ -125,10 +158,9 @@ func startConfig(ctx context.Context, c *Call, name string) error {
 	if err := checkOne(ctx, c, &client.Config{ConfigKey: configKey(c, name), Content: text}); err != nil {
 		return err
 	}
-	if Flag[bool](c, "dry-run") {
-		return previewConfig(ctx, c, name, to)
-	}
-	return showConfig(ctx, c, name, c.Client.Rollouts().StartConfig(ctx, base, text, to, consent(c)))
+	return stepConfig(ctx, c, name, to, func(given client.Consent) error {
+		return c.Client.Rollouts().StartConfig(ctx, base, text, to, given)
+	})
 }
 
 func widenConfig(ctx context.Context, c *Call, name string) error {
@@ -137,10 +169,7 @@ func widenConfig(ctx context.Context, c *Call, name string) error {
 	if err = cmp.Or(usage, err); err != nil {
 		return err
 	}
-	if Flag[bool](c, "dry-run") {
-		return previewConfig(ctx, c, name, to)
-	}
-	return showConfig(ctx, c, name, c.Client.Rollouts().WidenConfig(ctx, now, to, consent(c)))
+	return stepConfig(ctx, c, name, to, func(given client.Consent) error { return c.Client.Rollouts().WidenConfig(ctx, now, to, given) })
 }
 
 func promoteConfig(ctx context.Context, c *Call, name string) error {
@@ -150,10 +179,10 @@ func promoteConfig(ctx context.Context, c *Call, name string) error {
 		return err
 	case now.Name == "":
 		return noRolloutError(c)
-	case Flag[bool](c, "dry-run"):
-		return previewConfig(ctx, c, name, []string{shareTerm + decimal(everything)})
 	}
-	return showConfig(ctx, c, name, c.Client.Rollouts().PromoteConfig(ctx, base, now, consent(c)))
+	return stepConfig(ctx, c, name, []string{shareTerm + decimal(everything)}, func(given client.Consent) error {
+		return c.Client.Rollouts().PromoteConfig(ctx, base, now, given)
+	})
 }
 
 func rollBackConfig(ctx context.Context, c *Call, name string) error {
@@ -161,5 +190,9 @@ func rollBackConfig(ctx context.Context, c *Call, name string) error {
 	if err != nil {
 		return err
 	}
-	return showConfig(ctx, c, name, c.Client.Rollouts().RollBackConfig(ctx, now.ConfigKey, consent(c)))
+	write := func(given client.Consent) error { return c.Client.Rollouts().RollBackConfig(ctx, now.ConfigKey, given) }
+	if c.isOn("dry-run") {
+		return runDryRun(c, write)
+	}
+	return showConfig(ctx, c, name, warnAndWrite(ctx, c, write))
 }

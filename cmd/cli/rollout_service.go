@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
 )
 
 func splitKey(c *Call, name string) client.ServiceKey {
@@ -24,17 +25,19 @@ func serviceStatus(ctx context.Context, c *Call, name string) error {
 	if x.Split.Instances == "" && len(x.Instances) == 0 {
 		return Exitf(ExitNotFound, "%s has no rollout and no instances; run \"pharos service list\" to check the name", c.Args[0])
 	}
-	return printService(c, x)
+	return printService(c, name, x, nil)
 }
 
-func printService(c *Call, x client.ServiceRollout) error {
+// printService prints the status of a rollout. For a dry run, p is the preview that follows it.
+func printService(c *Call, name string, x client.ServiceRollout, p *service.Preview) error {
 	s, lines := x.Split, []string{c.Args[0] + " has no rollout"}
 	if s.Instances != "" {
-		state := x.State
+		state := stateName(x.State)
 		if s.Rise.Target > 0 {
 			state += " to " + decimal(s.Rise.Target) + "%"
 		}
-		lines[0] = fmt.Sprintf("%s: %s%% to %s (%s, guard: %s)", c.Args[0], decimal(s.Share), s.Instances, state, cmp.Or(s.Guard, "none"))
+		guard := cmp.Or(map[string]string{"back": "roll back", "hold": "pause"}[s.Guard], s.Guard, "none")
+		lines[0] = fmt.Sprintf("%s: %s%% to %s (%s, guard: %s)", c.Args[0], decimal(s.Share), s.Instances, state, guard)
 	}
 	if s.Stopped.Reason != "" {
 		lines = append(lines, "Stopped by the guard: "+s.Stopped.Reason)
@@ -50,9 +53,18 @@ func printService(c *Call, x client.ServiceRollout) error {
 	if x.Callers.SilentNodes > 0 {
 		c.Notef(partialNote)
 	}
-	return report(c, x, lines, x.Instances, "INSTANCE\tCHOSEN\tSHARE", func(in client.InstanceShare) []any {
+	result := struct {
+		client.ServiceRollout
+
+		Preview *service.Preview `json:"preview,omitempty"`
+	}{x, p}
+	err := report(c, result, lines, x.Instances, "INSTANCE\tCANARY\tSHARE", func(in client.InstanceShare) []any {
 		return []any{net.JoinHostPort(in.IP, strconv.Itoa(in.Port)), in.Chosen, decimal(in.Share) + "%"}
 	})
+	err = cmp.Or(err, appendPreview(c, p))
+	warnings := mapped(x.Warnings, func(w client.Warning) service.Warning { return service.Warning(w) })
+	noteWarningsOf(c, service.Subject{Group: splitKey(c, name).Group, Name: name}, warnings)
+	return err
 }
 
 func startService(ctx context.Context, c *Call, name string) error {
@@ -104,27 +116,47 @@ func setShare(ctx context.Context, c *Call, name string, now client.ServiceRollo
 		Instances: flagOr[string](c, "to"), Guard: flagOr[string](c, "guard"), Share: share,
 		Seconds: int(math.Ceil(Flag[time.Duration](c, "over").Seconds())), Force: Flag[bool](c, "force"), Revision: now.Revision,
 	}
+	write := func(given client.Consent) error { return c.Client.Rollouts().SetService(ctx, k, change, given) }
 	if Flag[bool](c, "dry-run") {
 		x, err := c.Client.Rollouts().PreviewService(ctx, k, change)
 		if err != nil {
 			return err
 		}
+		p, err := optionalPreview(ctx, c, write)
+		if err != nil {
+			return err
+		}
 		x.Callers = now.Callers
 		c.Notef(dryRunNote)
-		return printService(c, x)
+		return printService(c, name, x, p)
 	}
-	if err := c.Client.Rollouts().SetService(ctx, k, change, consent(c)); err != nil {
+	if err := warnAndWrite(ctx, c, write); err != nil {
 		return err
 	}
 	return showService(ctx, c, name)
 }
 
+// stopService returns the step that pauses (hold), rolls back (back) or ends (end) a rollout.
 func stopService(verb string) rolloutAct {
-	return func(ctx context.Context, c *Call, name string) error {
-		err := c.Client.Rollouts().StopService(ctx, splitKey(c, name), verb, flagOr[bool](c, "force"), consent(c))
+	return func(ctx context.Context, c *Call, name string) (err error) {
+		safe := c.isOn("safe") && !c.isOn("force")
+		write := func(given client.Consent) error {
+			if safe {
+				return c.Client.Rollouts().EndServiceSafely(ctx, splitKey(c, name), given)
+			}
+			return c.Client.Rollouts().StopService(ctx, splitKey(c, name), verb, c.isOn("force"), given)
+		}
+		switch {
+		case c.isOn("dry-run"):
+			err = runDryRun(c, write)
+		case safe:
+			err = previewAndWrite(c, "--safe", write)
+		default:
+			err = warnAndWrite(ctx, c, write)
+		}
 		if ExitCode(err) == ExitNotFound {
 			return noRolloutError(c)
-		} else if err != nil {
+		} else if err != nil || c.isOn("dry-run") {
 			return err
 		}
 		return showService(ctx, c, name)
@@ -138,5 +170,5 @@ func showService(ctx context.Context, c *Call, name string) error {
 	if err != nil {
 		return fmt.Errorf("the change was applied, but reading the rollout status failed: %w", err)
 	}
-	return printService(c, x)
+	return printService(c, name, x, nil)
 }

@@ -22,12 +22,18 @@ type Consent struct {
 	Draft   bool   // submits the write for review; the call then returns a *DraftedError
 
 	Unchecked bool // Apply publishes contents in which the server finds faults
+
+	// DryRun previews the write instead of applying it; the call then returns a *DryRunError.
+	// It takes precedence over Draft.
+	DryRun bool
 }
 
 func (c Consent) with(params url.Values) url.Values {
 	params.Set("confirm", c.Confirm)
 	params.Set("note", c.Note)
-	if c.Draft {
+	if c.DryRun {
+		params.Set(dryRunParam, "true")
+	} else if c.Draft {
 		params.Set(proposeParam, "true")
 	}
 	return params
@@ -106,7 +112,7 @@ func (c *Client) ImportConfigs(ctx context.Context, namespace string, zip []byte
 	if overwrite {
 		params.Set("policy", "OVERWRITE")
 	}
-	if consent.Draft {
+	if consent.Draft || consent.DryRun {
 		return upload[Imported](ctx, c, request{path: configPath + "/import", params: params}, zip)
 	}
 	return upload[Imported](ctx, c, request{path: extPath + "/config/import", params: params, progress: true}, zip)

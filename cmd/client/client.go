@@ -90,6 +90,16 @@ type Error struct {
 	Code   int    // Nacos's number, 0 if there is none
 	Msg    string // what the server says
 	Key    string // the kind of refusal, on the routes that Nacos does not have
+
+	params *map[string]any // of Key; a pointer, so that errors stay comparable
+}
+
+// Param returns a parameter of the error's Key, or "" if the error has no such parameter.
+func (e *Error) Param(name string) string {
+	if e.params == nil || (*e.params)[name] == nil {
+		return ""
+	}
+	return fmt.Sprint((*e.params)[name])
 }
 
 // Error returns the text of the server.
@@ -182,6 +192,9 @@ func hasErrorKeys(path string) bool {
 
 // call makes a request and decodes the data of its answer into a T.
 func call[T any](ctx context.Context, c *Client, r request) (out T, err error) {
+	if r.params.Has(dryRunParam) {
+		return out, dryRun(ctx, c, r)
+	}
 	if r.params.Has(proposeParam) {
 		return out, propose(ctx, c, r)
 	}
@@ -287,6 +300,9 @@ func refusal(resp *http.Response, b []byte) *Error {
 		e.Code, e.Msg = envelope.Code, textOf(envelope.Data, envelope.Message)
 		about, _ := envelope.Error.(map[string]any)
 		e.Key, _ = about["key"].(string)
+		if params, ok := about["params"].(map[string]any); ok {
+			e.params = &params
+		}
 	} else if !strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html") { // a page of some proxy says nothing
 		e.Msg = strings.TrimSpace(string(b))
 	}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -29,6 +30,9 @@ type Draft struct {
 	Also      []string      `json:"also,omitempty"`    // what it changes besides configs
 	Stale     []string      `json:"stale,omitempty"`
 	Gray      []string      `json:"gray,omitempty"` // running gray releases of its configs, which it does not name
+
+	Preview     json.RawMessage `json:"preview,omitempty"` // what approval would do; from Get, on Pharos 0.4.0 or later
+	CanResubmit bool            `json:"canResubmit,omitempty"`
 }
 
 // DraftChange replaces a config or a gray copy. A zero version is its absence.
@@ -91,6 +95,22 @@ func (d Drafts) Get(ctx context.Context, id string) (Draft, error) {
 // Decide closes a draft. verb is approve, reject or withdraw.
 func (d Drafts) Decide(ctx context.Context, id, verb, comment string) (Draft, error) {
 	return Do[Draft](ctx, d.c, http.MethodPost, draftPath+"/"+verb, url.Values{"draftId": {id}, "note": {comment}})
+}
+
+// Resubmit creates a change request from a closed one, by merging its changes onto the current
+// content. contents replaces the merged content of some configs; its keys are "GROUP/NAME", or
+// "GROUP/NAME grayName" for a rollout. A merge conflict in any other config returns ErrConflict.
+func (d Drafts) Resubmit(ctx context.Context, id string, contents map[string]string, consent Consent) (Draft, error) {
+	params := consent.with(url.Values{"draftId": {id}})
+	params.Del(proposeParam)
+	if len(contents) > 0 {
+		b, err := json.Marshal(contents)
+		if err != nil {
+			return Draft{}, err
+		}
+		params.Set("contents", string(b))
+	}
+	return Do[Draft](ctx, d.c, http.MethodPost, draftPath+"/resubmit", params)
 }
 
 // Policies lists the namespaces that need reviews.

@@ -40,6 +40,7 @@ type ServiceRollout struct {
 		} `json:"groups"`
 		SilentNodes int `json:"silentNodes,omitempty"`
 	} `json:"callers,omitzero"`
+	Warnings []Warning `json:"warnings,omitempty"`
 }
 
 // InstanceShare is an instance with its percentage of the calls.
@@ -145,6 +146,14 @@ func (r Rollouts) StopService(ctx context.Context, k ServiceKey, verb string, fo
 		return r.c.write(ctx, http.MethodPost, splitPath+"/"+verb, params)
 	}
 	params.Set("force", strconv.FormatBool(force))
+	return r.c.write(ctx, http.MethodDelete, splitPath, params)
+}
+
+// EndServiceSafely ends the rollout of a service, unless instances that were rolled back would get
+// traffic again. Servers before Pharos 0.4.0 do not check this; use a dry run to detect them.
+func (r Rollouts) EndServiceSafely(ctx context.Context, k ServiceKey, consent Consent) error {
+	params := consent.with(k.params())
+	params.Set("safe", "true")
 	return r.c.write(ctx, http.MethodDelete, splitPath, params)
 }
 

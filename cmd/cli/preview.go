@@ -1,0 +1,143 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/pharos-registry/pharos/cmd/client"
+	"github.com/pharos-registry/pharos/service"
+)
+
+const dryRunNote = "Dry run: nothing was changed."
+
+var errNoPreview = errors.New("the server cannot preview changes, so nothing was written; upgrade it to Pharos 0.4.0 or later")
+
+// writeFunc sends one write. A command uses the same function to preview the write and to apply it.
+type writeFunc func(client.Consent) error
+
+func dryRunFlag(f *flag.FlagSet) {
+	f.Bool("dry-run", false, "preview the change without applying it; exit code 7 if there are changes")
+}
+
+// fetchPreview runs a write as a dry run. It returns errNoPreview if the server has no dry runs.
+func fetchPreview(c *Call, write writeFunc) (*service.Preview, error) {
+	given := consent(c)
+	given.DryRun = true
+	err := write(given)
+	if result, ok := errors.AsType[*client.DryRunError](err); ok {
+		return decodePreview(result.Preview)
+	}
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Key == "" && (noEndpoint(e) || e.Status == http.StatusNotImplemented) {
+		return nil, errNoPreview
+	}
+	return nil, err
+}
+
+func decodePreview(data json.RawMessage) (*service.Preview, error) {
+	var p service.Preview
+	if err := json.Unmarshal(data, &p); err != nil {
+		return nil, fmt.Errorf("the server returned an invalid preview: %w", err)
+	}
+	return &p, nil
+}
+
+// optionalPreview returns the preview of a write for a command that also works without one. The
+// preview is nil if the server is too old, or if the user has only read permission.
+//
+// Other errors of the dry run are returned only with --dry-run. Otherwise the write follows and
+// reports them itself.
+func optionalPreview(ctx context.Context, c *Call, write writeFunc) (*service.Preview, error) {
+	if _, _, err := c.Client.Token(ctx); err != nil { // the write must not repeat a failed login
+		return nil, err
+	}
+	p, err := fetchPreview(c, write)
+	if !c.isOn("dry-run") || errors.Is(err, errNoPreview) || errors.Is(err, client.ErrDenied) {
+		err = nil
+	}
+	return p, err
+}
+
+// runDryRun implements --dry-run: it prints the preview of a write, and returns ErrFindings if the
+// write would change anything.
+func runDryRun(c *Call, write writeFunc) error {
+	p, err := fetchPreview(c, write)
+	if err != nil {
+		return err
+	}
+	return reportPreview(c, p)
+}
+
+// reportPreview prints the result of --dry-run. A rollout step exits with 0 even if it would change
+// something, as the dry runs of rollouts always have.
+func reportPreview(c *Call, p *service.Preview) error {
+	c.Notef(dryRunNote)
+	err := c.Print(p, func() error { return c.Printf("%s", formatPreview(c, p)) })
+	if err != nil || len(p.Effects) == 0 || isRolloutCommand(c.command.Name) {
+		return err
+	}
+	return ErrFindings
+}
+
+// warnAbout prints the warnings of a write to standard error, for a command that does not prompt.
+func warnAbout(ctx context.Context, c *Call, write writeFunc) error {
+	p, err := optionalPreview(ctx, c, write)
+	noteWarnings(c, p)
+	return err
+}
+
+// warnAndWrite prints the warnings of a write, and then applies it.
+func warnAndWrite(ctx context.Context, c *Call, write writeFunc) error {
+	if err := warnAbout(ctx, c, write); err != nil {
+		return err
+	}
+	return write(consent(c))
+}
+
+// previewAndWrite is like warnAndWrite, but writes only if the dry run succeeds. It is for options
+// that a server without dry runs would ignore or misread.
+func previewAndWrite(c *Call, option string, write writeFunc) error {
+	p, err := fetchPreview(c, write)
+	if errors.Is(err, errNoPreview) {
+		return fmt.Errorf("the server does not support %s, so nothing was written; upgrade it to Pharos 0.4.0 or later", option)
+	} else if err != nil {
+		return err
+	}
+	noteWarnings(c, p)
+	return write(consent(c))
+}
+
+// hasAllDiffs reports whether a preview has effects, and the content of each one.
+func hasAllDiffs(p *service.Preview) bool {
+	return p != nil && len(p.Effects) > 0 && !slices.ContainsFunc(p.Effects, func(e service.Effect) bool { return e.Truncated })
+}
+
+// isReviewed reports whether a person reads the command's output before anything is written. If
+// not, standard output keeps the format that scripts rely on.
+func isReviewed(c *Call) bool {
+	return Flag[string](c, "o") == "" && (c.isOn("dry-run") || !c.isOn("yes"))
+}
+
+// printBeforePrompt shows the change that a prompt is about to confirm. It prints diff instead of the
+// preview for scripts, and if the server provided no preview.
+func printBeforePrompt(c *Call, p *service.Preview, diff string) error {
+	if isReviewed(c) && hasAllDiffs(p) {
+		return c.Printf("%s", formatPreview(c, p))
+	}
+	defer noteWarnings(c, p)
+	return printDiff(c, diff)
+}
+
+// appendPreview prints a preview after a command's own output. For scripts, it prints only the
+// warnings, to standard error.
+func appendPreview(c *Call, p *service.Preview) error {
+	if p != nil && isReviewed(c) {
+		return c.Printf("\n%s", formatPreview(c, p))
+	}
+	noteWarnings(c, p)
+	return nil
+}

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+const (
+	configKind     = "config"
+	hiddenSecrets  = "This change modifies secrets that you do not have permission to view."
+	defaultRollout = "beta" // the name of the config rollout that "pharos rollout" manages
+)
+
+// formatPreview returns a preview as text that is safe to print on a terminal.
+func formatPreview(c *Call, p *service.Preview) string {
+	text := fmt.Sprintf("Action: %s\nNamespace: %s\n", Printable(p.Action), Printable(cmp.Or(p.Namespace, publicNamespace)))
+	if p.RequiresApproval {
+		text += "Approval: required\n"
+	}
+	if len(p.Effects) == 0 {
+		text += "No changes.\n"
+	}
+	return visible(text) + formatEffects(c, p.Effects)
+}
+
+func formatEffects(c *Call, effects []service.Effect) string {
+	var b strings.Builder
+	for i := range effects {
+		e := &effects[i]
+		for _, line := range effectSummary(e) {
+			fmt.Fprintln(&b, Printable(line))
+		}
+		b.WriteString(unified(Printable(subjectName(e.Subject)), *cmp.Or(e.Before, new(string)), *cmp.Or(e.After, new(string))))
+		for _, line := range warningLines(c, e.Subject, e.Warnings) {
+			fmt.Fprintln(&b, Printable(line))
+		}
+	}
+	return visible(b.String())
+}
+
+func subjectName(s service.Subject) string {
+	return strings.TrimPrefix(s.Group+"/"+cmp.Or(s.Name, s.Namespace), "/")
+}
+
+// effectTitle returns a line such as "update shop/app.yaml" or "start rollout beta of shop/app.yaml".
+func effectTitle(e *service.Effect) string {
+	name := subjectName(e.Subject)
+	verb, isRollout := strings.CutPrefix(e.Action, "rollout-")
+	if e.Kind != configKind {
+		name = e.Kind + " " + name
+	}
+	switch {
+	case isRollout, e.Kind == configKind && e.Part != "":
+		return strings.TrimSpace(verb+" rollout "+e.Part) + " of " + name
+	case e.Action == "metadata":
+		return "update metadata of " + name
+	}
+	return strings.TrimSpace(verb + " " + name + " " + e.Part)
+}
+
+// effectSummary returns the lines that precede the diff of an effect.
+func effectSummary(e *service.Effect) []string {
+	lines := []string{effectTitle(e)}
+	if n := e.Clients; n != nil {
+		line := fmt.Sprintf("Affected clients: %d of %d", n.Affected, n.Total)
+		if n.Incomplete {
+			line += " (a node is unreachable, so these counts may be too low)"
+		}
+		lines = append(lines, line)
+	}
+	percent := func(x float64) string { return decimal(math.Round(x*100)/100) + "%" }
+	for _, t := range e.Traffic {
+		if t.Canary {
+			t.Name += " (canary)"
+		}
+		lines = append(lines, fmt.Sprintf("Traffic to %s: %s -> %s", t.Name, percent(t.Before), percent(t.After)))
+	}
+	for _, a := range e.Attributes {
+		lines = append(lines, fmt.Sprintf("%s: %q -> %q", a.Name, a.Before, a.After))
+	}
+	if e.SecretsDiffer {
+		lines = append(lines, hiddenSecrets)
+	}
+	if e.Truncated {
+		lines = append(lines, "The diff is omitted because the preview is too large.")
+	}
+	return lines
+}
+
+// noteWarnings prints the warnings of a preview, which may be nil, to standard error.
+func noteWarnings(c *Call, p *service.Preview) {
+	if p == nil {
+		return
+	}
+	for i := range p.Effects {
+		noteWarningsOf(c, p.Effects[i].Subject, p.Effects[i].Warnings)
+	}
+}
+
+func noteWarningsOf(c *Call, s service.Subject, warnings []service.Warning) {
+	for _, line := range warningLines(c, s, warnings) {
+		c.Notef("%s", line)
+	}
+}
+
+// warningLines formats the warnings that the command has not shown yet. A rollout step would
+// otherwise show some twice, from its preview and from the status that follows.
+func warningLines(c *Call, s service.Subject, warnings []service.Warning) (lines []string) {
+	if c.warned == nil {
+		c.warned = map[string]bool{}
+	}
+	for _, w := range warnings {
+		line := "Warning: " + subjectName(s) + ": " + w.Message
+		if c.warned[line] {
+			continue
+		}
+		c.warned[line] = true
+		lines = append(lines, line)
+		if hint := warningHint(c, s, w); hint != "" {
+			lines = append(lines, hint)
+		}
+	}
+	return lines
+}
+
+// warningHint names the command that addresses a warning, or returns "".
+func warningHint(c *Call, s service.Subject, w service.Warning) string {
+	switch {
+	case w.Key == "rollout_excluded" && w.Params["rollout"] == defaultRollout:
+		return undoRolloutHint(s)
+	case w.Key == "undoes_rollback" && c.command.verb() == "rollback":
+		return fmt.Sprintf(`To go further back, find a version with "pharos config history %s", and pass it to "pharos config rollback".`, commandTarget(s))
+	case w.Key == "rolled_back_gets_traffic" && c.command.verb() == "end":
+		return "To reject this step while rolled-back instances would get traffic, add --safe."
+	}
+	return ""
+}
+
+func undoRolloutHint(s service.Subject) string {
+	return fmt.Sprintf(`To return the rollout's clients to the main version, run "pharos rollout undo %s%s".`, ofConfig, commandTarget(s))
+}
+
+// commandTarget returns the arguments that select a config on a command line. The namespace is
+// always included, because the user's profile may select another one.
+func commandTarget(s service.Subject) string {
+	return subjectName(s) + " -n " + cmp.Or(s.Namespace, publicNamespace)
+}

@@ -1,0 +1,36 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+)
+
+const dryRunParam = "dryRun" // marks a request for dryRun; it is not sent
+
+// DryRunError is the result of a write with [Consent.DryRun]: the write is valid, and was not applied.
+type DryRunError struct {
+	Preview json.RawMessage // the server's description of what the write would do
+}
+
+// Error says that nothing was written.
+func (*DryRunError) Error() string { return "dry run: nothing was written" }
+
+// dryRun sends a write to its dry-run endpoint. That endpoint has its own path, so a server
+// without dry runs rejects the request instead of applying it.
+func dryRun(ctx context.Context, c *Client, r request) error {
+	r.params.Del(dryRunParam)
+	r.path += "/dry-run"
+	r.repeatable = true
+	preview, err := call[json.RawMessage](ctx, c, r)
+	if err != nil {
+		return err
+	}
+	return &DryRunError{preview}
+}
+
+// Warning is a consequence of a write or of a rollout that a user may not expect.
+type Warning struct {
+	Key     string            `json:"key"`
+	Message string            `json:"message"`
+	Params  map[string]string `json:"params,omitempty"`
+}

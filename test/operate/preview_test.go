@@ -1,0 +1,27 @@
+package operate
+
+import (
+	"os"
+	"testing"
+
+	"github.com/pharos-registry/pharos/test/need"
+	"github.com/pharos-registry/pharos/test/server"
+)
+
+func TestCommandsPreviewChanges(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "curl")
+	transcript, err := os.ReadFile("testdata/previews.txt")
+	must(t, err)
+	newDesk(t, server.Start(t, server.Options{})).play(string(transcript))
+}
+
+// Pharos 0.3.0 has no dry-run endpoints. Commands work as before, and options that need those
+// endpoints fail without writing.
+func TestCommandsOnAServerWithoutPreviews(t *testing.T) {
+	t.Parallel()
+	need.Program(t, "curl")
+	transcript, err := os.ReadFile("testdata/previews-0.3.0.txt")
+	must(t, err)
+	newDesk(t, server.Start(t, server.Options{Binary: server.Release(t, "9ade551c")})).play(string(transcript))
+}
