@@ -24,7 +24,7 @@ func draftCommands() []*Command {
 			f.Bool("delete", false, "request deletion of the config")
 		})},
 		{
-			Name: "change-request resubmit", Args: "ID [NAME=FILE...]", Run: resubmitDraft, Flags: consentFlags,
+			Name: "change-request resubmit", Args: "ID [NAME=FILE...]", Run: resubmitDraft, Flags: allOf(consentFlags, AcceptYes),
 			Summary: "Submit a closed change request again, optionally with edited content for its configs",
 		},
 		{Name: "change-request approve", Args: "ID", Summary: "Approve and publish another user's change request", Run: approveDraft, Flags: allOf(comment, yesFlag)},

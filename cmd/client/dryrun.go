@@ -5,7 +5,8 @@ import (
 	"encoding/json"
 )
 
-const dryRunParam = "dryRun" // marks a request for dryRun; it is not sent
+// dryRunParam marks a request for dryRun, and is not sent. It must differ from every real parameter.
+const dryRunParam = ":dry-run"
 
 // DryRunError is the result of a write with [Consent.DryRun]: the write is valid, and was not applied.
 type DryRunError struct {
