@@ -86,7 +86,7 @@ func effectSummary(e *service.Effect) []string {
 		lines = append(lines, hiddenSecrets)
 	}
 	if e.Truncated {
-		lines = append(lines, "The diff is omitted because the preview is too large.")
+		lines = append(lines, "The diff is omitted: the preview is too large, or you do not have permission to read this item.")
 	}
 	return lines
 }
