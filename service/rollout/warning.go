@@ -152,7 +152,9 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 		clusters[in.Cluster] = c
 	}
 	// In a cluster that gets nothing, a lookup by cluster name ignores the rollout.
-	maps.DeleteFunc(clusters, func(_ string, c sum) bool { return c.all > 0 && math.Abs(everything*c.chosen/c.all-overall) <= tolerance })
+	maps.DeleteFunc(clusters, func(_ string, c sum) bool {
+		return c.all > 0 && math.Abs(everything*c.chosen/c.all-overall) <= tolerance
+	})
 	if len(clusters) == 0 {
 		return nil
 	}

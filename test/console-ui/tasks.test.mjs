@@ -135,7 +135,7 @@ test('3: a new version gets 10 %, all and nothing, on one page', { skip }, async
   await dialog.getByText('version=2: 10%').waitFor();
   await inspect(page);
   await finish(dialog, 'Start');
-  await sees(on.web, 'orders', [100, 450, 450]);
+  await sees(on.web, 'orders', [2, 9, 9]);
   await page.getByText('At 10%').waitFor();
   await inspect(page);
   for (const [name, weights] of [['Promote', [2.5]], ['Roll back', [2.5, 2.5]]]) {

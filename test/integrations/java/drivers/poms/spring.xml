@@ -8,7 +8,7 @@
   </parent>
   <artifactId>spring</artifactId>
   <properties>
-    <driver>SpringCloud</driver>
+    <driver>Spring*</driver>
   </properties>
   <dependencyManagement>
     <dependencies>
