@@ -101,6 +101,8 @@ func TestCopy(t *testing.T) {
 		{"properties", "r[0].id=a\nr[1].id=b\n", "r[0].id=b\n", "r[1].id", refused},
 		{"properties", "r[0].id=a\nr[0].u=1\nr[1].id=b\n", "r[0].id=a\n", "r[0].u", "r[0].id=a\nr[0].u=1\n"},
 		// JSON with comments.
+		{"json", `{"l":[2, /* s */ 1]}`, `{"l":[1]}`, "l", `{"l":[2, 1]}`},
+		{"json", `{"l":[2, /* s */ 1]}`, `{"l":[1]} // t`, "l", `{"l":[2, /* s */ 1]} // t`},
 		{"json", "{/* s */\"a\": 2, \"b\": 3}", "{\n  \"a\": 1 // why\n}", "a b", "{\n  \"a\": 2, // why\n  \"b\": 3\n}"},
 		{"properties", "a=1\n", "a=2\n#---\na=3\n", "a", refused},
 	} {

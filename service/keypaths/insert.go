@@ -56,6 +56,8 @@ func (n *node) brackets(members []string) string {
 func (p *pair) overwrite(at, n *node) splice {
 	s, t := p.source, p.target
 	switch {
+	case n.whole && t.format == "json" && t.bare == t.text && s.bare[n.from:n.to] != s.text[n.from:n.to]:
+		return splice{at.from, at.to, p.value(n, true)} // the target's clients may reject comments
 	case n.whole && t.format == "json":
 		return splice{at.from, at.to, reindent(s.text[n.from:n.to], "", "", t.eol())}
 	case !n.whole || at.flow:
