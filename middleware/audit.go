@@ -82,14 +82,9 @@ func describe(l *audit.Log, q *Request, rec *audit.Record) {
 	if rec.Before+rec.After == "" {
 		rec.Before, rec.After = bounded(before), bounded(after)
 	}
-	if !wrote && rec.Outcome == audit.Done && q.Route.Access.Class != Client && !searches(q) {
+	if !wrote && rec.Outcome == audit.Done && q.Route.Access.Class != Client && !q.Route.Unrecorded {
 		l.Called(rec, q.act)
 	}
-}
-
-// searches reports a search of user names, which needs the right to write but changes nothing. Other GETs do change something.
-func searches(q *Request) bool {
-	return q.Gin.Request.Method == http.MethodGet && strings.HasSuffix(q.Gin.Request.URL.Path, "/search")
 }
 
 // audited reports whether a call gets a record.

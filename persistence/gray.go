@@ -32,11 +32,19 @@ func BetaRule(ips string) GrayRule { return GrayRule{"beta", grayVersion, ips, b
 // TagRule returns the rule of a copy for a tag.
 func TagRule(tag string) GrayRule { return GrayRule{"tag", grayVersion, tag, tagPriority} }
 
-// ParseGrayRule reads the column gray_rule.
+// ParseGrayRule reads the column gray_rule, or the rule in a history row. As in Nacos, the
+// priority is a number in the column and a string in the history.
 func ParseGrayRule(s string) (GrayRule, error) {
-	var r GrayRule
+	var r struct {
+		GrayRule
+
+		Priority json.Number `json:"priority"`
+	}
 	err := json.Unmarshal([]byte(s), &r)
-	return r, err
+	if err == nil && r.Priority != "" {
+		r.GrayRule.Priority, err = r.Priority.Int64()
+	}
+	return r.GrayRule, err
 }
 
 // String returns the rule as the column gray_rule holds it, with the same escapes as

@@ -30,6 +30,7 @@
 //	  config       configs, gray releases, history and change sets
 //	  listeners    who listens to a config
 //	  keypaths     the formats of configs: their keys and their faults
+//	  internal     merge: the three-way merge of config content
 //	  mask         hiding secrets
 //	  review       drafts and approvals
 //	  shared       several servers on one database

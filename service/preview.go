@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 )
@@ -80,6 +81,9 @@ type DryRun struct {
 	effects []Effect
 	secrets []string
 }
+
+// ErrDryRun is the cause of the error with which the shared writer rejects a write in a dry run.
+var ErrDryRun = errors.New("write in a dry run")
 
 type dryRunKey struct{}
 

@@ -122,7 +122,7 @@ func (n *storagePart) writer(db *persistence.DB) func(context.Context, persisten
 	write = tracedWriter(n.observer.Tracer, write)
 	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		if config.IsDryRun(ctx) { // a service that does not support dry runs must fail instead of writing
-			return persistence.Result{}, service.Errorf(service.Unsupported, "this operation does not support dry runs or change requests, so nothing was written")
+			return persistence.Result{}, service.Wrap(service.Unsupported, service.ErrDryRun, "this operation does not support dry runs or change requests, so nothing was written")
 		}
 		if name, most := persistence.TooLong(op); name != "" {
 			return persistence.Result{}, service.Errorf(service.BadParam, "too long %s, over %d", name, most)

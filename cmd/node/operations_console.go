@@ -92,9 +92,9 @@ const timelineFile = "timeline.bin"
 
 func (n *operationsPart) openTimeline(managed *zones.Service) {
 	n.timeline = timeline.New(timeline.Options{
-		File: filepath.Join(n.set.Data.Dir, timelineFile), Peers: n.others, Audit: n.audit, Log: n.log,
+		File: filepath.Join(n.set.Data.Dir, timelineFile), Peers: n.others, Audit: n.audit, Log: n.log, Masker: n.masker,
 		DB: n.db, Write: n.writer(n.db), Current: n.current, Records: &n.records,
-		Config: n.config, Naming: n.naming, Zones: managed, Namespaces: n.spaces, Auth: n.auth, Intentions: n.policies,
+		Config: n.config, Naming: n.naming, Zones: managed, Namespaces: n.spaces, Auth: n.auth, Intentions: n.policies, Rollouts: n.plans,
 		Changed: func(e *timeline.Event) {
 			n.monitor.Events.Changed(live.Topic{Kind: live.Changes})
 			if x := e.Subject; x.Kind == "instance" { // for its activity

@@ -81,7 +81,7 @@ func v1Routes(d Deps) []middleware.Route {
 		{Method: put, Paths: user(""), Access: self, Do: a.changePassword},
 		{Method: put, Paths: user("/password"), Access: self, Do: a.changeOwnPassword},
 		{Method: get, Paths: user(""), Access: readUsers, Do: a.list},
-		{Method: get, Paths: user("/search"), Access: writeUsers, Do: a.names},
+		{Method: get, Paths: user("/search"), Access: writeUsers, Unrecorded: true, Do: a.names},
 
 		{Method: get, Path: roles, Access: readRoles, Do: a.roles},
 		{Method: get, Path: roles + "/search", Access: readRoles, Do: a.roleNames},
@@ -112,7 +112,7 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: del, Path: user, Access: writeUsers, Do: dialect.Unwrapped(a.remove)},
 		{Method: put, Path: user, Access: self, Do: dialect.Unwrapped(a.changePassword)},
 		{Method: get, Path: user + "/list", Access: readUsers, Do: searched(a.list)},
-		{Method: get, Path: user + "/search", Access: writeUsers, Do: a.names},
+		{Method: get, Path: user + "/search", Access: writeUsers, Unrecorded: true, Do: a.names},
 
 		{Method: post, Path: role, Access: staff, Do: dialect.Unwrapped(a.addRole)},
 		{Method: del, Path: role, Access: staff, Do: dialect.Unwrapped(a.removeRole)},
@@ -157,7 +157,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: del, Path: "/token", Access: own(middleware.Write, named).Closed().Always(), Do: t.revoke},
 
 		{Method: get, Path: "/prefs", Access: own(middleware.Read, prefs).Open(), Do: s.preferences},
-		{Method: put, Path: "/prefs", Access: own(middleware.Write, prefs).Open(), Do: s.setPreference},
+		{Method: put, Path: "/prefs", Access: own(middleware.Write, prefs).Open(), Unrecorded: true, Do: s.setPreference},
 
 		{Method: get, Path: "/rights/explain", Access: readGrants.Open(), Do: unwrappedResult((&users{d}).explain)},
 		{Method: get, Path: "/user/login", Access: readUsers.Open(), Do: (&signOn{sessions: *s}).explainLogin},

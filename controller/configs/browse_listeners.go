@@ -140,7 +140,8 @@ func (a *browser) previewGray(q *middleware.Request) (any, error) {
 	tag, ips := "", ""
 	switch f.Text("kind") {
 	case "ip":
-		ips = f.FullText("betaIps")
+		ips, err = a.Listeners.ResolveTarget(q.Context(), k, f.FullText("betaIps"))
+		f.Keep(err)
 		f.Keep(config.CheckBetaIPs(ips))
 	case "tag":
 		tag = f.FullText("tag")

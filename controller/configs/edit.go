@@ -68,6 +68,9 @@ func (a *editor) publish(q *middleware.Request) (any, error) {
 	if err := cmp.Or(whole(p.Content), a.consent(q, k.Tenant)); err != nil {
 		return nil, err
 	}
+	if p.BetaIPs, err = a.Listeners.ResolveTarget(q.Context(), k, p.BetaIPs); err != nil {
+		return nil, err
+	}
 	q.Before = a.Config.MD5(k, config.GrayName(p.Tag, p.BetaIPs))
 	out, err := a.Config.PublishExpecting(q.Context(), p, expect)
 	return a.written(q, k, out, err)

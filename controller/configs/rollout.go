@@ -22,6 +22,9 @@ func (a *editor) widen(q *middleware.Request) (any, error) {
 	if err := a.consent(q, k.Tenant); err != nil {
 		return nil, err
 	}
+	if w.To, err = a.Listeners.ResolveTarget(q.Context(), k, w.To); err != nil {
+		return nil, err
+	}
 	q.Before = a.Config.MD5(k, config.GrayName("", w.To))
 	out, err := a.Config.Widen(q.Context(), w)
 	return a.written(q, k, out, err)

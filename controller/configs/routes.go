@@ -286,7 +286,7 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 		{Method: get, Path: "/releases", Access: readEach.Open(), Do: b.releases},
 		{Method: get, Path: "/recycle", Access: readEach.Open(), Do: b.removed},
 		{Method: get, Path: "/config/export", Access: readEach.Open(), Session: middleware.Alone, Do: ar.exportFound},
-		{Method: post, Path: "/config/import/preview", Access: writeEach.Open(), Do: e.previewImport},
+		{Method: post, Path: "/config/import/preview", Access: writeEach.Open(), Unrecorded: true, Do: e.previewImport},
 		{Method: post, Path: "/config/import", Access: writeEach.Open(), Do: e.importFile},
 		{Method: get, Path: "/compare", Access: readEach.Open(), Do: b.compare},
 

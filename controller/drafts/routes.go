@@ -38,6 +38,8 @@ func Routes(d Deps, others [][]middleware.Route) []middleware.Route {
 		{Method: post, Path: base + "/approve", Access: write, Do: a.decide(review.Approved)},
 		{Method: post, Path: base + "/reject", Access: write, Do: a.decide(review.Rejected)},
 		{Method: post, Path: base + "/withdraw", Access: write, Do: a.decide(review.Withdrawn)},
+		{Method: get, Path: base + "/rebase", Access: read.Open(), Do: a.rebase},
+		{Method: post, Path: base + "/resubmit", Access: write, MaxBody: maxResubmitBody, Do: a.resubmit},
 		{Method: get, Path: base + "/policy/list", Access: read.Open(), Do: a.policies},
 		{Method: http.MethodPut, Path: base + "/policy", Access: owner, Do: a.require},
 		{Method: http.MethodDelete, Path: base + "/policy", Access: owner, Do: a.lift},

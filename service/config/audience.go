@@ -63,6 +63,9 @@ func checkAudience(list string) (string, error) {
 			continue
 		}
 		term, err := a.add(item)
+		if err == nil && !term {
+			err = checkClientAddress(item)
+		}
 		if err != nil {
 			return "", err
 		}
@@ -71,7 +74,7 @@ func checkAudience(list string) (string, error) {
 	list = strings.Join(items, ",")
 	switch {
 	case list == "":
-		return "", bad("betaIps selects no clients; specify IP addresses, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR")
+		return "", bad("betaIps selects no clients; specify IP addresses, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR")
 	case terms && len(list) > maxAudience:
 		return "", bad("betaIps is limited to %d bytes when it contains share:, label:, zone: or net:; replace individual addresses with net:CIDR or a label", maxAudience)
 	}
@@ -95,7 +98,7 @@ func (a *audience) add(item string) (term bool, _ error) {
 	case addressOf(item).IsValid():
 		return false, nil
 	}
-	return false, bad("invalid rollout target %.80q; use an IP address, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR", item)
+	return false, bad("invalid rollout target %.80q; use an IP address, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR", item)
 }
 
 func (a *audience) addShare(item, arg string) error {
@@ -111,6 +114,8 @@ func (a *audience) addShare(item, arg string) error {
 func (a *audience) addLabel(item string, l label, example string) error {
 	both := l.key + l.value
 	switch {
+	case strings.Contains(both, "，"):
+		return bad("invalid rollout target %.80q: separate targets with ASCII commas", item)
 	case l.key == "" || l.value == "" || !utf8.ValidString(both) || strings.ContainsFunc(both, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }):
 		return bad("invalid rollout target %.80q; use the form %s, without spaces", item, example)
 	case len(a.labels) == maxLabels:
@@ -185,6 +190,8 @@ func hashOf(s string) uint64 {
 	return h.Sum64()
 }
 
+func seedOf(k Key) uint64 { return hashOf(k.Tenant + "\x00" + k.Group + "\x00" + k.DataID) }
+
 // compileFor is compile for a copy of k. It resolves the terms of a rollout.
 func (s *Service) compileFor(k Key, stored GrayRule) (rule, bool) {
 	r, ok := compile(stored)
@@ -192,7 +199,7 @@ func (s *Service) compileFor(k Key, stored GrayRule) (rule, bool) {
 		return r, ok
 	}
 	if r.terms = parseAudience(strings.Clone(stored.Expr)); r.terms != nil {
-		r.terms.seed = hashOf(k.Tenant + "\x00" + k.Group + "\x00" + k.DataID)
+		r.terms.seed = seedOf(k)
 		for _, l := range r.terms.labels {
 			r.terms.places = append(r.terms.places, s.cache.places.of(placeKey{word(k.Tenant), l}))
 		}

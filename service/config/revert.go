@@ -3,10 +3,13 @@ package config
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
+	"strings"
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/internal/merge"
 )
 
 // Made is a change of one copy by its digests, each of which may be ExpectAbsent.
@@ -16,7 +19,12 @@ type Made struct {
 	Gray   string `json:"grayName,omitempty"`
 	Before string `json:"before"`
 	After  string `json:"after"`
-	NID    int64  `json:"-"` // its row of history; 0: the last one that has replaced Before
+	NID    int64  `json:"-"` // its row of history; 0 if Locate has not found it yet
+
+	// KeepDesc and KeepTags tell Revert that the description or the tags were edited after the
+	// change. The config history does not record such edits.
+	KeepDesc bool `json:"-"`
+	KeepTags bool `json:"-"`
 }
 
 // MadeBy returns the change that a row of history records.
@@ -26,39 +34,253 @@ func (s *Service) MadeBy(ctx context.Context, nid int64) (_ *Release, m Made, _ 
 		return nil, m, cmp.Or[error](service.Stored(err), service.Errorf(service.NotFound, "this change is no longer in the config history"))
 	}
 	r, err := s.Release(ctx, h.ConfigKey, nid)
-	return &r.Release, Made{h.Group, h.DataID, r.Gray, cmp.Or(r.Previous, ExpectAbsent), cmp.Or(r.MD5, ExpectAbsent), nid}, err
+	return &r.Release, Made{Group: h.Group, DataID: h.DataID, Gray: r.Gray, Before: cmp.Or(r.Previous, ExpectAbsent), After: cmp.Or(r.MD5, ExpectAbsent), NID: nid}, err
 }
 
-// Revert undoes a change, with the description that the copy had. It is refused if the copy has
-// changed since.
-func (s *Service) Revert(ctx context.Context, tenant string, m Made, by Author) error {
-	k := Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}
-	switch {
-	case m.Before == ExpectAbsent && m.Gray != "":
-		return s.RemoveGray(ctx, k, m.Gray, m.After, by)
-	case m.Before == ExpectAbsent && s.keepsGrays(ctx, k):
-		return service.Errorf(service.Stale, "a rollout of %s/%s was started after this change; roll back the rollout first", k.Group, k.DataID)
-	case m.Before == ExpectAbsent:
-		return s.RemoveExactly(ctx, k, m.After, by)
+// Locate returns the history row of a change that a change set made, or 0 if there is none. If
+// the same change was made several times, it prefers the last one up to the Unix millisecond at.
+func (s *Service) Locate(ctx context.Context, tenant string, m Made, at int64) (nid int64, _ error) {
+	page, err := s.History(ctx, Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, 1, MaxHistoryPage)
+	matches := func(want, md5 string) bool { return want == ExpectAny || want == cmp.Or(md5, ExpectAbsent) }
+	after := m.After // what the next row replaced; the newest row has no next row to contradict m
+	for i := range page.Items {
+		r := ReleaseOf(&page.Items[i])
+		if r.Gray != m.Gray {
+			continue
+		}
+		if r.removes() == (m.After == ExpectAbsent) && matches(m.Before, r.Previous) && (r.removes() || matches(m.After, cmp.Or(r.MD5, after))) {
+			if nid = page.Items[i].NID; r.At <= at {
+				break
+			}
+		}
+		after = r.Previous
 	}
-	h, err := s.replaced(ctx, k, &m)
+	return nid, err
+}
+
+// Revertible reports whether a history row records enough for Revert. A removed rollout cannot be
+// restored without its target.
+func Revertible(h *HistoryRow) bool {
+	return h.PublishType != "gray" || strings.TrimSpace(h.Op) != "D" || stateOfRow(h).rule != GrayRule{}
+}
+
+// copyState is the state of a config or of one of its rollouts.
+type copyState struct {
+	content merge.Content
+	md5     string
+	app     string
+	rule    GrayRule // of a rollout; the zero value if it is unknown
+
+	described                             bool // the following attributes are known
+	kind, tags, desc, use, effect, schema *string
+}
+
+func (c *copyState) attributes() []**string {
+	return []**string{&c.kind, &c.tags, &c.desc, &c.use, &c.effect, &c.schema}
+}
+
+func sameAttribute(a, b *string) bool {
+	return strings.TrimSpace(deref(a)) == strings.TrimSpace(deref(b)) // the history stores trimmed values
+}
+
+func (c *copyState) equal(o *copyState) bool {
+	return c.content == o.content && c.app == o.app && c.rule == o.rule &&
+		slices.EqualFunc(c.attributes(), o.attributes(), func(a, b **string) bool { return sameAttribute(*a, *b) })
+}
+
+// stateOfRow returns the state that an update or a removal replaced.
+func stateOfRow(h *HistoryRow) *copyState {
+	n := notedIn(h.ExtInfo)
+	rule, _ := persistence.ParseGrayRule(n.Rule) // the zero value stands for a missing rule
+	return &copyState{
+		content: merge.Content{Text: h.Content, DataKey: h.EncryptedDataKey}, md5: h.MD5, app: h.AppName, rule: rule,
+		described: h.ExtInfo != nil, // Nacos before 2.5 records no attributes
+		kind:      n.Type, tags: n.Tags, desc: n.Desc, use: n.Use, effect: n.Effect, schema: n.Schema,
+	}
+}
+
+// storedState returns the state in the database, or nil if there is none.
+func (s *Service) storedState(ctx context.Context, t target) (*copyState, error) {
+	if t.gray != "" {
+		g, err := s.Gray(ctx, t.key, t.gray)
+		if g == nil || err != nil {
+			return nil, err
+		}
+		rule, _ := persistence.ParseGrayRule(g.Rule) // as in stateOfRow
+		return &copyState{content: merge.Content{Text: g.Content, DataKey: g.EncryptedDataKey}, md5: g.MD5, app: g.AppName, rule: rule}, nil
+	}
+	r, err := s.Detail(ctx, t.key)
+	if r == nil || err != nil {
+		return nil, err
+	}
+	return &copyState{
+		content: merge.Content{Text: r.Content, DataKey: r.EncryptedDataKey}, md5: r.MD5, app: r.AppName,
+		described: true, kind: r.Type, tags: r.Tags, desc: r.Desc, use: r.Use, effect: r.Effect, schema: r.Schema,
+	}, nil
+}
+
+// plannedState returns the state after the reverts that the change set of ctx already contains.
+func (s *Service) plannedState(ctx context.Context, t target) (*copyState, error) {
+	switch o := lastPlanned(ctx, t).(type) {
+	case nil:
+		return s.storedState(ctx, t)
+	case persistence.PublishConfig:
+		return &copyState{
+			content: merge.Content{Text: o.Content, DataKey: o.EncryptedDataKey}, md5: o.MD5, app: deref(o.AppName),
+			described: !o.Keep, kind: o.Type, tags: o.Tags, desc: o.Desc, use: o.Use, effect: o.Effect, schema: o.Schema,
+		}, nil
+	case persistence.PublishGray:
+		return &copyState{content: merge.Content{Text: o.Content, DataKey: o.EncryptedDataKey}, md5: o.MD5, app: o.AppName, rule: o.Rule}, nil
+	}
+	return nil, nil
+}
+
+// lastPlanned returns the last op on t in the change set of ctx, or nil.
+func lastPlanned(ctx context.Context, t target) persistence.Op {
+	c, ok := ctx.Value(setKey{}).(*Set)
+	if !ok {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, w := range slices.Backward(c.Writes) {
+		if w.Key == t.key && w.Gray == t.gray {
+			return w.Op
+		}
+	}
+	return nil
+}
+
+// Revert undoes a change. It keeps later changes to other lines, to attributes and to a rollout's
+// target, and writes nothing if the change is already undone. If a later change conflicts, it
+// returns service.Conflict.
+func (s *Service) Revert(ctx context.Context, tenant string, m Made, by Author) error {
+	t := target{Key{Tenant: tenant, Group: m.Group, DataID: m.DataID}, m.Gray}
+	now, err := s.plannedState(ctx, t)
 	if err != nil {
 		return err
 	}
-	n := notedIn(h.ExtInfo)
-	p := Publish{Key: k, Content: h.Content, EncryptedKey: h.EncryptedDataKey, AppName: &h.AppName, Absent: m.After == ExpectAbsent, By: by}
-	if !p.Absent {
-		p.CASMD5, p.Present = m.After, true
+	if m.Before == ExpectAbsent {
+		return s.revertCreation(ctx, t, m.After, now, by)
 	}
-	if m.Gray != "" {
-		rule, err := persistence.ParseGrayRule(n.Rule)
-		if err != nil {
-			return service.Wrap(service.NotFound, err, "the config history does not record which clients this rollout targeted; start a new rollout instead")
+	h, err := s.replaced(ctx, t.key, m)
+	if err != nil {
+		return err
+	}
+	next := stateOfRow(h)
+	switch removal := strings.TrimSpace(h.Op) == "D"; {
+	case removal && now == nil:
+	case removal && now.content == next.content && now.rule == next.rule:
+		return nil
+	case removal:
+		return revertConflict(t, "it was created again", now.content, next.content)
+	case now == nil:
+		return revertConflict(t, "it was deleted", merge.Content{}, next.content)
+	default:
+		if next, err = s.revertedState(ctx, h, m, now); err != nil || next.equal(now) {
+			return err
 		}
-		return s.publishGray(ctx, p, m.Gray, rule)
 	}
-	if h.ExtInfo != nil { // Nacos before 2.5 records no description: the present one stays
-		p.Type, p.Tags, p.Desc, p.Use, p.Effect, p.Schema, p.Whole = n.Type, new(deref(n.Tags)), n.Desc, n.Use, n.Effect, n.Schema, true
+	return s.publishState(ctx, t, now, next, by)
+}
+
+func (s *Service) revertCreation(ctx context.Context, t target, md5 string, now *copyState, by Author) error {
+	switch {
+	case now == nil:
+		return nil
+	case md5 != ExpectAny && now.md5 != md5:
+		return revertConflict(t, "undoing its creation would delete the later edits", now.content, merge.Content{})
+	case t.gray != "":
+		return s.RemoveGray(ctx, t.key, t.gray, now.md5, by)
+	case s.keepsGrays(ctx, t.key):
+		return service.Errorf(service.Stale, "a rollout of %s/%s was started after this change; roll back the rollout first", t.key.Group, t.key.DataID)
+	}
+	return s.RemoveExactly(ctx, t.key, now.md5, by)
+}
+
+func revertConflict(t target, reason string, current, restored merge.Content) error {
+	if merge.Encrypted(t.key.DataID, current, restored) {
+		return conflictError(&merge.Conflict{Reason: reason})
+	}
+	return conflictError(merge.Differing(reason, current.Text, restored.Text))
+}
+
+func conflictError(c *merge.Conflict) error {
+	return service.Wrap(service.Conflict, c, "the change conflicts with a later change")
+}
+
+// stateAfter returns the state that the update h produced, or nil if it is unknown.
+func (s *Service) stateAfter(ctx context.Context, h *HistoryRow, t target) (*copyState, error) {
+	stored, err := s.storedState(ctx, t) // read first: a publish in between then adds the next row
+	if err != nil {
+		return nil, err
+	}
+	next, err := s.db.HistoryNext(ctx, *h)
+	if next == nil || err != nil {
+		return stored, service.Stored(err)
+	}
+	return stateOfRow(next), service.Stored(next.Err)
+}
+
+// revertedState returns the state now without the update h.
+func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, now *copyState) (*copyState, error) {
+	t := target{h.ConfigKey, m.Gray}
+	after, err := s.stateAfter(ctx, h, t)
+	if after == nil || err != nil {
+		return nil, cmp.Or(err, errNotInHistory())
+	}
+	before, next := stateOfRow(h), *now
+	if now.app == after.app {
+		next.app = before.app
+	}
+	if before.described && after.described {
+		next.revertAttributes(before, after, m)
+	}
+	if unknown := (GrayRule{}); before.rule != after.rule && before.rule != unknown && after.rule != unknown {
+		if now.rule != after.rule && now.rule != before.rule {
+			return nil, conflictError(merge.Differing("both changes affect the rollout's target", now.rule.Expr, before.rule.Expr))
+		}
+		next.rule = before.rule
+	}
+	kind := deref(next.kind)
+	if c := s.Copy(t.key, t.gray); c != nil && t.gray != "" {
+		kind = c.Type
+	}
+	var conflict *merge.Conflict
+	if next.content, conflict = merge.Config(kind, h.DataID, after.content, now.content, before.content); conflict != nil {
+		return nil, conflictError(conflict)
+	}
+	if next.content != before.content && next.content != now.content {
+		err = s.CheckNamed(t.key, next.content.Text) // merged content can exceed the size limit
+	}
+	return &next, err
+}
+
+// revertAttributes restores each attribute that changed from before to after and has not changed again.
+func (c *copyState) revertAttributes(before, after *copyState, m Made) {
+	was, became := before.attributes(), after.attributes()
+	for i, a := range c.attributes() {
+		edited := m.KeepDesc && a == &c.desc || m.KeepTags && a == &c.tags
+		if !edited && sameAttribute(*a, *became[i]) && !sameAttribute(*a, *was[i]) {
+			*a = *was[i]
+		}
+	}
+}
+
+// publishState replaces the state now, which may be nil, by next.
+func (s *Service) publishState(ctx context.Context, t target, now, next *copyState, by Author) error {
+	p := Publish{Key: t.key, Content: next.content.Text, EncryptedKey: next.content.DataKey, AppName: &next.app, Absent: now == nil, By: by}
+	if now != nil {
+		p.CASMD5, p.Present = now.md5, true
+	}
+	if t.gray != "" {
+		if next.rule == (GrayRule{}) {
+			return service.Errorf(service.NotFound, "the config history does not record which clients this rollout targeted; start a new rollout instead")
+		}
+		return s.publishGray(ctx, p, t.gray, next.rule)
+	}
+	if next.described {
+		p.Type, p.Tags, p.Desc, p.Use, p.Effect, p.Schema, p.Whole = next.kind, new(deref(next.tags)), next.desc, next.use, next.effect, next.schema, true
 	}
 	return s.publishFormal(ctx, p, p.Absent)
 }
@@ -77,15 +299,15 @@ func (c *Set) removes(t target) bool {
 }
 
 // replaced returns the row of history that has what a change replaced.
-func (s *Service) replaced(ctx context.Context, k Key, m *Made) (*HistoryRow, error) {
-	if m.NID != 0 {
-		return s.found(ctx, k, m.NID)
-	}
-	page, err := s.History(ctx, k, 1, knownReleases)
-	for i := range page.Items {
-		if r := ReleaseOf(&page.Items[i]); r.Previous == m.Before && r.Gray == m.Gray {
-			return s.found(ctx, k, page.Items[i].NID)
+func (s *Service) replaced(ctx context.Context, k Key, m Made) (_ *HistoryRow, err error) {
+	if m.NID == 0 {
+		if m.NID, err = s.Locate(ctx, k.Tenant, m, math.MaxInt64); m.NID == 0 {
+			return nil, cmp.Or(err, errNotInHistory())
 		}
 	}
-	return nil, cmp.Or[error](err, service.Errorf(service.NotFound, "the previous content is no longer in the config history"))
+	return s.found(ctx, k, m.NID)
+}
+
+func errNotInHistory() error {
+	return service.Errorf(service.NotFound, "the previous content is no longer in the config history")
 }

@@ -43,7 +43,7 @@ func (s *Service) Widen(ctx context.Context, w Widening) (*Published, error) {
 	return s.PublishExpecting(ctx, p, cmp.Or(g.MD5, ExpectAny))
 }
 
-// CheckBetaIPs returns an error for a list with a malformed term.
+// CheckBetaIPs returns an error for a list with a malformed term, or with an address that no client can have.
 func CheckBetaIPs(list string) error {
 	_, err := checkAudience(list)
 	return err

@@ -63,6 +63,8 @@ func TestMalformedTerms(t *testing.T) {
 	for _, list := range []string{
 		"share:", "share:0", "share:-1", "share:101", "share:10%", "share:1e1", "share:NaN", "share:0.001", "10%", "percent:10", "label:a", "label:=b", "label:a=b c",
 		"zone:", "net:10.0.0.1", "10.0.0.0/8", "a=b", ",", strings.Join(zones[:17], ","), long + ",share:1",
+		"10.0.0.1，10.0.0.2", "10.0.0.1;10.0.0.2", "10.0.0.1 10.0.0.2", "10.0.0.*", "10.0.0.x", "10.0.0", "10.0.0.256", "10.0.0.1-9", "10.0.0.1:8080", "[::1]:80",
+		"zone:a，zone:b",
 	} {
 		p := config.Publish{Key: app, Content: "b", BetaIPs: list}
 		_, err := s.PublishExpecting(t.Context(), p, config.ExpectAny)
@@ -71,6 +73,35 @@ func TestMalformedTerms(t *testing.T) {
 	}
 	for _, list := range []string{"share:0.01", "host-1, ::1,", "label:app.kubernetes.io/version=1.2", long} {
 		st.Must(t, config.CheckBetaIPs(list))
+	}
+}
+
+func TestCountSelectsListenersAndKeepsEarlierOnes(t *testing.T) {
+	s := centreOn(t, embedded(t))
+	var listeners []config.Viewer
+	resolve := func(list string) (string, error) {
+		return s.ResolveCount(app, list, func() []config.Viewer { return listeners })
+	}
+	_, err := resolve("count:1")
+	st.Refused(t, "without listeners", err, service.BadParam)
+	var selected []string
+	for n := 1; n <= 5; n++ {
+		for i := range 10 {
+			v := config.Viewer{IP: "10.0." + strconv.Itoa(n) + "." + strconv.Itoa(i)}
+			listeners = append(listeners, v, v)
+		}
+		list, err := resolve("count:" + strconv.Itoa(n))
+		st.Must(t, err)
+		next := slices.Compact(slices.Sorted(strings.SplitSeq(list, ",")))
+		if len(next) != n || slices.ContainsFunc(selected, func(ip string) bool { return !slices.Contains(next, ip) }) {
+			t.Fatalf("count:%d selects %v after %v", n, next, selected)
+		}
+		selected = next
+		publish(t, s, config.Publish{Key: app, Content: "b", BetaIPs: list})
+	}
+	for _, list := range []string{"count:51", "count:0", "count:x", "count:1,share:5", "10.0.0.1, count:1"} {
+		_, err := resolve(list)
+		st.Refused(t, list, err, service.BadParam)
 	}
 }
 

@@ -39,6 +39,19 @@ type Rollout struct {
 // Viewer returns what decides which copy the client is served.
 func (l *Line) Viewer() config.Viewer { return config.Viewer{IP: l.IP, Tag: l.Tag, Labels: l.Labels} }
 
+// ResolveTarget replaces the rollout target count:N by the addresses of N listeners of a config, on
+// all nodes that respond. It returns any other target unchanged.
+func (s *Service) ResolveTarget(ctx context.Context, k config.Key, target string) (string, error) {
+	return s.configs.ResolveCount(k, target, func() []config.Viewer {
+		lines, _ := s.Of(ctx, k)
+		viewers := make([]config.Viewer, len(lines))
+		for i := range lines {
+			viewers[i] = lines[i].Viewer()
+		}
+		return viewers
+	})
+}
+
 // Holding is a listener with the gray copy that it is served and the one that it holds; "" is none.
 type Holding struct {
 	Line

@@ -201,6 +201,8 @@ type View struct {
 
 	// Preview shows Changes as clients would see them.
 	Preview *service.Preview `json:"preview,omitempty"`
+
+	CanResubmit bool `json:"canResubmit"`
 }
 
 func (s *Service) find(ctx context.Context, who Actor, id string) (*Draft, error) {
@@ -219,6 +221,7 @@ func (s *Service) Get(ctx context.Context, who Actor, id string) (v View, err er
 		return v, err
 	}
 	all, err := s.contents.read(ctx, id)
+	v.CanResubmit = err == nil && who.mayResubmit(v.Draft, all) == nil
 	for _, x := range all.Extras {
 		v.Also = append(v.Also, x.Says...)
 	}

@@ -25,6 +25,13 @@ type kind struct {
 
 func (k kind) undoes(e *Event) bool { return k.write != nil && (k.refuses == nil || !k.refuses(e)) }
 
+// undoable reports whether an event can be undone. Earlier releases marked some events as undoable
+// that their kind cannot write back.
+func (s *Service) undoable(e *Event) bool {
+	refuses := s.kinds[e.Subject.Kind].refuses
+	return e.Undoable && (refuses == nil || !refuses(e))
+}
+
 // typed returns a kind whose states are values of T.
 func typed[T any](resource func(*Subject) auth.Resource, read func(context.Context, *Subject) (*T, error), write func(context.Context, *Subject, *T) error) kind {
 	return kind{
@@ -65,6 +72,10 @@ func (s *Service) declare() map[string]kind {
 	spaces := fixedResource("console/namespaces")
 	cluster := typed(serviceResource, s.readCluster, s.writeCluster)
 	cluster.refuses = func(e *Event) bool { return e.Before == nil || bytes.Contains(e.Before, []byte(mask.Token)) }
+	switches := typed(fixedResource("naming/switches"), s.readSwitch, s.writeSwitch)
+	switches.refuses = func(e *Event) bool { return e.Before == nil || e.After == nil } // one of the values is a list
+	role := typed(fixedResource("console/roles"), s.readRole, s.writeRole)
+	role.refuses = func(e *Event) bool { return e.Subject.Name == auth.AdminRole } // AddRole cannot grant it
 	return map[string]kind{
 		ofConfig:     {resource: configResource},
 		ofLabels:     typed(configResource, s.readLabels, s.writeLabels),
@@ -72,11 +83,11 @@ func (s *Service) declare() map[string]kind {
 		ofHealth:     typed(serviceResource, s.readHealth, s.writeHealth),
 		ofService:    typed(serviceResource, s.readService, s.writeService),
 		ofCluster:    cluster,
-		ofSwitch:     typed(fixedResource("naming/switches"), s.readSwitch, s.writeSwitch),
+		ofSwitch:     switches,
 		ofNamespace:  typed(spaces, s.readNamespace, s.writeNamespace),
 		ofProtection: typed(ownerResource, s.readProtection, s.writeProtection),
 		ofZone:       {resource: fixedResource("console/dns")},
-		ofRole:       typed(fixedResource("console/roles"), s.readRole, s.writeRole),
+		ofRole:       role,
 		ofPermission: typed(fixedResource("console/permissions"), s.readPermission, s.writePermission),
 	}
 }
@@ -171,7 +182,12 @@ func (s *Service) writeRole(ctx context.Context, x *Subject, v *struct{}) error 
 }
 
 func (s *Service) readPermission(_ context.Context, x *Subject) (*struct{}, error) {
-	return present(s.o.Auth.HasPermission(x.Group, x.Name, x.Part))
+	for _, g := range s.o.Auth.Permissions(x.Group, false) { // HasPermission would accept rw for r
+		if g.Resource == x.Name && g.Action == x.Part {
+			return present(true)
+		}
+	}
+	return present(false)
 }
 
 func (s *Service) writePermission(ctx context.Context, x *Subject, v *struct{}) error {

@@ -107,7 +107,7 @@ func (s *Service) List(ctx context.Context, q *Query, who auth.Viewer) (Page, er
 	}
 	for len(p.Items) < q.Limit {
 		if len(logged) > 0 && logged[0].At >= h.next() {
-			p.Items, from.at, from.id, logged = append(p.Items, brief(logged[0], who)), logged[0].At, logged[0].ID, logged[1:]
+			p.Items, from.at, from.id, logged = append(p.Items, s.brief(logged[0], who)), logged[0].At, logged[0].ID, logged[1:]
 		} else if len(h.events) > 0 {
 			from.nid, _ = strconv.ParseInt(h.events[0].Release, 10, 64)
 			p.Items, h.events = append(p.Items, h.events[0]), h.events[1:]
@@ -125,12 +125,12 @@ func (s *Service) List(ctx context.Context, q *Query, who auth.Viewer) (Page, er
 }
 
 // brief returns an event as it is listed for a user.
-func brief(e *Event, who auth.Viewer) *Event {
+func (s *Service) brief(e *Event, who auth.Viewer) *Event {
 	const named = 20
 	short := *e
 	short.Configs = e.Configs[:min(len(e.Configs), named)]
 	short.RoleNamespaces, short.Seq = nil, ""
-	short.Undoable = e.Undoable && (!isAccessChange(e) || who.Admin())
+	short.Undoable = s.undoable(e) && (!isAccessChange(e) || who.Admin())
 	return &short
 }
 
@@ -162,6 +162,7 @@ func (s *Service) releases(ctx context.Context, q *Query, before int64, who auth
 	}
 	page, err := s.o.Config.FindReleases(historyContext(ctx, who), f, q.Limit, func(h *config.HistoryRow) bool {
 		e := eventOf(new(config.ReleaseOf(h)), strings.TrimSpace(h.Op))
+		e.Undoable = config.Revertible(h)
 		wanted := q.wants(e) && s.sees(who, e)
 		if w.at = e.At; wanted {
 			w.events = append(w.events, e)
@@ -179,7 +180,7 @@ func eventOf(r *config.Release, operation string) *Event {
 	}
 	e := &Event{
 		ID: configPrefix + r.NID, At: r.At, Subject: subject(ofConfig, r.Namespace, r.Group, r.DataID, r.Gray),
-		User: r.User, Address: r.Address, Note: r.Note, Release: r.NID, Approver: r.Approver, Undoable: true,
+		User: r.User, Address: r.Address, Note: r.Note, Release: r.NID, Approver: r.Approver,
 	}
 	if operation != "I" {
 		e.Before = encode(&version{r.Previous})

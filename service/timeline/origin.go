@@ -24,6 +24,7 @@ type origin struct {
 	Job     string `json:"job,omitempty"`
 	Call    string `json:"call,omitempty"`
 	Note    string `json:"note,omitempty"`
+	NoUndo  bool   `json:"noUndo,omitempty"`
 
 	Set *Event `json:"set,omitempty"` // the change set that the op completes
 }
@@ -31,7 +32,7 @@ type origin struct {
 func (s *Service) originOf(act *audit.Act) *origin {
 	return &origin{
 		At: time.Now().UnixMilli(), Node: s.o.Peers.Self(),
-		Act: act.ID, User: act.User, Address: act.Address, Job: act.Job, Call: act.Call, Note: act.Note,
+		Act: act.ID, User: act.User, Address: act.Address, Job: act.Job, Call: act.Call, Note: act.Note, NoUndo: act.NoUndo,
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"log/slog"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -19,9 +18,11 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/intention"
+	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/rollout"
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
@@ -32,6 +33,7 @@ type Options struct {
 	Audit   *audit.Log
 	Changed func(*Event) // is told of each new event, from whichever node; it must not block
 	Log     *slog.Logger
+	Masker  *mask.Masker // masks secrets in undo conflicts; nil if masking is disabled
 
 	// What is read for the states of subjects, and written to undo a change.
 	DB         *persistence.DB // the embedded one
@@ -44,6 +46,7 @@ type Options struct {
 	Namespaces *namespace.Service
 	Auth       *auth.Service
 	Intentions *intention.Service
+	Rollouts   *rollout.Service
 }
 
 // Service records, lists and undoes changes.
@@ -168,9 +171,6 @@ func (s *Service) audit(e *Event) {
 
 // called records a change that is in no database.
 func (s *Service) called(r *audit.Record, act *audit.Act) {
-	if slices.Contains([]string{"prefs", "preview", "check", "plan"}, path.Base(r.Path)) { // they change nothing that others see
-		return
-	}
 	e := &Event{Action: called, User: r.User, Params: r.Params, Subject: subject(ofServer, "", "", s.o.Peers.Self(), "")}
 	ns := service.NamespaceID(cmp.Or(r.Params["namespaceId"], r.Params["tenant"]))
 	group := cmp.Or(r.Params["groupName"], r.Params["group"], naming.DefaultGroup)
@@ -203,15 +203,18 @@ func (s *Service) applied(ctx context.Context, c *config.Set) {
 // eventOfSet returns the event of a change set, or nil if the config history describes it fully.
 func eventOfSet(c *config.Set) *Event {
 	e := &Event{Action: updated, Approver: c.By.Approver, Subject: subject(ofSet, service.NamespaceID(c.Tenant), "", c.Name, c.By.Draft)}
+	inHistory := true // a metadata edit is not; it has an event of its own, which can be undone
 	for _, w := range c.Writes {
 		if w.Err == nil {
+			_, metadata := w.Op.(persistence.UpdateMetadata)
+			inHistory = inHistory && !metadata
 			e.Configs = append(e.Configs, config.Made{
 				Group: strings.Clone(w.Key.Group), DataID: strings.Clone(w.Key.DataID), Gray: strings.Clone(w.Gray), Before: w.Before, After: w.After,
 			})
 		}
 	}
 	if e.Count = len(e.Configs); e.Count > 1 || e.Count == 1 && c.By.Draft != "" {
-		e.Configs, e.Undoable = e.Configs[:min(e.Count, maxUndone)], e.Count <= maxUndone
+		e.Configs, e.Undoable = e.Configs[:min(e.Count, maxUndone)], inHistory && e.Count <= maxUndone
 		return e
 	}
 	return nil

@@ -29,8 +29,8 @@ type Undoing struct {
 }
 
 // Undo takes events back, the last one first. It writes nothing if the caller may not undo one of
-// them, or if a subject has changed since. The changes of configs are one change set, and so can be
-// proposed.
+// them, if a config has a conflicting later change, or if another subject has changed since. The
+// changes of configs are one change set, and so can be proposed.
 func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error) {
 	if len(u.IDs) == 0 || len(u.IDs) > MaxUndo {
 		return nil, service.Errorf(service.BadParam, "specify 1 to %d events to undo", MaxUndo)
@@ -44,13 +44,17 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 	if err != nil {
 		return nil, err
 	}
-	if config.IsDryRun(ctx) && len(others) > 0 && (len(others)+len(configs) > 1 || others[0].Subject.Kind != intentions) {
+	preview := service.DryRunOf(ctx)
+	if config.IsDryRun(ctx) && preview == nil && len(others) > 0 && (len(others)+len(configs) > 1 || others[0].Subject.Kind != intentions) {
 		return nil, service.Errorf(service.BadParam, "only config changes require approval; undo the change to %s separately", others[0].Subject)
 	}
 	if err := s.unchanged(ctx, u, others); err != nil {
 		return nil, err
 	}
 	out, err := s.revertConfigs(ctx, u, configs)
+	if err == nil && preview != nil {
+		return out, s.previewReverts(ctx, u, others, out.Done > 0)
+	}
 	for i := 0; i < len(others) && err == nil; i++ {
 		if refused := s.revert(ctx, u, others[i]); refused == nil {
 			out.Done++
@@ -85,7 +89,7 @@ func (s *Service) chosen(ctx context.Context, u *Undoing) (configs, others []*Ev
 	slices.SortFunc(found, newer)
 	for _, e := range found {
 		switch {
-		case !e.Undoable:
+		case !s.undoable(e):
 			return nil, nil, service.Errorf(service.BadParam, "the change to %s cannot be undone from the change history", e.Subject).Keyed("not_undoable")
 		case e.Subject.Kind == ofSet:
 			configs = append(configs, e)
@@ -172,33 +176,4 @@ func (s *Service) revert(ctx context.Context, u *Undoing, e *Event) error {
 		return err
 	}
 	return s.kinds[x.Kind].write(ctx, x, e.Before)
-}
-
-func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event) (*config.Applied, error) {
-	if len(events) == 0 {
-		return &config.Applied{Skipped: []string{}}, nil
-	}
-	set, whole := s.o.Config.NewSet("undo", config.Namespace(events[0].Subject.Namespace), u.By), map[config.Made]bool{}
-	for _, e := range events {
-		for _, m := range e.Configs {
-			whole[m] = true
-		}
-	}
-	for _, e := range events {
-		for _, m := range slices.Backward(e.Configs) {
-			x, inSet := subject(ofConfig, e.Subject.Namespace, m.Group, m.DataID, m.Gray), m
-			if inSet.NID = 0; m.NID != 0 && whole[inSet] { // it was chosen by itself, and with its set
-				continue
-			}
-			if err := u.May(configResource(&x)); err != nil {
-				return nil, err
-			}
-			if err := s.o.Config.Revert(set.Plan(ctx), x.config().Tenant, m, u.By); config.Overtook(err) {
-				return nil, changedSince(x)
-			} else if err != nil {
-				return nil, err
-			}
-		}
-	}
-	return set.Apply(ctx)
 }

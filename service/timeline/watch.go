@@ -71,7 +71,7 @@ func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *ori
 		events := after(ctx, r)
 		for _, e := range events {
 			e.Action = cmp.Or(e.Action, actionOf(e.Before, e.After))
-			if e.Undoable = e.Undoable && !strings.HasPrefix(from.Job, "plan"); len(e.Before)+len(e.After) > maxState { // a plan has its own undo
+			if e.Undoable = e.Undoable && !from.NoUndo; len(e.Before)+len(e.After) > maxState {
 				e.Before, e.After, e.Undoable = hidden(e.Before), hidden(e.After), false
 			}
 		}

@@ -1,0 +1,39 @@
+package drafts
+
+import (
+	"encoding/json"
+
+	"github.com/pharos-registry/pharos/controller/form"
+	"github.com/pharos-registry/pharos/middleware"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/review"
+)
+
+// maxResubmitBody allows for the form encoding of a change request's content.
+const maxResubmitBody = 16 << 20
+
+func (a *handlers) rebase(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	id := f.FullText("draftId")
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	return a.Drafts.Rebase(q.Context(), a.actor(q), id)
+}
+
+func (a *handlers) resubmit(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	r := review.Resubmission{ID: f.FullText("draftId"), Note: form.Signed(q).Note}
+	if contents := f.Text("contents"); contents != "" && json.Unmarshal([]byte(contents), &r.Contents) != nil {
+		f.Fail(service.BadParam, "contents must be a JSON object that maps GROUP/NAME to the edited content")
+	}
+	if f.Err != nil {
+		return nil, f.Err
+	}
+	r.Consent = func(tenant string) error {
+		return a.Namespaces.Check(q.Context(), form.Consent(q), []string{tenant}, []string{tenant})
+	}
+	d, err := a.Drafts.Resubmit(q.Context(), a.actor(q), r)
+	audit(q, d)
+	return d, err
+}

@@ -1,0 +1,300 @@
+// Package merge combines two sets of changes to a config's content, line by line.
+//
+// It uses the diff of go-udiff, but not its Merge function, which accepts overlapping deletions
+// and different insertions at the same position instead of reporting a conflict.
+package merge
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/aymanbagabas/go-udiff/lcs"
+
+	"github.com/pharos-registry/pharos/service/keypaths"
+)
+
+const (
+	// maxLines limits the lines of a text that is merged.
+	maxLines = 100_000
+	// diffBudget limits the lines that are compared again because a diff was too coarse.
+	diffBudget = 4 * maxLines
+	// coarseLines is the size above which a hunk may be the result of the diff's search limit.
+	coarseLines = 32
+)
+
+// Excerpt is a range of lines in a text. From and To are zero-based, and To is exclusive.
+type Excerpt struct {
+	Text     string // the whole text, which is needed to find its secrets
+	From, To int
+}
+
+// Conflict describes changes that cannot be combined. Its Error method returns no content.
+type Conflict struct {
+	Reason         string
+	Current, Other Excerpt
+}
+
+// Error returns the reason.
+func (c *Conflict) Error() string { return c.Reason }
+
+// Differing returns a conflict that covers everything between the common first and last lines of two texts.
+func Differing(reason, current, other string) *Conflict {
+	a, b := split(current, false).lines, split(other, false).lines
+	from, endA, endB := 0, len(a), len(b)
+	for from < min(endA, endB) && a[from] == b[from] {
+		from++
+	}
+	for from < min(endA, endB) && a[endA-1] == b[endB-1] {
+		endA, endB = endA-1, endB-1
+	}
+	return &Conflict{reason, Excerpt{current, from, endA}, Excerpt{other, from, endB}}
+}
+
+// Content is the content of a config.
+type Content struct {
+	Text    string
+	DataKey string // set if the client encrypted the text
+}
+
+// Encrypted reports whether a client encrypted any of these contents of the named config.
+func Encrypted(name string, contents ...Content) bool {
+	return strings.HasPrefix(name, "cipher-") || slices.ContainsFunc(contents, func(c Content) bool { return c.DataKey != "" })
+}
+
+// Config applies the change from base to other onto current, for a config of the given type and
+// name. It never merges encrypted content, and never turns valid content into invalid content.
+func Config(kind, name string, base, current, other Content) (Content, *Conflict) {
+	switch {
+	case base == other, current == other:
+		return current, nil
+	case base == current:
+		return other, nil
+	case Encrypted(name, base, current, other):
+		return Content{}, &Conflict{Reason: "content that the client encrypted cannot be merged"}
+	}
+	text, conflict := Lines(base.Text, current.Text, other.Text)
+	valid := func(text string) bool {
+		return strings.TrimSpace(text) != "" && len(keypaths.Check(kind, name, text)) == 0
+	}
+	if conflict == nil && !valid(text) && (strings.TrimSpace(text) == "" || valid(current.Text) && valid(other.Text)) {
+		return Content{}, Differing("the merged content would not be valid", current.Text, text)
+	}
+	return Content{Text: text}, conflict
+}
+
+// Lines applies the change from base to other onto current. Changes to adjacent lines do not
+// conflict. The line ending style and the final newline are merged separately from the lines.
+func Lines(base, current, other string) (string, *Conflict) {
+	texts := []string{base, current, other}
+	if slices.ContainsFunc(texts, func(s string) bool { return strings.Count(s, "\n") > maxLines }) {
+		return "", &Conflict{Reason: fmt.Sprintf("content with more than %d lines cannot be merged", maxLines)}
+	}
+	uniform := !slices.ContainsFunc(texts, hasMixedEndings)
+	b, c, o := split(base, uniform), split(current, uniform), split(other, uniform)
+	m := merger{base: b.lines, current: side{lines: c.lines}, other: side{lines: o.lines}}
+	m.current.hunks, m.other.hunks = diff(b.lines, c.lines), diff(b.lines, o.lines)
+	lines, conflict := m.merge()
+	if conflict != nil {
+		conflict.Current.Text, conflict.Other.Text = current, other
+		return "", conflict
+	}
+	return document{lines, Value(b.crlf, c.crlf, o.crlf), Value(b.finalNewline, c.finalNewline, o.finalNewline)}.String(), nil
+}
+
+// Value returns other if it differs from base, and current otherwise.
+func Value[T comparable](base, current, other T) T {
+	if other != base {
+		return other
+	}
+	return current
+}
+
+type document struct {
+	lines              []string
+	crlf, finalNewline bool
+}
+
+func hasMixedEndings(text string) bool {
+	n := strings.Count(text, "\r\n")
+	return n > 0 && n < strings.Count(text, "\n")
+}
+
+// split returns the lines of a text. Unless the endings are uniform, lines keep their carriage returns.
+func split(text string, uniform bool) (d document) {
+	if text == "" {
+		return d
+	}
+	d.crlf = uniform && strings.Contains(text, "\r\n")
+	text, d.finalNewline = strings.CutSuffix(text, d.ending())
+	d.lines = strings.Split(text, d.ending())
+	return d
+}
+
+func (d document) ending() string {
+	if d.crlf {
+		return "\r\n"
+	}
+	return "\n"
+}
+
+func (d document) String() string {
+	text := strings.Join(d.lines, d.ending())
+	if d.finalNewline && len(d.lines) > 0 {
+		text += d.ending()
+	}
+	return text
+}
+
+// A hunk replaces the lines Start to End of the base by the lines ReplStart to ReplEnd of a side.
+type hunk = lcs.Diff
+
+// diff returns the hunks that turn a into b, in order.
+func diff(a, b []string) []hunk {
+	d := differ{a: a, b: b, budget: diffBudget}
+	d.compare(hunk{End: len(a), ReplEnd: len(b)})
+	return d.hunks
+}
+
+type differ struct {
+	a, b   []string
+	budget int
+	hunks  []hunk
+}
+
+func size(h hunk) int { return h.End - h.Start + h.ReplEnd - h.ReplStart }
+
+func within(outer, h hunk) hunk {
+	return hunk{Start: outer.Start + h.Start, End: outer.Start + h.End, ReplStart: outer.ReplStart + h.ReplStart, ReplEnd: outer.ReplStart + h.ReplEnd}
+}
+
+// compare adds the hunks of a region. The library bounds its search, and returns the part that it
+// did not reach as one hunk, so large hunks are compared again.
+func (d *differ) compare(region hunk) {
+	d.budget -= size(region)
+	for _, h := range lcs.DiffLines(d.a[region.Start:region.End], d.b[region.ReplStart:region.ReplEnd]) {
+		if h = within(region, h); size(h) > coarseLines && size(h) < size(region) && d.budget > 0 {
+			d.compare(h)
+		} else {
+			d.alignKeys(h)
+		}
+	}
+}
+
+// alignKeys adds a hunk, split so that each line whose key stays the same is a hunk by itself.
+func (d *differ) alignKeys(region hunk) {
+	if region.Start == region.End || region.ReplStart == region.ReplEnd {
+		d.hunks = append(d.hunks, region)
+		return
+	}
+	i, j := region.Start, region.ReplStart
+	pairUntil := func(end int) {
+		for ; i < end; i, j = i+1, j+1 {
+			if d.a[i] != d.b[j] {
+				d.hunks = append(d.hunks, hunk{Start: i, End: i + 1, ReplStart: j, ReplEnd: j + 1})
+			}
+		}
+	}
+	if size(region) > 2 { // otherwise one line replaces another
+		for _, h := range lcs.DiffLines(keys(d.a[i:region.End]), keys(d.b[j:region.ReplEnd])) {
+			h = within(region, h)
+			pairUntil(h.Start)
+			d.hunks, i, j = append(d.hunks, h), h.End, h.ReplEnd
+		}
+	}
+	pairUntil(region.End)
+}
+
+// keys returns the part of each line before its first colon or equals sign.
+func keys(lines []string) []string {
+	out := slices.Clone(lines)
+	for i, line := range lines {
+		if n := strings.IndexAny(line, ":="); n >= 0 {
+			out[i] = line[:n]
+		}
+	}
+	return out
+}
+
+// side is one of the two changed texts, with the hunks that are not merged yet.
+type side struct {
+	lines  []string
+	hunks  []hunk
+	offset int // the lines that its merged hunks have added
+}
+
+func (s *side) pop() hunk {
+	h := s.hunks[0]
+	s.hunks, s.offset = s.hunks[1:], h.ReplEnd-h.End
+	return h
+}
+
+type merger struct {
+	base           []string
+	current, other side
+}
+
+// next returns the side whose next hunk comes first, and the opposite side.
+func (m *merger) next() (first, second *side) {
+	c, o := m.current.hunks, m.other.hunks
+	if len(o) == 0 || len(c) > 0 && (c[0].Start < o[0].Start || c[0].Start == o[0].Start && c[0].End <= o[0].End) {
+		return &m.current, &m.other
+	}
+	return &m.other, &m.current
+}
+
+func (m *merger) merge() (out []string, _ *Conflict) {
+	done := 0 // lines of the base
+	for len(m.current.hunks)+len(m.other.hunks) > 0 {
+		first, second := m.next()
+		start := first.hunks[0].Start
+		out = append(out, m.base[done:start]...)
+		c, o := Excerpt{From: start + m.current.offset}, Excerpt{From: start + m.other.offset}
+		h := first.pop()
+		done = h.End
+		if len(second.hunks) == 0 || !m.collide(h, first, second.hunks[0], second) {
+			out = append(out, first.lines[h.ReplStart:h.ReplEnd]...)
+			continue
+		}
+		done = m.extend(max(done, second.pop().End))
+		c.To, o.To = done+m.current.offset, done+m.other.offset
+		if !slices.Equal(m.current.lines[c.From:c.To], m.other.lines[o.From:o.To]) {
+			return nil, &Conflict{fmt.Sprintf("both changes affect line %d", c.From+1), c, o}
+		}
+		out = append(out, m.current.lines[c.From:c.To]...)
+	}
+	return append(out, m.base[done:]...), nil
+}
+
+// extend consumes the hunks that overlap a region of the base, and returns the region's new end.
+func (m *merger) extend(end int) int {
+	for len(m.current.hunks)+len(m.other.hunks) > 0 {
+		s, _ := m.next()
+		if s.hunks[0].Start >= end {
+			break
+		}
+		end = max(end, s.pop().End)
+	}
+	return end
+}
+
+// collide reports whether two hunks cannot be applied independently. x does not start after y.
+func (m *merger) collide(x hunk, xs *side, y hunk, ys *side) bool {
+	if y.Start != x.End {
+		return y.Start < x.End
+	}
+	removed, xAdded, yAdded := m.base[x.Start:x.End], xs.lines[x.ReplStart:x.ReplEnd], ys.lines[y.ReplStart:y.ReplEnd]
+	switch xInserts, yInserts := x.Start == x.End, y.Start == y.End; {
+	case xInserts && yInserts: // their order is unknown
+		return true
+	case xInserts && y.ReplStart < y.ReplEnd:
+		return xAdded[0] == yAdded[0] // both may have added the same lines
+	case yInserts && len(xAdded) > 0:
+		return xAdded[len(xAdded)-1] == yAdded[len(yAdded)-1]
+	case yInserts: // lines that were added to a removed block would become part of the previous block
+		return slices.ContainsFunc(removed, func(line string) bool { return strings.TrimSpace(line) != "" && indent(line) < indent(yAdded[0]) })
+	}
+	return false
+}
+
+func indent(line string) int { return len(line) - len(strings.TrimLeft(line, " \t")) }

@@ -1,0 +1,188 @@
+package review
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/merge"
+	"github.com/pharos-registry/pharos/service/mask"
+)
+
+// Rebased is a closed change request, merged onto the current content of its configs.
+type Rebased struct {
+	Changes []RebasedChange `json:"changes"`
+}
+
+// RebasedChange is one change of a Rebased request. Content that does not exist is nil.
+type RebasedChange struct {
+	Target
+
+	Type       string  `json:"type"`
+	Current    *string `json:"current"`
+	CurrentMD5 string  `json:"currentMd5"`
+	Proposed   *string `json:"proposed"`
+	Merged     *string `json:"merged"` // nil for a conflict or a deletion
+	Conflict   bool    `json:"conflict"`
+}
+
+// Resubmission asks for a new change request with the changes of a closed one.
+type Resubmission struct {
+	ID       string
+	Note     string            // defaults to the note of the closed request
+	Contents map[string]string // edited content, by Target.String
+
+	// Consent returns an error if the caller has not met the protection policy of a namespace.
+	Consent func(tenant string) error
+}
+
+// mayResubmit returns why the actor cannot resubmit a change request, or nil.
+func (a Actor) mayResubmit(d *Draft, all body) error {
+	switch {
+	case !d.State.Closed() || d.State == Applied:
+		return service.Errorf(service.Conflict, "only a rejected, outdated, withdrawn or failed change request can be resubmitted (state: %s)", d.State)
+	case len(all.Extras) > 0:
+		return service.Errorf(service.BadParam, "this change request cannot be resubmitted because it changes more than configs; repeat the original operation instead")
+	case !a.may(d, auth.Write):
+		return service.Errorf(service.Forbidden, "resubmitting a change request requires write permission on all of its configs")
+	}
+	return a.known()
+}
+
+// rebased is a change from the current version to the merged one.
+type rebased struct {
+	Change
+
+	proposed Version
+	kind     string
+	conflict bool // the content of After is not merged
+}
+
+func (v *Version) content() merge.Content {
+	return merge.Content{Text: v.Content, DataKey: v.Attributes.DataKey}
+}
+
+// rebase merges the changes of a closed request onto the current versions.
+func (s *Service) rebase(ctx context.Context, who Actor, id string) (*Draft, []rebased, error) {
+	d, err := s.find(ctx, who, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	all, err := s.contents.read(ctx, id)
+	if err = cmp.Or(err, who.mayResubmit(d, all)); err != nil {
+		return nil, nil, err
+	}
+	out := make([]rebased, len(all.Changes))
+	for i := range all.Changes {
+		c, k := &all.Changes[i], d.key(all.Changes[i].Target)
+		now, err := read(ctx, s.o.Configs, k, c.Gray)
+		if err != nil {
+			return nil, nil, err
+		}
+		kind := cmp.Or(c.After.Attributes.Type, now.Attributes.Type)
+		if main := s.o.Configs.Copy(k, ""); main != nil {
+			kind = cmp.Or(kind, main.Type)
+		}
+		out[i] = rebased{Change: Change{Target: c.Target, Before: now}, proposed: c.After, kind: kind}
+		out[i].After, out[i].conflict = mergeVersion(c, &now, kind)
+	}
+	return d, out, nil
+}
+
+// mergeVersion applies a change to the version now. An attribute that both have changed gets the proposed value.
+func mergeVersion(c *Change, now *Version, kind string) (_ Version, conflict bool) {
+	switch {
+	case !c.After.exists():
+		return Version{}, now.exists() && now.content() != c.Before.content()
+	case !now.exists():
+		return c.After, c.Before.exists()
+	}
+	b, n, a := &c.Before.Attributes, &now.Attributes, &c.After.Attributes
+	content, failure := merge.Config(kind, c.DataID, c.Before.content(), now.content(), c.After.content())
+	return Version{Content: content.Text, MD5: config.Digest(content.Text), Attributes: Attributes{
+		Type: merge.Value(b.Type, n.Type, a.Type), App: merge.Value(b.App, n.App, a.App), Tags: merge.Value(b.Tags, n.Tags, a.Tags),
+		Desc: merge.Value(b.Desc, n.Desc, a.Desc), Use: merge.Value(b.Use, n.Use, a.Use), Effect: merge.Value(b.Effect, n.Effect, a.Effect),
+		Schema: merge.Value(b.Schema, n.Schema, a.Schema), Rule: merge.Value(b.Rule, n.Rule, a.Rule), DataKey: content.DataKey,
+	}}, failure != nil
+}
+
+// Rebase returns what Resubmit would submit without edits. Secrets are masked as in Get.
+func (s *Service) Rebase(ctx context.Context, who Actor, id string) (*Rebased, error) {
+	d, changes, err := s.rebase(ctx, who, id)
+	if err != nil {
+		return nil, err
+	}
+	out := &Rebased{Changes: make([]RebasedChange, len(changes))}
+	for i := range changes {
+		c := &changes[i]
+		show := func(v *Version) *string {
+			if !v.exists() {
+				return nil
+			}
+			return new(who.Secrets.Show(d.key(c.Target), v.Content))
+		}
+		out.Changes[i] = RebasedChange{Target: c.Target, Type: c.kind, Current: show(&c.Before), CurrentMD5: c.Before.MD5, Proposed: show(&c.proposed), Conflict: c.conflict}
+		if !c.conflict {
+			out.Changes[i].Merged = show(&c.After)
+		}
+	}
+	return out, nil
+}
+
+// Resubmit creates a change request from a closed one. The actor is its author.
+func (s *Service) Resubmit(ctx context.Context, who Actor, r Resubmission) (*Draft, error) {
+	d, changes, err := s.rebase(ctx, who, r.ID)
+	if err != nil {
+		return nil, err
+	}
+	for name := range r.Contents {
+		if !slices.ContainsFunc(d.Targets, func(t Target) bool { return t.String() == name }) {
+			return nil, service.Errorf(service.BadParam, "contents names %.200q, which is not in the change request; use GROUP/NAME, followed by a space and the rollout name for a rollout", name)
+		}
+	}
+	for i := range changes {
+		if err := changes[i].resolve(r.Contents); err != nil {
+			return nil, err
+		}
+	}
+	if err := r.Consent(config.Namespace(d.Namespace)); err != nil {
+		return nil, err
+	}
+	return s.Propose(ctx, who, cmp.Or(r.Note, d.Note), func(ctx context.Context) error {
+		for i := range changes {
+			c := &changes[i]
+			if c.unchanged() {
+				continue
+			}
+			if err := c.write(ctx, s.o.Configs, d.key(c.Target), config.Author{User: who.name(), IP: who.Address}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// resolve applies the edited content of a change, which a conflict requires.
+func (c *rebased) resolve(contents map[string]string) error {
+	name := c.String()
+	edited, ok := contents[name]
+	switch {
+	case !ok && c.conflict:
+		return service.Errorf(service.Conflict, "the change to %s conflicts with a later change; resubmit the request with edited content for this config", name).
+			Keyed("resubmit_conflict", "subject", name)
+	case !ok:
+		return nil
+	case mask.Holds(edited):
+		return service.Errorf(service.BadParam, "the content of %s contains the placeholder %s instead of secret values; replace each placeholder with the real value", name, mask.Token).Keyed("masked")
+	case merge.Encrypted(c.DataID, c.Before.content(), c.proposed.content()):
+		return service.Errorf(service.BadParam, "%s is encrypted by its client and cannot be edited here; submit a new change request instead", name)
+	}
+	if !c.After.exists() { // the edit replaces a deletion
+		c.After.Attributes = c.Before.Attributes
+	}
+	c.After.Content, c.After.MD5 = edited, config.Digest(edited)
+	return nil
+}

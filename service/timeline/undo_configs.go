@@ -1,0 +1,135 @@
+package timeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/internal/merge"
+	"github.com/pharos-registry/pharos/service/mask"
+)
+
+// Limits of the lines that a conflict error quotes.
+const (
+	maxConflictLines = 20
+	maxConflictBytes = 2000
+)
+
+// configChange is one change to a config or to a config rollout.
+type configChange struct {
+	subject Subject
+	made    config.Made
+}
+
+// revertConfigs undoes the config changes of events as one change set.
+func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event) (*config.Applied, error) {
+	if len(events) == 0 {
+		return &config.Applied{Skipped: []string{}}, nil
+	}
+	changes, err := s.configChanges(ctx, u, events)
+	if err != nil {
+		return nil, err
+	}
+	set := s.o.Config.NewSet("undo", config.Namespace(events[0].Subject.Namespace), u.By)
+	for _, c := range changes {
+		err := s.o.Config.Revert(set.Plan(ctx), c.subject.config().Tenant, c.made, u.By)
+		if conflict, ok := errors.AsType[*merge.Conflict](err); ok {
+			return nil, s.conflictError(c.subject, conflict)
+		}
+		if config.Overtook(err) {
+			return nil, changedSince(c.subject)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return set.Apply(ctx)
+}
+
+// configChanges checks the caller's permissions, and returns the changes of events, newest first. A
+// change that was selected both by itself and with its change set appears once.
+func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event) (all []configChange, err error) {
+	edits := s.log.find(func(e *Event) bool { return e.Subject.Kind == ofLabels })
+	slices.SortFunc(edits, newer)
+	for _, e := range events {
+		for _, m := range slices.Backward(e.Configs) {
+			x := subject(ofConfig, e.Subject.Namespace, m.Group, m.DataID, m.Gray)
+			if err := u.May(configResource(&x)); err != nil {
+				return nil, err
+			}
+			if m.NID == 0 {
+				if m.NID, err = s.o.Config.Locate(ctx, x.config().Tenant, m, e.At); err != nil {
+					return nil, err
+				}
+			}
+			m.KeepDesc, m.KeepTags = editedSince(edits, subject(ofLabels, x.Namespace, x.Group, x.Name, ""), e.At)
+			all = append(all, configChange{x, m})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b configChange) int { return cmp.Compare(b.made.NID, a.made.NID) })
+	return slices.CompactFunc(all, func(a, b configChange) bool { return a.made.NID != 0 && a.made.NID == b.made.NID }), nil
+}
+
+// editedSince reports whether the edits of x since a time, which are sorted newest first, changed
+// its description and its tags.
+func editedSince(edits []*Event, x Subject, at int64) (desc, tags bool) {
+	var first, last *Event
+	for _, e := range edits {
+		if e.Subject == x && e.At >= at {
+			first, last = e, cmp.Or(last, e)
+		}
+	}
+	if first == nil {
+		return false, false
+	}
+	before, _ := decode[labels](first.Before)
+	after, _ := decode[labels](last.After)
+	if before == nil || after == nil {
+		return true, true
+	}
+	return before.Description != after.Description, before.Tags != after.Tags
+}
+
+func (s *Service) conflictError(x Subject, c *merge.Conflict) error {
+	return service.Errorf(service.Conflict, "%s was modified again after this change, and %s, so nothing was written; include the later change in the undo, or edit the config", x, c.Reason).
+		Keyed("undo_conflict", "subject", x.String(), "line", strconv.Itoa(c.Current.From+1), "current", s.quote(c.Current), "restored", s.quote(c.Other))
+}
+
+// quote returns the first lines of an excerpt. Secrets are masked for every caller, because errors
+// end up in terminals and logs.
+func (s *Service) quote(x merge.Excerpt) string {
+	from, to := lineOffset(x.Text, x.From), lineOffset(x.Text, min(x.To, x.From+maxConflictLines))
+	var secrets [][2]int
+	if s.o.Masker != nil {
+		secrets = s.o.Masker.Spans(x.Text)
+	}
+	var b strings.Builder
+	for _, span := range secrets {
+		if span[1] > from && span[0] < to && from < to {
+			b.WriteString(x.Text[from:max(from, span[0])] + mask.Token)
+			from = min(span[1], to)
+		}
+	}
+	b.WriteString(x.Text[from:to])
+	text := strings.TrimRight(b.String(), "\r\n")
+	if len(text) > maxConflictBytes || x.To-x.From > maxConflictLines {
+		text = strings.ToValidUTF8(text[:min(len(text), maxConflictBytes)], "") + "…"
+	}
+	return text
+}
+
+// lineOffset returns the byte offset of the zero-based line n.
+func lineOffset(text string, n int) (offset int) {
+	for line := range strings.Lines(text) {
+		if n--; n < 0 {
+			break
+		}
+		offset += len(line)
+	}
+	return offset
+}

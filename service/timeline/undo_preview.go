@@ -1,0 +1,82 @@
+package timeline
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service"
+)
+
+// ofRollout is the record kind of service rollouts.
+const ofRollout = "split"
+
+// previewReverts adds the effects of undoing events, which are not config changes, to the dry run
+// of ctx. As in a real undo, a rejected event is an error only if nothing was undone before it.
+func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Event, started bool) error {
+	preview := service.DryRunOf(ctx)
+	for i, e := range events {
+		// The events of a zone each hold a part of it. For other subjects, the oldest event decides the result.
+		same := func(other *Event) bool { return other.Subject == e.Subject && e.Subject.Kind != ofZone }
+		if slices.ContainsFunc(events[:i], same) {
+			continue
+		}
+		net := *e
+		for _, older := range events[i:] {
+			if same(older) {
+				net.Before = older.Before
+			}
+		}
+		if bytes.Equal(net.Before, net.After) {
+			continue
+		}
+		effect, err := s.effectOf(ctx, u, &net)
+		if err != nil && !started {
+			return err
+		}
+		if err != nil { // the checks ran against the current state, which the earlier steps would change
+			effect.Warnings = append(effect.Warnings, service.Warning{
+				Key: "undo_may_be_skipped", Message: "This change is skipped unless the other changes remove the obstacle: " + service.Text(err),
+				Params: map[string]string{"reason": service.Text(err)},
+			})
+		}
+		started = true
+		if !slices.ContainsFunc(preview.Effects(), func(x service.Effect) bool { return x.Subject == effect.Subject && x.Kind == intentions }) {
+			preview.Add(effect)
+		}
+	}
+	return nil
+}
+
+// effectOf returns the effect of undoing an event, and the error that the write would return.
+func (s *Service) effectOf(ctx context.Context, u *Undoing, e *Event) (service.Effect, error) {
+	x := &e.Subject
+	effect := service.Effect{
+		Subject: x.Subject, Part: x.Part, Action: actionOf(e.After, e.Before), Type: "json", Before: indented(e.After), After: indented(e.Before),
+	}
+	if x.Kind == ofRollout && s.o.Rollouts != nil {
+		traffic, err := s.o.Rollouts.PreviewRecord(ctx, x.service(), e.Before)
+		if err != nil {
+			return effect, err
+		}
+		effect = traffic
+	}
+	if x.Kind == ofInstance || x.Kind == ofHealth { // these can change in memory, where the writer cannot stop them
+		return effect, nil
+	}
+	// The write runs its own checks, up to the point where the shared writer rejects it.
+	if err := s.revert(ctx, u, e); err != nil && !errors.Is(err, service.ErrDryRun) {
+		return effect, err
+	}
+	return effect, nil
+}
+
+func indented(state json.RawMessage) *string {
+	var b bytes.Buffer
+	if json.Indent(&b, state, "", "  ") != nil { // the subject does not exist
+		return nil
+	}
+	return new(b.String())
+}
