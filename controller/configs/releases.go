@@ -43,7 +43,7 @@ func (a *browser) release(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	see := form.Secrets(q, a.Masker)
-	r.Content, r.Replaced = see.Show(k, r.Content), see.ShowAny(k, r.Replaced)
+	r.Content, r.Replaced, r.Stable = see.Show(k, r.Content), see.ShowAny(k, r.Replaced), see.ShowAny(k, r.Stable)
 	return r, nil
 }
 

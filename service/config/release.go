@@ -32,6 +32,9 @@ type Release struct {
 	Current   bool   `json:"current"`
 	Draft     string `json:"draftId,omitempty"`  // if it has passed a review
 	Approver  string `json:"approver,omitempty"` // of that draft
+
+	// Promoted is set for the removal of a rollout whose content had become the main version.
+	Promoted bool `json:"promoted,omitempty"`
 }
 
 // The kinds of releases.
@@ -125,6 +128,10 @@ func (s *Service) link(k Key, rows []Release, newer map[string]string) {
 		if r.MD5 == "" && !r.removes() {
 			r.MD5 = after
 		}
+		if r.Kind == releaseGrayRemove {
+			stable, known := newer[""]
+			r.Promoted = r.Previous != "" && (known && r.Previous == stable || !known && r.Previous == s.MD5(k, ""))
+		}
 		newer[r.Gray] = r.Previous
 	}
 }
@@ -153,6 +160,9 @@ func (s *Service) Releases(ctx context.Context, k Key, pageNo, size int) (total 
 func (s *Service) replacedAfter(ctx context.Context, k Key, n int, rows []Release) (map[string]string, error) {
 	newer := map[string]string{}
 	unknown := func(r Release) bool { _, ok := newer[r.Gray]; return !ok }
+	if slices.ContainsFunc(rows, func(r Release) bool { return r.Kind == releaseGrayRemove }) {
+		rows = append(slices.Clip(rows), Release{}) // recognizing a promotion also needs the main version
+	}
 	for n > 0 && slices.ContainsFunc(rows, unknown) {
 		before := (n - 1) / knownReleases // whole pages
 		p, err := s.History(ctx, k, before+1, knownReleases)
@@ -206,6 +216,26 @@ type ReleaseText struct {
 	Release
 	Content  string  `json:"content"`
 	Replaced *string `json:"previous"`
+
+	// Stable is the content of the main version when a rollout started or ended. The clients of the
+	// rollout received it before the start and after the end.
+	Stable *string `json:"stable,omitempty"`
+}
+
+// stableAt returns the main version at the time of a rollout's history row, or nil if there is none.
+func (s *Service) stableAt(ctx context.Context, h *HistoryRow) (*After, error) {
+	formal := *h
+	formal.PublishType, formal.GrayName = "formal", nil
+	return s.ReplacedBy(ctx, &formal)
+}
+
+// Promoted reports whether a history row removed a rollout whose content had become the main version.
+func (s *Service) Promoted(ctx context.Context, h *HistoryRow) (bool, error) {
+	if ReleaseOf(h).Kind != releaseGrayRemove {
+		return false, nil
+	}
+	stable, err := s.stableAt(ctx, h)
+	return stable != nil && stable.MD5 == h.MD5, err
 }
 
 // Release reads a release with its content. It returns service.NotFound if there is none.
@@ -215,6 +245,15 @@ func (s *Service) Release(ctx context.Context, k Key, nid int64) (ReleaseText, e
 		return ReleaseText{}, err
 	}
 	r := ReleaseText{Release: ReleaseOf(h)}
+	if h.PublishType == "gray" && strings.TrimSpace(h.Op) != "U" {
+		stable, err := s.stableAt(ctx, h)
+		if err != nil {
+			return r, err
+		}
+		if stable != nil {
+			r.Stable, r.Promoted = &stable.Content, r.Kind == releaseGrayRemove && stable.MD5 == h.MD5
+		}
+	}
 	switch r.Kind {
 	case releaseRemove, releaseGrayRemove:
 		r.Replaced = &h.Content

@@ -109,3 +109,29 @@ func TestReleasesAfterAGrayRow(t *testing.T) {
 	servicetest.Must(t, err)
 	servicetest.Equal(t, "the second release", []any{rows[0].MD5, rows[0].Current}, []any{md5B, false})
 }
+
+func TestRolloutReleasesReferToTheMainVersionOfTheirTime(t *testing.T) {
+	s, ctx := centre(t), t.Context()
+	canary := config.Publish{Key: app, Content: "b", BetaIPs: "10.1.0.1"}
+	publish(t, s, config.Publish{Key: app, Content: "a"})
+	publish(t, s, canary)
+	servicetest.Must(t, s.RemoveGray(ctx, app, "beta", "", config.Author{}))
+	publish(t, s, canary)
+	_, err := s.Promote(ctx, app, "beta", "", config.ExpectAny, config.Author{})
+	servicetest.Must(t, err)
+	publish(t, s, config.Publish{Key: app, Content: "c"})
+
+	const releases = 7
+	for _, x := range []struct {
+		step     string
+		nid      int
+		stable   string
+		promoted bool
+	}{{"start", 2, "a", false}, {"abort", 3, "a", false}, {"promotion", 6, "b", true}} {
+		r, err := s.Release(ctx, app, int64(x.nid))
+		servicetest.Must(t, err)
+		_, page, err := s.Releases(ctx, app, releases-x.nid+1, 1)
+		servicetest.Must(t, err)
+		servicetest.Equal(t, x.step, []any{*r.Stable, r.Promoted, page[0].Promoted}, []any{x.stable, x.promoted, x.promoted})
+	}
+}

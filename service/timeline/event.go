@@ -96,6 +96,7 @@ type Event struct {
 	Count    int           `json:"count,omitempty"`   // of these, which a list shortens
 
 	Undoable bool `json:"undoable"`
+	Promoted bool `json:"promoted,omitempty"` // it removed a config rollout whose content had become the main version
 
 	// RoleNamespaces are the namespaces that a role had access to when its members changed.
 	// They decide which owners see the event, and are never returned to callers.

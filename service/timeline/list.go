@@ -160,17 +160,21 @@ func (s *Service) releases(ctx context.Context, q *Query, before int64, who auth
 	if q.Namespace != "" {
 		f.Tenant = new(config.Namespace(q.Namespace))
 	}
+	var failure error
 	page, err := s.o.Config.FindReleases(historyContext(ctx, who), f, q.Limit, func(h *config.HistoryRow) bool {
 		e := eventOf(new(config.ReleaseOf(h)), strings.TrimSpace(h.Op))
 		e.Undoable = config.Revertible(h)
 		wanted := q.wants(e) && s.sees(who, e)
 		if w.at = e.At; wanted {
+			if failure == nil {
+				e.Promoted, failure = s.o.Config.Promoted(ctx, h)
+			}
 			w.events = append(w.events, e)
 		}
 		return wanted
 	})
 	w.rest, _ = strconv.ParseInt(cmp.Or(page.Next, "0"), 10, 64)
-	return w, err
+	return w, cmp.Or(err, failure)
 }
 
 // eventOf returns a release as an event. The history has no digest of what an update published.

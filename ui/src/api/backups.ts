@@ -1,5 +1,5 @@
 import { address, del, get, post } from './http';
-import type { Said } from './policy';
+import type { Write } from './preview';
 
 const root = 'v3/console/ext';
 
@@ -36,5 +36,5 @@ type Version = { attributes: string; content: string; type: string } | null;
 export const viewPast = (past: Past) => get<{ entries: Entry[]; digest: string }>(`${root}/timemachine`, past);
 export const getVersions = (past: Past, entry: Entry) => get<{ past: Version; present: Version }>(`${root}/timemachine/item`, { ...past, ...entry, masked: true });
 export const namespacesIn = (backup: string) => get<{ namespaceId: string; name: string }[]>(`${root}/timemachine/namespaces`, { backup });
-export const restorePast = (past: Past, chosen: Entry[] | undefined, expect: string, prune: boolean, said: Said) =>
-  post<{ done: number; skipped: string[] }>(`${root}/timemachine/restore${chosen ? '/chosen' : ''}`, { ...past, items: chosen && JSON.stringify(chosen), expect, prune, ...said });
+export const restorePast = (past: Past, chosen: Entry[] | undefined, expect: string, prune: boolean): Write =>
+  ({ method: 'POST', path: `${root}/timemachine/restore${chosen ? '/chosen' : ''}`, params: { ...past, items: chosen && JSON.stringify(chosen), expect, prune } });

@@ -1,5 +1,5 @@
-import { get, post } from './http';
-import type { Said } from './policy';
+import { get } from './http';
+import type { Write } from './preview';
 import type { Answering } from './types';
 
 export interface Subject {
@@ -42,6 +42,8 @@ export interface ChangeEvent {
   approver?: string;
   configs?: Made[];
   count?: number;
+  /** The event removed a config rollout whose content had become the main version. */
+  promoted?: boolean;
   undoable: boolean;
 }
 
@@ -65,5 +67,4 @@ export const changesKey = ['changes'] as const;
 
 export const listChanges = (asked: Asked, signal?: AbortSignal) => get<Timeline>(root, asked, signal);
 
-/** With said.propose the answer is a change request. */
-export const undoChanges = (ids: string[], said: Said) => post<{ done: number; skipped: string[] | null }>(`${root}/undo`, { ids: ids.join(','), ...said });
+export const undoChanges = (events: ChangeEvent[]): Write => ({ method: 'POST', path: `${root}/undo`, params: { ids: events.map((event) => event.id).join(',') } });

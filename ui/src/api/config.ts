@@ -1,5 +1,7 @@
-import { address, del, get, post, postFile, type Step } from './http';
+import { ApiError } from './errors';
+import { address, get, post, postFile, type Step } from './http';
 import type { Said } from './policy';
+import type { Write } from './preview';
 import type { Cursor } from './session';
 import { everywhere, paging, type Answering, type ConfigDetail, type ImportResult, type Page } from './types';
 
@@ -149,6 +151,8 @@ export interface Version {
   /** Who has approved it, if it has passed a review. */
   approver?: string;
   current: boolean;
+  /** The rollout ended because its content became the main version. */
+  promoted?: boolean;
   namespaceId?: string;
   groupName?: string;
   dataId?: string;
@@ -157,7 +161,12 @@ export interface Version {
 interface VersionFull extends Version {
   content: string | null;
   previous: string | null;
+  /** For the start or the end of a rollout, the main version at that time. */
+  stable?: string;
 }
+
+/** What the clients of a version received before and after it. Outside a rollout, they receive the main version. */
+export const receivedContent = ({ previous, content, stable = '' }: VersionFull) => ({ before: previous ?? stable, after: content || stable });
 
 export interface Current {
   /** Set if this is the state of a gray copy. */
@@ -171,12 +180,8 @@ export interface Current {
   version: string;
 }
 
-export interface Published {
-  md5: string;
-  modified: number;
-  id: string;
-  version: string;
-}
+/** The current state of a config, if a write failed because it expected another one. */
+export const currentIn = (error: unknown) => (error instanceof ApiError && error.conflict ? (error.data as { current?: Current } | null)?.current : undefined);
 
 export const configKeys = {
   list: (q: ConfigQuery) => ['configs', q.namespaceId, 'list', q] as const,
@@ -217,7 +222,7 @@ export async function revealWhole(c: ConfigName, known: ConfigFull): Promise<Con
   return getFull(c, false);
 }
 
-interface Publication extends Said {
+interface Publication {
   content: string;
   expect: string;
   type?: string | undefined;
@@ -230,19 +235,19 @@ interface Publication extends Said {
   tag?: string | undefined;
 }
 
-export const publish = (c: ConfigName, p: Publication) => post<Published>(`${root}/config/publish`, { ...named(c), ...p });
+export const publish = (c: ConfigName, p: Publication): Write => ({ method: 'POST', path: `${root}/config/publish`, params: { ...named(c), ...p } });
 
-export const promoteGray = (c: ConfigName, name: string, expect: string, expectGray: string, said: Said) =>
-  post<Published>(`${root}/config/gray/promote`, { ...named(c), name, expect, expectGray, ...said });
+export const promoteGray = (c: ConfigName, name: string, expect: string, expectGray: string): Write =>
+  ({ method: 'POST', path: `${root}/config/gray/promote`, params: { ...named(c), name, expect, expectGray } });
 
-export const removeGray = (c: ConfigName, name: string, said: Said) => del<boolean>(`${root}/config/gray`, { ...named(c), name, ...said });
+export const removeGray = (c: ConfigName, name: string): Write => ({ method: 'DELETE', path: `${root}/config/gray`, params: { ...named(c), name } });
 
 export const listVersions = (c: ConfigName, pageNo: number, pageSize = 50) =>
   get<Page<Version>>(`${root}/config/versions`, { ...named(c), pageNo, pageSize });
 
 export const getVersion = (c: ConfigName, nid: string) => get<VersionFull>(`${root}/config/version`, { ...named(c), nid, masked: true });
 
-export const restore = (c: ConfigName, nid: string, expect: string, said: Said) => post<Published>(`${root}/config/restore`, { ...named(c), nid, expect, ...said });
+export const restore = (c: ConfigName, nid: string, expect: string): Write => ({ method: 'POST', path: `${root}/config/restore`, params: { ...named(c), nid, expect } });
 
 export const listRecycle = (namespaceId: string, q: string, cursor: string) =>
   get<Cursor<Version>>(`${root}/recycle`, { namespaceId, q, cursor, limit: 100 });
@@ -283,7 +288,7 @@ export interface Convergence {
   nodes: Answering[];
 }
 
-export interface Preview {
+interface Matches {
   matched: (Listener & { sees: boolean })[];
   count: number;
   total: number;
@@ -292,7 +297,7 @@ export interface Preview {
 
 /** Which of those who listen now a rule names. */
 export const previewGray = (c: ConfigName, kind: 'beta' | 'tag', value: string) =>
-  post<Preview>(`${root}/config/gray/preview`, { ...named(c), ...(kind === 'beta' ? { kind: 'ip', betaIps: value } : { kind: 'tag', tag: value }) });
+  post<Matches>(`${root}/config/gray/preview`, { ...named(c), ...(kind === 'beta' ? { kind: 'ip', betaIps: value } : { kind: 'tag', tag: value }) });
 
 interface Repushed {
   told: number;

@@ -1,4 +1,6 @@
 import { del, get, post, put } from './http';
+import type { Said } from './policy';
+import type { Preview } from './preview';
 import { everywhere, type Page } from './types';
 
 export interface Target {
@@ -21,22 +23,21 @@ export interface Draft {
   problem?: string;
 }
 
-interface Version {
-  content: string;
-  attributes: Record<string, string | undefined>;
-}
-
-export interface Change extends Target {
-  before?: Version;
-  after?: Version;
-  secretsDiffer?: boolean;
+/** A change of a closed request, merged onto the current content. Content that does not exist is null. */
+export interface RebasedChange extends Target {
+  type: string;
+  current: string | null;
+  currentMd5: string;
+  proposed: string | null;
+  /** Null for a conflict or a deletion. */
+  merged: string | null;
+  conflict: boolean;
 }
 
 export interface DraftView extends Draft {
-  changes: Change[];
+  preview?: Preview;
+  canResubmit?: boolean;
   stale?: string[];
-  /** The running gray releases of its configs, which it leaves as they are. */
-  gray?: string[];
   /** What it changes besides configs. */
   also?: string[];
   /** Why the caller cannot review it. */
@@ -62,6 +63,12 @@ export const isProposal = (answer: unknown): answer is Draft => typeof answer ==
 export const listDrafts = (namespaceId: string, closed: boolean) => get<Page<Draft>>(`${root}/list`, everywhere({ namespaceId, closed, pageNo: 1, pageSize: 500 }));
 export const getDraft = (draftId: string) => get<DraftView>(root, { draftId, masked: true });
 export const decide = (draftId: string, verdict: Verdict, note: string) => post<Draft>(`${root}/${verdict}`, { draftId, note });
+export const rebaseDraft = (draftId: string, masked: boolean) => get<{ changes: RebasedChange[] }>(`${root}/rebase`, { draftId, masked });
+
+/** The name of a target in the contents of resubmitDraft. */
+export const targetKey = ({ groupName, dataId, grayName }: Target) => `${groupName}/${dataId}${grayName ? ` ${grayName}` : ''}`;
+
+export const resubmitDraft = (draftId: string, contents: Record<string, string | undefined>, said: Said) => post<Draft>(`${root}/resubmit`, { draftId, contents: JSON.stringify(contents), ...said });
 export const listReviewPolicies = () => get<ReviewPolicy[]>(`${root}/policy/list`);
 export const requireReview = (namespaceId: string, approvers: string, exempt: string) => put(`${root}/policy`, { namespaceId, approvers, exempt });
 export const liftReview = (namespaceId: string) => del(`${root}/policy`, { namespaceId });

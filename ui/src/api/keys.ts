@@ -1,7 +1,6 @@
 import type { Edge, Rows } from './cards';
-import type { Draft } from './drafts';
 import { get, post } from './http';
-import type { Said } from './policy';
+import type { Write } from './preview';
 
 const root = 'v3/console/ext/keys';
 
@@ -89,7 +88,6 @@ const formOf = (r: Replacement) => ({ ...r, selection: JSON.stringify(r.match ? 
 
 export const find = (sought: Sought, signal: AbortSignal) => post<Found>(`${root}/find`, { ...sought }, { signal });
 export const previewReplacement = (r: Replacement) => post<{ changes: Change[]; secret: boolean }>(`${root}/replace/preview`, formOf(r));
-export const replaceIn = (namespaceId: string, r: Replacement, said: Said) => post<Applied | Draft>(`${root}/replace`, { namespaceId, ...formOf(r), ...said });
+export const replaceIn = (namespaceId: string, r: Replacement): Write => ({ method: 'POST', path: `${root}/replace`, params: { namespaceId, ...formOf(r) } });
 export const compareKeys = (transfer: Transfer) => get<Compared>(`${root}/compare`, { ...transfer });
-export const previewCopy = (chosen: ChosenKeys) => post<{ before: string; after: string }>(`${root}/copy/preview`, { ...chosen });
-export const copyKeys = (chosen: ChosenKeys, said: Said) => post<Applied>(`${root}/copy`, { ...chosen, ...said });
+export const copyKeys = (chosen: ChosenKeys): Write => ({ method: 'POST', path: `${root}/copy`, params: { ...chosen } });

@@ -1,6 +1,6 @@
-import { configKeys, type ConfigName, type Listener, type Published } from './config';
-import { get, post } from './http';
-import type { Said } from './policy';
+import { configKeys, type ConfigName, type Listener } from './config';
+import { get } from './http';
+import type { Write } from './preview';
 import type { Answering } from './types';
 
 const root = 'v3/console/ext/config';
@@ -46,5 +46,5 @@ export const rolloutsQuery = (ns: string) => ({ queryKey: ['overview', 'config r
 /** The queries that an act on a rollout outdates. */
 export const staleAfter = (c: ConfigName) => [configKeys.one(c), ['configs', c.ns], ['releases', c.ns], ['overview']];
 
-export const widen = (rollout: Rollout, betaIps: string, said: Said) =>
-  post<Published>(`${root}/gray/widen`, { ...named(configOf(rollout)), betaIps, expectBetaIps: rollout.addresses?.join(','), expectGray: rollout.md5, ...said });
+export const widen = (rollout: Rollout, betaIps: string): Write =>
+  ({ method: 'POST', path: `${root}/gray/widen`, params: { ...named(configOf(rollout)), betaIps, expectBetaIps: rollout.addresses?.join(','), expectGray: rollout.md5 } });

@@ -1,5 +1,6 @@
 import type { CardRef } from './cards';
-import { del, get, post, put, type Params } from './http';
+import { get, type Params } from './http';
+import type { Warning, Write } from './preview';
 import type { Plan } from './steering';
 import { everywhere, type Page } from './types';
 
@@ -33,6 +34,7 @@ export interface Traffic extends CardRef {
   others: Side;
   versions: Side[];
   plans: Plan[];
+  warnings?: Warning[];
   instances?: { ip: string; port: number; clusterName: string; chosen: boolean; weight: number; effectiveWeight: number; share: number }[];
   callers?: { groups: { app: string; framework?: string; weights: 'ignored' | 'optional' | 'unknown'; count: number; addresses: string[] }[]; silentNodes?: number };
 }
@@ -47,7 +49,6 @@ export const splitKeys = {
 
 export const getTraffic = (ref: CardRef) => get<Traffic>(root, ref);
 export const listSplits = (namespaceId: string) => get<Page<Traffic>>(`${root}/list`, everywhere({ namespaceId, pageSize: 200 }));
-export const previewSplit = (asked: Params) => get<Traffic>(`${root}/preview`, asked);
-export const saveSplit = (asked: Params) => put(root, asked);
-export const stopSplit = (act: 'hold' | 'back', asked: Params) => post(`${root}/${act}`, asked);
-export const endSplit = (asked: Params) => del(root, asked);
+export const saveSplit = (params: Params): Write => ({ method: 'PUT', path: root, params });
+export const stopSplit = (act: 'hold' | 'back', params: Params): Write => ({ method: 'POST', path: `${root}/${act}`, params });
+export const endSplit = (params: Params): Write => ({ method: 'DELETE', path: root, params });

@@ -1,5 +1,6 @@
 import type { CardRef, Coverage, Edge, Party } from './cards';
-import { del, get, post, put, type Params } from './http';
+import { del, get, put, type Params } from './http';
+import type { Warning, Write } from './preview';
 import type { Answering, Page } from './types';
 
 export const planKinds = ['ramp', 'drain', 'swap', 'zone'] as const;
@@ -17,6 +18,7 @@ export interface Plan {
   delivery: { subscribers: number; pending: number; addresses?: string[]; silentNodes?: number };
   author?: string;
   started: number;
+  warnings?: Warning[];
 }
 
 export const callerKinds = ['app', 'user', 'address'] as const;
@@ -65,8 +67,8 @@ export const steeringKeys = { all: ['steering'] as const, of: (what: string, ask
 
 export const listPlans = (ref: CardRef) => get<Plan[]>(`${root}/plan/list`, ref);
 export const previewPlan = (asked: Params) => get<Plan>(`${root}/plan/preview`, asked);
-export const startPlan = (asked: Params) => post(`${root}/plan`, asked);
-export const undoPlan = (asked: Params) => post(`${root}/plan/undo`, asked);
+export const startPlan = (params: Params): Write => ({ method: 'POST', path: `${root}/plan`, params });
+export const undoPlan = (params: Params): Write => ({ method: 'POST', path: `${root}/plan/undo`, params });
 export const getIntentions = (ref: CardRef) => get<Intentions>(`${root}/intention`, ref);
 export const saveIntentions = (asked: Params) => put(`${root}/intention`, asked);
 export const deleteIntentions = (asked: Params) => del(`${root}/intention`, asked);

@@ -18,17 +18,19 @@ interface Consent {
   submit?: string | undefined;
 }
 
-interface Options {
+export interface ConsentOptions {
   /** A note is asked for where the namespace wants one. */
   notes?: boolean;
   /** A note may be given where none is wanted, too. */
   offer?: boolean;
   /** The write can be submitted as a draft. */
   drafts?: boolean;
+  /** The write's preview says that it requires approval. Use it instead of drafts. */
+  approval?: boolean;
 }
 
 /** What the policy of a namespace asks for before it is written to: its id, and what the change is for. */
-export function useConsent(ns: string | undefined, { notes = true, offer = false, drafts = false }: Options = {}): Consent {
+export function useConsent(ns: string | undefined, { notes = true, offer = false, drafts = false, approval = false }: ConsentOptions = {}): Consent {
   const t = useT();
   const policy = usePolicy(ns ?? '');
   const [typed, setTyped] = useState('');
@@ -38,15 +40,15 @@ export function useConsent(ns: string | undefined, { notes = true, offer = false
   if (ns === undefined) return { said: {}, why: false, fields: null };
   const id = policy.namespaceId;
   const wanted = notes && policy.noteRequired;
-  const shown = wanted || (notes && offer) || Boolean(review);
-  const propose = (review && !direct) || undefined;
+  const shown = wanted || (notes && offer) || approval || Boolean(review);
+  const propose = approval || (review && !direct) || undefined;
   return {
     said: { confirm: policy.protected ? typed : undefined, note: (shown && note.trim()) || undefined, propose },
     submit: propose && t.drafts.submit,
     why: (policy.protected && typed !== id && t.policy.typeFirst(id)) || (wanted && !note.trim() && t.policy.noteFirst),
     fields: (policy.protected || shown) && (
       <div className="flex flex-col gap-3">
-        {review && <p className="text-sm text-fg-2">{t.drafts.required}</p>}
+        {(approval || review) && <p className="text-sm text-fg-2">{t.drafts.required}</p>}
         {review?.exempt && <Checkbox checked={direct} onChange={setDirect} label={t.drafts.direct} />}
         {shown && <Field label={wanted ? t.policy.note : t.policy.noteOffered}>{(props) => <Input {...props} required={wanted} maxLength={longest} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>}
         {policy.protected && (

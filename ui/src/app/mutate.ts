@@ -11,7 +11,7 @@ import { client } from './client';
 // Refusals of who has not said what the policy of the namespace asks for.
 const asked = ['unconfirmed', 'note_required'];
 
-interface Act<T, R> {
+export interface Act<T, R> {
   run: (input: T) => Promise<R>;
   /** What to say when it is done. */
   done?: string | ((result: R, input: T) => string);

@@ -10,6 +10,7 @@ import { flow } from './en/flow';
 import { byKey } from './en/keys';
 import { lint } from './en/lint';
 import { naming } from './en/naming';
+import { preview } from './en/preview';
 import { reliability } from './en/reliability';
 import { rollouts } from './en/rollouts';
 import { rules } from './en/rules';
@@ -23,5 +24,5 @@ import { why } from './en/why';
 
 export const en = {
   ...common, ...shell, ...configs, ...naming, ...backups, ...cards, ...dns, ...drafts, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin,
-  ...changes, ...byKey, ...rollouts, ...splits, ...summary, ...teams, ...tokens, ...why,
+  ...changes, ...byKey, ...preview, ...rollouts, ...splits, ...summary, ...teams, ...tokens, ...why,
 };

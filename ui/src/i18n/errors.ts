@@ -11,7 +11,7 @@ export function errorText(error: unknown): string {
   if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error);
   if (error.needsAdmin) return t.errors.needsAdmin;
   if (error.key === 'csrf' && error.params.header === 'Host') return t.errors.hostMismatch;
-  const keyed = t.errorKeys as Record<string, string>;
+  const keyed: Record<string, string> = { ...t.errorKeys, ...t.plans.refusals };
   const coded = t.errorCodes as Record<string, string>;
   const known = keyed[error.key] ?? coded[String(error.code)];
   if (known) return error.message && !keyed[error.key] ? `${known} ${t.errors.detail(error.message)}` : known;

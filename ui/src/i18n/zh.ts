@@ -11,6 +11,7 @@ import { flow } from './zh/flow';
 import { byKey } from './zh/keys';
 import { lint } from './zh/lint';
 import { naming } from './zh/naming';
+import { preview } from './zh/preview';
 import { reliability } from './zh/reliability';
 import { rollouts } from './zh/rollouts';
 import { rules } from './zh/rules';
@@ -24,5 +25,5 @@ import { why } from './zh/why';
 
 export const zh: Dictionary = {
   ...common, ...shell, ...configs, ...naming, ...backups, ...cards, ...dns, ...drafts, ...flow, ...lint, ...reliability, ...rules, ...steering, ...admin,
-  ...changes, ...byKey, ...rollouts, ...splits, ...summary, ...teams, ...tokens, ...why,
+  ...changes, ...byKey, ...preview, ...rollouts, ...splits, ...summary, ...teams, ...tokens, ...why,
 };

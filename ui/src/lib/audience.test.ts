@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { audienceOf, faultOf, listOf, wider } from './audience';
+import { audienceOf, faultOf, listOf, toggled, wider } from './audience';
 
 test('a list of terms comes back from the form as it was', () => {
   const list = 'share:2.5,label:a/b=c=d,label:v=2,zone:hz,net:10.0.0.0/8,fe80::1';
@@ -10,4 +10,10 @@ test('a list of terms comes back from the form as it was', () => {
 test('a kind that is on needs a sound value', () => {
   const faults = [{ share: '0' }, { share: '1.234' }, { share: '101' }, { label: 'v' }, { share: '5', zone: ' ' }, { share: '0.5', address: '::1' }].map(faultOf);
   expect(faults).toEqual(['share', 'share', 'share', 'label', 'zone', undefined]);
+});
+
+test('a count excludes the other kinds', () => {
+  expect(listOf(toggled({ share: '10', zone: 'hz' }, 'count', true))).toBe('count:1');
+  expect(listOf(toggled({ count: '2' }, 'share', true))).toBe('share:10');
+  expect([{ count: '0' }, { count: '1.5' }, { count: '3' }].map(faultOf)).toEqual(['count', 'count', undefined]);
 });

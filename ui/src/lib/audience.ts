@@ -1,4 +1,4 @@
-export const kinds = ['share', 'label', 'zone', 'address'] as const;
+export const kinds = ['share', 'count', 'label', 'zone', 'address'] as const;
 
 export type Kind = (typeof kinds)[number];
 
@@ -7,13 +7,20 @@ export type Audience = Partial<Record<Kind, string>>;
 
 export const firstAudience: Audience = { share: '10' };
 
+/** Turns a kind on or off. The server accepts a count only by itself. */
+export function toggled(audience: Audience, kind: Kind, on: boolean): Audience {
+  if (on && kind === 'count') return { count: '1' };
+  const kept = Object.fromEntries(Object.entries(audience).filter(([key]) => key !== kind && key !== 'count'));
+  return on ? { ...kept, [kind]: firstAudience[kind] ?? '' } : kept;
+}
+
 export const itemsOf = (text = '') => text.split(/[\s,，]+/).filter(Boolean);
 
 /** Reads the addresses and terms of a rollout. Networks stand among the addresses. */
 export function audienceOf(list: string[]): Audience {
   const audience: Audience = {};
   for (const item of list.map((one) => one.trim()).filter(Boolean)) {
-    const [, kind = 'address', value = item.replace(/^net:/, '')] = (/^(share|label|zone):(.*)$/.exec(item) ?? []) as [string?, Kind?, string?];
+    const [, kind = 'address', value = item.replace(/^net:/, '')] = (/^(share|count|label|zone):(.*)$/.exec(item) ?? []) as [string?, Kind?, string?];
     const before = audience[kind];
     audience[kind] = before === undefined ? value : kind === 'share' ? String(Math.max(Number(before), Number(value))) : `${before}, ${value}`;
   }
@@ -28,6 +35,7 @@ export const listOf = (audience: Audience) =>
 export function faultOf(audience: Audience): Kind | undefined {
   const sound: Record<Kind, (text: string) => boolean> = {
     share: (text) => /^\d+(\.\d\d?)?$/.test(text) && Number(text) > 0 && Number(text) <= 100,
+    count: (text) => /^[1-9]\d*$/.test(text),
     label: (text) => itemsOf(text).every((item) => /^[^=]+=./.test(item)),
     zone: () => true,
     address: () => true,

@@ -39,6 +39,7 @@ export const splits = {
       back: 'The new version receives traffic only if no other instances are serving. End the rollout after you remove the new version.',
     },
     enables: (names: string) => `A traffic plan keeps ${names} enabled, even after a restart.`,
+    forceEnd: 'Send traffic to the rolled-back version anyway',
     acts: { widen: 'Adjust', hold: 'Pause', all: 'Promote', back: 'Roll back', end: 'End' },
     titles: {
       hold: (name: string) => `Pause the rollout of ${name}`,

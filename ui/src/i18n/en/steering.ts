@@ -15,6 +15,7 @@ export const steering = {
     times: { seconds: 'Duration (s)', timeout: 'Subscriber timeout (s)', grace: 'Grace period (s)' },
     hints: { seconds: 'Enter 0 to change the weights immediately.', timeout: 'Enter 0 to wait indefinitely.', grace: 'How long the drain keeps waiting so that callers that poll or use DNS notice the change.' },
     start: 'Start',
+    automatic: 'Automatic',
     force: 'Continue even if calls will fail',
     targets: 'Affected instances',
     rises: (from: number, to: number) => `weight ${from} → ${to}`,

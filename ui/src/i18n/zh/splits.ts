@@ -41,6 +41,7 @@ export const splits: Pick<Dictionary, 'splits'> = {
       back: '仅当其他实例都不可用时，这些实例才会收到流量。它们下线后即可结束灰度。',
     },
     enables: (names) => `流量计划使 ${names} 保持启用，重启后也是如此。`,
+    forceEnd: '仍然向已回滚的版本发送流量',
     acts: { widen: '调整', hold: '暂停', all: '全量发布', back: '回滚', end: '结束' },
     titles: {
       hold: (name) => `暂停 ${name} 的灰度`,

@@ -17,6 +17,7 @@ export const steering: Pick<Dictionary, 'plans' | 'intentions'> = {
     times: { seconds: '持续时间（秒）', timeout: '等待订阅者（秒）', grace: '宽限期（秒）' },
     hints: { seconds: '0 表示立即调整权重。', timeout: '最长等待时间，0 表示不限。', grace: '留给轮询或使用 DNS 的调用方。' },
     start: '开始',
+    automatic: '自动',
     force: '即使调用会失败也继续',
     targets: '受影响的实例',
     rises: (from, to) => `权重 ${from} → ${to}`,

@@ -3,17 +3,16 @@ import { RotateCcw } from 'lucide-react';
 import { useState } from 'react';
 import { getVersions, keyOf, restorePast, viewPast, type Entry, type Past } from '../../api/backups';
 import { namespacesKey } from '../../api/core';
-import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { CodeDiff, CodeView } from '../../ui/code/lazy';
-import { Confirm } from '../../ui/confirm';
 import { Dialog } from '../../ui/dialog';
 import { Loaded } from '../../ui/states';
 import { complain } from '../../ui/toast';
+import { PreviewDialog } from '../preview/preview';
 
 /** One item then and now. */
 export function Versions({ past, entry, onClose, onRestore }: { past: Past; entry: Entry; onClose: () => void; onRestore: () => void }) {
@@ -62,12 +61,9 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
   const plan = useQuery({ queryKey: ['restore', past], queryFn: () => viewPast(past), gcTime: 0, refetchOnWindowFocus: false });
   const keys = chosen && new Set(chosen.map(keyOf));
   const entries = plan.data?.entries.filter((entry) => !keys || keys.has(keyOf(entry))) ?? [];
-  const count = (since: Entry['since']) => entries.filter((entry) => entry.since === since).length;
-  const written = entries.filter(({ since }) => since === 'changed' || since === 'deleted' || (prune && since === 'added'));
-  // Only configs need an approval; what is restored with them waits for it too.
-  const consent = useConsent(ns, { offer: true, drafts: written.some(({ kind }) => kind === 'config' || kind === 'gray') });
-  const act = useAct({
-    run: (digest: string) => restorePast(past, chosen && entries, digest, prune, consent.said),
+  const added = entries.filter((entry) => entry.since === 'added').length;
+  const write = usePreviewedWrite<{ done: number; skipped: string[] }>(ns, plan.data && restorePast(past, chosen && entries, plan.data.digest, prune), {
+    consent: { offer: true },
     done: (result) => words.done(result.done),
     stale: [['timemachine'], ['configs', ns], namespacesKey],
     then: ({ skipped }) => {
@@ -80,9 +76,8 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
     },
   });
   return (
-    <Confirm open onClose={onClose} title={chosen && chosen.length > 1 ? words.askChosen(chosen.length) : words.ask(chosen?.[0]?.name ?? past.name ?? ns)} submit={consent.submit ?? words.restore} busy={act.isPending} why={written.length ? consent.why : words.noChanges} extra={consent.fields} onConfirm={() => act.mutate(plan.data!.digest)}>
-      <Loaded query={plan} rows={2}>{() => <p>{words.effect(count('changed'), count('deleted'))} {consent.submit ? words.whenApproved : words.atOnce}</p>}</Loaded>
-      {count('added') > 0 && <Checkbox checked={prune} onChange={setPrune} label={words.prune(count('added'))} />}
-    </Confirm>
+    <PreviewDialog write={write} danger onClose={onClose} title={chosen && chosen.length > 1 ? words.askChosen(chosen.length) : words.ask(chosen?.[0]?.name ?? past.name ?? ns)} submit={words.restore}>
+      <Loaded query={plan} rows={2}>{() => added > 0 && <Checkbox checked={prune} onChange={setPrune} label={words.prune(added)} />}</Loaded>
+    </PreviewDialog>
   );
 }

@@ -2,7 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { useState, type ReactNode } from 'react';
 import type { ChangeEvent } from '../../api/changes';
-import { configKeys, getVersion } from '../../api/config';
+import { configKeys, getVersion, receivedContent } from '../../api/config';
 import { useT } from '../../i18n';
 import { absolute } from '../../lib/time';
 import { Button } from '../../ui/button';
@@ -20,7 +20,7 @@ function ConfigDiff({ event: { subject, nid = '' } }: { event: ChangeEvent }) {
   const words = useT().changes;
   const at = { ns: subject.namespaceId ?? '', group: subject.groupName ?? '', dataId: subject.name ?? '' };
   const query = useQuery({ queryKey: configKeys.version(at, nid), queryFn: () => getVersion(at, nid) });
-  return <Loaded query={query} rows={3}>{(version) => <CodeDiff masks before={version.previous ?? ''} after={version.content ?? ''} type={version.type || 'text'} beforeTitle={words.before} afterTitle={words.after} className="max-h-80" />}</Loaded>;
+  return <Loaded query={query} rows={3}>{(version) => <CodeDiff masks {...receivedContent(version)} type={version.type || 'text'} beforeTitle={words.before} afterTitle={words.after} className="max-h-80" />}</Loaded>;
 }
 
 function Fields({ event }: { event: ChangeEvent }) {
@@ -66,7 +66,7 @@ export function Details({ row }: { row: Row }) {
       {all.slice(0, count).map((event) => (
         <div key={event.id} className="flex min-w-0 flex-col gap-1.5">
           {(all.length > 1 || event !== head) && <p className="font-medium">{sentence(event, words)}</p>}
-          {isConfig(event) ? <ConfigDiff event={event} /> : <Fields event={event} />}
+          {isConfig(event) ? !event.promoted && <ConfigDiff event={event} /> : <Fields event={event} />}
           {isSet(event) && <p>{event.configs?.map((one) => `${one.groupName}/${one.dataId}`).join(', ')}</p>}
           {linkTo(event, words.goTo)}
         </div>

@@ -42,6 +42,12 @@ function wrote(event: ChangeEvent, config: ChangeEvent, taken: ChangeEvent[]): b
   return unnamed < (event.count ?? 0) - named.length && event.user === config.user;
 }
 
+// A promotion publishes the main version and then removes the rollout, so the history has two rows for it.
+function promotionOf(event: ChangeEvent, newer: ChangeEvent | undefined): ChangeEvent | undefined {
+  if (!newer?.promoted || !isConfig(event) || event.subject.part || event.user !== newer.user || newer.at - event.at > apart.rule) return undefined;
+  return subjectKey({ ...newer, subject: { ...newer.subject, part: '' } }) === subjectKey(event) ? newer : undefined;
+}
+
 const rank = (event: ChangeEvent) => (isSet(event) ? 0 : event.subject.kind === 'plans' ? 1 : 2);
 
 /** Events, the newest first, as one row for each act. */
@@ -53,9 +59,11 @@ export function rowsOf(events: ChangeEvent[]): Row[] {
     if (!acts.has(key)) acts.set(key, { head: event, events: [], configs: [] });
     return acts.get(key)!;
   };
+  let newerConfig: ChangeEvent | undefined;
   for (const event of events) {
     const owner = isConfig(event) && owners.find((one) => wrote(one, event, acts.get(one.act || one.id)?.configs ?? []));
-    const row = rowOf(owner || event);
+    const row = rowOf(owner || promotionOf(event, newerConfig) || event);
+    if (isConfig(event)) newerConfig = event;
     (owner ? row.configs : row.events).push(event);
     if (!owner && rank(event) < rank(row.head)) row.head = event;
   }
@@ -66,6 +74,9 @@ export function rowsOf(events: ChangeEvent[]): Row[] {
 export const undoable = ({ events }: Row) => events.filter((event) => event.undoable && !(isSet(event) && event.configs?.every((made) => events.some((one) => isRuleOf(one, made.dataId)))));
 
 const subjectKey = ({ subject }: ChangeEvent) => [subject.kind, subject.namespaceId, subject.groupName, subject.name, subject.part].join('\n');
+
+/** The subject of an event as the server names it in an error. */
+export const subjectName = ({ subject: { kind, namespaceId, groupName, name, part } }: ChangeEvent) => `${kind} ${[namespaceId, groupName, name, part].filter(Boolean).join('/')}`;
 
 /** The records that a change of a zone has taken away, or added. */
 export const recordsOf = (state: State | undefined) => ((state?.records ?? []) as Record<'name' | 'type' | 'value', string>[]).map(({ name, type, value }) => `${name} ${type} ${value}`);

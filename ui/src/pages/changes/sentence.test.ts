@@ -45,3 +45,19 @@ test('only later changes of the same subject stand in the way of an undo', () =>
   const all = [weight('10.0.0.1', 1, 2), weight('10.0.0.1', 2, 3), weight('10.0.0.2', 1, 3), weight('10.0.0.1', 3, 4)];
   expect(laterThan(rowsOf([all[1]!]), all)).toEqual([all[3]]);
 });
+
+test('the steps of a config rollout are named by their action', () => {
+  const direct = (action: ChangeEvent['action']) => sentence(event('config', { action }, 'beta'), en.changes);
+  expect((['create', 'update', 'delete'] as const).map(direct)).toEqual(['li started a rollout of order', 'li changed a rollout of order', 'li aborted a rollout of order']);
+  const made = (grayName: string, before: string, after: string) => ({ groupName: 'G', dataId: 'app', grayName, before, after });
+  const approved = (...configs: ReturnType<typeof made>[]) => sentence(event('change set', { configs, count: configs.length }), en.changes);
+  expect(approved(made('beta', 'absent', 'b'))).toBe('li started a rollout of app');
+  expect(approved(made('beta', 'b', 'absent'))).toBe('li aborted a rollout of app');
+  expect(approved(made('', 'a', 'b'), made('beta', 'b', 'absent'))).toBe('li promoted a rollout of app');
+});
+
+test('a promotion is one row', () => {
+  const published = event('config', {});
+  const rows = rowsOf([event('config', { action: 'delete', promoted: true }, 'beta'), published]);
+  expect(rows.map((row) => [summary(row, en.changes), row.events.length])).toEqual([['li promoted a rollout of order', 2]]);
+});

@@ -1,4 +1,4 @@
-import type { ChangeEvent } from '../../api/changes';
+import type { ChangeEvent, Made } from '../../api/changes';
 import type { Split } from '../../api/splits';
 import type { Dictionary } from '../../i18n/dictionary';
 import { differences, isSet, recordsOf, strings, type Row } from './rows';
@@ -86,9 +86,19 @@ function split({ before, after, job }: ChangeEvent, words: Words, name: string):
   return was.share !== share && words.split.move(instances, name, was.share ?? 0, share);
 }
 
+// A change set that is one step of a rollout, such as an approved change request.
+function rolloutStep(configs: Made[], words: Words): string | undefined {
+  const [rollout, ...others] = configs.toSorted((a, b) => Number(!a.grayName) - Number(!b.grayName));
+  if (!rollout?.grayName || others.length > 1) return undefined;
+  const { groupName, dataId, before, after } = rollout;
+  const [main] = others;
+  if (!main) return words.gray[before === 'absent' ? 'create' : after === 'absent' ? 'delete' : 'update'](dataId);
+  return !main.grayName && main.groupName === groupName && main.dataId === dataId && main.after === before && after === 'absent' ? words.gray.promote(dataId) : undefined;
+}
+
 const tellers: Record<string, Teller> = {
-  config: ({ action, subject }, words, name) => action !== 'call' && (subject.part ? words.gray : isRule.test(name) ? words.rule : words.config)[action](name),
-  'change set': ({ configs = [], count = 0 }, words, name) => (words.sets[name] ?? words.did.changeConfigs)(listed(configs.map((one) => one.dataId), words, count)),
+  config: ({ action, subject, promoted }, words, name) => promoted ? words.gray.promote(name) : action !== 'call' && (subject.part ? words.gray : isRule.test(name) ? words.rule : words.config)[action](name),
+  'change set': ({ configs = [], count = 0 }, words, name) => (!words.sets[name] && rolloutStep(configs, words)) || (words.sets[name] ?? words.did.changeConfigs)(listed(configs.map((one) => one.dataId), words, count)),
   instance,
   health: (event, words, name) => (event.after?.healthy ? words.did.healthy : words.did.unhealthy)(addressOf(event), name),
   switch: ({ before, after }, words, name) => words.did.setSwitch(name, shortened(String(before?.value)), shortened(String(after?.value))),
@@ -132,6 +142,6 @@ export function summary({ head, events }: Row, words: Words): string {
   const alike = (event: ChangeEvent) => event.subject.kind === 'instance' && event.subject.name === head.subject.name && instance(event, words, '', '') === instance(head, words, '', '');
   const many = events.length > 1 && events.every(alike) && instance(head, words, head.subject.name ?? '', listed(events.map(addressOf), words));
   if (many) return words.sentence(whoOf(head, words), many);
-  const others = events.filter((event) => event !== head && !(isSet(head) && event.subject.kind === 'draft')).length;
+  const others = events.filter((event) => !head.promoted && event !== head && !(isSet(head) && event.subject.kind === 'draft')).length;
   return sentence(head, words) + (others ? words.andOthers(others) : '');
 }

@@ -1,24 +1,28 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { Undo2 } from 'lucide-react';
+import { Pencil, Undo2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import { listChanges, maxUndo, undoChanges, type ChangeEvent } from '../../api/changes';
 import { isProposal, type Draft } from '../../api/drafts';
 import { ApiError } from '../../api/errors';
 import type { Said } from '../../api/policy';
+import { perform } from '../../api/preview';
 import { client } from '../../app/client';
 import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
+import { usePreviews } from '../../app/preview';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { Dialog } from '../../ui/dialog';
-import { linkLook } from '../../ui/link';
+import { buttonLink, linkLook } from '../../ui/link';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { say } from '../../ui/toast';
-import { isConfig, isOfNamespace, isSet, laterThan, ruledApps, undoable, type Row } from './rows';
+import { PreviewPane } from '../preview/preview';
+import { actionName, deletes } from '../preview/words';
+import { isConfig, isOfNamespace, isSet, laterThan, ruledApps, subjectName, undoable, type Row } from './rows';
 import { sentence } from './sentence';
 
 interface Consented {
@@ -57,11 +61,11 @@ function stepsIn(events: ChangeEvent[], said: Said): Step[] {
 const refused = (error: unknown, key: string) => error instanceof ApiError && error.key === key;
 
 async function take(step: Step, changedSince: (subject: string) => string): Promise<Outcome> {
-  const ids = step.events.map((event) => event.id);
+  const undo = (said: Said) => perform<{ skipped: string[] | null }>(undoChanges(step.events), said);
   try {
-    const answer = await undoChanges(ids, step.said).catch((error: unknown) => {
+    const answer = await undo(step.said).catch((error: unknown) => {
       // Not every change of intentions touches their rules.
-      if (refused(error, 'review_empty') && !step.events.some(ofConfigs)) return undoChanges(ids, { ...step.said, propose: undefined });
+      if (refused(error, 'review_empty') && !step.events.some(ofConfigs)) return undo({ ...step.said, propose: undefined });
       throw error;
     });
     return isProposal(answer) ? { ...step, draft: answer } : { ...step, skipped: answer.skipped ?? [] };
@@ -75,11 +79,11 @@ function Sentences({ events }: { events: ChangeEvent[] }) {
   return <ul className="list-disc space-y-0.5 pl-5 text-sm wrap-anywhere">{events.map((event) => <li key={event.id}>{sentence(event, words)}</li>)}</ul>;
 }
 
-function Consent({ ns, events, onChange }: { ns: string; events: ChangeEvent[]; onChange: (ns: string, consent: Consented) => void }) {
+function Consent({ ns, events, approval, onChange }: { ns: string; events: ChangeEvent[]; approval: boolean; onChange: (ns: string, consent: Consented) => void }) {
   const configs = events.some(writesConfigs);
-  const { said, why, fields } = useConsent(ns, { drafts: configs, notes: configs || events.some((event) => event.subject.kind === 'description') });
-  const { confirm, note, propose } = said;
-  useEffect(() => onChange(ns, { said: { confirm, note, propose }, why }), [ns, confirm, note, propose, why]);
+  const { said, why, fields } = useConsent(ns, { approval, notes: configs || events.some((event) => event.subject.kind === 'description') });
+  const { confirm, note } = said;
+  useEffect(() => onChange(ns, { said: { confirm, note }, why }), [ns, confirm, note, why]);
   return fields && <fieldset className="min-w-0 rounded-lg border border-line p-3"><legend className="px-1 text-xs font-medium wrap-anywhere text-fg-2">{ns}</legend>{fields}</fieldset>;
 }
 
@@ -110,23 +114,46 @@ function useLater(rows: Row[]) {
     limit: 500,
   };
   const query = useQuery({ queryKey: ['later changes', asked], queryFn: () => listChanges(asked), gcTime: 0 });
-  return { later: laterThan(rows, query.data?.items ?? []), looking: query.isPending };
+  return laterThan(rows, query.data?.items ?? []);
+}
+
+// The lines that both the undo and a later change modify.
+function Conflict({ error: { params }, config }: { error: ApiError; config: ChangeEvent | undefined }) {
+  const words = useT().changes.undo;
+  const { namespaceId: ns = '', groupName: group = '', name = String(params.subject), part } = config?.subject ?? {};
+  const editor = part ? ({ to: '/ns/$ns/configs/$group/$name', search: { tab: 'gray' } } as const) : ({ to: '/ns/$ns/configs/$group/$name/edit' } as const);
+  return (
+    <div role="alert" className="flex flex-col gap-2">
+      <Strip tone="bad" action={config && <Link {...editor} params={{ ns, group, name }} className={buttonLink()}><Pencil size={15} aria-hidden />{words.openEditor}</Link>}>{words.conflict(name, String(params.line))}</Strip>
+      <dl className="grid gap-2 sm:grid-cols-2">
+        {(['current', 'restored'] as const).map((side) => (
+          <div key={side} className="min-w-0 overflow-hidden rounded-lg border border-line">
+            <dt className="border-b border-line bg-sunken px-3 py-1.5 text-xs text-fg-2">{words.sides[side]}</dt>
+            <dd className="px-3 py-2 font-mono text-xs wrap-anywhere whitespace-pre-wrap">{String(params[side] ?? '') || <i className="font-sans text-fg-2">{words.noLines}</i>}</dd>
+          </div>
+        ))}
+      </dl>
+    </div>
+  );
 }
 
 /** Says what an undo will do, does it, and says what has come of each part. */
 export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: () => void; onDone?: () => void }) {
   const t = useT();
   const words = t.changes.undo;
-  const { later, looking } = useLater(rows);
+  const later = useLater(rows);
   const [along, setAlong] = useState<string[]>([]); // a change that comes while the dialog is open needs a new tick
   const [consents, setConsents] = useState<Record<string, Consented>>({});
   const [outcomes, setOutcomes] = useState<Outcome[]>();
-  const takes = later.every((event) => along.includes(event.id));
-  const events = [...(takes ? later : []), ...rows.flatMap(undoable)].sort((a, b) => b.at - a.at);
+  const included = later.filter((event) => along.includes(event.id));
+  const events = [...included, ...rows.flatMap(undoable)].sort((a, b) => b.at - a.at);
   const staying = rows.flatMap((row) => row.events.filter((event) => !event.undoable && event.subject.kind !== 'draft'));
   const places = [...new Set(events.map(placeOf))];
   const eventsIn = (ns: string) => events.filter((event) => placeOf(event) === ns);
-  const steps = places.flatMap((ns) => stepsIn(eventsIn(ns), consents[ns]?.said ?? {}));
+  const tooMany = places.some((ns) => eventsIn(ns).length > maxUndo) && words.tooMany(maxUndo);
+  const preview = usePreviews(tooMany ? [] : places.map((ns) => undoChanges(eventsIn(ns))));
+  const needsApproval = (ns: string) => preview.data?.[places.indexOf(ns)]?.requiresApproval ?? false;
+  const steps = places.flatMap((ns) => stepsIn(eventsIn(ns), { ...consents[ns]?.said, propose: needsApproval(ns) || undefined }));
   const [direct, proposed] = [false, true].map((asks) => steps.filter((step) => Boolean(step.said.propose) === asks).flatMap((step) => step.events)) as [ChangeEvent[], ChangeEvent[]];
   const act = useAct({
     run: async () => {
@@ -142,12 +169,17 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
       onClose();
     },
   });
-  const stuck = later.some((event) => !event.undoable);
-  const why = (later.length > 0 && !stuck && !takes && words.laterFirst) || (steps.some((step) => step.events.length > maxUndo) && words.tooMany(maxUndo)) || places.map((ns) => consents[ns]?.why).find(Boolean);
+  const conflict = refused(preview.error, 'undo_conflict') || refused(preview.error, 'changed_since') ? (preview.error as ApiError) : undefined;
+  const ofConflict = later.filter((event) => subjectName(event) === conflict?.params.subject);
+  const blocking = ofConflict.filter((event) => !included.includes(event));
+  const offered = [...included, ...(blocking.every((event) => event.undoable) ? blocking : [])];
+  const deletions = preview.data?.flatMap((one) => one.effects).filter(deletes) ?? [];
+  const label = proposed.length ? (direct.length ? words.both : t.drafts.submit) : !deletions.length ? words.one : events.length === 1 && deletions.length === 1 ? actionName(t, deletions[0]!) : t.preview.deleteMany(deletions.length);
+  const why = tooMany || preview.why || places.map((ns) => consents[ns]?.why).find(Boolean);
   if (outcomes) {
     const again = outcomes.every((one) => one.failure);
     return (
-      <Dialog open onClose={onClose} size="medium" title={words.result} footer={<>{again && <Button onClick={() => setOutcomes(undefined)}>{t.common.back}</Button>}<Button key="close" autoFocus look="primary" onClick={onClose}>{t.common.close}</Button></>}>
+      <Dialog open onClose={onClose} size="medium" title={words.result} footer={<>{again && <Button onClick={() => { setOutcomes(undefined); preview.refetch(); }}>{t.common.back}</Button>}<Button key="close" autoFocus look="primary" onClick={onClose}>{t.common.close}</Button></>}>
         <Report outcomes={outcomes} onClose={onClose} />
       </Dialog>
     );
@@ -157,29 +189,30 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
       open
       sticky={act.isPending}
       onClose={() => act.isPending || onClose()}
-      size="medium"
+      size="large"
       title={words.ask(events.length)}
       footer={
         <>
           <Button disabled={act.isPending} onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look="primary" icon={Undo2} busy={act.isPending || looking} why={why} onClick={() => act.mutate()}>{!proposed.length ? words.one : direct.length ? words.both : t.drafts.submit}</Button>
+          <Button writes look={deletions.length ? 'danger' : 'primary'} icon={Undo2} busy={act.isPending} why={why} onClick={() => act.mutate()}>{label}</Button>
         </>
       }
     >
-      {([[words.atOnce, direct], [words.byApproval, proposed], [words.staying, staying]] as const).map(([title, list]) => list.length > 0 && (
+      {([[preview.data ? words.atOnce : words.selected, direct], [words.byApproval, proposed], [words.staying, staying]] as const).map(([title, list]) => list.length > 0 && (
         <div key={title} className="flex flex-col gap-1.5">
           <h3 className="text-sm font-semibold">{title}</h3>
           <Sentences events={list} />
         </div>
       ))}
-      {later.length > 0 && !act.isPending && (
-        <div className="flex flex-col gap-2">
-          <Strip>{stuck ? words.laterStuck : words.later}</Strip>
-          {!takes && <Sentences events={later} />}
-          {!stuck && <Checkbox checked={takes} onChange={(on) => setAlong(on ? later.map((event) => event.id) : [])} label={words.takeLater(later.length)} />}
+      {conflict?.key === 'undo_conflict' ? <Conflict error={conflict} config={ofConflict[0]} /> : conflict ? <div role="alert"><Strip tone="bad">{words.changedSince(String(conflict.params.subject))}</Strip></div> : <PreviewPane preview={preview} idle={tooMany} />}
+      {!act.isPending && (offered.length > 0 || blocking.length > 0) && (
+        <div className="flex flex-col gap-1.5">
+          {blocking.length > 0 && <><h3 className="text-sm font-semibold">{words.later}</h3><Sentences events={blocking} /></>}
+          {offered.length > 0 && <Checkbox checked={offered.length === included.length} onChange={(on) => setAlong(on ? offered.map((event) => event.id) : [])} label={words.takeLater(offered.length)} />}
         </div>
       )}
-      {places.filter(Boolean).map((ns) => <Consent key={ns} ns={ns} events={eventsIn(ns)} onChange={(at, consent) => setConsents((old) => ({ ...old, [at]: consent }))} />)}
+      {!act.isPending && !preview.why && later.some((event) => isConfig(event) && !included.includes(event)) && <Strip tone="info">{words.laterKept}</Strip>}
+      {places.filter(Boolean).map((ns) => <Consent key={ns} ns={ns} events={eventsIn(ns)} approval={needsApproval(ns)} onChange={(at, consent) => setConsents((old) => ({ ...old, [at]: consent }))} />)}
     </Dialog>
   );
 }

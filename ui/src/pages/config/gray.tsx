@@ -4,16 +4,15 @@ import { Contrast, Eye, Pencil } from 'lucide-react';
 import { useState } from 'react';
 import { maskToken, publish, revealWhole, type ConfigFull, type ConfigName, type Gray } from '../../api/config';
 import { rolloutQuery, staleAfter, type Holding, type Rollout } from '../../api/rollouts';
-import { useConsent } from '../../app/consent';
 import { useAct } from '../../app/mutate';
 import { usePending } from '../../app/pending';
+import { usePreviewedWrite } from '../../app/preview';
 import { useAddress } from '../../app/query';
 import { useT } from '../../i18n';
-import { audienceOf, firstAudience, listOf } from '../../lib/audience';
+import { audienceOf } from '../../lib/audience';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
-import { Checkbox } from '../../ui/choice';
-import { CodeDiff, CodeEditor } from '../../ui/code/lazy';
+import { CodeEditor } from '../../ui/code/lazy';
 import { Dialog } from '../../ui/dialog';
 import { Field, Input, SearchInput, Select } from '../../ui/field';
 import { buttonLink } from '../../ui/link';
@@ -22,7 +21,8 @@ import { Blank, Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
-import { AudienceFields, audienceProblem, audienceText, byAddress, Reached } from './audience';
+import { PreviewPane } from '../preview/preview';
+import { audienceText, byAddress, Matches, useTarget } from './audience';
 import { Partial } from './listenerstab';
 import { Outdated, RolloutActs, RolloutDiff, RolloutShares } from './rolloutacts';
 import { useMayReveal } from './secrets';
@@ -36,29 +36,20 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   const at = nameOf(config);
   const beta = config.gray.find((gray) => gray.kind === 'beta');
   const [kind, setKind] = useState<'beta' | 'tag'>(from?.kind === 'tag' || (!from && beta) ? 'tag' : 'beta');
-  const [audience, setAudience] = useState(beta?.addresses ? audienceOf(beta.addresses) : firstAudience);
+  const target = useTarget(at, beta?.addresses && audienceOf(beta.addresses), kind === 'beta');
   const [tag, setTag] = useState(from?.tag ?? '');
   const [content, setContent] = useState((from ?? config).content);
-  const [comparing, setComparing] = useState(false);
   const existing = kind === 'beta' ? beta : config.gray.find((gray) => gray.tag === tag.trim());
-  const problem = kind === 'beta' ? audienceProblem(t, audience) : !tag.trim() && t.gray.ruleMissing;
-  const value = kind === 'beta' ? listOf(audience) : tag.trim();
+  const problem = kind === 'beta' ? target.problem : !tag.trim() && t.gray.ruleMissing;
   const type = config.type ?? 'text';
-  const consent = useConsent(at.ns, { offer: true, drafts: true });
-  const act = useAct({
-    run: () => publish(at, { ...consent.said, content, expect: existing?.md5 ?? 'absent', baseMd5: config.md5 ?? undefined, ...(kind === 'beta' ? { betaIps: value } : { tag: value }) }),
-    done: t.gray.started,
-    stale: staleAfter(at),
-    then: onClose,
-    proposed: onClose,
-    stays: true,
-  });
   const mayNot = useMayReveal();
   const uncover = useAct({ run: () => revealWhole(at, config), then: (whole) => setContent((whole.gray.find((gray) => gray.name === from?.name) ?? whole).content) });
   const main = (uncover.data ?? config).content;
   const masked = content.includes(maskToken);
   const hides = !masked && !uncover.data;
   const why = problem || (masked && t.secrets.inContent) || (!content.trim() && t.edit.empty) || (content === main && t.gray.sameContent);
+  const write = publish(at, { content, expect: existing?.md5 ?? 'absent', baseMd5: config.md5 ?? undefined, ...(kind === 'beta' ? { betaIps: target.list } : { tag: tag.trim() }) });
+  const { preview, consent, act, why: blocked } = usePreviewedWrite(at.ns, why ? undefined : write, { consent: { offer: true }, done: t.gray.started, stale: staleAfter(at), then: onClose, proposed: onClose, stays: true });
   return (
     <Dialog
       open
@@ -70,23 +61,19 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
       footer={
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look="primary" why={why || consent.why} busy={act.isPending} onClick={() => act.mutate()}>
+          <Button writes look="primary" why={why || blocked} busy={act.isPending} onClick={() => act.mutate()}>
             {consent.submit ?? t.gray.publish}
           </Button>
         </>
       }
     >
       <div className="grid flex-1 gap-5 lg:min-h-0 lg:grid-cols-[minmax(0,1fr)_20rem]">
-        <div className="flex min-w-0 flex-col gap-2 max-lg:h-[50vh] lg:min-h-0">
+        <div className="flex min-w-0 flex-col gap-3 lg:min-h-0 lg:overflow-y-auto">
           {masked && <Strip action={<Button icon={Eye} why={mayNot(config)} busy={uncover.isPending} onClick={() => uncover.mutate()}>{t.secrets.revealToEdit}</Button>}>{t.secrets.replace}</Strip>}
-          <Checkbox checked={comparing} onChange={setComparing} label={t.rollouts.compare} />
-          {comparing ? (
-            <CodeDiff masks={hides} before={main} after={content} type={type} beforeTitle={t.gray.formal} afterTitle={t.rollouts.fresh} className="flex-1" />
-          ) : (
-            <div className="min-h-0 flex-1 overflow-hidden rounded-lg border border-line">
-              <CodeEditor value={content} onChange={setContent} type={type} label={t.config.contentOf(at.dataId)} original={main} hidden={hides && settings.get().secrets ? t.config.secret : undefined} />
-            </div>
-          )}
+          <div className="h-[32dvh] min-h-48 shrink-0 overflow-hidden rounded-lg border border-line">
+            <CodeEditor value={content} onChange={setContent} type={type} label={t.config.contentOf(at.dataId)} original={main} hidden={hides && settings.get().secrets ? t.config.secret : undefined} />
+          </div>
+          <PreviewPane preview={preview} idle={why} />
         </div>
         <div className="flex flex-col gap-4 lg:overflow-y-auto lg:p-1">
           {!from && (
@@ -99,9 +86,9 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
               )}
             </Field>
           )}
-          {kind === 'beta' ? <AudienceFields at={at} value={audience} onChange={setAudience} /> : <Field label={t.gray.tag} hint={t.gray.tagText}>{(props) => <Input {...props} readOnly={Boolean(from)} value={tag} onChange={(event) => setTag(event.target.value)} />}</Field>}
+          {kind === 'beta' ? target.fields : <Field label={t.gray.tag} hint={t.gray.tagText}>{(props) => <Input {...props} readOnly={Boolean(from)} value={tag} onChange={(event) => setTag(event.target.value)} />}</Field>}
           {existing && !from && <Strip>{t.rollouts.replaces}</Strip>}
-          <Reached at={at} kind={kind} value={problem ? '' : value} />
+          {kind === 'tag' && <Matches at={at} kind={kind} value={tag.trim()} />}
           {consent.fields}
         </div>
       </div>
@@ -211,7 +198,9 @@ export function RolloutStrip({ config }: { config: ConfigFull }) {
   const t = useT();
   const [search] = useAddress();
   const at = nameOf(config);
+  const rollouts = useQuery({ ...rolloutQuery(at), enabled: config.gray.length > 0 }).data?.rollouts ?? [];
   if (!config.gray.length) return null;
+  const [reached, total] = [rollouts.reduce((sum, one) => sum + one.chosen, 0), rollouts[0]?.total];
   const outdated = config.gray.some((gray) => gray.outdated);
   const link = (
     <Link to="/ns/$ns/configs/$group/$name" params={{ ns: at.ns, group: at.group, name: at.dataId }} search={{ tab: 'gray' }} className={buttonLink()}>
@@ -220,8 +209,8 @@ export function RolloutStrip({ config }: { config: ConfigFull }) {
   );
   return (
     <div className="mb-3">
-      <Strip tone={outdated ? 'warn' : 'info'} icon={Contrast} action={<span className="flex min-h-8">{search.tab !== 'gray' && link}</span>}>
-        {t.rollouts.runs(config.gray.map((gray) => audienceText(t, gray)).join(t.rollouts.or))} {outdated && t.rollouts.lacks}
+      <Strip tone={outdated || (total && !reached) ? 'warn' : 'info'} icon={Contrast} action={<span className="flex min-h-8">{search.tab !== 'gray' && link}</span>}>
+        {t.rollouts.runs(config.gray.map((gray) => audienceText(t, gray)).join(t.rollouts.or))} {total !== undefined && (total ? t.rollouts.reaches(reached, total) : t.rollouts.noListeners)} {outdated && t.rollouts.lacks}
       </Strip>
     </div>
   );

@@ -1,17 +1,15 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { RotateCcw, Undo2 } from 'lucide-react';
 import { useState } from 'react';
-import { configKeys, getFull, getVersion, listVersions, restore, type ConfigFull, type Version } from '../../api/config';
+import { configKeys, getFull, getVersion, listVersions, receivedContent, restore, type ConfigFull, type Version } from '../../api/config';
 import { client } from '../../app/client';
-import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { usePreviewedWrite } from '../../app/preview';
 import { useAddress, usePaging, usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { absolute } from '../../lib/time';
 import { Button } from '../../ui/button';
 import { CodeDiff } from '../../ui/code/lazy';
 import { cx } from '../../ui/cx';
-import { Dialog } from '../../ui/dialog';
 import { Select } from '../../ui/field';
 import { Pager } from '../../ui/pager';
 import { Card } from '../../ui/page';
@@ -20,12 +18,14 @@ import { Badge, type Level } from '../../ui/status';
 import { Time } from '../../ui/time';
 import type { Row } from '../changes/rows';
 import { UndoDialog } from '../changes/undo';
+import { PreviewDialog } from '../preview/preview';
 
 const levels: Record<Version['kind'], Level> = { create: 'ok', publish: 'info', remove: 'bad', gray: 'gray', gray_remove: 'unknown' };
 
-export function KindBadge({ version }: { version: Pick<Version, 'kind'> }) {
+export function KindBadge({ version }: { version: Pick<Version, 'kind'> & Partial<Version> }) {
   const t = useT();
-  return <Badge level={levels[version.kind] ?? 'unknown'}>{t.history.kinds[version.kind] ?? version.kind}</Badge>;
+  const step = version.promoted ? t.history.promoted : version.kind === 'gray' && version.previousMd5 !== '' && t.history.rolloutChanged;
+  return <Badge level={levels[version.kind] ?? 'unknown'}>{step || (t.history.kinds[version.kind] ?? version.kind)}</Badge>;
 }
 
 function Entry({ version, on, onChoose }: { version: Version; on: boolean; onChoose: () => void }) {
@@ -48,9 +48,9 @@ function Entry({ version, on, onChoose }: { version: Version; on: boolean; onCho
 }
 
 // A version as the timeline has it.
-function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, grayName, previousMd5, user, address }: Version): Row {
+function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, grayName, previousMd5, promoted = false, user, address }: Version): Row {
   const action = kind === 'remove' || kind === 'gray_remove' ? 'delete' : previousMd5 ? 'update' : 'create';
-  const head = { id: `config-${nid}`, nid, at, action, user, address, undoable: true, subject: { kind: 'config', namespaceId, groupName, name: dataId, part: grayName } } as const;
+  const head = { id: `config-${nid}`, nid, at, action, user, address, promoted, undoable: true, subject: { kind: 'config', namespaceId, groupName, name: dataId, part: grayName } } as const;
   return { head, events: [head], configs: [] };
 }
 
@@ -65,8 +65,7 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
   if (query.error) return <Failure error={query.error} onRetry={() => void query.refetch()} />;
   if (!query.data) return <Skeleton rows={8} />;
   const version = query.data;
-  const before = against === 'current' ? (version.content ?? '') : (version.previous ?? '');
-  const after = against === 'current' ? config.content : (version.content ?? '');
+  const { before, after } = against === 'current' ? { before: version.content ?? '', after: config.content } : receivedContent(version);
   const restorable = version.content !== null && version.kind !== 'remove' && version.kind !== 'gray_remove';
   const mayNot = !config.may.includes('w') && t.configs.mayNot;
   const why = mayNot || (version.current && t.history.isCurrent);
@@ -89,8 +88,8 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
         before={before}
         after={after}
         type={version.type || 'text'}
-        beforeTitle={against === 'current' ? absolute(version.at) : version.previous === null ? t.history.nothing : t.history.before(absolute(version.at))}
-        afterTitle={against === 'current' ? t.history.now : version.content === null ? t.history.nothing : absolute(version.at)}
+        beforeTitle={against === 'current' ? absolute(version.at) : version.previous === null ? (version.stable === undefined ? t.history.nothing : t.gray.formal) : t.history.before(absolute(version.at))}
+        afterTitle={against === 'current' ? t.history.now : !version.content ? (version.stable === undefined ? t.history.nothing : t.gray.formal) : absolute(version.at)}
         className="h-[calc(100dvh-16rem)] min-h-80"
       />
     </div>
@@ -106,9 +105,8 @@ function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; ni
   const config = now.data ?? known;
   const query = useQuery({ queryKey: configKeys.version(at, nid), queryFn: () => getVersion(at, nid), staleTime: Infinity });
   const time = query.data ? absolute(query.data.at) : '…';
-  const consent = useConsent(ns, { offer: true, drafts: true });
-  const act = useAct({
-    run: () => restore(at, nid, config.md5 ?? 'absent', consent.said),
+  const write = usePreviewedWrite(ns, now.isFetchedAfterMount ? restore(at, nid, config.md5 ?? 'absent') : undefined, {
+    consent: { offer: true },
     done: t.history.restored(time),
     stale: [configKeys.one(at), ['configs', ns], ['releases', ns]],
     then: onClose,
@@ -117,26 +115,7 @@ function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; ni
       return false;
     },
   });
-  return (
-    <Dialog
-      open
-      onClose={onClose}
-      size="full"
-      title={t.history.restoreTitle(time)}
-      description={t.history.restoreText(config.listeners)}
-      footer={
-        <>
-          <Button onClick={onClose}>{t.common.cancel}</Button>
-          <Button look="primary" icon={RotateCcw} busy={act.isPending || now.isFetching} why={consent.why} onClick={() => act.mutate()}>
-            {consent.submit ?? t.history.restoreTo(config.listeners)}
-          </Button>
-        </>
-      }
-    >
-      {consent.fields}
-      <Loaded query={query}>{(version) => <CodeDiff masks before={config.content} after={version.content ?? ''} type={version.type} beforeTitle={t.history.now} afterTitle={absolute(version.at)} className="min-h-80 flex-1" />}</Loaded>
-    </Dialog>
-  );
+  return <PreviewDialog write={write} onClose={onClose} title={t.history.restoreTitle(time)} description={t.history.restoreText} submit={t.history.restoreTo(write.effects[0]?.clients?.affected ?? 0)} />;
 }
 
 /** Every version that there was, and what changed with it. */

@@ -1,21 +1,19 @@
 import { useQuery } from '@tanstack/react-query';
 import { CheckCheck, TrendingUp, Undo2 } from 'lucide-react';
 import { useState } from 'react';
-import { configKeys, getFull, promoteGray, removeGray, type ConfigFull, type Gray } from '../../api/config';
+import { getFull, promoteGray, removeGray, type ConfigFull, type Gray } from '../../api/config';
 import { ApiError } from '../../api/errors';
 import { configOf, staleAfter, widen, type Rollout } from '../../api/rollouts';
 import { client } from '../../app/client';
-import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
 import { audienceOf, listOf, wider } from '../../lib/audience';
 import { Button } from '../../ui/button';
 import { CodeDiff } from '../../ui/code/lazy';
-import { Confirm } from '../../ui/confirm';
-import { Dialog } from '../../ui/dialog';
 import { Shares } from '../../ui/shares';
 import { Loaded, Strip } from '../../ui/states';
-import { AudienceFields, audienceProblem, audienceText, Reached } from './audience';
+import { PreviewDialog } from '../preview/preview';
+import { audienceText, useTarget } from './audience';
 
 interface Props {
   rollout: Rollout;
@@ -27,7 +25,7 @@ export function RolloutShares({ rollout: { have, total, chosen }, alone }: { rol
   const t = useT();
   if (!total) return <p className="text-sm text-fg-2">{t.rollouts.noListeners}</p>;
   const part = (name: string, count: number, more = '') => ({ name, share: (count / total) * 100, note: t.rollouts.listeners(count) + more });
-  return <Shares label={t.rollouts.whoHas} parts={[part(alone ? t.gray.formal : t.rollouts.others, total - have), part(t.rollouts.fresh, have, chosen > have ? t.rollouts.coming(chosen - have) : '')]} />;
+  return <Shares label={t.rollouts.whoHas} parts={[part(alone ? t.gray.formal : t.rollouts.others, total - have), { ...part(t.rollouts.fresh, have, chosen > have ? t.rollouts.coming(chosen - have) : ''), canary: true }]} />;
 }
 
 export function RolloutDiff({ config, gray, className }: { config: ConfigFull; gray: Gray; className: string }) {
@@ -51,88 +49,46 @@ function overtaken({ rollout, onClose }: Props) {
   };
 }
 
-function WidenDialog({ rollout, onClose }: Props) {
+const writeOptions = (props: Props, done: string) => ({ done, stale: staleAfter(configOf(props.rollout)), then: props.onClose, proposed: props.onClose, stays: true, fail: overtaken(props) });
+
+function WidenDialog(props: Props) {
   const t = useT();
+  const { rollout, onClose } = props;
   const at = configOf(rollout);
   const now = audienceOf(rollout.addresses ?? []);
-  const [audience, setAudience] = useState(wider(now));
-  const consent = useConsent(at.ns, { offer: true, drafts: true });
-  const [list, problem] = [listOf(audience), audienceProblem(t, audience)];
-  const act = useAct({ run: () => widen(rollout, list, consent.said), done: t.rollouts.widened, stale: staleAfter(at), then: onClose, proposed: onClose, stays: true, fail: overtaken({ rollout, onClose }) });
+  const target = useTarget(at, wider(now));
+  const why = target.problem || (target.list === listOf(now) && t.rollouts.same);
+  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, target.list), { ...writeOptions(props, t.rollouts.widened), consent: { offer: true } });
   return (
-    <Dialog
-      open
-      onClose={onClose}
-      size="medium"
-      title={t.rollouts.widenTitle(at.dataId)}
-      description={t.rollouts.widenText(audienceText(t, rollout))}
-      footer={
-        <>
-          <Button onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look="primary" busy={act.isPending} why={problem || (list === listOf(now) && t.rollouts.same) || consent.why} onClick={() => act.mutate()}>
-            {consent.submit ?? t.gray.publish}
-          </Button>
-        </>
-      }
-    >
-      <AudienceFields at={at} value={audience} onChange={setAudience} />
-      <Reached at={at} value={problem ? '' : list} />
-      {consent.fields}
-    </Dialog>
+    <PreviewDialog write={write} onClose={onClose} title={t.rollouts.widenTitle(at.dataId)} description={t.rollouts.widenText(audienceText(t, rollout))} submit={t.gray.publish} why={why}>
+      {target.fields}
+    </PreviewDialog>
   );
 }
 
-function PromoteDialog({ rollout, onClose }: Props) {
+function PromoteDialog(props: Props) {
   const t = useT();
+  const { rollout, onClose } = props;
   const at = configOf(rollout);
-  const query = useQuery({ queryKey: configKeys.full(at), queryFn: () => getFull(at), refetchOnMount: 'always' });
+  const query = useQuery({ queryKey: ['promotion', at], queryFn: () => getFull(at), staleTime: 'static', gcTime: 0 });
   const config = query.data;
   const gray = config?.gray.find((one) => one.name === rollout.name);
-  const consent = useConsent(at.ns, { offer: true, drafts: true });
-  const act = useAct({ run: () => promoteGray(at, rollout.name, config!.md5 ?? '', gray!.md5, consent.said), done: t.gray.promoted, stale: staleAfter(at), then: onClose, proposed: onClose, stays: true, fail: overtaken({ rollout, onClose }) });
-  const why = !config ? t.states.loading : !gray ? t.gray.none : gray.outdated ? t.gray.outdated : consent.why;
+  const why = !config ? t.states.loading : !gray ? t.gray.none : gray.outdated && t.gray.outdated;
+  const write = usePreviewedWrite(at.ns, config && gray && !why ? promoteGray(at, gray.name, config.md5 ?? '', gray.md5) : undefined, { ...writeOptions(props, t.gray.promoted), consent: { offer: true } });
   return (
-    <Dialog
-      open
-      onClose={onClose}
-      size="large"
-      title={t.gray.promoteTitle(at.dataId)}
-      description={t.gray.promoteText(rollout.total - rollout.chosen)}
-      footer={
-        <>
-          <Button autoFocus onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look="primary" busy={act.isPending} why={why} onClick={() => act.mutate()}>
-            {consent.submit ?? t.gray.promote}
-          </Button>
-        </>
-      }
-    >
+    <PreviewDialog write={write} onClose={onClose} title={t.gray.promoteTitle(at.dataId)} description={t.gray.promoteText} submit={t.gray.promote} why={why}>
       <Loaded query={query}>
-        {(loaded) =>
-          gray && (
-            <>
-              <Outdated gray={gray} />
-              {!gray.outdated && gray.baseMd5 && gray.baseMd5 !== loaded.md5 && <Strip tone="info">{t.rollouts.laterKept}</Strip>}
-              <RolloutDiff config={loaded} gray={gray} className="h-72 shrink-0" />
-            </>
-          )
-        }
+        {(loaded) => (!gray ? <Strip>{t.gray.none}</Strip> : gray.outdated ? <Outdated gray={gray} /> : gray.baseMd5 && gray.baseMd5 !== loaded.md5 && <Strip tone="info">{t.rollouts.laterKept}</Strip>)}
       </Loaded>
-      {consent.fields}
-    </Dialog>
+    </PreviewDialog>
   );
 }
 
-function RollBackDialog({ rollout, onClose }: Props) {
+function RollBackDialog(props: Props) {
   const t = useT();
-  const at = configOf(rollout);
-  const consent = useConsent(at.ns, { drafts: true });
-  const act = useAct({ run: () => removeGray(at, rollout.name, consent.said), done: t.gray.stopped, stale: staleAfter(at), then: onClose, proposed: onClose, stays: true });
-  return (
-    <Confirm open onClose={onClose} title={t.gray.stopTitle(at.dataId)} submit={consent.submit ?? t.gray.stop} busy={act.isPending} why={consent.why} extra={consent.fields} onConfirm={() => act.mutate()}>
-      <p>{t.gray.stopText(rollout.chosen)}</p>
-    </Confirm>
-  );
+  const at = configOf(props.rollout);
+  const write = usePreviewedWrite(at.ns, removeGray(at, props.rollout.name), writeOptions(props, t.gray.stopped));
+  return <PreviewDialog write={write} danger onClose={props.onClose} title={t.gray.stopTitle(at.dataId)} description={t.gray.stopText} submit={t.gray.stop} />;
 }
 
 /** Adjust, Promote and Roll back, wherever a rollout is shown. */

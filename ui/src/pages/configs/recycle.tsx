@@ -1,75 +1,52 @@
 import { useInfiniteQuery, useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
-import { RotateCcw, Trash2 } from 'lucide-react';
-import { useState } from 'react';
-import { ApiError } from '../../api/errors';
-import { configKeys, getVersion, listRecycle, restore, type Current, type Published, type Version } from '../../api/config';
-import { useConsent } from '../../app/consent';
+import { Trash2 } from 'lucide-react';
+import { useEffect, useState } from 'react';
+import { configKeys, currentIn, getVersion, listRecycle, restore, type Version } from '../../api/config';
 import { Everywhere, within } from '../../app/everywhere';
-import { useAct } from '../../app/mutate';
+import { usePreviewedWrite } from '../../app/preview';
 import { useAddress, usePath, useTyped } from '../../app/query';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
-import { CodeDiff, CodeView } from '../../ui/code/lazy';
-import { Dialog } from '../../ui/dialog';
+import { CodeView } from '../../ui/code/lazy';
 import { SearchInput } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Blank, Loaded, NoMatch, RowSkeleton, Strip } from '../../ui/states';
 import { Table } from '../../ui/table';
 import { Time } from '../../ui/time';
+import { PreviewDialog } from '../preview/preview';
 
 function BringBack({ ns, version, onClose }: { ns: string; version: Version; onClose: () => void }) {
   const t = useT();
   const me = useMe();
   const navigate = useNavigate();
   const at = { ns, group: version.groupName ?? '', dataId: version.dataId ?? '' };
-  const query = useQuery({ queryKey: configKeys.version(at, version.nid), queryFn: () => getVersion(at, version.nid) });
-  const consent = useConsent(ns, { drafts: true });
-  const [current, setCurrent] = useState<Current>(); // there is one of this name again
-  const act = useAct<string, Published>({
-    run: (expect) => restore(at, version.nid, expect, consent.said),
+  const writable = may(me, ns, 'config', 'w');
+  const query = useQuery({ queryKey: configKeys.version(at, version.nid), queryFn: () => getVersion(at, version.nid), enabled: !writable });
+  const [existing, setExisting] = useState<string>(); // the MD5 of a new config with the same name
+  const onConflict = (error: unknown) => {
+    const now = currentIn(error);
+    if (now) setExisting(now.exists ? now.md5 : undefined);
+    return Boolean(now);
+  };
+  const write = usePreviewedWrite(ns, writable ? restore(at, version.nid, existing ?? 'absent') : undefined, {
     done: t.recycle.done(at.dataId),
     stale: [['recycle'], ['configs', ns]],
     then: () => void navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns, group: at.group, name: at.dataId } }),
-    fail: (error) => {
-      const now = error instanceof ApiError && error.conflict ? (error.data as { current?: Current } | null)?.current : undefined;
-      setCurrent(now?.exists ? now : undefined);
-      return Boolean(now);
-    },
+    fail: onConflict,
   });
-  const why = (!may(me, ns, 'config', 'w') && t.configs.mayNot) || consent.why;
+  useEffect(() => void onConflict(write.preview.error), [write.preview.error]);
   return (
-    <Dialog
-      open
-      onClose={onClose}
-      size={current ? 'full' : 'large'}
-      title={at.dataId}
-      description={at.group}
-      footer={
-        <>
-          <Button onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look={current ? 'danger' : 'primary'} icon={RotateCcw} busy={act.isPending} why={why} onClick={() => act.mutate(current ? current.md5 : 'absent')}>
-            {consent.submit ?? (current ? t.recycle.replace : t.recycle.restore)}
-          </Button>
-        </>
-      }
-    >
-      {consent.fields}
-      <Loaded query={query}>
-        {(full) => current ? (
-          <>
-            <Strip action={<Link to="/ns/$ns/configs/$group/$name" params={{ ns, group: at.group, name: at.dataId }} className="font-medium underline">{t.recycle.openNew}</Link>}>{t.recycle.collision}</Strip>
-            <CodeDiff masks before={current.content} after={full.previous ?? full.content ?? ''} type={full.type || 'text'} beforeTitle={t.recycle.there} afterTitle={t.recycle.deleted} className="min-h-80 flex-1" />
-          </>
-        ) : (
-          <div className="overflow-hidden rounded-lg border border-line">
-            <CodeView text={full.previous ?? full.content ?? ''} type={full.type || 'text'} label={t.config.contentOf(at.dataId)} hidden={settings.get().secrets ? t.config.secret : undefined} className="h-[50vh]" />
-          </div>
-        )}
-      </Loaded>
-    </Dialog>
+    <PreviewDialog write={write} onClose={onClose} title={at.dataId} description={at.group} danger={Boolean(existing)} submit={existing ? t.recycle.replace : t.recycle.restore} why={!writable && t.configs.mayNot}>
+      {existing && <Strip action={<Link to="/ns/$ns/configs/$group/$name" params={{ ns, group: at.group, name: at.dataId }} className="font-medium underline">{t.recycle.openNew}</Link>}>{t.recycle.collision}</Strip>}
+      {!writable && (
+        <Loaded query={query}>
+          {(full) => <CodeView text={full.previous ?? full.content ?? ''} type={full.type || 'text'} label={t.config.contentOf(at.dataId)} hidden={settings.get().secrets ? t.config.secret : undefined} className="h-[50vh] overflow-hidden rounded-lg border border-line" />}
+        </Loaded>
+      )}
+    </PreviewDialog>
   );
 }
 

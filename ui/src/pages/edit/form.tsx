@@ -2,7 +2,6 @@ import { useBlocker, useNavigate } from '@tanstack/react-router';
 import { AlignLeft, Eye, EyeOff, ListTree, LockKeyhole, Maximize2, Minimize2, Send, WrapText } from 'lucide-react';
 import { useEffect, useMemo, useRef, useState } from 'react';
 import { maskToken, type ConfigName } from '../../api/config';
-import { useReviewPolicy } from '../../app/policy';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { format } from '../../lib/lint/format';
@@ -62,7 +61,6 @@ interface Props {
 export function EditForm({ name, base: first, latest, fresh = false, secrets, revealed = false }: Props) {
   const t = useT();
   const has = useServer();
-  useReviewPolicy(name.ns); // ahead of the dialog, whose button depends on it
   const navigate = useNavigate();
   const { wrap } = useStore(settings);
   const editor = useRef<EditorHandle>(null);

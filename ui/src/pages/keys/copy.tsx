@@ -1,62 +1,33 @@
 import { useQuery } from '@tanstack/react-query';
 import { Copy } from 'lucide-react';
 import { useState, type ReactNode } from 'react';
-import { compareKeys, copyKeys, previewCopy, type ChosenKeys, type Compared, type Transfer } from '../../api/keys';
-import { useConsent } from '../../app/consent';
-import { useAct } from '../../app/mutate';
+import { compareKeys, copyKeys, type ChosenKeys, type Compared, type Transfer } from '../../api/keys';
 import { useNamespaceName } from '../../app/namespace';
+import { usePreviewedWrite } from '../../app/preview';
 import { may, useMe } from '../../app/server';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
-import { CodeDiff } from '../../ui/code/lazy';
-import { Dialog } from '../../ui/dialog';
 import { Loaded } from '../../ui/states';
+import { PreviewDialog } from '../preview/preview';
 import { Snippet } from './parts';
 
-function Review({ chosen, count, type, onClose, onDone }: { chosen: ChosenKeys; count: number; type: string; onClose: () => void; onDone: () => void }) {
+function Review({ chosen, count, onClose, onDone }: { chosen: ChosenKeys; count: number; onClose: () => void; onDone: () => void }) {
   const t = useT();
   const ns = chosen.namespaceId;
   const name = useNamespaceName(ns);
-  const query = useQuery({ queryKey: ['keycopy', chosen], queryFn: () => previewCopy(chosen), staleTime: Infinity, gcTime: 0, retry: false });
-  const consent = useConsent(ns, { offer: true, drafts: true });
-  const act = useAct({ run: () => copyKeys(chosen, consent.said), done: t.byKey.copied(count, name), stale: [['compare'], ['configs', ns], ['config', ns]], then: onDone });
-  return (
-    <Dialog
-      open
-      size="full"
-      onClose={onClose}
-      title={t.byKey.copyTitle(count, name)}
-      description={`${chosen.dataId} · ${t.byKey.copyText}`}
-      footer={
-        <>
-          <Button onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look="primary" busy={act.isPending} why={(!query.data && t.bulk.planning) || consent.why} onClick={() => act.mutate()}>{consent.submit ?? t.compare.copy(name)}</Button>
-        </>
-      }
-    >
-      <Loaded query={query}>
-        {({ before, after }) => (
-          <>
-            {before === after && <p className="text-sm text-fg-2">{t.byKey.onlySecrets}</p>}
-            <CodeDiff masks before={before} after={after} type={type} beforeTitle={t.history.now} afterTitle={t.byKey.after} className="min-h-60 flex-1" />
-          </>
-        )}
-      </Loaded>
-      {consent.fields}
-    </Dialog>
-  );
+  const write = usePreviewedWrite(ns, copyKeys(chosen), { consent: { offer: true }, done: t.byKey.copied(count, name), stale: [['compare'], ['configs', ns], ['config', ns]], then: onDone });
+  return <PreviewDialog write={write} onClose={onClose} title={t.byKey.copyTitle(count, name)} description={`${chosen.dataId} · ${t.byKey.copyText}`} submit={t.compare.copy(name)} />;
 }
 
 interface Props {
   transfer: Transfer;
-  type: string;
   onDone: () => void;
 }
 
 const grid = 'grid grid-cols-[1rem_minmax(0,1fr)_minmax(0,1fr)] items-start gap-x-3 gap-y-0.5 px-3 py-1.5 md:grid-cols-[1rem_repeat(3,minmax(0,1fr))]';
 
-function Choice({ transfer, compared, type, onDone }: Props & { compared: Compared }) {
+function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) {
   const t = useT();
   const me = useMe();
   const names = [useNamespaceName(transfer.namespaceId), useNamespaceName(transfer.sourceNamespaceId)] as const; // in the order of the diff
@@ -91,7 +62,7 @@ function Choice({ transfer, compared, type, onDone }: Props & { compared: Compar
       <Button icon={Copy} look="primary" className="max-w-full self-end" why={(!may(me, transfer.namespaceId, 'config', 'w') && t.configs.mayNot) || (!paths.length && t.compare.chooseRows)} onClick={() => setReviewing(true)}>
         <span className="truncate">{t.byKey.copyKeys(paths.length, names[0])}</span>
       </Button>
-      {reviewing && <Review chosen={{ ...transfer, sourceMd5, targetMd5, keys: JSON.stringify(paths) }} count={paths.length} type={type} onClose={() => setReviewing(false)} onDone={onDone} />}
+      {reviewing && <Review chosen={{ ...transfer, sourceMd5, targetMd5, keys: JSON.stringify(paths) }} count={paths.length} onClose={() => setReviewing(false)} onDone={onDone} />}
     </div>
   );
 }

@@ -1,10 +1,12 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
-import { Fragment, useEffect, useRef, useState } from 'react';
+import { useEffect, useRef, useState } from 'react';
 import { draftKeys, isProposal, type Draft } from '../../api/drafts';
 import { previewReplacement, replaceIn, type Applied, type Change, type Replacement } from '../../api/keys';
 import { listPolicies, policiesKey } from '../../api/policy';
+import { perform } from '../../api/preview';
 import { useAct } from '../../app/mutate';
+import { usePreviews } from '../../app/preview';
 import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { FormDialog } from '../../ui/dialog';
@@ -13,35 +15,16 @@ import { linkLook } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Progress } from '../../ui/progress';
 import { Loaded, Strip } from '../../ui/states';
-import { Badge, State } from '../../ui/status';
-import { configOf, CopyName, grouped, NamespaceName, Snippet } from './parts';
+import { State } from '../../ui/status';
+import { PreviewPane } from '../preview/preview';
+import { configOf, NamespaceName } from './parts';
 
 /** What came of the change set of one namespace. */
 export type Outcome = { ns: string } & ({ applied: Applied } | { draft: Draft } | { error: unknown });
 
-const byNamespace = (changes: Change[]) => grouped(changes.filter((one) => one.problem || one.lines.length), (one) => one.namespaceId);
-
-function Diff({ change }: { change: Change }) {
+function Problem({ change }: { change: Change }) {
   const t = useT();
-  return (
-    <li className="flex flex-col gap-1.5">
-      <span className="text-sm wrap-anywhere">
-        <span className="font-medium">{change.dataId}</span> <span className="text-xs text-fg-3">{change.groupName}</span> {change.grayName && <CopyName gray={change.grayName} />}
-      </span>
-      {change.problem && <Strip tone="bad">{t.byKey.problems[change.problem]}</Strip>}
-      {change.outdates.length > 0 && <Strip>{t.byKey.outdates(change.outdates.join(', '))}</Strip>}
-      {change.lines.length > 0 && (
-        <div className="overflow-hidden rounded-md border border-line">
-          {change.lines.map(({ line, before, after }, i) => (
-            <Fragment key={i}>
-              <p className="flex gap-2 bg-bad-soft px-2 py-0.5 text-xs"><span className="w-12 shrink-0 tabular-nums">− {line}</span><Snippet text={before} /></p>
-              <p className="flex gap-2 bg-ok-soft px-2 py-0.5 text-xs"><span className="w-12 shrink-0 tabular-nums">+ {line}</span><Snippet text={after} /></p>
-            </Fragment>
-          ))}
-        </div>
-      )}
-    </li>
-  );
+  return change.problem && <Strip tone="bad"><span className="font-medium">{configOf(change)}{change.grayName && ` (${t.gray.named(change.grayName)})`}</span> {t.byKey.problems[change.problem]}</Strip>;
 }
 
 /** Shows a replacement, and makes it: all namespaces are checked once more, then each gets its change set or a request for approval. */
@@ -52,17 +35,19 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
   const [note, setNote] = useState('');
   const [typed, setTyped] = useState<Record<string, string>>({});
   const [done, setDone] = useState(0);
-  const spaces = byNamespace(query.data?.changes ?? []);
-  const asked = policies.data?.filter((one) => spaces.some(([ns]) => ns === one.namespaceId)) ?? [];
+  const problems = query.data?.changes.filter((one) => one.problem) ?? [];
+  const spaces = [...new Set(query.data?.changes.filter((one) => one.lines.length).map((one) => one.namespaceId))];
+  const writes = problems.length ? [] : spaces.map((ns) => replaceIn(ns, { ...replacement, selection: replacement.selection.filter((one) => one.namespaceId === ns) }));
+  const preview = usePreviews(writes);
+  const asked = policies.data?.filter((one) => spaces.includes(one.namespaceId)) ?? [];
   const act = useAct({
     run: async () => {
       const { changes } = (await query.refetch({ throwOnError: true })).data!;
       if (changes.some((one) => one.problem)) return undefined;
       const outcomes: Outcome[] = [];
-      for (const [ns, here] of byNamespace(changes)) {
-        const part = { ...replacement, selection: replacement.selection.filter((one) => one.namespaceId === ns) };
-        const said = { confirm: typed[ns], note: note.trim() || undefined, propose: here.some((one) => one.review) || undefined };
-        outcomes.push(await replaceIn(ns, part, said).then((answer) => (isProposal(answer) ? { ns, draft: answer } : { ns, applied: answer }), (error: unknown) => ({ ns, error })));
+      for (const [i, ns] of spaces.entries()) {
+        const said = { confirm: typed[ns], note: note.trim() || undefined, propose: preview.data![i]!.requiresApproval || undefined };
+        outcomes.push(await perform<Applied | Draft>(writes[i]!, said).then((answer) => (isProposal(answer) ? { ns, draft: answer } : { ns, applied: answer }), (error: unknown) => ({ ns, error })));
         setDone(outcomes.length);
       }
       return outcomes;
@@ -70,15 +55,15 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
     stale: [['configs'], ['config'], draftKeys.all],
     then: (outcomes) => outcomes && onDone(outcomes),
   });
-  const problems = query.data?.changes.filter((one) => one.problem).length ?? 0;
-  const reviewed = spaces.filter(([, here]) => here.some((one) => one.review)).length;
+  const reviewed = preview.data?.filter((one) => one.requiresApproval).length ?? 0;
   const needsNote = asked.some((one) => one.noteRequired);
   const leaks = Boolean(query.data?.secret) && [replacement.secretValue, replacement.secretReplacement].some((value) => value && note.includes(value));
   const unconfirmed = asked.find((one) => one.protected && typed[one.namespaceId] !== one.namespaceId);
   const why =
     ((!query.data || policies.isPending) && t.bulk.planning) ||
-    (problems > 0 && t.byKey.blocked(problems)) ||
+    (problems.length > 0 && t.byKey.blocked(problems.length)) ||
     (!spaces.length && t.bulk.nothing) ||
+    preview.why ||
     (leaks && t.byKey.noteLeaks) ||
     (needsNote && !note.trim() && t.policy.noteFirst) ||
     (unconfirmed && t.policy.typeFirst(unconfirmed.namespaceId));
@@ -89,14 +74,14 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
       sticky={act.isPending}
       onClose={() => act.isPending || onClose()}
       title={t.byKey.reviewTitle(new Set(replacement.selection.map(configOf)).size)}
-      description={query.data && t.byKey.reviewText(spaces.length - reviewed, reviewed)}
+      description={preview.data && t.byKey.reviewText(spaces.length - reviewed, reviewed)}
       submit={!reviewed ? t.byKey.replace : reviewed < spaces.length ? t.byKey.replaceAndSubmit : t.drafts.submit}
       busy={act.isPending}
       why={why}
       onSubmit={() => act.mutate()}
     >
       {act.isPending && <Progress done={done} of={spaces.length} />}
-      {problems > 0 && <div role="alert"><Strip tone="bad">{t.byKey.blocked(problems)}</Strip></div>}
+      {problems.length > 0 && <div role="alert"><Strip tone="bad">{t.byKey.blocked(problems.length)}</Strip></div>}
       <Field label={needsNote ? t.policy.note : t.policy.noteOffered} error={leaks && t.byKey.noteLeaks}>
         {(props) => <Input {...props} required={needsNote} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}
       </Field>
@@ -107,15 +92,8 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
         {({ secret }) => (
           <>
             {secret && <p className="text-sm text-fg-2">{t.byKey.secretDiff}</p>}
-            {spaces.map(([ns, here]) => (
-              <section key={ns} className="flex flex-col gap-2 border-t border-line pt-3">
-                <h3 className="flex flex-wrap items-center gap-2 text-sm font-semibold">
-                  <NamespaceName id={ns} />
-                  {here.some((one) => one.review) ? <Badge level="warn">{t.byKey.needsApproval}</Badge> : <Badge level="info">{t.byKey.atOnce}</Badge>}
-                </h3>
-                <ul className="flex flex-col gap-3">{here.map((change) => <Diff key={`${configOf(change)} ${change.grayName}`} change={change} />)}</ul>
-              </section>
-            ))}
+            {problems.map((change) => <Problem key={`${configOf(change)} ${change.grayName}`} change={change} />)}
+            <PreviewPane preview={preview} />
           </>
         )}
       </Loaded>

@@ -100,7 +100,7 @@ function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
       {onlyGrayDiffers(pair) && <Strip tone="info">{t.compare.onlyGrayText}</Strip>}
       {[pair.left, pair.right].map((side, i) => side?.grayNames && <p key={i} className="text-sm wrap-anywhere">{t.compare.grayIn(names[i]!, grayOf(side))}</p>)}
       {differs && pair.right ? (
-        <KeyChoice transfer={{ sourceNamespaceId: left, namespaceId: right, groupName: group, dataId }} type={type || 'text'} onDone={onClose}>
+        <KeyChoice transfer={{ sourceNamespaceId: left, namespaceId: right, groupName: group, dataId }} onDone={onClose}>
           <Keys pair={pair} />
         </KeyChoice>
       ) : (

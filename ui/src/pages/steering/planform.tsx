@@ -3,15 +3,15 @@ import { useState } from 'react';
 import type { CardRef } from '../../api/cards';
 import { namingKeys, queryInstances, type InstanceRow } from '../../api/naming';
 import { previewPlan, startPlan, type Plan, type PlanKind } from '../../api/steering';
-import { useConsent } from '../../app/consent';
 import { useT } from '../../i18n';
 import { Checkbox } from '../../ui/choice';
-import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
 import { Strip } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { useCardRef } from '../catalog/parts';
-import { isUnsafe, Refusal, useWrite } from './write';
+import { PreviewDialog } from '../preview/preview';
+import { useSplitWrite } from '../traffic/parts';
+import { isUnsafe, Refusal } from './write';
 
 const shownTargets = 12;
 
@@ -62,29 +62,27 @@ export function InstanceChoice({ of, label, value, onChange }: { of: CardRef; la
 export function PlanForm({ kind, onClose }: { kind: PlanKind; onClose: () => void }) {
   const t = useT();
   const ref = useCardRef();
-  const consent = useConsent(ref.namespaceId, { notes: false });
   const [instances, setInstances] = useState('');
   const [force, setForce] = useState(false);
-  const [times, setTimes] = useState({ seconds: kind === 'ramp' ? '300' : '0', timeout: '60', grace: '10' });
+  const [times, setTimes] = useState({ seconds: kind === 'ramp' ? '300' : '0', timeout: '60', grace: '' });
   const asked = { ...ref, kind, instances, force };
-  const preview = useQuery({ queryKey: ['plan preview', asked], queryFn: () => previewPlan(asked), enabled: instances !== '', retry: false, gcTime: 0 });
-  const act = useWrite(() => startPlan({ ...asked, ...times, ...consent.said }), onClose);
-  const error = act.error ?? preview.error;
+  const write = useSplitWrite(ref, instances ? startPlan({ ...asked, ...times, grace: times.grace || undefined }) : undefined, onClose);
+  const plan = useQuery({ queryKey: ['plan targets', asked], queryFn: () => previewPlan(asked), enabled: !write.preview.why, staleTime: 'static', retry: false, gcTime: 0 }).data;
   const time = (name: keyof typeof times) => (
     <Field label={t.plans.times[name]} hint={t.plans.hints[name]}>
-      {(props) => <Input {...props} type="number" min={0} max={86400} value={times[name]} onChange={(event) => setTimes({ ...times, [name]: event.target.value })} />}
+      {(props) => <Input {...props} type="number" min={0} max={86400} placeholder={name === 'grace' ? t.plans.automatic : undefined} value={times[name]} onChange={(event) => setTimes({ ...times, [name]: event.target.value })} />}
     </Field>
   );
   return (
-    <FormDialog open onClose={onClose} title={t.plans.kinds[kind]} description={t.plans.texts[kind]} submit={t.plans.start} why={(!instances && t.plans.chooseFirst) || consent.why} busy={act.isPending} onSubmit={() => act.mutate()}>
-      <InstanceChoice of={ref} label={t.plans.chosen[kind]} value={instances} onChange={(value) => { setInstances(value); setForce(false); act.reset(); }} />
-      {preview.data && <Targets plan={preview.data} />}
-      {kind === 'ramp' && preview.data?.targets.some((one) => one.was) && <Strip>{t.splits.rampServes}</Strip>}
+    <PreviewDialog
+      write={write} size="medium" onClose={onClose} title={t.plans.kinds[kind]} description={t.plans.texts[kind]} submit={t.plans.start} why={!instances && t.plans.chooseFirst}
+      after={<><Refusal error={write.act.error} />{(force || isUnsafe(write.preview.error ?? write.act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}</>}
+    >
+      <InstanceChoice of={ref} label={t.plans.chosen[kind]} value={instances} onChange={(value) => { setInstances(value); setForce(false); write.act.reset(); }} />
+      {plan && <Targets plan={plan} />}
+      {kind === 'ramp' && plan?.targets.some((one) => one.was) && <Strip>{t.splits.rampServes}</Strip>}
       {time('seconds')}
       {kind !== 'ramp' && <div className="grid gap-3 sm:grid-cols-2">{time('timeout')}{time('grace')}</div>}
-      {consent.fields}
-      <Refusal error={error} />
-      {(force || isUnsafe(error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
-    </FormDialog>
+    </PreviewDialog>
   );
 }

@@ -3,17 +3,17 @@ import { ArrowLeftRight, MapPin, TrendingDown, TrendingUp, Undo2 } from 'lucide-
 import { useState } from 'react';
 import type { CardRef } from '../../api/cards';
 import { listPlans, planKinds, steeringKeys, undoPlan, type Plan, type PlanKind } from '../../api/steering';
-import { useConsent } from '../../app/consent';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
-import { FormDialog } from '../../ui/dialog';
 import { Card } from '../../ui/page';
 import { Progress } from '../../ui/progress';
 import { Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { useCardRef, usePolling } from '../catalog/parts';
+import { Warnings } from '../preview/effect';
+import { PreviewDialog } from '../preview/preview';
 import { refOf, useSplitWrite } from '../traffic/parts';
 import { PlanForm, Targets } from './planform';
 import { isUnsafe, Refusal } from './write';
@@ -24,16 +24,13 @@ const runs = (plan: Plan) => plan.state !== 'done' && plan.state !== 'undone';
 function UndoForm({ of, plan, onClose }: { of: CardRef; plan: Plan; onClose: () => void }) {
   const t = useT();
   const ref = refOf(of);
-  const consent = useConsent(ref.namespaceId, { notes: false });
   const [force, setForce] = useState(false);
-  const act = useSplitWrite(ref, () => undoPlan({ ...ref, id: plan.id, force, ...consent.said }), onClose);
+  const write = useSplitWrite(ref, undoPlan({ ...ref, id: plan.id, force }), onClose);
   return (
-    <FormDialog open onClose={onClose} title={t.plans.undoTitle(plan.id)} submit={t.plans.undo} why={consent.why} busy={act.isPending} onSubmit={() => act.mutate()}>
-      <p className="text-sm">{t.plans.undoText}</p>
-      {consent.fields}
-      <Refusal error={act.error} />
-      {(force || isUnsafe(act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
-    </FormDialog>
+    <PreviewDialog
+      write={write} size="medium" onClose={onClose} title={t.plans.undoTitle(plan.id)} description={t.plans.undoText} submit={t.plans.undo}
+      after={<><Refusal error={write.act.error} />{(force || isUnsafe(write.preview.error ?? write.act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}</>}
+    />
   );
 }
 
@@ -49,6 +46,7 @@ export function PlanLine({ of, plan, why }: { of: CardRef; plan: Plan; why: stri
         {plan.state !== 'undoing' && <Button writes icon={Undo2} why={why} className="sm:ml-auto" onClick={() => setUndoing(true)}>{t.plans.undo}</Button>}
       </div>
       {plan.held && <Strip>{t.plans.held[plan.held]}</Strip>}
+      <Warnings warnings={plan.warnings} />
       {undoing && <UndoForm of={of} plan={plan} onClose={() => setUndoing(false)} />}
     </>
   );
@@ -75,6 +73,7 @@ function PlanCard({ plan, why }: { plan: Plan; why: string | false }) {
         {plan.held && <Strip>{t.plans.held[plan.held]}</Strip>}
         {stands && pending > 0 && <Strip>{t.plans.pending(addresses.join(', '))}</Strip>}
         {stands && silentNodes && <Strip>{t.plans.silent}</Strip>}
+        {stands && runs(plan) && <Warnings warnings={plan.warnings} />}
         <Targets plan={plan} />
       </div>
       {undoing && <UndoForm of={ref} plan={plan} onClose={() => setUndoing(false)} />}

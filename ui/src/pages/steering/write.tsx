@@ -2,7 +2,6 @@ import { ApiError } from '../../api/errors';
 import { steeringKeys } from '../../api/steering';
 import { client } from '../../app/client';
 import { useAct } from '../../app/mutate';
-import { useT } from '../../i18n';
 import { errorText } from '../../i18n/errors';
 import { Strip } from '../../ui/states';
 
@@ -15,8 +14,6 @@ export const isUnsafe = (error: unknown) => error instanceof ApiError && error.k
 const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ block: 'nearest' });
 
 export function Refusal({ error }: { error: unknown }) {
-  const t = useT();
   if (!error) return null;
-  const known = error instanceof ApiError && (t.plans.refusals as Record<string, string>)[error.key];
-  return <div role="alert" ref={reveal}><Strip tone="bad">{known || errorText(error)}</Strip></div>;
+  return <div role="alert" ref={reveal}><Strip tone="bad">{errorText(error)}</Strip></div>;
 }

@@ -2,11 +2,10 @@ import { CheckCheck, Pause, TrendingUp, Undo2, X } from 'lucide-react';
 import { useState } from 'react';
 import { ApiError } from '../../api/errors';
 import { endSplit, saveSplit, stopSplit, type Traffic } from '../../api/splits';
-import { useConsent } from '../../app/consent';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
-import { FormDialog } from '../../ui/dialog';
+import { PreviewDialog } from '../preview/preview';
 import { Refusal } from '../steering/write';
 import { SplitForm } from './form';
 import { refOf, useSplitWrite } from './parts';
@@ -26,20 +25,33 @@ const offered: Record<Traffic['state'], Act[]> = {
 function Confirm({ traffic, act, onClose }: { traffic: Traffic; act: Exclude<Act, 'widen'>; onClose: () => void }) {
   const t = useT();
   const ref = refOf(traffic);
-  const consent = useConsent(ref.namespaceId, { notes: false });
   const [force, setForce] = useState(false);
+  const [accepted, setAccepted] = useState(false); // that the rolled-back version gets traffic
   // Stopping is always right. The other acts are refused if the guard or a colleague was faster.
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision);
-  const asked = { ...ref, ...consent.said };
-  const write = useSplitWrite(ref, () => (act === 'all' ? saveSplit({ ...asked, revision, share: 100 }) : act === 'end' ? endSplit({ ...asked, revision, force }) : stopSplit(act, asked)), onClose);
-  const needed = write.error instanceof ApiError && write.error.key === 'split_needed';
+  const request = act === 'all' ? saveSplit({ ...ref, revision, share: 100 }) : act === 'end' ? endSplit({ ...ref, revision, force }) : stopSplit(act, ref);
+  // With safe=true, the dry run would fail instead of showing who gets the traffic.
+  const write = useSplitWrite(ref, request, onClose, act === 'end' ? { safe: true, force: force || accepted } : {});
+  const needed = [write.preview.error, write.act.error].some((error) => error instanceof ApiError && error.key === 'split_needed');
+  const revives = act === 'end' && write.effects.some((effect) => effect.warnings?.some((warning) => warning.key === 'rolled_back_gets_traffic'));
   return (
-    <FormDialog open onClose={onClose} title={t.splits.titles[act](ref.serviceName)} submit={t.splits.acts[act]} why={consent.why} busy={write.isPending} onSubmit={() => write.mutate()}>
-      <p className="text-sm wrap-anywhere">{t.splits.texts[act](traffic.chosen.name)}</p>
-      {consent.fields}
-      <Refusal error={write.error} />
-      {(force || needed) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
-    </FormDialog>
+    <PreviewDialog
+      write={write}
+      size="medium"
+      onClose={onClose}
+      title={t.splits.titles[act](ref.serviceName)}
+      description={t.splits.texts[act](traffic.chosen.name)}
+      submit={t.splits.acts[act]}
+      danger={revives || force}
+      why={revives && !accepted && t.errorKeys.rolled_back_gets_traffic}
+      after={
+        <>
+          <Refusal error={write.act.error} />
+          {(force || needed) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
+          {revives && <Checkbox label={t.splits.forceEnd} checked={accepted} onChange={setAccepted} />}
+        </>
+      }
+    />
   );
 }
 

@@ -1,14 +1,12 @@
-import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
-import { guards, previewSplit, saveSplit, type Traffic } from '../../api/splits';
-import { useConsent } from '../../app/consent';
+import { guards, saveSplit, type Traffic } from '../../api/splits';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
-import { FormDialog } from '../../ui/dialog';
 import { Field, Input, Select } from '../../ui/field';
+import { PreviewDialog } from '../preview/preview';
 import { InstanceChoice } from '../steering/planform';
 import { Refusal } from '../steering/write';
-import { Ignoring, refOf, SplitNotes, TrafficShares, useSplitWrite } from './parts';
+import { Ignoring, refOf, useSplitWrite } from './parts';
 
 const usual = [1, 10, 25, 50, 75];
 const minutes = [0, 5, 15, 60];
@@ -24,20 +22,16 @@ function newest({ versions, split }: Traffic): string {
 export function SplitForm({ traffic, widen, onClose }: { traffic: Traffic; widen: boolean; onClose: () => void }) {
   const t = useT();
   const ref = refOf(traffic);
-  const consent = useConsent(ref.namespaceId, { notes: false });
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision); // each step of a rise is a revision
   const [instances, setInstances] = useState(widen ? traffic.chosen.name : newest(traffic));
   const [share, setShare] = useState(String(widen ? (usual.find((one) => one >= 10 && one > traffic.split!.share) ?? 100) : 10));
   const [seconds, setSeconds] = useState('0');
   const [guard, setGuard] = useState<string>(widen ? (traffic.split?.guard ?? 'none') : 'back');
-  const asked = { ...ref, instances, share };
-  const ready = instances !== '' && share !== '';
-  const preview = useQuery({ queryKey: ['split preview', asked], queryFn: () => previewSplit(asked), enabled: ready, retry: false, gcTime: 0, placeholderData: keepPreviousData });
-  const act = useSplitWrite(ref, () => saveSplit({ ...asked, seconds, guard, revision, ...consent.said }), onClose);
+  const write = useSplitWrite(ref, instances && share ? saveSplit({ ...ref, instances, share, seconds, guard, revision }) : undefined, onClose);
   return (
-    <FormDialog
-      open onClose={onClose} title={widen ? t.splits.widenTitle(instances) : t.splits.start} description={t.splits.startText} submit={widen ? t.splits.acts.widen : t.plans.start}
-      why={(!instances && t.plans.chooseFirst) || consent.why} busy={act.isPending} onSubmit={() => act.mutate()}
+    <PreviewDialog
+      write={write} size="medium" onClose={onClose} title={widen ? t.splits.widenTitle(instances) : t.splits.start} description={t.splits.startText} submit={widen ? t.splits.acts.widen : t.plans.start}
+      why={!instances && t.plans.chooseFirst} after={<Refusal error={write.act.error} />}
     >
       {!widen && <InstanceChoice of={ref} label={t.splits.newInstances} value={instances} onChange={setInstances} />}
       <Field label={t.splits.share}>
@@ -48,7 +42,6 @@ export function SplitForm({ traffic, widen, onClose }: { traffic: Traffic; widen
           </div>
         )}
       </Field>
-      {ready && preview.data && <><TrafficShares traffic={preview.data} /><SplitNotes traffic={preview.data} /></>}
       <div className="grid gap-3 sm:grid-cols-2">
         <Field label={t.splits.pace}>
           {(props) => <Select {...props} value={seconds} onChange={(event) => setSeconds(event.target.value)}>{minutes.map((one) => <option key={one} value={one * 60}>{one ? t.splits.over(one) : t.splits.atOnce}</option>)}</Select>}
@@ -58,8 +51,6 @@ export function SplitForm({ traffic, widen, onClose }: { traffic: Traffic; widen
         </Field>
       </div>
       <Ignoring traffic={traffic} />
-      {consent.fields}
-      <Refusal error={act.error ?? preview.error} />
-    </FormDialog>
+    </PreviewDialog>
   );
 }

@@ -1,13 +1,16 @@
 import { useQuery } from '@tanstack/react-query';
 import type { CardRef } from '../../api/cards';
+import { perform, type Write } from '../../api/preview';
 import { getTraffic, splitKeys, type Side, type Traffic } from '../../api/splits';
+import { steeringKeys } from '../../api/steering';
 import { client } from '../../app/client';
+import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
 import { Shares } from '../../ui/shares';
 import { Strip } from '../../ui/states';
 import { State, type Level } from '../../ui/status';
 import { useCardRef, usePolling } from '../catalog/parts';
-import { useWrite } from '../steering/write';
+import { Warnings } from '../preview/effect';
 
 export const refOf = ({ namespaceId, groupName, serviceName }: CardRef): CardRef => ({ namespaceId, groupName, serviceName });
 
@@ -17,13 +20,16 @@ export function useTraffic() {
   return useQuery({ queryKey: splitKeys.of(ref), queryFn: () => getTraffic(ref), refetchInterval: usePolling() });
 }
 
-export const useSplitWrite = (ref: CardRef, write: () => Promise<unknown>, then: () => void) =>
-  useWrite(() => write().finally(() => Promise.all([splitKeys.of(ref), splitKeys.list(ref.namespaceId), splitKeys.list('')].map((queryKey) => client.invalidateQueries({ queryKey })))), then);
+/** A write to a rollout or a plan. The page is reloaded before the dialog closes, because the next write needs the new revision. */
+export function useSplitWrite(ref: CardRef, write: Write | undefined, then: () => void, extra: object = {}) {
+  const reload = () => Promise.all([splitKeys.of(ref), splitKeys.list(ref.namespaceId), splitKeys.list(''), steeringKeys.all].map((queryKey) => client.invalidateQueries({ queryKey })));
+  return usePreviewedWrite(ref.namespaceId, write, { consent: { notes: false }, send: (request, said) => perform(request, { ...said, ...extra }).finally(reload), then, fail: () => true });
+}
 
 /** The sides of a split, or the versions. The chosen side comes last, as a new version does. */
 export function TrafficShares({ traffic, sides = traffic.state !== 'none' }: { traffic: Traffic; sides?: boolean }) {
   const t = useT();
-  const part = (side: Side, name: string) => ({ name: `${name}:`, share: side.share, note: `(${t.splits.serving(side.serving, side.instances)})` });
+  const part = (side: Side, name: string) => ({ name: `${name}:`, canary: sides && name === traffic.chosen.name, share: side.share, note: `(${t.splits.serving(side.serving, side.instances)})` });
   const { chosen, others, versions } = traffic;
   const byVersion = versions.length > 1 && versions.some((one) => chosen.name === `version=${one.name}`);
   const parts = sides && !byVersion
@@ -41,7 +47,7 @@ export function SplitState({ traffic: { state, split } }: { traffic: Traffic }) 
 }
 
 /** Why the guard has acted, and why the shares are not those that were asked for. */
-export function SplitNotes({ traffic: { state, split, chosen, others } }: { traffic: Traffic }) {
+export function SplitNotes({ traffic: { state, split, chosen, others, warnings } }: { traffic: Traffic }) {
   const t = useT();
   if (state === 'none' || !split) return null;
   const { stopped } = split;
@@ -51,6 +57,7 @@ export function SplitNotes({ traffic: { state, split, chosen, others } }: { traf
       {stopped?.reason && <Strip>{t.splits.guardActed[stopped.act](stopped.from, reasons[stopped.reason] ?? t.splits.alarm(stopped.reason))}</Strip>}
       {chosen.share === 0 && others.share > 0 && (split.share > 0 || (split.rise && !chosen.serving)) && <Strip>{t.splits.chosenGone(chosen.name)}</Strip>}
       {chosen.share === 100 && split.share < 100 && <Strip>{t.splits.othersGone(chosen.name)}</Strip>}
+      <Warnings warnings={warnings} />
     </>
   );
 }

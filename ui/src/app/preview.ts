@@ -1,0 +1,68 @@
+import { useQueries } from '@tanstack/react-query';
+import { useRef } from 'react';
+import { ApiError } from '../api/errors';
+import { dryRun, perform, type Preview, type Write } from '../api/preview';
+import { useT } from '../i18n';
+import { errorText } from '../i18n/errors';
+import { useDebounced } from '../lib/debounce';
+import { useConsent, type ConsentOptions } from './consent';
+import { useAct, type Act } from './mutate';
+
+export interface Previews {
+  /** One preview for each write. While loading, these are the previews of the previous input. */
+  data: Preview[] | undefined;
+  error: unknown;
+  loading: boolean;
+  /** Why the writes cannot be confirmed. It is false only if data describes the current input. */
+  why: string | false;
+  refetch: () => void;
+}
+
+/** Runs writes as dry runs, and again whenever they change. */
+export function usePreviews(writes: Write[]): Previews {
+  const t = useT();
+  const wanted = writes.length ? JSON.stringify(writes) : '';
+  const settled = useDebounced(wanted);
+  const results = useQueries({
+    // A preview must not change while the user reads it, so only refetch renews it.
+    queries: (JSON.parse(settled || '[]') as Write[]).map((write) => ({ queryKey: ['dry run', write], queryFn: () => dryRun(write), staleTime: 'static' as const, gcTime: 0, retry: false, networkMode: 'always' as const })),
+  });
+  const loading = settled !== wanted || results.some((one) => one.isPending || one.isFetching);
+  const error = loading ? undefined : results.find((one) => one.error)?.error;
+  const shown = useRef<Preview[]>(undefined);
+  if (!loading) shown.current = wanted && !error ? results.map((one) => one.data!) : undefined;
+  const data = shown.current;
+  return {
+    data,
+    error,
+    loading,
+    why: error ? errorText(error) : loading || !data ? t.preview.loading : data.every((one) => !one.effects.length) && t.preview.nothing,
+    refetch: () => results.forEach((one) => void one.refetch()),
+  };
+}
+
+interface Options<R> extends Omit<Act<void, R>, 'run'> {
+  consent?: ConsentOptions;
+  /** Replaces the default request, for example to add parameters that the dry run must not get. */
+  send?: (write: Write, said: object) => Promise<R>;
+}
+
+/**
+ * A write that can be confirmed only after its preview has loaded. The preview decides whether it is
+ * submitted as a change request. Pass undefined while the input is incomplete.
+ */
+export function usePreviewedWrite<R = unknown>(ns: string, write: Write | undefined, { consent: options, send = perform, fail, ...rest }: Options<R>) {
+  const preview = usePreviews(write ? [write] : []);
+  const consent = useConsent(ns, { ...options, approval: preview.data?.[0]?.requiresApproval ?? false });
+  const act = useAct<void, R>({
+    ...rest,
+    run: () => send(write!, consent.said),
+    fail: (error) => {
+      if (error instanceof ApiError && (error.key === 'review_required' || error.key === 'rolled_back_gets_traffic')) preview.refetch();
+      return fail?.(error) ?? false;
+    },
+  });
+  return { preview, consent, act, effects: preview.data?.[0]?.effects ?? [], why: preview.why || consent.why };
+}
+
+export type PreviewedWrite = Pick<ReturnType<typeof usePreviewedWrite>, 'preview' | 'consent' | 'why'> & { act: { isPending: boolean; mutate: () => void } };

@@ -1,0 +1,56 @@
+import type { Dictionary } from '../dictionary';
+
+export const preview: Pick<Dictionary, 'preview'> = {
+  preview: {
+    title: '预览',
+    loading: '正在生成预览',
+    nothing: '不会产生任何变化。',
+    global: '全局',
+    changes: (count) => `${count} 项变更`,
+    approval: '需要审批',
+    immediate: '无需审批',
+    details: (name) => `${name} 的详情`,
+    clients: (affected, total) => `影响 ${affected} 个客户端（共 ${total} 个）`,
+    noClients: '没有已连接的客户端',
+    incomplete: '有节点不可达，客户端数量可能偏少。',
+    truncated: '变更过大，或您没有该配置的读权限，因此不显示差异。',
+    now: '当前',
+    before: '变更前',
+    after: '变更后',
+    absent: '不存在',
+    deleted: '已删除',
+    deleteMany: (count) => `撤销并删除 ${count} 项`,
+    actions: {
+      create: (kind) => `新建${kind}`,
+      update: (kind) => `修改${kind}`,
+      delete: (kind) => `删除${kind}`,
+      metadata: () => '修改元数据',
+      'rollout-start': () => '开始灰度',
+      'rollout-update': () => '调整灰度',
+      'rollout-pause': () => '暂停灰度',
+      'rollout-promote': () => '全量发布',
+      'rollout-abort': () => '回滚灰度',
+      'rollout-end': () => '结束灰度',
+    },
+    kinds: {
+      config: '配置', description: '配置元数据', service: '服务', cluster: '集群设置', instance: '实例', override: '覆盖值', health: '健康状态',
+      card: '服务目录条目', intentions: '访问意图', objective: '可用性目标', split: '灰度发布', namespace: '命名空间', policy: '保护设置', protection: '保护设置',
+      'reviewed namespace': '审批策略', zone: ' DNS 区域', switch: '开关', role: '角色分配', permission: '权限', receiver: '接收方', silence: '静默', team: '团队',
+    },
+    attributes: {
+      target: '灰度范围', type: '格式', appName: '应用', tags: '标签', desc: '描述', use: '用途', effect: '影响', schema: 'Schema',
+      instances: '实例', others: '其他实例', share: '目标比例', seconds: '时长（秒）', guard: '故障时', plan: '计划', grace: '宽限期（秒）',
+    },
+    warnings: {
+      rollout_excluded: ({ count, addresses, rollout }) =>
+        `${rollout === 'beta' ? '正在进行的灰度' : `灰度 ${rollout} `}中的${Number(count) ? ` ${count} 个客户端（${addresses}）` : '客户端'}不会收到本次变更。全量之前，请在灰度内容中做同样的修改，或回滚灰度。`,
+      rollout_no_clients: ({ total }) => `当前 ${total} 个监听者都不在灰度范围内。请改为按数量或按地址选择客户端。`,
+      listeners_lose_config: ({ count }) => `${count} 个客户端将失去此配置。`,
+      undoes_rollback: () => '这会恢复此前已被回滚的内容。如需继续回退，请选择更早的版本。',
+      rolled_back_gets_traffic: ({ instances, share }) => `已回滚版本的 ${instances} 个实例将${Number(share) ? `收到 ${share}% 的流量` : '在恢复健康后收到流量'}。`,
+      cluster_affinity: ({ clusters }) => `对于只调用本集群实例的调用方（${clusters}），该比例不成立。请在每个集群中同时运行两个版本。`,
+      caller_cache: ({ seconds, apps }) => `调用方${apps ? `（${apps}）` : ''}可能使用 Spring Cloud LoadBalancer，其缓存会在最长 ${seconds} 秒内继续调用已摘除的实例。`,
+      rollout_excludes_instances: ({ count }) => `灰度发布使 ${count} 个可用实例收不到任何流量。旧版本请下线；新版本请另行开始灰度，或结束当前灰度。`,
+    },
+  },
+};

@@ -1,0 +1,81 @@
+import { RefreshCw } from 'lucide-react';
+import { useState, type ComponentProps, type ReactNode } from 'react';
+import { ApiError } from '../../api/errors';
+import type { Preview } from '../../api/preview';
+import { useNamespaceName } from '../../app/namespace';
+import type { PreviewedWrite, Previews } from '../../app/preview';
+import { useT } from '../../i18n';
+import { errorText } from '../../i18n/errors';
+import { Button } from '../../ui/button';
+import { cx } from '../../ui/cx';
+import { FormDialog } from '../../ui/dialog';
+import { Skeleton, Strip } from '../../ui/states';
+import { Badge } from '../../ui/status';
+import { EffectView } from './effect';
+
+const maxExpanded = 3; // effects; each diff creates two editors
+const pageSize = 50;
+
+interface ViewProps {
+  preview: Preview;
+  /** Set on the page of a change request, which links to its configs and shows its own state. */
+  request?: 'open' | 'closed';
+}
+
+/** Shows what a write would do. Every confirmation and approval uses it. */
+export function PreviewView({ preview: { namespaceId, requiresApproval, effects }, request }: ViewProps) {
+  const t = useT();
+  const name = useNamespaceName(namespaceId);
+  const [count, setCount] = useState(pageSize);
+  const scoped = !effects.length || effects.some((effect) => effect.namespaceId);
+  return (
+    <section className="min-w-0 shrink-0 overflow-hidden rounded-lg border border-line bg-surface text-sm">
+      <div className="flex flex-wrap items-center gap-x-3 gap-y-1 border-b border-line bg-sunken px-3 py-2 wrap-anywhere">
+        <span>{scoped ? <><span className="text-fg-2">{t.common.namespace}</span> <span className="font-semibold">{name === namespaceId ? name : `${name} (${namespaceId})`}</span></> : t.preview.global}</span>
+        {effects.length > 1 && <span className="text-fg-2">{t.preview.changes(effects.length)}</span>}
+        {!request && effects.length > 0 && <span className="ml-auto"><Badge level={requiresApproval ? 'warn' : 'unknown'}>{requiresApproval ? t.preview.approval : t.preview.immediate}</Badge></span>}
+      </div>
+      {!effects.length && <p className="p-3 text-fg-2">{t.preview.nothing}</p>}
+      <ul className="divide-y divide-line empty:hidden">
+        {effects.slice(0, count).map((effect, i) => (
+          <EffectView key={`${i} ${effect.name}`} effect={effect} expanded={effects.length > 1 ? effects.length <= maxExpanded || i === 0 : undefined} link={Boolean(request)} past={request === 'closed'} />
+        ))}
+      </ul>
+      {effects.length > count && <div className="border-t border-line p-3"><Button onClick={() => setCount(count + pageSize)}>{t.changes.showMore(effects.length - count)}</Button></div>}
+    </section>
+  );
+}
+
+/** Shows previews while they load, and the server's error if a dry run fails. */
+export function PreviewPane({ preview: { data, error, loading, refetch }, idle }: { preview: Previews; /** Why there is nothing to preview yet. */ idle?: string | false }) {
+  const t = useT();
+  if (idle) return <p className="rounded-lg border border-dashed border-line p-6 text-center text-sm text-fg-2 wrap-anywhere">{idle}</p>;
+  if (error) {
+    const temporary = !(error instanceof ApiError) || error.status >= 429;
+    return <div role="alert"><Strip tone="bad" action={temporary && <Button icon={RefreshCw} onClick={refetch}>{t.common.retry}</Button>}>{errorText(error)}</Strip></div>;
+  }
+  if (!data) return loading && <Skeleton rows={4} />;
+  return (
+    <div role="group" aria-label={t.preview.title} aria-busy={loading} className={cx('flex min-w-0 shrink-0 flex-col gap-3', loading && 'opacity-60')}>
+      {data.map((preview, i) => <PreviewView key={i} preview={preview} />)}
+    </div>
+  );
+}
+
+interface DialogProps extends Omit<ComponentProps<typeof FormDialog>, 'open' | 'busy' | 'onSubmit'> {
+  write: PreviewedWrite;
+  /** Shown below the preview. Children are shown above it. */
+  after?: ReactNode;
+}
+
+/** Confirms a write after showing its preview. */
+export function PreviewDialog({ write: { preview, consent, act, why: blocked }, submit, why, after, children, ...rest }: DialogProps) {
+  return (
+    <FormDialog open size="large" {...rest} submit={consent.submit ?? submit} why={why || blocked} busy={act.isPending} onSubmit={() => act.mutate()}>
+      {children}
+      <PreviewPane preview={preview} />
+      {after}
+      {consent.fields}
+    </FormDialog>
+  );
+}

@@ -1,0 +1,39 @@
+import type { AttributeChange, Effect, Warning } from '../../api/preview';
+import type { Dictionary } from '../../i18n/dictionary';
+import { audienceText } from '../config/audience';
+
+const lookUp = <T>(table: Record<string, T>, key: string) => (Object.hasOwn(table, key) ? table[key] : undefined);
+
+/** A warning in the user's language, or the server's message if its key is unknown. */
+export const warningText = (t: Dictionary, { key, message, params = {} }: Warning) => lookUp(t.preview.warnings, key)?.(params) ?? message;
+
+export const kindName = (t: Dictionary, kind: string) => lookUp(t.preview.kinds, kind) ?? kind;
+
+/** The name of an effect's action, such as "Delete config". */
+export const actionName = (t: Dictionary, { action, kind }: Effect) => lookUp(t.preview.actions, action)?.(kindName(t, kind)) ?? action;
+
+export const deletes = (effect: Effect) => effect.action === 'delete';
+
+/** The name of a version in a traffic bar. */
+export function versionName(t: Dictionary, effect: Effect, name: string): string {
+  if (effect.kind !== 'config') return name === 'others' ? t.splits.others : name;
+  return name === 'stable' ? t.gray.formal : name === 'beta' ? t.rollouts.fresh : t.gray.named(name);
+}
+
+export const attributeName = (t: Dictionary, { name }: AttributeChange) => lookUp(t.preview.attributes, name) ?? name;
+
+export function attributeValue(t: Dictionary, effect: Effect, name: string, value: string): string {
+  if (!value) return '';
+  switch (name) {
+    case 'target':
+      return effect.part === 'beta' ? audienceText(t, { addresses: value.split(','), rule: '' }) : value;
+    case 'share':
+      return `${value}%`;
+    case 'guard':
+      return lookUp(t.splits.guards, value) ?? value;
+    case 'plan':
+      return lookUp(t.plans.kinds, value) ?? value;
+    default:
+      return value;
+  }
+}
