@@ -10,6 +10,8 @@ const order = { namespaceId: 'prod', serviceName: 'order' };
 const instance = (ip) => ({ ...order, ip, port: 8080 });
 const logIn = async (server, username) => api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username, password })).accessToken);
 
+const conflict = /^409 POST .*undo\/dry-run$/;
+
 let li;
 const on = stage({
   settings: { 'pharos.auth.admin.password': password, 'nacos.core.auth.enabled': 'true' },
@@ -95,7 +97,7 @@ test('an incident is seen and undone on one page, its configs through approval',
 
 test('a member undoes a change with the later one, in Chinese on a phone', { skip }, async () => {
   for (const weight of [5, 7]) await li.put('v1/ns/instance', { ...instance('127.0.0.3'), weight });
-  const page = await enter('li', '/changes', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
+  const page = await enter('li', '/changes', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 }, allow: [conflict] });
   const dialog = page.getByRole('dialog');
   assert.doesNotMatch(await page.getByRole('list', { name: '变更' }).innerText(), /角色/);
   await inspect(page);
@@ -162,5 +164,31 @@ test('the link of a change notification opens the diff', { skip }, async () => {
   const [{ id, at: time }] = JSON.parse(await on.to.get('v3/console/ext/timeline', { name: 'linked.yaml' })).data.items;
   const page = await enter('nacos', `/changes?from=${time - 1000}&name=linked.yaml&ns=other&open=${id}&to=${time + 1000}`);
   await page.getByText('large').first().waitFor();
+  await done(page);
+});
+
+test('an undo keeps later changes to other lines, shows a conflict, and says when it deletes', { skip }, async () => {
+  const name = config('merge.yaml', 'other');
+  for (const text of ['a: 1\nb: 1\nc: 1\n', 'a: 2\nb: 1\nc: 1\n', 'a: 2\nb: 1\nc: 2\n', 'a: 2\nb: 1\nc: 3\n']) await on.to.post('v1/cs/configs', { ...name, type: 'yaml', content: text });
+  await on.to.post('v1/cs/configs', { ...config('new.yaml', 'other'), content: 'a: 1' });
+  const page = await enter('nacos', '/changes?ns=other', { allow: [conflict] });
+  const dialog = page.getByRole('dialog');
+  const undo = page.getByRole('button', { name: 'Undo: nacos changed the config merge.yaml' });
+  await undo.nth(1).click();
+  await dialog.getByRole('definition').getByText('c: 3').waitFor();
+  await dialog.getByRole('definition').getByText('c: 1').waitFor();
+  assert.match(await dialog.getByRole('link', { name: 'Open editor' }).getAttribute('href'), /merge\.yaml\/edit$/);
+  assert.ok(await dialog.getByRole('button', { name: 'Undo', exact: true }).isDisabled());
+  await press(dialog, 'Cancel');
+
+  await undo.nth(2).click();
+  await dialog.getByText('Later changes to other lines are kept.').waitFor();
+  await press(dialog, 'Undo');
+  await dialog.waitFor({ state: 'detached' });
+  assert.equal(await on.to.get('v1/cs/configs', name), 'a: 1\nb: 1\nc: 3\n');
+
+  await press(page, 'Undo: nacos created the config new.yaml');
+  await press(dialog, 'Delete config');
+  await page.getByText('nacos deleted the config new.yaml', { exact: true }).waitFor();
   await done(page);
 });

@@ -122,7 +122,7 @@ test('a repeated key is marked on its line, and a review comes before publishing
 for (const live of [true, false]) {
   test(`somebody was faster, ${live ? 'as the page hears' : 'as the server says'}: separate changes are joined, the same place is chosen`, { skip }, async () => {
     await on.to.publish('merge.yaml', 'a: 1\nb: 1\nc: 1\nd: 1\n', { type: 'yaml' });
-    const page = await on.open({ settings: { live }, allow: live ? [] : [/^409 POST .*publish$/] });
+    const page = await on.open({ settings: { live }, allow: live ? [] : [/^409 POST .*publish\/dry-run$/] });
     await page.goto(at('/ns/public/configs/DEFAULT_GROUP/merge.yaml/edit'));
     await write(page, 'a: mine\nb: 1\nc: 1\nd: mine\n');
     await on.to.publish('merge.yaml', 'a: 1\nb: theirs\nc: 1\nd: theirs\n', { type: 'yaml' });
@@ -130,7 +130,6 @@ for (const live of [true, false]) {
     const merge = page.getByRole('dialog', { name: 'Merge changes' });
     if (live) await page.getByRole('button', { name: 'View and merge' }).waitFor();
     await page.getByRole('button', { name: 'Review and publish' }).click();
-    if (!live) await review.getByRole('button', { name: /^Publish/ }).click(); // refused
     await merge.waitFor();
     assert.equal(await merge.getByRole('radiogroup', { name: /^Conflict/ }).count(), 1);
     await merge.getByRole('radio', { name: /^Yours/ }).click();
@@ -225,8 +224,8 @@ test('a publish during a gray release says whom it misses, and the release canno
   await write(page, 'a=1\nb=2');
   await page.keyboard.press('ControlOrMeta+s');
   const dialog = page.getByRole('dialog');
-  await dialog.getByText('A rollout is active for clients at 127.0.0.1, so 1 listener will not receive').waitFor();
-  await dialog.getByText('No clients outside the rollout are listening').waitFor();
+  await dialog.getByText('1 client in the active rollout (127.0.0.1) will not receive this change').waitFor();
+  await dialog.getByText('Affects 0 of 1 client').waitFor();
   await dialog.getByRole('button', { name: 'Publish', exact: true }).click();
   await page.getByRole('tab', { name: /Rollout/ }).click();
   await page.getByText('Apply the same change to the rollout content, or roll back').waitFor();

@@ -48,7 +48,7 @@ test('the editor submits a draft, and another user approves it in Chinese on a p
   await dialog.locator('input[maxlength]').fill('<b>Move');
   await press(dialog, 'Submit for approval');
   await page.getByRole('button', { name: 'Withdraw' }).waitFor();
-  await page.getByText(/will not receive the new content: .*beta/).waitFor();
+  await page.getByText('Clients in the active rollout will not receive this change').waitFor();
   assert.equal(await on.to.get('v1/cs/configs', config), 'port: 80\n');
 
   const phone = await on.open({ allow, settings: { language: 'zh', theme: 'dark' }, viewport: { width: 360, height: 740 } });
@@ -62,7 +62,7 @@ test('the editor submits a draft, and another user approves it in Chinese on a p
   await phone.getByText('被隐藏的敏感值也有变化').waitFor();
   await phone.getByText('••••••••').waitFor();
   await press(phone, '显示密码类的值');
-  await phone.getByText('___MASKED___').waitFor();
+  await phone.getByText('___MASKED_NEW___').waitFor();
   await inspect(phone);
   await press(phone, '批准并发布');
   await press(phone.getByRole('dialog'), '批准并发布');
@@ -78,5 +78,31 @@ test('the editor submits a draft, and another user approves it in Chinese on a p
   await press(page, 'Withdraw');
   await press(dialog, 'Withdraw');
   await page.getByText('Withdrawn', { exact: true }).waitFor();
+  await done(page);
+});
+
+test('a withdrawn change request is merged onto a later change, edited and resubmitted', { skip }, async () => {
+  const pool = { groupName: 'G', dataId: 'pool.yaml' };
+  const publish = async (suffix, content) => JSON.parse(await on.to.post(`v3/console/ext/config/publish${suffix}`, { ...pool, type: 'yaml', expect: 'any', content })).data;
+  await on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  await publish('', 'size: 20\nidle: 1\nhost: a\n');
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  const { draftId } = await publish('/propose', 'size: 60\nidle: 1\nhost: a\n');
+  await on.to.post('v3/admin/cs/draft/withdraw', { draftId, note: 'Use 50, not 60' });
+  await on.to.delete('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  await publish('', 'size: 20\nidle: 1\nhost: b\n');
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+
+  const page = await on.open({ allow });
+  const dialog = page.getByRole('dialog');
+  await page.goto(at(`/ns/public/drafts/${draftId}`));
+  await logIn(page);
+  await page.getByRole('link', { name: 'pool.yaml' }).waitFor();
+  await press(page, 'Edit and resubmit');
+  for (const line of ['size: 60', 'host: b']) await dialog.getByText(line).waitFor();
+  await write(page, 'size: 50\nidle: 1\nhost: b\n');
+  await press(dialog, 'Submit for approval');
+  await page.getByText('Pending approval').waitFor();
+  await page.getByText('size: 50').waitFor();
   await done(page);
 });

@@ -171,7 +171,7 @@ test('what was deleted does not come back over one that is there: both are compa
   await dialog.getByText('the first text').waitFor();
   await on.to.publish(name.dataId, 'another text', { tenant: name.tenant, type: 'text' });
   await dialog.getByRole('button', { name: 'Restore' }).click();
-  await dialog.getByText('Nothing was restored').waitFor();
+  await dialog.getByText('A config with this name now exists').waitFor();
   await dialog.getByText('another text').first().waitFor();
   assert.equal(await on.to.get('v1/cs/configs', name), 'another text');
   assert.deepEqual(await accessibilityInThemes(page), []);

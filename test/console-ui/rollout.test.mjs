@@ -47,15 +47,16 @@ async function inspect(page) {
 test('the review starts a rollout to a share, which is widened, proposed where that is required, and given to all', { skip }, async () => {
   const page = await on.open({ allow: [/^401 GET .*ext\/me$/], viewport: { width: 1280, height: 800 } });
   const dialog = page.getByRole('dialog');
-  const reached = async () => Number.parseInt(await dialog.getByText(/^\d+ of 30 listeners will receive this content/).innerText());
+  const reached = async () => Number(/\d+/.exec(await dialog.getByText(/^Affects \d+ of 30 clients/).innerText()));
   const shows = (count) => page.getByRole('group', { name: 'Client versions' }).getByText(new RegExp(`^New content .* ${count} listeners?$`)).waitFor();
   await page.goto(at(`${path}/edit`));
   await logIn(page);
   await page.locator('.cm-secret').waitFor();
   await write(page, fresh);
   await press(page, 'Review and publish');
-  await dialog.getByText('30 listening clients will receive this change immediately').waitFor();
+  await dialog.getByText('Affects 30 of 30 clients').waitFor();
   await dialog.getByRole('radio', { name: 'Some clients first' }).check();
+  await dialog.getByText('Start rollout').waitFor();
   const first = await reached();
   await inspect(page);
   await press(dialog, 'Publish to these clients');
@@ -64,21 +65,21 @@ test('the review starts a rollout to a share, which is widened, proposed where t
 
   await press(page, 'Adjust');
   await press(dialog, '50%');
-  await dialog.getByText(/^1\d of 30 listeners will receive this content/).waitFor();
+  await dialog.getByText('50% of clients', { exact: true }).waitFor();
   await settled(page);
-  const half = await reached();
+  const half = first + await reached();
   await inspect(page);
   await press(dialog, 'Publish to these clients');
   await shows(half);
   await page.getByRole('tab', { name: 'Content' }).click();
-  await page.getByText('A rollout is active: 50% of clients').waitFor();
+  await page.getByText(`50% of clients receive different content. It currently reaches ${half} of 30 listeners.`).waitFor();
   await inspect(page);
   await page.getByRole('link', { name: 'View rollout' }).click();
 
   await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
   await page.reload();
   await press(page, 'Adjust');
-  await dialog.getByText('30 of 30 listeners will receive this content.').waitFor();
+  await dialog.getByText(`Affects ${30 - half} of 30 clients`).waitFor();
   await dialog.getByRole('button', { name: /^Submit for/ }).click();
   await page.getByRole('link', { name: 'Review', exact: true }).click();
   await page.getByText('100% of clients', { exact: true }).first().waitFor();
@@ -88,11 +89,52 @@ test('the review starts a rollout to a share, which is widened, proposed where t
   await shows(half);
 
   await press(page, 'Promote');
-  await dialog.getByText(`${30 - half} more listeners will receive it.`).waitFor();
+  await dialog.getByText(`Affects ${30 - half} of 30 clients`).waitFor();
   await dialog.locator('.cm-secret').first().waitFor();
   await inspect(page);
   await press(dialog, 'Promote');
   await page.getByText('No active rollouts').waitFor();
   assert.equal(await on.to.get('v1/cs/configs', { dataId: 'orders.yaml', group: 'DEFAULT_GROUP' }), fresh);
+  await page.goto(at('/changes?name=orders.yaml'));
+  await page.getByText('nacos promoted a rollout of orders.yaml', { exact: true }).waitFor();
+  await done(page);
+});
+
+test('a canary for one client is approved by its diff from the main version, and is aborted without approval', { skip }, async () => {
+  await on.to.publish('orders.yaml', old, { type: 'yaml' });
+  await on.to.put('v3/admin/cs/draft/policy', { namespaceId: 'public' });
+  const page = await on.open({ allow: [/^401 GET .*ext\/me$/, /^400 POST .*(gray\/preview|publish\/dry-run)$/] });
+  const dialog = page.getByRole('dialog');
+  const showsThreeLines = (within) => Promise.all(['+3', '−3'].map((count) => within.getByText(count, { exact: true }).waitFor()));
+  await page.goto(at(`${path}/edit`));
+  await logIn(page);
+  await page.locator('.cm-secret').waitFor();
+  await write(page, 'pool: 40\npassword: hunter3\nhost: db2\n');
+  await press(page, 'Review and publish');
+  await dialog.getByRole('radio', { name: 'Some clients first' }).check();
+  await dialog.getByRole('checkbox', { name: 'Number' }).check();
+  await dialog.getByLabel('Number of clients').fill('31');
+  await dialog.locator('input[aria-invalid] + [role=alert]').getByText('count:31').waitFor();
+  await dialog.getByLabel('Number of clients').fill('1');
+  await dialog.getByText('Affects 1 of 30 clients').waitFor();
+  await press(dialog, 'Submit for approval');
+  await page.getByRole('button', { name: 'Withdraw' }).waitFor();
+  await page.getByText('Start rollout').waitFor();
+  await showsThreeLines(page);
+
+  await on.to.post('v1/auth/users', { username: 'bob', password });
+  await on.to.post('v1/auth/roles', { username: 'bob', role: 'dev' });
+  await on.to.post('v1/auth/permissions', { role: 'dev', resource: 'public:*:*', action: 'rw' });
+  const bob = api(on.server.local, JSON.parse(await api(on.server.local).post('v1/auth/users/login', { username: 'bob', password })).accessToken);
+  await bob.post('v3/admin/cs/draft/approve', { draftId: page.url().split('/').at(-1) });
+  await page.goto(at(`${path}?tab=gray`));
+  await page.getByText('It currently reaches 1 of 30 listeners.').waitFor();
+  await press(page, 'Roll back');
+  await dialog.getByText('No approval required').waitFor();
+  await press(dialog, 'Roll back');
+  await page.getByText('No active rollouts').waitFor();
+  await page.goto(at('/changes?name=orders.yaml'));
+  await page.getByText('nacos aborted a rollout of orders.yaml', { exact: true }).click();
+  await showsThreeLines(page);
   await done(page);
 });

@@ -129,9 +129,10 @@ test('before a gray copy is published the clients are listed that it reaches, an
     await dialog.getByRole('checkbox', { name: 'Specific clients' }).check();
     await dialog.getByLabel('Client addresses').fill('10.9.0.2, 10.9.0.3');
     const reached = dialog.getByRole('region', { name: 'Matching clients' });
-    await reached.getByText('1 of 2 listeners will receive this content.').waitFor();
-    assert.deepEqual((await reached.getByRole('listitem').allTextContents()).map((one) => one.split(' ')[0]), ['10.9.0.2']);
     await write(page, 'a: 2\n');
+    await dialog.getByText('Affects 1 of 2 clients').waitFor();
+    await reached.getByText('10.9.0.2').waitFor();
+    assert.deepEqual((await reached.getByRole('listitem').allTextContents()).map((one) => one.split(' ')[0]), ['10.9.0.2']);
     await dialog.getByRole('button', { name: 'Publish to these clients' }).click();
     await page.getByText('Rollout started.').waitFor();
     assert.match(await polls['10.9.0.2'], /^spread\.yaml%02DEFAULT_GROUP%01/);

@@ -43,9 +43,16 @@ test('a rise is held, widened and ended from the list, in Chinese on a phone', {
   await page.getByText('已暂停在 5%').waitFor();
   await inspect(page);
   await act(page, '调整');
-  await page.getByText('version=2: 10%').waitFor();
+  await page.getByRole('main').getByText('version=2: 10%').waitFor();
   await act(page, '回滚');
-  await act(page, '结束');
+  const dialog = page.getByRole('dialog');
+  await press(page, '结束');
+  await dialog.getByText('已回滚版本的 1 个实例将收到 33.3').waitFor();
+  await dialog.getByText('version=2: 0% → 33.3%').waitFor();
+  assert.ok(await dialog.getByRole('button', { name: '结束', exact: true }).isDisabled());
+  await inspect(page);
+  await dialog.getByRole('checkbox', { name: '仍然向已回滚的版本发送流量' }).check();
+  await press(dialog, '结束');
   await page.getByText('没有进行中的灰度发布').waitFor();
   await inspect(page);
   assert.equal(await weights(), '10.0.1.1 1, 10.0.1.2 1, 10.0.2.1 1');

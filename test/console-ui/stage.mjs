@@ -34,7 +34,7 @@ export function stage({ settings, local = false, fill = (server) => seed(server.
 
 /** Replaces the text of the editor. */
 export async function write(page, text) {
-  await page.locator('.cm-content').click();
+  await page.locator('.cm-content[contenteditable=true]').click();
   await page.keyboard.press('ControlOrMeta+a');
   await page.keyboard.insertText(text);
 }

@@ -132,7 +132,7 @@ test('3: a new version gets 10 %, all and nothing, on one page', { skip }, async
   await find(page, 'orders');
   await page.getByRole('tab', { name: 'Traffic' }).click();
   await press(page, 'Start a rollout');
-  await dialog.getByText('version=2: 10%').waitFor();
+  await dialog.getByText(/^version=2: .* → 10%$/).waitFor();
   await inspect(page);
   await finish(dialog, 'Start');
   await sees(on.web, 'orders', [2, 9, 9]);
@@ -154,7 +154,7 @@ test('4: a new value goes to 10 % first and then to all, on one page', { skip },
   await press(page, 'Start a rollout');
   await dialog.locator('.cm-content').waitFor();
   await write(page, 'pool: 50\n');
-  await dialog.getByText('1 of 10 listeners will receive this content').waitFor();
+  await dialog.getByText('Affects 1 of 10 clients').waitFor();
   await finish(dialog, 'Submit for approval');
   await page.getByText('A change request from nacos is waiting for approval.').waitFor();
   await inspect(page);

@@ -24,8 +24,10 @@ const levels: Record<Version['kind'], Level> = { create: 'ok', publish: 'info', 
 
 export function KindBadge({ version }: { version: Pick<Version, 'kind'> & Partial<Version> }) {
   const t = useT();
-  const step = version.promoted ? t.history.promoted : version.kind === 'gray' && version.previousMd5 !== '' && t.history.rolloutChanged;
-  return <Badge level={levels[version.kind] ?? 'unknown'}>{step || (t.history.kinds[version.kind] ?? version.kind)}</Badge>;
+  // Without previousMd5, as in the marks of a chart, the step of a rollout is unknown.
+  const { kind, previousMd5, promoted } = version;
+  const step = previousMd5 === undefined ? undefined : kind === 'gray' ? (previousMd5 ? 'changed' : 'started') : kind === 'gray_remove' && (promoted ? 'promoted' : 'aborted');
+  return <Badge level={levels[version.kind] ?? 'unknown'}>{step ? t.history.steps[step] : (t.history.kinds[version.kind] ?? version.kind)}</Badge>;
 }
 
 function Entry({ version, on, onChoose }: { version: Version; on: boolean; onChoose: () => void }) {
