@@ -135,7 +135,7 @@ export const configs: Pick<Dictionary, Part> = {
     by: '删除人',
     restore: '恢复',
     done: (name) => `${name} 已恢复。`,
-    collision: '未写入任何内容：已存在同名配置。请先比较两者，再决定是否替换。',
+    collision: '已存在同名配置。请先比较两者，再决定是否替换。',
     openNew: '打开现有配置',
     replace: '替换现有配置',
   },
