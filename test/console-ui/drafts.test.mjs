@@ -62,7 +62,7 @@ test('the editor submits a draft, and another user approves it in Chinese on a p
   await phone.getByText('被隐藏的敏感值也有变化').waitFor();
   await phone.getByText('••••••••').waitFor();
   await press(phone, '显示密码类的值');
-  await phone.getByText('___MASKED_NEW___').waitFor();
+  await phone.getByText('___MASKED___(new)').waitFor();
   await inspect(phone);
   await press(phone, '批准并发布');
   await press(phone.getByRole('dialog'), '批准并发布');

@@ -56,7 +56,7 @@ test('a key is found by its address, in Chinese on a phone', { skip }, async () 
   await inspect(page);
   await page.getByLabel('所选配置项的新值').fill('x');
   await page.keyboard.press('Enter');
-  await page.getByText('灰度发布 beta 不会得到此变更').waitFor();
+  await page.getByText('正在进行的灰度中的客户端不会收到本次变更').waitFor();
   await inspect(page);
   await done(page);
 });

@@ -52,7 +52,7 @@ export const changes = {
       selected: 'Selected for undo',
       later: 'Later changes to the same resource',
       laterKept: 'Later changes to other lines are kept.',
-      conflict: (name: string, line: string) => `This change cannot be undone by itself, because a later change to ${name} conflicts with it at line ${line}.`,
+      conflict: (name: string, line: string) => `The undo conflicts with a later change to ${name}, at line ${line}.`,
       sides: { current: 'Current lines', restored: 'Lines that the undo would restore' },
       noLines: 'No lines',
       openEditor: 'Open editor',

@@ -162,7 +162,7 @@ export const configs = {
     start: 'Start a rollout',
     startText: 'Only the clients that you select receive this content.',
     rule: 'Select clients by',
-    byAddress: 'Percentage, label, zone or address',
+    byAddress: 'Percentage, number, label or address',
     byTag: 'Tag',
     addresses: 'Client addresses',
     listening: 'Current listeners',

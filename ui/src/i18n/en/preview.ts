@@ -49,7 +49,7 @@ export const preview = {
       rollout_no_clients: ({ total }) => `The rollout reaches none of the current listeners (${total}). Select clients by number or by address instead.`,
       listeners_lose_config: ({ count }) => `${s(Number(count), 'client', 'clients')} will lose this config.`,
       undoes_rollback: () => 'This restores content that an earlier rollback removed. To go further back, choose an earlier version.',
-      rolled_back_gets_traffic: ({ instances, share }) => `${s(Number(instances), 'instance', 'instances')} of the rolled-back version would get ${Number(share) ? `${share}% of the traffic` : 'traffic after recovering'}.`,
+      rolled_back_gets_traffic: ({ instances, share }) => `${s(Number(instances), 'instance', 'instances')} of the rolled-back version would get ${share !== '0' ? `${share}% of the traffic` : 'traffic after recovering'}.`,
       cluster_affinity: ({ clusters }) => `The percentage does not hold for callers that stay in their own cluster (${clusters}). Run both versions in every cluster.`,
       caller_cache: ({ seconds, apps }) => `Callers${apps ? ` (${apps})` : ''} may use Spring Cloud LoadBalancer, whose cache keeps calling a removed instance for up to ${seconds} seconds.`,
       rollout_excludes_instances: ({ count }) => `The rollout withholds all traffic from ${s(Number(count), 'instance', 'instances')} that could serve. Stop old versions. For a new version, start another rollout or end this one.`,

@@ -47,7 +47,7 @@ export const preview: Pick<Dictionary, 'preview'> = {
       rollout_no_clients: ({ total }) => `当前 ${total} 个监听者都不在灰度范围内。请改为按数量或按地址选择客户端。`,
       listeners_lose_config: ({ count }) => `${count} 个客户端将失去此配置。`,
       undoes_rollback: () => '这会恢复此前已被回滚的内容。如需继续回退，请选择更早的版本。',
-      rolled_back_gets_traffic: ({ instances, share }) => `已回滚版本的 ${instances} 个实例将${Number(share) ? `收到 ${share}% 的流量` : '在恢复健康后收到流量'}。`,
+      rolled_back_gets_traffic: ({ instances, share }) => `已回滚版本的 ${instances} 个实例将${share !== '0' ? `收到 ${share}% 的流量` : '在恢复健康后收到流量'}。`,
       cluster_affinity: ({ clusters }) => `对于只调用本集群实例的调用方（${clusters}），该比例不成立。请在每个集群中同时运行两个版本。`,
       caller_cache: ({ seconds, apps }) => `调用方${apps ? `（${apps}）` : ''}可能使用 Spring Cloud LoadBalancer，其缓存会在最长 ${seconds} 秒内继续调用已摘除的实例。`,
       rollout_excludes_instances: ({ count }) => `灰度发布使 ${count} 个可用实例收不到任何流量。旧版本请下线；新版本请另行开始灰度，或结束当前灰度。`,

@@ -46,10 +46,10 @@ const metadataDiffers = (a: Written, b: Written) => a.type !== b.type || a.app !
 function Scope({ some, onChange }: { some: boolean; onChange: (some: boolean) => void }) {
   const t = useT();
   return (
-    <fieldset className="grid grid-cols-2 gap-2">
+    <fieldset className="flex flex-wrap gap-2">
       <legend className="mb-1.5 text-xs font-medium text-fg-2">{t.rollouts.publishTo}</legend>
       {[false, true].map((value) => (
-        <label key={String(value)} className="flex min-h-9 items-center gap-2 rounded-md border border-line px-2.5 font-medium has-checked:border-accent has-checked:bg-accent-soft">
+        <label key={String(value)} className="flex min-h-9 flex-auto items-center gap-2 rounded-md border border-line px-2.5 font-medium has-checked:border-accent has-checked:bg-accent-soft">
           <input type="radio" name="scope" className="size-4 shrink-0 accent-accent" checked={some === value} onChange={() => onChange(value)} />
           {value ? t.rollouts.some : t.rollouts.all}
         </label>

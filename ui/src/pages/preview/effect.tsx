@@ -43,7 +43,8 @@ function TrafficBars({ effect }: { effect: Effect }) {
 
 function Attributes({ effect }: { effect: Effect }) {
   const t = useT();
-  if (!effect.attributes?.length) return null;
+  // The end of a rollout removes all of its settings, which tells the user nothing.
+  if (!effect.attributes?.length || effect.action === 'rollout-end') return null;
   return (
     <dl className="grid grid-cols-[fit-content(40%)_minmax(0,1fr)] gap-x-4 gap-y-1 wrap-anywhere">
       {effect.attributes.map((one) => {

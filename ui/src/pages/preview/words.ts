@@ -1,11 +1,15 @@
 import type { AttributeChange, Effect, Warning } from '../../api/preview';
 import type { Dictionary } from '../../i18n/dictionary';
+import { number } from '../../lib/time';
 import { audienceText } from '../config/audience';
 
 const lookUp = <T>(table: Record<string, T>, key: string) => (Object.hasOwn(table, key) ? table[key] : undefined);
 
 /** A warning in the user's language, or the server's message if its key is unknown. */
-export const warningText = (t: Dictionary, { key, message, params = {} }: Warning) => lookUp(t.preview.warnings, key)?.(params) ?? message;
+export function warningText(t: Dictionary, { key, message, params = {} }: Warning): string {
+  const rounded = params.share ? { ...params, share: number(Number(params.share), 1) } : params; // as in the traffic bars
+  return lookUp(t.preview.warnings, key)?.(rounded) ?? message;
+}
 
 export const kindName = (t: Dictionary, kind: string) => lookUp(t.preview.kinds, kind) ?? kind;
 
