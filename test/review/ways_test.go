@@ -37,8 +37,6 @@ func ways() []string {
 		"POST /v1/cs/configs?content=new&" + v1,
 		"POST /v1/cs/configs?content=new&tag=u&" + v1,
 		"DELETE /v1/cs/configs?" + v1,
-		"DELETE /v1/cs/configs?tag=t&" + v1,
-		"DELETE /v1/cs/configs?beta=true&" + v1,
 		"DELETE /v1/cs/configs?delType=ids&ids=999999,{row}",
 		"POST /v1/cs/configs?clone=true&tenant=prod&policy=OVERWRITE CLONE",
 		"POST /v1/cs/configs?import=true&namespace=prod&policy=OVERWRITE ZIP",
@@ -47,16 +45,13 @@ func ways() []string {
 		"POST /v3/admin/cs/config?content=new&desc=d&" + v3,
 		"DELETE /v3/admin/cs/config?" + v3,
 		"DELETE /v3/admin/cs/config/batch?namespaceId=prod&ids={row}",
-		"DELETE /v3/admin/cs/config/beta?" + v3,
 		"POST /v3/admin/cs/config/gray?content=new&grayName=eu&grayRuleExp=zone=eu&grayVersion=1.0.0&" + v3,
-		"DELETE /v3/admin/cs/config/gray?grayName=tag_t&" + v3,
 		"PUT /v3/admin/cs/config/metadata?desc=new&" + v3,
 		"POST /v3/admin/cs/config/clone?namespaceId=prod&policy=OVERWRITE CLONE",
 		"POST /v3/admin/cs/config/import?namespaceId=prod&policy=OVERWRITE ZIP",
 		"POST /v3/console/cs/config?content=new&" + v3,
 		"DELETE /v3/console/cs/config?" + v3,
 		"DELETE /v3/console/cs/config/batchDelete?namespaceId=prod&ids={row}",
-		"DELETE /v3/console/cs/config/beta?" + v3,
 		"POST /v3/console/cs/config/clone?targetNamespaceId=prod&policy=OVERWRITE CLONE",
 		"POST /v3/console/cs/config/import?namespaceId=prod&policy=OVERWRITE ZIP",
 		"POST " + ext + "/config/import?namespaceId=prod&policy=OVERWRITE ZIP",
@@ -66,7 +61,6 @@ func ways() []string {
 		"POST " + ext + "/config/restore?nid=NID&expect=any&" + v3,
 		"POST " + ext + "/config/gray/promote?name=tag_t&expect=any&" + v3,
 		"POST " + ext + "/config/gray/widen?betaIps=share:50&" + v3,
-		"DELETE " + ext + "/config/gray?name=tag_t&" + v3,
 		"POST " + ext + "/config/apply?namespaceId=prod&content=" + url.QueryEscape(`[{"groupName":"G","dataId":"a","expect":"MD5","content":"new"}]`),
 		"POST " + ext + "/bulk/:id/apply?action=config.delete&namespaceId=prod",
 		"POST " + ext + "/bulk/:id/apply?action=config.label&namespaceId=prod&addTags=x",
@@ -86,6 +80,18 @@ func ways() []string {
 	}
 }
 
+// aborts has a request for each way to abort a rollout, which requires no approval.
+func aborts() []string {
+	return []string{
+		"DELETE /v1/cs/configs?tag=t&" + v1,
+		"DELETE /v1/cs/configs?beta=true&" + v1,
+		"DELETE /v3/admin/cs/config/beta?" + v3,
+		"DELETE /v3/admin/cs/config/gray?grayName=tag_t&" + v3,
+		"DELETE /v3/console/cs/config/beta?" + v3,
+		"DELETE " + ext + "/config/gray?name=tag_t&" + v3,
+	}
+}
+
 const intention = "/v3/admin/governance/intention?namespaceId=prod&serviceName=web"
 
 // prepare resets the configs of prod, and completes a request.
@@ -100,7 +106,7 @@ func prepare(c caller, way string) string {
 	c.want("PUT "+intention+"&mode=enforce&default=deny&allow=app:x&dubbo=web", "^200")
 	c.call("DELETE " + rule)
 	c.want("POST "+rule+"&content=[]", "^200")
-	if strings.Contains(way, "/widen") {
+	if strings.Contains(way, "/widen") || strings.Contains(way, "beta=true") || strings.Contains(way, "/beta?") {
 		c.want("POST "+ext+"/config/publish?content=some&expect=any&betaIps=share:10&"+v3, "^200")
 	}
 	if strings.Contains(way, "/keys/copy") {
@@ -128,22 +134,28 @@ func state(c caller) string {
 	return strings.Join(regexp.MustCompile(`"(content|md5|type|desc|tags|name|rule|expr|addresses)":("[^"]+"|\[[^]]+)`).FindAllString(all, -1), " ")
 }
 
-// Each way is refused. Where it can be proposed, the approved draft does what the write would have done.
+// Each way except an abort is rejected. Where it can be proposed, the approved draft does what the write would have done.
 func TestNoWayAround(t *testing.T) {
 	t.Parallel()
 	admin, bob := team(t, server.Start(t, server.Options{}))
 	routes := read(t, "cmd/node/testdata/routes.txt")
 	admin.want("POST /v1/cs/configs?group=G&dataId=a&content=copy", "^200")
 	proposed := map[string]bool{}
-	for _, way := range ways() {
+	for _, way := range slices.Concat(ways(), aborts()) {
 		request := prepare(admin, way)
 		before := state(admin)
 		admin.want("PUT "+policy, "^200")
-		admin.want(request, refused)
+		abort := slices.Contains(aborts(), way)
+		if abort {
+			admin.want(request, "^200")
+			admin.want("GET /v1/cs/configs?"+v1, "^200 old$")
+		} else {
+			admin.want(request, refused)
+		}
 		route, _, _ := strings.Cut(way, "?")
 		method, path, _ := strings.Cut(route, " ")
-		if now := state(admin); now != before {
-			t.Errorf("%s was refused, but left %s", way, now)
+		if now := state(admin); (now != before) != abort {
+			t.Errorf("%s left %s", way, now)
 		}
 		if regexp.MustCompile(`(?m)^` + path + `/propose +` + method).MatchString(routes) {
 			proposed[route] = true
@@ -197,7 +209,7 @@ func TestWaysAreComplete(t *testing.T) {
 	harmless := regexp.MustCompile(`/(propose|dry-run|preview|repush)$|/draft/`)
 	for _, row := range regexp.MustCompile(`(?m)^(\S+) +(\S+) .*: write config`).FindAllStringSubmatch(read(t, "cmd/node/testdata/routes.txt"), -1) {
 		tried := regexp.MustCompile("^" + regexp.QuoteMeta(row[2]+" "+row[1]) + "[?&]")
-		if !harmless.MatchString(row[1]) && !slices.ContainsFunc(ways(), tried.MatchString) {
+		if !harmless.MatchString(row[1]) && !slices.ContainsFunc(slices.Concat(ways(), aborts()), tried.MatchString) {
 			t.Errorf("%s %s writes configs: add it to ways", row[2], row[1])
 		}
 	}

@@ -1,0 +1,152 @@
+package node
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/review"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+const previewedConfig = "?namespaceId=shop&groupName=G&dataId=a&expect=any"
+
+func publishing(content string, more ...string) request {
+	return withForm("POST /v3/console/ext/config/publish"+previewedConfig, append(more, "content", content)...)
+}
+
+// summarize describes a preview in one line.
+func summarize(p *service.Preview) string {
+	return st.Join(p.Effects, func(e service.Effect) string {
+		return strings.TrimSpace(fmt.Sprintf("%s %q to %q %s", e.Action, contentOf(e.Before), contentOf(e.After),
+			st.Join(e.Warnings, func(w service.Warning) string { return w.Key })))
+	})
+}
+
+func (f *floor) preview(user string, r request) *service.Preview {
+	f.t.Helper()
+	var p service.Preview
+	f.done(user, r.dryRun(), &p)
+	return &p
+}
+
+func TestPreviewNamesEachRolloutStep(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	const ext = " /v3/console/ext/config"
+	for _, step := range []struct {
+		request request
+		want    string
+	}{
+		{publishing("1"), `create "" to "1"`},
+		{publishing("1"), ``},
+		{publishing("1", "desc", "new"), `metadata "1" to "1"`},
+		{publishing("2", "betaIps", "share:10"), `rollout-start "1" to "2"`},
+		{request{line: "POST" + ext + "/gray/widen" + previewedConfig + "&betaIps=share:50"}, `rollout-update "1" to "2"`},
+		{publishing("3", "betaIps", "share:50"), `rollout-update "2" to "3"`},
+		{request{line: "POST" + ext + "/gray/promote" + previewedConfig + "&name=beta"}, `rollout-promote "1" to "3"`},
+		{publishing("4", "betaIps", "share:10"), `rollout-start "3" to "4"`},
+		{publishing("5"), `update "3" to "5" rollout_excluded`},
+		{request{line: "DELETE" + ext + "/gray" + previewedConfig + "&name=beta"}, `rollout-abort "4" to "5"`},
+		{request{line: "DELETE" + ext + previewedConfig}, `delete "5" to ""`},
+	} {
+		if p := f.preview("ann", step.request); summarize(p) != step.want || p.Namespace != "shop" {
+			t.Errorf("%s %s: got %s in %s, want %s", step.request.line, step.request.body, summarize(p), p.Namespace, step.want)
+		}
+		f.done("ann", step.request, nil)
+	}
+}
+
+func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	f.run(f.drafts.Run)
+	f.place("shop", "a", "stable")
+	f.do("PUT /v3/admin/cs/draft/policy?namespaceId=shop")
+	start := publishing("canary", "betaIps", "share:10")
+	if !f.preview("ann", start).RequiresApproval {
+		t.Error("the preview of a new rollout does not require approval")
+	}
+	var d review.View
+	f.done("ann", start.proposed(), &d)
+	check := func(when string) {
+		t.Helper()
+		f.done("bob", request{line: "GET /v3/admin/cs/draft?draftId=" + d.ID}, &d)
+		if got, want := summarize(d.Preview), `rollout-start "stable" to "canary"`; got != want || d.Changes[0].Stable != nil {
+			t.Errorf("%s: got %s and the stable version %v, want %s", when, got, d.Changes[0].Stable, want)
+		}
+	}
+	check("before the approval")
+	f.done("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
+	f.place("shop", "a", "later")
+	check("after a later change")
+
+	abort := request{line: "DELETE /v3/console/ext/config/gray" + previewedConfig + "&name=beta"}
+	if f.preview("ann", abort).RequiresApproval {
+		t.Error("the preview of an abort requires approval")
+	}
+	f.done("ann", abort, nil)
+
+	// Without a stable version, an abort would take the config away from its clients.
+	k := st.Config("shop", "b")
+	st.Must(t, f.config.Publish(config.Approved(t.Context()), config.Publish{Key: k, Content: "only", BetaIPs: "127.0.0.9"}))
+	abort.line = strings.Replace(abort.line, "dataId=a", "dataId=b", 1)
+	if !f.preview("ann", abort).RequiresApproval {
+		t.Error("the preview of removing the only version does not require approval")
+	}
+	f.refused("ann", abort, "require approval")
+}
+
+func TestPreviewHidesWhatTheCallerMayNotRead(t *testing.T) {
+	t.Parallel()
+	set := floorSettings(t.TempDir())
+	set.Console.Mask = true
+	f := openFloor(t, set)
+	f.place("shop", "a", "password: oldHunter\ntoken: sameToken\n")
+	f.member("carl", "shop")
+	f.member("dora", "hall")
+	f.enroll(t, "writer", "")
+	st.Must(t, f.auth.AddRole(t.Context(), "writers", "writer"))
+	st.Must(t, f.auth.AddPermission(t.Context(), "writers", "shop:*:*", "w"))
+	f.login(t, "writer", "writer")
+	change := publishing("password: newHunter\ntoken: sameToken\n", "masked", "true")
+
+	e := f.preview("carl", change).Effects[0]
+	if *e.Before != "password: ___MASKED___\ntoken: ___MASKED___\n" || *e.After != "password: ___MASKED___(new)\ntoken: ___MASKED___\n" || !e.SecretsDiffer {
+		t.Errorf("masked preview: %q to %q, secrets differ: %v", *e.Before, *e.After, e.SecretsDiffer)
+	}
+	if status, body := f.try("carl", publishing(*e.After)); status == 200 {
+		t.Errorf("the content of a masked preview was published: %s", body)
+	}
+	if e = f.preview("writer", change).Effects[0]; e.Before != nil || e.After != nil || !e.Truncated {
+		b, _ := json.Marshal(e)
+		t.Errorf("a user who cannot read the config got %s", b)
+	}
+	if status, body := f.try("dora", change.dryRun()); status != 403 {
+		t.Errorf("a user of another namespace got %d %s", status, body)
+	}
+}
+
+func TestDryRunsAndApprovalsFailClosed(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	dry, _ := service.WithDryRun(t.Context())
+	if err := f.spaces.Create(dry, "new", "new", nil); !service.Is(err, service.Unsupported) {
+		t.Errorf("creating a namespace in a dry run: %v", err)
+	}
+	if err := f.config.Publish(dry, config.Publish{Key: st.Config("shop", "a"), Content: "x"}); err == nil || f.config.MD5(st.Config("shop", "a"), "") != "" {
+		t.Errorf("publishing in a dry run that records no configs: %v", err)
+	}
+	if _, err := config.GatedWriter(f.config)(t.Context(), persistence.RemoveTenant{ID: "shop"}); err == nil {
+		t.Error("the approval gate passed an operation that it does not know")
+	}
+	for _, r := range f.api.Routes() {
+		if r.Proposes && r.Action == "" {
+			t.Errorf("%s %s can be submitted as a change request, but has no preview", r.Method, r.Path)
+		}
+	}
+}
