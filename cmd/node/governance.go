@@ -43,7 +43,8 @@ func newGovernance(ctx context.Context, names *namingPart, configs *configPart) 
 	o := usage.Options{Queries: n.queries, Naming: n.namingIfOn(), Peers: n.others, File: filepath.Join(n.set.Data.Dir, usageFile), Log: n.log}
 	o.Config, _ = n.configIfOn()
 	n.usage = usage.New(o)
-	n.config.CheckContent(n.rules.Check)
+	n.config.CheckContent(n.rules.CheckBlocking)
+	n.drafts.WarnAboutContent(n.rules.Warnings)
 	n.cards, err = card.New(ctx, card.Options{
 		DB: n.db, Write: n.writer(n.db), Current: n.confirm(n.db), Records: &n.records, Naming: n.naming, Usage: n.usage, Log: n.log,
 	})

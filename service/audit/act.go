@@ -13,6 +13,7 @@ type Act struct {
 	Job           string // such as "plan"
 	Note          string // what its author said it is for
 	Stranger      bool   // it has come without a login, which the routes of management demand
+	TimedStep     bool   // it is a scheduled step of a rollout, which receivers are not notified of
 	NoUndo        bool   // its changes cannot be undone from the change history
 	// ID is the same for all its changes. Of several to one subject only the sum is kept.
 	ID string

@@ -48,7 +48,7 @@ func Warnings(kind, name, text string) []Fault {
 		bare := textfile.BlankJSONComments(text)
 		for i := range len(text) {
 			if bare[i] != text[i] {
-				return []Fault{{lineAt(text, i), "standard JSON has no comments; Spring Cloud Alibaba accepts them, but other clients may not"}}
+				return []Fault{{lineAt(text, i), "standard JSON has no comments, so some clients cannot read this config"}}
 			}
 		}
 	case "toml":

@@ -55,6 +55,12 @@ func (s *Service) Preview(ctx context.Context, who Actor, action, namespace stri
 	return p, nil
 }
 
+// WarnAboutContent sets the function that adds warnings about new content to previews. Call it
+// before the node serves requests.
+func (s *Service) WarnAboutContent(warnings func(k config.Key, content string) []service.Warning) {
+	s.contentWarnings = warnings
+}
+
 // previewOf describes the changes of a change request. An open request is compared with what clients
 // receive now. Any other request is compared with the content at its submission.
 func (s *Service) previewOf(ctx context.Context, who Actor, d *Draft, changes []Change) (*service.Preview, error) {
@@ -252,8 +258,13 @@ func (s *Service) describe(who Actor, action, namespace string, all []*configCha
 		for _, e := range c.effects(action) {
 			if c.omitted || !who.Viewer.Allows(config.Resource(c.key), auth.Read) {
 				e.Before, e.After, e.Attributes, e.Truncated = nil, nil, nil, true
-			} else {
-				who.maskEffect(c.key, &e, secrets)
+				p.Effects = append(p.Effects, e)
+				continue
+			}
+			// A warning can quote the content, so it is computed only if the content has no masked secrets.
+			after := text(e.After)
+			if who.maskEffect(c.key, &e, secrets); s.contentWarnings != nil && after != "" && after == *e.After {
+				e.Warnings = append(e.Warnings, s.contentWarnings(c.key, after)...)
 			}
 			p.Effects = append(p.Effects, e)
 		}

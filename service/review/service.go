@@ -50,6 +50,8 @@ type Service struct {
 	drafts   *doctable.Table[Draft]
 	contents contents
 	wake     service.Signal // for Run
+
+	contentWarnings func(config.Key, string) []service.Warning // may be nil
 }
 
 // New reads the drafts. Run has to be called.

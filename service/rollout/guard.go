@@ -126,5 +126,5 @@ func (w *watch) next(k naming.Key, d doctable.Record[Split], alarms func() []Ala
 		next.Share, next.Rise = x.Rise.Target, nil
 		next.Baseline = next.baselineWith(w.o.Naming.View(k), false)
 	}
-	return &next, &audit.Act{User: d.Author, Job: "split", ID: fmt.Sprint("split ", k, since)}
+	return &next, &audit.Act{User: d.Author, Job: "split", ID: fmt.Sprint("split ", k, since), TimedStep: true}
 }

@@ -138,7 +138,7 @@ func (s *Service) steer(ctx context.Context, k naming.Key, p *Plan, step int, by
 	for i, t := range p.Targets {
 		at[i] = t.at()
 	}
-	ctx = audit.With(ctx, &audit.Act{User: by, Job: "plan " + strconv.FormatInt(p.ID, 10), ID: fmt.Sprint("plan ", p.Started, step == 0), NoUndo: true})
+	ctx = audit.With(ctx, &audit.Act{User: by, Job: "plan " + strconv.FormatInt(p.ID, 10), ID: fmt.Sprint("plan ", p.Started, step == 0), NoUndo: true, TimedStep: true})
 	err := s.o.Naming.Steer(ctx, k, at, by, func(i int, o *naming.Overlay) bool {
 		t := &p.Targets[i]
 		next := t.setting(step, p.Steps)

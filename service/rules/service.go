@@ -212,9 +212,29 @@ func (s *Service) Publish(ctx context.Context, c Change, by config.Author) (*con
 	return s.configs.PublishExpecting(ctx, config.Publish{Key: c.Key, Content: d.Content, NewType: d.kind.Format, By: by}, d.MD5)
 }
 
-// Check returns the problems of a config that holds rules, for config.Service.CheckContent. It keeps
-// the faults of the config's format, but replaces those of Sentinel's JSON with more specific ones.
-func (s *Service) Check(k config.Key, content string, found []keypaths.Fault) (faults []keypaths.Fault) {
+// Check returns the problems of a config that holds rules. It keeps the faults of the config's
+// format, but replaces those of Sentinel's JSON with more specific ones.
+func (s *Service) Check(k config.Key, content string, found []keypaths.Fault) []keypaths.Fault {
+	return s.checkExcept(k, content, found, func(*Kind, Problem) bool { return false })
+}
+
+// CheckBlocking is like Check, but omits the problems that only Spring Cloud Alibaba has. Sentinel's
+// own data source reads such rules correctly, so they can be published. It is a config.Checker.
+func (s *Service) CheckBlocking(k config.Key, content string, found []keypaths.Fault) []keypaths.Fault {
+	return s.checkExcept(k, content, found, func(kind *Kind, p Problem) bool {
+		return kind.Format == formatJSON && (p.Key == "strictJSON" || p.Key == "null")
+	})
+}
+
+// Warnings returns the problems of a config that holds rules, for the preview of a write.
+func (s *Service) Warnings(k config.Key, content string) (all []service.Warning) {
+	for _, f := range s.Check(k, content, nil) {
+		all = append(all, service.Warning{Key: "rule_problem", Message: f.Cause, Params: map[string]string{"problem": f.Cause}})
+	}
+	return all
+}
+
+func (s *Service) checkExcept(k config.Key, content string, found []keypaths.Fault, ignore func(*Kind, Problem) bool) (faults []keypaths.Fault) {
 	r := Rule{Content: content, kind: cmp.Or(s.catalog().byName(k.DataID), s.catalog().byContent(content))}
 	if r.kind == nil || len(content) > MaxBytes || len(found) > 0 && r.kind.Format != formatJSON {
 		return found
@@ -230,6 +250,7 @@ func (s *Service) Check(k config.Key, content string, found []keypaths.Fault) (f
 	if r.parse(r.kind.target(k.DataID)); r.Unreadable != "" && r.kind.Path == "" { // else the rest of the config may be why
 		return []keypaths.Fault{{Cause: "invalid rules: " + r.Unreadable}}
 	}
+	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return ignore(r.kind, p) })
 	for _, p := range r.Problems[:min(len(r.Problems), 3)] {
 		faults = append(faults, keypaths.Fault{Line: r.kind.line(content, p.Path), Cause: "invalid rules: " + strings.TrimSpace(p.Path+" "+p.Message)})
 	}

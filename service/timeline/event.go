@@ -95,8 +95,9 @@ type Event struct {
 	Configs  []config.Made `json:"configs,omitempty"` // of a change set
 	Count    int           `json:"count,omitempty"`   // of these, which a list shortens
 
-	Undoable bool `json:"undoable"`
-	Promoted bool `json:"promoted,omitempty"` // it removed a config rollout whose content had become the main version
+	Undoable  bool `json:"undoable"`
+	Promoted  bool `json:"promoted,omitempty"`  // it removed a config rollout whose content had become the main version
+	TimedStep bool `json:"timedStep,omitempty"` // a scheduled step of a rollout or plan
 
 	// RoleNamespaces are the namespaces that a role had access to when its members changed.
 	// They decide which owners see the event, and are never returned to callers.

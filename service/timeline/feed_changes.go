@@ -20,7 +20,7 @@ const timeRounding = 1000
 // changeKind returns the one of alarm.ChangeKinds that an event belongs to, or "" if the event is never
 // reported. That applies to logins, to calls that store nothing, and to the timed steps of a rollout.
 func changeKind(e *Event) string {
-	if e.Action == called || e.Job == "split" || strings.HasPrefix(e.Job, "plan ") {
+	if e.Action == called || e.TimedStep {
 		return ""
 	}
 	switch e.Subject.Kind {

@@ -25,6 +25,7 @@ type origin struct {
 	Call    string `json:"call,omitempty"`
 	Note    string `json:"note,omitempty"`
 	NoUndo  bool   `json:"noUndo,omitempty"`
+	Timed   bool   `json:"timed,omitempty"`
 
 	Set *Event `json:"set,omitempty"` // the change set that the op completes
 }
@@ -32,13 +33,13 @@ type origin struct {
 func (s *Service) originOf(act *audit.Act) *origin {
 	return &origin{
 		At: time.Now().UnixMilli(), Node: s.o.Peers.Self(),
-		Act: act.ID, User: act.User, Address: act.Address, Job: act.Job, Call: act.Call, Note: act.Note, NoUndo: act.NoUndo,
+		Act: act.ID, User: act.User, Address: act.Address, Job: act.Job, Call: act.Call, Note: act.Note, NoUndo: act.NoUndo, Timed: act.TimedStep,
 	}
 }
 
 // attribute fills in who caused an event, where and when.
 func (o *origin) attribute(e *Event) {
-	e.At, e.Node, e.Act = o.At, o.Node, o.Act
+	e.At, e.Node, e.Act, e.TimedStep = o.At, o.Node, o.Act, o.Timed
 	e.User, e.Address, e.Job, e.Call, e.Note = cmp.Or(e.User, o.User), o.Address, o.Job, o.Call, o.Note
 	x := &e.Subject
 	*x = subject(x.Kind, strings.Clone(x.Namespace), strings.Clone(x.Group), strings.Clone(x.Name), strings.Clone(x.Part))
