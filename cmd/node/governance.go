@@ -81,7 +81,8 @@ func (n *governancePart) openSteering(ctx context.Context) (err error) {
 // serviceAlarms returns the alarms that say that a service is unwell.
 func (n *governancePart) serviceAlarms() (all []rollout.Alarm) {
 	for _, a := range n.alarms.List(false, "", auth.Viewer{}) {
-		if of := a.Subject; of.Kind == "service" && a.Condition != alarm.PlanHeld && a.Condition != alarm.RolloutStopped && a.Severity != alarm.Note {
+		aboutRollout := a.Condition == alarm.PlanHeld || a.Condition == alarm.RolloutStopped || a.Condition == alarm.RolloutWithholds
+		if of := a.Subject; of.Kind == "service" && !aboutRollout && a.Severity != alarm.Note {
 			all = append(all, rollout.Alarm{Key: naming.Key{Namespace: of.Namespace, Group: of.Group, Service: of.Name}, Condition: a.Condition, Fired: a.Fired})
 		}
 	}

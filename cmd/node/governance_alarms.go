@@ -56,7 +56,7 @@ func (n *governancePart) openAlarms(ctx context.Context) error {
 			"All nodes report the same values, so aggregate with max, not sum.", []string{"condition", "severity", "node"}, nil)})
 	n.naming.AllowDeleteIf(n.alarms.Monitors)
 	n.alarms.Watch(n.waiting)
-	n.alarms.Watch(n.stoppedRollouts)
+	n.alarms.Watch(n.rolloutProblems)
 	n.alarms.Watch(n.stuckChangeSets)
 	n.loops = append(n.loops, n.alarms.Run)
 	return nil
@@ -98,8 +98,13 @@ func (n *governancePart) waiting() (all []alarm.Finding) {
 	return all
 }
 
-// stoppedRollouts finds the service rollouts that their guards have paused or rolled back.
-func (n *governancePart) stoppedRollouts() (all []alarm.Finding) {
+// rolloutProblems finds the service rollouts that keep most instances idle, and the rollouts that their
+// guards have paused or rolled back.
+func (n *governancePart) rolloutProblems() (all []alarm.Finding) {
+	n.plans.Withholding(func(k naming.Key, serving, idle int) {
+		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+		all = append(all, alarm.Found(alarm.RolloutWithholds, of, "serving", strconv.Itoa(serving), "total", strconv.Itoa(serving+idle)))
+	})
 	for k, x := range n.plans.StoppedByGuard {
 		of := service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 		all = append(all, alarm.Found(alarm.RolloutStopped, of,

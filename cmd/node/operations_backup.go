@@ -56,7 +56,7 @@ func observeBackups(reg *prometheus.Registry, now func() backup.Schedule) {
 func (n *operationsPart) openTimeMachine() {
 	n.machine = timemachine.New(timemachine.Options{
 		Backups: n.backups, Config: n.config, Records: &n.records, Embedded: n.db, Rows: n.rows, WriteEmbedded: n.writer(n.db), WriteRows: n.writer(n.rows),
-		Current: n.current, Configs: n.set.Server.HasConfig(), Naming: n.set.Server.HasNaming(),
+		Rollouts: n.plans, Current: n.current, Configs: n.set.Server.HasConfig(), Naming: n.set.Server.HasNaming(),
 		RetentionDays: n.set.Config.RetentionDays, HistoryKeep: n.set.Config.HistoryVersions,
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/pharos-registry/pharos/persistence"
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/review"
 	st "github.com/pharos-registry/pharos/service/servicetest"
@@ -149,4 +150,37 @@ func TestDryRunsAndApprovalsFailClosed(t *testing.T) {
 			t.Errorf("%s %s can be submitted as a change request, but has no preview", r.Method, r.Path)
 		}
 	}
+}
+
+func TestPromotedRolloutThatKeepsInstancesIdleIsReported(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	register := func(host int) {
+		f.do(fmt.Sprintf("POST /v1/ns/instance?namespaceId=shop&serviceName=pay&ip=127.0.2.%d&port=80", host))
+	}
+	problems := func() string {
+		return st.Join(f.rolloutProblems(), func(x alarm.Finding) string { return x.Condition })
+	}
+	register(1)
+	register(2)
+	f.do("PUT /v3/admin/governance/split?namespaceId=shop&serviceName=pay&instances=127.0.2.2:80&share=100")
+	st.Equal(t, "with one standby instance", problems(), "")
+	register(3) // no label tells this release apart from the old one
+	st.Equal(t, "with two idle instances", problems(), alarm.RolloutWithholds)
+}
+
+func TestSentinelRuleWithCommentIsPublishedWithWarning(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	apply := func(content string) request {
+		steps, err := json.Marshal([]map[string]string{{"groupName": "SENTINEL_GROUP", "dataId": "pay-flow-rules", "expect": "any", "content": content}})
+		st.Must(t, err)
+		return withForm("POST /v3/console/ext/config/apply", "namespaceId", "shop", "content", string(steps))
+	}
+	commented := apply(`[/* checkout */ {"resource":"/pay","count":5}]`)
+	if w := f.preview("ann", commented).Effects[0].Warnings; len(w) != 1 || !strings.Contains(w[0].Message, "Spring Cloud Alibaba loads none") {
+		t.Errorf("warnings: %v", w)
+	}
+	f.done("ann", commented, nil)
+	f.refused("ann", apply(`[/* checkout */ {"resource":"/pay","count":-5}]`), "invalid rules")
 }

@@ -49,7 +49,9 @@ func configState(f *floor, name string) string {
 
 func TestUndoOfConfigChanges(t *testing.T) {
 	t.Parallel()
-	f := newFloor(t)
+	set := floorSettings(t.TempDir())
+	set.Console.Mask = true
+	f := openFloor(t, set)
 	const rollout = "publish a=1;b=1, start share:10 a=2;b=1, "
 	for name, c := range map[string]struct {
 		steps string

@@ -18,6 +18,7 @@ const (
 	ReceiverFailing     = "receiver_failing"
 	PlanHeld            = "plan_held"
 	RolloutStopped      = "rollout_stopped"
+	RolloutWithholds    = "rollout_withholds"
 	DraftWaiting        = "draft_waiting"
 )
 
@@ -214,6 +215,20 @@ var table = [...]Condition{
 		},
 		"The guard of a service rollout has paused it or rolled it back. The notification gives the reason and the percentage that the new version had. The alarm ends without a notification when a user sets a percentage, rolls back a paused rollout, or ends the rollout.",
 		"",
+	},
+	{
+		RolloutWithholds, Warn, 5 * time.Minute,
+		Words{"Rollout keeps instances idle", "灰度发布导致实例闲置"},
+		Words{
+			"The promoted rollout of {name} sends all traffic to {serving} of its {total} healthy instances",
+			"{name} 已全量的灰度发布把全部流量发往 {total} 个健康实例中的 {serving} 个",
+		},
+		Words{
+			"If the idle instances run an old version, stop them. If they run a new version, end the rollout with `pharos rollout end`.",
+			"如果闲置实例是旧版本，请停止它们；如果是新版本，请用 `pharos rollout end` 结束灰度发布。",
+		},
+		"A promoted service rollout withholds traffic from instances that could serve. A later release normally gets traffic, but not if no label tells it apart from the old version, or if Pharos 0.3.0 promoted the rollout.",
+		"More idle instances than serving ones.",
 	},
 	{
 		PlanHeld, Warn, time.Minute,

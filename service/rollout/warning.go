@@ -110,15 +110,33 @@ func (x *Split) warnings(v *naming.View) []service.Warning {
 	return present(x.exclusionWarning(v), x.clusterWarning(v))
 }
 
-// exclusionWarning reports instances that could serve but get no traffic, except the selected and
-// the rolled-back ones.
-func (x *Split) exclusionWarning(v *naming.View) *service.Warning {
-	count, intended := 0, matcher(x.Instances, x.Out)
+// countExcluded returns the number of instances that get traffic, and the number that could serve but
+// get none. The latter omits the selected and the rolled-back instances.
+func (x *Split) countExcluded(v *naming.View) (serving, excluded int) {
+	intended := matcher(x.Instances, x.Out)
 	for i, served := range v.Served().Instances {
-		if in := v.Instances[i]; serves(in) && !serves(served) && !intended(in) {
-			count++
+		if in := v.Instances[i]; serves(served) {
+			serving++
+		} else if serves(in) && !intended(in) {
+			excluded++
 		}
 	}
+	return serving, excluded
+}
+
+// Withholding calls report for each promoted rollout that keeps most instances of its service idle.
+func (s *Service) Withholding(report func(k naming.Key, serving, idle int)) {
+	for key, r := range s.splits.Records {
+		if x, k := r.Value, naming.KeyOf(key); x.finished() && x.Share == everything {
+			if serving, idle := x.countExcluded(s.o.Naming.View(k)); idle > serving {
+				report(k, serving, idle)
+			}
+		}
+	}
+}
+
+func (x *Split) exclusionWarning(v *naming.View) *service.Warning {
+	_, count := x.countExcluded(v)
 	if count == 0 {
 		return nil
 	}

@@ -130,8 +130,8 @@ func (s *Service) setOf(ctx context.Context, p *plan, by config.Author) (set *co
 	for _, st := range p.Steps {
 		if st.Key.Kind != kindConfig && st.Key.Kind != kindGray {
 			rest.Steps, says = append(rest.Steps, st), append(says, st.String())
-			if run := service.DryRunOf(ctx); run != nil {
-				run.Add(st.effect(p.Tenant))
+			if err := s.previewStep(ctx, p.Tenant, &st); err != nil {
+				return nil, nil, err
 			}
 			continue
 		}
@@ -156,19 +156,6 @@ func (st *step) String() string {
 		return "delete " + st.Key.String()
 	}
 	return "restore " + st.Key.String()
-}
-
-// effect describes a step that restores something other than a config. The View of the restore has
-// the details.
-func (st *step) effect(tenant string) service.Effect {
-	action := "update"
-	if st.From == "" {
-		action = "create"
-	} else if st.To == "" {
-		action = "delete"
-	}
-	k := &st.Key
-	return service.Effect{Subject: service.Subject{Kind: k.Kind, Namespace: service.NamespaceID(tenant), Group: k.Group, Name: k.Name}, Part: k.Part, Action: action}
 }
 
 func (st *step) overtaken() string { return st.Key.String() + ": modified by another request" }

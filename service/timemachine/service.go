@@ -19,6 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/rollout"
 )
 
 // Options are what a Service needs.
@@ -34,6 +35,7 @@ type Options struct {
 	Leads                    func() bool
 	Peers                    *peers.Nodes
 	Log                      *slog.Logger
+	Rollouts                 *rollout.Service // adds traffic percentages to previews; may be nil
 
 	Configs, Naming            bool // the modules that are on
 	RetentionDays, HistoryKeep int  // as in config.Options

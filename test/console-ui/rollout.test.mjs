@@ -134,7 +134,7 @@ test('a canary for one client is approved by its diff from the main version, and
   await press(dialog, 'Roll back');
   await page.getByText('No active rollouts').waitFor();
   await page.goto(at('/changes?name=orders.yaml'));
-  await page.getByText('nacos aborted a rollout of orders.yaml', { exact: true }).click();
+  await page.getByText('nacos rolled back a rollout of orders.yaml', { exact: true }).click();
   await showsThreeLines(page);
   await done(page);
 });

@@ -97,7 +97,7 @@ export const changes = {
     gray: {
       create: (name: string) => `started a rollout of ${name}`,
       update: (name: string) => `changed a rollout of ${name}`,
-      delete: (name: string) => `aborted a rollout of ${name}`,
+      delete: (name: string) => `rolled back a rollout of ${name}`,
       promote: (name: string) => `promoted a rollout of ${name}`,
     },
     sets: {

@@ -107,7 +107,7 @@ export const configs = {
   },
   history: {
     kinds: { create: 'Created', publish: 'Published', remove: 'Deleted', gray: 'Rollout', gray_remove: 'Rollout ended' },
-    steps: { started: 'Rollout started', changed: 'Rollout changed', promoted: 'Rollout promoted', aborted: 'Rollout aborted' },
+    steps: { started: 'Rollout started', changed: 'Rollout changed', promoted: 'Rollout promoted', aborted: 'Rollout rolled back' },
     approvedBy: (name: string) => `approved by ${name}`,
     current: 'current',
     none: 'No published versions yet',

@@ -29,7 +29,7 @@ export const preview = {
       'rollout-update': () => 'Change rollout',
       'rollout-pause': () => 'Pause rollout',
       'rollout-promote': () => 'Promote rollout',
-      'rollout-abort': () => 'Abort rollout',
+      'rollout-abort': () => 'Roll back rollout',
       'rollout-end': () => 'End rollout',
     } as Record<string, (kind: string) => string>,
     kinds: {

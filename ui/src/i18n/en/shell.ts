@@ -157,6 +157,7 @@ export const shell = {
       config_behind: 'A connected client was notified of a new config version but has not fetched it.',
       certificate_expiring: 'A certificate expires within 21 days and is in the last quarter of its validity period.',
       rollout_stopped: 'The guard has paused or rolled back a service rollout.',
+      rollout_withholds: 'A promoted rollout keeps most instances of a service idle.',
       plan_held: 'A traffic plan is paused because its next step would be unsafe.',
       disk_low: 'The data directory has less free space than pharos.doctor.min-free-disk.',
       connections_high: 'A node has reached 70% of its connection limit.',

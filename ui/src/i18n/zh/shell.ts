@@ -159,6 +159,7 @@ export const shell: Pick<Dictionary, 'nav' | 'login' | 'palette' | 'thresholds' 
       config_behind: '在线客户端已收到新版本的通知，但尚未获取。',
       certificate_expiring: '证书将在 21 天内过期，且剩余有效期不足四分之一。',
       rollout_stopped: '自动保护已暂停或回滚某个服务的灰度发布。',
+      rollout_withholds: '已全量的灰度发布使服务的大部分实例闲置。',
       plan_held: '流量计划的下一步不安全。',
       disk_low: '数据目录的可用空间少于 pharos.doctor.min-free-disk。',
       connections_high: '节点的连接数达到上限的 70%。',

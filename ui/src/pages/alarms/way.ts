@@ -5,7 +5,7 @@ export interface Way {
   search?: Search;
 }
 
-const tabs: Record<string, string> = { plan_held: 'traffic', rollout_stopped: 'traffic', no_healthy_instance: 'instances', out_of_traffic: 'instances', unhealthy_instances: 'instances', below_threshold: 'instances' };
+const tabs: Record<string, string> = { plan_held: 'traffic', rollout_stopped: 'traffic', rollout_withholds: 'traffic', no_healthy_instance: 'instances', out_of_traffic: 'instances', unhealthy_instances: 'instances', below_threshold: 'instances' };
 const ofServer: Record<string, string> = { backup_failing: '/backups', database_down: '/cluster/doctor', change_set_stuck: '/cluster/doctor', certificate_expiring: '/cluster/doctor', disk_low: '/cluster/doctor', memory_high: '/cluster/charts', connections_high: '/cluster/charts' };
 
 /** The page where a condition of something is mended. */

@@ -1,0 +1,37 @@
+package timemachine
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// kindRollout is the record kind of service rollouts.
+const kindRollout = "split"
+
+// previewStep adds a step that restores something other than a config to the dry run of ctx, if
+// there is one. A service rollout shows its traffic. For other items, the View has the details.
+func (s *Service) previewStep(ctx context.Context, tenant string, st *step) error {
+	run, k, namespace := service.DryRunOf(ctx), &st.Key, service.NamespaceID(tenant)
+	if run == nil {
+		return nil
+	}
+	op, err := persistence.Unmarshal(st.Op)
+	if err != nil {
+		return err
+	}
+	e := service.Effect{Subject: service.Subject{Kind: k.Kind, Namespace: namespace, Group: k.Group, Name: k.Name}, Part: k.Part, Action: "update"}
+	switch put, isRecord := op.(persistence.PutDocument); {
+	case isRecord && k.Kind == kindRollout && s.o.Rollouts != nil:
+		e, err = s.o.Rollouts.PreviewRecord(ctx, naming.Key{Namespace: namespace, Group: k.Group, Service: k.Name}, json.RawMessage(put.Body))
+	case st.From == "":
+		e.Action = "create"
+	case st.To == "":
+		e.Action = "delete"
+	}
+	run.Add(e)
+	return err
+}
