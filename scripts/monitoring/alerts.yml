@@ -134,6 +134,12 @@ groups:
         annotations:
           summary: 'Rollout stopped automatically{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
           description: "Repair the new version and set its percentage again, or stop its instances and end the rollout. Use the service's Traffic tab in the console, or `pharos rollout`."
+      - alert: PharosRolloutWithholds
+        expr: max by (job, node) (pharos_alarms_firing{condition="rollout_withholds"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'Rollout keeps instances idle{{ with $labels.node }} on {{ . }}{{ end }}. Run "pharos doctor" for details.'
+          description: "If the idle instances run an old version, stop them. If they run a new version, end the rollout with `pharos rollout end`."
       - alert: PharosPlanHeld
         expr: max by (job, node) (pharos_alarms_firing{condition="plan_held"}) > 0
         labels: {severity: warning}

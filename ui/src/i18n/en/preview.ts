@@ -48,6 +48,8 @@ export const preview = {
       },
       rollout_no_clients: ({ total }) => `The rollout reaches none of the current listeners (${total}). Select clients by number or by address instead.`,
       listeners_lose_config: ({ count }) => `${s(Number(count), 'client', 'clients')} will lose this config.`,
+      rule_problem: ({ problem }) => `Clients may drop or misread these rules. Details: ${problem}`,
+      undo_may_be_skipped: ({ reason }) => `This change may be skipped. Details: ${reason}`,
       undoes_rollback: () => 'This restores content that an earlier rollback removed. To go further back, choose an earlier version.',
       rolled_back_gets_traffic: ({ instances, share }) => `${s(Number(instances), 'instance', 'instances')} of the rolled-back version would get ${share !== '0' ? `${share}% of the traffic` : 'traffic after recovering'}.`,
       cluster_affinity: ({ clusters }) => `The percentage does not hold for callers that stay in their own cluster (${clusters}). Run both versions in every cluster.`,

@@ -46,6 +46,8 @@ export const preview: Pick<Dictionary, 'preview'> = {
         `${rollout === 'beta' ? '正在进行的灰度' : `灰度 ${rollout} `}中的${Number(count) ? ` ${count} 个客户端（${addresses}）` : '客户端'}不会收到本次变更。全量之前，请在灰度内容中做同样的修改，或回滚灰度。`,
       rollout_no_clients: ({ total }) => `当前 ${total} 个监听者都不在灰度范围内。请改为按数量或按地址选择客户端。`,
       listeners_lose_config: ({ count }) => `${count} 个客户端将失去此配置。`,
+      rule_problem: ({ problem }) => `客户端可能丢弃或误读这些规则。详情：${problem}`,
+      undo_may_be_skipped: ({ reason }) => `此变更可能会被跳过。详情：${reason}`,
       undoes_rollback: () => '这会恢复此前已被回滚的内容。如需继续回退，请选择更早的版本。',
       rolled_back_gets_traffic: ({ instances, share }) => `已回滚版本的 ${instances} 个实例将${share !== '0' ? `收到 ${share}% 的流量` : '在恢复健康后收到流量'}。`,
       cluster_affinity: ({ clusters }) => `对于只调用本集群实例的调用方（${clusters}），该比例不成立。请在每个集群中同时运行两个版本。`,
