@@ -48,11 +48,11 @@ test('only later changes of the same subject stand in the way of an undo', () =>
 
 test('the steps of a config rollout are named by their action', () => {
   const direct = (action: ChangeEvent['action']) => sentence(event('config', { action }, 'beta'), en.changes);
-  expect((['create', 'update', 'delete'] as const).map(direct)).toEqual(['li started a rollout of order', 'li changed a rollout of order', 'li aborted a rollout of order']);
+  expect((['create', 'update', 'delete'] as const).map(direct)).toEqual(['li started a rollout of order', 'li changed a rollout of order', 'li rolled back a rollout of order']);
   const made = (grayName: string, before: string, after: string) => ({ groupName: 'G', dataId: 'app', grayName, before, after });
   const approved = (...configs: ReturnType<typeof made>[]) => sentence(event('change set', { configs, count: configs.length }), en.changes);
   expect(approved(made('beta', 'absent', 'b'))).toBe('li started a rollout of app');
-  expect(approved(made('beta', 'b', 'absent'))).toBe('li aborted a rollout of app');
+  expect(approved(made('beta', 'b', 'absent'))).toBe('li rolled back a rollout of app');
   expect(approved(made('', 'a', 'b'), made('beta', 'b', 'absent'))).toBe('li promoted a rollout of app');
 });
 
