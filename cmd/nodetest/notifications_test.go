@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -105,7 +106,7 @@ func TestChangeNotificationsSurviveLeaderChangeAndRestart(t *testing.T) {
 			if time.Sleep(time.Second); i == 35 {
 				l.Nodes[first].Crash()
 				l.Eventually(time.Minute, func() bool {
-					status, _ := callAs(t, m, admin, "POST /v1/auth/roles?username=nacos&role=probe"+fmt.Sprint(time.Now().UnixMilli()))
+					status, _ := callAs(t, m, admin, "POST /v1/auth/roles?username=nacos&role=probe"+strconv.FormatInt(time.Now().UnixMilli(), 10))
 					return status == http.StatusOK
 				})
 			}

@@ -3,6 +3,7 @@ package alarm
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -166,9 +167,8 @@ func (w wording) changeMessage(changes []Change, node, console string, limit int
 	const reserve = 80 // for the number of changes that do not fit
 	footer, history := w.of("Sent by ", "发送节点：")+node, link("/changes")
 	var text strings.Builder
-	listed, shown := make([]Change, min(len(changes), maxChanges)), 0
-	for i := range listed {
-		c := changes[i]
+	listed, shown := slices.Clone(changes[:min(len(changes), maxChanges)]), 0
+	for i, c := range listed {
 		c.Subjects = c.Subjects[:min(len(c.Subjects), subjectsInChange)]
 		c.Summary, c.Link = w.changeSummary(&c), link(c.Link)
 		listed[i] = c

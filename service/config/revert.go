@@ -200,12 +200,12 @@ func (s *Service) revertCreation(ctx context.Context, t target, md5 string, now 
 
 func revertConflict(t target, reason string, current, restored merge.Content) error {
 	if merge.Encrypted(t.key.DataID, current, restored) {
-		return conflictError(&merge.Conflict{Reason: reason})
+		return conflictError(&merge.ConflictError{Reason: reason})
 	}
 	return conflictError(merge.Differing(reason, current.Text, restored.Text))
 }
 
-func conflictError(c *merge.Conflict) error {
+func conflictError(c *merge.ConflictError) error {
 	return service.Wrap(service.Conflict, c, "the change conflicts with a later change")
 }
 
@@ -246,7 +246,7 @@ func (s *Service) revertedState(ctx context.Context, h *HistoryRow, m Made, now 
 	if c := s.Copy(t.key, t.gray); c != nil && t.gray != "" {
 		kind = c.Type
 	}
-	var conflict *merge.Conflict
+	var conflict *merge.ConflictError
 	if next.content, conflict = merge.Config(kind, h.DataID, after.content, now.content, before.content); conflict != nil {
 		return nil, conflictError(conflict)
 	}

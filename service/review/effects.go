@@ -180,9 +180,12 @@ func attributeChanges(x *Change) (all []service.AttributeChange) {
 	candidates := []service.AttributeChange{{Name: "target", Before: target(before.Rule), After: target(after.Rule)}}
 	if x.Gray == "" && x.After.exists() {
 		candidates = []service.AttributeChange{
-			{Name: "type", Before: before.Type, After: after.Type}, {Name: "appName", Before: before.App, After: after.App},
-			{Name: "tags", Before: before.Tags, After: after.Tags}, {Name: "desc", Before: before.Desc, After: after.Desc},
-			{Name: "use", Before: before.Use, After: after.Use}, {Name: "effect", Before: before.Effect, After: after.Effect},
+			{Name: "type", Before: before.Type, After: after.Type},
+			{Name: "appName", Before: before.App, After: after.App},
+			{Name: "tags", Before: before.Tags, After: after.Tags},
+			{Name: "desc", Before: before.Desc, After: after.Desc},
+			{Name: "use", Before: before.Use, After: after.Use},
+			{Name: "effect", Before: before.Effect, After: after.Effect},
 			{Name: "schema", Before: before.Schema, After: after.Schema},
 		}
 	}
@@ -232,7 +235,7 @@ func (c *configChange) warnings(x *Change) (all []service.Warning) {
 	if losing > 0 {
 		all = append(all, service.Warning{
 			Key: "listeners_lose_config", Params: map[string]string{"count": strconv.Itoa(losing)},
-			Message: fmt.Sprintf("%s will be notified that the config no longer exists", countClients(losing)),
+			Message: countClients(losing) + " will be notified that the config no longer exists",
 		})
 	}
 	if x.Gray != "" && x.After.exists() && c.clients.Total > 0 && len(c.addresses[x.Gray]) == 0 {

@@ -91,7 +91,7 @@ func (f *feed) Read(ctx context.Context, r *alarm.Receiver, position json.RawMes
 		return alarm.ChangeBatch{}, service.Stored(err)
 	}
 	changes := f.changesOf(ctx, r, events, rows)
-	return alarm.ChangeBatch{Changes: changes, Next: encode(&p), Incomplete: err != nil || len(p.Gaps) > 0}, nil
+	return alarm.ChangeBatch{Changes: changes, Next: encode(&p), Incomplete: err != nil || len(p.Gaps) > 0}, nil //nolint:nilerr // Incomplete makes the caller read the rows again
 }
 
 // readEvents returns the unread events of the log, oldest first, and advances p.

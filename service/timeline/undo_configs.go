@@ -38,7 +38,7 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 	set := s.o.Config.NewSet("undo", config.Namespace(events[0].Subject.Namespace), u.By)
 	for _, c := range changes {
 		err := s.o.Config.Revert(set.Plan(ctx), c.subject.config().Tenant, c.made, u.By)
-		if conflict, ok := errors.AsType[*merge.Conflict](err); ok {
+		if conflict, ok := errors.AsType[*merge.ConflictError](err); ok {
 			return nil, s.conflictError(c.subject, conflict)
 		}
 		if config.Overtook(err) {
@@ -95,7 +95,7 @@ func editedSince(edits []*Event, x Subject, at int64) (desc, tags bool) {
 	return before.Description != after.Description, before.Tags != after.Tags
 }
 
-func (s *Service) conflictError(x Subject, c *merge.Conflict) error {
+func (s *Service) conflictError(x Subject, c *merge.ConflictError) error {
 	return service.Errorf(service.Conflict, "%s was modified again after this change, and %s, so nothing was written; include the later change in the undo, or edit the config", x, c.Reason).
 		Keyed("undo_conflict", "subject", x.String(), "line", strconv.Itoa(c.Current.From+1), "current", s.quote(c.Current), "restored", s.quote(c.Other))
 }

@@ -239,6 +239,21 @@ func testClusterOnADatabase(t *testing.T, db database.Server) {
 	if history := bob.until("GET "+ext+"/config/versions?"+v3, "^200.*"); strings.Count(history, `"approver":"bob"`) != 1 {
 		t.Errorf("history: %s", history)
 	}
+
+	// With a node down, a rollout is approved by its diff, rolled back without approval, and restored by an undo.
+	admin.s = nodes[1]
+	id = admin.want("POST "+ext+"/config/publish/propose?content=canary&expect=any&betaIps=share:100&"+v3, draftID)
+	bob.until("GET "+drafts+"?draftId="+id, `"action":"rollout-start".*"before":"new","after":"canary".*"incomplete":true`)
+	bob.until("POST "+drafts+"/approve?draftId="+id, "applied")
+	admin.until("GET /v1/cs/configs?"+v1, "^200 canary$")
+	admin.want("DELETE "+ext+"/config/gray?name=beta&"+v3, "^200")
+	bob.until("GET /v1/cs/configs?"+v1, "^200 new$")
+	undo := "?ids=" + admin.want("GET "+ext+"/timeline?kinds=config&namespaceId=prod", `"id":"(config-\d+)`)
+	admin.want("POST "+ext+"/timeline/undo/dry-run"+undo, `"requiresApproval":true.*"action":"rollout-start"`)
+	admin.want("POST "+ext+"/timeline/undo"+undo, refused)
+	id = admin.want("POST "+ext+"/timeline/undo/propose"+undo, draftID)
+	bob.until("POST "+drafts+"/approve?draftId="+id, "applied")
+	bob.until("GET /v1/cs/configs?"+v1, "^200 canary$")
 }
 
 type codec struct{}

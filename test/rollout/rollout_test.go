@@ -106,6 +106,20 @@ func (f *fleet) reaches(ips ...string) {
 	})
 }
 
+// checkDryRun waits until the dry run of a write reports this many affected clients, on all nodes.
+func (f *fleet) checkDryRun(affected int, path string, pairs ...string) {
+	f.t.Helper()
+	wait.Equal(f.t, "the affected clients", fmt.Sprintf("[{{%d %d}}]", affected, len(f.clients)), func() string {
+		var response struct {
+			Data struct {
+				Effects []struct{ Clients struct{ Affected, Total int } }
+			}
+		}
+		_ = json.Unmarshal([]byte(f.do(1, http.MethodPost, ext+path+"/dry-run", pairs...)), &response) // an error leaves the list empty
+		return fmt.Sprint(response.Data.Effects)
+	})
+}
+
 func (f *fleet) widen(list string) {
 	f.t.Helper()
 	f.do(1, http.MethodPost, ext+"/gray/widen", "betaIps", list)
@@ -155,11 +169,15 @@ func TestRollout(t *testing.T) {
 	if len(first) < 12 || len(first) > 28 || len(generations) != 3 || len(half) < 85 || len(half) > 115 {
 		t.Error("the shares are uneven")
 	}
+	f.checkDryRun(len(f.clients), "/publish", "content", "new", "expect", "any")
+	f.checkDryRun(3, "/publish", "content", "new", "expect", "absent", "betaIps", "count:3")
+	f.checkDryRun(len(first), "/publish", "content", "new", "expect", "absent", "betaIps", "share:10")
 	f.do(0, http.MethodPost, ext+"/publish", "content", "new", "expect", "absent", "betaIps", "share:10")
 	f.reaches(first...)
 	stop()
 	f.connect(1)
 	f.reaches(first...)
+	f.checkDryRun(len(half)-len(first), "/gray/widen", "betaIps", "share:50")
 	f.widen("share:50")
 	f.reaches(half...)
 	f.steady()

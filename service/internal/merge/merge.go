@@ -29,17 +29,17 @@ type Excerpt struct {
 	From, To int
 }
 
-// Conflict describes changes that cannot be combined. Its Error method returns no content.
-type Conflict struct {
+// ConflictError describes changes that cannot be combined. Its Error method returns no content.
+type ConflictError struct {
 	Reason         string
 	Current, Other Excerpt
 }
 
 // Error returns the reason.
-func (c *Conflict) Error() string { return c.Reason }
+func (c *ConflictError) Error() string { return c.Reason }
 
 // Differing returns a conflict that covers everything between the common first and last lines of two texts.
-func Differing(reason, current, other string) *Conflict {
+func Differing(reason, current, other string) *ConflictError {
 	a, b := split(current, false).lines, split(other, false).lines
 	from, endA, endB := 0, len(a), len(b)
 	for from < min(endA, endB) && a[from] == b[from] {
@@ -48,7 +48,7 @@ func Differing(reason, current, other string) *Conflict {
 	for from < min(endA, endB) && a[endA-1] == b[endB-1] {
 		endA, endB = endA-1, endB-1
 	}
-	return &Conflict{reason, Excerpt{current, from, endA}, Excerpt{other, from, endB}}
+	return &ConflictError{reason, Excerpt{current, from, endA}, Excerpt{other, from, endB}}
 }
 
 // Content is the content of a config.
@@ -64,14 +64,14 @@ func Encrypted(name string, contents ...Content) bool {
 
 // Config applies the change from base to other onto current, for a config of the given type and
 // name. It never merges encrypted content, and never turns valid content into invalid content.
-func Config(kind, name string, base, current, other Content) (Content, *Conflict) {
+func Config(kind, name string, base, current, other Content) (Content, *ConflictError) {
 	switch {
 	case base == other, current == other:
 		return current, nil
 	case base == current:
 		return other, nil
 	case Encrypted(name, base, current, other):
-		return Content{}, &Conflict{Reason: "content that the client encrypted cannot be merged"}
+		return Content{}, &ConflictError{Reason: "content that the client encrypted cannot be merged"}
 	}
 	text, conflict := Lines(base.Text, current.Text, other.Text)
 	valid := func(text string) bool {
@@ -85,10 +85,10 @@ func Config(kind, name string, base, current, other Content) (Content, *Conflict
 
 // Lines applies the change from base to other onto current. Changes to adjacent lines do not
 // conflict. The line ending style and the final newline are merged separately from the lines.
-func Lines(base, current, other string) (string, *Conflict) {
+func Lines(base, current, other string) (string, *ConflictError) {
 	texts := []string{base, current, other}
 	if slices.ContainsFunc(texts, func(s string) bool { return strings.Count(s, "\n") > maxLines }) {
-		return "", &Conflict{Reason: fmt.Sprintf("content with more than %d lines cannot be merged", maxLines)}
+		return "", &ConflictError{Reason: fmt.Sprintf("content with more than %d lines cannot be merged", maxLines)}
 	}
 	uniform := !slices.ContainsFunc(texts, hasMixedEndings)
 	b, c, o := split(base, uniform), split(current, uniform), split(other, uniform)
@@ -243,7 +243,7 @@ func (m *merger) next() (first, second *side) {
 	return &m.other, &m.current
 }
 
-func (m *merger) merge() (out []string, _ *Conflict) {
+func (m *merger) merge() (out []string, _ *ConflictError) {
 	done := 0 // lines of the base
 	for len(m.current.hunks)+len(m.other.hunks) > 0 {
 		first, second := m.next()
@@ -259,7 +259,7 @@ func (m *merger) merge() (out []string, _ *Conflict) {
 		done = m.extend(max(done, second.pop().End))
 		c.To, o.To = done+m.current.offset, done+m.other.offset
 		if !slices.Equal(m.current.lines[c.From:c.To], m.other.lines[o.From:o.To]) {
-			return nil, &Conflict{fmt.Sprintf("both changes affect line %d", c.From+1), c, o}
+			return nil, &ConflictError{fmt.Sprintf("both changes affect line %d", c.From+1), c, o}
 		}
 		out = append(out, m.current.lines[c.From:c.To]...)
 	}
