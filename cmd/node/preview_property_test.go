@@ -21,6 +21,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 	"github.com/pharos-registry/pharos/service/timeline"
 	"github.com/pharos-registry/pharos/test/schedule"
+	"github.com/pharos-registry/pharos/test/wait"
 )
 
 // TestSchedules runs random sequences of every kind of change, directly and through change requests.
@@ -263,6 +264,10 @@ func (s *changeSchedule) approve(r request, authors *service.Preview) {
 		s.t.Fatalf("%s %s: the approver sees\n%s\nbut the author saw\n%s", r.line, r.body, got, want)
 	}
 	s.done("bob", request{line: "POST /v3/admin/cs/draft/approve?draftId=" + d.ID}, nil)
+	// The leader's last write, which records the change set, can follow the response.
+	wait.Equal(s.t, "the change set is in the change history", true, func() bool {
+		return slices.ContainsFunc(s.events("ann", "kinds=change+set&limit=5"), func(e *timeline.Event) bool { return e.Subject.Part == d.ID })
+	})
 }
 
 // comparePreview returns how a preview differs from what clients have received since, or "".

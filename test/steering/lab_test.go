@@ -65,7 +65,7 @@ func logIn(t *testing.T, s *server.Server, user string) node {
 // call returns the status and the body.
 func (n node) call(method, target string) string {
 	req, _ := http.NewRequestWithContext(n.t.Context(), method, n.URL(target), http.NoBody)
-	req.Header = http.Header{"User-Agent": {"Nacos-Java-Client:v1.4.6"}, "Accesstoken": {n.token}}
+	req.Header = http.Header{"User-Agent": {"Nacos-Java-Client:v1.4.6"}, "Accesstoken": {n.token}, "X-Console": {"1"}}
 	if n.token != "" { // the first administrator is not made through a proxy
 		req.Header.Set("X-Forwarded-For", "10.1.0.1")
 	}
