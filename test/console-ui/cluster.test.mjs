@@ -158,7 +158,7 @@ test('the leader is killed: another one leads; where most nodes are away nothing
   const [second, last] = [1, 2].map((i) => (first + i) % 3);
   await page.goto(`${nodes[last].local}#/cluster/nodes`);
   await page.getByText('3 of 3 voters are up').waitFor();
-  // A page that has not heard of the loss yet tries to write all the same.
+  // A page that has not heard of the loss yet requests the preview, which fails.
   await editor.route(whoLeads, (route) => route.fulfill({ json: { code: 0, message: 'success', data: { needed: true, all: true, leader, term: 1, since: 0 } } }));
   await editor.goto(`${nodes[last].local}#/ns/public/configs/DEFAULT_GROUP/kept.yaml/edit`);
   await write(editor, 'a: 2\n');
@@ -168,7 +168,6 @@ test('the leader is killed: another one leads; where most nodes are away nothing
   await page.getByText('No leader. The cluster can serve reads but not writes.').waitFor();
   await editor.keyboard.press('ControlOrMeta+s');
   const publish = editor.getByRole('dialog').getByRole('button', { name: /^Publish/ });
-  await publish.click();
   await editor.getByText('The server is temporarily unavailable').first().waitFor();
   // A page that knows does not even try.
   await editor.unroute(whoLeads);
@@ -179,6 +178,7 @@ test('the leader is killed: another one leads; where most nodes are away nothing
   await bring(second);
   await page.getByText(/2 of 3 voters are up/).waitFor();
   await editor.getByText(leaderless).first().waitFor({ state: 'detached' });
+  await editor.getByRole('dialog').getByRole('button', { name: 'Try again' }).click();
   await publish.and(editor.locator(':not([aria-disabled])')).waitFor();
   await publish.click();
   await editor.getByText('Config published.').waitFor();
