@@ -8,4 +8,6 @@ askEarly('v3/console/ext/capabilities');
 askEarly('v3/console/ext/me');
 void import('./main');
 void fetchTexts();
-void pageOf(location.hash)?.load().catch(() => undefined); // the router tells what went wrong
+void pageOf(location.hash)
+  ?.load()
+  .catch(() => undefined); // the router tells what went wrong

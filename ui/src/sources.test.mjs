@@ -12,7 +12,9 @@ const names = readdirSync(root, { recursive: true }).filter((name) => /\.tsx?$/.
 // The files of ours that a file imports, now or when they are needed, for values or for types alone.
 function imports(name) {
   const found = [...read(name).matchAll(/^(?:import|export)\b[^'"]*'(\.[^']+)'|\bimport\('(\.[^']+)'\)/gm)];
-  return found.map(([, now, later]) => path.join(path.dirname(name), now ?? later)).flatMap((at) => [`${at}.ts`, `${at}.tsx`, path.join(at, 'index.ts')].filter((file) => existsSync(path.join(root, file))));
+  return found
+    .map(([, now, later]) => path.join(path.dirname(name), now ?? later))
+    .flatMap((at) => [`${at}.ts`, `${at}.tsx`, path.join(at, 'index.ts')].filter((file) => existsSync(path.join(root, file))));
 }
 
 const graph = new Map(names.map((name) => [name, imports(name)]));
@@ -36,10 +38,18 @@ test('no page imports the router: there are hooks', () => {
 });
 
 test('why an instance is unhealthy is known as the server says it', () => {
-  const server = ['service', 'controller'].flatMap((folder) => readdirSync(path.join(root, '../..', folder), { recursive: true }).filter((name) => /(?<!_test)\.go$/.test(name)).map((name) => read(`../../${folder}/${name}`))).join('');
+  const server = ['service', 'controller']
+    .flatMap((folder) =>
+      readdirSync(path.join(root, '../..', folder), { recursive: true })
+        .filter((name) => /(?<!_test)\.go$/.test(name))
+        .map((name) => read(`../../${folder}/${name}`)),
+    )
+    .join('');
   const system = ['connection refused', 'connection reset by peer', 'no route to host', 'network is unreachable', 'exit status %d'];
   expect(Object.keys(causes).filter((said) => !server.includes(said.replace(/^is /, '')))).toEqual(system);
   expect(inChinese('no heartbeat for 21 s')).toBe('已有 21 秒没有心跳');
-  expect(inChinese('not checked: 10.0.1.1 is not in a network that is allowed for outbound connections (pharos.outbound.allow)')).toBe('未检查：10.0.1.1 不在允许外发连接的网络中 (pharos.outbound.allow)');
+  expect(inChinese('not checked: 10.0.1.1 is not in a network that is allowed for outbound connections (pharos.outbound.allow)')).toBe(
+    '未检查：10.0.1.1 不在允许外发连接的网络中 (pharos.outbound.allow)',
+  );
   expect(inChinese('HTTP 10.1.2.3:80: returned status 500')).toBe('HTTP 10.1.2.3:80: 返回状态码 500');
 });

@@ -58,7 +58,18 @@ export interface LoginReport {
   subject: string;
   adminRole: string;
   roles: { role: string; through: string }[];
-  login: { time: number; bearer: boolean; name: string; nameClaim: string; claims: Partial<Record<ClaimSource, string[]>>; groupClaims: GroupClaim[]; warnings?: string[] } | null;
+  login: {
+    time: number;
+    bearer: boolean;
+    name: string;
+    nameClaim: string;
+    claims: Partial<Record<ClaimSource, string[]>>;
+    groupClaims: GroupClaim[];
+    warnings?: string[];
+  } | null;
 }
 
-export const loginReportQuery = (username: string) => ({ queryKey: accessKeys.login(username), queryFn: () => get<LoginReport>('v3/console/ext/user/login', { username }) });
+export const loginReportQuery = (username: string) => ({
+  queryKey: accessKeys.login(username),
+  queryFn: () => get<LoginReport>('v3/console/ext/user/login', { username }),
+});

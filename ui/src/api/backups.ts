@@ -34,7 +34,11 @@ export const keyOf = (entry: Entry) => [entry.kind, entry.groupName, entry.name,
 type Version = { attributes: string; content: string; type: string } | null;
 
 export const viewPast = (past: Past) => get<{ entries: Entry[]; digest: string }>(`${root}/timemachine`, past);
-export const getVersions = (past: Past, entry: Entry) => get<{ past: Version; present: Version }>(`${root}/timemachine/item`, { ...past, ...entry, masked: true });
+export const getVersions = (past: Past, entry: Entry) =>
+  get<{ past: Version; present: Version }>(`${root}/timemachine/item`, { ...past, ...entry, masked: true });
 export const namespacesIn = (backup: string) => get<{ namespaceId: string; name: string }[]>(`${root}/timemachine/namespaces`, { backup });
-export const restorePast = (past: Past, chosen: Entry[] | undefined, expect: string, prune: boolean): Write =>
-  ({ method: 'POST', path: `${root}/timemachine/restore${chosen ? '/chosen' : ''}`, params: { ...past, items: chosen && JSON.stringify(chosen), expect, prune } });
+export const restorePast = (past: Past, chosen: Entry[] | undefined, expect: string, prune: boolean): Write => ({
+  method: 'POST',
+  path: `${root}/timemachine/restore${chosen ? '/chosen' : ''}`,
+  params: { ...past, items: chosen && JSON.stringify(chosen), expect, prune },
+});

@@ -76,8 +76,10 @@ export const getCard = (ref: CardRef) => get<ServiceCard>(`${root}/card`, ref);
 export const getCardHistory = (ref: CardRef) => get<CardVersion[]>(`${root}/card/history`, ref);
 export const saveCard = (ref: CardRef, fields: Params) => put(`${root}/card`, { ...ref, ...fields });
 export const deleteCard = (ref: CardRef, revision: number) => del(`${root}/card`, { ...ref, revision });
-export const getDependencies = (asked: Params) => get<Coverage & { usedBy: Rows<Edge>; uses: Rows<Edge>; impact: Rows<Party & { distance: number }> }>(`${root}/dependency`, asked);
-export const getFindings = (asked: Params) => get<Coverage & { deprecatedCalls: Rows<Call>; cycles: Rows<Party[]>; unused: Rows<Party> }>(`${root}/findings`, asked);
+export const getDependencies = (asked: Params) =>
+  get<Coverage & { usedBy: Rows<Edge>; uses: Rows<Edge>; impact: Rows<Party & { distance: number }> }>(`${root}/dependency`, asked);
+export const getFindings = (asked: Params) =>
+  get<Coverage & { deprecatedCalls: Rows<Call>; cycles: Rows<Party[]>; unused: Rows<Party> }>(`${root}/findings`, asked);
 
 export async function exported(what: 'card' | 'dependency', query: Params): Promise<string> {
   const answer = await send({ method: 'GET', path: `${root}/${what}/export`, query });

@@ -55,7 +55,10 @@ export interface Timeline {
   lacking?: string;
 }
 
-export type Asked = Partial<Record<'namespaceId' | 'groupName' | 'name' | 'user' | 'kinds' | 'without' | 'cursor', string | undefined> & Record<'from' | 'to' | 'limit', number | undefined>>;
+export type Asked = Partial<
+  Record<'namespaceId' | 'groupName' | 'name' | 'user' | 'kinds' | 'without' | 'cursor', string | undefined> &
+    Record<'from' | 'to' | 'limit', number | undefined>
+>;
 
 const root = 'v3/console/ext/timeline';
 
@@ -67,4 +70,8 @@ export const changesKey = ['changes'] as const;
 
 export const listChanges = (asked: Asked, signal?: AbortSignal) => get<Timeline>(root, asked, signal);
 
-export const undoChanges = (events: ChangeEvent[]): Write => ({ method: 'POST', path: `${root}/undo`, params: { ids: events.map((event) => event.id).join(',') } });
+export const undoChanges = (events: ChangeEvent[]): Write => ({
+  method: 'POST',
+  path: `${root}/undo`,
+  params: { ids: events.map((event) => event.id).join(',') },
+});

@@ -63,6 +63,11 @@ export async function compareNamespaces(q: CompareQuery, signal?: AbortSignal): 
   const stated = (state: PairState, pairs: Pair[]) => pairs.map((pair) => ({ ...pair, state }));
   return {
     ...found,
-    pageItems: [...stated('different', found.different), ...stated('left', found.onlyLeft), ...stated('right', found.onlyRight), ...stated('same', found.equal)],
+    pageItems: [
+      ...stated('different', found.different),
+      ...stated('left', found.onlyLeft),
+      ...stated('right', found.onlyRight),
+      ...stated('same', found.equal),
+    ],
   };
 }

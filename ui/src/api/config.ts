@@ -237,20 +237,25 @@ interface Publication {
 
 export const publish = (c: ConfigName, p: Publication): Write => ({ method: 'POST', path: `${root}/config/publish`, params: { ...named(c), ...p } });
 
-export const promoteGray = (c: ConfigName, name: string, expect: string, expectGray: string): Write =>
-  ({ method: 'POST', path: `${root}/config/gray/promote`, params: { ...named(c), name, expect, expectGray } });
+export const promoteGray = (c: ConfigName, name: string, expect: string, expectGray: string): Write => ({
+  method: 'POST',
+  path: `${root}/config/gray/promote`,
+  params: { ...named(c), name, expect, expectGray },
+});
 
 export const removeGray = (c: ConfigName, name: string): Write => ({ method: 'DELETE', path: `${root}/config/gray`, params: { ...named(c), name } });
 
-export const listVersions = (c: ConfigName, pageNo: number, pageSize = 50) =>
-  get<Page<Version>>(`${root}/config/versions`, { ...named(c), pageNo, pageSize });
+export const listVersions = (c: ConfigName, pageNo: number, pageSize = 50) => get<Page<Version>>(`${root}/config/versions`, { ...named(c), pageNo, pageSize });
 
 export const getVersion = (c: ConfigName, nid: string) => get<VersionFull>(`${root}/config/version`, { ...named(c), nid, masked: true });
 
-export const restore = (c: ConfigName, nid: string, expect: string): Write => ({ method: 'POST', path: `${root}/config/restore`, params: { ...named(c), nid, expect } });
+export const restore = (c: ConfigName, nid: string, expect: string): Write => ({
+  method: 'POST',
+  path: `${root}/config/restore`,
+  params: { ...named(c), nid, expect },
+});
 
-export const listRecycle = (namespaceId: string, q: string, cursor: string) =>
-  get<Cursor<Version>>(`${root}/recycle`, { namespaceId, q, cursor, limit: 100 });
+export const listRecycle = (namespaceId: string, q: string, cursor: string) => get<Cursor<Version>>(`${root}/recycle`, { namespaceId, q, cursor, limit: 100 });
 
 export interface Listener {
   address: string;
@@ -355,5 +360,6 @@ export function importConfigs(ns: string, policy: Policy, file: Blob, said: Said
   return postFile(said.propose ? 'v3/console/cs/config/import/propose' : `${root}/config/import`, body, { namespaceId: ns, ...said }, tell);
 }
 
-export const exportAddress = (query: { namespaceId: string; ids?: string; dataId?: string; groupName?: string } | ({ namespaceId: string; query: true } & ReturnType<typeof matching>)) =>
-  address(`${root}/config/export`, query);
+export const exportAddress = (
+  query: { namespaceId: string; ids?: string; dataId?: string; groupName?: string } | ({ namespaceId: string; query: true } & ReturnType<typeof matching>),
+) => address(`${root}/config/export`, query);

@@ -9,6 +9,7 @@ export interface Finding {
   params: Record<string, string>;
 }
 
-export const examine = (language: string) => get<{ at: number; examined: string[]; skipped: string[]; findings: Finding[] }>('v3/admin/core/doctor', { language });
+export const examine = (language: string) =>
+  get<{ at: number; examined: string[]; skipped: string[]; findings: Finding[] }>('v3/admin/core/doctor', { language });
 
 export const bundleAddress = 'v3/admin/core/bundle';

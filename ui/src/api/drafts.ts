@@ -57,10 +57,12 @@ const root = 'v3/admin/cs/draft';
 export const draftKeys = { all: ['drafts'] as const, policies: ['drafts', 'policies'] as const };
 
 /** Whether a write was submitted instead of made. */
-export const isProposal = (answer: unknown): answer is Draft => typeof answer === 'object' && answer !== null && 'draftId' in answer && (answer as Draft).state === 'open';
+export const isProposal = (answer: unknown): answer is Draft =>
+  typeof answer === 'object' && answer !== null && 'draftId' in answer && (answer as Draft).state === 'open';
 
 /** Without a namespace, those of all. */
-export const listDrafts = (namespaceId: string, closed: boolean) => get<Page<Draft>>(`${root}/list`, everywhere({ namespaceId, closed, pageNo: 1, pageSize: 500 }));
+export const listDrafts = (namespaceId: string, closed: boolean) =>
+  get<Page<Draft>>(`${root}/list`, everywhere({ namespaceId, closed, pageNo: 1, pageSize: 500 }));
 export const getDraft = (draftId: string) => get<DraftView>(root, { draftId, masked: true });
 export const decide = (draftId: string, verdict: Verdict, note: string) => post<Draft>(`${root}/${verdict}`, { draftId, note });
 export const rebaseDraft = (draftId: string, masked: boolean) => get<{ changes: RebasedChange[] }>(`${root}/rebase`, { draftId, masked });
@@ -68,7 +70,8 @@ export const rebaseDraft = (draftId: string, masked: boolean) => get<{ changes: 
 /** The name of a target in the contents of resubmitDraft. */
 export const targetKey = ({ groupName, dataId, grayName }: Target) => `${groupName}/${dataId}${grayName ? ` ${grayName}` : ''}`;
 
-export const resubmitDraft = (draftId: string, contents: Record<string, string | undefined>, said: Said) => post<Draft>(`${root}/resubmit`, { draftId, contents: JSON.stringify(contents), ...said });
+export const resubmitDraft = (draftId: string, contents: Record<string, string | undefined>, said: Said) =>
+  post<Draft>(`${root}/resubmit`, { draftId, contents: JSON.stringify(contents), ...said });
 export const listReviewPolicies = () => get<ReviewPolicy[]>(`${root}/policy/list`);
 export const requireReview = (namespaceId: string, approvers: string, exempt: string) => put(`${root}/policy`, { namespaceId, approvers, exempt });
 export const liftReview = (namespaceId: string) => del(`${root}/policy`, { namespaceId });

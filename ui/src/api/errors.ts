@@ -41,7 +41,11 @@ export class ApiError extends Error {
 
   /** Nobody is logged in any more. */
   get expired(): boolean {
-    return this.key === 'login' || (this.status === 401 && this.key !== 'password') || (this.status === 403 && /token\s*(invalid|expired)|unknown\s*user|session expired|requires a login even when/i.test(this.message));
+    return (
+      this.key === 'login' ||
+      (this.status === 401 && this.key !== 'password') ||
+      (this.status === 403 && /token\s*(invalid|expired)|unknown\s*user|session expired|requires a login even when/i.test(this.message))
+    );
   }
 
   get forbidden(): boolean {
@@ -65,5 +69,9 @@ export class ApiError extends Error {
 
 // A refusal may be a whole HTML page from a proxy; only its first words help.
 function plain(text: string): string {
-  return text.replace(/<[^>]*>/g, ' ').replace(/\s+/g, ' ').trim().slice(0, 400);
+  return text
+    .replace(/<[^>]*>/g, ' ')
+    .replace(/\s+/g, ' ')
+    .trim()
+    .slice(0, 400);
 }

@@ -69,14 +69,18 @@ export const fleetQuery = (namespaceId: string, q: string, pageNo: number, pageS
 });
 
 /** A client by its address and application, or by its id. */
-export const clientQuery = (client: string, app: string) => ({ queryKey: ['client', client, app], queryFn: () => get<ClientFull>(`${ext}/fleet/client`, { client, app }) });
+export const clientQuery = (client: string, app: string) => ({
+  queryKey: ['client', client, app],
+  queryFn: () => get<ClientFull>(`${ext}/fleet/client`, { client, app }),
+});
 
 export const usersQuery = (c: ConfigName) => ({
   queryKey: ['config', c.ns, c.group, c.dataId, 'users'],
   queryFn: () => get<{ items: User[]; misses: Listener[]; truncated: boolean; nodes: Answering[] }>(`${ext}/config/usedby`, named(c)),
 });
 
-export const explainConfig = (c: ConfigName, clientIp: string, connection: string, language: string) => get<Explanation>('v3/admin/cs/explain', { ...named(c), clientIp, connection, language });
+export const explainConfig = (c: ConfigName, clientIp: string, connection: string, language: string) =>
+  get<Explanation>('v3/admin/cs/explain', { ...named(c), clientIp, connection, language });
 
 export const explainService = (s: ServiceName, clientIp: string, instance: string, language: string) =>
   get<Explanation>('v3/admin/ns/explain', { namespaceId: s.ns, groupName: s.group, serviceName: s.service, clientIp, instance, language });

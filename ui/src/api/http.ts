@@ -113,7 +113,9 @@ const lines = (text: string) => text.trimEnd().split('\n');
 
 function stepOf(line: string): Step | undefined {
   const said = parse(line) as Partial<Step> | null;
-  return said && typeof said === 'object' && typeof said.done === 'number' && typeof said.of === 'number' ? { kind: 'work', done: said.done, of: said.of } : undefined;
+  return said && typeof said === 'object' && typeof said.done === 'number' && typeof said.of === 'number'
+    ? { kind: 'work', done: said.done, of: said.of }
+    : undefined;
 }
 
 function upload(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<unknown> {
@@ -125,7 +127,11 @@ function upload(path: string, body: FormData, query: Params, tell: (step: Step) 
     request.upload.onloadstart = ({ total }) => tell({ kind: 'upload', done: 0, of: total });
     request.upload.onprogress = ({ loaded, total }) => tell({ kind: 'upload', done: loaded, of: total });
     request.onprogress = () => {
-      const step = request.status === 200 && lines(request.responseText).map(stepOf).findLast((one) => one !== undefined);
+      const step =
+        request.status === 200 &&
+        lines(request.responseText)
+          .map(stepOf)
+          .findLast((one) => one !== undefined);
       if (step) tell(step);
     };
     request.onerror = () => fail(new Unreachable(call.method, path));
@@ -141,7 +147,8 @@ function upload(path: string, body: FormData, query: Params, tell: (step: Step) 
 }
 
 /** Sends a file and tells how far it is. */
-export const postFile = <T>(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<T> => renewing(() => upload(path, body, query, tell)) as Promise<T>;
+export const postFile = <T>(path: string, body: FormData, query: Params, tell: (step: Step) => void): Promise<T> =>
+  renewing(() => upload(path, body, query, tell)) as Promise<T>;
 
 async function fetchFile(path: string): Promise<File> {
   const call = { method: 'GET', path } as const;

@@ -84,7 +84,10 @@ export interface Compared {
 
 export type ChosenKeys = Transfer & { sourceMd5: string; targetMd5: string; keys: string };
 
-const formOf = (r: Replacement) => ({ ...r, selection: JSON.stringify(r.match ? r.selection.map(({ hits, ...copy }) => ({ ...copy, occurrences: hits })) : r.selection) });
+const formOf = (r: Replacement) => ({
+  ...r,
+  selection: JSON.stringify(r.match ? r.selection.map(({ hits, ...copy }) => ({ ...copy, occurrences: hits })) : r.selection),
+});
 
 export const find = (sought: Sought, signal: AbortSignal) => post<Found>(`${root}/find`, { ...sought }, { signal });
 export const previewReplacement = (r: Replacement) => post<{ changes: Change[]; secret: boolean }>(`${root}/replace/preview`, formOf(r));

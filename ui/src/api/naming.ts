@@ -198,7 +198,9 @@ export const batch = (namespaceId: string, action: BatchAction, value: string, r
     namespaceId,
     action,
     value,
-    instances: JSON.stringify(rows.map(({ groupName, serviceName, clusterName, ip, port, ephemeral }) => ({ groupName, serviceName, clusterName, ip, port, ephemeral }))),
+    instances: JSON.stringify(
+      rows.map(({ groupName, serviceName, clusterName, ip, port, ephemeral }) => ({ groupName, serviceName, clusterName, ip, port, ephemeral })),
+    ),
   });
 
 interface Moved {
@@ -210,5 +212,4 @@ interface Moved {
 /** Asks a client to connect to another node; without one the server chooses. */
 export const moveClient = (clientId: string, to: string) => post<Moved>(`${ext}/client/move`, { clientId, ...(to && { to }) });
 
-export const getActivity = (s: ServiceName, signal?: AbortSignal) =>
-  get<ServiceActivity>(`${ext}/services/activity`, named(s), signal);
+export const getActivity = (s: ServiceName, signal?: AbortSignal) => get<ServiceActivity>(`${ext}/services/activity`, named(s), signal);

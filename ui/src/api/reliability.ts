@@ -117,4 +117,5 @@ export const silencesQuery = { queryKey: [...alarmsKey, 'silences'], queryFn: ()
 export const addSilence = (fields: Params) => post(`${alarm}/silence`, fields);
 export const endSilence = (id: string) => del(`${alarm}/silence`, { id });
 
-export const listConditions = (language: string) => get<{ id: Condition; title: string; severity: Alarm['severity']; forSeconds: number }[]>(`${alarm}/condition/list`, { language });
+export const listConditions = (language: string) =>
+  get<{ id: Condition; title: string; severity: Alarm['severity']; forSeconds: number }[]>(`${alarm}/condition/list`, { language });

@@ -38,13 +38,22 @@ interface Rollouts {
 
 export const configOf = (rollout: Rollout): ConfigName => ({ ns: rollout.namespaceId, group: rollout.groupName, dataId: rollout.dataId });
 
-export const rolloutQuery = (c: ConfigName) => ({ queryKey: [...configKeys.one(c), 'rollout'], queryFn: () => get<Rollouts & { clients: Holding[] }>(`${root}/rollout`, named(c)) });
+export const rolloutQuery = (c: ConfigName) => ({
+  queryKey: [...configKeys.one(c), 'rollout'],
+  queryFn: () => get<Rollouts & { clients: Holding[] }>(`${root}/rollout`, named(c)),
+});
 
 // Below the overview's key, which the change of any config renews.
-export const rolloutsQuery = (ns: string) => ({ queryKey: ['overview', 'config rollouts', ns], queryFn: () => get<Rollouts>(`${root}/rollouts`, { namespaceId: ns }) });
+export const rolloutsQuery = (ns: string) => ({
+  queryKey: ['overview', 'config rollouts', ns],
+  queryFn: () => get<Rollouts>(`${root}/rollouts`, { namespaceId: ns }),
+});
 
 /** The queries that an act on a rollout outdates. */
 export const staleAfter = (c: ConfigName) => [configKeys.one(c), ['configs', c.ns], ['releases', c.ns], ['overview']];
 
-export const widen = (rollout: Rollout, betaIps: string): Write =>
-  ({ method: 'POST', path: `${root}/gray/widen`, params: { ...named(configOf(rollout)), betaIps, expectBetaIps: rollout.addresses?.join(','), expectGray: rollout.md5 } });
+export const widen = (rollout: Rollout, betaIps: string): Write => ({
+  method: 'POST',
+  path: `${root}/gray/widen`,
+  params: { ...named(configOf(rollout)), betaIps, expectBetaIps: rollout.addresses?.join(','), expectGray: rollout.md5 },
+});

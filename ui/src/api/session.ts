@@ -43,16 +43,13 @@ export const getCapabilities = () => quiet<Capabilities>({ method: 'GET', path: 
 
 export const getMe = () => quiet<Me>({ method: 'GET', path: `${root}/me` });
 
-export const logIn = (username: string, password: string) =>
-  quiet<Me>({ method: 'POST', path: `${root}/session`, form: { username, password } });
+export const logIn = (username: string, password: string) => quiet<Me>({ method: 'POST', path: `${root}/session`, form: { username, password } });
 
 export const logOut = () => del<boolean>(`${root}/session`, {});
 
-export const setUp = (password: string, code: string) =>
-  quiet<Me>({ method: 'POST', path: `${root}/setup`, form: { password, code: code || undefined } });
+export const setUp = (password: string, code: string) => quiet<Me>({ method: 'POST', path: `${root}/setup`, form: { password, code: code || undefined } });
 
-export const changePassword = (old: string, next: string) =>
-  quiet<boolean>({ method: 'PUT', path: `${root}/me/password`, form: { old, new: next } });
+export const changePassword = (old: string, next: string) => quiet<boolean>({ method: 'PUT', path: `${root}/me/password`, form: { old, new: next } });
 
 export interface Explanation {
   allowed: boolean;
@@ -132,8 +129,7 @@ export interface Sample {
   code: string;
 }
 
-export const getSamples = (query: { namespaceId: string; groupName: string; dataId?: string; serviceName?: string }) =>
-  get<Sample[]>(`${root}/samples`, query);
+export const getSamples = (query: { namespaceId: string; groupName: string; dataId?: string; serviceName?: string }) => get<Sample[]>(`${root}/samples`, query);
 
 export interface Found {
   kind: 'config' | 'service' | 'instance' | 'namespace' | 'user' | 'content' | 'deleted' | 'client';
@@ -151,4 +147,3 @@ export interface Found {
 
 export const search = (q: string, kinds: string, prefer: string, signal?: AbortSignal) =>
   get<{ items: Found[]; truncated: boolean }>(`${root}/search`, { q, kinds, prefer, limit: 40 }, signal);
-

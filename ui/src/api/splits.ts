@@ -36,7 +36,10 @@ export interface Traffic extends CardRef {
   plans: Plan[];
   warnings?: Warning[];
   instances?: { ip: string; port: number; clusterName: string; chosen: boolean; weight: number; effectiveWeight: number; share: number }[];
-  callers?: { groups: { app: string; framework?: string; weights: 'ignored' | 'optional' | 'unknown'; count: number; addresses: string[] }[]; silentNodes?: number };
+  callers?: {
+    groups: { app: string; framework?: string; weights: 'ignored' | 'optional' | 'unknown'; count: number; addresses: string[] }[];
+    silentNodes?: number;
+  };
 }
 
 const root = 'v3/admin/governance/split';

@@ -49,7 +49,17 @@ export interface CallerRow extends Pick<Edge, 'via' | 'inferred' | 'queries' | '
   /** How many of its clients subscribe or are denied; clients has some of them. */
   known: number;
   denied: number;
-  clients: { ip: string; address: string; port?: number; app?: string; user?: string; agent?: string; subscribed: boolean; denied: boolean; lookups?: number }[];
+  clients: {
+    ip: string;
+    address: string;
+    port?: number;
+    app?: string;
+    user?: string;
+    agent?: string;
+    subscribed: boolean;
+    denied: boolean;
+    lookups?: number;
+  }[];
 }
 
 export interface Denial {
@@ -74,5 +84,7 @@ export const saveIntentions = (asked: Params) => put(`${root}/intention`, asked)
 export const deleteIntentions = (asked: Params) => del(`${root}/intention`, asked);
 export const getDenied = (ref: CardRef) => get<{ callers: Denial[]; lossy: boolean; answered: Answering[] }>(`${root}/intention/denied`, ref);
 export const listIntentions = (asked: Params) => get<Page<Limit>>(`${root}/intention/list`, asked);
-export const listCallers = (asked: Params, signal: AbortSignal) => get<Page<CallerRow> & Coverage & { mode?: Mode; denied: number; incomplete: boolean }>('v3/console/ext/callers', asked, signal);
-export const countDenied = (namespaceId: string) => get<{ counts: Record<string, number>; lossy: boolean; answered: Answering[] }>('v3/console/ext/callers/denied', { namespaceId });
+export const listCallers = (asked: Params, signal: AbortSignal) =>
+  get<Page<CallerRow> & Coverage & { mode?: Mode; denied: number; incomplete: boolean }>('v3/console/ext/callers', asked, signal);
+export const countDenied = (namespaceId: string) =>
+  get<{ counts: Record<string, number>; lossy: boolean; answered: Answering[] }>('v3/console/ext/callers/denied', { namespaceId });

@@ -50,7 +50,11 @@ export function useConsent(ns: string | undefined, { notes = true, offer = false
       <div className="flex flex-col gap-3">
         {(approval || review) && <p className="text-sm text-fg-2">{t.drafts.required}</p>}
         {review?.exempt && <Checkbox checked={direct} onChange={setDirect} label={t.drafts.direct} />}
-        {shown && <Field label={wanted ? t.policy.note : t.policy.noteOffered}>{(props) => <Input {...props} required={wanted} maxLength={longest} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>}
+        {shown && (
+          <Field label={wanted ? t.policy.note : t.policy.noteOffered}>
+            {(props) => <Input {...props} required={wanted} maxLength={longest} value={note} onChange={(event) => setNote(event.target.value)} />}
+          </Field>
+        )}
         {policy.protected && (
           <Field
             label={

@@ -22,7 +22,10 @@ export function EnvironmentBadge({ policy, name, className }: { policy: Policy; 
   if (!policy.color && !policy.label && !policy.protected) return null;
   const tint = policy.color ? cx(tints[policy.color], 'text-(--env-fg)') : 'border border-line-strong text-fg-2';
   return (
-    <span data-environment={policy.color || 'none'} className={cx('inline-flex h-5 max-w-36 min-w-0 items-center gap-1 rounded px-1.5 text-xs font-semibold', tint, className)}>
+    <span
+      data-environment={policy.color || 'none'}
+      className={cx('inline-flex h-5 max-w-36 min-w-0 items-center gap-1 rounded px-1.5 text-xs font-semibold', tint, className)}
+    >
       {policy.protected && <Lock size={12} role="img" aria-label={t.policy.protected} className="shrink-0" />}
       {(policy.color || policy.label) && <span className="truncate">{policy.label || name}</span>}
     </span>

@@ -2,15 +2,43 @@ import { expect, test } from 'vitest';
 import { distance, synonyms, withoutSecrets } from './finding';
 import { fromLegacy } from './legacy';
 
-const found = (typed: string) => Object.entries(synonyms).filter(([, words]) => distance(typed, '', words) < Infinity).map(([id]) => id);
+const found = (typed: string) =>
+  Object.entries(synonyms)
+    .filter(([, words]) => distance(typed, '', words) < Infinity)
+    .map(([id]) => id);
 
 test.each([
-  ['approval', 'approvals'], ['draft', 'approvals'], ['审批', 'approvals'], ['aproval', 'approvals'], ['canary', 'traffic'], ['gray', 'configs'], ['灰度发布', 'traffic'], ['rollout', 'traffic'],
-  ['webhook', 'receivers'], ['DingTalk', 'receivers'], ['dingtlak', 'receivers'], ['rollback', 'changes'], ['undo', 'changes'], ['backup', 'backups'], ['backkup', 'backups'],
-  ['password replace', 'keys'], ['replace password', 'keys'], ['permission', 'teams'], ['restore deleted config', 'recycle'],
-  ['point in time', 'timemachine'], ['按时间点恢复', 'timemachine'], ['访问意图', 'callers'], ['变更申请', 'approvals'], ['catalog entry', 'owners'],
+  ['approval', 'approvals'],
+  ['draft', 'approvals'],
+  ['审批', 'approvals'],
+  ['aproval', 'approvals'],
+  ['canary', 'traffic'],
+  ['gray', 'configs'],
+  ['灰度发布', 'traffic'],
+  ['rollout', 'traffic'],
+  ['webhook', 'receivers'],
+  ['DingTalk', 'receivers'],
+  ['dingtlak', 'receivers'],
+  ['rollback', 'changes'],
+  ['undo', 'changes'],
+  ['backup', 'backups'],
+  ['backkup', 'backups'],
+  ['password replace', 'keys'],
+  ['replace password', 'keys'],
+  ['permission', 'teams'],
+  ['restore deleted config', 'recycle'],
+  ['point in time', 'timemachine'],
+  ['按时间点恢复', 'timemachine'],
+  ['访问意图', 'callers'],
+  ['变更申请', 'approvals'],
+  ['catalog entry', 'owners'],
   // Names from earlier releases.
-  ['time machine', 'timemachine'], ['时光机', 'timemachine'], ['limits on callers', 'callers'], ['调用方限制', 'callers'], ['approvals', 'approvals'], ['history of configs', 'history'],
+  ['time machine', 'timemachine'],
+  ['时光机', 'timemachine'],
+  ['limits on callers', 'callers'],
+  ['调用方限制', 'callers'],
+  ['approvals', 'approvals'],
+  ['history of configs', 'history'],
 ])('%s finds %s', (typed, id) => {
   expect(found(typed)).toContain(id);
 });

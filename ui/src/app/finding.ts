@@ -70,7 +70,11 @@ function distanceOf(word: string, title: string[], others: string[]): number {
   return !han && word.length > 4 && [...title, ...others].some((one) => beginsNearly(one, word)) ? distances.slip : Infinity;
 }
 
-const wordsOf = (text: string) => text.toLowerCase().split(/[\s:：()?？]+/).filter(Boolean);
+const wordsOf = (text: string) =>
+  text
+    .toLowerCase()
+    .split(/[\s:：()?？]+/)
+    .filter(Boolean);
 
 /** How far what was typed is from a title and its synonyms: as far as the worst of its words, and Infinity if one is not there. */
 export function distance(typed: string, title: string, others = ''): number {
@@ -80,4 +84,8 @@ export function distance(typed: string, title: string, others = ''): number {
 const dots = (text: string) => secretsIn(text).reduceRight((shown, { from, to }) => `${shown.slice(0, from)}••••••${shown.slice(to)}`, text);
 
 /** A line of a config without the values of secrets, also where it has several keys, as JSON and URLs do. */
-export const withoutSecrets = (line: string) => dots(line).split(/(?<=[{,;?&])/).map(dots).join('');
+export const withoutSecrets = (line: string) =>
+  dots(line)
+    .split(/(?<=[{,;?&])/)
+    .map(dots)
+    .join('');

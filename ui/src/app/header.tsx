@@ -37,10 +37,18 @@ function LiveDot() {
   const tint = { live: 'bg-ok', polling: 'bg-ok', connecting: 'bg-warn', ended: 'bg-warn', paused: 'bg-fg-3' }[state];
   return (
     <Tip text={paused ? t.nav.resume : t.nav.pause}>
-      <button type="button" onClick={() => change({ live: paused })} className="group flex h-8 items-center gap-2 rounded-md px-2 text-xs text-fg-2 hover:bg-hover">
+      <button
+        type="button"
+        onClick={() => change({ live: paused })}
+        className="group flex h-8 items-center gap-2 rounded-md px-2 text-xs text-fg-2 hover:bg-hover"
+      >
         <span aria-hidden className="relative flex size-4 items-center justify-center">
           <span className={cx('size-2 rounded-full group-hover:hidden group-focus-visible:hidden', tint)} />
-          {paused ? <Play size={13} className="hidden group-hover:block group-focus-visible:block" /> : <Pause size={13} className="hidden group-hover:block group-focus-visible:block" />}
+          {paused ? (
+            <Play size={13} className="hidden group-hover:block group-focus-visible:block" />
+          ) : (
+            <Pause size={13} className="hidden group-hover:block group-focus-visible:block" />
+          )}
         </span>
         <span className="max-md:sr-only">{t.nav.link[state]}</span>
       </button>
@@ -76,16 +84,37 @@ function UserMenu({ onPassword }: { onPassword: () => void }) {
   const navigate = useNavigate();
   const go = (to: string) => void navigate({ to });
   return (
-    <Menu trigger={<button type="button" aria-label={t.nav.account(me.username || t.nav.anonymous)} className="flex h-8 max-w-40 items-center gap-2 rounded-md px-2 text-sm text-fg-2 hover:bg-hover hover:text-fg"><UserRound size={16} aria-hidden className="shrink-0" /><span className="truncate max-md:hidden">{me.username || t.nav.anonymous}</span></button>}>
+    <Menu
+      trigger={
+        <button
+          type="button"
+          aria-label={t.nav.account(me.username || t.nav.anonymous)}
+          className="flex h-8 max-w-40 items-center gap-2 rounded-md px-2 text-sm text-fg-2 hover:bg-hover hover:text-fg"
+        >
+          <UserRound size={16} aria-hidden className="shrink-0" />
+          <span className="truncate max-md:hidden">{me.username || t.nav.anonymous}</span>
+        </button>
+      }
+    >
       <MenuLabel>{me.username ? [me.username, ...me.roles].join(' · ') : t.nav.anonymousText}</MenuLabel>
       <MenuLine />
-      <MenuItem icon={Settings} onSelect={() => go('/settings')}>{t.nav.settings}</MenuItem>
+      <MenuItem icon={Settings} onSelect={() => go('/settings')}>
+        {t.nav.settings}
+      </MenuItem>
       {me.username && me.loginRequired && (
         <>
-          {!ofProvider(me.username) && <MenuItem icon={UserRound} onSelect={onPassword}>{t.nav.password}</MenuItem>}
-          <MenuItem icon={MonitorSmartphone} onSelect={() => go('/access/sessions')}>{t.access.sessions}</MenuItem>
+          {!ofProvider(me.username) && (
+            <MenuItem icon={UserRound} onSelect={onPassword}>
+              {t.nav.password}
+            </MenuItem>
+          )}
+          <MenuItem icon={MonitorSmartphone} onSelect={() => go('/access/sessions')}>
+            {t.access.sessions}
+          </MenuItem>
           <MenuLine />
-          <MenuItem icon={LogOut} onSelect={() => void leave()}>{t.nav.logOut}</MenuItem>
+          <MenuItem icon={LogOut} onSelect={() => void leave()}>
+            {t.nav.logOut}
+          </MenuItem>
         </>
       )}
     </Menu>
@@ -105,7 +134,11 @@ export function Header({ toggle }: { toggle: ReactNode }) {
       </Link>
       <NamespaceSwitch />
       <Environment />
-      <button type="button" onClick={openPalette} className="ml-1 flex h-8 min-w-8 items-center gap-2 rounded-md border border-line bg-sunken px-2 text-sm text-fg-3 hover:border-line-strong hover:text-fg md:w-64">
+      <button
+        type="button"
+        onClick={openPalette}
+        className="ml-1 flex h-8 min-w-8 items-center gap-2 rounded-md border border-line bg-sunken px-2 text-sm text-fg-3 hover:border-line-strong hover:text-fg md:w-64"
+      >
         <Search size={15} aria-hidden className="shrink-0" />
         <span className="flex-1 truncate text-left max-md:sr-only">{t.nav.search}</span>
         <kbd className="rounded border border-line bg-surface px-1 font-sans text-xs max-md:hidden">Ctrl K</kbd>

@@ -62,7 +62,10 @@ export function createHub(root: string, emit: (message: Message) => void): Hub {
     poll = control;
     while (!control.signal.aborted) {
       try {
-        const answer = await fetch(`${root}/changes?epoch=${encodeURIComponent(epoch)}&seq=${seq}&wait=25`, { headers: { 'X-Console': '1' }, signal: control.signal });
+        const answer = await fetch(`${root}/changes?epoch=${encodeURIComponent(epoch)}&seq=${seq}&wait=25`, {
+          headers: { 'X-Console': '1' },
+          signal: control.signal,
+        });
         if (!answer.ok) throw new Error(String(answer.status));
         const { data } = (await answer.json()) as { data: { epoch: string; seq: number; topics: string[]; reset: boolean } };
         emit({ kind: 'link', link: 'polling' });
@@ -94,7 +97,9 @@ export function createHub(root: string, emit: (message: Message) => void): Hub {
     source = new EventSource(`${root}/events`);
     source.addEventListener('hello', (event) => hello((event as MessageEvent<string>).data));
     source.addEventListener('invalidate', (event) => changed((event as MessageEvent<string>).data));
-    source.addEventListener('tick', (event) => emit({ kind: 'tick', ...(JSON.parse((event as MessageEvent<string>).data) as { t: number; values: Record<string, number> }) }));
+    source.addEventListener('tick', (event) =>
+      emit({ kind: 'tick', ...(JSON.parse((event as MessageEvent<string>).data) as { t: number; values: Record<string, number> }) }),
+    );
     source.addEventListener('bye', (event) => bye((event as MessageEvent<string>).data));
     source.onerror = lost;
     timer = setTimeout(() => void longPoll(), silence);

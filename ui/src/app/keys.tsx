@@ -14,8 +14,7 @@ const shown = createStore<'' | 'palette' | 'help'>('');
 export const openPalette = () => shown.set('palette');
 export const openHelp = () => shown.set('help');
 
-const typing = (target: EventTarget | null) =>
-  target instanceof HTMLElement && (target.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName));
+const typing = (target: EventTarget | null) => target instanceof HTMLElement && (target.isContentEditable || /^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName));
 
 // What is on top: a dialog, or else the page. What lies beneath hears no key.
 const onTop = () => [...document.querySelectorAll('[role=dialog], [role=alertdialog]')].at(-1);
@@ -115,7 +114,10 @@ const singles = (t: Dictionary, entries: Entry[]): [string, string][] => [
   ['[ ]', t.keys.changes],
   ['p', t.keys.pause],
   ['b', t.keys.fold],
-  ...entries.flatMap(placesOf).filter((item) => item.letter).map((item): [string, string] => [`g ${item.letter}`, item.text]),
+  ...entries
+    .flatMap(placesOf)
+    .filter((item) => item.letter)
+    .map((item): [string, string] => [`g ${item.letter}`, item.text]),
 ];
 
 function Help({ entries, onClose }: { entries: Entry[]; onClose: () => void }) {

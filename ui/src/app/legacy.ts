@@ -67,5 +67,9 @@ export function fromLegacy(hash: string): string | undefined {
     group: text(q.group || 'DEFAULT_GROUP'),
     id: text(q.dataId ?? ''),
   };
-  return target(q, at).replace(/([?&])\w+=(?=&|$)/g, '$1').replace(/\?&+/, '?').replace(/&{2,}/g, '&').replace(/[?&]$/, '');
+  return target(q, at)
+    .replace(/([?&])\w+=(?=&|$)/g, '$1')
+    .replace(/\?&+/, '?')
+    .replace(/&{2,}/g, '&')
+    .replace(/[?&]$/, '');
 }

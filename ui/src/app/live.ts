@@ -22,11 +22,19 @@ function keysOf(topic: string): string[][] {
     case 'configs':
       return [['configs', ns], ['configs', ''], ['recycle', ns], ['recycle', ''], ['overview'], ['marks']];
     case 'listeners':
-      return [['listeners', ns], ['listeners', ''], ['config', ns]];
+      return [
+        ['listeners', ns],
+        ['listeners', ''],
+        ['config', ns],
+      ];
     case 'services':
       return [['services', ns], ['services', ''], ['instances', ns], ['instances', ''], ['clients', ns], ['clients', ''], ['topology', ns], ['overview']];
     case 'service':
-      return [['service', ...rest], ['instances', ns], ['instances', '']];
+      return [
+        ['service', ...rest],
+        ['instances', ns],
+        ['instances', ''],
+      ];
     case 'alarms':
     case 'drafts':
       return [[area], ['pending'], ['overview']];

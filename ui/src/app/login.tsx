@@ -72,7 +72,9 @@ function SingleSignOn({ beside, onDone }: { beside: boolean; onDone: (me: Me) =>
       <Button look="primary" icon={KeyRound} autoFocus onClick={beside ? logInBeside : leaveToLogIn} className="h-9 w-full">
         {t.login.sso}
       </Button>
-      <p className="flex items-center gap-3 text-xs text-fg-2 before:h-px before:flex-1 before:bg-line after:h-px after:flex-1 after:bg-line">{t.login.orLocal}</p>
+      <p className="flex items-center gap-3 text-xs text-fg-2 before:h-px before:flex-1 before:bg-line after:h-px after:flex-1 after:bg-line">
+        {t.login.orLocal}
+      </p>
     </>
   );
 }
@@ -111,10 +113,29 @@ export function LoginForm({ name: was, onDone }: { name?: string; onDone: (me: M
     >
       {sso && <SingleSignOn beside={was !== undefined} onDone={onDone} />}
       <Field label={t.login.user}>
-        {(props) => <Input {...props} required autoFocus={!name && !sso} autoComplete="username" autoCapitalize="none" value={username} onChange={(event) => setUsername(event.target.value)} />}
+        {(props) => (
+          <Input
+            {...props}
+            required
+            autoFocus={!name && !sso}
+            autoComplete="username"
+            autoCapitalize="none"
+            value={username}
+            onChange={(event) => setUsername(event.target.value)}
+          />
+        )}
       </Field>
       <Field label={t.login.password}>
-        {(props) => <Password {...props} required autoFocus={Boolean(name)} autoComplete="current-password" value={password} onChange={(event) => setPassword(event.target.value)} />}
+        {(props) => (
+          <Password
+            {...props}
+            required
+            autoFocus={Boolean(name)}
+            autoComplete="current-password"
+            value={password}
+            onChange={(event) => setPassword(event.target.value)}
+          />
+        )}
       </Field>
       {(problem || left > 0) && (
         <p role="alert" className="rounded-md bg-bad-soft px-3 py-2 text-sm text-bad">
@@ -171,7 +192,11 @@ export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
   const [stored, setStored] = useState(false);
   const [problem, setProblem] = useState('');
   const [busy, setBusy] = useState(false);
-  const why = weak(password) || (password !== again && t.login.differ) || (invented && !stored && t.login.storeFirst) || (!has.auth.setupHere && !code && t.login.codeMissing);
+  const why =
+    weak(password) ||
+    (password !== again && t.login.differ) ||
+    (invented && !stored && t.login.storeFirst) ||
+    (!has.auth.setupHere && !code && t.login.codeMissing);
   const submit = async () => {
     if (why || busy) return;
     setBusy(true);
@@ -200,7 +225,17 @@ export function SetupForm({ onDone }: { onDone: (me: Me) => void }) {
     >
       <Field label={t.login.user}>{(props) => <Input {...props} readOnly value="nacos" autoComplete="username" />}</Field>
       <Field label={t.login.next} hint={t.login.rules(8)}>
-        {(props) => <Password {...props} autoComplete="new-password" value={password} onChange={(event) => { setPassword(event.target.value); setInvented(''); }} />}
+        {(props) => (
+          <Password
+            {...props}
+            autoComplete="new-password"
+            value={password}
+            onChange={(event) => {
+              setPassword(event.target.value);
+              setInvented('');
+            }}
+          />
+        )}
       </Field>
       <Field label={t.login.again} error={again !== '' && password !== again && t.login.differ}>
         {(props) => <Password {...props} autoComplete="new-password" value={again} onChange={(event) => setAgain(event.target.value)} />}

@@ -59,16 +59,29 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
     entry(
       t.nav.services,
       Boxes,
-      [place(naming, 'services', `${at}/services`, { letter: 's' }), place(naming, 'instances', `${at}/instances`, { letter: 'i' }), place(naming, 'topology', `${at}/topology`, { letter: 't' })],
+      [
+        place(naming, 'services', `${at}/services`, { letter: 's' }),
+        place(naming, 'instances', `${at}/instances`, { letter: 'i' }),
+        place(naming, 'topology', `${at}/topology`, { letter: 't' }),
+      ],
       [place(naming, 'sla', `${at}/services`, { search: { view: 'sla' } }), place(naming, 'owners', `${at}/services`, { search: { view: 'owners' } })],
     ),
     entry(
       t.nav.configs,
       FileCog,
-      [place(config, 'configs', `${at}/configs`, { letter: 'c' }), place(config, 'keys', '/keys'), place(config, 'compare', '/compare'), place(config, 'recycle', `${at}/recycle`)],
+      [
+        place(config, 'configs', `${at}/configs`, { letter: 'c' }),
+        place(config, 'keys', '/keys'),
+        place(config, 'compare', '/compare'),
+        place(config, 'recycle', `${at}/recycle`),
+      ],
       [place(has.modules.config && may(me, ns, 'config', 'w'), 'import', `${at}/import`)],
     ),
-    entry(t.nav.traffic, Split, [place(naming || config, 'traffic', `${at}/traffic`), place(config, 'rules', `${at}/rules`), place(naming || config, 'callers', `${at}/callers`)]),
+    entry(t.nav.traffic, Split, [
+      place(naming || config, 'traffic', `${at}/traffic`),
+      place(config, 'rules', `${at}/rules`),
+      place(naming || config, 'callers', `${at}/callers`),
+    ]),
     entry(
       t.nav.clients,
       Cable,
@@ -91,7 +104,9 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       t.nav.alarms,
       Bell,
       [place(true, 'alarms', '/alarms', { count: firing }), place(reads('settings'), 'doctor', '/cluster/doctor')],
-      (['thresholds', 'silences', 'receivers'] as const).map((tab) => place({ thresholds: true, silences: ownsSome(me), receivers: me.admin }[tab], tab, '/alarms', { search: { tab } })),
+      (['thresholds', 'silences', 'receivers'] as const).map((tab) =>
+        place({ thresholds: true, silences: ownsSome(me), receivers: me.admin }[tab], tab, '/alarms', { search: { tab } }),
+      ),
     ),
     entry(t.nav.cluster, Network, [
       place(reads('cluster'), 'nodes', '/cluster/nodes', { letter: 'n' }),

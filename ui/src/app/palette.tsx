@@ -1,6 +1,24 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useNavigate } from '@tanstack/react-router';
-import { Boxes, Cable, FileCog, FilePlus, FileText, Globe, Layers, Pause, Play, Replace, Settings, ShieldCheck, SunMoon, Trash2, Users, Workflow, type LucideIcon } from 'lucide-react';
+import {
+  Boxes,
+  Cable,
+  FileCog,
+  FilePlus,
+  FileText,
+  Globe,
+  Layers,
+  Pause,
+  Play,
+  Replace,
+  Settings,
+  ShieldCheck,
+  SunMoon,
+  Trash2,
+  Users,
+  Workflow,
+  type LucideIcon,
+} from 'lucide-react';
 import { useEffect, useRef, useState } from 'react';
 import { search, type Found } from '../api/session';
 import { useT } from '../i18n';
@@ -24,7 +42,16 @@ interface Option {
   run: () => void;
 }
 
-const icons: Record<Found['kind'], LucideIcon> = { config: FileCog, content: FileText, service: Boxes, instance: Workflow, namespace: Layers, user: Users, deleted: Trash2, client: Cable };
+const icons: Record<Found['kind'], LucideIcon> = {
+  config: FileCog,
+  content: FileText,
+  service: Boxes,
+  instance: Workflow,
+  namespace: Layers,
+  user: Users,
+  deleted: Trash2,
+  client: Cable,
+};
 
 function place(found: Found): [to: string, search?: Search] {
   const ns = `/ns/${encodeURIComponent(found.namespaceId)}`;
@@ -78,7 +105,12 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
   const called = whoCalls.exec(asked)?.[1];
   const useFound = (text: string, kinds: string, wanted: boolean) => {
     const enabled = wanted && new TextEncoder().encode(text).length <= maxQuery;
-    const { data, isFetching } = useQuery({ queryKey: ['search', text, kinds, ns], queryFn: ({ signal }) => search(text, kinds, ns, signal), enabled, ...(!kinds && { placeholderData: keepPreviousData }) });
+    const { data, isFetching } = useQuery({
+      queryKey: ['search', text, kinds, ns],
+      queryFn: ({ signal }) => search(text, kinds, ns, signal),
+      enabled,
+      ...(!kinds && { placeholderData: keepPreviousData }),
+    });
     return { items: (enabled && data?.items) || [], isFetching };
   };
   // The slow searches are asked apart, so that the names do not wait for them.
@@ -87,12 +119,23 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
   const contents = useFound(asked, 'content', asked.length > 2 && Boolean(has.features.contentSearch));
 
   const wanted = typed.trim();
-  const go = (to: string, filter: Search = {}) => () => void navigate({ to, search: filter });
+  const go =
+    (to: string, filter: Search = {}) =>
+    () =>
+      void navigate({ to, search: filter });
   const pages = sidebar
     .flatMap((entry) => (wanted ? placesOf(entry) : entry.views).map((one) => ({ entry, one, far: distance(wanted, one.text, synonyms[one.id]) })))
     .filter(({ far }) => far < Infinity)
     .sort((a, b) => a.far - b.far)
-    .map(({ entry, one, far }) => ({ key: one.id, section: t.palette.pages, title: one.text, ...(wanted && entry.text !== one.text && { sub: entry.text }), icon: entry.icon, run: go(one.to, one.search), far }));
+    .map(({ entry, one, far }) => ({
+      key: one.id,
+      section: t.palette.pages,
+      title: one.text,
+      ...(wanted && entry.text !== one.text && { sub: entry.text }),
+      icon: entry.icon,
+      run: go(one.to, one.search),
+      far,
+    }));
   const things = (section: string, items: Found[]): Option[] =>
     items.map((found, i) => {
       const addressed = found.kind === 'instance' || found.kind === 'client';
@@ -117,7 +160,12 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
     act('en', `${t.nav.language}: English`, Globe, () => change({ language: 'en' })),
   ].filter((one) => wanted && distance(wanted, one.title) < Infinity);
   const services = called ? names.items.filter((found) => found.kind === 'service') : [];
-  const limits = things(t.intentions.title, services).map((one, i) => ({ ...one, title: t.intentions.limit(one.title), icon: ShieldCheck, run: go(place(services[i]!)[0], { tab: 'callers' }) }));
+  const limits = things(t.intentions.title, services).map((one, i) => ({
+    ...one,
+    title: t.intentions.limit(one.title),
+    icon: ShieldCheck,
+    run: go(place(services[i]!)[0], { tab: 'callers' }),
+  }));
   const named = [...names.items, ...others.items];
   const exact = named.filter((found) => !found.near);
   const found = exact.length ? things(t.palette.things, exact) : things(t.palette.near, named);
@@ -129,8 +177,16 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
     go('/keys')();
   };
   const waits = wanted !== asked || names.isFetching || others.isFetching || contents.isFetching;
-  const deeper = wanted.length > 2 && !waits && sidebar.some((entry) => entry.views.some((one) => one.id === 'keys')) ? [{ key: 'value', section: t.palette.contents, title: t.palette.findValue, sub: t.palette.secretsToo, icon: Replace, run: findValue }] : [];
-  const entries: Option[] = [...limits, ...(meansPage ? [...pages, ...acts, ...found] : [...found, ...pages, ...acts]), ...things(t.palette.contents, contents.items), ...deeper];
+  const deeper =
+    wanted.length > 2 && !waits && sidebar.some((entry) => entry.views.some((one) => one.id === 'keys'))
+      ? [{ key: 'value', section: t.palette.contents, title: t.palette.findValue, sub: t.palette.secretsToo, icon: Replace, run: findValue }]
+      : [];
+  const entries: Option[] = [
+    ...limits,
+    ...(meansPage ? [...pages, ...acts, ...found] : [...found, ...pages, ...acts]),
+    ...things(t.palette.contents, contents.items),
+    ...deeper,
+  ];
   const active = Math.min(at, entries.length - 1);
 
   const choose = (entry?: Option) => {
@@ -169,8 +225,19 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
       <div ref={list} id="palette-list" role="listbox" aria-label={t.palette.results} className="-mx-2 max-h-[55vh] min-h-24 overflow-y-auto">
         {entries.map(({ key, section, title, sub, icon: Icon }, i) => (
           <div key={key} role="presentation">
-            {section !== entries[i - 1]?.section && <p role="presentation" className="px-2 pt-2 pb-1 text-xs font-medium text-fg-3">{section}</p>}
-            <div id={`palette-${i}`} role="option" aria-selected={i === active} onClick={() => choose(entries[i])} onMouseMove={() => i !== at && setAt(i)} className={cx('flex min-h-9 cursor-pointer items-center gap-2.5 rounded-md px-2 py-1', i === active && 'bg-selected')}>
+            {section !== entries[i - 1]?.section && (
+              <p role="presentation" className="px-2 pt-2 pb-1 text-xs font-medium text-fg-3">
+                {section}
+              </p>
+            )}
+            <div
+              id={`palette-${i}`}
+              role="option"
+              aria-selected={i === active}
+              onClick={() => choose(entries[i])}
+              onMouseMove={() => i !== at && setAt(i)}
+              className={cx('flex min-h-9 cursor-pointer items-center gap-2.5 rounded-md px-2 py-1', i === active && 'bg-selected')}
+            >
               <Icon size={16} aria-hidden className="shrink-0 text-fg-3" />
               <span className="min-w-0 flex-1">
                 <span className="block truncate text-sm">{title}</span>
@@ -179,7 +246,9 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
             </div>
           </div>
         ))}
-        {!entries.length && <p className="px-2 py-6 text-center text-sm text-fg-3">{names.isFetching || others.isFetching ? t.common.loading : t.states.noMatch}</p>}
+        {!entries.length && (
+          <p className="px-2 py-6 text-center text-sm text-fg-3">{names.isFetching || others.isFetching ? t.common.loading : t.states.noMatch}</p>
+        )}
       </div>
     </Dialog>
   );

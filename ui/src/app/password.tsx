@@ -25,8 +25,19 @@ function PasswordForm({ onClose }: { onClose: () => void }) {
   const save = useAct({ run: () => changePassword(old, next), done: t.login.passwordChanged, then: onClose });
   const why = !old ? t.login.currentMissing : problem(next) || (next !== again && t.login.differ);
   return (
-    <FormDialog open onClose={onClose} title={t.nav.password} description={t.login.passwordText} submit={t.common.save} busy={save.isPending} why={why} onSubmit={() => save.mutate()}>
-      <Field label={t.login.current}>{(props) => <Password {...props} autoFocus autoComplete="current-password" value={old} onChange={(event) => setOld(event.target.value)} />}</Field>
+    <FormDialog
+      open
+      onClose={onClose}
+      title={t.nav.password}
+      description={t.login.passwordText}
+      submit={t.common.save}
+      busy={save.isPending}
+      why={why}
+      onSubmit={() => save.mutate()}
+    >
+      <Field label={t.login.current}>
+        {(props) => <Password {...props} autoFocus autoComplete="current-password" value={old} onChange={(event) => setOld(event.target.value)} />}
+      </Field>
       <Field label={t.login.next} hint={t.login.rules(least)}>
         {(props) => <Password {...props} autoComplete="new-password" value={next} onChange={(event) => setNext(event.target.value)} />}
       </Field>

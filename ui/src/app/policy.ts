@@ -8,7 +8,9 @@ const usePolicies = () => useQuery({ queryKey: policiesKey, queryFn: listPolicie
 /** The policy of a namespace: nothing is asked for where there is none. */
 export function usePolicy(ns: string): Policy {
   const { data } = usePolicies();
-  return data?.find((one) => one.namespaceId === (ns || 'public')) ?? { namespaceId: ns || 'public', protected: false, noteRequired: false, color: '', label: '' };
+  return (
+    data?.find((one) => one.namespaceId === (ns || 'public')) ?? { namespaceId: ns || 'public', protected: false, noteRequired: false, color: '', label: '' }
+  );
 }
 
 /** Whether a namespace requires reviews: null if not, undefined while that is unknown. */

@@ -25,7 +25,8 @@ async function write(key: string): Promise<void> {
       waiting.delete(key);
       await putPref(key, value);
     }
-  } finally { // at once, so that nothing is added to one that has ended
+  } finally {
+    // at once, so that nothing is added to one that has ended
     writing.delete(key);
     waiting.delete(key);
   }
@@ -63,7 +64,9 @@ async function open(name: string): Promise<void> {
   kept.set({ ...found, ...kept.get() }); // what was kept meanwhile is newer
   if (told !== before) return; // changed meanwhile
   if (recall(owed, '') === name) return tell(name);
-  adopt(found.settings, (next) => { told = JSON.stringify(shared(next)); });
+  adopt(found.settings, (next) => {
+    told = JSON.stringify(shared(next));
+  });
 }
 
 /** Follows who is logged in. */

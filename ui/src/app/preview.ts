@@ -25,7 +25,14 @@ export function usePreviews(writes: Write[]): Previews {
   const settled = useDebounced(wanted);
   const results = useQueries({
     // A preview must not change while the user reads it, so only refetch renews it.
-    queries: (JSON.parse(settled || '[]') as Write[]).map((write) => ({ queryKey: ['dry run', write], queryFn: () => dryRun(write), staleTime: 'static' as const, gcTime: 0, retry: false, networkMode: 'always' as const })),
+    queries: (JSON.parse(settled || '[]') as Write[]).map((write) => ({
+      queryKey: ['dry run', write],
+      queryFn: () => dryRun(write),
+      staleTime: 'static' as const,
+      gcTime: 0,
+      retry: false,
+      networkMode: 'always' as const,
+    })),
   });
   const loading = settled !== wanted || results.some((one) => one.isPending || one.isFetching);
   const error = loading ? undefined : results.find((one) => one.error)?.error;

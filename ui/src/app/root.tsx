@@ -72,7 +72,13 @@ function Renewal() {
     finish(next);
   };
   return (
-    <Dialog open sticky onClose={() => location.reload()} title={first ? t.login.setup : open ? t.login.title : t.login.expired} description={open ? t.login.neededText : t.login.expiredText}>
+    <Dialog
+      open
+      sticky
+      onClose={() => location.reload()}
+      title={first ? t.login.setup : open ? t.login.title : t.login.expired}
+      description={open ? t.login.neededText : t.login.expiredText}
+    >
       {first ? <SetupForm onDone={made} /> : <LoginForm name={me?.username ?? ''} onDone={finish} />}
     </Dialog>
   );
@@ -91,7 +97,12 @@ function Inside() {
       if (found) goLive(client, found.events);
     }, setProblem);
   }, [round]);
-  if (problem) return <main><Failure error={problem} onRetry={() => setRound(round + 1)} /></main>;
+  if (problem)
+    return (
+      <main>
+        <Failure error={problem} onRetry={() => setRound(round + 1)} />
+      </main>
+    );
   if (!has || gone) return null;
   if (me) return <RouterProvider router={router} />;
   return <LoginPage onDone={enter} />;

@@ -56,14 +56,30 @@ export function Shell() {
   };
   return (
     <div className="flex min-h-dvh flex-col">
-      <button type="button" onClick={() => document.getElementById('main')?.focus()} className="fixed top-2 left-2 z-50 -translate-y-16 rounded-md bg-accent px-3 py-1.5 text-sm text-accent-fg focus:translate-y-0">
+      <button
+        type="button"
+        onClick={() => document.getElementById('main')?.focus()}
+        className="fixed top-2 left-2 z-50 -translate-y-16 rounded-md bg-accent px-3 py-1.5 text-sm text-accent-fg focus:translate-y-0"
+      >
         {t.nav.skip}
       </button>
       <Header toggle={<IconButton label={t.nav.open} icon={Bars} onClick={() => setDrawer(true)} aria-expanded={drawer} className="lg:hidden" />} />
       <div className="flex flex-1">
-        <nav aria-label={t.nav.label} className={cx('sticky top-12 hidden h-[calc(100dvh-3rem)] shrink-0 flex-col overflow-y-auto border-r border-line bg-surface p-2 lg:flex', narrow ? 'w-13' : 'w-52')}>
+        <nav
+          aria-label={t.nav.label}
+          className={cx(
+            'sticky top-12 hidden h-[calc(100dvh-3rem)] shrink-0 flex-col overflow-y-auto border-r border-line bg-surface p-2 lg:flex',
+            narrow ? 'w-13' : 'w-52',
+          )}
+        >
           <Entries entries={entries} current={entry} narrow={narrow} />
-          <IconButton data-key="b" label={narrow ? t.nav.unfold : t.nav.fold} icon={narrow ? PanelLeftOpen : PanelLeftClose} onClick={fold} className="ml-0.5" />
+          <IconButton
+            data-key="b"
+            label={narrow ? t.nav.unfold : t.nav.fold}
+            icon={narrow ? PanelLeftOpen : PanelLeftClose}
+            onClick={fold}
+            className="ml-0.5"
+          />
         </nav>
         {drawer && (
           <Drawer onClose={() => setDrawer(false)}>

@@ -13,7 +13,12 @@ function Counter({ count, className }: { count: Count | undefined; className?: s
   if (!count) return null;
   return (
     <>
-      <span aria-hidden className={cx('min-w-4.5 rounded-full px-1 text-center text-xs leading-4.5! font-semibold tabular-nums', tints[count.level], className)}>{short(count.n)}</span>
+      <span
+        aria-hidden
+        className={cx('min-w-4.5 rounded-full px-1 text-center text-xs leading-4.5! font-semibold tabular-nums', tints[count.level], className)}
+      >
+        {short(count.n)}
+      </span>
       <span className="sr-only"> {count.text}</span>
     </>
   );
@@ -33,7 +38,13 @@ export function Entries({ entries, current, narrow, onGo }: { entries: Entry[]; 
       <ul className="flex flex-1 flex-col gap-0.5">
         {entries.map((entry) => (
           <li key={entry.text}>
-            <Link to={entry.views[0]!.to} title={narrow ? entry.text : undefined} onClick={onGo} aria-current={entry === current || undefined} className={cx(row, look(entry === current))}>
+            <Link
+              to={entry.views[0]!.to}
+              title={narrow ? entry.text : undefined}
+              onClick={onGo}
+              aria-current={entry === current || undefined}
+              className={cx(row, look(entry === current))}
+            >
               <entry.icon size={16} aria-hidden className="shrink-0" />
               <span className={label}>{entry.text}</span>
               <Counter count={entry.views.find((view) => view.count)?.count} className={narrow ? 'absolute -top-0.5 -right-1' : ''} />
@@ -41,9 +52,23 @@ export function Entries({ entries, current, narrow, onGo }: { entries: Entry[]; 
           </li>
         ))}
       </ul>
-      <Menu align="start" trigger={<button type="button" className={cx(row, 'shrink-0', look(false))}><CircleHelp size={16} aria-hidden className="shrink-0" /><span className={label}>{t.nav.help}</span></button>}>
-        {samples && <MenuItem icon={Code} onSelect={() => void navigate({ to: samples.to })}>{samples.text}</MenuItem>}
-        <MenuItem icon={Keyboard} onSelect={openHelp}>{t.nav.keys}</MenuItem>
+      <Menu
+        align="start"
+        trigger={
+          <button type="button" className={cx(row, 'shrink-0', look(false))}>
+            <CircleHelp size={16} aria-hidden className="shrink-0" />
+            <span className={label}>{t.nav.help}</span>
+          </button>
+        }
+      >
+        {samples && (
+          <MenuItem icon={Code} onSelect={() => void navigate({ to: samples.to })}>
+            {samples.text}
+          </MenuItem>
+        )}
+        <MenuItem icon={Keyboard} onSelect={openHelp}>
+          {t.nav.keys}
+        </MenuItem>
       </Menu>
     </>
   );
@@ -55,7 +80,13 @@ export function Views({ views, current }: { views: Place[]; current: Place }) {
   return (
     <nav aria-label={t.nav.views} className="flex flex-wrap gap-1 border-b border-line bg-surface px-1.5 py-1.5 sm:px-3.5">
       {views.map((view) => (
-        <Link key={view.id} to={view.to} search={view.search ?? {}} aria-current={view === current ? 'page' : undefined} className={cx('relative flex h-7 items-center gap-1.5 rounded-md px-2.5 text-sm whitespace-nowrap', look(view === current))}>
+        <Link
+          key={view.id}
+          to={view.to}
+          search={view.search ?? {}}
+          aria-current={view === current ? 'page' : undefined}
+          className={cx('relative flex h-7 items-center gap-1.5 rounded-md px-2.5 text-sm whitespace-nowrap', look(view === current))}
+        >
           {view.text}
           <Counter count={view.count} />
         </Link>

@@ -12,7 +12,11 @@ import { link } from './live';
 const pause = 1500; // milliseconds between two questions whether it is there again
 const patience = 2500; // milliseconds for an answer
 
-const answers = () => fetch(address('v3/console/health/liveness', {}), { signal: AbortSignal.timeout(patience), cache: 'no-store' }).then(() => true, () => false);
+const answers = () =>
+  fetch(address('v3/console/health/liveness', {}), { signal: AbortSignal.timeout(patience), cache: 'no-store' }).then(
+    () => true,
+    () => false,
+  );
 
 // Since when the server of this page does not answer; 0 while it does. It is asked once the events break off.
 function useSilence(): number {
@@ -67,7 +71,9 @@ export function Silence() {
             {others.map((node, i) => (
               <span key={node}>
                 {i > 0 && ', '}
-                <a href={at(node, self)} className="font-medium underline">{node}</a>
+                <a href={at(node, self)} className="font-medium underline">
+                  {node}
+                </a>
               </span>
             ))}
           </>

@@ -60,19 +60,35 @@ export function NamespaceSwitch() {
   return (
     <Popover.Root open={open} onOpenChange={setOpen}>
       <Popover.Trigger asChild>
-        <button type="button" aria-label={t.nav.namespaceIs(name)} className="flex h-8 max-w-56 min-w-0 items-center gap-2 rounded-md border border-line bg-surface px-2.5 text-sm hover:border-line-strong hover:bg-hover">
+        <button
+          type="button"
+          aria-label={t.nav.namespaceIs(name)}
+          className="flex h-8 max-w-56 min-w-0 items-center gap-2 rounded-md border border-line bg-surface px-2.5 text-sm hover:border-line-strong hover:bg-hover"
+        >
           <Layers size={15} aria-hidden className="shrink-0 text-accent-text" />
           <span className="truncate font-medium">{name}</span>
           <ChevronsUpDown size={14} aria-hidden className="shrink-0 text-fg-3" />
         </button>
       </Popover.Trigger>
       <Popover.Portal>
-        <Popover.Content align="start" sideOffset={4} collisionPadding={8} aria-label={t.nav.chooseNamespace} onKeyDown={walk} className="z-50 flex max-h-[70vh] w-80 max-w-[92vw] flex-col rounded-lg border border-line bg-raised p-2 shadow-pop">
+        <Popover.Content
+          align="start"
+          sideOffset={4}
+          collisionPadding={8}
+          aria-label={t.nav.chooseNamespace}
+          onKeyDown={walk}
+          className="z-50 flex max-h-[70vh] w-80 max-w-[92vw] flex-col rounded-lg border border-line bg-raised p-2 shadow-pop"
+        >
           <SearchInput label={t.nav.findNamespace} value={typed} onChange={setTyped} />
           <ul className="mt-2 min-h-0 overflow-y-auto">
             {list.map((one) => (
               <li key={one.namespace} className="group flex items-center rounded-md hover:bg-hover">
-                <button type="button" data-option onClick={() => choose(one.namespace)} className="flex min-h-8 min-w-0 flex-1 items-center gap-2 rounded-md px-2 py-1 text-left text-sm -outline-offset-2">
+                <button
+                  type="button"
+                  data-option
+                  onClick={() => choose(one.namespace)}
+                  className="flex min-h-8 min-w-0 flex-1 items-center gap-2 rounded-md px-2 py-1 text-left text-sm -outline-offset-2"
+                >
                   <Check size={15} aria-hidden className={cx('shrink-0', one.namespace === current ? 'text-accent-text' : 'invisible')} />
                   <span className="min-w-0 flex-1">
                     <span className="block truncate">{one.namespaceShowName || one.namespace}</span>
@@ -80,7 +96,13 @@ export function NamespaceSwitch() {
                   </span>
                   <span className="text-xs text-fg-3 tabular-nums">{number(one.configCount)}</span>
                 </button>
-                <button type="button" aria-pressed={starred.includes(one.namespace)} aria-label={t.nav.star(one.namespaceShowName)} onClick={() => star(one.namespace)} className="flex size-7 items-center justify-center rounded-md text-fg-3 hover:text-fg">
+                <button
+                  type="button"
+                  aria-pressed={starred.includes(one.namespace)}
+                  aria-label={t.nav.star(one.namespaceShowName)}
+                  onClick={() => star(one.namespace)}
+                  className="flex size-7 items-center justify-center rounded-md text-fg-3 hover:text-fg"
+                >
                   <Star size={14} aria-hidden fill={starred.includes(one.namespace) ? 'currentColor' : 'none'} />
                 </button>
               </li>

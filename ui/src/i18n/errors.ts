@@ -17,7 +17,8 @@ export function errorText(error: unknown): string {
   if (known) return error.message && !keyed[error.key] ? `${known} ${t.errors.detail(error.message)}` : known;
   if (error.conflict) return t.errors.conflict;
   const { missingAction, missingResource } = error.params;
-  if (typeof missingAction === 'string' && typeof missingResource === 'string') return `${t.errors.forbidden} ${t.errors.missingPermission(missingAction, missingResource)}`;
+  if (typeof missingAction === 'string' && typeof missingResource === 'string')
+    return `${t.errors.forbidden} ${t.errors.missingPermission(missingAction, missingResource)}`;
   if (error.forbidden) return error.message && !error.message.startsWith(refusal) ? t.errors.forbiddenBecause(error.message) : t.errors.forbidden;
   if (error.status === 404) return t.errors.missing;
   if (error.status === 429) return t.errors.tooMany;

@@ -8,7 +8,9 @@ test('a list of terms comes back from the form as it was', () => {
 });
 
 test('a kind that is on needs a sound value', () => {
-  const faults = [{ share: '0' }, { share: '1.234' }, { share: '101' }, { label: 'v' }, { share: '5', zone: ' ' }, { share: '0.5', address: '::1' }].map(faultOf);
+  const faults = [{ share: '0' }, { share: '1.234' }, { share: '101' }, { label: 'v' }, { share: '5', zone: ' ' }, { share: '0.5', address: '::1' }].map(
+    faultOf,
+  );
   expect(faults).toEqual(['share', 'share', 'share', 'label', 'zone', undefined]);
 });
 

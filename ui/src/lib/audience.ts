@@ -29,7 +29,9 @@ export function audienceOf(list: string[]): Audience {
 
 /** The list that the server takes. */
 export const listOf = (audience: Audience) =>
-  kinds.flatMap((kind) => itemsOf(audience[kind]).map((item) => (kind !== 'address' ? `${kind}:${item}` : item.includes('/') ? `net:${item}` : item))).join(',');
+  kinds
+    .flatMap((kind) => itemsOf(audience[kind]).map((item) => (kind !== 'address' ? `${kind}:${item}` : item.includes('/') ? `net:${item}` : item)))
+    .join(',');
 
 /** The first kind that is on and lacks a value that the server would take. */
 export function faultOf(audience: Audience): Kind | undefined {
@@ -46,4 +48,5 @@ export function faultOf(audience: Audience): Kind | undefined {
 export const steps = [1, 5, 10, 25, 50, 100];
 
 /** The audience with the next larger share, if it has one. */
-export const wider = (audience: Audience): Audience => (audience.share ? { ...audience, share: String(steps.find((step) => step > Number(audience.share)) ?? 100) } : audience);
+export const wider = (audience: Audience): Audience =>
+  audience.share ? { ...audience, share: String(steps.find((step) => step > Number(audience.share)) ?? 100) } : audience;

@@ -60,7 +60,17 @@ describe('layers', () => {
   });
 
   test('a line is a curve where it climbs', () => {
-    expect(curve([{ x: 0, y: 0 }, { x: 10, y: 0 }])).toBe('M0 0 L10 0');
-    expect(curve([{ x: 0, y: 0 }, { x: 10, y: 20 }])).toBe('M0 0 C5 0 5 20 10 20');
+    expect(
+      curve([
+        { x: 0, y: 0 },
+        { x: 10, y: 0 },
+      ]),
+    ).toBe('M0 0 L10 0');
+    expect(
+      curve([
+        { x: 0, y: 0 },
+        { x: 10, y: 20 },
+      ]),
+    ).toBe('M0 0 C5 0 5 20 10 20');
   });
 });

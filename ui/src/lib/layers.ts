@@ -100,7 +100,9 @@ function ordered(columns: Place[][]): void {
         rank.set(place, near.length ? mean(near, (one) => one.y) : i);
       });
       column.sort((a, b) => rank.get(a)! - rank.get(b)!);
-      column.forEach((place, i) => { place.y = i; });
+      column.forEach((place, i) => {
+        place.y = i;
+      });
     }
   }
 }
@@ -112,7 +114,9 @@ function settle(column: Place[], wish: (place: Place) => number, step: (above: P
   for (let i = 1; i < column.length; i++) down[i] = Math.max(down[i]!, down[i - 1]! + step(column[i - 1]!, column[i]!));
   const up = [...wanted];
   for (let i = column.length - 2; i >= 0; i--) up[i] = Math.min(up[i]!, up[i + 1]! - step(column[i]!, column[i + 1]!));
-  column.forEach((place, i) => { place.y = (down[i]! + up[i]!) / 2; }); // both keep the space, so their middle does
+  column.forEach((place, i) => {
+    place.y = (down[i]! + up[i]!) / 2;
+  }); // both keep the space, so their middle does
 }
 
 /** Lays nodes and arcs out in columns. Ends of arcs have to be among the nodes, and no arc leads from a node to itself. */
@@ -138,8 +142,12 @@ export function layOut(ids: readonly string[], arcs: readonly Arc[], size: Sizes
     return chain;
   });
   ordered(columns);
-  const step = (above: Place, below: Place) => (above.node && below.node ? size.height + size.down : above.node || below.node ? size.height / 2 + size.down : size.down);
-  for (const column of columns) column.forEach((place, i) => { place.y = i ? column[i - 1]!.y + step(column[i - 1]!, place) : 0; });
+  const step = (above: Place, below: Place) =>
+    above.node && below.node ? size.height + size.down : above.node || below.node ? size.height / 2 + size.down : size.down;
+  for (const column of columns)
+    column.forEach((place, i) => {
+      place.y = i ? column[i - 1]!.y + step(column[i - 1]!, place) : 0;
+    });
   const tallest = Math.max(...columns.map((column) => column.at(-1)?.y ?? 0));
   for (const column of columns) {
     const shift = (tallest - (column.at(-1)?.y ?? 0)) / 2;
@@ -147,7 +155,14 @@ export function layOut(ids: readonly string[], arcs: readonly Arc[], size: Sizes
   }
   for (let sweep = 0; sweep < sweeps; sweep++) {
     for (const column of sweep % 2 ? [...columns].reverse() : columns) {
-      settle(column, (place) => { const near = [...place.before, ...place.after]; return near.length ? mean(near, (one) => one.y) : place.y; }, step);
+      settle(
+        column,
+        (place) => {
+          const near = [...place.before, ...place.after];
+          return near.length ? mean(near, (one) => one.y) : place.y;
+        },
+        step,
+      );
     }
   }
   const all = columns.flat();
@@ -158,7 +173,11 @@ export function layOut(ids: readonly string[], arcs: readonly Arc[], size: Sizes
   const lines = chains.map((chain, i) => {
     const points = chain.flatMap((place, n) => {
       const y = place.y + offset + size.height / 2;
-      if (!place.node) return [{ x: x(place), y }, { x: x(place) + size.width, y }];
+      if (!place.node)
+        return [
+          { x: x(place), y },
+          { x: x(place) + size.width, y },
+        ];
       return [{ x: n ? x(place) : x(place) + size.width, y }];
     });
     return back[i] ? points.reverse() : points;
@@ -179,7 +198,12 @@ export function below(layout: Layout, ids: readonly string[], size: Sizes, colum
   const at = new Map(layout.at);
   ids.forEach((id, i) => at.set(id, { x: (i % wide) * (size.width + size.down), y: top + Math.floor(i / wide) * (size.height + size.down) }));
   const rows = Math.ceil(ids.length / wide);
-  return { ...layout, at, width: Math.max(layout.width, Math.min(wide, ids.length) * (size.width + size.down) - size.down), height: top + rows * (size.height + size.down) - size.down };
+  return {
+    ...layout,
+    at,
+    width: Math.max(layout.width, Math.min(wide, ids.length) * (size.width + size.down) - size.down),
+    height: top + rows * (size.height + size.down) - size.down,
+  };
 }
 
 /** A smooth line through points, as SVG says it. */

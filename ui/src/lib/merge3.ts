@@ -23,7 +23,8 @@ function regions(theirs: Hunk[], mine: Hunk[]): Region[] {
   const found: Region[] = [];
   for (const hunk of all) {
     const last = found.at(-1);
-    const touches = last && (hunk.fromA < last.to || (hunk.fromA === last.to && (hunk.fromA === hunk.toA || last.from === last.to || hunk.fromA === last.from)));
+    const touches =
+      last && (hunk.fromA < last.to || (hunk.fromA === last.to && (hunk.fromA === hunk.toA || last.from === last.to || hunk.fromA === last.from)));
     if (last && touches) {
       last.to = Math.max(last.to, hunk.toA);
       last.hunks.push(hunk);

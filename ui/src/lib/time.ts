@@ -27,7 +27,12 @@ export function absolute(time: number): string {
 /** The time of day alone. */
 export function clock(time: number, seconds = true): string {
   const { utc } = settings.get();
-  return new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', ...(seconds ? { second: '2-digit' } : {}), ...(utc ? { timeZone: 'UTC' } : {}) }).format(time);
+  return new Intl.DateTimeFormat('en-GB', {
+    hour: '2-digit',
+    minute: '2-digit',
+    ...(seconds ? { second: '2-digit' } : {}),
+    ...(utc ? { timeZone: 'UTC' } : {}),
+  }).format(time);
 }
 
 export function relative(time: number, now = Date.now()): string {
@@ -61,7 +66,11 @@ export function duration(seconds: number): string {
   ] as const;
   const first = parts.findIndex(([count]) => count > 0);
   if (first < 0) return `0 ${s}`;
-  return parts.slice(first, first + 2).filter(([count]) => count > 0).map(([count, unit]) => `${count} ${unit}`).join(' ');
+  return parts
+    .slice(first, first + 2)
+    .filter(([count]) => count > 0)
+    .map(([count, unit]) => `${count} ${unit}`)
+    .join(' ');
 }
 
 /** A time as the value of a datetime-local input. */

@@ -13,7 +13,12 @@ export function viewsOf(value: unknown): View[] {
   return value.slice(0, maxViews).flatMap((one: unknown): View[] => {
     const { name, search } = (one ?? {}) as Record<string, unknown>;
     if (typeof name !== 'string' || !name || typeof search !== 'object' || !search) return [];
-    return [{ name: name.slice(0, maxViewName), search: Object.fromEntries(Object.entries(search).filter((entry): entry is [string, string] => typeof entry[1] === 'string')) }];
+    return [
+      {
+        name: name.slice(0, maxViewName),
+        search: Object.fromEntries(Object.entries(search).filter((entry): entry is [string, string] => typeof entry[1] === 'string')),
+      },
+    ];
   });
 }
 
@@ -23,4 +28,5 @@ export function withView(views: View[], view: View): View[] {
 }
 
 /** Whether a view is what an address says now, as far as these names go. */
-export const isView = (view: View, search: Record<string, string | undefined>, names: readonly string[]): boolean => names.every((name) => (view.search[name] ?? '') === (search[name] ?? ''));
+export const isView = (view: View, search: Record<string, string | undefined>, names: readonly string[]): boolean =>
+  names.every((name) => (view.search[name] ?? '') === (search[name] ?? ''));

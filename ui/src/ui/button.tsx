@@ -65,7 +65,10 @@ export function IconButton({ label, icon: Icon, className, ...rest }: IconProps)
         type="button"
         aria-label={label}
         {...rest}
-        className={cx('inline-flex size-8 shrink-0 items-center justify-center rounded-md text-fg-2 transition-colors hover:bg-hover hover:text-fg disabled:opacity-50', className)}
+        className={cx(
+          'inline-flex size-8 shrink-0 items-center justify-center rounded-md text-fg-2 transition-colors hover:bg-hover hover:text-fg disabled:opacity-50',
+          className,
+        )}
       >
         <Icon size={16} aria-hidden />
       </button>

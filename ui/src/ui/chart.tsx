@@ -70,10 +70,29 @@ function options(width: number, latest: Latest, layer: HTMLElement): uPlot.Optio
     height,
     padding: [8, 20, 0, 0],
     legend: { show: false },
-    cursor: { sync: { key: 'overview' }, y: false, points: { size: 6 }, drag: { x: true, y: false, setScale: false, dist: 6 }, bind: { dblclick: () => () => (latest.current.onZoom?.(), null) } },
+    cursor: {
+      sync: { key: 'overview' },
+      y: false,
+      points: { size: 6 },
+      drag: { x: true, y: false, setScale: false, dist: 6 },
+      bind: { dblclick: () => () => (latest.current.onZoom?.(), null) },
+    },
     scales: { x: { range }, y: { range: (_, low, high) => [Math.min(0, low ?? 0), Math.max((high ?? 0) * 1.1, props.unit === 'ratio' ? 0.01 : 1)] } },
-    axes: [{ ...axis, space: 64, size: 26, values: (_, ticks, _axis, _space, step) => ticks.map((tick) => clock(tick * 1000, step < 60)) }, { ...axis, size: 52, ...(props.unit === 'bytes' && { incrs: powers }), values: (_, ticks) => ticks.map((tick) => say(props.unit, tick)) }],
-    series: [{}, ...props.lines.map((line, i) => ({ label: line.name, stroke: token(`--chart-${(i % 6) + 1}`), width: 1.75, dash: dashes[i % 4] ?? [], spanGaps: false, points: { show: false } }))],
+    axes: [
+      { ...axis, space: 64, size: 26, values: (_, ticks, _axis, _space, step) => ticks.map((tick) => clock(tick * 1000, step < 60)) },
+      { ...axis, size: 52, ...(props.unit === 'bytes' && { incrs: powers }), values: (_, ticks) => ticks.map((tick) => say(props.unit, tick)) },
+    ],
+    series: [
+      {},
+      ...props.lines.map((line, i) => ({
+        label: line.name,
+        stroke: token(`--chart-${(i % 6) + 1}`),
+        width: 1.75,
+        dash: dashes[i % 4] ?? [],
+        spanGaps: false,
+        points: { show: false },
+      })),
+    ],
     hooks: { draw: [(plot) => placeMarks(plot, layer, latest.current.marks ?? [])] },
   };
 }
@@ -144,7 +163,10 @@ function Plot(props: Props & { onCursor: (index: number | null) => void }) {
 const swatch = ['bg-(--chart-1)', 'bg-(--chart-2)', 'bg-(--chart-3)', 'bg-(--chart-4)', 'bg-(--chart-5)', 'bg-(--chart-6)'];
 
 function Numbers({ title, t: times, lines, unit }: Props) {
-  const rows = times.map((at, i) => ({ at, i })).slice(-60).reverse();
+  const rows = times
+    .map((at, i) => ({ at, i }))
+    .slice(-60)
+    .reverse();
   return (
     <div className="h-[140px] overflow-auto px-2" tabIndex={0} role="region" aria-label={title}>
       <table className="w-full text-xs">
@@ -185,7 +207,19 @@ export function Chart(props: Props) {
   const index = at ?? props.t.length - 1;
   const last = lastKnown(props);
   return (
-    <Card flush className="overflow-hidden" title={props.title} actions={<IconButton label={table ? t.overview.asChart(props.title) : t.overview.asTable(props.title)} icon={table ? ChartLine : Table2} onClick={() => setTable(!table)} className="-mr-2" />}>
+    <Card
+      flush
+      className="overflow-hidden"
+      title={props.title}
+      actions={
+        <IconButton
+          label={table ? t.overview.asChart(props.title) : t.overview.asTable(props.title)}
+          icon={table ? ChartLine : Table2}
+          onClick={() => setTable(!table)}
+          className="-mr-2"
+        />
+      }
+    >
       <div className="gutter flex min-h-6 flex-wrap gap-x-3 text-xs">
         {props.lines.map((line, i) => (
           <span key={line.name} className="inline-flex items-center gap-1.5">

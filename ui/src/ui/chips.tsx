@@ -14,7 +14,13 @@ export function Chips({ chips, onRemove, onClear }: { chips: Chip[]; onRemove: (
   return (
     <div className="flex flex-wrap items-center gap-1.5">
       {chips.map(({ key, label, value }) => (
-        <button key={key} type="button" onClick={() => onRemove(key)} aria-label={t.filter.remove(label, value)} className="inline-flex h-6 max-w-64 items-center gap-1 rounded-full bg-accent-soft px-2.5 text-xs text-accent-text hover:opacity-80">
+        <button
+          key={key}
+          type="button"
+          onClick={() => onRemove(key)}
+          aria-label={t.filter.remove(label, value)}
+          className="inline-flex h-6 max-w-64 items-center gap-1 rounded-full bg-accent-soft px-2.5 text-xs text-accent-text hover:opacity-80"
+        >
           <span className="truncate">
             {label}: {value}
           </span>

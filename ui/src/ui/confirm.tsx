@@ -55,11 +55,7 @@ function Body({ onClose, title, children, submit, busy, type, why, local, extra,
         <div className="min-w-0 flex-1 space-y-2 pt-1 text-sm wrap-anywhere">{children}</div>
       </div>
       {extra}
-      {type && (
-        <Field label={t.confirm.type(type)}>
-          {(props) => <Input {...props} value={typed} onChange={(event) => setTyped(event.target.value)} />}
-        </Field>
-      )}
+      {type && <Field label={t.confirm.type(type)}>{(props) => <Input {...props} value={typed} onChange={(event) => setTyped(event.target.value)} />}</Field>}
     </Dialog>
   );
 }

@@ -66,7 +66,10 @@ export function Dialog({ open, onClose, title, description, size = 'small', foot
             onPointerDownOutside={guard}
             onInteractOutside={guard}
             onEscapeKeyDown={(event) => sticky && event.preventDefault()}
-            className={cx('pointer-events-auto flex max-h-full w-full animate-[rise_140ms] flex-col overflow-hidden rounded-xl border border-line bg-raised shadow-pop', sizes[size])}
+            className={cx(
+              'pointer-events-auto flex max-h-full w-full animate-[rise_140ms] flex-col overflow-hidden rounded-xl border border-line bg-raised shadow-pop',
+              sizes[size],
+            )}
           >
             <header className="flex items-start gap-3 px-5 pt-4 pb-3">
               <div className="min-w-0 flex-1">
@@ -74,7 +77,12 @@ export function Dialog({ open, onClose, title, description, size = 'small', foot
                 {description && <R.Description className="mt-0.5 text-sm text-fg-2 wrap-anywhere">{description}</R.Description>}
               </div>
               {/* Without a tooltip: that would take the first Escape for itself. */}
-              <button type="button" aria-label={t.common.close} onClick={onClose} className="-mt-1 -mr-2 inline-flex size-8 shrink-0 items-center justify-center rounded-md text-fg-2 hover:bg-hover hover:text-fg">
+              <button
+                type="button"
+                aria-label={t.common.close}
+                onClick={onClose}
+                className="-mt-1 -mr-2 inline-flex size-8 shrink-0 items-center justify-center rounded-md text-fg-2 hover:bg-hover hover:text-fg"
+              >
                 <X size={16} aria-hidden />
               </button>
             </header>

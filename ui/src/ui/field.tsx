@@ -4,7 +4,8 @@ import { useT } from '../i18n';
 import { IconButton } from './button';
 import { cx } from './cx';
 
-const box = 'rounded-md border border-line-strong bg-surface px-2.5 text-sm text-fg hover:border-fg-3 disabled:border-line disabled:bg-sunken disabled:text-fg-3 aria-invalid:border-bad';
+const box =
+  'rounded-md border border-line-strong bg-surface px-2.5 text-sm text-fg hover:border-fg-3 disabled:border-line disabled:bg-sunken disabled:text-fg-3 aria-invalid:border-bad';
 
 // Fills its place unless it is given a width of its own.
 const wide = (className?: string) => !/(^|\s)(max-)?w-/.test(className ?? '') && 'w-full';
@@ -54,7 +55,12 @@ export function Password({ className, ...rest }: InputHTMLAttributes<HTMLInputEl
   return (
     <div className="relative">
       <Input {...rest} type={shown ? 'text' : 'password'} className={cx('pr-9', className)} />
-      <IconButton label={shown ? t.common.hide : t.common.show} icon={shown ? EyeOff : Eye} onClick={() => setShown(!shown)} className="absolute top-0.5 right-0.5 size-7" />
+      <IconButton
+        label={shown ? t.common.hide : t.common.show}
+        icon={shown ? EyeOff : Eye}
+        onClick={() => setShown(!shown)}
+        className="absolute top-0.5 right-0.5 size-7"
+      />
     </div>
   );
 }

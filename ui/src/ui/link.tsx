@@ -5,9 +5,28 @@ import { cx } from './cx';
 export const linkLook = 'text-accent-text hover:underline';
 
 /** The link to the thing that a row is about. */
-export function ConfigLink({ ns, group, dataId, tab, className, children }: { ns: string; group: string; dataId: string; tab?: string; className?: string; children?: ReactNode }) {
+export function ConfigLink({
+  ns,
+  group,
+  dataId,
+  tab,
+  className,
+  children,
+}: {
+  ns: string;
+  group: string;
+  dataId: string;
+  tab?: string;
+  className?: string;
+  children?: ReactNode;
+}) {
   return (
-    <Link to="/ns/$ns/configs/$group/$name" params={{ ns, group, name: dataId }} search={tab ? { tab } : {}} className={cx(linkLook, 'wrap-anywhere', className)}>
+    <Link
+      to="/ns/$ns/configs/$group/$name"
+      params={{ ns, group, name: dataId }}
+      search={tab ? { tab } : {}}
+      className={cx(linkLook, 'wrap-anywhere', className)}
+    >
       {children ?? dataId}
     </Link>
   );
@@ -15,7 +34,12 @@ export function ConfigLink({ ns, group, dataId, tab, className, children }: { ns
 
 export function ServiceLink({ ns, group, service, tab, className }: { ns: string; group: string; service: string; tab?: string; className?: string }) {
   return (
-    <Link to="/ns/$ns/services/$group/$name" params={{ ns, group, name: service }} search={tab ? { tab } : {}} className={cx(linkLook, 'wrap-anywhere', className)}>
+    <Link
+      to="/ns/$ns/services/$group/$name"
+      params={{ ns, group, name: service }}
+      search={tab ? { tab } : {}}
+      className={cx(linkLook, 'wrap-anywhere', className)}
+    >
       {service}
     </Link>
   );

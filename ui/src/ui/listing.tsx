@@ -48,11 +48,15 @@ export function Listing<T>({ query, filtered, onClear, empty, needs, size = 50, 
           if (needs && !reads(needs)) return <Denied kind={needs} />;
           if (filtered && onClear) return <NoMatch onClear={onClear} />;
           if (!needs) return empty;
-          return !whole(needs) ? <PartSeen /> : (
+          return !whole(needs) ? (
+            <PartSeen />
+          ) : (
             <>
               {empty}
               <p className="relative -mt-10 pb-10 text-center text-sm">
-                <Link to="/ns/$ns/samples" params={{ ns }} search={needs === 'naming' ? { kind: 'service' } : {}} className={linkLook}>{t.nav.samples}</Link>
+                <Link to="/ns/$ns/samples" params={{ ns }} search={needs === 'naming' ? { kind: 'service' } : {}} className={linkLook}>
+                  {t.nav.samples}
+                </Link>
               </p>
             </>
           );

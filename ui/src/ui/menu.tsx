@@ -3,7 +3,8 @@ import { DropdownMenu as R } from 'radix-ui';
 import { useId, type ReactNode } from 'react';
 import { cx } from './cx';
 
-const menuPanel = 'z-50 min-w-44 max-w-80 overflow-auto max-h-(--radix-dropdown-menu-content-available-height) rounded-lg border border-line bg-raised p-1 shadow-pop animate-[rise_100ms]';
+const menuPanel =
+  'z-50 min-w-44 max-w-80 overflow-auto max-h-(--radix-dropdown-menu-content-available-height) rounded-lg border border-line bg-raised p-1 shadow-pop animate-[rise_100ms]';
 
 export function Menu({ trigger, align = 'end', children }: { trigger: ReactNode; align?: 'start' | 'end'; children: ReactNode }) {
   return (
@@ -76,8 +77,6 @@ export function MenuRadio<T extends string>({ label, value, options, onChange }:
   );
 }
 
-export const MenuLabel = ({ children }: { children: ReactNode }) => (
-  <R.Label className="truncate px-2 pt-1.5 pb-1 text-xs text-fg-3">{children}</R.Label>
-);
+export const MenuLabel = ({ children }: { children: ReactNode }) => <R.Label className="truncate px-2 pt-1.5 pb-1 text-xs text-fg-3">{children}</R.Label>;
 
 export const MenuLine = () => <R.Separator className="my-1 h-px bg-line" />;

@@ -32,7 +32,19 @@ export function PageHead({ title, name, crumbs, badges, text, actions }: HeadPro
   );
 }
 
-export function Card({ title, actions, children, className, flush }: { title?: ReactNode; actions?: ReactNode; children: ReactNode; className?: string; flush?: boolean }) {
+export function Card({
+  title,
+  actions,
+  children,
+  className,
+  flush,
+}: {
+  title?: ReactNode;
+  actions?: ReactNode;
+  children: ReactNode;
+  className?: string;
+  flush?: boolean;
+}) {
   return (
     <section className={cx('min-w-0 rounded-xl border border-line bg-surface', className)}>
       {(title || actions) && (
@@ -50,12 +62,13 @@ interface TabsProps {
   value: string;
   onChange: (value: string) => void;
   label: string;
-  tabs: { key: string; /** The key that opens it. */ letter?: string; title: ReactNode; content: () => ReactNode }[];
+  tabs: { key: string /** The key that opens it. */; letter?: string; title: ReactNode; content: () => ReactNode }[];
 }
 
 export function Tabs({ value, onChange, label, tabs }: TabsProps) {
   const list = useRef<HTMLDivElement>(null);
-  useEffect(() => { // where there is no room for all, the one that is shown is seen
+  useEffect(() => {
+    // where there is no room for all, the one that is shown is seen
     const row = list.current!;
     const show = () => {
       const at = row.querySelector<HTMLElement>('[data-state=active]');
@@ -70,7 +83,12 @@ export function Tabs({ value, onChange, label, tabs }: TabsProps) {
     <R.Root value={value} onValueChange={onChange}>
       <R.List ref={list} aria-label={label} className="relative mb-4 flex gap-1 overflow-x-auto border-b border-line lg:flex-wrap">
         {tabs.map((tab) => (
-          <R.Trigger key={tab.key} value={tab.key} data-key={tab.letter} className="-mb-px h-9 shrink-0 border-b-2 border-transparent px-3 text-sm text-fg-2 -outline-offset-2 hover:text-fg data-[state=active]:border-accent data-[state=active]:font-medium data-[state=active]:text-fg">
+          <R.Trigger
+            key={tab.key}
+            value={tab.key}
+            data-key={tab.letter}
+            className="-mb-px h-9 shrink-0 border-b-2 border-transparent px-3 text-sm text-fg-2 -outline-offset-2 hover:text-fg data-[state=active]:border-accent data-[state=active]:font-medium data-[state=active]:text-fg"
+          >
             {tab.title}
           </R.Trigger>
         ))}
@@ -88,12 +106,14 @@ export function Tabs({ value, onChange, label, tabs }: TabsProps) {
 export function Facts({ items }: { items: (readonly [string, ReactNode] | false | undefined | '' | null)[] }) {
   return (
     <dl className="grid grid-cols-[minmax(6rem,max-content)_minmax(0,1fr)] gap-x-5 gap-y-1.5 text-sm">
-      {items.filter((item) => !!item).map(([name, value]) => (
-        <div key={name} className="contents">
-          <dt className="text-fg-3">{name}</dt>
-          <dd className="min-w-0 wrap-anywhere">{value === '' || value === null || value === undefined ? <span className="text-fg-3">–</span> : value}</dd>
-        </div>
-      ))}
+      {items
+        .filter((item) => !!item)
+        .map(([name, value]) => (
+          <div key={name} className="contents">
+            <dt className="text-fg-3">{name}</dt>
+            <dd className="min-w-0 wrap-anywhere">{value === '' || value === null || value === undefined ? <span className="text-fg-3">–</span> : value}</dd>
+          </div>
+        ))}
     </dl>
   );
 }

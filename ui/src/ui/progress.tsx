@@ -20,7 +20,14 @@ export function FileProgress({ step }: { step: Step | undefined }) {
 function Bar({ done, of, text }: { done: number; of: number; text: string }) {
   return (
     <div className="flex items-center gap-3 text-xs text-fg-2 tabular-nums">
-      <div role="progressbar" aria-label={text} aria-valuemin={0} aria-valuemax={of} aria-valuenow={done} className="h-1.5 min-w-24 flex-1 overflow-hidden rounded-full bg-sunken">
+      <div
+        role="progressbar"
+        aria-label={text}
+        aria-valuemin={0}
+        aria-valuemax={of}
+        aria-valuenow={done}
+        className="h-1.5 min-w-24 flex-1 overflow-hidden rounded-full bg-sunken"
+      >
         <div className="h-full rounded-full bg-accent transition-[width]" style={{ width: `${(done / of) * 100}%` }} />
       </div>
       <span aria-hidden>{text}</span>

@@ -24,13 +24,18 @@ function colorOf(parts: Part[], index: number) {
 export function Bar({ parts }: { parts: Part[] }) {
   return (
     <div aria-hidden className="flex h-2.5 gap-0.5 overflow-hidden rounded-full bg-sunken">
-      {parts.map((part, i) => part.share > 0 && <span key={part.name} className="min-w-1 transition-[flex-grow]" style={{ flexGrow: part.share, ...colorOf(parts, i) }} />)}
+      {parts.map(
+        (part, i) =>
+          part.share > 0 && <span key={part.name} className="min-w-1 transition-[flex-grow]" style={{ flexGrow: part.share, ...colorOf(parts, i) }} />,
+      )}
     </div>
   );
 }
 
 /** The color that a part has in its bar. */
-export const Swatch = ({ parts, index }: { parts: Part[]; index: number }) => <span aria-hidden className="mr-1.5 inline-block size-2 rounded-full" style={colorOf(parts, index)} />;
+export const Swatch = ({ parts, index }: { parts: Part[]; index: number }) => (
+  <span aria-hidden className="mr-1.5 inline-block size-2 rounded-full" style={colorOf(parts, index)} />
+);
 
 /** Who has which version: one bar, and its parts in words. */
 export function Shares({ label, parts }: { label: string; parts: Part[] }) {

@@ -52,7 +52,11 @@ export function Denied({ kind }: { kind?: Kind }) {
   const writes = kind && may(me, ns, kind, 'w');
   const area = kind === 'naming' ? 'services' : 'configs';
   const there = (id: string): string => `/ns/${encodeURIComponent(id)}/${area}`;
-  const others = kind ? Object.keys(me.namespaces).filter((id) => id !== ns && may(me, id, kind, 'r')).slice(0, 5) : [];
+  const others = kind
+    ? Object.keys(me.namespaces)
+        .filter((id) => id !== ns && may(me, id, kind, 'r'))
+        .slice(0, 5)
+    : [];
   return (
     <Blank icon={Ban} title={writes ? t.states.writeOnly : t.states.forbidden} text={writes ? t.states.writeOnlyText : t.errors.forbidden}>
       {others.map((id) => (
@@ -156,7 +160,17 @@ export function CardSkeleton() {
 }
 
 /** A strip across a region: something to know before reading on. */
-export function Strip({ tone = 'warn', icon: Icon = CircleAlert, children, action }: { tone?: 'warn' | 'bad' | 'info'; icon?: LucideIcon; children: ReactNode; action?: ReactNode }) {
+export function Strip({
+  tone = 'warn',
+  icon: Icon = CircleAlert,
+  children,
+  action,
+}: {
+  tone?: 'warn' | 'bad' | 'info';
+  icon?: LucideIcon;
+  children: ReactNode;
+  action?: ReactNode;
+}) {
   const tints = { warn: 'bg-warn-soft text-warn', bad: 'bg-bad-soft text-bad', info: 'bg-accent-soft text-accent-text' };
   return (
     <div className={cx('flex flex-wrap items-center gap-x-3 gap-y-1 rounded-lg px-3 py-2 text-sm', tints[tone])}>
@@ -175,12 +189,30 @@ interface Query<T> {
 }
 
 /** Shows what a query brings, or why it does not; with a title where that is the whole page. */
-export function Loaded<T>({ query, rows, shape, title, crumbs, children }: { query: Query<T>; rows?: number; /** What stands for what is to come. */ shape?: ReactNode; title?: string; crumbs?: ReactNode; children: (data: T) => ReactNode }) {
+export function Loaded<T>({
+  query,
+  rows,
+  shape,
+  title,
+  crumbs,
+  children,
+}: {
+  query: Query<T>;
+  rows?: number /** What stands for what is to come. */;
+  shape?: ReactNode;
+  title?: string;
+  crumbs?: ReactNode;
+  children: (data: T) => ReactNode;
+}) {
   if (query.data !== undefined) return <>{children(query.data)}</>;
   return (
     <>
       {title && <PageHead title={title} {...(crumbs ? { crumbs } : {})} />}
-      {query.error ? <Failure error={query.error} onRetry={() => void query.refetch()} /> : (shape ?? <Skeleton {...(rows ? { rows } : {})} {...(title ? { className: 'rounded-xl border border-line bg-surface' } : {})} />)}
+      {query.error ? (
+        <Failure error={query.error} onRetry={() => void query.refetch()} />
+      ) : (
+        (shape ?? <Skeleton {...(rows ? { rows } : {})} {...(title ? { className: 'rounded-xl border border-line bg-surface' } : {})} />)
+      )}
     </>
   );
 }

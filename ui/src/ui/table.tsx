@@ -95,10 +95,19 @@ function Head<T>({ column, sort, onSort }: { column: Column<T>; sort?: Sort | un
     <th
       scope="col"
       aria-sort={active ? (sort.down ? 'descending' : 'ascending') : undefined}
-      className={cx(edges, 'sticky top-0 z-10 h-9 border-b border-line bg-surface px-3 text-xs font-medium text-fg-3 md:whitespace-nowrap', column.align === 'end' ? 'text-right' : 'text-left', hidden(column))}
+      className={cx(
+        edges,
+        'sticky top-0 z-10 h-9 border-b border-line bg-surface px-3 text-xs font-medium text-fg-3 md:whitespace-nowrap',
+        column.align === 'end' ? 'text-right' : 'text-left',
+        hidden(column),
+      )}
     >
       {column.sortable && onSort ? (
-        <button type="button" className="-mx-1 inline-flex h-6 items-center gap-1 rounded px-1 hover:bg-hover hover:text-fg" onClick={() => onSort({ by: column.key, down: active ? !sort.down : false })}>
+        <button
+          type="button"
+          className="-mx-1 inline-flex h-6 items-center gap-1 rounded px-1 hover:bg-hover hover:text-fg"
+          onClick={() => onSort({ by: column.key, down: active ? !sort.down : false })}
+        >
           {text}
           <Icon size={13} aria-hidden className={active ? 'text-accent-text' : 'opacity-60'} />
         </button>
@@ -137,7 +146,12 @@ export function Table<T>(props: Props<T>) {
   const rowHeight = compact ? 32 : 40;
   const [open, setOpen] = useState<ReadonlySet<string>>(new Set());
   const isOpen = (index: number) => Boolean(detail) && open.size > 0 && open.has(rowKey(rows[index]!));
-  const virtualizer = useVirtualizer({ count: virtual ? rows.length : 0, getScrollElement: () => scroller.current, estimateSize: (index) => rowHeight + (isOpen(index) ? detailHeight : 0), overscan: 12 });
+  const virtualizer = useVirtualizer({
+    count: virtual ? rows.length : 0,
+    getScrollElement: () => scroller.current,
+    estimateSize: (index) => rowHeight + (isOpen(index) ? detailHeight : 0),
+    overscan: 12,
+  });
   useEffect(() => virtualizer.measure(), [virtualizer, open]);
   const unfold = (key: string, on: boolean) => setOpen(new Set(on ? [...open, key] : [...open].filter((one) => one !== key)));
   const items = virtual ? virtualizer.getVirtualItems() : undefined;
@@ -163,20 +177,40 @@ export function Table<T>(props: Props<T>) {
   const width = useShown(columns) + (onSelect ? 1 : 0) + (detail ? 1 : 0);
 
   return (
-    <div ref={scroller} role="region" aria-label={label} tabIndex={0} className={cx('overflow-auto rounded-[inherit] transition-opacity', virtual && 'h-[calc(100dvh-17rem)] min-h-80', stale && 'opacity-70')}>
-      <table aria-label={label} aria-rowcount={rows.length + 1} style={minWidth(columns, `${(onSelect ? 2.5 : 0) + (detail ? 2 : 0)}rem`)} className="w-full table-fixed border-separate max-md:table-auto md:max-xl:min-w-(--min) border-spacing-0 text-sm">
+    <div
+      ref={scroller}
+      role="region"
+      aria-label={label}
+      tabIndex={0}
+      className={cx('overflow-auto rounded-[inherit] transition-opacity', virtual && 'h-[calc(100dvh-17rem)] min-h-80', stale && 'opacity-70')}
+    >
+      <table
+        aria-label={label}
+        aria-rowcount={rows.length + 1}
+        style={minWidth(columns, `${(onSelect ? 2.5 : 0) + (detail ? 2 : 0)}rem`)}
+        className="w-full table-fixed border-separate max-md:table-auto md:max-xl:min-w-(--min) border-spacing-0 text-sm"
+      >
         <colgroup>
           {onSelect && <col className="w-10 max-md:w-8" />}
           {detail && <col className="w-8 max-md:w-7" />}
           {columns.map((column) => (
-            <col key={column.key} style={sized(column)} className={cx(column.width && 'w-(--desk)', (column.narrow ?? column.width) && 'max-md:w-(--phone)', hidden(column))} />
+            <col
+              key={column.key}
+              style={sized(column)}
+              className={cx(column.width && 'w-(--desk)', (column.narrow ?? column.width) && 'max-md:w-(--phone)', hidden(column))}
+            />
           ))}
         </colgroup>
         <thead>
           <tr>
             {onSelect && (
               <th scope="col" className="sticky top-0 z-10 h-9 border-b border-line bg-surface pl-4 text-left max-md:pl-3">
-                <Checkbox quiet label={t.table.selectAll} checked={chosen === 0 ? false : chosen === rows.length ? true : 'indeterminate'} onChange={selectHere} />
+                <Checkbox
+                  quiet
+                  label={t.table.selectAll}
+                  checked={chosen === 0 ? false : chosen === rows.length ? true : 'indeterminate'}
+                  onChange={selectHere}
+                />
               </th>
             )}
             {detail && (
@@ -190,7 +224,11 @@ export function Table<T>(props: Props<T>) {
           </tr>
         </thead>
         <tbody>
-          {before > 0 && <tr aria-hidden><td style={{ height: before }} /></tr>}
+          {before > 0 && (
+            <tr aria-hidden>
+              <td style={{ height: before }} />
+            </tr>
+          )}
           {shown.map((index) => {
             const row = rows[index]!;
             const key = rowKey(row);
@@ -198,48 +236,63 @@ export function Table<T>(props: Props<T>) {
             const unfolded = isOpen(index);
             return (
               <Fragment key={key}>
-              <tr
-                aria-rowindex={index + 2}
-                aria-selected={onSelect ? on : undefined}
-                tabIndex={-1}
-                onKeyDown={(event) => keys(event, row, onOpen, onSelect && (() => toggle(key, event.shiftKey)), detail && ((to) => unfold(key, to)))}
-                className={cx('group h-(--row) [&>td]:border-b [&>td]:border-line last:[&>td]:border-b-0', on ? 'bg-selected' : 'hover:bg-hover')}
-              >
-                {onSelect && (
-                  <td className="pl-4 max-md:pl-3" onClickCapture={(event) => { if (event.shiftKey) { event.stopPropagation(); event.preventDefault(); toggle(key, true); } }}>
-                    <Checkbox quiet label={t.table.select(nameOf(row))} checked={on} onChange={() => toggle(key, false)} />
-                  </td>
-                )}
-                {detail && (
-                  <td className="pl-1">
-                    <button
-                      type="button"
-                      aria-label={t.table.previewOf(nameOf(row))}
-                      aria-expanded={unfolded}
-                      onClick={() => unfold(key, !unfolded)}
-                      className="inline-flex size-6 items-center justify-center rounded-md text-fg-3 hover:bg-hover hover:text-fg"
+                <tr
+                  aria-rowindex={index + 2}
+                  aria-selected={onSelect ? on : undefined}
+                  tabIndex={-1}
+                  onKeyDown={(event) => keys(event, row, onOpen, onSelect && (() => toggle(key, event.shiftKey)), detail && ((to) => unfold(key, to)))}
+                  className={cx('group h-(--row) [&>td]:border-b [&>td]:border-line last:[&>td]:border-b-0', on ? 'bg-selected' : 'hover:bg-hover')}
+                >
+                  {onSelect && (
+                    <td
+                      className="pl-4 max-md:pl-3"
+                      onClickCapture={(event) => {
+                        if (event.shiftKey) {
+                          event.stopPropagation();
+                          event.preventDefault();
+                          toggle(key, true);
+                        }
+                      }}
                     >
-                      <ChevronRight size={15} aria-hidden className={cx('transition-transform', unfolded && 'rotate-90')} />
-                    </button>
-                  </td>
-                )}
-                {columns.map((column) => (
-                  <td key={column.key} className={cx(edges, 'px-3 py-1', column.align === 'end' && 'text-right', hidden(column))}>
-                    {column.cell(row)}
-                  </td>
-                ))}
-              </tr>
-              {unfolded && (
-                <tr>
-                  <td colSpan={width} className="border-b border-line bg-sunken p-0">
-                    <div className="overflow-auto" style={virtual ? { height: detailHeight } : { maxHeight: detailHeight }}>{detail!(row)}</div>
-                  </td>
+                      <Checkbox quiet label={t.table.select(nameOf(row))} checked={on} onChange={() => toggle(key, false)} />
+                    </td>
+                  )}
+                  {detail && (
+                    <td className="pl-1">
+                      <button
+                        type="button"
+                        aria-label={t.table.previewOf(nameOf(row))}
+                        aria-expanded={unfolded}
+                        onClick={() => unfold(key, !unfolded)}
+                        className="inline-flex size-6 items-center justify-center rounded-md text-fg-3 hover:bg-hover hover:text-fg"
+                      >
+                        <ChevronRight size={15} aria-hidden className={cx('transition-transform', unfolded && 'rotate-90')} />
+                      </button>
+                    </td>
+                  )}
+                  {columns.map((column) => (
+                    <td key={column.key} className={cx(edges, 'px-3 py-1', column.align === 'end' && 'text-right', hidden(column))}>
+                      {column.cell(row)}
+                    </td>
+                  ))}
                 </tr>
-              )}
+                {unfolded && (
+                  <tr>
+                    <td colSpan={width} className="border-b border-line bg-sunken p-0">
+                      <div className="overflow-auto" style={virtual ? { height: detailHeight } : { maxHeight: detailHeight }}>
+                        {detail!(row)}
+                      </div>
+                    </td>
+                  </tr>
+                )}
               </Fragment>
             );
           })}
-          {after > 0 && <tr aria-hidden><td style={{ height: after }} /></tr>}
+          {after > 0 && (
+            <tr aria-hidden>
+              <td style={{ height: after }} />
+            </tr>
+          )}
         </tbody>
       </table>
     </div>

@@ -28,7 +28,8 @@ function add(toast: Omit<Toast, 'id' | 'on'>): void {
 /** What went wrong on a page goes with it: on another one it would be taken for something new. */
 export function forgetErrors(): void {
   const now = page();
-  if (toasts.get().some((toast) => toast.kind === 'bad' && toast.on !== now)) toasts.set(toasts.get().filter((toast) => toast.kind !== 'bad' || toast.on === now));
+  if (toasts.get().some((toast) => toast.kind === 'bad' && toast.on !== now))
+    toasts.set(toasts.get().filter((toast) => toast.kind !== 'bad' || toast.on === now));
 }
 
 function drop(id: number): void {
@@ -50,7 +51,10 @@ function Note({ toast }: { toast: Toast }) {
     return () => clearTimeout(timer);
   }, [toast]);
   return (
-    <div role={toast.kind === 'bad' ? 'alert' : 'status'} className="pointer-events-auto flex w-full animate-[rise_140ms] items-start gap-2.5 rounded-lg border border-line bg-raised py-2 pr-1.5 pl-3 shadow-pop">
+    <div
+      role={toast.kind === 'bad' ? 'alert' : 'status'}
+      className="pointer-events-auto flex w-full animate-[rise_140ms] items-start gap-2.5 rounded-lg border border-line bg-raised py-2 pr-1.5 pl-3 shadow-pop"
+    >
       <Icon size={17} aria-hidden className={cx('mt-1.5 shrink-0', tints[toast.kind])} />
       <p className="min-w-0 flex-1 py-1.5 text-sm wrap-anywhere">{toast.text}</p>
       {toast.action && (
@@ -74,7 +78,11 @@ function Note({ toast }: { toast: Toast }) {
 export function Toasts() {
   const list = useStore(toasts);
   return (
-    <div data-toasts aria-live="polite" className="pointer-events-none fixed right-3 bottom-3 z-[60] flex w-[min(24rem,calc(100vw-1.5rem))] flex-col gap-2 sm:right-5 sm:bottom-5 max-sm:[.no-scroll_&]:top-3 max-sm:[.no-scroll_&]:bottom-auto sm:[.no-scroll_&]:right-auto sm:[.no-scroll_&]:left-5">
+    <div
+      data-toasts
+      aria-live="polite"
+      className="pointer-events-none fixed right-3 bottom-3 z-[60] flex w-[min(24rem,calc(100vw-1.5rem))] flex-col gap-2 sm:right-5 sm:bottom-5 max-sm:[.no-scroll_&]:top-3 max-sm:[.no-scroll_&]:bottom-auto sm:[.no-scroll_&]:right-auto sm:[.no-scroll_&]:left-5"
+    >
       {list.map((toast) => (
         <Note key={toast.id} toast={toast} />
       ))}

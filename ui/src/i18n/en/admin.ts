@@ -13,16 +13,21 @@ export const admin = {
     range: 'Time range',
     ranges: { '15m': '15 min', '1h': '1 h', '6h': '6 h', '24h': '24 h' },
     problems: {
-      no_healthy_instance: (p: Record<string, string>) => (p.total === '1' ? 'The only instance is unhealthy' : `All ${p.total ?? 'of its'} instances are unhealthy`),
+      no_healthy_instance: (p: Record<string, string>) =>
+        p.total === '1' ? 'The only instance is unhealthy' : `All ${p.total ?? 'of its'} instances are unhealthy`,
       below_threshold: (p: Record<string, string>) => `${p.healthy ?? '?'} of ${p.total ?? '?'} instances healthy, below the protection threshold`,
       unhealthy_instances: (p: Record<string, string>) => `${p.healthy ?? '?'} of ${p.total ?? '?'} instances healthy`,
       node_down: (p: Record<string, string>) => `Node ${p.address ?? ''} is down`,
       no_leader: () => 'No leader: writes are unavailable',
       no_reserve: (p: Record<string, string>) => `No fault tolerance: ${p.up ?? '?'} of ${p.total ?? '?'} nodes are up, and another failure will block writes`,
-      out_of_traffic: (p: Record<string, string>) => (p.total === '1' ? 'The only instance receives no traffic, so callers cannot reach the service' : 'No healthy instance receives traffic, so callers cannot reach the service'),
+      out_of_traffic: (p: Record<string, string>) =>
+        p.total === '1'
+          ? 'The only instance receives no traffic, so callers cannot reach the service'
+          : 'No healthy instance receives traffic, so callers cannot reach the service',
       auth_open: () => 'Clients can read and write without authentication',
       console_open: () => 'Anyone can view and change configs and services in the console without authentication',
-      unknown_namespace: (p: Record<string, string>) => `This namespace was never created, but contains ${some(p.configs, 'config', 'configs')} and ${some(p.services, 'service', 'services')}`,
+      unknown_namespace: (p: Record<string, string>) =>
+        `This namespace was never created, but contains ${some(p.configs, 'config', 'configs')} and ${some(p.services, 'service', 'services')}`,
       setup_needed: () => 'No administrator has been created',
     },
     cures: {
@@ -68,7 +73,16 @@ export const admin = {
     firstSDK: 'Connect an SDK',
     firstSDKText: 'Samples for Java, Go, Python and Node.js, with this server’s address.',
     changes: 'Recent changes',
-    charts: { requests: 'Requests', latency: 'Latency', pushes: 'Pushes', instances: 'Instances', clients: 'Clients', load: 'CPU', memory: 'Memory', goroutines: 'Goroutines' },
+    charts: {
+      requests: 'Requests',
+      latency: 'Latency',
+      pushes: 'Pushes',
+      instances: 'Instances',
+      clients: 'Clients',
+      load: 'CPU',
+      memory: 'Memory',
+      goroutines: 'Goroutines',
+    },
     series: {
       'http.rate': 'requests',
       'http.errors': 'errors',
@@ -219,7 +233,8 @@ export const admin = {
     copy: (name: string) => `Copy to ${name}`,
     copyTitle: (count: number, name: string) => `Copy ${s(count, 'config', 'configs')} to ${name}?`,
     creates: (count: number) => (count ? `${s(count, 'config', 'configs')} will be created.` : 'No configs will be created.'),
-    replaces: (count: number) => (count ? `${s(count, 'config', 'configs')} will be overwritten. The previous content remains in the config history.` : 'No configs will be overwritten.'),
+    replaces: (count: number) =>
+      count ? `${s(count, 'config', 'configs')} will be overwritten. The previous content remains in the config history.` : 'No configs will be overwritten.',
   },
   namespaces: {
     text: 'Namespaces isolate the configs and services of different environments or teams.',
@@ -233,7 +248,10 @@ export const admin = {
     create: 'New namespace',
     created: (name: string) => `${name} created.`,
     deleteTitle: (name: string) => `Delete namespace ${name}?`,
-    holds: (configs: number, services: number) => (configs || services ? `This namespace contains ${s(configs, 'config', 'configs')} and ${s(services, 'service', 'services')}.` : 'This namespace is empty.'),
+    holds: (configs: number, services: number) =>
+      configs || services
+        ? `This namespace contains ${s(configs, 'config', 'configs')} and ${s(services, 'service', 'services')}.`
+        : 'This namespace is empty.',
     deleteText: 'Only empty namespaces can be deleted. Delete its configs and services first.',
     deleted: (name: string) => `${name} deleted.`,
   },
@@ -325,10 +343,10 @@ export const admin = {
     denied: 'Denied',
     because: 'Reason',
     reasons: {
-      "the user does not exist or has no role": 'The user does not exist or has no roles',
-      "the user is an administrator": 'The user is an administrator',
-      "the user has no role": 'The user has no roles',
-      "this operation requires an administrator": 'This action requires an administrator',
+      'the user does not exist or has no role': 'The user does not exist or has no roles',
+      'the user is an administrator': 'The user is an administrator',
+      'the user has no role': 'The user has no roles',
+      'this operation requires an administrator': 'This action requires an administrator',
       "one of the user's roles has a matching permission": 'The user has a role with a matching permission',
       "none of the user's roles has a matching permission": 'None of the user’s roles has a matching permission',
     },

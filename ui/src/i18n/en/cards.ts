@@ -5,7 +5,18 @@ export const cards = {
   cards: {
     catalog: 'Catalog',
     text: 'The description, owner and lifecycle stage of each service.',
-    fields: { description: 'Description', owner: 'Owner', team: 'Team', contacts: 'Contacts', links: 'Links', tags: 'Tags', criticality: 'Criticality', lifecycle: 'Lifecycle', sunset: 'Sunset date', successor: 'Successor' },
+    fields: {
+      description: 'Description',
+      owner: 'Owner',
+      team: 'Team',
+      contacts: 'Contacts',
+      links: 'Links',
+      tags: 'Tags',
+      criticality: 'Criticality',
+      lifecycle: 'Lifecycle',
+      sunset: 'Sunset date',
+      successor: 'Successor',
+    },
     lifecycles: { planned: 'Planned', live: 'Live', deprecated: 'Deprecated', retired: 'Retired' },
     criticalities: { critical: 'Critical', high: 'High', medium: 'Medium', low: 'Low' },
     find: 'Name, owner, team, tag…',
@@ -34,7 +45,8 @@ export const cards = {
     sunset: (date: string) => `Sunset date: ${date}.`,
     successor: (name: string) => `Use ${name} instead.`,
     stillRegistered: (count: number) => `${s(count, 'instance is', 'instances are')} still registered.`,
-    stillCalled: (names: string[], all: number) => `Used in the last 7 days by ${names.join(', ')}${all > names.length ? ` and ${n.format(all - names.length)} more` : ''}.`,
+    stillCalled: (names: string[], all: number) =>
+      `Used in the last 7 days by ${names.join(', ')}${all > names.length ? ` and ${n.format(all - names.length)} more` : ''}.`,
     marks: { uses: 'Uses deprecated', called: 'Still in use', registered: 'Still registered' },
   },
   usage: {

@@ -66,7 +66,8 @@ export const common = {
     noneSeen: 'No items that you have access to',
     noneSeenText: 'You have access to only part of this namespace. It may contain other items.',
     goTo: (name: string) => `Go to ${name}`,
-    silent: (host: string, since: string) => `${host} has been unreachable since ${since}. The data shown may be out of date, and you cannot make changes from this page.`,
+    silent: (host: string, since: string) =>
+      `${host} has been unreachable since ${since}. The data shown may be out of date, and you cannot make changes from this page.`,
     others: 'Other nodes:',
     missing: 'Not found',
     noMatch: 'No matches',
@@ -100,7 +101,8 @@ export const common = {
     missingPermission: (action: string, resource: string) => `Missing permission: ${action} on ${resource}`,
     forbiddenBecause: (reason: string) => `Permission denied: ${reason}`,
     needsAdmin: 'Until an administrator is created, this action is allowed only from the server’s own machine. Create the first administrator and log in.',
-    hostMismatch: 'The server denied this request because the reverse proxy changed the Host header. Configure the proxy to forward the original Host header, including the port. In nginx: proxy_set_header Host $http_host;',
+    hostMismatch:
+      'The server denied this request because the reverse proxy changed the Host header. Configure the proxy to forward the original Host header, including the port. In nginx: proxy_set_header Host $http_host;',
     missing: 'This item does not exist or has been deleted.',
     tooMany: 'Too many requests. Wait a moment and try again.',
     status: (status: number) => `The request failed with HTTP status ${status}.`,
@@ -123,9 +125,11 @@ export const common = {
     sso_lapsed: 'This login timed out, or was started in another tab or at another URL. Make sure that cookies are allowed and try again.',
     sso_denied: 'The identity provider denied the login. Ask its administrator for access to this application.',
     sso_refused: 'Single sign-on failed because of an error between this server and the identity provider. Ask an administrator to check the server log.',
-    sso_name: 'The identity provider authenticated you, but this server cannot accept your account, usually because the username is already in use. Ask an administrator to check the audit log.',
+    sso_name:
+      'The identity provider authenticated you, but this server cannot accept your account, usually because the username is already in use. Ask an administrator to check the audit log.',
     sso_groups: 'The identity provider did not send a readable list of your groups. Try again later, or ask an administrator to check the server log.',
-    sso_logout: 'You are logged out of Pharos, but the identity provider is not responding, so your session there may still be active. Close the browser to end it.',
+    sso_logout:
+      'You are logged out of Pharos, but the identity provider is not responding, so your session there may still be active. Close the browser to end it.',
     csrf: 'The server could not verify that this request came from the console. A reverse proxy must forward the X-Console and Origin headers unchanged.',
     setup: 'To create the first administrator from this machine, enter the setup code from the server log.',
     exists: 'An item with this name already exists.',
@@ -144,12 +148,14 @@ export const common = {
     review_empty: 'There are no changes to submit for approval.',
     review_decided: 'This change request has already been approved or closed.',
     review_outdated: 'Nothing was published because a config changed after this change request was submitted. Submit a new change request.',
-    gray_outdated: 'The config has changed since this rollout started, and promoting the rollout would revert that change. Apply the same change to the rollout content, or roll back and start a new rollout.',
+    gray_outdated:
+      'The config has changed since this rollout started, and promoting the rollout would revert that change. Apply the same change to the rollout content, or roll back and start a new rollout.',
     undo_conflict: 'A later change modified the same lines. Include that change in the undo, or edit the config.',
     changed_since: 'This item was changed again later. Include the later change in the undo, or edit the item directly.',
     not_undoable: 'This change cannot be undone from the change history.',
     resubmit_conflict: 'A config now conflicts with this change request. Reopen the dialog and resolve the conflict.',
-    rolled_back_gets_traffic: 'Ending the rollout would send traffic to the rolled-back version. Stop its instances first, or confirm that they may receive traffic.',
+    rolled_back_gets_traffic:
+      'Ending the rollout would send traffic to the rolled-back version. Stop its instances first, or confirm that they may receive traffic.',
     unconfirmed: 'This namespace is protected. Type its ID to confirm.',
     last_caller: 'You cannot block the only allowed caller, because an empty allowlist allows all callers. Allow a different caller instead.',
     rule_disabled: 'The existing rule is disabled, so this change would have no effect. Enable or delete the rule first.',

@@ -32,7 +32,8 @@ export const dns = {
     allowedText: 'Client networks that can query this zone, such as 10.0.0.0/8, fd00::/8. Leave blank to allow every client that can query the server.',
     deleteZone: 'Delete zone',
     deleteZoneTitle: (name: string) => `Delete zone ${name}?`,
-    deleteZoneText: (count: number) => (count ? `This also deletes ${s(count, 'record', 'records')} and cannot be undone. Export the zone first to keep a copy.` : 'This zone has no records.'),
+    deleteZoneText: (count: number) =>
+      count ? `This also deletes ${s(count, 'record', 'records')} and cannot be undone. Export the zone first to keep a copy.` : 'This zone has no records.',
     zoneDeleted: (name: string) => `Zone ${name} deleted.`,
 
     records: 'Records',
@@ -112,7 +113,8 @@ export const dns = {
       removed: 'Delete',
       unchanged: 'Unchanged',
     },
-    imported: (added: number, changed: number, removed: number) => `Imported: ${n.format(added)} added, ${n.format(changed)} changed, ${n.format(removed)} deleted.`,
+    imported: (added: number, changed: number, removed: number) =>
+      `Imported: ${n.format(added)} added, ${n.format(changed)} changed, ${n.format(removed)} deleted.`,
 
     lookup: 'Test a query',
     lookUp: 'Look up',

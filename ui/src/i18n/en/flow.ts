@@ -9,7 +9,14 @@ export const flow = {
     remark: 'Note',
     outcome: 'Result',
     effects: { create: 'Create', update: 'Overwrite', delete: 'Delete' },
-    outcomes: { waiting: 'Pending', done: 'Applied', skipped: 'No change', conflict: 'Conflict: changed since preview', denied: 'No permission', failed: 'Failed' },
+    outcomes: {
+      waiting: 'Pending',
+      done: 'Applied',
+      skipped: 'No change',
+      conflict: 'Conflict: changed since preview',
+      denied: 'No permission',
+      failed: 'Failed',
+    },
     warnings: {
       listened: (n: number) => `${s(n, 'listening client', 'listening clients')} will be notified.`,
       gray: (n: number) => `${s(n, 'rollout', 'rollouts')} will be permanently deleted.`,
@@ -25,12 +32,14 @@ export const flow = {
       clusters: () => 'Health check settings cannot be restored.',
       tags_full: () => 'Would exceed the tag limit.',
     },
-    stops: (names: string[]) => `${names.slice(0, 5).join(', ')}${names.length > 5 ? ` and ${names.length - 5} more` : ''}: no healthy instances will be left to receive traffic, so calls will fail.`,
+    stops: (names: string[]) =>
+      `${names.slice(0, 5).join(', ')}${names.length > 5 ? ` and ${names.length - 5} more` : ''}: no healthy instances will be left to receive traffic, so calls will fail.`,
     expired: 'This preview has expired, and the data may have changed.',
     renew: 'Refresh preview',
     most: (n: number) => `Bulk actions are limited to ${n} items. Narrow the selection.`,
     refused: (n: number) => `You do not have permission to change ${n} of these items. The rest will still be changed.`,
-    result: (done: number, not: number, skipped: number) => [`${done} applied`, not ? `${not} not applied` : '', skipped ? `${skipped} unchanged` : ''].filter(Boolean).join(', ') + '.',
+    result: (done: number, not: number, skipped: number) =>
+      [`${done} applied`, not ? `${not} not applied` : '', skipped ? `${skipped} unchanged` : ''].filter(Boolean).join(', ') + '.',
     undo: (n: number) => `Undo ${n}`,
     undoTitle: 'Undo these changes?',
     takeBack: 'Undo',
@@ -80,7 +89,8 @@ export const flow = {
     steps: (count: number) => s(count, 'hop', 'hops'),
     asDrawing: 'Graph',
     asList: 'List',
-    drawing: (nodes: number, edges: number) => `Graph with ${s(nodes, 'node', 'nodes')} and ${s(edges, 'connection', 'connections')}. The List tab shows the same data.`,
+    drawing: (nodes: number, edges: number) =>
+      `Graph with ${s(nodes, 'node', 'nodes')} and ${s(edges, 'connection', 'connections')}. The List tab shows the same data.`,
     edge: (count: number) => s(count, 'subscriber', 'subscribers'),
     closer: 'Zoom in',
     further: 'Zoom out',
@@ -97,7 +107,10 @@ export const flow = {
     focusOn: (name: string) => `Focus on ${name}`,
     everything: 'Clear focus',
     itself: (count: number) => `${s(count, 'instance subscribes', 'instances subscribe')} to this same service`,
-    impact: (services: number, subscribers: number) => (services + subscribers ? `An outage would affect ${s(services, 'service', 'services')} and ${s(subscribers, 'other subscriber', 'other subscribers')}.` : 'No dependents.'),
+    impact: (services: number, subscribers: number) =>
+      services + subscribers
+        ? `An outage would affect ${s(services, 'service', 'services')} and ${s(subscribers, 'other subscriber', 'other subscribers')}.`
+        : 'No dependents.',
     nobody: 'No subscribers',
     alone: (count: number) => `${s(count, 'unused service is', 'unused services are')} not shown.`,
     truncated: 'The graph is too large to show in full. Focus on one service.',

@@ -17,11 +17,13 @@ export const byKey = {
     startText: 'You can search for secrets. The value does not appear in the URL, the logs or the change history.',
     none: 'No matches in the configs that you can read',
     searched: (count: number) => `Searched ${s(count, 'version', 'versions')}. The config history is not searched.`,
-    found: (hits: number, configs: number, spaces: number) => `${s(hits, 'match', 'matches')} in ${s(configs, 'config', 'configs')} across ${s(spaces, 'namespace', 'namespaces')}.`,
+    found: (hits: number, configs: number, spaces: number) =>
+      `${s(hits, 'match', 'matches')} in ${s(configs, 'config', 'configs')} across ${s(spaces, 'namespace', 'namespaces')}.`,
     since: (time: string) => `Client reads have been recorded since ${time}.`,
     partial: 'Some clients may be missing because a node did not respond or could not record every read.',
     truncated: 'The search stopped early, so there may be more matches. Narrow the search, or replace these matches and search again.',
-    masked: (count: number) => `${s(count, 'config contains', 'configs contain')} secrets that you do not have permission to view. Those secrets were not searched.`,
+    masked: (count: number) =>
+      `${s(count, 'config contains', 'configs contain')} secrets that you do not have permission to view. Those secrets were not searched.`,
     unread: (count: number) => `${s(count, 'config is', 'configs are')} encrypted and could not be searched.`,
     main: 'Main version',
     gray: (name: string) => (name === 'beta' ? 'Rollout' : `Rollout ${name}`),
@@ -36,7 +38,8 @@ export const byKey = {
     problems: {
       rights: 'You do not have permission to change this config.',
       secrets: 'You cannot change individual keys because this config contains secrets that you do not have permission to view.',
-      format: 'Individual keys can be copied only between valid YAML, JSON or properties configs with the same document structure. You can copy the entire config instead.',
+      format:
+        'Individual keys can be copied only between valid YAML, JSON or properties configs with the same document structure. You can copy the entire config instead.',
       changed: 'This config has changed since the search. Search again.',
       unsafe: 'The new value would not be parsed correctly at this position. Deselect this config and change it in the editor.',
       invalid: 'The result would fail content validation. Deselect this config and change it in the editor.',
@@ -47,7 +50,13 @@ export const byKey = {
     valueFirst: 'Enter the new value',
     review: (count: number) => `Review ${s(count, 'change', 'changes')}`,
     reviewTitle: (count: number) => `Replace in ${s(count, 'config', 'configs')}?`,
-    reviewText: (direct: number, reviewed: number) => [direct && `Clients in ${s(direct, 'namespace', 'namespaces')} will receive the change immediately.`, reviewed && `Changes in ${s(reviewed, 'namespace', 'namespaces')} must be approved first.`].filter(Boolean).join(' '),
+    reviewText: (direct: number, reviewed: number) =>
+      [
+        direct && `Clients in ${s(direct, 'namespace', 'namespaces')} will receive the change immediately.`,
+        reviewed && `Changes in ${s(reviewed, 'namespace', 'namespaces')} must be approved first.`,
+      ]
+        .filter(Boolean)
+        .join(' '),
     secretDiff: 'The old and new values are hidden because they are secrets. The new value is quoted where necessary.',
     blocked: (count: number) => `${s(count, 'config', 'configs')} cannot be changed, so no changes will be applied.`,
     noteLeaks: 'Do not include the secret in the note. Notes are stored in the change history.',

@@ -9,7 +9,8 @@ export const naming = {
     created: (name: string) => `${name} created.`,
     nameMissing: 'Enter a service name',
     threshold: 'Protection threshold',
-    thresholdText: 'A ratio from 0 to 1. If the healthy ratio falls to this value or below, callers also receive unhealthy instances so that the healthy ones are not overloaded.',
+    thresholdText:
+      'A ratio from 0 to 1. If the healthy ratio falls to this value or below, callers also receive unhealthy instances so that the healthy ones are not overloaded.',
     badThreshold: 'The threshold must be between 0 and 1',
     kind: 'Type',
     allKinds: 'All types',
@@ -21,7 +22,8 @@ export const naming = {
     serving: 'Serving',
     empty: 'no instances',
     protected: 'protected',
-    protectedText: (healthy: number, total: number, threshold: string) => `${healthy ? `Only ${healthy} of ${n.format(total)} instances ${healthy === 1 ? 'is' : 'are'}` : 'No instances are'} healthy, which triggers the protection threshold of ${threshold}. Callers also receive unhealthy instances so that healthy ones are not overloaded.`,
+    protectedText: (healthy: number, total: number, threshold: string) =>
+      `${healthy ? `Only ${healthy} of ${n.format(total)} instances ${healthy === 1 ? 'is' : 'are'}` : 'No instances are'} healthy, which triggers the protection threshold of ${threshold}. Callers also receive unhealthy instances so that healthy ones are not overloaded.`,
     offline: 'no traffic',
     disabled: (count: number) => `${count} offline`,
     subscribers: 'Subscribers',
@@ -38,7 +40,8 @@ export const naming = {
     notEmpty: (count: number) => `This service still has ${s(count, 'instance', 'instances')}`,
     deleteOf: (name: string) => `Delete ${name}`,
     deleteTitle: (name: string) => `Delete service ${name}?`,
-    deleteText: (subscribers: number) => `This service has no instances${subscribers ? ` but still has ${s(subscribers, 'subscriber', 'subscribers')}` : ' or subscribers'}. Its protection threshold, metadata and health check settings will be deleted.`,
+    deleteText: (subscribers: number) =>
+      `This service has no instances${subscribers ? ` but still has ${s(subscribers, 'subscriber', 'subscribers')}` : ' or subscribers'}. Its protection threshold, metadata and health check settings will be deleted.`,
     deleted: (name: string) => `${name} deleted.`,
     noSubscribers: 'No subscribers',
     noSubscribersText: 'Clients that subscribe to this service appear here.',
@@ -96,7 +99,8 @@ export const naming = {
     node: 'Node',
     move: 'Move to another node',
     moveTitle: 'Move this client to another node?',
-    moveText: (instances: number, services: number) => `Pharos asks the client to reconnect to another node. The client gets a new ID and restores its ${s(instances, 'instance', 'instances')} and ${s(services, 'subscription', 'subscriptions')} there. Nothing is removed until the client reconnects.`,
+    moveText: (instances: number, services: number) =>
+      `Pharos asks the client to reconnect to another node. The client gets a new ID and restores its ${s(instances, 'instance', 'instances')} and ${s(services, 'subscription', 'subscriptions')} there. Nothing is removed until the client reconnects.`,
     moveTo: 'Target node',
     least: 'Node with the fewest connections',
     moved: (to: string) => `Asked the client to reconnect to ${to}.`,

@@ -16,7 +16,13 @@ export const rollouts = {
       zone: 'Matches the zone label, or the cluster name of an instance in this namespace that has the client’s address.',
     },
     invalid: 'Correct the target clients',
-    faults: { count: 'Enter a number of clients', share: 'Enter a percentage from 0.01 to 100', label: 'Enter labels as key=value', zone: 'Enter a zone', address: 'Enter an address or select a client' },
+    faults: {
+      count: 'Enter a number of clients',
+      share: 'Enter a percentage from 0.01 to 100',
+      label: 'Enter labels as key=value',
+      zone: 'Enter a zone',
+      address: 'Enter an address or select a client',
+    },
     to: {
       share: (percent: string) => `${percent}% of clients`,
       count: (count: string) => s(Number(count), 'client', 'clients'),

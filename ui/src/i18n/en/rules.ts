@@ -86,7 +86,8 @@ export const rules = {
       zeroWeight: 'Dubbo still sends calls to a destination with weight 0. Remove the destination instead.',
       label: 'Enter a single value for the label',
       quote: 'The stored value needs quotes, which publishing adds:',
-      strictJSON: 'The JSON has a comment, a trailing comma or a byte order mark, so Spring Cloud Alibaba loads none of its rules. Publish the rule to fix this.',
+      strictJSON:
+        'The JSON has a comment, a trailing comma or a byte order mark, so Spring Cloud Alibaba loads none of its rules. Publish the rule to fix this.',
       required: 'This field is required.',
       type: 'Must be of type',
       choice: 'Must be one of',

@@ -26,7 +26,10 @@ export const splits = {
     over: (minutes: number) => `Over ${minutes} minutes`,
     guard: 'If an alarm fires or the new version fails',
     guards: { back: 'Roll back automatically', hold: 'Pause automatically', none: 'Do nothing' },
-    guarded: { back: 'The rollout rolls back automatically if an alarm fires for this service or the new version becomes unhealthy.', hold: 'The rollout pauses automatically if an alarm fires for this service or the new version becomes unhealthy.' },
+    guarded: {
+      back: 'The rollout rolls back automatically if an alarm fires for this service or the new version becomes unhealthy.',
+      hold: 'The rollout pauses automatically if an alarm fires for this service or the new version becomes unhealthy.',
+    },
     states: {
       rising: (share: number, target: number) => `At ${share}%, increasing to ${target}%`,
       steady: (share: number, _: number) => `At ${share}%`,
@@ -49,12 +52,22 @@ export const splits = {
     },
     texts: {
       hold: (name: string) => `${name} stays at its current percentage until you adjust it.`,
-      all: (name: string) => `${name} immediately receives all traffic, and the guard stops monitoring it. You can still roll back while the other instances are running.`,
+      all: (name: string) =>
+        `${name} immediately receives all traffic, and the guard stops monitoring it. You can still roll back while the other instances are running.`,
       back: (name: string) => `${name} stops receiving traffic, even after a restart, as long as another instance is serving.`,
-      end: (_: string) => 'All instances go back to receiving traffic by their own weights, regardless of version. Instances that registered as disabled stop receiving traffic no later than their next restart.',
+      end: (_: string) =>
+        'All instances go back to receiving traffic by their own weights, regardless of version. Instances that registered as disabled stop receiving traffic no later than their next restart.',
     },
-    guardActed: { hold: (from: number, reason: string) => `The guard paused the rollout at ${from}% because ${reason}.`, back: (from: number, reason: string) => `The guard rolled back from ${from}% because ${reason}.` },
-    reasons: { unhealthy: 'the new version was unhealthy or had no instances', service_down: 'the service had no serving instances', service_shrunk: 'the service had too few instances', service_flapping: 'instances were flapping' },
+    guardActed: {
+      hold: (from: number, reason: string) => `The guard paused the rollout at ${from}% because ${reason}.`,
+      back: (from: number, reason: string) => `The guard rolled back from ${from}% because ${reason}.`,
+    },
+    reasons: {
+      unhealthy: 'the new version was unhealthy or had no instances',
+      service_down: 'the service had no serving instances',
+      service_shrunk: 'the service had too few instances',
+      service_flapping: 'instances were flapping',
+    },
     alarm: (condition: string) => `the alarm ${condition} fired`,
     chosenGone: (name: string) => `${name} has no serving instances, so the other instances receive all traffic.`,
     othersGone: (name: string) => `No other instances are serving, so ${name} receives all traffic.`,
@@ -69,8 +82,10 @@ export const splits = {
     noCallers: 'This service has no subscribers.',
     unnamed: 'Unnamed application',
     obeys: { ignored: 'Dubbo: ignores weights', optional: 'Spring Cloud: opt-in', unknown: 'unknown' },
-    callersText: 'Load balancing runs in the caller, so Pharos cannot verify that weights are used. Nacos SDKs and DNS use weights. Spring Cloud requires spring.cloud.loadbalancer.nacos.enabled=true. All callers follow 0% and 100%.',
-    rampServes: 'Some of these instances already receive traffic. Ramping up first lowers their weight, and Undo restores the current weight. To set a version’s percentage of traffic, start a rollout instead.',
+    callersText:
+      'Load balancing runs in the caller, so Pharos cannot verify that weights are used. Nacos SDKs and DNS use weights. Spring Cloud requires spring.cloud.loadbalancer.nacos.enabled=true. All callers follow 0% and 100%.',
+    rampServes:
+      'Some of these instances already receive traffic. Ramping up first lowers their weight, and Undo restores the current weight. To set a version’s percentage of traffic, start a rollout instead.',
     rampFrom: (was: number, to: number) => `weight ${was} now; ramps from 0 to ${to}`,
   },
 };

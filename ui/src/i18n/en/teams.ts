@@ -81,7 +81,8 @@ export const teams = {
     approvalsTo: (names: string) => `Notifications about new change requests are sent to ${names}.`,
     approvalsUntold: 'No receiver is notified of new change requests. Add a receiver to a team that can write to this namespace.',
 
-    threshold: (title: string) => `“${title}” fires when a service has had half of its usual serving instances or fewer for one minute. To change this threshold for a service, open the service and select “Set objective”.`,
+    threshold: (title: string) =>
+      `“${title}” fires when a service has had half of its usual serving instances or fewer for one minute. To change this threshold for a service, open the service and select “Set objective”.`,
     atMinShare: 'Also fire at exactly this percentage (5 of 10 at 50%)',
   },
 };

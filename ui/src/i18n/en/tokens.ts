@@ -30,7 +30,8 @@ export const tokens = {
     use: 'Use it as the password in an SDK, with any username, or set PHAROS_PASSWORD for the command line.',
     revoke: 'Revoke',
     revokeOne: (name: string) => `Revoke token ${name}`,
-    revokeText: 'Applications that use this token lose access immediately. Their gRPC connections are closed, and instances registered through those connections are removed.',
+    revokeText:
+      'Applications that use this token lose access immediately. Their gRPC connections are closed, and instances registered through those connections are removed.',
     revoked: (name: string) => `Token ${name} revoked.`,
   },
 };

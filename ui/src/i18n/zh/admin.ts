@@ -1,6 +1,9 @@
 import type { Dictionary } from '../dictionary';
 
-export const admin: Pick<Dictionary, 'overview' | 'doctor' | 'nodes' | 'switches' | 'compare' | 'namespaces' | 'policy' | 'access' | 'audit' | 'server' | 'settings'> = {
+export const admin: Pick<
+  Dictionary,
+  'overview' | 'doctor' | 'nodes' | 'switches' | 'compare' | 'namespaces' | 'policy' | 'access' | 'audit' | 'server' | 'settings'
+> = {
   overview: {
     levels: { ok: '健康', warn: '需要关注', bad: '有故障' },
     allWell: '所有节点、服务与客户端一切正常。',
@@ -141,7 +144,8 @@ export const admin: Pick<Dictionary, 'overview' | 'doctor' | 'nodes' | 'switches
     to: '到',
     queue: '等待',
     failures: '失败',
-    sentence: (leader, term, up, voters, tolerates) => `Leader 为 ${leader}（任期 ${term}）。${voters} 个投票节点中 ${up} 个在线；${tolerates > 0 ? `还可承受 ${tolerates} 个节点故障。` : '再有一个节点故障将无法写入。'}`,
+    sentence: (leader, term, up, voters, tolerates) =>
+      `Leader 为 ${leader}（任期 ${term}）。${voters} 个投票节点中 ${up} 个在线；${tolerates > 0 ? `还可承受 ${tolerates} 个节点故障。` : '再有一个节点故障将无法写入。'}`,
     noLeader: '没有 Leader：可以读取，无法写入。',
     answered: (ok, of) => `${of} 个节点中 ${ok} 个已响应。`,
     sights: '节点连通性',
@@ -321,12 +325,12 @@ export const admin: Pick<Dictionary, 'overview' | 'doctor' | 'nodes' | 'switches
     denied: '不允许',
     because: '原因',
     reasons: {
-      "the user does not exist or has no role": "没有该用户，或其没有角色",
-      "the user is an administrator": "该用户是管理员",
-      "the user has no role": "该用户没有角色",
-      "this operation requires an administrator": "此操作需要管理员",
-      "one of the user's roles has a matching permission": "该用户的某个角色有匹配的权限",
-      "none of the user's roles has a matching permission": "该用户的角色都没有匹配的权限",
+      'the user does not exist or has no role': '没有该用户，或其没有角色',
+      'the user is an administrator': '该用户是管理员',
+      'the user has no role': '该用户没有角色',
+      'this operation requires an administrator': '此操作需要管理员',
+      "one of the user's roles has a matching permission": '该用户的某个角色有匹配的权限',
+      "none of the user's roles has a matching permission": '该用户的角色都没有匹配的权限',
     },
     pattern: '规则',
     sessions: '会话',

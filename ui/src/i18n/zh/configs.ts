@@ -1,6 +1,22 @@
 import type { Dictionary } from '../dictionary';
 
-type Part = 'confirm' | 'filter' | 'configs' | 'config' | 'secrets' | 'history' | 'recycle' | 'listeners' | 'gray' | 'editor' | 'edit' | 'merge' | 'transfer' | 'samples' | 'views' | 'label';
+type Part =
+  | 'confirm'
+  | 'filter'
+  | 'configs'
+  | 'config'
+  | 'secrets'
+  | 'history'
+  | 'recycle'
+  | 'listeners'
+  | 'gray'
+  | 'editor'
+  | 'edit'
+  | 'merge'
+  | 'transfer'
+  | 'samples'
+  | 'views'
+  | 'label';
 
 export const configs: Pick<Dictionary, Part> = {
   confirm: {
@@ -45,7 +61,19 @@ export const configs: Pick<Dictionary, Part> = {
     label: '修改标记',
     clone: '克隆',
     find: '按名称、分组、应用、标签查找',
-    filters: { q: '文本', id: 'Data ID 包含', group: '分组', app: '应用', type: '格式', tags: '标签', desc: '描述包含', content: '内容包含', by: '修改人', changed: '修改时间', state: '状态' },
+    filters: {
+      q: '文本',
+      id: 'Data ID 包含',
+      group: '分组',
+      app: '应用',
+      type: '格式',
+      tags: '标签',
+      desc: '描述包含',
+      content: '内容包含',
+      by: '修改人',
+      changed: '修改时间',
+      state: '状态',
+    },
     anyTime: '不限时间',
     agoes: { '1h': '最近 1 小时', '1d': '最近 24 小时', '7d': '最近 7 天', '30d': '最近 30 天' },
     states: { gray: '灰度', listened: '有监听', behind: '有客户端未更新' },
@@ -274,7 +302,8 @@ export const configs: Pick<Dictionary, Part> = {
     stops: '有些已存在：请选择保持不变或覆盖',
     nothingToDo: '没有可导入的内容',
     unrecognized: (names) => `这些文件不是配置，已忽略：${names}`,
-    result: (done, skipped, failed) => [`已写入 ${done} 个配置`, skipped ? `${skipped} 个保持不变` : '', failed ? `${failed} 个失败` : ''].filter(Boolean).join('，') + '。',
+    result: (done, skipped, failed) =>
+      [`已写入 ${done} 个配置`, skipped ? `${skipped} 个保持不变` : '', failed ? `${failed} 个失败` : ''].filter(Boolean).join('，') + '。',
     cloneTitle: (count) => `克隆 ${count} 个配置`,
     target: '目标命名空间',
     choose: '请选择…',

@@ -29,7 +29,8 @@ export const flow: Pick<Dictionary, 'bulk' | 'activity' | 'topology'> = {
     renew: '重新预览',
     most: (n) => `批量操作最多包含 ${n} 项：请先缩小范围`,
     refused: (n) => `其中 ${n} 项您无权操作，其余将继续执行。`,
-    result: (done, not, skipped) => [`已完成 ${done} 项`, not ? `未完成 ${not} 项` : '', skipped ? `无需操作 ${skipped} 项` : ''].filter(Boolean).join('，') + '。',
+    result: (done, not, skipped) =>
+      [`已完成 ${done} 项`, not ? `未完成 ${not} 项` : '', skipped ? `无需操作 ${skipped} 项` : ''].filter(Boolean).join('，') + '。',
     undo: (n) => `撤销 ${n} 项`,
     undoTitle: '要撤销吗？',
     takeBack: '撤销',

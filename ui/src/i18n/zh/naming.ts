@@ -21,7 +21,8 @@ export const naming: Pick<Dictionary, 'services' | 'instances' | 'clients' | 'ch
     serving: '可用',
     empty: '无实例',
     protected: '已触发保护',
-    protectedText: (healthy, total, threshold) => `${healthy ? `${total} 个实例中只有 ${healthy} 个健康` : '没有健康实例'}，未超过保护阈值 ${threshold}：调用方会得到全部实例，包括不健康的，以免健康实例被压垮。`,
+    protectedText: (healthy, total, threshold) =>
+      `${healthy ? `${total} 个实例中只有 ${healthy} 个健康` : '没有健康实例'}，未超过保护阈值 ${threshold}：调用方会得到全部实例，包括不健康的，以免健康实例被压垮。`,
     offline: '无流量',
     disabled: (count) => `${count} 个下线`,
     subscribers: '订阅者',
@@ -96,7 +97,8 @@ export const naming: Pick<Dictionary, 'services' | 'instances' | 'clients' | 'ch
     node: '节点',
     move: '迁移到其他节点',
     moveTitle: '将此客户端迁移到其他节点？',
-    moveText: (instances, services) => `将请求客户端连接到另一个节点。它会在那里以新的 ID 重新注册 ${instances} 个实例并订阅 ${services} 个服务，在此之前不会移除任何内容。`,
+    moveText: (instances, services) =>
+      `将请求客户端连接到另一个节点。它会在那里以新的 ID 重新注册 ${instances} 个实例并订阅 ${services} 个服务，在此之前不会移除任何内容。`,
     moveTo: '目标',
     least: '连接数最少的节点',
     moved: (to) => `已请求客户端连接到 ${to}。`,

@@ -16,7 +16,13 @@ export const rollouts: Pick<Dictionary, 'rollouts'> = {
       zone: '取自 zone 标签，或本命名空间中该地址上实例所属的集群。',
     },
     invalid: '请修正灰度范围',
-    faults: { count: '请输入客户端数量', share: '请输入 0.01 到 100 之间的比例', label: '请按 key=value 填写标签', zone: '请填写可用区', address: '请填写地址或勾选客户端' },
+    faults: {
+      count: '请输入客户端数量',
+      share: '请输入 0.01 到 100 之间的比例',
+      label: '请按 key=value 填写标签',
+      zone: '请填写可用区',
+      address: '请填写地址或勾选客户端',
+    },
     to: {
       share: (percent) => `${percent}% 的客户端`,
       count: (count) => `${count} 个客户端`,

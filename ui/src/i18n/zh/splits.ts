@@ -71,7 +71,8 @@ export const splits: Pick<Dictionary, 'splits'> = {
     noCallers: '该服务没有订阅者。',
     unnamed: '未命名应用',
     obeys: { ignored: 'Dubbo：不遵循', optional: 'Spring Cloud：取决于设置', unknown: '未知' },
-    callersText: '负载均衡在调用方进行，服务端无法确知。Nacos SDK 和 DNS 遵循权重；Spring Cloud 需要设置 spring.cloud.loadbalancer.nacos.enabled=true。所有调用方都遵循 0% 和 100%。',
+    callersText:
+      '负载均衡在调用方进行，服务端无法确知。Nacos SDK 和 DNS 遵循权重；Spring Cloud 需要设置 spring.cloud.loadbalancer.nacos.enabled=true。所有调用方都遵循 0% 和 100%。',
     rampServes: '其中有实例已在接收流量。预热会先降低其权重，撤销则恢复当前权重。如需为某个版本分配比例或将其归零，请改用灰度发布。',
     rampFrom: (was, to) => `当前权重 ${was}；从 0 预热到 ${to}`,
   },

@@ -25,7 +25,18 @@ function place(text: string, at: number): { line: number; column: number } {
   return { line, column: at - before.lastIndexOf('\n') };
 }
 
-const endings: Record<string, string> = { yml: 'yaml', yaml: 'yaml', json: 'json', xml: 'xml', html: 'html', htm: 'html', properties: 'properties', toml: 'toml', txt: 'text', conf: 'text' };
+const endings: Record<string, string> = {
+  yml: 'yaml',
+  yaml: 'yaml',
+  json: 'json',
+  xml: 'xml',
+  html: 'html',
+  htm: 'html',
+  properties: 'properties',
+  toml: 'toml',
+  txt: 'text',
+  conf: 'text',
+};
 
 /** The type that the ending of a name suggests. */
 export function typeOf(name: string): string | undefined {

@@ -3,7 +3,8 @@ import type { LintCode } from '../../i18n/dictionary';
 import type { Found } from './found';
 
 // A mark, a string, a number or a word, and what may stand before it.
-const token = /[ \t\r\n]*(?:([{}[\],:])|("(?:[^"\\\p{Cc}]+|\\(?:["\\/bfnrt]|u[\da-fA-F]{4}))*")|(-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.+-])|(?:true|false|null)(?!\w)))/uy;
+const token =
+  /[ \t\r\n]*(?:([{}[\],:])|("(?:[^"\\\p{Cc}]+|\\(?:["\\/bfnrt]|u[\da-fA-F]{4}))*")|(-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\w.+-])|(?:true|false|null)(?!\w)))/uy;
 
 interface Stop {
   at: number;
@@ -23,7 +24,15 @@ function unreadable(text: string, at: number): Stop {
 
 type Wanted = 'value' | 'valueOrEnd' | 'key' | 'keyOrEnd' | 'colon' | 'comma' | 'end';
 
-const missing: Record<Wanted, LintCode> = { value: 'json_token', valueOrEnd: 'json_token', key: 'json_key', keyOrEnd: 'json_key', colon: 'json_colon', comma: 'json_comma', end: 'json_rest' };
+const missing: Record<Wanted, LintCode> = {
+  value: 'json_token',
+  valueOrEnd: 'json_token',
+  key: 'json_key',
+  keyOrEnd: 'json_key',
+  colon: 'json_colon',
+  comma: 'json_comma',
+  end: 'json_rest',
+};
 
 /** Where a text stops being JSON. Browsers say it in different words, and some not where. */
 function stop(text: string): Stop {
@@ -36,15 +45,20 @@ function stop(text: string): Stop {
     const match = token.exec(text);
     const at = from + /^[ \t\r\n]*/.exec(text.slice(from, from + 10_000))![0].length;
     if (at >= text.length) return { at: Math.max(0, text.length - 1), code: 'json_end' };
-    if (!match) return wanted === 'key' || wanted === 'keyOrEnd' ? { at, code: text[at] === '"' ? unreadable(text, at).code : 'json_key' } : wanted === 'value' || wanted === 'valueOrEnd' ? unreadable(text, at) : { at, code: missing[wanted] };
+    if (!match)
+      return wanted === 'key' || wanted === 'keyOrEnd'
+        ? { at, code: text[at] === '"' ? unreadable(text, at).code : 'json_key' }
+        : wanted === 'value' || wanted === 'valueOrEnd'
+          ? unreadable(text, at)
+          : { at, code: missing[wanted] };
     const [, mark, string] = match;
     const inside = open.at(-1);
-    if (mark === '}' && inside === '{' && (wanted === 'keyOrEnd' || wanted === 'comma')) (open.pop(), (wanted = behind()));
-    else if (mark === ']' && inside === '[' && (wanted === 'valueOrEnd' || wanted === 'comma')) (open.pop(), (wanted = behind()));
+    if (mark === '}' && inside === '{' && (wanted === 'keyOrEnd' || wanted === 'comma')) open.pop(), (wanted = behind());
+    else if (mark === ']' && inside === '[' && (wanted === 'valueOrEnd' || wanted === 'comma')) open.pop(), (wanted = behind());
     else if (mark === ',' && wanted === 'comma') wanted = inside === '{' ? 'key' : 'value';
     else if (mark === ':' && wanted === 'colon') wanted = 'value';
     else if (string !== undefined && (wanted === 'key' || wanted === 'keyOrEnd')) wanted = 'colon';
-    else if ((mark === '{' || mark === '[') && wanted.startsWith('value')) (open.push(mark), (wanted = mark === '{' ? 'keyOrEnd' : 'valueOrEnd'));
+    else if ((mark === '{' || mark === '[') && wanted.startsWith('value')) open.push(mark), (wanted = mark === '{' ? 'keyOrEnd' : 'valueOrEnd');
     else if (mark === undefined && wanted.startsWith('value')) wanted = behind();
     else return { at, code: missing[wanted] };
   }

@@ -5,7 +5,9 @@ import { check } from './check';
 import { format } from './format';
 
 // Where something is found, as line:column severity; a place counts once.
-const found = async (type: string, text: string) => [...new Set((await check(type, text)).map(({ line, column, severity }) => `${line}:${column} ${severity}`))];
+const found = async (type: string, text: string) => [
+  ...new Set((await check(type, text)).map(({ line, column, severity }) => `${line}:${column} ${severity}`)),
+];
 
 test.each([
   ['yaml', 'a: 1\nb: 2\n', []],

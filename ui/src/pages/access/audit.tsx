@@ -27,10 +27,17 @@ function named(row: AuditRow): string {
   const first = (...keys: string[]) => keys.map((key) => params[key]).find((value): value is string => typeof value === 'string' && value !== '') ?? '';
   const thing = first('dataId', 'serviceName');
   // The same name may be in several namespaces; the public one is often left out.
-  return thing ? `${first('namespaceId', 'tenant', 'namespace') || 'public'} › ${thing}` : first('username', 'role', 'namespaceId', 'customNamespaceId', 'name');
+  return thing
+    ? `${first('namespaceId', 'tenant', 'namespace') || 'public'} › ${thing}`
+    : first('username', 'role', 'namespaceId', 'customNamespaceId', 'name');
 }
 
-const said = (value: unknown) => (value === null || value === undefined || value === '' ? '' : <pre className="max-h-60 overflow-auto font-mono text-xs whitespace-pre-wrap">{typeof value === 'string' ? value : JSON.stringify(value, null, 2)}</pre>);
+const said = (value: unknown) =>
+  value === null || value === undefined || value === '' ? (
+    ''
+  ) : (
+    <pre className="max-h-60 overflow-auto font-mono text-xs whitespace-pre-wrap">{typeof value === 'string' ? value : JSON.stringify(value, null, 2)}</pre>
+  );
 
 function Entry({ row, onClose }: { row: AuditRow; onClose: () => void }) {
   const t = useT();
@@ -41,7 +48,12 @@ function Entry({ row, onClose }: { row: AuditRow; onClose: () => void }) {
           [t.audit.who, row.user],
           [t.config.from, row.address],
           [t.access.resource, row.resource],
-          [t.audit.outcome, <State key="o" level={levels[row.outcome] ?? 'unknown'}>{t.audit.outcomes[row.outcome as 'done'] ?? row.outcome}</State>],
+          [
+            t.audit.outcome,
+            <State key="o" level={levels[row.outcome] ?? 'unknown'}>
+              {t.audit.outcomes[row.outcome as 'done'] ?? row.outcome}
+            </State>,
+          ],
           row.error && [t.edit.error, row.error],
           [t.audit.params, said(row.params)],
           [t.audit.before, said(row.before)],
@@ -54,7 +66,10 @@ function Entry({ row, onClose }: { row: AuditRow; onClose: () => void }) {
 
 // A link cannot carry the header that says who asks, so the file is fetched.
 async function saveCSV(search: Record<string, string | undefined>) {
-  const answer = await fetch(address('v3/console/ext/audit', { user: search.user ?? '', outcome: search.outcome ?? '', contains: search.q ?? '', format: 'csv' }), { headers: { 'X-Console': '1' } });
+  const answer = await fetch(
+    address('v3/console/ext/audit', { user: search.user ?? '', outcome: search.outcome ?? '', contains: search.q ?? '', format: 'csv' }),
+    { headers: { 'X-Console': '1' } },
+  );
   if (!answer.ok) throw new Error(String(answer.status));
   saveFile('audit.csv', await answer.text(), 'text/csv;charset=utf-8');
 }
@@ -74,12 +89,32 @@ export function AuditPage() {
   });
   return (
     <>
-      <PageHead title={t.nav.audit} text={<>{t.changes.auditText} <Link to="/changes" className={`${linkLook} underline`}>{t.changes.auditLink}</Link></>} actions={<Button icon={Download} onClick={() => void saveCSV(search).catch(complain)}>CSV</Button>} />
+      <PageHead
+        title={t.nav.audit}
+        text={
+          <>
+            {t.changes.auditText}{' '}
+            <Link to="/changes" className={`${linkLook} underline`}>
+              {t.changes.auditLink}
+            </Link>
+          </>
+        }
+        actions={
+          <Button icon={Download} onClick={() => void saveCSV(search).catch(complain)}>
+            CSV
+          </Button>
+        }
+      />
       <Card flush>
         <div className="flex flex-wrap gap-2 gutter border-b border-line py-3">
           <SearchInput data-filter label={t.audit.find} value={q} onChange={setQ} className="w-full sm:w-64" />
           <SearchInput label={t.login.user} value={user} onChange={setUser} className="w-full sm:w-48" />
-          <Select aria-label={t.audit.outcome} value={search.outcome ?? ''} onChange={(event) => change({ outcome: event.target.value || undefined })} className="w-auto">
+          <Select
+            aria-label={t.audit.outcome}
+            value={search.outcome ?? ''}
+            onChange={(event) => change({ outcome: event.target.value || undefined })}
+            className="w-auto"
+          >
             <option value="">{t.audit.all}</option>
             {(['done', 'failed', 'denied'] as const).map((outcome) => (
               <option key={outcome} value={outcome}>
@@ -92,7 +127,12 @@ export function AuditPage() {
         <Loaded query={query} shape={<RowSkeleton />}>
           {(data) => {
             const rows = data.pages.flatMap((page) => page.items ?? []).map((row, i) => ({ row, i }));
-            if (!rows.length) return search.q || search.user || search.outcome ? <NoMatch onClear={() => change({ q: undefined, user: undefined, outcome: undefined })} /> : <Blank icon={ScrollText} title={t.audit.none} />;
+            if (!rows.length)
+              return search.q || search.user || search.outcome ? (
+                <NoMatch onClear={() => change({ q: undefined, user: undefined, outcome: undefined })} />
+              ) : (
+                <Blank icon={ScrollText} title={t.audit.none} />
+              );
             return (
               <>
                 <Table
@@ -101,12 +141,57 @@ export function AuditPage() {
                   rowKey={({ i }) => String(i)}
                   onOpen={({ row }) => setOpened(row)}
                   columns={[
-                    { key: 'time', title: t.audit.time, width: '13rem', narrow: '1%', cell: ({ row }) => <span className="block min-w-[6.5rem] tabular-nums md:whitespace-nowrap">{absolute(millis(row.time))}</span> },
+                    {
+                      key: 'time',
+                      title: t.audit.time,
+                      width: '13rem',
+                      narrow: '1%',
+                      cell: ({ row }) => <span className="block min-w-[6.5rem] tabular-nums md:whitespace-nowrap">{absolute(millis(row.time))}</span>,
+                    },
                     { key: 'user', title: t.audit.who, width: '10%', wide: true, cell: ({ row }) => <span className="wrap-anywhere">{row.user || '–'}</span> },
-                    { key: 'what', title: t.audit.what, cell: ({ row }) => <><button type="button" onClick={() => setOpened(row)} className="min-h-6 min-w-[9.25rem] text-left font-mono text-xs wrap-anywhere text-accent-text hover:underline">{row.method} {row.path}</button>{named(row) && <span className="block font-mono text-xs wrap-anywhere text-fg-3 md:hidden">{named(row)}</span>}</> },
-                    { key: 'resource', title: t.access.resource, width: '30%', wide: true, cell: ({ row }) => <span className="font-mono text-xs wrap-anywhere">{row.resource}{named(row) && <span className="block text-fg-3">{named(row)}</span>}</span> },
-                    { key: 'address', title: t.config.from, width: '9rem', wide: true, wider: true, cell: ({ row }) => <span className="font-mono text-xs wrap-anywhere">{row.address}</span> },
-                    { key: 'outcome', title: t.audit.outcome, width: '7rem', narrow: '1%', cell: ({ row }) => <State level={levels[row.outcome] ?? 'unknown'}>{t.audit.outcomes[row.outcome as 'done'] ?? row.outcome}</State> },
+                    {
+                      key: 'what',
+                      title: t.audit.what,
+                      cell: ({ row }) => (
+                        <>
+                          <button
+                            type="button"
+                            onClick={() => setOpened(row)}
+                            className="min-h-6 min-w-[9.25rem] text-left font-mono text-xs wrap-anywhere text-accent-text hover:underline"
+                          >
+                            {row.method} {row.path}
+                          </button>
+                          {named(row) && <span className="block font-mono text-xs wrap-anywhere text-fg-3 md:hidden">{named(row)}</span>}
+                        </>
+                      ),
+                    },
+                    {
+                      key: 'resource',
+                      title: t.access.resource,
+                      width: '30%',
+                      wide: true,
+                      cell: ({ row }) => (
+                        <span className="font-mono text-xs wrap-anywhere">
+                          {row.resource}
+                          {named(row) && <span className="block text-fg-3">{named(row)}</span>}
+                        </span>
+                      ),
+                    },
+                    {
+                      key: 'address',
+                      title: t.config.from,
+                      width: '9rem',
+                      wide: true,
+                      wider: true,
+                      cell: ({ row }) => <span className="font-mono text-xs wrap-anywhere">{row.address}</span>,
+                    },
+                    {
+                      key: 'outcome',
+                      title: t.audit.outcome,
+                      width: '7rem',
+                      narrow: '1%',
+                      cell: ({ row }) => <State level={levels[row.outcome] ?? 'unknown'}>{t.audit.outcomes[row.outcome as 'done'] ?? row.outcome}</State>,
+                    },
                   ]}
                 />
                 {query.hasNextPage && (

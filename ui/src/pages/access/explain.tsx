@@ -30,9 +30,21 @@ function Answer({ said }: { said: Explanation }) {
         items={[
           [t.access.because, (t.access.reasons as Record<string, string>)[said.reason] ?? said.reason],
           [t.access.role, said.role],
-          [t.access.pattern, said.pattern && <code key="p" className="font-mono text-xs">{said.pattern}</code>],
+          [
+            t.access.pattern,
+            said.pattern && (
+              <code key="p" className="font-mono text-xs">
+                {said.pattern}
+              </code>
+            ),
+          ],
           [t.access.action, said.action],
-          [t.access.resource, <code key="r" className="font-mono text-xs">{said.resource}</code>],
+          [
+            t.access.resource,
+            <code key="r" className="font-mono text-xs">
+              {said.resource}
+            </code>,
+          ],
         ]}
       />
     </div>
@@ -43,7 +55,14 @@ function Answer({ said }: { said: Explanation }) {
 function Check({ user }: { user: string }) {
   const t = useT();
   const { data: namespaces = [] } = useNamespaces();
-  const [question, setQuestion] = useState<Question>({ username: user, action: 'r', namespaceId: 'public', groupName: 'DEFAULT_GROUP', type: 'config', name: '' });
+  const [question, setQuestion] = useState<Question>({
+    username: user,
+    action: 'r',
+    namespaceId: 'public',
+    groupName: 'DEFAULT_GROUP',
+    type: 'config',
+    name: '',
+  });
   const act = useMutation({ mutationFn: explain });
   const set = (part: Partial<Question>) => setQuestion({ ...question, ...part });
   return (
@@ -84,8 +103,12 @@ function Check({ user }: { user: string }) {
               </Select>
             )}
           </Field>
-          <Field label={t.common.group}>{(props) => <Input {...props} value={question.groupName} onChange={(event) => set({ groupName: event.target.value })} />}</Field>
-          <Field label={t.common.name}>{(props) => <Input {...props} required value={question.name} onChange={(event) => set({ name: event.target.value })} />}</Field>
+          <Field label={t.common.group}>
+            {(props) => <Input {...props} value={question.groupName} onChange={(event) => set({ groupName: event.target.value })} />}
+          </Field>
+          <Field label={t.common.name}>
+            {(props) => <Input {...props} required value={question.name} onChange={(event) => set({ name: event.target.value })} />}
+          </Field>
           <Button look="primary" type="submit" busy={act.isPending} onClick={() => undefined} className="sm:col-span-2 sm:justify-self-start">
             {t.access.askButton}
           </Button>
@@ -111,7 +134,9 @@ export function UserRights({ user, row, onClose }: { user: string; row: UserRow 
           if (!theirs.length) return <p className="text-sm wrap-anywhere">{words.noTeam(user)}</p>;
           return theirs.map((team) => (
             <div key={team.name} className="text-sm">
-              <Link to="/teams" search={{ q: team.name }} className={`${linkLook} font-medium wrap-anywhere`}>{team.admin ? words.administrators : words.through(team.name)}</Link>
+              <Link to="/teams" search={{ q: team.name }} className={`${linkLook} font-medium wrap-anywhere`}>
+                {team.admin ? words.administrators : words.through(team.name)}
+              </Link>
               <Sentences team={{ ...team, members: [user] }} />
             </div>
           ));

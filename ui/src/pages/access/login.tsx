@@ -44,15 +44,31 @@ function Report({ report }: { report: LoginReport }) {
           report.otherNames.length > 0 && [words.otherNames, report.otherNames.join(', ')],
           login && [login.bearer ? words.tokenIssued : words.loggedIn, <Time key="time" at={login.time} />],
           login && [words.name, login.name && `${login.name} (${login.nameClaim})`],
-          ...(login?.groupClaims ?? []).map((claim) => [words.claim(claim.name), <ClaimValues key={claim.name} claim={claim} adminRole={report.adminRole} />] as const),
-          [t.access.roles, report.roles.length ? report.roles.map(({ role, through }) => <div key={`${role} ${through}`}>{words.through(role, through)}</div>) : ''],
-          ...sources.map((source) => login?.claims[source] && ([words.claimsIn(words.sources[source]), <code key={source} className="font-mono text-xs">{login.claims[source].join(', ')}</code>] as const)),
+          ...(login?.groupClaims ?? []).map(
+            (claim) => [words.claim(claim.name), <ClaimValues key={claim.name} claim={claim} adminRole={report.adminRole} />] as const,
+          ),
+          [
+            t.access.roles,
+            report.roles.length ? report.roles.map(({ role, through }) => <div key={`${role} ${through}`}>{words.through(role, through)}</div>) : '',
+          ],
+          ...sources.map(
+            (source) =>
+              login?.claims[source] &&
+              ([
+                words.claimsIn(words.sources[source]),
+                <code key={source} className="font-mono text-xs">
+                  {login.claims[source].join(', ')}
+                </code>,
+              ] as const),
+          ),
         ]}
       />
       {!login && <p>{words.notRecorded}</p>}
       {login?.groupClaims.length === 0 && <p>{words.noGroups}</p>}
       {login?.warnings?.map((warning) => (
-        <p key={warning} lang="en" className="text-warn wrap-anywhere">{warning}</p>
+        <p key={warning} lang="en" className="text-warn wrap-anywhere">
+          {warning}
+        </p>
       ))}
     </div>
   );

@@ -31,16 +31,40 @@ function GrantForm({ onClose }: { onClose: () => void }) {
   const [action, setAction] = useState('r');
   const what = kind === star ? star : `${kind}/${name || star}`;
   const resource = `${ns}:${group || star}:${what}`;
-  const act = useAct({ run: () => grant({ role, resource, action }), done: (warning) => (warning ? '' : t.access.granted(role, resource)), stale: [accessKeys.all], then: (warning) => warning || onClose() });
+  const act = useAct({
+    run: () => grant({ role, resource, action }),
+    done: (warning) => (warning ? '' : t.access.granted(role, resource)),
+    stale: [accessKeys.all],
+    then: (warning) => warning || onClose(),
+  });
   if (act.data) {
     return (
-      <Dialog open onClose={onClose} title={t.access.grant} description={t.access.granted(role, resource)} footer={<Button look="primary" onClick={onClose}>{t.common.close}</Button>}>
+      <Dialog
+        open
+        onClose={onClose}
+        title={t.access.grant}
+        description={t.access.granted(role, resource)}
+        footer={
+          <Button look="primary" onClick={onClose}>
+            {t.common.close}
+          </Button>
+        }
+      >
         <NeverMatches warning={act.data} />
       </Dialog>
     );
   }
   return (
-    <FormDialog open onClose={onClose} size="medium" title={t.access.grant} submit={t.common.add} why={!role && t.access.roleMissing} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      onClose={onClose}
+      size="medium"
+      title={t.access.grant}
+      submit={t.common.add}
+      why={!role && t.access.roleMissing}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <div className="grid gap-4 sm:grid-cols-2">
         <Field label={t.access.role}>{(props) => <Input {...props} autoFocus value={role} onChange={(event) => setRole(event.target.value)} />}</Field>
         <Field label={t.access.action} hint={action === 'w' && t.access.writeOnlyText}>
@@ -96,7 +120,11 @@ export function PermissionsTab() {
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
   const [granting, setGranting] = useState(false);
   const [taking, setTaking] = useState<PermissionRow>();
-  const query = useQuery({ queryKey: accessKeys.permissions(search.q ?? '', page, size), queryFn: () => listPermissions(search.q ?? '', page, size), placeholderData: keepPreviousData });
+  const query = useQuery({
+    queryKey: accessKeys.permissions(search.q ?? '', page, size),
+    queryFn: () => listPermissions(search.q ?? '', page, size),
+    placeholderData: keepPreviousData,
+  });
   const take = useAct({ run: (row: PermissionRow) => revoke(row), done: t.common.saved, stale: [accessKeys.all], then: () => setTaking(undefined) });
   const why = !mayGlobal(me, 'permissions', 'w') && t.errors.forbidden;
   return (
@@ -113,9 +141,30 @@ export function PermissionsTab() {
         rowKey={(row) => `${row.role} ${row.resource} ${row.action}`}
         columns={[
           { key: 'role', title: t.access.role, width: '26%', cell: (row) => <span className="block min-w-16 font-medium wrap-anywhere">{row.role}</span> },
-          { key: 'resource', title: t.access.resource, cell: (row) => <><span className="block min-w-28 font-mono text-xs wrap-anywhere">{row.resource}</span>{row.warning && <NeverMatches warning={row.warning} />}</> },
-          { key: 'action', title: t.access.action, width: '10rem', cell: (row) => <Badge level={row.action.includes('w') ? 'info' : 'unknown'}>{t.access.actions[row.action as 'r'] ?? row.action}</Badge> },
-          { key: 'acts', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (row) => !why && <IconButton label={t.access.revoke(row.role, row.resource)} icon={Trash2} onClick={() => setTaking(row)} /> },
+          {
+            key: 'resource',
+            title: t.access.resource,
+            cell: (row) => (
+              <>
+                <span className="block min-w-28 font-mono text-xs wrap-anywhere">{row.resource}</span>
+                {row.warning && <NeverMatches warning={row.warning} />}
+              </>
+            ),
+          },
+          {
+            key: 'action',
+            title: t.access.action,
+            width: '10rem',
+            cell: (row) => <Badge level={row.action.includes('w') ? 'info' : 'unknown'}>{t.access.actions[row.action as 'r'] ?? row.action}</Badge>,
+          },
+          {
+            key: 'acts',
+            title: t.common.actions,
+            quiet: true,
+            width: '3.5rem',
+            align: 'end',
+            cell: (row) => !why && <IconButton label={t.access.revoke(row.role, row.resource)} icon={Trash2} onClick={() => setTaking(row)} />,
+          },
         ]}
         filtered={Boolean(search.q)}
         onClear={() => change({ q: undefined, page: undefined })}
@@ -123,7 +172,14 @@ export function PermissionsTab() {
       />
       {granting && <GrantForm onClose={() => setGranting(false)} />}
       {taking && (
-        <Confirm open onClose={() => setTaking(undefined)} title={t.access.revoke(taking.role, taking.resource)} submit={t.common.remove} busy={take.isPending} onConfirm={() => take.mutate(taking)}>
+        <Confirm
+          open
+          onClose={() => setTaking(undefined)}
+          title={t.access.revoke(taking.role, taking.resource)}
+          submit={t.common.remove}
+          busy={take.isPending}
+          onConfirm={() => take.mutate(taking)}
+        >
           <p>{t.access.revokeText}</p>
         </Confirm>
       )}

@@ -42,8 +42,17 @@ export function RolesTab() {
   const [role, setRole] = useTyped(search.role ?? '', (value) => change({ role: value || undefined, page: undefined }));
   const [binding, setBinding] = useState(false);
   const [leaving, setLeaving] = useState<RoleRow>();
-  const query = useQuery({ queryKey: accessKeys.roles(search.q ?? '', search.role ?? '', page, size), queryFn: () => listRoles(search.q ?? '', search.role ?? '', page, size), placeholderData: keepPreviousData });
-  const unbind = useAct({ run: (row: RoleRow) => unbindRole(row.role, row.username), done: t.common.saved, stale: [accessKeys.all], then: () => setLeaving(undefined) });
+  const query = useQuery({
+    queryKey: accessKeys.roles(search.q ?? '', search.role ?? '', page, size),
+    queryFn: () => listRoles(search.q ?? '', search.role ?? '', page, size),
+    placeholderData: keepPreviousData,
+  });
+  const unbind = useAct({
+    run: (row: RoleRow) => unbindRole(row.role, row.username),
+    done: t.common.saved,
+    stale: [accessKeys.all],
+    then: () => setLeaving(undefined),
+  });
   const why = !mayGlobal(me, 'roles', 'w') && t.errors.forbidden;
   return (
     <Card flush>
@@ -61,8 +70,26 @@ export function RolesTab() {
         columns={[
           { key: 'role', title: t.access.role, cell: (row) => <span className="font-medium wrap-anywhere">{row.role}</span> },
           { key: 'user', title: t.login.user, width: '42%', narrow: '54%', cell: (row) => <span className="wrap-anywhere">{row.username}</span> },
-          { key: 'rights', title: t.access.permissions, width: '10rem', wide: true, cell: (row) => <Link to="/access/$name" params={{ name: 'permissions' }} search={{ q: row.role }} className={linkLook}>{t.access.permissionsOf}</Link> },
-          { key: 'acts', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (row) => !why && row.role !== 'ROLE_ADMIN' && <IconButton label={t.access.unbind(row.username, row.role)} icon={Unlink} onClick={() => setLeaving(row)} /> },
+          {
+            key: 'rights',
+            title: t.access.permissions,
+            width: '10rem',
+            wide: true,
+            cell: (row) => (
+              <Link to="/access/$name" params={{ name: 'permissions' }} search={{ q: row.role }} className={linkLook}>
+                {t.access.permissionsOf}
+              </Link>
+            ),
+          },
+          {
+            key: 'acts',
+            title: t.common.actions,
+            quiet: true,
+            width: '3.5rem',
+            align: 'end',
+            cell: (row) =>
+              !why && row.role !== 'ROLE_ADMIN' && <IconButton label={t.access.unbind(row.username, row.role)} icon={Unlink} onClick={() => setLeaving(row)} />,
+          },
         ]}
         filtered={Boolean(search.q || search.role)}
         onClear={() => change({ q: undefined, role: undefined, page: undefined })}
@@ -70,7 +97,14 @@ export function RolesTab() {
       />
       {binding && <BindForm onClose={() => setBinding(false)} />}
       {leaving && (
-        <Confirm open onClose={() => setLeaving(undefined)} title={t.access.unbind(leaving.username, leaving.role)} submit={t.common.remove} busy={unbind.isPending} onConfirm={() => unbind.mutate(leaving)}>
+        <Confirm
+          open
+          onClose={() => setLeaving(undefined)}
+          title={t.access.unbind(leaving.username, leaving.role)}
+          submit={t.common.remove}
+          busy={unbind.isPending}
+          onConfirm={() => unbind.mutate(leaving)}
+        >
           <p>{t.access.unbindText}</p>
         </Confirm>
       )}

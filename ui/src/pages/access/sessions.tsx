@@ -47,13 +47,22 @@ export function SessionsTab() {
   const { page, size } = usePaging();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
   const [ending, setEnding] = useState<Ending>();
-  const query = useQuery({ queryKey: sessionsKeys.list(search.q ?? '', page, size), queryFn: () => listSessions(search.q ?? '', page, size), placeholderData: keepPreviousData, refetchInterval: 30_000 });
+  const query = useQuery({
+    queryKey: sessionsKeys.list(search.q ?? '', page, size),
+    queryFn: () => listSessions(search.q ?? '', page, size),
+    placeholderData: keepPreviousData,
+    refetchInterval: 30_000,
+  });
   const others = mayGlobal(me, 'users', 'r');
   const may = (row: SessionRow) => row.username === me.username || mayGlobal(me, 'users', 'w');
   return (
     <Card flush>
       <div className="flex flex-wrap items-center justify-between gap-2 gutter border-b border-line py-3">
-        {others ? <SearchInput data-filter label={t.access.findSession} value={q} onChange={setQ} className="w-full sm:w-72" /> : <p className="text-sm text-fg-2">{t.access.sessionsText}</p>}
+        {others ? (
+          <SearchInput data-filter label={t.access.findSession} value={q} onChange={setQ} className="w-full sm:w-72" />
+        ) : (
+          <p className="text-sm text-fg-2">{t.access.sessionsText}</p>
+        )}
         <Button icon={LogOut} onClick={() => setEnding({ all: me.username })}>
           {t.access.endOthers}
         </Button>
@@ -74,7 +83,17 @@ export function SessionsTab() {
               </span>
             ),
           },
-          { key: 'from', title: t.access.from, width: '30%', cell: (row) => <span className="block min-w-28 wrap-anywhere" title={row.agent}><span className="font-mono text-xs">{row.address || '–'}</span><span className="block text-xs text-fg-2">{agentName(row.agent)}</span></span> },
+          {
+            key: 'from',
+            title: t.access.from,
+            width: '30%',
+            cell: (row) => (
+              <span className="block min-w-28 wrap-anywhere" title={row.agent}>
+                <span className="font-mono text-xs">{row.address || '–'}</span>
+                <span className="block text-xs text-fg-2">{agentName(row.agent)}</span>
+              </span>
+            ),
+          },
           { key: 'since', title: t.access.since, wide: true, width: '9rem', cell: (row) => <Time at={row.since} /> },
           { key: 'seen', title: t.access.lastSeen, width: '9rem', cell: (row) => <Time at={row.lastSeen} /> },
           { key: 'expires', title: t.access.expires, wide: true, width: '9rem', cell: (row) => <Time at={row.expires} /> },
@@ -85,9 +104,12 @@ export function SessionsTab() {
             width: '6rem',
             align: 'end',
             cell: (row) =>
-              !row.current && may(row) && (
+              !row.current &&
+              may(row) && (
                 <span className="inline-flex">
-                  {row.username !== me.username && <IconButton label={t.access.endAll(row.username)} icon={UserX} onClick={() => setEnding({ all: row.username })} />}
+                  {row.username !== me.username && (
+                    <IconButton label={t.access.endAll(row.username)} icon={UserX} onClick={() => setEnding({ all: row.username })} />
+                  )}
                   <IconButton label={t.access.endSession(row.username)} icon={LogOut} onClick={() => setEnding({ one: row })} />
                 </span>
               ),

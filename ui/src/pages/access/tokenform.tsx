@@ -30,10 +30,26 @@ function permissionOf(line: string): Permission {
 function Secret({ token: { name, secret, warnings }, onClose }: { token: Token & { secret: string }; onClose: () => void }) {
   const t = useT();
   return (
-    <Dialog open sticky onClose={onClose} title={t.tokens.made(name)} description={t.tokens.once} footer={<><CopyButton wide text={secret} /><Button look="primary" onClick={onClose}>{t.common.close}</Button></>}>
+    <Dialog
+      open
+      sticky
+      onClose={onClose}
+      title={t.tokens.made(name)}
+      description={t.tokens.once}
+      footer={
+        <>
+          <CopyButton wide text={secret} />
+          <Button look="primary" onClick={onClose}>
+            {t.common.close}
+          </Button>
+        </>
+      }
+    >
       <code className="block rounded-lg bg-sunken p-3 font-mono text-sm wrap-anywhere select-all">{secret}</code>
       <p className="mt-3 text-sm text-fg-2">{t.tokens.use}</p>
-      {warnings?.map((warning) => <NeverMatches key={warning} warning={warning} />)}
+      {warnings?.map((warning) => (
+        <NeverMatches key={warning} warning={warning} />
+      ))}
     </Dialog>
   );
 }
@@ -48,19 +64,37 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
   const limit = Math.floor((useServer().limits.maxTokenLifetime ?? builtInLimit * 1000) / 1000);
   const limited = limit < builtInLimit;
   const lifetimes = limited ? [...usualLifetimes.filter((one) => one < limit), limit] : usualLifetimes;
-  const lifetimeText = (seconds: number) => (seconds % day === 0 ? words.days(seconds / day) : seconds % 3600 === 0 ? words.hours(seconds / 3600) : words.seconds(seconds));
+  const lifetimeText = (seconds: number) =>
+    seconds % day === 0 ? words.days(seconds / day) : seconds % 3600 === 0 ? words.hours(seconds / 3600) : words.seconds(seconds);
   const { draft, edited, line, choice } = useDraft({ name: '', lifetime: String(Math.min(90 * day, limit)), ns: here, configs: 'r', services: '' });
   const [admin, setAdmin] = useState(false);
   const [further, setFurther] = useState('');
   const name = draft.name.trim();
   const chosen = [draft.configs && `config/*=${draft.configs}`, onServices[draft.services]].filter(Boolean).map((right) => `${draft.ns}:*:${right}`);
-  const lines = admin ? [] : [...chosen, ...further.split('\n').map((one) => one.trim()).filter(Boolean)];
+  const lines = admin
+    ? []
+    : [
+        ...chosen,
+        ...further
+          .split('\n')
+          .map((one) => one.trim())
+          .filter(Boolean),
+      ];
   const odd = lines.find((one) => !isPermission(one));
   const act = useAct({ run: () => createToken(name, draft.lifetime, admin, lines.map(permissionOf)), stale: [tokensQuery.queryKey], fail: () => true });
   if (act.data) return <Secret token={act.data} onClose={onClose} />;
   const why = (!name && words.nameMissing) || (!admin && !lines.length && words.scopeMissing) || (odd && words.badLine(odd));
   return (
-    <FormDialog open sticky={edited} onClose={onClose} title={words.create} submit={t.common.create} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      sticky={edited}
+      onClose={onClose}
+      title={words.create}
+      submit={t.common.create}
+      why={why}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <div className="grid items-start gap-3 sm:grid-cols-2">
         {line('name', t.common.name, words.nameHint, { autoFocus: true, maxLength: 40 })}
         {choice('lifetime', words.valid, Object.fromEntries(lifetimes.map((n) => [n, lifetimeText(n)])))}
@@ -74,7 +108,9 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
             {choice('configs', t.nav.configs, words.configs)}
             {choice('services', t.nav.services, words.services)}
           </div>
-          <Field label={words.further} hint={words.furtherHint}>{(props) => <Area {...props} rows={2} className="font-mono" value={further} onChange={(event) => setFurther(event.target.value)} />}</Field>
+          <Field label={words.further} hint={words.furtherHint}>
+            {(props) => <Area {...props} rows={2} className="font-mono" value={further} onChange={(event) => setFurther(event.target.value)} />}
+          </Field>
         </>
       )}
       <Refusal error={act.error} />

@@ -20,7 +20,11 @@ import { NeverMatches } from './warning';
 function Revoke({ token, onClose }: { token: Token; onClose: () => void }) {
   const words = useT().tokens;
   const act = useAct({ run: () => revokeToken(token), done: words.revoked(token.name), stale: [tokensQuery.queryKey], then: onClose });
-  return <Confirm open onClose={onClose} title={words.revokeOne(token.name)} submit={words.revoke} busy={act.isPending} onConfirm={() => act.mutate()}><p>{words.revokeText}</p></Confirm>;
+  return (
+    <Confirm open onClose={onClose} title={words.revokeOne(token.name)} submit={words.revoke} busy={act.isPending} onConfirm={() => act.mutate()}>
+      <p>{words.revokeText}</p>
+    </Confirm>
+  );
 }
 
 function Scope({ token }: { token: Token }) {
@@ -28,8 +32,16 @@ function Scope({ token }: { token: Token }) {
   if (token.admin) return <span className="font-medium">{t.tokens.admin}</span>;
   return (
     <ul className="py-1">
-      {token.scope?.map(({ resource, action }) => <li key={`${resource} ${action}`} className="wrap-anywhere"><code className="font-mono text-xs">{resource}</code> · {t.access.actions[action as 'r']}</li>)}
-      {token.warnings?.map((warning) => <li key={warning}><NeverMatches warning={warning} /></li>)}
+      {token.scope?.map(({ resource, action }) => (
+        <li key={`${resource} ${action}`} className="wrap-anywhere">
+          <code className="font-mono text-xs">{resource}</code> · {t.access.actions[action as 'r']}
+        </li>
+      ))}
+      {token.warnings?.map((warning) => (
+        <li key={warning}>
+          <NeverMatches warning={warning} />
+        </li>
+      ))}
     </ul>
   );
 }
@@ -55,12 +67,15 @@ export function TokensTab() {
   const [revoking, setRevoking] = useState<Token>();
   const query = useQuery({ ...tokensQuery, refetchInterval: 30_000 });
   const wanted = (search.q ?? '').toLowerCase();
-  const matches = (one: Token) => [one.name, one.username, ...(one.scope ?? []).map(({ resource }) => resource)].some((text) => text.toLowerCase().includes(wanted));
+  const matches = (one: Token) =>
+    [one.name, one.username, ...(one.scope ?? []).map(({ resource }) => resource)].some((text) => text.toLowerCase().includes(wanted));
   return (
     <Card flush>
       <div className="flex flex-wrap items-center justify-between gap-2 gutter border-b border-line py-3">
         <SearchInput data-filter label={words.find} value={q} onChange={setQ} className="w-full sm:w-72" />
-        <Button writes data-key="n" look="primary" icon={Plus} onClick={() => setCreating(true)}>{words.create}</Button>
+        <Button writes data-key="n" look="primary" icon={Plus} onClick={() => setCreating(true)}>
+          {words.create}
+        </Button>
       </div>
       <Loaded query={query} shape={<RowSkeleton />}>
         {(all) => {
@@ -74,11 +89,28 @@ export function TokensTab() {
                 rows={found.slice((page - 1) * size, page * size)}
                 rowKey={(one) => `${one.username} ${one.name}`}
                 columns={[
-                  { key: 'name', title: t.common.name, width: '22%', cell: (one) => <span className="block py-1 font-medium wrap-anywhere">{one.name}<span className="block text-xs font-normal text-fg-2">{one.username}</span></span> },
+                  {
+                    key: 'name',
+                    title: t.common.name,
+                    width: '22%',
+                    cell: (one) => (
+                      <span className="block py-1 font-medium wrap-anywhere">
+                        {one.name}
+                        <span className="block text-xs font-normal text-fg-2">{one.username}</span>
+                      </span>
+                    ),
+                  },
                   { key: 'scope', title: words.scope, cell: (one) => <Scope token={one} /> },
                   { key: 'used', title: words.used, wide: true, width: '9rem', cell: (one) => (one.lastUsed ? <Time at={one.lastUsed} /> : words.never) },
                   { key: 'expires', title: t.access.expires, width: '9rem', narrow: '6rem', cell: (one) => <Expiry token={one} now={query.dataUpdatedAt} /> },
-                  { key: 'acts', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (one) => <IconButton label={words.revokeOne(one.name)} icon={Trash2} onClick={() => setRevoking(one)} /> },
+                  {
+                    key: 'acts',
+                    title: t.common.actions,
+                    quiet: true,
+                    width: '3.5rem',
+                    align: 'end',
+                    cell: (one) => <IconButton label={words.revokeOne(one.name)} icon={Trash2} onClick={() => setRevoking(one)} />,
+                  },
                 ]}
               />
               {(page > 1 || found.length > size) && <Pager page={page} size={size} total={found.length} onChange={go} />}

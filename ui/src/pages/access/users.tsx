@@ -35,8 +35,21 @@ function UserForm({ name, onClose }: { name?: string; onClose: () => void }) {
   });
   const why = !username ? t.access.nameMissing : weak(password) || (password !== again && t.login.differ);
   return (
-    <FormDialog open onClose={onClose} title={name ? t.access.resetTitle(name) : t.access.createUser} description={name && t.access.resetText} submit={name ? t.common.save : t.common.create} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
-      {!name && <Field label={t.login.user}>{(props) => <Input {...props} autoFocus required value={username} onChange={(event) => setUsername(event.target.value)} />}</Field>}
+    <FormDialog
+      open
+      onClose={onClose}
+      title={name ? t.access.resetTitle(name) : t.access.createUser}
+      description={name && t.access.resetText}
+      submit={name ? t.common.save : t.common.create}
+      why={why}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
+      {!name && (
+        <Field label={t.login.user}>
+          {(props) => <Input {...props} autoFocus required value={username} onChange={(event) => setUsername(event.target.value)} />}
+        </Field>
+      )}
       <Field label={t.login.next} hint={t.login.rules(8)}>
         {(props) => <Password {...props} autoComplete="new-password" value={password} onChange={(event) => setPassword(event.target.value)} />}
       </Field>
@@ -52,7 +65,9 @@ function UserName({ user }: { user: UserRow }) {
   return (
     <span className="block min-w-32 font-medium wrap-anywhere">
       {user.username}
-      {user.groups && <span className="line-clamp-3 text-xs font-normal text-fg-2">{t.access.groups(user.groups.map((group) => `GROUP_${group}`).join(', '))}</span>}
+      {user.groups && (
+        <span className="line-clamp-3 text-xs font-normal text-fg-2">{t.access.groups(user.groups.map((group) => `GROUP_${group}`).join(', '))}</span>
+      )}
     </span>
   );
 }
@@ -70,7 +85,11 @@ export function UsersTab() {
   const { page, size } = usePaging();
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined, page: undefined }));
   const [dialog, setDialog] = useState<{ kind: 'create' } | { kind: 'reset' | 'delete'; name: string }>();
-  const query = useQuery({ queryKey: accessKeys.users(search.q ?? '', page, size), queryFn: () => listUsers(search.q ?? '', page, size), placeholderData: keepPreviousData });
+  const query = useQuery({
+    queryKey: accessKeys.users(search.q ?? '', page, size),
+    queryFn: () => listUsers(search.q ?? '', page, size),
+    placeholderData: keepPreviousData,
+  });
   const close = () => setDialog(undefined);
   const remove = useAct({ run: (name: string) => deleteUser(name), done: (_, name) => t.access.userDeleted(name), stale: [accessKeys.all], then: close });
   const why = !mayGlobal(me, 'users', 'w') && t.errors.forbidden;
@@ -88,8 +107,28 @@ export function UsersTab() {
         rowKey={(row) => row.username}
         columns={[
           { key: 'name', title: t.login.user, cell: (row) => <UserName user={row} /> },
-          { key: 'roles', title: t.access.roles, width: '10rem', wide: true, cell: (row) => <Link to="/access/$name" params={{ name: 'roles' }} search={{ q: row.username }} className={`${linkLook} whitespace-nowrap`}>{t.access.rolesOf}</Link> },
-          { key: 'explain', title: t.access.permissions, width: '12rem', narrow: '30%', cell: (row) => <button type="button" onClick={() => change({ user: row.username })} className={`${linkLook} text-left`}>{t.access.explainOf}</button> },
+          {
+            key: 'roles',
+            title: t.access.roles,
+            width: '10rem',
+            wide: true,
+            cell: (row) => (
+              <Link to="/access/$name" params={{ name: 'roles' }} search={{ q: row.username }} className={`${linkLook} whitespace-nowrap`}>
+                {t.access.rolesOf}
+              </Link>
+            ),
+          },
+          {
+            key: 'explain',
+            title: t.access.permissions,
+            width: '12rem',
+            narrow: '30%',
+            cell: (row) => (
+              <button type="button" onClick={() => change({ user: row.username })} className={`${linkLook} text-left`}>
+                {t.access.explainOf}
+              </button>
+            ),
+          },
           {
             key: 'acts',
             title: t.common.actions,
@@ -99,8 +138,15 @@ export function UsersTab() {
             cell: (row) =>
               !why && (
                 <span className="inline-flex">
-                  {!isOutside(row.username) && <IconButton label={t.access.resetTitle(row.username)} icon={KeyRound} onClick={() => setDialog({ kind: 'reset', name: row.username })} />}
-                  <IconButton label={t.access.deleteUser(row.username)} icon={Trash2} disabled={row.username === me.username} onClick={() => setDialog({ kind: 'delete', name: row.username })} />
+                  {!isOutside(row.username) && (
+                    <IconButton label={t.access.resetTitle(row.username)} icon={KeyRound} onClick={() => setDialog({ kind: 'reset', name: row.username })} />
+                  )}
+                  <IconButton
+                    label={t.access.deleteUser(row.username)}
+                    icon={Trash2}
+                    disabled={row.username === me.username}
+                    onClick={() => setDialog({ kind: 'delete', name: row.username })}
+                  />
                 </span>
               ),
           },
@@ -109,11 +155,25 @@ export function UsersTab() {
         onClear={() => change({ q: undefined, page: undefined })}
         empty={<Blank icon={Users} title={t.access.noUsers} />}
       />
-      {search.user && <UserRights key={search.user} user={search.user} row={query.data?.pageItems.find((row) => row.username === search.user)} onClose={() => change({ user: undefined })} />}
+      {search.user && (
+        <UserRights
+          key={search.user}
+          user={search.user}
+          row={query.data?.pageItems.find((row) => row.username === search.user)}
+          onClose={() => change({ user: undefined })}
+        />
+      )}
       {dialog?.kind === 'create' && <UserForm onClose={close} />}
       {dialog?.kind === 'reset' && <UserForm name={dialog.name} onClose={close} />}
       {dialog?.kind === 'delete' && (
-        <Confirm open onClose={close} title={t.access.deleteUser(dialog.name)} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate(dialog.name)}>
+        <Confirm
+          open
+          onClose={close}
+          title={t.access.deleteUser(dialog.name)}
+          submit={t.common.delete}
+          busy={remove.isPending}
+          onConfirm={() => remove.mutate(dialog.name)}
+        >
           <p>{t.access.deleteUserText}</p>
           <LinkedNames user={dialog.name} groups={query.data?.pageItems.find((row) => row.username === dialog.name)?.groups} />
         </Confirm>

@@ -27,9 +27,15 @@ function What({ alarm }: { alarm: Alarm }) {
   const { to, search = {} } = wayTo(alarm.condition, alarm.subject);
   return (
     <div className="py-1.5 wrap-anywhere">
-      <Link to={to} search={search} className={`${linkLook} font-medium`}><ServerText text={alarm.summary} /></Link>
+      <Link to={to} search={search} className={`${linkLook} font-medium`}>
+        <ServerText text={alarm.summary} />
+      </Link>
       {alarm.subject.namespaceId && <span className="ml-2 text-xs text-fg-3">{alarm.subject.namespaceId}</span>}
-      {!alarm.ended && <div className="text-xs text-fg-2"><Advice text={alarm.advice} /></div>}
+      {!alarm.ended && (
+        <div className="text-xs text-fg-2">
+          <Advice text={alarm.advice} />
+        </div>
+      )}
     </div>
   );
 }
@@ -46,7 +52,12 @@ function Alarms({ ended }: { ended: boolean }) {
   const { page, size } = usePaging();
   const [silencing, setSilencing] = useState<Alarm>();
   const asked = { ended, language: useStore(settings).language, pageNo: page, pageSize: size };
-  const query = useQuery({ queryKey: [...alarmsKey, asked], queryFn: () => listAlarms(asked), placeholderData: keepPreviousData, refetchInterval: useRefresh() });
+  const query = useQuery({
+    queryKey: [...alarmsKey, asked],
+    queryFn: () => listAlarms(asked),
+    placeholderData: keepPreviousData,
+    refetchInterval: useRefresh(),
+  });
   return (
     <Card flush>
       <Listing
@@ -56,12 +67,39 @@ function Alarms({ ended }: { ended: boolean }) {
         columns={[
           { key: 'state', title: t.common.state, width: '7rem', narrow: '5.75rem', cell: (alarm) => <AlarmState alarm={alarm} /> },
           { key: 'what', title: t.alarms.what, cell: (alarm) => <What alarm={alarm} /> },
-          { key: 'owner', title: t.cards.fields.owner, width: '13%', wide: true, cell: (alarm) => <span className="wrap-anywhere">{[alarm.owner, alarm.team].filter(Boolean).join(' · ') || '–'}</span> },
+          {
+            key: 'owner',
+            title: t.cards.fields.owner,
+            width: '13%',
+            wide: true,
+            cell: (alarm) => <span className="wrap-anywhere">{[alarm.owner, alarm.team].filter(Boolean).join(' · ') || '–'}</span>,
+          },
           { key: 'since', title: t.alarms.since, width: '7rem', wide: true, cell: (alarm) => <Time at={alarm.since} /> },
-          { key: 'notified', title: t.alarms.notified, width: '7.5rem', wide: true, cell: (alarm) => (alarm.notified ? duration((alarm.notified - alarm.since) / 1000) : '–') },
+          {
+            key: 'notified',
+            title: t.alarms.notified,
+            width: '7.5rem',
+            wide: true,
+            cell: (alarm) => (alarm.notified ? duration((alarm.notified - alarm.since) / 1000) : '–'),
+          },
           ended
-            ? { key: 'lasted', title: t.alarms.lasted, width: '8rem', narrow: '5rem', align: 'end', cell: (alarm) => duration((alarm.ended! - alarm.since) / 1000) }
-            : { key: 'act', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (alarm) => owns(me, alarm.subject.namespaceId) && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} /> },
+            ? {
+                key: 'lasted',
+                title: t.alarms.lasted,
+                width: '8rem',
+                narrow: '5rem',
+                align: 'end',
+                cell: (alarm) => duration((alarm.ended! - alarm.since) / 1000),
+              }
+            : {
+                key: 'act',
+                title: t.common.actions,
+                quiet: true,
+                width: '3.5rem',
+                align: 'end',
+                cell: (alarm) =>
+                  owns(me, alarm.subject.namespaceId) && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} />,
+              },
         ]}
         empty={<Blank icon={Bell} title={ended ? t.alarms.noneEnded : t.alarms.none} text={t.alarms.noneText} />}
       />
@@ -78,7 +116,10 @@ export function AlarmsPage() {
   const [search, change] = useAddress();
   const [adding, setAdding] = useState<'receiver' | 'silence'>();
   const receivers = useQuery({ ...receiversQuery, enabled: admin, refetchInterval: useRefresh() }).data;
-  const failing = receivers?.filter((one) => one.lastDelivery?.error).map((one) => one.name).join(', ');
+  const failing = receivers
+    ?.filter((one) => one.lastDelivery?.error)
+    .map((one) => one.name)
+    .join(', ');
   const warning = receivers?.length === 0 ? t.alarms.nobody : failing && t.alarms.failing(failing);
   const tabs = [
     { key: 'firing', title: t.alarms.states.firing, content: () => <Alarms ended={false} /> },
@@ -94,14 +135,42 @@ export function AlarmsPage() {
       <PageHead
         title={t.alarms.title}
         text={t.alarms.text}
-        actions={ownsSome(me) && (
-          <>
-            <Button writes icon={BellOff} onClick={() => { show('silences'); setAdding('silence'); }}>{t.alarms.addSilence}</Button>
-            {admin && <Button writes data-key="n" look="primary" icon={Plus} onClick={() => { show('receivers'); setAdding('receiver'); }}>{t.alarms.addReceiver}</Button>}
-          </>
-        )}
+        actions={
+          ownsSome(me) && (
+            <>
+              <Button
+                writes
+                icon={BellOff}
+                onClick={() => {
+                  show('silences');
+                  setAdding('silence');
+                }}
+              >
+                {t.alarms.addSilence}
+              </Button>
+              {admin && (
+                <Button
+                  writes
+                  data-key="n"
+                  look="primary"
+                  icon={Plus}
+                  onClick={() => {
+                    show('receivers');
+                    setAdding('receiver');
+                  }}
+                >
+                  {t.alarms.addReceiver}
+                </Button>
+              )}
+            </>
+          )
+        }
       />
-      {warning && <div className="mb-4"><Strip tone={failing ? 'bad' : 'info'}>{warning}</Strip></div>}
+      {warning && (
+        <div className="mb-4">
+          <Strip tone={failing ? 'bad' : 'info'}>{warning}</Strip>
+        </div>
+      )}
       <Tabs label={t.alarms.title} value={tab} onChange={show} tabs={tabs} />
       {adding === 'receiver' && <ReceiverForm onClose={() => setAdding(undefined)} />}
       {adding === 'silence' && <SilenceForm onClose={() => setAdding(undefined)} />}

@@ -31,7 +31,9 @@ export function SilenceForm({ alarm, onClose }: { alarm?: Alarm; onClose: () => 
       <div className="grid gap-3 sm:grid-cols-2">
         {choice('condition', t.alarms.condition, { '': t.common.all, ...titles })}
         {choice('duration', t.alarms.lasted, Object.fromEntries(minutes.map((n) => [`${n}m`, duration(n * 60)])))}
-        {me.admin ? line('namespaceId', t.common.namespace, false, all) : choice('namespaceId', t.common.namespace, Object.fromEntries(owned(me).map((ns) => [ns, ns])))}
+        {me.admin
+          ? line('namespaceId', t.common.namespace, false, all)
+          : choice('namespaceId', t.common.namespace, Object.fromEntries(owned(me).map((ns) => [ns, ns])))}
         {line('groupName', t.common.group, false, all)}
       </div>
       {line('name', t.common.name, t.alarms.nameHint, all)}
@@ -49,19 +51,49 @@ export function Silences() {
   return (
     <Card flush>
       <Loaded query={query}>
-        {(rows) => !rows.length ? <Blank icon={BellOff} title={t.alarms.noSilences} text={t.alarms.noSilencesText} /> : (
-          <Table
-            label={t.alarms.silences}
-            rows={rows}
-            rowKey={(row) => row.id}
-            columns={[
-              { key: 'what', title: t.alarms.title, cell: (row) => <div className="py-1.5 wrap-anywhere">{[row.namespaceId, row.groupName, row.name].map((part) => part ?? '*').join(' / ')}<div className="text-xs text-fg-3">{row.condition ? titles[row.condition] : t.common.all}</div></div> },
-              { key: 'comment', title: t.alarms.comment, width: '35%', wide: true, cell: (row) => <span className="wrap-anywhere">{[row.comment, row.author].filter(Boolean).join(' · ') || '–'}</span> },
-              { key: 'until', title: t.alarms.until, width: '8rem', narrow: '5.5rem', cell: (row) => <Time at={row.until} /> },
-              { key: 'act', title: t.common.actions, quiet: true, width: '7rem', align: 'end', cell: (row) => <Button writes busy={end.isPending && end.variables === row.id} onClick={() => end.mutate(row.id)}>{t.alarms.endNow}</Button> },
-            ]}
-          />
-        )}
+        {(rows) =>
+          !rows.length ? (
+            <Blank icon={BellOff} title={t.alarms.noSilences} text={t.alarms.noSilencesText} />
+          ) : (
+            <Table
+              label={t.alarms.silences}
+              rows={rows}
+              rowKey={(row) => row.id}
+              columns={[
+                {
+                  key: 'what',
+                  title: t.alarms.title,
+                  cell: (row) => (
+                    <div className="py-1.5 wrap-anywhere">
+                      {[row.namespaceId, row.groupName, row.name].map((part) => part ?? '*').join(' / ')}
+                      <div className="text-xs text-fg-3">{row.condition ? titles[row.condition] : t.common.all}</div>
+                    </div>
+                  ),
+                },
+                {
+                  key: 'comment',
+                  title: t.alarms.comment,
+                  width: '35%',
+                  wide: true,
+                  cell: (row) => <span className="wrap-anywhere">{[row.comment, row.author].filter(Boolean).join(' · ') || '–'}</span>,
+                },
+                { key: 'until', title: t.alarms.until, width: '8rem', narrow: '5.5rem', cell: (row) => <Time at={row.until} /> },
+                {
+                  key: 'act',
+                  title: t.common.actions,
+                  quiet: true,
+                  width: '7rem',
+                  align: 'end',
+                  cell: (row) => (
+                    <Button writes busy={end.isPending && end.variables === row.id} onClick={() => end.mutate(row.id)}>
+                      {t.alarms.endNow}
+                    </Button>
+                  ),
+                },
+              ]}
+            />
+          )
+        }
       </Loaded>
     </Card>
   );

@@ -38,13 +38,33 @@ export function Thresholds() {
                     <span className="font-medium">{row.title}</span>
                     <span className="text-fg-2">
                       {holds[row.id]}
-                      {row.id === 'service_shrunk' && <> <Link to="/ns/$ns/services" params={{ ns }} search={{ view: 'sla' }} className={`${linkLook} underline`}>{t.thresholds.setShare}</Link></>}
+                      {row.id === 'service_shrunk' && (
+                        <>
+                          {' '}
+                          <Link to="/ns/$ns/services" params={{ ns }} search={{ view: 'sla' }} className={`${linkLook} underline`}>
+                            {t.thresholds.setShare}
+                          </Link>
+                        </>
+                      )}
                     </span>
                   </div>
                 ),
               },
-              { key: 'severity', title: t.thresholds.severity, width: '8rem', wide: true, cell: (row) => <State level={levels[row.severity]}>{t.doctor.severities[row.severity]}</State> },
-              { key: 'after', title: t.thresholds.after, width: '8rem', narrow: '5.5rem', align: 'end', cell: (row) => (row.forSeconds ? duration(row.forSeconds) : t.thresholds.atOnce) },
+              {
+                key: 'severity',
+                title: t.thresholds.severity,
+                width: '8rem',
+                wide: true,
+                cell: (row) => <State level={levels[row.severity]}>{t.doctor.severities[row.severity]}</State>,
+              },
+              {
+                key: 'after',
+                title: t.thresholds.after,
+                width: '8rem',
+                narrow: '5.5rem',
+                align: 'end',
+                cell: (row) => (row.forSeconds ? duration(row.forSeconds) : t.thresholds.atOnce),
+              },
             ]}
           />
         )}

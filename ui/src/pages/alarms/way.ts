@@ -5,11 +5,30 @@ export interface Way {
   search?: Search;
 }
 
-const tabs: Record<string, string> = { plan_held: 'traffic', rollout_stopped: 'traffic', rollout_withholds: 'traffic', no_healthy_instance: 'instances', out_of_traffic: 'instances', unhealthy_instances: 'instances', below_threshold: 'instances' };
-const ofServer: Record<string, string> = { backup_failing: '/backups', database_down: '/cluster/doctor', change_set_stuck: '/cluster/doctor', certificate_expiring: '/cluster/doctor', disk_low: '/cluster/doctor', memory_high: '/cluster/charts', connections_high: '/cluster/charts' };
+const tabs: Record<string, string> = {
+  plan_held: 'traffic',
+  rollout_stopped: 'traffic',
+  rollout_withholds: 'traffic',
+  no_healthy_instance: 'instances',
+  out_of_traffic: 'instances',
+  unhealthy_instances: 'instances',
+  below_threshold: 'instances',
+};
+const ofServer: Record<string, string> = {
+  backup_failing: '/backups',
+  database_down: '/cluster/doctor',
+  change_set_stuck: '/cluster/doctor',
+  certificate_expiring: '/cluster/doctor',
+  disk_low: '/cluster/doctor',
+  memory_high: '/cluster/charts',
+  connections_high: '/cluster/charts',
+};
 
 /** The page where a condition of something is mended. */
-export function wayTo(condition: string, { kind, namespaceId, groupName = '', name }: { kind: string; namespaceId?: string; groupName?: string; name: string }): Way {
+export function wayTo(
+  condition: string,
+  { kind, namespaceId, groupName = '', name }: { kind: string; namespaceId?: string; groupName?: string; name: string },
+): Way {
   const at = `/ns/${encodeURIComponent(namespaceId || 'public')}`;
   const one = `${encodeURIComponent(groupName)}/${encodeURIComponent(name)}`;
   switch (kind) {

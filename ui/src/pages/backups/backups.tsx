@@ -27,7 +27,9 @@ function BackupTable({ rows }: { rows: Backup[] }) {
   const remove = useAct({ run: deleteBackup, stale, then: () => setDoomed('') });
   const actions = ({ name }: Backup) => (
     <span className="flex flex-wrap items-center justify-end">
-      <Button icon={RotateCcw} className="mr-1 h-7" onClick={() => void navigate({ to: '/timemachine', search: { backup: name } })}>{t.backups.browse}</Button>
+      <Button icon={RotateCcw} className="mr-1 h-7" onClick={() => void navigate({ to: '/timemachine', search: { backup: name } })}>
+        {t.backups.browse}
+      </Button>
       <IconButton label={t.backups.verify} icon={ShieldCheck} disabled={verify.isPending} onClick={() => verify.mutate(name)} />
       <IconButton label={t.backups.download} icon={Download} disabled={locked || download.isPending} onClick={() => download.mutate(backupAddress(name))} />
       <IconButton label={t.common.delete} icon={Trash2} disabled={locked} onClick={() => setDoomed(name)} />
@@ -48,7 +50,15 @@ function BackupTable({ rows }: { rows: Backup[] }) {
         ]}
       />
       {locked && <p className="gutter border-t border-line py-3 text-xs text-fg-2">{t.backups.needsAdmin}</p>}
-      <Confirm open={Boolean(doomed)} local onClose={() => setDoomed('')} title={t.backups.remove} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate(doomed)}>
+      <Confirm
+        open={Boolean(doomed)}
+        local
+        onClose={() => setDoomed('')}
+        title={t.backups.remove}
+        submit={t.common.delete}
+        busy={remove.isPending}
+        onConfirm={() => remove.mutate(doomed)}
+      >
         {doomed}
       </Confirm>
     </>
@@ -65,12 +75,20 @@ export function BackupsPage() {
       <PageHead
         title={t.backups.title}
         text={t.backups.text}
-        actions={<Button writes look="primary" icon={DatabaseBackup} busy={create.isPending} onClick={() => create.mutate()}>{t.backups.create}</Button>}
+        actions={
+          <Button writes look="primary" icon={DatabaseBackup} busy={create.isPending} onClick={() => create.mutate()}>
+            {t.backups.create}
+          </Button>
+        }
       />
       <Loaded query={query}>
         {({ schedule, backups }) => (
           <div className="flex flex-col gap-4">
-            {schedule.error && <Strip tone="bad"><span className="wrap-anywhere">{t.backups.failing(schedule.error)}</span></Strip>}
+            {schedule.error && (
+              <Strip tone="bad">
+                <span className="wrap-anywhere">{t.backups.failing(schedule.error)}</span>
+              </Strip>
+            )}
             <Card>
               <Facts
                 items={[

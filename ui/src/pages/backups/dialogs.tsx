@@ -27,7 +27,11 @@ export function Versions({ past, entry, onClose, onRestore }: { past: Past; entr
       size={hasContent ? 'full' : 'large'}
       title={`${entry.name} ${entry.part}`}
       description={entry.groupName}
-      footer={<Button writes icon={RotateCcw} why={entry.since === 'same' && words.noChanges} onClick={onRestore}>{words.restore}</Button>}
+      footer={
+        <Button writes icon={RotateCcw} why={entry.since === 'same' && words.noChanges} onClick={onRestore}>
+          {words.restore}
+        </Button>
+      }
     >
       <Loaded query={query}>
         {(both) => {
@@ -43,8 +47,18 @@ export function Versions({ past, entry, onClose, onRestore }: { past: Past; entr
                   </div>
                 ))}
               </dl>
-              {hasContent && before === after && <CodeView text={before} type={type} label={t.config.contentOf(entry.name)} hidden={settings.get().secrets ? t.config.secret : undefined} className="min-h-80 flex-1" />}
-              {before !== after && <CodeDiff masks before={before} after={after} type={type} beforeTitle={words.past} afterTitle={words.present} className="min-h-80 flex-1" />}
+              {hasContent && before === after && (
+                <CodeView
+                  text={before}
+                  type={type}
+                  label={t.config.contentOf(entry.name)}
+                  hidden={settings.get().secrets ? t.config.secret : undefined}
+                  className="min-h-80 flex-1"
+                />
+              )}
+              {before !== after && (
+                <CodeDiff masks before={before} after={after} type={type} beforeTitle={words.past} afterTitle={words.present} className="min-h-80 flex-1" />
+              )}
             </>
           );
         }}
@@ -76,8 +90,16 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
     },
   });
   return (
-    <PreviewDialog write={write} danger onClose={onClose} title={chosen && chosen.length > 1 ? words.askChosen(chosen.length) : words.ask(chosen?.[0]?.name ?? past.name ?? ns)} submit={words.restore}>
-      <Loaded query={plan} rows={2}>{() => added > 0 && <Checkbox checked={prune} onChange={setPrune} label={words.prune(added)} />}</Loaded>
+    <PreviewDialog
+      write={write}
+      danger
+      onClose={onClose}
+      title={chosen && chosen.length > 1 ? words.askChosen(chosen.length) : words.ask(chosen?.[0]?.name ?? past.name ?? ns)}
+      submit={words.restore}
+    >
+      <Loaded query={plan} rows={2}>
+        {() => added > 0 && <Checkbox checked={prune} onChange={setPrune} label={words.prune(added)} />}
+      </Loaded>
     </PreviewDialog>
   );
 }

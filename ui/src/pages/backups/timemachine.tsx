@@ -54,11 +54,29 @@ function Entries({ past, since, entries }: { past: Past; since: number | undefin
         <SearchInput data-filter label={t.common.filter} value={q} onChange={setQ} className="w-full sm:w-72" />
         <Checkbox checked={all} onChange={setAll} label={words.unchanged} />
         <span className="ml-auto flex flex-wrap justify-end gap-2">
-          {chosen.length > 0 && <Button writes look="primary" icon={RotateCcw} onClick={() => setRestoring({ past, chosen })}>{words.restoreChosen(chosen.length)}</Button>}
-          <Button writes icon={RotateCcw} why={entries.every((entry) => entry.since === 'same') && words.noChanges} onClick={() => setRestoring({ past })}>{words.restoreAll}</Button>
+          {chosen.length > 0 && (
+            <Button writes look="primary" icon={RotateCcw} onClick={() => setRestoring({ past, chosen })}>
+              {words.restoreChosen(chosen.length)}
+            </Button>
+          )}
+          <Button writes icon={RotateCcw} why={entries.every((entry) => entry.since === 'same') && words.noChanges} onClick={() => setRestoring({ past })}>
+            {words.restoreAll}
+          </Button>
         </span>
       </div>
-      {beyond && <div className="gutter py-2"><Strip action={<Link to="/changes" search={{ ns: past.namespaceId, from: String(since) }} className="font-medium underline">{words.seeBeyond}</Link>}>{words.beyond}</Strip></div>}
+      {beyond && (
+        <div className="gutter py-2">
+          <Strip
+            action={
+              <Link to="/changes" search={{ ns: past.namespaceId, from: String(since) }} className="font-medium underline">
+                {words.seeBeyond}
+              </Link>
+            }
+          >
+            {words.beyond}
+          </Strip>
+        </div>
+      )}
       {!rows.length && (q ? <NoMatch onClear={() => setQ('')} /> : <Blank icon={Rewind} title={beyond === false ? words.equal : words.equalHere} />)}
       {rows.length > 0 && (
         <Table
@@ -70,11 +88,35 @@ function Entries({ past, since, entries }: { past: Past; since: number | undefin
           onSelect={setSelected}
           nameOf={(row) => `${row.name} ${row.part}`.trim()}
           columns={[
-            { key: 'name', title: words.name, cell: (row) => <span className="block wrap-anywhere"><span className="font-medium">{row.name}</span> {row.part}<span className="block text-xs text-fg-3 md:hidden">{kind(row)} {row.groupName}</span></span> },
+            {
+              key: 'name',
+              title: words.name,
+              cell: (row) => (
+                <span className="block wrap-anywhere">
+                  <span className="font-medium">{row.name}</span> {row.part}
+                  <span className="block text-xs text-fg-3 md:hidden">
+                    {kind(row)} {row.groupName}
+                  </span>
+                </span>
+              ),
+            },
             { key: 'kind', title: t.backups.kind, width: '11rem', wide: true, cell: kind },
             { key: 'group', title: t.common.group, width: '22%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.groupName}</span> },
-            { key: 'since', title: words.sinceThen, width: '9rem', narrow: '1%', cell: (row) => <Badge level={levels[row.since]}>{words.since[row.since]}</Badge> },
-            { key: 'open', title: t.history.compare, quiet: true, width: '3.5rem', align: 'end', cell: (row) => <IconButton label={t.compare.open(row.name)} icon={GitCompareArrows} onClick={() => setOpened(row)} /> },
+            {
+              key: 'since',
+              title: words.sinceThen,
+              width: '9rem',
+              narrow: '1%',
+              cell: (row) => <Badge level={levels[row.since]}>{words.since[row.since]}</Badge>,
+            },
+            {
+              key: 'open',
+              title: t.history.compare,
+              quiet: true,
+              width: '3.5rem',
+              align: 'end',
+              cell: (row) => <IconButton label={t.compare.open(row.name)} icon={GitCompareArrows} onClick={() => setOpened(row)} />,
+            },
           ]}
         />
       )}
@@ -101,37 +143,66 @@ export function TimeMachinePage() {
   const backups = useQuery(backupsQuery).data?.backups ?? [];
   const { backup = '' } = search;
   const made = backups.find((one) => one.name === backup)?.created;
-  const saved = useQuery({ queryKey: ['namespaces in', backup], queryFn: () => namespacesIn(backup), enabled: Boolean(backup), staleTime: Infinity }).data ?? [];
+  const saved =
+    useQuery({ queryKey: ['namespaces in', backup], queryFn: () => namespacesIn(backup), enabled: Boolean(backup), staleTime: Infinity }).data ?? [];
   const query = useQuery({ queryKey: ['timemachine', past], queryFn: () => viewPast(past), gcTime: 0 });
   return (
     <>
       <PageHead title={words.title} text={words.text} />
       <div className="mb-4 grid max-w-4xl gap-3 sm:grid-cols-3">
         <Field label={words.namespace}>
-          {(props) => backup ? (
-            <Select {...props} value={namespaceId} onChange={(event) => change({ namespace: event.target.value })}>
-              {!saved.some((one) => one.namespaceId === namespaceId) && <option disabled value={namespaceId}>{words.choose}</option>}
-              {saved.map((one) => <option key={one.namespaceId} value={one.namespaceId}>{one.name === one.namespaceId ? one.name : `${one.name} (${one.namespaceId})`}</option>)}
-            </Select>
-          ) : <Input {...props} list={known} maxLength={128} value={id} onChange={(event) => setId(event.target.value)} />}
+          {(props) =>
+            backup ? (
+              <Select {...props} value={namespaceId} onChange={(event) => change({ namespace: event.target.value })}>
+                {!saved.some((one) => one.namespaceId === namespaceId) && (
+                  <option disabled value={namespaceId}>
+                    {words.choose}
+                  </option>
+                )}
+                {saved.map((one) => (
+                  <option key={one.namespaceId} value={one.namespaceId}>
+                    {one.name === one.namespaceId ? one.name : `${one.name} (${one.namespaceId})`}
+                  </option>
+                ))}
+              </Select>
+            ) : (
+              <Input {...props} list={known} maxLength={128} value={id} onChange={(event) => setId(event.target.value)} />
+            )
+          }
         </Field>
-        <datalist id={known}>{namespaces.map((one) => <option key={one.namespace} value={one.namespace || 'public'}>{one.namespaceShowName}</option>)}</datalist>
+        <datalist id={known}>
+          {namespaces.map((one) => (
+            <option key={one.namespace} value={one.namespace || 'public'}>
+              {one.namespaceShowName}
+            </option>
+          ))}
+        </datalist>
         <Field label={words.source}>
           {(props) => (
             <Select {...props} value={search.backup ?? ''} onChange={(event) => change({ backup: event.target.value || undefined })}>
               <option value="">{words.history}</option>
               {search.backup && !backups.some((one) => one.name === search.backup) && <option>{search.backup}</option>}
-              {backups.map((one) => <option key={one.name} value={one.name}>{absolute(millis(one.created))}</option>)}
+              {backups.map((one) => (
+                <option key={one.name} value={one.name}>
+                  {absolute(millis(one.created))}
+                </option>
+              ))}
             </Select>
           )}
         </Field>
-        {!search.backup && <Field label={words.time}>{(props) => <Input {...props} type="datetime-local" step={1} value={time} onChange={(event) => setTime(event.target.value)} />}</Field>}
+        {!search.backup && (
+          <Field label={words.time}>
+            {(props) => <Input {...props} type="datetime-local" step={1} value={time} onChange={(event) => setTime(event.target.value)} />}
+          </Field>
+        )}
       </div>
       <Card flush>
         {query.error instanceof ApiError && query.error.missing ? (
           <Blank icon={Rewind} title={words.nothing} />
         ) : (
-          <Loaded query={query} shape={<RowSkeleton />}>{({ entries }) => <Entries key={JSON.stringify(past)} past={past} since={backup ? millis(made) || undefined : at} entries={entries} />}</Loaded>
+          <Loaded query={query} shape={<RowSkeleton />}>
+            {({ entries }) => <Entries key={JSON.stringify(past)} past={past} since={backup ? millis(made) || undefined : at} entries={entries} />}
+          </Loaded>
         )}
       </Card>
     </>

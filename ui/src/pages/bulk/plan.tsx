@@ -47,7 +47,11 @@ function useWatched(plan: Plan | undefined, busy: boolean, tell: (plan: Plan) =>
   useEffect(() => {
     if (!busy || !id) return undefined;
     let over = false;
-    const look = () => readPlan(id).then((seen) => over || tell(seen), () => undefined);
+    const look = () =>
+      readPlan(id).then(
+        (seen) => over || tell(seen),
+        () => undefined,
+      );
     const timer = setInterval(() => void look(), askEvery);
     return () => {
       over = true;
@@ -79,15 +83,36 @@ function Items({ plan, label }: { plan: Plan; label: string }) {
         rows={plan.items}
         rowKey={(item) => `${item.target.groupName} ${item.target.serviceName ?? ''} ${item.target.clusterName ?? ''} ${nameOf(item)}`}
         columns={[
-          { key: 'name', title: first?.target.kind === 'config' ? t.configs.dataId : first?.target.kind === 'service' ? t.services.name : t.instances.address, cell: (item) => <span className="block min-w-28 wrap-anywhere">{nameOf(item)}</span> },
-          { key: 'place', title: first?.target.kind === 'instance' ? t.services.name : t.common.group, width: '20%', wide: true, cell: (item) => <span className="wrap-anywhere">{placeOf(item)}</span> },
-          { key: 'effect', title: t.transfer.effect, width: '18%', narrow: '24%', cell: (item) => <span className={item.allowed ? '' : 'text-bad'}>{effectOf(t, item)}</span> },
+          {
+            key: 'name',
+            title: first?.target.kind === 'config' ? t.configs.dataId : first?.target.kind === 'service' ? t.services.name : t.instances.address,
+            cell: (item) => <span className="block min-w-28 wrap-anywhere">{nameOf(item)}</span>,
+          },
+          {
+            key: 'place',
+            title: first?.target.kind === 'instance' ? t.services.name : t.common.group,
+            width: '20%',
+            wide: true,
+            cell: (item) => <span className="wrap-anywhere">{placeOf(item)}</span>,
+          },
+          {
+            key: 'effect',
+            title: t.transfer.effect,
+            width: '18%',
+            narrow: '24%',
+            cell: (item) => <span className={item.allowed ? '' : 'text-bad'}>{effectOf(t, item)}</span>,
+          },
           {
             key: 'remark',
             title: plan.state === 'planned' ? t.bulk.remark : t.bulk.outcome,
             width: '28%',
             narrow: '36%',
-            cell: (item) => (item.outcome === 'waiting' ? <span className="text-fg-2 wrap-anywhere">{remarkOf(t, item)}</span> : <Badge level={levels[item.outcome]}>{remarkOf(t, item)}</Badge>),
+            cell: (item) =>
+              item.outcome === 'waiting' ? (
+                <span className="text-fg-2 wrap-anywhere">{remarkOf(t, item)}</span>
+              ) : (
+                <Badge level={levels[item.outcome]}>{remarkOf(t, item)}</Badge>
+              ),
           },
         ]}
       />
@@ -105,7 +130,16 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
   const t = useT();
   const [asked, setAsked] = useState<Ask>();
   const now = asked ?? ask;
-  const query = useQuery({ queryKey: ['bulk', now], queryFn: () => makePlan(now!), enabled: Boolean(now), staleTime: Infinity, gcTime: 0, retry: false, refetchOnWindowFocus: false, refetchOnReconnect: false });
+  const query = useQuery({
+    queryKey: ['bulk', now],
+    queryFn: () => makePlan(now!),
+    enabled: Boolean(now),
+    staleTime: Infinity,
+    gcTime: 0,
+    retry: false,
+    refetchOnWindowFocus: false,
+    refetchOnReconnect: false,
+  });
   const [later, setLater] = useState<Plan>(); // the plan once it is applied, or another one that takes it back
   const [typed, setTyped] = useState('');
   const plan = later ?? query.data;
@@ -143,7 +177,13 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
   const close = applied ? onDone : onClose;
   const count = plan ? toDo(plan) : 0;
   const needs = typeAbove !== undefined && count > typeAbove && !undoing ? String(count) : '';
-  const refused = why || (!plan && t.bulk.planning) || (expired && t.bulk.expired) || (count === 0 && t.bulk.nothing) || (needs !== '' && typed !== needs && t.confirm.typeFirst(needs)) || consent.why;
+  const refused =
+    why ||
+    (!plan && t.bulk.planning) ||
+    (expired && t.bulk.expired) ||
+    (count === 0 && t.bulk.nothing) ||
+    (needs !== '' && typed !== needs && t.confirm.typeFirst(needs)) ||
+    consent.why;
   const rest = applied && again ? plan.items.filter(still) : [];
   return (
     <Dialog
@@ -179,7 +219,13 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
             <Button autoFocus onClick={close}>
               {t.common.cancel}
             </Button>
-            <Button writes look={danger && !undoing ? 'danger' : 'primary'} busy={apply.isPending || plan?.state === 'applying'} why={refused} onClick={() => plan && apply.mutate(plan)}>
+            <Button
+              writes
+              look={danger && !undoing ? 'danger' : 'primary'}
+              busy={apply.isPending || plan?.state === 'applying'}
+              why={refused}
+              onClick={() => plan && apply.mutate(plan)}
+            >
               {consent.submit ?? (undoing ? t.bulk.takeBack : submit)}
             </Button>
           </>
@@ -193,7 +239,15 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
             <>
               {expired && (
                 <div role="alert">
-                  <Strip action={<Button icon={RefreshCw} busy={query.isFetching || undo.isPending} onClick={renew}>{t.bulk.renew}</Button>}>{t.bulk.expired}</Strip>
+                  <Strip
+                    action={
+                      <Button icon={RefreshCw} busy={query.isFetching || undo.isPending} onClick={renew}>
+                        {t.bulk.renew}
+                      </Button>
+                    }
+                  >
+                    {t.bulk.expired}
+                  </Strip>
                 </div>
               )}
               {(apply.isPending || one.state === 'applying') && <Progress done={one.done} of={one.of} />}
@@ -203,10 +257,22 @@ export function PlanDialog({ title, ask, why, submit, danger, typeAbove, stale, 
                 </div>
               )}
               {one.refused > 0 && !applied && <Strip>{t.bulk.refused(one.refused)}</Strip>}
-              {applied && <Strip tone={rest.length || one.outcomes.denied ? 'warn' : 'info'}>{t.bulk.result(one.outcomes.done ?? 0, (one.outcomes.conflict ?? 0) + (one.outcomes.failed ?? 0) + (one.outcomes.denied ?? 0), one.outcomes.skipped ?? 0)}</Strip>}
+              {applied && (
+                <Strip tone={rest.length || one.outcomes.denied ? 'warn' : 'info'}>
+                  {t.bulk.result(
+                    one.outcomes.done ?? 0,
+                    (one.outcomes.conflict ?? 0) + (one.outcomes.failed ?? 0) + (one.outcomes.denied ?? 0),
+                    one.outcomes.skipped ?? 0,
+                  )}
+                </Strip>
+              )}
               <Items plan={one} label={title} />
               {!applied && consent.fields}
-              {needs && !applied && <Field label={t.confirm.type(needs)}>{(props) => <Input {...props} value={typed} onChange={(event) => setTyped(event.target.value)} className="max-w-60" />}</Field>}
+              {needs && !applied && (
+                <Field label={t.confirm.type(needs)}>
+                  {(props) => <Input {...props} value={typed} onChange={(event) => setTyped(event.target.value)} className="max-w-60" />}
+                </Field>
+              )}
             </>
           )}
         </Loaded>

@@ -18,7 +18,9 @@ export function placeOf({ target }: Item): string {
 function labelled(t: Dictionary, before: Seen, after: Seen): string {
   const change = (label: string, from = '', to = '') => (from === to ? '' : `${label}: ${from || '–'} → ${to || '–'}`);
   const [had = [], has = []] = [before.tags, after.tags];
-  const tags = [...has.filter((tag) => !had.includes(tag)).map((tag) => `+${tag}`), ...had.filter((tag) => !has.includes(tag)).map((tag) => `−${tag}`)].join(' ');
+  const tags = [...has.filter((tag) => !had.includes(tag)).map((tag) => `+${tag}`), ...had.filter((tag) => !has.includes(tag)).map((tag) => `−${tag}`)].join(
+    ' ',
+  );
   return [
     change(t.configs.type, before.type, after.type),
     change(t.configs.app, before.appName, after.appName),

@@ -18,10 +18,26 @@ import { isEnding, LifecycleBadge, Successor, useCard, useCardRef } from './part
 function Changes({ version, before }: { version: CardVersion; before: CardVersion | undefined }) {
   const t = useT();
   if (version.removed) return t.cards.deleted;
-  const shown = (card: CardVersion) => ({ ...textsOf(card), lifecycle: t.cards.lifecycles[card.lifecycle], criticality: card.criticality ? t.cards.criticalities[card.criticality] : '' });
+  const shown = (card: CardVersion) => ({
+    ...textsOf(card),
+    lifecycle: t.cards.lifecycles[card.lifecycle],
+    criticality: card.criticality ? t.cards.criticalities[card.criticality] : '',
+  });
   const [now, was] = [shown(version), before && !before.removed ? shown(before) : textsOf({})];
   const changed = (Object.keys(now) as FieldName[]).filter((name) => now[name] !== was[name]);
-  return <Facts items={changed.map((name) => [t.cards.fields[name], <>{was[name] && <del className="text-fg-3">{was[name]}</del>} {was[name] && now[name] && '→'} {now[name]}</>] as const)} />;
+  return (
+    <Facts
+      items={changed.map(
+        (name) =>
+          [
+            t.cards.fields[name],
+            <>
+              {was[name] && <del className="text-fg-3">{was[name]}</del>} {was[name] && now[name] && '→'} {now[name]}
+            </>,
+          ] as const,
+      )}
+    />
+  );
 }
 
 export function CardHistory() {
@@ -37,7 +53,9 @@ export function CardHistory() {
             {!all.length && <li className="text-fg-3">{t.common.none}</li>}
             {all.map((version, i) => (
               <li key={version.revision}>
-                <p className="mb-1 flex flex-wrap gap-x-3 text-fg-2"><span className="font-medium text-fg">{t.cards.revision(version.revision)}</span> <Time at={version.modified} /> {version.author}</p>
+                <p className="mb-1 flex flex-wrap gap-x-3 text-fg-2">
+                  <span className="font-medium text-fg">{t.cards.revision(version.revision)}</span> <Time at={version.modified} /> {version.author}
+                </p>
                 <Changes version={version} before={all[i + 1]} />
               </li>
             ))}
@@ -57,15 +75,41 @@ function Front({ card }: { card: ServiceCard }) {
   const close = () => setDialog(undefined);
   const remove = useAct({ run: () => deleteCard(ref, card.revision), done: t.cards.deleted, stale: [cardKeys.all, ['topology'], ['services']], then: close });
   return (
-    <Card title={t.summary.owner} actions={<Button writes icon={Pencil} why={refused} onClick={() => setDialog('edit')}>{t.cards.edit}</Button>}>
+    <Card
+      title={t.summary.owner}
+      actions={
+        <Button writes icon={Pencil} why={refused} onClick={() => setDialog('edit')}>
+          {t.cards.edit}
+        </Button>
+      }
+    >
       <Facts
         items={[
-          card.description && [fields.description, <span key="d" className="whitespace-pre-line">{card.description}</span>],
+          card.description && [
+            fields.description,
+            <span key="d" className="whitespace-pre-line">
+              {card.description}
+            </span>,
+          ],
           [fields.owner, card.owner || (!card.team && <span className="text-fg-3">{t.summary.noOwner}</span>) || ''],
           card.team && [fields.team, card.team],
           card.contacts && [fields.contacts, card.contacts.join(', ')],
-          card.links && [fields.links, card.links.map((link, i) => <a key={i} href={link.url} title={link.url} target="_blank" rel="noopener noreferrer" className={`${linkLook} mr-3 inline-block`}>{link.title ?? link.url}</a>)],
-          card.tags && [fields.tags, <span key="t" className="flex flex-wrap gap-1">{card.tags.map((tag) => <Badge key={tag}>{tag}</Badge>)}</span>],
+          card.links && [
+            fields.links,
+            card.links.map((link, i) => (
+              <a key={i} href={link.url} title={link.url} target="_blank" rel="noopener noreferrer" className={`${linkLook} mr-3 inline-block`}>
+                {link.title ?? link.url}
+              </a>
+            )),
+          ],
+          card.tags && [
+            fields.tags,
+            <span key="t" className="flex flex-wrap gap-1">
+              {card.tags.map((tag) => (
+                <Badge key={tag}>{tag}</Badge>
+              ))}
+            </span>,
+          ],
           card.criticality && [fields.criticality, t.cards.criticalities[card.criticality]],
           [fields.lifecycle, <LifecycleBadge key="l" lifecycle={card.lifecycle} />],
           isEnding(card.lifecycle) && [fields.sunset, card.sunset],
@@ -73,9 +117,22 @@ function Front({ card }: { card: ServiceCard }) {
         ]}
       />
       {card.derivedFrom && <p className="mt-3 text-xs wrap-anywhere text-fg-3">{t.cards.derived(card.derivedFrom.join(', '))}</p>}
-      {card.revision > 0 && <div className="mt-1 -mb-2 flex justify-end"><Button writes look="ghost" icon={Trash2} why={refused} onClick={() => setDialog('delete')}>{t.cards.delete}</Button></div>}
+      {card.revision > 0 && (
+        <div className="mt-1 -mb-2 flex justify-end">
+          <Button writes look="ghost" icon={Trash2} why={refused} onClick={() => setDialog('delete')}>
+            {t.cards.delete}
+          </Button>
+        </div>
+      )}
       {dialog === 'edit' && <CardForm at={ref} card={card} onClose={close} />}
-      <Confirm open={dialog === 'delete'} onClose={close} title={t.cards.delete} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate()}>
+      <Confirm
+        open={dialog === 'delete'}
+        onClose={close}
+        title={t.cards.delete}
+        submit={t.common.delete}
+        busy={remove.isPending}
+        onConfirm={() => remove.mutate()}
+      >
         <p>{t.cards.deleteText}</p>
       </Confirm>
     </Card>

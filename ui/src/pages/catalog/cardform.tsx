@@ -49,32 +49,80 @@ export function CardForm({ at, card, onClose }: { at: CardRef; card?: CardVersio
     await client.invalidateQueries({ queryKey: cardKeys.all }); // before the dialog closes: the next one needs the new revision
   };
   const act = useAct({ run, done: t.common.saved, stale: [['topology'], ['services']], then: onClose, fail: () => true });
-  const bind = (name: FieldName) => ({ value: draft[name], onChange: (event: ChangeEvent<HTMLElement & { value: string }>) => setEdits({ ...edits, [name]: event.target.value }) });
-  const line = (name: FieldName, hint?: string, type = 'text') => <Field label={fields[name]} hint={hint}>{(props) => <Input {...props} {...bind(name)} type={type} />}</Field>;
+  const bind = (name: FieldName) => ({
+    value: draft[name],
+    onChange: (event: ChangeEvent<HTMLElement & { value: string }>) => setEdits({ ...edits, [name]: event.target.value }),
+  });
+  const line = (name: FieldName, hint?: string, type = 'text') => (
+    <Field label={fields[name]} hint={hint}>
+      {(props) => <Input {...props} {...bind(name)} type={type} />}
+    </Field>
+  );
   return (
-    <FormDialog open sticky={Object.keys(edits).length > 0} onClose={onClose} title={card ? t.cards.editTitle(at.serviceName) : t.cards.plan} submit={t.common.save} why={!ref.serviceName.trim() && t.cards.needsName} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      sticky={Object.keys(edits).length > 0}
+      onClose={onClose}
+      title={card ? t.cards.editTitle(at.serviceName) : t.cards.plan}
+      submit={t.common.save}
+      why={!ref.serviceName.trim() && t.cards.needsName}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <div className="grid gap-3 sm:grid-cols-2">
-        {!card && <Field label={t.services.name}>{(props) => <Input {...props} autoFocus value={ref.serviceName} onChange={(event) => setRef({ ...ref, serviceName: event.target.value })} />}</Field>}
-        {!card && <Field label={t.common.group}>{(props) => <Input {...props} value={ref.groupName} onChange={(event) => setRef({ ...ref, groupName: event.target.value })} />}</Field>}
-        <Field label={fields.description} className="sm:col-span-2">{(props) => <Area {...props} {...bind('description')} autoFocus={Boolean(card)} rows={2} />}</Field>
+        {!card && (
+          <Field label={t.services.name}>
+            {(props) => <Input {...props} autoFocus value={ref.serviceName} onChange={(event) => setRef({ ...ref, serviceName: event.target.value })} />}
+          </Field>
+        )}
+        {!card && (
+          <Field label={t.common.group}>
+            {(props) => <Input {...props} value={ref.groupName} onChange={(event) => setRef({ ...ref, groupName: event.target.value })} />}
+          </Field>
+        )}
+        <Field label={fields.description} className="sm:col-span-2">
+          {(props) => <Area {...props} {...bind('description')} autoFocus={Boolean(card)} rows={2} />}
+        </Field>
         {line('owner')}
         {line('team')}
         {line('contacts', t.cards.commas)}
         {line('tags', t.cards.commas)}
-        <Field label={fields.links} hint={t.cards.linksHint} className="sm:col-span-2">{(props) => <Area {...props} {...bind('links')} rows={2} />}</Field>
+        <Field label={fields.links} hint={t.cards.linksHint} className="sm:col-span-2">
+          {(props) => <Area {...props} {...bind('links')} rows={2} />}
+        </Field>
         <Field label={fields.criticality}>
           {(props) => (
             <Select {...props} {...bind('criticality')}>
               <option value="">–</option>
-              {criticalities.map((one) => <option key={one} value={one}>{t.cards.criticalities[one]}</option>)}
+              {criticalities.map((one) => (
+                <option key={one} value={one}>
+                  {t.cards.criticalities[one]}
+                </option>
+              ))}
             </Select>
           )}
         </Field>
-        <Field label={fields.lifecycle}>{(props) => <Select {...props} {...bind('lifecycle')}>{lifecycles.map((one) => <option key={one} value={one}>{t.cards.lifecycles[one]}</option>)}</Select>}</Field>
+        <Field label={fields.lifecycle}>
+          {(props) => (
+            <Select {...props} {...bind('lifecycle')}>
+              {lifecycles.map((one) => (
+                <option key={one} value={one}>
+                  {t.cards.lifecycles[one]}
+                </option>
+              ))}
+            </Select>
+          )}
+        </Field>
         {ending && line('sunset', undefined, 'date')}
         {ending && line('successor', t.cards.successorHint)}
       </div>
-      {isConflict(act.error) ? <div role="alert" ref={reveal}><Strip>{card ? t.cards.conflict : t.cards.exists}</Strip></div> : <Refusal error={act.error} />}
+      {isConflict(act.error) ? (
+        <div role="alert" ref={reveal}>
+          <Strip>{card ? t.cards.conflict : t.cards.exists}</Strip>
+        </div>
+      ) : (
+        <Refusal error={act.error} />
+      )}
     </FormDialog>
   );
 }

@@ -30,9 +30,18 @@ export function Period({ now }: { now?: boolean }) {
   const [search, change] = useAddress();
   const days = useDays();
   return (
-    <Select aria-label={t.usage.period} value={now && search.days === 'now' ? 'now' : days} onChange={(event) => change({ days: event.target.value })} className="w-auto">
+    <Select
+      aria-label={t.usage.period}
+      value={now && search.days === 'now' ? 'now' : days}
+      onChange={(event) => change({ days: event.target.value })}
+      className="w-auto"
+    >
       {now && <option value="now">{t.usage.now}</option>}
-      {periods.map((one) => <option key={one} value={one}>{t.usage.days(one)}</option>)}
+      {periods.map((one) => (
+        <option key={one} value={one}>
+          {t.usage.days(one)}
+        </option>
+      ))}
     </Select>
   );
 }
@@ -54,9 +63,20 @@ function Section<T>({ title, of, children }: { title: string; of: Rows<T>; child
   const t = useT();
   const [shown, setShown] = useState(step);
   return (
-    <Card flush title={<>{title} <span className="font-normal text-fg-3 tabular-nums">{number(of.total)}</span></>}>
+    <Card
+      flush
+      title={
+        <>
+          {title} <span className="font-normal text-fg-3 tabular-nums">{number(of.total)}</span>
+        </>
+      }
+    >
       {of.total ? children(of.rows.slice(0, shown), title) : <p className="gutter pb-4 text-sm text-fg-3">{t.usage.none}</p>}
-      {of.rows.length > shown && <div className="gutter py-3"><Button onClick={() => setShown(shown * 4)}>{t.usage.showMore(of.total - shown)}</Button></div>}
+      {of.rows.length > shown && (
+        <div className="gutter py-3">
+          <Button onClick={() => setShown(shown * 4)}>{t.usage.showMore(of.total - shown)}</Button>
+        </div>
+      )}
     </Card>
   );
 }
@@ -65,7 +85,11 @@ function Parties({ label, all }: { label: string; all: (Party & { distance?: num
   const t = useT();
   return (
     <ul aria-label={label} className="grid gutter gap-x-6 gap-y-1.5 pb-4 text-sm sm:grid-cols-2 xl:grid-cols-3">
-      {all.map((party) => <li key={JSON.stringify(party)}><PartyName party={party} note={party.distance !== undefined && t.usage.distance(party.distance)} /></li>)}
+      {all.map((party) => (
+        <li key={JSON.stringify(party)}>
+          <PartyName party={party} note={party.distance !== undefined && t.usage.distance(party.distance)} />
+        </li>
+      ))}
     </ul>
   );
 }
@@ -102,7 +126,13 @@ export function InTopology() {
   const days = String(useDays());
   const { data } = useDependencies();
   const drawn = data && (data.usedBy.total > 0 || data.uses.rows.some((edge) => edge.to.kind === 'service' && edge.to.namespaceId === ns));
-  return drawn && <Link to="/ns/$ns/topology" params={{ ns }} search={{ focus: `service:${group}@@${name}`, days }} className={buttonLink()}>{t.usage.inGraph}</Link>;
+  return (
+    drawn && (
+      <Link to="/ns/$ns/topology" params={{ ns }} search={{ focus: `service:${group}@@${name}`, days }} className={buttonLink()}>
+        {t.usage.inGraph}
+      </Link>
+    )
+  );
 }
 
 /** What the page's service uses, and who depends on it. */
@@ -112,8 +142,12 @@ export function Uses() {
     <Loaded query={useDependencies()}>
       {(data) => (
         <>
-          <Section title={t.topology.uses} of={data.uses}>{(rows, label) => <Edges label={label} edges={rows} />}</Section>
-          <Section title={t.usage.impact} of={data.impact}>{(rows, label) => <Parties label={label} all={rows} />}</Section>
+          <Section title={t.topology.uses} of={data.uses}>
+            {(rows, label) => <Edges label={label} edges={rows} />}
+          </Section>
+          <Section title={t.usage.impact} of={data.impact}>
+            {(rows, label) => <Parties label={label} all={rows} />}
+          </Section>
         </>
       )}
     </Loaded>
@@ -137,7 +171,15 @@ export function Findings() {
                 rowKey={edgeKey}
                 columns={[
                   { key: 'from', title: t.usage.caller, cell: (call) => <PartyName party={call.from} /> },
-                  { key: 'to', title: t.services.name, cell: (call) => <><PartyName party={call.to} /> <LifecycleBadge lifecycle={call.lifecycle} /></> },
+                  {
+                    key: 'to',
+                    title: t.services.name,
+                    cell: (call) => (
+                      <>
+                        <PartyName party={call.to} /> <LifecycleBadge lifecycle={call.lifecycle} />
+                      </>
+                    ),
+                  },
                   { key: 'sunset', title: t.cards.fields.sunset, width: '8rem', wide: true, cell: (call) => call.sunset ?? '–' },
                   { key: 'successor', title: t.cards.fields.successor, width: '20%', wide: true, cell: (call) => <Successor of={call} /> },
                   { key: 'seen', title: t.usage.lastSeen, width: '9rem', wide: true, align: 'end', cell: (call) => <Time at={call.lastSeen} /> },
@@ -148,11 +190,19 @@ export function Findings() {
           <Section title={t.usage.cycles} of={data.cycles}>
             {(rows, label) => (
               <ul aria-label={label} className="flex flex-col gutter gap-2 pb-4 text-sm">
-                {rows.map((cycle, i) => <li key={i} className="flex flex-wrap gap-x-4 gap-y-1 rounded-lg border border-line px-3 py-2">{cycle.map((party) => <PartyName key={JSON.stringify(party)} party={party} />)}</li>)}
+                {rows.map((cycle, i) => (
+                  <li key={i} className="flex flex-wrap gap-x-4 gap-y-1 rounded-lg border border-line px-3 py-2">
+                    {cycle.map((party) => (
+                      <PartyName key={JSON.stringify(party)} party={party} />
+                    ))}
+                  </li>
+                ))}
               </ul>
             )}
           </Section>
-          <Section title={t.usage.unused} of={data.unused}>{(rows, label) => <Parties label={label} all={rows} />}</Section>
+          <Section title={t.usage.unused} of={data.unused}>
+            {(rows, label) => <Parties label={label} all={rows} />}
+          </Section>
         </Covered>
       )}
     </Loaded>

@@ -49,7 +49,13 @@ export function PartyName({ party, note }: { party: Party; note?: string | false
   const notes = [kind !== 'service' && t.usage.kinds[kind], ns !== here && ns, group !== 'DEFAULT_GROUP' && group, note];
   return (
     <span className="inline-flex flex-wrap items-baseline gap-x-1.5 wrap-anywhere">
-      {kind === 'service' ? <ServiceLink ns={ns} group={group} service={name} className="font-medium" /> : kind === 'config' ? <ConfigLink ns={ns} group={group} dataId={name} /> : name}
+      {kind === 'service' ? (
+        <ServiceLink ns={ns} group={group} service={name} className="font-medium" />
+      ) : kind === 'config' ? (
+        <ConfigLink ns={ns} group={group} dataId={name} />
+      ) : (
+        name
+      )}
       <span className="text-xs text-fg-3 empty:hidden">{notes.filter(Boolean).join(' · ')}</span>
     </span>
   );
@@ -60,23 +66,36 @@ export function LifecycleStrips() {
   const t = useT();
   const card = useCard().data;
   if (!card) return null;
-  const advice = ({ sunset, successor }: Stage) => [sunset && t.cards.sunset(sunset), successor && t.cards.successor(successor.replace(`${card.groupName}@@`, ''))].filter(Boolean).join(' ');
+  const advice = ({ sunset, successor }: Stage) =>
+    [sunset && t.cards.sunset(sunset), successor && t.cards.successor(successor.replace(`${card.groupName}@@`, ''))].filter(Boolean).join(' ');
   const retired = card.lifecycle === 'retired';
   const callers = card.stillCalledBy?.slice(0, 5).map((call) => call.from.name || t.usage.others);
   return (
     <div className="mb-4 flex flex-col gap-2 empty:hidden">
       {isEnding(card.lifecycle) && (
         <Strip tone={retired ? 'bad' : 'warn'}>
-          {t.cards.ending(card.serviceName, retired)} {advice(card)} {retired && card.instances > 0 && t.cards.stillRegistered(card.instances)} {callers && t.cards.stillCalled(callers, card.stillCalledByCount ?? 0)}
+          {t.cards.ending(card.serviceName, retired)} {advice(card)} {retired && card.instances > 0 && t.cards.stillRegistered(card.instances)}{' '}
+          {callers && t.cards.stillCalled(callers, card.stillCalledByCount ?? 0)}
         </Strip>
       )}
-      {card.usesDeprecated?.map((call) => <Strip key={JSON.stringify(call.to)}>{t.cards.uses(call.to.name, call.lifecycle === 'retired')} {advice(call)}</Strip>)}
+      {card.usesDeprecated?.map((call) => (
+        <Strip key={JSON.stringify(call.to)}>
+          {t.cards.uses(call.to.name, call.lifecycle === 'retired')} {advice(call)}
+        </Strip>
+      ))}
     </div>
   );
 }
 
 export function ExportButton({ what, format, asked }: { what: 'card' | 'dependency'; format: string; asked: Params }) {
   const t = useT();
-  const act = useAct({ run: () => exported(what, { ...asked, format }), then: (text) => saveFile(`${asked.namespaceId}-${what === 'card' ? 'catalog' : 'dependencies'}.${format}`, text) });
-  return <Button icon={Download} aria-label={t.cards.export(format.toUpperCase())} busy={act.isPending} onClick={() => act.mutate()}>{format.toUpperCase()}</Button>;
+  const act = useAct({
+    run: () => exported(what, { ...asked, format }),
+    then: (text) => saveFile(`${asked.namespaceId}-${what === 'card' ? 'catalog' : 'dependencies'}.${format}`, text),
+  });
+  return (
+    <Button icon={Download} aria-label={t.cards.export(format.toUpperCase())} busy={act.isPending} onClick={() => act.mutate()}>
+      {format.toUpperCase()}
+    </Button>
+  );
 }

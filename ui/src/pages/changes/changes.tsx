@@ -47,7 +47,20 @@ export function ChangesPage() {
   const [from, to] = [momentOf(search.from), momentOf(search.to)];
   const between = Boolean(from || to) || range === 'between';
   const span = !between && Object.hasOwn(spans, range) ? spans[range] : undefined;
-  const changes = useChanges({ namespaceId: ns, groupName: search.group, name: search.name, user: search.user, kinds, without: search.logins ? undefined : 'login', from, to, limit: 100 }, span);
+  const changes = useChanges(
+    {
+      namespaceId: ns,
+      groupName: search.group,
+      name: search.name,
+      user: search.user,
+      kinds,
+      without: search.logins ? undefined : 'login',
+      from,
+      to,
+      limit: 100,
+    },
+    span,
+  );
   const events = changes.rows.flatMap((row) => [...row.events, ...row.configs]);
   const options = (all: (string | undefined)[]) => [...new Set(all)].map((one) => one && <option key={one} value={one} />);
   const clear = () => change(Object.fromEntries(filters.map((key) => [key, undefined])));
@@ -58,19 +71,41 @@ export function ChangesPage() {
         <Select aria-label={t.common.namespace} value={ns ?? ''} onChange={(event) => change({ ns: event.target.value })} className="max-w-44">
           <option value="">{t.nav.everywhere}</option>
           {ns && !namespaces.some(([one]) => one === ns) && <option>{ns}</option>}
-          {namespaces.map(([one, title]) => <option key={one} value={one}>{title || one}</option>)}
+          {namespaces.map(([one, title]) => (
+            <option key={one} value={one}>
+              {title || one}
+            </option>
+          ))}
         </Select>
         <Select aria-label={words.kind} value={kinds ?? ''} onChange={(event) => change({ kinds: event.target.value })} className="max-w-44">
           <option value="">{words.allKinds}</option>
           {kinds && !Object.values<string>(families).includes(kinds) && <option>{kinds}</option>}
-          {Object.entries(families).map(([family, list]) => <option key={family} value={list}>{words.families[family as keyof typeof families]}</option>)}
+          {Object.entries(families).map(([family, list]) => (
+            <option key={family} value={list}>
+              {words.families[family as keyof typeof families]}
+            </option>
+          ))}
         </Select>
-        <Select aria-label={words.when} value={between ? 'between' : span ? range : ''} onChange={(event) => change({ range: event.target.value, from: undefined, to: undefined })} className="max-w-44">
+        <Select
+          aria-label={words.when}
+          value={between ? 'between' : span ? range : ''}
+          onChange={(event) => change({ range: event.target.value, from: undefined, to: undefined })}
+          className="max-w-44"
+        >
           <option value="">{words.anyTime}</option>
-          {Object.entries(spans).map(([one, length]) => <option key={one} value={one}>{words.last(duration(length / 1000))}</option>)}
+          {Object.entries(spans).map(([one, length]) => (
+            <option key={one} value={one}>
+              {words.last(duration(length / 1000))}
+            </option>
+          ))}
           <option value="between">{words.between}</option>
         </Select>
-        {between && <><Moment name="from" label={words.from} /><Moment name="to" label={words.to} /></>}
+        {between && (
+          <>
+            <Moment name="from" label={words.from} />
+            <Moment name="to" label={words.to} />
+          </>
+        )}
         <SearchInput data-filter list={`${id}-names`} label={words.name} value={name} onChange={setName} className="w-full sm:w-56" />
         <datalist id={`${id}-names`}>{options(events.filter((event) => event.subject.groupName).map((event) => event.subject.name))}</datalist>
         <SearchInput list={`${id}-users`} label={words.user} value={user} onChange={setUser} className="w-36" />

@@ -20,25 +20,51 @@ function ConfigDiff({ event: { subject, nid = '' } }: { event: ChangeEvent }) {
   const words = useT().changes;
   const at = { ns: subject.namespaceId ?? '', group: subject.groupName ?? '', dataId: subject.name ?? '' };
   const query = useQuery({ queryKey: configKeys.version(at, nid), queryFn: () => getVersion(at, nid) });
-  return <Loaded query={query} rows={3}>{(version) => <CodeDiff masks {...receivedContent(version)} type={version.type || 'text'} beforeTitle={words.before} afterTitle={words.after} className="max-h-80" />}</Loaded>;
+  return (
+    <Loaded query={query} rows={3}>
+      {(version) => (
+        <CodeDiff masks {...receivedContent(version)} type={version.type || 'text'} beforeTitle={words.before} afterTitle={words.after} className="max-h-80" />
+      )}
+    </Loaded>
+  );
 }
 
 function Fields({ event }: { event: ChangeEvent }) {
   const words = useT().changes;
   const all = differences(event);
-  const changed = all.slice(0, maxFields).map(({ field, was, now }) => [words.fields[field] ?? field, <><del className="text-bad">{valueText(was, words)}</del> <span aria-hidden>→</span> <ins className="text-ok no-underline">{valueText(now, words)}</ins></>] as const);
+  const changed = all.slice(0, maxFields).map(
+    ({ field, was, now }) =>
+      [
+        words.fields[field] ?? field,
+        <>
+          <del className="text-bad">{valueText(was, words)}</del> <span aria-hidden>→</span> <ins className="text-ok no-underline">{valueText(now, words)}</ins>
+        </>,
+      ] as const,
+  );
   const items = [...changed, ...Object.entries(event.params ?? {})];
   return (
     <>
-      {items.length > 0 && <div className="[&_dl]:grid-cols-[fit-content(50%)_minmax(0,1fr)]"><Facts items={items} /></div>}
+      {items.length > 0 && (
+        <div className="[&_dl]:grid-cols-[fit-content(50%)_minmax(0,1fr)]">
+          <Facts items={items} />
+        </div>
+      )}
       {all.length > maxFields && <p className="text-fg-3">{words.moreFields(all.length - maxFields)}</p>}
     </>
   );
 }
 
 const pages: Record<string, string> = {
-  zone: '/dns', switch: '/cluster/switches', namespace: '/namespaces', protection: '/namespaces', 'reviewed namespace': '/namespaces',
-  user: '/access/users', role: '/access/roles', permission: '/access/permissions', receiver: '/alarms', silence: '/alarms',
+  zone: '/dns',
+  switch: '/cluster/switches',
+  namespace: '/namespaces',
+  protection: '/namespaces',
+  'reviewed namespace': '/namespaces',
+  user: '/access/users',
+  role: '/access/roles',
+  permission: '/access/permissions',
+  receiver: '/alarms',
+  silence: '/alarms',
 };
 
 // The page of what an event is about.
@@ -46,12 +72,40 @@ function linkTo(event: ChangeEvent, text: string): ReactNode {
   const { kind, namespaceId: ns = '', groupName: group = '', name = '', part } = event.subject;
   const className = `${linkLook} inline-flex min-h-6 items-center self-start`;
   const draft = kind === 'draft' ? event.after && name : isSet(event) && part;
-  if (draft) return <Link to="/ns/$ns/drafts/$name" params={{ ns, name: draft }} className={className}>{text}</Link>;
-  if (isConfig(event) && event.action === 'delete' && !part) return <Link to="/ns/$ns/recycle" params={{ ns }} search={{ q: name }} className={className}>{text}</Link>;
-  if (kind === 'config' || kind === 'description') return <Link to="/ns/$ns/configs/$group/$name" params={{ ns, group, name }} search={event.nid ? { tab: 'history', v: event.nid } : {}} className={className}>{text}</Link>;
+  if (draft)
+    return (
+      <Link to="/ns/$ns/drafts/$name" params={{ ns, name: draft }} className={className}>
+        {text}
+      </Link>
+    );
+  if (isConfig(event) && event.action === 'delete' && !part)
+    return (
+      <Link to="/ns/$ns/recycle" params={{ ns }} search={{ q: name }} className={className}>
+        {text}
+      </Link>
+    );
+  if (kind === 'config' || kind === 'description')
+    return (
+      <Link to="/ns/$ns/configs/$group/$name" params={{ ns, group, name }} search={event.nid ? { tab: 'history', v: event.nid } : {}} className={className}>
+        {text}
+      </Link>
+    );
   const page = pages[kind];
-  if (page) return <Link to={page} className={className}>{text}</Link>;
-  return ns && group && name && <Link to="/ns/$ns/services/$group/$name" params={{ ns, group, name }} className={className}>{text}</Link>;
+  if (page)
+    return (
+      <Link to={page} className={className}>
+        {text}
+      </Link>
+    );
+  return (
+    ns &&
+    group &&
+    name && (
+      <Link to="/ns/$ns/services/$group/$name" params={{ ns, group, name }} className={className}>
+        {text}
+      </Link>
+    )
+  );
 }
 
 /** Before and after of all that an act has changed, and how it came about. */
@@ -71,7 +125,11 @@ export function Details({ row }: { row: Row }) {
           {linkTo(event, words.goTo)}
         </div>
       ))}
-      {all.length > count && <Button className="self-start" onClick={() => setCount(count + 10)}>{words.showMore(all.length - count)}</Button>}
+      {all.length > count && (
+        <Button className="self-start" onClick={() => setCount(count + 10)}>
+          {words.showMore(all.length - count)}
+        </Button>
+      )}
       <p className="text-xs text-fg-3">{[absolute(head.at), head.subject.groupName, head.address, head.call ?? head.job].filter(Boolean).join(' · ')}</p>
     </div>
   );

@@ -25,7 +25,11 @@ import { UndoDialog } from './undo';
 export function useChanges(asked: Asked, span?: number) {
   const query = useInfiniteQuery({
     queryKey: [...changesKey, 'list', asked, span],
-    queryFn: ({ pageParam, signal }) => listChanges({ ...asked, ...(span && { from: Date.now() - span }), without: asked.kinds ? undefined : asked.without, cursor: pageParam || undefined }, signal),
+    queryFn: ({ pageParam, signal }) =>
+      listChanges(
+        { ...asked, ...(span && { from: Date.now() - span }), without: asked.kinds ? undefined : asked.without, cursor: pageParam || undefined },
+        signal,
+      ),
     initialPageParam: '',
     getNextPageParam: (last) => last.next || undefined,
     placeholderData: keepPreviousData,
@@ -33,7 +37,11 @@ export function useChanges(asked: Asked, span?: number) {
   return { query, rows: rowsOf(query.data?.pages.flatMap((page) => page.items) ?? []) };
 }
 
-const dayOf = (at: number) => new Intl.DateTimeFormat(settings.get().language === 'zh' ? 'zh-CN' : 'en-GB', { dateStyle: 'full', ...(settings.get().utc ? { timeZone: 'UTC' } : {}) }).format(at);
+const dayOf = (at: number) =>
+  new Intl.DateTimeFormat(settings.get().language === 'zh' ? 'zh-CN' : 'en-GB', {
+    dateStyle: 'full',
+    ...(settings.get().utc ? { timeZone: 'UTC' } : {}),
+  }).format(at);
 
 export const anchorOf = (row: Row) => `change-${row.head.id}`;
 
@@ -60,16 +68,31 @@ function Line({ row, compact, everywhere, box, onUndo }: LineProps) {
     <li className="gutter border-b border-line py-1.5 last:border-b-0 focus-within:bg-hover">
       <div className="flex items-start gap-2 sm:gap-3">
         {!compact && <span className="flex h-7 w-4 shrink-0 items-center">{box}</span>}
-        <button id={compact ? undefined : anchorOf(row)} type="button" aria-expanded={open} onClick={() => setOpen(!open)} className="flex min-h-7 min-w-0 flex-1 items-start gap-x-2 py-1 text-left text-sm">
-          {!compact && <time dateTime={new Date(at).toISOString()} className="shrink-0 text-fg-2 tabular-nums max-sm:hidden">{clock(at)}</time>}
+        <button
+          id={compact ? undefined : anchorOf(row)}
+          type="button"
+          aria-expanded={open}
+          onClick={() => setOpen(!open)}
+          className="flex min-h-7 min-w-0 flex-1 items-start gap-x-2 py-1 text-left text-sm"
+        >
+          {!compact && (
+            <time dateTime={new Date(at).toISOString()} className="shrink-0 text-fg-2 tabular-nums max-sm:hidden">
+              {clock(at)}
+            </time>
+          )}
           <ChevronRight size={14} aria-hidden className={cx('mt-[3px] shrink-0 text-fg-3', open && 'rotate-90')} />
           <span className="min-w-0 flex-1 wrap-anywhere">
-            <span>{text}</span> {everywhere && subject.namespaceId && <Badge>{subject.namespaceId}</Badge>} {undid && <Badge level="info">{words.wasUndo}</Badge>}
+            <span>{text}</span> {everywhere && subject.namespaceId && <Badge>{subject.namespaceId}</Badge>}{' '}
+            {undid && <Badge level="info">{words.wasUndo}</Badge>}
             {aside && <span className="block text-xs text-fg-2">{aside}</span>}
             <span className={cx('block text-xs text-fg-3', !compact && 'sm:hidden')}>{compact ? <Time at={at} /> : clock(at)}</span>
           </span>
         </button>
-        {onUndo && <Button writes look="ghost" icon={Undo2} className="h-7 px-2!" aria-label={words.undo.of(text)} onClick={onUndo}>{words.undo.one}</Button>}
+        {onUndo && (
+          <Button writes look="ghost" icon={Undo2} className="h-7 px-2!" aria-label={words.undo.of(text)} onClick={onUndo}>
+            {words.undo.one}
+          </Button>
+        )}
       </div>
       {open && <Details row={row} />}
     </li>
@@ -109,14 +132,32 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
         {({ pages }) => (
           <>
             <SilentNodes pages={pages} />
-            {pages[0]?.lacking && <div className="gutter py-2"><Strip>{words.lacking(pages[0].lacking)}</Strip></div>}
-            {!compact && open.size > 0 && (
-              <div className="gutter sticky top-0 z-10 flex min-h-11 flex-wrap items-center justify-between gap-2 rounded-t-[inherit] border-b border-line bg-surface py-1.5">
-                <Checkbox checked={chosen.length === open.size || (chosen.length > 0 && 'indeterminate')} onChange={(on) => setTicked(new Set(on ? [...open].map((row) => row.head.id) : []))} label={chosen.length ? t.table.selected(chosen.length) : t.table.selectAll} />
-                <Button writes look={chosen.length ? 'primary' : 'plain'} icon={Undo2} why={!chosen.length && words.undo.chooseFirst} onClick={() => setUndoing(chosen)}>{words.undo.chosen}</Button>
+            {pages[0]?.lacking && (
+              <div className="gutter py-2">
+                <Strip>{words.lacking(pages[0].lacking)}</Strip>
               </div>
             )}
-            {!rows.length && (limit || !query.hasNextPage) && (empty ?? (compact ? <p className="gutter py-4 text-sm text-fg-2">{words.none}</p> : <Blank icon={History} title={words.none} />))}
+            {!compact && open.size > 0 && (
+              <div className="gutter sticky top-0 z-10 flex min-h-11 flex-wrap items-center justify-between gap-2 rounded-t-[inherit] border-b border-line bg-surface py-1.5">
+                <Checkbox
+                  checked={chosen.length === open.size || (chosen.length > 0 && 'indeterminate')}
+                  onChange={(on) => setTicked(new Set(on ? [...open].map((row) => row.head.id) : []))}
+                  label={chosen.length ? t.table.selected(chosen.length) : t.table.selectAll}
+                />
+                <Button
+                  writes
+                  look={chosen.length ? 'primary' : 'plain'}
+                  icon={Undo2}
+                  why={!chosen.length && words.undo.chooseFirst}
+                  onClick={() => setUndoing(chosen)}
+                >
+                  {words.undo.chosen}
+                </Button>
+              </div>
+            )}
+            {!rows.length &&
+              (limit || !query.hasNextPage) &&
+              (empty ?? (compact ? <p className="gutter py-4 text-sm text-fg-2">{words.none}</p> : <Blank icon={History} title={words.none} />))}
             {rows.length > 0 && (
               <ol aria-label={words.list} aria-busy={query.isPlaceholderData}>
                 {rows.map((row, i) => (
@@ -126,14 +167,29 @@ export function ChangeRows({ changes: { query, rows: all }, everywhere, compact 
                       row={row}
                       compact={compact}
                       everywhere={everywhere}
-                      box={open.has(row) && <Checkbox quiet checked={ticked.has(row.head.id)} onChange={(on) => tick(row.head.id, on)} label={t.table.select(summary(row, words))} />}
+                      box={
+                        open.has(row) && (
+                          <Checkbox
+                            quiet
+                            checked={ticked.has(row.head.id)}
+                            onChange={(on) => tick(row.head.id, on)}
+                            label={t.table.select(summary(row, words))}
+                          />
+                        )
+                      }
                       onUndo={open.has(row) ? () => setUndoing([row]) : undefined}
                     />
                   </Fragment>
                 ))}
               </ol>
             )}
-            {!limit && query.hasNextPage && <div className="flex justify-center border-t border-line p-3"><Button busy={query.isFetchingNextPage} onClick={() => void query.fetchNextPage()}>{t.history.older}</Button></div>}
+            {!limit && query.hasNextPage && (
+              <div className="flex justify-center border-t border-line p-3">
+                <Button busy={query.isFetchingNextPage} onClick={() => void query.fetchNextPage()}>
+                  {t.history.older}
+                </Button>
+              </div>
+            )}
           </>
         )}
       </Loaded>
@@ -150,7 +206,13 @@ export function ChangeList({ of, limit, compact }: { of: { ns?: string; group?: 
   return (
     <>
       <ChangeRows changes={changes} everywhere={!of.ns} compact={compact} limit={limit} />
-      {more && <p className="gutter border-t border-line py-2.5 text-sm"><Link to="/changes" search={of} className={linkLook}>{words.older}</Link></p>}
+      {more && (
+        <p className="gutter border-t border-line py-2.5 text-sm">
+          <Link to="/changes" search={of} className={linkLook}>
+            {words.older}
+          </Link>
+        </p>
+      )}
     </>
   );
 }

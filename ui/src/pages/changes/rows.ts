@@ -20,12 +20,15 @@ export const strings = (value: unknown): string[] => (Array.isArray(value) ? val
 /** The applications for which intentions keep rules, which are configs. */
 export function ruledApps({ subject, before, after }: ChangeEvent): string[] {
   if (subject.kind !== 'intentions') return [];
-  return [before, after].flatMap((state) => (state?.mode === 'enforce' ? [...strings(state.dubbo), ...(state.sentinelApp ? [String(state.sentinelApp)] : [])] : []));
+  return [before, after].flatMap((state) =>
+    state?.mode === 'enforce' ? [...strings(state.dubbo), ...(state.sentinelApp ? [String(state.sentinelApp)] : [])] : [],
+  );
 }
 
 const isRuleOf = (event: ChangeEvent, dataId = '') => /authority|condition-router/.test(dataId) && ruledApps(event).some((app) => dataId.startsWith(app));
 
-const names = (made: Made, { subject }: ChangeEvent) => made.groupName === subject.groupName && made.dataId === subject.name && (made.grayName ?? '') === (subject.part ?? '');
+const names = (made: Made, { subject }: ChangeEvent) =>
+  made.groupName === subject.groupName && made.dataId === subject.name && (made.grayName ?? '') === (subject.part ?? '');
 
 // The history of configs knows no acts, so a change is given to the event that was recorded right after it.
 const apart = { set: 60_000, rule: 2000, rounding: 1000 }; // milliseconds; MySQL keeps whole seconds
@@ -71,22 +74,31 @@ export function rowsOf(events: ChangeEvent[]): Row[] {
 }
 
 /** The events that take a row back. Intentions take their rules with them. */
-export const undoable = ({ events }: Row) => events.filter((event) => event.undoable && !(isSet(event) && event.configs?.every((made) => events.some((one) => isRuleOf(one, made.dataId)))));
+export const undoable = ({ events }: Row) =>
+  events.filter((event) => event.undoable && !(isSet(event) && event.configs?.every((made) => events.some((one) => isRuleOf(one, made.dataId)))));
 
 const subjectKey = ({ subject }: ChangeEvent) => [subject.kind, subject.namespaceId, subject.groupName, subject.name, subject.part].join('\n');
 
 /** The subject of an event as the server names it in an error. */
-export const subjectName = ({ subject: { kind, namespaceId, groupName, name, part } }: ChangeEvent) => `${kind} ${[namespaceId, groupName, name, part].filter(Boolean).join('/')}`;
+export const subjectName = ({ subject: { kind, namespaceId, groupName, name, part } }: ChangeEvent) =>
+  `${kind} ${[namespaceId, groupName, name, part].filter(Boolean).join('/')}`;
 
 /** The records that a change of a zone has taken away, or added. */
-export const recordsOf = (state: State | undefined) => ((state?.records ?? []) as Record<'name' | 'type' | 'value', string>[]).map(({ name, type, value }) => `${name} ${type} ${value}`);
+export const recordsOf = (state: State | undefined) =>
+  ((state?.records ?? []) as Record<'name' | 'type' | 'value', string>[]).map(({ name, type, value }) => `${name} ${type} ${value}`);
 
 // An event of a zone has only the parts that differ.
 const partsOf = ({ before, after }: ChangeEvent) => [...recordsOf(before), ...recordsOf(after), ...(before?.settings || after?.settings ? ['settings'] : [])];
 
 function follows(later: ChangeEvent, event: ChangeEvent): boolean {
   if (later.action === 'call' || isSet(later)) return false; // its configs are listed one by one
-  if (isSet(event)) return isConfig(later) && later.at > event.at && later.subject.namespaceId === event.subject.namespaceId && Boolean(event.configs?.some((made) => names(made, later)));
+  if (isSet(event))
+    return (
+      isConfig(later) &&
+      later.at > event.at &&
+      later.subject.namespaceId === event.subject.namespaceId &&
+      Boolean(event.configs?.some((made) => names(made, later)))
+    );
   if (subjectKey(later) !== subjectKey(event)) return false;
   if (isConfig(event)) return Number(later.nid) > Number(event.nid);
   if (event.subject.kind === 'zone' && event.before && !partsOf(later).some((part) => partsOf(event).includes(part))) return false;
@@ -118,5 +130,7 @@ export interface Difference {
 /** The fields that an event has changed, whatever its kind. */
 export function differences({ before, after }: ChangeEvent): Difference[] {
   const [was, now] = [new Map(flat(before, '')), new Map(flat(after, ''))];
-  return [...new Set([...was.keys(), ...now.keys()])].filter((field) => was.get(field) !== now.get(field) && field !== 'revision').map((field) => ({ field, was: was.get(field), now: now.get(field) }));
+  return [...new Set([...was.keys(), ...now.keys()])]
+    .filter((field) => was.get(field) !== now.get(field) && field !== 'revision')
+    .map((field) => ({ field, was: was.get(field), now: now.get(field) }));
 }

@@ -9,10 +9,19 @@ let last = 0;
 
 function event(kind: string, more: Partial<ChangeEvent>, part = ''): ChangeEvent {
   last++;
-  return { id: `e${last}`, at: last, action: 'update', user: 'li', undoable: true, subject: { kind, namespaceId: 'prod', groupName: 'G', name: 'order', part }, ...more };
+  return {
+    id: `e${last}`,
+    at: last,
+    action: 'update',
+    user: 'li',
+    undoable: true,
+    subject: { kind, namespaceId: 'prod', groupName: 'G', name: 'order', part },
+    ...more,
+  };
 }
 
-const weight = (ip: string, was: number, now: number, act = '') => event('instance', { act, before: { weight: was, enabled: true }, after: { weight: now, enabled: true } }, `DEFAULT/${ip}:80`);
+const weight = (ip: string, was: number, now: number, act = '') =>
+  event('instance', { act, before: { weight: was, enabled: true }, after: { weight: now, enabled: true } }, `DEFAULT/${ip}:80`);
 
 test('a split is told as a rollout', () => {
   const at = (share: number, more = {}) => ({ instances: 'version=2', share, ...more });
@@ -21,7 +30,9 @@ test('a split is told as a rollout', () => {
   expect(told({ before: at(10), after: at(10, { rise: { target: 50 } }) })).toBe('li started increasing the rollout of order (version=2) to 50%');
   expect(told({ job: 'split', before: at(10), after: at(12, { rise: { target: 50 } }) })).toBe('li changed the rollout of order (version=2) from 10% to 12%');
   expect(told({ before: at(10), after: at(100) })).toBe('li promoted the rollout of order (version=2) to 100%');
-  expect(told({ job: 'split guard', before: at(10), after: at(0, { stopped: { act: 'back', from: 10 } }) })).toBe('The guard rolled back the rollout of order (version=2) from 10%');
+  expect(told({ job: 'split guard', before: at(10), after: at(0, { stopped: { act: 'back', from: 10 } }) })).toBe(
+    'The guard rolled back the rollout of order (version=2) from 10%',
+  );
   expect(told({ action: 'delete', before: at(0) })).toBe('li ended the rollout of order');
 });
 
@@ -48,7 +59,11 @@ test('only later changes of the same subject stand in the way of an undo', () =>
 
 test('the steps of a config rollout are named by their action', () => {
   const direct = (action: ChangeEvent['action']) => sentence(event('config', { action }, 'beta'), en.changes);
-  expect((['create', 'update', 'delete'] as const).map(direct)).toEqual(['li started a rollout of order', 'li changed a rollout of order', 'li rolled back a rollout of order']);
+  expect((['create', 'update', 'delete'] as const).map(direct)).toEqual([
+    'li started a rollout of order',
+    'li changed a rollout of order',
+    'li rolled back a rollout of order',
+  ]);
   const made = (grayName: string, before: string, after: string) => ({ groupName: 'G', dataId: 'app', grayName, before, after });
   const approved = (...configs: ReturnType<typeof made>[]) => sentence(event('change set', { configs, count: configs.length }), en.changes);
   expect(approved(made('beta', 'absent', 'b'))).toBe('li started a rollout of app');

@@ -30,7 +30,11 @@ function instance(event: ChangeEvent, words: Words, name: string, address = addr
 function intentions({ before, after }: ChangeEvent, words: Words, name: string): string | false {
   if (!after) return words.did.unlimit(name);
   if (!after.mode) return false; // too large to be kept
-  const callers = (all: string[]) => listed(all.map((one) => one.replace(/^(app|address):/, '')), words);
+  const callers = (all: string[]) =>
+    listed(
+      all.map((one) => one.replace(/^(app|address):/, '')),
+      words,
+    );
   const [deny, allow, denied, allowed] = [strings(after.deny), strings(after.allow), strings(before?.deny), strings(before?.allow)];
   const closed = after.default === 'deny';
   const closes = closed && before?.default !== 'deny';
@@ -42,7 +46,9 @@ function intentions({ before, after }: ChangeEvent, words: Words, name: string):
     out.length > 0 && words.did.deny(callers([...new Set(out)]), name),
     admitted.length > 0 && words.did.admit(callers([...new Set(admitted)]), name),
     before && before.mode !== after.mode && (after.mode === 'enforce' ? words.did.enforce : words.did.observe)(name),
-  ].filter(Boolean).join(words.and);
+  ]
+    .filter(Boolean)
+    .join(words.and);
   return said && said + (after.mode === 'observe' && before?.mode !== 'enforce' ? words.onlyObserved : '');
 }
 
@@ -61,7 +67,9 @@ function zone({ before, after }: ChangeEvent, words: Words, name: string): strin
     added.length > 0 && words.did.addRecords(listed(added, words), name),
     removed.length > 0 && words.did.removeRecords(listed(removed, words), name),
     changed.length > 0 && words.did.changeRecords(listed(changed, words), name),
-  ].filter(Boolean).join(words.and);
+  ]
+    .filter(Boolean)
+    .join(words.and);
 }
 
 function request({ before, after }: ChangeEvent, words: Words): string | undefined {
@@ -93,18 +101,34 @@ function rolloutStep(configs: Made[], words: Words): string | undefined {
   const { groupName, dataId, before, after } = rollout;
   const [main] = others;
   if (!main) return words.gray[before === 'absent' ? 'create' : after === 'absent' ? 'delete' : 'update'](dataId);
-  return !main.grayName && main.groupName === groupName && main.dataId === dataId && main.after === before && after === 'absent' ? words.gray.promote(dataId) : undefined;
+  return !main.grayName && main.groupName === groupName && main.dataId === dataId && main.after === before && after === 'absent'
+    ? words.gray.promote(dataId)
+    : undefined;
 }
 
 const tellers: Record<string, Teller> = {
-  config: ({ action, subject, promoted }, words, name) => promoted ? words.gray.promote(name) : action !== 'call' && (subject.part ? words.gray : isRule.test(name) ? words.rule : words.config)[action](name),
-  'change set': ({ configs = [], count = 0 }, words, name) => (!words.sets[name] && rolloutStep(configs, words)) || (words.sets[name] ?? words.did.changeConfigs)(listed(configs.map((one) => one.dataId), words, count)),
+  config: ({ action, subject, promoted }, words, name) =>
+    promoted ? words.gray.promote(name) : action !== 'call' && (subject.part ? words.gray : isRule.test(name) ? words.rule : words.config)[action](name),
+  'change set': ({ configs = [], count = 0 }, words, name) =>
+    (!words.sets[name] && rolloutStep(configs, words)) ||
+    (words.sets[name] ?? words.did.changeConfigs)(
+      listed(
+        configs.map((one) => one.dataId),
+        words,
+        count,
+      ),
+    ),
   instance,
   health: (event, words, name) => (event.after?.healthy ? words.did.healthy : words.did.unhealthy)(addressOf(event), name),
   switch: ({ before, after }, words, name) => words.did.setSwitch(name, shortened(String(before?.value)), shortened(String(after?.value))),
-  role: ({ subject, after }, words, name) => (!subject.part ? words.did.deleteRole(name) : (after ? words.did.giveRole : words.did.takeRole)(subject.part, name)),
-  'reviewed namespace': ({ action, subject }, words) => action !== 'update' && (action === 'create' ? words.did.requireApproval : words.did.liftApproval)(subject.namespaceId ?? ''),
-  protection: (event, words) => differences(event).map(({ field }) => field).join() === 'protected' && (event.after?.protected ? words.did.protect : words.did.unprotect)(event.subject.namespaceId ?? ''),
+  role: ({ subject, after }, words, name) =>
+    !subject.part ? words.did.deleteRole(name) : (after ? words.did.giveRole : words.did.takeRole)(subject.part, name),
+  'reviewed namespace': ({ action, subject }, words) =>
+    action !== 'update' && (action === 'create' ? words.did.requireApproval : words.did.liftApproval)(subject.namespaceId ?? ''),
+  protection: (event, words) =>
+    differences(event)
+      .map(({ field }) => field)
+      .join() === 'protected' && (event.after?.protected ? words.did.protect : words.did.unprotect)(event.subject.namespaceId ?? ''),
   password: (_, words, name) => words.did.password(name),
   plans: plan,
   split,
@@ -120,7 +144,9 @@ function generic(event: ChangeEvent, words: Words): string {
   const of = kind === 'silence' ? String((event.after ?? event.before)?.name ?? words.everything) : name || namespaceId || '';
   const thing = words.things[kind]?.(of, part ?? '') ?? words.thing(kind, [of, part].filter(Boolean).join(' '));
   if (event.action !== 'update') return (event.action === 'create' ? words.did.create : words.did.delete)(thing);
-  const changed = differences(event).map(({ field, was, now }) => `${words.fields[field] ?? field} ${shortened(valueText(was, words))} → ${shortened(valueText(now, words))}`);
+  const changed = differences(event).map(
+    ({ field, was, now }) => `${words.fields[field] ?? field} ${shortened(valueText(was, words))} → ${shortened(valueText(now, words))}`,
+  );
   return changed.length ? words.did.updateFields(thing, listed(changed, words)) : words.did.update(thing);
 }
 
@@ -132,14 +158,18 @@ function deed(event: ChangeEvent, words: Words): string {
   return kind === 'server' ? words.did.call(event.call ?? event.job ?? '') : words.did.callFor(event.call ?? '', name);
 }
 
-const whoOf = (event: ChangeEvent, words: Words) => (event.job === 'split guard' && words.split.guard) || event.user || (event.address ? words.somebodyAt(event.address) : event.job ? words.server : words.somebody);
+const whoOf = (event: ChangeEvent, words: Words) =>
+  (event.job === 'split guard' && words.split.guard) ||
+  event.user ||
+  (event.address ? words.somebodyAt(event.address) : event.job ? words.server : words.somebody);
 
 /** An event as a sentence. */
 export const sentence = (event: ChangeEvent, words: Words) => words.sentence(whoOf(event, words), deed(event, words));
 
 /** An act as a sentence. */
 export function summary({ head, events }: Row, words: Words): string {
-  const alike = (event: ChangeEvent) => event.subject.kind === 'instance' && event.subject.name === head.subject.name && instance(event, words, '', '') === instance(head, words, '', '');
+  const alike = (event: ChangeEvent) =>
+    event.subject.kind === 'instance' && event.subject.name === head.subject.name && instance(event, words, '', '') === instance(head, words, '', '');
   const many = events.length > 1 && events.every(alike) && instance(head, words, head.subject.name ?? '', listed(events.map(addressOf), words));
   if (many) return words.sentence(whoOf(head, words), many);
   const others = events.filter((event) => !head.promoted && event !== head && !(isSet(head) && event.subject.kind === 'draft')).length;

@@ -5,6 +5,19 @@ import { Strip } from '../../ui/states';
 /** Names the nodes whose part of a list may be missing. */
 export function SilentNodes({ pages }: { pages: { nodes?: Answering[] | null }[] }) {
   const words = useT().changes;
-  const silent = [...new Set(pages.flatMap((page) => page.nodes ?? []).filter((node) => !node.ok).map((node) => node.address))];
-  return silent.length > 0 && <div className="gutter py-2"><Strip>{words.silent(silent.join(', '))}</Strip></div>;
+  const silent = [
+    ...new Set(
+      pages
+        .flatMap((page) => page.nodes ?? [])
+        .filter((node) => !node.ok)
+        .map((node) => node.address),
+    ),
+  ];
+  return (
+    silent.length > 0 && (
+      <div className="gutter py-2">
+        <Strip>{words.silent(silent.join(', '))}</Strip>
+      </div>
+    )
+  );
 }

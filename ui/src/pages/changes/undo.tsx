@@ -76,15 +76,38 @@ async function take(step: Step, changedSince: (subject: string) => string): Prom
 
 function Sentences({ events }: { events: ChangeEvent[] }) {
   const words = useT().changes;
-  return <ul className="list-disc space-y-0.5 pl-5 text-sm wrap-anywhere">{events.map((event) => <li key={event.id}>{sentence(event, words)}</li>)}</ul>;
+  return (
+    <ul className="list-disc space-y-0.5 pl-5 text-sm wrap-anywhere">
+      {events.map((event) => (
+        <li key={event.id}>{sentence(event, words)}</li>
+      ))}
+    </ul>
+  );
 }
 
-function Consent({ ns, events, approval, onChange }: { ns: string; events: ChangeEvent[]; approval: boolean; onChange: (ns: string, consent: Consented) => void }) {
+function Consent({
+  ns,
+  events,
+  approval,
+  onChange,
+}: {
+  ns: string;
+  events: ChangeEvent[];
+  approval: boolean;
+  onChange: (ns: string, consent: Consented) => void;
+}) {
   const configs = events.some(writesConfigs);
   const { said, why, fields } = useConsent(ns, { approval, notes: configs || events.some((event) => event.subject.kind === 'description') });
   const { confirm, note } = said;
   useEffect(() => onChange(ns, { said: { confirm, note }, why }), [ns, confirm, note, why]);
-  return fields && <fieldset className="min-w-0 rounded-lg border border-line p-3"><legend className="px-1 text-xs font-medium wrap-anywhere text-fg-2">{ns}</legend>{fields}</fieldset>;
+  return (
+    fields && (
+      <fieldset className="min-w-0 rounded-lg border border-line p-3">
+        <legend className="px-1 text-xs font-medium wrap-anywhere text-fg-2">{ns}</legend>
+        {fields}
+      </fieldset>
+    )
+  );
 }
 
 function Report({ outcomes, onClose }: { outcomes: Outcome[]; onClose: () => void }) {
@@ -92,8 +115,20 @@ function Report({ outcomes, onClose }: { outcomes: Outcome[]; onClose: () => voi
   return outcomes.map(({ events, draft, failure, skipped = [] }) => (
     <div key={events[0]!.id} role={failure || skipped.length ? 'alert' : 'status'} className="flex flex-col gap-1.5">
       <div className="flex flex-wrap items-center gap-2 text-sm">
-        {failure ? <Badge level="bad">{words.failed}</Badge> : draft ? <Badge level="warn">{words.waits}</Badge> : skipped.length ? <Badge level="bad">{words.partly}</Badge> : <Badge level="ok">{words.undone}</Badge>}
-        {draft && <Link to="/ns/$ns/drafts/$name" params={{ ns: draft.namespaceId, name: draft.draftId }} onClick={onClose} className={linkLook}>{words.openRequest}</Link>}
+        {failure ? (
+          <Badge level="bad">{words.failed}</Badge>
+        ) : draft ? (
+          <Badge level="warn">{words.waits}</Badge>
+        ) : skipped.length ? (
+          <Badge level="bad">{words.partly}</Badge>
+        ) : (
+          <Badge level="ok">{words.undone}</Badge>
+        )}
+        {draft && (
+          <Link to="/ns/$ns/drafts/$name" params={{ ns: draft.namespaceId, name: draft.draftId }} onClick={onClose} className={linkLook}>
+            {words.openRequest}
+          </Link>
+        )}
       </div>
       <Sentences events={events} />
       {failure && <Strip tone="bad">{failure}</Strip>}
@@ -105,7 +140,8 @@ function Report({ outcomes, onClose }: { outcomes: Outcome[]; onClose: () => voi
 // What has happened to the same subjects since, whatever the list behind the dialog is narrowed to.
 function useLater(rows: Row[]) {
   const chosen = rows.flatMap(undoable);
-  const common = (of: (event: ChangeEvent) => string | undefined) => (chosen.every((event) => of(event) === of(chosen[0]!)) ? chosen[0] && of(chosen[0]) : undefined);
+  const common = (of: (event: ChangeEvent) => string | undefined) =>
+    chosen.every((event) => of(event) === of(chosen[0]!)) ? chosen[0] && of(chosen[0]) : undefined;
   const asked = {
     from: Math.min(...chosen.map((event) => event.at)),
     namespaceId: common((event) => event.subject.namespaceId),
@@ -124,12 +160,26 @@ function Conflict({ error: { params }, config }: { error: ApiError; config: Chan
   const editor = part ? ({ to: '/ns/$ns/configs/$group/$name', search: { tab: 'gray' } } as const) : ({ to: '/ns/$ns/configs/$group/$name/edit' } as const);
   return (
     <div role="alert" className="flex flex-col gap-2">
-      <Strip tone="bad" action={config && <Link {...editor} params={{ ns, group, name }} className={buttonLink()}><Pencil size={15} aria-hidden />{words.openEditor}</Link>}>{words.conflict(name, String(params.line))}</Strip>
+      <Strip
+        tone="bad"
+        action={
+          config && (
+            <Link {...editor} params={{ ns, group, name }} className={buttonLink()}>
+              <Pencil size={15} aria-hidden />
+              {words.openEditor}
+            </Link>
+          )
+        }
+      >
+        {words.conflict(name, String(params.line))}
+      </Strip>
       <dl className="grid gap-2 sm:grid-cols-2">
         {(['current', 'restored'] as const).map((side) => (
           <div key={side} className="min-w-0 overflow-hidden rounded-lg border border-line">
             <dt className="border-b border-line bg-sunken px-3 py-1.5 text-xs text-fg-2">{words.sides[side]}</dt>
-            <dd className="px-3 py-2 font-mono text-xs wrap-anywhere whitespace-pre-wrap">{String(params[side] ?? '') || <i className="font-sans text-fg-2">{words.noLines}</i>}</dd>
+            <dd className="px-3 py-2 font-mono text-xs wrap-anywhere whitespace-pre-wrap">
+              {String(params[side] ?? '') || <i className="font-sans text-fg-2">{words.noLines}</i>}
+            </dd>
           </div>
         ))}
       </dl>
@@ -154,7 +204,10 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
   const preview = usePreviews(tooMany ? [] : places.map((ns) => undoChanges(eventsIn(ns))));
   const needsApproval = (ns: string) => preview.data?.[places.indexOf(ns)]?.requiresApproval ?? false;
   const steps = places.flatMap((ns) => stepsIn(eventsIn(ns), { ...consents[ns]?.said, propose: needsApproval(ns) || undefined }));
-  const [direct, proposed] = [false, true].map((asks) => steps.filter((step) => Boolean(step.said.propose) === asks).flatMap((step) => step.events)) as [ChangeEvent[], ChangeEvent[]];
+  const [direct, proposed] = [false, true].map((asks) => steps.filter((step) => Boolean(step.said.propose) === asks).flatMap((step) => step.events)) as [
+    ChangeEvent[],
+    ChangeEvent[],
+  ];
   const act = useAct({
     run: async () => {
       const all: Outcome[] = [];
@@ -174,12 +227,42 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
   const blocking = ofConflict.filter((event) => !included.includes(event));
   const offered = [...included, ...(blocking.every((event) => event.undoable) ? blocking : [])];
   const deletions = preview.data?.flatMap((one) => one.effects).filter(deletes) ?? [];
-  const label = proposed.length ? (direct.length ? words.both : t.drafts.submit) : !deletions.length ? words.one : events.length === 1 && deletions.length === 1 ? actionName(t, deletions[0]!) : t.preview.deleteMany(deletions.length);
+  const label = proposed.length
+    ? direct.length
+      ? words.both
+      : t.drafts.submit
+    : !deletions.length
+      ? words.one
+      : events.length === 1 && deletions.length === 1
+        ? actionName(t, deletions[0]!)
+        : t.preview.deleteMany(deletions.length);
   const why = tooMany || preview.why || places.map((ns) => consents[ns]?.why).find(Boolean);
   if (outcomes) {
     const again = outcomes.every((one) => one.failure);
     return (
-      <Dialog open onClose={onClose} size="medium" title={words.result} footer={<>{again && <Button onClick={() => { setOutcomes(undefined); preview.refetch(); }}>{t.common.back}</Button>}<Button key="close" autoFocus look="primary" onClick={onClose}>{t.common.close}</Button></>}>
+      <Dialog
+        open
+        onClose={onClose}
+        size="medium"
+        title={words.result}
+        footer={
+          <>
+            {again && (
+              <Button
+                onClick={() => {
+                  setOutcomes(undefined);
+                  preview.refetch();
+                }}
+              >
+                {t.common.back}
+              </Button>
+            )}
+            <Button key="close" autoFocus look="primary" onClick={onClose}>
+              {t.common.close}
+            </Button>
+          </>
+        }
+      >
         <Report outcomes={outcomes} onClose={onClose} />
       </Dialog>
     );
@@ -193,26 +276,66 @@ export function UndoDialog({ rows, onClose, onDone }: { rows: Row[]; onClose: ()
       title={words.ask(events.length)}
       footer={
         <>
-          <Button disabled={act.isPending} onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look={deletions.length ? 'danger' : 'primary'} icon={Undo2} busy={act.isPending} why={why} onClick={() => act.mutate()}>{label}</Button>
+          <Button disabled={act.isPending} onClick={onClose}>
+            {t.common.cancel}
+          </Button>
+          <Button writes look={deletions.length ? 'danger' : 'primary'} icon={Undo2} busy={act.isPending} why={why} onClick={() => act.mutate()}>
+            {label}
+          </Button>
         </>
       }
     >
-      {([[preview.data ? words.atOnce : words.selected, direct], [words.byApproval, proposed], [words.staying, staying]] as const).map(([title, list]) => list.length > 0 && (
-        <div key={title} className="flex flex-col gap-1.5">
-          <h3 className="text-sm font-semibold">{title}</h3>
-          <Sentences events={list} />
+      {(
+        [
+          [preview.data ? words.atOnce : words.selected, direct],
+          [words.byApproval, proposed],
+          [words.staying, staying],
+        ] as const
+      ).map(
+        ([title, list]) =>
+          list.length > 0 && (
+            <div key={title} className="flex flex-col gap-1.5">
+              <h3 className="text-sm font-semibold">{title}</h3>
+              <Sentences events={list} />
+            </div>
+          ),
+      )}
+      {conflict?.key === 'undo_conflict' ? (
+        <Conflict error={conflict} config={ofConflict[0]} />
+      ) : conflict ? (
+        <div role="alert">
+          <Strip tone="bad">{words.changedSince(String(conflict.params.subject))}</Strip>
         </div>
-      ))}
-      {conflict?.key === 'undo_conflict' ? <Conflict error={conflict} config={ofConflict[0]} /> : conflict ? <div role="alert"><Strip tone="bad">{words.changedSince(String(conflict.params.subject))}</Strip></div> : <PreviewPane preview={preview} idle={tooMany} />}
+      ) : (
+        <PreviewPane preview={preview} idle={tooMany} />
+      )}
       {!act.isPending && (offered.length > 0 || blocking.length > 0) && (
         <div className="flex flex-col gap-1.5">
-          {blocking.length > 0 && <><h3 className="text-sm font-semibold">{words.later}</h3><Sentences events={blocking} /></>}
-          {offered.length > 0 && <Checkbox checked={offered.length === included.length} onChange={(on) => setAlong(on ? offered.map((event) => event.id) : [])} label={words.takeLater(offered.length)} />}
+          {blocking.length > 0 && (
+            <>
+              <h3 className="text-sm font-semibold">{words.later}</h3>
+              <Sentences events={blocking} />
+            </>
+          )}
+          {offered.length > 0 && (
+            <Checkbox
+              checked={offered.length === included.length}
+              onChange={(on) => setAlong(on ? offered.map((event) => event.id) : [])}
+              label={words.takeLater(offered.length)}
+            />
+          )}
         </div>
       )}
       {!act.isPending && !preview.why && later.some((event) => isConfig(event) && !included.includes(event)) && <Strip tone="info">{words.laterKept}</Strip>}
-      {places.filter(Boolean).map((ns) => <Consent key={ns} ns={ns} events={eventsIn(ns)} approval={needsApproval(ns)} onChange={(at, consent) => setConsents((old) => ({ ...old, [at]: consent }))} />)}
+      {places.filter(Boolean).map((ns) => (
+        <Consent
+          key={ns}
+          ns={ns}
+          events={eventsIn(ns)}
+          approval={needsApproval(ns)}
+          onChange={(at, consent) => setConsents((old) => ({ ...old, [at]: consent }))}
+        />
+      ))}
     </Dialog>
   );
 }

@@ -68,9 +68,21 @@ function Zoom({ zoom, span, onZoom }: { zoom: Window | undefined; span: number; 
   return (
     <div role="group" aria-label={texts.label} className="flex flex-wrap items-center gap-1 text-xs text-fg-2">
       <IconButton label={texts.closer} icon={ZoomIn} onClick={() => act((window, at) => scaled(window, 0.5, at))} />
-      <IconButton label={none || texts.wider} icon={ZoomOut} aria-disabled={!zoom || undefined} className={zoom ? '' : 'opacity-50'} onClick={() => zoom && act((window, at) => scaled(window, 2, at))} />
+      <IconButton
+        label={none || texts.wider}
+        icon={ZoomOut}
+        aria-disabled={!zoom || undefined}
+        className={zoom ? '' : 'opacity-50'}
+        onClick={() => zoom && act((window, at) => scaled(window, 2, at))}
+      />
       <IconButton label={texts.earlier} icon={ChevronLeft} onClick={() => act((window, at) => moved(window, -0.5, at))} />
-      <IconButton label={none || texts.later} icon={ChevronRight} aria-disabled={!zoom || undefined} className={zoom ? '' : 'opacity-50'} onClick={() => zoom && act((window, at) => moved(window, 0.5, at))} />
+      <IconButton
+        label={none || texts.later}
+        icon={ChevronRight}
+        aria-disabled={!zoom || undefined}
+        className={zoom ? '' : 'opacity-50'}
+        onClick={() => zoom && act((window, at) => moved(window, 0.5, at))}
+      />
       <span role="status" className="px-1 tabular-nums">
         {zoom ? texts.window(absolute(zoom.from), clock(zoom.to)) : texts.hint}
       </span>
@@ -85,7 +97,12 @@ function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefine
   // Of a window the finest values there are, whatever range was looked at before.
   const asked = zoom ? rangeOf(covering(zoom, Object.values(spans), Date.now())) : range;
   useTicks(asked);
-  const query = useQuery({ queryKey: overviewKeys.metrics(asked), queryFn: () => getMetrics(asked), refetchInterval: shown.includes(asked) ? 60_000 : 30_000, placeholderData: keepPreviousData });
+  const query = useQuery({
+    queryKey: overviewKeys.metrics(asked),
+    queryFn: () => getMetrics(asked),
+    refetchInterval: shown.includes(asked) ? 60_000 : 30_000,
+    placeholderData: keepPreviousData,
+  });
   const marked = useQuery({
     queryKey: overviewKeys.marks(zoom?.from ?? range, zoom?.to),
     queryFn: () => (zoom ? getMarks(zoom.from, zoom.to) : getMarks(Date.now() - spans[range] * 1000)),
@@ -107,7 +124,21 @@ function Charts({ range, zoom, onZoom }: { range: Range; zoom: Window | undefine
             <div className="grid gap-3 md:grid-cols-2 xl:grid-cols-4">
               {group.map(([key, series, unit]) => {
                 const lines = series.map((name) => ({ name: names[name] ?? name, values: data.series[name] ?? data.t.map(() => null) }));
-                return !absent.includes(key) && <Chart key={key} title={t.overview.charts[key]} t={data.t} lines={lines} unit={unit} span={spans[range]} window={zoom} marks={marks} onZoom={pointed} />;
+                return (
+                  !absent.includes(key) && (
+                    <Chart
+                      key={key}
+                      title={t.overview.charts[key]}
+                      t={data.t}
+                      lines={lines}
+                      unit={unit}
+                      span={spans[range]}
+                      window={zoom}
+                      marks={marks}
+                      onZoom={pointed}
+                    />
+                  )
+                );
               })}
             </div>
             {marked.data && <MarkList marks={marked.data} />}
@@ -131,7 +162,14 @@ export function ChartsPage() {
         actions={
           <div role="radiogroup" aria-label={t.overview.range} className="flex rounded-md border border-line bg-surface p-0.5">
             {ranges.map((one) => (
-              <button key={one} type="button" role="radio" aria-checked={one === range} onClick={() => change({ range: one === '15m' ? undefined : one, ...addressOf(undefined) })} className={cx('h-7 rounded px-2.5 text-xs', one === range ? 'bg-accent-soft font-medium text-accent-text' : 'text-fg-2 hover:bg-hover')}>
+              <button
+                key={one}
+                type="button"
+                role="radio"
+                aria-checked={one === range}
+                onClick={() => change({ range: one === '15m' ? undefined : one, ...addressOf(undefined) })}
+                className={cx('h-7 rounded px-2.5 text-xs', one === range ? 'bg-accent-soft font-medium text-accent-text' : 'text-fg-2 hover:bg-hover')}
+              >
                 {t.overview.ranges[one]}
               </button>
             ))}

@@ -12,7 +12,10 @@ import { Time } from '../../ui/time';
 function Found({ data }: { data: Compared }) {
   const t = useT();
   const answered = data.nodes.filter((node) => node.ok).length;
-  const silent = data.nodes.filter((node) => !node.ok).map((node) => node.address).join(', ');
+  const silent = data.nodes
+    .filter((node) => !node.ok)
+    .map((node) => node.address)
+    .join(', ');
   return (
     <div className="flex flex-col gap-2">
       <div role="status" className="flex flex-col gap-2 px-4 pb-3">
@@ -39,7 +42,11 @@ function Found({ data }: { data: Compared }) {
               title: t.common.name,
               cell: ({ kind, namespaceId, groupName, name }) => (
                 <span className="block min-w-36 py-0.5">
-                  {kind === 'service' ? <ServiceLink ns={namespaceId || 'public'} group={groupName ?? ''} service={name} /> : <ConfigLink ns={namespaceId || 'public'} group={groupName ?? ''} dataId={name} />}
+                  {kind === 'service' ? (
+                    <ServiceLink ns={namespaceId || 'public'} group={groupName ?? ''} service={name} />
+                  ) : (
+                    <ConfigLink ns={namespaceId || 'public'} group={groupName ?? ''} dataId={name} />
+                  )}
                   <span className="block text-xs text-fg-3">
                     {t.nodes.kinds[kind]} · {namespaceId || 'public'} › {groupName}
                   </span>

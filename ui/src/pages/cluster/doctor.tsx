@@ -28,12 +28,15 @@ function FindingCard({ finding }: { finding: Finding }) {
           {finding.node && <span className="font-mono text-xs wrap-anywhere">{finding.node}</span>}
         </span>
       }
-      actions={<Badge><code className="font-mono">{finding.check}</code></Badge>}
+      actions={
+        <Badge>
+          <code className="font-mono">{finding.check}</code>
+        </Badge>
+      }
     >
       <p className="text-sm wrap-anywhere">{text}</p>
       <p className="mt-1.5 text-sm wrap-anywhere text-fg-2">
-        <span className="mr-2 font-medium text-fg">{t.doctor.cure}</span>{' '}
-        <Advice text={cure} />
+        <span className="mr-2 font-medium text-fg">{t.doctor.cure}</span> <Advice text={cure} />
       </p>
     </Card>
   );
@@ -54,8 +57,14 @@ export function DoctorPage() {
         text={t.doctor.text}
         actions={
           <>
-            {mayGlobal(me, 'audit', 'r') && <Button icon={Download} busy={download.isPending} onClick={() => download.mutate(bundleAddress)}>{t.doctor.bundle}</Button>}
-            <Button icon={RefreshCw} busy={query.isFetching} onClick={again}>{t.doctor.again}</Button>
+            {mayGlobal(me, 'audit', 'r') && (
+              <Button icon={Download} busy={download.isPending} onClick={() => download.mutate(bundleAddress)}>
+                {t.doctor.bundle}
+              </Button>
+            )}
+            <Button icon={RefreshCw} busy={query.isFetching} onClick={again}>
+              {t.doctor.again}
+            </Button>
           </>
         }
       />
@@ -65,8 +74,14 @@ export function DoctorPage() {
             <Failure error={query.error} onRetry={again} />
           ) : (
             <div className="flex flex-col gap-3">
-              {!data.findings.length && <Card><Blank icon={CircleCheck} title={t.doctor.sound} /></Card>}
-              {data.findings.map((one) => <FindingCard key={`${one.node} ${one.text}`} finding={one} />)}
+              {!data.findings.length && (
+                <Card>
+                  <Blank icon={CircleCheck} title={t.doctor.sound} />
+                </Card>
+              )}
+              {data.findings.map((one) => (
+                <FindingCard key={`${one.node} ${one.text}`} finding={one} />
+              ))}
               <p className="text-xs wrap-anywhere text-fg-3">
                 {t.doctor.examined(data.examined.join(', '))} · <Time at={data.at} />
                 {data.skipped.length > 0 && <span className="block">{t.doctor.skipped(data.skipped.join(', '))}</span>}

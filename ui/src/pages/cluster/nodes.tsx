@@ -17,10 +17,25 @@ function NodeCard({ node, alone }: { node: ClusterNode; alone: boolean }) {
   const { load, raft, distro } = node;
   return (
     <Card
-      title={<span className="flex flex-wrap items-center gap-2"><span className="font-mono wrap-anywhere">{node.address}</span>{node.self && <Badge level="info">{t.nodes.self}</Badge>}{node.leader && <Badge level="ok"><Crown size={11} aria-hidden className="mr-1" />{t.nodes.leader}</Badge>}</span>}
+      title={
+        <span className="flex flex-wrap items-center gap-2">
+          <span className="font-mono wrap-anywhere">{node.address}</span>
+          {node.self && <Badge level="info">{t.nodes.self}</Badge>}
+          {node.leader && (
+            <Badge level="ok">
+              <Crown size={11} aria-hidden className="mr-1" />
+              {t.nodes.leader}
+            </Badge>
+          )}
+        </span>
+      }
       actions={<State level={levels[node.state] ?? 'unknown'}>{t.nodes.states[node.state as 'UP'] ?? node.state}</State>}
     >
-      {node.error && <div className="mb-3"><Strip tone="bad">{node.error}</Strip></div>}
+      {node.error && (
+        <div className="mb-3">
+          <Strip tone="bad">{node.error}</Strip>
+        </div>
+      )}
       <Facts
         items={[
           [t.config.version, t.common.version(node.version)],
@@ -31,7 +46,10 @@ function NodeCard({ node, alone }: { node: ClusterNode; alone: boolean }) {
           load && [t.nodes.connections, number(load.connections)],
           load && [t.nodes.goroutines, number(load.goroutines)],
           raft && ['Raft', `${t.nodes.roles[raft.role.toLowerCase() as 'leader'] ?? raft.role} · ${t.nodes.term} ${raft.term}`],
-          raft && [t.nodes.applied, `${number(raft.applied)} / ${number(raft.commit)}${raft.commit > raft.applied ? ` (${t.nodes.lag(raft.commit - raft.applied)})` : ''}`],
+          raft && [
+            t.nodes.applied,
+            `${number(raft.applied)} / ${number(raft.commit)}${raft.commit > raft.applied ? ` (${t.nodes.lag(raft.commit - raft.applied)})` : ''}`,
+          ],
           raft && [t.nodes.snapshot, number(raft.snapshot)],
           distro && ['Distro', t.nodes.distro(distro.clients, distro.owned)],
           distro && [t.nodes.repaired, `${number(distro.repaired)} / ${number(distro.mismatches)}`],
@@ -74,7 +92,11 @@ function Sentence({ data }: { data: Cluster }) {
         </Strip>
       )}
       {answered && answered.ok < answered.of && <Strip>{t.nodes.answered(answered.ok, answered.of)}</Strip>}
-      {raft && !diverged.length && <Strip tone="info" icon={GitCompareArrows}>{t.nodes.converged}</Strip>}
+      {raft && !diverged.length && (
+        <Strip tone="info" icon={GitCompareArrows}>
+          {t.nodes.converged}
+        </Strip>
+      )}
       {diverged.map((one) => (
         <Strip key={`${one.kind} ${one.address}`} icon={GitCompareArrows}>
           {one.kind} · {one.address} · {one.detail}

@@ -36,7 +36,11 @@ export function Sights({ nodes }: { nodes: ClusterNode[] }) {
                     const seen = node.sees?.find((one) => one.address === other.address);
                     return (
                       <td key={other.address} className="py-1 pr-6">
-                        {seen ? <State level={levels[seen.state] ?? 'unknown'}>{word(seen.state)}</State> : <span className="text-fg-3">{node.address === other.address ? t.nodes.itself : t.nodes.stranger}</span>}
+                        {seen ? (
+                          <State level={levels[seen.state] ?? 'unknown'}>{word(seen.state)}</State>
+                        ) : (
+                          <span className="text-fg-3">{node.address === other.address ? t.nodes.itself : t.nodes.stranger}</span>
+                        )}
                       </td>
                     );
                   })

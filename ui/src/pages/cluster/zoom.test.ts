@@ -8,7 +8,15 @@ test('an address names a window, or none', () => {
   const window = minutes(10, 5);
   expect(windowOf(addressOf(window))).toEqual(window);
   expect(windowOf(addressOf(undefined))).toBeUndefined();
-  for (const wrong of [{ from: '5' }, { from: 'x', to: 'y' }, { from: String(now), to: String(now - 1) }, { from: String(now), to: String(now + 1) }, { from: '-100000', to: '5' }, { from: '1e999', to: '1e999' }]) expect(windowOf(wrong)).toBeUndefined();
+  for (const wrong of [
+    { from: '5' },
+    { from: 'x', to: 'y' },
+    { from: String(now), to: String(now - 1) },
+    { from: String(now), to: String(now + 1) },
+    { from: '-100000', to: '5' },
+    { from: '1e999', to: '1e999' },
+  ])
+    expect(windowOf(wrong)).toBeUndefined();
 });
 
 test('a window is dragged in either direction, and never too short to show anything', () => {

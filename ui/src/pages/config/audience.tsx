@@ -21,7 +21,9 @@ export function audienceText(t: Dictionary, { addresses, tag, rule }: Pick<Rollo
   if (!addresses) return t.rollouts.to.label((JSON.parse(rule) as { expr: string }).expr);
   const audience = audienceOf(addresses);
   const chosen = itemsOf(audience.address).length;
-  return kinds.flatMap((kind) => (!audience[kind] ? [] : kind === 'address' && chosen > 3 ? t.rollouts.to.many(chosen) : t.rollouts.to[kind](audience[kind]))).join(t.rollouts.or);
+  return kinds
+    .flatMap((kind) => (!audience[kind] ? [] : kind === 'address' && chosen > 3 ? t.rollouts.to.many(chosen) : t.rollouts.to[kind](audience[kind])))
+    .join(t.rollouts.or);
 }
 
 /** Why an audience cannot be sent yet. */
@@ -46,7 +48,9 @@ function Addresses({ at, value, error, onChange }: FieldProps) {
   const toggle = (ip: string, on: boolean) => onChange((on ? [...chosen, ip] : chosen.filter((one) => one !== ip)).join(', '));
   return (
     <>
-      <Field label={t.gray.addresses} error={error}>{(props) => <Area {...props} rows={2} value={value} onChange={(event) => onChange(event.target.value)} placeholder="10.0.0.7, 10.1.0.0/16" />}</Field>
+      <Field label={t.gray.addresses} error={error}>
+        {(props) => <Area {...props} rows={2} value={value} onChange={(event) => onChange(event.target.value)} placeholder="10.0.0.7, 10.1.0.0/16" />}
+      </Field>
       {known.length > 0 && (
         <fieldset className="flex max-h-32 flex-wrap gap-x-4 gap-y-2 overflow-y-auto">
           <legend className="mb-1 text-xs font-medium text-fg-2">{t.gray.listening}</legend>
@@ -67,12 +71,25 @@ function KindField({ kind, ...field }: FieldProps & { kind: Kind }) {
   return (
     <>
       <Field label={t.rollouts.fields[kind]} hint={t.rollouts.hints[kind]} error={error}>
-        {(props) => <Input {...props} inputMode={kind === 'share' ? 'decimal' : kind === 'count' ? 'numeric' : 'text'} value={value} placeholder={example} onChange={(event) => onChange(event.target.value)} />}
+        {(props) => (
+          <Input
+            {...props}
+            inputMode={kind === 'share' ? 'decimal' : kind === 'count' ? 'numeric' : 'text'}
+            value={value}
+            placeholder={example}
+            onChange={(event) => onChange(event.target.value)}
+          />
+        )}
       </Field>
       {kind === 'share' && (
         <div className="flex flex-wrap gap-1">
           {steps.map((step) => (
-            <Button key={step} aria-pressed={value === String(step)} className="h-7! px-1.5! text-xs! aria-pressed:border-accent aria-pressed:text-accent-text" onClick={() => onChange(String(step))}>
+            <Button
+              key={step}
+              aria-pressed={value === String(step)}
+              className="h-7! px-1.5! text-xs! aria-pressed:border-accent aria-pressed:text-accent-text"
+              onClick={() => onChange(String(step))}
+            >
               {step}%
             </Button>
           ))}
@@ -96,13 +113,25 @@ function AudienceFields({ at, value, error, onChange }: { at: ConfigName; value:
         ))}
       </fieldset>
       {on.map((kind) => (
-        <KindField key={kind} kind={kind} at={at} value={value[kind]!} error={kind === rejected && error} onChange={(text) => onChange({ ...value, [kind]: text })} />
+        <KindField
+          key={kind}
+          kind={kind}
+          at={at}
+          value={value[kind]!}
+          error={kind === rejected && error}
+          onChange={(text) => onChange({ ...value, [kind]: text })}
+        />
       ))}
     </div>
   );
 }
 
-const matchesQuery = (at: ConfigName, kind: 'beta' | 'tag', value: string) => ({ queryKey: ['rollout matches', at, kind, value], queryFn: () => previewGray(at, kind, value), gcTime: 0, retry: false });
+const matchesQuery = (at: ConfigName, kind: 'beta' | 'tag', value: string) => ({
+  queryKey: ['rollout matches', at, kind, value],
+  queryFn: () => previewGray(at, kind, value),
+  gcTime: 0,
+  retry: false,
+});
 
 // The current listeners that a target selects. The server also validates the target.
 function useMatches(at: ConfigName, kind: 'beta' | 'tag', value: string) {
@@ -122,11 +151,14 @@ export function Matches({ at, kind, value }: { at: ConfigName; kind: 'beta' | 't
       <p className="text-xs font-medium text-fg-2">{t.gray.reached}</p>
       <Partial nodes={data.nodes} />
       <ul tabIndex={0} aria-label={t.config.listeners} className="max-h-32 overflow-y-auto">
-        {data.matched.toSorted((a, b) => byAddress(a.ip, b.ip)).map((one) => (
-          <li key={`${one.node} ${one.address}`} className="py-0.5">
-            <span className="font-mono text-xs wrap-anywhere">{one.ip}</span> <span className="text-xs text-fg-2">{[one.app !== '-' && one.app, !one.sees && t.gray.otherGoesBefore].filter(Boolean).join(' · ')}</span>
-          </li>
-        ))}
+        {data.matched
+          .toSorted((a, b) => byAddress(a.ip, b.ip))
+          .map((one) => (
+            <li key={`${one.node} ${one.address}`} className="py-0.5">
+              <span className="font-mono text-xs wrap-anywhere">{one.ip}</span>{' '}
+              <span className="text-xs text-fg-2">{[one.app !== '-' && one.app, !one.sees && t.gray.otherGoesBefore].filter(Boolean).join(' · ')}</span>
+            </li>
+          ))}
       </ul>
     </section>
   );

@@ -77,15 +77,32 @@ function ContentCards({ config, secret, hidden, onHide }: CardsProps) {
             {type} · {bytes(config.size)}
           </span>
           <span className="flex items-center">
-            {hasOutline(type) && <IconButton label={t.outline.title} icon={ListTree} aria-pressed={outlined} onClick={toggleOutline} className={cx('max-lg:hidden', outlined && 'bg-accent-soft text-accent-text')} />}
+            {hasOutline(type) && (
+              <IconButton
+                label={t.outline.title}
+                icon={ListTree}
+                aria-pressed={outlined}
+                onClick={toggleOutline}
+                className={cx('max-lg:hidden', outlined && 'bg-accent-soft text-accent-text')}
+              />
+            )}
             {secret && <IconButton label={hidden ? t.config.secretsShow : t.config.secretsHide} icon={hidden ? Eye : EyeOff} onClick={() => onHide(!hidden)} />}
             <CopyButton text={config.content} label={t.config.copyContent} />
           </span>
         </div>
         <div className="flex h-[calc(100dvh-16rem)] min-h-72">
-          {outlined && hasOutline(type) && <Outline type={type} text={config.content} onGo={(line) => editor.current?.goTo(line, 1)} className="w-52 shrink-0 border-r max-lg:hidden" />}
+          {outlined && hasOutline(type) && (
+            <Outline type={type} text={config.content} onGo={(line) => editor.current?.goTo(line, 1)} className="w-52 shrink-0 border-r max-lg:hidden" />
+          )}
           <div className="min-w-0 flex-1">
-            <CodeEditor ref={editor} readOnly value={config.content} type={type} label={t.config.contentOf(config.dataId)} hidden={secret && hidden ? t.config.secret : undefined} />
+            <CodeEditor
+              ref={editor}
+              readOnly
+              value={config.content}
+              type={type}
+              label={t.config.contentOf(config.dataId)}
+              hidden={secret && hidden ? t.config.secret : undefined}
+            />
           </div>
         </div>
       </Card>
@@ -93,15 +110,37 @@ function ContentCards({ config, secret, hidden, onHide }: CardsProps) {
         <Card>
           <Facts
             items={[
-              [t.configs.dataId, <span key="id" className="font-mono text-xs">{config.dataId}</span>],
+              [
+                t.configs.dataId,
+                <span key="id" className="font-mono text-xs">
+                  {config.dataId}
+                </span>,
+              ],
               [t.common.group, config.groupName],
-              ['MD5', <span key="md5" className="inline-flex items-center font-mono text-xs break-all">{config.md5}<CopyButton text={config.md5 ?? ''} label={t.config.copyMd5} className="size-6" /></span>],
+              [
+                'MD5',
+                <span key="md5" className="inline-flex items-center font-mono text-xs break-all">
+                  {config.md5}
+                  <CopyButton text={config.md5 ?? ''} label={t.config.copyMd5} className="size-6" />
+                </span>,
+              ],
               [t.configs.changed, <Time key="at" at={config.modified} />],
               [t.config.changedBy, config.user],
               [t.config.from, config.createIp],
               [t.config.created, <Time key="created" at={config.createTime} />],
               [t.configs.app, config.appName],
-              [t.configs.tags, config.configTags && <span key="tags" className="flex flex-wrap gap-1">{config.configTags.split(',').map((tag) => <Badge key={tag} title={tag}>{tag}</Badge>)}</span>],
+              [
+                t.configs.tags,
+                config.configTags && (
+                  <span key="tags" className="flex flex-wrap gap-1">
+                    {config.configTags.split(',').map((tag) => (
+                      <Badge key={tag} title={tag}>
+                        {tag}
+                      </Badge>
+                    ))}
+                  </span>
+                ),
+              ],
               [t.common.description, config.desc],
               [t.config.listeners, config.listeners ? <Share key="share" part={config.listeners - config.behind} whole={config.listeners} /> : '0'],
             ]}
@@ -156,8 +195,25 @@ function Body({ config }: { config: ConfigFull }) {
   const tabs = [
     { key: 'content', title: t.config.content, content: () => <Content config={config} /> },
     { key: 'history', letter: 'h', title: t.config.history, content: () => <HistoryTab config={config} /> },
-    { key: 'listeners', letter: 'l', title: <>{t.config.listeners} <span className="text-fg-3 tabular-nums">{config.listeners}</span></>, content: () => <ListenersTab config={config} /> },
-    { key: 'gray', title: <>{t.config.gray} {config.gray.length > 0 && <span className="text-fg-3 tabular-nums">{config.gray.length}</span>}</>, content: () => <GrayTab config={config} /> },
+    {
+      key: 'listeners',
+      letter: 'l',
+      title: (
+        <>
+          {t.config.listeners} <span className="text-fg-3 tabular-nums">{config.listeners}</span>
+        </>
+      ),
+      content: () => <ListenersTab config={config} />,
+    },
+    {
+      key: 'gray',
+      title: (
+        <>
+          {t.config.gray} {config.gray.length > 0 && <span className="text-fg-3 tabular-nums">{config.gray.length}</span>}
+        </>
+      ),
+      content: () => <GrayTab config={config} />,
+    },
     { key: 'code', title: t.config.code, content: () => <Samples query={{ namespaceId: ns, groupName: group, dataId: name }} /> },
   ];
   const tab = tabs.some((one) => one.key === search.tab) ? search.tab! : 'content';
@@ -176,9 +232,22 @@ function Body({ config }: { config: ConfigFull }) {
         actions={<Actions config={config} onClone={() => setCloning(true)} onDelete={() => setDeleting(true)} />}
       />
       <RolloutStrip config={config} />
-      <Tabs label={name} value={tab} onChange={(next) => change({ tab: next === 'content' ? undefined : next, v: undefined, to: undefined, page: undefined }, true)} tabs={tabs} />
+      <Tabs
+        label={name}
+        value={tab}
+        onChange={(next) => change({ tab: next === 'content' ? undefined : next, v: undefined, to: undefined, page: undefined }, true)}
+        tabs={tabs}
+      />
       {cloning && <CloneDialog ns={ns} chosen={{ rows: [config] }} onClose={() => setCloning(false)} />}
-      {deleting && <DeleteConfigs leave ns={ns} chosen={{ rows: [{ ...config, md5: config.md5 ?? '' }] }} onClose={() => setDeleting(false)} onDone={() => void navigate({ to: '/ns/$ns/configs', params: { ns } })} />}
+      {deleting && (
+        <DeleteConfigs
+          leave
+          ns={ns}
+          chosen={{ rows: [{ ...config, md5: config.md5 ?? '' }] }}
+          onClose={() => setDeleting(false)}
+          onDone={() => void navigate({ to: '/ns/$ns/configs', params: { ns } })}
+        />
+      )}
     </>
   );
 }
@@ -188,5 +257,9 @@ export function ConfigPage() {
   const { ns, group, name } = usePath();
   const at = { ns, group, dataId: name };
   const query = useQuery({ queryKey: configKeys.full(at), queryFn: () => getFull(at) });
-  return <Loaded query={query} title={name} crumbs={<Crumbs ns={ns} group={group} />}>{(config) => <Body config={{ ...config, gray: config.gray ?? [] }} />}</Loaded>;
+  return (
+    <Loaded query={query} title={name} crumbs={<Crumbs ns={ns} group={group} />}>
+      {(config) => <Body config={{ ...config, gray: config.gray ?? [] }} />}
+    </Loaded>
+  );
 }

@@ -43,13 +43,33 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
   const problem = kind === 'beta' ? target.problem : !tag.trim() && t.gray.ruleMissing;
   const type = config.type ?? 'text';
   const mayNot = useMayReveal();
-  const uncover = useAct({ run: () => revealWhole(at, config), then: (whole) => setContent((whole.gray.find((gray) => gray.name === from?.name) ?? whole).content) });
+  const uncover = useAct({
+    run: () => revealWhole(at, config),
+    then: (whole) => setContent((whole.gray.find((gray) => gray.name === from?.name) ?? whole).content),
+  });
   const main = (uncover.data ?? config).content;
   const masked = content.includes(maskToken);
   const hides = !masked && !uncover.data;
   const why = problem || (masked && t.secrets.inContent) || (!content.trim() && t.edit.empty) || (content === main && t.gray.sameContent);
-  const write = publish(at, { content, expect: existing?.md5 ?? 'absent', baseMd5: config.md5 ?? undefined, ...(kind === 'beta' ? { betaIps: target.list } : { tag: tag.trim() }) });
-  const { preview, consent, act, why: blocked } = usePreviewedWrite(at.ns, why ? undefined : write, { consent: { offer: true }, done: t.gray.started, stale: staleAfter(at), then: onClose, proposed: onClose, stays: true });
+  const write = publish(at, {
+    content,
+    expect: existing?.md5 ?? 'absent',
+    baseMd5: config.md5 ?? undefined,
+    ...(kind === 'beta' ? { betaIps: target.list } : { tag: tag.trim() }),
+  });
+  const {
+    preview,
+    consent,
+    act,
+    why: blocked,
+  } = usePreviewedWrite(at.ns, why ? undefined : write, {
+    consent: { offer: true },
+    done: t.gray.started,
+    stale: staleAfter(at),
+    then: onClose,
+    proposed: onClose,
+    stays: true,
+  });
   return (
     <Dialog
       open
@@ -69,9 +89,26 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
     >
       <div className="grid flex-1 gap-5 lg:min-h-0 lg:grid-cols-[minmax(0,1fr)_20rem]">
         <div className="flex min-w-0 flex-col gap-3 lg:min-h-0 lg:overflow-y-auto">
-          {masked && <Strip action={<Button icon={Eye} why={mayNot(config)} busy={uncover.isPending} onClick={() => uncover.mutate()}>{t.secrets.revealToEdit}</Button>}>{t.secrets.replace}</Strip>}
+          {masked && (
+            <Strip
+              action={
+                <Button icon={Eye} why={mayNot(config)} busy={uncover.isPending} onClick={() => uncover.mutate()}>
+                  {t.secrets.revealToEdit}
+                </Button>
+              }
+            >
+              {t.secrets.replace}
+            </Strip>
+          )}
           <div className="h-[32dvh] min-h-48 shrink-0 overflow-hidden rounded-lg border border-line">
-            <CodeEditor value={content} onChange={setContent} type={type} label={t.config.contentOf(at.dataId)} original={main} hidden={hides && settings.get().secrets ? t.config.secret : undefined} />
+            <CodeEditor
+              value={content}
+              onChange={setContent}
+              type={type}
+              label={t.config.contentOf(at.dataId)}
+              original={main}
+              hidden={hides && settings.get().secrets ? t.config.secret : undefined}
+            />
           </div>
           <PreviewPane preview={preview} idle={why} />
         </div>
@@ -86,7 +123,13 @@ function StartDialog({ config: opened, from, onClose }: { config: ConfigFull; fr
               )}
             </Field>
           )}
-          {kind === 'beta' ? target.fields : <Field label={t.gray.tag} hint={t.gray.tagText}>{(props) => <Input {...props} readOnly={Boolean(from)} value={tag} onChange={(event) => setTag(event.target.value)} />}</Field>}
+          {kind === 'beta' ? (
+            target.fields
+          ) : (
+            <Field label={t.gray.tag} hint={t.gray.tagText}>
+              {(props) => <Input {...props} readOnly={Boolean(from)} value={tag} onChange={(event) => setTag(event.target.value)} />}
+            </Field>
+          )}
           {existing && !from && <Strip>{t.rollouts.replaces}</Strip>}
           {kind === 'tag' && <Matches at={at} kind={kind} value={tag.trim()} />}
           {consent.fields}
@@ -109,7 +152,11 @@ function RolloutCard({ config, rollout, onEdit }: { config: ConfigFull; rollout:
           <p className="text-xs text-fg-2">
             {t.configs.changed} <Time at={gray.modified} /> · {t.rollouts.stands}
           </p>
-          {gray.kind !== 'labels' && <Button writes icon={Pencil} why={!config.may.includes('w') && t.configs.mayNot} onClick={() => onEdit(gray)}>{t.rollouts.edit}</Button>}
+          {gray.kind !== 'labels' && (
+            <Button writes icon={Pencil} why={!config.may.includes('w') && t.configs.mayNot} onClick={() => onEdit(gray)}>
+              {t.rollouts.edit}
+            </Button>
+          )}
         </div>
         <RolloutDiff config={config} gray={gray} className="max-h-80" />
       </div>
@@ -126,7 +173,18 @@ function Holders({ clients, rollouts, truncated }: { clients: Holding[]; rollout
   };
   const columns: Column<Holding>[] = [
     { key: 'ip', title: t.listeners.client, cell: (row) => <span className="font-mono text-xs wrap-anywhere">{row.ip || row.address}</span> },
-    { key: 'has', title: t.rollouts.has, width: '40%', narrow: '55%', cell: (row) => (row.state === 'behind' ? <State level="warn">{t.rollouts.waits(words(row.gets))}</State> : <State level={row.gets ? 'gray' : 'ok'}>{words(row.gets)}</State>) },
+    {
+      key: 'has',
+      title: t.rollouts.has,
+      width: '40%',
+      narrow: '55%',
+      cell: (row) =>
+        row.state === 'behind' ? (
+          <State level="warn">{t.rollouts.waits(words(row.gets))}</State>
+        ) : (
+          <State level={row.gets ? 'gray' : 'ok'}>{words(row.gets)}</State>
+        ),
+    },
     { key: 'app', title: t.configs.app, wide: true, width: '16%', cell: (row) => row.app || '–' },
     { key: 'agent', title: 'SDK', wide: true, width: '24%', cell: (row) => <span className="wrap-anywhere">{row.agent || '–'}</span> },
   ];
@@ -145,9 +203,19 @@ function Holders({ clients, rollouts, truncated }: { clients: Holding[]; rollout
 
 function Waiting({ at }: { at: ConfigName }) {
   const t = useT();
-  const waiting = usePending()?.approvals.filter((draft) => draft.namespaceId === at.ns && draft.configs.some((one) => one.groupName === at.group && one.dataId === at.dataId));
+  const waiting = usePending()?.approvals.filter(
+    (draft) => draft.namespaceId === at.ns && draft.configs.some((one) => one.groupName === at.group && one.dataId === at.dataId),
+  );
   return waiting?.map(({ draftId, author }) => (
-    <Strip key={draftId} tone="info" action={<Link to="/ns/$ns/drafts/$name" params={{ ns: at.ns, name: draftId }} className={buttonLink()}>{t.overview.review}</Link>}>
+    <Strip
+      key={draftId}
+      tone="info"
+      action={
+        <Link to="/ns/$ns/drafts/$name" params={{ ns: at.ns, name: draftId }} className={buttonLink()}>
+          {t.overview.review}
+        </Link>
+      }
+    >
       {t.rollouts.proposed(author)}
     </Strip>
   ));
@@ -209,8 +277,13 @@ export function RolloutStrip({ config }: { config: ConfigFull }) {
   );
   return (
     <div className="mb-3">
-      <Strip tone={outdated || (total && !reached) ? 'warn' : 'info'} icon={Contrast} action={<span className="flex min-h-8">{search.tab !== 'gray' && link}</span>}>
-        {t.rollouts.runs(config.gray.map((gray) => audienceText(t, gray)).join(t.rollouts.or))} {total !== undefined && (total ? t.rollouts.reaches(reached, total) : t.rollouts.noListeners)} {outdated && t.rollouts.lacks}
+      <Strip
+        tone={outdated || (total && !reached) ? 'warn' : 'info'}
+        icon={Contrast}
+        action={<span className="flex min-h-8">{search.tab !== 'gray' && link}</span>}
+      >
+        {t.rollouts.runs(config.gray.map((gray) => audienceText(t, gray)).join(t.rollouts.or))}{' '}
+        {total !== undefined && (total ? t.rollouts.reaches(reached, total) : t.rollouts.noListeners)} {outdated && t.rollouts.lacks}
       </Strip>
     </div>
   );

@@ -26,14 +26,29 @@ export function KindBadge({ version }: { version: Pick<Version, 'kind'> & Partia
   const t = useT();
   // Without previousMd5, as in the marks of a chart, the step of a rollout is unknown.
   const { kind, previousMd5, promoted } = version;
-  const step = previousMd5 === undefined ? undefined : kind === 'gray' ? (previousMd5 ? 'changed' : 'started') : kind === 'gray_remove' && (promoted ? 'promoted' : 'aborted');
+  const step =
+    previousMd5 === undefined
+      ? undefined
+      : kind === 'gray'
+        ? previousMd5
+          ? 'changed'
+          : 'started'
+        : kind === 'gray_remove' && (promoted ? 'promoted' : 'aborted');
   return <Badge level={levels[version.kind] ?? 'unknown'}>{step ? t.history.steps[step] : (t.history.kinds[version.kind] ?? version.kind)}</Badge>;
 }
 
 function Entry({ version, on, onChoose }: { version: Version; on: boolean; onChoose: () => void }) {
   const t = useT();
   return (
-    <button type="button" aria-pressed={on} onClick={onChoose} className={cx('flex w-full flex-col gap-0.5 border-b border-line px-3 py-2 text-left -outline-offset-2 last:border-b-0', on ? 'bg-selected' : 'hover:bg-hover')}>
+    <button
+      type="button"
+      aria-pressed={on}
+      onClick={onChoose}
+      className={cx(
+        'flex w-full flex-col gap-0.5 border-b border-line px-3 py-2 text-left -outline-offset-2 last:border-b-0',
+        on ? 'bg-selected' : 'hover:bg-hover',
+      )}
+    >
       <span className="flex flex-wrap items-center gap-x-2">
         <span className="text-sm font-medium tabular-nums">{absolute(version.at)}</span>
         <KindBadge version={version} />
@@ -52,7 +67,17 @@ function Entry({ version, on, onChoose }: { version: Version; on: boolean; onCho
 // A version as the timeline has it.
 function rowOf({ namespaceId, groupName, dataId }: ConfigFull, { nid, at, kind, grayName, previousMd5, promoted = false, user, address }: Version): Row {
   const action = kind === 'remove' || kind === 'gray_remove' ? 'delete' : previousMd5 ? 'update' : 'create';
-  const head = { id: `config-${nid}`, nid, at, action, user, address, promoted, undoable: true, subject: { kind: 'config', namespaceId, groupName, name: dataId, part: grayName } } as const;
+  const head = {
+    id: `config-${nid}`,
+    nid,
+    at,
+    action,
+    user,
+    address,
+    promoted,
+    undoable: true,
+    subject: { kind: 'config', namespaceId, groupName, name: dataId, part: grayName },
+  } as const;
   return { head, events: [head], configs: [] };
 }
 
@@ -74,11 +99,20 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
   return (
     <div className="flex min-w-0 flex-col gap-3">
       <div className="flex flex-wrap items-center justify-between gap-2">
-        <Select aria-label={t.history.compare} value={against} onChange={(event) => change({ to: event.target.value === 'current' ? 'current' : undefined })} className="w-auto">
+        <Select
+          aria-label={t.history.compare}
+          value={against}
+          onChange={(event) => change({ to: event.target.value === 'current' ? 'current' : undefined })}
+          className="w-auto"
+        >
           <option value="previous">{t.history.againstPrevious}</option>
           <option value="current">{t.history.againstCurrent}</option>
         </Select>
-        {onUndo && <Button writes icon={Undo2} why={mayNot} className="ml-auto" onClick={onUndo}>{t.changes.undo.thisChange}</Button>}
+        {onUndo && (
+          <Button writes icon={Undo2} why={mayNot} className="ml-auto" onClick={onUndo}>
+            {t.changes.undo.thisChange}
+          </Button>
+        )}
         {restorable && !(onUndo && version.current) && (
           <Button writes icon={RotateCcw} why={why} onClick={onRestore}>
             {t.history.restore}
@@ -90,8 +124,18 @@ function Compare({ config, nid, onRestore, onUndo }: { config: ConfigFull; nid: 
         before={before}
         after={after}
         type={version.type || 'text'}
-        beforeTitle={against === 'current' ? absolute(version.at) : version.previous === null ? (version.stable === undefined ? t.history.nothing : t.gray.formal) : t.history.before(absolute(version.at))}
-        afterTitle={against === 'current' ? t.history.now : !version.content ? (version.stable === undefined ? t.history.nothing : t.gray.formal) : absolute(version.at)}
+        beforeTitle={
+          against === 'current'
+            ? absolute(version.at)
+            : version.previous === null
+              ? version.stable === undefined
+                ? t.history.nothing
+                : t.gray.formal
+              : t.history.before(absolute(version.at))
+        }
+        afterTitle={
+          against === 'current' ? t.history.now : !version.content ? (version.stable === undefined ? t.history.nothing : t.gray.formal) : absolute(version.at)
+        }
         className="h-[calc(100dvh-16rem)] min-h-80"
       />
     </div>
@@ -117,7 +161,15 @@ function RestoreDialog({ config: known, nid, onClose }: { config: ConfigFull; ni
       return false;
     },
   });
-  return <PreviewDialog write={write} onClose={onClose} title={t.history.restoreTitle(time)} description={t.history.restoreText} submit={t.history.restoreTo(write.effects[0]?.clients?.affected ?? 0)} />;
+  return (
+    <PreviewDialog
+      write={write}
+      onClose={onClose}
+      title={t.history.restoreTitle(time)}
+      description={t.history.restoreText}
+      submit={t.history.restoreTo(write.effects[0]?.clients?.affected ?? 0)}
+    />
+  );
 }
 
 /** Every version that there was, and what changed with it. */
@@ -129,11 +181,20 @@ export function HistoryTab({ config }: { config: ConfigFull }) {
   const { page, size, go } = usePaging(50);
   const [restoring, setRestoring] = useState('');
   const [undoing, setUndoing] = useState<Row>();
-  const query = useQuery({ queryKey: [...configKeys.versions(at, page), size], queryFn: () => listVersions(at, page, size), placeholderData: keepPreviousData });
+  const query = useQuery({
+    queryKey: [...configKeys.versions(at, page), size],
+    queryFn: () => listVersions(at, page, size),
+    placeholderData: keepPreviousData,
+  });
   return (
     <Loaded query={query}>
       {(data) => {
-        if (!data.pageItems.length) return <Card><Blank title={t.history.none} /></Card>;
+        if (!data.pageItems.length)
+          return (
+            <Card>
+              <Blank title={t.history.none} />
+            </Card>
+          );
         const chosen = search.v || data.pageItems[0]!.nid;
         const last = data.pageItems.find((version, i) => version.nid === chosen && (version.current || (page === 1 && i === 0)));
         return (

@@ -24,11 +24,38 @@ import { ListenerState } from '../why/why';
 export function listenerColumns(t: Dictionary, over = false): Column<Listener>[] {
   const config: Column<Listener> = { key: 'config', title: t.listeners.config, wide: true, width: '40%', cell: (row) => <ConfigCell row={row} /> };
   return [
-    { key: 'client', title: t.listeners.client, cell: (row) => <><ClientLink client={row} />{over && <span className="md:hidden"><ConfigCell row={row} /></span>}</> },
+    {
+      key: 'client',
+      title: t.listeners.client,
+      cell: (row) => (
+        <>
+          <ClientLink client={row} />
+          {over && (
+            <span className="md:hidden">
+              <ConfigCell row={row} />
+            </span>
+          )}
+        </>
+      ),
+    },
     ...(over ? [config] : []),
     { key: 'state', title: t.common.state, width: '13rem', narrow: '42%', cell: (row) => <ListenerState row={row} /> },
     { key: 'since', title: t.listeners.since, wide: true, width: '8rem', cell: (row) => <Time at={row.since} /> },
-    { key: 'agent', title: 'SDK', wide: true, wider: over, width: over ? '18%' : '30%', cell: (row) => <span className="wrap-anywhere">{row.agent || '–'}<span className="block text-xs text-fg-3">{t.listeners.transports[row.transport as 'poll'] ?? row.transport} · <span>{row.address}</span> → <span title={t.listeners.node}>{row.node}</span></span></span> },
+    {
+      key: 'agent',
+      title: 'SDK',
+      wide: true,
+      wider: over,
+      width: over ? '18%' : '30%',
+      cell: (row) => (
+        <span className="wrap-anywhere">
+          {row.agent || '–'}
+          <span className="block text-xs text-fg-3">
+            {t.listeners.transports[row.transport as 'poll'] ?? row.transport} · <span>{row.address}</span> → <span title={t.listeners.node}>{row.node}</span>
+          </span>
+        </span>
+      ),
+    },
   ];
 }
 
@@ -36,9 +63,19 @@ export function listenerColumns(t: Dictionary, over = false): Column<Listener>[]
 function Held({ row }: { row: Listener }) {
   const t = useT();
   const nid = /^h(\d+)$/.exec(row.version)?.[1];
-  if (row.state !== 'behind' || !nid) return <span className="font-mono text-xs text-fg-2" title={row.md5}>{row.md5.slice(0, 8) || t.common.none}</span>;
+  if (row.state !== 'behind' || !nid)
+    return (
+      <span className="font-mono text-xs text-fg-2" title={row.md5}>
+        {row.md5.slice(0, 8) || t.common.none}
+      </span>
+    );
   return (
-    <Link to="/ns/$ns/configs/$group/$name" params={{ ns: row.namespaceId, group: row.groupName, name: row.dataId }} search={{ tab: 'history', v: nid, to: 'current' }} className={linkLook}>
+    <Link
+      to="/ns/$ns/configs/$group/$name"
+      params={{ ns: row.namespaceId, group: row.groupName, name: row.dataId }}
+      search={{ tab: 'history', v: nid, to: 'current' }}
+      className={linkLook}
+    >
       {t.why.lacks}
     </Link>
   );
@@ -109,7 +146,19 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
   const columns: Column<Listener>[] = [
     ...listenerColumns(t),
     { key: 'version', title: t.listeners.has, wide: true, width: '8.5rem', cell: (row) => <Held row={row} /> },
-    { key: 'acts', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (row) => !why && row.state === 'behind' && row.address && <IconButton label={t.listeners.pushTo(row.address)} icon={BellRing} disabled={tell.isPending} onClick={() => tell.mutate([row.address])} /> },
+    {
+      key: 'acts',
+      title: t.common.actions,
+      quiet: true,
+      width: '3.5rem',
+      align: 'end',
+      cell: (row) =>
+        !why &&
+        row.state === 'behind' &&
+        row.address && (
+          <IconButton label={t.listeners.pushTo(row.address)} icon={BellRing} disabled={tell.isPending} onClick={() => tell.mutate([row.address])} />
+        ),
+    },
   ];
   return (
     <Loaded query={query}>
@@ -145,7 +194,11 @@ export function ListenersTab({ config }: { config: ConfigFull }) {
                   </span>
                 }
               >
-                {rows.length ? <Table label={t.listeners.clients} columns={columns} rows={rows} rowKey={(row) => `${row.node} ${row.address}`} /> : <Blank title={t.listeners.noneBehind} />}
+                {rows.length ? (
+                  <Table label={t.listeners.clients} columns={columns} rows={rows} rowKey={(row) => `${row.node} ${row.address}`} />
+                ) : (
+                  <Blank title={t.listeners.noneBehind} />
+                )}
                 {data.truncated && <p className="border-t border-line px-4 py-2 text-xs text-fg-2">{t.listeners.truncated}</p>}
               </Card>
             )}

@@ -25,12 +25,30 @@ export function RolloutShares({ rollout: { have, total, chosen }, alone }: { rol
   const t = useT();
   if (!total) return <p className="text-sm text-fg-2">{t.rollouts.noListeners}</p>;
   const part = (name: string, count: number, more = '') => ({ name, share: (count / total) * 100, note: t.rollouts.listeners(count) + more });
-  return <Shares label={t.rollouts.whoHas} parts={[part(alone ? t.gray.formal : t.rollouts.others, total - have), { ...part(t.rollouts.fresh, have, chosen > have ? t.rollouts.coming(chosen - have) : ''), canary: true }]} />;
+  return (
+    <Shares
+      label={t.rollouts.whoHas}
+      parts={[
+        part(alone ? t.gray.formal : t.rollouts.others, total - have),
+        { ...part(t.rollouts.fresh, have, chosen > have ? t.rollouts.coming(chosen - have) : ''), canary: true },
+      ]}
+    />
+  );
 }
 
 export function RolloutDiff({ config, gray, className }: { config: ConfigFull; gray: Gray; className: string }) {
   const t = useT();
-  return <CodeDiff masks before={config.content} after={gray.content} type={config.type ?? 'text'} beforeTitle={t.gray.formal} afterTitle={t.rollouts.fresh} className={className} />;
+  return (
+    <CodeDiff
+      masks
+      before={config.content}
+      after={gray.content}
+      type={config.type ?? 'text'}
+      beforeTitle={t.gray.formal}
+      afterTitle={t.rollouts.fresh}
+      className={className}
+    />
+  );
 }
 
 export function Outdated({ gray }: { gray: Gray }) {
@@ -49,7 +67,14 @@ function overtaken({ rollout, onClose }: Props) {
   };
 }
 
-const writeOptions = (props: Props, done: string) => ({ done, stale: staleAfter(configOf(props.rollout)), then: props.onClose, proposed: props.onClose, stays: true, fail: overtaken(props) });
+const writeOptions = (props: Props, done: string) => ({
+  done,
+  stale: staleAfter(configOf(props.rollout)),
+  then: props.onClose,
+  proposed: props.onClose,
+  stays: true,
+  fail: overtaken(props),
+});
 
 function WidenDialog(props: Props) {
   const t = useT();
@@ -58,9 +83,19 @@ function WidenDialog(props: Props) {
   const now = audienceOf(rollout.addresses ?? []);
   const target = useTarget(at, wider(now));
   const why = target.problem || (target.list === listOf(now) && t.rollouts.same);
-  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, target.list), { ...writeOptions(props, t.rollouts.widened), consent: { offer: true } });
+  const write = usePreviewedWrite(at.ns, why ? undefined : widen(rollout, target.list), {
+    ...writeOptions(props, t.rollouts.widened),
+    consent: { offer: true },
+  });
   return (
-    <PreviewDialog write={write} onClose={onClose} title={t.rollouts.widenTitle(at.dataId)} description={t.rollouts.widenText(audienceText(t, rollout))} submit={t.gray.publish} why={why}>
+    <PreviewDialog
+      write={write}
+      onClose={onClose}
+      title={t.rollouts.widenTitle(at.dataId)}
+      description={t.rollouts.widenText(audienceText(t, rollout))}
+      submit={t.gray.publish}
+      why={why}
+    >
       {target.fields}
     </PreviewDialog>
   );
@@ -74,11 +109,22 @@ function PromoteDialog(props: Props) {
   const config = query.data;
   const gray = config?.gray.find((one) => one.name === rollout.name);
   const why = !config ? t.states.loading : !gray ? t.gray.none : gray.outdated && t.gray.outdated;
-  const write = usePreviewedWrite(at.ns, config && gray && !why ? promoteGray(at, gray.name, config.md5 ?? '', gray.md5) : undefined, { ...writeOptions(props, t.gray.promoted), consent: { offer: true } });
+  const write = usePreviewedWrite(at.ns, config && gray && !why ? promoteGray(at, gray.name, config.md5 ?? '', gray.md5) : undefined, {
+    ...writeOptions(props, t.gray.promoted),
+    consent: { offer: true },
+  });
   return (
     <PreviewDialog write={write} onClose={onClose} title={t.gray.promoteTitle(at.dataId)} description={t.gray.promoteText} submit={t.gray.promote} why={why}>
       <Loaded query={query}>
-        {(loaded) => (!gray ? <Strip>{t.gray.none}</Strip> : gray.outdated ? <Outdated gray={gray} /> : gray.baseMd5 && gray.baseMd5 !== loaded.md5 && <Strip tone="info">{t.rollouts.laterKept}</Strip>)}
+        {(loaded) =>
+          !gray ? (
+            <Strip>{t.gray.none}</Strip>
+          ) : gray.outdated ? (
+            <Outdated gray={gray} />
+          ) : (
+            gray.baseMd5 && gray.baseMd5 !== loaded.md5 && <Strip tone="info">{t.rollouts.laterKept}</Strip>
+          )
+        }
       </Loaded>
     </PreviewDialog>
   );
@@ -100,9 +146,17 @@ export function RolloutActs({ rollout }: { rollout: Rollout }) {
   const why = !rollout.may.includes('w') && t.configs.mayNot;
   return (
     <div className="flex flex-wrap gap-2">
-      {rollout.addresses && <Button writes icon={TrendingUp} why={why} onClick={show(WidenDialog)}>{t.rollouts.widen}</Button>}
-      <Button writes icon={CheckCheck} why={why} onClick={show(PromoteDialog)}>{t.gray.promote}</Button>
-      <Button writes icon={Undo2} why={why} onClick={show(RollBackDialog)}>{t.gray.stop}</Button>
+      {rollout.addresses && (
+        <Button writes icon={TrendingUp} why={why} onClick={show(WidenDialog)}>
+          {t.rollouts.widen}
+        </Button>
+      )}
+      <Button writes icon={CheckCheck} why={why} onClick={show(PromoteDialog)}>
+        {t.gray.promote}
+      </Button>
+      <Button writes icon={Undo2} why={why} onClick={show(RollBackDialog)}>
+        {t.gray.stop}
+      </Button>
       {open && <open.Shown rollout={open.seen} onClose={() => setOpen(undefined)} />}
     </div>
   );

@@ -27,7 +27,12 @@ export function ConfigRollouts({ ns }: { ns: string }) {
         <li key={`${configId(one)} ${one.name}`} className="gutter py-2.5">
           <div className="mb-2 flex flex-wrap items-center justify-between gap-2">
             <div className="min-w-0 flex-[1_1_14rem] text-sm wrap-anywhere">
-              <Link to="/ns/$ns/configs/$group/$name" params={{ ns: one.namespaceId, group: one.groupName, name: one.dataId }} search={{ tab: 'gray' }} className={`font-medium ${linkLook}`}>
+              <Link
+                to="/ns/$ns/configs/$group/$name"
+                params={{ ns: one.namespaceId, group: one.groupName, name: one.dataId }}
+                search={{ tab: 'gray' }}
+                className={`font-medium ${linkLook}`}
+              >
                 {one.dataId}
               </Link>
               <div className="text-xs text-fg-2">

@@ -21,7 +21,13 @@ function Secret({ config, line, path }: { config: ConfigFull; line: number; path
   const [value, setValue] = useState<string>();
   const act = useAct({
     run: () => reveal(nameOf(config), { line, md5: config.md5 ?? undefined }),
-    then: ({ values }) => setValue(values.filter((one) => one.path === path).map((one) => one.value).join('\n')),
+    then: ({ values }) =>
+      setValue(
+        values
+          .filter((one) => one.path === path)
+          .map((one) => one.value)
+          .join('\n'),
+      ),
   });
   return (
     <li className="flex items-start justify-between gap-3 border-b border-line py-2 last:border-b-0">
@@ -30,7 +36,11 @@ function Secret({ config, line, path }: { config: ConfigFull; line: number; path
         <span className="text-xs text-fg-2">{t.secrets.line(line)}</span>
         <code className="mt-1 block max-h-40 overflow-auto font-mono text-xs wrap-anywhere whitespace-pre-wrap">{value ?? maskToken}</code>
       </span>
-      {value === undefined ? <IconButton label={t.secrets.show(path)} icon={Eye} disabled={act.isPending} onClick={() => act.mutate()} /> : <CopyButton text={value} label={t.secrets.copy(path)} />}
+      {value === undefined ? (
+        <IconButton label={t.secrets.show(path)} icon={Eye} disabled={act.isPending} onClick={() => act.mutate()} />
+      ) : (
+        <CopyButton text={value} label={t.secrets.copy(path)} />
+      )}
     </li>
   );
 }
@@ -44,10 +54,25 @@ export function SecretsStrip({ config }: { config: ConfigFull }) {
   if (!masks.length) return null;
   return (
     <>
-      <Strip tone="info" icon={LockKeyhole} action={<Button icon={Eye} why={mayNot(config)} onClick={() => setOpen(true)}>{t.secrets.reveal}</Button>}>
+      <Strip
+        tone="info"
+        icon={LockKeyhole}
+        action={
+          <Button icon={Eye} why={mayNot(config)} onClick={() => setOpen(true)}>
+            {t.secrets.reveal}
+          </Button>
+        }
+      >
         {t.secrets.hidden(masks.length)}
       </Strip>
-      <Dialog open={open} onClose={() => setOpen(false)} size="medium" title={t.secrets.title(config.dataId)} description={t.secrets.audited} footer={<Button onClick={() => setOpen(false)}>{t.common.close}</Button>}>
+      <Dialog
+        open={open}
+        onClose={() => setOpen(false)}
+        size="medium"
+        title={t.secrets.title(config.dataId)}
+        description={t.secrets.audited}
+        footer={<Button onClick={() => setOpen(false)}>{t.common.close}</Button>}
+      >
         <ul className="text-sm">
           {masks.map(({ line, path }) => (
             <Secret key={`${line} ${path}`} config={config} line={line} path={path} />

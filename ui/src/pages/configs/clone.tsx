@@ -60,7 +60,11 @@ export function CloneDialog({ ns, chosen, onClose }: Props) {
         submit={t.configs.clone}
         stale={[['configs', target], ['compare']]}
         done={(count) => t.transfer.result(count, 0, 0)}
-        again={(rest) => ('all' in chosen ? rest.map(({ target: { groupName, dataId } }) => ({ groupName, dataId })) : selection.filter((one) => rest.some((item) => item.target.groupName === one.asGroup && item.target.dataId === one.asDataId)))}
+        again={(rest) =>
+          'all' in chosen
+            ? rest.map(({ target: { groupName, dataId } }) => ({ groupName, dataId }))
+            : selection.filter((one) => rest.some((item) => item.target.groupName === one.asGroup && item.target.dataId === one.asDataId))
+        }
         onClose={onClose}
         onDone={onClose}
       />
@@ -73,26 +77,30 @@ export function CloneDialog({ ns, chosen, onClose }: Props) {
           {(props) => (
             <Select {...props} autoFocus value={target} onChange={(event) => setTarget(event.target.value)}>
               <option value="">{t.transfer.choose}</option>
-              {namespaces.filter((one) => may(me, one.namespace || 'public', 'config', 'w')).map((one) => (
-                <option key={one.namespace} value={one.namespace}>
-                  {one.namespaceShowName}
-                </option>
-              ))}
+              {namespaces
+                .filter((one) => may(me, one.namespace || 'public', 'config', 'w'))
+                .map((one) => (
+                  <option key={one.namespace} value={one.namespace}>
+                    {one.namespaceShowName}
+                  </option>
+                ))}
             </Select>
           )}
         </Field>
         <PolicySelect value={policy} policies={allPolicies.slice(1)} onChange={setPolicy} />
       </div>
-      {items.length > 0 && <div className="grid grid-cols-2 gap-x-3 gap-y-2">
-        <span className="text-xs font-medium text-fg-2">{t.configs.dataId}</span>
-        <span className="text-xs font-medium text-fg-2">{t.common.group}</span>
-        {items.map((item, i) => (
-          <div key={item.id} className="contents">
-            <Input aria-label={`${t.configs.dataId} ${i + 1}`} value={item.asDataId} onChange={(event) => edit(i, { asDataId: event.target.value })} />
-            <Input aria-label={`${t.common.group} ${i + 1}`} value={item.asGroup} onChange={(event) => edit(i, { asGroup: event.target.value })} />
-          </div>
-        ))}
-      </div>}
+      {items.length > 0 && (
+        <div className="grid grid-cols-2 gap-x-3 gap-y-2">
+          <span className="text-xs font-medium text-fg-2">{t.configs.dataId}</span>
+          <span className="text-xs font-medium text-fg-2">{t.common.group}</span>
+          {items.map((item, i) => (
+            <div key={item.id} className="contents">
+              <Input aria-label={`${t.configs.dataId} ${i + 1}`} value={item.asDataId} onChange={(event) => edit(i, { asDataId: event.target.value })} />
+              <Input aria-label={`${t.common.group} ${i + 1}`} value={item.asGroup} onChange={(event) => edit(i, { asGroup: event.target.value })} />
+            </div>
+          ))}
+        </div>
+      )}
     </FormDialog>
   );
 }

@@ -52,7 +52,14 @@ export function configColumns(t: Dictionary, everywhere: boolean, acts: Acts): C
         </div>
       ),
     },
-    { key: 'groupName', title: t.common.group, sortable: true, wide: true, width: '17%', cell: (row) => <span className="wrap-anywhere">{row.groupName}</span> },
+    {
+      key: 'groupName',
+      title: t.common.group,
+      sortable: true,
+      wide: true,
+      width: '17%',
+      cell: (row) => <span className="wrap-anywhere">{row.groupName}</span>,
+    },
     {
       key: 'type',
       title: t.configs.type,
@@ -87,8 +94,24 @@ export function configColumns(t: Dictionary, everywhere: boolean, acts: Acts): C
         </span>
       ),
     },
-    { key: 'listeners', title: t.configs.convergence, sortable: true, wide: true, width: '8rem', cell: (row) => (row.listeners ? <Share part={row.listeners - row.behind} whole={row.listeners} /> : <span className="text-fg-3">–</span>) },
-    { key: 'size', title: t.configs.size, sortable: true, wide: true, wider: true, width: '5rem', align: 'end', cell: (row) => <span title={`${number(row.size)} B`}>{bytes(row.size)}</span> },
+    {
+      key: 'listeners',
+      title: t.configs.convergence,
+      sortable: true,
+      wide: true,
+      width: '8rem',
+      cell: (row) => (row.listeners ? <Share part={row.listeners - row.behind} whole={row.listeners} /> : <span className="text-fg-3">–</span>),
+    },
+    {
+      key: 'size',
+      title: t.configs.size,
+      sortable: true,
+      wide: true,
+      wider: true,
+      width: '5rem',
+      align: 'end',
+      cell: (row) => <span title={`${number(row.size)} B`}>{bytes(row.size)}</span>,
+    },
     {
       key: 'modified',
       title: t.configs.changed,

@@ -56,9 +56,11 @@ export function ConfigsPage() {
         title={t.configs.title}
         actions={
           <>
-            {!everywhere && <Button icon={Download} onClick={() => follow(exportAddress(filtered ? { namespaceId: ns, query: true, ...matching(q) } : { namespaceId: ns }))}>
-              {filtered ? t.configs.exportFound(query.data?.totalCount ?? 0) : t.configs.exportAll}
-            </Button>}
+            {!everywhere && (
+              <Button icon={Download} onClick={() => follow(exportAddress(filtered ? { namespaceId: ns, query: true, ...matching(q) } : { namespaceId: ns }))}>
+                {filtered ? t.configs.exportFound(query.data?.totalCount ?? 0) : t.configs.exportAll}
+              </Button>
+            )}
             {writes && importLink}
             {writes && newLink}
           </>

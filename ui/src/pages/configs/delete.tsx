@@ -25,7 +25,11 @@ export function DeleteConfigs({ ns, chosen, leave, onClose, onDone }: Props) {
       submit={t.common.delete}
       danger
       typeAbove={typeAbove}
-      stale={[['configs', ns], ['recycle', ns], ['releases', ns]]}
+      stale={[
+        ['configs', ns],
+        ['recycle', ns],
+        ['releases', ns],
+      ]}
       done={t.configs.deleted}
       again={(items) => items.map(({ target: { groupName, dataId } }) => ({ groupName, dataId }))}
       leave={leave ?? false}

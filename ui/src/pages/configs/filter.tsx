@@ -17,7 +17,17 @@ export const isFiltered = (search: Search) => filterNames.some((name) => search[
 
 type Facets = Record<FacetName, Facet[]> | undefined;
 
-function FacetSelect({ label, value, facets = [], onChange }: { label: string; value: string; facets?: Facet[] | undefined; onChange: (value: string) => void }) {
+function FacetSelect({
+  label,
+  value,
+  facets = [],
+  onChange,
+}: {
+  label: string;
+  value: string;
+  facets?: Facet[] | undefined;
+  onChange: (value: string) => void;
+}) {
   const t = useT();
   const known = facets.some((facet) => facet.value === value);
   return (
@@ -26,11 +36,13 @@ function FacetSelect({ label, value, facets = [], onChange }: { label: string; v
         <Select {...props} value={value} onChange={(event) => onChange(event.target.value)}>
           <option value="">{t.common.all}</option>
           {value && !known && <option value={value}>{value}</option>}
-          {facets.filter((facet) => facet.value).map((facet) => (
-            <option key={facet.value} value={facet.value}>
-              {facet.value} ({facet.count})
-            </option>
-          ))}
+          {facets
+            .filter((facet) => facet.value)
+            .map((facet) => (
+              <option key={facet.value} value={facet.value}>
+                {facet.value} ({facet.count})
+              </option>
+            ))}
         </Select>
       )}
     </Field>
@@ -50,7 +62,13 @@ export function ConfigFilter({ facets }: { facets: Facets }) {
   const set = (name: string) => (value: string) => change({ [name]: value || undefined, page: undefined });
   const clear = () => change({ ...Object.fromEntries(filterNames.map((name) => [name, undefined])), page: undefined });
   const [q, setQ] = useTyped(search.q ?? '', set('q'));
-  const chips = filterNames.filter((name) => name !== 'q' && search[name]).map((name) => ({ key: name, label: t.configs.filters[name], value: name === 'state' ? t.configs.states[search[name] as 'gray'] : name === 'changed' ? t.configs.agoes[search[name] as '1h'] : search[name]! }));
+  const chips = filterNames
+    .filter((name) => name !== 'q' && search[name])
+    .map((name) => ({
+      key: name,
+      label: t.configs.filters[name],
+      value: name === 'state' ? t.configs.states[search[name] as 'gray'] : name === 'changed' ? t.configs.agoes[search[name] as '1h'] : search[name]!,
+    }));
   return (
     <div className="flex flex-col gap-2 gutter border-b border-line py-3">
       <div className="flex flex-wrap items-center gap-2">
@@ -63,7 +81,13 @@ export function ConfigFilter({ facets }: { facets: Facets }) {
             </Button>
           </Popover.Trigger>
           <Popover.Portal>
-            <Popover.Content align="start" sideOffset={4} collisionPadding={8} aria-label={t.common.filter} className="z-30 grid max-h-(--radix-popover-content-available-height) w-[min(34rem,94vw)] gap-3 overflow-y-auto rounded-lg border border-line bg-raised p-4 shadow-pop sm:grid-cols-2">
+            <Popover.Content
+              align="start"
+              sideOffset={4}
+              collisionPadding={8}
+              aria-label={t.common.filter}
+              className="z-30 grid max-h-(--radix-popover-content-available-height) w-[min(34rem,94vw)] gap-3 overflow-y-auto rounded-lg border border-line bg-raised p-4 shadow-pop sm:grid-cols-2"
+            >
               <FacetSelect label={t.common.group} value={search.group ?? ''} facets={facets?.groupName} onChange={set('group')} />
               <FacetSelect label={t.configs.type} value={search.type ?? ''} facets={facets?.type} onChange={set('type')} />
               <FacetSelect label={t.configs.app} value={search.app ?? ''} facets={facets?.appName} onChange={set('app')} />

@@ -49,22 +49,50 @@ function Drop({ busy, step, onFile }: { busy: boolean; step: Step | undefined; o
         const file = event.dataTransfer.files[0];
         if (file) onFile(file);
       }}
-      className={cx('flex cursor-pointer flex-col items-center gap-2 rounded-lg border-2 border-dashed px-6 py-12 text-center focus-within:border-accent hover:bg-hover', over ? 'border-accent bg-accent-soft' : 'border-line-strong')}
+      className={cx(
+        'flex cursor-pointer flex-col items-center gap-2 rounded-lg border-2 border-dashed px-6 py-12 text-center focus-within:border-accent hover:bg-hover',
+        over ? 'border-accent bg-accent-soft' : 'border-line-strong',
+      )}
     >
       <FileUp size={28} aria-hidden className="text-fg-3" />
       <span className="text-base font-medium">{busy ? t.common.loading : t.transfer.drop}</span>
       <span className="max-w-md text-sm text-fg-2">{t.transfer.dropText(bytes(has.limits.maxImport))}</span>
-      {busy && <span className="w-full max-w-md"><FileProgress step={step} /></span>}
-      <input type="file" accept=".zip,application/zip" disabled={busy} className="sr-only" onChange={(event) => event.target.files?.[0] && onFile(event.target.files[0])} />
+      {busy && (
+        <span className="w-full max-w-md">
+          <FileProgress step={step} />
+        </span>
+      )}
+      <input
+        type="file"
+        accept=".zip,application/zip"
+        disabled={busy}
+        className="sr-only"
+        onChange={(event) => event.target.files?.[0] && onFile(event.target.files[0])}
+      />
     </label>
   );
 }
 
 function planColumns(t: Dictionary, policy: Policy, onCompare: (item: PlanItem) => void): Column<PlanItem>[] {
   return [
-    { key: 'dataId', title: t.configs.dataId, cell: (item) => <div className="min-w-28"><span className="block font-medium wrap-anywhere">{item.dataId}</span><span className="block text-xs wrap-anywhere text-fg-3 md:hidden">{item.groupName}</span></div> },
+    {
+      key: 'dataId',
+      title: t.configs.dataId,
+      cell: (item) => (
+        <div className="min-w-28">
+          <span className="block font-medium wrap-anywhere">{item.dataId}</span>
+          <span className="block text-xs wrap-anywhere text-fg-3 md:hidden">{item.groupName}</span>
+        </div>
+      ),
+    },
     { key: 'group', title: t.common.group, width: '24%', wide: true, cell: (item) => <span className="wrap-anywhere">{item.groupName}</span> },
-    { key: 'state', title: t.common.state, width: '10rem', narrow: '1%', cell: (item) => <Badge level={levels[item.state]}>{t.transfer.states[item.state]}</Badge> },
+    {
+      key: 'state',
+      title: t.common.state,
+      width: '10rem',
+      narrow: '1%',
+      cell: (item) => <Badge level={levels[item.state]}>{t.transfer.states[item.state]}</Badge>,
+    },
     { key: 'effect', title: t.transfer.effect, width: '10rem', narrow: '1%', cell: (item) => effect(t, item, policy) },
     { key: 'size', title: t.configs.size, width: '6rem', wide: true, align: 'end', cell: (item) => bytes(item.size) },
     {
@@ -74,7 +102,14 @@ function planColumns(t: Dictionary, policy: Policy, onCompare: (item: PlanItem) 
       width: '7rem',
       narrow: '1%',
       align: 'end',
-      cell: (item) => item.state === 'different' && item.content !== null && item.current !== null && <Button className="h-7" onClick={() => onCompare(item)}>{t.history.compare}</Button>,
+      cell: (item) =>
+        item.state === 'different' &&
+        item.content !== null &&
+        item.current !== null && (
+          <Button className="h-7" onClick={() => onCompare(item)}>
+            {t.history.compare}
+          </Button>
+        ),
     },
   ];
 }
@@ -90,7 +125,10 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
   const act = useAct({
     run: () => importConfigs(ns, policy, file, consent.said, setStep),
     done: (result) => t.transfer.result(result.succCount, result.skipCount, result.failData?.length ?? 0),
-    stale: [['configs', ns], ['releases', ns]],
+    stale: [
+      ['configs', ns],
+      ['releases', ns],
+    ],
     then: () => void navigate({ to: '/ns/$ns/configs', params: { ns } }),
   });
   const blocked = plan.items.some((item) => !item.may);
@@ -107,20 +145,38 @@ function Plan({ plan, file, onAgain }: { plan: ImportPlan; file: File; onAgain: 
           </div>
           {consent.fields && <div className="w-full sm:w-96">{consent.fields}</div>}
           <div className="flex gap-2">
-            <Button why={act.isPending && t.common.loading} onClick={onAgain}>{t.transfer.otherFile}</Button>
+            <Button why={act.isPending && t.common.loading} onClick={onAgain}>
+              {t.transfer.otherFile}
+            </Button>
             <Button writes look="primary" icon={Upload} busy={act.isPending} why={why} onClick={() => act.mutate()}>
               {consent.submit ?? t.transfer.import(count)}
             </Button>
           </div>
         </div>
-        {act.isPending && <div className="mt-4"><FileProgress step={step} /></div>}
+        {act.isPending && (
+          <div className="mt-4">
+            <FileProgress step={step} />
+          </div>
+        )}
       </Card>
       <Card flush title={t.transfer.plan(plan.counts.new, plan.counts.different, plan.counts.same)}>
-        <Table label={t.transfer.effect} columns={planColumns(t, policy, setCompared)} rows={plan.items} rowKey={(item) => `${item.groupName}/${item.dataId}`} />
+        <Table
+          label={t.transfer.effect}
+          columns={planColumns(t, policy, setCompared)}
+          rows={plan.items}
+          rowKey={(item) => `${item.groupName}/${item.dataId}`}
+        />
       </Card>
       {compared && (
         <Dialog open onClose={() => setCompared(undefined)} size="full" title={compared.dataId} description={compared.groupName}>
-          <CodeDiff before={compared.current ?? ''} after={compared.content ?? ''} type={compared.type} beforeTitle={t.history.now} afterTitle={file.name} className="min-h-80 flex-1" />
+          <CodeDiff
+            before={compared.current ?? ''}
+            after={compared.content ?? ''}
+            type={compared.type}
+            beforeTitle={t.history.now}
+            afterTitle={file.name}
+            className="min-h-80 flex-1"
+          />
         </Dialog>
       )}
     </div>
@@ -137,7 +193,15 @@ export function ImportPage() {
   const act = useAct({ run: (chosen: File) => previewImport(ns, chosen, setStep), then: (_, chosen) => setFile(chosen) });
   return (
     <>
-      <PageHead title={t.transfer.title(name)} crumbs={<Link to="/ns/$ns/configs" params={{ ns }} className={linkLook}>{t.nav.configs}</Link>} text={t.transfer.text} />
+      <PageHead
+        title={t.transfer.title(name)}
+        crumbs={
+          <Link to="/ns/$ns/configs" params={{ ns }} className={linkLook}>
+            {t.nav.configs}
+          </Link>
+        }
+        text={t.transfer.text}
+      />
       {file && act.data ? (
         <Plan plan={act.data} file={file} onAgain={() => setFile(undefined)} />
       ) : (

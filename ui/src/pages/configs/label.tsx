@@ -23,7 +23,9 @@ function Replaced({ label, value, onChange }: { label: string; value: string | u
   return (
     <div className="flex flex-col gap-1.5">
       <Checkbox label={t.label.replace(label)} checked={value !== undefined} onChange={(on) => onChange(on ? '' : undefined)} />
-      {value !== undefined && <Input aria-label={label} autoFocus maxLength={maxText} placeholder={t.label.blank} value={value} onChange={(event) => onChange(event.target.value)} />}
+      {value !== undefined && (
+        <Input aria-label={label} autoFocus maxLength={maxText} placeholder={t.label.blank} value={value} onChange={(event) => onChange(event.target.value)} />
+      )}
     </div>
   );
 }
@@ -41,13 +43,28 @@ export function LabelDialog({ ns, chosen, onClose, onDone }: Props) {
   const listed = act !== '' && tags.trim() === '' && act !== 'setTags';
   const why = listed ? t.label.tagsMissing : !type && app === undefined && desc === undefined && !act && t.label.nothing;
   if (planned) {
-    const more = { ...(type && { setType: type }), ...(app !== undefined && { setAppName: app }), ...(desc !== undefined && { setDesc: desc }), ...(act && { [act]: tags }) };
+    const more = {
+      ...(type && { setType: type }),
+      ...(app !== undefined && { setAppName: app }),
+      ...(desc !== undefined && { setDesc: desc }),
+      ...(act && { [act]: tags }),
+    };
     return (
       <PlanDialog
         title={t.label.title(count)}
-        ask={{ action: 'config.label', namespaceId: ns, ...('rows' in chosen ? { selection: chosen.rows.map(({ groupName, dataId, md5 }) => ({ groupName, dataId, md5 })), more } : { more: { ...chosen.filter, ...more } }) }}
+        ask={{
+          action: 'config.label',
+          namespaceId: ns,
+          ...('rows' in chosen
+            ? { selection: chosen.rows.map(({ groupName, dataId, md5 }) => ({ groupName, dataId, md5 })), more }
+            : { more: { ...chosen.filter, ...more } }),
+        }}
         submit={t.label.submit}
-        stale={[['configs', ns], ['config', ns], ['releases', ns]]}
+        stale={[
+          ['configs', ns],
+          ['config', ns],
+          ['releases', ns],
+        ]}
         done={t.label.done}
         again={(items) => items.map(({ target: { groupName, dataId } }) => ({ groupName, dataId }))}
         onClose={onClose}
@@ -58,7 +75,16 @@ export function LabelDialog({ ns, chosen, onClose, onDone }: Props) {
     );
   }
   return (
-    <FormDialog local open onClose={onClose} title={t.label.title(count)} description={t.label.text} submit={t.bulk.plan} why={why} onSubmit={() => setPlanned(true)}>
+    <FormDialog
+      local
+      open
+      onClose={onClose}
+      title={t.label.title(count)}
+      description={t.label.text}
+      submit={t.bulk.plan}
+      why={why}
+      onSubmit={() => setPlanned(true)}
+    >
       <Field label={t.configs.type}>
         {(props) => (
           <Select {...props} autoFocus value={type} onChange={(event) => setType(event.target.value)}>

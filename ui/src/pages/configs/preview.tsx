@@ -24,7 +24,13 @@ export function Preview({ ns, row }: { ns: string; row: ConfigRow }) {
         const secret = !masks?.length && settings.get().secrets && secretsIn(first).length > 0;
         return (
           <div className="px-3 py-2 pl-10 max-md:pl-3">
-            <CodeView text={first} type={type ?? 'text'} label={t.config.contentOf(row.dataId)} hidden={secret ? t.config.secret : undefined} className="max-h-72 overflow-auto rounded-md border border-line bg-surface" />
+            <CodeView
+              text={first}
+              type={type ?? 'text'}
+              label={t.config.contentOf(row.dataId)}
+              hidden={secret ? t.config.secret : undefined}
+              className="max-h-72 overflow-auto rounded-md border border-line bg-surface"
+            />
             <p className="pt-1 text-xs text-fg-2">
               {t.configs.firstLines(Math.min(last, shownLines), last)}{' '}
               <Link to="/ns/$ns/configs/$group/$name" params={{ ns, group: row.groupName, name: row.dataId }} className={`${linkLook} underline`}>

@@ -39,11 +39,37 @@ function BringBack({ ns, version, onClose }: { ns: string; version: Version; onC
   });
   useEffect(() => void onConflict(write.preview.error), [write.preview.error]);
   return (
-    <PreviewDialog write={write} onClose={onClose} title={at.dataId} description={at.group} danger={Boolean(existing)} submit={existing ? t.recycle.replace : t.recycle.restore} why={!writable && t.configs.mayNot}>
-      {existing && <Strip action={<Link to="/ns/$ns/configs/$group/$name" params={{ ns, group: at.group, name: at.dataId }} className="font-medium underline">{t.recycle.openNew}</Link>}>{t.recycle.collision}</Strip>}
+    <PreviewDialog
+      write={write}
+      onClose={onClose}
+      title={at.dataId}
+      description={at.group}
+      danger={Boolean(existing)}
+      submit={existing ? t.recycle.replace : t.recycle.restore}
+      why={!writable && t.configs.mayNot}
+    >
+      {existing && (
+        <Strip
+          action={
+            <Link to="/ns/$ns/configs/$group/$name" params={{ ns, group: at.group, name: at.dataId }} className="font-medium underline">
+              {t.recycle.openNew}
+            </Link>
+          }
+        >
+          {t.recycle.collision}
+        </Strip>
+      )}
       {!writable && (
         <Loaded query={query}>
-          {(full) => <CodeView text={full.previous ?? full.content ?? ''} type={full.type || 'text'} label={t.config.contentOf(at.dataId)} hidden={settings.get().secrets ? t.config.secret : undefined} className="h-[50vh] overflow-hidden rounded-lg border border-line" />}
+          {(full) => (
+            <CodeView
+              text={full.previous ?? full.content ?? ''}
+              type={full.type || 'text'}
+              label={t.config.contentOf(at.dataId)}
+              hidden={settings.get().secrets ? t.config.secret : undefined}
+              className="h-[50vh] overflow-hidden rounded-lg border border-line"
+            />
+          )}
         </Loaded>
       )}
     </PreviewDialog>
@@ -75,7 +101,8 @@ export function RecyclePage() {
         <Loaded query={query} shape={<RowSkeleton />}>
           {(data) => {
             const rows = data.pages.flatMap((page) => page.items ?? []);
-            if (!rows.length) return search.q ? <NoMatch onClear={() => change({ q: undefined })} /> : <Blank icon={Trash2} title={t.recycle.none} text={t.recycle.noneText} />;
+            if (!rows.length)
+              return search.q ? <NoMatch onClear={() => change({ q: undefined })} /> : <Blank icon={Trash2} title={t.recycle.none} text={t.recycle.noneText} />;
             return (
               <>
                 <Table
@@ -83,11 +110,45 @@ export function RecyclePage() {
                   rows={rows}
                   rowKey={(row) => row.nid}
                   columns={[
-                    { key: 'dataId', title: t.configs.dataId, cell: (row) => <div className="min-w-28"><span className="block font-medium wrap-anywhere">{row.dataId}</span><span className="block text-xs wrap-anywhere text-fg-3 md:hidden">{!of && `${row.namespaceId} › `}{row.groupName}</span></div> },
-                    { key: 'group', title: t.common.group, width: '24%', wide: true, cell: (row) => <span className="wrap-anywhere">{!of && `${row.namespaceId} › `}{row.groupName}</span> },
+                    {
+                      key: 'dataId',
+                      title: t.configs.dataId,
+                      cell: (row) => (
+                        <div className="min-w-28">
+                          <span className="block font-medium wrap-anywhere">{row.dataId}</span>
+                          <span className="block text-xs wrap-anywhere text-fg-3 md:hidden">
+                            {!of && `${row.namespaceId} › `}
+                            {row.groupName}
+                          </span>
+                        </div>
+                      ),
+                    },
+                    {
+                      key: 'group',
+                      title: t.common.group,
+                      width: '24%',
+                      wide: true,
+                      cell: (row) => (
+                        <span className="wrap-anywhere">
+                          {!of && `${row.namespaceId} › `}
+                          {row.groupName}
+                        </span>
+                      ),
+                    },
                     { key: 'at', title: t.recycle.removed, width: '9rem', narrow: '1%', cell: (row) => <Time at={row.at} /> },
                     { key: 'user', title: t.recycle.by, width: '16%', wide: true, cell: (row) => row.user || row.address || '–' },
-                    { key: 'acts', title: t.common.actions, quiet: true, width: '8rem', align: 'end', cell: (row) => <Button className="h-7" onClick={() => setChosen(row)}>{t.common.open}</Button> },
+                    {
+                      key: 'acts',
+                      title: t.common.actions,
+                      quiet: true,
+                      width: '8rem',
+                      align: 'end',
+                      cell: (row) => (
+                        <Button className="h-7" onClick={() => setChosen(row)}>
+                          {t.common.open}
+                        </Button>
+                      ),
+                    },
                   ]}
                 />
                 {query.hasNextPage && (

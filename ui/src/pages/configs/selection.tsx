@@ -38,7 +38,8 @@ export function useSelection(ns: string, search: Search, page: ConfigPage | unde
     /** Every row of the page, and there are more on others. */
     whole: !isEverywhere(search) && here.size > 0 && here.size < total && [...here.keys()].every((id) => rows.has(id)),
     selected: all ? new Set(here.keys()) : new Set(rows.keys()),
-    select: (ids: ReadonlySet<string>) => keep({ of, all: false, rows: new Map([...ids].flatMap((id) => (here.get(id) ?? rows.get(id) ? [[id, (here.get(id) ?? rows.get(id))!]] : []))) }),
+    select: (ids: ReadonlySet<string>) =>
+      keep({ of, all: false, rows: new Map([...ids].flatMap((id) => ((here.get(id) ?? rows.get(id)) ? [[id, (here.get(id) ?? rows.get(id))!]] : []))) }),
     selectAll: () => keep({ of, rows, all: true }),
     clear: () => keep({ of, rows: new Map(), all: false }),
   };
@@ -62,14 +63,25 @@ export function SelectionBar({ ns, search, filtered, selection, onClone, onLabel
   if (!all && !rows.length) return null;
   // Made when it is asked for: it has the time in it.
   const chosen = (): Chosen => (all ? { all: total, filter: matching(configList(ns, search)) } : { rows });
-  const save = () => follow(exportAddress(all ? { namespaceId: ns, query: true, ...matching(configList(ns, search)) } : { namespaceId: rows[0]?.namespaceId || ns, ids: rows.map((row) => row.id).join(',') }));
+  const save = () =>
+    follow(
+      exportAddress(
+        all
+          ? { namespaceId: ns, query: true, ...matching(configList(ns, search)) }
+          : { namespaceId: rows[0]?.namespaceId || ns, ids: rows.map((row) => row.id).join(',') },
+      ),
+    );
   const mixed = new Set(rows.map((row) => row.namespaceId)).size > 1 && t.byKey.oneNamespace; // a plan, and an archive, is of one
   const many = mixed || ((all ? total : rows.length) > maxPlanned && t.bulk.most(maxPlanned));
   const writes = all ? may(me, ns, 'config', 'w') : rows.every((row) => row.may.includes('w'));
   const why = (!writes && t.configs.mayNot) || many;
   const count = all ? t.table.allSelected(total) : t.table.selected(rows.length);
   return (
-    <div role="toolbar" aria-label={count} className="sticky bottom-3 z-20 mx-auto mt-3 flex w-fit max-w-full flex-wrap items-center gap-2 rounded-xl border border-line bg-raised px-3 py-2 shadow-pop">
+    <div
+      role="toolbar"
+      aria-label={count}
+      className="sticky bottom-3 z-20 mx-auto mt-3 flex w-fit max-w-full flex-wrap items-center gap-2 rounded-xl border border-line bg-raised px-3 py-2 shadow-pop"
+    >
       <span aria-live="polite" className="px-1 text-sm font-medium">
         {count}
         {!all && onPage < rows.length && <span className="font-normal text-fg-2"> {t.table.elsewhere(rows.length - onPage)}</span>}

@@ -25,10 +25,24 @@ function SaveDialog({ views, search, onClose }: { views: View[]; search: Search;
   const [name, setName] = useState('');
   const wanted = name.trim();
   const there = views.some((one) => one.name === wanted);
-  const act = useAct({ run: () => keep(key, (now) => withView(viewsOf(now), { name: wanted, search: search as Record<string, string> })), done: t.views.saved(wanted), then: onClose });
+  const act = useAct({
+    run: () => keep(key, (now) => withView(viewsOf(now), { name: wanted, search: search as Record<string, string> })),
+    done: t.views.saved(wanted),
+    then: onClose,
+  });
   const why = !wanted ? t.views.nameMissing : !there && views.length >= maxViews && t.views.full(maxViews);
   return (
-    <FormDialog local={!me.username} open onClose={onClose} title={t.views.save} description={me.username ? t.views.follows(me.username) : t.views.stays} submit={t.common.save} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      local={!me.username}
+      open
+      onClose={onClose}
+      title={t.views.save}
+      description={me.username ? t.views.follows(me.username) : t.views.stays}
+      submit={t.common.save}
+      why={why}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <Field label={t.views.name} hint={there ? t.views.replaces(wanted) : undefined}>
         {(props) => <Input {...props} autoFocus maxLength={maxViewName} value={name} onChange={(event) => setName(event.target.value)} />}
       </Field>
@@ -69,11 +83,32 @@ export function Views({ names, filtered }: Props) {
   const chosen = Object.fromEntries(names.flatMap((name) => (search[name] ? [[name, search[name]]] : [])));
   return (
     <>
-      <Menu align="start" trigger={<Button icon={Bookmark}><span className="max-w-40 truncate">{now?.name ?? t.views.title}</span></Button>}>
-        {views.length ? views.map((view) => <MenuItem key={view.name} icon={Bookmark} onSelect={() => pick(view)}><span className="truncate">{view.name}</span></MenuItem>) : <MenuLabel>{t.views.none}</MenuLabel>}
+      <Menu
+        align="start"
+        trigger={
+          <Button icon={Bookmark}>
+            <span className="max-w-40 truncate">{now?.name ?? t.views.title}</span>
+          </Button>
+        }
+      >
+        {views.length ? (
+          views.map((view) => (
+            <MenuItem key={view.name} icon={Bookmark} onSelect={() => pick(view)}>
+              <span className="truncate">{view.name}</span>
+            </MenuItem>
+          ))
+        ) : (
+          <MenuLabel>{t.views.none}</MenuLabel>
+        )}
         <MenuLine />
-        <MenuItem icon={Plus} disabled={!filtered} onSelect={() => setDialog('save')}>{t.views.save}</MenuItem>
-        {views.length > 0 && <MenuItem icon={Trash2} onSelect={() => setDialog('manage')}>{t.views.manage}</MenuItem>}
+        <MenuItem icon={Plus} disabled={!filtered} onSelect={() => setDialog('save')}>
+          {t.views.save}
+        </MenuItem>
+        {views.length > 0 && (
+          <MenuItem icon={Trash2} onSelect={() => setDialog('manage')}>
+            {t.views.manage}
+          </MenuItem>
+        )}
       </Menu>
       {dialog === 'save' && <SaveDialog views={views} search={chosen} onClose={close} />}
       {dialog === 'manage' && <ManageDialog views={views} onClose={close} />}

@@ -22,7 +22,9 @@ function Zones({ zones }: { zones: ZoneSummary[] }) {
   if (!zones.length) return <Blank icon={Signpost} title={t.dns.noZones} text={t.dns.noZonesText} />;
   const name = (zone: ZoneSummary) => (
     <div className="flex flex-wrap items-center gap-x-2">
-      <Link to="/dns/$name" params={{ name: zone.name }} className={`${linkLook} font-medium wrap-anywhere`}>{zone.name}</Link>
+      <Link to="/dns/$name" params={{ name: zone.name }} className={`${linkLook} font-medium wrap-anywhere`}>
+        {zone.name}
+      </Link>
       {zone.failingCount > 0 && <Badge level="bad">{t.dns.failingCount(zone.failingCount)}</Badge>}
     </div>
   );
@@ -33,8 +35,20 @@ function Zones({ zones }: { zones: ZoneSummary[] }) {
       rowKey={(zone) => zone.name}
       columns={[
         { key: 'name', title: t.dns.domain, cell: name },
-        { key: 'comment', title: t.common.description, width: '26%', wide: true, cell: (zone) => <span className="line-clamp-2 wrap-anywhere">{zone.comment}</span> },
-        { key: 'networks', title: t.dns.allowed, width: '22%', wide: true, cell: (zone) => (zone.networks ? <span className="line-clamp-2 font-mono text-xs wrap-anywhere">{zone.networks.join(', ')}</span> : t.common.all) },
+        {
+          key: 'comment',
+          title: t.common.description,
+          width: '26%',
+          wide: true,
+          cell: (zone) => <span className="line-clamp-2 wrap-anywhere">{zone.comment}</span>,
+        },
+        {
+          key: 'networks',
+          title: t.dns.allowed,
+          width: '22%',
+          wide: true,
+          cell: (zone) => (zone.networks ? <span className="line-clamp-2 font-mono text-xs wrap-anywhere">{zone.networks.join(', ')}</span> : t.common.all),
+        },
         { key: 'ttl', title: t.dns.ttl, width: '6rem', wide: true, align: 'end', cell: (zone) => number(zone.ttl) },
         { key: 'records', title: t.dns.records, width: '6rem', align: 'end', cell: (zone) => number(zone.recordCount) },
       ]}
@@ -54,14 +68,34 @@ export function DnsPage() {
     <>
       <PageHead
         title={t.nav.dns}
-        badges={state && <State level={state.enabled ? 'ok' : 'unknown'} className="text-sm">{state.enabled ? t.common.on : t.common.off}</State>}
-        text={state?.enabled ? <>{t.dns.onText(state.bindAddress, state.port, state.suffix)} {isLoopback(state.bindAddress) && t.dns.loopback}</> : t.dns.text}
-        actions={<Button writes data-key="n" look="primary" icon={Plus} why={!admin && t.errors.forbidden} onClick={() => setCreating(true)}>{t.dns.newZone}</Button>}
+        badges={
+          state && (
+            <State level={state.enabled ? 'ok' : 'unknown'} className="text-sm">
+              {state.enabled ? t.common.on : t.common.off}
+            </State>
+          )
+        }
+        text={
+          state?.enabled ? (
+            <>
+              {t.dns.onText(state.bindAddress, state.port, state.suffix)} {isLoopback(state.bindAddress) && t.dns.loopback}
+            </>
+          ) : (
+            t.dns.text
+          )
+        }
+        actions={
+          <Button writes data-key="n" look="primary" icon={Plus} why={!admin && t.errors.forbidden} onClick={() => setCreating(true)}>
+            {t.dns.newZone}
+          </Button>
+        }
       />
       <OffStrip />
       {state?.enabled && <Lookup suffix={state.suffix} />}
       <Card flush title={t.dns.zones}>
-        <Loaded query={query} shape={<RowSkeleton rows={3} />}>{(zones) => <Zones zones={zones} />}</Loaded>
+        <Loaded query={query} shape={<RowSkeleton rows={3} />}>
+          {(zones) => <Zones zones={zones} />}
+        </Loaded>
       </Card>
       {creating && <NewZone onClose={() => setCreating(false)} />}
     </>

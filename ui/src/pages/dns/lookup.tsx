@@ -43,7 +43,9 @@ function Result({ answer: { rcode, records, additional, foreign, cause } }: { an
   return (
     <>
       <p role="status" className="text-sm text-fg-2 wrap-anywhere">
-        <span className="mr-2 font-mono"><Badge level={rcode !== 'NOERROR' ? 'bad' : records.length ? 'ok' : 'warn'}>{rcode}</Badge></span>
+        <span className="mr-2 font-mono">
+          <Badge level={rcode !== 'NOERROR' ? 'bad' : records.length ? 'ok' : 'warn'}>{rcode}</Badge>
+        </span>
         {foreign ? t.dns.foreign(foreign) : (cause ?? meanings[rcode])}
       </p>
       <Lines label={t.dns.answer} lines={records} />
@@ -68,17 +70,39 @@ export function Lookup({ suffix }: { suffix: string }) {
   return (
     <Card title={t.dns.lookup} className="mb-4">
       <div className="flex flex-col gap-3">
-        <form className="flex flex-wrap items-end gap-3" onSubmit={(event) => { event.preventDefault(); ask(); }}>
-          <TextField label={t.common.name} placeholder={`orders.${suffix}`} className="flex-[3_1_12rem]" value={draft.name} onChange={(next) => setDraft({ ...draft, name: next })} />
+        <form
+          className="flex flex-wrap items-end gap-3"
+          onSubmit={(event) => {
+            event.preventDefault();
+            ask();
+          }}
+        >
+          <TextField
+            label={t.common.name}
+            placeholder={`orders.${suffix}`}
+            className="flex-[3_1_12rem]"
+            value={draft.name}
+            onChange={(next) => setDraft({ ...draft, name: next })}
+          />
           <Field label={t.dns.type} className="w-24">
             {(props) => (
               <Select {...props} className="font-mono" value={draft.type} onChange={(event) => setDraft({ ...draft, type: event.target.value })}>
-                {types.map((one) => <option key={one}>{one}</option>)}
+                {types.map((one) => (
+                  <option key={one}>{one}</option>
+                ))}
               </Select>
             )}
           </Field>
-          <TextField label={t.dns.client} placeholder={t.dns.ownAddress} className="flex-[1_1_10rem]" value={draft.client} onChange={(next) => setDraft({ ...draft, client: next })} />
-          <Button type="submit" icon={Search} busy={query.isFetching} why={!draft.name.trim() && t.dns.missing(t.common.name)}>{t.dns.lookUp}</Button>
+          <TextField
+            label={t.dns.client}
+            placeholder={t.dns.ownAddress}
+            className="flex-[1_1_10rem]"
+            value={draft.client}
+            onChange={(next) => setDraft({ ...draft, client: next })}
+          />
+          <Button type="submit" icon={Search} busy={query.isFetching} why={!draft.name.trim() && t.dns.missing(t.common.name)}>
+            {t.dns.lookUp}
+          </Button>
         </form>
         {query.error ? <Refusal error={query.error} /> : query.data && <Result answer={query.data} />}
       </div>

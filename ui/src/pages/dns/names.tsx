@@ -35,8 +35,20 @@ export function NamesTab() {
     <Loaded query={query} rows={3}>
       {({ names, aliases, ...state }) => {
         const first = names[0] ?? aliases[0];
-        if (!state.enabled) return <Card flush><Blank icon={Signpost} title={t.dns.off} text={t.dns.offService}><Copyable text={switchOn} /></Blank></Card>;
-        if (!first) return <Card flush><Blank icon={Signpost} title={t.dns.noNames} text={t.dns.noNamesText} /></Card>;
+        if (!state.enabled)
+          return (
+            <Card flush>
+              <Blank icon={Signpost} title={t.dns.off} text={t.dns.offService}>
+                <Copyable text={switchOn} />
+              </Blank>
+            </Card>
+          );
+        if (!first)
+          return (
+            <Card flush>
+              <Blank icon={Signpost} title={t.dns.noNames} text={t.dns.noNamesText} />
+            </Card>
+          );
         const dig = digCommand(state, location.hostname, first);
         return (
           <div className="flex flex-col gap-4">

@@ -70,25 +70,64 @@ export function RecordForm({ zone, record, onClose }: { zone: Zone; record?: Dns
   const theirs = Object.entries(current ? edited(before, fieldsOf(draftOf(current))) : {}).map(([key, value]) => `${labels[key]} ${value || '–'}`);
   const choose = (next: RecordType) => set({ type: next, parts: next === record?.type ? draftOf(record).parts : initialParts(next) });
   return (
-    <FormDialog open size="medium" onClose={onClose} title={record ? t.dns.editRecord : t.dns.newRecord} submit={t.common.save} why={missing && t.dns.missing(missing)} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      size="medium"
+      onClose={onClose}
+      title={record ? t.dns.editRecord : t.dns.newRecord}
+      submit={t.common.save}
+      why={missing && t.dns.missing(missing)}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <div className="grid gap-3 sm:grid-cols-2">
-        <TextField autoFocus label={t.common.name} hint={fields.name ? fullName(fields.name, zone.name) : t.dns.nameText} readOnly={type === 'NS'} value={type === 'NS' ? '@' : draft.name} onChange={(name) => set({ name })} />
+        <TextField
+          autoFocus
+          label={t.common.name}
+          hint={fields.name ? fullName(fields.name, zone.name) : t.dns.nameText}
+          readOnly={type === 'NS'}
+          value={type === 'NS' ? '@' : draft.name}
+          onChange={(name) => set({ name })}
+        />
         <Field label={t.dns.type} hint={t.dns.types[type]}>
           {(props) => (
             <Select {...props} className="font-mono" value={type} onChange={(event) => choose(event.target.value as RecordType)}>
-              {recordTypes.map((one) => <option key={one}>{one}</option>)}
+              {recordTypes.map((one) => (
+                <option key={one}>{one}</option>
+              ))}
             </Select>
           )}
         </Field>
       </div>
       <div className={thirds}>
         {partsOf[type].map(({ key, example, short }, i) => (
-          <TextField key={key} label={t.dns.parts[key]} placeholder={example} className={short ? undefined : 'col-span-full'} value={parts[i]} onChange={(value) => set({ parts: parts.with(i, value) })} />
+          <TextField
+            key={key}
+            label={t.dns.parts[key]}
+            placeholder={example}
+            className={short ? undefined : 'col-span-full'}
+            value={parts[i]}
+            onChange={(value) => set({ parts: parts.with(i, value) })}
+          />
         ))}
       </div>
       <div className="grid grid-cols-2 gap-3 border-t border-line pt-4">
-        <TextField label={t.dns.ttlSeconds} hint={t.dns.ttlText} inputMode="numeric" placeholder={String(zone.ttl)} value={draft.ttl} onChange={(ttl) => set({ ttl })} />
-        <TextField label={t.dns.weight} hint={t.dns.weightText} inputMode="decimal" placeholder="1" value={draft.weight} onChange={(weight) => set({ weight })} />
+        <TextField
+          label={t.dns.ttlSeconds}
+          hint={t.dns.ttlText}
+          inputMode="numeric"
+          placeholder={String(zone.ttl)}
+          value={draft.ttl}
+          onChange={(ttl) => set({ ttl })}
+        />
+        <TextField
+          label={t.dns.weight}
+          hint={t.dns.weightText}
+          inputMode="decimal"
+          placeholder="1"
+          value={draft.weight}
+          onChange={(weight) => set({ weight })}
+        />
       </div>
       <TextField label={t.dns.view} hint={t.dns.viewText} value={draft.networks} onChange={(networks) => set({ networks })} />
       {isAddress(type) && <CheckFields check={check} onChange={(next) => set({ check: next })} />}
@@ -102,8 +141,18 @@ export function DeleteRecord({ zone, record, onClose }: { zone: Zone; record: Dn
   const act = useZoneWrite(zone, (ref) => deleteRecord(ref, record.id), t.dns.recordDeleted, onClose);
   const outdated = zone.records.some((one) => one.id === record.id) ? t.dns.deleteAgain : t.dns.recordGone;
   return (
-    <Confirm open onClose={onClose} title={t.dns.deleteRecordTitle} submit={t.common.delete} busy={act.isPending} extra={<Refusal error={act.error} outdated={outdated} />} onConfirm={() => act.mutate()}>
-      <p className="font-mono text-xs">{fullName(record.name, zone.name)} {record.type} {record.value} {record.networks && `(${record.networks.join(', ')})`}</p>
+    <Confirm
+      open
+      onClose={onClose}
+      title={t.dns.deleteRecordTitle}
+      submit={t.common.delete}
+      busy={act.isPending}
+      extra={<Refusal error={act.error} outdated={outdated} />}
+      onConfirm={() => act.mutate()}
+    >
+      <p className="font-mono text-xs">
+        {fullName(record.name, zone.name)} {record.type} {record.value} {record.networks && `(${record.networks.join(', ')})`}
+      </p>
       <p className="text-fg-2">{t.dns.deleteRecordText(record.ttl ?? zone.ttl)}</p>
     </Confirm>
   );

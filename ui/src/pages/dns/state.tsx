@@ -29,7 +29,9 @@ export function OffStrip() {
   if (useDnsState()?.enabled !== false) return null;
   return (
     <div className="mb-4">
-      <Strip tone="info" action={<Copyable text={switchOn} />}>{t.dns.offText}</Strip>
+      <Strip tone="info" action={<Copyable text={switchOn} />}>
+        {t.dns.offText}
+      </Strip>
     </div>
   );
 }

@@ -23,7 +23,14 @@ test('what people type gets the spelling of the server', () => {
   expect(joinCheck({ kind: 'http', port: '80', path: 'health' })).toBe('http:80/health');
   expect(joinCheck({ kind: 'tcp', port: '80', path: '/health' })).toBe('tcp:80');
   expect(networkList(' 10.0.0.0/8， ::1 ')).toBe('10.0.0.0/8,::1');
-  expect(['@', 'www', 'www.a.test.', 'www.a.test', 'a.test', 'xa.test'].map((name) => fullName(name, 'a.test'))).toEqual(['a.test', 'www.a.test', 'www.a.test', 'www.a.test', 'a.test', 'xa.test.a.test']);
+  expect(['@', 'www', 'www.a.test.', 'www.a.test', 'a.test', 'xa.test'].map((name) => fullName(name, 'a.test'))).toEqual([
+    'a.test',
+    'www.a.test',
+    'www.a.test',
+    'www.a.test',
+    'a.test',
+    'xa.test.a.test',
+  ]);
   expect(edited({ ttl: '5', weight: '1' }, { ttl: '', weight: '1' })).toEqual({ ttl: '' });
 });
 

@@ -57,7 +57,11 @@ export function joinCheck({ kind, port, path }: ReturnType<typeof splitCheck>): 
 }
 
 /** Networks as the server takes them, however they were separated. */
-export const networkList = (typed: string) => typed.split(/[\s,;，；、]+/).filter(Boolean).join(',');
+export const networkList = (typed: string) =>
+  typed
+    .split(/[\s,;，；、]+/)
+    .filter(Boolean)
+    .join(',');
 
 /** A record's name with its zone; a name with a final dot has it already. */
 export function fullName(name: string, zone: string): string {
@@ -69,11 +73,15 @@ export function fullName(name: string, zone: string): string {
 /** Whether a record has every word of a filter. */
 export function matches(record: DnsRecord, zone: string, filter: string): boolean {
   const text = [record.name, fullName(record.name, zone), record.value, record.networks, record.check].join(' ').toLowerCase();
-  return filter.toLowerCase().split(/\s+/).every((word) => text.includes(word));
+  return filter
+    .toLowerCase()
+    .split(/\s+/)
+    .every((word) => text.includes(word));
 }
 
 /** The fields that were edited. Only they are sent, so that what others set in the rest stays. */
-export const edited = (before: Record<string, string>, now: Record<string, string>) => Object.fromEntries(Object.entries(now).filter(([key, value]) => value !== before[key]));
+export const edited = (before: Record<string, string>, now: Record<string, string>) =>
+  Object.fromEntries(Object.entries(now).filter(([key, value]) => value !== before[key]));
 
 export const isLoopback = (address: string) => address.startsWith('127.') || address === '::1';
 

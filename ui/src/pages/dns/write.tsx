@@ -43,7 +43,13 @@ export function Refusal({ error, outdated }: { error: unknown; outdated?: string
   const text = error instanceof ApiError && error.message && !error.forbidden ? t.dns.refused(inFull(error)) : errorText(error);
   return (
     <div role="alert" className="whitespace-pre-line" ref={reveal}>
-      {isOutdated(error) ? <Strip>{t.dns.outdated} {outdated}</Strip> : <Strip tone="bad">{text}</Strip>}
+      {isOutdated(error) ? (
+        <Strip>
+          {t.dns.outdated} {outdated}
+        </Strip>
+      ) : (
+        <Strip tone="bad">{text}</Strip>
+      )}
     </div>
   );
 }

@@ -23,7 +23,11 @@ import { ZoneImport } from './zoneimport';
 type Open = { dialog: 'settings' | 'import' | 'deleteZone' } | { dialog: 'record'; record?: DnsRecord } | { dialog: 'deleteRecord'; record: DnsRecord };
 
 function Crumbs() {
-  return <Link to="/dns" activeOptions={{ exact: true }} className={linkLook}>{useT().nav.dns}</Link>;
+  return (
+    <Link to="/dns" activeOptions={{ exact: true }} className={linkLook}>
+      {useT().nav.dns}
+    </Link>
+  );
 }
 
 // error is that of the last read: the zone may have been deleted since it was shown.
@@ -38,21 +42,39 @@ function Body({ zone, error }: { zone: Zone; error: Error | null }) {
         title={zone.name}
         crumbs={<Crumbs />}
         badges={zone.failingCount > 0 && <Badge level="bad">{t.dns.failingCount(zone.failingCount)}</Badge>}
-        text={<span className="wrap-anywhere">{[zone.comment, t.dns.zoneTtl(zone.ttl), zone.networks && t.dns.onlyFor(zone.networks.join(', '))].filter(Boolean).join(' · ')}</span>}
+        text={
+          <span className="wrap-anywhere">
+            {[zone.comment, t.dns.zoneTtl(zone.ttl), zone.networks && t.dns.onlyFor(zone.networks.join(', '))].filter(Boolean).join(' · ')}
+          </span>
+        }
         actions={
           <>
             <Menu trigger={<IconButton label={t.common.more} icon={Ellipsis} />}>
-              <MenuItem icon={Settings} onSelect={() => setOpen({ dialog: 'settings' })}>{t.dns.settings}</MenuItem>
-              <MenuItem icon={Download} onSelect={() => download.mutate()}>{t.dns.export}</MenuItem>
+              <MenuItem icon={Settings} onSelect={() => setOpen({ dialog: 'settings' })}>
+                {t.dns.settings}
+              </MenuItem>
+              <MenuItem icon={Download} onSelect={() => download.mutate()}>
+                {t.dns.export}
+              </MenuItem>
               <MenuLine />
-              <MenuItem danger icon={Trash2} onSelect={() => setOpen({ dialog: 'deleteZone' })}>{t.dns.deleteZone}</MenuItem>
+              <MenuItem danger icon={Trash2} onSelect={() => setOpen({ dialog: 'deleteZone' })}>
+                {t.dns.deleteZone}
+              </MenuItem>
             </Menu>
-            <Button writes icon={Upload} onClick={() => setOpen({ dialog: 'import' })}>{t.dns.import}</Button>
-            <Button writes data-key="n" look="primary" icon={Plus} onClick={() => setOpen({ dialog: 'record' })}>{t.dns.newRecord}</Button>
+            <Button writes icon={Upload} onClick={() => setOpen({ dialog: 'import' })}>
+              {t.dns.import}
+            </Button>
+            <Button writes data-key="n" look="primary" icon={Plus} onClick={() => setOpen({ dialog: 'record' })}>
+              {t.dns.newRecord}
+            </Button>
           </>
         }
       />
-      {error && <div role="alert" className="mb-4"><Strip>{errorText(error)}</Strip></div>}
+      {error && (
+        <div role="alert" className="mb-4">
+          <Strip>{errorText(error)}</Strip>
+        </div>
+      )}
       <OffStrip />
       <Card flush>
         {zone.records.length ? (
@@ -79,5 +101,9 @@ export function ZonePage() {
     queryFn: () => getZone(name),
     refetchInterval: ({ state: { data } }) => data !== undefined && polling && polling * Math.max(1, data.recordCount / 1000), // each read brings all records
   });
-  return <Loaded query={query} title={name} crumbs={<Crumbs />}>{(zone) => <Body key={zone.name} zone={zone} error={query.error} />}</Loaded>;
+  return (
+    <Loaded query={query} title={name} crumbs={<Crumbs />}>
+      {(zone) => <Body key={zone.name} zone={zone} error={query.error} />}
+    </Loaded>
+  );
 }

@@ -20,9 +20,18 @@ function Settings({ draft, onChange, autoFocus }: { draft: Draft; onChange: (dra
   const t = useT();
   return (
     <>
-      <TextField autoFocus={autoFocus} label={t.dns.ttlSeconds} hint={t.dns.zoneTtlText} inputMode="numeric" value={draft.ttl} onChange={(ttl) => onChange({ ...draft, ttl })} />
+      <TextField
+        autoFocus={autoFocus}
+        label={t.dns.ttlSeconds}
+        hint={t.dns.zoneTtlText}
+        inputMode="numeric"
+        value={draft.ttl}
+        onChange={(ttl) => onChange({ ...draft, ttl })}
+      />
       <TextField label={t.dns.allowed} hint={t.dns.allowedText} value={draft.networks} onChange={(networks) => onChange({ ...draft, networks })} />
-      <Field label={t.common.description}>{(props) => <Input {...props} value={draft.comment} onChange={(event) => onChange({ ...draft, comment: event.target.value })} />}</Field>
+      <Field label={t.common.description}>
+        {(props) => <Input {...props} value={draft.comment} onChange={(event) => onChange({ ...draft, comment: event.target.value })} />}
+      </Field>
     </>
   );
 }
@@ -41,7 +50,15 @@ export function NewZone({ onClose }: { onClose: () => void }) {
     fail: () => true,
   });
   return (
-    <FormDialog open onClose={onClose} title={t.dns.newZone} submit={t.common.create} why={!name && t.dns.missing(t.dns.domain)} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      onClose={onClose}
+      title={t.dns.newZone}
+      submit={t.common.create}
+      why={!name && t.dns.missing(t.dns.domain)}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <TextField autoFocus label={t.dns.domain} placeholder="corp.example" value={typed} onChange={setTyped} />
       <Settings draft={draft} onChange={setDraft} />
       <Refusal error={act.error} />
@@ -57,7 +74,15 @@ export function ZoneSettings({ zone, onClose }: { zone: ZoneSummary; onClose: ()
   const labels: Record<string, string> = { ttl: t.dns.ttl, networks: t.dns.allowed, comment: t.common.description };
   const theirs = Object.entries(edited(before, draftOf(zone))).map(([key, value]) => `${labels[key]} ${value || '–'}`);
   return (
-    <FormDialog open onClose={onClose} title={t.dns.settingsOf(zone.name)} submit={t.common.save} why={!draft.ttl.trim() && t.dns.missing(t.dns.ttl)} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      onClose={onClose}
+      title={t.dns.settingsOf(zone.name)}
+      submit={t.common.save}
+      why={!draft.ttl.trim() && t.dns.missing(t.dns.ttl)}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <Settings autoFocus draft={draft} onChange={setDraft} />
       <Refusal error={act.error} outdated={t.dns.saveAgain(theirs.join('; '))} />
     </FormDialog>
@@ -70,7 +95,16 @@ export function DeleteZone({ zone, onClose }: { zone: ZoneSummary; onClose: () =
   const leave = () => void navigate({ to: '/dns' }).then(() => client.invalidateQueries({ queryKey: dnsKeys.all, refetchType: 'none' }));
   const act = useZoneWrite(zone, deleteZone, t.dns.zoneDeleted(zone.name), leave, dnsKeys.zones);
   return (
-    <Confirm open onClose={onClose} title={t.dns.deleteZoneTitle(zone.name)} submit={t.common.delete} type={zone.recordCount ? zone.name : undefined} busy={act.isPending} extra={<Refusal error={act.error} outdated={t.dns.deleteAgain} />} onConfirm={() => act.mutate()}>
+    <Confirm
+      open
+      onClose={onClose}
+      title={t.dns.deleteZoneTitle(zone.name)}
+      submit={t.common.delete}
+      type={zone.recordCount ? zone.name : undefined}
+      busy={act.isPending}
+      extra={<Refusal error={act.error} outdated={t.dns.deleteAgain} />}
+      onConfirm={() => act.mutate()}
+    >
       <p>{t.dns.deleteZoneText(zone.recordCount)}</p>
     </Confirm>
   );

@@ -20,7 +20,8 @@ interface Source {
   skipUnsupported: boolean;
 }
 
-const send = (ref: ZoneRef, { text, file, replace, skipUnsupported }: Source, dryRun: boolean) => importZone(ref, file ?? new Blob([text]), { replace, dryRun, skipUnsupported });
+const send = (ref: ZoneRef, { text, file, replace, skipUnsupported }: Source, dryRun: boolean) =>
+  importZone(ref, file ?? new Blob([text]), { replace, dryRun, skipUnsupported });
 
 /** What the server says of single lines, in its own words. */
 function Remarks({ title, lines }: { title: string; lines: string[] | undefined }) {
@@ -63,7 +64,13 @@ export function ZoneImport({ zone, onClose }: { zone: string; onClose: () => voi
     },
     fail: () => true,
   });
-  const apply = useAct({ run: (ref: ZoneRef) => send(ref, source, false), done: (n) => t.dns.imported(n.added, n.changed, n.removed), stale: [dnsKeys.all], then: onClose, fail: () => true });
+  const apply = useAct({
+    run: (ref: ZoneRef) => send(ref, source, false),
+    done: (n) => t.dns.imported(n.added, n.changed, n.removed),
+    stale: [dnsKeys.all],
+    then: onClose,
+    fail: () => true,
+  });
   const plan = preview.variables === source && !apply.error ? preview.data : undefined;
   const submit = () => {
     apply.reset();
@@ -72,14 +79,38 @@ export function ZoneImport({ zone, onClose }: { zone: string; onClose: () => voi
   };
   const empty = !source.file && !source.text.trim();
   return (
-    <FormDialog open size="medium" sticky={!empty} onClose={onClose} title={t.dns.importInto(zone)} submit={plan ? t.dns.import : t.dns.preview} danger={Boolean(plan?.counts.removed)} why={empty && t.dns.missing(t.dns.file)} busy={preview.isPending || apply.isPending} onSubmit={submit}>
+    <FormDialog
+      open
+      size="medium"
+      sticky={!empty}
+      onClose={onClose}
+      title={t.dns.importInto(zone)}
+      submit={plan ? t.dns.import : t.dns.preview}
+      danger={Boolean(plan?.counts.removed)}
+      why={empty && t.dns.missing(t.dns.file)}
+      busy={preview.isPending || apply.isPending}
+      onSubmit={submit}
+    >
       {!source.file && (
         <Field label={t.dns.file} hint={t.dns.fileText}>
-          {(props) => <Area {...props} autoFocus rows={8} wrap="off" className="font-mono text-xs" placeholder="www  IN  A  192.0.2.7" value={source.text} onChange={(event) => set({ text: event.target.value })} />}
+          {(props) => (
+            <Area
+              {...props}
+              autoFocus
+              rows={8}
+              wrap="off"
+              className="font-mono text-xs"
+              placeholder="www  IN  A  192.0.2.7"
+              value={source.text}
+              onChange={(event) => set({ text: event.target.value })}
+            />
+          )}
         </Field>
       )}
       <div className="flex items-center gap-2">
-        <Button icon={FileUp} onClick={() => picker.current?.click()}>{t.dns.chooseFile}</Button>
+        <Button icon={FileUp} onClick={() => picker.current?.click()}>
+          {t.dns.chooseFile}
+        </Button>
         <span className="min-w-0 font-mono text-xs wrap-anywhere">{source.file?.name}</span>
         {source.file && <IconButton label={t.common.clear} icon={X} onClick={() => set({ file: undefined })} />}
         <input

@@ -22,9 +22,24 @@ function Decision({ draft, verdict, onClose }: { draft: DraftView; verdict: Verd
   const t = useT();
   const [note, setNote] = useState('');
   const ns = draft.namespaceId;
-  const act = useAct({ run: () => decide(draft.draftId, verdict, note).finally(() => client.invalidateQueries({ queryKey: draftKeys.all })), stale: [['config', ns], ['configs', ns]], then: onClose });
+  const act = useAct({
+    run: () => decide(draft.draftId, verdict, note).finally(() => client.invalidateQueries({ queryKey: draftKeys.all })),
+    stale: [
+      ['config', ns],
+      ['configs', ns],
+    ],
+    then: onClose,
+  });
   return (
-    <FormDialog open onClose={onClose} title={t.drafts.verdicts[verdict]} description={verdict === 'approve' ? t.drafts.approveText(draft.configs.length + (draft.also?.length ?? 0), ns) : t.drafts.closeText} submit={t.drafts.verdicts[verdict]} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      onClose={onClose}
+      title={t.drafts.verdicts[verdict]}
+      description={verdict === 'approve' ? t.drafts.approveText(draft.configs.length + (draft.also?.length ?? 0), ns) : t.drafts.closeText}
+      submit={t.drafts.verdicts[verdict]}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <Field label={t.drafts.comment}>{(props) => <Input {...props} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}</Field>
     </FormDialog>
   );
@@ -42,25 +57,66 @@ function Review({ draft }: { draft: DraftView }) {
     <>
       <PageHead
         title={titleOf(draft)}
-        crumbs={<Link to="/ns/$ns/drafts" params={{ ns: draft.namespaceId }} className={linkLook}>{t.drafts.title}</Link>}
+        crumbs={
+          <Link to="/ns/$ns/drafts" params={{ ns: draft.namespaceId }} className={linkLook}>
+            {t.drafts.title}
+          </Link>
+        }
         badges={<DraftState draft={draft} />}
-        actions={!open ? draft.canResubmit && <Button writes look="primary" icon={Pencil} onClick={() => setResubmitting(true)}>{t.drafts.resubmit.title}</Button> : (
-          <>
-            {draft.refusal === 'review_own' ? <Button writes icon={Undo2} onClick={() => setVerdict('withdraw')}>{t.drafts.verdicts.withdraw}</Button> : <Button writes icon={X} why={refused} onClick={() => setVerdict('reject')}>{t.drafts.verdicts.reject}</Button>}
-            <Button writes look="primary" icon={Check} why={refused || stale || (!draft.preview && t.drafts.noPreview)} onClick={() => setVerdict('approve')}>{t.drafts.verdicts.approve}</Button>
-          </>
-        )}
+        actions={
+          !open ? (
+            draft.canResubmit && (
+              <Button writes look="primary" icon={Pencil} onClick={() => setResubmitting(true)}>
+                {t.drafts.resubmit.title}
+              </Button>
+            )
+          ) : (
+            <>
+              {draft.refusal === 'review_own' ? (
+                <Button writes icon={Undo2} onClick={() => setVerdict('withdraw')}>
+                  {t.drafts.verdicts.withdraw}
+                </Button>
+              ) : (
+                <Button writes icon={X} why={refused} onClick={() => setVerdict('reject')}>
+                  {t.drafts.verdicts.reject}
+                </Button>
+              )}
+              <Button writes look="primary" icon={Check} why={refused || stale || (!draft.preview && t.drafts.noPreview)} onClick={() => setVerdict('approve')}>
+                {t.drafts.verdicts.approve}
+              </Button>
+            </>
+          )
+        }
       />
       <div className="flex flex-col gap-4 wrap-anywhere">
         {open && refused && <Strip tone="info">{refused}</Strip>}
         {stale && <Strip>{stale}</Strip>}
-        {draft.also && <Strip>{t.drafts.also}<ul className="list-inside list-disc wrap-anywhere">{draft.also.map((one) => <li key={one}>{one}</li>)}</ul></Strip>}
+        {draft.also && (
+          <Strip>
+            {t.drafts.also}
+            <ul className="list-inside list-disc wrap-anywhere">
+              {draft.also.map((one) => (
+                <li key={one}>{one}</li>
+              ))}
+            </ul>
+          </Strip>
+        )}
         {draft.problem && <Strip tone="bad">{draft.state === 'outdated' ? t.errorKeys.review_outdated : draft.problem}</Strip>}
         <Card>
           <Facts
             items={[
-              [t.drafts.author, <>{draft.author} · <Time at={draft.created} /></>],
-              draft.decided !== undefined && [t.drafts.decidedBy, <>{draft.reviewer} · <Time at={draft.decided} /></>],
+              [
+                t.drafts.author,
+                <>
+                  {draft.author} · <Time at={draft.created} />
+                </>,
+              ],
+              draft.decided !== undefined && [
+                t.drafts.decidedBy,
+                <>
+                  {draft.reviewer} · <Time at={draft.decided} />
+                </>,
+              ],
               draft.comment && [t.drafts.comment, draft.comment],
             ]}
           />
@@ -78,5 +134,9 @@ export function DraftPage() {
   const t = useT();
   const { name } = usePath();
   const query = useQuery({ queryKey: [...draftKeys.all, 'one', name], queryFn: () => getDraft(name) });
-  return <Loaded query={query} title={t.drafts.one}>{(draft) => <Review key={draft.draftId} draft={draft} />}</Loaded>;
+  return (
+    <Loaded query={query} title={t.drafts.one}>
+      {(draft) => <Review key={draft.draftId} draft={draft} />}
+    </Loaded>
+  );
 }

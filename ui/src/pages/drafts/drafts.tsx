@@ -35,7 +35,14 @@ export function DraftsPage() {
       <PageHead
         title={t.drafts.title}
         text={!of ? t.drafts.everywhere : policy === undefined ? t.common.loading : policy ? t.drafts.required : t.drafts.notRequired}
-        actions={owns(me, ns) && policy !== undefined && <Button writes icon={ShieldCheck} onClick={() => setEditing(true)}>{t.drafts.policy}</Button>}
+        actions={
+          owns(me, ns) &&
+          policy !== undefined && (
+            <Button writes icon={ShieldCheck} onClick={() => setEditing(true)}>
+              {t.drafts.policy}
+            </Button>
+          )
+        }
       />
       <Card flush>
         <div className="gutter flex flex-wrap items-center gap-x-5 border-b border-line py-2">
@@ -43,28 +50,41 @@ export function DraftsPage() {
           <Checkbox checked={closed} onChange={(on) => change({ closed: on ? '1' : undefined })} label={t.drafts.closedToo} className="h-8" />
         </div>
         <Loaded query={query} shape={<RowSkeleton />}>
-          {({ pageItems }) => pageItems?.length ? (
-            <Table
-              label={t.drafts.title}
-              rows={pageItems}
-              rowKey={(row) => row.draftId}
-              columns={[
-                {
-                  key: 'change',
-                  title: t.drafts.change,
-                  cell: (row) => (
-                    <div className="wrap-anywhere">
-                      <Link to="/ns/$ns/drafts/$name" params={{ ns: row.namespaceId, name: row.draftId }} className={`font-medium ${linkLook}`}>{titleOf(row)}</Link>
-                      <span className="block text-xs text-fg-3">{!of && `${row.namespaceId} › `}{row.configs.slice(0, 2).map((one) => nameOf(one, t)).join(', ')}{row.configs.length > 2 && ` +${row.configs.length - 2}`}</span>
-                    </div>
-                  ),
-                },
-                { key: 'state', title: t.drafts.state, width: '11rem', narrow: '1%', cell: (row) => <DraftState draft={row} /> },
-                { key: 'author', title: t.drafts.author, width: '16%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.author}</span> },
-                { key: 'created', title: t.drafts.created, width: '9rem', wide: true, cell: (row) => <Time at={row.created} /> },
-              ]}
-            />
-          ) : <Blank icon={GitPullRequest} title={t.drafts.none} text={t.drafts.noneText} />}
+          {({ pageItems }) =>
+            pageItems?.length ? (
+              <Table
+                label={t.drafts.title}
+                rows={pageItems}
+                rowKey={(row) => row.draftId}
+                columns={[
+                  {
+                    key: 'change',
+                    title: t.drafts.change,
+                    cell: (row) => (
+                      <div className="wrap-anywhere">
+                        <Link to="/ns/$ns/drafts/$name" params={{ ns: row.namespaceId, name: row.draftId }} className={`font-medium ${linkLook}`}>
+                          {titleOf(row)}
+                        </Link>
+                        <span className="block text-xs text-fg-3">
+                          {!of && `${row.namespaceId} › `}
+                          {row.configs
+                            .slice(0, 2)
+                            .map((one) => nameOf(one, t))
+                            .join(', ')}
+                          {row.configs.length > 2 && ` +${row.configs.length - 2}`}
+                        </span>
+                      </div>
+                    ),
+                  },
+                  { key: 'state', title: t.drafts.state, width: '11rem', narrow: '1%', cell: (row) => <DraftState draft={row} /> },
+                  { key: 'author', title: t.drafts.author, width: '16%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.author}</span> },
+                  { key: 'created', title: t.drafts.created, width: '9rem', wide: true, cell: (row) => <Time at={row.created} /> },
+                ]}
+              />
+            ) : (
+              <Blank icon={GitPullRequest} title={t.drafts.none} text={t.drafts.noneText} />
+            )
+          }
         </Loaded>
       </Card>
       {editing && <PolicyForm ns={ns} onClose={() => setEditing(false)} />}

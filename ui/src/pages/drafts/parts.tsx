@@ -3,14 +3,24 @@ import { useT } from '../../i18n';
 import type { Dictionary } from '../../i18n/dictionary';
 import { Badge } from '../../ui/status';
 
-const levels = { open: 'warn', approved: 'info', applying: 'info', applied: 'ok', failed: 'bad', outdated: 'unknown', rejected: 'bad', withdrawn: 'unknown' } as const;
+const levels = {
+  open: 'warn',
+  approved: 'info',
+  applying: 'info',
+  applied: 'ok',
+  failed: 'bad',
+  outdated: 'unknown',
+  rejected: 'bad',
+  withdrawn: 'unknown',
+} as const;
 
 export const nameOf = ({ groupName, dataId, grayName }: Target, t: Dictionary) => `${groupName}/${dataId}${grayName ? ` (${t.gray.named(grayName)})` : ''}`;
 
 /** What a change request is called: what its author said, or else its configs. */
 export function useTitle() {
   const words = useT().drafts;
-  return ({ note, configs }: Draft) => note || words.changeOf(configs[0]?.dataId ?? '', new Set(configs.map((one) => `${one.groupName} ${one.dataId}`)).size - 1);
+  return ({ note, configs }: Draft) =>
+    note || words.changeOf(configs[0]?.dataId ?? '', new Set(configs.map((one) => `${one.groupName} ${one.dataId}`)).size - 1);
 }
 
 export function DraftState({ draft }: { draft: Draft }) {

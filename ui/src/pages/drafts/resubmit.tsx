@@ -38,11 +38,32 @@ function ChangeEditor({ change, edited, revealed, onEdit, onReveal }: EditorProp
       {change.conflict && (
         <>
           <Strip>{words.conflictText}</Strip>
-          <CodeDiff masks before={change.current ?? ''} after={change.proposed ?? ''} type={type} beforeTitle={t.preview.now} afterTitle={words.original} className="max-h-56 shrink-0" />
+          <CodeDiff
+            masks
+            before={change.current ?? ''}
+            after={change.proposed ?? ''}
+            type={type}
+            beforeTitle={t.preview.now}
+            afterTitle={words.original}
+            className="max-h-56 shrink-0"
+          />
           <Checkbox label={words.keep} checked={edited !== undefined} onChange={(on) => onEdit(on ? text : undefined)} />
         </>
       )}
-      {text.includes(maskToken) && <Strip tone="info" action={!revealed && <Button icon={Eye} why={edited !== undefined && t.secrets.dirty} onClick={onReveal}>{t.secrets.revealToEdit}</Button>}>{t.secrets.replace}</Strip>}
+      {text.includes(maskToken) && (
+        <Strip
+          tone="info"
+          action={
+            !revealed && (
+              <Button icon={Eye} why={edited !== undefined && t.secrets.dirty} onClick={onReveal}>
+                {t.secrets.revealToEdit}
+              </Button>
+            )
+          }
+        >
+          {t.secrets.replace}
+        </Strip>
+      )}
       <div className="min-h-64 flex-1 overflow-hidden rounded-lg border border-line">
         <CodeEditor
           value={text}
@@ -64,7 +85,12 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
   const [revealed, setRevealed] = useState(false);
   const [edits, setEdits] = useState<Record<string, string | undefined>>({});
   const [selected, setSelected] = useState<string>();
-  const query = useQuery({ queryKey: ['rebase', draft.draftId, revealed], queryFn: () => rebaseDraft(draft.draftId, !revealed), staleTime: 'static', gcTime: 0 });
+  const query = useQuery({
+    queryKey: ['rebase', draft.draftId, revealed],
+    queryFn: () => rebaseDraft(draft.draftId, !revealed),
+    staleTime: 'static',
+    gcTime: 0,
+  });
   const changes = query.data?.changes ?? [];
   const editOf = (change: RebasedChange) => edits[targetKey(change)];
   const unresolved = changes.filter((change) => change.conflict && editOf(change) === undefined);
@@ -98,7 +124,9 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
       footer={
         <>
           <Button onClick={onClose}>{t.common.cancel}</Button>
-          <Button writes look="primary" icon={Send} busy={act.isPending} why={why} onClick={() => act.mutate()}>{t.drafts.submit}</Button>
+          <Button writes look="primary" icon={Send} busy={act.isPending} why={why} onClick={() => act.mutate()}>
+            {t.drafts.submit}
+          </Button>
         </>
       }
     >
@@ -106,16 +134,41 @@ export function ResubmitDialog({ draft, onClose }: { draft: Draft; onClose: () =
         {() => (
           <div className="grid flex-1 gap-4 lg:min-h-0 lg:grid-cols-[minmax(0,1fr)_20rem]">
             <div className="flex min-w-0 flex-col gap-2 lg:min-h-0 lg:overflow-y-auto">
-              {shown && <ChangeEditor key={targetKey(shown)} change={shown} edited={editOf(shown)} revealed={revealed} onEdit={(text) => setEdits((old) => ({ ...old, [targetKey(shown)]: text }))} onReveal={() => setRevealed(true)} />}
+              {shown && (
+                <ChangeEditor
+                  key={targetKey(shown)}
+                  change={shown}
+                  edited={editOf(shown)}
+                  revealed={revealed}
+                  onEdit={(text) => setEdits((old) => ({ ...old, [targetKey(shown)]: text }))}
+                  onReveal={() => setRevealed(true)}
+                />
+              )}
             </div>
             <div className="flex flex-col gap-4 text-sm max-lg:order-first lg:overflow-y-auto lg:p-1">
               {draft.comment && <Strip tone="info">{words.comment(draft.reviewer ?? '', draft.comment)}</Strip>}
               <ul aria-label={words.configs} className="max-h-72 shrink-0 divide-y divide-line overflow-y-auto rounded-lg border border-line">
                 {changes.map((change) => (
                   <li key={targetKey(change)}>
-                    <button type="button" aria-pressed={change === shown} onClick={() => setSelected(targetKey(change))} className={cx('flex w-full items-center justify-between gap-2 px-3 py-2 text-left -outline-offset-2', change === shown ? 'bg-selected' : 'hover:bg-hover')}>
+                    <button
+                      type="button"
+                      aria-pressed={change === shown}
+                      onClick={() => setSelected(targetKey(change))}
+                      className={cx(
+                        'flex w-full items-center justify-between gap-2 px-3 py-2 text-left -outline-offset-2',
+                        change === shown ? 'bg-selected' : 'hover:bg-hover',
+                      )}
+                    >
                       <span className="min-w-0 wrap-anywhere">{nameOf(change, t)}</span>
-                      <span className="shrink-0">{editOf(change) !== undefined ? <Badge level="info">{words.edited}</Badge> : change.conflict ? <Badge level="bad">{words.conflict}</Badge> : <Badge level="ok">{words.merged}</Badge>}</span>
+                      <span className="shrink-0">
+                        {editOf(change) !== undefined ? (
+                          <Badge level="info">{words.edited}</Badge>
+                        ) : change.conflict ? (
+                          <Badge level="bad">{words.conflict}</Badge>
+                        ) : (
+                          <Badge level="ok">{words.merged}</Badge>
+                        )}
+                      </span>
                     </button>
                   </li>
                 ))}

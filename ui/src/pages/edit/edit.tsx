@@ -41,8 +41,15 @@ export function EditConfigPage() {
   if (asked.data && (first.current?.of !== of || first.current.clear !== clear)) first.current = { of, clear, config: asked.data };
   const mayNot = useMayReveal();
   const uncover = useAct({ run: (known: ConfigFull) => revealWhole(at, known), then: () => setWhole(of) });
-  const secrets = (now: ConfigFull) => (now.masks?.length ? { count: now.masks.length, why: mayNot(now), busy: uncover.isPending, onReveal: () => uncover.mutate(now) } : undefined);
-  return <Loaded query={asked} title={name}>{(now) => <EditForm key={`${of} ${clear}`} name={at} base={baseOf(first.current?.config ?? now)} latest={baseOf(now)} secrets={secrets(now)} revealed={clear} />}</Loaded>;
+  const secrets = (now: ConfigFull) =>
+    now.masks?.length ? { count: now.masks.length, why: mayNot(now), busy: uncover.isPending, onReveal: () => uncover.mutate(now) } : undefined;
+  return (
+    <Loaded query={asked} title={name}>
+      {(now) => (
+        <EditForm key={`${of} ${clear}`} name={at} base={baseOf(first.current?.config ?? now)} latest={baseOf(now)} secrets={secrets(now)} revealed={clear} />
+      )}
+    </Loaded>
+  );
 }
 
 export function NewConfigPage() {

@@ -115,7 +115,10 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
     forget();
     void navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns: name.ns, group, name: dataId }, search: { tab }, ignoreBlocker: true });
   };
-  const back = () => void (fresh ? navigate({ to: '/ns/$ns/configs', params: { ns: name.ns } }) : navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns: name.ns, group, name: dataId } }));
+  const back = () =>
+    void (fresh
+      ? navigate({ to: '/ns/$ns/configs', params: { ns: name.ns } })
+      : navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns: name.ns, group, name: dataId } }));
 
   return (
     <>
@@ -132,19 +135,46 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
         }
       />
       <div className="mb-3 flex flex-col gap-2 empty:hidden">
-        {draft && <ResumeStrip draft={draft} base={base} onTake={(kept) => { setDraft(null); setWritten(kept); }} onDrop={() => { setDraft(null); dropDraft(name.ns, name.group, name.dataId); }} />}
+        {draft && (
+          <ResumeStrip
+            draft={draft}
+            base={base}
+            onTake={(kept) => {
+              setDraft(null);
+              setWritten(kept);
+            }}
+            onDrop={() => {
+              setDraft(null);
+              dropDraft(name.ns, name.group, name.dataId);
+            }}
+          />
+        )}
         {secrets && (
-          <Strip tone="info" icon={LockKeyhole} action={<Button icon={Eye} why={secrets.why || (dirty && t.secrets.dirty)} busy={secrets.busy} onClick={secrets.onReveal}>{t.secrets.revealToEdit}</Button>}>
+          <Strip
+            tone="info"
+            icon={LockKeyhole}
+            action={
+              <Button icon={Eye} why={secrets.why || (dirty && t.secrets.dirty)} busy={secrets.busy} onClick={secrets.onReveal}>
+                {t.secrets.revealToEdit}
+              </Button>
+            }
+          >
             {t.secrets.hidden(secrets.count)} {t.secrets.replace}
           </Strip>
         )}
-        {latest.md5 !== base.md5 && (
-          <Strip action={<Button onClick={() => setReviewing(true)}>{t.edit.viewMerge}</Button>}>{t.edit.published}</Strip>
-        )}
+        {latest.md5 !== base.md5 && <Strip action={<Button onClick={() => setReviewing(true)}>{t.edit.viewMerge}</Button>}>{t.edit.published}</Strip>}
       </div>
       <div className="mb-3 grid grid-cols-2 gap-3 lg:grid-cols-6">
-        {fresh && <Field label={t.configs.dataId} className="max-sm:col-span-2 lg:col-span-4" error={dataId !== '' && nameProblem(t, dataId, group || 'x')}>{(props) => <Input {...props} autoFocus required value={dataId} onChange={(event) => named(event.target.value)} placeholder="application.yaml" />}</Field>}
-        {fresh && <Field label={t.common.group} className="max-sm:col-span-2 lg:col-span-2">{(props) => <Input {...props} required value={group} onChange={(event) => setGroup(event.target.value)} />}</Field>}
+        {fresh && (
+          <Field label={t.configs.dataId} className="max-sm:col-span-2 lg:col-span-4" error={dataId !== '' && nameProblem(t, dataId, group || 'x')}>
+            {(props) => <Input {...props} autoFocus required value={dataId} onChange={(event) => named(event.target.value)} placeholder="application.yaml" />}
+          </Field>
+        )}
+        {fresh && (
+          <Field label={t.common.group} className="max-sm:col-span-2 lg:col-span-2">
+            {(props) => <Input {...props} required value={group} onChange={(event) => setGroup(event.target.value)} />}
+          </Field>
+        )}
         <Field label={t.configs.type}>
           {(props) => (
             <Select {...props} value={written.type} onChange={(event) => edit({ type: event.target.value })}>
@@ -155,17 +185,40 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
           )}
         </Field>
         <Field label={t.configs.app}>{(props) => <Input {...props} value={written.app} onChange={(event) => edit({ app: event.target.value })} />}</Field>
-        <Field label={t.edit.tags} className="lg:col-span-2">{(props) => <Input {...props} value={written.tags} onChange={(event) => edit({ tags: event.target.value })} />}</Field>
+        <Field label={t.edit.tags} className="lg:col-span-2">
+          {(props) => <Input {...props} value={written.tags} onChange={(event) => edit({ tags: event.target.value })} />}
+        </Field>
         <Field label={t.common.description} className="lg:col-span-2">
           {(props) => <Input {...props} value={written.desc} onChange={(event) => edit({ desc: event.target.value })} />}
         </Field>
       </div>
-      <div className={cx('flex flex-col overflow-hidden border border-line bg-surface', tall ? 'fixed inset-0 z-30' : 'h-[calc(100dvh-17rem)] min-h-80 rounded-xl')}>
+      <div
+        className={cx(
+          'flex flex-col overflow-hidden border border-line bg-surface',
+          tall ? 'fixed inset-0 z-30' : 'h-[calc(100dvh-17rem)] min-h-80 rounded-xl',
+        )}
+      >
         <div className="flex flex-wrap items-center gap-x-1 border-b border-line px-2 py-0.5">
           <IconButton label={t.edit.format} icon={AlignLeft} onClick={() => void tidy()} />
-          <IconButton label={t.edit.wrap} icon={WrapText} aria-pressed={wrap} onClick={() => change({ wrap: !wrap })} className={wrap ? 'bg-accent-soft text-accent-text' : ''} />
-          {hasOutline(written.type) && <IconButton label={t.outline.title} icon={ListTree} aria-pressed={outlined} onClick={toggleOutline} className={cx('max-lg:hidden', outlined && 'bg-accent-soft text-accent-text')} />}
-          {secret && <IconButton label={hiding ? t.config.secretsShow : t.config.secretsHide} icon={hiding ? Eye : EyeOff} onClick={() => setHiding(!hiding)} />}
+          <IconButton
+            label={t.edit.wrap}
+            icon={WrapText}
+            aria-pressed={wrap}
+            onClick={() => change({ wrap: !wrap })}
+            className={wrap ? 'bg-accent-soft text-accent-text' : ''}
+          />
+          {hasOutline(written.type) && (
+            <IconButton
+              label={t.outline.title}
+              icon={ListTree}
+              aria-pressed={outlined}
+              onClick={toggleOutline}
+              className={cx('max-lg:hidden', outlined && 'bg-accent-soft text-accent-text')}
+            />
+          )}
+          {secret && (
+            <IconButton label={hiding ? t.config.secretsShow : t.config.secretsHide} icon={hiding ? Eye : EyeOff} onClick={() => setHiding(!hiding)} />
+          )}
           <IconButton label={tall ? t.edit.small : t.edit.tall} icon={tall ? Minimize2 : Maximize2} onClick={() => setTall(!tall)} />
           {dirty && <Badge level="warn">{t.edit.unpublished}</Badge>}
           <span className="ml-auto px-2 text-xs text-fg-2 tabular-nums">
@@ -178,19 +231,29 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
           )}
         </div>
         <div className="flex min-h-0 flex-1">
-          {outlined && hasOutline(written.type) && <Outline type={written.type} text={written.content} line={cursor[0]} onGo={(line) => editor.current?.goTo(line, 1)} className="w-56 shrink-0 border-r max-lg:hidden" />}
-          <div className="min-w-0 flex-1"><CodeEditor
-            ref={editor}
-            value={written.content}
-            type={written.type}
-            label={t.config.contentOf(dataId || t.configs.create)}
-            original={fresh ? undefined : base.content}
-            hidden={secret && hiding ? t.config.secret : undefined}
-            onChange={(content) => edit({ content })}
-            onProblems={setProblems}
-            onCursor={(line, column) => setCursor([line, column])}
-            onSubmit={review}
-          /></div>
+          {outlined && hasOutline(written.type) && (
+            <Outline
+              type={written.type}
+              text={written.content}
+              line={cursor[0]}
+              onGo={(line) => editor.current?.goTo(line, 1)}
+              className="w-56 shrink-0 border-r max-lg:hidden"
+            />
+          )}
+          <div className="min-w-0 flex-1">
+            <CodeEditor
+              ref={editor}
+              value={written.content}
+              type={written.type}
+              label={t.config.contentOf(dataId || t.configs.create)}
+              original={fresh ? undefined : base.content}
+              hidden={secret && hiding ? t.config.secret : undefined}
+              onChange={(content) => edit({ content })}
+              onProblems={setProblems}
+              onCursor={(line, column) => setCursor([line, column])}
+              onSubmit={review}
+            />
+          </div>
         </div>
         <Problems problems={problems} onGo={(problem) => editor.current?.goTo(problem.line, problem.column)} />
       </div>
@@ -211,7 +274,14 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
           onProposed={forget}
         />
       )}
-      <Confirm local open={guard.status === 'blocked'} onClose={() => guard.reset?.()} title={t.edit.leaveTitle} submit={t.edit.leave} onConfirm={() => guard.proceed?.()}>
+      <Confirm
+        local
+        open={guard.status === 'blocked'}
+        onClose={() => guard.reset?.()}
+        title={t.edit.leaveTitle}
+        submit={t.edit.leave}
+        onConfirm={() => guard.proceed?.()}
+      >
         <p>{t.edit.leaveText}</p>
       </Confirm>
     </>

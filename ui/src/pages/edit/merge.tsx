@@ -26,17 +26,37 @@ type Conflict = Extract<Piece, { kind: 'conflict' }>;
 function Side({ title, lines, on, onChoose }: { title: string; lines: string[]; on: boolean; onChoose: () => void }) {
   const t = useT();
   return (
-    <button type="button" role="radio" aria-checked={on} onClick={onChoose} className={cx('flex min-w-0 flex-col rounded-lg border text-left', on ? 'border-accent bg-accent-soft' : 'border-line-strong bg-surface hover:bg-hover')}>
+    <button
+      type="button"
+      role="radio"
+      aria-checked={on}
+      onClick={onChoose}
+      className={cx('flex min-w-0 flex-col rounded-lg border text-left', on ? 'border-accent bg-accent-soft' : 'border-line-strong bg-surface hover:bg-hover')}
+    >
       <span className="flex items-center gap-2 px-3 pt-2 text-xs font-medium text-fg-2">
         <span aria-hidden className={cx('size-3.5 shrink-0 rounded-full border', on ? 'border-4 border-accent' : 'border-line-strong')} />
         {title}
       </span>
-      <code className="block overflow-x-auto px-3 py-2 font-mono text-xs whitespace-pre">{lines.length ? lines.join('\n') : <i className="text-fg-3">{t.merge.removed}</i>}</code>
+      <code className="block overflow-x-auto px-3 py-2 font-mono text-xs whitespace-pre">
+        {lines.length ? lines.join('\n') : <i className="text-fg-3">{t.merge.removed}</i>}
+      </code>
     </button>
   );
 }
 
-function ConflictBox({ piece, choice, index, hides, onChoose }: { piece: Conflict; choice: Choice | undefined; index: number; hides: boolean; onChoose: (choice: Choice) => void }) {
+function ConflictBox({
+  piece,
+  choice,
+  index,
+  hides,
+  onChoose,
+}: {
+  piece: Conflict;
+  choice: Choice | undefined;
+  index: number;
+  hides: boolean;
+  onChoose: (choice: Choice) => void;
+}) {
   const t = useT();
   const shown = (lines: string[]) => (hides ? lines.map(withoutSecrets) : lines);
   return (
@@ -83,11 +103,32 @@ export function Merge({ base, theirs, mine, type, masks, onClose, onMerged }: Pr
       }
     >
       <Strip tone="info">{conflicts.length ? t.merge.conflicts(conflicts.length) : t.merge.clean}</Strip>
-      {hasSecrets && <Button icon={hides ? Eye : EyeOff} className="self-start" onClick={() => setHides(!hides)}>{hides ? t.config.secretsShow : t.config.secretsHide}</Button>}
+      {hasSecrets && (
+        <Button icon={hides ? Eye : EyeOff} className="self-start" onClick={() => setHides(!hides)}>
+          {hides ? t.config.secretsShow : t.config.secretsHide}
+        </Button>
+      )}
       {conflicts.map((piece, i) => (
-        <ConflictBox key={i} index={i} piece={piece} hides={hides} choice={choices[i]} onChoose={(choice) => setChoices(choices.map((old, at) => (at === i ? choice : old)))} />
+        <ConflictBox
+          key={i}
+          index={i}
+          piece={piece}
+          hides={hides}
+          choice={choices[i]}
+          onChoose={(choice) => setChoices(choices.map((old, at) => (at === i ? choice : old)))}
+        />
       ))}
-      {merged !== undefined && <CodeDiff masks={masks} before={theirs.content} after={merged} type={type} beforeTitle={theirs.exists ? t.edit.publishedNow : t.history.nothing} afterTitle={t.merge.result} className="min-h-80 flex-1" />}
+      {merged !== undefined && (
+        <CodeDiff
+          masks={masks}
+          before={theirs.content}
+          after={merged}
+          type={type}
+          beforeTitle={theirs.exists ? t.edit.publishedNow : t.history.nothing}
+          afterTitle={t.merge.result}
+          className="min-h-80 flex-1"
+        />
+      )}
     </Dialog>
   );
 }

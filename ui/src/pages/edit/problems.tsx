@@ -16,7 +16,11 @@ export function Problems({ problems, onGo }: { problems: Problem[]; onGo: (probl
           const Icon = bad ? CircleX : TriangleAlert;
           return (
             <li key={i}>
-              <button type="button" onClick={() => onGo(problem)} className="flex w-full items-start gap-2 px-3 py-1 text-left text-sm -outline-offset-2 hover:bg-hover">
+              <button
+                type="button"
+                onClick={() => onGo(problem)}
+                className="flex w-full items-start gap-2 px-3 py-1 text-left text-sm -outline-offset-2 hover:bg-hover"
+              >
                 <Icon size={15} aria-hidden className={`mt-0.5 shrink-0 ${bad ? 'text-bad' : 'text-warn'}`} />
                 <span className="sr-only">{bad ? t.edit.error : t.edit.warning}</span>
                 <span className="w-14 shrink-0 text-fg-3 tabular-nums">

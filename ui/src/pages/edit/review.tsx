@@ -49,7 +49,10 @@ function Scope({ some, onChange }: { some: boolean; onChange: (some: boolean) =>
     <fieldset className="flex flex-wrap gap-2">
       <legend className="mb-1.5 text-xs font-medium text-fg-2">{t.rollouts.publishTo}</legend>
       {[false, true].map((value) => (
-        <label key={String(value)} className="flex min-h-9 flex-auto items-center gap-2 rounded-md border border-line px-2.5 font-medium has-checked:border-accent has-checked:bg-accent-soft">
+        <label
+          key={String(value)}
+          className="flex min-h-9 flex-auto items-center gap-2 rounded-md border border-line px-2.5 font-medium has-checked:border-accent has-checked:bg-accent-soft"
+        >
           <input type="radio" name="scope" className="size-4 shrink-0 accent-accent" checked={some === value} onChange={() => onChange(value)} />
           {value ? t.rollouts.some : t.rollouts.all}
         </label>
@@ -70,23 +73,34 @@ export function Review({ name, base, latest, written, problems, masks, onClose, 
   const errors = problems.filter((problem) => problem.severity === 'error').length;
   const write = some
     ? publish(name, { content: written.content, betaIps: target.list, expect: beta?.md5 ?? 'absent', baseMd5: base.md5 })
-    : publish(name, { content: written.content, type: written.type, desc: written.desc, appName: written.app, tags: written.tags, expect: base.exists ? base.md5 : 'absent' });
+    : publish(name, {
+        content: written.content,
+        type: written.type,
+        desc: written.desc,
+        appName: written.app,
+        tags: written.tags,
+        expect: base.exists ? base.md5 : 'absent',
+      });
   const onConflict = (error: unknown) => {
     const now = currentIn(error);
     if (now && !now.grayName) setCurrent(asBase(base, now));
     return Boolean(now && !now.grayName);
   };
-  const { preview, consent, act, effects, why } = usePreviewedWrite(name.ns, current || unfit ? undefined : { ...write, unmasked: !base.content.includes(maskToken) }, {
-    consent: { offer: true },
-    done: some ? t.gray.started : t.edit.done,
-    stale: staleAfter(name),
-    then: () => onDone(some ? 'gray' : 'listeners'),
-    proposed: onProposed,
-    fail: (error) => {
-      if (currentIn(error)?.grayName) onClose(); // another rollout has started, which the next review shows
-      return onConflict(error);
+  const { preview, consent, act, effects, why } = usePreviewedWrite(
+    name.ns,
+    current || unfit ? undefined : { ...write, unmasked: !base.content.includes(maskToken) },
+    {
+      consent: { offer: true },
+      done: some ? t.gray.started : t.edit.done,
+      stale: staleAfter(name),
+      then: () => onDone(some ? 'gray' : 'listeners'),
+      proposed: onProposed,
+      fail: (error) => {
+        if (currentIn(error)?.grayName) onClose(); // another rollout has started, which the next review shows
+        return onConflict(error);
+      },
     },
-  });
+  );
   useEffect(() => void onConflict(preview.error), [preview.error]);
 
   if (current) {
@@ -117,18 +131,29 @@ export function Review({ name, base, latest, written, problems, masks, onClose, 
       footer={
         <>
           <Button onClick={onClose}>{t.edit.goOn}</Button>
-          <Button writes look="primary" icon={Send} busy={act.isPending} why={(errors > 0 && !sure && t.edit.fixFirst) || unfit || why} onClick={() => act.mutate()}>
+          <Button
+            writes
+            look="primary"
+            icon={Send}
+            busy={act.isPending}
+            why={(errors > 0 && !sure && t.edit.fixFirst) || unfit || why}
+            onClick={() => act.mutate()}
+          >
             {consent.submit ?? (some ? t.gray.publish : t.edit.publishTo(effects.reduce((sum, effect) => sum + (effect.clients?.affected ?? 0), 0)))}
           </Button>
         </>
       }
     >
       <div className="grid flex-1 gap-4 lg:min-h-0 lg:grid-cols-[minmax(0,1fr)_20rem]">
-        <div className="min-w-0 lg:overflow-y-auto"><PreviewPane preview={preview} idle={unfit} /></div>
+        <div className="min-w-0 lg:overflow-y-auto">
+          <PreviewPane preview={preview} idle={unfit} />
+        </div>
         <div className="flex flex-col gap-4 text-sm lg:overflow-y-auto lg:p-1">
           {base.exists && <Scope some={some} onChange={setSome} />}
           <ul className="flex flex-col gap-2">
-            <Check level={errors ? 'bad' : problems.length ? 'warn' : 'ok'}>{errors ? t.edit.errors(errors) : problems.length ? t.edit.warnings(problems.length) : t.edit.valid}</Check>
+            <Check level={errors ? 'bad' : problems.length ? 'warn' : 'ok'}>
+              {errors ? t.edit.errors(errors) : problems.length ? t.edit.warnings(problems.length) : t.edit.valid}
+            </Check>
             <Check level="ok">{base.exists ? t.edit.baseCurrent : t.edit.isNew}</Check>
             {some && beta && <Check level="warn">{t.rollouts.replaces}</Check>}
             {some && metadataDiffers(base, written) && <Check level="warn">{t.rollouts.contentOnly}</Check>}

@@ -16,8 +16,21 @@ function Review({ chosen, count, onClose, onDone }: { chosen: ChosenKeys; count:
   const t = useT();
   const ns = chosen.namespaceId;
   const name = useNamespaceName(ns);
-  const write = usePreviewedWrite(ns, copyKeys(chosen), { consent: { offer: true }, done: t.byKey.copied(count, name), stale: [['compare'], ['configs', ns], ['config', ns]], then: onDone });
-  return <PreviewDialog write={write} onClose={onClose} title={t.byKey.copyTitle(count, name)} description={`${chosen.dataId} · ${t.byKey.copyText}`} submit={t.compare.copy(name)} />;
+  const write = usePreviewedWrite(ns, copyKeys(chosen), {
+    consent: { offer: true },
+    done: t.byKey.copied(count, name),
+    stale: [['compare'], ['configs', ns], ['config', ns]],
+    then: onDone,
+  });
+  return (
+    <PreviewDialog
+      write={write}
+      onClose={onClose}
+      title={t.byKey.copyTitle(count, name)}
+      description={`${chosen.dataId} · ${t.byKey.copyText}`}
+      submit={t.compare.copy(name)}
+    />
+  );
 }
 
 interface Props {
@@ -40,14 +53,30 @@ function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) 
     <div className="flex shrink-0 flex-col gap-2">
       <div className="rounded-lg border border-line">
         <div className={`${grid} border-b border-line text-xs font-medium text-fg-2`}>
-          <Checkbox quiet label={t.byKey.allKeys} disabled={!open.length} checked={paths.length > 0 && (paths.length === open.length || 'indeterminate')} onChange={(on) => setPaths(on ? open : [])} />
+          <Checkbox
+            quiet
+            label={t.byKey.allKeys}
+            disabled={!open.length}
+            checked={paths.length > 0 && (paths.length === open.length || 'indeterminate')}
+            onChange={(on) => setPaths(on ? open : [])}
+          />
           <span className="max-md:hidden">{t.byKey.keyName}</span>
-          {names.map((name, i) => <span key={i} className="wrap-anywhere">{name}</span>)}
+          {names.map((name, i) => (
+            <span key={i} className="wrap-anywhere">
+              {name}
+            </span>
+          ))}
         </div>
         <ul tabIndex={0} aria-label={t.compare.keyCount} className="max-h-56 divide-y divide-line overflow-y-auto">
           {keys.map(({ path, source, target, fixed }, i) => (
             <li key={i} className={grid}>
-              <Checkbox quiet label={path} disabled={fixed} checked={!fixed && paths.includes(path)} onChange={(on) => setPaths(on ? [...paths, path] : paths.filter((one) => one !== path))} />
+              <Checkbox
+                quiet
+                label={path}
+                disabled={fixed}
+                checked={!fixed && paths.includes(path)}
+                onChange={(on) => setPaths(on ? [...paths, path] : paths.filter((one) => one !== path))}
+              />
               <span className="text-xs font-medium wrap-anywhere max-md:col-span-2">
                 {path}
                 {fixed && source !== null && <span className="block font-normal text-warn">{t.byKey.tied}</span>}
@@ -59,10 +88,23 @@ function Choice({ transfer, compared, onDone }: Props & { compared: Compared }) 
           {total > keys.length && <li className="px-3 py-1.5 text-xs text-fg-2">{t.configs.andMore(total - keys.length)}</li>}
         </ul>
       </div>
-      <Button icon={Copy} look="primary" className="max-w-full self-end" why={(!may(me, transfer.namespaceId, 'config', 'w') && t.configs.mayNot) || (!paths.length && t.compare.chooseRows)} onClick={() => setReviewing(true)}>
+      <Button
+        icon={Copy}
+        look="primary"
+        className="max-w-full self-end"
+        why={(!may(me, transfer.namespaceId, 'config', 'w') && t.configs.mayNot) || (!paths.length && t.compare.chooseRows)}
+        onClick={() => setReviewing(true)}
+      >
         <span className="truncate">{t.byKey.copyKeys(paths.length, names[0])}</span>
       </Button>
-      {reviewing && <Review chosen={{ ...transfer, sourceMd5, targetMd5, keys: JSON.stringify(paths) }} count={paths.length} onClose={() => setReviewing(false)} onDone={onDone} />}
+      {reviewing && (
+        <Review
+          chosen={{ ...transfer, sourceMd5, targetMd5, keys: JSON.stringify(paths) }}
+          count={paths.length}
+          onClose={() => setReviewing(false)}
+          onDone={onDone}
+        />
+      )}
     </div>
   );
 }

@@ -37,11 +37,25 @@ function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDo
       {found.truncated && <Strip>{t.byKey.truncated}</Strip>}
       {found.masked > 0 && <Strip tone="info">{t.byKey.masked(found.masked)}</Strip>}
       {found.unread > 0 && <Strip tone="info">{t.byKey.unread(found.unread)}</Strip>}
-      {!items.length && <Card><Blank icon={SearchX} title={t.byKey.none} text={[t.byKey.searched(found.searched), sought.secretValue && found.match === 'word' && t.byKey.onlyWholeWords].filter(Boolean).join(' ')} /></Card>}
+      {!items.length && (
+        <Card>
+          <Blank
+            icon={SearchX}
+            title={t.byKey.none}
+            text={[t.byKey.searched(found.searched), sought.secretValue && found.match === 'word' && t.byKey.onlyWholeWords].filter(Boolean).join(' ')}
+          />
+        </Card>
+      )}
       {items.length > 0 && (
         <>
           <p role="status" className="text-sm text-fg-2">
-            <span className="font-medium text-fg">{t.byKey.found(items.reduce((sum, match) => sum + match.hits.length, 0), new Set(items.map(configOf)).size, new Set(items.map((match) => match.namespaceId)).size)}</span>{' '}
+            <span className="font-medium text-fg">
+              {t.byKey.found(
+                items.reduce((sum, match) => sum + match.hits.length, 0),
+                new Set(items.map(configOf)).size,
+                new Set(items.map((match) => match.namespaceId)).size,
+              )}
+            </span>{' '}
             {t.byKey.since(absolute(found.since))} {found.partial && t.byKey.partial}
           </p>
           <Matches items={items} chosen={chosen} onChoose={choose} />
@@ -56,7 +70,9 @@ function Results({ sought, found, onDone }: { sought: Sought; found: Found; onDo
             <Field label={sought.secretValue ? t.byKey.replaceBy : t.byKey.setTo} className="flex-[1_1_14rem]">
               {(props) => <Input {...props} value={value} onChange={(event) => setValue(event.target.value)} className="font-mono" />}
             </Field>
-            <Button type="submit" look="primary" icon={Replace} why={why}>{t.byKey.review(chosen.size)}</Button>
+            <Button type="submit" look="primary" icon={Replace} why={why}>
+              {t.byKey.review(chosen.size)}
+            </Button>
           </form>
         </>
       )}
@@ -89,7 +105,14 @@ export function KeysPage() {
     if (key !== asked.key) ask({ key, secretValue: '' });
   }, [key]); // eslint-disable-line react-hooks/exhaustive-deps -- only another address is news
   const ready = Boolean(sought.key || sought.secretValue);
-  const query = useQuery({ queryKey: ['keys', asked, wholeWords], queryFn: ({ signal }) => find(sought, signal), enabled: ready, staleTime: Infinity, gcTime: 0, retry: false });
+  const query = useQuery({
+    queryKey: ['keys', asked, wholeWords],
+    queryFn: ({ signal }) => find(sought, signal),
+    enabled: ready,
+    staleTime: Infinity,
+    gcTime: 0,
+    retry: false,
+  });
   const empty = !(typed.key + typed.secretValue).trim();
   return (
     <>
@@ -108,18 +131,34 @@ export function KeysPage() {
           }}
         >
           <Field label={t.byKey.value} className="flex-[2_1_16rem]">
-            {(props) => <Input {...props} data-filter placeholder={t.byKey.valueHint} value={typed.secretValue} onChange={(event) => setTyped({ ...typed, secretValue: event.target.value })} />}
+            {(props) => (
+              <Input
+                {...props}
+                data-filter
+                placeholder={t.byKey.valueHint}
+                value={typed.secretValue}
+                onChange={(event) => setTyped({ ...typed, secretValue: event.target.value })}
+              />
+            )}
           </Field>
           <Field label={t.byKey.key} className="flex-[1_1_12rem]">
-            {(props) => <Input {...props} placeholder="datasource.password" value={typed.key} onChange={(event) => setTyped({ ...typed, key: event.target.value })} />}
+            {(props) => (
+              <Input {...props} placeholder="datasource.password" value={typed.key} onChange={(event) => setTyped({ ...typed, key: event.target.value })} />
+            )}
           </Field>
           <span className="flex h-8 items-center">
             <Checkbox label={t.byKey.wholeWords} checked={wholeWords} onChange={setWholeWords} />
           </span>
-          <Button type="submit" icon={Search} busy={query.isFetching} why={empty && t.byKey.start}>{t.byKey.find}</Button>
+          <Button type="submit" icon={Search} busy={query.isFetching} why={empty && t.byKey.start}>
+            {t.byKey.find}
+          </Button>
         </form>
         {outcomes && <Outcomes outcomes={outcomes} />}
-        {!ready && <Card><Blank icon={Search} title={t.byKey.start} text={t.byKey.startText} /></Card>}
+        {!ready && (
+          <Card>
+            <Blank icon={Search} title={t.byKey.start} text={t.byKey.startText} />
+          </Card>
+        )}
         {ready && (
           <Loaded query={query}>
             {(found) => (

@@ -28,13 +28,31 @@ function Users({ usedBy }: Pick<Match, 'usedBy'>) {
     <ul aria-label={t.byKey.usedBy} className="flex flex-col gap-0.5 text-xs">
       {rows.map(({ from, clients, lastSeen }) => (
         <li key={JSON.stringify(from)} className="wrap-anywhere">
-          {from.kind === 'service' ? <ServiceLink ns={from.namespaceId!} group={from.groupName!} service={from.name} className="underline" /> : <span className="font-medium">{from.name || t.byKey.others}</span>}{' '}
-          <span className="text-fg-2">{clients ? t.byKey.listens(clients) : <>{t.byKey.read} <Time at={lastSeen} /></>}</span>
+          {from.kind === 'service' ? (
+            <ServiceLink ns={from.namespaceId!} group={from.groupName!} service={from.name} className="underline" />
+          ) : (
+            <span className="font-medium">{from.name || t.byKey.others}</span>
+          )}{' '}
+          <span className="text-fg-2">
+            {clients ? (
+              t.byKey.listens(clients)
+            ) : (
+              <>
+                {t.byKey.read} <Time at={lastSeen} />
+              </>
+            )}
+          </span>
         </li>
       ))}
       {rows.length < usedBy.total && (
         <li>
-          {all ? t.configs.andMore(usedBy.total - rows.length) : <button type="button" onClick={() => setAll(true)} className={`${linkLook} min-h-6`}>{t.configs.andMore(usedBy.total - rows.length)}</button>}
+          {all ? (
+            t.configs.andMore(usedBy.total - rows.length)
+          ) : (
+            <button type="button" onClick={() => setAll(true)} className={`${linkLook} min-h-6`}>
+              {t.configs.andMore(usedBy.total - rows.length)}
+            </button>
+          )}
         </li>
       )}
     </ul>
@@ -46,12 +64,20 @@ function Hits({ match, alone, chosen, onChoose }: { match: Match; alone: boolean
   return match.hits.map((hit, i) => {
     const id = idOf(match, i);
     const inLine = match.hits.filter((one) => one.line === hit.line && one.path === hit.path);
-    const place = [hit.path, t.secrets.line(hit.line), inLine.length > 1 && t.byKey.occurrence(inLine.indexOf(hit) + 1, inLine.length)].filter(Boolean).join(' · ');
+    const place = [hit.path, t.secrets.line(hit.line), inLine.length > 1 && t.byKey.occurrence(inLine.indexOf(hit) + 1, inLine.length)]
+      .filter(Boolean)
+      .join(' · ');
     const why = match.locked ? t.byKey.problems[match.locked] : hit.fixed && t.byKey.fixed;
     return (
       <li key={id} className="flex items-start gap-2.5">
         <span className="flex h-5 items-center">
-          <Checkbox quiet label={`${match.namespaceId} ${match.dataId} ${match.grayName} ${place}`} disabled={Boolean(why)} checked={chosen.has(id)} onChange={(on) => onChoose([id], on)} />
+          <Checkbox
+            quiet
+            label={`${match.namespaceId} ${match.dataId} ${match.grayName} ${place}`}
+            disabled={Boolean(why)}
+            checked={chosen.has(id)}
+            onChange={(on) => onChoose([id], on)}
+          />
         </span>
         <div className="flex min-w-0 flex-col gap-0.5">
           <span className="text-xs leading-5 text-fg-2 wrap-anywhere">
@@ -72,7 +98,20 @@ export function Matches({ items, ...choice }: { items: Match[] } & Choice) {
     const open = openHits(matches);
     const count = open.filter((id) => choice.chosen.has(id)).length;
     return (
-      <Card key={ns} flush title={<NamespaceName id={ns} />} actions={open.length > 0 && <Checkbox label={t.byKey.allIn(open.length)} checked={count === open.length || (count > 0 && 'indeterminate')} onChange={(on) => choice.onChoose(open, on)} />}>
+      <Card
+        key={ns}
+        flush
+        title={<NamespaceName id={ns} />}
+        actions={
+          open.length > 0 && (
+            <Checkbox
+              label={t.byKey.allIn(open.length)}
+              checked={count === open.length || (count > 0 && 'indeterminate')}
+              onChange={(on) => choice.onChoose(open, on)}
+            />
+          )
+        }
+      >
         <ul className="divide-y divide-line">
           {grouped(matches, configOf).map(([name, copies]) => {
             const { groupName, dataId, usedBy } = copies[0]!;
@@ -83,10 +122,14 @@ export function Matches({ items, ...choice }: { items: Match[] } & Choice) {
                   <span className="block text-xs text-fg-3 wrap-anywhere">{groupName}</span>
                 </div>
                 <ul className="flex flex-col gap-2">
-                  {copies.map((match) => <Hits key={match.grayName} match={match} alone={copies.length === 1} {...choice} />)}
+                  {copies.map((match) => (
+                    <Hits key={match.grayName} match={match} alone={copies.length === 1} {...choice} />
+                  ))}
                 </ul>
                 <div>
-                  <span aria-hidden className="text-xs leading-5 text-fg-3">{t.byKey.usedBy}</span>
+                  <span aria-hidden className="text-xs leading-5 text-fg-3">
+                    {t.byKey.usedBy}
+                  </span>
                   <Users usedBy={usedBy} />
                 </div>
               </li>

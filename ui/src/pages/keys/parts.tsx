@@ -25,7 +25,11 @@ function Masked({ text }: { text: string }) {
   const t = useT();
   return text.split(maskToken).map((part, i) => (
     <Fragment key={i}>
-      {i > 0 && <span role="img" aria-label={t.byKey.hidden}>••••••</span>}
+      {i > 0 && (
+        <span role="img" aria-label={t.byKey.hidden}>
+          ••••••
+        </span>
+      )}
       {part}
     </Fragment>
   ));
@@ -38,7 +42,9 @@ export function Snippet({ text, parts }: { text: string; parts?: [before: string
       {parts ? (
         <>
           <Masked text={parts[0]} />
-          <mark className="rounded-sm bg-accent-soft font-semibold text-fg"><Masked text={parts[1]} /></mark>
+          <mark className="rounded-sm bg-accent-soft font-semibold text-fg">
+            <Masked text={parts[1]} />
+          </mark>
           <Masked text={parts[2]} />
         </>
       ) : (

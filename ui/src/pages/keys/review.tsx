@@ -24,20 +24,38 @@ export type Outcome = { ns: string } & ({ applied: Applied } | { draft: Draft } 
 
 function Problem({ change }: { change: Change }) {
   const t = useT();
-  return change.problem && <Strip tone="bad"><span className="font-medium">{configOf(change)}{change.grayName && ` (${t.gray.named(change.grayName)})`}</span> {t.byKey.problems[change.problem]}</Strip>;
+  return (
+    change.problem && (
+      <Strip tone="bad">
+        <span className="font-medium">
+          {configOf(change)}
+          {change.grayName && ` (${t.gray.named(change.grayName)})`}
+        </span>{' '}
+        {t.byKey.problems[change.problem]}
+      </Strip>
+    )
+  );
 }
 
 /** Shows a replacement, and makes it: all namespaces are checked once more, then each gets its change set or a request for approval. */
 export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Replacement; onClose: () => void; onDone: (outcomes: Outcome[]) => void }) {
   const t = useT();
-  const query = useQuery({ queryKey: ['replacement', replacement], queryFn: () => previewReplacement(replacement), staleTime: Infinity, gcTime: 0, retry: false });
+  const query = useQuery({
+    queryKey: ['replacement', replacement],
+    queryFn: () => previewReplacement(replacement),
+    staleTime: Infinity,
+    gcTime: 0,
+    retry: false,
+  });
   const policies = useQuery({ queryKey: policiesKey, queryFn: listPolicies, staleTime: 0 });
   const [note, setNote] = useState('');
   const [typed, setTyped] = useState<Record<string, string>>({});
   const [done, setDone] = useState(0);
   const problems = query.data?.changes.filter((one) => one.problem) ?? [];
   const spaces = [...new Set(query.data?.changes.filter((one) => one.lines.length).map((one) => one.namespaceId))];
-  const writes = problems.length ? [] : spaces.map((ns) => replaceIn(ns, { ...replacement, selection: replacement.selection.filter((one) => one.namespaceId === ns) }));
+  const writes = problems.length
+    ? []
+    : spaces.map((ns) => replaceIn(ns, { ...replacement, selection: replacement.selection.filter((one) => one.namespaceId === ns) }));
   const preview = usePreviews(writes);
   const asked = policies.data?.filter((one) => spaces.includes(one.namespaceId)) ?? [];
   const act = useAct({
@@ -47,7 +65,12 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
       const outcomes: Outcome[] = [];
       for (const [i, ns] of spaces.entries()) {
         const said = { confirm: typed[ns], note: note.trim() || undefined, propose: preview.data![i]!.requiresApproval || undefined };
-        outcomes.push(await perform<Applied | Draft>(writes[i]!, said).then((answer) => (isProposal(answer) ? { ns, draft: answer } : { ns, applied: answer }), (error: unknown) => ({ ns, error })));
+        outcomes.push(
+          await perform<Applied | Draft>(writes[i]!, said).then(
+            (answer) => (isProposal(answer) ? { ns, draft: answer } : { ns, applied: answer }),
+            (error: unknown) => ({ ns, error }),
+          ),
+        );
         setDone(outcomes.length);
       }
       return outcomes;
@@ -81,18 +104,28 @@ export function ReviewDialog({ replacement, onClose, onDone }: { replacement: Re
       onSubmit={() => act.mutate()}
     >
       {act.isPending && <Progress done={done} of={spaces.length} />}
-      {problems.length > 0 && <div role="alert"><Strip tone="bad">{t.byKey.blocked(problems.length)}</Strip></div>}
+      {problems.length > 0 && (
+        <div role="alert">
+          <Strip tone="bad">{t.byKey.blocked(problems.length)}</Strip>
+        </div>
+      )}
       <Field label={needsNote ? t.policy.note : t.policy.noteOffered} error={leaks && t.byKey.noteLeaks}>
         {(props) => <Input {...props} required={needsNote} maxLength={500} value={note} onChange={(event) => setNote(event.target.value)} />}
       </Field>
-      {asked.filter((one) => one.protected).map(({ namespaceId: ns }) => (
-        <Field key={ns} label={t.policy.type(ns)}>{(props) => <Input {...props} required value={typed[ns] ?? ''} onChange={(event) => setTyped({ ...typed, [ns]: event.target.value })} />}</Field>
-      ))}
+      {asked
+        .filter((one) => one.protected)
+        .map(({ namespaceId: ns }) => (
+          <Field key={ns} label={t.policy.type(ns)}>
+            {(props) => <Input {...props} required value={typed[ns] ?? ''} onChange={(event) => setTyped({ ...typed, [ns]: event.target.value })} />}
+          </Field>
+        ))}
       <Loaded query={query}>
         {({ secret }) => (
           <>
             {secret && <p className="text-sm text-fg-2">{t.byKey.secretDiff}</p>}
-            {problems.map((change) => <Problem key={`${configOf(change)} ${change.grayName}`} change={change} />)}
+            {problems.map((change) => (
+              <Problem key={`${configOf(change)} ${change.grayName}`} change={change} />
+            ))}
             <PreviewPane preview={preview} />
           </>
         )}
@@ -115,7 +148,9 @@ function Said({ outcome }: { outcome: Outcome }) {
     return (
       <>
         <State level="warn">{t.byKey.waits}</State>
-        <Link to="/ns/$ns/drafts/$name" params={{ ns: outcome.ns, name: outcome.draft.draftId }} className={linkLook}>{t.byKey.openRequest}</Link>
+        <Link to="/ns/$ns/drafts/$name" params={{ ns: outcome.ns, name: outcome.draft.draftId }} className={linkLook}>
+          {t.byKey.openRequest}
+        </Link>
         <span className="text-fg-2">{t.byKey.stillOld}</span>
       </>
     );
@@ -125,7 +160,9 @@ function Said({ outcome }: { outcome: Outcome }) {
   return (
     <>
       <State level={skipped.length ? 'warn' : 'ok'}>{t.byKey.replaced(done)}</State>
-      <Link to={history} search={{ ns: outcome.ns, kinds: 'config' } as never} className={linkLook}>{t.byKey.openChanges}</Link>
+      <Link to={history} search={{ ns: outcome.ns, kinds: 'config' } as never} className={linkLook}>
+        {t.byKey.openChanges}
+      </Link>
       {skipped.length > 0 && <span className="wrap-anywhere">{t.byKey.skipped(skipped.join('; '))}</span>}
     </>
   );
@@ -141,7 +178,9 @@ export function Outcomes({ outcomes }: { outcomes: Outcome[] }) {
         <ul className="divide-y divide-line">
           {outcomes.map((outcome) => (
             <li key={outcome.ns} className="gutter flex flex-wrap items-center gap-x-4 gap-y-1 py-2.5 text-sm">
-              <span className="w-full font-medium wrap-anywhere sm:w-40"><NamespaceName id={outcome.ns} /></span>
+              <span className="w-full font-medium wrap-anywhere sm:w-40">
+                <NamespaceName id={outcome.ns} />
+              </span>
               <Said outcome={outcome} />
             </li>
           ))}

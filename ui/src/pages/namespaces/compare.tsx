@@ -28,7 +28,8 @@ const states = ['different', 'left', 'right', 'same'] as const;
 const perPage = 100;
 const keyOf = (pair: Pair) => `${pair.groupName}/${pair.dataId}`;
 const grayOf = (side: Side | null) => side?.grayNames?.replaceAll(',', ', ') ?? '';
-const onlyGrayDiffers = (pair: StatedPair) => pair.state === 'different' && pair.left?.md5 === pair.right?.md5 && Boolean(grayOf(pair.left) || grayOf(pair.right));
+const onlyGrayDiffers = (pair: StatedPair) =>
+  pair.state === 'different' && pair.left?.md5 === pair.right?.md5 && Boolean(grayOf(pair.left) || grayOf(pair.right));
 
 function Choose({ label, value, onChange }: { label: string; value: string; onChange: (ns: string) => void }) {
   const t = useT();
@@ -39,11 +40,13 @@ function Choose({ label, value, onChange }: { label: string; value: string; onCh
       {(props) => (
         <Select {...props} value={value} onChange={(event) => onChange(event.target.value)}>
           <option value="">{t.transfer.choose}</option>
-          {data.filter((one) => may(me, one.namespace || 'public', 'config', 'r')).map((one) => (
-            <option key={one.namespace} value={one.namespace || 'public'}>
-              {one.namespaceShowName}
-            </option>
-          ))}
+          {data
+            .filter((one) => may(me, one.namespace || 'public', 'config', 'r'))
+            .map((one) => (
+              <option key={one.namespace} value={one.namespace || 'public'}>
+                {one.namespaceShowName}
+              </option>
+            ))}
         </Select>
       )}
     </Field>
@@ -94,11 +97,34 @@ function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
   const { type } = (pair.left ?? pair.right)!;
   const names = [useNamespaceName(left), useNamespaceName(right)] as const;
   const text = async (ns: string, side: Side | null) => (side ? (await getFull({ ns, group, dataId })).content : '');
-  const query = useQuery({ queryKey: ['compare', left, right, group, dataId, pair.left?.md5, pair.right?.md5], queryFn: () => Promise.all([text(left, pair.left), text(right, pair.right)]) });
+  const query = useQuery({
+    queryKey: ['compare', left, right, group, dataId, pair.left?.md5, pair.right?.md5],
+    queryFn: () => Promise.all([text(left, pair.left), text(right, pair.right)]),
+  });
   return (
-    <Dialog open onClose={onClose} size="full" title={dataId} description={group} footer={differs && <Button why={!may(me, right, 'config', 'w') && t.configs.mayNot} onClick={onCopy}>{t.byKey.copyWhole}</Button>}>
+    <Dialog
+      open
+      onClose={onClose}
+      size="full"
+      title={dataId}
+      description={group}
+      footer={
+        differs && (
+          <Button why={!may(me, right, 'config', 'w') && t.configs.mayNot} onClick={onCopy}>
+            {t.byKey.copyWhole}
+          </Button>
+        )
+      }
+    >
       {onlyGrayDiffers(pair) && <Strip tone="info">{t.compare.onlyGrayText}</Strip>}
-      {[pair.left, pair.right].map((side, i) => side?.grayNames && <p key={i} className="text-sm wrap-anywhere">{t.compare.grayIn(names[i]!, grayOf(side))}</p>)}
+      {[pair.left, pair.right].map(
+        (side, i) =>
+          side?.grayNames && (
+            <p key={i} className="text-sm wrap-anywhere">
+              {t.compare.grayIn(names[i]!, grayOf(side))}
+            </p>
+          ),
+      )}
       {differs && pair.right ? (
         <KeyChoice transfer={{ sourceNamespaceId: left, namespaceId: right, groupName: group, dataId }} onDone={onClose}>
           <Keys pair={pair} />
@@ -106,7 +132,11 @@ function Difference({ left, right, pair, onClose, onCopy }: DifferenceProps) {
       ) : (
         <Keys pair={pair} />
       )}
-      <Loaded query={query}>{([before, after]) => <CodeDiff masks before={after} after={before} type={type || 'text'} beforeTitle={names[1]} afterTitle={names[0]} className="min-h-80 flex-1" />}</Loaded>
+      <Loaded query={query}>
+        {([before, after]) => (
+          <CodeDiff masks before={after} after={before} type={type || 'text'} beforeTitle={names[1]} afterTitle={names[0]} className="min-h-80 flex-1" />
+        )}
+      </Loaded>
     </Dialog>
   );
 }
@@ -167,9 +197,15 @@ function KeyCount({ pair }: { pair: StatedPair }) {
   return (
     <span className="flex flex-wrap gap-x-2 tabular-nums">
       <span className="sr-only">{t.compare.keys(added, removed, changed)}</span>
-      <span aria-hidden className="text-ok">+{number(added)}</span>
-      <span aria-hidden className="text-bad">−{number(removed)}</span>
-      <span aria-hidden className="text-warn">~{number(changed)}</span>
+      <span aria-hidden className="text-ok">
+        +{number(added)}
+      </span>
+      <span aria-hidden className="text-bad">
+        −{number(removed)}
+      </span>
+      <span aria-hidden className="text-warn">
+        ~{number(changed)}
+      </span>
     </span>
   );
 }
@@ -177,11 +213,47 @@ function KeyCount({ pair }: { pair: StatedPair }) {
 function columns(t: Dictionary, left: string, right: string, onOpen: (pair: StatedPair) => void): Column<StatedPair>[] {
   const words = { left: t.compare.only(left), right: t.compare.only(right), different: t.transfer.states.different, same: t.transfer.states.same };
   return [
-    { key: 'dataId', title: t.configs.dataId, cell: (pair) => <span className="block min-w-32 font-medium wrap-anywhere">{pair.dataId}<span className="block text-xs font-normal text-fg-3 md:hidden">{pair.groupName}</span>{[pair.left, pair.right].map((side, i) => side?.grayNames && <span key={i} className="block text-xs font-normal text-fg-3">{t.compare.grayIn(i ? right : left, grayOf(side))}</span>)}</span> },
+    {
+      key: 'dataId',
+      title: t.configs.dataId,
+      cell: (pair) => (
+        <span className="block min-w-32 font-medium wrap-anywhere">
+          {pair.dataId}
+          <span className="block text-xs font-normal text-fg-3 md:hidden">{pair.groupName}</span>
+          {[pair.left, pair.right].map(
+            (side, i) =>
+              side?.grayNames && (
+                <span key={i} className="block text-xs font-normal text-fg-3">
+                  {t.compare.grayIn(i ? right : left, grayOf(side))}
+                </span>
+              ),
+          )}
+        </span>
+      ),
+    },
     { key: 'group', title: t.common.group, width: '22%', wide: true, cell: (pair) => <span className="wrap-anywhere">{pair.groupName}</span> },
-    { key: 'state', title: t.common.state, width: '11rem', narrow: '1%', cell: (pair) => <span className="block max-md:max-w-28"><Badge level={levels[pair.state]} title={words[pair.state]}>{words[pair.state]}</Badge></span> },
+    {
+      key: 'state',
+      title: t.common.state,
+      width: '11rem',
+      narrow: '1%',
+      cell: (pair) => (
+        <span className="block max-md:max-w-28">
+          <Badge level={levels[pair.state]} title={words[pair.state]}>
+            {words[pair.state]}
+          </Badge>
+        </span>
+      ),
+    },
     { key: 'keys', title: t.compare.keyCount, width: '10rem', wide: true, cell: (pair) => <KeyCount pair={pair} /> },
-    { key: 'open', title: t.history.compare, quiet: true, width: '3.5rem', align: 'end', cell: (pair) => <IconButton label={t.compare.open(pair.dataId)} icon={GitCompareArrows} onClick={() => onOpen(pair)} /> },
+    {
+      key: 'open',
+      title: t.history.compare,
+      quiet: true,
+      width: '3.5rem',
+      align: 'end',
+      cell: (pair) => <IconButton label={t.compare.open(pair.dataId)} icon={GitCompareArrows} onClick={() => onOpen(pair)} />,
+    },
   ];
 }
 
@@ -198,12 +270,25 @@ function Result({ left, right, page, stale }: { left: string; right: string; pag
   const rows = page.pageItems;
   const chosen = rows.filter((pair) => selected.has(keyOf(pair)));
   const label = { different: t.transfer.states.different, left: t.compare.only(names[0]), right: t.compare.only(names[1]), same: t.transfer.states.same };
-  const why = !may(me, right, 'config', 'w') ? t.configs.mayNot : !chosen.length ? t.compare.chooseRows : chosen.some((pair) => !pair.left) && t.compare.notThere(names[0]);
+  const why = !may(me, right, 'config', 'w')
+    ? t.configs.mayNot
+    : !chosen.length
+      ? t.compare.chooseRows
+      : chosen.some((pair) => !pair.left) && t.compare.notThere(names[0]);
   return (
     <>
       <div className="grid grid-cols-2 gap-3 lg:grid-cols-4">
         {states.map((state) => (
-          <button key={state} type="button" aria-pressed={shown === state} onClick={() => change({ state: shown === state ? undefined : state, page: undefined })} className={cx('min-w-0 rounded-xl border bg-surface px-4 py-2.5 text-left hover:border-line-strong', shown === state ? 'border-accent' : 'border-line')}>
+          <button
+            key={state}
+            type="button"
+            aria-pressed={shown === state}
+            onClick={() => change({ state: shown === state ? undefined : state, page: undefined })}
+            className={cx(
+              'min-w-0 rounded-xl border bg-surface px-4 py-2.5 text-left hover:border-line-strong',
+              shown === state ? 'border-accent' : 'border-line',
+            )}
+          >
             <span className="block truncate text-xs text-fg-2">{label[state]}</span>
             <span className="text-xl font-semibold tabular-nums">{number(page.counts[state])}</span>
           </button>
@@ -220,7 +305,17 @@ function Result({ left, right, page, stale }: { left: string; right: string; pag
       >
         {rows.length ? (
           <>
-            <Table label={t.compare.title} rows={rows} rowKey={keyOf} nameOf={keyOf} columns={columns(t, names[0], names[1], setOpened)} selected={selected} onSelect={setSelected} onOpen={setOpened} stale={stale} />
+            <Table
+              label={t.compare.title}
+              rows={rows}
+              rowKey={keyOf}
+              nameOf={keyOf}
+              columns={columns(t, names[0], names[1], setOpened)}
+              selected={selected}
+              onSelect={setSelected}
+              onOpen={setOpened}
+              stale={stale}
+            />
             <Pager page={pages.page} size={pages.size} total={page.totalCount} onChange={pages.go} />
           </>
         ) : (
@@ -288,7 +383,9 @@ export function ComparePage() {
             <Blank icon={GitCompareArrows} title={right ? t.compare.itself : t.compare.chooseTwo} />
           </Card>
         )}
-        {ready && <Loaded query={query}>{(page) => <Result key={`${left} ${right}`} left={left} right={right} page={page} stale={query.isPlaceholderData} />}</Loaded>}
+        {ready && (
+          <Loaded query={query}>{(page) => <Result key={`${left} ${right}`} left={left} right={right} page={page} stale={query.isPlaceholderData} />}</Loaded>
+        )}
       </div>
     </>
   );

@@ -32,7 +32,11 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
   const [desc, setDesc] = useState(one?.namespaceDesc ?? '');
   const [inherit, setInherit] = useState(false);
   const [asked, setAsked] = useTyped('', () => undefined);
-  const taken = useQuery({ queryKey: ['namespaces', 'taken', id], queryFn: () => namespaceTaken(id), enabled: !one && id !== '' && pattern.test(id) && asked === id });
+  const taken = useQuery({
+    queryKey: ['namespaces', 'taken', id],
+    queryFn: () => namespaceTaken(id),
+    enabled: !one && id !== '' && pattern.test(id) && asked === id,
+  });
   const act = useAct({
     run: () => (one ? updateNamespace(one.namespace, name, desc) : createNamespace(id, name, desc, inherit)),
     done: one ? t.common.saved : t.namespaces.created(name),
@@ -42,11 +46,32 @@ function NamespaceForm({ one, proposed = '', onClose }: { one?: Namespace | unde
   const badId = !pattern.test(id) ? t.namespaces.badId : !one && taken.data ? t.namespaces.taken : '';
   const why = badId || (!name.trim() && t.namespaces.nameMissing);
   return (
-    <FormDialog open onClose={onClose} title={one ? one.namespaceShowName : t.namespaces.create} submit={one ? t.common.save : t.common.create} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      onClose={onClose}
+      title={one ? one.namespaceShowName : t.namespaces.create}
+      submit={one ? t.common.save : t.common.create}
+      why={why}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <Field label={t.namespaces.id} hint={one ? undefined : t.namespaces.idText} error={badId}>
-        {(props) => <Input {...props} autoFocus={!one} readOnly={Boolean(one)} value={id} onChange={(event) => { setId(event.target.value); setAsked(event.target.value); }} />}
+        {(props) => (
+          <Input
+            {...props}
+            autoFocus={!one}
+            readOnly={Boolean(one)}
+            value={id}
+            onChange={(event) => {
+              setId(event.target.value);
+              setAsked(event.target.value);
+            }}
+          />
+        )}
       </Field>
-      <Field label={t.common.name}>{(props) => <Input {...props} autoFocus={Boolean(one)} required value={name} onChange={(event) => setName(event.target.value)} />}</Field>
+      <Field label={t.common.name}>
+        {(props) => <Input {...props} autoFocus={Boolean(one)} required value={name} onChange={(event) => setName(event.target.value)} />}
+      </Field>
       <Field label={t.common.description}>{(props) => <Input {...props} value={desc} onChange={(event) => setDesc(event.target.value)} />}</Field>
       {!one && (
         <div className="flex flex-col gap-1">
@@ -65,7 +90,15 @@ function Remove({ one, onClose }: { one: Namespace; onClose: () => void }) {
   const configs = data?.tiles.configs?.total ?? one.configCount;
   const services = data?.tiles.services?.total ?? 0;
   return (
-    <Confirm open onClose={onClose} title={t.namespaces.deleteTitle(one.namespaceShowName)} submit={t.common.delete} busy={act.isPending} type={one.namespace} onConfirm={() => act.mutate()}>
+    <Confirm
+      open
+      onClose={onClose}
+      title={t.namespaces.deleteTitle(one.namespaceShowName)}
+      submit={t.common.delete}
+      busy={act.isPending}
+      type={one.namespace}
+      onConfirm={() => act.mutate()}
+    >
       <p className={configs || services ? 'font-medium text-bad' : ''}>{t.namespaces.holds(configs, services)}</p>
       {(configs > 0 || services > 0) && <p className="text-fg-2">{t.namespaces.deleteText}</p>}
     </Confirm>
@@ -109,9 +142,29 @@ export function NamespacesPage() {
                 rows={rows}
                 rowKey={(one) => one.namespace}
                 columns={[
-                  { key: 'name', title: t.common.name, cell: (one) => <Link to="/ns/$ns/configs" params={{ ns: one.namespace || 'public' }} className={`${linkLook} block min-w-24 font-medium wrap-anywhere`}>{one.namespaceShowName}</Link> },
-                  { key: 'id', title: t.namespaces.id, width: '17%', narrow: '26%', cell: (one) => <span className="font-mono text-xs wrap-anywhere">{one.namespace}</span> },
-                  { key: 'desc', title: t.common.description, width: '22%', wide: true, cell: (one) => <span className="line-clamp-2 wrap-anywhere">{one.namespaceDesc}</span> },
+                  {
+                    key: 'name',
+                    title: t.common.name,
+                    cell: (one) => (
+                      <Link to="/ns/$ns/configs" params={{ ns: one.namespace || 'public' }} className={`${linkLook} block min-w-24 font-medium wrap-anywhere`}>
+                        {one.namespaceShowName}
+                      </Link>
+                    ),
+                  },
+                  {
+                    key: 'id',
+                    title: t.namespaces.id,
+                    width: '17%',
+                    narrow: '26%',
+                    cell: (one) => <span className="font-mono text-xs wrap-anywhere">{one.namespace}</span>,
+                  },
+                  {
+                    key: 'desc',
+                    title: t.common.description,
+                    width: '22%',
+                    wide: true,
+                    cell: (one) => <span className="line-clamp-2 wrap-anywhere">{one.namespaceDesc}</span>,
+                  },
                   { key: 'policy', title: t.policy.policy, width: '22%', narrow: '1%', cell: (one) => <PolicyBadges one={one} /> },
                   { key: 'configs', title: t.nav.configs, width: '6rem', narrow: '1%', align: 'end', cell: (one) => number(one.configCount) },
                   {

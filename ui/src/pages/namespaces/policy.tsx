@@ -44,10 +44,14 @@ function Holders({ ns, teams }: { ns: string; teams: Team[] }) {
   const partly = teams.filter((team) => team.other.some((one) => reaches(one.resource))).map((team) => team.name);
   return (
     <Part title={words.who}>
-      {here.map((team) => <Sentences key={team.name} team={team} />)}
+      {here.map((team) => (
+        <Sentences key={team.name} team={team} />
+      ))}
       {!here.length && <p>{words.onlyAdmins}</p>}
       {partly.length > 0 && <p className="text-fg-2 wrap-anywhere">{words.patterns(listed(partly))}</p>}
-      <Link to="/teams" search={here.length ? { q: ns } : {}} className={`${linkLook} self-start py-0.5`}>{words.toTeams}</Link>
+      <Link to="/teams" search={here.length ? { q: ns } : {}} className={`${linkLook} self-start py-0.5`}>
+        {words.toTeams}
+      </Link>
     </Part>
   );
 }
@@ -58,7 +62,9 @@ function Told({ ns, teams }: { ns: string; teams: Team[] }) {
   const { data } = useQuery(receiversQuery);
   const writers = teams.filter((team) => team.rights.some((one) => one.namespaceId === ns && one.config === 'rw')).map((team) => team.name);
   const passes = (filter: string[] | undefined, values: string[]) => !filter || filter.some((one) => values.includes(one));
-  const told = data?.filter((one) => passes(one.conditions, ['draft_waiting']) && passes(one.namespaces, [ns]) && passes(one.teams, writers)).map((one) => one.name);
+  const told = data
+    ?.filter((one) => passes(one.conditions, ['draft_waiting']) && passes(one.namespaces, [ns]) && passes(one.teams, writers))
+    .map((one) => one.name);
   return told && <p className="text-fg-2 wrap-anywhere">{told.length ? words.approvalsTo(listed(told)) : words.approvalsUntold}</p>;
 }
 
@@ -75,7 +81,12 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
   const [edits, setEdits] = useState<Partial<Policy>>();
   const [reviewEdits, setReviewEdits] = useState<{ required?: boolean; approvers?: string; exempt?: string }>();
   const policy = { ...usePolicy(ns), ...edits };
-  const { required, approvers, exempt } = { required: Boolean(review), approvers: review?.approvers?.join(', ') ?? '', exempt: review?.exempt?.join(', ') ?? '', ...reviewEdits };
+  const { required, approvers, exempt } = {
+    required: Boolean(review),
+    approvers: review?.approvers?.join(', ') ?? '',
+    exempt: review?.exempt?.join(', ') ?? '',
+    ...reviewEdits,
+  };
   const edit = (part: Partial<Policy>) => setEdits({ ...edits, ...part });
   const editReview = (part: typeof reviewEdits) => setReviewEdits({ ...reviewEdits, ...part });
   const run = async () => {
@@ -84,10 +95,22 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
   };
   const act = useAct({ run, done: t.common.saved, stale: [policiesKey, draftKeys.all], then: onClose, fail: () => true });
   const isTeam = (entry: string) => teams?.some((team) => entry === team.name || entry === `team:${team.name}`);
-  const strangers = approvers.split(',').map((one) => one.trim()).filter((one) => one && users && !users.includes(one) && !isOutside(one) && !isTeam(one));
+  const strangers = approvers
+    .split(',')
+    .map((one) => one.trim())
+    .filter((one) => one && users && !users.includes(one) && !isOutside(one) && !isTeam(one));
   const unknown = strangers.length > 0 && t.teams.strangers(listed(strangers));
   return (
-    <FormDialog open size="large" onClose={onClose} title={t.policy.title(name)} submit={t.common.save} why={(!known || review === undefined) && t.common.loading} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      size="large"
+      onClose={onClose}
+      title={t.policy.title(name)}
+      submit={t.common.save}
+      why={(!known || review === undefined) && t.common.loading}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <div className="grid items-start gap-x-8 gap-y-5 md:grid-cols-2">
         <Part title={t.teams.protection} hint={t.policy.text}>
           <div className="flex flex-col gap-1">
@@ -103,8 +126,12 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
           <Checkbox checked={required} onChange={(on) => editReview({ required: on })} label={t.drafts.require} />
           {required && (
             <>
-              <Field label={t.drafts.approvers} hint={unknown || t.drafts.approversHint}>{(props) => <Input {...props} value={approvers} onChange={(event) => editReview({ approvers: event.target.value })} />}</Field>
-              <Field label={t.drafts.exempt} hint={t.drafts.exemptHint}>{(props) => <Input {...props} value={exempt} onChange={(event) => editReview({ exempt: event.target.value })} />}</Field>
+              <Field label={t.drafts.approvers} hint={unknown || t.drafts.approversHint}>
+                {(props) => <Input {...props} value={approvers} onChange={(event) => editReview({ approvers: event.target.value })} />}
+              </Field>
+              <Field label={t.drafts.exempt} hint={t.drafts.exemptHint}>
+                {(props) => <Input {...props} value={exempt} onChange={(event) => editReview({ exempt: event.target.value })} />}
+              </Field>
               {teams && admin && <Told ns={ns} teams={teams} />}
             </>
           )}
@@ -114,7 +141,11 @@ export function PolicyForm({ ns, onClose }: { ns: string; onClose: () => void })
             {(props) => (
               <Select {...props} value={policy.color} onChange={(event) => edit({ color: event.target.value as Color | '' })}>
                 <option value="">{t.policy.noColor}</option>
-                {colors.map((color) => <option key={color} value={color}>{t.policy.colors[color]}</option>)}
+                {colors.map((color) => (
+                  <option key={color} value={color}>
+                    {t.policy.colors[color]}
+                  </option>
+                ))}
               </Select>
             )}
           </Field>

@@ -29,8 +29,12 @@ function Verdict({ data }: { data: Overview }) {
   const unlisted = known - data.problems.filter(({ kind }) => kind !== 'draft_waiting').length;
   const title = (
     <span role="status" className="flex flex-wrap items-baseline gap-x-3 pb-2">
-      <State level={level} className={`text-base ${{ ok: 'text-ok', warn: 'text-warn', bad: 'text-bad' }[level]}`}>{t.overview.levels[level]}</State>
-      {level === 'ok' && !problems.some((one) => one.params.silenced) && <span className="font-normal text-fg-2">{me.admin ? t.overview.allWell : t.overview.allWellSeen}</span>}
+      <State level={level} className={`text-base ${{ ok: 'text-ok', warn: 'text-warn', bad: 'text-bad' }[level]}`}>
+        {t.overview.levels[level]}
+      </State>
+      {level === 'ok' && !problems.some((one) => one.params.silenced) && (
+        <span className="font-normal text-fg-2">{me.admin ? t.overview.allWell : t.overview.allWellSeen}</span>
+      )}
     </span>
   );
   return <Problems title={title} problems={problems} unlisted={unlisted} />;
@@ -43,7 +47,17 @@ function Approvals({ ns }: { ns: string }) {
   const { approvals = [], waiting = 0 } = usePending() ?? {};
   if (!waiting) return null;
   return (
-    <Card flush title={t.overview.waits} actions={waiting > firstApprovals && <Link to="/ns/$ns/drafts" params={{ ns }} search={{ in: 'all' }} className={`${linkLook} text-sm`}>{t.overview.more(waiting - firstApprovals)}</Link>}>
+    <Card
+      flush
+      title={t.overview.waits}
+      actions={
+        waiting > firstApprovals && (
+          <Link to="/ns/$ns/drafts" params={{ ns }} search={{ in: 'all' }} className={`${linkLook} text-sm`}>
+            {t.overview.more(waiting - firstApprovals)}
+          </Link>
+        )
+      }
+    >
       <ul>
         {approvals.slice(0, firstApprovals).map((draft) => {
           const names = [...new Set(draft.configs?.map((one) => one.dataId))].join(', ');
@@ -55,7 +69,9 @@ function Approvals({ ns }: { ns: string }) {
                   {draft.author} · <Time at={draft.created} /> · {[draft.namespaceId, draft.note && names].filter(Boolean).join(' › ')}
                 </p>
               </div>
-              <Link to="/ns/$ns/drafts/$name" params={{ ns: draft.namespaceId, name: draft.draftId }} className={buttonLink()}>{t.overview.review}</Link>
+              <Link to="/ns/$ns/drafts/$name" params={{ ns: draft.namespaceId, name: draft.draftId }} className={buttonLink()}>
+                {t.overview.review}
+              </Link>
             </li>
           );
         })}
@@ -84,9 +100,19 @@ function Questions({ ns }: { ns: string }) {
   const { title, changed, lacking } = t.overview.questions;
   return (
     <nav aria-label={title} className="flex flex-wrap gap-2">
-      <Link to="/changes" className={buttonLink()}>{changed}</Link>
-      {config && <Link to="/ns/$ns/clients" params={{ ns }} search={{ in: 'all' }} className={buttonLink()}>{lacking}</Link>}
-      {config && <Link to="/keys" className={buttonLink()}>{t.nav.places.keys}</Link>}
+      <Link to="/changes" className={buttonLink()}>
+        {changed}
+      </Link>
+      {config && (
+        <Link to="/ns/$ns/clients" params={{ ns }} search={{ in: 'all' }} className={buttonLink()}>
+          {lacking}
+        </Link>
+      )}
+      {config && (
+        <Link to="/keys" className={buttonLink()}>
+          {t.nav.places.keys}
+        </Link>
+      )}
     </nav>
   );
 }
@@ -122,12 +148,29 @@ export function OverviewPage() {
   const me = useMe();
   const ns = useNamespace();
   const { language } = useStore(settings);
-  const query = useQuery({ queryKey: [...overviewKeys.overview(''), language], queryFn: () => getOverview('', language), refetchInterval: 10_000, placeholderData: keepPreviousData });
+  const query = useQuery({
+    queryKey: [...overviewKeys.overview(''), language],
+    queryFn: () => getOverview('', language),
+    refetchInterval: 10_000,
+    placeholderData: keepPreviousData,
+  });
   const sees = me.admin || seenIn(me).length > 0;
-  const asOf = query.data && <span className="self-center text-xs text-fg-2">{t.overview.asOf} <Time at={query.data.at} /></span>;
+  const asOf = query.data && (
+    <span className="self-center text-xs text-fg-2">
+      {t.overview.asOf} <Time at={query.data.at} />
+    </span>
+  );
   return (
     <>
-      <PageHead title={t.nav.overview} actions={<>{sees && <Questions ns={ns} />}{asOf}</>} />
+      <PageHead
+        title={t.nav.overview}
+        actions={
+          <>
+            {sees && <Questions ns={ns} />}
+            {asOf}
+          </>
+        }
+      />
       <Loaded query={query} shape={<CardSkeleton />}>
         {(data) => (
           <div className="grid gap-3 xl:grid-cols-[minmax(0,1fr)_21rem]">
@@ -140,7 +183,15 @@ export function OverviewPage() {
             </div>
             <div className="flex min-w-0 flex-col gap-3">
               {sees && (
-                <Card flush title={t.overview.changes} actions={<Link to="/changes" className={`${linkLook} text-sm`}>{t.overview.allChanges}</Link>}>
+                <Card
+                  flush
+                  title={t.overview.changes}
+                  actions={
+                    <Link to="/changes" className={`${linkLook} text-sm`}>
+                      {t.overview.allChanges}
+                    </Link>
+                  }
+                >
                   <ChangeList of={{}} limit={5} compact />
                 </Card>
               )}

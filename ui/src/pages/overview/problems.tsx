@@ -33,7 +33,8 @@ function remedyOf({ kind, target }: Problem, t: Dictionary, me: Me): (Way & { te
   const { open } = t.overview;
   if (kind === 'setup_needed') return { to: '/settings', search: { setup: '1' }, text: t.login.makeAdmin };
   if (kind === 'auth_open' || kind === 'console_open') return { to: '/cluster/doctor', text: t.states.remedy };
-  if (kind === 'unknown_namespace') return mayGlobal(me, 'namespaces', 'w') && { to: '/namespaces', search: { create: target?.name }, text: t.overview.createIt };
+  if (kind === 'unknown_namespace')
+    return mayGlobal(me, 'namespaces', 'w') && { to: '/namespaces', search: { create: target?.name }, text: t.overview.createIt };
   const subject = target ?? { kind: 'node', name: '' };
   const way = wayTo(kind, subject);
   if (subject.kind === 'service') return { ...way, text: open(subject.name) };
@@ -48,24 +49,45 @@ function Row({ problem, onSilence }: { problem: Problem; onSilence: () => void }
   const me = useMe();
   const { kind, params, target } = problem;
   const cause = (t.overview.problems as Record<string, (params: Record<string, string>) => string>)[kind]?.(params);
-  const cure = kind === 'setup_needed' && hasProvider() ? t.overview.cures.no_local_admin : ((t.overview.cures as Record<string, string>)[kind] ?? params.advice);
+  const cure =
+    kind === 'setup_needed' && hasProvider() ? t.overview.cures.no_local_admin : ((t.overview.cures as Record<string, string>)[kind] ?? params.advice);
   const remedy = remedyOf(problem, t, me);
   return (
     <li className="flex flex-wrap items-center gap-x-3 gap-y-1.5 gutter border-t border-line py-2 text-sm">
       <div className="min-w-0 flex-[1_1_18rem] wrap-anywhere">
         <State level={problem.severity} className="mr-2 items-baseline! font-medium whitespace-normal!">
-          <span>{cause && target && target.kind !== 'node' ? t.overview.about(target.name, cause) : (cause ?? <ServerText text={params.summary ?? kind} />)}</span>
+          <span>
+            {cause && target && target.kind !== 'node' ? t.overview.about(target.name, cause) : (cause ?? <ServerText text={params.summary ?? kind} />)}
+          </span>
         </State>
-        {params.silenced && <span className="mr-2"><Badge>{t.alarms.states.silenced}</Badge></span>}
+        {params.silenced && (
+          <span className="mr-2">
+            <Badge>{t.alarms.states.silenced}</Badge>
+          </span>
+        )}
         <span className="text-xs text-fg-2">
           {target?.groupName ? `${target.namespaceId || 'public'} › ${target.groupName}` : !cause && target?.kind === 'node' && target.name}
-          {problem.since > 0 && <span className="ml-2 inline-block"><Time at={problem.since} /></span>}
+          {problem.since > 0 && (
+            <span className="ml-2 inline-block">
+              <Time at={problem.since} />
+            </span>
+          )}
         </span>
-        {cure && <p className="pl-4 text-xs text-fg-2"><Advice text={cure} /></p>}
+        {cure && (
+          <p className="pl-4 text-xs text-fg-2">
+            <Advice text={cure} />
+          </p>
+        )}
       </div>
       <div className="ml-auto flex max-w-full items-center gap-1">
-        {owns(me, target?.namespaceId) && params.condition && !params.silenced && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={onSilence} />}
-        {remedy && <Link to={remedy.to} search={remedy.search ?? {}} className={`${buttonLink()} max-w-56`}><span className="truncate">{remedy.text}</span></Link>}
+        {owns(me, target?.namespaceId) && params.condition && !params.silenced && (
+          <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={onSilence} />
+        )}
+        {remedy && (
+          <Link to={remedy.to} search={remedy.search ?? {}} className={`${buttonLink()} max-w-56`}>
+            <span className="truncate">{remedy.text}</span>
+          </Link>
+        )}
       </div>
     </li>
   );
@@ -80,16 +102,29 @@ export function Problems({ title, problems, unlisted }: { title: ReactNode; prob
   return (
     <Card flush title={title}>
       <ul>
-        {problems.slice(0, problems.length - hidden).map((problem) => <Row key={problem.id} problem={problem} onSilence={() => setSilencing(problem)} />)}
+        {problems.slice(0, problems.length - hidden).map((problem) => (
+          <Row key={problem.id} problem={problem} onSilence={() => setSilencing(problem)} />
+        ))}
       </ul>
       {hidden + unlisted > 0 && (
         <div className="gutter border-t border-line py-1.5 text-sm">
-          {hidden ? <Button look="ghost" onClick={() => setAll(true)}>{t.overview.more(hidden + unlisted)}</Button> : <Link to="/alarms" className={linkLook}>{t.overview.more(unlisted)}</Link>}
+          {hidden ? (
+            <Button look="ghost" onClick={() => setAll(true)}>
+              {t.overview.more(hidden + unlisted)}
+            </Button>
+          ) : (
+            <Link to="/alarms" className={linkLook}>
+              {t.overview.more(unlisted)}
+            </Link>
+          )}
         </div>
       )}
       {silencing && (
         <Suspense>
-          <SilenceForm alarm={{ condition: silencing.params.condition, subject: silencing.target ?? { kind: 'node', name: '' } } as Alarm} onClose={() => setSilencing(undefined)} />
+          <SilenceForm
+            alarm={{ condition: silencing.params.condition, subject: silencing.target ?? { kind: 'node', name: '' } } as Alarm}
+            onClose={() => setSilencing(undefined)}
+          />
         </Suspense>
       )}
     </Card>

@@ -15,7 +15,11 @@ import { actionName, attributeName, attributeValue, deletes, versionName, warnin
 
 export function Warnings({ warnings = [] }: { warnings: Warning[] | undefined }) {
   const t = useT();
-  return warnings.map((warning, i) => <Strip key={i} icon={TriangleAlert}>{warningText(t, warning)}</Strip>);
+  return warnings.map((warning, i) => (
+    <Strip key={i} icon={TriangleAlert}>
+      {warningText(t, warning)}
+    </Strip>
+  ));
 }
 
 function TrafficBars({ effect }: { effect: Effect }) {
@@ -33,7 +37,10 @@ function TrafficBars({ effect }: { effect: Effect }) {
         {versions.map((one, i) => (
           <li key={one.name} className={cx('min-w-0 wrap-anywhere', one.canary ? 'font-semibold' : 'text-fg-2')}>
             <Swatch parts={parts('after')} index={i} />
-            {versionName(t, effect, one.name)}: <span className="whitespace-nowrap tabular-nums">{number(one.before, 1)}% → {number(one.after, 1)}%</span>
+            {versionName(t, effect, one.name)}:{' '}
+            <span className="whitespace-nowrap tabular-nums">
+              {number(one.before, 1)}% → {number(one.after, 1)}%
+            </span>
           </li>
         ))}
       </ul>
@@ -66,7 +73,11 @@ function Attributes({ effect }: { effect: Effect }) {
 
 function LineCounts({ effect: { before, after } }: { effect: Effect }) {
   const { added, removed } = useMemo(() => countChanges(before ?? '', after ?? ''), [before, after]);
-  return <span className="text-xs whitespace-nowrap tabular-nums"><span className="text-ok">+{added}</span> <span className="text-bad">−{removed}</span></span>;
+  return (
+    <span className="text-xs whitespace-nowrap tabular-nums">
+      <span className="text-ok">+{added}</span> <span className="text-bad">−{removed}</span>
+    </span>
+  );
 }
 
 function SubjectName({ effect, link }: { effect: Effect; link: boolean }) {
@@ -75,7 +86,13 @@ function SubjectName({ effect, link }: { effect: Effect; link: boolean }) {
   const detail = [group, kind === 'config' && part ? part !== 'beta' && t.gray.named(part) : part].filter(Boolean).join(' · ');
   return (
     <span className="min-w-0 wrap-anywhere">
-      {link && kind === 'config' ? <Link to="/ns/$ns/configs/$group/$name" params={{ ns, group, name }} className={`font-medium ${linkLook}`}>{name}</Link> : <span className="font-medium">{name || ns}</span>}{' '}
+      {link && kind === 'config' ? (
+        <Link to="/ns/$ns/configs/$group/$name" params={{ ns, group, name }} className={`font-medium ${linkLook}`}>
+          {name}
+        </Link>
+      ) : (
+        <span className="font-medium">{name || ns}</span>
+      )}{' '}
       <span className="text-xs text-fg-2">{detail}</span>
     </span>
   );
@@ -102,7 +119,13 @@ export function EffectView({ effect, expanded, link, past }: Props) {
     <li className="flex min-w-0 flex-col gap-3 p-3">
       <div className="flex flex-wrap items-center gap-x-3 gap-y-1">
         {collapsible && (
-          <button type="button" aria-expanded={open} aria-label={t.preview.details(effect.name)} onClick={() => setToggled(!open)} className="-m-1 inline-flex size-6 shrink-0 items-center justify-center rounded text-fg-2 hover:bg-hover">
+          <button
+            type="button"
+            aria-expanded={open}
+            aria-label={t.preview.details(effect.name)}
+            onClick={() => setToggled(!open)}
+            className="-m-1 inline-flex size-6 shrink-0 items-center justify-center rounded text-fg-2 hover:bg-hover"
+          >
             <ChevronRight size={16} aria-hidden className={cx(open && 'rotate-90')} />
           </button>
         )}
@@ -123,7 +146,11 @@ export function EffectView({ effect, expanded, link, past }: Props) {
         <>
           <TrafficBars effect={effect} />
           <Attributes effect={effect} />
-          {effect.secretsDiffer && <Strip tone="info" icon={LockKeyhole}>{t.drafts.secretsDiffer}</Strip>}
+          {effect.secretsDiffer && (
+            <Strip tone="info" icon={LockKeyhole}>
+              {t.drafts.secretsDiffer}
+            </Strip>
+          )}
           {hasDiff && (
             <CodeDiff
               masks

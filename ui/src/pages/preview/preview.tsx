@@ -31,33 +31,79 @@ export function PreviewView({ preview: { namespaceId, requiresApproval, effects 
   return (
     <section className="min-w-0 shrink-0 overflow-hidden rounded-lg border border-line bg-surface text-sm">
       <div className="flex flex-wrap items-center gap-x-3 gap-y-1 border-b border-line bg-sunken px-3 py-2 wrap-anywhere">
-        <span>{scoped ? <><span className="text-fg-2">{t.common.namespace}</span> <span className="font-semibold">{name === namespaceId ? name : `${name} (${namespaceId})`}</span></> : t.preview.global}</span>
+        <span>
+          {scoped ? (
+            <>
+              <span className="text-fg-2">{t.common.namespace}</span>{' '}
+              <span className="font-semibold">{name === namespaceId ? name : `${name} (${namespaceId})`}</span>
+            </>
+          ) : (
+            t.preview.global
+          )}
+        </span>
         {effects.length > 1 && <span className="text-fg-2">{t.preview.changes(effects.length)}</span>}
-        {!request && effects.length > 0 && <span className="ml-auto"><Badge level={requiresApproval ? 'warn' : 'unknown'}>{requiresApproval ? t.preview.approval : t.preview.immediate}</Badge></span>}
+        {!request && effects.length > 0 && (
+          <span className="ml-auto">
+            <Badge level={requiresApproval ? 'warn' : 'unknown'}>{requiresApproval ? t.preview.approval : t.preview.immediate}</Badge>
+          </span>
+        )}
       </div>
       {!effects.length && <p className="p-3 text-fg-2">{t.preview.nothing}</p>}
       <ul className="divide-y divide-line empty:hidden">
         {effects.slice(0, count).map((effect, i) => (
-          <EffectView key={`${i} ${effect.name}`} effect={effect} expanded={effects.length > 1 ? effects.length <= maxExpanded || i === 0 : undefined} link={Boolean(request)} past={request === 'closed'} />
+          <EffectView
+            key={`${i} ${effect.name}`}
+            effect={effect}
+            expanded={effects.length > 1 ? effects.length <= maxExpanded || i === 0 : undefined}
+            link={Boolean(request)}
+            past={request === 'closed'}
+          />
         ))}
       </ul>
-      {effects.length > count && <div className="border-t border-line p-3"><Button onClick={() => setCount(count + pageSize)}>{t.changes.showMore(effects.length - count)}</Button></div>}
+      {effects.length > count && (
+        <div className="border-t border-line p-3">
+          <Button onClick={() => setCount(count + pageSize)}>{t.changes.showMore(effects.length - count)}</Button>
+        </div>
+      )}
     </section>
   );
 }
 
 /** Shows previews while they load, and the server's error if a dry run fails. */
-export function PreviewPane({ preview: { data, error, loading, refetch }, idle }: { preview: Previews; /** Why there is nothing to preview yet. */ idle?: string | false }) {
+export function PreviewPane({
+  preview: { data, error, loading, refetch },
+  idle,
+}: {
+  preview: Previews /** Why there is nothing to preview yet. */;
+  idle?: string | false;
+}) {
   const t = useT();
   if (idle) return <p className="rounded-lg border border-dashed border-line p-6 text-center text-sm text-fg-2 wrap-anywhere">{idle}</p>;
   if (error) {
     const temporary = !(error instanceof ApiError) || error.status >= 429;
-    return <div role="alert"><Strip tone="bad" action={temporary && <Button icon={RefreshCw} onClick={refetch}>{t.common.retry}</Button>}>{errorText(error)}</Strip></div>;
+    return (
+      <div role="alert">
+        <Strip
+          tone="bad"
+          action={
+            temporary && (
+              <Button icon={RefreshCw} onClick={refetch}>
+                {t.common.retry}
+              </Button>
+            )
+          }
+        >
+          {errorText(error)}
+        </Strip>
+      </div>
+    );
   }
   if (!data) return loading && <Skeleton rows={4} />;
   return (
     <div role="group" aria-label={t.preview.title} aria-busy={loading} className={cx('flex min-w-0 shrink-0 flex-col gap-3', loading && 'opacity-60')}>
-      {data.map((preview, i) => <PreviewView key={i} preview={preview} />)}
+      {data.map((preview, i) => (
+        <PreviewView key={i} preview={preview} />
+      ))}
     </div>
   );
 }

@@ -34,16 +34,25 @@ function useWords({ schema, path, problems, position }: Props) {
   };
 }
 
-const Note = ({ error }: { error: string | undefined }) => error && <p role="alert" className="col-span-full text-xs text-bad wrap-anywhere">{error}</p>;
+const Note = ({ error }: { error: string | undefined }) =>
+  error && (
+    <p role="alert" className="col-span-full text-xs text-bad wrap-anywhere">
+      {error}
+    </p>
+  );
 
 function Scalar(props: Props) {
   const { schema, value, actions, onChange } = props;
   const t = useT();
   const words = useWords(props);
   const [typed, setTyped] = useState(''); // "0." on the way to 0.5
-  const options = schema.type === 'flag'
-    ? [{ value: true, text: t.common.yes }, { value: false, text: t.common.no }]
-    : schema.options?.map((one) => ({ value: one.value, text: one.label ? wordFor(t.rules.labels, one.label) : String(one.value) }));
+  const options =
+    schema.type === 'flag'
+      ? [
+          { value: true, text: t.common.yes },
+          { value: false, text: t.common.no },
+        ]
+      : schema.options?.map((one) => ({ value: one.value, text: one.label ? wordFor(t.rules.labels, one.label) : String(one.value) }));
   const assumed = schema.required ? undefined : schema.default;
   const chosen = textOf(value ?? assumed);
   const type = (text: string) => {
@@ -59,10 +68,22 @@ function Scalar(props: Props) {
           {options ? (
             <Select {...field} value={chosen} onChange={(event) => onChange(options.find((one) => String(one.value) === event.target.value)?.value)}>
               {!options.some((one) => String(one.value) === chosen) && <option value={chosen}>{chosen}</option>}
-              {options.map((one) => <option key={one.text} value={String(one.value)}>{one.text}</option>)}
+              {options.map((one) => (
+                <option key={one.text} value={String(one.value)}>
+                  {one.text}
+                </option>
+              ))}
             </Select>
           ) : (
-            <Box {...field} aria-required={schema.required} autoCapitalize="none" className={cx('min-w-0 font-mono', schema.type === 'code' && 'h-56')} placeholder={schema.example ? t.rules.example(schema.example) : textOf(assumed)} value={numberOf(typed) === value ? typed : textOf(value)} onChange={(event) => type(event.target.value)} />
+            <Box
+              {...field}
+              aria-required={schema.required}
+              autoCapitalize="none"
+              className={cx('min-w-0 font-mono', schema.type === 'code' && 'h-56')}
+              placeholder={schema.example ? t.rules.example(schema.example) : textOf(assumed)}
+              value={numberOf(typed) === value ? typed : textOf(value)}
+              onChange={(event) => type(event.target.value)}
+            />
           )}
           {actions}
         </div>
@@ -75,7 +96,8 @@ function Pairs(props: Props) {
   const { label, error } = useWords(props);
   const [typed, setTyped] = useState<{ of: unknown; pairs: Pair[] }>(); // with rows that have no key yet
   // A row carries its value along, so that one whose text is untouched keeps its type.
-  const pairs = typed && typed.of === props.value ? typed.pairs : Object.entries(membersOf(props.value)).map(([key, was]) => ({ key, value: textOf(was), was }));
+  const pairs =
+    typed && typed.of === props.value ? typed.pairs : Object.entries(membersOf(props.value)).map(([key, was]) => ({ key, value: textOf(was), was }));
   const change = (rows: (Pair & { was?: unknown })[]) => {
     const of = Object.fromEntries(rows.filter((row) => row.key).map(({ key, value, was }) => [key, edited(was, value)]));
     setTyped({ of, pairs: rows });
@@ -114,7 +136,9 @@ function Items(props: Props) {
   };
   const actions = (i: number) => (
     <>
-      {i > 0 && <IconButton label={t.rules.moveUp(`${name} ${i + 1}`)} icon={ArrowUp} onClick={() => onChange(items.toSpliced(i - 1, 2, items[i], items[i - 1]))} />}
+      {i > 0 && (
+        <IconButton label={t.rules.moveUp(`${name} ${i + 1}`)} icon={ArrowUp} onClick={() => onChange(items.toSpliced(i - 1, 2, items[i], items[i - 1]))} />
+      )}
       <IconButton label={`${t.common.remove} ${name} ${i + 1}`} icon={X} onClick={() => onChange(items.toSpliced(i, 1))} />
     </>
   );
@@ -122,14 +146,32 @@ function Items(props: Props) {
     <div role="group" aria-label={label} className="col-span-full flex min-w-0 flex-col gap-2">
       {path && <p className="text-xs font-semibold">{label}</p>}
       {hint && <p className="text-xs text-fg-3">{hint}</p>}
-      {items.map((value, i) => (i < shown || hasProblem(problems, `${path}/${i}`)) && (
-        <RuleForm key={i} schema={item} value={value} path={`${path}/${i}`} problems={problems} position={i + 1} actions={actions(i)} onChange={(next) => onChange(items.with(i, next))} />
-      ))}
+      {items.map(
+        (value, i) =>
+          (i < shown || hasProblem(problems, `${path}/${i}`)) && (
+            <RuleForm
+              key={i}
+              schema={item}
+              value={value}
+              path={`${path}/${i}`}
+              problems={problems}
+              position={i + 1}
+              actions={actions(i)}
+              onChange={(next) => onChange(items.with(i, next))}
+            />
+          ),
+      )}
       <Note error={error} />
       <div className="flex flex-wrap gap-2">
         {items.length > shown && <Button onClick={() => setShown(shown + listStep)}>{t.rules.showMore(items.length - shown)}</Button>}
-        <Button icon={Plus} onClick={() => add(initial(item))}>{t.rules.add(name)}</Button>
-        {item.short && <Button look="ghost" icon={Plus} onClick={() => add({})}>{t.rules.addExpanded}</Button>}
+        <Button icon={Plus} onClick={() => add(initial(item))}>
+          {t.rules.add(name)}
+        </Button>
+        {item.short && (
+          <Button look="ghost" icon={Plus} onClick={() => add({})}>
+            {t.rules.addExpanded}
+          </Button>
+        )}
       </div>
     </div>
   );
@@ -146,18 +188,41 @@ function Fields(props: Props) {
   const advanced = fields.filter((field) => field.advanced);
   const [open, setOpen] = useState(false);
   // What is set in an item narrows or alters it, and must not be overlooked.
-  const needed = advanced.some((field) => hasProblem(problems, `${path}/${field.name}`) || (path && textOf(value[field.name] ?? field.default) !== textOf(field.default)));
+  const needed = advanced.some(
+    (field) => hasProblem(problems, `${path}/${field.name}`) || (path && textOf(value[field.name] ?? field.default) !== textOf(field.default)),
+  );
   if (needed && !open) setOpen(true);
   const unknown = Object.keys(value).filter((name) => !schema.fields!.some((field) => field.name === name));
   const show = (field: Schema) => (
-    <RuleForm key={field.name} schema={field} value={value[field.name]} path={`${path}/${field.name}`} problems={problems} onChange={(next) => onChange(withMember(schema, value, field.name, next))} />
+    <RuleForm
+      key={field.name}
+      schema={field}
+      value={value[field.name]}
+      path={`${path}/${field.name}`}
+      problems={problems}
+      onChange={(next) => onChange(withMember(schema, value, field.name, next))}
+    />
   );
   return (
     <div className="grid grid-cols-[repeat(auto-fill,minmax(min(13rem,100%),1fr))] gap-3">
       {fields.filter((field) => !field.advanced).map(show)}
-      {advanced.length > 0 && !needed && <Button look="ghost" icon={open ? ChevronDown : ChevronRight} aria-expanded={open} className="col-span-full justify-self-start" onClick={() => setOpen(!open)}>{t.rules.advanced}</Button>}
+      {advanced.length > 0 && !needed && (
+        <Button
+          look="ghost"
+          icon={open ? ChevronDown : ChevronRight}
+          aria-expanded={open}
+          className="col-span-full justify-self-start"
+          onClick={() => setOpen(!open)}
+        >
+          {t.rules.advanced}
+        </Button>
+      )}
       {open && advanced.map(show)}
-      {unknown.length > 0 && <p className="col-span-full text-xs text-fg-3 wrap-anywhere">{t.rules.kept} <span className="font-mono">{unknown.join(', ')}</span></p>}
+      {unknown.length > 0 && (
+        <p className="col-span-full text-xs text-fg-3 wrap-anywhere">
+          {t.rules.kept} <span className="font-mono">{unknown.join(', ')}</span>
+        </p>
+      )}
       <Note error={error} />
     </div>
   );
@@ -167,7 +232,12 @@ function Group(props: Props) {
   const { schema, value, actions, onChange } = props;
   const t = useT();
   const { label } = useWords(props);
-  if (!schema.required && (value ?? null) === null) return <Button icon={Plus} className="col-span-full justify-self-start" onClick={() => onChange(initial(schema))}>{t.rules.add(label)}</Button>;
+  if (!schema.required && (value ?? null) === null)
+    return (
+      <Button icon={Plus} className="col-span-full justify-self-start" onClick={() => onChange(initial(schema))}>
+        {t.rules.add(label)}
+      </Button>
+    );
   return (
     <div role="group" aria-label={label} className="col-span-full min-w-0 rounded-lg border border-line px-2 pt-1 pb-3 sm:px-3">
       <div className="flex min-h-9 items-center gap-1">

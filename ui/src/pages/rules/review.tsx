@@ -33,9 +33,30 @@ function Review({ kind, change, draft, onClose, onPublished }: Props) {
   });
   const same = draft.before === draft.content && t.rules.unchanged;
   return (
-    <FormDialog open size="large" title={t.edit.review} description={`${change.groupName} / ${change.dataId}`} submit={consent.submit ?? t.rules.publish} busy={publish.isPending} why={same || consent.why} onClose={onClose} onSubmit={() => publish.mutate()}>
-      {publish.isError && <div role="alert"><Strip tone="bad">{errorText(publish.error)}</Strip></div>}
-      <CodeDiff before={draft.before} after={draft.content} type={kind.format} beforeTitle={draft.md5 === absent ? t.history.nothing : t.edit.publishedNow} afterTitle={t.edit.yours} className="h-80" />
+    <FormDialog
+      open
+      size="large"
+      title={t.edit.review}
+      description={`${change.groupName} / ${change.dataId}`}
+      submit={consent.submit ?? t.rules.publish}
+      busy={publish.isPending}
+      why={same || consent.why}
+      onClose={onClose}
+      onSubmit={() => publish.mutate()}
+    >
+      {publish.isError && (
+        <div role="alert">
+          <Strip tone="bad">{errorText(publish.error)}</Strip>
+        </div>
+      )}
+      <CodeDiff
+        before={draft.before}
+        after={draft.content}
+        type={kind.format}
+        beforeTitle={draft.md5 === absent ? t.history.nothing : t.edit.publishedNow}
+        afterTitle={t.edit.yours}
+        className="h-80"
+      />
       {consent.fields}
     </FormDialog>
   );

@@ -21,7 +21,15 @@ import { initial, membersOf, wordFor } from './values';
 function Crumbs() {
   const t = useT();
   const { ns, group } = usePath();
-  return <><Link to="/ns/$ns/rules" params={{ ns }} className={linkLook}>{t.rules.title}</Link><span aria-hidden>/</span><span>{group}</span></>;
+  return (
+    <>
+      <Link to="/ns/$ns/rules" params={{ ns }} className={linkLook}>
+        {t.rules.title}
+      </Link>
+      <span aria-hidden>/</span>
+      <span>{group}</span>
+    </>
+  );
 }
 
 function Delete({ at, md5, onClose }: { at: RuleRef; md5: string; onClose: () => void }) {
@@ -29,9 +37,23 @@ function Delete({ at, md5, onClose }: { at: RuleRef; md5: string; onClose: () =>
   const ns = at.namespaceId;
   const consent = useConsent(ns, { drafts: true });
   const navigate = useNavigate();
-  const remove = useAct({ run: () => deleteRule(at, md5, consent.said), stale: [ruleKeys.all(ns)], then: () => void navigate({ to: '/ns/$ns/rules', params: { ns }, ignoreBlocker: true }) });
+  const remove = useAct({
+    run: () => deleteRule(at, md5, consent.said),
+    stale: [ruleKeys.all(ns)],
+    then: () => void navigate({ to: '/ns/$ns/rules', params: { ns }, ignoreBlocker: true }),
+  });
   return (
-    <FormDialog open danger title={t.rules.deleteTitle(at.dataId)} description={t.rules.deleteText} submit={consent.submit ?? t.common.delete} why={consent.why} busy={remove.isPending} onClose={onClose} onSubmit={() => remove.mutate()}>
+    <FormDialog
+      open
+      danger
+      title={t.rules.deleteTitle(at.dataId)}
+      description={t.rules.deleteText}
+      submit={consent.submit ?? t.common.delete}
+      why={consent.why}
+      busy={remove.isPending}
+      onClose={onClose}
+      onSubmit={() => remove.mutate()}
+    >
       {consent.fields}
     </FormDialog>
   );
@@ -59,35 +81,74 @@ function Editor({ at, kind, rule }: { at: RuleRef; kind: RuleKind; rule: Rule })
   const exists = rule.md5 !== absent;
   const refused = !rule.may?.includes('w') && t.configs.mayNot;
   const outdated = md5 !== rule.md5 && t.errors.conflict;
-  const link = (text: string, tab = '') => <ConfigLink ns={at.namespaceId} group={at.groupName} dataId={at.dataId} tab={tab} className="py-1">{text}</ConfigLink>;
+  const link = (text: string, tab = '') => (
+    <ConfigLink ns={at.namespaceId} group={at.groupName} dataId={at.dataId} tab={tab} className="py-1">
+      {text}
+    </ConfigLink>
+  );
   return (
     <>
       <PageHead
         title={at.dataId}
         crumbs={<Crumbs />}
-        badges={<Badge level="info">{kind.product} · {wordFor(t.rules.kinds, kind.id)}</Badge>}
+        badges={
+          <Badge level="info">
+            {kind.product} · {wordFor(t.rules.kinds, kind.id)}
+          </Badge>
+        }
         text={wordFor(t.rules.reads, kind.product)}
         actions={
           <>
-            {exists && !kind.path && <Button writes icon={Trash2} why={refused} onClick={() => setDeleting(rule.md5)}>{t.common.delete}</Button>}
-            <Button writes look="primary" icon={Send} busy={review.busy} why={refused || outdated || (exists && !edit && !rule.problems.length && t.rules.unchanged)} onClick={() => review.start({ ...at, expect: md5, content: JSON.stringify(value) })}>{t.edit.review}</Button>
+            {exists && !kind.path && (
+              <Button writes icon={Trash2} why={refused} onClick={() => setDeleting(rule.md5)}>
+                {t.common.delete}
+              </Button>
+            )}
+            <Button
+              writes
+              look="primary"
+              icon={Send}
+              busy={review.busy}
+              why={refused || outdated || (exists && !edit && !rule.problems.length && t.rules.unchanged)}
+              onClick={() => review.start({ ...at, expect: md5, content: JSON.stringify(value) })}
+            >
+              {t.edit.review}
+            </Button>
           </>
         }
       />
       <div className="flex flex-col gap-3">
-        {exists && <div className="flex flex-wrap gap-x-5 text-sm">{link(t.rules.raw)}{link(t.rules.history, 'history')}{link(t.rules.whoHasIt, 'listeners')}{link(t.rules.gray, 'gray')}</div>}
+        {exists && (
+          <div className="flex flex-wrap gap-x-5 text-sm">
+            {link(t.rules.raw)}
+            {link(t.rules.history, 'history')}
+            {link(t.rules.whoHasIt, 'listeners')}
+            {link(t.rules.gray, 'gray')}
+          </div>
+        )}
         {refused && <Strip tone="info">{refused}</Strip>}
         {outdated && !review.dialog && <Strip action={<Button onClick={discard}>{t.rules.discard}</Button>}>{outdated}</Strip>}
         {problems.length > 0 && <Strip tone="bad">{t.rules.ignored}</Strip>}
         {rule.unreadable ? (
-          <Strip tone="bad">{t.rules.unreadable} {rule.unreadable}</Strip>
+          <Strip tone="bad">
+            {t.rules.unreadable} {rule.unreadable}
+          </Strip>
         ) : (
-          <Card><RuleForm schema={kind.root} value={value} path="" problems={problems} onChange={(next) => refused || setEdit({ md5, value: next })} /></Card>
+          <Card>
+            <RuleForm schema={kind.root} value={value} path="" problems={problems} onChange={(next) => refused || setEdit({ md5, value: next })} />
+          </Card>
         )}
       </div>
       {review.dialog}
       {deleting && <Delete at={at} md5={deleting} onClose={() => setDeleting('')} />}
-      <Confirm local open={guard.status === 'blocked'} onClose={() => guard.reset?.()} title={t.edit.leaveTitle} submit={t.edit.leave} onConfirm={() => guard.proceed?.()}>
+      <Confirm
+        local
+        open={guard.status === 'blocked'}
+        onClose={() => guard.reset?.()}
+        title={t.edit.leaveTitle}
+        submit={t.edit.leave}
+        onConfirm={() => guard.proceed?.()}
+      >
         <p>{t.rules.leaveText}</p>
       </Confirm>
     </>
@@ -103,7 +164,11 @@ export function RulePage() {
   const head = { title: name, crumbs: <Crumbs /> };
   return (
     <Loaded query={catalog} {...head}>
-      {({ kinds }) => <Loaded query={query} {...head}>{(rule) => <Editor key={JSON.stringify(at)} at={at} kind={kinds.find((kind) => kind.id === rule.kind)!} rule={rule} />}</Loaded>}
+      {({ kinds }) => (
+        <Loaded query={query} {...head}>
+          {(rule) => <Editor key={JSON.stringify(at)} at={at} kind={kinds.find((kind) => kind.id === rule.kind)!} rule={rule} />}
+        </Loaded>
+      )}
     </Loaded>
   );
 }

@@ -25,9 +25,17 @@ function Presets({ kinds, presets, service }: { kinds: RuleKind[]; presets: Pres
   return (
     <div role="group" aria-label={t.rules.common} className="mb-4 grid gap-2 sm:grid-cols-2 xl:grid-cols-3">
       {presets.map((preset) => (
-        <button key={preset.id} type="button" onClick={() => setChosen(preset)} className="flex min-w-0 flex-col gap-1 rounded-xl border border-line bg-surface px-4 py-3 text-left wrap-anywhere transition-colors hover:border-line-strong">
+        <button
+          key={preset.id}
+          type="button"
+          onClick={() => setChosen(preset)}
+          className="flex min-w-0 flex-col gap-1 rounded-xl border border-line bg-surface px-4 py-3 text-left wrap-anywhere transition-colors hover:border-line-strong"
+        >
           <span className="flex w-full items-start justify-between gap-2 text-sm font-medium">
-            {titleOf(preset)} <span className="shrink-0"><Badge>{kindOf(preset).product}</Badge></span>
+            {titleOf(preset)}{' '}
+            <span className="shrink-0">
+              <Badge>{kindOf(preset).product}</Badge>
+            </span>
           </span>
           <span className="text-xs text-fg-2 max-sm:hidden">{wordFor(t.rules.presetTexts, preset.id)}</span>
         </button>
@@ -48,7 +56,9 @@ function RuleList({ kinds, service, writes }: { kinds: RuleKind[]; service: stri
   const query = useQuery({ queryKey: ruleKeys.list(ns, asked), queryFn: () => listRules(ns, asked), placeholderData: keepPreviousData });
   const name = (row: RuleRow) => (
     <div className="flex flex-wrap items-center gap-x-2">
-      <Link to="/ns/$ns/rules/$group/$name" params={{ ns, group: row.groupName, name: row.dataId }} className={`${linkLook} font-medium wrap-anywhere`}>{row.dataId}</Link>
+      <Link to="/ns/$ns/rules/$group/$name" params={{ ns, group: row.groupName, name: row.dataId }} className={`${linkLook} font-medium wrap-anywhere`}>
+        {row.dataId}
+      </Link>
       {row.problems > 0 && <Badge level="bad">{t.rules.problemCount(row.problems)}</Badge>}
       {row.disabled && <Badge>{t.common.off}</Badge>}
       {row.gray && <Badge level="gray">{t.config.gray}</Badge>}
@@ -57,8 +67,14 @@ function RuleList({ kinds, service, writes }: { kinds: RuleKind[]; service: stri
   return (
     <Card flush>
       <div className="gutter flex flex-wrap items-center justify-between gap-2 border-b border-line py-3">
-        {service ? <h2 className="min-w-0 text-sm font-semibold wrap-anywhere">{t.rules.named(service)}</h2> : <SearchInput data-filter label={t.rules.find} value={q} onChange={setQ} className="flex-1 sm:max-w-80" />}
-        <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.configs.mayNot} onClick={() => setCreating(true)}>{t.rules.newRule}</Button>
+        {service ? (
+          <h2 className="min-w-0 text-sm font-semibold wrap-anywhere">{t.rules.named(service)}</h2>
+        ) : (
+          <SearchInput data-filter label={t.rules.find} value={q} onChange={setQ} className="flex-1 sm:max-w-80" />
+        )}
+        <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.configs.mayNot} onClick={() => setCreating(true)}>
+          {t.rules.newRule}
+        </Button>
       </div>
       <Listing
         label={t.rules.title}
@@ -70,7 +86,12 @@ function RuleList({ kinds, service, writes }: { kinds: RuleKind[]; service: stri
         rowKey={(row) => `${row.groupName}/${row.dataId}`}
         columns={[
           { key: 'name', title: t.rules.dataId, cell: name },
-          { key: 'kind', title: t.rules.labels.kind, width: '34%', cell: (row) => `${kinds.find((kind) => kind.id === row.kind)?.product ?? ''} · ${wordFor(t.rules.kinds, row.kind)}` },
+          {
+            key: 'kind',
+            title: t.rules.labels.kind,
+            width: '34%',
+            cell: (row) => `${kinds.find((kind) => kind.id === row.kind)?.product ?? ''} · ${wordFor(t.rules.kinds, row.kind)}`,
+          },
           { key: 'group', title: t.common.group, width: '18%', wide: true, cell: (row) => <span className="wrap-anywhere">{row.groupName}</span> },
           { key: 'modified', title: t.rules.changed, width: '9rem', wide: true, cell: (row) => <Time at={row.modified} /> },
         ]}

@@ -24,7 +24,9 @@ function usePlace(kind: RuleKind, target: Target, service: string) {
   const named = target === 'applicationOrInterface' ? scope : target;
   const ref = { namespaceId: ns, kind: kind.id, groupName: typed.group ?? kind.group, dataId: typed.dataId ?? dataIdOf(kind, name, named === 'interface') };
   const input = (label: string, value: string, set: (value: string) => void, hint?: string | false) => (
-    <Field label={label} hint={hint}>{(props) => <Input {...props} autoCapitalize="none" className="font-mono" value={value} onChange={(event) => set(event.target.value.trim())} />}</Field>
+    <Field label={label} hint={hint}>
+      {(props) => <Input {...props} autoCapitalize="none" className="font-mono" value={value} onChange={(event) => set(event.target.value.trim())} />}
+    </Field>
   );
   return {
     ref,
@@ -65,7 +67,11 @@ export function NewRule({ kinds, service, onClose }: { kinds: RuleKind[]; servic
       <Field label={t.rules.labels.kind} hint={kind.path && <span className="font-mono wrap-anywhere">{kind.path}</span>}>
         {(props) => (
           <Select {...props} value={kind.id} onChange={(event) => setKind(kinds[event.target.selectedIndex]!)}>
-            {kinds.map((one) => <option key={one.id} value={one.id}>{one.product} · {wordFor(t.rules.kinds, one.id)}</option>)}
+            {kinds.map((one) => (
+              <option key={one.id} value={one.id}>
+                {one.product} · {wordFor(t.rules.kinds, one.id)}
+              </option>
+            ))}
           </Select>
         )}
       </Field>
@@ -76,19 +82,47 @@ export function NewRule({ kinds, service, onClose }: { kinds: RuleKind[]; servic
 }
 
 /** Asks for the inputs of a preset, and publishes what it makes of them. */
-export function PresetDialog({ preset, kind, title, service, onClose }: { preset: Preset; kind: RuleKind; title: string; service: string; onClose: () => void }) {
+export function PresetDialog({
+  preset,
+  kind,
+  title,
+  service,
+  onClose,
+}: {
+  preset: Preset;
+  kind: RuleKind;
+  title: string;
+  service: string;
+  onClose: () => void;
+}) {
   const t = useT();
   const place = usePlace(kind, preset.target, service);
   const [inputs, setInputs] = useState(() => initial(preset.inputs));
   const review = useReview(kind, place.open);
   const problems = review.problems ?? [];
   const elsewhere = problems.some((one) => !preset.inputs.fields!.some((field) => one.path === `/${field.name}`));
-  return review.dialog ?? (
-    <FormDialog open size="medium" title={title} description={wordFor(t.rules.presetTexts, preset.id)} submit={t.edit.review} why={place.why} busy={review.busy} onClose={onClose} onSubmit={() => review.start({ ...place.ref, preset: preset.id, content: JSON.stringify(inputs) })}>
-      {elsewhere && <div role="alert"><Strip action={<Button onClick={place.open}>{t.common.open}</Button>}>{t.rules.mendFirst}</Strip></div>}
-      {place.target}
-      <RuleForm schema={preset.inputs} value={inputs} path="" problems={problems} onChange={setInputs} />
-      {place.config}
-    </FormDialog>
+  return (
+    review.dialog ?? (
+      <FormDialog
+        open
+        size="medium"
+        title={title}
+        description={wordFor(t.rules.presetTexts, preset.id)}
+        submit={t.edit.review}
+        why={place.why}
+        busy={review.busy}
+        onClose={onClose}
+        onSubmit={() => review.start({ ...place.ref, preset: preset.id, content: JSON.stringify(inputs) })}
+      >
+        {elsewhere && (
+          <div role="alert">
+            <Strip action={<Button onClick={place.open}>{t.common.open}</Button>}>{t.rules.mendFirst}</Strip>
+          </div>
+        )}
+        {place.target}
+        <RuleForm schema={preset.inputs} value={inputs} path="" problems={problems} onChange={setInputs} />
+        {place.config}
+      </FormDialog>
+    )
   );
 }

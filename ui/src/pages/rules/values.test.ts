@@ -5,7 +5,13 @@ import { dataIdOf, numberOf, withMember } from './values';
 const field = (name: string, more: Partial<Schema>): Schema => ({ name, label: name, type: 'integer', ...more });
 
 test('a change drops what loses its meaning, and nothing else', () => {
-  const rule = field('rule', { fields: [field('grade', { default: 1 }), field('behavior', { when: { field: 'grade', in: ['1'] } }), field('wait', { when: { field: 'behavior', in: ['2'] } })] });
+  const rule = field('rule', {
+    fields: [
+      field('grade', { default: 1 }),
+      field('behavior', { when: { field: 'grade', in: ['1'] } }),
+      field('wait', { when: { field: 'behavior', in: ['2'] } }),
+    ],
+  });
   expect(withMember(rule, { behavior: 2, wait: 5, app: 'x' }, 'grade', 0)).toEqual({ grade: 0, app: 'x' });
   expect(withMember(rule, { behavior: 0, wait: 5 }, 'behavior', 1)).toEqual({ behavior: 1, wait: 5 });
 });

@@ -23,7 +23,11 @@ export function initial(schema: Schema): unknown {
   if (schema.short) return '';
   if (schema.item) return [initial(schema.item)];
   if (!schema.fields) return schema.default;
-  return Object.fromEntries(active(schema, {}).filter((field) => field.required || field.options).map((field) => [field.name, initial(field)]));
+  return Object.fromEntries(
+    active(schema, {})
+      .filter((field) => field.required || field.options)
+      .map((field) => [field.name, initial(field)]),
+  );
 }
 
 /** Sets one member, and drops those that lose their meaning by it. All others stay, known or not. */
@@ -36,7 +40,8 @@ export function withMember(schema: Schema, value: Members, name: string, member:
 }
 
 /** A typed number. What is none, or would be rounded, stays text for the server to judge. */
-export const numberOf = (text: string) => (/^-?(\d+\.?\d*|\.\d+)$/.test(text.trim()) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER ? Number(text) : text);
+export const numberOf = (text: string) =>
+  /^-?(\d+\.?\d*|\.\d+)$/.test(text.trim()) && Math.abs(Number(text)) <= Number.MAX_SAFE_INTEGER ? Number(text) : text;
 
 /** The data id under which the client looks. That of a Dubbo service always has two colons. */
 export function dataIdOf(kind: RuleKind, target: string, isInterface: boolean): string {

@@ -39,7 +39,10 @@ function Shown({ list }: { list: Sample[] }) {
                 setKey(one.title);
                 remember('sample', one.title);
               }}
-              className={cx('h-10 shrink-0 border-b-2 px-3 text-sm -outline-offset-2', one === sample ? 'border-accent font-medium' : 'border-transparent text-fg-2 hover:text-fg')}
+              className={cx(
+                'h-10 shrink-0 border-b-2 px-3 text-sm -outline-offset-2',
+                one === sample ? 'border-accent font-medium' : 'border-transparent text-fg-2 hover:text-fg',
+              )}
             >
               {one.title}
             </button>
@@ -78,7 +81,9 @@ export function SamplesPage() {
             </Select>
           )}
         </Field>
-        <Field label={kind === 'config' ? t.configs.dataId : t.services.name}>{(props) => <Input {...props} value={name} placeholder={asked} onChange={(event) => setName(event.target.value)} />}</Field>
+        <Field label={kind === 'config' ? t.configs.dataId : t.services.name}>
+          {(props) => <Input {...props} value={name} placeholder={asked} onChange={(event) => setName(event.target.value)} />}
+        </Field>
         <Field label={t.common.group}>{(props) => <Input {...props} value={group} onChange={(event) => setGroup(event.target.value)} />}</Field>
       </div>
       <Samples query={{ namespaceId: ns, groupName: search.group || 'DEFAULT_GROUP', ...(kind === 'config' ? { dataId: asked } : { serviceName: asked }) }} />

@@ -30,7 +30,9 @@ function set(t: Dictionary, { set: did }: Happening): string {
     did.enabled !== null && (did.enabled ? t.activity.on : t.activity.off),
     did.weight !== null && t.activity.weight(did.weight),
     did.metadata && t.activity.metadata,
-  ].filter(Boolean).join(t.activity.and);
+  ]
+    .filter(Boolean)
+    .join(t.activity.and);
 }
 
 type Row = Happening & { i: number; cause: string };
@@ -50,8 +52,30 @@ function explained(items: Happening[], total: number, sick: InstanceRow[] = []):
 function columns(t: Dictionary): Column<Row>[] {
   return [
     { key: 'at', title: t.activity.when, width: '9rem', narrow: '1%', cell: (row) => <Time at={row.at} /> },
-    { key: 'instance', title: t.activity.instance, width: '26%', narrow: '1%', cell: (row) => <span className="block min-w-28 font-mono text-xs wrap-anywhere">{row.ip}:{row.port}{row.clusterName !== 'DEFAULT' && <span className="block text-fg-3">{row.clusterName}</span>}</span> },
-    { key: 'kind', title: t.activity.what, cell: (row) => <><State level={levels[row.kind] ?? 'unknown'} className="whitespace-normal!">{[t.activity.kinds[row.kind] ?? row.kind, set(t, row)].filter(Boolean).join(t.activity.how)}</State>{row.cause && <span className="block text-xs wrap-anywhere text-fg-2">{t.instances.cause(row.cause)}</span>}</> },
+    {
+      key: 'instance',
+      title: t.activity.instance,
+      width: '26%',
+      narrow: '1%',
+      cell: (row) => (
+        <span className="block min-w-28 font-mono text-xs wrap-anywhere">
+          {row.ip}:{row.port}
+          {row.clusterName !== 'DEFAULT' && <span className="block text-fg-3">{row.clusterName}</span>}
+        </span>
+      ),
+    },
+    {
+      key: 'kind',
+      title: t.activity.what,
+      cell: (row) => (
+        <>
+          <State level={levels[row.kind] ?? 'unknown'} className="whitespace-normal!">
+            {[t.activity.kinds[row.kind] ?? row.kind, set(t, row)].filter(Boolean).join(t.activity.how)}
+          </State>
+          {row.cause && <span className="block text-xs wrap-anywhere text-fg-2">{t.instances.cause(row.cause)}</span>}
+        </>
+      ),
+    },
     { key: 'by', title: t.activity.by, width: '16%', wide: true, cell: (row) => row.by || <span className="text-fg-3">–</span> },
     { key: 'node', title: t.activity.node, width: '12rem', wide: true, wider: true, cell: (row) => <span className="font-mono text-xs">{row.node}</span> },
   ];
@@ -76,7 +100,9 @@ export function ActivityTab() {
               <ul aria-label={t.activity.flapping(data.flapping.length)} className="mt-1">
                 {data.flapping.slice(0, 10).map((one) => (
                   <li key={`${one.clusterName}/${one.ip}:${one.port}`}>
-                    <span className="font-mono text-xs">{one.ip}:{one.port}</span>{' '}
+                    <span className="font-mono text-xs">
+                      {one.ip}:{one.port}
+                    </span>{' '}
                     {t.activity.changes(one.changes, duration(data.window / 1000))}
                   </li>
                 ))}
@@ -85,7 +111,12 @@ export function ActivityTab() {
           )}
           <Card flush>
             {data.items.length ? (
-              <Table label={t.activity.title} rows={explained(data.items, data.total, sick.data?.pageItems)} rowKey={(row) => `${row.at} ${row.i}`} columns={columns(t)} />
+              <Table
+                label={t.activity.title}
+                rows={explained(data.items, data.total, sick.data?.pageItems)}
+                rowKey={(row) => `${row.at} ${row.i}`}
+                columns={columns(t)}
+              />
             ) : (
               <Blank icon={Pulse} title={t.activity.none} text={t.activity.noneText} />
             )}

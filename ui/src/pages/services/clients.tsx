@@ -40,7 +40,22 @@ function Clients() {
     { key: 'registers', title: t.why.registers, wide: true, width: '6rem', align: 'end', cell: (row) => count(row.registers) },
     { key: 'subscribes', title: t.why.subscribes, wide: true, width: '6.5rem', align: 'end', cell: (row) => count(row.subscribes) },
     { key: 'configs', title: t.why.configs, wide: true, width: '5.5rem', align: 'end', cell: (row) => count(row.listens + row.reads) },
-    { key: 'agent', title: 'SDK', wide: true, width: '20%', cell: (row) => <span className="wrap-anywhere">{row.agent || '–'}{many && <span className="block font-mono text-xs text-fg-3" title={t.clients.node}>{row.nodes.join(' ')}</span>}</span> },
+    {
+      key: 'agent',
+      title: 'SDK',
+      wide: true,
+      width: '20%',
+      cell: (row) => (
+        <span className="wrap-anywhere">
+          {row.agent || '–'}
+          {many && (
+            <span className="block font-mono text-xs text-fg-3" title={t.clients.node}>
+              {row.nodes.join(' ')}
+            </span>
+          )}
+        </span>
+      ),
+    },
     { key: 'seen', title: t.instances.lastBeat, wide: true, width: '7.5rem', cell: (row) => <Time at={row.lastSeen} /> },
   ];
   return (
@@ -62,7 +77,11 @@ function Clients() {
           columns={columns}
           filtered={Boolean(search.q)}
           onClear={() => change({ q: undefined, page: undefined })}
-          empty={<Blank icon={Cable} title={t.clients.none} text={t.why.noClients}><LookEverywhere /></Blank>}
+          empty={
+            <Blank icon={Cable} title={t.clients.none} text={t.why.noClients}>
+              <LookEverywhere />
+            </Blank>
+          }
         />
       </Card>
     </>
@@ -82,7 +101,12 @@ export function ClientsPage() {
     <>
       <PageHead title={t.nav.clients} text={t.why.text} />
       {modules.config ? (
-        <Tabs label={t.nav.clients} tabs={tabs} value={search.view === 'listeners' ? 'listeners' : 'clients'} onChange={(view) => change({ view: view === 'listeners' ? view : undefined, state: undefined, ip: undefined, page: undefined }, true)} />
+        <Tabs
+          label={t.nav.clients}
+          tabs={tabs}
+          value={search.view === 'listeners' ? 'listeners' : 'clients'}
+          onChange={(view) => change({ view: view === 'listeners' ? view : undefined, state: undefined, ip: undefined, page: undefined }, true)}
+        />
       ) : (
         <Clients />
       )}
@@ -100,7 +124,19 @@ function Uses({ title, rows, ip }: { title: string; rows: Use[]; ip: string }) {
         rows={rows}
         rowKey={(row) => `${row.namespaceId}/${row.groupName}/${row.serviceName}/${addressOf(row)}`}
         columns={[
-          { key: 'service', title: t.services.name, cell: (row) => <><ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} className="font-medium" /><div className="text-xs wrap-anywhere text-fg-3">{row.namespaceId} › {row.groupName}{row.ip && ` · ${addressOf(row)}`}</div></> },
+          {
+            key: 'service',
+            title: t.services.name,
+            cell: (row) => (
+              <>
+                <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} className="font-medium" />
+                <div className="text-xs wrap-anywhere text-fg-3">
+                  {row.namespaceId} › {row.groupName}
+                  {row.ip && ` · ${addressOf(row)}`}
+                </div>
+              </>
+            ),
+          },
           { key: 'state', title: t.common.state, width: '22rem', narrow: '48%', cell: (row) => <UseState row={row} ip={ip} /> },
         ]}
       />
@@ -117,11 +153,18 @@ function Nodes({ client }: { client: ClientFull }) {
   return client.nodes.map((node) => (
     <span key={node} className="flex flex-wrap items-center gap-2">
       <span>{node}</span>
-      {client.detail.connections.filter((one) => one.movable && one.node === node).map((one) => (
-        <Button key={one.clientId} icon={Shuffle} why={!mayGlobal(me, 'cluster', 'w') ? t.clients.mayNotMove : !others(one).length && t.clients.alone} onClick={() => setMoving(one)}>
-          {t.clients.move}
-        </Button>
-      ))}
+      {client.detail.connections
+        .filter((one) => one.movable && one.node === node)
+        .map((one) => (
+          <Button
+            key={one.clientId}
+            icon={Shuffle}
+            why={!mayGlobal(me, 'cluster', 'w') ? t.clients.mayNotMove : !others(one).length && t.clients.alone}
+            onClick={() => setMoving(one)}
+          >
+            {t.clients.move}
+          </Button>
+        ))}
       {moving?.node === node && <MoveDialog id={moving.clientId} client={client} others={others(moving)} onClose={() => setMoving(undefined)} />}
     </span>
   ));
@@ -135,13 +178,23 @@ function Body({ client }: { client: ClientFull }) {
     <>
       <PageHead
         title={[client.app || client.serviceName, client.ip].filter(Boolean).join(' · ')}
-        crumbs={<Link to="/ns/$ns/clients" params={{ ns }} className={linkLook}>{t.nav.clients}</Link>}
+        crumbs={
+          <Link to="/ns/$ns/clients" params={{ ns }} className={linkLook}>
+            {t.nav.clients}
+          </Link>
+        }
         badges={<Badge level={levels[client.state]}>{t.why.states[client.state]}</Badge>}
       />
       <div className="flex flex-col gap-4">
         <Partial nodes={client.answered} />
         <Card>
-          <Facts items={[['SDK', client.agent], [t.instances.lastBeat, <Time key="t" at={client.lastSeen} />], client.answered.length > 1 && [t.clients.node, <Nodes key="n" client={client} />]]} />
+          <Facts
+            items={[
+              ['SDK', client.agent],
+              [t.instances.lastBeat, <Time key="t" at={client.lastSeen} />],
+              client.answered.length > 1 && [t.clients.node, <Nodes key="n" client={client} />],
+            ]}
+          />
         </Card>
         {configs.length > 0 && (
           <Card flush title={t.why.usesConfigs(configs.length)}>
@@ -170,5 +223,9 @@ export function ClientPage() {
   const { name } = usePath();
   const [search] = useAddress();
   const query = useQuery({ ...clientQuery(name, search.app ?? ''), refetchInterval: 10_000 });
-  return <Loaded query={query} title={t.listeners.client}>{(client) => <Body client={client} />}</Loaded>;
+  return (
+    <Loaded query={query} title={t.listeners.client}>
+      {(client) => <Body client={client} />}
+    </Loaded>
+  );
 }

@@ -19,13 +19,19 @@ const fastBurn = 14.4;
 const none = <span className="text-fg-3">–</span>;
 
 function marks(t: Dictionary, { card, instances }: ServiceRow) {
-  return card && (
-    <div className="flex flex-wrap gap-1 py-1">
-      <LifecycleBadge lifecycle={card.lifecycle} />
-      {card.usesDeprecated && <Badge level="warn" title={card.usesDeprecated.join(', ')}>{t.cards.marks.uses}</Badge>}
-      {card.stillCalled && <Badge level="warn">{t.cards.marks.called}</Badge>}
-      {card.lifecycle === 'retired' && instances > 0 && <Badge level="bad">{t.cards.marks.registered}</Badge>}
-    </div>
+  return (
+    card && (
+      <div className="flex flex-wrap gap-1 py-1">
+        <LifecycleBadge lifecycle={card.lifecycle} />
+        {card.usesDeprecated && (
+          <Badge level="warn" title={card.usesDeprecated.join(', ')}>
+            {t.cards.marks.uses}
+          </Badge>
+        )}
+        {card.stillCalled && <Badge level="warn">{t.cards.marks.called}</Badge>}
+        {card.lifecycle === 'retired' && instances > 0 && <Badge level="bad">{t.cards.marks.registered}</Badge>}
+      </div>
+    )
   );
 }
 
@@ -40,7 +46,9 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, onDelete
       <div className="min-w-28 py-0.5">
         <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} className="font-medium" />
         {everywhere && <div className="text-xs wrap-anywhere text-fg-3">{row.namespaceId}</div>}
-        <div className={`line-clamp-2 text-xs wrap-anywhere text-fg-3 ${view === 'state' ? 'md:hidden' : ''}`}>{[row.groupName !== 'DEFAULT_GROUP' && row.groupName, view === 'owners' && row.card?.description].filter(Boolean).join(' · ')}</div>
+        <div className={`line-clamp-2 text-xs wrap-anywhere text-fg-3 ${view === 'state' ? 'md:hidden' : ''}`}>
+          {[row.groupName !== 'DEFAULT_GROUP' && row.groupName, view === 'owners' && row.card?.description].filter(Boolean).join(' · ')}
+        </div>
       </div>
     ),
   };
@@ -52,7 +60,11 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, onDelete
     cell: (row) => (
       <span className="flex flex-wrap items-center gap-x-1.5 gap-y-1 py-1">
         <StateOf row={row} />
-        {view !== 'state' && wholeOf(row) > 0 && <span className="text-xs text-fg-3 tabular-nums">{row.serving}/{wholeOf(row)}</span>}
+        {view !== 'state' && wholeOf(row) > 0 && (
+          <span className="text-xs text-fg-3 tabular-nums">
+            {row.serving}/{wholeOf(row)}
+          </span>
+        )}
         <Protected row={row} />
         {isOffline(row) && <Badge level="bad">{t.services.offline}</Badge>}
         {row.disabled > 0 && <Badge level="info">{t.services.disabled(row.disabled)}</Badge>}
@@ -60,14 +72,41 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, onDelete
       </span>
     ),
   };
-  const owner: Column<ServiceRow> = { key: 'owner', title: fields.owner, sortable: true, wide: true, width: '13%', cell: ({ card }) => <span className="wrap-anywhere">{[card?.owner, card?.team].filter(Boolean).join(' · ') || none}</span> };
-  const sla: Column<ServiceRow> = { key: 'sla', title: t.sla.title, sortable: true, wide: true, width: '6rem', align: 'end', cell: (row) => <span className={row.sla && row.sla.budgetLeft < 0 ? 'text-bad' : undefined}>{percent(row.sla?.availability ?? null)}</span> };
+  const owner: Column<ServiceRow> = {
+    key: 'owner',
+    title: fields.owner,
+    sortable: true,
+    wide: true,
+    width: '13%',
+    cell: ({ card }) => <span className="wrap-anywhere">{[card?.owner, card?.team].filter(Boolean).join(' · ') || none}</span>,
+  };
+  const sla: Column<ServiceRow> = {
+    key: 'sla',
+    title: t.sla.title,
+    sortable: true,
+    wide: true,
+    width: '6rem',
+    align: 'end',
+    cell: (row) => <span className={row.sla && row.sla.budgetLeft < 0 ? 'text-bad' : undefined}>{percent(row.sla?.availability ?? null)}</span>,
+  };
   if (view === 'owners') {
     return [
       name,
       { ...owner, width: '16%' },
-      { key: 'tags', title: fields.tags, width: '15%', wide: true, cell: ({ card }) => <span className="line-clamp-2 text-xs wrap-anywhere text-fg-2">{card?.tags?.join(', ')}</span> },
-      { key: 'criticality', title: fields.criticality, width: '6.5rem', wide: true, cell: ({ card }) => (card?.criticality ? t.cards.criticalities[card.criticality] : none) },
+      {
+        key: 'tags',
+        title: fields.tags,
+        width: '15%',
+        wide: true,
+        cell: ({ card }) => <span className="line-clamp-2 text-xs wrap-anywhere text-fg-2">{card?.tags?.join(', ')}</span>,
+      },
+      {
+        key: 'criticality',
+        title: fields.criticality,
+        width: '6.5rem',
+        wide: true,
+        cell: ({ card }) => (card?.criticality ? t.cards.criticalities[card.criticality] : none),
+      },
       { key: 'lifecycle', title: fields.lifecycle, width: '11rem', cell: (row) => marks(t, row) },
       { ...state, wide: true },
     ];
@@ -79,15 +118,43 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, onDelete
       { key: 'days', title: t.sla.lastDays(30), width: '18%', wide: true, cell: (row) => row.sla && <Days of={row.sla} className="h-5" /> },
       { ...sla, title: t.sla.availability, width: '7.5rem' },
       { key: 'target', title: t.sla.objective, width: '6rem', wider: true, align: 'end', cell: (row) => percent(row.sla?.objective.target ?? null) },
-      { key: 'budget', title: t.sla.budget, width: '9rem', narrow: '5.5rem', cell: (row) => (row.sla?.observedSeconds ? <Budget left={row.sla.budgetLeft} /> : none) },
-      { key: 'burn', title: t.sla.burn, width: '6rem', wide: true, align: 'end', cell: ({ sla: { burnRate = 0 } = {} }) => (burnRate ? <Badge level={burnRate >= fastBurn ? 'bad' : burnRate > 1 ? 'warn' : 'unknown'}>{number(burnRate, 1)}×</Badge> : none) },
+      {
+        key: 'budget',
+        title: t.sla.budget,
+        width: '9rem',
+        narrow: '5.5rem',
+        cell: (row) => (row.sla?.observedSeconds ? <Budget left={row.sla.budgetLeft} /> : none),
+      },
+      {
+        key: 'burn',
+        title: t.sla.burn,
+        width: '6rem',
+        wide: true,
+        align: 'end',
+        cell: ({ sla: { burnRate = 0 } = {} }) =>
+          burnRate ? <Badge level={burnRate >= fastBurn ? 'bad' : burnRate > 1 ? 'warn' : 'unknown'}>{number(burnRate, 1)}×</Badge> : none,
+      },
     ];
   }
   return [
     name,
-    { key: 'groupName', title: t.common.group, sortable: true, wide: true, width: '9.5rem', cell: (row) => <span className="wrap-anywhere">{row.groupName}</span> },
+    {
+      key: 'groupName',
+      title: t.common.group,
+      sortable: true,
+      wide: true,
+      width: '9.5rem',
+      cell: (row) => <span className="wrap-anywhere">{row.groupName}</span>,
+    },
     state,
-    { key: 'healthy', title: t.services.serving, sortable: true, width: '8.5rem', narrow: '5rem', cell: (row) => (wholeOf(row) ? <Share part={row.serving} whole={wholeOf(row)} level={levelOf(row)} /> : none) },
+    {
+      key: 'healthy',
+      title: t.services.serving,
+      sortable: true,
+      width: '8.5rem',
+      narrow: '5rem',
+      cell: (row) => (wholeOf(row) ? <Share part={row.serving} whole={wholeOf(row)} level={levelOf(row)} /> : none),
+    },
     owner,
     sla,
     { key: 'subscribers', title: t.services.subscribers, sortable: true, wide: true, width: '9rem', align: 'end', cell: (row) => number(row.subscribers) },
@@ -97,7 +164,10 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, onDelete
       quiet: true,
       width: '3.5rem',
       align: 'end',
-      cell: (row) => row.may.includes('w') && row.registered && row.instances === 0 && <IconButton label={t.services.deleteOf(row.serviceName)} icon={Trash2} onClick={() => onDelete(row)} />,
+      cell: (row) =>
+        row.may.includes('w') &&
+        row.registered &&
+        row.instances === 0 && <IconButton label={t.services.deleteOf(row.serviceName)} icon={Trash2} onClick={() => onDelete(row)} />,
     },
   ];
 }

@@ -27,7 +27,12 @@ export function Fold({ name, title, children }: { name: string; title: string; c
   return (
     <section ref={section} className="min-w-0 scroll-mt-4">
       <h2 className="text-sm font-semibold">
-        <button type="button" aria-expanded={open} onClick={toggle} className="inline-flex min-h-8 items-center gap-1.5 rounded text-left hover:text-accent-text">
+        <button
+          type="button"
+          aria-expanded={open}
+          onClick={toggle}
+          className="inline-flex min-h-8 items-center gap-1.5 rounded text-left hover:text-accent-text"
+        >
           <ChevronRight size={16} aria-hidden className={open ? 'rotate-90' : undefined} />
           {title}
         </button>

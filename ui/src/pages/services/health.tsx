@@ -27,8 +27,17 @@ export function StateOf({ row }: { row: ServiceRow }) {
   if (!row.instances && (lifecycle === 'planned' || lifecycle === 'retired')) return <State level="unknown">{t.cards.lifecycles[lifecycle]}</State>;
   const level = levelOf(row);
   if (level === 'unknown') return <State level={level}>{row.registered ? t.services.empty : t.summary.unregistered}</State>;
-  if (level === 'bad') return <State level={level} className="font-medium text-bad">{t.sla.states.down}</State>;
-  return row.state === 'shrunk' || row.state === 'flapping' ? <State level="warn">{t.sla.states[row.state]}</State> : <State level={level}>{t.sla.states.up}</State>;
+  if (level === 'bad')
+    return (
+      <State level={level} className="font-medium text-bad">
+        {t.sla.states.down}
+      </State>
+    );
+  return row.state === 'shrunk' || row.state === 'flapping' ? (
+    <State level="warn">{t.sla.states[row.state]}</State>
+  ) : (
+    <State level={level}>{t.sla.states.up}</State>
+  );
 }
 
 const useWords = (row: ServiceRow) => useT().services.protectedText(row.healthy, row.instances, `${number(row.protectThreshold * 100)}%`);
@@ -50,5 +59,9 @@ export function Protected({ row }: { row: ServiceRow }) {
 /** The same in full, on the page of the service. */
 export function ProtectedStrip({ row }: { row: ServiceRow }) {
   const words = useWords(row);
-  return row.protected ? <div className="mb-4"><Strip>{words}</Strip></div> : null;
+  return row.protected ? (
+    <div className="mb-4">
+      <Strip>{words}</Strip>
+    </div>
+  ) : null;
 }

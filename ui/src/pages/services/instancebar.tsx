@@ -21,7 +21,14 @@ interface AskProps {
   onDone: () => void;
 }
 
-const chosen = ({ groupName, serviceName, clusterName, ip, port, ephemeral }: Partial<InstanceRow>) => ({ groupName, serviceName, clusterName, ip, port, ephemeral });
+const chosen = ({ groupName, serviceName, clusterName, ip, port, ephemeral }: Partial<InstanceRow>) => ({
+  groupName,
+  serviceName,
+  clusterName,
+  ip,
+  port,
+  ephemeral,
+});
 
 /** Whether a service is without an instance in traffic, or a healthy one, once this one is switched off. */
 export async function takesLast(row: InstanceRow): Promise<boolean> {
@@ -34,9 +41,26 @@ export function InstanceActs({ ns, ask, onClose, onDone }: AskProps) {
   const t = useT();
   const [value, setValue] = useState('1');
   const [typed, setTyped] = useTyped(value, setValue);
-  const common = { stale: [['instances', ns], ['services', ns]], done: t.instances.done, again: (items: { target: Partial<InstanceRow> }[]) => items.map(({ target }) => chosen(target)), onClose, onDone };
+  const common = {
+    stale: [
+      ['instances', ns],
+      ['services', ns],
+    ],
+    done: t.instances.done,
+    again: (items: { target: Partial<InstanceRow> }[]) => items.map(({ target }) => chosen(target)),
+    onClose,
+    onDone,
+  };
   if ('host' in ask) {
-    return <PlanDialog {...common} title={t.bulk.hostTitle(ask.host)} ask={{ action: 'instance.disable', namespaceId: ns, more: { host: ask.host } }} submit={t.instances.acts.disable} danger />;
+    return (
+      <PlanDialog
+        {...common}
+        title={t.bulk.hostTitle(ask.host)}
+        ask={{ action: 'instance.disable', namespaceId: ns, more: { host: ask.host } }}
+        submit={t.instances.acts.disable}
+        danger
+      />
+    );
   }
   const { act, rows } = ask;
   const weighs = act === 'weight';
@@ -50,7 +74,22 @@ export function InstanceActs({ ns, ask, onClose, onDone }: AskProps) {
       submit={t.instances.acts[act]}
       danger={act === 'deregister' || act === 'disable'}
     >
-      {weighs && <Field label={t.instances.weight}>{(props) => <Input {...props} type="number" min={0} max={10_000} step="any" value={typed} onChange={(event) => setTyped(event.target.value)} className="max-w-40" />}</Field>}
+      {weighs && (
+        <Field label={t.instances.weight}>
+          {(props) => (
+            <Input
+              {...props}
+              type="number"
+              min={0}
+              max={10_000}
+              step="any"
+              value={typed}
+              onChange={(event) => setTyped(event.target.value)}
+              className="max-w-40"
+            />
+          )}
+        </Field>
+      )}
     </PlanDialog>
   );
 }
@@ -69,7 +108,11 @@ export function InstanceBar({ rows, onAsk }: { rows: InstanceRow[]; onAsk: (ask:
     ['deregister', Unplug],
   ] as const;
   return (
-    <div role="toolbar" aria-label={t.table.selected(rows.length)} className="sticky bottom-3 z-20 mx-auto my-3 flex w-fit max-w-full flex-wrap items-center gap-2 rounded-xl border border-line bg-raised px-3 py-2 shadow-pop">
+    <div
+      role="toolbar"
+      aria-label={t.table.selected(rows.length)}
+      className="sticky bottom-3 z-20 mx-auto my-3 flex w-fit max-w-full flex-wrap items-center gap-2 rounded-xl border border-line bg-raised px-3 py-2 shadow-pop"
+    >
       <span className="px-1 text-sm font-medium">{t.table.selected(rows.length)}</span>
       {acts.map(([act, icon]) => (
         <Button key={act} icon={icon} why={why} onClick={() => onAsk({ act, rows })}>

@@ -29,7 +29,12 @@ function MetadataSource({ row, pair }: { row: InstanceRow; pair: Pair }) {
   const t = useT();
   const client = row.client?.metadata?.[pair.key];
   if (row.metadata?.[pair.key] !== pair.value) return <Badge level="warn">{t.instances.unsaved}</Badge>;
-  return <Source set={row.operator?.metadata?.includes(pair.key) ?? false} client={client === undefined ? t.instances.clientSilent : t.instances.clientSays(client)} />;
+  return (
+    <Source
+      set={row.operator?.metadata?.includes(pair.key) ?? false}
+      client={client === undefined ? t.instances.clientSilent : t.instances.clientSays(client)}
+    />
+  );
 }
 
 /** Weight, traffic and metadata of one instance, and who said each of them. */
@@ -38,7 +43,10 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
   const [weight, setWeight] = useState(String(row.weight));
   const [enabled, setEnabled] = useState(row.enabled);
   const [pairs, setPairs] = useState(toPairs(row.metadata));
-  const stale = [['instances', row.namespaceId], ['services', row.namespaceId]];
+  const stale = [
+    ['instances', row.namespaceId],
+    ['services', row.namespaceId],
+  ];
   const [asking, setAsking] = useState(false);
   const save = useAct({
     run: async (sure: boolean) => {
@@ -67,7 +75,17 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
   const said = row.operator ?? { weight: false, enabled: false, metadata: [] };
   const any = said.weight || said.enabled || Boolean(said.metadata?.length);
   return (
-    <FormDialog open onClose={onClose} size="medium" title={`${row.ip}:${row.port}`} description={`${row.groupName} › ${row.serviceName} › ${row.clusterName}`} submit={t.common.save} why={why} busy={save.isPending} onSubmit={() => save.mutate(false)}>
+    <FormDialog
+      open
+      onClose={onClose}
+      size="medium"
+      title={`${row.ip}:${row.port}`}
+      description={`${row.groupName} › ${row.serviceName} › ${row.clusterName}`}
+      submit={t.common.save}
+      why={why}
+      busy={save.isPending}
+      onSubmit={() => save.mutate(false)}
+    >
       <div className="grid gap-4 sm:grid-cols-2">
         <Field label={t.instances.weight} hint={<Source set={said.weight} client={t.instances.clientSays(number(row.client?.weight ?? 1, 2))} />}>
           {(props) => <Input {...props} type="number" min={0} max={10_000} step="any" value={weight} onChange={(event) => setWeight(event.target.value)} />}
@@ -87,7 +105,14 @@ export function InstanceForm({ row, onClose }: { row: InstanceRow; onClose: () =
           {t.instances.reset}
         </Button>
       )}
-      <Confirm open={asking} onClose={() => setAsking(false)} title={t.instances.actTitle(t.instances.acts.disable, 1)} submit={t.instances.acts.disable} busy={save.isPending} onConfirm={() => save.mutate(true)}>
+      <Confirm
+        open={asking}
+        onClose={() => setAsking(false)}
+        title={t.instances.actTitle(t.instances.acts.disable, 1)}
+        submit={t.instances.acts.disable}
+        busy={save.isPending}
+        onConfirm={() => save.mutate(true)}
+      >
         <p>{t.bulk.stops([row.serviceName])}</p>
       </Confirm>
     </FormDialog>

@@ -37,15 +37,30 @@ function OnOff({ row, onAsk }: { row: InstanceRow; onAsk: (ask: InstanceAsk) => 
     },
     then: (asks) => asks && onAsk({ act: 'disable', rows: [row] }),
     done: (asks, on) => (asks ? '' : on ? t.instances.enabled(address(row)) : t.instances.disabled(address(row))),
-    stale: [['instances', row.namespaceId], ['services', row.namespaceId]],
+    stale: [
+      ['instances', row.namespaceId],
+      ['services', row.namespaceId],
+    ],
   });
-  return <Switch checked={row.enabled} disabled={act.isPending || !row.may.includes('w')} onChange={(on) => act.mutate(on)} label={t.instances.onOff(address(row))} />;
+  return (
+    <Switch
+      checked={row.enabled}
+      disabled={act.isPending || !row.may.includes('w')}
+      onChange={(on) => act.mutate(on)}
+      label={t.instances.onOff(address(row))}
+    />
+  );
 }
 
 // Whether it is healthy, and why not.
 function Health({ row }: { row: InstanceRow }) {
   const t = useT();
-  const state = <span className="flex flex-wrap items-center gap-x-2.5"><State level={row.healthy ? 'ok' : 'bad'}>{row.healthy ? t.instances.healthy : t.instances.unhealthy}</State><WhyInstance row={row} /></span>;
+  const state = (
+    <span className="flex flex-wrap items-center gap-x-2.5">
+      <State level={row.healthy ? 'ok' : 'bad'}>{row.healthy ? t.instances.healthy : t.instances.unhealthy}</State>
+      <WhyInstance row={row} />
+    </span>
+  );
   if (!row.cause) return state;
   const cause = t.instances.cause(row.cause);
   return (
@@ -56,8 +71,29 @@ function Health({ row }: { row: InstanceRow }) {
   );
 }
 
-function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => void, onAsk: (ask: InstanceAsk) => void, everywhere: boolean): Column<InstanceRow>[] {
-  const service: Column<InstanceRow> = { key: 'serviceName', title: t.services.name, sortable: true, wide: true, width: '24%', cell: (row) => <><ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} /><div className="text-xs text-fg-3">{everywhere && `${row.namespaceId} › `}{row.groupName}</div></> };
+function columns(
+  t: Dictionary,
+  over: boolean,
+  onEdit: (row: InstanceRow) => void,
+  onAsk: (ask: InstanceAsk) => void,
+  everywhere: boolean,
+): Column<InstanceRow>[] {
+  const service: Column<InstanceRow> = {
+    key: 'serviceName',
+    title: t.services.name,
+    sortable: true,
+    wide: true,
+    width: '24%',
+    cell: (row) => (
+      <>
+        <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} />
+        <div className="text-xs text-fg-3">
+          {everywhere && `${row.namespaceId} › `}
+          {row.groupName}
+        </div>
+      </>
+    ),
+  };
   return [
     {
       key: 'ip',
@@ -66,8 +102,16 @@ function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => voi
       cell: (row) => (
         <div className="max-md:min-w-28">
           <span className="font-mono text-xs font-medium wrap-anywhere">{address(row)}</span>
-          {over && <div className="md:hidden"><ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} />{everywhere && <div className="text-xs text-fg-3">{row.namespaceId}</div>}</div>}
-          <div className="text-xs text-fg-3">{row.clusterName}{!row.ephemeral && ` · ${t.services.kinds.persistent}`}</div>
+          {over && (
+            <div className="md:hidden">
+              <ServiceLink ns={row.namespaceId} group={row.groupName} service={row.serviceName} />
+              {everywhere && <div className="text-xs text-fg-3">{row.namespaceId}</div>}
+            </div>
+          )}
+          <div className="text-xs text-fg-3">
+            {row.clusterName}
+            {!row.ephemeral && ` · ${t.services.kinds.persistent}`}
+          </div>
         </div>
       ),
     },
@@ -83,20 +127,59 @@ function columns(t: Dictionary, over: boolean, onEdit: (row: InstanceRow) => voi
       align: 'end',
       cell: (row) => (
         <>
-          {row.operator?.weight ? <Tip text={t.instances.byOperator(number(row.client?.weight ?? 1, 2))}><b tabIndex={0} className="font-semibold text-accent-text underline decoration-dotted underline-offset-4">{number(row.weight, 2)}</b></Tip> : number(row.weight, 2)}
-          {row.effectiveWeight !== undefined && row.effectiveWeight !== row.weight && <span className="block text-xs whitespace-nowrap text-fg-2">{t.instances.effective(number(row.effectiveWeight, 2))}</span>}
+          {row.operator?.weight ? (
+            <Tip text={t.instances.byOperator(number(row.client?.weight ?? 1, 2))}>
+              <b tabIndex={0} className="font-semibold text-accent-text underline decoration-dotted underline-offset-4">
+                {number(row.weight, 2)}
+              </b>
+            </Tip>
+          ) : (
+            number(row.weight, 2)
+          )}
+          {row.effectiveWeight !== undefined && row.effectiveWeight !== row.weight && (
+            <span className="block text-xs whitespace-nowrap text-fg-2">{t.instances.effective(number(row.effectiveWeight, 2))}</span>
+          )}
         </>
       ),
     },
-    { key: 'metadata', title: t.services.metadata, wide: true, wider: over, width: over ? '24%' : '28%', cell: (row) => <MetadataChips map={row.metadata} marked={row.operator?.metadata ?? []} limit={over ? 2 : 3} /> },
+    {
+      key: 'metadata',
+      title: t.services.metadata,
+      wide: true,
+      wider: over,
+      width: over ? '24%' : '28%',
+      cell: (row) => <MetadataChips map={row.metadata} marked={row.operator?.metadata ?? []} limit={over ? 2 : 3} />,
+    },
     {
       key: 'lastBeat',
       title: t.instances.lastBeat,
       wide: true,
       width: '7rem',
-      cell: (row) => <span className="flex flex-col leading-tight"><Time at={row.lastBeat} />{row.clientId && row.ephemeral && <Link to="/ns/$ns/clients/$name" params={{ ns: row.namespaceId, name: row.clientId }} className={`${linkLook} truncate text-xs`}>{t.instances.client}</Link>}</span>,
+      cell: (row) => (
+        <span className="flex flex-col leading-tight">
+          <Time at={row.lastBeat} />
+          {row.clientId && row.ephemeral && (
+            <Link to="/ns/$ns/clients/$name" params={{ ns: row.namespaceId, name: row.clientId }} className={`${linkLook} truncate text-xs`}>
+              {t.instances.client}
+            </Link>
+          )}
+        </span>
+      ),
     },
-    { key: 'acts', title: t.common.actions, quiet: true, width: '3.5rem', align: 'end', cell: (row) => <IconButton label={row.may.includes('w') ? t.instances.edit(address(row)) : t.instances.look(address(row))} icon={row.may.includes('w') ? Pencil : Eye} onClick={() => onEdit(row)} /> },
+    {
+      key: 'acts',
+      title: t.common.actions,
+      quiet: true,
+      width: '3.5rem',
+      align: 'end',
+      cell: (row) => (
+        <IconButton
+          label={row.may.includes('w') ? t.instances.edit(address(row)) : t.instances.look(address(row))}
+          icon={row.may.includes('w') ? Pencil : Eye}
+          onClick={() => onEdit(row)}
+        />
+      ),
+    },
   ];
 }
 

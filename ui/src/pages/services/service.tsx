@@ -50,8 +50,14 @@ function InstancesTab({ service, why }: { service: ServiceDetail | undefined; wh
   const { ns, group, name } = usePath();
   return (
     <div className="flex flex-col gap-4">
-      <Card flush><InstanceTable ns={ns} of={{ group, service: name }} clusters={Object.keys(service?.clusterMap ?? {})} /></Card>
-      {service && <Fold name="clusters" title={t.services.clustersAndChecks}><ClustersTab service={service} why={why} /></Fold>}
+      <Card flush>
+        <InstanceTable ns={ns} of={{ group, service: name }} clusters={Object.keys(service?.clusterMap ?? {})} />
+      </Card>
+      {service && (
+        <Fold name="clusters" title={t.services.clustersAndChecks}>
+          <ClustersTab service={service} why={why} />
+        </Fold>
+      )}
     </div>
   );
 }
@@ -61,10 +67,14 @@ function ChangesTab() {
   const { ns, group, name } = usePath();
   return (
     <div className="flex flex-col gap-4">
-      <Card flush><ChangeList of={{ ns, group, name }} limit={10} /></Card>
+      <Card flush>
+        <ChangeList of={{ ns, group, name }} limit={10} />
+      </Card>
       <h2 className="-mb-2 text-sm font-semibold">{t.summary.happenings}</h2>
       <ActivityTab />
-      <Fold name="history" title={t.summary.cardHistory}><CardHistory /></Fold>
+      <Fold name="history" title={t.summary.cardHistory}>
+        <CardHistory />
+      </Fold>
     </div>
   );
 }
@@ -85,7 +95,12 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
   const [editing, setEditing] = useState(false);
   const [deleting, setDeleting] = useState(false);
   const at = { ns, group, service: name };
-  const remove = useAct({ run: () => deleteService(at), done: t.services.deleted(name), stale: [['services', ns]], then: () => void navigate({ to: '/ns/$ns/services', params: { ns } }) });
+  const remove = useAct({
+    run: () => deleteService(at),
+    done: t.services.deleted(name),
+    stale: [['services', ns]],
+    then: () => void navigate({ to: '/ns/$ns/services', params: { ns } }),
+  });
   const refused = !may(me, ns, 'naming', 'w') && t.configs.mayNot;
   const titles = t.summary.tabs;
   const tabs = [
@@ -106,7 +121,9 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
         badges={
           row && (
             <>
-              <span className="text-sm"><StateOf row={row} /></span>
+              <span className="text-sm">
+                <StateOf row={row} />
+              </span>
               {wholeOf(row) > 0 && <span className="text-sm text-fg-2">{t.services.sentence(row.serving, wholeOf(row))}</span>}
               <Protected row={row} />
               {isOffline(row) && <Badge level="bad">{t.services.offline}</Badge>}
@@ -117,7 +134,12 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
         actions={
           <>
             <CopyButton data-key="c" text={() => location.href} label={t.common.copyLink} />
-            <Button writes icon={Trash2} why={refused || absent || (row && row.instances > 0 && t.services.notEmpty(row.instances))} onClick={() => setDeleting(true)}>
+            <Button
+              writes
+              icon={Trash2}
+              why={refused || absent || (row && row.instances > 0 && t.services.notEmpty(row.instances))}
+              onClick={() => setDeleting(true)}
+            >
               {t.common.delete}
             </Button>
             <Button writes data-key="e" look="primary" icon={Pencil} why={refused || absent} onClick={() => setEditing(true)}>
@@ -127,11 +149,27 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
         }
       />
       {row && <ProtectedStrip row={row} />}
-      {!row && <div className="mb-4"><Strip tone="info">{t.summary.unregisteredText}</Strip></div>}
+      {!row && (
+        <div className="mb-4">
+          <Strip tone="info">{t.summary.unregisteredText}</Strip>
+        </div>
+      )}
       <LifecycleStrips />
-      <Tabs label={name} value={tab} onChange={(next) => change({ tab: next === 'summary' ? undefined : next, q: undefined, meta: undefined, page: undefined }, true)} tabs={tabs} />
+      <Tabs
+        label={name}
+        value={tab}
+        onChange={(next) => change({ tab: next === 'summary' ? undefined : next, q: undefined, meta: undefined, page: undefined }, true)}
+        tabs={tabs}
+      />
       {editing && service && <ServiceForm ns={ns} service={service} onClose={() => setEditing(false)} />}
-      <Confirm open={deleting} onClose={() => setDeleting(false)} title={t.services.deleteTitle(name)} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate()}>
+      <Confirm
+        open={deleting}
+        onClose={() => setDeleting(false)}
+        title={t.services.deleteTitle(name)}
+        submit={t.common.delete}
+        busy={remove.isPending}
+        onConfirm={() => remove.mutate()}
+      >
         <p>{t.services.deleteText(row?.subscribers ?? 0)}</p>
       </Confirm>
     </>
@@ -150,6 +188,11 @@ export function ServicePage() {
   // The list leaves out what a user may not see, while the card says so.
   const card = useCard();
   const awaited = !card.data ? card : !rows.data ? rows : registered && detail.isPending ? detail : undefined;
-  if (awaited) return <Loaded<unknown> query={awaited} title={name} crumbs={<Crumbs ns={ns} group={group} />}>{() => null}</Loaded>;
+  if (awaited)
+    return (
+      <Loaded<unknown> query={awaited} title={name} crumbs={<Crumbs ns={ns} group={group} />}>
+        {() => null}
+      </Loaded>
+    );
   return <Body key={`${ns}/${group}/${name}`} service={registered ? detail.data : undefined} row={row} />;
 }

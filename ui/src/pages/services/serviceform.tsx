@@ -32,7 +32,10 @@ export function ServiceForm({ ns, service, onClose, onDone }: Props) {
       return service ? updateService(at, form) : createService(at, form);
     },
     done: service ? t.common.saved : t.services.created(name),
-    stale: [['services', ns], ['service', ns, group, name]],
+    stale: [
+      ['services', ns],
+      ['service', ns, group, name],
+    ],
     then: () => {
       onClose();
       onDone?.(at);
@@ -41,10 +44,21 @@ export function ServiceForm({ ns, service, onClose, onDone }: Props) {
   const value = Number(threshold);
   const why = !name ? t.services.nameMissing : !group ? t.edit.groupMissing : !(value >= 0 && value <= 1) && t.services.badThreshold;
   return (
-    <FormDialog open onClose={onClose} size="medium" title={service ? service.serviceName : t.services.create} submit={service ? t.common.save : t.common.create} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      onClose={onClose}
+      size="medium"
+      title={service ? service.serviceName : t.services.create}
+      submit={service ? t.common.save : t.common.create}
+      why={why}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       {!service && (
         <div className="grid gap-4 sm:grid-cols-2">
-          <Field label={t.services.name}>{(props) => <Input {...props} autoFocus required value={name} onChange={(event) => setName(event.target.value)} />}</Field>
+          <Field label={t.services.name}>
+            {(props) => <Input {...props} autoFocus required value={name} onChange={(event) => setName(event.target.value)} />}
+          </Field>
           <Field label={t.common.group}>{(props) => <Input {...props} required value={group} onChange={(event) => setGroup(event.target.value)} />}</Field>
         </div>
       )}
@@ -72,7 +86,14 @@ export function ServiceForm({ ns, service, onClose, onDone }: Props) {
         </Field>
         {kind !== 'none' && (
           <Field label={t.services.expression} className="sm:col-span-2">
-            {(props) => <Input {...props} value={expression} onChange={(event) => setExpression(event.target.value)} placeholder="CONSUMER.label.zone = PROVIDER.label.zone" />}
+            {(props) => (
+              <Input
+                {...props}
+                value={expression}
+                onChange={(event) => setExpression(event.target.value)}
+                placeholder="CONSUMER.label.zone = PROVIDER.label.zone"
+              />
+            )}
           </Field>
         )}
       </div>

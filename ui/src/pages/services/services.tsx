@@ -42,7 +42,16 @@ function Summary({ page }: { page: ServicePage | undefined }) {
   return (
     <div className="mb-4 grid grid-cols-3 gap-2 sm:gap-3 lg:grid-cols-6">
       {tiles.map(([state, label, count, tint]) => (
-        <button key={state} type="button" aria-pressed={(search.state ?? '') === state} onClick={() => change({ state: state || undefined, page: undefined })} className={cx('rounded-xl border bg-surface px-3 py-2 text-left hover:border-line-strong', (search.state ?? '') === state ? 'border-accent' : 'border-line')}>
+        <button
+          key={state}
+          type="button"
+          aria-pressed={(search.state ?? '') === state}
+          onClick={() => change({ state: state || undefined, page: undefined })}
+          className={cx(
+            'rounded-xl border bg-surface px-3 py-2 text-left hover:border-line-strong',
+            (search.state ?? '') === state ? 'border-accent' : 'border-line',
+          )}
+        >
           <span className="block text-xs text-fg-2">{label}</span>
           <span className={cx('text-xl font-semibold tabular-nums', tint)}>{count === undefined || !seen ? '–' : number(count)}</span>
         </button>
@@ -54,11 +63,31 @@ function Summary({ page }: { page: ServicePage | undefined }) {
 function Views({ view }: { view: View }) {
   const t = useT();
   const change = useAddress()[1];
-  const choose = (next: View) => change({ view: next === 'state' ? undefined : next, sort: undefined, order: undefined, page: undefined, lifecycle: undefined, criticality: undefined, unowned: undefined }, true);
+  const choose = (next: View) =>
+    change(
+      {
+        view: next === 'state' ? undefined : next,
+        sort: undefined,
+        order: undefined,
+        page: undefined,
+        lifecycle: undefined,
+        criticality: undefined,
+        unowned: undefined,
+      },
+      true,
+    );
   return (
     <div role="group" aria-label={t.summary.columns} className="inline-flex rounded-md border border-line bg-surface p-0.5">
       {views.map((one) => (
-        <button key={one} type="button" aria-pressed={one === view} onClick={() => choose(one)} className={cx('h-6.5 rounded px-3 text-sm', one === view ? 'bg-accent-soft font-medium text-accent-text' : 'text-fg-2 hover:text-fg')}>{t.summary.views[one]}</button>
+        <button
+          key={one}
+          type="button"
+          aria-pressed={one === view}
+          onClick={() => choose(one)}
+          className={cx('h-6.5 rounded px-3 text-sm', one === view ? 'bg-accent-soft font-medium text-accent-text' : 'text-fg-2 hover:text-fg')}
+        >
+          {t.summary.views[one]}
+        </button>
       ))}
     </div>
   );
@@ -68,7 +97,11 @@ function Choice({ name, label, any, options }: { name: string; label: string; an
   const [search, change] = useAddress();
   return (
     <Select aria-label={label} value={search[name] ?? ''} onChange={(event) => change({ [name]: event.target.value, page: undefined })} className="w-auto">
-      {Object.entries({ '': any, ...options }).map(([value, text]) => <option key={value} value={value}>{text}</option>)}
+      {Object.entries({ '': any, ...options }).map(([value, text]) => (
+        <option key={value} value={value}>
+          {text}
+        </option>
+      ))}
     </Select>
   );
 }
@@ -94,8 +127,26 @@ export function ServicesPage() {
   const ofCards = owners ? { lifecycle: search.lifecycle, criticality: search.criticality, unowned: search.unowned } : {};
   const { states } = t.services;
   const { up, shrunk, flapping, down, gone, unknown } = t.sla.states;
-  const asked = { namespaceId: within(ns, search), details: true, board: view === 'sla', ...(owners ? { text: search.q } : { q: search.q }), ...ofCards, state: search.state, kind: search.kind, metadata: search.meta, sort, order: search.order, pageNo: page, pageSize: size };
-  const query = useQuery({ queryKey: namingKeys.services(asked), queryFn: ({ signal }) => queryServices(asked, signal), placeholderData: keepPreviousData, refetchInterval: useRefresh() && (view === 'sla' ? 5000 : 15_000) });
+  const asked = {
+    namespaceId: within(ns, search),
+    details: true,
+    board: view === 'sla',
+    ...(owners ? { text: search.q } : { q: search.q }),
+    ...ofCards,
+    state: search.state,
+    kind: search.kind,
+    metadata: search.meta,
+    sort,
+    order: search.order,
+    pageNo: page,
+    pageSize: size,
+  };
+  const query = useQuery({
+    queryKey: namingKeys.services(asked),
+    queryFn: ({ signal }) => queryServices(asked, signal),
+    placeholderData: keepPreviousData,
+    refetchInterval: useRefresh() && (view === 'sla' ? 5000 : 15_000),
+  });
   const remove = useAct({
     run: (row: ServiceRow) => deleteService({ ns: row.namespaceId, group: row.groupName, service: row.serviceName }),
     done: (_, row) => t.services.deleted(row.serviceName),
@@ -115,8 +166,14 @@ export function ServicesPage() {
         text={view !== 'state' && (owners ? t.cards.text : t.sla.text)}
         actions={
           <>
-            {owners && !everywhere && ['csv', 'json'].map((format) => <ExportButton key={format} what="card" format={format} asked={{ namespaceId: ns, q: search.q, ...ofCards }} />)}
-            {owners && <Button writes icon={Plus} why={!may(me, ns, 'naming', 'w') && t.configs.mayNot} onClick={() => setPlanning(true)}>{t.cards.plan}</Button>}
+            {owners &&
+              !everywhere &&
+              ['csv', 'json'].map((format) => <ExportButton key={format} what="card" format={format} asked={{ namespaceId: ns, q: search.q, ...ofCards }} />)}
+            {owners && (
+              <Button writes icon={Plus} why={!may(me, ns, 'naming', 'w') && t.configs.mayNot} onClick={() => setPlanning(true)}>
+                {t.cards.plan}
+              </Button>
+            )}
             {search.state === 'empty' && !owners && !everywhere && (query.data?.summary.empty ?? 0) > 0 && (
               <Button writes icon={Trash2} why={!may(me, ns, 'naming', 'w') && t.configs.mayNot} onClick={() => setEmptying(true)}>
                 {t.bulk.emptyServices}
@@ -131,7 +188,25 @@ export function ServicesPage() {
         <div className="flex flex-wrap items-center gap-2 gutter border-b border-line py-3">
           <SearchInput data-filter label={owners ? t.cards.find : t.services.find} value={q} onChange={setQ} className="w-full sm:w-60" />
           <SearchInput label={t.services.findMeta} value={meta} onChange={setMeta} className="w-full sm:w-52" />
-          <Choice name="state" label={t.common.state} any={t.listeners.allStates} options={{ up, down, degraded: t.sla.counts.degraded, shrunk, flapping, gone, unknown, healthy: states.healthy, unhealthy: states.unhealthy, offline: states.offline, empty: states.empty, protected: states.protected }} />
+          <Choice
+            name="state"
+            label={t.common.state}
+            any={t.listeners.allStates}
+            options={{
+              up,
+              down,
+              degraded: t.sla.counts.degraded,
+              shrunk,
+              flapping,
+              gone,
+              unknown,
+              healthy: states.healthy,
+              unhealthy: states.unhealthy,
+              offline: states.offline,
+              empty: states.empty,
+              protected: states.protected,
+            }}
+          />
           <Choice name="kind" label={t.services.kind} any={t.services.allKinds} options={t.services.kinds} />
           {owners && <Choice name="lifecycle" label={t.cards.fields.lifecycle} any={t.cards.anyLifecycle} options={t.cards.lifecycles} />}
           {owners && <Choice name="criticality" label={t.cards.fields.criticality} any={t.cards.anyCriticality} options={t.cards.criticalities} />}
@@ -145,14 +220,36 @@ export function ServicesPage() {
           columns={columns(t, view, everywhere, setDeleting)}
           rowKey={(row) => `${row.namespaceId}/${row.groupName}/${row.serviceName}`}
           filtered={Boolean(search.q || search.state || search.kind || search.meta || Object.values(ofCards).some(Boolean))}
-          onClear={() => change({ q: undefined, state: undefined, kind: undefined, meta: undefined, lifecycle: undefined, criticality: undefined, unowned: undefined, page: undefined })}
+          onClear={() =>
+            change({
+              q: undefined,
+              state: undefined,
+              kind: undefined,
+              meta: undefined,
+              lifecycle: undefined,
+              criticality: undefined,
+              unowned: undefined,
+              page: undefined,
+            })
+          }
           sort={{ by: sort, down: search.order === 'desc' }}
           onSort={(next) => change({ sort: next.by, order: next.down ? 'desc' : undefined, page: undefined })}
           onOpen={(row) => void navigate({ to: '/ns/$ns/services/$group/$name', params: { ns: row.namespaceId, group: row.groupName, name: row.serviceName } })}
-          empty={<Blank icon={Boxes} title={t.services.none} text={t.services.noneText}>{create}<LookEverywhere /></Blank>}
+          empty={
+            <Blank icon={Boxes} title={t.services.none} text={t.services.noneText}>
+              {create}
+              <LookEverywhere />
+            </Blank>
+          }
         />
       </Card>
-      {creating && <ServiceForm ns={ns} onClose={() => setCreating(false)} onDone={(at) => void navigate({ to: '/ns/$ns/services/$group/$name', params: { ns, group: at.group, name: at.service } })} />}
+      {creating && (
+        <ServiceForm
+          ns={ns}
+          onClose={() => setCreating(false)}
+          onDone={(at) => void navigate({ to: '/ns/$ns/services/$group/$name', params: { ns, group: at.group, name: at.service } })}
+        />
+      )}
       {planning && <CardForm at={{ namespaceId: ns, groupName: 'DEFAULT_GROUP', serviceName: '' }} onClose={() => setPlanning(false)} />}
       {emptying && (
         <PlanDialog
@@ -168,7 +265,14 @@ export function ServicesPage() {
           onDone={() => setEmptying(false)}
         />
       )}
-      <Confirm open={Boolean(deleting)} onClose={() => setDeleting(undefined)} title={t.services.deleteTitle(deleting?.serviceName ?? '')} submit={t.common.delete} busy={remove.isPending} onConfirm={() => deleting && remove.mutate(deleting)}>
+      <Confirm
+        open={Boolean(deleting)}
+        onClose={() => setDeleting(undefined)}
+        title={t.services.deleteTitle(deleting?.serviceName ?? '')}
+        submit={t.common.delete}
+        busy={remove.isPending}
+        onConfirm={() => deleting && remove.mutate(deleting)}
+      >
         <p>{t.services.deleteText(deleting?.subscribers ?? 0)}</p>
       </Confirm>
     </>

@@ -36,7 +36,11 @@ import { Fold } from './fold';
 const few = 6; // rows of a list that has its full form on another tab
 
 function To({ tab, children }: { tab: string; children: ReactNode }) {
-  return <Link to="/ns/$ns/services/$group/$name" params={usePath()} search={{ tab }} className={`${linkLook} inline-flex min-h-6 items-center text-sm`}>{children}</Link>;
+  return (
+    <Link to="/ns/$ns/services/$group/$name" params={usePath()} search={{ tab }} className={`${linkLook} inline-flex min-h-6 items-center text-sm`}>
+      {children}
+    </Link>
+  );
 }
 
 const tones = { error: 'bad', warning: 'warn', note: 'info' } as const;
@@ -56,10 +60,24 @@ function Firing() {
             <Strip
               tone={tones[alarm.severity]}
               icon={BellRing}
-              action={<span className="ml-auto flex items-center gap-3"><To tab="instances">{t.summary.instances}</To>{alarm.silenced ? <Badge>{t.alarms.states.silenced}</Badge> : owns(me, alarm.subject.namespaceId) && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} />}</span>}
+              action={
+                <span className="ml-auto flex items-center gap-3">
+                  <To tab="instances">{t.summary.instances}</To>
+                  {alarm.silenced ? (
+                    <Badge>{t.alarms.states.silenced}</Badge>
+                  ) : (
+                    owns(me, alarm.subject.namespaceId) && <IconButton icon={BellOff} label={t.alarms.silenceThis} onClick={() => setSilencing(alarm)} />
+                  )}
+                </span>
+              }
             >
-              <b className="font-semibold"><ServerText text={alarm.summary} /></b> · <Time at={alarm.since} />
-              <span className="block text-xs text-fg-2"><Advice text={alarm.advice} /></span>
+              <b className="font-semibold">
+                <ServerText text={alarm.summary} />
+              </b>{' '}
+              · <Time at={alarm.since} />
+              <span className="block text-xs text-fg-2">
+                <Advice text={alarm.advice} />
+              </span>
             </Strip>
           </li>
         ))}
@@ -82,7 +100,13 @@ function Callers() {
             {pageItems.map((row) => (
               <li key={JSON.stringify(row.from)} className="flex flex-wrap items-baseline justify-between gap-x-3">
                 <PartyName party={row.from} />
-                {mode ? <Verdict row={row} mode={mode} /> : <span className="text-fg-2"><Time at={row.lastSeen || undefined} /></span>}
+                {mode ? (
+                  <Verdict row={row} mode={mode} />
+                ) : (
+                  <span className="text-fg-2">
+                    <Time at={row.lastSeen || undefined} />
+                  </span>
+                )}
               </li>
             ))}
           </ul>
@@ -103,7 +127,11 @@ function Configs() {
         {() => (
           <ul aria-label={t.summary.configs} className="flex flex-wrap gap-x-5 gap-y-1.5 text-sm">
             {!configs.length && <li className="text-fg-3">{t.summary.noConfigs}</li>}
-            {configs.slice(0, few).map((edge) => <li key={JSON.stringify(edge.to)}><ConfigLink ns={edge.to.namespaceId ?? ns} group={edge.to.groupName ?? ''} dataId={edge.to.name} /></li>)}
+            {configs.slice(0, few).map((edge) => (
+              <li key={JSON.stringify(edge.to)}>
+                <ConfigLink ns={edge.to.namespaceId ?? ns} group={edge.to.groupName ?? ''} dataId={edge.to.name} />
+              </li>
+            ))}
           </ul>
         )}
       </Loaded>
@@ -123,7 +151,10 @@ function Settings({ service }: { service: ServiceDetail | undefined }) {
           [t.summary.dnsName, dns && (dns.enabled ? first && <Copyable text={first} /> : <To tab="dns">{t.summary.dnsOff}</To>)],
           service && [t.services.kind, service.ephemeral ? t.services.kinds.ephemeral : t.services.kinds.persistent],
           service && [t.services.threshold, `${number(service.protectThreshold * 100)}%`],
-          service && [t.services.selector, service.selector?.type && service.selector.type !== 'none' ? `${service.selector.type}: ${service.selector.expression ?? ''}` : t.common.none],
+          service && [
+            t.services.selector,
+            service.selector?.type && service.selector.type !== 'none' ? `${service.selector.type}: ${service.selector.expression ?? ''}` : t.common.none,
+          ],
           service && [t.services.metadata, <MetadataChips key="m" map={service.metadata} limit={50} />],
         ]}
       />
@@ -153,9 +184,15 @@ export function SummaryTab({ service, why }: { service: ServiceDetail | undefine
           <Settings service={service} />
         </div>
       </div>
-      <Fold name="sla" title={t.summary.slaReport}><SlaReport /></Fold>
-      <Fold name="dns" title={t.summary.dnsNames}><NamesTab /></Fold>
-      <Fold name="code" title={t.summary.code}><Samples query={{ namespaceId: ns, groupName: group, serviceName: name }} /></Fold>
+      <Fold name="sla" title={t.summary.slaReport}>
+        <SlaReport />
+      </Fold>
+      <Fold name="dns" title={t.summary.dnsNames}>
+        <NamesTab />
+      </Fold>
+      <Fold name="code" title={t.summary.code}>
+        <Samples query={{ namespaceId: ns, groupName: group, serviceName: name }} />
+      </Fold>
     </div>
   );
 }

@@ -212,16 +212,21 @@ export const docs: Record<string, string> = {
   isHealthCheck: '不生效。仅由 server/state 接口显示',
   maxHealthCheckFailCount: '不生效。仅由 server/state 接口显示',
   'nacos.core.auth.system.type': '本地用户之外的用户来源：无（nacos）、目录服务（ldap）或身份提供商（oidc）',
-  'pharos.auth.mode': '客户端请求的鉴权模式：off 全部放行；observe 放行，但记录并统计未授权的请求；enforce 拒绝未授权的请求。未设置时由 nacos.core.auth.enabled 决定；两者都未设置时为 observe',
-  'nacos.core.auth.enabled': '是否要求客户端认证：true 拒绝未授权的请求；false 全部放行，但涉及凭据的接口除外；未设置时放行未授权的客户端请求，但会记录并统计。pharos.auth.mode 优先于此项',
-  'nacos.core.auth.admin.enabled': '管理 API 是否要求认证。未设置时：nacos.core.auth.enabled 或 nacos.core.auth.console.enabled 为 true 则要求；否则只要未关闭鉴权，存在管理员后即要求',
-  'nacos.core.auth.console.enabled': '控制台 API 是否要求认证。未设置时：nacos.core.auth.enabled 或 nacos.core.auth.admin.enabled 为 true 则要求；否则只要未关闭鉴权，存在管理员后即要求',
+  'pharos.auth.mode':
+    '客户端请求的鉴权模式：off 全部放行；observe 放行，但记录并统计未授权的请求；enforce 拒绝未授权的请求。未设置时由 nacos.core.auth.enabled 决定；两者都未设置时为 observe',
+  'nacos.core.auth.enabled':
+    '是否要求客户端认证：true 拒绝未授权的请求；false 全部放行，但涉及凭据的接口除外；未设置时放行未授权的客户端请求，但会记录并统计。pharos.auth.mode 优先于此项',
+  'nacos.core.auth.admin.enabled':
+    '管理 API 是否要求认证。未设置时：nacos.core.auth.enabled 或 nacos.core.auth.console.enabled 为 true 则要求；否则只要未关闭鉴权，存在管理员后即要求',
+  'nacos.core.auth.console.enabled':
+    '控制台 API 是否要求认证。未设置时：nacos.core.auth.enabled 或 nacos.core.auth.admin.enabled 为 true 则要求；否则只要未关闭鉴权，存在管理员后即要求',
   'nacos.core.auth.caching.enabled': '不生效。Pharos 始终从内存读取用户和角色，并保持其为最新',
   'nacos.core.auth.server.identity.key': '服务端身份请求头的名称。携带此请求头且值等于 nacos.core.auth.server.identity.value 的请求不经过鉴权',
   'nacos.core.auth.server.identity.value': '服务端身份请求头的值，须保密。未设置 pharos.cluster.secret 时，节点之间也用它相互认证',
   'nacos.core.auth.enable.userAgentAuthWhite': '不生效。Pharos 从不根据 User-Agent 请求头跳过鉴权',
   'nacos.security.ignore.urls': '不生效。无需认证的接口是固定的',
-  'nacos.core.auth.plugin.nacos.token.secret.key': '签发登录令牌所用的密钥，Base64 编码，至少 32 字节。为空则由集群密钥派生；没有集群密钥的单机服务会生成密钥并存入数据目录',
+  'nacos.core.auth.plugin.nacos.token.secret.key':
+    '签发登录令牌所用的密钥，Base64 编码，至少 32 字节。为空则由集群密钥派生；没有集群密钥的单机服务会生成密钥并存入数据目录',
   'nacos.core.auth.plugin.nacos.token.expire.seconds': '登录令牌的有效期，秒',
   'nacos.core.auth.plugin.nacos.token.cache.enable': '不生效。Pharos 始终缓存已验证的令牌',
   'pharos.auth.token.max-lifetime': '命名令牌的最长有效期，如 720h；已有令牌也会按创建时间相应缩短',

@@ -63,10 +63,26 @@ export function ServerSettingsPage() {
       <Loaded query={query}>
         {(data) => {
           const sections = [
-            ...data.sections.map(({ title, items }) => ({ title: data.words.title(title), items: (items ?? []).map((item) => ({ ...item, value: String(item.value ?? ''), doc: data.words.doc(item.key, item.doc).replaceAll('`', '') })) })),
-            { title: t.server.derived, items: (data.derived ?? []).map((item) => ({ ...item, key: data.words.derived(item.key), value: data.words.derived(String(item.value ?? '')), source: 'default', secret: false, doc: '' })) },
+            ...data.sections.map(({ title, items }) => ({
+              title: data.words.title(title),
+              items: (items ?? []).map((item) => ({ ...item, value: String(item.value ?? ''), doc: data.words.doc(item.key, item.doc).replaceAll('`', '') })),
+            })),
+            {
+              title: t.server.derived,
+              items: (data.derived ?? []).map((item) => ({
+                ...item,
+                key: data.words.derived(item.key),
+                value: data.words.derived(String(item.value ?? '')),
+                source: 'default',
+                secret: false,
+                doc: '',
+              })),
+            },
           ]
-            .map(({ title, items }) => ({ title, items: items.filter((item) => !wanted || `${item.key} ${item.value} ${item.doc}`.toLowerCase().includes(wanted)) }))
+            .map(({ title, items }) => ({
+              title,
+              items: items.filter((item) => !wanted || `${item.key} ${item.value} ${item.doc}`.toLowerCase().includes(wanted)),
+            }))
             .filter(({ items }) => items.length);
           if (!sections.length) return <NoMatch onClear={() => change({ q: undefined })} />;
           return (
@@ -78,8 +94,24 @@ export function ServerSettingsPage() {
                     rows={items}
                     rowKey={(item) => item.key}
                     columns={[
-                      { key: 'key', title: t.common.key, cell: (item) => <div className="min-w-36 py-1"><span className="font-mono text-xs font-medium wrap-anywhere">{item.key}</span>{item.doc && <p className="max-w-3xl text-xs text-fg-3">{item.doc}</p>}</div> },
-                      { key: 'value', title: t.common.value, width: '32%', cell: (item) => <span className="block min-w-12 font-mono text-xs wrap-anywhere">{item.value || <span className="text-fg-3">–</span>}</span> },
+                      {
+                        key: 'key',
+                        title: t.common.key,
+                        cell: (item) => (
+                          <div className="min-w-36 py-1">
+                            <span className="font-mono text-xs font-medium wrap-anywhere">{item.key}</span>
+                            {item.doc && <p className="max-w-3xl text-xs text-fg-3">{item.doc}</p>}
+                          </div>
+                        ),
+                      },
+                      {
+                        key: 'value',
+                        title: t.common.value,
+                        width: '32%',
+                        cell: (item) => (
+                          <span className="block min-w-12 font-mono text-xs wrap-anywhere">{item.value || <span className="text-fg-3">–</span>}</span>
+                        ),
+                      },
                       { key: 'source', title: t.server.source, width: '9rem', cell: (item) => <Source text={item.source} /> },
                     ]}
                   />

@@ -10,7 +10,17 @@ import { CopyButton } from '../../ui/copybutton';
 import { Field, Input, Select } from '../../ui/field';
 import { Card, Facts, PageHead } from '../../ui/page';
 
-function Choice<T extends string>({ label, value, options, onChange }: { label: string; value: T; options: readonly (readonly [T, string])[]; onChange: (value: T) => void }) {
+function Choice<T extends string>({
+  label,
+  value,
+  options,
+  onChange,
+}: {
+  label: string;
+  value: T;
+  options: readonly (readonly [T, string])[];
+  onChange: (value: T) => void;
+}) {
   return (
     <Field label={label}>
       {(props) => (
@@ -54,17 +64,54 @@ export function SettingsPage() {
           <Card title={t.login.setup} className="lg:col-span-2">
             <p className="mb-4 text-sm text-fg-2">{t.login.setupText}</p>
             <div className="max-w-md">
-              <SetupForm onDone={() => { location.hash = '#/overview'; location.reload(); }} />
+              <SetupForm
+                onDone={() => {
+                  location.hash = '#/overview';
+                  location.reload();
+                }}
+              />
             </div>
           </Card>
         )}
         <div className="flex flex-col gap-4">
           <Card title={t.settings.look}>
             <div className="grid gap-4 sm:grid-cols-2">
-              <Choice<Language> label={t.nav.language} value={now.language} options={[['zh', '中文'], ['en', 'English']]} onChange={(language) => change({ language })} />
-              <Choice<Theme> label={t.nav.theme} value={now.theme} options={(['system', 'light', 'dark', 'contrast'] as const).map((key) => [key, t.nav.themes[key]] as const)} onChange={(theme) => change({ theme })} />
-              <Choice<Density> label={t.settings.density} value={now.density} options={[['comfortable', t.settings.comfortable], ['compact', t.settings.compact]]} onChange={(density) => change({ density })} />
-              <Field label={t.settings.editorSize}>{(props) => <Input {...props} type="number" min={10} max={24} value={now.editorSize} onChange={(event) => change({ editorSize: Math.min(24, Math.max(10, Number(event.target.value) || 13)) })} />}</Field>
+              <Choice<Language>
+                label={t.nav.language}
+                value={now.language}
+                options={[
+                  ['zh', '中文'],
+                  ['en', 'English'],
+                ]}
+                onChange={(language) => change({ language })}
+              />
+              <Choice<Theme>
+                label={t.nav.theme}
+                value={now.theme}
+                options={(['system', 'light', 'dark', 'contrast'] as const).map((key) => [key, t.nav.themes[key]] as const)}
+                onChange={(theme) => change({ theme })}
+              />
+              <Choice<Density>
+                label={t.settings.density}
+                value={now.density}
+                options={[
+                  ['comfortable', t.settings.comfortable],
+                  ['compact', t.settings.compact],
+                ]}
+                onChange={(density) => change({ density })}
+              />
+              <Field label={t.settings.editorSize}>
+                {(props) => (
+                  <Input
+                    {...props}
+                    type="number"
+                    min={10}
+                    max={24}
+                    value={now.editorSize}
+                    onChange={(event) => change({ editorSize: Math.min(24, Math.max(10, Number(event.target.value) || 13)) })}
+                  />
+                )}
+              </Field>
             </div>
           </Card>
           <Card title={t.settings.about} actions={<CopyButton text={() => JSON.stringify(facts, null, 2)} label={t.states.copyDiagnostics} />}>

@@ -6,7 +6,13 @@ import { State } from '../../ui/status';
 import { Partial } from '../config/listenerstab';
 import { Tile } from './parts';
 
-const tiles = [['down', 'bad'], ['degraded', 'warn'], ['burning', 'warn'], ['overspent', 'warn'], ['fine', 'ok']] as const;
+const tiles = [
+  ['down', 'bad'],
+  ['degraded', 'warn'],
+  ['burning', 'warn'],
+  ['overspent', 'warn'],
+  ['fine', 'ok'],
+] as const;
 const tints = { bad: 'bg-bad-soft', warn: 'bg-warn-soft', ok: undefined };
 
 /** How the services of a namespace keep their objectives. */
@@ -20,7 +26,16 @@ export function Counts({ board }: { board: Board | undefined }) {
       <dl className="grid grid-cols-2 gap-3 max-lg:*:last:col-span-2 lg:grid-cols-5">
         {tiles.map(([key, level]) => {
           const count = board?.counts[key];
-          return <Tile key={key} title={<State level={count ? level : 'unknown'}>{t.sla.counts[key]}</State>} note={t.sla.countNotes[key]} className={count ? tints[level] : undefined}>{count === undefined ? '–' : number(count)}</Tile>;
+          return (
+            <Tile
+              key={key}
+              title={<State level={count ? level : 'unknown'}>{t.sla.counts[key]}</State>}
+              note={t.sla.countNotes[key]}
+              className={count ? tints[level] : undefined}
+            >
+              {count === undefined ? '–' : number(count)}
+            </Tile>
+          );
         })}
       </dl>
     </div>

@@ -13,7 +13,8 @@ import { State } from '../../ui/status';
 export const useRefresh = () => useStore(settings).live && 5000;
 
 /** Rounds down: a service that had an outage never shows 100 %. */
-export const percent = (value: number | null, digits = 3) => (value === null ? '–' : `${number(Math.floor(value * 10 ** digits + 1e-6) / 10 ** digits, digits)}%`);
+export const percent = (value: number | null, digits = 3) =>
+  value === null ? '–' : `${number(Math.floor(value * 10 ** digits + 1e-6) / 10 ** digits, digits)}%`;
 
 const levels = { down: 'bad', shrunk: 'warn', flapping: 'warn', up: 'ok', unknown: 'unknown', gone: 'unknown' } as const;
 
@@ -23,10 +24,24 @@ export function StateName({ state }: { state: ServiceState }) {
 
 /** Leads to the summary of a service, which has its alarms and its SLA. */
 export function ReportLink({ ns, group, name, children = name }: { ns: string; group: string; name: string; children?: ReactNode }) {
-  return <Link to="/ns/$ns/services/$group/$name" params={{ ns, group, name }} className={`${linkLook} font-medium wrap-anywhere`}>{children}</Link>;
+  return (
+    <Link to="/ns/$ns/services/$group/$name" params={{ ns, group, name }} className={`${linkLook} font-medium wrap-anywhere`}>
+      {children}
+    </Link>
+  );
 }
 
-export function Tile({ title, note, className = 'bg-surface', children }: { title: ReactNode; note: string; className?: string | undefined; children: ReactNode }) {
+export function Tile({
+  title,
+  note,
+  className = 'bg-surface',
+  children,
+}: {
+  title: ReactNode;
+  note: string;
+  className?: string | undefined;
+  children: ReactNode;
+}) {
   return (
     <div className={cx('min-w-0 rounded-xl border border-line p-3 sm:p-4', className)}>
       <dt className="text-xs text-fg-2">{title}</dt>

@@ -23,7 +23,13 @@ import { useIntentions, WhoMayCall } from './intentions';
 /** The callers of the page's service, the denied ones first. No event announces a lookup. */
 export function useCallers(more: Params) {
   const asked = { ...useCardRef(), days: useDays(), ...more };
-  return useQuery({ queryKey: steeringKeys.of('callers', asked), queryFn: ({ signal }) => listCallers(asked, signal), placeholderData: keepPreviousData, refetchInterval: usePolling() && 10_000, staleTime: 0 });
+  return useQuery({
+    queryKey: steeringKeys.of('callers', asked),
+    queryFn: ({ signal }) => listCallers(asked, signal),
+    placeholderData: keepPreviousData,
+    refetchInterval: usePolling() && 10_000,
+    staleTime: 0,
+  });
 }
 
 /** What the intentions do to a caller. Of one that polls, only its denials are known. */
@@ -33,25 +39,53 @@ export function Verdict({ row, mode }: { row: CallerRow; mode: Mode | undefined 
   if (mode && row.denied) {
     return (
       <span>
-        <State level={mode === 'enforce' ? 'bad' : 'warn'} className="font-medium whitespace-normal!">{t.intentions.denied[mode]}</State>{' '}
+        <State level={mode === 'enforce' ? 'bad' : 'warn'} className="font-medium whitespace-normal!">
+          {t.intentions.denied[mode]}
+        </State>{' '}
         {row.denied < row.known && <span className="text-xs text-fg-2">{t.callers.some(row.denied, row.known)}</span>}
       </span>
     );
   }
-  if (mode && !row.known && row.lastSeen < changed) return <State level="unknown" className="whitespace-normal!">{t.callers.unasked}</State>;
-  return <State level="ok" className="whitespace-normal!">{mode && !row.known ? t.callers.undenied : t.callers.allowed}</State>;
+  if (mode && !row.known && row.lastSeen < changed)
+    return (
+      <State level="unknown" className="whitespace-normal!">
+        {t.callers.unasked}
+      </State>
+    );
+  return (
+    <State level="ok" className="whitespace-normal!">
+      {mode && !row.known ? t.callers.undenied : t.callers.allowed}
+    </State>
+  );
 }
 
 function Clients({ row, mode }: { row: CallerRow; mode: Mode | undefined }) {
   const t = useT();
   return (
     <ul aria-label={t.callers.clientsOf(row.from.name || t.usage.others)} className="gutter flex flex-col gap-1.5 py-2 text-xs">
-      {row.queries > 0 && <li className="text-fg-2">{t.usage.queries}: {number(row.queries)}</li>}
+      {row.queries > 0 && (
+        <li className="text-fg-2">
+          {t.usage.queries}: {number(row.queries)}
+        </li>
+      )}
       {!row.known && <li className="text-fg-2">{t.callers.noClients}</li>}
       {row.clients.map((one, i) => (
         <li key={i} className="flex flex-wrap items-center gap-x-3 wrap-anywhere">
-          <span className="font-mono">{one.port ? `${one.ip}:${one.port}` : one.ip}{one.address && one.address !== one.ip && ` (${one.address})`}</span>
-          <span className="text-fg-2">{[one.app, one.user && `${t.intentions.kinds.user} ${one.user}`, one.agent, one.subscribed && t.intentions.subscribed, one.lookups && t.callers.refused(one.lookups)].filter(Boolean).join(' · ')}</span>
+          <span className="font-mono">
+            {one.port ? `${one.ip}:${one.port}` : one.ip}
+            {one.address && one.address !== one.ip && ` (${one.address})`}
+          </span>
+          <span className="text-fg-2">
+            {[
+              one.app,
+              one.user && `${t.intentions.kinds.user} ${one.user}`,
+              one.agent,
+              one.subscribed && t.intentions.subscribed,
+              one.lookups && t.callers.refused(one.lookups),
+            ]
+              .filter(Boolean)
+              .join(' · ')}
+          </span>
           {mode && one.denied && <Badge level={mode === 'enforce' ? 'bad' : 'warn'}>{t.intentions.denied[mode]}</Badge>}
         </li>
       ))}
@@ -114,25 +148,37 @@ function Subscribers() {
   const { ns, group, name } = usePath();
   const [[page, size], go] = useState<[number, number]>([1, 50]);
   const at = { ns, group, service: name };
-  const query = useQuery({ queryKey: namingKeys.subscribers(at, page, size), queryFn: () => listSubscribers(at, page, size), placeholderData: keepPreviousData });
+  const query = useQuery({
+    queryKey: namingKeys.subscribers(at, page, size),
+    queryFn: () => listSubscribers(at, page, size),
+    placeholderData: keepPreviousData,
+  });
   return (
     <Card flush>
       <Loaded query={query}>
-        {({ pageItems, totalCount }) => (!totalCount ? <Blank icon={Users} title={t.services.noSubscribers} text={t.services.noSubscribersText} /> : (
-          <>
-            <Table
-              label={t.services.subscribers}
-              rows={pageItems}
-              rowKey={(row) => `${row.ip}:${row.port} ${row.agent} ${row.appName}`}
-              columns={[
-                { key: 'ip', title: t.instances.address, cell: (row) => <span className="font-mono text-xs">{row.port ? `${row.ip}:${row.port}` : row.ip}</span> },
-                { key: 'app', title: t.configs.app, width: '30%', cell: (row) => row.appName || '–' },
-                { key: 'agent', title: 'SDK', width: '34%', cell: (row) => <span className="wrap-anywhere">{row.agent || '–'}</span> },
-              ]}
-            />
-            <Pager page={page} size={size} total={totalCount} onChange={(...next) => go(next)} />
-          </>
-        ))}
+        {({ pageItems, totalCount }) =>
+          !totalCount ? (
+            <Blank icon={Users} title={t.services.noSubscribers} text={t.services.noSubscribersText} />
+          ) : (
+            <>
+              <Table
+                label={t.services.subscribers}
+                rows={pageItems}
+                rowKey={(row) => `${row.ip}:${row.port} ${row.agent} ${row.appName}`}
+                columns={[
+                  {
+                    key: 'ip',
+                    title: t.instances.address,
+                    cell: (row) => <span className="font-mono text-xs">{row.port ? `${row.ip}:${row.port}` : row.ip}</span>,
+                  },
+                  { key: 'app', title: t.configs.app, width: '30%', cell: (row) => row.appName || '–' },
+                  { key: 'agent', title: 'SDK', width: '34%', cell: (row) => <span className="wrap-anywhere">{row.agent || '–'}</span> },
+                ]}
+              />
+              <Pager page={page} size={size} total={totalCount} onChange={(...next) => go(next)} />
+            </>
+          )
+        }
       </Loaded>
     </Card>
   );
@@ -148,7 +194,9 @@ export function CallersTab({ why }: { why: string | false }) {
         <WhoMayCall why={why} />
       </div>
       <Uses />
-      <Fold name="subscribers" title={t.callers.subscribers}><Subscribers /></Fold>
+      <Fold name="subscribers" title={t.callers.subscribers}>
+        <Subscribers />
+      </Fold>
     </div>
   );
 }

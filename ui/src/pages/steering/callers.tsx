@@ -25,7 +25,12 @@ function Who({ of }: { of: Limit }) {
   const words = useT().callers;
   const names = (all: string[]) => all.map((text) => parseCaller(text).name).join(', ');
   const admitted = of.default !== 'deny' ? words.everybody : of.allow?.length ? words.only(names(of.allow)) : words.nobody;
-  return <span className="line-clamp-3 wrap-anywhere">{admitted}{of.deny?.length ? ` · ${words.but(names(of.deny))}` : ''}</span>;
+  return (
+    <span className="line-clamp-3 wrap-anywhere">
+      {admitted}
+      {of.deny?.length ? ` · ${words.but(names(of.deny))}` : ''}
+    </span>
+  );
 }
 
 function Limits({ ns }: { ns: string }) {
@@ -33,8 +38,18 @@ function Limits({ ns }: { ns: string }) {
   const words = t.callers;
   const { page, size } = usePaging();
   const asked = { namespaceId: ns, pageNo: page, pageSize: size };
-  const query = useQuery({ queryKey: steeringKeys.of('limits', asked), queryFn: () => listIntentions(asked), placeholderData: keepPreviousData, refetchInterval: usePolling() });
-  const denied = useQuery({ queryKey: steeringKeys.of('counts', { ns }), queryFn: () => countDenied(ns), refetchInterval: usePolling() && 10_000, staleTime: 0 }).data;
+  const query = useQuery({
+    queryKey: steeringKeys.of('limits', asked),
+    queryFn: () => listIntentions(asked),
+    placeholderData: keepPreviousData,
+    refetchInterval: usePolling(),
+  });
+  const denied = useQuery({
+    queryKey: steeringKeys.of('counts', { ns }),
+    queryFn: () => countDenied(ns),
+    refetchInterval: usePolling() && 10_000,
+    staleTime: 0,
+  }).data;
   const count = (row: Limit) => {
     const callers = denied?.counts[`${row.groupName}@@${row.serviceName}`];
     return callers ? <Badge level={row.mode === 'enforce' ? 'bad' : 'warn'}>{number(callers)}</Badge> : denied ? '0' : '–';
@@ -51,13 +66,34 @@ function Limits({ ns }: { ns: string }) {
           needs="naming"
           rowKey={(row) => `${row.groupName}@@${row.serviceName}`}
           columns={[
-            { key: 'name', title: t.services.name, cell: (row) => <div className="py-1"><ServiceLink ns={ns} group={row.groupName} service={row.serviceName} tab="callers" className="font-medium" />{row.groupName !== 'DEFAULT_GROUP' && <div className="text-xs wrap-anywhere text-fg-3">{row.groupName}</div>}</div> },
-            { key: 'mode', title: words.mode, width: '9rem', narrow: '7.5rem', cell: (row) => <State level={row.mode === 'enforce' ? 'ok' : 'warn'}>{t.intentions.modes[row.mode]}</State> },
+            {
+              key: 'name',
+              title: t.services.name,
+              cell: (row) => (
+                <div className="py-1">
+                  <ServiceLink ns={ns} group={row.groupName} service={row.serviceName} tab="callers" className="font-medium" />
+                  {row.groupName !== 'DEFAULT_GROUP' && <div className="text-xs wrap-anywhere text-fg-3">{row.groupName}</div>}
+                </div>
+              ),
+            },
+            {
+              key: 'mode',
+              title: words.mode,
+              width: '9rem',
+              narrow: '7.5rem',
+              cell: (row) => <State level={row.mode === 'enforce' ? 'ok' : 'warn'}>{t.intentions.modes[row.mode]}</State>,
+            },
             { key: 'who', title: words.who, width: '30%', wide: true, cell: (row) => <Who of={row} /> },
             { key: 'denied', title: words.deniedCount, width: '8.5rem', narrow: '7.5rem', align: 'end', cell: count },
             { key: 'changed', title: t.intentions.changed, width: '9rem', wide: true, align: 'end', cell: (row) => <Time at={row.modified} /> },
           ]}
-          empty={<Blank icon={ShieldCheck} title={words.noLimits} text={words.noLimitsText}><Link to="/ns/$ns/services" params={{ ns }} className={buttonLink()}>{t.services.title}</Link></Blank>}
+          empty={
+            <Blank icon={ShieldCheck} title={words.noLimits} text={words.noLimitsText}>
+              <Link to="/ns/$ns/services" params={{ ns }} className={buttonLink()}>
+                {t.services.title}
+              </Link>
+            </Blank>
+          }
         />
       </Card>
     </>
@@ -74,22 +110,56 @@ function LimitingRules({ ns }: { ns: string }) {
     <Card flush title={t.callers.rules}>
       <p className="gutter pb-3 text-xs text-fg-2">{t.callers.rulesText}</p>
       <Loaded query={query} rows={2}>
-        {({ pageItems, totalCount }) => (!totalCount ? <p className="gutter pb-4 text-sm text-fg-3">{t.callers.noRules}</p> : (
-          <>
-            <Table
-              label={t.callers.rules}
-              rows={pageItems}
-              rowKey={(row) => `${row.groupName}/${row.dataId}`}
-              columns={[
-                { key: 'name', title: t.rules.dataId, cell: (row) => <Link to="/ns/$ns/rules/$group/$name" params={{ ns, group: row.groupName, name: row.dataId }} className={`${linkLook} font-medium wrap-anywhere`}>{row.dataId}</Link> },
-                { key: 'kind', title: t.rules.labels.kind, width: '30%', wide: true, cell: (row) => `${kinds?.find((kind) => kind.id === row.kind)?.product ?? ''} · ${wordFor(t.rules.kinds, row.kind)}` },
-                { key: 'mode', title: t.callers.mode, width: '8.5rem', cell: (row) => (row.disabled ? <State level="unknown">{t.common.off}</State> : row.problems ? <State level="bad">{t.rules.problemCount(row.problems)}</State> : <State level="ok">{t.intentions.modes.enforce}</State>) },
-                { key: 'changed', title: t.rules.changed, width: '9rem', wide: true, align: 'end', cell: (row) => <Time at={row.modified} /> },
-              ]}
-            />
-            <Pager page={page} size={size} total={totalCount} onChange={(...next) => go(next)} />
-          </>
-        ))}
+        {({ pageItems, totalCount }) =>
+          !totalCount ? (
+            <p className="gutter pb-4 text-sm text-fg-3">{t.callers.noRules}</p>
+          ) : (
+            <>
+              <Table
+                label={t.callers.rules}
+                rows={pageItems}
+                rowKey={(row) => `${row.groupName}/${row.dataId}`}
+                columns={[
+                  {
+                    key: 'name',
+                    title: t.rules.dataId,
+                    cell: (row) => (
+                      <Link
+                        to="/ns/$ns/rules/$group/$name"
+                        params={{ ns, group: row.groupName, name: row.dataId }}
+                        className={`${linkLook} font-medium wrap-anywhere`}
+                      >
+                        {row.dataId}
+                      </Link>
+                    ),
+                  },
+                  {
+                    key: 'kind',
+                    title: t.rules.labels.kind,
+                    width: '30%',
+                    wide: true,
+                    cell: (row) => `${kinds?.find((kind) => kind.id === row.kind)?.product ?? ''} · ${wordFor(t.rules.kinds, row.kind)}`,
+                  },
+                  {
+                    key: 'mode',
+                    title: t.callers.mode,
+                    width: '8.5rem',
+                    cell: (row) =>
+                      row.disabled ? (
+                        <State level="unknown">{t.common.off}</State>
+                      ) : row.problems ? (
+                        <State level="bad">{t.rules.problemCount(row.problems)}</State>
+                      ) : (
+                        <State level="ok">{t.intentions.modes.enforce}</State>
+                      ),
+                  },
+                  { key: 'changed', title: t.rules.changed, width: '9rem', wide: true, align: 'end', cell: (row) => <Time at={row.modified} /> },
+                ]}
+              />
+              <Pager page={page} size={size} total={totalCount} onChange={(...next) => go(next)} />
+            </>
+          )
+        }
       </Loaded>
     </Card>
   );

@@ -22,10 +22,26 @@ export function IntentionForm({ base, onClose }: { base: Intentions; onClose: ()
   const words = t.intentions;
   const ref = useCardRef();
   const hasRules = useServer().modules.config;
-  const [rows, setRows] = useState<(typeof blank)[]>(base.mode ? actions.flatMap((action) => (base[action] ?? []).map((text) => ({ action, ...parseCaller(text) }))) : [blank]);
-  const [fields, setFields] = useState({ default: String(base.default ?? 'deny'), sentinelApp: base.sentinelApp ?? '', sentinelResources: base.sentinelResources?.join(', ') ?? '', dubbo: base.dubbo?.join(', ') ?? '' });
+  const [rows, setRows] = useState<(typeof blank)[]>(
+    base.mode ? actions.flatMap((action) => (base[action] ?? []).map((text) => ({ action, ...parseCaller(text) }))) : [blank],
+  );
+  const [fields, setFields] = useState({
+    default: String(base.default ?? 'deny'),
+    sentinelApp: base.sentinelApp ?? '',
+    sentinelResources: base.sentinelResources?.join(', ') ?? '',
+    dubbo: base.dubbo?.join(', ') ?? '',
+  });
   const enforced = base.mode === 'enforce';
-  const listed = (action: string) => rows.filter((row) => row.action === action).flatMap((row) => row.name.split(',').filter((name) => name.trim()).map((name) => `${row.kind}:${name.trim()}`)).join(',');
+  const listed = (action: string) =>
+    rows
+      .filter((row) => row.action === action)
+      .flatMap((row) =>
+        row.name
+          .split(',')
+          .filter((name) => name.trim())
+          .map((name) => `${row.kind}:${name.trim()}`),
+      )
+      .join(',');
   const { consent, act, outcome } = useLimitWrite({
     ns: ref.namespaceId,
     notes: enforced,
@@ -34,32 +50,71 @@ export function IntentionForm({ base, onClose }: { base: Intentions; onClose: ()
     onClose,
   });
   type Changed = { target: { value: string } };
-  const cell = (i: number, name: keyof typeof blank) => ({ value: rows[i]![name], onChange: ({ target }: Changed) => setRows(rows.map((row, at) => (at === i ? { ...row, [name]: target.value } : row))) });
+  const cell = (i: number, name: keyof typeof blank) => ({
+    value: rows[i]![name],
+    onChange: ({ target }: Changed) => setRows(rows.map((row, at) => (at === i ? { ...row, [name]: target.value } : row))),
+  });
   const bind = (name: keyof typeof fields) => ({ value: fields[name], onChange: ({ target }: Changed) => setFields({ ...fields, [name]: target.value }) });
-  const choices = actions.map((one) => <option key={one} value={one}>{words.actions[one]}</option>);
+  const choices = actions.map((one) => (
+    <option key={one} value={one}>
+      {words.actions[one]}
+    </option>
+  ));
   return (
-    <FormDialog open sticky size="medium" onClose={onClose} title={words.limit(ref.serviceName)} submit={consent.submit ?? t.common.save} why={consent.why} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      sticky
+      size="medium"
+      onClose={onClose}
+      title={words.limit(ref.serviceName)}
+      submit={consent.submit ?? t.common.save}
+      why={consent.why}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <Strip tone={enforced ? 'warn' : 'info'}>{consent.submit ? t.callers.onceApproved : enforced ? words.atOnce : words.observesFirst}</Strip>
       {rows.map((row, i) => (
         <div key={i} role="group" aria-label={words.row(i + 1)} className="flex flex-wrap gap-2">
-          <Select aria-label={words.action} {...cell(i, 'action')} className="w-auto">{choices}</Select>
-          <Select aria-label={words.kind} {...cell(i, 'kind')} className="w-auto">{callerKinds.map((one) => <option key={one} value={one}>{words.kinds[one]}</option>)}</Select>
+          <Select aria-label={words.action} {...cell(i, 'action')} className="w-auto">
+            {choices}
+          </Select>
+          <Select aria-label={words.kind} {...cell(i, 'kind')} className="w-auto">
+            {callerKinds.map((one) => (
+              <option key={one} value={one}>
+                {words.kinds[one]}
+              </option>
+            ))}
+          </Select>
           <div className="flex flex-[1_1_12rem] gap-1">
             <Input aria-label={words.kinds[row.kind]} autoFocus={!row.name} placeholder={examples[row.kind]} {...cell(i, 'name')} />
             <IconButton label={t.common.remove} icon={X} onClick={() => setRows(rows.filter((_, at) => at !== i))} />
           </div>
         </div>
       ))}
-      <div><Button icon={Plus} onClick={() => setRows([...rows, blank])}>{words.add}</Button></div>
-      <Field label={words.others} hint={words.hint}>{(props) => <Select {...props} {...bind('default')}>{choices}</Select>}</Field>
+      <div>
+        <Button icon={Plus} onClick={() => setRows([...rows, blank])}>
+          {words.add}
+        </Button>
+      </div>
+      <Field label={words.others} hint={words.hint}>
+        {(props) => (
+          <Select {...props} {...bind('default')}>
+            {choices}
+          </Select>
+        )}
+      </Field>
       {hasRules && (
         <details open={Boolean(base.sentinelApp || base.dubbo)}>
           <summary className="cursor-pointer py-1 text-sm font-medium">{words.clients}</summary>
           <div className="grid gap-3 pt-1 sm:grid-cols-2">
             <p className="text-xs text-fg-2 sm:col-span-2">{words.clientsText}</p>
             <Field label={words.sentinelApp}>{(props) => <Input {...props} {...bind('sentinelApp')} />}</Field>
-            <Field label={words.sentinelResources} hint={t.cards.commas}>{(props) => <Input {...props} {...bind('sentinelResources')} />}</Field>
-            <Field label={words.dubbo} hint={words.dubboHint} className="sm:col-span-2">{(props) => <Input {...props} {...bind('dubbo')} />}</Field>
+            <Field label={words.sentinelResources} hint={t.cards.commas}>
+              {(props) => <Input {...props} {...bind('sentinelResources')} />}
+            </Field>
+            <Field label={words.dubbo} hint={words.dubboHint} className="sm:col-span-2">
+              {(props) => <Input {...props} {...bind('dubbo')} />}
+            </Field>
           </div>
         </details>
       )}

@@ -41,7 +41,16 @@ function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClo
     onClose,
   });
   return (
-    <FormDialog open danger={step !== 'observe'} onClose={onClose} title={words.steps[step]} submit={consent.submit ?? words.steps[step]} why={consent.why} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      danger={step !== 'observe'}
+      onClose={onClose}
+      title={words.steps[step]}
+      submit={consent.submit ?? words.steps[step]}
+      why={consent.why}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <p className="text-sm wrap-anywhere">{step === 'enforce' ? words.enforceText(ref.serviceName) : words.liftText(ref.serviceName)}</p>
       {step === 'enforce' && denied > 0 && <Strip>{words.cutsOff(denied)}</Strip>}
       {consent.fields}
@@ -53,10 +62,24 @@ function StepForm({ step, base, onClose }: { step: Step; base: Intentions; onClo
 function Summary({ of }: { of: Intentions }) {
   const words = useT().intentions;
   const ns = useCardRef().namespaceId;
-  const callers = (all: string[] = []) => (all.length ? <span className="flex flex-wrap gap-x-4">{all.map(parseCaller).map(({ kind, name }) => <span key={kind + name}><span className="text-xs text-fg-3">{words.kinds[kind]}</span> {name}</span>)}</span> : '');
+  const callers = (all: string[] = []) =>
+    all.length ? (
+      <span className="flex flex-wrap gap-x-4">
+        {all.map(parseCaller).map(({ kind, name }) => (
+          <span key={kind + name}>
+            <span className="text-xs text-fg-3">{words.kinds[kind]}</span> {name}
+          </span>
+        ))}
+      </span>
+    ) : (
+      ''
+    );
   const rules = of.rules?.map((rule) => (
     <div key={rule.dataId}>
-      <Link to="/ns/$ns/rules/$group/$name" params={{ ns, group: rule.groupName, name: rule.dataId }} className={linkLook}>{rule.dataId}</Link> {!rule.inSync && <Badge level="warn">{words.drifted}</Badge>}
+      <Link to="/ns/$ns/rules/$group/$name" params={{ ns, group: rule.groupName, name: rule.dataId }} className={linkLook}>
+        {rule.dataId}
+      </Link>{' '}
+      {!rule.inSync && <Badge level="warn">{words.drifted}</Badge>}
     </div>
   ));
   return (
@@ -66,7 +89,12 @@ function Summary({ of }: { of: Intentions }) {
         [words.actions.deny, callers(of.deny)],
         [words.others, words.actions[of.default ?? 'allow']],
         rules && [words.rules, rules],
-        [words.changed, <>{of.author} <Time at={of.modified} /></>],
+        [
+          words.changed,
+          <>
+            {of.author} <Time at={of.modified} />
+          </>,
+        ],
       ]}
     />
   );
@@ -81,7 +109,16 @@ export function WhoMayCall({ why }: { why: string | false }) {
   const [open, setOpen] = useState<{ step: Step | 'edit'; base: Intentions }>();
   const close = () => setOpen(undefined);
   return (
-    <Card title={words.title} actions={mode && <State level={mode === 'enforce' ? 'ok' : 'warn'} className="text-sm">{words.modes[mode]}</State>}>
+    <Card
+      title={words.title}
+      actions={
+        mode && (
+          <State level={mode === 'enforce' ? 'ok' : 'warn'} className="text-sm">
+            {words.modes[mode]}
+          </State>
+        )
+      }
+    >
       <Loaded query={query} rows={3}>
         {(base) => {
           const opens = (step: Step | 'edit') => ({ writes: true, why, onClick: () => setOpen({ step, base }) });
@@ -89,16 +126,30 @@ export function WhoMayCall({ why }: { why: string | false }) {
             <>
               <Summary of={base} />
               <div className="mt-3 flex flex-wrap gap-2">
-                {base.mode === 'enforce' ? <Button icon={Eye} {...opens('observe')}>{words.steps.observe}</Button> : <Button look="primary" icon={ShieldCheck} {...opens('enforce')}>{words.steps.enforce}</Button>}
-                <Button icon={Pencil} {...opens('edit')}>{words.edit}</Button>
-                <Button icon={Trash2} {...opens('remove')}>{words.steps.remove}</Button>
+                {base.mode === 'enforce' ? (
+                  <Button icon={Eye} {...opens('observe')}>
+                    {words.steps.observe}
+                  </Button>
+                ) : (
+                  <Button look="primary" icon={ShieldCheck} {...opens('enforce')}>
+                    {words.steps.enforce}
+                  </Button>
+                )}
+                <Button icon={Pencil} {...opens('edit')}>
+                  {words.edit}
+                </Button>
+                <Button icon={Trash2} {...opens('remove')}>
+                  {words.steps.remove}
+                </Button>
               </div>
             </>
           ) : (
             <>
               <p className="text-sm">{words.none}</p>
               <p className="mt-1 mb-3 text-sm text-fg-2">{words.noneText}</p>
-              <Button icon={ShieldCheck} {...opens('edit')}><span className="max-w-60 truncate">{words.limit(ref.serviceName)}</span></Button>
+              <Button icon={ShieldCheck} {...opens('edit')}>
+                <span className="max-w-60 truncate">{words.limit(ref.serviceName)}</span>
+              </Button>
             </>
           );
         }}

@@ -35,5 +35,15 @@ export function useLimitWrite({ ns, notes, changesRules, write, onClose }: Optio
     },
   });
   const turn = { review_required: words.needsApproval, review_empty: words.needsNone }[keyOf(act.error)];
-  return { consent, act, outcome: turn ? <div role="alert"><Strip tone="info">{turn}</Strip></div> : <Refusal error={act.error} /> };
+  return {
+    consent,
+    act,
+    outcome: turn ? (
+      <div role="alert">
+        <Strip tone="info">{turn}</Strip>
+      </div>
+    ) : (
+      <Refusal error={act.error} />
+    ),
+  };
 }

@@ -22,8 +22,16 @@ export function Targets({ plan }: { plan: Plan }) {
     <ul aria-label={t.plans.targets} className="flex flex-wrap gap-x-6 gap-y-1.5 text-xs">
       {plan.targets.slice(0, shownTargets).map((one, i) => (
         <li key={i} className="flex flex-wrap items-center gap-x-2">
-          <span className="font-mono wrap-anywhere">{one.ip}:{one.port}</span>
-          {one.released ? <Badge level="warn">{t.plans.released}</Badge> : <Badge level={one.up ? 'ok' : 'unknown'}>{!one.up ? t.plans.falls(one.from) : one.was && one.was !== one.from ? t.splits.rampFrom(one.was, one.to) : t.plans.rises(one.from, one.to)}</Badge>}
+          <span className="font-mono wrap-anywhere">
+            {one.ip}:{one.port}
+          </span>
+          {one.released ? (
+            <Badge level="warn">{t.plans.released}</Badge>
+          ) : (
+            <Badge level={one.up ? 'ok' : 'unknown'}>
+              {!one.up ? t.plans.falls(one.from) : one.was && one.was !== one.from ? t.splits.rampFrom(one.was, one.to) : t.plans.rises(one.from, one.to)}
+            </Badge>
+          )}
         </li>
       ))}
       {more > 0 && <li className="text-fg-3">{t.plans.more(more)}</li>}
@@ -35,9 +43,13 @@ export function Targets({ plan }: { plan: Plan }) {
 function labelsOf(rows: InstanceRow[]): string[] {
   const counts = new Map<string, number>();
   for (const row of rows) {
-    for (const [key, value] of Object.entries({ ...row.metadata, cluster: row.clusterName })) counts.set(`${key}=${value}`, (counts.get(`${key}=${value}`) ?? 0) + 1);
+    for (const [key, value] of Object.entries({ ...row.metadata, cluster: row.clusterName }))
+      counts.set(`${key}=${value}`, (counts.get(`${key}=${value}`) ?? 0) + 1);
   }
-  return [...counts].filter(([label, count]) => count < rows.length && !label.includes(',')).map(([label]) => label).sort();
+  return [...counts]
+    .filter(([label, count]) => count < rows.length && !label.includes(','))
+    .map(([label]) => label)
+    .sort();
 }
 
 /** Chooses instances of a service by a label or an address. */
@@ -45,14 +57,26 @@ export function InstanceChoice({ of, label, value, onChange }: { of: CardRef; la
   const t = useT();
   const page = { ...of, pageNo: 1, pageSize: 500 };
   const rows = useQuery({ queryKey: namingKeys.instances(page), queryFn: ({ signal }) => queryInstances(page, signal) }).data?.pageItems ?? [];
-  const groups = [[t.plans.labels, labelsOf(rows)], [t.plans.addresses, [...new Set(rows.map((row) => `${row.ip}:${row.port}`))]]] as const;
+  const groups = [
+    [t.plans.labels, labelsOf(rows)],
+    [t.plans.addresses, [...new Set(rows.map((row) => `${row.ip}:${row.port}`))]],
+  ] as const;
   return (
     <Field label={label}>
       {(props) => (
         <Select {...props} autoFocus value={value} onChange={(event) => onChange(event.target.value)}>
           <option value="">–</option>
           {value && !groups.some(([, all]) => all.includes(value)) && <option>{value}</option>}
-          {groups.map(([name, all]) => all.length > 0 && <optgroup key={name} label={name}>{all.map((one) => <option key={one}>{one}</option>)}</optgroup>)}
+          {groups.map(
+            ([name, all]) =>
+              all.length > 0 && (
+                <optgroup key={name} label={name}>
+                  {all.map((one) => (
+                    <option key={one}>{one}</option>
+                  ))}
+                </optgroup>
+              ),
+          )}
         </Select>
       )}
     </Field>
@@ -67,22 +91,64 @@ export function PlanForm({ kind, onClose }: { kind: PlanKind; onClose: () => voi
   const [times, setTimes] = useState({ seconds: kind === 'ramp' ? '300' : '0', timeout: '60', grace: '' });
   const asked = { ...ref, kind, instances, force };
   const write = useSplitWrite(ref, instances ? startPlan({ ...asked, ...times, grace: times.grace || undefined }) : undefined, onClose);
-  const plan = useQuery({ queryKey: ['plan targets', asked], queryFn: () => previewPlan(asked), enabled: !write.preview.why, staleTime: 'static', retry: false, gcTime: 0 }).data;
+  const plan = useQuery({
+    queryKey: ['plan targets', asked],
+    queryFn: () => previewPlan(asked),
+    enabled: !write.preview.why,
+    staleTime: 'static',
+    retry: false,
+    gcTime: 0,
+  }).data;
   const time = (name: keyof typeof times) => (
     <Field label={t.plans.times[name]} hint={t.plans.hints[name]}>
-      {(props) => <Input {...props} type="number" min={0} max={86400} placeholder={name === 'grace' ? t.plans.automatic : undefined} value={times[name]} onChange={(event) => setTimes({ ...times, [name]: event.target.value })} />}
+      {(props) => (
+        <Input
+          {...props}
+          type="number"
+          min={0}
+          max={86400}
+          placeholder={name === 'grace' ? t.plans.automatic : undefined}
+          value={times[name]}
+          onChange={(event) => setTimes({ ...times, [name]: event.target.value })}
+        />
+      )}
     </Field>
   );
   return (
     <PreviewDialog
-      write={write} size="medium" onClose={onClose} title={t.plans.kinds[kind]} description={t.plans.texts[kind]} submit={t.plans.start} why={!instances && t.plans.chooseFirst}
-      after={<><Refusal error={write.act.error} />{(force || isUnsafe(write.preview.error ?? write.act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}</>}
+      write={write}
+      size="medium"
+      onClose={onClose}
+      title={t.plans.kinds[kind]}
+      description={t.plans.texts[kind]}
+      submit={t.plans.start}
+      why={!instances && t.plans.chooseFirst}
+      after={
+        <>
+          <Refusal error={write.act.error} />
+          {(force || isUnsafe(write.preview.error ?? write.act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
+        </>
+      }
     >
-      <InstanceChoice of={ref} label={t.plans.chosen[kind]} value={instances} onChange={(value) => { setInstances(value); setForce(false); write.act.reset(); }} />
+      <InstanceChoice
+        of={ref}
+        label={t.plans.chosen[kind]}
+        value={instances}
+        onChange={(value) => {
+          setInstances(value);
+          setForce(false);
+          write.act.reset();
+        }}
+      />
       {plan && <Targets plan={plan} />}
       {kind === 'ramp' && plan?.targets.some((one) => one.was) && <Strip>{t.splits.rampServes}</Strip>}
       {time('seconds')}
-      {kind !== 'ramp' && <div className="grid gap-3 sm:grid-cols-2">{time('timeout')}{time('grace')}</div>}
+      {kind !== 'ramp' && (
+        <div className="grid gap-3 sm:grid-cols-2">
+          {time('timeout')}
+          {time('grace')}
+        </div>
+      )}
     </PreviewDialog>
   );
 }

@@ -28,8 +28,18 @@ function UndoForm({ of, plan, onClose }: { of: CardRef; plan: Plan; onClose: () 
   const write = useSplitWrite(ref, undoPlan({ ...ref, id: plan.id, force }), onClose);
   return (
     <PreviewDialog
-      write={write} size="medium" onClose={onClose} title={t.plans.undoTitle(plan.id)} description={t.plans.undoText} submit={t.plans.undo}
-      after={<><Refusal error={write.act.error} />{(force || isUnsafe(write.preview.error ?? write.act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}</>}
+      write={write}
+      size="medium"
+      onClose={onClose}
+      title={t.plans.undoTitle(plan.id)}
+      description={t.plans.undoText}
+      submit={t.plans.undo}
+      after={
+        <>
+          <Refusal error={write.act.error} />
+          {(force || isUnsafe(write.preview.error ?? write.act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
+        </>
+      }
     />
   );
 }
@@ -41,9 +51,15 @@ export function PlanLine({ of, plan, why }: { of: CardRef; plan: Plan; why: stri
   return (
     <>
       <div className="flex flex-wrap items-center gap-x-3 gap-y-1">
-        <span className="wrap-anywhere">{t.plans.kinds[plan.kind]} <span className="font-mono text-xs text-fg-2">{plan.instances}</span></span>
+        <span className="wrap-anywhere">
+          {t.plans.kinds[plan.kind]} <span className="font-mono text-xs text-fg-2">{plan.instances}</span>
+        </span>
         <State level={plan.held ? 'warn' : 'info'}>{t.plans.states[plan.state]}</State>
-        {plan.state !== 'undoing' && <Button writes icon={Undo2} why={why} className="sm:ml-auto" onClick={() => setUndoing(true)}>{t.plans.undo}</Button>}
+        {plan.state !== 'undoing' && (
+          <Button writes icon={Undo2} why={why} className="sm:ml-auto" onClick={() => setUndoing(true)}>
+            {t.plans.undo}
+          </Button>
+        )}
       </div>
       {plan.held && <Strip>{t.plans.held[plan.held]}</Strip>}
       <Warnings warnings={plan.warnings} />
@@ -60,14 +76,28 @@ function PlanCard({ plan, why }: { plan: Plan; why: string | false }) {
   const stands = plan.state !== 'undoing' && plan.state !== 'undone';
   return (
     <Card
-      title={<span className="wrap-anywhere">#{plan.id} {t.plans.kinds[plan.kind]} <span className="font-mono text-xs font-normal text-fg-2">{plan.instances}</span></span>}
-      actions={stands && <Button writes icon={Undo2} why={why} onClick={() => setUndoing(true)}>{t.plans.undo}</Button>}
+      title={
+        <span className="wrap-anywhere">
+          #{plan.id} {t.plans.kinds[plan.kind]} <span className="font-mono text-xs font-normal text-fg-2">{plan.instances}</span>
+        </span>
+      }
+      actions={
+        stands && (
+          <Button writes icon={Undo2} why={why} onClick={() => setUndoing(true)}>
+            {t.plans.undo}
+          </Button>
+        )
+      }
     >
       <div className="flex flex-col gap-3 text-sm">
         <div className="flex flex-wrap gap-x-4 gap-y-1">
-          <span role="status"><State level={plan.held ? 'warn' : runs(plan) ? 'info' : stands ? 'ok' : 'unknown'}>{t.plans.states[plan.state]}</State></span>
+          <span role="status">
+            <State level={plan.held ? 'warn' : runs(plan) ? 'info' : stands ? 'ok' : 'unknown'}>{t.plans.states[plan.state]}</State>
+          </span>
           {subscribers > 0 && <span>{t.plans.acknowledged(subscribers - pending, subscribers)}</span>}
-          <span className="text-fg-3 wrap-anywhere">{plan.author} <Time at={plan.started} /></span>
+          <span className="text-fg-3 wrap-anywhere">
+            {plan.author} <Time at={plan.started} />
+          </span>
         </div>
         {stands && runs(plan) && <Progress done={plan.step} of={plan.steps + Number(plan.targets.some((one) => !one.up))} />}
         {plan.held && <Strip>{t.plans.held[plan.held]}</Strip>}
@@ -87,14 +117,24 @@ export function PlansTab({ why }: { why: string | false }) {
   const ref = useCardRef();
   const polling = usePolling();
   const [kind, setKind] = useState<PlanKind>();
-  const query = useQuery({ queryKey: steeringKeys.of('plans', ref), queryFn: () => listPlans(ref), refetchInterval: ({ state }) => (polling && state.data?.some(runs) ? 1000 : polling) });
+  const query = useQuery({
+    queryKey: steeringKeys.of('plans', ref),
+    queryFn: () => listPlans(ref),
+    refetchInterval: ({ state }) => (polling && state.data?.some(runs) ? 1000 : polling),
+  });
   return (
     <div className="flex flex-col gap-4">
       <div className="flex flex-wrap gap-2">
-        {planKinds.map((one) => <Button key={one} writes icon={icons[one]} why={why} onClick={() => setKind(one)}>{t.plans.kinds[one]}</Button>)}
+        {planKinds.map((one) => (
+          <Button key={one} writes icon={icons[one]} why={why} onClick={() => setKind(one)}>
+            {t.plans.kinds[one]}
+          </Button>
+        ))}
       </div>
       <Loaded query={query}>
-        {(plans) => (plans.length ? plans.map((plan) => <PlanCard key={plan.id} plan={plan} why={why} />) : <p className="text-sm text-fg-2">{t.plans.noneText}</p>)}
+        {(plans) =>
+          plans.length ? plans.map((plan) => <PlanCard key={plan.id} plan={plan} why={why} />) : <p className="text-sm text-fg-2">{t.plans.noneText}</p>
+        }
       </Loaded>
       {kind && <PlanForm kind={kind} onClose={() => setKind(undefined)} />}
     </div>

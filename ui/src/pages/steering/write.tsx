@@ -15,5 +15,9 @@ const reveal = (element: HTMLElement | null) => void element?.scrollIntoView({ b
 
 export function Refusal({ error }: { error: unknown }) {
   if (!error) return null;
-  return <div role="alert" ref={reveal}><Strip tone="bad">{errorText(error)}</Strip></div>;
+  return (
+    <div role="alert" ref={reveal}>
+      <Strip tone="bad">{errorText(error)}</Strip>
+    </div>
+  );
 }

@@ -32,7 +32,9 @@ function difference(was: Team, now: Team): Omit<TeamChange, 'passwords' | 'newNa
   return {
     join: without(now.members, was.members),
     leave: without(was.members, now.members),
-    rights: ids.filter((id) => (['config', 'naming', 'owner'] as const).some((key) => (of(was, id)[key] || '') !== (of(now, id)[key] || ''))).map((id) => of(now, id)),
+    rights: ids
+      .filter((id) => (['config', 'naming', 'owner'] as const).some((key) => (of(was, id)[key] || '') !== (of(now, id)[key] || '')))
+      .map((id) => of(now, id)),
     tell: without(now.receivers, was.receivers),
     untell: without(was.receivers, now.receivers),
   };
@@ -44,19 +46,36 @@ function RightsRow({ rights, title, isNew, onChange }: { rights: Rights; title: 
   const level = (kind: 'config' | 'naming', label: string) => (
     <Field label={label}>
       {(props) => (
-        <Select {...props} aria-label={words.kindIn(label, title)} disabled={rights.owner} value={rights.owner ? 'rw' : rights[kind]} onChange={(event) => onChange({ ...rights, [kind]: event.target.value as Level })}>
-          {(['', 'r', 'rw'] as const).map((one) => <option key={one} value={one}>{words.levels[one || 'none']}</option>)}
+        <Select
+          {...props}
+          aria-label={words.kindIn(label, title)}
+          disabled={rights.owner}
+          value={rights.owner ? 'rw' : rights[kind]}
+          onChange={(event) => onChange({ ...rights, [kind]: event.target.value as Level })}
+        >
+          {(['', 'r', 'rw'] as const).map((one) => (
+            <option key={one} value={one}>
+              {words.levels[one || 'none']}
+            </option>
+          ))}
         </Select>
       )}
     </Field>
   );
   return (
     <div className="grid grid-cols-[1fr_1fr_auto] items-end gap-x-2 sm:grid-cols-[1fr_9.5rem_9.5rem_auto]">
-      <span className="min-w-0 py-1.5 font-medium wrap-anywhere max-sm:col-span-3">{title} {isNew && <Badge level="info">{words.newNamespace}</Badge>}</span>
+      <span className="min-w-0 py-1.5 font-medium wrap-anywhere max-sm:col-span-3">
+        {title} {isNew && <Badge level="info">{words.newNamespace}</Badge>}
+      </span>
       {level('config', t.nav.configs)}
       {level('naming', t.nav.services)}
       <IconButton label={words.drop(title)} icon={X} onClick={() => onChange()} />
-      <Checkbox className="col-span-full mt-1" label={words.ownerOf(title)} checked={Boolean(rights.owner)} onChange={(owner) => onChange({ ...rights, owner, ...(owner && { config: 'rw', naming: 'rw' }) })} />
+      <Checkbox
+        className="col-span-full mt-1"
+        label={words.ownerOf(title)}
+        checked={Boolean(rights.owner)}
+        onChange={(owner) => onChange({ ...rights, owner, ...(owner && { config: 'rw', naming: 'rw' }) })}
+      />
     </div>
   );
 }
@@ -91,43 +110,94 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
   const told = [...new Set([...team.receivers, ...(adding ? [name || '…'] : [])])];
   const signs = draft.type !== 'wecom' && draft.type !== 'slack';
   const act = useAct({
-    run: () => saveTeam(
-      name,
-      { ...change, newNamespaces, passwords: Object.fromEntries(newUsers.map((user) => [user, passwords.get(user) ?? ''])) },
-      adding ? { ...draft, ...(!signs && { secret: '' }), language: settings.get().language === 'zh' ? 'zh' : 'en' } : {},
-    ),
+    run: () =>
+      saveTeam(
+        name,
+        { ...change, newNamespaces, passwords: Object.fromEntries(newUsers.map((user) => [user, passwords.get(user) ?? ''])) },
+        adding ? { ...draft, ...(!signs && { secret: '' }), language: settings.get().language === 'zh' ? 'zh' : 'en' } : {},
+      ),
     done: words.saved(name),
     stale: [accessKeys.all, namespacesKey, alarmsKey],
     then: onClose,
-    fail: () => { // a part may be saved: the next attempt starts from there
+    fail: () => {
+      // a part may be saved: the next attempt starts from there
       void teams.refetch().then(({ data }) => setWas(data?.find((one) => one.name === name) ?? was));
       return true;
     },
   });
 
   const placeOf = (text: string) => (known(text) ? text : (namespaces?.find((one) => one.namespaceShowName === text)?.namespace ?? text));
-  const badId = place.trim() !== '' && !known(placeOf(place.trim())) && (me.admin ? !/^[\w-]{1,128}$/.test(place.trim()) && t.namespaces.badId : namespaces !== undefined && words.notOwned);
+  const badId =
+    place.trim() !== '' &&
+    !known(placeOf(place.trim())) &&
+    (me.admin ? !/^[\w-]{1,128}$/.test(place.trim()) && t.namespaces.badId : namespaces !== undefined && words.notOwned);
   const misnamed = !old && !me.admin && !prefixes.some((prefix) => name.startsWith(prefix)) && words.prefixed(prefixes[0] ?? '');
   const taken = name !== was.name && !act.isPending && teams.data?.some((one) => one.name.toLowerCase() === name.toLowerCase()) && words.taken;
   const unsafe = newUsers.find((user) => weak(passwords.get(user) ?? ''));
   const typed = member.trim() || place.trim();
-  const why = (!name && words.nameMissing) || taken || misnamed || (typed && words.pending(typed)) || (team.mayStaff && !team.members.length && words.memberMissing)
-    || (unsafe && words.passwordMissing(unsafe, weak(''))) || (adding && !draft.secretUrl && words.urlMissing);
+  const why =
+    (!name && words.nameMissing) ||
+    taken ||
+    misnamed ||
+    (typed && words.pending(typed)) ||
+    (team.mayStaff && !team.members.length && words.memberMissing) ||
+    (unsafe && words.passwordMissing(unsafe, weak(''))) ||
+    (adding && !draft.secretUrl && words.urlMissing);
   const { mail: _, ...types } = t.alarms.types;
   return (
-    <FormDialog open size="large" sticky={team !== (old ?? blank) || adding} onClose={onClose} title={old ? words.through(old.name) : words.create} submit={t.common.save} why={why} busy={act.isPending} onSubmit={() => act.mutate()}>
+    <FormDialog
+      open
+      size="large"
+      sticky={team !== (old ?? blank) || adding}
+      onClose={onClose}
+      title={old ? words.through(old.name) : words.create}
+      submit={t.common.save}
+      why={why}
+      busy={act.isPending}
+      onSubmit={() => act.mutate()}
+    >
       <div className="grid gap-5 md:grid-cols-[minmax(0,1fr)_17rem]">
         <div className="flex min-w-0 flex-col gap-5">
-          {!old && <Field label={t.common.name} hint={misnamed} error={taken}>{(props) => <Input {...props} autoFocus maxLength={50} readOnly={was !== blank} value={team.name} onChange={(event) => edit({ name: event.target.value })} />}</Field>}
+          {!old && (
+            <Field label={t.common.name} hint={misnamed} error={taken}>
+              {(props) => (
+                <Input
+                  {...props}
+                  autoFocus
+                  maxLength={50}
+                  readOnly={was !== blank}
+                  value={team.name}
+                  onChange={(event) => edit({ name: event.target.value })}
+                />
+              )}
+            </Field>
+          )}
           <Part title={words.members}>
             {!team.mayStaff && <p className="text-xs text-fg-3">{words.staffedByAdmins}</p>}
-            {team.mayStaff && <Adder label={words.addMember} hint={me.admin ? words.memberHint : words.ownersMemberHint} known={without(users ?? [], team.members).map((user) => [user, ''])} text={member} onText={setMember} onAdd={(user) => edit({ members: [...new Set([...team.members, user])] })} />}
+            {team.mayStaff && (
+              <Adder
+                label={words.addMember}
+                hint={me.admin ? words.memberHint : words.ownersMemberHint}
+                known={without(users ?? [], team.members).map((user) => [user, ''])}
+                text={member}
+                onText={setMember}
+                onAdd={(user) => edit({ members: [...new Set([...team.members, user])] })}
+              />
+            )}
             {team.members.map((user) => (
               <div key={user} className="flex items-center gap-2">
-                <span className="min-w-0 flex-1 font-medium wrap-anywhere">{user} {newUsers.includes(user) && <Badge level="info">{words.newUser}</Badge>}</span>
+                <span className="min-w-0 flex-1 font-medium wrap-anywhere">
+                  {user} {newUsers.includes(user) && <Badge level="info">{words.newUser}</Badge>}
+                </span>
                 {newUsers.includes(user) && (
                   <div className="w-40 sm:w-78">
-                    <Password aria-label={words.passwordOf(user)} placeholder={words.passwordOf(user)} autoComplete="new-password" value={passwords.get(user) ?? ''} onChange={(event) => setPasswords(new Map(passwords).set(user, event.target.value))} />
+                    <Password
+                      aria-label={words.passwordOf(user)}
+                      placeholder={words.passwordOf(user)}
+                      autoComplete="new-password"
+                      value={passwords.get(user) ?? ''}
+                      onChange={(event) => setPasswords(new Map(passwords).set(user, event.target.value))}
+                    />
                   </div>
                 )}
                 {team.mayStaff && <IconButton label={words.drop(user)} icon={X} onClick={() => edit({ members: without(team.members, [user]) })} />}
@@ -140,20 +210,38 @@ export function TeamForm({ old, onClose }: { old?: Team; onClose: () => void }) 
               label={words.addNamespace}
               hint={me.admin ? words.namespaceHint : words.ownersNamespaceHint}
               error={badId}
-              known={(namespaces ?? []).filter((one) => !team.rights.some(({ namespaceId }) => namespaceId === one.namespace)).map((one) => [one.namespace, one.namespaceShowName])}
+              known={(namespaces ?? [])
+                .filter((one) => !team.rights.some(({ namespaceId }) => namespaceId === one.namespace))
+                .map((one) => [one.namespace, one.namespaceShowName])}
               text={place}
               onText={setPlace}
-              onAdd={(text) => team.rights.some((one) => one.namespaceId === placeOf(text)) || edit({ rights: [...team.rights, { namespaceId: placeOf(text), config: 'r', naming: 'r' }] })}
+              onAdd={(text) =>
+                team.rights.some((one) => one.namespaceId === placeOf(text)) ||
+                edit({ rights: [...team.rights, { namespaceId: placeOf(text), config: 'r', naming: 'r' }] })
+              }
             />
             {team.rights.map((one) => (
-              <RightsRow key={one.namespaceId} rights={one} title={known(one.namespaceId)?.namespaceShowName || one.namespaceId} isNew={newNamespaces.includes(one.namespaceId)} onChange={(next) => edit({ rights: team.rights.flatMap((other) => (other === one ? (next ?? []) : other)) })} />
+              <RightsRow
+                key={one.namespaceId}
+                rights={one}
+                title={known(one.namespaceId)?.namespaceShowName || one.namespaceId}
+                isNew={newNamespaces.includes(one.namespaceId)}
+                onChange={(next) => edit({ rights: team.rights.flatMap((other) => (other === one ? (next ?? []) : other)) })}
+              />
             ))}
           </Part>
           {me.admin && (
             <Part title={words.messages} hint={words.messagesHint}>
-              {receivers.filter((one) => one.teams).map((one) => (
-                <Checkbox key={one.name} label={`${one.name} (${t.alarms.types[one.type]})`} checked={team.receivers.includes(one.name)} onChange={(on) => edit({ receivers: on ? [...team.receivers, one.name] : without(team.receivers, [one.name]) })} />
-              ))}
+              {receivers
+                .filter((one) => one.teams)
+                .map((one) => (
+                  <Checkbox
+                    key={one.name}
+                    label={`${one.name} (${t.alarms.types[one.type]})`}
+                    checked={team.receivers.includes(one.name)}
+                    onChange={(on) => edit({ receivers: on ? [...team.receivers, one.name] : without(team.receivers, [one.name]) })}
+                  />
+                ))}
               {(adding || !receivers.some((one) => one.name === name)) && <Checkbox label={words.newReceiver} checked={adding} onChange={setAdding} />}
               {adding && (
                 <div className="grid gap-3 sm:grid-cols-2">

@@ -49,7 +49,13 @@ export function Adder({ label, hint, error, known, text, onText, onAdd }: AdderP
               add();
             }}
           />
-          <datalist id={list}>{known.map(([value, title]) => <option key={value} value={value}>{title}</option>)}</datalist>
+          <datalist id={list}>
+            {known.map(([value, title]) => (
+              <option key={value} value={value}>
+                {title}
+              </option>
+            ))}
+          </datalist>
           <Button onClick={add}>{t.common.add}</Button>
         </div>
       )}

@@ -38,7 +38,9 @@ export function Sentences({ team, otherTitle }: { team: Pick<Team, 'admin' | 'me
           {clauses && (otherTitle ?? words.alsoOther)}
           <ul>
             {team.other.map(({ resource, action }) => (
-              <li key={`${resource} ${action}`} className="wrap-anywhere"><code className="font-mono text-xs">{resource}</code> · {t.access.actions[action as 'r'] ?? action}</li>
+              <li key={`${resource} ${action}`} className="wrap-anywhere">
+                <code className="font-mono text-xs">{resource}</code> · {t.access.actions[action as 'r'] ?? action}
+              </li>
             ))}
           </ul>
         </div>

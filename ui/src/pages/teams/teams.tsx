@@ -39,7 +39,9 @@ function Row({ team, writes }: { team: Team; writes: boolean }) {
       )}
       {dialog === 'edit' && <TeamForm old={team} onClose={close} />}
       {dialog === 'delete' && (
-        <Confirm open onClose={close} title={words.remove(team.name)} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate()}><p>{words.removeText}</p></Confirm>
+        <Confirm open onClose={close} title={words.remove(team.name)} submit={t.common.delete} busy={remove.isPending} onConfirm={() => remove.mutate()}>
+          <p>{words.removeText}</p>
+        </Confirm>
       )}
     </li>
   );
@@ -58,10 +60,23 @@ export function TeamsPage() {
   const names = new Map(useNamespaces().data?.map((one) => [one.namespace, one.namespaceShowName]));
   const wanted = (search.q ?? '').toLowerCase();
   const matches = (team: Team) =>
-    [team.name, ...team.members, ...team.rights.flatMap(({ namespaceId }) => [namespaceId, names.get(namespaceId) ?? '']), ...team.other.map((one) => one.resource)].some((text) => text.toLowerCase().includes(wanted));
+    [
+      team.name,
+      ...team.members,
+      ...team.rights.flatMap(({ namespaceId }) => [namespaceId, names.get(namespaceId) ?? '']),
+      ...team.other.map((one) => one.resource),
+    ].some((text) => text.toLowerCase().includes(wanted));
   return (
     <>
-      <PageHead title={words.title} text={words.text} actions={<Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.errors.forbidden} onClick={() => setCreating(true)}>{words.create}</Button>} />
+      <PageHead
+        title={words.title}
+        text={words.text}
+        actions={
+          <Button writes data-key="n" look="primary" icon={Plus} why={!writes && t.errors.forbidden} onClick={() => setCreating(true)}>
+            {words.create}
+          </Button>
+        }
+      />
       <Card flush>
         <div className="gutter border-b border-line py-3">
           <SearchInput data-filter label={words.find} value={q} onChange={setQ} className="w-full sm:w-80" />
@@ -72,7 +87,11 @@ export function TeamsPage() {
             if (wanted && !found.length) return <NoMatch onClear={() => change({ q: undefined })} />;
             return (
               <>
-                <ul className="divide-y divide-line">{found.slice((page - 1) * size, page * size).map((team) => <Row key={team.name} team={team} writes={writes} />)}</ul>
+                <ul className="divide-y divide-line">
+                  {found.slice((page - 1) * size, page * size).map((team) => (
+                    <Row key={team.name} team={team} writes={writes} />
+                  ))}
+                </ul>
                 {all.every((team) => team.admin) && <Blank icon={Users} title={words.none} text={words.noneText} />}
                 {(page > 1 || found.length > size) && <Pager page={page} size={size} total={found.length} onChange={go} />}
               </>

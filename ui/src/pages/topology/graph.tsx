@@ -36,7 +36,23 @@ function short(name: string): string {
   return end < 0 ? name : `${all.slice(0, end - 1).join('')}…`;
 }
 
-function Box({ node, x, y, on, faint, onClick, onHover }: { node: TopologyNode; x: number; y: number; on: boolean; faint: boolean; onClick?: (() => void) | undefined; onHover: (id?: string) => void }) {
+function Box({
+  node,
+  x,
+  y,
+  on,
+  faint,
+  onClick,
+  onHover,
+}: {
+  node: TopologyNode;
+  x: number;
+  y: number;
+  on: boolean;
+  faint: boolean;
+  onClick?: (() => void) | undefined;
+  onHover: (id?: string) => void;
+}) {
   const t = useT();
   const service = node.kind === 'service' || node.kind === 'group';
   return (
@@ -50,10 +66,20 @@ function Box({ node, x, y, on, faint, onClick, onHover }: { node: TopologyNode; 
     >
       <title>{`${nameOf(t, node)}\n${facts(t, node)}`}</title>
       {node.members > 1 && <rect x={4} y={4} width={size.width} height={size.height} rx={service ? 8 : 22} className="fill-surface stroke-line" />}
-      <rect width={size.width} height={size.height} rx={service ? 8 : 22} strokeWidth={on ? 2 : 1} className={cx(service ? 'fill-surface' : 'fill-sunken', on ? 'stroke-accent' : isEnding(node.lifecycle) ? 'stroke-warn' : 'stroke-line-strong')} />
+      <rect
+        width={size.width}
+        height={size.height}
+        rx={service ? 8 : 22}
+        strokeWidth={on ? 2 : 1}
+        className={cx(service ? 'fill-surface' : 'fill-sunken', on ? 'stroke-accent' : isEnding(node.lifecycle) ? 'stroke-warn' : 'stroke-line-strong')}
+      />
       <Shape node={node} />
-      <text x={32} y={19} className="fill-fg text-[12px] font-medium">{short(nameOf(t, node))}</text>
-      <text x={32} y={34} className="fill-fg-3 text-[10.5px]">{facts(t, node)}</text>
+      <text x={32} y={19} className="fill-fg text-[12px] font-medium">
+        {short(nameOf(t, node))}
+      </text>
+      <text x={32} y={34} className="fill-fg-3 text-[10.5px]">
+        {facts(t, node)}
+      </text>
     </g>
   );
 }
@@ -76,8 +102,19 @@ function Barrier({ edge, line }: { edge: TopologyEdge; line: Layout['lines'][num
 function layoutOf(data: Topology): Layout {
   const linked = new Set(data.edges.flatMap((edge) => [edge.from, edge.to]));
   const ids = data.nodes.map((node) => node.id);
-  const layout = linked.size ? layOut(ids.filter((id) => linked.has(id)), data.edges, size) : { width: 0, height: 0, at: new Map(), lines: [] };
-  return below(layout, ids.filter((id) => !linked.has(id)), size, 5);
+  const layout = linked.size
+    ? layOut(
+        ids.filter((id) => linked.has(id)),
+        data.edges,
+        size,
+      )
+    : { width: 0, height: 0, at: new Map(), lines: [] };
+  return below(
+    layout,
+    ids.filter((id) => !linked.has(id)),
+    size,
+    5,
+  );
 }
 
 interface View {
@@ -124,7 +161,11 @@ function useView(layout: Layout, focus: string | undefined) {
     const { clientWidth: room, clientHeight: tall } = svg.current!;
     if (view.current.k >= legible || room >= 600) return;
     const at = focus === undefined ? undefined : layout.at.get(focus);
-    show({ k: legible, x: at ? room / 2 - (at.x + size.width / 2) * legible : margin, y: tall / 2 - (at ? at.y + size.height / 2 : layout.height / 2) * legible });
+    show({
+      k: legible,
+      x: at ? room / 2 - (at.x + size.width / 2) * legible : margin,
+      y: tall / 2 - (at ? at.y + size.height / 2 : layout.height / 2) * legible,
+    });
   };
   const { width, height } = layout;
   useEffect(begin, [width, height, focus]);
@@ -134,7 +175,9 @@ function useView(layout: Layout, focus: string | undefined) {
     fit,
     zoom,
     dragged: () => Boolean(drag.current?.moved),
-    down: (event: PointerEvent) => { drag.current = { x: event.clientX, y: event.clientY, moved: false }; },
+    down: (event: PointerEvent) => {
+      drag.current = { x: event.clientX, y: event.clientY, moved: false };
+    },
     move: (event: PointerEvent) => {
       const from = drag.current;
       if (!from || !event.buttons) return;
@@ -148,7 +191,17 @@ function useView(layout: Layout, focus: string | undefined) {
 }
 
 /** Who uses what, as a drawing: a consumer stands to the left. What it shows is in the list beside it, too. */
-export function Graph({ data, focus, fits, onFocus }: { data: Topology; focus: string | undefined; fits: (node: TopologyNode) => boolean; onFocus: (id: string) => void }) {
+export function Graph({
+  data,
+  focus,
+  fits,
+  onFocus,
+}: {
+  data: Topology;
+  focus: string | undefined;
+  fits: (node: TopologyNode) => boolean;
+  onFocus: (id: string) => void;
+}) {
   const t = useT();
   const shape = JSON.stringify([data.nodes.map((node) => node.id), data.edges.map((edge) => [edge.from, edge.to])]);
   const layout = useMemo(() => layoutOf(data), [shape]);
@@ -166,11 +219,24 @@ export function Graph({ data, focus, fits, onFocus }: { data: Topology; focus: s
         data-testid="topology"
         onPointerDown={view.down}
         onPointerMove={view.move}
-        className={cx('block min-h-96 w-full cursor-grab touch-none select-none active:cursor-grabbing', focus || data.nodes.length > crowded ? 'h-[calc(100dvh-25rem)]' : 'h-[calc(100dvh-19rem)]')}
+        className={cx(
+          'block min-h-96 w-full cursor-grab touch-none select-none active:cursor-grabbing',
+          focus || data.nodes.length > crowded ? 'h-[calc(100dvh-25rem)]' : 'h-[calc(100dvh-19rem)]',
+        )}
       >
         <defs>
           {Object.entries(ends).map(([name, tint]) => (
-            <marker key={name} id={`end-${name}`} viewBox="0 0 8 8" refX={7} refY={4} markerWidth={7} markerHeight={7} markerUnits="userSpaceOnUse" orient="auto">
+            <marker
+              key={name}
+              id={`end-${name}`}
+              viewBox="0 0 8 8"
+              refX={7}
+              refY={4}
+              markerWidth={7}
+              markerHeight={7}
+              markerUnits="userSpaceOnUse"
+              orient="auto"
+            >
               <path d="M0 0 L8 4 L0 8 z" className={tint} />
             </marker>
           ))}
@@ -189,7 +255,15 @@ export function Graph({ data, focus, fits, onFocus }: { data: Topology; focus: s
                 markerEnd={`url(#end-${on ? 'on' : down ? 'down' : 'plain'})`}
                 className={cx('fill-none transition-opacity', on ? 'stroke-accent' : down ? 'stroke-bad' : 'stroke-line-strong', hover && !on && 'opacity-20')}
               >
-                <title>{[edge.denied && t.intentions.denied[edge.denied], t.topology.edge(edge.subscribers), edge.lastSeen && t.usage.seen(edge.queries ?? 0, relative(edge.lastSeen))].filter(Boolean).join('\n')}</title>
+                <title>
+                  {[
+                    edge.denied && t.intentions.denied[edge.denied],
+                    t.topology.edge(edge.subscribers),
+                    edge.lastSeen && t.usage.seen(edge.queries ?? 0, relative(edge.lastSeen)),
+                  ]
+                    .filter(Boolean)
+                    .join('\n')}
+                </title>
               </path>
             );
           })}

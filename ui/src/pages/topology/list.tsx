@@ -17,7 +17,8 @@ function Ends({ t, label, edges, end, names }: { t: Dictionary; label: string; e
     <ul aria-label={label} className="py-0.5">
       {edges.slice(0, shown).map((edge) => (
         <li key={edge[end]} className="wrap-anywhere">
-          {names.get(edge[end])} {edge.subscribers > 1 && <span className="text-fg-3 tabular-nums">×{number(edge.subscribers)}</span>} {edge.inferred && <span className="text-xs text-fg-3">{t.topology.inferred}</span>}
+          {names.get(edge[end])} {edge.subscribers > 1 && <span className="text-fg-3 tabular-nums">×{number(edge.subscribers)}</span>}{' '}
+          {edge.inferred && <span className="text-xs text-fg-3">{t.topology.inferred}</span>}
           {edge.denied && <Badge level={edge.denied === 'enforce' ? 'bad' : 'warn'}>{t.intentions.denied[edge.denied]}</Badge>}
         </li>
       ))}
@@ -47,9 +48,26 @@ export function NodeList({ ns, data, fits, onFocus }: { ns: string; data: Topolo
           ),
         },
         { key: 'state', title: t.common.state, width: '14rem', wide: true, cell: (node) => <State level={levelOf(node)}>{facts(t, node)}</State> },
-        { key: 'by', title: t.topology.usedBy, width: '25%', cell: (node) => <Ends t={t} label={t.topology.usedBy} end="from" names={names} edges={data.edges.filter((edge) => edge.to === node.id)} /> },
-        { key: 'uses', title: t.topology.uses, width: '25%', cell: (node) => <Ends t={t} label={t.topology.uses} end="to" names={names} edges={data.edges.filter((edge) => edge.from === node.id)} /> },
-        { key: 'focus', title: t.topology.focus, quiet: true, width: '3.5rem', align: 'end', cell: (node) => node.kind !== 'rest' && <IconButton label={t.topology.focusOn(node.name)} icon={Crosshair} onClick={() => onFocus(node.id)} /> },
+        {
+          key: 'by',
+          title: t.topology.usedBy,
+          width: '25%',
+          cell: (node) => <Ends t={t} label={t.topology.usedBy} end="from" names={names} edges={data.edges.filter((edge) => edge.to === node.id)} />,
+        },
+        {
+          key: 'uses',
+          title: t.topology.uses,
+          width: '25%',
+          cell: (node) => <Ends t={t} label={t.topology.uses} end="to" names={names} edges={data.edges.filter((edge) => edge.from === node.id)} />,
+        },
+        {
+          key: 'focus',
+          title: t.topology.focus,
+          quiet: true,
+          width: '3.5rem',
+          align: 'end',
+          cell: (node) => node.kind !== 'rest' && <IconButton label={t.topology.focusOn(node.name)} icon={Crosshair} onClick={() => onFocus(node.id)} />,
+        },
       ]}
     />
   );

@@ -12,7 +12,10 @@ export const crowded = 40; // nodes from which the names in the whole drawing ar
 function busiest(data: Topology) {
   const callers = new Map<string, number>();
   for (const edge of data.edges) callers.set(edge.to, (callers.get(edge.to) ?? 0) + 1);
-  return data.nodes.filter((node) => node.kind === 'service' && callers.has(node.id)).sort((a, b) => callers.get(b.id)! - callers.get(a.id)!).slice(0, offered);
+  return data.nodes
+    .filter((node) => node.kind === 'service' && callers.has(node.id))
+    .sort((a, b) => callers.get(b.id)! - callers.get(a.id)!)
+    .slice(0, offered);
 }
 
 /** Ways into a large graph: the services that match the search, drawn or not, or else the most used ones. */
@@ -20,14 +23,23 @@ export function Shortcuts({ data, onFocus }: { data: Topology; onFocus: (id: str
   const t = useT();
   const [{ q = '', focus, groupBy }] = useAddress();
   const asked = { namespaceId: usePath().ns, q, pageNo: 1, pageSize: offered };
-  const found = useQuery({ queryKey: namingKeys.services(asked), queryFn: ({ signal }) => queryServices(asked, signal), enabled: Boolean(q), placeholderData: keepPreviousData });
+  const found = useQuery({
+    queryKey: namingKeys.services(asked),
+    queryFn: ({ signal }) => queryServices(asked, signal),
+    enabled: Boolean(q),
+    placeholderData: keepPreviousData,
+  });
   const matches = found.data?.pageItems.map((row) => ({ id: `service:${row.groupName}@@${row.serviceName}`, name: row.serviceName, groupName: row.groupName }));
   const all = q ? matches : !focus && data.nodes.length > crowded && busiest(data);
   if (!all || !all.length || groupBy === 'group') return null;
   return (
     <div className="flex flex-wrap items-center gap-2 text-sm text-fg-2">
       {q ? t.usage.matches : t.usage.busiest}
-      {all.map((one) => <Button key={one.id} icon={Crosshair} title={one.groupName} onClick={() => onFocus(one.id)}><span className="max-w-56 truncate">{one.name}</span></Button>)}
+      {all.map((one) => (
+        <Button key={one.id} icon={Crosshair} title={one.groupName} onClick={() => onFocus(one.id)}>
+          <span className="max-w-56 truncate">{one.name}</span>
+        </Button>
+      ))}
     </div>
   );
 }

@@ -29,8 +29,13 @@ function dot(t: Dictionary, data: Topology): string {
   return [
     'digraph services {',
     '  rankdir=LR;',
-    ...data.nodes.map((node) => `  ${quote(node.id)} [label=${quote(`${nameOf(t, node)}\n${facts(t, node)}`)}, shape=${node.kind === 'service' ? 'box' : 'oval'}];`),
-    ...data.edges.map((edge) => `  ${quote(edge.from)} -> ${quote(edge.to)} [label=${quote(String(edge.subscribers))}${edge.inferred ? ', style=dashed' : ''}${edge.denied ? `, color=red, xlabel=${quote(t.intentions.denied[edge.denied])}` : ''}];`),
+    ...data.nodes.map(
+      (node) => `  ${quote(node.id)} [label=${quote(`${nameOf(t, node)}\n${facts(t, node)}`)}, shape=${node.kind === 'service' ? 'box' : 'oval'}];`,
+    ),
+    ...data.edges.map(
+      (edge) =>
+        `  ${quote(edge.from)} -> ${quote(edge.to)} [label=${quote(String(edge.subscribers))}${edge.inferred ? ', style=dashed' : ''}${edge.denied ? `, color=red, xlabel=${quote(t.intentions.denied[edge.denied])}` : ''}];`,
+    ),
     '}',
     '',
   ].join('\n');
@@ -41,11 +46,17 @@ function Focus({ ns, node, impact, onClear }: { ns: string; node: TopologyNode; 
   return (
     <Card>
       <div className="flex flex-wrap items-center gap-x-4 gap-y-2 text-sm">
-        <h2 className="text-base font-semibold wrap-anywhere">{node.kind === 'service' ? <ServiceLink ns={ns} group={node.groupName} service={node.name} /> : nameOf(t, node)}</h2>
+        <h2 className="text-base font-semibold wrap-anywhere">
+          {node.kind === 'service' ? <ServiceLink ns={ns} group={node.groupName} service={node.name} /> : nameOf(t, node)}
+        </h2>
         <State level={levelOf(node)}>{facts(t, node)}</State>
         {node.self > 0 && <span className="text-fg-2">{t.topology.itself(node.self)}</span>}
         {impact && <span className="text-fg-2">{t.topology.impact(impact.services, impact.subscribers)}</span>}
-        {node.kind === 'service' && <Link to="/ns/$ns/services/$group/$name" params={{ ns, group: node.groupName, name: node.name }} search={{ tab: 'callers' }} className={linkLook}>{t.callers.title}</Link>}
+        {node.kind === 'service' && (
+          <Link to="/ns/$ns/services/$group/$name" params={{ ns, group: node.groupName, name: node.name }} search={{ tab: 'callers' }} className={linkLook}>
+            {t.callers.title}
+          </Link>
+        )}
         <Button icon={X} onClick={onClear} className="ml-auto">
           {t.topology.everything}
         </Button>
@@ -62,7 +73,11 @@ function Body({ data }: { data: Topology }) {
   const fits = (node: TopologyNode) => !q || nameOf(t, node).toLowerCase().includes(q) || node.groupName.toLowerCase().includes(q);
   const focusOn = (focus: string) => change({ focus, q: undefined }, true);
   const focused = data.nodes.find((node) => node.id === search.focus);
-  const blank = !data.nodes.length && <Card><Blank icon={Waypoints} title={data.alone ? t.topology.nobody : t.services.none} text={data.alone ? t.topology.alone(data.alone) : t.services.noneText} /></Card>;
+  const blank = !data.nodes.length && (
+    <Card>
+      <Blank icon={Waypoints} title={data.alone ? t.topology.nobody : t.services.none} text={data.alone ? t.topology.alone(data.alone) : t.services.noneText} />
+    </Card>
+  );
   const graph = search.view !== 'findings';
   return (
     <div className="flex flex-col gap-4">
@@ -75,8 +90,26 @@ function Body({ data }: { data: Topology }) {
         value={search.view === 'list' || search.view === 'findings' ? search.view : 'drawing'}
         onChange={(view) => change({ view: view === 'drawing' ? undefined : view })}
         tabs={[
-          { key: 'drawing', title: t.topology.asDrawing, content: () => blank || <Card flush className="overflow-hidden"><Graph data={data} focus={search.focus} fits={fits} onFocus={focusOn} /></Card> },
-          { key: 'list', title: t.topology.asList, content: () => blank || <Card flush><NodeList ns={ns} data={data} fits={fits} onFocus={focusOn} /></Card> },
+          {
+            key: 'drawing',
+            title: t.topology.asDrawing,
+            content: () =>
+              blank || (
+                <Card flush className="overflow-hidden">
+                  <Graph data={data} focus={search.focus} fits={fits} onFocus={focusOn} />
+                </Card>
+              ),
+          },
+          {
+            key: 'list',
+            title: t.topology.asList,
+            content: () =>
+              blank || (
+                <Card flush>
+                  <NodeList ns={ns} data={data} fits={fits} onFocus={focusOn} />
+                </Card>
+              ),
+          },
           { key: 'findings', title: t.usage.findings, content: () => <Findings /> },
         ]}
       />
@@ -93,8 +126,19 @@ export function TopologyPage() {
   const [q, setQ] = useTyped(search.q ?? '', (value) => change({ q: value || undefined }));
   const days = useDays();
   const graph = search.view !== 'findings';
-  const asked = { namespaceId: ns, focus: search.focus, depth: search.focus && search.depth, groupBy: search.groupBy, days: search.days === 'now' ? undefined : days };
-  const query = useQuery({ queryKey: topologyKeys.one(asked), queryFn: ({ signal }) => getTopology(asked, signal), placeholderData: keepPreviousData, refetchInterval: refetch });
+  const asked = {
+    namespaceId: ns,
+    focus: search.focus,
+    depth: search.focus && search.depth,
+    groupBy: search.groupBy,
+    days: search.days === 'now' ? undefined : days,
+  };
+  const query = useQuery({
+    queryKey: topologyKeys.one(asked),
+    queryFn: ({ signal }) => getTopology(asked, signal),
+    placeholderData: keepPreviousData,
+    refetchInterval: refetch,
+  });
   return (
     <>
       <PageHead
@@ -104,7 +148,11 @@ export function TopologyPage() {
           <>
             <CopyButton data-key="c" text={() => location.href} label={t.common.copyLink} />
             <ExportButton what="dependency" format="json" asked={{ namespaceId: ns, days }} />
-            <Button icon={Download} why={!query.data?.nodes.length && t.topology.nobody} onClick={() => saveFile(`${ns}.dot`, dot(t, query.data!), 'text/vnd.graphviz;charset=utf-8')}>
+            <Button
+              icon={Download}
+              why={!query.data?.nodes.length && t.topology.nobody}
+              onClick={() => saveFile(`${ns}.dot`, dot(t, query.data!), 'text/vnd.graphviz;charset=utf-8')}
+            >
               DOT
             </Button>
           </>
@@ -112,7 +160,13 @@ export function TopologyPage() {
       />
       <div className="mb-4 flex flex-wrap gap-2">
         <SearchInput disabled={!graph} data-filter label={t.topology.find} value={q} onChange={setQ} className="w-full sm:w-64" />
-        <Select disabled={!graph} aria-label={t.topology.groupBy} value={search.groupBy ?? 'application'} onChange={(event) => change({ groupBy: event.target.value === 'application' ? undefined : event.target.value, focus: undefined, depth: undefined })} className="w-auto">
+        <Select
+          disabled={!graph}
+          aria-label={t.topology.groupBy}
+          value={search.groupBy ?? 'application'}
+          onChange={(event) => change({ groupBy: event.target.value === 'application' ? undefined : event.target.value, focus: undefined, depth: undefined })}
+          className="w-auto"
+        >
           {(['application', 'client', 'group'] as const).map((by) => (
             <option key={by} value={by}>
               {t.topology.by[by]}
@@ -121,7 +175,12 @@ export function TopologyPage() {
         </Select>
         {(!graph || search.groupBy !== 'client') && <Period now={graph} />}
         {graph && search.focus && (
-          <Select aria-label={t.topology.depth} value={search.depth ?? '1'} onChange={(event) => change({ depth: event.target.value === '1' ? undefined : event.target.value })} className="w-auto">
+          <Select
+            aria-label={t.topology.depth}
+            value={search.depth ?? '1'}
+            onChange={(event) => change({ depth: event.target.value === '1' ? undefined : event.target.value })}
+            className="w-auto"
+          >
             {['1', '2', '3', '4', '5'].map((depth) => (
               <option key={depth} value={depth}>
                 {t.topology.steps(Number(depth))}

@@ -8,7 +8,8 @@ export function levelOf(node: TopologyNode): Level {
   return node.health === 'empty' ? 'unknown' : node.health;
 }
 
-export const nameOf = (t: Dictionary, node: TopologyNode): string => (node.kind === 'rest' ? t.topology.rest[node.name as 'service'] ?? node.name : node.name);
+export const nameOf = (t: Dictionary, node: TopologyNode): string =>
+  node.kind === 'rest' ? (t.topology.rest[node.name as 'service'] ?? node.name) : node.name;
 
 /** What there is to say of a node, in a few words. */
 export function facts(t: Dictionary, node: TopologyNode): string {

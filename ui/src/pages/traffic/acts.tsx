@@ -63,7 +63,11 @@ export function SplitActs({ traffic, why }: { traffic: Traffic; why: string | fa
   if (!traffic.split) return null;
   return (
     <>
-      {offered[traffic.state].map((one) => <Button key={one} writes icon={icons[one]} why={why} onClick={() => setAct(one)}>{t.splits.acts[one]}</Button>)}
+      {offered[traffic.state].map((one) => (
+        <Button key={one} writes icon={icons[one]} why={why} onClick={() => setAct(one)}>
+          {t.splits.acts[one]}
+        </Button>
+      ))}
       {act === 'widen' ? <SplitForm widen traffic={traffic} onClose={close} /> : act && <Confirm traffic={traffic} act={act} onClose={close} />}
     </>
   );

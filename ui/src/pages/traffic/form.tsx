@@ -13,7 +13,11 @@ const minutes = [0, 5, 15, 60];
 
 /** The highest version, if there are several and it has no split yet. */
 function newest({ versions, split }: Traffic): string {
-  const name = versions.map((one) => one.name).sort((a, b) => a.localeCompare(b, 'en', { numeric: true })).at(-1) ?? '';
+  const name =
+    versions
+      .map((one) => one.name)
+      .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }))
+      .at(-1) ?? '';
   const label = `version=${name}`;
   return versions.length > 1 && !name.includes(',') && (label !== split?.instances || split.share < 100) ? label : '';
 }
@@ -30,24 +34,61 @@ export function SplitForm({ traffic, widen, onClose }: { traffic: Traffic; widen
   const write = useSplitWrite(ref, instances && share ? saveSplit({ ...ref, instances, share, seconds, guard, revision }) : undefined, onClose);
   return (
     <PreviewDialog
-      write={write} size="medium" onClose={onClose} title={widen ? t.splits.widenTitle(instances) : t.splits.start} description={t.splits.startText} submit={widen ? t.splits.acts.widen : t.plans.start}
-      why={!instances && t.plans.chooseFirst} after={<Refusal error={write.act.error} />}
+      write={write}
+      size="medium"
+      onClose={onClose}
+      title={widen ? t.splits.widenTitle(instances) : t.splits.start}
+      description={t.splits.startText}
+      submit={widen ? t.splits.acts.widen : t.plans.start}
+      why={!instances && t.plans.chooseFirst}
+      after={<Refusal error={write.act.error} />}
     >
       {!widen && <InstanceChoice of={ref} label={t.splits.newInstances} value={instances} onChange={setInstances} />}
       <Field label={t.splits.share}>
         {(props) => (
           <div className="flex flex-wrap gap-2">
-            <Input {...props} className="w-20" autoFocus={widen} required type="number" min={0} max={100} step={0.1} value={share} onChange={(event) => setShare(event.target.value)} />
-            {usual.slice(0, 4).map((one) => <Button key={one} type="button" onClick={() => setShare(String(one))}>{one}%</Button>)}
+            <Input
+              {...props}
+              className="w-20"
+              autoFocus={widen}
+              required
+              type="number"
+              min={0}
+              max={100}
+              step={0.1}
+              value={share}
+              onChange={(event) => setShare(event.target.value)}
+            />
+            {usual.slice(0, 4).map((one) => (
+              <Button key={one} type="button" onClick={() => setShare(String(one))}>
+                {one}%
+              </Button>
+            ))}
           </div>
         )}
       </Field>
       <div className="grid gap-3 sm:grid-cols-2">
         <Field label={t.splits.pace}>
-          {(props) => <Select {...props} value={seconds} onChange={(event) => setSeconds(event.target.value)}>{minutes.map((one) => <option key={one} value={one * 60}>{one ? t.splits.over(one) : t.splits.atOnce}</option>)}</Select>}
+          {(props) => (
+            <Select {...props} value={seconds} onChange={(event) => setSeconds(event.target.value)}>
+              {minutes.map((one) => (
+                <option key={one} value={one * 60}>
+                  {one ? t.splits.over(one) : t.splits.atOnce}
+                </option>
+              ))}
+            </Select>
+          )}
         </Field>
         <Field label={t.splits.guard}>
-          {(props) => <Select {...props} value={guard} onChange={(event) => setGuard(event.target.value)}>{guards.map((one) => <option key={one} value={one}>{t.splits.guards[one]}</option>)}</Select>}
+          {(props) => (
+            <Select {...props} value={guard} onChange={(event) => setGuard(event.target.value)}>
+              {guards.map((one) => (
+                <option key={one} value={one}>
+                  {t.splits.guards[one]}
+                </option>
+              ))}
+            </Select>
+          )}
         </Field>
       </div>
       <Ignoring traffic={traffic} />

@@ -22,19 +22,33 @@ export function useTraffic() {
 
 /** A write to a rollout or a plan. The page is reloaded before the dialog closes, because the next write needs the new revision. */
 export function useSplitWrite(ref: CardRef, write: Write | undefined, then: () => void, extra: object = {}) {
-  const reload = () => Promise.all([splitKeys.of(ref), splitKeys.list(ref.namespaceId), splitKeys.list(''), steeringKeys.all].map((queryKey) => client.invalidateQueries({ queryKey })));
-  return usePreviewedWrite(ref.namespaceId, write, { consent: { notes: false }, send: (request, said) => perform(request, { ...said, ...extra }).finally(reload), then, fail: () => true });
+  const reload = () =>
+    Promise.all(
+      [splitKeys.of(ref), splitKeys.list(ref.namespaceId), splitKeys.list(''), steeringKeys.all].map((queryKey) => client.invalidateQueries({ queryKey })),
+    );
+  return usePreviewedWrite(ref.namespaceId, write, {
+    consent: { notes: false },
+    send: (request, said) => perform(request, { ...said, ...extra }).finally(reload),
+    then,
+    fail: () => true,
+  });
 }
 
 /** The sides of a split, or the versions. The chosen side comes last, as a new version does. */
 export function TrafficShares({ traffic, sides = traffic.state !== 'none' }: { traffic: Traffic; sides?: boolean }) {
   const t = useT();
-  const part = (side: Side, name: string) => ({ name: `${name}:`, canary: sides && name === traffic.chosen.name, share: side.share, note: `(${t.splits.serving(side.serving, side.instances)})` });
+  const part = (side: Side, name: string) => ({
+    name: `${name}:`,
+    canary: sides && name === traffic.chosen.name,
+    share: side.share,
+    note: `(${t.splits.serving(side.serving, side.instances)})`,
+  });
   const { chosen, others, versions } = traffic;
   const byVersion = versions.length > 1 && versions.some((one) => chosen.name === `version=${one.name}`);
-  const parts = sides && !byVersion
-    ? [part(others, t.splits.others), part(chosen, chosen.name)]
-    : versions.map((one) => part(one, one.name ? `version=${one.name}` : versions.length > 1 ? t.splits.unlabelled : t.splits.allInstances));
+  const parts =
+    sides && !byVersion
+      ? [part(others, t.splits.others), part(chosen, chosen.name)]
+      : versions.map((one) => part(one, one.name ? `version=${one.name}` : versions.length > 1 ? t.splits.unlabelled : t.splits.allInstances));
   return <Shares label={t.splits.shares} parts={parts} />;
 }
 
@@ -67,6 +81,12 @@ export function Ignoring({ traffic }: { traffic: Traffic }) {
   const t = useT();
   return (['ignored', 'optional'] as const).map((kind) => {
     const names = traffic.callers?.groups.filter((one) => one.weights === kind).map((one) => one.app || one.addresses[0]) ?? [];
-    return names.length > 0 && <Strip key={kind} tone={kind === 'ignored' ? 'warn' : 'info'}><span className="wrap-anywhere">{t.splits.ignoring[kind](names.join(', '))}</span></Strip>;
+    return (
+      names.length > 0 && (
+        <Strip key={kind} tone={kind === 'ignored' ? 'warn' : 'info'}>
+          <span className="wrap-anywhere">{t.splits.ignoring[kind](names.join(', '))}</span>
+        </Strip>
+      )
+    );
   });
 }

@@ -27,11 +27,17 @@ export function Rollout({ traffic, ns }: { traffic: Traffic; ns: string }) {
         <ServiceLink ns={traffic.namespaceId} group={traffic.groupName} service={traffic.serviceName} tab="traffic" className="font-medium" />
         {!ns && <Badge>{traffic.namespaceId}</Badge>}
         <SplitState traffic={traffic} />
-        {traffic.state !== 'none' && <div className="flex flex-wrap gap-2 sm:ml-auto"><SplitActs traffic={traffic} why={why} /></div>}
+        {traffic.state !== 'none' && (
+          <div className="flex flex-wrap gap-2 sm:ml-auto">
+            <SplitActs traffic={traffic} why={why} />
+          </div>
+        )}
       </div>
       <TrafficShares traffic={traffic} />
       <SplitNotes traffic={traffic} />
-      {traffic.plans.map((plan) => <PlanLine key={plan.id} of={traffic} plan={plan} why={why} />)}
+      {traffic.plans.map((plan) => (
+        <PlanLine key={plan.id} of={traffic} plan={plan} why={why} />
+      ))}
     </li>
   );
 }
@@ -40,5 +46,9 @@ export const keyOf = (traffic: Traffic) => [traffic.namespaceId, traffic.groupNa
 
 /** The splits and plans that run, as items of a list. An empty namespace is all. */
 export function ServiceRollouts({ ns }: { ns: string }) {
-  return useSplits(ns).data?.pageItems.filter((one) => !rests(one)).map((one) => <Rollout key={keyOf(one)} traffic={one} ns={ns} />) ?? null;
+  return (
+    useSplits(ns)
+      .data?.pageItems.filter((one) => !rests(one))
+      .map((one) => <Rollout key={keyOf(one)} traffic={one} ns={ns} />) ?? null
+  );
 }

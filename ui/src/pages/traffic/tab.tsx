@@ -21,12 +21,23 @@ function Weights({ members }: { members: NonNullable<Traffic['instances']> }) {
     <Card title={t.splits.weights}>
       <table className="w-full text-right text-sm tabular-nums [&_:is(td,th)]:py-1 [&_th]:font-normal">
         <thead className="text-xs text-fg-3">
-          <tr>{t.splits.columns.map((name, i) => <th key={name} scope="col" className={i ? 'pl-2' : 'text-left'}>{name}</th>)}</tr>
+          <tr>
+            {t.splits.columns.map((name, i) => (
+              <th key={name} scope="col" className={i ? 'pl-2' : 'text-left'}>
+                {name}
+              </th>
+            ))}
+          </tr>
         </thead>
         <tbody>
           {first.map((one, i) => (
             <tr key={i}>
-              <th scope="row" className="text-left"><span className="font-mono text-xs wrap-anywhere">{one.ip}:{one.port}</span> {one.chosen && <Badge level="info">{t.splits.chosen}</Badge>}</th>
+              <th scope="row" className="text-left">
+                <span className="font-mono text-xs wrap-anywhere">
+                  {one.ip}:{one.port}
+                </span>{' '}
+                {one.chosen && <Badge level="info">{t.splits.chosen}</Badge>}
+              </th>
               <td>{number(one.weight, 2)}</td>
               <td>{number(one.effectiveWeight, 2)}</td>
               <td className="whitespace-nowrap">{number(one.share, 1)}%</td>
@@ -49,7 +60,10 @@ function Callers({ callers }: { callers: NonNullable<Traffic['callers']> }) {
           <p key={i} className="flex flex-wrap items-center gap-x-2">
             <span className="wrap-anywhere">{one.app || t.splits.unnamed}</span>
             <Badge level={levels[one.weights]}>{t.splits.obeys[one.weights]}</Badge>
-            <span className="font-mono text-xs text-fg-3 wrap-anywhere">{one.addresses.slice(0, 3).join(', ')}{one.count > 3 && ` ${t.plans.more(one.count - 3)}`}</span>
+            <span className="font-mono text-xs text-fg-3 wrap-anywhere">
+              {one.addresses.slice(0, 3).join(', ')}
+              {one.count > 3 && ` ${t.plans.more(one.count - 3)}`}
+            </span>
           </p>
         ))}
         {callers.silentNodes && <p className="text-warn">{t.plans.silent}</p>}
@@ -59,7 +73,12 @@ function Callers({ callers }: { callers: NonNullable<Traffic['callers']> }) {
   );
 }
 
-const Section = ({ title, children }: { title: string; children: ReactNode }) => <section className="min-w-0"><h2 className="mt-2 mb-3 font-semibold">{title}</h2>{children}</section>;
+const Section = ({ title, children }: { title: string; children: ReactNode }) => (
+  <section className="min-w-0">
+    <h2 className="mt-2 mb-3 font-semibold">{title}</h2>
+    {children}
+  </section>
+);
 
 /** The split, plans and rules of the service of the address. why says why nothing may be changed. */
 export function TrafficTab({ why }: { why: string | false }) {
@@ -75,8 +94,14 @@ export function TrafficTab({ why }: { why: string | false }) {
         {traffic?.instances && <Weights members={traffic.instances} />}
         {traffic?.callers && <Callers callers={traffic.callers} />}
       </div>
-      <Section title={t.plans.title}><PlansTab why={why} /></Section>
-      {hasRules && <Section title={t.rules.title}><Rules /></Section>}
+      <Section title={t.plans.title}>
+        <PlansTab why={why} />
+      </Section>
+      {hasRules && (
+        <Section title={t.rules.title}>
+          <Rules />
+        </Section>
+      )}
     </div>
   );
 }

@@ -23,16 +23,32 @@ export function TrafficPage() {
             <ServiceRollouts ns={ns} />
             <ConfigRollouts ns={ns} />
           </ul>
-          {query.error ? <Failure error={query.error} onRetry={() => void query.refetch()} /> : !query.isLoading && (
-            <div className="hidden peer-empty:block">
-              <Blank icon={Split} title={t.splits.none} text={t.splits.noneText}>
-                <Link to="/ns/$ns/services" params={{ ns }} className={buttonLink()}>{t.splits.toServices}</Link>
-                <Link to="/ns/$ns/configs" params={{ ns }} className={buttonLink()}>{t.splits.toConfigs}</Link>
-              </Blank>
-            </div>
+          {query.error ? (
+            <Failure error={query.error} onRetry={() => void query.refetch()} />
+          ) : (
+            !query.isLoading && (
+              <div className="hidden peer-empty:block">
+                <Blank icon={Split} title={t.splits.none} text={t.splits.noneText}>
+                  <Link to="/ns/$ns/services" params={{ ns }} className={buttonLink()}>
+                    {t.splits.toServices}
+                  </Link>
+                  <Link to="/ns/$ns/configs" params={{ ns }} className={buttonLink()}>
+                    {t.splits.toConfigs}
+                  </Link>
+                </Blank>
+              </div>
+            )
           )}
         </Card>
-        {resting.length > 0 && <Card flush title={t.splits.resting}><ul className="divide-y divide-line">{resting.map((one) => <Rollout key={keyOf(one)} traffic={one} ns={ns} />)}</ul></Card>}
+        {resting.length > 0 && (
+          <Card flush title={t.splits.resting}>
+            <ul className="divide-y divide-line">
+              {resting.map((one) => (
+                <Rollout key={keyOf(one)} traffic={one} ns={ns} />
+              ))}
+            </ul>
+          </Card>
+        )}
         {more > 0 && <p className="text-sm text-fg-3">{t.plans.more(more)}</p>}
       </div>
     </>

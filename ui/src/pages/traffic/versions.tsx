@@ -23,8 +23,12 @@ function Body({ traffic, why, plans }: { traffic: Traffic; why: string | false; 
       {split && state !== 'none' && (
         <p className="flex flex-wrap items-center gap-x-3 gap-y-1">
           <span className="font-mono text-xs wrap-anywhere">{split.instances}</span>
-          <span role="status"><SplitState traffic={traffic} /></span>
-          <span className="text-fg-3 wrap-anywhere">{traffic.author} {traffic.modified && <Time at={traffic.modified} />}</span>
+          <span role="status">
+            <SplitState traffic={traffic} />
+          </span>
+          <span className="text-fg-3 wrap-anywhere">
+            {traffic.author} {traffic.modified && <Time at={traffic.modified} />}
+          </span>
         </p>
       )}
       {count > 0 ? <TrafficShares traffic={traffic} /> : <p className="text-fg-2">{t.splits.noInstances}</p>}
@@ -35,7 +39,11 @@ function Body({ traffic, why, plans }: { traffic: Traffic; why: string | false; 
       {split?.enables && <p className="text-fg-2 wrap-anywhere">{t.splits.enables(split.enables)}</p>}
       {plans && traffic.plans.map((plan) => <PlanLine key={plan.id} of={traffic} plan={plan} why={why} />)}
       <div className="flex flex-wrap gap-2">
-        {!runs(traffic) && <Button writes icon={Split} why={why || (count < 2 && t.splits.needsTwo)} onClick={() => setStarting(true)}>{t.splits.start}</Button>}
+        {!runs(traffic) && (
+          <Button writes icon={Split} why={why || (count < 2 && t.splits.needsTwo)} onClick={() => setStarting(true)}>
+            {t.splits.start}
+          </Button>
+        )}
         <SplitActs traffic={traffic} why={why} />
       </div>
       {starting && <SplitForm widen={false} traffic={traffic} onClose={() => setStarting(false)} />}
@@ -47,5 +55,11 @@ function Body({ traffic, why, plans }: { traffic: Traffic; why: string | false; 
 export function Versions({ why, plans = true }: { why: string | false; plans?: boolean }) {
   const t = useT();
   const query = useTraffic();
-  return <Card title={t.splits.versions}><Loaded query={query} rows={2}>{(traffic) => <Body traffic={traffic} why={why} plans={plans} />}</Loaded></Card>;
+  return (
+    <Card title={t.splits.versions}>
+      <Loaded query={query} rows={2}>
+        {(traffic) => <Body traffic={traffic} why={why} plans={plans} />}
+      </Loaded>
+    </Card>
+  );
 }

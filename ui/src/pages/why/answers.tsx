@@ -37,11 +37,16 @@ function Steps({ query }: { query: UseQueryResult<Explanation> }) {
         <ul aria-label={t.why.steps} className="flex flex-col gap-1.5 rounded-lg bg-sunken px-3 py-2.5 text-sm">
           {shown(said).map((step, i) => {
             const [Icon, tint] = marks[step.outcome];
-            const text = step.reason.endsWith('unhealthy') || step.reason === 'protected' ? step.text.replace(/ \((.*)\)$/, (_, cause: string) => ` (${t.instances.cause(cause)})`) : step.text;
+            const text =
+              step.reason.endsWith('unhealthy') || step.reason === 'protected'
+                ? step.text.replace(/ \((.*)\)$/, (_, cause: string) => ` (${t.instances.cause(cause)})`)
+                : step.text;
             return (
               <li key={i} className="flex gap-2">
                 <Icon size={15} role="img" aria-label={t.why.outcomes[step.outcome]} className={cx('mt-0.5 shrink-0', tint)} />
-                <span className="min-w-0 wrap-anywhere text-fg-2"><b className="font-semibold text-fg">{step.subject}</b> {text}</span>
+                <span className="min-w-0 wrap-anywhere text-fg-2">
+                  <b className="font-semibold text-fg">{step.subject}</b> {text}
+                </span>
               </li>
             );
           })}
@@ -73,7 +78,12 @@ function NearConfigs({ row }: { row: ClientConfig }) {
             {pathOf(near)}
             <span className="block text-xs text-fg-2">{near.differs.map((what) => t.why.differs[what]).join(' · ')}</span>
           </span>
-          <Link to="/ns/$ns/configs/$group/$name" params={{ ns: near.namespaceId, group: near.groupName, name: near.dataId }} aria-label={`${t.why.open} ${pathOf(near)}`} className={buttonLink(i ? 'plain' : 'primary')}>
+          <Link
+            to="/ns/$ns/configs/$group/$name"
+            params={{ ns: near.namespaceId, group: near.groupName, name: near.dataId }}
+            aria-label={`${t.why.open} ${pathOf(near)}`}
+            className={buttonLink(i ? 'plain' : 'primary')}
+          >
             {t.why.open}
           </Link>
         </li>
@@ -89,14 +99,21 @@ export function ConfigAnswer({ row }: { row: ClientConfig }) {
   const { language } = useStore(settings);
   const { data: spaces } = useNamespaces();
   const at = { ns: row.namespaceId, group: row.groupName, dataId: row.dataId };
-  const query = useQuery({ queryKey: ['why', at, row.ip, row.address, row.state, language], queryFn: () => explainConfig(at, row.ip, row.address, language), gcTime: 0 });
+  const query = useQuery({
+    queryKey: ['why', at, row.ip, row.address, row.state, language],
+    queryFn: () => explainConfig(at, row.ip, row.address, language),
+    gcTime: 0,
+  });
   const push = useAct({ run: () => repush(at, [row.address]), done: (result) => t.listeners.pushed(result.told, 1), stale });
   const gray = row.state === 'gray' || has(query.data, 'no_match', 'match');
   const nowhere = spaces && !spaces.some((one) => (one.namespace || 'public') === row.namespaceId);
   const words = t.why.config;
   const [title, advice] = {
     behind: [words.behind(relative(row.since)), words.behindAdvice],
-    missing: [nowhere ? words.noNamespace(row.namespaceId) : words.missing(pathOf(row)), row.optional ? words.optional : gray ? words.onlyGray : row.near?.length ? words.nearAdvice : words.missingAdvice],
+    missing: [
+      nowhere ? words.noNamespace(row.namespaceId) : words.missing(pathOf(row)),
+      row.optional ? words.optional : gray ? words.onlyGray : row.near?.length ? words.nearAdvice : words.missingAdvice,
+    ],
     gray: [words.gray, words.grayAdvice],
     current: [gray ? words.outside : words.current, gray ? words.outsideAdvice : words.currentAdvice],
     reads: [words.reads(relative(row.since)), words.readsAdvice],
@@ -124,7 +141,14 @@ export function ConfigAnswer({ row }: { row: ClientConfig }) {
 /** Puts an instance back into traffic. */
 function Revive({ use, weightless }: { use: Omit<Use, 'state'>; weightless: boolean }) {
   const t = useT();
-  const asked = { namespaceId: use.namespaceId, groupName: use.groupName, serviceName: use.serviceName, q: addressOf(use).replace(/[[\]]/g, '*'), pageNo: 1, pageSize: 200 };
+  const asked = {
+    namespaceId: use.namespaceId,
+    groupName: use.groupName,
+    serviceName: use.serviceName,
+    q: addressOf(use).replace(/[[\]]/g, '*'),
+    pageNo: 1,
+    pageSize: 200,
+  };
   const { data } = useQuery({ queryKey: namingKeys.instances(asked), queryFn: () => queryInstances(asked) });
   const rows = data?.pageItems.filter((row) => row.ip === use.ip && row.port === use.port) ?? [];
   const act = useAct({
@@ -155,7 +179,12 @@ export function ServiceAnswer({ use, caller }: { use: Omit<Use, 'state'>; caller
   const said = query.data;
   const idle = has(said, 'disabled', 'no_weight');
   const sick = has(said, 'unhealthy', 'listed_unhealthy', 'protected');
-  const title = instance && !client && said ? t.why.instance[idle ? 'off' : sick ? 'sick' : said.gets ? 'serves' : 'absent'](instance) : has(said, 'intentions') ? t.why.denied : said?.summary;
+  const title =
+    instance && !client && said
+      ? t.why.instance[idle ? 'off' : sick ? 'sick' : said.gets ? 'serves' : 'absent'](instance)
+      : has(said, 'intentions')
+        ? t.why.denied
+        : said?.summary;
   const advice = has(said, 'intentions') ? t.why.deniedAdvice : has(said, 'not_registered') ? t.why.emptyAdvice : sick && t.why.sickAdvice;
   const tab = (name: string, text: string, look?: 'primary') => (
     <Link to="/ns/$ns/services/$group/$name" params={{ ns: at.ns, group: at.group, name: at.service }} search={{ tab: name }} className={buttonLink(look)}>
@@ -180,7 +209,9 @@ export function ServiceAnswer({ use, caller }: { use: Omit<Use, 'state'>; caller
             setChosen(typed.trim());
           }}
         >
-          <Field label={t.why.caller} className="flex-1">{(props) => <Input {...props} value={typed} placeholder="10.0.0.1" onChange={(event) => setTyped(event.target.value)} />}</Field>
+          <Field label={t.why.caller} className="flex-1">
+            {(props) => <Input {...props} value={typed} placeholder="10.0.0.1" onChange={(event) => setTyped(event.target.value)} />}
+          </Field>
           <Button type="submit">{t.why.check}</Button>
         </form>
       )}

@@ -21,10 +21,17 @@ export function Listeners() {
   const [q, setQ] = useTyped(text, (value) => change({ q: value || undefined, ip: undefined, page: undefined }));
   const state = search.state ?? (text ? 'all' : 'trouble');
   const asked = { namespaceId: within(ns, search), q: text, state: state === 'all' ? undefined : state, pageNo: page, pageSize: size };
-  const query = useQuery({ queryKey: configKeys.listeners(asked), queryFn: () => listListeners(asked), placeholderData: keepPreviousData, refetchInterval: 10_000 });
+  const query = useQuery({
+    queryKey: configKeys.listeners(asked),
+    queryFn: () => listListeners(asked),
+    placeholderData: keepPreviousData,
+    refetchInterval: 10_000,
+  });
   return (
     <>
-      <div className="mb-4 empty:hidden"><Partial nodes={query.data?.nodes} /></div>
+      <div className="mb-4 empty:hidden">
+        <Partial nodes={query.data?.nodes} />
+      </div>
       <Card flush>
         <div className="flex flex-wrap items-center gap-2 gutter border-b border-line py-3">
           <SearchInput data-filter label={t.why.findListener} value={q} onChange={setQ} className="w-full sm:w-80" />

@@ -6,7 +6,18 @@ import { useT } from '../../i18n';
 import { ConfigLink, linkLook } from '../../ui/link';
 import { State, type Level } from '../../ui/status';
 
-export const levels: Record<ClientState | 'current', Level> = { behind: 'warn', denied: 'bad', missing: 'warn', unhealthy: 'bad', empty: 'warn', off: 'unknown', gray: 'gray', ok: 'ok', current: 'ok', reads: 'unknown' };
+export const levels: Record<ClientState | 'current', Level> = {
+  behind: 'warn',
+  denied: 'bad',
+  missing: 'warn',
+  unhealthy: 'bad',
+  empty: 'warn',
+  off: 'unknown',
+  gray: 'gray',
+  ok: 'ok',
+  current: 'ok',
+  reads: 'unknown',
+};
 
 /** The name of an application, without what SDKs send when they have none. */
 export const appOf = (row: { app: string }) => (row.app === 'unknown' || row.app === '-' ? '' : row.app);
@@ -23,7 +34,12 @@ export function ClientLink({ client, name = appOf(client) }: { client: { ip: str
   const app = appOf(client);
   return (
     <span className="block min-w-24 wrap-anywhere">
-      <Link to="/ns/$ns/clients/$name" params={{ ns, name: client.ip }} search={app ? { app } : {}} className={`${linkLook} ${name ? 'font-medium' : 'font-mono text-xs'}`}>
+      <Link
+        to="/ns/$ns/clients/$name"
+        params={{ ns, name: client.ip }}
+        search={app ? { app } : {}}
+        className={`${linkLook} ${name ? 'font-medium' : 'font-mono text-xs'}`}
+      >
         {name || client.ip}
       </Link>
       {name && <span className="block font-mono text-xs text-fg-2">{client.ip}</span>}
@@ -39,11 +55,20 @@ export function ConfigCell({ row }: { row: ClientConfig }) {
   const near = row.optional ? undefined : row.near?.[0];
   return (
     <span className="block wrap-anywhere">
-      {row.state === 'missing' ? <span className="font-medium">{row.dataId}</span> : <ConfigLink ns={row.namespaceId} group={row.groupName} dataId={row.dataId} tab="listeners" className="font-medium" />}
-      <span className="block text-xs text-fg-3">{row.namespaceId} › {row.groupName}</span>
+      {row.state === 'missing' ? (
+        <span className="font-medium">{row.dataId}</span>
+      ) : (
+        <ConfigLink ns={row.namespaceId} group={row.groupName} dataId={row.dataId} tab="listeners" className="font-medium" />
+      )}
+      <span className="block text-xs text-fg-3">
+        {row.namespaceId} › {row.groupName}
+      </span>
       {near && (
         <span className="block text-xs text-fg-2">
-          {t.why.meant} <ConfigLink ns={near.namespaceId} group={near.groupName} dataId={near.dataId} tab="listeners" className="underline">{near.differs.includes('namespace') || near.differs.includes('group') ? pathOf(near) : near.dataId}</ConfigLink>
+          {t.why.meant}{' '}
+          <ConfigLink ns={near.namespaceId} group={near.groupName} dataId={near.dataId} tab="listeners" className="underline">
+            {near.differs.includes('namespace') || near.differs.includes('group') ? pathOf(near) : near.dataId}
+          </ConfigLink>
         </span>
       )}
     </span>

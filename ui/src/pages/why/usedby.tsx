@@ -34,12 +34,27 @@ export function UsedBy() {
               {items.slice(0, few).map((user) => (
                 <li key={`${user.ip} ${user.app}`} className="flex items-start justify-between gap-3">
                   <ClientLink client={user} />
-                  <span className="text-right text-xs text-fg-2">{user.listens ? t.why.listens : t.why.states.reads}{user.lastRead > 0 && <span className="block"><Time at={user.lastRead} /></span>}</span>
+                  <span className="text-right text-xs text-fg-2">
+                    {user.listens ? t.why.listens : t.why.states.reads}
+                    {user.lastRead > 0 && (
+                      <span className="block">
+                        <Time at={user.lastRead} />
+                      </span>
+                    )}
+                  </span>
                 </li>
               ))}
             </ul>
-            {items.length > few && <ConfigLink ns={ns} group={group} dataId={name} tab="listeners">{t.why.allUsers(items.length)}</ConfigLink>}
-            {misses.length > 0 && <ConfigLink ns={ns} group={group} dataId={name} tab="listeners">{t.why.misses(misses.length)}</ConfigLink>}
+            {items.length > few && (
+              <ConfigLink ns={ns} group={group} dataId={name} tab="listeners">
+                {t.why.allUsers(items.length)}
+              </ConfigLink>
+            )}
+            {misses.length > 0 && (
+              <ConfigLink ns={ns} group={group} dataId={name} tab="listeners">
+                {t.why.misses(misses.length)}
+              </ConfigLink>
+            )}
           </div>
         )}
       </Loaded>
@@ -53,7 +68,9 @@ export function Readers({ users, truncated }: { users: User[]; truncated: boolea
   const [{ page, size }, setPaging] = useState({ page: 1, size: 20 });
   return (
     <Card flush title={t.why.readers}>
-      <p className="gutter pb-2 text-sm text-fg-2">{t.why.readersText} {truncated && t.why.truncated}</p>
+      <p className="gutter pb-2 text-sm text-fg-2">
+        {t.why.readersText} {truncated && t.why.truncated}
+      </p>
       <Table
         label={t.why.readers}
         rows={users.slice((page - 1) * size, page * size)}

@@ -18,7 +18,13 @@ function Why({ about, children }: { about: string; children: ReactNode }) {
   if (asked && asked !== here) setAsked(undefined);
   return (
     <>
-      <button type="button" aria-label={`${t.why.why} ${about}`} aria-haspopup="dialog" onClick={() => setAsked(here)} className={`${linkLook} min-h-6 min-w-6 text-xs font-medium whitespace-nowrap`}>
+      <button
+        type="button"
+        aria-label={`${t.why.why} ${about}`}
+        aria-haspopup="dialog"
+        onClick={() => setAsked(here)}
+        className={`${linkLook} min-h-6 min-w-6 text-xs font-medium whitespace-nowrap`}
+      >
         {t.why.why}
       </button>
       {asked && (
@@ -41,16 +47,36 @@ const Asked = ({ row, children }: { row: Parameters<typeof StateOf>[0]['row']; c
 const joined = (...parts: string[]) => parts.filter(Boolean).join(' · ');
 
 export function ListenerState({ row }: { row: ClientConfig }) {
-  return <Asked row={row}><Why about={joined(appOf(row), row.ip, row.dataId)}><ConfigAnswer row={row} /></Why></Asked>;
+  return (
+    <Asked row={row}>
+      <Why about={joined(appOf(row), row.ip, row.dataId)}>
+        <ConfigAnswer row={row} />
+      </Why>
+    </Asked>
+  );
 }
 
 export function WhyInstance({ row }: { row: Omit<Use, 'state'> }) {
-  return <Why about={joined(row.serviceName, addressOf(row))}><ServiceAnswer use={row} /></Why>;
+  return (
+    <Why about={joined(row.serviceName, addressOf(row))}>
+      <ServiceAnswer use={row} />
+    </Why>
+  );
 }
 
 /** The state of an instance or a subscription of the client at an address. */
 export function UseState({ row, ip }: { row: Use; ip: string }) {
-  return <Asked row={row}>{row.ip ? <WhyInstance row={row} /> : <Why about={joined(ip, row.serviceName)}><ServiceAnswer use={row} caller={ip} /></Why>}</Asked>;
+  return (
+    <Asked row={row}>
+      {row.ip ? (
+        <WhyInstance row={row} />
+      ) : (
+        <Why about={joined(ip, row.serviceName)}>
+          <ServiceAnswer use={row} caller={ip} />
+        </Why>
+      )}
+    </Asked>
+  );
 }
 
 const maxAnswers = 3;
@@ -60,8 +86,15 @@ function Answers({ client }: { client: ClientFull }) {
   const { ns } = usePath();
   const { configs, instances, subscriptions } = client.detail;
   const all = [
-    ...configs.filter((row) => !row.optional).map((row) => ({ row, key: `${row.namespaceId}/${row.groupName}/${row.dataId}`, name: row.dataId, answer: <ConfigAnswer row={row} /> })),
-    ...[...subscriptions, ...instances].map((row) => ({ row, key: `${row.namespaceId}@${row.groupName}@${row.serviceName}@${row.port}`, name: row.serviceName, answer: <ServiceAnswer use={row} {...(row.ip ? {} : { caller: client.ip })} /> })),
+    ...configs
+      .filter((row) => !row.optional)
+      .map((row) => ({ row, key: `${row.namespaceId}/${row.groupName}/${row.dataId}`, name: row.dataId, answer: <ConfigAnswer row={row} /> })),
+    ...[...subscriptions, ...instances].map((row) => ({
+      row,
+      key: `${row.namespaceId}@${row.groupName}@${row.serviceName}@${row.port}`,
+      name: row.serviceName,
+      answer: <ServiceAnswer use={row} {...(row.ip ? {} : { caller: client.ip })} />,
+    })),
   ];
   const worst = all.filter(({ row }) => row.state === client.state && row.state !== 'ok');
   const others = all.filter(({ row }) => ![client.state, 'ok', 'current', 'reads'].includes(row.state));
@@ -73,7 +106,12 @@ function Answers({ client }: { client: ClientFull }) {
       {!wrong.length && <p className="text-sm">{t.why.sound}</p>}
       {shown.map(({ row, key, name, answer }) => (
         <section key={key} className="flex flex-col gap-3 border-t border-line pt-3">
-          <h3 className="flex flex-wrap items-center justify-between gap-x-3 text-sm font-semibold wrap-anywhere">{name}<span className="font-normal"><StateOf row={row} /></span></h3>
+          <h3 className="flex flex-wrap items-center justify-between gap-x-3 text-sm font-semibold wrap-anywhere">
+            {name}
+            <span className="font-normal">
+              <StateOf row={row} />
+            </span>
+          </h3>
           {answer}
         </section>
       ))}
@@ -86,9 +124,19 @@ function Answers({ client }: { client: ClientFull }) {
 
 function ClientAnswers({ client }: { client: Client }) {
   const query = useQuery({ ...clientQuery(client.ip, client.app), refetchInterval: 5000 });
-  return <Loaded query={query} rows={3}>{(full) => <Answers client={full} />}</Loaded>;
+  return (
+    <Loaded query={query} rows={3}>
+      {(full) => <Answers client={full} />}
+    </Loaded>
+  );
 }
 
 export function ClientState({ client }: { client: Client }) {
-  return <Asked row={client}><Why about={joined(client.app || client.serviceName, client.ip)}><ClientAnswers client={client} /></Why></Asked>;
+  return (
+    <Asked row={client}>
+      <Why about={joined(client.app || client.serviceName, client.ip)}>
+        <ClientAnswers client={client} />
+      </Why>
+    </Asked>
+  );
 }

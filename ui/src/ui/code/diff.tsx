@@ -44,7 +44,10 @@ function build(host: HTMLElement, props: Props, split: boolean, extensions: Exte
   }
   const view = new EditorView({
     parent: host,
-    state: EditorState.create({ doc: after, extensions: [...labelled(labels[1]), unifiedMergeView({ original: before, mergeControls: false, collapseUnchanged: around, gutter: true })] }),
+    state: EditorState.create({
+      doc: after,
+      extensions: [...labelled(labels[1]), unifiedMergeView({ original: before, mergeControls: false, collapseUnchanged: around, gutter: true })],
+    }),
   });
   return { shown: view, end: () => view.destroy() };
 }
@@ -61,7 +64,17 @@ export default function Diff(props: Props) {
   const secret = useMemo(() => Boolean(masks) && [before, after].some((text) => secretsIn(text).length > 0), [masks, before, after]);
   const { added, removed } = countChanges(before, after);
   useEffect(() => {
-    const extensions: Extension[] = [phrases(), lineNumbers(), EditorState.readOnly.of(true), EditorView.editable.of(false), highlighting, languageOf(type), look(editorSize), wrap || !split ? EditorView.lineWrapping : [], secret && hidden ? hideSecrets(t.config.secret) : []];
+    const extensions: Extension[] = [
+      phrases(),
+      lineNumbers(),
+      EditorState.readOnly.of(true),
+      EditorView.editable.of(false),
+      highlighting,
+      languageOf(type),
+      look(editorSize),
+      wrap || !split ? EditorView.lineWrapping : [],
+      secret && hidden ? hideSecrets(t.config.secret) : [],
+    ];
     const { shown, end } = build(host.current!, props, split, extensions, [beforeTitle, afterTitle]);
     view.current = shown;
     return end;
@@ -79,13 +92,27 @@ export default function Diff(props: Props) {
         <span className="text-ok">+{added}</span>
         <span className="text-bad">−{removed}</span>
         <span className="ml-auto flex">
-          {secret && <IconButton label={hidden ? t.config.secretsShow : t.config.secretsHide} icon={hidden ? Eye : EyeOff} className="size-6" onClick={() => setHidden(!hidden)} />}
+          {secret && (
+            <IconButton
+              label={hidden ? t.config.secretsShow : t.config.secretsHide}
+              icon={hidden ? Eye : EyeOff}
+              className="size-6"
+              onClick={() => setHidden(!hidden)}
+            />
+          )}
           <IconButton data-key="[" label={t.editor.previousChange} icon={ChevronUp} className="size-6" onClick={() => goToPreviousChunk(view.current!)} />
           <IconButton data-key="]" label={t.editor.nextChange} icon={ChevronDown} className="size-6" onClick={() => goToNextChunk(view.current!)} />
         </span>
         <div role="radiogroup" aria-label={t.editor.diffView} className="flex gap-1">
           {([true, false] as const).map((value) => (
-            <button key={String(value)} type="button" role="radio" aria-checked={split === value} onClick={() => choose(value)} className={cx('h-6 rounded px-2', split === value ? 'bg-surface font-medium text-fg shadow-sm' : 'hover:bg-hover')}>
+            <button
+              key={String(value)}
+              type="button"
+              role="radio"
+              aria-checked={split === value}
+              onClick={() => choose(value)}
+              className={cx('h-6 rounded px-2', split === value ? 'bg-surface font-medium text-fg shadow-sm' : 'hover:bg-hover')}
+            >
               {value ? t.editor.split : t.editor.unified}
             </button>
           ))}

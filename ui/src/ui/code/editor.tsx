@@ -50,7 +50,12 @@ function linting(type: string, words: Dictionary['lint'], report: (problems: Pro
         const text = view.state.doc.toString();
         const problems = text.length > lintLimit ? [] : await check(type, text);
         report(problems);
-        return problems.map(({ from, to, severity, code, params }) => ({ from: Math.min(from, text.length), to: Math.min(Math.max(to, from), text.length), severity, message: words[code](params ?? {}) }));
+        return problems.map(({ from, to, severity, code, params }) => ({
+          from: Math.min(from, text.length),
+          to: Math.min(Math.max(to, from), text.length),
+          severity,
+          message: words[code](params ?? {}),
+        }));
       },
       { delay: 300 },
     ),
@@ -82,7 +87,14 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
   const view = useRef<EditorView>(undefined);
   const calls = useRef({ onChange, onProblems, onCursor, onSubmit });
   calls.current = { onChange, onProblems, onCursor, onSubmit };
-  const parts = useRef({ language: new Compartment(), lint: new Compartment(), look: new Compartment(), wrap: new Compartment(), compare: new Compartment(), secrets: new Compartment() });
+  const parts = useRef({
+    language: new Compartment(),
+    lint: new Compartment(),
+    look: new Compartment(),
+    wrap: new Compartment(),
+    compare: new Compartment(),
+    secrets: new Compartment(),
+  });
   const told = useRef<string[]>([]); // texts that went to onChange and have not come back as the value
   const given = useRef(value);
   const source = useRef(value); // the last value that did not come from the editor; edits keep its line endings
@@ -90,7 +102,13 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
   const compare = original !== undefined;
 
   const lint = () => (readOnly ? [] : linting(type, t.lint, (problems) => calls.current.onProblems?.(problems)));
-  const gutter = () => (original === undefined ? [] : [Prec.highest(quietChanges), unifiedMergeView({ original, mergeControls: false, highlightChanges: false, syntaxHighlightDeletions: false, allowInlineDiffs: false, gutter: true })]);
+  const gutter = () =>
+    original === undefined
+      ? []
+      : [
+          Prec.highest(quietChanges),
+          unifiedMergeView({ original, mergeControls: false, highlightChanges: false, syntaxHighlightDeletions: false, allowInlineDiffs: false, gutter: true }),
+        ];
 
   useEffect(() => {
     const { language, lint: lintPart, look: lookPart, wrap: wrapPart, compare: comparePart } = parts.current;
@@ -163,8 +181,17 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
       told.current = [];
     }
   });
-  useEffect(() => view.current!.dispatch({ effects: [parts.current.language.reconfigure(languageOf(type)), parts.current.lint.reconfigure(lint())] }), [type, t]);
-  useEffect(() => view.current!.dispatch({ effects: [parts.current.look.reconfigure(look(editorSize)), parts.current.wrap.reconfigure(wrap ? EditorView.lineWrapping : [])] }), [wrap, editorSize]);
+  useEffect(
+    () => view.current!.dispatch({ effects: [parts.current.language.reconfigure(languageOf(type)), parts.current.lint.reconfigure(lint())] }),
+    [type, t],
+  );
+  useEffect(
+    () =>
+      view.current!.dispatch({
+        effects: [parts.current.look.reconfigure(look(editorSize)), parts.current.wrap.reconfigure(wrap ? EditorView.lineWrapping : [])],
+      }),
+    [wrap, editorSize],
+  );
   useEffect(() => view.current!.dispatch({ effects: parts.current.compare.reconfigure(gutter()) }), [compare, original]);
 
   useEffect(() => view.current!.dispatch({ effects: parts.current.secrets.reconfigure(hidden ? hideSecrets(hidden) : []) }), [hidden]);

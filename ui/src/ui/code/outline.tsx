@@ -38,7 +38,10 @@ const Keys = memo(function Keys({ marks, current, go }: { marks: Mark[]; current
             aria-current={i === current || undefined}
             onClick={() => go.current(mark.line)}
             style={{ paddingLeft: `${8 + Math.min(mark.depth, 8) * 12}px` }}
-            className={cx('block w-full truncate rounded py-0.5 pr-2 text-left font-mono text-xs -outline-offset-2 hover:bg-hover', i === current ? 'bg-selected text-fg' : 'text-fg-2')}
+            className={cx(
+              'block w-full truncate rounded py-0.5 pr-2 text-left font-mono text-xs -outline-offset-2 hover:bg-hover',
+              i === current ? 'bg-selected text-fg' : 'text-fg-2',
+            )}
           >
             {mark.key}
           </button>

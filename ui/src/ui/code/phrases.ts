@@ -14,7 +14,7 @@ const chinese = {
   replace: '替换',
   'replace all': '全部替换',
   close: '关闭',
-  'Diagnostics': '问题',
+  Diagnostics: '问题',
   'No diagnostics': '没有问题',
   'Fold line': '折叠',
   'Unfold line': '展开',

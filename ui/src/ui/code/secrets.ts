@@ -27,7 +27,8 @@ function hide(view: EditorView, widget: Hidden): DecorationSet {
   for (const { from, to } of view.visibleRanges) {
     const start = view.state.doc.lineAt(from).from;
     for (const secret of secretsIn(view.state.sliceDoc(start, view.state.doc.lineAt(to).to))) {
-      if (!typed || start + secret.from < typed.from || start + secret.from > typed.to) builder.add(start + secret.from, start + secret.to, Decoration.replace({ widget }));
+      if (!typed || start + secret.from < typed.from || start + secret.from > typed.to)
+        builder.add(start + secret.from, start + secret.to, Decoration.replace({ widget }));
     }
   }
   return builder.finish();
