@@ -8,11 +8,11 @@ export type Level = 'ok' | 'warn' | 'bad' | 'unknown' | 'gray' | 'info';
 // A state is a shape and a word; the colour only helps.
 const shapes: Record<Level, [LucideIcon, string, string]> = {
   ok: [Circle, 'text-ok', 'bg-ok-soft text-ok'],
-  warn: [Triangle, 'text-warn', 'bg-warn-soft text-warn'],
+  warn: [Triangle, 'text-warn-fill', 'bg-warn-soft text-warn'],
   bad: [Square, 'text-bad', 'bg-bad-soft text-bad'],
   unknown: [CircleDashed, 'text-fg-3', 'bg-tag text-fg-2'],
-  gray: [Contrast, 'text-info', 'bg-info-soft text-info'],
-  info: [CircleDot, 'text-accent-text', 'bg-accent-soft text-accent-text'],
+  gray: [Contrast, 'text-canary', 'bg-canary-soft text-canary'],
+  info: [CircleDot, 'text-info', 'bg-info-soft text-info'],
 };
 
 export function State({ level, children, className }: { level: Level; children: ReactNode; className?: string }) {
@@ -43,7 +43,7 @@ export function Badge({ level = 'unknown', children, title }: { level?: Level; c
 export function Share({ part, whole, level }: { part: number; whole: number; level?: Level }) {
   const ratio = whole ? part / whole : 0;
   const tint = level ?? (ratio >= 1 ? 'ok' : ratio > 0.5 ? 'warn' : 'bad');
-  const fill = { ok: 'bg-ok', warn: 'bg-warn', bad: 'bg-bad', unknown: 'bg-fg-3', gray: 'bg-info', info: 'bg-accent' }[tint];
+  const fill = { ok: 'bg-ok', warn: 'bg-warn', bad: 'bg-bad', unknown: 'bg-fg-3', gray: 'bg-canary', info: 'bg-info' }[tint];
   return (
     <span className="inline-flex items-center gap-2 whitespace-nowrap tabular-nums">
       <span aria-hidden className="h-1.5 w-14 overflow-hidden max-sm:hidden rounded-full bg-line">

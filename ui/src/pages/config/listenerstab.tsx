@@ -105,7 +105,7 @@ function Bar({ counts }: { counts: Convergence['counts'] }) {
   const t = useT();
   const parts = [
     ['current', counts.current, 'bg-ok'],
-    ['gray', counts.gray, 'bg-info'],
+    ['gray', counts.gray, 'bg-canary'],
     ['behind', counts.behind, 'bg-warn'],
   ] as const;
   return (

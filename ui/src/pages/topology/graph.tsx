@@ -15,7 +15,7 @@ const margin = 24;
 const legible = 0.8; // the scale below which the letters are too small
 const letters = 21; // of a name that fits; a wide one counts twice
 
-const tints = { ok: 'fill-ok', warn: 'fill-warn', bad: 'fill-bad', unknown: 'fill-fg-3', info: 'fill-accent', gray: 'fill-info' };
+const tints = { ok: 'fill-ok', warn: 'fill-warn', bad: 'fill-bad', unknown: 'fill-fg-3', info: 'fill-info', gray: 'fill-canary' };
 
 const ends = { plain: 'fill-line-strong', on: 'fill-accent', down: 'fill-bad' };
 
