@@ -128,7 +128,8 @@ vuln: $(VULN) ## scan for known vulnerabilities; set VULNDB=file:///dir to use a
 	@$(VULN) $(if $(VULNDB),-db $(VULNDB)) ./... || { code=$$?; [ $$code -eq 3 ] || \
 		echo "govulncheck did not complete; if its database is unreachable, set VULNDB=file:///dir to use a local copy" >&2; exit $$code; }
 
-fix: $(LINT) ## fix formatting and lint errors, and regenerate reference pages
+fix: $(LINT) ui/node_modules/.stamp ## fix formatting and lint errors, and regenerate reference pages
+	cd ui && npm run --silent fix
 	go fix ./...
 	$(LINT) fmt ./...
 	$(LINT) run --fix ./...
@@ -197,8 +198,8 @@ restarts: modules ## test the SDKs and Dubbo while a server or a whole cluster i
 ui: ui/node_modules/.stamp ## rebuild the console into ui/dist, which is committed
 	cd ui && npm run --silent test && npm run --silent build
 
-ui-check: ui/node_modules/.stamp ## run the console's type checks and unit tests, and check that ui/dist is up to date
-	cd ui && npm run --silent check && npm run --silent types && npm run --silent test
+ui-check: ui/node_modules/.stamp ## run the console's format, lint and type checks and unit tests, and check that ui/dist is up to date
+	cd ui && npm run --silent lint && npm run --silent check && npm run --silent types && npm run --silent test
 
 e2e-ui: build ui/node_modules/.stamp ## test the console in Debian's Chromium, running FILES test files in parallel
 	node --input-type=module -e "import { prepare } from './test/console-ui/sdk.mjs'; prepare()"

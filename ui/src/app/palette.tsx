@@ -230,6 +230,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
                 {section}
               </p>
             )}
+            {/* biome-ignore lint/a11y/useFocusableInteractive lint/a11y/useKeyWithClickEvents: the input keeps the focus and handles the keys. */}
             <div
               id={`palette-${i}`}
               role="option"

@@ -15,7 +15,10 @@ const apply = (a: string[], b: string[]) => {
 
 test('a diff turns one text into the other', () => {
   let seed = 1;
-  const next = (n: number) => (seed = (seed * 48271) % 2147483647) % n;
+  const next = (n: number) => {
+    seed = (seed * 48271) % 2147483647;
+    return seed % n;
+  };
   for (let round = 0; round < 500; round++) {
     const a = Array.from({ length: next(12) }, () => 'abc'[next(3)]!);
     const b = Array.from({ length: next(12) }, () => 'abc'[next(3)]!);

@@ -13,7 +13,7 @@ const furthest = 2000;
 // Myers' greedy search; returns the furthest points of each round.
 function search(a: string[], b: string[]): Int32Array[] | undefined {
   const limit = Math.min(a.length + b.length, furthest);
-  let reach = new Int32Array(2 * limit + 3);
+  const reach = new Int32Array(2 * limit + 3);
   const rounds: Int32Array[] = [];
   for (let d = 0; d <= limit; d++) {
     rounds.push(reach.slice());

@@ -75,7 +75,12 @@ function options(width: number, latest: Latest, layer: HTMLElement): uPlot.Optio
       y: false,
       points: { size: 6 },
       drag: { x: true, y: false, setScale: false, dist: 6 },
-      bind: { dblclick: () => () => (latest.current.onZoom?.(), null) },
+      bind: {
+        dblclick: () => () => {
+          latest.current.onZoom?.();
+          return null;
+        },
+      },
     },
     scales: { x: { range }, y: { range: (_, low, high) => [Math.min(0, low ?? 0), Math.max((high ?? 0) * 1.1, props.unit === 'ratio' ? 0.01 : 1)] } },
     axes: [

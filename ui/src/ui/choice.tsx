@@ -27,6 +27,7 @@ export function Checkbox({ checked, onChange, label, quiet, disabled, className 
   );
   if (quiet) return box;
   return (
+    // biome-ignore lint/a11y/noLabelWithoutControl: box is the control.
     <label className={cx('inline-flex items-center gap-2 text-sm', className)}>
       {box}
       <span>{label}</span>

@@ -53,13 +53,19 @@ function stop(text: string): Stop {
           : { at, code: missing[wanted] };
     const [, mark, string] = match;
     const inside = open.at(-1);
-    if (mark === '}' && inside === '{' && (wanted === 'keyOrEnd' || wanted === 'comma')) open.pop(), (wanted = behind());
-    else if (mark === ']' && inside === '[' && (wanted === 'valueOrEnd' || wanted === 'comma')) open.pop(), (wanted = behind());
-    else if (mark === ',' && wanted === 'comma') wanted = inside === '{' ? 'key' : 'value';
+    if (mark === '}' && inside === '{' && (wanted === 'keyOrEnd' || wanted === 'comma')) {
+      open.pop();
+      wanted = behind();
+    } else if (mark === ']' && inside === '[' && (wanted === 'valueOrEnd' || wanted === 'comma')) {
+      open.pop();
+      wanted = behind();
+    } else if (mark === ',' && wanted === 'comma') wanted = inside === '{' ? 'key' : 'value';
     else if (mark === ':' && wanted === 'colon') wanted = 'value';
     else if (string !== undefined && (wanted === 'key' || wanted === 'keyOrEnd')) wanted = 'colon';
-    else if ((mark === '{' || mark === '[') && wanted.startsWith('value')) open.push(mark), (wanted = mark === '{' ? 'keyOrEnd' : 'valueOrEnd');
-    else if (mark === undefined && wanted.startsWith('value')) wanted = behind();
+    else if ((mark === '{' || mark === '[') && wanted.startsWith('value')) {
+      open.push(mark);
+      wanted = mark === '{' ? 'keyOrEnd' : 'valueOrEnd';
+    } else if (mark === undefined && wanted.startsWith('value')) wanted = behind();
     else return { at, code: missing[wanted] };
   }
 }
@@ -76,7 +82,7 @@ function duplicates(text: string): Found[] {
 }
 
 // A string, which may contain slashes, or a comment. A comment that is not closed extends to the end.
-const stringOrComment = /"(?:[^"\\\n]|\\.)*"?|\/\/.*|\/\*[^]*?(?:\*\/|$)/g;
+const stringOrComment = /"(?:[^"\\\n]|\\.)*"?|\/\/.*|\/\*[\s\S]*?(?:\*\/|$)/g;
 
 export function checkJSON(source: string): Found[] {
   const comments: Found[] = [];

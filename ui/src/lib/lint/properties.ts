@@ -39,9 +39,9 @@ export function checkProperties(text: string): Found[] {
     if (!entry) continue;
     if (seen.has(entry.key)) found.push({ from: entry.from, to: entry.to, severity: 'warning', code: 'properties_twice', params: { key: entry.key } });
     seen.add(entry.key);
-    for (const escape of line.matchAll(/(?<!\\)(?:\\\\)*(\\u(?![0-9a-fA-F]{4}).{0,4})/g)) {
-      const start = from + escape.index + escape[0].length - escape[1]!.length;
-      found.push({ from: start, to: start + escape[1]!.length, severity: 'error', code: 'properties_unicode' });
+    for (const match of line.matchAll(/(?<!\\)(?:\\\\)*(\\u(?![0-9a-fA-F]{4}).{0,4})/g)) {
+      const start = from + match.index + match[0].length - match[1]!.length;
+      found.push({ from: start, to: start + match[1]!.length, severity: 'error', code: 'properties_unicode' });
     }
   }
   return found;

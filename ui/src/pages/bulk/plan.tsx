@@ -44,6 +44,7 @@ interface Props {
 // Looks at a plan that is being applied, until it is not.
 function useWatched(plan: Plan | undefined, busy: boolean, tell: (plan: Plan) => void) {
   const id = plan?.planId;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a new callback must not restart the polling.
   useEffect(() => {
     if (!busy || !id) return undefined;
     let over = false;
@@ -57,7 +58,7 @@ function useWatched(plan: Plan | undefined, busy: boolean, tell: (plan: Plan) =>
       over = true;
       clearInterval(timer);
     };
-  }, [busy, id]); // eslint-disable-line react-hooks/exhaustive-deps -- tell is that of the same dialog
+  }, [busy, id]);
 }
 
 // Whether a plan has grown too old to be applied, and what says so where the server was first to.

@@ -97,6 +97,8 @@ export function HealthStrip({ rows, ns, ...asked }: Props) {
       <div role="group" aria-label={words.health.title}>
         <Lane label={words.health.changes(marks.length)}>
           {marks.map((row) => (
+            // biome-ignore lint/a11y/noStaticElementInteractions: the same change is in the list below, which the keyboard reaches.
+            // biome-ignore lint/a11y/useKeyWithClickEvents: the same change is in the list below, which the keyboard reaches.
             <span
               key={row.head.id}
               title={`${clock(row.head.at)} ${summary(row, words)}`}
@@ -136,7 +138,7 @@ export function HealthStrip({ rows, ns, ...asked }: Props) {
         {points.length > 0 && (
           <Lane label={words.health.instances(least === most ? number(most) : `${number(least)}–${number(most)}`)}>
             {guides}
-            <svg viewBox="0 0 100 100" preserveAspectRatio="none" className="relative block h-8 w-full text-ok">
+            <svg aria-hidden="true" viewBox="0 0 100 100" preserveAspectRatio="none" className="relative block h-8 w-full text-ok">
               <path
                 d={`${points.map(({ at, count }, i) => (i ? `H${x(at)}V${y(count)}` : `M${x(at)} ${y(count)}`)).join('')}h0.5`}
                 fill="none"

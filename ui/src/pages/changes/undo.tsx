@@ -99,6 +99,7 @@ function Consent({
   const configs = events.some(writesConfigs);
   const { said, why, fields } = useConsent(ns, { approval, notes: configs || events.some((event) => event.subject.kind === 'description') });
   const { confirm, note } = said;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: onChange renders the parent, so depending on it would loop.
   useEffect(() => onChange(ns, { said: { confirm, note }, why }), [ns, confirm, note, why]);
   return (
     fields && (

@@ -37,6 +37,7 @@ function BringBack({ ns, version, onClose }: { ns: string; version: Version; onC
     then: () => void navigate({ to: '/ns/$ns/configs/$group/$name', params: { ns, group: at.group, name: at.dataId } }),
     fail: onConflict,
   });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each error is handled once, not on every render.
   useEffect(() => void onConflict(write.preview.error), [write.preview.error]);
   return (
     <PreviewDialog

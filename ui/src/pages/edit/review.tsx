@@ -101,6 +101,7 @@ export function Review({ name, base, latest, written, problems, masks, onClose, 
       },
     },
   );
+  // biome-ignore lint/correctness/useExhaustiveDependencies: each error is handled once, not on every render.
   useEffect(() => void onConflict(preview.error), [preview.error]);
 
   if (current) {

@@ -97,13 +97,15 @@ export function KeysPage() {
   };
   // The palette also hands a value over while this page is open.
   const given = useStore(handed);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: only a new value from the palette starts a search.
   useEffect(() => {
     if (given && given !== asked.secretValue) ask({ key: '', secretValue: given });
     handed.set('');
-  }, [given]); // eslint-disable-line react-hooks/exhaustive-deps -- only another value is news
+  }, [given]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: only a new key in the URL starts a search.
   useEffect(() => {
     if (key !== asked.key) ask({ key, secretValue: '' });
-  }, [key]); // eslint-disable-line react-hooks/exhaustive-deps -- only another address is news
+  }, [key]);
   const ready = Boolean(sought.key || sought.secretValue);
   const query = useQuery({
     queryKey: ['keys', asked, wholeWords],

@@ -32,7 +32,10 @@ function Shape({ node }: { node: TopologyNode }) {
 function short(name: string): string {
   let room = letters;
   const all = [...name];
-  const end = all.findIndex((letter) => (room -= letter > '\u1100' ? 2 : 1) < 0);
+  const end = all.findIndex((letter) => {
+    room -= letter > '\u1100' ? 2 : 1;
+    return room < 0;
+  });
   return end < 0 ? name : `${all.slice(0, end - 1).join('')}…`;
 }
 
@@ -56,6 +59,7 @@ function Box({
   const t = useT();
   const service = node.kind === 'service' || node.kind === 'group';
   return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: assistive technology sees the graph as one image, and a click is only a shortcut.
     <g
       data-node={node.id}
       transform={`translate(${x} ${y})`}
@@ -168,6 +172,7 @@ function useView(layout: Layout, focus: string | undefined) {
     });
   };
   const { width, height } = layout;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a data refresh must not reset the user's zoom.
   useEffect(begin, [width, height, focus]);
   return {
     svg,
@@ -204,6 +209,7 @@ export function Graph({
 }) {
   const t = useT();
   const shape = JSON.stringify([data.nodes.map((node) => node.id), data.edges.map((edge) => [edge.from, edge.to])]);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the layout depends only on the nodes and edges, which shape identifies.
   const layout = useMemo(() => layoutOf(data), [shape]);
   const view = useView(layout, focus);
   const [hover, setHover] = useState<string>();

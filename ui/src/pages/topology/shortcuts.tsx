@@ -31,7 +31,7 @@ export function Shortcuts({ data, onFocus }: { data: Topology; onFocus: (id: str
   });
   const matches = found.data?.pageItems.map((row) => ({ id: `service:${row.groupName}@@${row.serviceName}`, name: row.serviceName, groupName: row.groupName }));
   const all = q ? matches : !focus && data.nodes.length > crowded && busiest(data);
-  if (!all || !all.length || groupBy === 'group') return null;
+  if (!all || all.length === 0 || groupBy === 'group') return null;
   return (
     <div className="flex flex-wrap items-center gap-2 text-sm text-fg-2">
       {q ? t.usage.matches : t.usage.busiest}

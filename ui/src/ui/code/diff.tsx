@@ -63,6 +63,7 @@ export default function Diff(props: Props) {
   const [hidden, setHidden] = useState(() => settings.get().secrets);
   const secret = useMemo(() => Boolean(masks) && [before, after].some((text) => secretsIn(text).length > 0), [masks, before, after]);
   const { added, removed } = countChanges(before, after);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: props is a new object on every render, so its fields are listed instead.
   useEffect(() => {
     const extensions: Extension[] = [
       phrases(),

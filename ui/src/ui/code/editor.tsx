@@ -110,6 +110,7 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
           unifiedMergeView({ original, mergeControls: false, highlightChanges: false, syntaxHighlightDeletions: false, allowInlineDiffs: false, gutter: true }),
         ];
 
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the view is created once, and the effects below reconfigure it.
   useEffect(() => {
     const { language, lint: lintPart, look: lookPart, wrap: wrapPart, compare: comparePart } = parts.current;
     const editor = new EditorView({
@@ -132,7 +133,14 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
           readOnly ? [EditorState.readOnly.of(true)] : highlightActiveLine(),
           EditorState.allowMultipleSelections.of(true),
           keymap.of([
-            { key: 'Mod-s', preventDefault: true, run: () => (calls.current.onSubmit?.(), true) },
+            {
+              key: 'Mod-s',
+              preventDefault: true,
+              run: () => {
+                calls.current.onSubmit?.();
+                return true;
+              },
+            },
             { key: 'F8', run: nextDiagnostic },
             { key: 'Mod-Shift-m', run: openLintPanel },
             ...searchKeymap,
@@ -162,7 +170,6 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
     });
     view.current = editor;
     return () => editor.destroy();
-    // The view lives as long as the element; what changes is put into it below.
   }, [readOnly]);
 
   // A value that the editor itself reported may be older than what was typed since: only
@@ -181,6 +188,7 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
       told.current = [];
     }
   });
+  // biome-ignore lint/correctness/useExhaustiveDependencies: lint is recreated on every render, so its inputs are listed instead.
   useEffect(
     () => view.current!.dispatch({ effects: [parts.current.language.reconfigure(languageOf(type)), parts.current.lint.reconfigure(lint())] }),
     [type, t],
@@ -192,6 +200,7 @@ export default function Editor({ value, type, label, readOnly, onChange, onProbl
       }),
     [wrap, editorSize],
   );
+  // biome-ignore lint/correctness/useExhaustiveDependencies: gutter is recreated on every render, so its inputs are listed instead.
   useEffect(() => view.current!.dispatch({ effects: parts.current.compare.reconfigure(gutter()) }), [compare, original]);
 
   useEffect(() => view.current!.dispatch({ effects: parts.current.secrets.reconfigure(hidden ? hideSecrets(hidden) : []) }), [hidden]);
