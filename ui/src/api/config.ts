@@ -288,13 +288,13 @@ export interface Convergence {
   target: { md5: string; version: string; modified: number };
   gray: { name: string; md5: string }[];
   counts: { total: number; current: number; gray: number; behind: number };
-  clients: Listener[];
+  clients: Omit<Listener, 'near'>[];
   truncated: boolean;
   nodes: Answering[];
 }
 
 interface Matches {
-  matched: (Listener & { sees: boolean })[];
+  matched: (Omit<Listener, 'near'> & { sees: boolean })[];
   count: number;
   total: number;
   nodes: Answering[];

@@ -90,7 +90,7 @@ export interface ServiceRow {
   /** Otherwise it is down and dropped, or has only a card. */
   registered: boolean;
   /** With details. */
-  card?: Omit<CardVersion, 'revision'> & { usesDeprecated?: string[]; stillCalled?: boolean };
+  card?: Omit<CardVersion, 'revision' | 'modified' | 'author' | 'removed'> & { usesDeprecated?: string[]; stillCalled?: boolean };
   sla?: Summary;
 }
 

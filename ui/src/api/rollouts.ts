@@ -25,7 +25,7 @@ export interface Rollout {
 }
 
 /** A listener with the copy that it is served and the one that it holds; empty is the main version. */
-export interface Holding extends Listener {
+export interface Holding extends Omit<Listener, 'near'> {
   gets: string;
   has: string;
 }

@@ -57,7 +57,7 @@ export interface Rule {
   may?: string;
 }
 
-export type Draft = Rule & { before: string };
+export type Draft = Omit<Rule, 'may'> & { before: string };
 
 export interface RuleRow {
   kind: string;
