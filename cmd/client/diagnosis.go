@@ -25,6 +25,7 @@ type Fault struct {
 	Params   map[string]string `json:"params"`
 
 	Condition string `json:"condition,omitempty"` // of the alarm that it is, or that it explains
+	Alarm     string `json:"alarm,omitempty"`     // the condition of the firing alarm that it repeats
 }
 
 // Operations are the calls for troubleshooting and maintenance.

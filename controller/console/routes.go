@@ -69,6 +69,7 @@ func Routes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Core, []middleware.Route{
 		{Method: get, Path: "/capabilities", Access: middleware.Access{Class: middleware.Public}, Do: a.capabilities},
 		{Method: get, Path: "/overview", Access: overview.Open(), Do: a.overview},
+		{Method: get, Path: "/health-map", Access: overview.Open(), Do: a.healthMap},
 		{Method: get, Path: "/pending", Access: overview.Open(), Do: a.pending},
 		{Method: get, Path: "/metrics", Access: overview.Open(), Do: a.metrics},
 		{Method: get, Path: "/marks", Access: overview.Open(), Do: a.marks},
@@ -86,11 +87,18 @@ func (a *pages) overview(q *middleware.Request) (any, error) {
 	return a.Monitor.GlanceIn(q.Context(), q.Viewer(), f.Text("namespaceId"), f.Text("language"))
 }
 
-// leader reports whether the cluster can write.
+// healthMap returns the health of every service that the caller may see.
+func (a *pages) healthMap(q *middleware.Request) (any, error) {
+	f := form.Of(q)
+	return a.Monitor.HealthMap(q.Viewer(), f.Text("namespaceId")), nil
+}
+
+// pending counts the firing alarms and the open change requests.
 func (a *pages) pending(q *middleware.Request) (any, error) {
 	return a.Monitor.Pending(q.Viewer()), nil
 }
 
+// leader reports whether the cluster can write.
 func (a *pages) leader(*middleware.Request) (any, error) { return a.Monitor.Leader(), nil }
 
 // spans returns the lengths of time that a chart can show.

@@ -1,83 +1,6 @@
 package alarm
 
-import (
-	"crypto/x509"
-	"time"
-)
-
-// The conditions.
-const (
-	NoLeader            = "no_leader"
-	DatabaseDown        = "database_down"
-	ServiceDown         = "service_down"
-	ServiceShrunk       = "service_shrunk"
-	NodeLagging         = "node_lagging"
-	ServiceFlapping     = "service_flapping"
-	ConfigBehind        = "config_behind"
-	CertificateExpiring = "certificate_expiring"
-	ReceiverFailing     = "receiver_failing"
-	PlanHeld            = "plan_held"
-	RolloutStopped      = "rollout_stopped"
-	RolloutWithholds    = "rollout_withholds"
-	DraftWaiting        = "draft_waiting"
-)
-
-// The severities.
-const (
-	Bad  = "error"   // something does not work
-	Warn = "warning" // something is at risk
-	Note = "note"    // it may be intended
-)
-
-// Words are a text in English and in Chinese.
-type Words struct{ English, Chinese string }
-
-// In returns the text in a language: zh, or else English.
-func (w Words) In(language string) string {
-	if language == "zh" {
-		return w.Chinese
-	}
-	return w.English
-}
-
-// Condition is something that can be wrong. Names in braces stand for the parameters of a finding;
-// {name} is its subject.
-type Condition struct {
-	ID                string
-	Severity          string
-	For               time.Duration // that it has to last before it fires
-	Title, Text, Cure Words
-
-	Meaning, Threshold string // Markdown for docs/reference; Threshold is "" if there is none
-}
-
-// Table returns all conditions, the most urgent first.
-func Table() []Condition { return table[:] }
-
-// Conditions returns the ids of Table.
-func Conditions() []string {
-	all := make([]string, len(table))
-	for i := range table {
-		all[i] = table[i].ID
-	}
-	return all
-}
-
-// conditionOf also has an answer for a condition of a later release.
-func conditionOf(id string) *Condition {
-	for i := range table {
-		if table[i].ID == id {
-			return &table[i]
-		}
-	}
-	return &Condition{ID: id, Severity: Warn, Title: Words{id, id}, Text: Words{id, id}}
-}
-
-// ExpiresSoon reports whether a certificate should have been renewed: 21 days before its end, which
-// is less than the 30 at which that is usual, or in the last quarter of a shorter life.
-func ExpiresSoon(c *x509.Certificate) bool {
-	return time.Until(c.NotAfter) < min(21*24*time.Hour, c.NotAfter.Sub(c.NotBefore)/4)
-}
+import "time"
 
 // restart is longer than the restart of a node takes.
 const restart = 2 * time.Minute
@@ -85,223 +8,289 @@ const restart = 2 * time.Minute
 //nolint:gochecknoglobals // a table
 var table = [...]Condition{
 	{
-		NoLeader, Bad, time.Minute,
-		Words{"No leader", "没有 Leader"},
-		Words{"The cluster has no leader", "集群没有 Leader"},
-		Words{
+		ID: NoLeader, Severity: Bad, For: time.Minute, Outage: true, checks: "no_quorum",
+		Title: Words{"No leader", "没有 Leader"},
+		Text:  Words{"The cluster has no leader", "集群没有 Leader"},
+		Cure: Words{
 			"Restore a quorum by bringing more than half of the nodes back online. Durable writes fail until then. `pharos doctor` shows which nodes are unreachable.",
 			"恢复过半数节点以形成多数派，在此之前持久化写入都会失败。运行 `pharos doctor` 可查看哪些节点不可达。",
 		},
-		"No node knows of a leader, so the cluster rejects durable writes.",
-		"",
+		Meaning: "No node knows of a leader, so the cluster rejects durable writes.",
 	},
 	{
-		DatabaseDown, Bad, 30 * time.Second,
-		Words{"Database unreachable", "数据库不可用"},
-		Words{"The database {host} is unreachable: {error}", "无法访问数据库 {host}：{error}"},
-		Words{
+		ID: DatabaseDown, Severity: Bad, For: 30 * time.Second, Outage: true,
+		Title: Words{"Database unreachable", "数据库不可用"},
+		Text:  Words{"The database {host} is unreachable: {error}", "无法访问数据库 {host}：{error}"},
+		Cure: Words{
 			"Start the database, or correct db.url, db.user and db.password. Pharos reconnects automatically.",
 			"启动数据库，或更正 db.url、db.user 和 db.password。Pharos 会自动重连。",
 		},
-		"A node cannot reach the external database. An unreachable standby counts only while no other host accepts writes.",
-		"",
+		Meaning: "A node cannot reach the external database. An unreachable standby counts only while no other host accepts writes.",
 	},
 	{
-		ServiceDown, Bad, 10 * time.Second,
-		Words{"Service down", "服务不可用"},
-		Words{"{name} has no serving instance", "{name} 没有可用实例"},
-		Words{
+		ID: ServiceDown, Severity: Bad, For: 10 * time.Second, Outage: true,
+		Title: Words{"Service down", "服务不可用"},
+		Text:  Words{"{name} has no serving instance", "{name} 没有可用实例"},
+		Cure: Words{
 			"Start or enable an instance. If the service is no longer needed, deregister any remaining instances and run `pharos service delete {serviceArgs}`.",
 			"启动或上线一个实例。如果不再需要该服务，请先注销剩余的实例，再运行 `pharos service delete {serviceArgs}`。",
 		},
-		"A service that used to serve has no instance that is healthy, enabled and has a weight above 0. The alarm keeps firing after Pharos cleans up the empty service. It ends without a notification when you delete the service or its namespace, or set the lifecycle stage in its catalog entry to retired or planned. It also ends after one day if the service has no instances and no objective of its own.",
-		"",
+		Meaning: "A service that used to serve has no instance that is healthy, enabled and has a weight above 0. The alarm keeps firing after Pharos cleans up the empty service. It ends without a notification when you delete the service or its namespace, or set the lifecycle stage in its catalog entry to retired or planned. It also ends after one day if the service has no instances and no objective of its own.",
 	},
 	{
-		"backup_failing", Bad, 0,
-		Words{"Backup failed", "备份失败"},
-		Words{"The last scheduled backup to {target} failed: {error}", "最近一次到 {target} 的定时备份失败：{error}"},
-		Words{
+		ID: "backup_failing", Severity: Bad,
+		Title: Words{"Backup failed", "备份失败"},
+		Text:  Words{"The last scheduled backup to {target} failed: {error}", "最近一次到 {target} 的定时备份失败：{error}"},
+		Cure: Words{
 			"Check the free space, permissions and credentials of `pharos.backup.target`, then test it with `pharos backup create`. Pharos retries within 15 minutes.",
 			"检查 `pharos.backup.target` 的剩余空间、权限和凭据，然后用 `pharos backup create` 验证。Pharos 会在 15 分钟内重试。",
 		},
-		"The last scheduled backup failed.",
-		"",
+		Meaning: "The last scheduled backup failed.",
 	},
 	{
-		"change_set_stuck", Bad, time.Minute,
-		Words{"Change set stuck", "变更集未完成"},
-		Words{"A change set in the namespace {name} was accepted but is not complete: {error}", "命名空间 {name} 中有一个变更集已被接受但尚未完成：{error}"},
-		Words{
+		ID: "change_set_stuck", Severity: Bad, For: time.Minute,
+		Title: Words{"Change set stuck", "变更集未完成"},
+		Text:  Words{"A change set in the namespace {name} was accepted but is not complete: {error}", "命名空间 {name} 中有一个变更集已被接受但尚未完成：{error}"},
+		Cure: Words{
 			"If an encryption key is missing, add it to `pharos.config.encryption.old-keys` on every node and restart the nodes. Otherwise check the database and the leader's log. The change set completes automatically once the cause is fixed.",
 			"如果缺少加密密钥，请在每个节点上将其加入 `pharos.config.encryption.old-keys` 并重启节点。否则请检查数据库和 Leader 的日志。原因排除后，变更集会自动完成。",
 		},
-		"Pharos accepted a change set but cannot complete it, for example because the database is down or an encryption key is missing.",
-		"",
+		Meaning: "Pharos accepted a change set but cannot complete it, for example because the database is down or an encryption key is missing.",
 	},
 	{
-		ReceiverFailing, Bad, time.Minute,
-		Words{"Receiver failing", "告警通知失败"},
-		Words{"The last notification to the receiver {name} failed: {error}", "发往接收方 {name} 的上一条通知失败：{error}"},
-		Words{"Correct the receiver under Alarms › Receivers in the console, then send a test notification.", "在控制台的“告警 › 接收方”中更正该接收方，然后发送一条测试通知。"},
-		"The last notification to a receiver failed. This alarm is sent only to the other receivers. It ends when a notification or a test succeeds.",
-		"",
+		ID: ReceiverFailing, Severity: Bad, For: time.Minute,
+		Title:   Words{"Receiver failing", "告警通知失败"},
+		Text:    Words{"The last notification to the receiver {name} failed: {error}", "发往接收方 {name} 的上一条通知失败：{error}"},
+		Cure:    Words{"Correct the receiver under Alarms › Receivers in the console, then send a test notification.", "在控制台的“告警 › 接收方”中更正该接收方，然后发送一条测试通知。"},
+		Meaning: "The last notification to a receiver failed. This alarm is sent only to the other receivers. It ends when a notification or a test succeeds.",
 	},
 	{
-		ServiceShrunk, Warn, time.Minute,
-		Words{"Too few instances", "服务实例不足"},
-		Words{"{name} is down to {count} of {usual} instances{threshold}", "{name} 的可用实例降至 {count}/{usual}{threshold}"},
-		Words{
+		ID: ServiceShrunk, Severity: Warn, For: time.Minute, Outage: true,
+		Title: Words{"Too few instances", "服务实例不足"},
+		Text:  Words{"{name} is down to {count} of {usual} instances{threshold}", "{name} 的可用实例降至 {count}/{usual}{threshold}"},
+		Cure: Words{
 			"Check the last deployment and the hosts of the missing instances, or add instances. To change the threshold, open the service in the console and select Set objective.",
 			"检查最近一次发布和缺失实例所在的主机，或增加实例。如需调整阈值，请在控制台打开该服务并点击“设置目标”。",
 		},
-		"Too few instances of a service are serving, compared with its usual count. The usual count is the peak number of serving instances in the last hour, or the number of enabled instances with a weight above 0 if that is higher. One hour after instances leave, the smaller count therefore becomes the usual count.",
-		"By default, half of the usual count or less. Set the percentage with `minShare` in the service's objective; `atMinShare` also fires the alarm at exactly that percentage. Exactly that percentage counts only if instances failed or left, not if they were disabled or a deployment replaced them all.",
+		Meaning:   "Too few instances of a service are serving, compared with its usual count. The usual count is the peak number of serving instances in the last hour, or the number of enabled instances with a weight above 0 if that is higher. One hour after instances leave, the smaller count therefore becomes the usual count.",
+		Threshold: "By default, half of the usual count or less. Set the percentage with `minShare` in the service's objective; `atMinShare` also fires the alarm at exactly that percentage. Exactly that percentage counts only if instances failed or left, not if they were disabled or a deployment replaced them all.",
 	},
 	{
-		NodeLagging, Warn, restart,
-		Words{"Node lagging", "节点落后"},
-		Words{"Node {name} {lag}", "节点 {name} {lag}"},
-		Words{
+		ID: NodeLagging, Severity: Warn, For: restart, checks: "member_name secret_mismatch peer_port_closed node_hangs node_down link_broken node_behind",
+		Title: Words{"Node lagging", "节点落后"},
+		Text:  Words{"Node {name} {lag}", "节点 {name} {lag}"},
+		Cure: Words{
 			"Check the node's process, disk and network; `pharos doctor` helps find the cause. Do not restart another node until this node has recovered.",
 			"检查该节点的进程、磁盘和网络，可用 `pharos doctor` 查找原因。在它恢复之前不要重启其他节点。",
 		},
-		"A node is unreachable, is behind on the Raft log, or is missing ephemeral instances that other nodes have.",
-		"5 seconds behind on the Raft log, or more than 1,000 instance changes queued for the node.",
+		Meaning:   "A node is unreachable, is behind on the Raft log, or is missing ephemeral instances that other nodes have.",
+		Threshold: "5 seconds behind on the Raft log, or more than 1,000 instance changes queued for the node.",
 	},
 	{
-		ServiceFlapping, Warn, 0,
-		Words{"Service flapping", "服务抖动"},
-		Words{"Instances of {name} repeatedly go down and come back", "{name} 的实例反复上下线"},
-		Words{
+		ID: ServiceFlapping, Severity: Warn, Outage: true,
+		Title: Words{"Service flapping", "服务抖动"},
+		Text:  Words{"Instances of {name} repeatedly go down and come back", "{name} 的实例反复上下线"},
+		Cure: Words{
 			"Open the service's SLA report in the console to find the instance that fails most often. Check it for a crash loop, GC pauses or packet loss.",
 			"在控制台打开该服务的 SLA 报告，找到掉线最多的实例，排查反复崩溃、GC 停顿或丢包。",
 		},
-		"An instance repeatedly becomes unhealthy or leaves, or the whole service repeatedly goes down. The alarm keeps firing for 10 minutes after the threshold was last reached.",
-		"4 times within 10 minutes.",
+		Meaning:   "An instance repeatedly becomes unhealthy or leaves, or the whole service repeatedly goes down. The alarm keeps firing for 10 minutes after the threshold was last reached.",
+		Threshold: "4 times within 10 minutes.",
 	},
 	{
-		ConfigBehind, Warn, restart,
-		Words{"Outdated clients", "配置未生效"},
-		Words{"{count} of the clients listening to {name} did not fetch its latest version", "{name} 的新版本尚有 {count} 个客户端未获取"},
-		Words{
+		ID: ConfigBehind, Severity: Warn, For: restart,
+		Title: Words{"Outdated clients", "配置未生效"},
+		Text:  Words{"{count} of the clients listening to {name} did not fetch its latest version", "{name} 的新版本尚有 {count} 个客户端未获取"},
+		Cure: Words{
 			"Open the config's Listeners tab in the console and push the config again, or restart the outdated clients.",
 			"在控制台打开该配置的“监听者”标签页并重新推送，或重启未更新的客户端。",
 		},
-		"A connected client was notified of a config change but has not fetched it. Pharos stops tracking such a client after 30 minutes.",
-		"",
+		Meaning: "A connected client was notified of a config change but has not fetched it. Pharos stops tracking such a client after 30 minutes.",
 	},
 	{
-		CertificateExpiring, Warn, 0,
-		Words{"Certificate expiring", "证书即将过期"},
-		Words{"The certificate {file} expires on {until}", "证书 {file} 将于 {until} 过期"},
-		Words{
+		ID: CertificateExpiring, Severity: Warn, checks: "certificate_invalid",
+		Title: Words{"Certificate expiring", "证书即将过期"},
+		Text:  Words{"The certificate {file} expires on {until}", "证书 {file} 将于 {until} 过期"},
+		Cure: Words{
 			"Renew the certificate. Pharos reloads the certificate it presents to clients within 10 seconds. Replacing the certificate used between nodes requires a restart.",
 			"请续期该证书。面向客户端的证书会在 10 秒内重新加载；更换节点间的证书需要重启。",
 		},
-		"A certificate that a node presents to clients or to other nodes expires soon.",
-		"Less than 21 days left, and less than a quarter of the certificate's lifetime.",
+		Meaning:   "A certificate that a node presents to clients or to other nodes expires soon.",
+		Threshold: "Less than 21 days left, and less than a quarter of the certificate's lifetime.",
 	},
 	{
-		RolloutStopped, Warn, 0,
-		Words{"Rollout stopped automatically", "灰度发布被自动停止"},
-		Words{
+		ID: RolloutStopped, Severity: Warn,
+		Title: Words{"Rollout stopped automatically", "灰度发布被自动停止"},
+		Text: Words{
 			"The guard {stop} the rollout of {instances} in {name} at {percent}% of traffic, because {reason}",
 			"自动保护在 {percent}% 流量时{stop}了 {name} 中 {instances} 的灰度发布，原因：{reason}",
 		},
-		Words{
+		Cure: Words{
 			"Repair the new version and set its percentage again, or stop its instances and end the rollout. Use the service's Traffic tab in the console, or `pharos rollout`.",
 			"修复新版本后重新设置流量比例，或停止其实例并结束灰度发布。可在控制台该服务的“流量”标签页中操作，也可以使用 `pharos rollout`。",
 		},
-		"The guard of a service rollout has paused it or rolled it back. The notification gives the reason and the percentage that the new version had. The alarm ends without a notification when a user sets a percentage, rolls back a paused rollout, or ends the rollout.",
-		"",
+		Meaning: "The guard of a service rollout has paused it or rolled it back. The notification gives the reason and the percentage that the new version had. The alarm ends without a notification when a user sets a percentage, rolls back a paused rollout, or ends the rollout.",
 	},
 	{
-		RolloutWithholds, Warn, 5 * time.Minute,
-		Words{"Rollout keeps instances idle", "灰度发布导致实例闲置"},
-		Words{
+		ID: RolloutWithholds, Severity: Warn, For: 5 * time.Minute,
+		Title: Words{"Rollout keeps instances idle", "灰度发布导致实例闲置"},
+		Text: Words{
 			"The promoted rollout of {name} sends all traffic to {serving} of its {total} healthy instances",
 			"{name} 已全量的灰度发布把全部流量发往 {total} 个健康实例中的 {serving} 个",
 		},
-		Words{
+		Cure: Words{
 			"If the idle instances run an old version, stop them. If they run a new version, end the rollout with `pharos rollout end`.",
 			"如果闲置实例是旧版本，请停止它们；如果是新版本，请用 `pharos rollout end` 结束灰度发布。",
 		},
-		"A promoted service rollout withholds traffic from instances that could serve. A later release normally gets traffic, but not if no label tells it apart from the old version, or if Pharos 0.3.0 promoted the rollout.",
-		"More idle instances than serving ones.",
+		Meaning:   "A promoted service rollout withholds traffic from instances that could serve. A later release normally gets traffic, but not if no label tells it apart from the old version, or if Pharos 0.3.0 promoted the rollout.",
+		Threshold: "More idle instances than serving ones.",
 	},
 	{
-		PlanHeld, Warn, time.Minute,
-		Words{"Rollout blocked", "灰度发布受阻"},
-		Words{
+		ID: PlanHeld, Severity: Warn, For: time.Minute,
+		Title: Words{"Rollout blocked", "灰度发布受阻"},
+		Text: Words{
 			"Rollout {plan} of {name} is blocked because its next step would leave traffic without healthy instances",
 			"{name} 的灰度发布 {plan} 受阻：执行下一步后将没有健康实例承接流量",
 		},
-		Words{
+		Cure: Words{
 			"Repair the instances that should receive the traffic, or undo the rollout on the service's Traffic tab in the console.",
 			"修复将要接收流量的实例，或在控制台该服务的“流量”标签页中撤销这次灰度发布。",
 		},
-		"A rollout that shifts instance weights step by step (a `plan` in the API) is in the state `held`. Either an instance that should receive traffic is unhealthy or gone, or the next step would leave no serving instance.",
-		"",
+		Meaning: "A rollout that shifts instance weights step by step (a `plan` in the API) is in the state `held`. Either an instance that should receive traffic is unhealthy or gone, or the next step would leave no serving instance.",
 	},
 	{
-		"disk_low", Warn, 5 * time.Minute,
-		Words{"Low disk space", "磁盘空间不足"},
-		Words{"The data directory {dir} has only {free} of free space", "数据目录 {dir} 仅剩 {free} 可用空间"},
-		Words{
+		ID: "disk_low", Severity: Warn, For: 5 * time.Minute,
+		Title: Words{"Low disk space", "磁盘空间不足"},
+		Text:  Words{"The data directory {dir} has only {free} of free space", "数据目录 {dir} 仅剩 {free} 可用空间"},
+		Cure: Words{
 			"Enlarge the volume, or store less history by lowering nacos.config.retention.days, pharos.audit.max-total and pharos.log.max-total.",
 			"扩容，或调低 nacos.config.retention.days、pharos.audit.max-total 和 pharos.log.max-total 以减少保留的历史数据。",
 		},
-		"The data directory is running out of space. This is not checked on Windows.",
-		"Less free space than `pharos.doctor.min-free-disk`, which defaults to 512 MB.",
+		Meaning:   "The data directory is running out of space. This is not checked on Windows.",
+		Threshold: "Less free space than `pharos.doctor.min-free-disk`, which defaults to 512 MB.",
 	},
 	{
-		"connections_high", Warn, 5 * time.Minute,
-		Words{"High connection count", "连接数过高"},
-		Words{"{open} of the {limit} allowed connections are in use", "{limit} 个连接中已使用 {open} 个"},
-		Words{"Raise pharos.limits.connections and the open file limit, or add a node.", "调高 pharos.limits.connections 和可打开文件数上限，或增加节点。"},
-		"A node is close to its connection limit.",
-		"More than 70% of the limit.",
+		ID: "connections_high", Severity: Warn, For: 5 * time.Minute,
+		Title:     Words{"High connection count", "连接数过高"},
+		Text:      Words{"{open} of the {limit} allowed connections are in use", "{limit} 个连接中已使用 {open} 个"},
+		Cure:      Words{"Raise pharos.limits.connections and the open file limit, or add a node.", "调高 pharos.limits.connections 和可打开文件数上限，或增加节点。"},
+		Meaning:   "A node is close to its connection limit.",
+		Threshold: "More than 70% of the limit.",
 	},
 	{
-		"memory_high", Warn, 5 * time.Minute,
-		Words{"High memory usage", "内存占用过高"},
-		Words{"The server uses {used} of memory, and its limit is {limit}", "进程已使用 {used} 内存，上限为 {limit}"},
-		Words{
+		ID: "memory_high", Severity: Warn, For: 5 * time.Minute,
+		Title: Words{"High memory usage", "内存占用过高"},
+		Text:  Words{"The server uses {used} of memory, and its limit is {limit}", "进程已使用 {used} 内存，上限为 {limit}"},
+		Cure: Words{
 			"Raise the memory limit of the container or systemd unit. If GOMEMLIMIT is set, raise it too.",
 			"调高容器或 systemd 单元的内存上限；若设置了 GOMEMLIMIT，也一并调高。",
 		},
-		"A node is close to its memory limit.",
-		"More than 90% of the cgroup limit or `GOMEMLIMIT`, whichever is lower.",
+		Meaning:   "A node is close to its memory limit.",
+		Threshold: "More than 90% of the cgroup limit or `GOMEMLIMIT`, whichever is lower.",
 	},
 	{
-		"data_differs", Warn, time.Minute,
-		Words{"Inconsistent data", "节点数据不一致"},
-		Words{"{count} configs or services have been inconsistent between nodes for over 30 seconds", "{count} 个配置或服务与其他节点不一致已超过 30 秒"},
-		Words{
+		ID: "data_differs", Severity: Warn, For: time.Minute,
+		Title: Words{"Inconsistent data", "节点数据不一致"},
+		Text:  Words{"{count} configs or services have been inconsistent between nodes for over 30 seconds", "{count} 个配置或服务与其他节点不一致已超过 30 秒"},
+		Cure: Words{
 			"Compare the nodes under Cluster › Nodes in the console, then restart the node whose data differs from the others.",
 			"在控制台的“集群 › 节点”中对比各节点，然后重启数据与其余节点不一致的节点。",
 		},
-		"Configs or services differ between nodes, and automatic repair has not corrected them.",
-		"A difference that is more than 30 seconds old.",
+		Meaning:   "Configs or services differ between nodes, and automatic repair has not corrected them.",
+		Threshold: "A difference that is more than 30 seconds old.",
 	},
 	{
-		"drained", Warn, 30 * time.Minute,
-		Words{"Node drained", "节点已摘流"},
-		Words{"The node is drained and rejects gRPC connections from SDKs", "该节点已摘流，不接受 SDK 的 gRPC 连接"},
-		Words{"When maintenance is finished, restart the node or run `pharos drain {node} --undo`.", "维护完成后，重启该节点或运行 `pharos drain {node} --undo`。"},
-		"A node was drained with `pharos drain` and has not been put back into service.",
-		"",
+		ID: "drained", Severity: Warn, For: 30 * time.Minute,
+		Title:   Words{"Node drained", "节点已摘流"},
+		Text:    Words{"The node is drained and rejects gRPC connections from SDKs", "该节点已摘流，不接受 SDK 的 gRPC 连接"},
+		Cure:    Words{"When maintenance is finished, restart the node or run `pharos drain {node} --undo`.", "维护完成后，重启该节点或运行 `pharos drain {node} --undo`。"},
+		Meaning: "A node was drained with `pharos drain` and has not been put back into service.",
 	},
 	{
-		DraftWaiting, Note, 0,
-		Words{"Approval pending", "等待审批"},
-		Words{"{author} requests approval for changes in the namespace {namespace}: {what}", "{author} 在 {namespace} 提交的变更申请等待审批：{what}"},
-		Words{
+		ID: DraftWaiting, Severity: Note,
+		Title: Words{"Approval pending", "等待审批"},
+		Text:  Words{"{author} requests approval for changes in the namespace {namespace}: {what}", "{author} 在 {namespace} 提交的变更申请等待审批：{what}"},
+		Cure: Words{
 			"Approve or reject the change request under Changes › Change requests in the console, or with `pharos change-request approve` or `pharos change-request reject`.",
 			"在控制台的“变更 › 变更申请”中批准或驳回，也可以使用 `pharos change-request approve` 或 `pharos change-request reject`。",
 		},
-		"A change request is waiting for approval. The notification names its author and configs, and links to it. No notification is sent when the request is approved or rejected.",
-		"",
+		Meaning: "A change request is waiting for approval. The notification names its author and configs, and links to it. No notification is sent when the request is approved or rejected.",
+	},
+
+	// Silent conditions come last. They are reported while they hold, but never fire.
+	{
+		ID: noHealthyInstance, Severity: Bad, Silent: true, Outage: true, CaseOf: ServiceDown,
+		Title: Words{"Service down", "服务不可用"},
+		Text:  Words{"{name} has no healthy instance", "{name} 没有健康实例"},
+		Cure:  Words{"Find out why the health checks fail, then restart or replace an instance.", "查看健康检查失败的原因，然后重启或更换实例。"},
+	},
+	{
+		ID: outOfTraffic, Severity: Bad, Silent: true, Outage: true, CaseOf: ServiceDown,
+		Title: Words{"Service down", "服务不可用"},
+		Text:  Words{"All healthy instances of {name} are disabled", "{name} 的健康实例已全部下线"},
+		Cure:  Words{"Enable an instance.", "请上线一个实例。"},
+	},
+	{
+		ID: belowThreshold, Severity: Bad, Silent: true, Outage: true,
+		Title: Words{"Below protection threshold", "低于保护阈值"},
+		Text: Words{
+			"{name} has {healthy} of {total} instances healthy, so callers also receive the unhealthy ones",
+			"{name} 的 {total} 个实例中仅 {healthy} 个健康，调用方也会拿到不健康的实例",
+		},
+		Cure: Words{"Repair or deregister the unhealthy instances.", "请修复或注销不健康的实例。"},
+	},
+	{
+		ID: UnhealthyInstances, Severity: Warn, Silent: true,
+		Title: Words{"Unhealthy instances", "实例不健康"},
+		Text:  Words{"{name} has {healthy} of {total} instances healthy", "{name} 的 {total} 个实例中有 {healthy} 个健康"},
+		Cure:  Words{"The healthy instances are handling all traffic. Find out why the health checks fail.", "流量已由健康实例承担。请查看健康检查失败的原因。"},
+	},
+	{
+		ID: NodeDown, Severity: Warn, Silent: true, CaseOf: NodeLagging,
+		Title: Words{"Node unreachable", "节点不可达"},
+		Text:  Words{"Node {name} is unreachable", "节点 {name} 不可达"},
+		Cure:  Words{"Check the node's process and network, then restart it.", "检查该节点的进程和网络，然后重新启动。"},
+	},
+	{
+		ID: NoReserve, Severity: Warn, Silent: true, checks: NoReserve,
+		Title: Words{"No fault tolerance", "没有容错余量"},
+		Text: Words{
+			"The cluster has no fault tolerance: {up} of {all} voting nodes are reachable. Durable writes stop if another node fails",
+			"集群没有容错余量：{all} 个投票节点中 {up} 个可达，再有一个节点故障将无法持久化写入",
+		},
+		Cure: Words{
+			"Bring the missing nodes back before you restart any other node. `pharos cluster status` shows their state.",
+			"先恢复缺失的节点，再重启其他节点。运行 `pharos cluster status` 可查看节点状态。",
+		},
+		Meaning: "Some voting nodes are down, and one more failure would lose the quorum.",
+	},
+	{
+		ID: UnknownNamespace, Severity: Warn, Silent: true,
+		Title: Words{"Unknown namespace", "命名空间未创建"},
+		Text: Words{
+			"The namespace {namespaceId} was never created, but contains data (configs: {configs}, services: {services})",
+			"命名空间 {namespaceId} 尚未创建，但其中有 {configs} 个配置和 {services} 个服务",
+		},
+		Cure: Words{"Create the namespace to see its contents, or correct the namespace ID in the clients.", "创建该命名空间即可查看其内容，或更正客户端中的命名空间 ID。"},
+	},
+	{
+		ID: SetupNeeded, Severity: Warn, Silent: true, checks: "no_admin",
+		Title: Words{"No administrator", "尚无管理员"},
+		Text:  Words{"No administrator account exists", "尚未创建管理员账号"},
+		Cure: Words{
+			"Open the console to create the administrator, or start the server with pharos.auth.admin.password set.",
+			"在控制台中创建管理员，或在启动时设置 pharos.auth.admin.password。",
+		},
+		Meaning: "The first administrator has not been created.",
+	},
+	{
+		ID: AuthOpen, Severity: Note, Silent: true, checks: AuthOpen,
+		Title: Words{"Client authentication off", "客户端鉴权未开启"},
+		Text:  Words{"Clients can read and write without authentication", "客户端无需鉴权即可读写"},
+		Cure: Words{
+			"Give each client an account or a token from `pharos token create`, then set nacos.core.auth.enabled=true.",
+			"先为每个客户端分配账号或用 `pharos token create` 创建令牌，再设置 nacos.core.auth.enabled=true。",
+		},
+		Meaning: "Authentication is not enforced for clients.",
 	},
 }

@@ -62,7 +62,7 @@ type Delivery struct {
 func (s *Service) deliver(ctx context.Context, minority bool, coming map[turn]int) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	silenced := s.silencer()
+	silenced := s.Silencer()
 	for _, r := range s.receivers.All() {
 		due := s.due(r, silenced, coming)
 		if len(due) == 0 {

@@ -243,7 +243,7 @@ func (s *Service) List(ended bool, language string, who auth.Viewer) []View {
 	s.mu.Unlock()
 	all = slices.DeleteFunc(all, func(e *entry) bool { return (e.State == Firing) == ended || !who.Sees(e.resource()) })
 	slices.SortFunc(all, func(a, b *entry) int { return cmp.Or(cmp.Compare(b.Ended, a.Ended), byUrgency(a, b)) })
-	out, silenced := make([]View, len(all)), s.silencer()
+	out, silenced := make([]View, len(all)), s.Silencer()
 	for i, e := range all {
 		out[i] = wording(language).view(&e.Alarm)
 		out[i].Silenced = !ended && silenced(&e.Cause)

@@ -49,7 +49,8 @@ func (s *Service) Silences() []*Silence {
 	return all
 }
 
-func (s *Service) silencer() func(*Cause) bool {
+// Silencer returns a function that reports whether one of the current silences matches a cause.
+func (s *Service) Silencer() func(*Cause) bool {
 	all := s.Silences()
 	return func(c *Cause) bool { return slices.ContainsFunc(all, func(x *Silence) bool { return x.matches(c) }) }
 }

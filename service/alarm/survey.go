@@ -97,17 +97,8 @@ func (w *world) minority() bool { return w.down > 0 && 2*w.down >= w.members }
 
 func (s *Service) survey(all map[string]*status) *world {
 	w := &world{findings: findings{}}
-	for k, st := range s.o.SLA.Troubled() {
-		subject := service.Subject{Kind: ofService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}
-		switch st.State {
-		case sla.Down:
-			w.add(Finding{Cause: Cause{ServiceDown, subject}, Since: st.DownSince})
-		case sla.Shrunk:
-			w.add(Finding{Cause: Cause{ServiceShrunk, subject}, Facts: Facts{Count: int64(st.Serving), Usual: int64(st.Usual), Params: threshold(s.o.SLA.Objective(k))}})
-		}
-		if st.Flaps {
-			w.add(Finding{Cause: Cause{ServiceFlapping, subject}})
-		}
+	for _, f := range s.availability() {
+		w.add(f)
 	}
 	for _, st := range all {
 		for _, f := range slices.Concat(st.Findings, st.Watched) {
@@ -161,7 +152,7 @@ func (s *Service) surveyNodes(w *world, all map[string]*status) {
 			w.lags(m.Address, lagInstances)
 		}
 		if r := st.Node.Raft; r != nil {
-			led, commit = led || r.Leader != "", max(commit, r.Commit)
+			led, commit = led || knowsLeader(&st.Node), max(commit, r.Commit)
 			if r.Failure != "" || r.Applied < s.commit { // behind by a round, at any rate of writes
 				w.lags(m.Address, lagLog)
 			}

@@ -20,24 +20,27 @@ type Check struct {
 // alarm are among them.
 func Checks() []Check {
 	all := slices.Clone(checks[:])
+	for i := range all {
+		if all[i].Text == "" {
+			c := alarm.ForCheck(all[i].ID)
+			all[i] = checkOf(all[i].ID, &c)
+		}
+	}
 	at := slices.IndexFunc(all, func(c Check) bool { return c.ID == "not_ready" })
 	for i, c := range alarm.Table() {
-		all = slices.Insert(all, at+i, Check{c.ID, c.Severity, c.Text.English + ".", c.Cure.English, c.Meaning})
+		all = slices.Insert(all, at+i, checkOf(c.ID, &c))
 	}
 	return all
 }
 
-// conditionOf returns the condition that a finding is, or of which it names a cause; "" if none.
+// conditionOf returns the alarm that a finding is, or of which it names a cause; "" if none.
 func conditionOf(check string) string {
-	switch {
-	case check == "no_quorum":
-		return alarm.NoLeader
-	case slices.Contains([]string{"member_name", "secret_mismatch", "peer_port_closed", "node_hangs", "node_down", "link_broken", "node_behind"}, check):
-		return alarm.NodeLagging
-	case check == "certificate_invalid":
-		return alarm.CertificateExpiring
-	case slices.Contains(alarm.Conditions(), check):
-		return check
+	if c := alarm.ForCheck(check); !c.Silent {
+		return c.ID
 	}
 	return ""
+}
+
+func checkOf(id string, c *alarm.Condition) Check {
+	return Check{id, c.Severity, c.Text.English + ".", c.Cure.English, c.Meaning}
 }

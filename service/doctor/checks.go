@@ -1,6 +1,7 @@
 package doctor
 
 // checks has the ID, severity, text, fix and description of each check that is not an alarm.
+// A row with only an ID takes the rest from its silent condition in package alarm.
 // ui/src/pages/cluster/doctor.zh.ts translates the checks that a server reports.
 //
 //nolint:gochecknoglobals // a table
@@ -130,11 +131,7 @@ var checks = [...]Check{
 		"Restart the missing nodes with their data directories. Only if half or more of the nodes are permanently lost, stop the remaining nodes and run `pharos recover`.",
 		"No node can confirm with a quorum that its data is current.",
 	},
-	{
-		"no_reserve", Warn, "The cluster has no fault tolerance: {up} of {all} voting nodes are reachable. Durable writes stop if another node fails.",
-		"Bring the missing nodes back before you restart any other node. `pharos cluster status` shows their state.",
-		"Some voting nodes are down, and one more failure would lose the quorum.",
-	},
+	{ID: "no_reserve"},
 	{
 		"even_voters", Note, "The cluster has an even number of voting nodes ({all}). It would tolerate as many failures with one node fewer.",
 		"Run three or five voting nodes. Start any additional nodes with pharos.cluster.learner=true.",
@@ -259,11 +256,7 @@ var checks = [...]Check{
 	},
 
 	// Access, switches and clients.
-	{
-		"no_admin", Warn, "No administrator account exists.",
-		"Open the console to create the administrator, or start the server with pharos.auth.admin.password set.",
-		"The first administrator has not been created.",
-	},
+	{ID: "no_admin"},
 	{
 		"default_password", Bad, "A user still has the default password of Nacos 1.x.",
 		"Change the password with `pharos user password NAME`, or under Access › Users in the console. The server log names the user.",
@@ -299,11 +292,7 @@ var checks = [...]Check{
 		"`pharos user permissions` and `pharos token list` show why. Grant the corrected permission or create a new token, then revoke the old one.",
 		"A role or an unexpired token has a permission that can never match, for example because of a typo.",
 	},
-	{
-		"auth_open", Note, "Clients can read and write without authentication.",
-		"Give each client an account or a token from `pharos token create`, then set nacos.core.auth.enabled=true.",
-		"Authentication is not enforced for clients.",
-	},
+	{ID: "auth_open"},
 	{
 		"management_open", Note, "The console and the admin API do not require authentication.",
 		"Set nacos.core.auth.admin.enabled=true and nacos.core.auth.console.enabled=true. Clients are not affected.",

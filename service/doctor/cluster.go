@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/pharos-registry/pharos/service/alarm"
 )
 
 // maxSkew is how far the clocks of two nodes may differ.
@@ -140,8 +142,8 @@ func (all *Findings) quorum(exams []exam, voters []string, alive map[string]bool
 	case !slices.ContainsFunc(exams, func(e exam) bool { return e.Current }):
 		all.Add("no_quorum", "", counts...)
 		return
-	case up < len(voters) && up <= len(voters)/2+1:
-		all.Add("no_reserve", "", counts...)
+	case alarm.LacksFaultTolerance(up, len(voters)):
+		all.Add(alarm.NoReserve, "", counts...)
 	case len(voters)%2 == 0:
 		all.Add("even_voters", "", counts...)
 	}

@@ -28,6 +28,7 @@ type Finding struct {
 	Params   map[string]string `json:"params"` // for translations
 
 	Condition string `json:"condition,omitempty"` // of the alarm that it is, or that it explains
+	Alarm     string `json:"alarm,omitempty"`     // the condition of the firing alarm that it repeats
 }
 
 // Findings is a list of findings.
@@ -71,6 +72,7 @@ func (all *Findings) addAlarms(firing []alarm.View) {
 		if a.Subject.Kind == "node" {
 			node = a.Subject.Name
 		}
+		all.markAlarm(a, node)
 		explained := slices.ContainsFunc(*all, func(f Finding) bool { return f.Condition == a.Condition && f.Node == node && f.Check != a.Condition })
 		local := a.Subject.Kind == "receiver" || a.Subject.Kind == "node" && a.Condition != alarm.NodeLagging
 		if counts[a.Condition]++; explained || local || counts[a.Condition] > most || !Known(a.Condition) {
@@ -80,8 +82,19 @@ func (all *Findings) addAlarms(firing []alarm.View) {
 		for name, value := range a.Parameters("en") {
 			pairs = append(pairs, name, value)
 		}
-		if all.Add(a.Condition, node, pairs...); a.Silenced {
-			(*all)[len(*all)-1].Severity = Note
+		all.Add(a.Condition, node, pairs...)
+		added := &(*all)[len(*all)-1]
+		if added.Alarm = a.Condition; a.Silenced {
+			added.Severity = Note
+		}
+	}
+}
+
+// markAlarm marks the doctor's own findings that repeat a firing alarm about a node.
+func (all *Findings) markAlarm(a *alarm.View, node string) {
+	for i := range *all {
+		if f := &(*all)[i]; node != "" && f.Node == node && f.Check == a.Condition {
+			f.Alarm = a.Condition
 		}
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"hash/fnv"
 
-	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/config"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
@@ -16,6 +16,8 @@ const askActivity = "activity"
 // userQuestion asks another node for what a user may see; nil sees everything.
 type userQuestion struct {
 	User *string `json:"user,omitempty"`
+
+	Subjects []service.Subject `json:"subjects,omitempty"` // whose callers to count, at most maxSubjects
 }
 
 // activity has what each node counts for itself.
@@ -27,6 +29,10 @@ type activity struct {
 	Listeners   int         `json:"listeners"`
 	Behind      int         `json:"behind"`
 	Listened    []uint64    `json:"listened"` // digests of the keys with listeners, at most maxListened
+
+	// Release 0.3.0 does not return these.
+	Callers map[int]callers `json:"callers,omitempty"` // by index in the question's Subjects
+	Trends  Trends          `json:"trends,omitzero"`
 }
 
 // maxListened limits the keys with listeners that a node returns. With more of them the
@@ -34,7 +40,8 @@ type activity struct {
 const maxListened = 20_000
 
 // activityHere returns the counts of this node.
-func (s *Monitor) activityHere() (n activity) {
+func (s *Monitor) activityHere(q userQuestion) (n activity) {
+	n.Callers, n.Trends = s.callersHere(q.Subjects), s.trendsHere()
 	if s.o.Naming != nil {
 		c := s.o.Naming.Counts()
 		n.Subscribers, n.Clients, n.Pushes = c.Subscribers, c.Owned, s.o.Pushes.Ever()
@@ -45,16 +52,16 @@ func (s *Monitor) activityHere() (n activity) {
 	}
 	n.Listeners = s.o.Config.Cache().Listeners()
 	for _, k := range s.o.Config.Cache().WatchedKeys(maxListened) {
-		n.Listened = append(n.Listened, digestOf(k))
+		n.Listened = append(n.Listened, digestOf(k.Tenant, k.Group, k.DataID))
 	}
 	n.Behind = len(s.o.Config.Lags().All())
 	return n
 }
 
-// digestOf returns a digest that is equal on all nodes for equal keys.
-func digestOf(k config.Key) uint64 {
+// digestOf returns a digest that is equal on all nodes for equal parts.
+func digestOf(parts ...string) uint64 {
 	h := fnv.New64a()
-	for _, s := range []string{k.Tenant, k.Group, k.DataID} {
+	for _, s := range parts {
 		_, _ = h.Write([]byte(s)) // it never fails
 		_, _ = h.Write([]byte{0})
 	}
@@ -66,18 +73,29 @@ type everywhere struct {
 	activity
 
 	listened map[uint64]bool
+	callers  map[service.Subject]callers
 	nodes    []peers.Answer
 }
 
 // activityOfAll asks all nodes for their activity.
-func (s *Monitor) activityOfAll(ctx context.Context, who auth.Viewer) *everywhere {
-	e := &everywhere{listened: map[uint64]bool{}}
-	e.add(s.activityHere())
-	e.nodes = peers.Ask(ctx, s.o.Peers, askActivity, userQuestion{who.User}, e.add)
+func (s *Monitor) activityOfAll(ctx context.Context, q userQuestion) *everywhere {
+	e := &everywhere{listened: map[uint64]bool{}, callers: map[service.Subject]callers{}}
+	add := func(n activity) {
+		e.add(&n)
+		for i, subject := range q.Subjects {
+			if c, ok := n.Callers[i]; ok {
+				sum := e.callers[subject]
+				e.callers[subject] = callers{sum.Count + c.Count, sum.Digest + c.Digest}
+			}
+		}
+	}
+	add(s.activityHere(q))
+	e.nodes = peers.Ask(ctx, s.o.Peers, askActivity, q, add)
 	return e
 }
 
-func (e *everywhere) add(n activity) {
+func (e *everywhere) add(n *activity) {
+	e.Trends.add(&n.Trends)
 	e.Subscribers += n.Subscribers
 	e.Clients += n.Clients
 	e.Listeners += n.Listeners

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -28,6 +26,10 @@ type Glance struct {
 	Problems []Problem      `json:"problems"`
 	Changes  []Change       `json:"changes"`
 	Asked    []peers.Answer `json:"nodes"`
+
+	Incidents        []Incident `json:"incidents"`
+	OmittedIncidents int        `json:"omittedIncidents"`
+	Trends           Trends     `json:"trends"`
 }
 
 // Verdict is the worst level of all problems, with one reason for each kind of them.
@@ -70,6 +72,7 @@ const (
 	levelInfo = "info" // of a problem that leaves the verdict as it is
 	levelWarn = "warn"
 	levelBad  = "bad"
+	levelIdle = "idle" // of a service without instances
 
 	maxProblems = 20
 	maxChanges  = 20
@@ -81,7 +84,7 @@ func (s *Monitor) Glance(ctx context.Context, who auth.Viewer, ns string) (Glanc
 	return s.GlanceIn(ctx, who, ns, "en")
 }
 
-// GlanceIn is Glance with the texts of alarms in a language.
+// GlanceIn is Glance with the texts of problems in a language.
 func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language string) (Glance, error) {
 	o := Glance{At: time.Now().UnixMilli(), Tiles: map[string]any{"nodes": nil, "services": nil, "instances": nil, "configs": nil, "listeners": nil}}
 	all, err := s.o.Namespaces.KnownNames(ctx, who.Knows)
@@ -91,148 +94,45 @@ func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language st
 	o.Tiles["namespaces"] = len(all)
 	states, _ := s.o.Nodes.All(ctx)
 	o.addNodes(states)
-	s.addOpenness(&o)
-	s.addStrays(who, &o, all)
-	e := s.activityOfAll(ctx, who)
-	o.Asked = e.nodes
+	in := naming.Scope{Namespace: ns, Who: who}
+	o.Problems = s.problems(in, language, slices.Concat(alarm.NodeFindings(states), s.accessFindings(), s.strayFindings(who, all), s.serviceFindings(in)))
+	subjects := subjectsOf(o.Problems)
+	e := s.activityOfAll(ctx, userQuestion{User: who.User, Subjects: subjects})
+	o.Asked, o.Trends = e.nodes, s.trends(in, e)
+	o.Incidents, o.OmittedIncidents = incidentsOf(o.Problems, e.callers)
 	if s.o.Naming != nil {
-		s.addNaming(who, &o, ns, e)
+		s.addNaming(in, &o, e)
 	}
 	if s.o.Config != nil {
 		if err := s.addConfigs(ctx, who, &o, ns, e); err != nil {
 			return o, err
 		}
 	}
-	if s.o.Alarms != nil {
-		o.addAlarms(s.o.Alarms.List(false, language, who), ns)
-	}
 	o.judge()
 	return o, nil
 }
 
-// addNodes adds the nodes. A lost one is no outage while the others do its work, but it is
-// a problem if they could not lose another one.
+// addNodes adds the number of nodes.
 func (o *Glance) addNodes(all []nodes.State) {
-	up, lost := 0, int64(0)
+	up := 0
 	for i := range all {
 		if all[i].State == ops.Up {
 			up++
-			continue
 		}
-		lost = max(lost, all[i].Seen)
-		o.add(Problem{
-			ID: "node/" + all[i].Address, Severity: levelWarn, Kind: "node_down", Since: all[i].Seen, Params: map[string]string{"address": all[i].Address, "state": all[i].State},
-			Target: &service.Subject{Kind: "node", Name: all[i].Address},
-		})
 	}
 	o.Tiles["nodes"] = map[string]int{"up": up, "total": len(all)}
-	switch r := nodes.LogOf(all); {
-	case r == nil:
-	case r.Leader == "":
-		o.add(Problem{ID: "raft", Severity: levelBad, Kind: "no_leader"})
-	case up < len(all) && r.Tolerates == 0:
-		o.add(Problem{
-			ID: "raft", Severity: levelWarn, Kind: "no_reserve", Since: lost,
-			Params: map[string]string{"up": strconv.Itoa(up), "total": strconv.Itoa(len(all))},
-		})
-	}
-}
-
-// addAlarms adds the alarms that fire. One for an outage that the overview has seen at once adds
-// its words to that problem.
-func (o *Glance) addAlarms(firing []alarm.View, ns string) {
-	seen := map[alarm.Cause]int{}
-	explains := map[string]string{"no_healthy_instance": alarm.ServiceDown, "out_of_traffic": alarm.ServiceDown, "node_down": alarm.NodeLagging, "no_leader": alarm.NoLeader}
-	for i, p := range o.Problems {
-		seen[alarm.Cause{Condition: explains[p.Kind], Subject: *cmp.Or(p.Target, &service.Subject{Kind: "node"})}] = i
-	}
-	for i := range firing {
-		a := &firing[i]
-		if x := a.Subject; ns != "" && x.Namespace != "" && x.Namespace != ns {
-			continue
-		}
-		words := map[string]string{"condition": a.Condition, "title": a.Title, "summary": a.Summary, "advice": a.Advice}
-		if a.Silenced {
-			words["silenced"] = "true"
-		}
-		if at, ok := seen[a.Cause]; ok {
-			o.Problems[at].Since = cmp.Or(o.Problems[at].Since, a.Since)
-			maps.Copy(o.Problems[at].Params, words)
-			continue
-		}
-		level := map[string]string{alarm.Bad: levelBad, alarm.Warn: levelWarn}[a.Severity]
-		if level == "" || a.Silenced {
-			level = levelInfo
-		}
-		if a.Count > 0 {
-			words["n"] = strconv.FormatInt(a.Count, 10)
-		}
-		id := []string{a.Subject.Kind, url.PathEscape(a.Subject.Namespace), url.PathEscape(a.Subject.Group), url.PathEscape(a.Subject.Name)}
-		if a.Condition != alarm.ConfigBehind { // of which a subject has no other
-			id = append(id, a.Condition)
-		}
-		o.add(Problem{ID: strings.Join(id, "/"), Severity: level, Kind: a.Condition, Since: a.Since, Params: words, Target: &a.Subject})
-	}
-}
-
-// addOpenness adds a problem if the server requires no login.
-func (s *Monitor) addOpenness(o *Glance) {
-	switch {
-	case !s.o.Auth.HasAdmin():
-		o.add(Problem{ID: "setup", Severity: levelWarn, Kind: "setup_needed"})
-	case !s.o.Enforced: // a note, as with the doctor: it is the default, and often intended
-		o.add(Problem{ID: "auth", Severity: levelInfo, Kind: "auth_open"})
-	}
-}
-
-func (o *Glance) add(p Problem) {
-	if p.Params == nil {
-		p.Params = map[string]string{}
-	}
-	o.Problems = append(o.Problems, p)
 }
 
 // addNaming adds services and instances.
-func (s *Monitor) addNaming(who auth.Viewer, o *Glance, ns string, e *everywhere) {
-	in := naming.Scope{Namespace: ns, Who: who}
+func (s *Monitor) addNaming(in naming.Scope, o *Glance, e *everywhere) {
 	n := s.o.Naming.Sum(in)
 	services := map[string]int{"total": n.Services, "empty": n.Empty, "unhealthy": n.Ailing, "offline": n.Offline, "protected": n.Protected}
 	instances := map[string]int{"total": n.Instances, "healthy": n.Healthy, "disabled": n.Disabled}
-	for _, v := range s.o.Naming.Faulty(in) {
-		switch {
-		case v.Offline():
-			o.add(serviceProblem(v, levelBad, "out_of_traffic"))
-		case v.Healthy() < v.Len():
-			o.add(unhealthyService(v))
-		}
-	}
 	o.Tiles["services"], o.Tiles["instances"], o.Tiles["subscribers"], o.Tiles["clients"] = services, instances, e.Subscribers, e.Clients
 	p := e.Pushes
 	o.Tiles["pushes"] = map[string]any{
 		"total": p.Total, "failed": p.Failed, "avgMillis": service.Double(p.AvgCostMillis()), "maxMillis": service.Double(p.MaxCostMillis()),
 		"failedLately": e.Failing,
-	}
-}
-
-func unhealthyService(v *naming.Brief) Problem {
-	p := serviceProblem(v, levelWarn, "unhealthy_instances")
-	switch {
-	case v.Down():
-		p.Kind, p.Severity = "no_healthy_instance", levelBad
-	case v.Overridden():
-		p.Kind, p.Severity = "below_threshold", levelBad
-		p.Params["threshold"] = strconv.FormatFloat(float64(v.Threshold()), 'g', -1, 32)
-	}
-	return p
-}
-
-func serviceProblem(v *naming.Brief, severity, kind string) Problem {
-	k := v.Key()
-	return Problem{
-		ID:   "service/" + url.PathEscape(k.Namespace) + "/" + url.PathEscape(k.Group) + "/" + url.PathEscape(k.Service),
-		Kind: kind, Severity: severity,
-		Params: map[string]string{"healthy": strconv.Itoa(v.Healthy()), "total": strconv.Itoa(v.Len())},
-		Target: &service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service},
 	}
 }
 
@@ -271,8 +171,7 @@ func (s *Monitor) changes(ctx context.Context, who auth.Viewer, f config.History
 // judge sorts the problems, and sums them up in the verdict.
 func (o *Glance) judge() {
 	slices.SortStableFunc(o.Problems, func(a, b Problem) int {
-		rank := func(p *Problem) int { return slices.Index([]string{levelBad, levelWarn, levelInfo}, p.Severity) }
-		return cmp.Or(cmp.Compare(rank(&a), rank(&b)), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(levelRank(a.Severity), levelRank(b.Severity)), cmp.Compare(a.ID, b.ID))
 	})
 	o.Verdict = Verdict{levelOK, []Reason{}}
 	counts := map[string]int{}

@@ -15,6 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
 	"github.com/pharos-registry/pharos/service/review"
+	"github.com/pharos-registry/pharos/service/sla"
 )
 
 // Options are what a Monitor needs.
@@ -26,6 +27,7 @@ type Options struct {
 	Auth       *auth.Service
 	Namespaces *namespace.Service
 	Alarms     *alarm.Service     // nil: none
+	SLA        *sla.Service       // nil: the state of every service is unknown
 	Drafts     *review.Service    // nil: none
 	Listeners  *listeners.Service // nil: clients are not searched
 	Pushes     *push.Stats
@@ -51,7 +53,7 @@ type Monitor struct {
 // before the node serves.
 func New(o Options) *Monitor {
 	s := &Monitor{Events: NewEvents(), o: o, series: NewSeries()}
-	peers.Handle(o.Peers, askActivity, func(userQuestion) activity { return s.activityHere() })
+	peers.Handle(o.Peers, askActivity, func(q userQuestion) activity { return s.activityHere(q) })
 	if o.Alarms != nil {
 		o.Alarms.OnChange(func() { s.Events.Changed(Topic{Kind: topicAlarms}) })
 	}
@@ -109,7 +111,9 @@ func (s *Monitor) sample(m *meter, now time.Time) map[string]float64 {
 	if s.o.Naming != nil {
 		n := s.o.Naming.Counts()
 		v["services"], v["instances"], v["subscribers"], v["clients"] = float64(n.Services), float64(n.Instances), float64(n.Subscribers), float64(n.Clients)
-		v["instances.unhealthy"], v["instances.serving"] = float64(s.o.Naming.Unhealthy()), float64(s.o.Naming.Sum(naming.Scope{}).Serving)
+		sum := s.o.Naming.Sum(naming.Scope{})
+		v["instances.unhealthy"], v["instances.serving"] = float64(s.o.Naming.Unhealthy()), float64(sum.Serving)
+		v["instances.healthy"], v["clients.owned"] = float64(sum.Healthy), float64(n.Owned)
 	}
 	if s.o.Config != nil {
 		v["configs"], v["listeners"] = float64(load.Configs), float64(load.Listeners)

@@ -1,10 +1,10 @@
 package live
 
 import (
-	"net/url"
 	"strconv"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -13,16 +13,14 @@ import (
 // holding is what a namespace has.
 type holding struct{ configs, services int }
 
-// addStrays adds a problem for each namespace that has data but was never created. Clients may
-// write there, as in Nacos. No page can choose it, so it is named whichever namespace is shown.
-func (s *Monitor) addStrays(who auth.Viewer, o *Glance, created []namespace.Namespace) {
+// strayFindings reports each namespace that has data but was never created. Clients may write
+// there, as in Nacos. No page can select it, so it is reported whichever namespace is shown.
+func (s *Monitor) strayFindings(who auth.Viewer, created []namespace.Namespace) (all []alarm.Finding) {
 	for id, h := range s.strays(who, created) {
-		o.add(Problem{
-			ID: "unknown-namespace/" + url.PathEscape(id), Kind: "unknown_namespace", Severity: levelWarn,
-			Params: map[string]string{"namespaceId": id, "configs": strconv.Itoa(h.configs), "services": strconv.Itoa(h.services)},
-			Target: &service.Subject{Kind: "namespace", Namespace: id, Name: id},
-		})
+		all = append(all, alarm.Found(alarm.UnknownNamespace, service.Subject{Kind: "namespace", Namespace: id, Name: id},
+			"namespaceId", id, "configs", strconv.Itoa(h.configs), "services", strconv.Itoa(h.services)))
 	}
+	return all
 }
 
 // strays counts what the user may see outside the namespaces that were created.

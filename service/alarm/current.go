@@ -1,0 +1,95 @@
+package alarm
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/nodes"
+	"github.com/pharos-registry/pharos/service/ops"
+	"github.com/pharos-registry/pharos/service/sla"
+)
+
+func serviceSubject(k naming.Key) service.Subject {
+	return service.Subject{Kind: ofService, Namespace: k.Namespace, Group: k.Group, Name: k.Service}
+}
+
+// availability finds the services that are down, have too few instances or are flapping.
+func (s *Service) availability() (all []Finding) {
+	for k, st := range s.o.SLA.Troubled() {
+		subject := serviceSubject(k)
+		switch st.State {
+		case sla.Down:
+			all = append(all, Finding{Cause: Cause{ServiceDown, subject}, Since: st.DownSince})
+		case sla.Shrunk:
+			facts := Facts{Count: int64(st.Serving), Usual: int64(st.Usual), Params: threshold(s.o.SLA.Objective(k))}
+			all = append(all, Finding{Cause: Cause{ServiceShrunk, subject}, Facts: facts})
+		}
+		if st.Flaps {
+			all = append(all, Finding{Cause: Cause{ServiceFlapping, subject}})
+		}
+	}
+	return all
+}
+
+// ServiceFindings returns the availability conditions that hold now, whether or not they have lasted
+// long enough to fire. Like the alarms, it reports none while this node may be missing instances.
+func (s *Service) ServiceFindings(in naming.Scope) []Finding {
+	if s.o.Incomplete != nil && s.o.Incomplete() {
+		return nil
+	}
+	return slices.DeleteFunc(s.availability(), func(f Finding) bool {
+		return in.Namespace != "" && f.Subject.Namespace != in.Namespace || !in.Who.Sees(f.resource())
+	})
+}
+
+// InstanceFinding returns the worst silent condition of the registered instances of a service.
+func InstanceFinding(b *naming.Brief) (f Finding, found bool) {
+	condition, pairs := "", []string{"healthy", strconv.Itoa(b.Healthy()), "total", strconv.Itoa(b.Len())}
+	switch {
+	case b.Offline():
+		condition = outOfTraffic
+	case b.Down():
+		condition = noHealthyInstance
+	case b.Healthy() == b.Len():
+		return f, false
+	case b.Overridden():
+		condition, pairs = belowThreshold, append(pairs, "threshold", strconv.FormatFloat(float64(b.Threshold()), 'g', -1, 32))
+	default:
+		condition = UnhealthyInstances
+	}
+	return Found(condition, serviceSubject(b.Key()), pairs...), true
+}
+
+// NodeFindings returns the nodes that are down, and whether the cluster has lost its leader or its
+// fault tolerance.
+func NodeFindings(all []nodes.State) (found []Finding) {
+	led, lost := false, int64(0)
+	for i := range all {
+		n := &all[i]
+		if led = led || knowsLeader(n); n.State != ops.Up {
+			f := Found(NodeDown, service.Subject{Kind: ofNode, Name: n.Address}, "address", n.Address, "state", n.State)
+			f.Since, lost = n.Seen, max(lost, n.Seen)
+			found = append(found, f)
+		}
+	}
+	switch log := nodes.LogOf(all); {
+	case log == nil:
+	case !led:
+		found = append(found, nodeFinding(NoLeader, "", Facts{}))
+	case LacksFaultTolerance(log.Up, log.Voters):
+		f := Found(NoReserve, service.Subject{Kind: ofNode}, "up", strconv.Itoa(log.Up), "all", strconv.Itoa(log.Voters), "total", strconv.Itoa(len(all)))
+		f.Since = lost
+		found = append(found, f)
+	}
+	return found
+}
+
+func knowsLeader(n *nodes.State) bool { return n.Raft != nil && n.Raft.Leader != "" }
+
+// LacksFaultTolerance reports whether a voting node is down and another failure would lose the quorum.
+func LacksFaultTolerance(up, voters int) bool { return up < voters && up <= voters/2+1 }
+
+// Describe returns a finding with its texts in a language.
+func (f *Finding) Describe(language string) View { return wording(language).view(&Alarm{Finding: *f}) }

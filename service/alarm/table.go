@@ -1,0 +1,121 @@
+package alarm
+
+import (
+	"crypto/x509"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The conditions.
+const (
+	NoLeader            = "no_leader"
+	DatabaseDown        = "database_down"
+	ServiceDown         = "service_down"
+	ServiceShrunk       = "service_shrunk"
+	NodeLagging         = "node_lagging"
+	ServiceFlapping     = "service_flapping"
+	ConfigBehind        = "config_behind"
+	CertificateExpiring = "certificate_expiring"
+	ReceiverFailing     = "receiver_failing"
+	PlanHeld            = "plan_held"
+	RolloutStopped      = "rollout_stopped"
+	RolloutWithholds    = "rollout_withholds"
+	DraftWaiting        = "draft_waiting"
+)
+
+// The silent conditions. Overview and the doctor report them, but they never fire, so they reach no
+// receiver, rollout guard or metric.
+const (
+	UnhealthyInstances = "unhealthy_instances"
+	NodeDown           = "node_down"
+	NoReserve          = "no_reserve"
+	UnknownNamespace   = "unknown_namespace"
+	SetupNeeded        = "setup_needed"
+	AuthOpen           = "auth_open"
+
+	noHealthyInstance = "no_healthy_instance"
+	outOfTraffic      = "out_of_traffic"
+	belowThreshold    = "below_threshold"
+)
+
+// The severities.
+const (
+	Bad  = "error"   // something does not work
+	Warn = "warning" // something is at risk
+	Note = "note"    // it may be intended
+)
+
+// Words are a text in English and in Chinese.
+type Words struct{ English, Chinese string }
+
+// In returns the text in a language: zh, or else English.
+func (w Words) In(language string) string {
+	if language == "zh" {
+		return w.Chinese
+	}
+	return w.English
+}
+
+// Condition is something that can be wrong. Names in braces stand for the parameters of a finding;
+// {name} is its subject.
+type Condition struct {
+	ID                string
+	Severity          string
+	For               time.Duration // that it has to last before it fires
+	Title, Text, Cure Words
+
+	Meaning, Threshold string // Markdown for docs/reference; Threshold is "" if there is none
+
+	Silent bool   // it never fires
+	Outage bool   // requests fail or are about to, so it ranks above others of its severity
+	CaseOf string // for a silent condition, the alarm that fires if it lasts; "" if there is none
+
+	checks string // space-separated IDs of the doctor's checks that report it or one of its causes
+}
+
+// Table returns the conditions that can fire, the most urgent first.
+func Table() []Condition {
+	n := slices.IndexFunc(table[:], func(c Condition) bool { return c.Silent })
+	return table[:n:n]
+}
+
+// Conditions returns the ids of Table.
+func Conditions() []string {
+	alarms := Table()
+	all := make([]string, len(alarms))
+	for i := range alarms {
+		all[i] = alarms[i].ID
+	}
+	return all
+}
+
+// Lookup returns a condition, which may be silent.
+func Lookup(id string) Condition { return *conditionOf(id) }
+
+// ForCheck returns the condition that a check of the doctor reports or explains. It is zero if there
+// is none.
+func ForCheck(check string) Condition {
+	for i := range table {
+		if row := &table[i]; row.ID == check && !row.Silent || slices.Contains(strings.Fields(row.checks), check) {
+			return *row
+		}
+	}
+	return Condition{}
+}
+
+// conditionOf also has an answer for a condition of a later release.
+func conditionOf(id string) *Condition {
+	for i := range table {
+		if table[i].ID == id {
+			return &table[i]
+		}
+	}
+	return &Condition{ID: id, Severity: Warn, Title: Words{id, id}, Text: Words{id, id}}
+}
+
+// ExpiresSoon reports whether a certificate should have been renewed: 21 days before its end, which
+// is less than the 30 at which that is usual, or in the last quarter of a shorter life.
+func ExpiresSoon(c *x509.Certificate) bool {
+	return time.Until(c.NotAfter) < min(21*24*time.Hour, c.NotAfter.Sub(c.NotBefore)/4)
+}

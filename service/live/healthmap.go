@@ -1,0 +1,76 @@
+package live
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/sla"
+)
+
+const maxHealthMap = 20_000
+
+// HealthMap is the health of many services, the worst first.
+type HealthMap struct {
+	Services []ServiceHealth `json:"services"`
+	Total    int             `json:"total"` // including those beyond the limit
+}
+
+// ServiceHealth is a service in a HealthMap.
+type ServiceHealth struct {
+	Namespace string `json:"namespaceId"`
+	Group     string `json:"groupName"`
+	Name      string `json:"name"`
+	State     string `json:"state"` // as in sla.Status
+	Level     string `json:"level"`
+	Healthy   int    `json:"healthy"`
+	Total     int    `json:"total"` // including missing instances if it is down or has too few
+}
+
+// HealthMap returns the services that a user may see, in one namespace or, if ns is "", in all. It
+// includes services that are down and that the registry has removed as empty.
+func (s *Monitor) HealthMap(who auth.Viewer, ns string) HealthMap {
+	if s.o.Naming == nil {
+		return HealthMap{Services: []ServiceHealth{}}
+	}
+	in, levels := naming.Scope{Namespace: ns, Who: who}, map[naming.Key]string{}
+	for _, f := range s.serviceFindings(in) {
+		if k := serviceKey(&f.Subject); levels[k] != levelBad {
+			levels[k] = levelOf(alarm.Lookup(f.Condition).Severity)
+		}
+	}
+	briefs := s.o.Naming.Briefs(in)
+	all := make([]ServiceHealth, 0, len(briefs))
+	for _, b := range briefs {
+		all = append(all, s.healthOf(b, levels[b.Key()]))
+		delete(levels, b.Key())
+	}
+	for k, level := range levels {
+		all = append(all, s.healthOf(s.o.Naming.Brief(k), level))
+	}
+	slices.SortFunc(all, func(a, b ServiceHealth) int {
+		if a.Level != b.Level {
+			return cmp.Compare(levelRank(a.Level), levelRank(b.Level))
+		}
+		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Group, b.Group))
+	})
+	return HealthMap{all[:min(len(all), maxHealthMap)], len(all)}
+}
+
+// healthOf returns the health of a service. The level is that of its worst finding, "" if it has none.
+func (s *Monitor) healthOf(b *naming.Brief, level string) ServiceHealth {
+	k, status := b.Key(), sla.Status{State: sla.Unknown}
+	if s.o.SLA != nil {
+		status = s.o.SLA.Status(k)
+	}
+	h := ServiceHealth{k.Namespace, k.Group, k.Service, status.State, cmp.Or(level, levelOK), b.Healthy(), b.Len()}
+	if status.State == sla.Down || status.State == sla.Shrunk {
+		h.Total = max(h.Total, int(status.Usual))
+	}
+	if level == "" && b.Len() == 0 {
+		h.Level = levelIdle
+	}
+	return h
+}

@@ -1,0 +1,150 @@
+package live
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+// The kinds of subjects.
+const (
+	subjectService = "service"
+	subjectConfig  = "config"
+)
+
+// clusterID identifies the problem and the incident of the cluster as a whole.
+const clusterID = "raft"
+
+// levelRank orders levels, the worst first.
+func levelRank(level string) int {
+	return slices.Index([]string{levelBad, levelWarn, levelInfo, levelOK, levelIdle}, level)
+}
+
+// levelOf returns the level for the severity of a condition.
+func levelOf(severity string) string {
+	switch severity {
+	case alarm.Bad:
+		return levelBad
+	case alarm.Warn:
+		return levelWarn
+	default:
+		return levelInfo
+	}
+}
+
+// accessFindings reports a server that requires no login.
+func (s *Monitor) accessFindings() []alarm.Finding {
+	switch {
+	case !s.o.Auth.HasAdmin():
+		return []alarm.Finding{alarm.Found(alarm.SetupNeeded, service.Subject{})}
+	case !s.o.Enforced:
+		return []alarm.Finding{alarm.Found(alarm.AuthOpen, service.Subject{})}
+	default:
+		return nil
+	}
+}
+
+// serviceFindings returns the conditions that hold now for the services of a scope.
+func (s *Monitor) serviceFindings(in naming.Scope) (all []alarm.Finding) {
+	if s.o.Naming == nil {
+		return nil
+	}
+	for _, b := range s.o.Naming.Faulty(in) {
+		if f, found := alarm.InstanceFinding(b); found {
+			all = append(all, f)
+		}
+	}
+	if s.o.Alarms != nil {
+		all = append(all, s.o.Alarms.ServiceFindings(in)...)
+	}
+	return all
+}
+
+// problems merges the current findings with the firing alarms of a scope. Findings and alarms with
+// the same cause become one problem, which has the kind of the first finding and the alarm's texts.
+func (s *Monitor) problems(in naming.Scope, language string, current []alarm.Finding) []Problem {
+	views, silenced := make([]alarm.View, len(current)), func(*alarm.Cause) bool { return false }
+	for i := range current {
+		views[i] = current[i].Describe(language)
+	}
+	if s.o.Alarms != nil {
+		silenced = s.o.Alarms.Silencer()
+		views = append(views, slices.DeleteFunc(s.o.Alarms.List(false, language, in.Who), func(v alarm.View) bool {
+			return in.Namespace != "" && v.Subject.Namespace != "" && v.Subject.Namespace != in.Namespace
+		})...)
+	}
+	var all []Problem
+	index := map[alarm.Cause]int{}
+	for i := range views {
+		v := &views[i]
+		cause := alarm.Cause{Condition: cmp.Or(alarm.Lookup(v.Condition).CaseOf, v.Condition), Subject: v.Subject}
+		at, seen := index[cause]
+		if !seen {
+			at, index[cause] = len(all), len(all)
+			all = append(all, problemOf(v))
+		}
+		p := &all[at]
+		p.Since = cmp.Or(p.Since, v.Since)
+		if v.State == alarm.Firing {
+			p.Params["condition"] = v.Condition
+		}
+		// An alarm for too few instances keeps its last counts for a while, so a current finding has better texts.
+		if !seen || v.State == alarm.Firing && v.Condition != p.Kind {
+			p.Params["title"], p.Params["summary"], p.Params["advice"] = v.Title, v.Summary, v.Advice
+		}
+		if silenced(&cause) {
+			p.Severity, p.Params["silenced"] = levelInfo, "true"
+		}
+	}
+	return all
+}
+
+// problemOf returns a problem without its texts.
+func problemOf(v *alarm.View) Problem {
+	p := Problem{ID: problemID(&v.Cause), Severity: levelOf(v.Severity), Kind: v.Condition, Params: map[string]string{}}
+	if subject := v.Subject; subject.Name != "" {
+		p.Target = &subject
+	}
+	params, _ := url.ParseQuery(v.Params) // malformed parameters are left out
+	for name := range params {
+		p.Params[name] = params.Get(name)
+	}
+	if v.Count > 0 {
+		p.Params["n"] = strconv.FormatInt(v.Count, 10)
+	}
+	return p
+}
+
+// problemID returns the ID of a problem. Its forms are part of the released API.
+func problemID(c *alarm.Cause) string {
+	switch c.Condition {
+	case alarm.NoLeader, alarm.NoReserve:
+		return clusterID
+	case alarm.NodeDown:
+		return "node/" + c.Subject.Name
+	case alarm.SetupNeeded:
+		return "setup"
+	case alarm.AuthOpen:
+		return "auth"
+	case alarm.UnknownNamespace:
+		return "unknown-namespace/" + url.PathEscape(c.Subject.Name)
+	}
+	if alarm.Lookup(c.Condition).Silent || c.Condition == alarm.ConfigBehind {
+		return subjectID(&c.Subject) // a subject has at most one of these
+	}
+	return subjectID(&c.Subject) + "/" + c.Condition
+}
+
+func subjectID(s *service.Subject) string {
+	return strings.Join([]string{s.Kind, url.PathEscape(s.Namespace), url.PathEscape(s.Group), url.PathEscape(s.Name)}, "/")
+}
+
+func serviceKey(s *service.Subject) naming.Key {
+	return naming.Key{Namespace: s.Namespace, Group: s.Group, Service: s.Name}
+}

@@ -1,0 +1,88 @@
+package live
+
+import (
+	"time"
+
+	"github.com/pharos-registry/pharos/service/naming"
+)
+
+const (
+	trendStep   = time.Minute
+	trendPoints = int(time.Hour / trendStep)
+)
+
+// Trends are key figures of the last hour, oldest first. A value is nil where there is no sample.
+type Trends struct {
+	Step             int        `json:"step"` // seconds
+	Services         []*float64 `json:"services,omitempty"`
+	HealthyInstances []*float64 `json:"healthyInstances,omitempty"`
+	Clients          []*float64 `json:"clients,omitempty"`
+	Listeners        []*float64 `json:"listeners,omitempty"`
+	Requests         []*float64 `json:"requests,omitempty"` // per second
+}
+
+// trendsHere returns this node's share of the series that are summed over all nodes.
+func (s *Monitor) trendsHere() Trends {
+	t := Trends{Requests: s.series.trend("http.rate", true)}
+	if s.o.Naming != nil {
+		t.Clients = s.series.trend("clients.owned", false)
+	}
+	if s.o.Config != nil {
+		t.Listeners = s.series.trend("listeners", false)
+	}
+	return t
+}
+
+// trends returns the trends of the cluster. Every node has all services, but their history is not
+// recorded by namespace, so it is returned only for a scope that includes every service.
+func (s *Monitor) trends(in naming.Scope, e *everywhere) Trends {
+	t := e.Trends
+	t.Step = int(trendStep / time.Second)
+	if n := s.o.Naming; n != nil && n.Sum(in).Services == n.Sum(naming.Scope{}).Services {
+		t.Services, t.HealthyInstances = s.series.trend("services", false), s.series.trend("instances.healthy", false)
+	}
+	return t
+}
+
+// add adds the share of a node.
+func (t *Trends) add(node *Trends) {
+	t.Clients, t.Listeners, t.Requests = addTrend(t.Clients, node.Clients), addTrend(t.Listeners, node.Listeners), addTrend(t.Requests, node.Requests)
+}
+
+func addTrend(sum, values []*float64) []*float64 {
+	if sum == nil {
+		return values
+	}
+	for i, v := range values[:min(len(values), len(sum))] {
+		if sum[i] == nil {
+			sum[i] = v
+		} else if v != nil {
+			*sum[i] += *v
+		}
+	}
+	return sum
+}
+
+// trend returns one value of a series for each trendStep of the last hour: the mean of its samples,
+// or else the last one. Steps count back from now, so nodes agree even if their clocks do not.
+func (s *Series) trend(name string, mean bool) []*float64 {
+	out, samples, now := make([]*float64, trendPoints), make([]float64, trendPoints), time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	known := s.fine.known[name]
+	for i, v := range s.fine.values[name] {
+		at := trendPoints - 1 - int(now.Sub(time.UnixMilli(s.fine.t[i]))/trendStep)
+		if !known[i] || at < 0 || at >= trendPoints {
+			continue
+		}
+		if out[at] == nil {
+			out[at] = new(float64)
+		}
+		if samples[at]++; mean {
+			*out[at] += (v - *out[at]) / samples[at]
+		} else {
+			*out[at] = v
+		}
+	}
+	return out
+}
