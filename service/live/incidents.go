@@ -102,16 +102,16 @@ func incidentIDs(problems []Problem, counted map[service.Subject]callers) func(*
 	degraded, lost := false, map[service.Subject]bool{}
 	for i := range problems {
 		p := &problems[i]
-		if degraded = degraded || p.ID == clusterID; p.Kind == alarm.NodeDown {
+		if degraded = degraded || concernsCluster(p); p.Kind == alarm.NodeDown {
 			lost[*p.Target] = true
 		}
 	}
 	return func(p *Problem) string {
 		switch {
+		case concernsCluster(p), degraded && p.Target != nil && lost[*p.Target]:
+			return clusterID
 		case p.Target == nil:
 			return p.ID
-		case degraded && lost[*p.Target]:
-			return clusterID
 		case counted[*p.Target].Digest != 0:
 			return "clients/" + strconv.FormatUint(counted[*p.Target].Digest, 16)
 		default:
@@ -119,6 +119,8 @@ func incidentIDs(problems []Problem, counted map[service.Subject]callers) func(*
 		}
 	}
 }
+
+func concernsCluster(p *Problem) bool { return p.Kind == alarm.NoLeader || p.Kind == alarm.NoReserve }
 
 func incidentOf(id string, group []Problem, counted map[service.Subject]callers) Incident {
 	if slices.ContainsFunc(group, func(p Problem) bool { return p.Kind == alarm.ServiceShrunk }) { // it counts the same instances

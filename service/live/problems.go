@@ -94,7 +94,7 @@ func (s *Monitor) problems(in naming.Scope, language string, current []alarm.Fin
 		if v.State == alarm.Firing {
 			p.Params["condition"] = v.Condition
 		}
-		// An alarm for too few instances keeps its last counts for a while, so a current finding has better texts.
+		// A current finding of the same condition has newer counts than its alarm.
 		if !seen || v.State == alarm.Firing && v.Condition != p.Kind {
 			p.Params["title"], p.Params["summary"], p.Params["advice"] = v.Title, v.Summary, v.Advice
 		}
@@ -107,7 +107,7 @@ func (s *Monitor) problems(in naming.Scope, language string, current []alarm.Fin
 
 // problemOf returns a problem without its texts.
 func problemOf(v *alarm.View) Problem {
-	p := Problem{ID: problemID(&v.Cause), Severity: levelOf(v.Severity), Kind: v.Condition, Params: map[string]string{}}
+	p := Problem{ID: problemID(v), Severity: levelOf(v.Severity), Kind: v.Condition, Params: map[string]string{}}
 	if subject := v.Subject; subject.Name != "" {
 		p.Target = &subject
 	}
@@ -122,7 +122,10 @@ func problemOf(v *alarm.View) Problem {
 }
 
 // problemID returns the ID of a problem. Its forms are part of the released API.
-func problemID(c *alarm.Cause) string {
+func problemID(c *alarm.View) string {
+	if c.State == alarm.Firing && c.Condition != alarm.ConfigBehind {
+		return subjectID(&c.Subject) + "/" + c.Condition
+	}
 	switch c.Condition {
 	case alarm.NoLeader, alarm.NoReserve:
 		return clusterID
