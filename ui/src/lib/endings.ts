@@ -1,4 +1,4 @@
-import { lineDiff } from './linediff';
+import { lineDiff } from './hunks';
 
 const ending = /\r\n|\r|\n/g;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { countChanges, lineDiff } from './linediff';
+import { countChanges, lineDiff } from './hunks';
 import { md5 } from './md5';
 import { merge3, settle } from './merge3';
 
@@ -25,6 +25,13 @@ test('a diff turns one text into the other', () => {
     expect(apply(a, b)).toEqual(b);
   }
   expect(countChanges('a\nb\nc', 'a\nx\nc\nd')).toEqual({ added: 2, removed: 1 });
+});
+
+test('a diff of more distinct lines than there are characters is still correct', () => {
+  const a = Array.from({ length: 70_000 }, (_, i) => `key${i}`);
+  const b = ['first', ...a.slice(1, -1), 'last'];
+  expect(apply(a, b).join()).toBe(b.join());
+  expect(lineDiff(a, a.with(60_000, 'x'))).toEqual([{ fromA: 60_000, toA: 60_001, fromB: 60_000, toB: 60_001 }]);
 });
 
 test('md5 of known texts', () => {

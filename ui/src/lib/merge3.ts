@@ -1,4 +1,4 @@
-import { lineDiff, type Hunk } from './linediff';
+import { lineDiff, type Hunk } from './hunks';
 
 /** A piece of a three-way merge: agreed lines, or two versions of the same place. */
 export type Piece =

@@ -1,11 +1,10 @@
 import { Link } from '@tanstack/react-router';
 import { ChevronRight, LockKeyhole, TriangleAlert, Users } from 'lucide-react';
-import { useMemo, useState } from 'react';
+import { useState } from 'react';
 import type { Effect, Warning } from '../../api/preview';
 import { useT } from '../../i18n';
-import { countChanges } from '../../lib/linediff';
 import { number } from '../../lib/time';
-import { CodeDiff } from '../../ui/code/lazy';
+import { CodeDiff, LineCounts } from '../../ui/code/lazy';
 import { cx } from '../../ui/cx';
 import { linkLook } from '../../ui/link';
 import { Bar, Swatch } from '../../ui/shares';
@@ -71,15 +70,6 @@ function Attributes({ effect }: { effect: Effect }) {
   );
 }
 
-function LineCounts({ effect: { before, after } }: { effect: Effect }) {
-  const { added, removed } = useMemo(() => countChanges(before ?? '', after ?? ''), [before, after]);
-  return (
-    <span className="text-xs whitespace-nowrap tabular-nums">
-      <span className="text-ok">+{added}</span> <span className="text-bad">−{removed}</span>
-    </span>
-  );
-}
-
 function SubjectName({ effect, link }: { effect: Effect; link: boolean }) {
   const t = useT();
   const { kind, namespaceId: ns = '', groupName: group = '', name, part } = effect;
@@ -131,7 +121,7 @@ export function EffectView({ effect, expanded, link, past }: Props) {
         )}
         <Badge level={deletes(effect) ? 'bad' : effect.action === 'create' ? 'ok' : 'info'}>{actionName(t, effect)}</Badge>
         <SubjectName effect={effect} link={link} />
-        {!open && hasDiff && <LineCounts effect={effect} />}
+        {!open && hasDiff && <LineCounts before={effect.before ?? ''} after={effect.after ?? ''} />}
         {clients && (
           <span className="flex items-center gap-1.5 text-fg-2 sm:ml-auto">
             <Users size={14} aria-hidden className="shrink-0" />

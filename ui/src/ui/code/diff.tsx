@@ -4,7 +4,7 @@ import { EditorView, lineNumbers } from '@codemirror/view';
 import { ChevronDown, ChevronUp, Eye, EyeOff } from 'lucide-react';
 import { useEffect, useMemo, useRef, useState } from 'react';
 import { useT } from '../../i18n';
-import { countChanges } from '../../lib/linediff';
+import { countChanges } from '../../lib/hunks';
 import { recall, remember } from '../../lib/persist';
 import { secretsIn } from '../../lib/secrets';
 import { settings } from '../../lib/settings';

@@ -4,6 +4,7 @@ import { Skeleton } from '../states';
 // The code editor is half of the console's weight: pages without code do without.
 const LazyEditor = lazy(() => import('./editor'));
 const LazyDiff = lazy(() => import('./diff'));
+const LazyLineCounts = lazy(() => import('./linecounts'));
 
 export const CodeEditor = (props: ComponentProps<typeof LazyEditor>) => (
   <Suspense fallback={<Skeleton rows={8} />}>
@@ -14,6 +15,12 @@ export const CodeEditor = (props: ComponentProps<typeof LazyEditor>) => (
 export const CodeDiff = (props: ComponentProps<typeof LazyDiff>) => (
   <Suspense fallback={<Skeleton rows={8} />}>
     <LazyDiff {...props} />
+  </Suspense>
+);
+
+export const LineCounts = (props: ComponentProps<typeof LazyLineCounts>) => (
+  <Suspense>
+    <LazyLineCounts {...props} />
   </Suspense>
 );
 
