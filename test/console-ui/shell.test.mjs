@@ -208,21 +208,34 @@ test('a page that is drawn anew between g and its letter still goes there', { sk
   await page.context().close();
 });
 
-test('bookmarks of the old console lead to the same thing', { skip }, async () => {
+test('bookmarks of the Nacos console and of earlier releases open the right page', { skip }, async () => {
   const page = await openPage(browser, { allow });
-  await page.goto(server.outside);
+  const heading = (name) => page.getByRole('heading', { level: 1, name, exact: true }).waitFor();
+  // A bookmark survives the login.
+  await page.goto(`${server.outside}#/configurationManagement?dataId=order&group=&namespace=`);
   await login(page);
-  await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor(); // the log-in has one, too
-  for (const [old, now] of [
-    ['#/configurationManagement?dataId=order&namespace=', /#\/ns\/public\/configs\?q=order$/],
-    ['#/configdetail?dataId=order.yaml&group=DEFAULT_GROUP&namespace=', /#\/ns\/public\/configs\/DEFAULT_GROUP\/order\.yaml$/],
-    ['#/serviceManagement', /#\/ns\/public\/services$/],
-    ['#/clusterManagement', /#\/cluster\/nodes$/],
-    ['#/userManagement', /#\/access\/users$/],
+  await heading('Configs');
+  assert.equal(new URL(page.url()).hash, '#/ns/public/configs?q=order');
+  // It also works on a fresh load.
+  await page.goto('about:blank');
+  await page.goto(`${server.outside}index.html#/configdetail?dataId=order.yaml&group=DEFAULT_GROUP&namespace=`);
+  await heading('order.yaml');
+  // Consecutive rows have different headings, so the previous page cannot satisfy a row.
+  for (const [bookmark, title] of [
+    ['serviceManagement?namespace=prod', 'Services'],
+    ['historyRollback', 'Change history'],
+    ['listeningToQuery', 'Clients'],
+    ['clusterManagement', 'Nodes'],
+    ['userManagement', 'Users'],
+    ['namespace', 'Namespaces'],
+    ['ns/public/sla', 'Services'],
+    ['ns/public/releases?in=all', 'Change history'],
+    ['ns/public/catalog', 'Services'],
+    ['ns/public/listeners', 'Clients'],
+    ['overview?range=1h', 'Charts'],
   ]) {
-    await page.goto('about:blank');
-    await page.goto(server.outside + old);
-    await page.waitForURL(now);
+    await page.goto(`${server.outside}index.html#/${bookmark}`);
+    await heading(title);
   }
   assert.deepEqual(page.wrong, []);
   await page.context().close();

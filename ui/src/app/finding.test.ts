@@ -1,11 +1,9 @@
 import { expect, test } from 'vitest';
-import { distance, synonyms, withoutSecrets } from './finding';
+import { distance, keywordsOf, synonyms, withoutSecrets } from './finding';
 import { fromLegacy } from './legacy';
+import type { PlaceId } from './nav';
 
-const found = (typed: string) =>
-  Object.entries(synonyms)
-    .filter(([, words]) => distance(typed, '', words) < Infinity)
-    .map(([id]) => id);
+const found = (typed: string) => (Object.keys(synonyms) as PlaceId[]).filter((id) => distance(typed, '', keywordsOf(id)) < Infinity);
 
 test.each([
   ['approval', 'approvals'],
@@ -32,6 +30,17 @@ test.each([
   ['访问意图', 'callers'],
   ['变更申请', 'approvals'],
   ['catalog entry', 'owners'],
+  // Names in the Nacos console.
+  ['Listening Query', 'listeners'],
+  ['Clone', 'configs'],
+  ['克隆', 'configs'],
+  ['Historical Versions', 'history'],
+  ['Configuration Rollback', 'history'],
+  ['Subscribers', 'clients'],
+  ['Service List', 'services'],
+  ['Cluster Management', 'nodes'],
+  ['User List', 'users'],
+  ['订阅者列表', 'clients'],
   // Names from earlier releases.
   ['time machine', 'timemachine'],
   ['时光机', 'timemachine'],

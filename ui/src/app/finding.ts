@@ -46,6 +46,30 @@ export const synonyms: Record<PlaceId, string> = {
   sessions: 'sessions logout 会话',
 };
 
+/** The names of pages and actions in the Nacos console, by the place that replaces them. */
+const nacosNames: Record<string, string> = {
+  services: 'servicemanagement management list details create 服务管理 服务列表 服务详情 创建服务',
+  configs: 'configurations configmanagement management list details clone synchronize query 配置管理 配置列表 配置详情 配置编辑 克隆 同步配置 导出配置',
+  import: 'configuration 导入配置',
+  clients: 'subscriber list 订阅者列表',
+  listeners: 'listening query 监听查询',
+  history: 'historical details configuration 历史版本 历史详情 配置回滚',
+  nodes: 'management list clustermanagement 集群管理 节点列表',
+  namespaces: 'create 新建命名空间',
+  users: 'user list management authority control 用户列表 用户管理 权限控制',
+  roles: 'role management binding 角色管理 绑定角色',
+  permissions: 'privilege management 权限管理',
+};
+
+/** Returns all words that find a place, apart from its title. */
+export const keywordsOf = (id: PlaceId) => `${synonyms[id]} ${nacosNames[id] ?? ''}`;
+
+/** Other names of the palette's actions, including those of the Nacos console. */
+export const actionKeywords: Record<string, string> = {
+  new: 'create new configuration 新建配置 创建配置',
+  settings: 'setting center 设置中心',
+};
+
 // Whether a text begins with a word but for one letter that is wrong, missing or too many, or two that are swapped.
 function beginsNearly(text: string, word: string): boolean {
   let same = 0;

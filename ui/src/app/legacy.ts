@@ -10,12 +10,13 @@ const targets: Record<string, Target> = {
   configurationManagement: (q, at) => `/ns/${at.ns}/configs?q=${text(q.dataId ?? '')}&group=${text(q.group ?? '')}&app=${text(q.appName ?? '')}`,
   newconfig: (_, at) => `/ns/${at.ns}/configs/new`,
   configdetail: (_, at) => one(at),
+  configsync: (_, at) => one(at),
   configeditor: (_, at) => `${one(at)}/edit`,
   historyRollback: (q, at) => (q.dataId ? `${one(at)}?tab=history` : `/changes?ns=${at.ns}&kinds=config`),
   historyDetail: (q, at) => `${one(at)}?tab=history&v=${text(q.nid ?? '')}`,
   configRollback: (q, at) => `${one(at)}?tab=history&v=${text(q.nid ?? '')}`,
   listeningToQuery: (q, at) => (q.dataId ? `${one(at)}?tab=listeners` : `/ns/${at.ns}/clients?ip=${text(q.ip ?? '')}&view=listeners`),
-  serviceManagement: (_, at) => `/ns/${at.ns}/services`,
+  serviceManagement: (q, at) => `/ns/${at.ns}/services?q=${text(q.serviceNameParam ?? '')}`,
   serviceDetail: service,
   subscriberList: (q, at) => (q.name || q.serviceName ? `${service(q, at)}?tab=callers` : `/ns/${at.ns}/services`),
   clusterManagement: () => '/cluster/nodes',
@@ -26,7 +27,7 @@ const targets: Record<string, Target> = {
   settingCenter: () => '/settings',
   welcome: () => '/overview',
   login: () => '/overview',
-  register: () => '/setup',
+  register: () => '/overview',
 };
 
 // A page that has become a view of another one takes its filters along.

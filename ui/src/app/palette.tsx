@@ -27,7 +27,7 @@ import { handed } from '../pages/keys/link';
 import { cx } from '../ui/cx';
 import { Dialog } from '../ui/dialog';
 import { SearchInput } from '../ui/field';
-import { distance, distances, synonyms, withoutSecrets } from './finding';
+import { actionKeywords, distance, distances, keywordsOf, withoutSecrets } from './finding';
 import { placesOf, type Entry } from './nav';
 import { useNamespace } from './namespace';
 import type { Search } from './query';
@@ -124,7 +124,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
     () =>
       void navigate({ to, search: filter });
   const pages = sidebar
-    .flatMap((entry) => (wanted ? placesOf(entry) : entry.views).map((one) => ({ entry, one, far: distance(wanted, one.text, synonyms[one.id]) })))
+    .flatMap((entry) => (wanted ? placesOf(entry) : entry.views).map((one) => ({ entry, one, far: distance(wanted, one.text, keywordsOf(one.id)) })))
     .filter(({ far }) => far < Infinity)
     .sort((a, b) => a.far - b.far)
     .map(({ entry, one, far }) => ({
@@ -158,7 +158,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
     ...(['light', 'dark', 'contrast'] as const).map((theme) => act(theme, `${t.nav.theme}: ${t.nav.themes[theme]}`, SunMoon, () => change({ theme }))),
     act('zh', `${t.nav.language}: 中文`, Globe, () => change({ language: 'zh' })),
     act('en', `${t.nav.language}: English`, Globe, () => change({ language: 'en' })),
-  ].filter((one) => wanted && distance(wanted, one.title) < Infinity);
+  ].filter((one) => wanted && distance(wanted, one.title, actionKeywords[one.key]) < Infinity);
   const services = called ? names.items.filter((found) => found.kind === 'service') : [];
   const limits = things(t.intentions.title, services).map((one, i) => ({
     ...one,

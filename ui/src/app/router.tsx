@@ -12,7 +12,7 @@ const root = createRootRoute({
   validateSearch: (search: Record<string, unknown>): Search => search as Search,
   beforeLoad: ({ location }) => {
     const to = fromLegacy(location.href);
-    if (to) throw redirect({ href: `#${to}`, to, replace: true } as never);
+    if (to) throw redirect({ href: to, replace: true });
   },
 });
 
