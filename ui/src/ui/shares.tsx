@@ -1,4 +1,5 @@
 import { number } from '../lib/time';
+import { cx } from './cx';
 
 export interface Part {
   name: string;
@@ -10,15 +11,15 @@ export interface Part {
   canary?: boolean;
 }
 
-// The orange and the yellow of the charts are left out: here they would read as a warning.
-const colours = [1, 6, 4, 3];
+// Only a new version gets the accent color, and the first other version is gray. Orange and yellow would look like warnings.
+const canaryColors = ['--chart-1', '--canary'];
+const stableColors = ['--line-strong', '--chart-3', '--chart-4', '--fg-2'];
 
-// In a rollout, the new version gets the accent color and the first other version is gray.
 function colorOf(parts: Part[], index: number) {
-  const own = parts[index]!.canary;
-  const position = parts.slice(0, index).filter((part) => !part.canary === !own).length;
-  const palette = !parts.some((part) => part.canary) ? colours : own ? [1, 4] : [6, 3];
-  return { background: `var(--chart-${palette[position % palette.length]})` };
+  const { canary } = parts[index]!;
+  const position = parts.slice(0, index).filter((part) => !part.canary === !canary).length;
+  const palette = canary ? canaryColors : stableColors;
+  return { background: `var(${palette[position % palette.length]})` };
 }
 
 export function Bar({ parts }: { parts: Part[] }) {
@@ -44,10 +45,10 @@ export function Shares({ label, parts }: { label: string; parts: Part[] }) {
       <Bar parts={parts} />
       <ul className="mt-1.5 flex flex-wrap gap-x-4 gap-y-1 text-sm">
         {parts.map((part, i) => (
-          <li key={part.name} className="min-w-0 wrap-anywhere">
+          <li key={part.name} className={cx('min-w-0 wrap-anywhere', part.canary && 'font-semibold')}>
             <Swatch parts={parts} index={i} />
-            {part.name} <span className="font-medium tabular-nums">{number(part.share, 1)}%</span>
-            {part.note && <span className="text-fg-3"> {part.note}</span>}
+            {part.name} <span className={cx('whitespace-nowrap tabular-nums', !part.canary && 'font-medium')}>{number(part.share, 1)}%</span>
+            {part.note && <span className="font-normal text-fg-3"> {part.note}</span>}
           </li>
         ))}
       </ul>

@@ -171,10 +171,11 @@ export function Strip({
   children: ReactNode;
   action?: ReactNode;
 }) {
-  const tints = { warn: 'bg-warn-soft text-warn', bad: 'bg-bad-soft text-bad', info: 'bg-accent-soft text-accent-text' };
+  const tints = { warn: ['bg-warn-soft text-fg', 'text-warn'], bad: ['bg-bad-soft text-bad', 'text-bad'], info: ['bg-info-soft text-fg', 'text-info'] };
+  const [box, icon] = tints[tone];
   return (
-    <div className={cx('flex flex-wrap items-center gap-x-3 gap-y-1 rounded-lg px-3 py-2 text-sm', tints[tone])}>
-      <Icon size={16} aria-hidden className="shrink-0" />
+    <div className={cx('flex flex-wrap items-center gap-x-3 gap-y-1 rounded-lg px-3 py-2 text-sm', box)}>
+      <Icon size={16} aria-hidden className={cx('shrink-0', icon)} />
       <span className="min-w-0 flex-[1_1_14rem] wrap-anywhere">{children}</span>
       {action}
     </div>
