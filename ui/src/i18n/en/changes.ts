@@ -45,8 +45,15 @@ export const changes = {
       changes: (count: number) => s(count, 'change', 'changes'),
       quiet: 'No alarms in this period',
       unknown: 'Failed to load alarms',
-      more: (count: number) => `and ${s(count, 'more alarm', 'more alarms')}`,
-      before: (time: string, change: string) => `${time} earlier: ${change}`,
+      more: (count: number) => `Show more alarms (${count})`,
+      alarms: (count: number) => s(count, 'alarm', 'alarms'),
+      ended: (time: string) => `(ended after ${time})`,
+      relations: {
+        service: (time: string) => `This service changed ${time} earlier: `,
+        config: (time: string) => `This config changed ${time} earlier: `,
+        listened: (time: string) => `A config that it listens to changed ${time} earlier: `,
+        dependency: (time: string) => `A dependency changed ${time} earlier: `,
+      },
       instances: (count: string) => `Serving instances in all namespaces: ${count}`,
     },
     undo: {

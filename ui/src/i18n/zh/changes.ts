@@ -45,8 +45,15 @@ export const changes: Pick<Dictionary, 'changes'> = {
       changes: (count) => `${count} 次变更`,
       quiet: '此期间没有告警',
       unknown: '无法加载告警',
-      more: (count) => `另有 ${count} 条告警`,
-      before: (time, change) => `此前 ${time}：${change}`,
+      more: (count) => `显示更多告警（${count}）`,
+      alarms: (count) => `${count} 条告警`,
+      ended: (time) => `（持续 ${time}，已结束）`,
+      relations: {
+        service: (time) => `此前 ${time}，该服务有变更：`,
+        config: (time) => `此前 ${time}，该配置有变更：`,
+        listened: (time) => `此前 ${time}，它监听的配置有变更：`,
+        dependency: (time) => `此前 ${time}，它依赖的服务有变更：`,
+      },
       instances: (count) => `所有命名空间的可用实例：${count}`,
     },
     undo: {

@@ -1,5 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
-import type { ReactNode } from 'react';
+import { Toolbar } from 'radix-ui';
+import { useLayoutEffect, useRef, useState, type ReactNode } from 'react';
+import { cardKeys, getDependencies } from '../../api/cards';
 import { get } from '../../api/http';
 import type { Metrics } from '../../api/overview';
 import { alarmsKey, listAlarms, type Alarm } from '../../api/reliability';
@@ -11,37 +13,169 @@ import { ServerText } from '../../ui/advice';
 import { cx } from '../../ui/cx';
 import { linkLook } from '../../ui/link';
 import { Card } from '../../ui/page';
-import { State } from '../../ui/status';
+import { Badge } from '../../ui/status';
+import { day, groupByTime, minute, ticksOf, type Tick } from './axis';
+import { suggestCause } from './cause';
 import { anchorOf } from './list';
 import type { Row } from './rows';
 import { summary } from './sentence';
 
-const minute = 60_000;
-const day = 1440 * minute;
-
-/** The lengths of time that can be chosen. The server keeps its figures for a day. */
+/** The time ranges that can be selected. The server retains its metrics for a day. */
 export const spans: Record<string, number> = { '15m': 15 * minute, '1h': 60 * minute, '6h': 360 * minute, '24h': day, '7d': 7 * day };
 
-const lanes = 4; // alarms that are drawn
-const suspect = 30 * minute; // an earlier change is not named beside an alarm
-const every = 10_000;
+const alarmsPerPage = 5;
+const markerWidth = 26; // pixels, including the gap to the next marker
+const refreshInterval = 10_000;
 
 const show = (row: Row) => document.getElementById(anchorOf(row))?.focus();
 
-// The last change before an alarm: of its own subject if there is one, else of its namespace, else any.
-function lastBefore({ since, subject }: Alarm, rows: Row[]): Row | undefined {
-  const recent = rows.filter(({ head }) => head.at <= since && since - head.at < suspect && head.action !== 'call');
-  const near = recent.filter(({ head }) => head.subject.namespaceId === subject.namespaceId);
-  return near.find(({ head }) => head.subject.name === subject.name) ?? near[0] ?? recent[0];
+interface Axis {
+  from: number;
+  to: number;
+  /** In pixels. */
+  width: number;
+  ticks: Tick[];
 }
 
-function Lane({ label, children }: { label: ReactNode; children: ReactNode }) {
+const percentOf = ({ from, to }: Axis, at: number) => Math.max(0, Math.min(100, ((at - from) / (to - from)) * 100));
+const placeAt = (axis: Axis, at: number) => ({ left: `${percentOf(axis, at)}%` });
+const timeText = (at: number) => (Date.now() - at > day ? absolute(at) : clock(at));
+
+function tickText({ at, unit }: Tick, offset: number, language: string): string {
+  if (unit === 'second' || unit === 'minute') return clock(at, unit === 'second');
+  const parts = unit === 'day' ? ({ day: 'numeric' } as const) : ({ year: 'numeric' } as const);
+  return new Intl.DateTimeFormat(language === 'zh' ? 'zh-CN' : 'en-GB', { month: 'short', ...parts, timeZone: 'UTC' }).format(at + offset);
+}
+
+function useWidth() {
+  const ref = useRef<HTMLDivElement>(null);
+  const [width, setWidth] = useState(0);
+  useLayoutEffect(() => {
+    const element = ref.current!;
+    const observer = new ResizeObserver(() => setWidth(element.clientWidth));
+    observer.observe(element);
+    setWidth(element.clientWidth);
+    return () => observer.disconnect();
+  }, []);
+  return [ref, width] as const;
+}
+
+/** One row of the chart, with a grid line at each tick. */
+function Track({ axis, className, children }: { axis: Axis; className: string; children: ReactNode }) {
   return (
-    <div className="grid items-center gap-x-4 py-0.5 md:grid-cols-[22rem_minmax(0,1fr)]">
-      <div className="min-w-0 text-xs wrap-anywhere text-fg-2">{label}</div>
-      <div aria-hidden className="relative h-full min-h-5">
-        {children}
+    <div className={cx('relative rounded bg-sunken', className)}>
+      {axis.ticks.map(({ at }) => (
+        <span key={at} className="absolute inset-y-0 w-px bg-line" style={placeAt(axis, at)} />
+      ))}
+      {children}
+    </div>
+  );
+}
+
+/** The changes as markers. They are one tab stop, and the arrow keys move between them. */
+function ChangeMarkers({ axis, rows }: { axis: Axis; rows: Row[] }) {
+  const words = useT().changes;
+  const groups = groupByTime(rows, (row) => row.head.at, ((axis.to - axis.from) * markerWidth) / Math.max(1, axis.width));
+  return (
+    <Track axis={axis} className="h-7">
+      <Toolbar.Root aria-label={words.health.changes(rows.length)}>
+        {groups.map((group) => {
+          const [first, latest] = [group[0], group.at(-1)!];
+          const label = `${timeText(latest.head.at)} ${summary(latest, words)}${group.length > 1 ? words.andOthers(group.length - 1) : ''}`;
+          return (
+            <Toolbar.Button
+              key={first.head.id}
+              title={label}
+              aria-label={`${group.length} · ${label}`}
+              onClick={() => show(latest)}
+              className="absolute top-0.5 grid size-6 -translate-x-1/2 place-items-center rounded-full border-2 border-sunken bg-accent text-[11px] leading-none font-medium text-accent-fg hover:bg-accent-hover"
+              style={placeAt(axis, first.head.at)}
+            >
+              {group.length}
+            </Toolbar.Button>
+          );
+        })}
+      </Toolbar.Root>
+    </Track>
+  );
+}
+
+function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: Alarm; rows: Row[] }) {
+  const t = useT();
+  const words = t.changes;
+  const { kind, namespaceId, groupName, name } = alarm.subject;
+  const service = { namespaceId, groupName, serviceName: name };
+  const { data } = useQuery({
+    queryKey: cardKeys.of('alarm dependencies', service),
+    queryFn: () => getDependencies(service),
+    enabled: kind === 'service' && rows.length > 0,
+    staleTime: minute,
+  });
+  const uses = data?.uses.rows?.map((edge) => edge.to);
+  const cause = suggestCause(alarm, rows, uses);
+  const level = alarm.severity === 'error' ? 'bad' : 'warn';
+  const start = percentOf(axis, alarm.since);
+  return (
+    <li>
+      <div className="flex flex-wrap items-center justify-between gap-x-6 pb-0.5">
+        <p className="min-w-0 py-0.5">
+          <Badge level={level}>{t.doctor.severities[alarm.severity]}</Badge>
+          <span className="mx-2 whitespace-nowrap text-fg-2 tabular-nums">{timeText(alarm.since)}</span>
+          <ServerText text={alarm.summary} />
+          {alarm.ended ? <span className="text-fg-2"> {words.health.ended(duration((alarm.ended - alarm.since) / 1000))}</span> : null}
+        </p>
+        {cause && (
+          <p className="min-w-0 text-xs text-fg-2">
+            <button type="button" onClick={() => show(cause.row)} className="min-h-6 text-left">
+              {words.health.relations[cause.relation](duration((alarm.since - cause.row.head.at) / 1000))}
+              <span className={linkLook}>{summary(cause.row, words)}</span>
+            </button>
+          </p>
+        )}
       </div>
+      <Track axis={axis} className="h-2.5">
+        <span
+          className={cx('absolute inset-y-0 min-w-1 rounded-sm', level === 'bad' ? 'bg-bad' : 'bg-warn', Boolean(alarm.ended) && 'opacity-60')}
+          style={{ left: `${start}%`, width: `${percentOf(axis, alarm.ended || axis.to) - start}%` }}
+        />
+        {cause && cause.row.head.at >= axis.from && (
+          <span className="absolute -top-px size-3 -translate-x-1/2 rounded-full border-2 border-surface bg-accent" style={placeAt(axis, cause.row.head.at)} />
+        )}
+      </Track>
+    </li>
+  );
+}
+
+function ServingInstances({ axis }: { axis: Axis }) {
+  const words = useT().changes;
+  const range = ['15m', '1h', '6h'].find((one) => Date.now() - axis.from <= spans[one]!) ?? '24h';
+  const { data } = useQuery({
+    queryKey: ['serving instances', range],
+    queryFn: () => get<Metrics>('v3/console/ext/metrics', { range, series: 'instances.serving' }),
+    refetchInterval: refreshInterval,
+  });
+  const points = (data?.t ?? []).flatMap((at, i) => {
+    const count = data?.series['instances.serving']?.[i];
+    return typeof count === 'number' && at >= axis.from && at <= axis.to ? [{ x: percentOf(axis, at), count }] : [];
+  });
+  const counts = points.map((point) => point.count);
+  const [least, most] = [Math.min(...counts), Math.max(...counts)];
+  if (points.length < 2 || most === 0) return null;
+  const y = (count: number) => (most === least ? 50 : 85 - ((count - least) / (most - least)) * 70);
+  return (
+    <div>
+      <p className="pb-1 text-xs text-fg-2">{words.health.instances(least === most ? number(most) : `${number(least)}–${number(most)}`)}</p>
+      <Track axis={axis} className="h-8">
+        <svg aria-hidden viewBox="0 0 100 100" preserveAspectRatio="none" className="relative block size-full text-ok">
+          <path
+            d={points.map(({ x, count }, i) => (i ? `H${x}V${y(count)}` : `M${x} ${y(count)}`)).join('')}
+            fill="none"
+            stroke="currentColor"
+            strokeWidth={2}
+            vectorEffect="non-scaling-stroke"
+          />
+        </svg>
+      </Track>
     </div>
   );
 }
@@ -49,17 +183,19 @@ function Lane({ label, children }: { label: ReactNode; children: ReactNode }) {
 interface Props {
   rows: Row[];
   ns: string | undefined;
-  /** Without it the axis begins before the oldest row, but at most a day ago. */
+  /** If it is undefined, the axis starts before the oldest row, but at most a day ago. */
   from: number | undefined;
   to: number | undefined;
   span: number | undefined;
 }
 
-/** Changes, alarms and serving instances on one axis of time. */
+/** Changes, alarms and serving instances on one time axis. */
 export function HealthStrip({ rows, ns, ...asked }: Props) {
   const words = useT().changes;
-  const { language } = useStore(settings);
-  const alarms = useQuery({
+  const { language, utc } = useStore(settings);
+  const [ref, width] = useWidth();
+  const [limit, setLimit] = useState(alarmsPerPage);
+  const query = useQuery({
     queryKey: [...alarmsKey, 'beside changes', language],
     queryFn: async () =>
       (await Promise.all([false, true].map((ended) => listAlarms({ ended, language, pageNo: 1, pageSize: 500 })))).flatMap((page) => page.pageItems ?? []),
@@ -68,94 +204,48 @@ export function HealthStrip({ rows, ns, ...asked }: Props) {
   const to = Math.min(asked.to ?? now, now);
   const fitting = Math.min(day, Math.max(5 * minute, (to - (rows.at(-1)?.head.at ?? to)) * 1.1));
   const from = Math.min(asked.from ?? to - (asked.span ?? fitting), to - 1000);
-  const range = ['15m', '1h', '6h'].find((one) => now - from <= spans[one]!) ?? '24h';
-  const { data: figures } = useQuery({
-    queryKey: ['serving instances', range],
-    queryFn: () => get<Metrics>('v3/console/ext/metrics', { range, series: 'instances.serving' }),
-    refetchInterval: every,
-  });
+  const offset = utc ? 0 : -new Date(to).getTimezoneOffset() * minute;
+  const axis = { from, to, width, ticks: ticksOf(from, to, width, offset) };
 
-  const x = (at: number) => Math.max(0, Math.min(100, ((at - from) / (to - from)) * 100));
-  const marks = rows.filter(({ head }) => head.at >= from);
-  const concerns = ({ subject, since, ended = now }: Alarm) => since <= to && ended >= from && (!ns || !subject.namespaceId || subject.namespaceId === ns);
-  const rang = (alarms.data ?? [])
-    .filter((alarm) => alarm.severity !== 'note' && concerns(alarm))
+  const changes = rows.filter(({ head }) => head.at >= from);
+  const inView = ({ subject, since, ended }: Alarm) => since <= to && (ended || now) >= from && (!ns || !subject.namespaceId || subject.namespaceId === ns);
+  const alarms = (query.data ?? [])
+    .filter((alarm) => alarm.severity !== 'note' && inView(alarm))
     .sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error') || b.since - a.since);
-  const points = (figures?.t ?? []).flatMap((at, i) => {
-    const count = figures?.series['instances.serving']?.[i];
-    return typeof count === 'number' && at >= from && at <= to ? [{ at, count }] : [];
-  });
-  const counts = points.map((point) => point.count);
-  const [least, most] = [Math.min(...counts), Math.max(...counts)];
-  const y = (count: number) => (most === least ? 50 : 90 - ((count - least) / (most - least)) * 80);
-  const guides = marks.map((row) => (
-    <span key={row.head.id} className="absolute -inset-y-0.5 w-px bg-line-strong opacity-50" style={{ left: `${x(row.head.at)}%` }} />
-  ));
-  const time = (at: number) => (to - from > day || now - to > day ? absolute(at) : clock(at, to - from < 60 * minute));
+  const alarmCount = alarms.length ? words.health.alarms(alarms.length) : query.data ? words.health.quiet : query.error ? words.health.unknown : '…';
   return (
     <Card className="mb-4">
-      <div role="group" aria-label={words.health.title}>
-        <Lane label={words.health.changes(marks.length)}>
-          {marks.map((row) => (
-            // biome-ignore lint/a11y/noStaticElementInteractions: the same change is in the list below, which the keyboard reaches.
-            // biome-ignore lint/a11y/useKeyWithClickEvents: the same change is in the list below, which the keyboard reaches.
-            <span
-              key={row.head.id}
-              title={`${clock(row.head.at)} ${summary(row, words)}`}
-              onClick={() => show(row)}
-              className="absolute top-1 size-2.5 -translate-x-1/2 rotate-45 cursor-pointer border border-surface bg-accent"
-              style={{ left: `${x(row.head.at)}%` }}
-            />
-          ))}
-        </Lane>
-        {!rang.length && <Lane label={alarms.data ? words.health.quiet : alarms.error ? words.health.unknown : '…'}>{guides}</Lane>}
-        {rang.slice(0, lanes).map((alarm) => {
-          const before = lastBefore(alarm, rows);
-          const bad = alarm.severity === 'error';
-          const label = (
-            <>
-              <State level={alarm.ended ? 'unknown' : bad ? 'bad' : 'warn'} className="whitespace-normal! text-fg">
-                {clock(alarm.since)} <ServerText text={alarm.summary} />
-              </State>
-              {before && (
-                <button type="button" onClick={() => show(before)} className={cx(linkLook, 'block min-h-6 pl-4 text-left')}>
-                  {words.health.before(duration((alarm.since - before.head.at) / 1000), summary(before, words))}
-                </button>
-              )}
-            </>
-          );
-          return (
-            <Lane key={`${alarm.id} ${alarm.since}`} label={label}>
-              {guides}
-              <span
-                className={cx('absolute top-1/2 h-2 min-w-1 -translate-y-1/2 rounded-sm', bad ? 'bg-bad' : 'bg-warn')}
-                style={{ left: `${x(alarm.since)}%`, width: `${x(alarm.ended ?? to) - x(alarm.since)}%` }}
-              />
-            </Lane>
-          );
-        })}
-        {rang.length > lanes && <p className="py-0.5 text-xs text-fg-3">{words.health.more(rang.length - lanes)}</p>}
-        {points.length > 0 && (
-          <Lane label={words.health.instances(least === most ? number(most) : `${number(least)}–${number(most)}`)}>
-            {guides}
-            <svg aria-hidden="true" viewBox="0 0 100 100" preserveAspectRatio="none" className="relative block h-8 w-full text-ok">
-              <path
-                d={`${points.map(({ at, count }, i) => (i ? `H${x(at)}V${y(count)}` : `M${x(at)} ${y(count)}`)).join('')}h0.5`}
-                fill="none"
-                stroke="currentColor"
-                strokeWidth={2}
-                vectorEffect="non-scaling-stroke"
-              />
-            </svg>
-          </Lane>
+      <div ref={ref} role="group" aria-label={words.health.title} className="flex flex-col gap-2">
+        <p className="text-xs font-medium text-fg-2">
+          {words.health.changes(changes.length)} · {alarmCount}
+        </p>
+        {changes.length + alarms.length > 0 && (
+          <>
+            <div>
+              <div aria-hidden className="relative h-5 text-xs text-fg-3 tabular-nums">
+                {axis.ticks.map((tick) => (
+                  <span key={tick.at} className="absolute -translate-x-1/2 whitespace-nowrap" style={placeAt(axis, tick.at)}>
+                    {tickText(tick, offset, language)}
+                  </span>
+                ))}
+              </div>
+              {changes.length > 0 && <ChangeMarkers axis={axis} rows={changes} />}
+            </div>
+            {alarms.length > 0 && (
+              <ul className="flex flex-col gap-2">
+                {alarms.slice(0, limit).map((alarm) => (
+                  <AlarmRow key={`${alarm.id} ${alarm.since}`} axis={axis} alarm={alarm} rows={rows} />
+                ))}
+              </ul>
+            )}
+            {alarms.length > limit && (
+              <button type="button" onClick={() => setLimit(limit + 2 * alarmsPerPage)} className={cx(linkLook, 'min-h-6 self-start text-xs')}>
+                {words.health.more(alarms.length - limit)}
+              </button>
+            )}
+            <ServingInstances axis={axis} />
+          </>
         )}
-        <Lane label={null}>
-          <span className="flex justify-between gap-2 border-t border-line pt-0.5 text-xs text-fg-3 tabular-nums">
-            {[from, (from + to) / 2, to].map((at, i) => (
-              <span key={i}>{time(at)}</span>
-            ))}
-          </span>
-        </Lane>
       </div>
     </Card>
   );
