@@ -80,7 +80,7 @@ test('past queries are drawn, and findings listed: in Chinese, dark, on a phone'
   await page.locator('[data-node$="@@web"]').waitFor({ state: 'detached' });
   await page.getByLabel('时间范围').selectOption('now');
   await page.locator('[data-edge]').first().waitFor({ state: 'detached' });
-  await page.getByRole('tab', { name: '依赖检查' }).click();
+  await page.getByRole('combobox', { name: '视图' }).selectOption('findings');
   await page.getByRole('row', { name: /orders.*billing.*已退役/ }).waitFor();
   const links = (name) => page.getByRole('list', { name }).getByRole('link').allTextContents();
   assert.deepEqual(await links('循环依赖'), ['billing', 'orders']);

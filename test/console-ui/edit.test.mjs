@@ -1,8 +1,8 @@
-// Writing a config: the outline of its keys, what the check of the text says, the layout,
+// Writing a config: what the check of the text says, the layout,
 // how it feels to type in a long text, and what is left when the browser is closed.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { accessibilityInThemes, openPage, settled, visit } from './browser.mjs';
+import { openPage, settled, visit } from './browser.mjs';
 import { api } from './seed.mjs';
 import { done, stage, write } from './stage.mjs';
 import { median, timed } from './wait.mjs';
@@ -15,42 +15,6 @@ const sections = (count) => Array.from({ length: count }, (_, i) => `section-${i
 
 // The number of the line that the cursor is in, as the page says it.
 const line = (page) => page.getByText(/^Line \d+, column \d+/);
-
-test('the outline lists the keys beside the text, leads to their lines, and follows what is typed', { skip }, async () => {
-  await on.to.publish('outlined.yaml', sections(50), { type: 'yaml' });
-  const page = await on.open();
-  await page.goto(edit('outlined.yaml'));
-  const outline = page.getByRole('navigation', { name: 'Outline' });
-  const shown = () => page.locator('.cm-line').getByText('section-0', { exact: false }).first().waitFor();
-  await shown();
-  await outline.getByRole('button', { name: 'section-40' }).click();
-  await line(page).getByText('Line 121, column 1').waitFor();
-  await page.locator('.cm-activeLine').getByText('section-40:').waitFor();
-  assert.equal(await page.evaluate(() => document.activeElement?.classList.contains('cm-content')), true);
-  await outline.locator('[aria-current=true]').getByText('section-40').waitFor();
-
-  await outline.locator('[aria-current=true]').focus();
-  for (const key of ['End', 'ArrowUp', 'ArrowUp', 'Enter']) await page.keyboard.press(key);
-  await page.locator('.cm-activeLine').getByText('section-49:').waitFor();
-  await page.keyboard.press('Home');
-  await page.keyboard.insertText('added: 1\n');
-  await outline.getByRole('button', { name: 'added' }).waitFor();
-  await settled(page);
-  assert.deepEqual(await accessibilityInThemes(page), []);
-  await page.getByRole('button', { name: 'Outline', exact: true }).click();
-  await outline.waitFor({ state: 'detached' });
-  await page.reload(); // it stays away
-  await page.getByRole('button', { name: 'Outline', exact: true, pressed: false }).click();
-
-  await page.goto(at('/ns/public/configs/DEFAULT_GROUP/outlined.yaml'));
-  await shown();
-  await outline.getByRole('button', { name: 'section-45' }).focus();
-  await page.keyboard.press('Enter');
-  await page.locator('.cm-line').getByText('section-45:').waitFor();
-  await settled(page);
-  assert.deepEqual(await accessibilityInThemes(page), []);
-  await done(page);
-});
 
 test('a tab and a bad escape are marked where they stand, in the words of either language', { skip }, async () => {
   await on.to.publish('tabs.yaml', 'a: 1\n', { type: 'yaml' });
@@ -134,7 +98,7 @@ test('speed: of a text of 1 MB few lines are drawn, and no key is lost', { skip 
   await page.goto(edit('large.yaml'));
   await page.getByRole('button', { name: 'Leave', exact: true }).click();
   await page.locator('.cm-content').getByText('section-0:').waitFor();
-  await page.getByRole('navigation', { name: 'Outline' }).getByText('disabled for content over 1 MB').waitFor();
+  await page.getByText('disabled for content over 1 MB').waitFor();
   await settled(page);
   const large = await typing(page);
   t.diagnostic(`the middle one of ${keys} keys: ${large.toFixed(1)} ms in 1 MB, ${small.toFixed(1)} ms in a short text`);

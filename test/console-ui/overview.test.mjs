@@ -47,7 +47,7 @@ test('ten entries, marked on all their pages; a sound fleet is green; old addres
   assert.equal(await page.getByText('without authentication').count(), 1);
   await page.getByRole('link', { name: 'Set up authentication' }).click();
   await page.getByRole('heading', { level: 1, name: 'Doctor' }).waitFor();
-  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/ns/prod/recycle', 'Configs', 'Recycle bin'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access', 'Roles']]) {
+  for (const [path, entry, view] of [['/cluster/doctor', 'Alarms', 'Doctor'], ['/ns/prod/recycle', 'Configs', 'Recycle bin'], ['/ns/prod/configs/DEFAULT_GROUP/order-db.yaml', 'Configs'], ['/access/roles', 'Access'], ['/alarms?tab=silences', 'Alarms', 'Silences']]) {
     await visit(page, at(path));
     assert.deepEqual(await sidebar(page).locator('[aria-current]').allTextContents(), [entry]);
     assert.deepEqual(await views(page).locator('[aria-current]').allTextContents(), view ? [view] : []);

@@ -37,12 +37,13 @@ test('every sample names this server; those of curl run as they are copied', { s
   const page = await on.open({ permissions: [] });
   const codes = async (path, name) => {
     await page.goto(at(path));
-    await page.getByRole('tab', { name: 'curl' }).click();
+    const languages = page.getByRole('combobox', { name: 'Languages' });
+    await languages.selectOption('curl');
     await page.locator('.cm-content', { hasText: name }).waitFor();
-    const titles = await page.getByRole('tablist', { name: 'Languages' }).getByRole('tab').allTextContents();
+    const titles = await languages.locator('option').allTextContents();
     const found = {};
     for (const title of titles) {
-      await page.getByRole('tab', { name: title, exact: true }).click();
+      await languages.selectOption(title);
       await page.getByRole('textbox', { name: title, exact: true }).or(page.getByLabel(title, { exact: true })).first().waitFor();
       found[title] = (await page.locator('.cm-content').innerText()).replaceAll('\u00a0', ' ');
     }

@@ -76,7 +76,7 @@ test('a receiver is added, edited and tested, and an alarm silenced', { skip }, 
   await page.getByText('Delivered').waitFor();
   assert.deepEqual([...paths], ['/send?access_token=abc&sign&timestamp']);
 
-  await page.getByRole('tab', { name: 'Firing' }).click();
+  await page.locator('nav:has(+ main)').getByRole('link', { name: /^Alarms/ }).click();
   await page.getByRole('row', { name: /Firing.*orders has no serving instance.*Start or enable.*ann/ }).waitFor();
   await settled(page);
   assert.deepEqual(await accessibility(page), []);
@@ -84,7 +84,7 @@ test('a receiver is added, edited and tested, and an alarm silenced', { skip }, 
   await dialog.getByLabel('Reason').fill(markup);
   await click('Save');
   await page.getByRole('row', { name: /Silenced.*orders/ }).waitFor();
-  await page.getByRole('tab', { name: 'Silences' }).click();
+  await page.getByRole('link', { name: 'Silences' }).click();
   await page.getByText(markup).waitFor();
   await click('End now');
   await page.getByText('No active silences').waitFor();

@@ -49,7 +49,11 @@ async function fill(within, fields) {
 test('from the page of a service to limiting who calls it, in a protected namespace', { skip }, async () => {
   const [page, dialog] = await enter('/ns/live/services/DEFAULT_GROUP/orders');
   await page.getByRole('tab', { name: 'Traffic' }).click();
-  await page.getByRole('button', { name: 'Reject calls to orders in Sentinel' }).click();
+  const preset = page.getByRole('button', { name: 'Reject calls to orders in Sentinel' });
+  await page.getByText('This service has no Sentinel or Dubbo rules.').waitFor();
+  assert.equal(await preset.count(), 0);
+  await press(page, 'Add a rule');
+  await preset.click();
   await fill(dialog, { Resource: '/orders', Callers: 'web, billing' });
   await press(dialog, 'Review and publish');
   await dialog.getByText('Remove the spaces').waitFor();
@@ -65,6 +69,15 @@ test('from the page of a service to limiting who calls it, in a protected namesp
   await press(dialog, 'Delete');
   await page.getByText('No rules yet').waitFor();
   assert.deepEqual(await accessibilityInThemes(page), []);
+  await done(page);
+});
+
+test('a service shows presets only for the frameworks that it uses', { skip }, async () => {
+  await on.to.post('v1/ns/instance', { namespaceId: 'live', serviceName: 'stock', ip: '10.0.0.1', port: 20880, metadata: 'dubbo.metadata.storage-type=local' });
+  const [page] = await enter('/ns/live/services/DEFAULT_GROUP/stock?tab=traffic');
+  const presets = page.getByRole('group', { name: 'Common tasks' });
+  await presets.getByText('Dubbo', { exact: true }).first().waitFor();
+  assert.equal(await presets.getByText('Sentinel', { exact: true }).count(), 0);
   await done(page);
 });
 

@@ -72,8 +72,9 @@ test('blue and green are swapped and swapped back, in Chinese on a phone', { ski
   await dialog.getByRole('combobox').selectOption('10.0.0.7:80');
   await dialog.getByText('没有剩余实例').waitFor();
   await press(dialog, '取消');
-  await press(page, '蓝绿切换');
-  await dialog.getByRole('combobox').selectOption('color=green');
+  await press(page, '开始灰度');
+  await dialog.getByLabel('发布策略').selectOption('swap');
+  await dialog.getByLabel('接管流量的实例').selectOption('color=green');
   await dialog.getByText('权重 1 → 0，然后下线').waitFor();
   await dialog.getByLabel('宽限期').fill('0');
   await confirm(dialog, '开始');

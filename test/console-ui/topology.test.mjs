@@ -76,7 +76,7 @@ test('the list says what the drawing shows', { skip }, async () => {
   assert.equal(edges.length, 3);
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page), []);
-  await page.getByRole('tab', { name: 'List' }).click();
+  await page.getByRole('combobox', { name: 'View' }).selectOption('list');
   await page.getByRole('table', { name: 'Topology' }).waitFor();
   assert.match(page.url(), /view=list/);
   const bare = (name) => name.replace(/^.*[@:]/, '');

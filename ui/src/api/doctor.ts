@@ -4,6 +4,8 @@ export interface Finding {
   check: string;
   severity: 'error' | 'warning' | 'note';
   node?: string;
+  /** Set if a firing alarm reports the same problem. */
+  alarm?: string;
   text: string;
   cure: string;
   params: Record<string, string>;

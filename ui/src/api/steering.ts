@@ -3,8 +3,7 @@ import { del, get, put, type Params } from './http';
 import type { Warning, Write } from './preview';
 import type { Answering, Page } from './types';
 
-export const planKinds = ['ramp', 'drain', 'swap', 'zone'] as const;
-export type PlanKind = (typeof planKinds)[number];
+export type PlanKind = 'ramp' | 'drain' | 'swap' | 'zone';
 
 export interface Plan {
   id: number;

@@ -100,14 +100,13 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       ],
       [place(config, 'history', '/changes', { search: { ns, kinds: 'config' }, letter: 'r' })],
     ),
-    entry(
-      t.nav.alarms,
-      Bell,
-      [place(true, 'alarms', '/alarms', { count: firing }), place(reads('settings'), 'doctor', '/cluster/doctor')],
-      (['thresholds', 'silences', 'receivers'] as const).map((tab) =>
-        place({ thresholds: true, silences: ownsSome(me), receivers: me.admin }[tab], tab, '/alarms', { search: { tab } }),
-      ),
-    ),
+    entry(t.nav.alarms, Bell, [
+      place(true, 'alarms', '/alarms', { count: firing }),
+      place(ownsSome(me), 'silences', '/alarms', { search: { tab: 'silences' } }),
+      place(true, 'thresholds', '/alarms', { search: { tab: 'thresholds' } }),
+      place(me.admin, 'receivers', '/alarms', { search: { tab: 'receivers' } }),
+      place(reads('settings'), 'doctor', '/cluster/doctor'),
+    ]),
     entry(t.nav.cluster, Network, [
       place(reads('cluster'), 'nodes', '/cluster/nodes', { letter: 'n' }),
       place(reads('cluster'), 'charts', '/cluster/charts'),
@@ -115,15 +114,18 @@ export function navigation(t: Dictionary, me: Me, has: Capabilities, ns: string,
       place(reads('settings'), 'server', '/server'),
       place(has.modules.naming && reads('switches'), 'switches', '/cluster/switches'),
     ]),
-    entry(t.nav.access, KeyRound, [
-      place(ownsSome(me), 'teams', '/teams'),
-      place(true, 'namespaces', '/namespaces', { letter: 'm' }),
-      place(reads('users'), 'users', '/access/users', { letter: 'u' }),
-      place(reads('roles'), 'roles', '/access/roles'),
-      place(reads('permissions'), 'permissions', '/access/permissions'),
-      place(me.loginRequired && Boolean(me.username), 'tokens', '/access/tokens'),
-      place(me.loginRequired && Boolean(me.username), 'sessions', '/access/sessions'),
-    ]),
+    entry(
+      t.nav.access,
+      KeyRound,
+      [
+        place(ownsSome(me), 'teams', '/teams'),
+        place(true, 'namespaces', '/namespaces', { letter: 'm' }),
+        place(reads('users'), 'users', '/access/users', { letter: 'u' }),
+        place(me.loginRequired && Boolean(me.username), 'tokens', '/access/tokens'),
+        place(me.loginRequired && Boolean(me.username), 'sessions', '/access/sessions'),
+      ],
+      [place(reads('roles'), 'roles', '/access/roles'), place(reads('permissions'), 'permissions', '/access/permissions')],
+    ),
   ].filter((one) => one.views.length);
 }
 
@@ -132,9 +134,10 @@ export const placesOf = (entry: Entry) => [...entry.views, ...entry.more];
 // A page is the same in every namespace.
 const pageOf = (path: string) => path.replace(/^\/ns\/[^/]+/, '/ns');
 
-/** The entry that a path belongs to, and the view if the path is of the view itself, not of a page below it. */
-export function locate(entries: Entry[], path: string): { entry: Entry | undefined; view: Place | undefined } {
+/** The entry that a path belongs to, and the view if the path is of the view itself, not of a page below it. The parameter tab selects among views with the same path. */
+export function locate(entries: Entry[], path: string, tab?: string | null): { entry: Entry | undefined; view: Place | undefined } {
   const page = pageOf(path);
   const entry = entries.find((one) => placesOf(one).some(({ to }) => `${page}/`.startsWith(`${pageOf(to)}/`)));
-  return { entry, view: entry?.views.find(({ to }) => pageOf(to) === page) };
+  const views = entry?.views.filter(({ to }) => pageOf(to) === page) ?? [];
+  return { entry, view: views.find(({ search }) => tab && search?.tab === tab) ?? views[0] };
 }

@@ -45,7 +45,8 @@ export function Shell() {
   const { pathname } = useLocation();
   const { at, busy } = useRouterState({ select: (state) => ({ at: state.resolvedLocation?.href, busy: state.isLoading }), structuralSharing: true });
   const entries = navigation(t, me, has, ns, usePending());
-  const { entry, view } = locate(entries, at?.split('?')[0] ?? pathname);
+  const [path = pathname, query] = at?.split('?') ?? [];
+  const { entry, view } = locate(entries, path, new URLSearchParams(query).get('tab'));
   useEffect(() => {
     setDrawer(false);
     forgetErrors();

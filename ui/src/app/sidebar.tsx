@@ -84,6 +84,7 @@ export function Views({ views, current }: { views: Place[]; current: Place }) {
           key={view.id}
           to={view.to}
           search={view.search ?? {}}
+          activeOptions={{ exact: true }} // otherwise the router marks every view with this path as current
           aria-current={view === current ? 'page' : undefined}
           className={cx('relative flex h-7 items-center gap-1.5 rounded-md px-2.5 text-sm whitespace-nowrap', look(view === current))}
         >

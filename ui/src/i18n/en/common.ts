@@ -31,6 +31,7 @@ export const common = {
     name: 'Name',
     description: 'Description',
     actions: 'Actions',
+    viewAs: 'View',
     state: 'State',
     loading: 'Loading…',
     value: 'Value',

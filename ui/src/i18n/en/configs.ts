@@ -218,6 +218,7 @@ export const configs = {
     wrap: 'Wrap long lines',
     tall: 'Expand editor',
     small: 'Collapse editor',
+    tooLargeToCheck: 'Syntax checks are disabled for content over 1 MB.',
     unpublished: 'unpublished',
     tags: 'Tags (a, b)',
     at: (line: number, column: number) => `Line ${line}, column ${column}`,

@@ -67,10 +67,4 @@ export const lint = {
     toml_value: (_: Params) => 'Invalid value; strings must be quoted',
     toml_other: (_: Params) => 'Invalid TOML',
   },
-  outline: {
-    title: 'Outline',
-    tooLarge: 'The outline and syntax checks are disabled for content over 1 MB.',
-    none: 'No keys yet.',
-    more: (count: number) => `Showing the first ${new Intl.NumberFormat('en').format(count)} keys.`,
-  },
 };

@@ -30,7 +30,7 @@ export const naming = {
     cluster: 'Cluster',
     clusters: 'Clusters',
     clustersAndChecks: 'Clusters and health checks',
-    states: { healthy: 'All healthy', unhealthy: 'Some unhealthy', down: 'None healthy', offline: 'No traffic', empty: 'Empty', protected: 'Below threshold' },
+    states: { healthy: 'All healthy', unhealthy: 'Some unhealthy', offline: 'No traffic', empty: 'Empty', protected: 'Below threshold' },
     unhealthyInstances: 'Unhealthy instances',
     find: 'Find a service',
     findMeta: 'Metadata, key=value',

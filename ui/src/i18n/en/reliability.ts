@@ -70,7 +70,6 @@ export const reliability = {
     comment: 'Reason',
     until: 'Expires',
     endNow: 'End now',
-    receivers: 'Receivers',
     addReceiver: 'Add receiver',
     noReceivers: 'No receivers yet',
     type: 'Type',

@@ -8,6 +8,8 @@ export const rules = {
     find: 'Find a rule',
     none: 'No rules yet',
     noneText: 'Rules published from other consoles also appear here.',
+    noneForService: 'This service has no Sentinel or Dubbo rules.',
+    addFirst: 'Add a rule',
     newRule: 'New rule',
     dataId: 'Data ID',
     changed: 'Changed',

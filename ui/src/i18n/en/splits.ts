@@ -18,6 +18,12 @@ export const splits = {
     needsTwo: 'Start an instance of the new version first.',
     start: 'Start a rollout',
     startText: 'The percentage stays the same as instances start, stop and restart. Selected instances that registered as disabled will be enabled.',
+    strategy: 'Strategy',
+    strategies: {
+      canary: 'Canary: send a percentage of traffic',
+      ramp: 'Ramp up: increase the weight gradually',
+      swap: 'Blue-green: switch all traffic, drain the rest',
+    },
     widenTitle: (name: string) => `Adjust traffic to ${name}`,
     newInstances: 'New version',
     share: 'Traffic (%)',
@@ -85,7 +91,7 @@ export const splits = {
     callersText:
       'Load balancing runs in the caller, so Pharos cannot verify that weights are used. Nacos SDKs and DNS use weights. Spring Cloud requires spring.cloud.loadbalancer.nacos.enabled=true. All callers follow 0% and 100%.',
     rampServes:
-      'Some of these instances already receive traffic. Ramping up first lowers their weight, and Undo restores the current weight. To set a version’s percentage of traffic, start a rollout instead.',
+      'Some of these instances already receive traffic. Ramping up first lowers their weight, and Undo restores the current weight. To set a version’s percentage of traffic, use the canary strategy instead.',
     rampFrom: (was: number, to: number) => `weight ${was} now; ramps from 0 to ${to}`,
   },
 };

@@ -44,7 +44,7 @@ export const steering = {
     undo: 'Undo',
     undoTitle: (id: number) => `Undo plan #${id}`,
     undoText: 'The instances immediately return to their previous weight and state. Instances that were changed outside this plan are skipped.',
-    noneText: 'A traffic plan shifts traffic between instances gradually. It runs on the server and can be undone.',
+    noneText: 'Drains, ramp-ups and blue-green switches appear here. They run on the server and can be undone.',
     refusals: {
       plan_empty: 'There are no enabled instances to drain.',
       split_needed: 'The serving instances are enabled only by this rollout. Register them as enabled first.',

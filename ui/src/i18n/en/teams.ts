@@ -2,6 +2,7 @@ export const teams = {
   teams: {
     title: 'Teams',
     text: 'Manage each team’s access and notifications. A team is a role together with its users and permissions.',
+    advanced: 'Manage access as in Nacos:',
     create: 'New team',
     find: 'Find a team, user or namespace',
     none: 'No teams yet',

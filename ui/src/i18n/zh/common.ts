@@ -33,6 +33,7 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'states' | 'errors' |
     name: '名称',
     description: '描述',
     actions: '操作',
+    viewAs: '视图',
     state: '状态',
     loading: '加载中…',
     value: '值',

@@ -232,6 +232,7 @@ export const configs: Pick<Dictionary, Part> = {
     wrap: '自动换行',
     tall: '占满窗口',
     small: '退出占满窗口',
+    tooLargeToCheck: '内容超过 1 MB，不检查语法。',
     unpublished: '未发布',
     tags: '标签 (a, b)',
     at: (line, column) => `第 ${line} 行，第 ${column} 列`,

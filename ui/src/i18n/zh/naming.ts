@@ -29,7 +29,7 @@ export const naming: Pick<Dictionary, 'services' | 'instances' | 'clients' | 'ch
     cluster: '集群',
     clusters: '集群数',
     clustersAndChecks: '集群与健康检查',
-    states: { healthy: '全部健康', unhealthy: '部分不健康', down: '全部不健康', offline: '无流量', empty: '空服务', protected: '低于保护阈值' },
+    states: { healthy: '全部健康', unhealthy: '部分不健康', offline: '无流量', empty: '空服务', protected: '低于保护阈值' },
     unhealthyInstances: '不健康实例',
     find: '查找服务',
     findMeta: '元数据，键=值',

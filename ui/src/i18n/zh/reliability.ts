@@ -66,7 +66,6 @@ export const reliability: Pick<Dictionary, 'sla' | 'alarms'> = {
     comment: '原因',
     until: '结束时间',
     endNow: '立即结束',
-    receivers: '接收方',
     addReceiver: '添加接收方',
     noReceivers: '暂无接收方',
     type: '类型',

@@ -10,6 +10,8 @@ export const rules: Pick<Dictionary, 'rules'> = {
     find: '查找规则',
     none: '还没有规则',
     noneText: '其他控制台发布的规则也会显示在这里。',
+    noneForService: '此服务没有 Sentinel 或 Dubbo 规则。',
+    addFirst: '添加规则',
     newRule: '新建规则',
     dataId: 'Data ID',
     changed: '修改时间',

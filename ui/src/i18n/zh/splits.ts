@@ -20,6 +20,8 @@ export const splits: Pick<Dictionary, 'splits'> = {
     needsTwo: '请先启动新版本的实例。',
     start: '开始灰度',
     startText: '实例上下线或重启时，比例保持不变。所选实例如以下线状态注册，会被自动启用。',
+    strategy: '发布策略',
+    strategies: { canary: '按比例灰度：分配部分流量', ramp: '预热上线：逐步提高权重', swap: '蓝绿切换：切换全部流量，其余实例摘流' },
     widenTitle: (name) => `调整 ${name} 的流量比例`,
     newInstances: '新版本',
     share: '比例（%）',
@@ -73,7 +75,7 @@ export const splits: Pick<Dictionary, 'splits'> = {
     obeys: { ignored: 'Dubbo：不遵循', optional: 'Spring Cloud：取决于设置', unknown: '未知' },
     callersText:
       '负载均衡在调用方进行，服务端无法确知。Nacos SDK 和 DNS 遵循权重；Spring Cloud 需要设置 spring.cloud.loadbalancer.nacos.enabled=true。所有调用方都遵循 0% 和 100%。',
-    rampServes: '其中有实例已在接收流量。预热会先降低其权重，撤销则恢复当前权重。如需为某个版本分配比例或将其归零，请改用灰度发布。',
+    rampServes: '其中有实例已在接收流量。预热会先降低其权重，撤销则恢复当前权重。如需为某个版本分配比例或将其归零，请改用按比例灰度。',
     rampFrom: (was, to) => `当前权重 ${was}；从 0 预热到 ${to}`,
   },
 };

@@ -32,7 +32,7 @@ export const steering: Pick<Dictionary, 'plans' | 'intentions'> = {
     undo: '撤销',
     undoTitle: (id) => `撤销计划 #${id}`,
     undoText: '相关实例将立即恢复原来的权重和状态；此后被他人修改过的实例除外。',
-    noneText: '计划在实例之间逐步迁移流量。它在服务端执行，并且可以撤销。',
+    noneText: '摘流、预热和蓝绿切换会显示在这里。它们在服务端执行，可以撤销。',
     refusals: {
       plan_empty: '无需操作：没有需要摘流的在线实例。',
       split_needed: '可用实例全靠灰度发布才处于启用状态。请先将它们以启用状态注册。',

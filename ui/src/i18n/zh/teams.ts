@@ -4,6 +4,7 @@ export const teams: Pick<Dictionary, 'teams'> = {
   teams: {
     title: '团队',
     text: '谁能做什么，消息发往哪里。一个团队就是一个角色及其用户和权限。',
+    advanced: '按 Nacos 的方式管理：',
     create: '新建团队',
     find: '查找团队、用户或命名空间',
     none: '还没有团队',

@@ -44,3 +44,6 @@ export function typeOf(name: string): string | undefined {
 }
 
 export const types = ['text', 'json', 'xml', 'yaml', 'html', 'properties', 'toml'];
+
+/** Content with more characters is not checked, because checking would slow down typing. */
+export const lintLimit = 1_000_000;

@@ -1,8 +1,10 @@
-import { useParams } from '@tanstack/react-router';
-import { mayGlobal, useMe } from '../../app/server';
+import { Link, useParams } from '@tanstack/react-router';
+import { mayGlobal, ownsSome, useMe } from '../../app/server';
 import { useT } from '../../i18n';
+import { linkLook } from '../../ui/link';
 import { PageHead } from '../../ui/page';
 import { PermissionsTab } from './permissions';
+import { RoleLinks } from './rolelinks';
 import { RolesTab } from './roles';
 import { SessionsTab } from './sessions';
 import { TokensTab } from './tokens';
@@ -22,10 +24,17 @@ export function AccessPage() {
   ] as const;
   const views = all.filter((view) => view.shown);
   const { key, View } = views.find((view) => view.key === name) ?? views[0] ?? all[0];
+  const underTeams = key === 'roles' || key === 'permissions';
+  const crumbs = underTeams && ownsSome(me) && (
+    <Link to="/teams" className={linkLook}>
+      {t.teams.title}
+    </Link>
+  );
   return (
     <>
-      <PageHead title={t.nav.places[key]} text={key === 'tokens' ? t.tokens.text : key === 'sessions' ? undefined : t.access.text} />
+      <PageHead crumbs={crumbs} title={t.nav.places[key]} text={key === 'tokens' ? t.tokens.text : key === 'sessions' ? undefined : t.access.text} />
       <View />
+      {underTeams && <RoleLinks />}
     </>
   );
 }

@@ -11,9 +11,10 @@ import { useStore } from '../../lib/store';
 import { duration } from '../../lib/time';
 import { Advice, ServerText } from '../../ui/advice';
 import { Button, IconButton } from '../../ui/button';
+import { Select } from '../../ui/field';
 import { linkLook } from '../../ui/link';
 import { Listing } from '../../ui/listing';
-import { Card, PageHead, Tabs } from '../../ui/page';
+import { Card, PageHead } from '../../ui/page';
 import { Blank, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Time } from '../../ui/time';
@@ -121,19 +122,14 @@ export function AlarmsPage() {
     .map((one) => one.name)
     .join(', ');
   const warning = receivers?.length === 0 ? t.alarms.nobody : failing && t.alarms.failing(failing);
-  const tabs = [
-    { key: 'firing', title: t.alarms.states.firing, content: () => <Alarms ended={false} /> },
-    { key: 'ended', title: t.alarms.ended, content: () => <Alarms ended /> },
-    { key: 'thresholds', title: t.nav.places.thresholds, content: () => <Thresholds /> },
-    ...(ownsSome(me) ? [{ key: 'silences', title: t.alarms.silences, content: () => <Silences /> }] : []),
-    ...(admin ? [{ key: 'receivers', title: t.alarms.receivers, content: () => <Receivers /> }] : []),
-  ];
-  const tab = tabs.find((one) => one.key === search.tab)?.key ?? 'firing';
+  const allowed = { ended: true, thresholds: true, silences: ownsSome(me), receivers: admin };
+  const tab = (['ended', 'thresholds', 'silences', 'receivers'] as const).find((one) => one === search.tab && allowed[one]) ?? 'firing';
+  const listsAlarms = tab === 'firing' || tab === 'ended';
   const show = (next: string) => change({ tab: next === 'firing' ? undefined : next, page: undefined }, true);
   return (
     <>
       <PageHead
-        title={t.alarms.title}
+        title={listsAlarms ? t.alarms.title : t.nav.places[tab]}
         text={t.alarms.text}
         actions={
           ownsSome(me) && (
@@ -171,7 +167,18 @@ export function AlarmsPage() {
           <Strip tone={failing ? 'bad' : 'info'}>{warning}</Strip>
         </div>
       )}
-      <Tabs label={t.alarms.title} value={tab} onChange={show} tabs={tabs} />
+      {listsAlarms && (
+        <>
+          <Select aria-label={t.common.state} value={tab} onChange={(event) => show(event.target.value)} className="mb-4 w-auto">
+            <option value="firing">{t.alarms.states.firing}</option>
+            <option value="ended">{t.alarms.ended}</option>
+          </Select>
+          <Alarms key={tab} ended={tab === 'ended'} />
+        </>
+      )}
+      {tab === 'thresholds' && <Thresholds />}
+      {tab === 'silences' && <Silences />}
+      {tab === 'receivers' && <Receivers />}
       {adding === 'receiver' && <ReceiverForm onClose={() => setAdding(undefined)} />}
       {adding === 'silence' && <SilenceForm onClose={() => setAdding(undefined)} />}
     </>

@@ -1,5 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
-import { CircleCheck, Download, RefreshCw } from 'lucide-react';
+import { Link } from '@tanstack/react-router';
+import { Bell, CircleCheck, Download, RefreshCw } from 'lucide-react';
 import { bundleAddress, examine, type Finding } from '../../api/doctor';
 import { useDownload } from '../../app/download';
 import { mayGlobal, useMe } from '../../app/server';
@@ -8,8 +9,9 @@ import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
 import { Advice } from '../../ui/advice';
 import { Button } from '../../ui/button';
+import { linkLook } from '../../ui/link';
 import { Card, PageHead } from '../../ui/page';
-import { Blank, Failure, Loaded } from '../../ui/states';
+import { Blank, Failure, Loaded, Strip } from '../../ui/states';
 import { Badge, State } from '../../ui/status';
 import { Time } from '../../ui/time';
 import { checks } from './doctor.zh';
@@ -79,9 +81,19 @@ export function DoctorPage() {
                   <Blank icon={CircleCheck} title={t.doctor.sound} />
                 </Card>
               )}
-              {data.findings.map((one) => (
-                <FindingCard key={`${one.node} ${one.text}`} finding={one} />
-              ))}
+              {data.findings.some((one) => one.alarm) && (
+                <Strip icon={Bell} tone={data.findings.some((one) => one.alarm && one.severity === 'error') ? 'bad' : 'warn'}>
+                  {t.doctor.alarmsFiring}{' '}
+                  <Link to="/alarms" className={`${linkLook} underline`}>
+                    {t.doctor.viewAlarms}
+                  </Link>
+                </Strip>
+              )}
+              {data.findings
+                .filter((one) => !one.alarm)
+                .map((one) => (
+                  <FindingCard key={`${one.node} ${one.text}`} finding={one} />
+                ))}
               <p className="text-xs wrap-anywhere text-fg-3">
                 {t.doctor.examined(data.examined.join(', '))} · <Time at={data.at} />
                 {data.skipped.length > 0 && <span className="block">{t.doctor.skipped(data.skipped.join(', '))}</span>}

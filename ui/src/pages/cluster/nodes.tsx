@@ -45,12 +45,7 @@ function NodeCard({ node, alone }: { node: ClusterNode; alone: boolean }) {
           load && [t.nodes.memory, bytes(load.memory)],
           load && [t.nodes.connections, number(load.connections)],
           load && [t.nodes.goroutines, number(load.goroutines)],
-          raft && ['Raft', `${t.nodes.roles[raft.role.toLowerCase() as 'leader'] ?? raft.role} · ${t.nodes.term} ${raft.term}`],
-          raft && [
-            t.nodes.applied,
-            `${number(raft.applied)} / ${number(raft.commit)}${raft.commit > raft.applied ? ` (${t.nodes.lag(raft.commit - raft.applied)})` : ''}`,
-          ],
-          raft && [t.nodes.snapshot, number(raft.snapshot)],
+          raft && ['Raft', t.nodes.roles[raft.role.toLowerCase() as 'leader'] ?? raft.role],
           distro && ['Distro', t.nodes.distro(distro.clients, distro.owned)],
           distro && [t.nodes.repaired, `${number(distro.repaired)} / ${number(distro.mismatches)}`],
           distro && distro.errors > 0 && [t.nodes.failures, number(distro.errors)],

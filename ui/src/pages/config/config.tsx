@@ -1,21 +1,17 @@
 import { useQuery } from '@tanstack/react-query';
 import { Link, useNavigate } from '@tanstack/react-router';
-import { Copy, Download, Ellipsis, Eye, EyeOff, ListTree, Pencil, Trash2 } from 'lucide-react';
-import { useMemo, useRef, useState } from 'react';
+import { Copy, Download, Ellipsis, Eye, EyeOff, Pencil, Trash2 } from 'lucide-react';
+import { useMemo, useState } from 'react';
 import { configKeys, exportAddress, getFull, type ConfigFull } from '../../api/config';
 import { useAddress, usePath } from '../../app/query';
 import { useT } from '../../i18n';
-import { hasOutline } from '../../lib/outline';
 import { follow } from '../../lib/save';
 import { secretsIn } from '../../lib/secrets';
 import { settings } from '../../lib/settings';
 import { bytes } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
-import type { EditorHandle } from '../../ui/code/editor';
 import { CodeEditor } from '../../ui/code/lazy';
-import { Outline, useOutlined } from '../../ui/code/outline';
 import { CopyButton } from '../../ui/copybutton';
-import { cx } from '../../ui/cx';
 import { buttonLink, linkLook } from '../../ui/link';
 import { Menu, MenuItem, MenuLine } from '../../ui/menu';
 import { Card, Facts, PageHead, Tabs } from '../../ui/page';
@@ -66,8 +62,6 @@ interface CardsProps {
 
 function ContentCards({ config, secret, hidden, onHide }: CardsProps) {
   const t = useT();
-  const editor = useRef<EditorHandle>(null);
-  const [outlined, toggleOutline] = useOutlined();
   const type = config.type || 'text';
   return (
     <div className="grid gap-4 xl:grid-cols-[minmax(0,1fr)_20rem]">
@@ -77,26 +71,13 @@ function ContentCards({ config, secret, hidden, onHide }: CardsProps) {
             {type} · {bytes(config.size)}
           </span>
           <span className="flex items-center">
-            {hasOutline(type) && (
-              <IconButton
-                label={t.outline.title}
-                icon={ListTree}
-                aria-pressed={outlined}
-                onClick={toggleOutline}
-                className={cx('max-lg:hidden', outlined && 'bg-accent-soft text-accent-text')}
-              />
-            )}
             {secret && <IconButton label={hidden ? t.config.secretsShow : t.config.secretsHide} icon={hidden ? Eye : EyeOff} onClick={() => onHide(!hidden)} />}
             <CopyButton text={config.content} label={t.config.copyContent} />
           </span>
         </div>
         <div className="flex h-[calc(100dvh-16rem)] min-h-72">
-          {outlined && hasOutline(type) && (
-            <Outline type={type} text={config.content} onGo={(line) => editor.current?.goTo(line, 1)} className="w-52 shrink-0 border-r max-lg:hidden" />
-          )}
           <div className="min-w-0 flex-1">
             <CodeEditor
-              ref={editor}
               readOnly
               value={config.content}
               type={type}

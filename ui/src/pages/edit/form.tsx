@@ -1,13 +1,12 @@
 import { useBlocker, useNavigate } from '@tanstack/react-router';
-import { AlignLeft, Eye, EyeOff, ListTree, LockKeyhole, Maximize2, Minimize2, Send, WrapText } from 'lucide-react';
+import { AlignLeft, Eye, EyeOff, LockKeyhole, Maximize2, Minimize2, Send, WrapText } from 'lucide-react';
 import { useEffect, useMemo, useRef, useState } from 'react';
 import { maskToken, type ConfigName } from '../../api/config';
 import { useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { format } from '../../lib/lint/format';
-import { typeOf, types } from '../../lib/lint/check';
+import { lintLimit, typeOf, types } from '../../lib/lint/check';
 import type { Problem } from '../../lib/lint/found';
-import { hasOutline } from '../../lib/outline';
 import { secretsIn } from '../../lib/secrets';
 import { change, settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
@@ -15,7 +14,6 @@ import { bytes } from '../../lib/time';
 import { Button, IconButton } from '../../ui/button';
 import type { EditorHandle } from '../../ui/code/editor';
 import { CodeEditor } from '../../ui/code/lazy';
-import { Outline, useOutlined } from '../../ui/code/outline';
 import { Confirm } from '../../ui/confirm';
 import { cx } from '../../ui/cx';
 import { Field, Input, Select } from '../../ui/field';
@@ -72,7 +70,6 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
   const [problems, setProblems] = useState<Problem[]>([]);
   const [cursor, setCursor] = useState<[number, number]>([1, 1]);
   const [tall, setTall] = useState(false);
-  const [outlined, toggleOutline] = useOutlined();
   const [reviewing, setReviewing] = useState(false);
   const [hiding, setHiding] = useState(() => settings.get().secrets && !revealed);
   const masked = Boolean(secrets);
@@ -207,19 +204,11 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
             onClick={() => change({ wrap: !wrap })}
             className={wrap ? 'bg-accent-soft text-accent-text' : ''}
           />
-          {hasOutline(written.type) && (
-            <IconButton
-              label={t.outline.title}
-              icon={ListTree}
-              aria-pressed={outlined}
-              onClick={toggleOutline}
-              className={cx('max-lg:hidden', outlined && 'bg-accent-soft text-accent-text')}
-            />
-          )}
           {secret && (
             <IconButton label={hiding ? t.config.secretsShow : t.config.secretsHide} icon={hiding ? Eye : EyeOff} onClick={() => setHiding(!hiding)} />
           )}
           <IconButton label={tall ? t.edit.small : t.edit.tall} icon={tall ? Minimize2 : Maximize2} onClick={() => setTall(!tall)} />
+          {written.content.length > lintLimit && <span className="px-2 text-xs text-fg-2">{t.edit.tooLargeToCheck}</span>}
           {dirty && <Badge level="warn">{t.edit.unpublished}</Badge>}
           <span className="ml-auto px-2 text-xs text-fg-2 tabular-nums">
             {t.edit.at(cursor[0], cursor[1])} · {bytes(size)} / {bytes(has.limits.maxContent)}
@@ -231,15 +220,6 @@ export function EditForm({ name, base: first, latest, fresh = false, secrets, re
           )}
         </div>
         <div className="flex min-h-0 flex-1">
-          {outlined && hasOutline(written.type) && (
-            <Outline
-              type={written.type}
-              text={written.content}
-              line={cursor[0]}
-              onGo={(line) => editor.current?.goTo(line, 1)}
-              className="w-56 shrink-0 border-r max-lg:hidden"
-            />
-          )}
           <div className="min-w-0 flex-1">
             <CodeEditor
               ref={editor}

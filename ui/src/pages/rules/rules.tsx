@@ -2,6 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { Link } from '@tanstack/react-router';
 import { Plus, Split } from 'lucide-react';
 import { useState } from 'react';
+import { namingKeys, queryInstances } from '../../api/naming';
 import { catalogQuery, listRules, ruleKeys, type Preset, type RuleKind, type RuleRow } from '../../api/rules';
 import { useAddress, usePaging, usePath, useTyped } from '../../app/query';
 import { may, useMe } from '../../app/server';
@@ -14,6 +15,7 @@ import { Card, PageHead } from '../../ui/page';
 import { Blank, Loaded } from '../../ui/states';
 import { Badge } from '../../ui/status';
 import { Time } from '../../ui/time';
+import { useCardRef } from '../catalog/parts';
 import { NewRule, PresetDialog } from './start';
 import { wordFor } from './values';
 
@@ -22,6 +24,7 @@ function Presets({ kinds, presets, service }: { kinds: RuleKind[]; presets: Pres
   const [chosen, setChosen] = useState<Preset>();
   const kindOf = (preset: Preset) => kinds.find((kind) => kind.id === preset.kind)!;
   const titleOf = (preset: Preset) => (service && preset.id === 'allow-callers' ? t.rules.whoCalls(service) : wordFor(t.rules.presets, preset.id));
+  if (!presets.length) return null;
   return (
     <div role="group" aria-label={t.rules.common} className="mb-4 grid gap-2 sm:grid-cols-2 xl:grid-cols-3">
       {presets.map((preset) => (
@@ -101,30 +104,60 @@ function RuleList({ kinds, service, writes }: { kinds: RuleKind[]; service: stri
   );
 }
 
-/** The presets and the rules of the namespace, or of the service in the address. */
-export function Rules() {
-  const { ns, name } = usePath();
+/** The rules of the page's service. Presets appear only for the frameworks that it uses, until the user asks for all. */
+export function ServiceRules() {
+  const t = useT();
+  const ref = useCardRef();
+  const ns = ref.namespaceId;
   const writes = may(useMe(), ns, 'config', 'w');
-  const query = useQuery(catalogQuery);
-  const service = name.replace(/^(providers|consumers):/, ''); // as Dubbo registers an interface
-  return (
-    <Loaded query={query}>
-      {(catalog) => (
-        <>
-          {writes && <Presets {...catalog} service={service} />}
-          <RuleList kinds={catalog.kinds} service={service} writes={writes} />
-        </>
-      )}
-    </Loaded>
-  );
+  const [expanded, setExpanded] = useState(useAddress()[0].tab === 'rules');
+  const service = ref.serviceName.replace(/^(providers|consumers):/, ''); // as Dubbo registers an interface
+  const named = { q: service, pageNo: 1, pageSize: 100 };
+  const rules = useQuery({ queryKey: ruleKeys.list(ns, named), queryFn: () => listRules(ns, named) });
+  const sample = { ...ref, pageNo: 1, pageSize: 20 };
+  const instances = useQuery({ queryKey: namingKeys.instances(sample), queryFn: ({ signal }) => queryInstances(sample, signal) }).data?.pageItems ?? [];
+  const dubbo = service !== ref.serviceName || instances.some((one) => Object.keys(one.metadata ?? {}).some((key) => key.startsWith('dubbo')));
+  const catalog = useQuery(catalogQuery);
+  const body = (kinds: RuleKind[], presets: Preset[], rows: RuleRow[]) => {
+    const productOf = ({ kind }: { kind: string }) => kinds.find((one) => one.id === kind)?.product;
+    const used = new Set([...rows.map(productOf), ...(dubbo ? ['Dubbo'] : [])]);
+    if (!expanded && !used.size)
+      return (
+        <div className="flex flex-wrap items-center gap-x-3 gap-y-2 text-sm text-fg-2">
+          {t.rules.noneForService}
+          {writes && (
+            <Button icon={Plus} onClick={() => setExpanded(true)}>
+              {t.rules.addFirst}
+            </Button>
+          )}
+        </div>
+      );
+    return (
+      <>
+        {writes && <Presets kinds={kinds} presets={presets.filter((one) => expanded || used.has(productOf(one)))} service={service} />}
+        <RuleList kinds={kinds} service={service} writes={writes} />
+      </>
+    );
+  };
+  return <Loaded query={catalog}>{({ kinds, presets }) => <Loaded query={rules}>{(page) => body(kinds, presets, page.pageItems)}</Loaded>}</Loaded>;
 }
 
+/** The presets and the rules of the namespace. */
 export function RulesPage() {
   const t = useT();
+  const writes = may(useMe(), usePath().ns, 'config', 'w');
+  const query = useQuery(catalogQuery);
   return (
     <>
       <PageHead title={t.rules.title} text={t.rules.text} />
-      <Rules />
+      <Loaded query={query}>
+        {(catalog) => (
+          <>
+            {writes && <Presets {...catalog} service="" />}
+            <RuleList kinds={catalog.kinds} service="" writes={writes} />
+          </>
+        )}
+      </Loaded>
     </>
   );
 }

@@ -6,7 +6,6 @@ import { useT } from '../../i18n';
 import { recall, remember } from '../../lib/persist';
 import { CodeView } from '../../ui/code/lazy';
 import { CopyButton } from '../../ui/copybutton';
-import { cx } from '../../ui/cx';
 import { Field, Input, Select } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Loaded } from '../../ui/states';
@@ -27,27 +26,20 @@ function Shown({ list }: { list: Sample[] }) {
   if (!sample) return null;
   return (
     <Card flush className="overflow-hidden">
-      <div className="flex items-center gap-1 border-b border-line px-2">
-        <div role="tablist" aria-label={t.samples.languages} className="flex min-w-0 flex-1 gap-1 overflow-x-auto">
+      <div className="flex items-center justify-between gap-2 border-b border-line p-2">
+        <Select
+          aria-label={t.samples.languages}
+          value={sample.title}
+          onChange={(event) => {
+            setKey(event.target.value);
+            remember('sample', event.target.value);
+          }}
+          className="w-auto"
+        >
           {list.map((one) => (
-            <button
-              key={one.title}
-              type="button"
-              role="tab"
-              aria-selected={one === sample}
-              onClick={() => {
-                setKey(one.title);
-                remember('sample', one.title);
-              }}
-              className={cx(
-                'h-10 shrink-0 border-b-2 px-3 text-sm -outline-offset-2',
-                one === sample ? 'border-accent font-medium' : 'border-transparent text-fg-2 hover:text-fg',
-              )}
-            >
-              {one.title}
-            </button>
+            <option key={one.title}>{one.title}</option>
           ))}
-        </div>
+        </Select>
         <CopyButton text={sample.code} />
       </div>
       <CodeView key={sample.title} text={sample.code} type={colours[sample.language] ?? 'text'} label={sample.title} className="h-[26rem]" />

@@ -77,19 +77,16 @@ function Views({ view }: { view: View }) {
       true,
     );
   return (
-    <div role="group" aria-label={t.summary.columns} className="inline-flex rounded-md border border-line bg-surface p-0.5">
-      {views.map((one) => (
-        <button
-          key={one}
-          type="button"
-          aria-pressed={one === view}
-          onClick={() => choose(one)}
-          className={cx('h-6.5 rounded px-3 text-sm', one === view ? 'bg-accent-soft font-medium text-accent-text' : 'text-fg-2 hover:text-fg')}
-        >
-          {t.summary.views[one]}
-        </button>
-      ))}
-    </div>
+    <label className="flex items-center gap-2 text-sm text-fg-2 sm:ml-auto">
+      {t.summary.columns}
+      <Select value={view} onChange={(event) => choose(views[event.target.selectedIndex]!)} className="w-auto">
+        {views.map((one) => (
+          <option key={one} value={one}>
+            {t.summary.views[one]}
+          </option>
+        ))}
+      </Select>
+    </label>
   );
 }
 
@@ -104,6 +101,17 @@ function Choice({ name, label, any, options }: { name: string; label: string; an
       ))}
     </Select>
   );
+}
+
+const mainStates = ['up', 'degraded', 'down', 'offline', 'empty'];
+
+/** Offers the main states. A tile or a link can select a more specific state, which is then listed too. */
+function StateFilter() {
+  const t = useT();
+  const { state = '' } = useAddress()[0];
+  const names: Record<string, string> = { ...t.services.states, ...t.sla.states, degraded: t.sla.counts.degraded };
+  const offered = Object.hasOwn(names, state) ? [...mainStates, state] : mainStates;
+  return <Choice name="state" label={t.common.state} any={t.listeners.allStates} options={Object.fromEntries(offered.map((one) => [one, names[one]!]))} />;
 }
 
 /** The one list of services. Its views choose the columns. */
@@ -125,8 +133,6 @@ export function ServicesPage() {
   const owners = view === 'owners';
   const sort = search.sort ?? (view === 'sla' ? 'sla' : 'serviceName');
   const ofCards = owners ? { lifecycle: search.lifecycle, criticality: search.criticality, unowned: search.unowned } : {};
-  const { states } = t.services;
-  const { up, shrunk, flapping, down, gone, unknown } = t.sla.states;
   const asked = {
     namespaceId: within(ns, search),
     details: true,
@@ -162,7 +168,6 @@ export function ServicesPage() {
     <>
       <PageHead
         title={t.services.title}
-        badges={<Views view={view} />}
         text={view !== 'state' && (owners ? t.cards.text : t.sla.text)}
         actions={
           <>
@@ -188,30 +193,13 @@ export function ServicesPage() {
         <div className="flex flex-wrap items-center gap-2 gutter border-b border-line py-3">
           <SearchInput data-filter label={owners ? t.cards.find : t.services.find} value={q} onChange={setQ} className="w-full sm:w-60" />
           <SearchInput label={t.services.findMeta} value={meta} onChange={setMeta} className="w-full sm:w-52" />
-          <Choice
-            name="state"
-            label={t.common.state}
-            any={t.listeners.allStates}
-            options={{
-              up,
-              down,
-              degraded: t.sla.counts.degraded,
-              shrunk,
-              flapping,
-              gone,
-              unknown,
-              healthy: states.healthy,
-              unhealthy: states.unhealthy,
-              offline: states.offline,
-              empty: states.empty,
-              protected: states.protected,
-            }}
-          />
+          <StateFilter />
           <Choice name="kind" label={t.services.kind} any={t.services.allKinds} options={t.services.kinds} />
           {owners && <Choice name="lifecycle" label={t.cards.fields.lifecycle} any={t.cards.anyLifecycle} options={t.cards.lifecycles} />}
           {owners && <Choice name="criticality" label={t.cards.fields.criticality} any={t.cards.anyCriticality} options={t.cards.criticalities} />}
           {owners && <Choice name="unowned" label={t.cards.fields.owner} any={t.cards.anyOwner} options={{ true: t.cards.unowned }} />}
           <Everywhere />
+          <Views view={view} />
         </div>
         <Listing
           label={t.services.title}

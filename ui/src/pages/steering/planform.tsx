@@ -83,23 +83,28 @@ export function InstanceChoice({ of, label, value, onChange }: { of: CardRef; la
   );
 }
 
-export function PlanForm({ kind, onClose }: { kind: PlanKind; onClose: () => void }) {
+type Times = Record<'seconds' | 'timeout' | 'grace', string>;
+
+/** The write and the fields of a traffic plan, for a PreviewDialog. Nothing is previewed while instances is empty. */
+export function usePlanForm(ref: CardRef, kind: PlanKind, instances: string, onClose: () => void) {
   const t = useT();
-  const ref = useCardRef();
-  const [instances, setInstances] = useState('');
-  const [force, setForce] = useState(false);
-  const [times, setTimes] = useState({ seconds: kind === 'ramp' ? '300' : '0', timeout: '60', grace: '' });
+  // Consent to failing calls applies only to the selection that it was given for.
+  const selection = `${kind} ${instances}`;
+  const [forced, setForced] = useState('');
+  const force = forced === selection;
+  const [typed, setTyped] = useState<Partial<Record<PlanKind, Partial<Times>>>>({});
+  const times: Times = { seconds: kind === 'ramp' ? '300' : '0', timeout: '60', grace: '', ...typed[kind] };
   const asked = { ...ref, kind, instances, force };
   const write = useSplitWrite(ref, instances ? startPlan({ ...asked, ...times, grace: times.grace || undefined }) : undefined, onClose);
   const plan = useQuery({
     queryKey: ['plan targets', asked],
     queryFn: () => previewPlan(asked),
-    enabled: !write.preview.why,
+    enabled: Boolean(instances) && !write.preview.why,
     staleTime: 'static',
     retry: false,
     gcTime: 0,
   }).data;
-  const time = (name: keyof typeof times) => (
+  const time = (name: keyof Times) => (
     <Field label={t.plans.times[name]} hint={t.plans.hints[name]}>
       {(props) => (
         <Input
@@ -109,11 +114,43 @@ export function PlanForm({ kind, onClose }: { kind: PlanKind; onClose: () => voi
           max={86400}
           placeholder={name === 'grace' ? t.plans.automatic : undefined}
           value={times[name]}
-          onChange={(event) => setTimes({ ...times, [name]: event.target.value })}
+          onChange={(event) => setTyped({ ...typed, [kind]: { ...times, [name]: event.target.value } })}
         />
       )}
     </Field>
   );
+  return {
+    write,
+    fields: (
+      <>
+        {plan && <Targets plan={plan} />}
+        {kind === 'ramp' && plan?.targets.some((one) => one.was) && <Strip>{t.splits.rampServes}</Strip>}
+        {time('seconds')}
+        {kind !== 'ramp' && (
+          <div className="grid gap-3 sm:grid-cols-2">
+            {time('timeout')}
+            {time('grace')}
+          </div>
+        )}
+      </>
+    ),
+    after: (
+      <>
+        <Refusal error={write.act.error} />
+        {(force || isUnsafe(write.preview.error ?? write.act.error)) && (
+          <Checkbox label={t.plans.force} checked={force} onChange={(checked) => setForced(checked ? selection : '')} />
+        )}
+      </>
+    ),
+  };
+}
+
+/** Drains the selected instances, or all instances outside a zone. */
+export function DrainForm({ kind, onClose }: { kind: 'drain' | 'zone'; onClose: () => void }) {
+  const t = useT();
+  const ref = useCardRef();
+  const [instances, setInstances] = useState('');
+  const { write, fields, after } = usePlanForm(ref, kind, instances, onClose);
   return (
     <PreviewDialog
       write={write}
@@ -123,12 +160,7 @@ export function PlanForm({ kind, onClose }: { kind: PlanKind; onClose: () => voi
       description={t.plans.texts[kind]}
       submit={t.plans.start}
       why={!instances && t.plans.chooseFirst}
-      after={
-        <>
-          <Refusal error={write.act.error} />
-          {(force || isUnsafe(write.preview.error ?? write.act.error)) && <Checkbox label={t.plans.force} checked={force} onChange={setForce} />}
-        </>
-      }
+      after={after}
     >
       <InstanceChoice
         of={ref}
@@ -136,19 +168,10 @@ export function PlanForm({ kind, onClose }: { kind: PlanKind; onClose: () => voi
         value={instances}
         onChange={(value) => {
           setInstances(value);
-          setForce(false);
           write.act.reset();
         }}
       />
-      {plan && <Targets plan={plan} />}
-      {kind === 'ramp' && plan?.targets.some((one) => one.was) && <Strip>{t.splits.rampServes}</Strip>}
-      {time('seconds')}
-      {kind !== 'ramp' && (
-        <div className="grid gap-3 sm:grid-cols-2">
-          {time('timeout')}
-          {time('grace')}
-        </div>
-      )}
+      {fields}
     </PreviewDialog>
   );
 }

@@ -1,8 +1,8 @@
 import { useQuery } from '@tanstack/react-query';
-import { ArrowLeftRight, MapPin, TrendingDown, TrendingUp, Undo2 } from 'lucide-react';
+import { MapPin, TrendingDown, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import type { CardRef } from '../../api/cards';
-import { listPlans, planKinds, steeringKeys, undoPlan, type Plan, type PlanKind } from '../../api/steering';
+import { listPlans, steeringKeys, undoPlan, type Plan } from '../../api/steering';
 import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
@@ -15,10 +15,10 @@ import { useCardRef, usePolling } from '../catalog/parts';
 import { Warnings } from '../preview/effect';
 import { PreviewDialog } from '../preview/preview';
 import { refOf, useSplitWrite } from '../traffic/parts';
-import { PlanForm, Targets } from './planform';
+import { DrainForm, Targets } from './planform';
 import { isUnsafe, Refusal } from './write';
 
-const icons = { ramp: TrendingUp, drain: TrendingDown, swap: ArrowLeftRight, zone: MapPin };
+const icons = { drain: TrendingDown, zone: MapPin };
 const runs = (plan: Plan) => plan.state !== 'done' && plan.state !== 'undone';
 
 function UndoForm({ of, plan, onClose }: { of: CardRef; plan: Plan; onClose: () => void }) {
@@ -116,7 +116,7 @@ export function PlansTab({ why }: { why: string | false }) {
   const t = useT();
   const ref = useCardRef();
   const polling = usePolling();
-  const [kind, setKind] = useState<PlanKind>();
+  const [kind, setKind] = useState<keyof typeof icons>();
   const query = useQuery({
     queryKey: steeringKeys.of('plans', ref),
     queryFn: () => listPlans(ref),
@@ -125,7 +125,7 @@ export function PlansTab({ why }: { why: string | false }) {
   return (
     <div className="flex flex-col gap-4">
       <div className="flex flex-wrap gap-2">
-        {planKinds.map((one) => (
+        {(['drain', 'zone'] as const).map((one) => (
           <Button key={one} writes icon={icons[one]} why={why} onClick={() => setKind(one)}>
             {t.plans.kinds[one]}
           </Button>
@@ -136,7 +136,7 @@ export function PlansTab({ why }: { why: string | false }) {
           plans.length ? plans.map((plan) => <PlanCard key={plan.id} plan={plan} why={why} />) : <p className="text-sm text-fg-2">{t.plans.noneText}</p>
         }
       </Loaded>
-      {kind && <PlanForm kind={kind} onClose={() => setKind(undefined)} />}
+      {kind && <DrainForm kind={kind} onClose={() => setKind(undefined)} />}
     </div>
   );
 }

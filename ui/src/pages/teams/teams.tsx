@@ -14,6 +14,7 @@ import { SearchInput } from '../../ui/field';
 import { Card, PageHead } from '../../ui/page';
 import { Pager } from '../../ui/pager';
 import { Blank, Loaded, NoMatch, RowSkeleton } from '../../ui/states';
+import { RoleLinks } from '../access/rolelinks';
 import { TeamForm } from './form';
 import { listed, Sentences } from './sentences';
 
@@ -99,6 +100,7 @@ export function TeamsPage() {
           }}
         </Loaded>
       </Card>
+      <RoleLinks />
       {creating && <TeamForm onClose={() => setCreating(false)} />}
     </>
   );

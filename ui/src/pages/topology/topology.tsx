@@ -10,7 +10,7 @@ import { Button } from '../../ui/button';
 import { CopyButton } from '../../ui/copybutton';
 import { SearchInput, Select } from '../../ui/field';
 import { linkLook, ServiceLink } from '../../ui/link';
-import { Card, PageHead, Tabs } from '../../ui/page';
+import { Card, PageHead } from '../../ui/page';
 import { Blank, Loaded, Strip } from '../../ui/states';
 import { State } from '../../ui/status';
 import { Findings, Period, useDays } from '../catalog/dependencies';
@@ -85,34 +85,18 @@ function Body({ data }: { data: Topology }) {
       {graph && <Shortcuts data={data} onFocus={focusOn} />}
       {graph && data.truncated && <Strip tone="info">{t.topology.truncated}</Strip>}
       {graph && focused && <Focus ns={ns} node={focused} impact={data.impact} onClear={() => change({ focus: undefined, depth: undefined }, true)} />}
-      <Tabs
-        label={t.nav.topology}
-        value={search.view === 'list' || search.view === 'findings' ? search.view : 'drawing'}
-        onChange={(view) => change({ view: view === 'drawing' ? undefined : view })}
-        tabs={[
-          {
-            key: 'drawing',
-            title: t.topology.asDrawing,
-            content: () =>
-              blank || (
-                <Card flush className="overflow-hidden">
-                  <Graph data={data} focus={search.focus} fits={fits} onFocus={focusOn} />
-                </Card>
-              ),
-          },
-          {
-            key: 'list',
-            title: t.topology.asList,
-            content: () =>
-              blank || (
-                <Card flush>
-                  <NodeList ns={ns} data={data} fits={fits} onFocus={focusOn} />
-                </Card>
-              ),
-          },
-          { key: 'findings', title: t.usage.findings, content: () => <Findings /> },
-        ]}
-      />
+      {!graph && <Findings />}
+      {graph &&
+        (blank ||
+          (search.view === 'list' ? (
+            <Card flush>
+              <NodeList ns={ns} data={data} fits={fits} onFocus={focusOn} />
+            </Card>
+          ) : (
+            <Card flush className="overflow-hidden">
+              <Graph data={data} focus={search.focus} fits={fits} onFocus={focusOn} />
+            </Card>
+          )))}
       {graph && !blank && data.alone > 0 && <p className="text-xs text-fg-3">{t.topology.alone(data.alone)}</p>}
     </div>
   );
@@ -159,6 +143,16 @@ export function TopologyPage() {
         }
       />
       <div className="mb-4 flex flex-wrap gap-2">
+        <Select
+          aria-label={t.common.viewAs}
+          value={search.view === 'list' || search.view === 'findings' ? search.view : ''}
+          onChange={(event) => change({ view: event.target.value || undefined })}
+          className="w-auto"
+        >
+          <option value="">{t.topology.asDrawing}</option>
+          <option value="list">{t.topology.asList}</option>
+          <option value="findings">{t.usage.findings}</option>
+        </Select>
         <SearchInput disabled={!graph} data-filter label={t.topology.find} value={q} onChange={setQ} className="w-full sm:w-64" />
         <Select
           disabled={!graph}

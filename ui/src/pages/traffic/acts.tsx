@@ -7,7 +7,7 @@ import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { PreviewDialog } from '../preview/preview';
 import { Refusal } from '../steering/write';
-import { SplitForm } from './form';
+import { AdjustRollout } from './form';
 import { refOf, useSplitWrite } from './parts';
 
 type Act = 'widen' | 'hold' | 'all' | 'back' | 'end';
@@ -68,7 +68,7 @@ export function SplitActs({ traffic, why }: { traffic: Traffic; why: string | fa
           {t.splits.acts[one]}
         </Button>
       ))}
-      {act === 'widen' ? <SplitForm widen traffic={traffic} onClose={close} /> : act && <Confirm traffic={traffic} act={act} onClose={close} />}
+      {act === 'widen' ? <AdjustRollout traffic={traffic} onClose={close} /> : act && <Confirm traffic={traffic} act={act} onClose={close} />}
     </>
   );
 }

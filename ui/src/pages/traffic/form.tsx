@@ -4,11 +4,12 @@ import { useT } from '../../i18n';
 import { Button } from '../../ui/button';
 import { Field, Input, Select } from '../../ui/field';
 import { PreviewDialog } from '../preview/preview';
-import { InstanceChoice } from '../steering/planform';
+import { InstanceChoice, usePlanForm } from '../steering/planform';
 import { Refusal } from '../steering/write';
 import { Ignoring, refOf, useSplitWrite } from './parts';
 
 const usual = [1, 10, 25, 50, 75];
+const strategies = ['canary', 'ramp', 'swap'] as const;
 const minutes = [0, 5, 15, 60];
 
 /** The highest version, if there are several and it has no split yet. */
@@ -22,28 +23,17 @@ function newest({ versions, split }: Traffic): string {
   return versions.length > 1 && !name.includes(',') && (label !== split?.instances || split.share < 100) ? label : '';
 }
 
-/** Starts a rollout, or widens the one that runs. */
-export function SplitForm({ traffic, widen, onClose }: { traffic: Traffic; widen: boolean; onClose: () => void }) {
+/** The write and the fields of a canary rollout, for a PreviewDialog. Nothing is previewed while instances is empty. */
+function useCanaryForm(traffic: Traffic, instances: string, widen: boolean, onClose: () => void) {
   const t = useT();
   const ref = refOf(traffic);
   const [revision] = useState(traffic.state === 'rising' ? undefined : traffic.revision); // each step of a rise is a revision
-  const [instances, setInstances] = useState(widen ? traffic.chosen.name : newest(traffic));
   const [share, setShare] = useState(String(widen ? (usual.find((one) => one >= 10 && one > traffic.split!.share) ?? 100) : 10));
   const [seconds, setSeconds] = useState('0');
   const [guard, setGuard] = useState<string>(widen ? (traffic.split?.guard ?? 'none') : 'back');
   const write = useSplitWrite(ref, instances && share ? saveSplit({ ...ref, instances, share, seconds, guard, revision }) : undefined, onClose);
-  return (
-    <PreviewDialog
-      write={write}
-      size="medium"
-      onClose={onClose}
-      title={widen ? t.splits.widenTitle(instances) : t.splits.start}
-      description={t.splits.startText}
-      submit={widen ? t.splits.acts.widen : t.plans.start}
-      why={!instances && t.plans.chooseFirst}
-      after={<Refusal error={write.act.error} />}
-    >
-      {!widen && <InstanceChoice of={ref} label={t.splits.newInstances} value={instances} onChange={setInstances} />}
+  const fields = (
+    <>
       <Field label={t.splits.share}>
         {(props) => (
           <div className="flex flex-wrap gap-2">
@@ -92,6 +82,80 @@ export function SplitForm({ traffic, widen, onClose }: { traffic: Traffic; widen
         </Field>
       </div>
       <Ignoring traffic={traffic} />
+    </>
+  );
+  return { write, fields, after: <Refusal error={write.act.error} /> };
+}
+
+/** Changes the percentage of a running rollout. */
+export function AdjustRollout({ traffic, onClose }: { traffic: Traffic; onClose: () => void }) {
+  const t = useT();
+  const [instances] = useState(traffic.chosen.name);
+  const { write, fields, after } = useCanaryForm(traffic, instances, true, onClose);
+  return (
+    <PreviewDialog
+      write={write}
+      size="medium"
+      onClose={onClose}
+      title={t.splits.widenTitle(instances)}
+      description={t.splits.startText}
+      submit={t.splits.acts.widen}
+      after={after}
+    >
+      {fields}
+    </PreviewDialog>
+  );
+}
+
+/** Starts a canary, a ramp-up or a blue-green switch. The last two run as traffic plans. */
+export function StartRollout({ traffic, onClose }: { traffic: Traffic; onClose: () => void }) {
+  const t = useT();
+  const ref = refOf(traffic);
+  const [strategy, setStrategy] = useState<(typeof strategies)[number]>('canary');
+  const [instances, setInstances] = useState(newest(traffic));
+  const isCanary = strategy === 'canary';
+  const canary = useCanaryForm(traffic, isCanary ? instances : '', false, onClose);
+  const plan = usePlanForm(ref, isCanary ? 'ramp' : strategy, isCanary ? '' : instances, onClose);
+  const { write, fields, after } = isCanary ? canary : plan;
+  const single = traffic.chosen.instances + traffic.others.instances < 2;
+  return (
+    <PreviewDialog
+      write={write}
+      size="medium"
+      onClose={onClose}
+      title={t.splits.start}
+      submit={t.plans.start}
+      why={(single && strategy !== 'ramp' && t.splits.needsTwo) || (!instances && t.plans.chooseFirst)}
+      after={after}
+    >
+      <Field label={t.splits.strategy} hint={isCanary ? t.splits.startText : t.plans.texts[strategy]}>
+        {(props) => (
+          <Select
+            {...props}
+            value={strategy}
+            onChange={(event) => {
+              setStrategy(strategies[event.target.selectedIndex]!);
+              write.act.reset();
+            }}
+          >
+            {strategies.map((one) => (
+              <option key={one} value={one}>
+                {t.splits.strategies[one]}
+              </option>
+            ))}
+          </Select>
+        )}
+      </Field>
+      <InstanceChoice
+        of={ref}
+        label={isCanary ? t.splits.newInstances : t.plans.chosen[strategy]}
+        value={instances}
+        onChange={(value) => {
+          setInstances(value);
+          write.act.reset();
+        }}
+      />
+      {fields}
     </PreviewDialog>
   );
 }

@@ -6,7 +6,7 @@ import { useT } from '../../i18n';
 import { number } from '../../lib/time';
 import { Card } from '../../ui/page';
 import { Badge } from '../../ui/status';
-import { Rules } from '../rules/rules';
+import { ServiceRules } from '../rules/rules';
 import { PlansTab } from '../steering/plans';
 import { useTraffic } from './parts';
 import { Versions } from './versions';
@@ -99,7 +99,7 @@ export function TrafficTab({ why }: { why: string | false }) {
       </Section>
       {hasRules && (
         <Section title={t.rules.title}>
-          <Rules />
+          <ServiceRules />
         </Section>
       )}
     </div>

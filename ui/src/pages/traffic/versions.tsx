@@ -8,7 +8,7 @@ import { Loaded } from '../../ui/states';
 import { Time } from '../../ui/time';
 import { PlanLine } from '../steering/plans';
 import { SplitActs } from './acts';
-import { SplitForm } from './form';
+import { StartRollout } from './form';
 import { Ignoring, SplitNotes, SplitState, TrafficShares, useTraffic } from './parts';
 
 const runs = (traffic: Traffic) => ['rising', 'steady', 'held'].includes(traffic.state);
@@ -40,13 +40,13 @@ function Body({ traffic, why, plans }: { traffic: Traffic; why: string | false; 
       {plans && traffic.plans.map((plan) => <PlanLine key={plan.id} of={traffic} plan={plan} why={why} />)}
       <div className="flex flex-wrap gap-2">
         {!runs(traffic) && (
-          <Button writes icon={Split} why={why || (count < 2 && t.splits.needsTwo)} onClick={() => setStarting(true)}>
+          <Button writes icon={Split} why={why || (count === 0 && t.splits.noInstances)} onClick={() => setStarting(true)}>
             {t.splits.start}
           </Button>
         )}
         <SplitActs traffic={traffic} why={why} />
       </div>
-      {starting && <SplitForm widen={false} traffic={traffic} onClose={() => setStarting(false)} />}
+      {starting && <StartRollout traffic={traffic} onClose={() => setStarting(false)} />}
     </div>
   );
 }

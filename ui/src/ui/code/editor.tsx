@@ -11,7 +11,7 @@ import type { Dictionary } from '../../i18n/dictionary';
 import { restoreEndings, withLF } from '../../lib/endings';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
-import { check } from '../../lib/lint/check';
+import { check, lintLimit } from '../../lib/lint/check';
 import type { Problem } from '../../lib/lint/found';
 import { highlighting, languageOf } from './languages';
 import { look, quietChanges } from './look';
@@ -39,8 +39,6 @@ interface Props {
   hidden?: string | undefined;
   ref?: Ref<EditorHandle>;
 }
-
-const lintLimit = 1_000_000; // characters; beyond that checking would be felt while typing
 
 function linting(type: string, words: Dictionary['lint'], report: (problems: Problem[]) => void): Extension {
   return [
