@@ -37,7 +37,8 @@ test.each<[string, Row, string | undefined]>([
   ['the same name in another namespace', change('instance', 'orders', {}, { namespaceId: 'test' }), undefined],
   ['the same name in another group', change('instance', 'orders', {}, { groupName: 'H' }), undefined],
   ['a call without a recorded change', change('service', 'orders', { action: 'call' }), undefined],
-  ['a change after the alarm', change('instance', 'orders', { at: since + 1 }), undefined],
+  ['a change after the alarm', change('instance', 'orders', { at: since + 1000 }), undefined],
+  ['a change in the second in which the alarm started', change('instance', 'orders', { at: since + 999 }), 'service'],
   ['a change long before the alarm', change('instance', 'orders', { at: since - causeWindow - 1 }), undefined],
 ])('relation to a service alarm: %s', (_name, row, relation) => {
   expect(suggestCause(alarm, [row], uses)?.relation).toBe(relation);

@@ -14,6 +14,9 @@ export interface Cause {
 /** A change is suggested only if it happened at most this many milliseconds before the alarm. */
 export const causeWindow = 30 * 60_000;
 
+// The server rounds the start of an outage down to a whole second, so its cause can appear to be later.
+const rounding = 1000;
+
 // The kinds of change that can affect a service's traffic. Catalog entries and objectives only describe the service.
 const serviceKinds = new Set(['service', 'cluster', 'instance', 'health', 'split', 'plans', 'intentions']);
 
@@ -40,7 +43,7 @@ export function suggestCause({ subject, since }: Pick<Alarm, 'subject' | 'since'
     ['listened', used('config')],
     ['dependency', used('service')],
   ];
-  const recent = rows.filter(({ head }) => head.at <= since && since - head.at <= causeWindow).sort((a, b) => b.head.at - a.head.at);
+  const recent = rows.filter(({ head }) => head.at < since + rounding && since - head.at <= causeWindow).sort((a, b) => b.head.at - a.head.at);
   for (const row of recent) {
     const touched = new Set([...row.events, ...row.configs].flatMap(touchedBy));
     const match = related.find(([, keys]) => keys.some((key) => touched.has(key)));

@@ -127,7 +127,7 @@ function AlarmRow({ axis, alarm, rows }: { axis: Axis; alarm: Alarm; rows: Row[]
         {cause && (
           <p className="min-w-0 text-xs text-fg-2">
             <button type="button" onClick={() => show(cause.row)} className="min-h-6 text-left">
-              {words.health.relations[cause.relation](duration((alarm.since - cause.row.head.at) / 1000))}
+              {words.health.relations[cause.relation](duration(Math.max(0, (alarm.since - cause.row.head.at) / 1000)))}
               <span className={linkLook}>{summary(cause.row, words)}</span>
             </button>
           </p>
