@@ -9,7 +9,7 @@ export function Advice({ text }: { text: string | undefined }) {
     <span data-server-text>
       {text?.split('`').map((part, i) =>
         i % 2 ? (
-          <code key={i} className="rounded bg-tag px-1 font-mono text-xs">
+          <code key={i} className="inline-block max-w-full rounded bg-tag px-1 font-mono text-xs">
             {part}
           </code>
         ) : (

@@ -19,6 +19,9 @@ import { Table } from '../../ui/table';
 import { complain } from '../../ui/toast';
 import { SilentNodes } from '../changes/silent';
 
+/** A path that wraps after its slashes. */
+const BreakablePath = ({ path }: { path: string }) => path.split(/(?<=.\/)/).flatMap((part, i) => [part, <wbr key={i} />]);
+
 const levels: Record<string, Level> = { done: 'ok', failed: 'warn', denied: 'bad' };
 
 // What a record is about, by the parameters that name things.
@@ -157,9 +160,9 @@ export function AuditPage() {
                           <button
                             type="button"
                             onClick={() => setOpened(row)}
-                            className="min-h-6 min-w-[9.25rem] text-left font-mono text-xs wrap-anywhere text-accent-text hover:underline"
+                            className="min-h-6 min-w-32 text-left font-mono text-xs wrap-anywhere text-accent-text hover:underline"
                           >
-                            {row.method} {row.path}
+                            {row.method} <BreakablePath path={row.path} />
                           </button>
                           {named(row) && <span className="block font-mono text-xs wrap-anywhere text-fg-3 md:hidden">{named(row)}</span>}
                         </>
