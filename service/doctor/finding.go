@@ -117,11 +117,10 @@ func (all *Findings) Watched() (found []alarm.Finding) {
 // Translate gives the findings that are conditions their texts in a language. The console has
 // those of the other checks.
 func (all *Findings) Translate(language string) {
-	for _, c := range alarm.Table() {
-		for i := range *all {
-			if f := &(*all)[i]; f.Check == c.ID && language == "zh" {
-				f.Text, f.Cure = alarm.Fill(c.Text.Chinese, f.Params)+"。", alarm.Fill(c.Cure.Chinese, f.Params)
-			}
+	for i := range *all {
+		f := &(*all)[i]
+		if c := alarm.ForCheck(f.Check); language == "zh" && (c.ID == f.Check || c.Silent) {
+			f.Text, f.Cure = alarm.Fill(c.Text.Chinese, f.Params)+"。", alarm.Fill(c.Cure.Chinese, f.Params)
 		}
 	}
 }

@@ -19,10 +19,6 @@ export const checks: Record<string, [string, string]> = {
     '集群没有 Leader，持久化写入被拒绝。{all} 个投票节点中有 {up} 个可达。',
     '带着原有数据恢复缺失的节点。仅当半数及以上节点永久丢失时，才停止其余节点并运行 `pharos recover`。',
   ],
-  no_reserve: [
-    '集群已没有容错能力：{all} 个投票节点中有 {up} 个可达。再有一个节点故障，持久化写入就会停止。',
-    '先恢复缺失的节点，再重启其他节点。可用 `pharos cluster status` 查看节点状态。',
-  ],
   even_voters: ['{all} 个投票节点的容错能力与少一个时相同。', '使用三个或五个投票节点，其余节点以 pharos.cluster.learner=true 启动。'],
   clock_skew: ['时钟与 {other} 相差 {offset}，租约和令牌会在错误的时间过期。', '用 NTP 同步所有节点：`timedatectl set-ntp true`。'],
   versions_differ: ['节点版本不一致：{groups}。', '逐个节点完成升级。在此之前，旧版本不支持的写入会被拒绝。'],
@@ -74,7 +70,6 @@ export const checks: Record<string, [string, string]> = {
   node_behind: ['集群有 Leader，但该节点无法追上。', '检查其磁盘速度以及与 Leader 之间的网络。'],
   settings_ignored: ['以下服务端配置项不起作用：{keys}。', '更正拼写，或将其删除。`pharos settings` 会列出当前生效的配置项。'],
   debug_log: ['日志级别为 debug。', '设置 pharos.log.level=info。'],
-  no_admin: ['尚未创建管理员。', '在控制台中创建，或启动时设置 pharos.auth.admin.password。'],
   default_password: ['有用户仍在使用 Nacos 1.x 的默认密码。', '用 `pharos user password NAME` 或在控制台的“权限控制 › 用户”中修改密码。用户名见服务日志。'],
   audit_log_has_passwords: [
     '旧版本把明文密码写入了审计日志：{files}。',
@@ -94,7 +89,6 @@ export const checks: Record<string, [string, string]> = {
     '以下权限不会匹配任何请求：{permissions}。',
     '用 `pharos user permissions` 和 `pharos token list` 查看原因。授予正确的权限或创建新令牌，然后撤销原有的。',
   ],
-  auth_open: ['客户端无需登录即可读写。', '先为客户端分配账号或用 `pharos token create` 创建令牌，再设置 nacos.core.auth.enabled=true。'],
   management_open: ['控制台和管理 API 无需登录。', '设置 nacos.core.auth.admin.enabled=true 和 nacos.core.auth.console.enabled=true。客户端不受影响。'],
   admin_api_open: ['任何人无需登录即可通过管理 API 读取和修改配置与服务。', '先为调用它的脚本分配账号或令牌，再删除 nacos.core.auth.admin.enabled=false。'],
   console_open: ['任何人无需登录即可在控制台中读取和修改配置与服务。', '删除 nacos.core.auth.console.enabled=false。'],
