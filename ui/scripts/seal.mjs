@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const inputs = ['src', 'scripts', 'index.html', 'package.json', 'package-lock.json', 'tsconfig.json', 'vite.config.mjs'];
-const initialLimit = 350 * 1024; // bytes of gzipped JavaScript before the first page shows
+const initialLimit = 250 * 1024; // bytes of gzipped JavaScript before the first page shows
 const limit = 900 * 1024; // bytes of all gzipped JavaScript
 
 const files = (entry) => {

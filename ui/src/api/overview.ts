@@ -26,6 +26,39 @@ export interface Problem {
   target?: { kind: string; namespaceId: string; groupName: string; name: string } | null;
 }
 
+/** The problems of one subject, worst first. */
+export interface Incident {
+  id: string;
+  severity: Problem['severity'];
+  target: NonNullable<Problem['target']> | null;
+  since: number;
+  /** The number of affected subscribers or listeners in the cluster; 0 if unknown. */
+  affected: number;
+  problems: [Problem, ...Problem[]];
+}
+
+export type Series = 'services' | 'healthyInstances' | 'clients' | 'listeners' | 'requests';
+
+/** Samples of the last hour, oldest first and step seconds apart. */
+export type Trends = { step: number } & Partial<Record<Series, (number | null)[]>>;
+
+export type HealthLevel = 'bad' | 'warn' | 'ok' | 'idle';
+
+export interface ServiceHealth {
+  namespaceId: string;
+  groupName: string;
+  name: string;
+  state: string;
+  level: HealthLevel;
+  healthy: number;
+  total: number;
+}
+
+export interface HealthMap {
+  services: ServiceHealth[];
+  total: number;
+}
+
 export interface Change {
   at: number;
   kind: 'create' | 'publish' | 'remove' | 'gray' | 'gray_remove';
@@ -42,6 +75,9 @@ export interface Overview {
   verdict: { level: Verdict; reasons: { key: string; params: Record<string, string> }[] };
   tiles: Tiles;
   problems: Problem[];
+  incidents: Incident[];
+  omittedIncidents: number;
+  trends: Trends;
   changes: Change[];
   nodes: Answering[] | null;
 }
@@ -74,12 +110,16 @@ export type Range = (typeof ranges)[number];
 
 export const overviewKeys = {
   overview: (ns: string) => ['overview', ns] as const,
+  /** Live events invalidate every key that starts with 'overview'. */
+  healthMap: (live: boolean) => (live ? ['overview', 'health map', 'all'] : ['health map']),
   pending: ['pending'] as const,
   metrics: (range: Range) => ['metrics', range] as const,
   marks: (...part: unknown[]) => ['marks', ...part] as const,
 };
 
 export const getOverview = (ns: string, language = 'en') => get<Overview>('v3/console/ext/overview', { language, ...(ns && { namespaceId: ns }) });
+
+export const getHealthMap = () => get<HealthMap>('v3/console/ext/health-map');
 
 export const getPending = () => get<Pending>('v3/console/ext/pending');
 

@@ -1,0 +1,119 @@
+import { Link } from '@tanstack/react-router';
+import { usePending } from '../../app/pending';
+import { useServer } from '../../app/server';
+import { useT } from '../../i18n';
+import { buttonLink, linkLook } from '../../ui/link';
+import { Card } from '../../ui/page';
+import { Loaded, RowSkeleton } from '../../ui/states';
+import { Badge } from '../../ui/status';
+import { Time } from '../../ui/time';
+import { useChanges } from '../changes/list';
+import { summary } from '../changes/sentence';
+import { ConfigRollouts } from '../config/rollouts';
+import { ServiceRollouts } from '../traffic/running';
+
+const maxApprovals = 3;
+const maxChanges = 10;
+
+function Approvals({ ns }: { ns: string }) {
+  const t = useT();
+  const { approvals = [], waiting = 0 } = usePending() ?? {};
+  if (!waiting) return null;
+  return (
+    <Card
+      flush
+      title={t.overview.waits}
+      actions={
+        waiting > maxApprovals && (
+          <Link to="/ns/$ns/drafts" params={{ ns }} search={{ in: 'all' }} className={`${linkLook} text-sm`}>
+            {t.overview.more(waiting - maxApprovals)}
+          </Link>
+        )
+      }
+    >
+      <ul>
+        {approvals.slice(0, maxApprovals).map((draft) => {
+          const names = [...new Set(draft.configs?.map((one) => one.dataId))].join(', ');
+          return (
+            <li key={draft.draftId} className="flex items-center gap-3 gutter border-t border-line py-2 text-sm">
+              <div className="min-w-0 flex-1">
+                <p className="truncate font-medium">{draft.note || names}</p>
+                <p className="truncate text-xs text-fg-2">
+                  {draft.author} · <Time at={draft.created} /> · {[draft.namespaceId, draft.note && names].filter(Boolean).join(' › ')}
+                </p>
+              </div>
+              <Link to="/ns/$ns/drafts/$name" params={{ ns: draft.namespaceId, name: draft.draftId }} className={buttonLink()}>
+                {t.overview.review}
+              </Link>
+            </li>
+          );
+        })}
+      </ul>
+    </Card>
+  );
+}
+
+function Rollouts() {
+  const t = useT();
+  const { modules } = useServer();
+  return (
+    <Card flush title={t.overview.runs} className="not-has-[li]:hidden">
+      <ul className="*:border-t *:border-line">
+        {modules.naming && <ServiceRollouts ns="" />}
+        {modules.config && <ConfigRollouts ns="" />}
+      </ul>
+    </Card>
+  );
+}
+
+/** A read-only list. Each row opens its entry in the change history, which has the diff and Undo. */
+function RecentChanges() {
+  const t = useT();
+  const { query, rows } = useChanges({ without: 'login', limit: 100 });
+  return (
+    <Card
+      flush
+      className="overflow-hidden xl:flex-1"
+      title={t.overview.changes}
+      actions={
+        <Link to="/changes" className={`${linkLook} text-sm`}>
+          {t.overview.allChanges}
+        </Link>
+      }
+    >
+      <Loaded query={query} shape={<RowSkeleton rows={5} />}>
+        {() =>
+          rows.length ? (
+            <ol>
+              {rows.slice(0, maxChanges).map((row) => (
+                <li key={row.head.id} className="relative flex items-baseline gap-3 gutter border-t border-line py-2 text-sm hover:bg-hover">
+                  <Link to="/changes" search={{ open: row.head.id }} className="min-w-0 flex-1 wrap-anywhere after:absolute after:inset-0">
+                    {summary(row, t.changes)} {row.head.subject.namespaceId && <Badge>{row.head.subject.namespaceId}</Badge>}
+                  </Link>
+                  <span className="relative text-xs text-fg-2">
+                    <Time at={row.head.at} />
+                  </span>
+                </li>
+              ))}
+            </ol>
+          ) : (
+            <p className="gutter pb-4 text-sm text-fg-2">{t.changes.none}</p>
+          )
+        }
+      </Loaded>
+    </Card>
+  );
+}
+
+/** Approvals and rollouts beside the recent changes, which take the full width if there are none. */
+export function Activity({ ns }: { ns: string }) {
+  return (
+    <div className="flex flex-col gap-3 xl:flex-row">
+      <div className="flex min-w-0 flex-col gap-3 not-has-[li]:hidden xl:flex-1">
+        <Approvals ns={ns} />
+        <Rollouts />
+      </div>
+      <RecentChanges />
+    </div>
+  );
+}
