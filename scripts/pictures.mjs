@@ -28,6 +28,9 @@ const configs = {
 /** Each application: how many instances it has, and which services it calls. */
 const applications = { gateway: [2, 'orders', 'cart', 'mail'], orders: [4, 'stock', 'payments'], cart: [2, 'stock'], payments: [2], stock: [2], mail: [1] };
 
+/** The rest of the fleet, with instance counts. These services register over HTTP, and appear only on Overview. */
+const otherServices = { accounts: 4, auth: 6, catalog: 8, coupons: 2, 'fraud-check': 3, invoices: 2, loyalty: 2, media: 4, notifications: 3, pricing: 4, returns: 2, reviews: 3, search: 6, shipping: 4, warehouse: 3 };
+
 const teams = {
   shop: { join: ['shop-dev', 'shop-lead'], rights: { prod: 'rw', staging: 'rw' } },
   support: { join: ['helpdesk'], rights: { prod: 'r' } },
@@ -85,6 +88,18 @@ async function work(admin) {
   await propose('payments.yaml', 'retries: 2', 'retries: 3');
 }
 
+/** Registers the other services, and waits until the trends on Overview include them. */
+async function growFleet(admin) {
+  const metadata = 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000';
+  for (const [net, [name, count]] of Object.entries(otherServices).entries()) {
+    for (let i = 0; i < count; i++) await admin.register(name, `10.21.${net + 1}.${i + 11}`, 8080, { ...prod, metadata });
+  }
+  await eventually('the trends include the whole fleet', async () => {
+    const { tiles, trends } = await data(admin.get('v3/console/ext/overview'));
+    return trends.healthyInstances.at(-1) === tiles.instances.healthy;
+  });
+}
+
 async function open(language) {
   const page = await openPage(browser, { viewport: { width: 1280, height: 800 }, settings: { language }, timezoneId: 'UTC' });
   await page.request.post(`${server.local}v3/console/ext/session`, { headers: { 'X-Console': '1' }, form: { username: 'nacos', password }, failOnStatusCode: true });
@@ -133,7 +148,7 @@ async function take(page, name, address, act) {
   writeFileSync(path.join(directory, `${name}.png`), squeeze(await page.screenshot()));
 }
 
-async function takeAll() {
+async function takeAll(admin) {
   const page = await open('en');
   const orders = '/ns/prod/services/DEFAULT_GROUP/orders';
   await take(page, 'service', orders);
@@ -150,6 +165,7 @@ async function takeAll() {
     await page.getByLabel('Replace with').fill('db-2.internal');
   });
   await take(page, 'teams', '/teams');
+  await growFleet(admin);
   await take(page, 'overview', '/overview');
   const chinese = await open('zh');
   await visit(chinese, `${server.local}#${orders}`); // the console stays in the namespace that it showed last
@@ -163,7 +179,7 @@ try {
   await startApplications();
   await work(admin);
   browser = await launch();
-  await takeAll();
+  await takeAll(admin);
 } finally {
   await Promise.all([browser?.close(), ...[...clients.values()].map((one) => one.stop())]);
   await server.stop();

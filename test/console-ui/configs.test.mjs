@@ -240,8 +240,7 @@ test('the overview names a namespace that was never created, and leads to its cr
   await on.to.publish('stray.txt', 'x', { tenant: 'stray' });
   const page = await on.open();
   await page.goto(at('/overview'));
-  const problem = page.getByRole('listitem').filter({ hasText: 'never created, but contains 1 config and 0 services' });
-  await page.getByRole('button', { name: /^[0-9]+ more/ }).click(); // the services of the seed are worse off
+  const problem = page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: 'stray' });
   await problem.getByRole('link', { name: 'Create namespace' }).click();
   await page.getByRole('dialog').getByRole('button', { name: 'Create', exact: true }).click();
   await page.getByRole('link', { name: 'stray', exact: true }).click();

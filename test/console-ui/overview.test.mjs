@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { accessibility, accessibilityInThemes, settled, visit } from './browser.mjs';
 import { slow } from './need.mjs';
 import { api } from './seed.mjs';
+import { startServer } from './server.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
 
 const lasting = { namespaceId: 'prod', metadata: 'preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000' };
@@ -36,6 +37,7 @@ async function enter(name, options) {
 }
 
 const sidebar = (page) => page.getByRole('navigation', { name: 'Main navigation' });
+const incidents = (page) => page.getByRole('list', { name: 'Incidents' }).getByRole('listitem');
 const views = (page) => page.getByRole('navigation', { name: 'Section' });
 
 test('ten entries, marked on all their pages; a sound fleet is green; old addresses lead on', { skip }, async () => {
@@ -87,10 +89,12 @@ test('an outage and an approval reach the badges and the overview of those whom 
   await on.to.post('v3/admin/cs/config/propose', { namespaceId: 'prod', groupName: 'DEFAULT_GROUP', dataId: 'order-db.yaml', content: 'host: db2\n', note: 'Move to the new database' });
   for (const one of [page, member]) for (const name of ['Changes 1 waiting for approval', 'Alarms 1 firing']) await sidebar(one).getByRole('link', { name }).waitFor();
   await sidebar(page).getByRole('link', { name: 'Overview' }).click();
-  const problem = (one) => one.getByRole('listitem').filter({ hasText: 'fraud: The only instance is unhealthy' });
+  const problem = (one) => incidents(one).filter({ hasText: 'fraud' });
+  await problem(page).getByRole('button', { name: 'How to fix' }).click();
   await problem(page).getByRole('button', { name: 'Silence this alarm' }).waitFor();
   await settled(page);
   assert.deepEqual(await accessibilityInThemes(page, true), []);
+  assert.equal(await page.getByRole('button', { name: /^Undo/ }).count(), 0);
   assert.ok((await page.getByRole('link', { name: 'All changes' }).boundingBox()).y < 800);
 
   await other.reload();
@@ -109,4 +113,66 @@ test('an outage and an approval reach the badges and the overview of those whom 
   await problem(page).getByText('Silenced').waitFor();
   await sidebar(page).getByRole('link', { name: 'Alarms', exact: true }).waitFor();
   for (const one of [page, member, other]) await done(one);
+});
+
+/** Starts a server for one test. open shows its Overview, and register adds an instance that needs no heartbeats. */
+async function emptyServer(context, settings = {}) {
+  const server = await startServer({ 'pharos.auth.admin.password': password, 'nacos.core.auth.enabled': 'true', 'pharos.doctor.min-free-disk': 0, ...settings });
+  context.after(() => server.stop());
+  const to = api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken);
+  const register = (name, port, healthy = true) => to.register(name, '127.0.0.11', port, { metadata: lasting.metadata, healthy });
+  const open = async (options, username = 'nacos') => {
+    const page = await on.open({ viewport: { width: 1280, height: 800 }, ...options });
+    await page.request.post(`${server.local}v3/console/ext/session`, { headers: { 'X-Console': '1' }, form: { username, password }, failOnStatusCode: true });
+    await visit(page, `${server.local}#/overview`);
+    return page;
+  };
+  return { to, register, open };
+}
+
+test('with eight problems the worst is the first row at 1280×800, and critical incidents are never collapsed', { skip }, async (context) => {
+  const { to, register, open } = await emptyServer(context);
+  for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) for (const port of [80, 81, 82]) await register(`degraded-${name}`, port, port !== 82);
+  // The worst service is the last by name: it is down, and it has a caller.
+  for (const name of ['unused', 'warehouse']) await register(name, 80, false);
+  await to.get('v1/ns/instance/list', { serviceName: 'warehouse', clientIP: '127.0.0.12', udpPort: 50000, app: 'web' });
+  const page = await open();
+  await page.getByRole('status').filter({ hasText: '8 incidents, 2 critical' }).waitFor();
+  await incidents(page).first().filter({ hasText: /^Critical\s*warehouse.*1 caller affected/ }).waitFor();
+  const last = await incidents(page).nth(7).boundingBox();
+  assert.ok(last.y + last.height <= 800, `the eighth row ends at ${last.y + last.height} px`);
+
+  for (let i = 0; i < 8; i++) await register(`down-${i}`, 80, false);
+  await page.getByRole('status').filter({ hasText: '16 incidents, 10 critical' }).waitFor();
+  assert.equal(await incidents(page).filter({ hasText: /^Critical/ }).count(), 10);
+  await page.getByRole('button', { name: 'Show 6 more' }).click();
+  await incidents(page).nth(15).waitFor();
+  await done(page);
+});
+
+test('Overview is accessible with 0, 25 and 5,000 services, in both languages and at 390 px', { skip: skip || slow }, async (context) => {
+  const { register, open } = await emptyServer(context);
+  let registered = 0;
+  for (const count of [0, 25, 5000]) {
+    for (; registered < count; registered++) await register(`service-${registered}`, 80, registered !== 7);
+    for (const [language, width] of [['en', 1280], ['zh', 390]]) {
+      const page = await open({ settings: { language }, viewport: { width, height: 800 } });
+      await page.locator(count ? 'main a[href*="/service-7"]:not([aria-label])' : 'main pre').first().waitFor();
+      assert.deepEqual(await accessibilityInThemes(page), [], `${count} services, ${language}`);
+      assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width);
+      await done(page);
+    }
+  }
+
+  // The large map is a single link, which starts at the worst service and follows the arrow keys.
+  const page = await open();
+  const map = page.locator('section', { has: page.getByRole('heading', { name: 'Service health' }) });
+  await map.getByText('Healthy 4,999').waitFor();
+  const cell = map.getByRole('link', { name: /^service-/ });
+  assert.match(await cell.textContent(), /^service-7 .*0 of 1 instance healthy/);
+  await cell.press('ArrowDown');
+  const [name] = (await cell.filter({ hasText: '1 of 1 instance healthy' }).textContent()).split(' ');
+  await cell.press('Enter');
+  await page.getByRole('heading', { level: 1, name }).waitFor();
+  await done(page);
 });

@@ -11,18 +11,23 @@ import { done, stage } from './stage.mjs';
 const on = stage({ fill: async (server) => api(server.local) });
 const { skip, at } = on;
 
-test('an empty server says what to do first; what comes is on the overview without a reload', { skip }, async () => {
+test('an empty server shows how to connect an application, and confirms the first connection without a reload', { skip }, async () => {
   const page = await on.open();
   await page.goto(at('/overview'));
-  for (const name of [/Create a config/, /Register an instance/, /Connect an SDK/]) await page.getByRole('main').getByRole('link', { name }).waitFor();
+  await page.getByRole('status').filter({ hasText: 'Waiting for the first client' }).waitFor();
+  await page.getByText(`server-addr: "${new URL(on.server.outside).host}"`).waitFor();
   await page.evaluate(() => { globalThis.stayed = true; });
+  const command = await page.locator('pre', { hasText: 'curl' }).textContent();
+  assert.equal(execFileSync('sh', ['-c', command], { encoding: 'utf8', stdio: 'pipe' }), 'ok');
+  await page.getByRole('status').filter({ hasText: 'Your first client has connected' }).waitFor();
+  await page.getByRole('button', { name: 'Close this guide' }).click();
   await on.to.register('seen', '10.7.0.1', 80, { ephemeral: false });
   await on.to.publish('seen.yaml', 'a: 1', { type: 'yaml' });
   await page.getByRole('main').getByRole('link', { name: /^Configs 1/ }).waitFor();
-  await page.getByRole('main').getByRole('link', { name: /^Services 1/ }).waitFor();
+  await page.getByRole('main').getByRole('link', { name: /^Services 2/ }).waitFor();
   await page.getByRole('main').getByText('seen.yaml').first().waitFor();
   assert.equal(await page.evaluate(() => globalThis.stayed), true);
-  await page.getByRole('link', { name: /^Pushes/ }).click();
+  await page.getByRole('link', { name: /^Requests/ }).click();
   await page.getByRole('radio', { name: '1 h' }).click();
   await page.waitForURL(/range=1h/);
   await page.reload();

@@ -23,7 +23,7 @@ test('an instance that falls ill and a program that is killed are in tiles, prob
 
   await patient.take('sick patient:7102');
   await tile(/^Instances 2\s*1 unhealthy/).waitFor();
-  const problem = page.getByRole('listitem').filter({ hasText: 'The only instance is unhealthy' });
+  const problem = page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: /^Critical\s*patient/ });
   await problem.getByRole('link', { name: 'patient' }).waitFor();
   await page.getByRole('status').filter({ hasText: 'Critical' }).waitFor();
   victim.signal('SIGKILL'); // its connection ends, and with it what it registered

@@ -59,6 +59,7 @@ test('on the sound fleet nothing on Overview is amber, and all ten entries are i
   const [page] = await begin();
   await page.getByRole('status').filter({ hasText: 'Healthy' }).waitFor();
   await page.getByRole('group', { name: 'Client versions' }).waitFor();
+  await page.getByRole('link', { name: /^stock\s*10\/10/ }).waitFor();
   await page.getByRole('link', { name: /^Clients\s*13\s*13 config listeners/ }).waitFor();
   const alarming = await page.evaluate(() => {
     const warm = (colour) => {
@@ -100,7 +101,7 @@ test('1: what has changed is seen and undone on one page', { skip }, async () =>
   await on.li.put('v1/ns/instance', { ...prod, serviceName: 'billing', ip: '127.0.4.4', port: 81, weight: 2.5, enabled: false });
   await Promise.all([holds(on.web, 'limits.yaml', /rate: 0/), sees(on.web, 'billing', [2.5])]);
   const [page, dialog] = await begin();
-  await follow(page, 'Recent changes');
+  await follow(page, 'All changes');
   for (const name of [/^Select li .*limits\.yaml/, /^Select li .*127\.0\.4\.4:81 of billing/]) await page.getByRole('checkbox', { name }).click();
   await press(page, 'Undo selected');
   await press(dialog, 'Undo and submit for approval');
@@ -114,7 +115,7 @@ test('1: what has changed is seen and undone on one page', { skip }, async () =>
 
 test('2: a leaked password is found with its readers and replaced on one page, in the gray release too', { skip }, async () => {
   const [page, dialog] = await begin();
-  await follow(page, 'Find and replace');
+  await find(page, 'Find and replace');
   await page.getByLabel('Value contains').fill(leaked);
   await page.keyboard.press('Enter');
   for (const reader of ['web', 'batch']) await page.getByRole('list', { name: 'Used by' }).getByText(reader).first().waitFor();
@@ -192,7 +193,7 @@ test('6: why a client lacks the new value is said on one page', { skip }, async 
     await page.getByRole('row', { name }).getByRole('button', { name: /^Why/ }).press('Enter');
     await dialog.getByText(answer).waitFor();
   };
-  await follow(page, 'Outdated clients');
+  await follow(page.getByRole('main'), /^Clients\s*\d/);
   await ask(/^cart.*Outdated/, 'was notified by');
   await press(dialog, 'Push again');
   await page.getByText(/1 client notified again/).waitFor();
@@ -319,6 +320,6 @@ test('13: a team of two gets its rights in one dialog', { skip }, async () => {
 test('9: DingTalk has heard that five of ten serve, and Overview leads with it', { skip }, async () => {
   assert.match(await eventually('a message about stock', () => messages.find((one) => one.includes('stock'))), /5 of .*10/);
   const [page] = await begin();
-  await page.getByRole('link', { name: 'Open stock' }).waitFor();
+  await page.getByRole('list', { name: 'Incidents' }).getByRole('link', { name: 'Open stock' }).waitFor();
   await done(page);
 });

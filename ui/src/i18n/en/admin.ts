@@ -50,6 +50,7 @@ export const admin = {
       spring: 'Spring Cloud: application.yaml',
       copySpring: 'Copy the Spring Cloud settings',
       curl: 'Or try it with curl',
+      curlNote: 'This test instance sends no heartbeats, so it becomes unhealthy after 15 seconds and is removed after 30.',
       copyCurl: 'Copy the curl commands',
       otherLanguages: 'Java, Go, Python and more',
       createConfig: 'Create a config',

@@ -52,6 +52,7 @@ export const admin: Pick<
       spring: 'Spring Cloud：application.yaml',
       copySpring: '复制 Spring Cloud 配置',
       curl: '或者用 curl 试一试',
+      curlNote: '这个测试实例不发送心跳，15 秒后会变为不健康，30 秒后会被移除。',
       copyCurl: '复制 curl 命令',
       otherLanguages: 'Java、Go、Python 等示例',
       createConfig: '新建配置',

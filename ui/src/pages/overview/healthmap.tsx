@@ -60,7 +60,7 @@ function Tiles({ services }: { services: ServiceHealth[] }) {
               <State level={styles[one.level].icon} className="tabular-nums">
                 {number(one.healthy)}/{number(one.total)}
               </State>
-              <span className="truncate">{one.level === 'bad' || one.level === 'warn' ? stateOf(t, one) : one.namespaceId}</span>
+              <span className="truncate">{one.level === 'bad' || one.level === 'warn' ? t.overview.map.levels[one.level] : one.namespaceId}</span>
             </span>
           </Link>
         </li>

@@ -97,7 +97,7 @@ const Row = memo(function Row({ incident, onSilence }: { incident: Incident; onS
   const name = target?.name || worst.params.title || worst.kind;
   return (
     <li className={cx('flex flex-wrap items-start gap-x-3 gap-y-1.5 border-t border-l-3 border-t-line py-1.5 pr-2 pl-3 text-sm', edge)}>
-      <span className="flex md:min-h-9 md:min-w-22 md:items-center">
+      <span className="flex min-w-20 md:min-h-9 md:items-center">
         <span className={cx('inline-flex h-5 items-center gap-1 rounded px-1.5 text-xs font-medium whitespace-nowrap', text, soft)}>
           <Icon size={12} aria-hidden />
           {texts.severities[severity]}

@@ -11,14 +11,21 @@ import { buttonLink } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Loaded, RowSkeleton } from '../../ui/states';
 
-function Snippet({ title, code, copyLabel }: { title: string; code: string; copyLabel: string }) {
+/** Shortens a shell sample to the login, if the server requires one, and the first request. */
+function firstRequest(script: string): string {
+  const lines = script.split('\n').filter((line) => !line.startsWith('#'));
+  return lines.slice(0, lines.findIndex((line) => line.startsWith('curl')) + 1).join('\n');
+}
+
+function Snippet({ title, code, copyLabel, note }: { title: string; code: string; copyLabel: string; note?: string | false }) {
   return (
-    <div className="min-w-0 rounded-lg border border-line bg-sunken">
+    <div className="flex min-w-0 flex-col rounded-lg border border-line bg-sunken">
       <div className="flex items-center justify-between gap-2 border-b border-line py-0.5 pr-1 pl-3">
         <h3 className="text-sm font-medium">{title}</h3>
         <CopyButton text={code} label={copyLabel} />
       </div>
       <pre className="p-3 font-mono text-xs leading-5 wrap-anywhere whitespace-pre-wrap">{code.trimEnd()}</pre>
+      {note && <p className="mt-auto px-3 pb-3 text-xs text-fg-2">{note}</p>}
     </div>
   );
 }
@@ -58,7 +65,7 @@ export function Onboarding({ ns, connected, onClose }: { ns: string; connected: 
               )}
               <div className="grid gap-3 lg:grid-cols-[2fr_3fr]">
                 <Snippet title={texts.spring} code={codeOf('yaml')} copyLabel={texts.copySpring} />
-                <Snippet title={texts.curl} code={codeOf('bash')} copyLabel={texts.copyCurl} />
+                <Snippet title={texts.curl} code={firstRequest(codeOf('bash'))} note={modules.naming && texts.curlNote} copyLabel={texts.copyCurl} />
               </div>
             </>
           );

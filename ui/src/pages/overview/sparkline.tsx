@@ -4,18 +4,22 @@ const width = 100;
 const height = 28;
 const padding = 2;
 
-/** Splits a series at its gaps, and scales it from zero so that a small change looks small. */
+/** Converts a series to points, split at its gaps. */
 function segmentsOf(values: (number | null)[]): Point[][] {
   const first = values.findIndex((value) => value !== null);
   if (first < 0) return [];
   // A server that has just started has less than an hour of samples.
   const samples = values.slice(first);
   if (samples.length === 1) samples.push(...samples);
-  const top = Math.max(...samples.map((value) => value ?? 0)) * 1.15 || 1;
+  const known = samples.filter((value) => value !== null);
+  const [min, max] = [Math.min(...known), Math.max(...known)];
+  // The margin centers a constant series, and keeps a small change from looking like an outage.
+  const margin = max * 0.1 || 1;
+  const [bottom, top] = [Math.max(0, min - margin), max + margin];
   const segments: Point[][] = [[]];
   for (const [i, value] of samples.entries()) {
     if (value === null) segments.push([]);
-    else segments.at(-1)?.push([(i * width) / (samples.length - 1), height - padding - (value / top) * (height - 2 * padding)]);
+    else segments.at(-1)?.push([(i * width) / (samples.length - 1), height - padding - ((value - bottom) / (top - bottom)) * (height - 2 * padding)]);
   }
   return segments.filter((points) => points.length > 0);
 }
