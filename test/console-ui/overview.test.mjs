@@ -176,3 +176,20 @@ test('Overview is accessible with 0, 25 and 5,000 services, in both languages an
   await page.getByRole('heading', { level: 1, name }).waitFor();
   await done(page);
 });
+
+test('Overview leaves out a disabled module, and tells a user without permissions what to do', { skip: skip || slow }, async (context) => {
+  for (const [mode, shown, absent, sample] of [['config', /^Configs \d/, /^Services \d/, 'dataId=application.yaml'], ['naming', /^Services \d/, /^Configs \d/, 'serviceName=orders']]) {
+    const { to, open } = await emptyServer(context, { 'nacos.functionMode': mode });
+    const page = await open();
+    await page.getByRole('link', { name: shown }).waitFor();
+    await page.locator('pre', { hasText: sample }).waitFor();
+    assert.equal(await page.getByRole('link', { name: absent }).count(), 0);
+    await done(page);
+
+    await to.post('v1/auth/users', { username: 'newcomer', password });
+    const newcomer = await open({}, 'newcomer');
+    await newcomer.getByText('Ask an administrator to add you to a team').waitFor();
+    assert.equal(await newcomer.getByText('Connect your first application').count(), 0);
+    await done(newcomer);
+  }
+});

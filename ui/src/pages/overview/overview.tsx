@@ -2,7 +2,7 @@ import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { getOverview, overviewKeys, type Overview } from '../../api/overview';
 import { useNamespace } from '../../app/namespace';
-import { may, seenIn, useMe, useServer } from '../../app/server';
+import { may, mayGlobal, seenIn, useMe, useServer } from '../../app/server';
 import { useT } from '../../i18n';
 import { settings } from '../../lib/settings';
 import { useStore } from '../../lib/store';
@@ -30,7 +30,7 @@ function Dashboard({ data }: { data: Overview }) {
   return (
     <div className="flex flex-col gap-3">
       {!hasAccess && <Strip tone="info">{t.overview.noAccess}</Strip>}
-      <Figures data={data} ns={ns} />
+      {(hasAccess || mayGlobal(me, 'cluster', 'r')) && <Figures data={data} ns={ns} />}
       <Incidents data={data} />
       <Partial nodes={data.nodes} />
       {onboarding && <Onboarding ns={ns} connected={connected} onClose={() => setOnboarding(false)} />}
