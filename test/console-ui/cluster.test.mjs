@@ -64,9 +64,9 @@ test('programs that listen on several nodes: while one is away its clients are m
       await page.goto(`${nodes[0].local}#${path}`);
       await silent.waitFor();
     }
-    await page.getByText(`Node ${name(nodes[2])} is down`).waitFor();
+    const incident = page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: name(nodes[2]) });
     await page.getByRole('link', { name: /^Nodes 2\/3/ }).waitFor();
-    await page.getByText('No fault tolerance: 2 of 3 nodes are up, and another failure will block writes').waitFor();
+    await incident.getByText('no fault tolerance: 2 of 3 voting nodes are reachable').waitFor();
     assert.equal(await page.getByText('Critical').count(), 0);
     await bring(2);
     await silent.waitFor({ state: 'detached' });

@@ -77,7 +77,7 @@ test('what is out of traffic in another namespace is on the overview, and one cl
     await on.to.put('v1/ns/instance', { serviceName: 'auth', ip: '10.6.0.1', port: 80, namespaceId: 'prod', enabled: false });
     const page = await on.open();
     await page.goto(at('/overview'));
-    await page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: /^Critical\s*auth/ }).waitFor();
+    await page.getByRole('list', { name: 'Incidents' }).getByRole('listitem').filter({ hasText: /^Critical\s*auth\s*Service down/ }).waitFor();
     await page.getByRole('link', { name: /^Services \d+/ }).click(); // of all namespaces, as its number
     await page.getByRole('combobox', { name: 'State' }).selectOption('offline');
     const row = page.getByRole('row', { name: /auth/ });

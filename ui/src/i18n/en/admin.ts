@@ -31,7 +31,7 @@ export const admin = {
     critical: (count: number) => `${n.format(count)} critical`,
     degraded: (count: number) => `${n.format(count)} degraded`,
     inUse: (count: number) => `${n.format(count)} with listeners`,
-    perSecond: 'per second, this node',
+    perSecond: 'per second',
     failedPushes: (count: number) => s(count, 'failed push', 'failed pushes'),
     map: {
       title: 'Service health',

@@ -33,7 +33,7 @@ export const admin: Pick<
     critical: (count) => `${count} 个严重`,
     degraded: (count) => `${count} 个降级`,
     inUse: (count) => `${count} 个有监听者`,
-    perSecond: '次/秒（本节点）',
+    perSecond: '次/秒',
     failedPushes: (count) => `${count} 次推送失败`,
     map: {
       title: '服务健康状况',

@@ -45,11 +45,11 @@ export function Figures({ data: { tiles, trends, incidents }, ns }: { data: Over
   const all: Search = tiles.namespaces > 1 || ns !== 'public' ? { in: 'all' } : {};
   const at = `/ns/${encodeURIComponent(ns)}`;
   const { nodes, services, instances, configs, listeners, pushes } = tiles;
-  const map = useHealthMap(services?.total ?? 0).data;
+  const map = useHealthMap(services?.total).data;
   const levels = countLevels(map?.services ?? []);
   const unhealthy = instances ? instances.total - instances.healthy : 0;
   // An ephemeral instance disappears instead of becoming unhealthy, so only the state of its service shows the loss.
-  const missing = map?.services.some(({ state, total }) => state === 'shrunk' || (state === 'down' && !total));
+  const missing = map?.services.some(({ state, healthy, total }) => (state === 'shrunk' || state === 'down') && healthy < total);
   const outdated = incidents.some(({ problems }) => problems.some(({ kind }) => kind === 'config_behind')) ? (listeners?.behind ?? 0) : 0;
   const requests = trends.requests?.findLast((value) => value !== null) ?? 0;
   const trend = (series: Series) => (

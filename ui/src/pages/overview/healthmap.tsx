@@ -24,12 +24,12 @@ const styles = {
   idle: { icon: 'unknown', tile: 'border-line hover:border-line-strong', cell: 'fill-fg-3 opacity-30' },
 } as const;
 
-/** Loads the health of all services. count is their approximate number. */
-export function useHealthMap(count: number) {
+/** Loads the health of all services. count is the number of registered services, or undefined without service discovery. */
+export function useHealthMap(count: number | undefined) {
   return useQuery({
-    queryKey: overviewKeys.healthMap(count <= maxLive),
+    queryKey: overviewKeys.healthMap((count ?? 0) <= maxLive),
     queryFn: getHealthMap,
-    enabled: count > 0,
+    enabled: count !== undefined,
     refetchInterval: 10_000,
     placeholderData: keepPreviousData,
   });
@@ -160,6 +160,8 @@ export function HealthMap({ ns, count }: { ns: string; count: number }) {
   const t = useT();
   const texts = t.overview.map;
   const query = useHealthMap(count);
+  // The map can list a service that is down and no longer registered.
+  if (!(query.data?.total ?? count)) return null;
   const counts = countLevels(query.data?.services ?? []);
   const legend = query.data && (
     <div className="flex flex-wrap items-center gap-x-4 gap-y-1 text-xs text-fg-2">

@@ -51,7 +51,6 @@ function destinationOf({ target, problems: [{ kind }] }: Incident, t: Dictionary
   if (kind === 'auth_open' || kind === 'console_open') return { to: '/cluster/doctor', label: t.states.remedy };
   if (kind === 'unknown_namespace')
     return mayGlobal(me, 'namespaces', 'w') && { to: '/namespaces', search: { create: target?.name }, label: t.overview.createIt };
-  if (target?.kind === 'client') return { to: `/ns/${encodeURIComponent(target.namespaceId || 'public')}/clients`, search: { in: 'all', q: target.name } };
   const way = wayTo(kind, target ?? { kind: 'node', name: '' });
   return (way.to.startsWith('/ns/') || mayGlobal(me, 'cluster', 'r')) && way;
 }
@@ -88,11 +87,13 @@ function Details({ problems, onSilence }: { problems: Problem[]; onSilence: (pro
 const Row = memo(function Row({ incident, onSilence }: { incident: Incident; onSilence: (problem: Problem) => void }) {
   const t = useT();
   const texts = t.overview;
+  const me = useMe();
   const [expanded, setExpanded] = useState(false);
   const { severity, target, since, affected, problems } = incident;
   const [worst, ...others] = problems;
   const related = others.filter((one, i) => one.severity === 'bad' || i < maxProblems - 1);
-  const destination = destinationOf(incident, t, useMe());
+  const destination = destinationOf(incident, t, me);
+  const summary = worst.kind === 'setup_needed' && !me.loginRequired ? texts.consoleOpen.summary : worst.params.summary;
   const { Icon, text, soft, edge } = styles[severity];
   const name = target?.name || worst.params.title || worst.kind;
   return (
@@ -111,7 +112,7 @@ const Row = memo(function Row({ incident, onSilence }: { incident: Incident; onS
           {worst.params.silenced && <Badge>{t.alarms.states.silenced}</Badge>}
         </p>
         <p className="text-xs text-fg-2">
-          <ServerText text={worst.params.summary} />
+          <ServerText text={summary} />
         </p>
         {related.map((one) => (
           <p key={one.id} className="mt-0.5 flex gap-1 text-xs text-fg-2">

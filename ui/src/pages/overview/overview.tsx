@@ -34,7 +34,7 @@ function Dashboard({ data }: { data: Overview }) {
       <Incidents data={data} />
       <Partial nodes={data.nodes} />
       {onboarding && <Onboarding ns={ns} connected={connected} onClose={() => setOnboarding(false)} />}
-      {seesServices && services && services.total > 0 && <HealthMap ns={ns} count={services.total} />}
+      {seesServices && services && <HealthMap ns={ns} count={services.total} />}
       {hasAccess && <Activity ns={ns} />}
     </div>
   );
