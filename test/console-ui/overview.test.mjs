@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, accessibilityInThemes, settled, visit } from './browser.mjs';
+import { follow } from './life.mjs';
 import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { startServer } from './server.mjs';
@@ -119,7 +120,9 @@ test('an outage and an approval reach the badges and the overview of those whom 
 async function emptyServer(context, settings = {}) {
   const server = await startServer({ 'pharos.auth.admin.password': password, 'nacos.core.auth.enabled': 'true', 'pharos.doctor.min-free-disk': 0, ...settings });
   context.after(() => server.stop());
-  const to = api(server.local, JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password })).accessToken);
+  const { accessToken } = JSON.parse(await api(server.local).post('v1/auth/users/login', { username: 'nacos', password }));
+  const to = api(server.local, accessToken);
+  const subscribe = async (name) => context.after(await follow(server.local, accessToken, [name], { app: 'web' }));
   const register = (name, port, healthy = true) => to.register(name, '127.0.0.11', port, { metadata: lasting.metadata, healthy });
   const open = async (options, username = 'nacos') => {
     const page = await on.open({ viewport: { width: 1280, height: 800 }, ...options });
@@ -127,15 +130,15 @@ async function emptyServer(context, settings = {}) {
     await visit(page, `${server.local}#/overview`);
     return page;
   };
-  return { to, register, open };
+  return { to, register, subscribe, open };
 }
 
 test('with eight problems the worst is the first row at 1280×800, and critical incidents are never collapsed', { skip }, async (context) => {
-  const { to, register, open } = await emptyServer(context);
+  const { register, subscribe, open } = await emptyServer(context);
   for (const name of ['a', 'b', 'c', 'd', 'e', 'f']) for (const port of [80, 81, 82]) await register(`degraded-${name}`, port, port !== 82);
   // The worst service is the last by name: it is down, and it has a caller.
   for (const name of ['unused', 'warehouse']) await register(name, 80, false);
-  await to.get('v1/ns/instance/list', { serviceName: 'warehouse', clientIP: '127.0.0.12', udpPort: 50000, app: 'web' });
+  await subscribe('warehouse');
   const page = await open();
   await page.getByRole('status').filter({ hasText: '8 incidents, 2 critical' }).waitFor();
   await incidents(page).first().filter({ hasText: /^Critical\s*warehouse.*1 caller affected/ }).waitFor();
