@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
@@ -44,10 +45,21 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		}
 		return g.permit(user, c.Access, c.Resource)
 	})
-	if err != nil {
-		err = g.refuse(ctx, c.Access.Class, mode, err, time.Now(), func() []any {
-			return []any{"call", c.Name, "user", user, "address", c.Remote}
-		})
+	if err == nil {
+		if g.mayHaveDenied(c.Remote) {
+			g.denials.Clear(c.attempt())
+		}
+		return user, nil
+	}
+	var account string // a name that failed authentication may be a misplaced password
+	if service.Is(err, service.Forbidden) {
+		account = user
+	}
+	err = g.refuse(ctx, c.Access.Class, mode, err, time.Now(), func() []any {
+		return []any{"call", c.Name, "user", user, "address", c.Remote}
+	})
+	if g.records(c.Access, err) {
+		g.denials.Record(c.attempt(), account)
 	}
 	return user, err
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/fleet"
 )
 
 // Mode decides what happens to a call that is not allowed.
@@ -47,6 +48,7 @@ type GuardOptions struct {
 // Guard decides who may call a route.
 type Guard struct {
 	o        GuardOptions
+	denials  *fleet.Denials // nil unless client authorization is enforced
 	counters [Management + 1][Enforce + 1]prometheus.Counter
 
 	reported   atomic.Int64 // unix ns of the last refused call that was logged at warn
@@ -62,6 +64,9 @@ func NewGuard(o GuardOptions) *Guard {
 	}, []string{"class", "mode"})
 	o.Reg.MustRegister(c)
 	g := &Guard{o: o}
+	if o.Client == Enforce {
+		g.denials = fleet.NewDenials()
+	}
 	for class, name := range map[Class]string{Client: "client", Management: "management"} {
 		g.counters[class][Observe] = c.WithLabelValues(name, "observe")
 		g.counters[class][Enforce] = c.WithLabelValues(name, "enforce")
@@ -104,9 +109,11 @@ func (g *Guard) Authorize() Middleware {
 			}
 			if err := g.decide(q.Context(), mode, func() error { return g.check(q) }); err != nil {
 				if err = g.denied(q, err); err != nil {
+					g.recordRouteDenial(q, err)
 					return nil, q.setDeniedHeader(g.describeRouteDenial(q, err))
 				}
 			}
+			g.clearRouteDenial(q)
 			v, err := next(q)
 			return v, q.setDeniedHeader(err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/fleet"
 )
 
 // These response headers carry details that the response bodies of Nacos have no field for.
@@ -32,11 +33,17 @@ func (q *Request) may(r auth.Resource, action auth.Action, requested bool) error
 	r = q.access.narrowed(r)
 	err := q.guard.o.Auth.Authorize(q.User, r, action)
 	if err == nil {
+		if q.access.Class == Client && q.guard.mayHaveDenied(q.HTTP().RemoteAddr) {
+			q.guard.denials.Clear(q.attempt(r, action))
+		}
 		return nil
 	}
 	err = q.guard.denied(q, err)
 	if page, ok := errors.AsType[*PageError](err); ok {
 		page.Denial = q.guard.o.Auth.DescribeDenial(q.User, r, action, requested)
+	}
+	if q.guard.records(q.access, err) {
+		q.guard.denials.Record(q.attempt(r, action), q.User)
 	}
 	return err
 }
@@ -61,6 +68,55 @@ func (g *Guard) describeRouteDenial(q *Request, err error) error {
 		page.Denial.Message = "This operation requires an administrator or a namespace owner."
 	}
 	return err
+}
+
+// Denials returns the recently denied client requests, or nil if client authorization is not enforced.
+func (g *Guard) Denials() *fleet.Denials { return g.denials }
+
+// records reports whether err denies a client's access to a config, a service or a lock.
+func (g *Guard) records(a *Access, err error) bool {
+	_, denied := errors.AsType[*PageError](err)
+	return denied && g.denials != nil && a.Class == Client && (a.Resource == ConfigResource || a.Resource == NamingResource || a.Resource == auth.Lock)
+}
+
+// mayHaveDenied reports whether an allowed request from a socket address may have a denial to
+// clear. It neither locks nor allocates.
+func (g *Guard) mayHaveDenied(remote string) bool {
+	return g.denials.Any() && g.denials.MayHave(hostOf(remote))
+}
+
+func (q *Request) attempt(r auth.Resource, do auth.Action) *fleet.Attempt {
+	return &fleet.Attempt{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Resource: q.access.narrowed(r), Action: do}
+}
+
+func (c *Call) attempt() *fleet.Attempt {
+	return &fleet.Attempt{Host: hostOf(c.Remote), Connection: c.Remote, Resource: c.Access.narrowed(c.Resource), Action: action(c.Access.Action)}
+}
+
+// recordRouteDenial records the first resource of a denied request that the caller cannot access.
+func (g *Guard) recordRouteDenial(q *Request, err error) {
+	if !g.records(q.access, err) {
+		return
+	}
+	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource
+		a := q.attempt(r, action(q.access.Action))
+		if q.User != "" && g.o.Auth.Authorize(q.User, a.Resource, a.Action) == nil {
+			return nil
+		}
+		g.denials.Record(a, q.User)
+		return err
+	})
+}
+
+// clearRouteDenial forgets earlier denials of a request that is now allowed.
+func (g *Guard) clearRouteDenial(q *Request) {
+	if q.access.Class != Client || !g.mayHaveDenied(q.HTTP().RemoteAddr) {
+		return
+	}
+	_ = eachResource(q, q.access, func(r auth.Resource) error { // never fails
+		g.denials.Clear(q.attempt(r, action(q.access.Action)))
+		return nil
+	})
 }
 
 // setDeniedHeader reports the missing permission in a response header if err is a denial. It returns err.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -112,6 +113,19 @@ func (q *Request) Header(canonical string) string {
 		return v[0]
 	}
 	return ""
+}
+
+// ClientIP returns the address that the caller reports in a header, or else the socket's address.
+// Any client can set these headers, so do not use it for access control.
+func (q *Request) ClientIP() string {
+	if v := q.Header("X-Forwarded-For"); v != "" {
+		first, _, _ := strings.Cut(v, ",")
+		return strings.TrimSpace(first)
+	}
+	if v := q.Header("X-Real-Ip"); v != "" {
+		return v
+	}
+	return q.Address()
 }
 
 // Reply stores an answer in the request, which saves an allocation.

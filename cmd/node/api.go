@@ -118,7 +118,10 @@ func (n *Node) configRoutes() [][]middleware.Route {
 
 func (n *Node) governanceRoutes() [][]middleware.Route {
 	return [][]middleware.Route{
-		governance.Routes(governance.Deps{Cards: n.cards, Usage: n.usage, Naming: n.naming, Peers: n.others, Auth: n.auth, Gate: n.intentions, Log: n.log, Namespaces: n.spaces}),
+		governance.Routes(governance.Deps{
+			Cards: n.cards, Usage: n.usage, Naming: n.naming, Peers: n.others, Auth: n.auth, Gate: n.intentions, Log: n.log, Namespaces: n.spaces,
+			Availability: catalog.Availability{SLA: n.sla},
+		}),
 		governance.SteeringRoutes(governance.SteeringDeps{Plans: n.plans, Intentions: n.policies, Namespaces: n.spaces}),
 		governance.RecordRoutes(&n.records, n.spaces),
 		reliability.Routes(reliability.Deps{SLA: n.sla, Alarms: n.alarms}),

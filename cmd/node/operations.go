@@ -63,6 +63,7 @@ func newOperations(below *governancePart, names *dnsPart, clients *rpc.Server, l
 	n.nodes = n.openNodes(clients, listens)
 	n.fleet = fleet.New(fleet.Options{
 		Naming: n.on.naming, Listeners: n.on.listeners, Usage: n.usage, Intentions: n.intentions, Peers: n.others, Auth: n.auth, Connections: clients.Clients,
+		Denials: n.guard.Denials(), Namespaces: n.spaces,
 	})
 	if err := n.openBackups(); err != nil {
 		return nil, err
@@ -77,6 +78,7 @@ func newOperations(below *governancePart, names *dnsPart, clients *rpc.Server, l
 	n.acts = bulk.NewActs(n.on.config, n.on.listeners, n.on.naming, func(ip string, port uint16) bool {
 		return n.owner(naming.Address(ip, port)) == n.ops.Address()
 	})
+	n.acts.Subscribers = n.sla.Subscribers
 	n.monitor = n.openMonitor()
 	n.openTimeline(names.domains.Zones)
 	n.guardDeletedNames()

@@ -19,16 +19,7 @@ import (
 
 // ClientIP returns the address that the caller claims to have, or else the one it calls from.
 // It decides which beta copy a client gets, and proves nothing.
-func ClientIP(q *middleware.Request) string {
-	if v := q.Header("X-Forwarded-For"); v != "" {
-		first, _, _ := strings.Cut(v, ",")
-		return strings.TrimSpace(first)
-	}
-	if v := q.Header("X-Real-Ip"); v != "" {
-		return v
-	}
-	return q.Address()
-}
+func ClientIP(q *middleware.Request) string { return q.ClientIP() }
 
 // Agent returns the name and version of the client.
 func Agent(q *middleware.Request) string {

@@ -11,6 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/callers"
 	"github.com/pharos-registry/pharos/service/card"
+	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
@@ -29,7 +30,8 @@ type Deps struct {
 	Gate   *intention.Gate // may be nil
 	Log    *slog.Logger
 
-	Namespaces *namespace.Service // may be nil
+	Namespaces   *namespace.Service // may be nil
+	Availability catalog.Availability
 }
 
 type handlers struct {

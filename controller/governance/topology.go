@@ -8,6 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -50,6 +51,9 @@ type topologyNode struct {
 	Health      string `json:"health"`
 	Instances   int    `json:"instances"`
 	Healthy     int    `json:"healthy"`
+	State       string `json:"state,omitempty"` // of a service, as in sla.Status
+	Serving     int    `json:"serving"`
+	Usual       int    `json:"usual"`
 	Subscribers int    `json:"subscribers"`
 	Self        int    `json:"self"` // that are its own
 	Members     int    `json:"members"`
@@ -245,12 +249,9 @@ func impactOf(g *live.Graph, n live.GraphNode) *impact {
 	return i
 }
 
-// The states of what is drawn.
+// The health of a node is a catalog.Level, with these exceptions.
 const (
-	healthOK      = "ok"
-	healthWarn    = "warn"    // some instances are unhealthy
-	healthBad     = "bad"     // all are
-	healthEmpty   = "empty"   // there are none
+	healthEmpty   = "empty"   // replaces the level "idle"
 	healthUnknown = "unknown" // it is no service
 )
 
@@ -266,7 +267,11 @@ func (a *handlers) draw(view *topologyView, g *live.Graph, ns string) {
 			}
 			v := a.Naming.View(k)
 			t.Instances, t.Healthy = len(v.Instances), v.Healthy()
-			t.Health = healthOf(t.Healthy, t.Instances)
+			st := a.Availability.Of(v)
+			t.State, t.Serving, t.Usual = st.State, int(st.Serving), int(st.Usual)
+			if t.Health = catalog.Level(st, t.Instances); t.Health == "idle" {
+				t.Health = healthEmpty
+			}
 		}
 		view.Nodes = append(view.Nodes, t)
 	}
@@ -276,18 +281,5 @@ func (a *handlers) draw(view *topologyView, g *live.Graph, ns string) {
 			break
 		}
 		view.Edges = append(view.Edges, topologyEdge{e.From.ID(), e.To.ID(), e.Subscribers, e.Inferred, e.Queries, e.LastSeen, ""})
-	}
-}
-
-func healthOf(healthy, all int) string {
-	switch {
-	case all == 0:
-		return healthEmpty
-	case healthy == 0:
-		return healthBad
-	case healthy < all:
-		return healthWarn
-	default:
-		return healthOK
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
 )
 
 // Act is one act of a plan. It keeps nothing of the request that planned it.
@@ -66,19 +67,23 @@ type Acts struct {
 	naming    *naming.Service
 	owns      func(ip string, port uint16) bool
 	plans     *Plans[Act]
+
+	// Subscribers counts the subscribers of services on all nodes. If it is nil, plans count those of this node.
+	Subscribers func(context.Context, []naming.Key) (map[naming.Key]int, []peers.Answer)
 }
 
 // NewActs returns Acts without plans. Services that are nil are switched off. owns reports
 // whether this node owns the client at an address.
 func NewActs(c *config.Service, l *listeners.Service, n *naming.Service, owns func(ip string, port uint16) bool) *Acts {
-	return &Acts{c, l, n, owns, New[Act]()}
+	return &Acts{config: c, listeners: l, naming: n, owns: owns, plans: New[Act]()}
 }
 
 // planning is what acts are planned with.
 type planning struct {
 	*Acts
-	who       *Actor
-	listening listeners.Counts
+	who         *Actor
+	listening   listeners.Counts
+	subscribers map[naming.Key]int
 }
 
 func warning(key string, pairs ...string) Warning {
@@ -100,7 +105,7 @@ func errNotAllowed() error { return service.Errorf(service.Forbidden, "authoriza
 // Plan plans acts of a user, and keeps the plan. undoes is the id of the plan that they
 // undo, "" if there is none.
 func (s *Acts) Plan(ctx context.Context, who *Actor, action, undoes string, acts []Act) (View, error) {
-	p := planning{Acts: s, who: who}
+	p := planning{Acts: s, who: who, subscribers: s.countSubscribers(ctx, acts)}
 	if s.listeners != nil {
 		p.listening = s.listeners.CountsHere()
 		if keys := configsOf(acts); len(keys) > 0 { // without keys it would count all

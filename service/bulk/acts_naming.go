@@ -247,10 +247,25 @@ func (e *emptying) allowed(_ context.Context, _ *Acts, _ *Actor, ask ask) error 
 	return ask(e.key.Resource(), auth.Write)
 }
 
+// countSubscribers counts the subscribers of the services that acts delete.
+func (s *Acts) countSubscribers(ctx context.Context, acts []Act) map[naming.Key]int {
+	var keys []naming.Key
+	counts := map[naming.Key]int{}
+	for _, act := range acts {
+		if e, ok := act.(*emptying); ok {
+			keys, counts[e.key] = append(keys, e.key), s.naming.SubscriberCount(e.key)
+		}
+	}
+	if s.Subscribers != nil {
+		counts, _ = s.Subscribers(ctx, keys) // an unreachable node must not block the plan
+	}
+	return counts
+}
+
 func (e *emptying) plan(p *planning) Item {
 	it := Item{Target: serviceTargetOf(e.key), Effect: Delete}
 	v := p.naming.View(e.key)
-	subscribers := p.naming.SubscriberCount(e.key)
+	subscribers := p.subscribers[e.key]
 	if v.Exists && p.who.Viewer.Sees(e.key.Resource()) {
 		it.Before = serviceState{v.Ephemeral, len(v.Instances), subscribers, service.Float(v.Threshold())}
 	}

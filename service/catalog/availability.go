@@ -7,6 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/service/usage"
 )
@@ -28,6 +29,30 @@ func (a Availability) Of(v *naming.View) sla.Status {
 	st.Serving = sla.Serving(v)
 	st.Usual = max(st.Usual, st.Serving)
 	return st
+}
+
+// Level returns the severity of a service's status, as returned by Of: "bad", "warn", "ok", or "idle"
+// if the service has no instances and none are expected. The status follows the registry with a
+// delay, so the instance counts take precedence.
+func Level(st sla.Status, instances int) string {
+	switch {
+	case instances == 0 && st.State != sla.Down:
+		return "idle"
+	case st.Serving == 0:
+		return "bad"
+	case int(st.Serving) < max(int(st.Usual), instances), st.State == sla.Flapping:
+		return "warn"
+	default:
+		return "ok"
+	}
+}
+
+// Subscribers counts the subscribers of services on all nodes, and reports which nodes responded.
+func (a Availability) Subscribers(ctx context.Context, keys []naming.Key) (map[naming.Key]int, []peers.Answer) {
+	if a.SLA == nil {
+		return nil, nil
+	}
+	return a.SLA.Subscribers(ctx, keys)
 }
 
 // state returns the one state of a service.

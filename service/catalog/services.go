@@ -144,7 +144,21 @@ func (a Availability) ServicePage(ctx context.Context, n *naming.Service, who au
 	}
 	dropped := l.dropped(ctx)
 	some = append(some, dropped...)
-	return viewsOf(n, service.Window(some, r.From, r.To, inOrder(r, a.compare(r.By, q.Also)))), l.summary(&sums, dropped)
+	compare := a.compare(r.By, q.Also)
+	if r.By == "subscribers" && a.SLA != nil {
+		compare = a.bySubscribers(ctx, some)
+	}
+	return viewsOf(n, service.Window(some, r.From, r.To, inOrder(r, compare))), l.summary(&sums, dropped)
+}
+
+// bySubscribers orders services by their subscribers on all nodes, then by name.
+func (a Availability) bySubscribers(ctx context.Context, services []*naming.Brief) func(x, y *naming.Brief) int {
+	keys := make([]naming.Key, len(services))
+	for i, b := range services {
+		keys[i] = b.Key()
+	}
+	counts, _ := a.Subscribers(ctx, keys) // the page reports unreachable nodes
+	return then(comparing(func(b *naming.Brief) int { return counts[b.Key()] }), compareBriefs("serviceName"))
 }
 
 // is reports whether a service has a state of the registry, or of its availability.

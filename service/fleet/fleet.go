@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/intention"
 	"github.com/pharos-registry/pharos/service/listeners"
+	"github.com/pharos-registry/pharos/service/namespace"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/peers"
@@ -33,6 +34,8 @@ type Options struct {
 	Intentions *intention.Gate
 	Peers      *peers.Nodes
 	Auth       *auth.Service
+	Denials    *Denials           // nil if client authorization is not enforced
+	Namespaces *namespace.Service // may be nil
 
 	Connections func() []nodes.Client // of gRPC, to this node
 }
@@ -62,7 +65,7 @@ func New(o Options) *Service {
 
 // The states of a client and of what it does, besides those of a listener.
 const (
-	stateDenied    = "denied"    // it may not call a service that it subscribes to
+	stateDenied    = "denied"    // its requests lack a permission, or an intention denies one of its subscriptions
 	stateEmpty     = "empty"     // such a service has no serving instance
 	stateUnhealthy = "unhealthy" // of an instance that it registers
 	stateOff       = "off"       // such an instance is switched off, or has no weight
@@ -72,7 +75,7 @@ const (
 
 // rank orders states, the worst first.
 func rank(state string) int {
-	return slices.Index([]string{listeners.Behind, stateDenied, listeners.Missing, stateUnhealthy, stateEmpty, stateOff, listeners.Gray, stateOK, stateReads}, state)
+	return slices.Index([]string{stateDenied, listeners.Behind, listeners.Missing, stateUnhealthy, stateEmpty, stateOff, listeners.Gray, stateOK, stateReads}, state)
 }
 
 // Client is an application at an address.
@@ -89,6 +92,8 @@ type Client struct {
 	Listens    int      `json:"listens"`
 	Reads      int      `json:"reads"` // configs that it has read without listening
 
+	Denial *Denial `json:"denial,omitempty"`
+	Hidden bool    `json:"hidden,omitempty"` // between nodes: it has only denials that the viewer cannot see
 	Within bool    `json:"within,omitempty"` // between nodes: it uses the namespace that was asked for
 	Detail *Detail `json:"detail,omitempty"`
 }
@@ -131,6 +136,8 @@ func (c *Client) fits(text service.Search) bool {
 // absorb adds what is known of the same client elsewhere.
 func (c *Client) absorb(x *Client) {
 	c.worsen(x.State)
+	c.noteDenial(x.Denial)
+	c.Hidden = c.Hidden && x.Hidden
 	c.Service, c.Agent, c.Seen, c.Within = cmp.Or(c.Service, x.Service), cmp.Or(c.Agent, x.Agent), max(c.Seen, x.Seen), c.Within || x.Within
 	c.Registers, c.Subscribes, c.Listens, c.Reads = c.Registers+x.Registers, c.Subscribes+x.Subscribes, c.Listens+x.Listens, max(c.Reads, x.Reads)
 	c.Nodes = slices.Compact(slices.Sorted(slices.Values(append(c.Nodes, x.Nodes...))))
@@ -183,6 +190,8 @@ type question struct {
 	Namespace string  `json:"namespace,omitempty"` // "" is all
 	Text      string  `json:"text,omitempty"`
 	Only      string  `json:"only,omitempty"` // an address, or the id of a client of the registry: asks for details
+
+	NamespaceIDs map[string]string `json:"namespaceIds,omitempty"` // by display name
 }
 
 // Found are clients, the worst first.
@@ -195,7 +204,7 @@ type Found struct {
 
 // gather asks all nodes. Of this node's plain addresses, see naming.Roll, it takes the first n.
 func (s *Service) gather(ctx context.Context, q question, n int, who auth.Viewer) (f Found) {
-	q.User = who.User
+	q.User, q.NamespaceIDs = who.User, s.namespaceIDs(ctx, who)
 	roll := naming.Roll{Scope: naming.Scope{Namespace: q.Namespace, Who: who}, First: n, Text: service.SearchFor(q.Text)}
 	var elsewhere []*Client
 	f.Nodes = peers.Ask(ctx, s.o.Peers, askClients, q, func(more peers.Rows[*Client]) {
@@ -208,7 +217,7 @@ func (s *Service) gather(ctx context.Context, q question, n int, who auth.Viewer
 	if parts = append(parts, elsewhere...); roll.Text.Blank() { // else the further ones do not fit
 		f.More = more
 	}
-	f.Clients = merge(parts)
+	f.Clients = slices.DeleteFunc(merge(parts), func(c *Client) bool { return c.Hidden })
 	return f
 }
 

@@ -49,6 +49,7 @@ func (s *Service) here(q *question, roll naming.Roll) (parts []*Client, more int
 	if c.Listeners != nil {
 		c.addConfigs()
 	}
+	c.addDenials(q.NamespaceIDs)
 	var ids []string
 	switch {
 	case c.Naming == nil:
@@ -87,6 +88,7 @@ func (c *census) part(id identity) *Client {
 // note records that a client does something in a namespace.
 func (c *census) note(p *Client, namespace, state string) {
 	p.worsen(state)
+	p.Hidden = false
 	p.Within = p.Within || c.namespace == "" || namespace == c.namespace
 }
 

@@ -17,6 +17,8 @@ type question struct {
 	Namespace string
 	Keys      []naming.Key
 	Instances bool
+
+	SubscribersOnly bool `json:",omitempty"` // older nodes ignore it
 }
 
 // excerpt is a copy of a record, or of those of several nodes.
@@ -26,6 +28,7 @@ type excerpt struct {
 	Days        calendar
 	LastHour    Seconds    // downtime
 	Subscribers int        `json:",omitempty"`
+	Pollers     []string   `json:",omitempty"` // IDs of the subscribers that use HTTP
 	Outages     []Outage   `json:",omitempty"`
 	Instances   []Instance `json:",omitempty"`
 }
@@ -34,9 +37,12 @@ func (s *Service) here(q question) (all []excerpt) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	for _, k := range q.Keys {
-		if r := s.records[k]; r != nil {
-			x := s.excerpt(k, r, q.Instances)
-			x.Subscribers = s.o.Naming.SubscriberCount(k)
+		x, r := excerpt{Key: k, Status: Status{State: Unknown}}, s.records[k]
+		measured := r != nil && !q.SubscribersOnly
+		if measured {
+			x = s.excerpt(k, r, q.Instances)
+		}
+		if s.countSubscribers(&x); measured || x.Subscribers > 0 {
 			all = append(all, x)
 		}
 	}
@@ -93,7 +99,8 @@ func (s *Service) gather(ctx context.Context, q question) (map[naming.Key]excerp
 				if have.Status.State != Unknown {
 					x.Status = have.Status
 				}
-				x.LastHour, x.Subscribers = max(x.LastHour, have.LastHour), x.Subscribers+have.Subscribers
+				x.LastHour = max(x.LastHour, have.LastHour)
+				x.mergeSubscribers(&have)
 				x.Days, x.Outages, x.Instances = append(x.Days, have.Days...), append(x.Outages, have.Outages...), append(x.Instances, have.Instances...)
 			}
 			all[x.Key] = x

@@ -10,6 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/card"
 	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/naming"
+	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
@@ -26,6 +27,7 @@ type serviceLine struct {
 	Serving     int           `json:"serving"` // healthy, enabled, and with a weight
 	Usual       int           `json:"usual"`
 	State       string        `json:"state"` // as in sla.Status
+	Level       string        `json:"level"` // see catalog.Level
 	Subscribers int           `json:"subscribers"`
 	Threshold   service.Float `json:"protectThreshold"`
 	Protected   bool          `json:"protected"`
@@ -47,9 +49,9 @@ type cardLine struct {
 func (a *browser) serviceLineOf(v *naming.View) serviceLine {
 	st := a.Availability.Of(v)
 	return serviceLine{
-		Serving: int(st.Serving), Usual: int(st.Usual), State: st.State,
+		Serving: int(st.Serving), Usual: int(st.Usual), State: st.State, Level: catalog.Level(st, len(v.Instances)),
 		Namespace: v.Key.Namespace, Group: v.Key.Group, Name: v.Key.Service, Kind: catalog.KindOf(v), Clusters: len(v.Clusters()), Instances: len(v.Instances),
-		Healthy: v.Healthy(), Disabled: v.Disabled(), Subscribers: a.Naming.SubscriberCount(v.Key), Threshold: service.Float(v.Threshold()),
+		Healthy: v.Healthy(), Disabled: v.Disabled(), Threshold: service.Float(v.Threshold()),
 		Protected: v.Overridden(), Described: v.Meta != nil, Registered: v.Exists,
 	}
 }
@@ -59,6 +61,7 @@ type servicesPage struct {
 	dialect.Page[serviceLine]
 	Summary catalog.Summary `json:"summary"`
 	Board   *sla.Board      `json:"board,omitempty"`
+	Nodes   []peers.Answer  `json:"nodes,omitempty"` // that were queried for subscribers
 }
 
 // serviceQuery reads the filters. With details, services that have only a card are listed too.
@@ -93,6 +96,11 @@ func (a *browser) services(q *middleware.Request) (any, error) {
 		line := a.serviceLineOf(v)
 		line.May = q.Rights(v.Key.Resource())
 		lines, keys = append(lines, line), append(keys, v.Key)
+	}
+	var subscribers map[naming.Key]int
+	subscribers, out.Nodes = a.Availability.Subscribers(q.Context(), keys)
+	for i, k := range keys {
+		lines[i].Subscribers = subscribers[k]
 	}
 	if details && len(keys) > 0 {
 		a.addCards(q, lines, keys)

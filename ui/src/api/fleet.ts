@@ -6,6 +6,18 @@ import type { Answering, Page } from './types';
 export type UseState = 'denied' | 'empty' | 'unhealthy' | 'off' | 'ok';
 export type ClientState = UseState | 'behind' | 'missing' | 'gray' | 'reads';
 
+/** A client's latest denied request. user and resource are both empty if the viewer cannot read the resource. */
+export interface Denial {
+  /** Empty if authentication failed. */
+  user: string;
+  resource: string;
+  action: string;
+  at: number;
+  /** Set if the client sent a namespace's display name instead of its ID. */
+  namespaceName?: string;
+  namespaceId?: string;
+}
+
 /** An application at an address. */
 export interface Client {
   app: string;
@@ -16,6 +28,7 @@ export interface Client {
   nodes: string[];
   lastSeen: number;
   state: ClientState;
+  denial?: Denial;
   registers: number;
   subscribes: number;
   listens: number;

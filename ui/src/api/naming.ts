@@ -82,6 +82,7 @@ export interface ServiceRow {
   /** How many serve as a rule; 0 if none ever has. */
   usual: number;
   state: 'up' | 'shrunk' | 'flapping' | 'down' | 'unknown' | 'gone';
+  level: 'bad' | 'warn' | 'ok' | 'idle';
   subscribers: number;
   protectThreshold: number;
   protected: boolean;
@@ -97,6 +98,8 @@ export interface ServiceRow {
 export interface ServicePage extends Page<ServiceRow> {
   summary: { services: number; instances: number; unhealthy: number; empty: number; protected: number; down: number; degraded: number };
   board?: Board;
+  /** The nodes that were queried for subscribers. */
+  nodes?: Answering[];
 }
 
 interface ServiceQuery {

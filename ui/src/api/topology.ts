@@ -1,4 +1,5 @@
 import type { Lifecycle } from './cards';
+import type { ServiceRow } from './naming';
 import type { Answering } from './types';
 import { get } from './http';
 
@@ -10,6 +11,9 @@ export interface TopologyNode {
   health: 'ok' | 'warn' | 'bad' | 'empty' | 'unknown';
   instances: number;
   healthy: number;
+  state?: ServiceRow['state'];
+  serving: number;
+  usual: number;
   subscribers: number;
   self: number;
   members: number;

@@ -95,7 +95,7 @@ export const flow = {
     closer: 'Zoom in',
     further: 'Zoom out',
     fit: 'Fit to view',
-    healthy: (healthy: number, total: number) => `${n.format(healthy)}/${n.format(total)} healthy`,
+    serving: (serving: number, total: number) => `${n.format(serving)}/${n.format(total)} serving`,
     members: (count: number) => `${n.format(count)} grouped`,
     kinds: { application: 'application', client: 'client' },
     rest: { service: 'Other services', application: 'Other applications', client: 'Other clients', group: 'Other groups' },

@@ -85,7 +85,7 @@ export const flow: Pick<Dictionary, 'bulk' | 'activity' | 'topology'> = {
     closer: '放大',
     further: '缩小',
     fit: '显示全部',
-    healthy: (healthy, total) => `健康 ${healthy}/${total}`,
+    serving: (serving, total) => `可用 ${serving}/${total}`,
     members: (count) => `共 ${count} 个`,
     kinds: { application: '应用', client: '客户端' },
     rest: { service: '其他服务', application: '其他应用', client: '其他客户端', group: '其他分组' },

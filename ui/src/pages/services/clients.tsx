@@ -18,6 +18,7 @@ import { Badge } from '../../ui/status';
 import { Table, type Column } from '../../ui/table';
 import { Time } from '../../ui/time';
 import { Partial } from '../config/listenerstab';
+import { DenialAnswer } from '../why/denial';
 import { Listeners } from '../why/listeners';
 import { addressOf, ClientLink, ConfigCell, levels } from '../why/parts';
 import { ClientState, ListenerState, UseState } from '../why/why';
@@ -187,6 +188,11 @@ function Body({ client }: { client: ClientFull }) {
       />
       <div className="flex flex-col gap-4">
         <Partial nodes={client.answered} />
+        {client.denial && (
+          <Card>
+            <DenialAnswer denial={client.denial} />
+          </Card>
+        )}
         <Card>
           <Facts
             items={[

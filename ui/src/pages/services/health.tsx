@@ -5,7 +5,7 @@ import { Tip } from '../../ui/button';
 import { Strip } from '../../ui/states';
 import { Badge, State, type Level } from '../../ui/status';
 
-type Counts = Pick<ServiceRow, 'instances' | 'healthy' | 'serving' | 'usual' | 'state'>;
+type Counts = Pick<ServiceRow, 'instances' | 'healthy' | 'serving' | 'usual'>;
 
 /** Of how many instances those that serve are counted. */
 export const wholeOf = (row: Counts) => Math.max(row.usual, row.instances);
@@ -13,12 +13,8 @@ export const wholeOf = (row: Counts) => Math.max(row.usual, row.instances);
 /** It has healthy instances, and none of them gets traffic. */
 export const isOffline = (row: Counts) => row.healthy > 0 && row.serving === 0;
 
-/** How a service is for its callers. */
-export function levelOf(row: Counts): Level {
-  if (!row.instances) return row.state === 'down' ? 'bad' : 'unknown';
-  if (!row.serving) return 'bad';
-  return row.serving === wholeOf(row) && row.state !== 'flapping' ? 'ok' : 'warn';
-}
+/** The server's severity of a service, as a status color. */
+export const levelOf = ({ level }: Pick<ServiceRow, 'level'>): Level => (level === 'idle' ? 'unknown' : level);
 
 /** The state in a word. The record of availability follows the registry by some seconds, so the counts come first. */
 export function StateOf({ row }: { row: ServiceRow }) {

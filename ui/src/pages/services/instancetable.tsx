@@ -58,7 +58,7 @@ function Health({ row }: { row: InstanceRow }) {
   const state = (
     <span className="flex flex-wrap items-center gap-x-2.5">
       <State level={row.healthy ? 'ok' : 'bad'}>{row.healthy ? t.instances.healthy : t.instances.unhealthy}</State>
-      <WhyInstance row={row} />
+      <WhyInstance row={row} healthy={row.healthy && row.enabled && row.weight > 0} />
     </span>
   );
   if (!row.cause) return state;

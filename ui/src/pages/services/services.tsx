@@ -18,6 +18,7 @@ import { Card, PageHead } from '../../ui/page';
 import { Blank } from '../../ui/states';
 import { PlanDialog } from '../bulk/plan';
 import { CardForm } from '../catalog/cardform';
+import { Partial } from '../config/listenerstab';
 import { ExportButton } from '../catalog/parts';
 import { Counts } from '../sla/counts';
 import { useRefresh } from '../sla/parts';
@@ -188,6 +189,9 @@ export function ServicesPage() {
           </>
         }
       />
+      <div className="mb-4 empty:hidden">
+        <Partial nodes={query.data?.nodes} />
+      </div>
       {view === 'sla' && !everywhere ? <Counts board={query.data?.board} /> : <Summary page={query.data} />}
       <Card flush>
         <div className="flex flex-wrap items-center gap-2 gutter border-b border-line py-3">

@@ -1,6 +1,7 @@
 import type { TopologyNode } from '../../api/topology';
 import type { Dictionary } from '../../i18n/dictionary';
 import type { Level } from '../../ui/status';
+import { wholeOf } from '../services/health';
 
 /** How well a node is. */
 export function levelOf(node: TopologyNode): Level {
@@ -14,7 +15,9 @@ export const nameOf = (t: Dictionary, node: TopologyNode): string =>
 /** What there is to say of a node, in a few words. */
 export function facts(t: Dictionary, node: TopologyNode): string {
   if (node.kind === 'service') {
-    const health = node.instances ? t.topology.healthy(node.healthy, node.instances) : t.services.empty;
+    const state = node.health === 'bad' ? t.sla.states.down : (node.state === 'shrunk' || node.state === 'flapping') && t.sla.states[node.state];
+    const counts = state ? `${state} · ${node.serving}/${wholeOf(node)}` : t.topology.serving(node.serving, wholeOf(node));
+    const health = node.health === 'empty' ? t.services.empty : counts;
     return node.lifecycle && node.lifecycle !== 'live' ? `${health} · ${t.cards.lifecycles[node.lifecycle]}` : health;
   }
   if (node.kind === 'group' || node.kind === 'rest') return t.topology.members(node.members);

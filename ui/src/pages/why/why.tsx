@@ -8,25 +8,31 @@ import { Dialog } from '../../ui/dialog';
 import { buttonLink, linkLook } from '../../ui/link';
 import { Loaded } from '../../ui/states';
 import { ConfigAnswer, ServiceAnswer } from './answers';
+import { DenialAnswer, DenialLine } from './denial';
 import { addressOf, appOf, StateOf } from './parts';
 
-/** The question, and its answer in a dialog. A link in the answer may lead to the same page, so it closes with the address. */
-function Why({ about, children }: { about: string; children: ReactNode }) {
+/**
+ * A button that opens a diagnosis. A healthy row has no button, but an open dialog stays when its row recovers.
+ * A link in the dialog may lead to the same page, so the dialog closes when the URL changes.
+ */
+function Why({ about, healthy, children }: { about: string; healthy: boolean; children: ReactNode }) {
   const t = useT();
   const here = useLocation({ select: (at) => at.href });
   const [asked, setAsked] = useState<string>();
   if (asked && asked !== here) setAsked(undefined);
   return (
     <>
-      <button
-        type="button"
-        aria-label={`${t.why.why} ${about}`}
-        aria-haspopup="dialog"
-        onClick={() => setAsked(here)}
-        className={`${linkLook} min-h-6 min-w-6 text-xs font-medium whitespace-nowrap`}
-      >
-        {t.why.why}
-      </button>
+      {!healthy && (
+        <button
+          type="button"
+          aria-label={`${t.why.why} ${about}`}
+          aria-haspopup="dialog"
+          onClick={() => setAsked(here)}
+          className={`${linkLook} min-h-6 min-w-6 text-xs font-medium whitespace-nowrap`}
+        >
+          {t.why.why}
+        </button>
+      )}
       {asked && (
         <Dialog open size="medium" title={t.why.why} description={about} onClose={() => setAsked(undefined)}>
           {children}
@@ -49,16 +55,16 @@ const joined = (...parts: string[]) => parts.filter(Boolean).join(' · ');
 export function ListenerState({ row }: { row: ClientConfig }) {
   return (
     <Asked row={row}>
-      <Why about={joined(appOf(row), row.ip, row.dataId)}>
+      <Why about={joined(appOf(row), row.ip, row.dataId)} healthy={row.state === 'current'}>
         <ConfigAnswer row={row} />
       </Why>
     </Asked>
   );
 }
 
-export function WhyInstance({ row }: { row: Omit<Use, 'state'> }) {
+export function WhyInstance({ row, healthy }: { row: Omit<Use, 'state'>; healthy: boolean }) {
   return (
-    <Why about={joined(row.serviceName, addressOf(row))}>
+    <Why about={joined(row.serviceName, addressOf(row))} healthy={healthy}>
       <ServiceAnswer use={row} />
     </Why>
   );
@@ -69,9 +75,9 @@ export function UseState({ row, ip }: { row: Use; ip: string }) {
   return (
     <Asked row={row}>
       {row.ip ? (
-        <WhyInstance row={row} />
+        <WhyInstance row={row} healthy={row.state === 'ok'} />
       ) : (
-        <Why about={joined(ip, row.serviceName)}>
+        <Why about={joined(ip, row.serviceName)} healthy={row.state === 'ok'}>
           <ServiceAnswer use={row} caller={ip} />
         </Why>
       )}
@@ -100,10 +106,11 @@ function Answers({ client }: { client: ClientFull }) {
   const others = all.filter(({ row }) => ![client.state, 'ok', 'current', 'reads'].includes(row.state));
   const wrong = [...worst, ...others];
   // Who asks about a sound client has most likely changed a config, and misses its effect.
-  const shown = (wrong.length ? wrong : all.filter(({ row }) => row.state === 'current')).slice(0, maxAnswers);
+  const shown = (wrong.length || client.denial ? wrong : all.filter(({ row }) => row.state === 'current')).slice(0, maxAnswers);
   return (
     <>
-      {!wrong.length && <p className="text-sm">{t.why.sound}</p>}
+      {client.denial && <DenialAnswer denial={client.denial} />}
+      {!wrong.length && !client.denial && <p className="text-sm">{t.why.sound}</p>}
       {shown.map(({ row, key, name, answer }) => (
         <section key={key} className="flex flex-col gap-3 border-t border-line pt-3">
           <h3 className="flex flex-wrap items-center justify-between gap-x-3 text-sm font-semibold wrap-anywhere">
@@ -133,10 +140,13 @@ function ClientAnswers({ client }: { client: Client }) {
 
 export function ClientState({ client }: { client: Client }) {
   return (
-    <Asked row={client}>
-      <Why about={joined(client.app || client.serviceName, client.ip)}>
-        <ClientAnswers client={client} />
-      </Why>
-    </Asked>
+    <>
+      <Asked row={client}>
+        <Why about={joined(client.app || client.serviceName, client.ip)} healthy={client.state === 'ok'}>
+          <ClientAnswers client={client} />
+        </Why>
+      </Asked>
+      {client.denial && <DenialLine denial={client.denial} />}
+    </>
   );
 }

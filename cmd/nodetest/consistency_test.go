@@ -1,0 +1,175 @@
+package nodetest_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/cmd/settings"
+	st "github.com/pharos-registry/pharos/service/servicetest"
+)
+
+// serviceFigures are the state and counts of a service that several endpoints return.
+type serviceFigures struct {
+	State                       string
+	Serving, Usual, Subscribers int
+}
+
+type expectedService struct {
+	name, level        string
+	healthy, instances int
+	figures            serviceFigures
+}
+
+func TestServiceStateAndCountsAgreeOnAllPages(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		first := l.Nodes[0]
+		services := []expectedService{ // by subscribers, descending
+			{"down", "bad", 0, 0, serviceFigures{"down", 0, 4, 4}},
+			{"shrunk", "warn", 1, 1, serviceFigures{"shrunk", 1, 4, 3}},
+			{"partly", "warn", 3, 4, serviceFigures{"up", 3, 4, 2}},
+			{"healthy", "ok", 4, 4, serviceFigures{"up", 4, 4, 1}},
+		}
+		instance := func(service, n int) string {
+			return fmt.Sprintf(" /v1/ns/instance?port=80&serviceName=%s&ip=127.0.%d.%d", services[service].name, service, n+1)
+		}
+		const lasting = "&metadata=preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000"
+		for i, s := range services {
+			for n := range 4 {
+				send(t, first, "POST"+instance(i, n)+lasting)
+			}
+			for n := range s.figures.Subscribers {
+				c := dial(t, l, l.Nodes[(i+n)%3], "naming")
+				t.Cleanup(c.close)
+				c.ok("SubscribeServiceRequest", inService(s.name, `"subscribe":true,"clusters":""`))
+			}
+		}
+		time.Sleep(10 * time.Second) // after which four instances are the usual number
+		for i, s := range services {
+			for n := s.instances; n < 4; n++ {
+				send(t, first, "DELETE"+instance(i, n))
+			}
+			for n := s.healthy; n < s.instances; n++ {
+				send(t, first, "POST"+instance(i, n)+lasting+"&healthy=false")
+			}
+		}
+		time.Sleep(3 * time.Second)
+		for _, m := range l.Nodes {
+			checkServicePages(t, m, services)
+		}
+
+		// A 1.x client subscribes on every node that it polls, but is one subscriber.
+		for _, m := range l.Nodes {
+			m.Get("/v1/ns/instance/list", query("serviceName", "healthy", "udpPort", "4000", "clientIP", "127.0.9.1"), "User-Agent", "Nacos-Java-Client:v1.4.6")
+		}
+		const list = consolePath + "/services?namespaceId=public&serviceName=healthy"
+		has(l, first, 0, list, true, `"subscribers":2`)
+		has(l, first, 0, list, false, `"ok":false`)
+		l.Nodes[2].Crash()
+		has(l, first, 0, list, true, `"ok":false`)
+	})
+}
+
+func checkServicePages(t *testing.T, m *nodetest.Member, services []expectedService) {
+	t.Helper()
+	type row struct {
+		serviceFigures
+
+		ServiceName, Name, Level, Health string
+		Healthy, Instances               int
+		SLA                              serviceFigures
+	}
+	var list, page struct{ PageItems []row }
+	var graph struct{ Nodes []row }
+	consoleOf(t, m, "/services", query("namespaceId", "public", "sort", "subscribers", "order", "desc"), &list)
+	consoleOf(t, m, "/topology", query("namespaceId", "public"), &graph)
+	st.Equal(t, "services at "+m.Addr(), len(list.PageItems), len(services))
+	for i, want := range services {
+		consoleOf(t, m, "/services", query("namespaceId", "public", "details", "true", "serviceName", want.name), &page)
+		node := graph.Nodes[slices.IndexFunc(graph.Nodes, func(n row) bool { return n.Name == want.name })]
+		node.ServiceName, node.Level = node.Name, node.Health
+		for where, r := range map[string]row{"list": list.PageItems[i], "service page": page.PageItems[0], "topology": node} {
+			if got := (expectedService{r.ServiceName, r.Level, r.Healthy, r.Instances, r.serviceFigures}); got != want {
+				t.Errorf("%s at %s: got %+v, want %+v", where, m.Addr(), got, want)
+			}
+		}
+		if got := page.PageItems[0].SLA; got != want.figures {
+			t.Errorf("availability of %s at %s: got %+v, want %+v", want.name, m.Addr(), got, want.figures)
+		}
+	}
+}
+
+func TestDeniedClientsShowTheMissingPermission(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.New(t, 1)
+		m := l.Nodes[0]
+		m.Tune(func(s *settings.Settings) { s.Auth.Enabled, s.Auth.AdminPassword = settings.Yes, "the-first-one" })
+		m.Start()
+		l.Ready()
+		admin := login(t, m, "nacos", "the-first-one")
+		post(t, m, "/v1/console/namespaces", admin, query("customNamespaceId", "hall", "namespaceName", "Production"))
+		post(t, m, "/v1/auth/users", admin, query("username", "app", "password", "password-app"))
+		post(t, m, "/v1/auth/roles", admin, query("username", "app", "role", "team"))
+		grant := func(resource string) {
+			post(t, m, "/v1/auth/permissions", admin, query("role", "team", "resource", resource, "action", "rw"))
+		}
+		grant("hall:*:*")
+		app := login(t, m, "app", "password-app")
+
+		type denial struct{ User, Resource, Action, NamespaceID string }
+		expect := func(step, viewer string, want map[string]denial) {
+			t.Helper()
+			var response struct {
+				Data struct {
+					PageItems []struct {
+						IP, State string
+						Denial    denial
+					}
+				}
+			}
+			_, body := m.Get(consolePath+"/fleet", url.Values{}, "accessToken", viewer)
+			st.Must(t, json.Unmarshal([]byte(body), &response))
+			got := map[string]denial{}
+			for _, c := range response.Data.PageItems {
+				if c.State == "denied" {
+					got[c.IP] = c.Denial
+				}
+			}
+			st.Equal(t, step, got, want)
+		}
+		read := func(ip, tenant, token string) {
+			m.Call(http.MethodGet, "/v1/cs/configs", query("tenant", tenant, "group", "g", "dataId", "d"), "accessToken", token, "X-Forwarded-For", ip)
+		}
+
+		read("10.9.0.1", "Production", app)
+		read("10.9.0.2", "other", app)
+		read("10.9.0.3", "hall", "a.b.c")
+		misnamed, anonymous := denial{"app", "Production:g:config/d", "r", "hall"}, denial{"", "hall:g:config/d", "r", ""}
+		expect("administrator", admin, map[string]denial{"10.9.0.1": misnamed, "10.9.0.2": {"app", "other:g:config/d", "r", ""}, "10.9.0.3": anonymous})
+		expect("user of one namespace", app, map[string]denial{"10.9.0.1": misnamed, "10.9.0.3": anonymous})
+		read("10.9.0.1", "hall", app)
+		grant("other:*:*")
+		expect("after a success and a grant", admin, map[string]denial{"10.9.0.3": anonymous})
+		time.Sleep(10 * time.Minute)
+		expect("after expiry", admin, map[string]denial{})
+
+		c := dial(t, l, m, "naming")
+		defer c.close()
+		c.header = map[string]string{"accessToken": app}
+		c.ask("ConfigQueryRequest", `{"dataId":"d","group":"g","tenant":"secret"}`)
+		c.ok("SubscribeServiceRequest", `{"namespace":"hall","groupName":"g","serviceName":"s","subscribe":true}`)
+		expect("gRPC", admin, map[string]denial{"10.1.0.1": {"app", "secret:g:config/d", "r", ""}})
+		expect("gRPC, with a hidden resource", app, map[string]denial{"10.1.0.1": {Action: "r"}})
+		c.ask("ConfigQueryRequest", `{"dataId":"d","group":"g","tenant":"hall"}`)
+		expect("gRPC, after a success", admin, map[string]denial{})
+	})
+}

@@ -1,0 +1,242 @@
+package fleet
+
+import (
+	"context"
+	"hash/maphash"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+)
+
+// Limits of the denials that a node remembers. A denial beyond a limit is not recorded.
+const (
+	denialTTL        = 10 * time.Minute
+	maxDenials       = 10_000
+	maxDenialsOfHost = 256 // so that one host cannot use up maxDenials
+	maxDenialText    = 256 // bytes of each string that a client supplies
+	hostBuckets      = 4096
+)
+
+// Attempt is a client's request for access to a resource. It contains no credentials.
+type Attempt struct {
+	Host       string // IP address of the socket
+	Connection string // gRPC only: address of the socket, with its port
+	IP, App    string // HTTP only: as the client reports them
+	Resource   auth.Resource
+	Action     auth.Action
+}
+
+// key identifies an attempt. It omits the namespace, so that a client that corrects its
+// namespace clears the denial.
+func (a *Attempt) key() Attempt {
+	k := a.mapText(clip)
+	k.Resource.Namespace = ""
+	return k
+}
+
+func (a *Attempt) mapText(fn func(string) string) Attempt {
+	r := &a.Resource
+	return Attempt{
+		Host: fn(a.Host), Connection: fn(a.Connection), IP: fn(a.IP), App: fn(a.App), Action: a.Action,
+		Resource: auth.Resource{Namespace: fn(r.Namespace), Group: fn(r.Group), Kind: r.Kind, Name: fn(r.Name)},
+	}
+}
+
+func clip(s string) string { return s[:min(len(s), maxDenialText)] }
+
+type deniedAttempt struct {
+	Attempt
+
+	user string // empty if authentication failed
+	at   time.Time
+}
+
+// Denials remembers the client requests that this node has recently denied.
+type Denials struct {
+	seed   maphash.Seed
+	total  atomic.Int32
+	byHost [hostBuckets]atomic.Int32 // number of entries by the hash of their host
+
+	mu      sync.Mutex // guards the following fields
+	entries map[Attempt]deniedAttempt
+	swept   time.Time
+}
+
+// NewDenials returns an empty Denials.
+func NewDenials() *Denials {
+	return &Denials{seed: maphash.MakeSeed(), entries: map[Attempt]deniedAttempt{}}
+}
+
+func (d *Denials) bucket(host string) *atomic.Int32 {
+	return &d.byHost[maphash.String(d.seed, host)%hostBuckets]
+}
+
+// Any reports whether any denial is recorded. It takes no lock, and d may be nil.
+func (d *Denials) Any() bool { return d != nil && d.total.Load() > 0 }
+
+// MayHave reports whether a denial may be recorded for host. It takes no lock.
+func (d *Denials) MayHave(host string) bool { return d.bucket(host).Load() > 0 }
+
+// Record remembers that an attempt was denied. user is empty if authentication failed.
+func (d *Denials) Record(a *Attempt, user string) {
+	// The strings of a request share memory with its body.
+	e := deniedAttempt{a.mapText(func(s string) string { return strings.Clone(clip(s)) }), strings.Clone(user), time.Now()}
+	k, count := e.key(), d.bucket(e.Host)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.expire(e.at)
+	if _, known := d.entries[k]; !known {
+		if len(d.entries) >= maxDenials || count.Load() >= maxDenialsOfHost {
+			return
+		}
+		count.Add(1)
+		d.total.Add(1)
+	}
+	d.entries[k] = e
+}
+
+// Clear forgets the denial of an attempt that has now been allowed.
+func (d *Denials) Clear(a *Attempt) {
+	k, now := a.key(), time.Now()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.remove(&k)
+	d.expire(now)
+}
+
+func (d *Denials) remove(k *Attempt) {
+	if _, known := d.entries[*k]; known {
+		delete(d.entries, *k)
+		d.bucket(k.Host).Add(-1)
+		d.total.Add(-1)
+	}
+}
+
+// expire removes old entries, at most once a second.
+func (d *Denials) expire(now time.Time) {
+	if now.Sub(d.swept) < time.Second {
+		return
+	}
+	d.swept = now
+	for k := range d.entries {
+		if now.Sub(d.entries[k].at) >= denialTTL {
+			d.remove(&k)
+		}
+	}
+}
+
+func (d *Denials) recent() []deniedAttempt {
+	if !d.Any() {
+		return nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.expire(time.Now())
+	all := make([]deniedAttempt, 0, len(d.entries))
+	for k := range d.entries {
+		all = append(all, d.entries[k])
+	}
+	return all
+}
+
+// Denial is the latest denied request of a client. User and Resource are both empty if the
+// viewer cannot read the resource.
+type Denial struct {
+	User     string `json:"user"`     // empty if authentication failed
+	Resource string `json:"resource"` // as written in a permission
+	Action   string `json:"action"`
+	At       int64  `json:"at"` // unix ms
+
+	// These fields are set if the client sent a namespace's display name instead of its ID.
+	NamespaceName string `json:"namespaceName,omitempty"`
+	NamespaceID   string `json:"namespaceId,omitempty"`
+}
+
+// noteDenial keeps the latest denial, and prefers one whose resource the viewer can see.
+func (c *Client) noteDenial(d *Denial) {
+	switch old := c.Denial; {
+	case d == nil:
+	case old == nil, old.Resource == "" && d.Resource != "":
+		c.Denial = d
+	case (old.Resource == "") == (d.Resource == "") && (d.At > old.At || d.At == old.At && d.Resource < old.Resource):
+		c.Denial = d
+	}
+}
+
+// namespaceIDs maps display names to namespace IDs, except for names that are also an ID.
+// The result only improves the description of denials, so it is empty after an error.
+func (s *Service) namespaceIDs(ctx context.Context, who auth.Viewer) map[string]string {
+	if s.o.Denials == nil || s.o.Namespaces == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	all, _ := s.o.Namespaces.Named(ctx)
+	ids := map[string]string{}
+	for i := range all {
+		if who.Knows(all[i].ID) {
+			ids[all[i].Name] = service.NamespaceID(all[i].ID)
+		}
+	}
+	for i := range all {
+		delete(ids, service.NamespaceID(all[i].ID))
+	}
+	delete(ids, "")
+	return ids
+}
+
+// addDenials adds the clients whose requests were denied, unless the permission has since been granted.
+func (c *census) addDenials(namespaceIDs map[string]string) {
+	all := c.Denials.recent()
+	for i := range all {
+		e := &all[i]
+		id, agent, ok := c.sender(&e.Attempt)
+		if !ok || !c.concerns(id.ip) || e.user != "" && c.Auth.Authorize(e.user, e.Resource, e.Action) == nil {
+			continue
+		}
+		d, target := &Denial{Action: string(e.Action), At: e.at.UnixMilli()}, e.Resource
+		if target.Kind == auth.Discovery {
+			target.Kind = auth.Naming
+		}
+		intended, misnamed := namespaceIDs[target.Namespace]
+		if misnamed {
+			target.Namespace = intended
+		}
+		known := c.parts[id] != nil
+		p := c.part(id)
+		if c.who.Sees(target) {
+			d.User, d.Resource = e.user, c.Auth.DescribeDenial(e.user, e.Resource, e.Action, true).Resource
+			if misnamed {
+				d.NamespaceName, d.NamespaceID = e.Resource.Namespace, intended
+			}
+			c.note(p, service.NamespaceID(target.Namespace), stateDenied)
+		} else {
+			p.Hidden = p.Hidden || !known
+			p.worsen(stateDenied)
+		}
+		p.noteDenial(d)
+		if p.Seen = max(p.Seen, d.At); p.Agent == "" {
+			p.Agent = agent
+		}
+	}
+}
+
+// sender identifies the client of an attempt. It reports false if the client's connection has closed.
+func (c *census) sender(a *Attempt) (id identity, agent string, ok bool) {
+	if a.Connection == "" {
+		if _, err := netip.ParseAddr(a.IP); err != nil {
+			return identify(a.Host, a.App), "", true
+		}
+		return identify(a.IP, a.App), "", true
+	}
+	conn := c.conns[a.Connection]
+	if conn == nil {
+		return identity{}, "", false
+	}
+	return identify(conn.IP, conn.App), conn.Version, true
+}
