@@ -64,6 +64,7 @@ func TestServiceStateAndCountsAgreeOnAllPages(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		for _, m := range l.Nodes {
 			checkServicePages(t, m, services)
+			checkOverviewPages(t, m, services)
 		}
 
 		// A 1.x client subscribes on every node that it polls, but is one subscriber.
@@ -103,6 +104,35 @@ func checkServicePages(t *testing.T, m *nodetest.Member, services []expectedServ
 		}
 		if got := page.PageItems[0].SLA; got != want.figures {
 			t.Errorf("availability of %s at %s: got %+v, want %+v", want.name, m.Addr(), got, want.figures)
+		}
+	}
+}
+
+func checkOverviewPages(t *testing.T, m *nodetest.Member, services []expectedService) {
+	t.Helper()
+	type cell struct {
+		Name, State, Level string
+		Healthy, Total     int
+	}
+	var healthMap struct{ Services []cell }
+	var overview struct {
+		Incidents []struct {
+			Target   struct{ Name string }
+			Affected int
+		}
+	}
+	consoleOf(t, m, "/health-map", nil, &healthMap)
+	consoleOf(t, m, "/overview", nil, &overview)
+	affected := map[string]int{}
+	for _, x := range overview.Incidents {
+		affected[x.Target.Name] = x.Affected
+	}
+	for _, s := range services {
+		if want := (cell{s.name, s.figures.State, s.level, s.healthy, s.figures.Usual}); !slices.Contains(healthMap.Services, want) {
+			t.Errorf("health map at %s: %+v lacks %+v", m.Addr(), healthMap.Services, want)
+		}
+		if got, listed := affected[s.name]; listed != (s.level != "ok") || listed && got != s.figures.Subscribers {
+			t.Errorf("incidents at %s: %v does not match %+v", m.Addr(), affected, s)
 		}
 	}
 }

@@ -269,7 +269,7 @@ func (a *handlers) draw(view *topologyView, g *live.Graph, ns string) {
 			t.Instances, t.Healthy = len(v.Instances), v.Healthy()
 			st := a.Availability.Of(v)
 			t.State, t.Serving, t.Usual = st.State, int(st.Serving), int(st.Usual)
-			if t.Health = catalog.Level(st, t.Instances); t.Health == "idle" {
+			if t.Health = catalog.Level(st, t.Serving, t.Instances); t.Health == "idle" {
 				t.Health = healthEmpty
 			}
 		}

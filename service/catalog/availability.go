@@ -31,16 +31,16 @@ func (a Availability) Of(v *naming.View) sla.Status {
 	return st
 }
 
-// Level returns the severity of a service's status, as returned by Of: "bad", "warn", "ok", or "idle"
+// Level returns the severity of a service's status: "bad", "warn", "ok", or "idle"
 // if the service has no instances and none are expected. The status follows the registry with a
 // delay, so the instance counts take precedence.
-func Level(st sla.Status, instances int) string {
+func Level(st sla.Status, serving, instances int) string {
 	switch {
 	case instances == 0 && st.State != sla.Down:
 		return "idle"
-	case st.Serving == 0:
+	case serving == 0:
 		return "bad"
-	case int(st.Serving) < max(int(st.Usual), instances), st.State == sla.Flapping:
+	case serving < max(int(st.Usual), instances), st.State == sla.Flapping:
 		return "warn"
 	default:
 		return "ok"

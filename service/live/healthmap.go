@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/sla"
 )
@@ -35,20 +35,18 @@ func (s *Monitor) HealthMap(who auth.Viewer, ns string) HealthMap {
 	if s.o.Naming == nil {
 		return HealthMap{Services: []ServiceHealth{}}
 	}
-	in, levels := naming.Scope{Namespace: ns, Who: who}, map[naming.Key]string{}
+	in, unlisted := naming.Scope{Namespace: ns, Who: who}, map[naming.Key]bool{}
 	for _, f := range s.serviceFindings(in) {
-		if k := serviceKey(&f.Subject); levels[k] != levelBad {
-			levels[k] = levelOf(alarm.Lookup(f.Condition).Severity)
-		}
+		unlisted[serviceKey(&f.Subject)] = true
 	}
 	briefs := s.o.Naming.Briefs(in)
 	all := make([]ServiceHealth, 0, len(briefs))
 	for _, b := range briefs {
-		all = append(all, s.healthOf(b, levels[b.Key()]))
-		delete(levels, b.Key())
+		all = append(all, s.healthOf(b))
+		delete(unlisted, b.Key())
 	}
-	for k, level := range levels {
-		all = append(all, s.healthOf(s.o.Naming.Brief(k), level))
+	for k := range unlisted {
+		all = append(all, s.healthOf(s.o.Naming.Brief(k)))
 	}
 	slices.SortFunc(all, func(a, b ServiceHealth) int {
 		if a.Level != b.Level {
@@ -59,18 +57,17 @@ func (s *Monitor) HealthMap(who auth.Viewer, ns string) HealthMap {
 	return HealthMap{all[:min(len(all), maxHealthMap)], len(all)}
 }
 
-// healthOf returns the health of a service. The level is that of its worst finding, "" if it has none.
-func (s *Monitor) healthOf(b *naming.Brief, level string) ServiceHealth {
+// healthOf returns the health of a service. The level is the same as in the service list.
+func (s *Monitor) healthOf(b *naming.Brief) ServiceHealth {
 	k, status := b.Key(), sla.Status{State: sla.Unknown}
 	if s.o.SLA != nil {
 		status = s.o.SLA.Status(k)
 	}
-	h := ServiceHealth{k.Namespace, k.Group, k.Service, status.State, cmp.Or(level, levelOK), b.Healthy(), b.Len()}
+	var sums naming.Sums
+	sums.Add(b)
+	h := ServiceHealth{k.Namespace, k.Group, k.Service, status.State, catalog.Level(status, sums.Serving, b.Len()), b.Healthy(), b.Len()}
 	if status.State == sla.Down || status.State == sla.Shrunk {
 		h.Total = max(h.Total, int(status.Usual))
-	}
-	if level == "" && b.Len() == 0 {
-		h.Level = levelIdle
 	}
 	return h
 }

@@ -49,7 +49,7 @@ type cardLine struct {
 func (a *browser) serviceLineOf(v *naming.View) serviceLine {
 	st := a.Availability.Of(v)
 	return serviceLine{
-		Serving: int(st.Serving), Usual: int(st.Usual), State: st.State, Level: catalog.Level(st, len(v.Instances)),
+		Serving: int(st.Serving), Usual: int(st.Usual), State: st.State, Level: catalog.Level(st, int(st.Serving), len(v.Instances)),
 		Namespace: v.Key.Namespace, Group: v.Key.Group, Name: v.Key.Service, Kind: catalog.KindOf(v), Clusters: len(v.Clusters()), Instances: len(v.Instances),
 		Healthy: v.Healthy(), Disabled: v.Disabled(), Threshold: service.Float(v.Threshold()),
 		Protected: v.Overridden(), Described: v.Meta != nil, Registered: v.Exists,
