@@ -20,6 +20,7 @@ func (*DryRunError) Error() string { return "dry run: nothing was written" }
 // without dry runs rejects the request instead of applying it.
 func dryRun(ctx context.Context, c *Client, r request) error {
 	r.params.Del(dryRunParam)
+	r.params.Set("masked", "true") // previews end up in logs, and must not count as a request to see secrets
 	r.path += "/dry-run"
 	r.repeatable = true
 	preview, err := call[json.RawMessage](ctx, c, r)
