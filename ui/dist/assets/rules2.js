@@ -1,1 +1,1 @@
-export{t as Rules,n as RulesPage}from"./rules.js";
+export{t as RulesPage,n as ServiceRules}from"./rules.js";

@@ -1,0 +1,3 @@
+import{b as e}from"./vendor-editor.js";var t=4e3,[n,r,i,a]=[0,1,2,55295];function o(e,t){let o=new Set(t),s=new Map;for(let t of e)o.has(t)&&!s.has(t)&&i+s.size<=a&&s.set(t,i+s.size);let c=(e,t)=>e.map(e=>String.fromCharCode(s.get(e)??t)).join(``);return[c(e,n),c(t,r)]}function s(n,r){let i=Math.min(n.length,r.length),a=0;for(;a<i&&n[a]===r[a];)a++;let s=0;for(;a+s<i&&n.at(-1-s)===r.at(-1-s);)s++;return e(...o(n.slice(a,n.length-s),r.slice(a,r.length-s)),{scanLimit:t}).map(({fromA:e,toA:t,fromB:n,toB:r})=>({fromA:e+a,toA:t+a,fromB:n+a,toB:r+a}))}function c(e,t){let n=0,r=0;for(let i of s(e.split(`
+`),t.split(`
+`)))n+=i.toB-i.fromB,r+=i.toA-i.fromA;return{added:n,removed:r}}export{s as n,c as t};
