@@ -4,13 +4,15 @@ import type { Overview, Series } from '../../api/overview';
 import type { Search } from '../../app/query';
 import { mayGlobal, useMe } from '../../app/server';
 import { useT } from '../../i18n';
-import { short } from '../../lib/time';
+import { number, short } from '../../lib/time';
 import { cx } from '../../ui/cx';
 import { countLevels, useHealthMap } from './healthmap';
 import { Sparkline } from './sparkline';
 
 /** A remark under a figure, with the list filter that explains it. The first note that applies is shown. */
 type Note = [applies: unknown, text: string, tone?: 'text-bad' | 'text-warn' | undefined, search?: Search];
+
+const format = (value: number) => (value < 100_000 ? number(value, value < 100 ? 1 : 0) : short(value));
 
 interface FigureProps {
   label: string;
@@ -64,7 +66,7 @@ export function Figures({ data: { tiles, trends, incidents }, ns }: { data: Over
           label={t.nav.services}
           to={`${at}/services`}
           search={all}
-          value={short(map?.total ?? services.total)}
+          value={format(map?.total ?? services.total)}
           notes={[
             [levels.bad, texts.critical(levels.bad), 'text-bad'],
             [levels.warn, texts.degraded(levels.warn), 'text-warn'],
@@ -80,7 +82,7 @@ export function Figures({ data: { tiles, trends, incidents }, ns }: { data: Over
           label={t.nav.instances}
           to={`${at}/instances`}
           search={all}
-          value={short(instances.total)}
+          value={format(instances.total)}
           notes={[
             [unhealthy, texts.unhealthy(unhealthy), 'text-warn', { health: 'unhealthy' }],
             [missing, texts.missing, 'text-warn'],
@@ -96,10 +98,10 @@ export function Figures({ data: { tiles, trends, incidents }, ns }: { data: Over
           label={t.nav.configs}
           to={`${at}/configs`}
           search={all}
-          value={short(configs.total)}
+          value={format(configs.total)}
           notes={[
             [configs.gray, texts.gray(configs.gray)],
-            [listeners?.configs, texts.inUse(listeners?.configs ?? 0)],
+            [configs.total, texts.inUse(listeners?.configs ?? 0)],
           ]}
         >
           {trend('listeners')}
@@ -110,7 +112,7 @@ export function Figures({ data: { tiles, trends, incidents }, ns }: { data: Over
           label={t.nav.clients}
           to={`${at}/clients`}
           search={all}
-          value={short(Math.max(tiles.clients ?? 0, listeners?.clients ?? 0))}
+          value={format(Math.max(tiles.clients ?? 0, listeners?.clients ?? 0))}
           notes={[
             [outdated, t.config.behind(outdated), 'text-warn', { view: 'listeners', state: 'behind' }],
             [listeners?.clients, texts.listening(listeners?.clients ?? 0)],
@@ -123,7 +125,7 @@ export function Figures({ data: { tiles, trends, incidents }, ns }: { data: Over
         <Figure
           label={texts.charts.requests}
           to="/cluster/charts"
-          value={short(requests)}
+          value={format(requests)}
           notes={[
             [pushes?.failedLately, texts.failedPushes(pushes?.failedLately ?? 0), 'text-warn'],
             [true, texts.perSecond],
