@@ -42,6 +42,7 @@ test('an instance that falls ill and a program that is killed are in tiles, prob
   await problem.waitFor();
   await patient.take('deregister patient:7102');
   await tile(/^Instances 0/).waitFor();
+  await on.to.delete('v1/ns/service', { serviceName: 'patient' }); // A service that has lost its instances is down until it is deleted.
   await problem.waitFor({ state: 'detached' });
   assert.equal(await page.evaluate(() => globalThis.stayed), true);
   await done(page);

@@ -73,7 +73,7 @@ function RecentChanges() {
   return (
     <Card
       flush
-      className="overflow-hidden xl:flex-1"
+      className="overflow-hidden xl:flex-1 peer-has-[li]:[&_li:nth-child(n+7)]:hidden"
       title={t.overview.changes}
       actions={
         <Link to="/changes" className={`${linkLook} text-sm`}>
@@ -105,11 +105,11 @@ function RecentChanges() {
   );
 }
 
-/** Approvals and rollouts beside the recent changes, which take the full width if there are none. */
+/** Approvals and rollouts beside the recent changes, which take the full width and show more rows if there are none. */
 export function Activity({ ns }: { ns: string }) {
   return (
     <div className="flex flex-col gap-3 xl:flex-row">
-      <div className="flex min-w-0 flex-col gap-3 not-has-[li]:hidden xl:flex-1">
+      <div className="peer flex min-w-0 flex-col gap-3 *:grow not-has-[li]:hidden xl:flex-1">
         <Approvals ns={ns} />
         <Rollouts />
       </div>
