@@ -109,7 +109,7 @@ function RecentChanges() {
 export function Activity({ ns }: { ns: string }) {
   return (
     <div className="flex flex-col gap-3 xl:flex-row">
-      <div className="peer flex min-w-0 flex-col gap-3 *:grow not-has-[li]:hidden xl:flex-1">
+      <div className="peer flex min-w-0 flex-col gap-3 not-has-[li]:hidden xl:flex-1">
         <Approvals ns={ns} />
         <Rollouts />
       </div>
