@@ -132,7 +132,7 @@ export const admin = {
     alarmsFiring: 'Alarms are firing. They are not repeated here.',
     viewAlarms: 'View alarms',
     cure: 'How to fix',
-    severities: { error: 'Error', warning: 'Warning', note: 'Note' },
+    severities: { error: 'Critical', warning: 'Warning', note: 'Info' },
     examined: (nodes: string) => `Checked: ${nodes}`,
     skipped: (checks: string) => `Skipped (pharos.doctor.skip): ${checks}`,
   },

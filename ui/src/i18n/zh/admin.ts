@@ -125,7 +125,7 @@ export const admin: Pick<
     alarmsFiring: '有告警正在触发，此处不再重复列出。',
     viewAlarms: '查看告警',
     cure: '处理方法',
-    severities: { error: '错误', warning: '警告', note: '提示' },
+    severities: { error: '严重', warning: '警告', note: '提示' },
     examined: (nodes) => `已检查：${nodes}`,
     skipped: (checks) => `已按 pharos.doctor.skip 跳过：${checks}`,
   },

@@ -32,7 +32,7 @@ export function StateOf({ row }: { row: ServiceRow }) {
   return row.state === 'shrunk' || row.state === 'flapping' ? (
     <State level="warn">{t.sla.states[row.state]}</State>
   ) : (
-    <State level={level}>{t.sla.states.up}</State>
+    <State level={level}>{level === 'warn' ? t.sla.counts.degraded : t.sla.states.up}</State>
   );
 }
 
