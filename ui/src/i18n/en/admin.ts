@@ -4,7 +4,7 @@ const s = (count: number, one: string, many: string) => (count === 1 ? `1 ${one}
 export const admin = {
   overview: {
     levels: { ok: 'Healthy', warn: 'Needs attention', bad: 'Critical' },
-    allWell: 'All nodes, services and clients are healthy.',
+    allWell: 'All nodes and services are healthy.',
     allWellSeen: 'Everything you have access to is healthy.',
     createIt: 'Create namespace',
     asOf: 'Updated',

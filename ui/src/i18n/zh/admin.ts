@@ -6,7 +6,7 @@ export const admin: Pick<
 > = {
   overview: {
     levels: { ok: '健康', warn: '需要关注', bad: '有故障' },
-    allWell: '所有节点、服务与客户端一切正常。',
+    allWell: '所有节点与服务一切正常。',
     allWellSeen: '您有权查看的内容一切正常。',
     createIt: '创建此命名空间',
     asOf: '更新于',
