@@ -46,7 +46,8 @@ func (s *Service) ServiceFindings(in naming.Scope) []Finding {
 
 // InstanceFinding returns the worst silent condition of the registered instances of a service.
 func InstanceFinding(b *naming.Brief) (f Finding, found bool) {
-	condition, pairs := "", []string{"healthy", strconv.Itoa(b.Healthy()), "total", strconv.Itoa(b.Len())}
+	var condition string
+	pairs := []string{"healthy", strconv.Itoa(b.Healthy()), "total", strconv.Itoa(b.Len())}
 	switch {
 	case b.Offline():
 		condition = outOfTraffic

@@ -26,7 +26,7 @@ type ServiceHealth struct {
 	State     string `json:"state"` // as in sla.Status
 	Level     string `json:"level"`
 	Healthy   int    `json:"healthy"`
-	Total     int    `json:"total"` // including missing instances if it is down or has too few
+	Total     int    `json:"total"` // the registered instances, or the usual number if that is higher
 }
 
 // HealthMap returns the services that a user may see, in one namespace or, if ns is "", in all. It
@@ -65,9 +65,5 @@ func (s *Monitor) healthOf(b *naming.Brief) ServiceHealth {
 	}
 	var sums naming.Sums
 	sums.Add(b)
-	h := ServiceHealth{k.Namespace, k.Group, k.Service, status.State, catalog.Level(status, sums.Serving, b.Len()), b.Healthy(), b.Len()}
-	if status.State == sla.Down || status.State == sla.Shrunk {
-		h.Total = max(h.Total, int(status.Usual))
-	}
-	return h
+	return ServiceHealth{k.Namespace, k.Group, k.Service, status.State, catalog.Level(status, sums.Serving, b.Len()), b.Healthy(), max(b.Len(), int(status.Usual))}
 }
