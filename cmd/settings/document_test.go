@@ -43,8 +43,9 @@ func TestChinese(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	source := strings.ReplaceAll(string(raw), ":\n    '", ": '") // the formatter moves a long value to its own line
 	has := func(name, prefix string) bool {
-		return strings.Contains(string(raw), "\n  '"+name+"': '"+prefix) || strings.Contains(string(raw), "\n  "+name+": '"+prefix)
+		return strings.Contains(source, "\n  '"+name+"': '"+prefix) || strings.Contains(source, "\n  "+name+": '"+prefix)
 	}
 	s := Default()
 	for _, sec := range s.sections() {
