@@ -76,6 +76,9 @@ test('a wrong namespace, a wrong name, a stuck client, one in a gray release and
   await page.getByRole('table', { name: 'Similar names' }).getByRole('row', { name: /^lost.*production/ }).waitFor();
   await page.getByRole('table', { name: 'Clients that read without listening' }).getByRole('link', { name: 'report' }).waitFor();
   await clean(page);
+
+  poll('excluded', '10.9.0.5', '', 'cart.yaml', 'a: 2');
+  await ask(page, /10\.9\.0\.5/, 'the rollout does not target it');
   await done(page);
 });
 

@@ -2,6 +2,7 @@ import { useQuery } from '@tanstack/react-query';
 import { Link, useLocation } from '@tanstack/react-router';
 import { useState, type ReactNode } from 'react';
 import { clientQuery, type Client, type ClientConfig, type ClientFull, type Use } from '../../api/fleet';
+import { rolloutsQuery } from '../../api/rollouts';
 import { usePath } from '../../app/query';
 import { useT } from '../../i18n';
 import { Dialog } from '../../ui/dialog';
@@ -53,9 +54,12 @@ const Asked = ({ row, children }: { row: Parameters<typeof StateOf>[0]['row']; c
 const joined = (...parts: string[]) => parts.filter(Boolean).join(' · ');
 
 export function ListenerState({ row }: { row: ClientConfig }) {
+  // A client that a rollout leaves out is up to date, but its owner may still expect the new content.
+  const rollouts = useQuery(rolloutsQuery(row.namespaceId)).data?.rollouts;
+  const leftOut = rollouts?.some((one) => one.groupName === row.groupName && one.dataId === row.dataId);
   return (
     <Asked row={row}>
-      <Why about={joined(appOf(row), row.ip, row.dataId)} healthy={row.state === 'current'}>
+      <Why about={joined(appOf(row), row.ip, row.dataId)} healthy={row.state === 'current' && !leftOut}>
         <ConfigAnswer row={row} />
       </Why>
     </Asked>
