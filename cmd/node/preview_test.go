@@ -62,6 +62,19 @@ func TestPreviewNamesEachRolloutStep(t *testing.T) {
 	}
 }
 
+func TestPreviewOfPromotionIncludesClientOfAnotherRollout(t *testing.T) {
+	t.Parallel()
+	f := newFloor(t)
+	f.done("ann", publishing("stable"), nil)
+	f.done("ann", publishing("tagged", "tag", "t"), nil)
+	f.done("ann", publishing("canary", "betaIps", "127.0.1.1"), nil)
+	var w config.Waiter
+	f.config.Cache().WatchAny(&w, st.Config("shop", "a"), new(scheduleClient(0))) // matches both rollouts
+	defer w.Cancel()
+	p := f.preview("ann", request{line: "POST /v3/console/ext/config/gray/promote" + previewedConfig + "&name=beta"})
+	st.Equal(t, "effects", summarize(p), `rollout-promote "stable" to "canary" rollout_excluded, rollout-promote "canary" to "tagged"`)
+}
+
 func TestApproverSeesRolloutAgainstStableVersion(t *testing.T) {
 	t.Parallel()
 	f := newFloor(t)

@@ -66,10 +66,13 @@ func (c *configChange) promotes(x *Change, action string) bool {
 func (c *configChange) effects(action string) (all []service.Effect) {
 	for _, x := range c.changes {
 		name, part, main := c.classify(x, action)
-		if name == "" {
+		moves := c.movesOf(x)
+		if name == "" { // a listener of the promoted rollout can also match another rollout, and then gets its content
+			for _, m := range moves {
+				all = append(all, c.effect("rollout-promote", x.Gray, m))
+			}
 			continue
 		}
-		moves := c.movesOf(x)
 		retargets := x.Gray != "" && x.Before.Content == x.After.Content
 		if i := slices.Index(moves, main); i >= 0 || !retargets || len(moves) == 0 {
 			moves = append([]move{main}, slices.DeleteFunc(moves, func(m move) bool { return m == main })...)
