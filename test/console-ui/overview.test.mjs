@@ -72,7 +72,7 @@ test('the search knows synonyms, slips and what was deleted, and hides secrets',
   const page = await enter('nacos');
   await visit(page, at('/ns/prod/configs'));
   await page.keyboard.press('Control+k');
-  for (const [typed, name] of [['dingtlak', /^Receivers/], ['审批', /^Change requests/], ['db order', /^order-db\.yaml\s*prod/], ['fruad', /^fraud/], ['hunter', /password: [•*]{6}/], ['coupons', /deleted, can be restored/]]) {
+  for (const [typed, name] of [['dingtlak', /^Receivers/], ['审批', /^Change requests/], ['beta', /^Configs.*“Rollout” tab, then choose “Start a rollout”/], ['克隆', /^Configs\s*Select configs, then choose “Clone”/], ['db order', /^order-db\.yaml\s*prod/], ['fruad', /^fraud/], ['hunter', /password: [•*]{6}/], ['coupons', /deleted, can be restored/]]) {
     await page.getByRole('combobox').last().fill(typed);
     await page.getByRole('option', { name, selected: true }).waitFor();
     assert.doesNotMatch(await page.getByRole('listbox').textContent(), /hunter/);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { distance, keywordsOf, synonyms, withoutSecrets } from './finding';
+import { en } from '../i18n/en';
+import { distance, hintFor, keywordsOf, synonyms, withoutSecrets } from './finding';
 import { fromLegacy } from './legacy';
 import type { PlaceId } from './nav';
 
@@ -50,6 +51,30 @@ test.each([
   ['history of configs', 'history'],
 ])('%s finds %s', (typed, id) => {
   expect(found(typed)).toContain(id);
+});
+
+test.each([
+  ...[
+    'beta',
+    'gray',
+    'Clone',
+    'Subscribers',
+    'Listening Query',
+    'Historical Versions',
+    'import',
+    'export',
+    'import/export',
+    'permissions/roles',
+    'Role Management',
+  ],
+  ...['Beta发布', '灰度', '克隆', '订阅者列表', '监听查询', '导入配置', '导出', '角色管理'],
+])('every page that %s finds has a hint', (typed) => {
+  expect(found(typed)).not.toEqual([]);
+  expect(found(typed).filter((id) => !hintFor(en, typed, id))).toEqual([]);
+});
+
+test.each(['', 'c', 'configs', '配置'])('the query "%s" names no task, so Configs has no hint', (typed) => {
+  expect(hintFor(en, typed, 'configs')).toBeUndefined();
 });
 
 test.each(['payment', 'orders', 'backup canary', 'bakcpu'])('%s finds no page', (typed) => {

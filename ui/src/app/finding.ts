@@ -1,4 +1,5 @@
 // How the palette finds a page: by words in any order, in either language, and with a slip.
+import type { Dictionary } from '../i18n/dictionary';
 import { secretsIn } from '../lib/secrets';
 import type { PlaceId } from './nav';
 
@@ -48,9 +49,12 @@ export const synonyms: Record<PlaceId, string> = {
 
 /** The names of pages and actions in the Nacos console, by the place that replaces them. */
 const nacosNames: Record<string, string> = {
-  services: 'servicemanagement management list details create 服务管理 服务列表 服务详情 创建服务',
-  configs: 'configurations configmanagement management list details clone synchronize query 配置管理 配置列表 配置详情 配置编辑 克隆 同步配置 导出配置',
+  services: 'servicemanagement management list details create subscribers 服务管理 服务列表 服务详情 创建服务 订阅者 订阅者列表',
+  configs:
+    'configurations configmanagement management list details clone synchronize query import 导入 配置管理 配置列表 配置详情 配置编辑 克隆 同步配置 导出配置',
   import: 'configuration 导入配置',
+  traffic: 'beta',
+  teams: 'roles 角色',
   clients: 'subscriber list 订阅者列表',
   listeners: 'listening query 监听查询',
   history: 'historical details configuration 历史版本 历史详情 配置回滚',
@@ -97,12 +101,41 @@ function distanceOf(word: string, title: string[], others: string[]): number {
 const wordsOf = (text: string) =>
   text
     .toLowerCase()
-    .split(/[\s:：()?？]+/)
+    .split(/[\s/:：()?？]+/)
     .filter(Boolean);
 
 /** How far what was typed is from a title and its synonyms: as far as the worst of its words, and Infinity if one is not there. */
 export function distance(typed: string, title: string, others = ''): number {
   return Math.max(0, ...wordsOf(typed).map((word) => distanceOf(word, wordsOf(title), wordsOf(others))));
+}
+
+const rolloutWords = 'beta gray grey canary 灰度';
+
+// The tasks that have another name or another place in the Nacos console. The labels come from the catalog, so a hint always
+// matches its controls. Among equally good results, the palette lists the places in this order.
+const hints: [place: PlaceId, keywords: string, text: (t: Dictionary) => string][] = [
+  ['configs', rolloutWords, (t) => t.palette.hints.beta(t.config.gray, t.gray.start)],
+  ['traffic', rolloutWords, (t) => t.palette.hints.rollouts(t.config.gray, t.summary.tabs.traffic)],
+  ['overview', rolloutWords, (t) => t.palette.hints.running],
+  ['configs', 'clone 克隆', (t) => t.palette.hints.clone(t.configs.clone)],
+  ['import', 'import 导入', (t) => t.palette.hints.import],
+  ['configs', 'import export 导入 导出', (t) => t.palette.hints.transfer(t.configs.import, t.configs.exportAll, t.configs.export)],
+  ['services', 'subscribers 订阅者', (t) => t.palette.hints.subscribers(t.summary.tabs.callers)],
+  ['clients', 'subscribers 订阅者', (t) => t.palette.hints.subscriptions],
+  ['listeners', 'listening listeners 监听', (t) => t.palette.hints.listeners(t.why.findListener)],
+  ['history', 'historical versions 历史版本', (t) => t.palette.hints.versions(t.config.history, t.history.restore)],
+  ['roles', 'roles 角色', (t) => t.palette.hints.roles(t.access.bind)],
+  ['permissions', 'permissions privilege 权限', (t) => t.palette.hints.permissions(t.access.grant)],
+  ['teams', 'permissions roles 权限 角色', (t) => t.palette.hints.teams(t.teams.create)],
+];
+
+/** Returns the instruction for the task that a query names at a place, if there is one. A lower rank is listed first. */
+export function hintFor(t: Dictionary, typed: string, id: PlaceId): { text: string; rank: number } | undefined {
+  // One or two Latin letters do not identify a task.
+  const words = wordsOf(typed).filter((word) => !/^[a-z]{1,2}$/.test(word));
+  const rank = hints.findIndex(([place, keywords]) => place === id && words.some((word) => distance(word, keywords) < Infinity));
+  const hint = hints[rank];
+  return hint && { text: hint[2](t), rank };
 }
 
 const dots = (text: string) => secretsIn(text).reduceRight((shown, { from, to }) => `${shown.slice(0, from)}••••••${shown.slice(to)}`, text);

@@ -27,7 +27,7 @@ import { handed } from '../pages/keys/link';
 import { cx } from '../ui/cx';
 import { Dialog } from '../ui/dialog';
 import { SearchInput } from '../ui/field';
-import { actionKeywords, distance, distances, keywordsOf, withoutSecrets } from './finding';
+import { actionKeywords, distance, distances, hintFor, keywordsOf, withoutSecrets } from './finding';
 import { placesOf, type Entry } from './nav';
 import { useNamespace } from './namespace';
 import type { Search } from './query';
@@ -38,6 +38,8 @@ interface Option {
   section: string;
   title: string;
   sub?: string;
+  /** What to do on the page. It replaces sub and is never truncated. */
+  hint?: string | undefined;
   icon: LucideIcon;
   run: () => void;
 }
@@ -126,12 +128,14 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
   const pages = sidebar
     .flatMap((entry) => (wanted ? placesOf(entry) : entry.views).map((one) => ({ entry, one, far: distance(wanted, one.text, keywordsOf(one.id)) })))
     .filter(({ far }) => far < Infinity)
-    .sort((a, b) => a.far - b.far)
-    .map(({ entry, one, far }) => ({
+    .map((page) => ({ ...page, hint: hintFor(t, wanted, page.one.id) }))
+    .sort((a, b) => a.far - b.far || (a.hint?.rank ?? Number.MAX_SAFE_INTEGER) - (b.hint?.rank ?? Number.MAX_SAFE_INTEGER))
+    .map(({ entry, one, far, hint }) => ({
       key: one.id,
       section: t.palette.pages,
       title: one.text,
       ...(wanted && entry.text !== one.text && { sub: entry.text }),
+      hint: hint?.text,
       icon: entry.icon,
       run: go(one.to, one.search),
       far,
@@ -223,7 +227,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
         }}
       />
       <div ref={list} id="palette-list" role="listbox" aria-label={t.palette.results} className="-mx-2 max-h-[55vh] min-h-24 overflow-y-auto">
-        {entries.map(({ key, section, title, sub, icon: Icon }, i) => (
+        {entries.map(({ key, section, title, sub, hint, icon: Icon }, i) => (
           <div key={key} role="presentation">
             {section !== entries[i - 1]?.section && (
               <p role="presentation" className="px-2 pt-2 pb-1 text-xs font-medium text-fg-3">
@@ -242,7 +246,7 @@ export function Palette({ entries: sidebar, onClose }: { entries: Entry[]; onClo
               <Icon size={16} aria-hidden className="shrink-0 text-fg-3" />
               <span className="min-w-0 flex-1">
                 <span className="block truncate text-sm">{title}</span>
-                {sub && <span className="block truncate text-xs text-fg-3">{sub}</span>}
+                {hint ? <span className="block text-xs text-fg-2">{hint}</span> : sub && <span className="block truncate text-xs text-fg-3">{sub}</span>}
               </span>
             </div>
           </div>

@@ -1,5 +1,6 @@
 import { Link, useNavigate } from '@tanstack/react-router';
 import { CircleHelp, Code, Keyboard } from 'lucide-react';
+import { useEffect, useRef } from 'react';
 import { useT } from '../i18n';
 import { short } from '../lib/time';
 import { cx } from '../ui/cx';
@@ -77,8 +78,19 @@ export function Entries({ entries, current, narrow, onGo }: { entries: Entry[]; 
 /** The views of an entry, above the one that is shown. */
 export function Views({ views, current }: { views: Place[]; current: Place }) {
   const t = useT();
+  const row = useRef<HTMLElement>(null);
+  // On a narrow screen the row scrolls. Centering the current view also reveals its neighbors.
+  useEffect(() => {
+    const nav = row.current!;
+    const link = nav.querySelector<HTMLElement>('[aria-current=page]');
+    if (link) nav.scrollLeft = link.offsetLeft - (nav.clientWidth - link.offsetWidth) / 2;
+  }, [current.text]);
   return (
-    <nav aria-label={t.nav.views} className="flex flex-wrap gap-1 border-b border-line bg-surface px-1.5 py-1.5 sm:px-3.5">
+    <nav
+      ref={row}
+      aria-label={t.nav.views}
+      className="relative flex shrink-0 overflow-x-auto gap-1 border-b border-line bg-surface px-1.5 py-1.5 max-sm:scroll-shadows sm:px-3.5"
+    >
       {views.map((view) => (
         <Link
           key={view.id}
@@ -86,7 +98,7 @@ export function Views({ views, current }: { views: Place[]; current: Place }) {
           search={view.search ?? {}}
           activeOptions={{ exact: true }} // otherwise the router marks every view with this path as current
           aria-current={view === current ? 'page' : undefined}
-          className={cx('relative flex h-7 items-center gap-1.5 rounded-md px-2.5 text-sm whitespace-nowrap', look(view === current))}
+          className={cx('relative flex h-7 shrink-0 items-center gap-1.5 rounded-md px-2.5 text-sm whitespace-nowrap', look(view === current))}
         >
           {view.text}
           <Counter count={view.count} />

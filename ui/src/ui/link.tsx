@@ -1,6 +1,7 @@
 import { Link } from '@tanstack/react-router';
 import type { ReactNode } from 'react';
 import { cx } from './cx';
+import { Name } from './name';
 
 export const linkLook = 'text-accent-text hover:underline';
 
@@ -40,7 +41,7 @@ export function ServiceLink({ ns, group, service, tab, className }: { ns: string
       search={tab ? { tab } : {}}
       className={cx(linkLook, 'wrap-anywhere', className)}
     >
-      {service}
+      <Name>{service}</Name>
     </Link>
   );
 }

@@ -7,6 +7,7 @@ import { useStore } from '../../lib/store';
 import { duration, number } from '../../lib/time';
 import { cx } from '../../ui/cx';
 import { linkLook } from '../../ui/link';
+import { Name } from '../../ui/name';
 import { State } from '../../ui/status';
 
 /** Downtime and alarms change with time alone, so no event announces them. */
@@ -23,7 +24,7 @@ export function StateName({ state }: { state: ServiceState }) {
 }
 
 /** Leads to the summary of a service, which has its alarms and its SLA. */
-export function ReportLink({ ns, group, name, children = name }: { ns: string; group: string; name: string; children?: ReactNode }) {
+export function ReportLink({ ns, group, name, children = <Name>{name}</Name> }: { ns: string; group: string; name: string; children?: ReactNode }) {
   return (
     <Link to="/ns/$ns/services/$group/$name" params={{ ns, group, name }} className={`${linkLook} font-medium wrap-anywhere`}>
       {children}

@@ -13,7 +13,8 @@ import { facts, levelOf, nameOf } from './words';
 const size = { width: 184, height: 44, across: 96, down: 14 };
 const margin = 24;
 const legible = 0.8; // the scale below which the letters are too small
-const letters = 21; // of a name that fits; a wide one counts twice
+const textWidth = size.width - 42; // a node without its status shape and padding
+const maxLetters = 40; // bounds the search for a text that fits
 
 const tints = { ok: 'fill-ok', warn: 'fill-warn', bad: 'fill-bad', unknown: 'fill-fg-3', info: 'fill-info', gray: 'fill-canary' };
 
@@ -29,14 +30,19 @@ function Shape({ node }: { node: TopologyNode }) {
   return <circle cx={17} cy={22} r={5.5} className={tint} />;
 }
 
-function short(name: string): string {
-  let room = letters;
-  const all = [...name];
-  const end = all.findIndex((letter) => {
-    room -= letter > '\u1100' ? 2 : 1;
-    return room < 0;
-  });
-  return end < 0 ? name : `${all.slice(0, end - 1).join('')}…`;
+let ruler: CanvasRenderingContext2D | undefined;
+
+// SVG text neither wraps nor truncates. This shortens a text in the middle, because names often share a prefix or a suffix.
+function fitText(text: string, font: string): string {
+  ruler ??= document.createElement('canvas').getContext('2d')!;
+  ruler.font = `${font} ${getComputedStyle(document.body).fontFamily}`;
+  const letters = [...text];
+  let shown = text;
+  for (let kept = Math.min(letters.length - 1, maxLetters); kept > 1 && ruler.measureText(shown).width > textWidth; kept--) {
+    const head = Math.floor(kept / 2);
+    shown = `${letters.slice(0, head).join('')}…${letters.slice(head - kept).join('')}`;
+  }
+  return shown;
 }
 
 function Box({
@@ -58,6 +64,8 @@ function Box({
 }) {
   const t = useT();
   const service = node.kind === 'service' || node.kind === 'group';
+  const [name, details] = [nameOf(t, node), facts(t, node)];
+  const lines = useMemo(() => [fitText(name, '500 12px'), fitText(details, '10.5px')], [name, details]);
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: assistive technology sees the graph as one image, and a click is only a shortcut.
     <g
@@ -68,7 +76,7 @@ function Box({
       onPointerLeave={() => onHover(undefined)}
       className={cx('transition-opacity', onClick && 'cursor-pointer', faint && 'opacity-25')}
     >
-      <title>{`${nameOf(t, node)}\n${facts(t, node)}`}</title>
+      <title>{`${name}\n${details}`}</title>
       {node.members > 1 && <rect x={4} y={4} width={size.width} height={size.height} rx={service ? 8 : 22} className="fill-surface stroke-line" />}
       <rect
         width={size.width}
@@ -79,10 +87,10 @@ function Box({
       />
       <Shape node={node} />
       <text x={32} y={19} className="fill-fg text-[12px] font-medium">
-        {short(nameOf(t, node))}
+        {lines[0]}
       </text>
       <text x={32} y={34} className="fill-fg-3 text-[10.5px]">
-        {facts(t, node)}
+        {lines[1]}
       </text>
     </g>
   );

@@ -5,6 +5,7 @@ import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
 import { IconButton } from '../../ui/button';
 import { ServiceLink } from '../../ui/link';
+import { Name } from '../../ui/name';
 import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { facts, levelOf, nameOf } from './words';
@@ -17,7 +18,7 @@ function Ends({ t, label, edges, end, names }: { t: Dictionary; label: string; e
     <ul aria-label={label} className="py-0.5">
       {edges.slice(0, shown).map((edge) => (
         <li key={edge[end]} className="wrap-anywhere">
-          {names.get(edge[end])} {edge.subscribers > 1 && <span className="text-fg-3 tabular-nums">×{number(edge.subscribers)}</span>}{' '}
+          <Name>{names.get(edge[end]) ?? ''}</Name> {edge.subscribers > 1 && <span className="text-fg-3 tabular-nums">×{number(edge.subscribers)}</span>}{' '}
           {edge.inferred && <span className="text-xs text-fg-3">{t.topology.inferred}</span>}
           {edge.denied && <Badge level={edge.denied === 'enforce' ? 'bad' : 'warn'}>{t.intentions.denied[edge.denied]}</Badge>}
         </li>
@@ -42,7 +43,7 @@ export function NodeList({ ns, data, fits, onFocus }: { ns: string; data: Topolo
           title: t.common.name,
           cell: (node) => (
             <span className="block min-w-28 py-0.5 font-medium wrap-anywhere">
-              {node.kind === 'service' ? <ServiceLink ns={ns} group={node.groupName} service={node.name} /> : names.get(node.id)}
+              {node.kind === 'service' ? <ServiceLink ns={ns} group={node.groupName} service={node.name} /> : <Name>{nameOf(t, node)}</Name>}
               {node.groupName && <span className="block text-xs font-normal text-fg-3">{node.groupName}</span>}
             </span>
           ),

@@ -1,0 +1,18 @@
+import { Fragment } from 'react';
+
+// After a separator, and between the words of a camel-case name. Browsers already wrap after a hyphen.
+const wordBoundary = /(?<=[._:/@])(?=[^._:/@])|(?<=[a-z])(?=[A-Z])/;
+
+/** An identifier that wraps between its words, such as com.example.OrderService. Copying it yields the unchanged text. */
+export function Name({ children }: { children: string }) {
+  return (
+    <span>
+      {children.split(wordBoundary).map((word, i) => (
+        <Fragment key={i}>
+          {i > 0 && <wbr />}
+          {word}
+        </Fragment>
+      ))}
+    </span>
+  );
+}
