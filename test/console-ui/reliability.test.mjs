@@ -10,13 +10,14 @@ import { eventually } from './wait.mjs';
 
 const markup = '<img src=x onerror=alert(1)>';
 
-// billing is up; orders has lost its instance.
+// billing is up; orders has lost its instance after a weight change.
 async function fill(server) {
   const to = api(server.local);
   const register = (name, more) => to.register(name, '127.0.0.11', 80, { metadata: 'owner=ann,preserved.heart.beat.timeout=3600000,preserved.ip.delete.timeout=3600000', ...more });
   const counted = (text) => eventually(text, async () => (await to.get('v3/admin/governance/sla/list', {})).includes(text));
   for (const name of ['billing', 'orders']) await register(name);
   await counted('"fine":2');
+  await to.put('v1/ns/instance', { serviceName: 'orders', ip: '127.0.0.11', port: 80, weight: 2 });
   await register('orders', { healthy: false });
   await counted('"down":1');
   return to;
@@ -47,7 +48,7 @@ test('what is down comes first, and gets an objective: in Chinese, dark, on a ph
   await done(page);
 });
 
-test('a receiver is added, edited and tested, and an alarm silenced', { skip }, async (t) => {
+test('a receiver is added, edited and tested, an alarm is silenced, and the change history suggests its cause', { skip }, async (t) => {
   const paths = new Set();
   const bot = http.createServer((request, response) => {
     paths.add(request.url.replace(/(sign|timestamp)=[^&]+/g, '$1'));
@@ -88,5 +89,10 @@ test('a receiver is added, edited and tested, and an alarm silenced', { skip }, 
   await page.getByText(markup).waitFor();
   await click('End now');
   await page.getByText('No active silences').waitFor();
+
+  await page.goto(at('/changes'));
+  const alarm = page.getByRole('listitem').filter({ hasText: 'orders has no serving instance' });
+  await alarm.getByRole('button', { name: /^This service changed .* earlier: .*weight of 127\.0\.0\.11:80 in orders/ }).click();
+  await page.getByRole('list', { name: 'Changes' }).locator(':focus').filter({ hasText: /weight of 127\.0\.0\.11:80 in orders/ }).waitFor();
   await done(page);
 });
