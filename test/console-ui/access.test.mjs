@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
+import { slow } from './need.mjs';
 import { api, seed } from './seed.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
 
@@ -84,7 +85,7 @@ test('a user, a role, a permission; what they allow is explained; and all of it 
   await done(page);
 });
 
-test('who changes the password ends the other sessions', { skip }, async () => {
+test('who changes the password ends the other sessions', { skip: skip || slow }, async () => {
   await on.to.post('v1/auth/users', { username: 'eve', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'eve' });
   await on.to.post('v1/auth/permissions', { role: 'readers', resource: 'public:*:*', action: 'r' });
@@ -168,7 +169,7 @@ test('who is logged in is listed, and a session that is ended is over: one, and 
   await done(admin);
 });
 
-test('what somebody sets and the views they save are there in their next browser, and in nobody else\'s', { skip }, async () => {
+test('what somebody sets and the views they save are there in their next browser, and in nobody else\'s', { skip: skip || slow }, async () => {
   await on.to.post('v1/auth/users', { username: 'kim', password });
   await on.to.post('v1/auth/roles', { role: 'readers', username: 'kim' });
   await on.to.post('v1/auth/permissions', { role: 'readers', resource: 'prod:*:*', action: 'r' });

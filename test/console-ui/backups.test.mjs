@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { accessibility, visit } from './browser.mjs';
+import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, password, stage } from './stage.mjs';
 
@@ -50,7 +51,7 @@ test('a backup is made, downloaded and restored from', { skip }, async () => {
   await done(page);
 });
 
-test('both pages are in Chinese, accessible, and fit a phone', { skip }, async () => {
+test('both pages are in Chinese, accessible, and fit a phone', { skip: skip || slow }, async () => {
   const page = await enter('/timemachine', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   const check = async () => {
     assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { accessibility, accessibilityInThemes, settled } from './browser.mjs';
+import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
 
@@ -72,7 +73,7 @@ test('a card is edited beside another writer, and its deprecation marks the call
   await done(page);
 });
 
-test('past queries are drawn, and findings listed: in Chinese, dark, on a phone', { skip }, async () => {
+test('past queries are drawn, and findings listed: in Chinese, dark, on a phone', { skip: skip || slow }, async () => {
   const page = await on.open({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.goto(at('/ns/public/topology?q=bill'));
   await page.locator('[data-edge]').nth(2).waitFor({ state: 'attached' });

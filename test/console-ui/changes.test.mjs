@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibility, settled, visit } from './browser.mjs';
+import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, password, stage } from './stage.mjs';
 
@@ -95,7 +96,7 @@ test('an incident is seen and undone on one page, its configs through approval',
   await done(page);
 });
 
-test('a member undoes a change with the later one, in Chinese on a phone', { skip }, async () => {
+test('a member undoes a change with the later one, in Chinese on a phone', { skip: skip || slow }, async () => {
   for (const weight of [5, 7]) await li.put('v1/ns/instance', { ...instance('127.0.0.3'), weight });
   const page = await enter('li', '/changes', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 }, allow: [conflict] });
   const dialog = page.getByRole('dialog');

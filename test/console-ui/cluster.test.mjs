@@ -147,7 +147,7 @@ test('without a leader every page says so, nothing that needs one can be pressed
   await page.context().close();
 });
 
-test('the leader is killed: another one leads; where most nodes are away nothing is written, and no text is lost', { skip }, async () => {
+test('the leader is killed: another one leads; where most nodes are away nothing is written, and no text is lost', { skip: skip || slow }, async () => {
   await post(nodes[0], 'v1/cs/configs', { dataId: 'kept.yaml', group: 'DEFAULT_GROUP', content: 'a: 1', type: 'yaml' });
   const page = await openPage(browser, { allow: [/.*/] });
   const editor = await openPage(browser, { allow: [/.*/] });

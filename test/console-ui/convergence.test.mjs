@@ -3,10 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
+import { slow } from './need.mjs';
 import { programs } from './sdk.mjs';
 import { done, stage, write } from './stage.mjs';
 
-const on = stage();
+const on = stage({ skip: slow });
 const { skip, at } = on;
 const start = programs(on);
 

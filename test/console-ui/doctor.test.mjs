@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { accessibility, visit } from './browser.mjs';
+import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, password, stage } from './stage.mjs';
 
@@ -34,7 +35,7 @@ test('a finding goes when it is cured, and the bundle is a download', { skip }, 
   await done(page);
 });
 
-test('findings are in Chinese, and fit a phone', { skip }, async () => {
+test('findings are in Chinese, and fit a phone', { skip: skip || slow }, async () => {
   const page = await enter({ settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });
   await page.getByText('开关 pushEnabled 已关闭。').waitFor();
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth));

@@ -109,7 +109,7 @@ test('who sees whom, and what all hold: of a frozen node both are said to be unk
   await page.context().close();
 });
 
-test('what differs is listed with a link and with what each node has', { skip: skip || (spawnSync('python3', ['-c', 'import sqlite3']).status !== 0 && lacking('python3 with sqlite3')) }, async () => {
+test('what differs is listed with a link and with what each node has', { skip: skip || slow || (spawnSync('python3', ['-c', 'import sqlite3']).status !== 0 && lacking('python3 with sqlite3')) }, async () => {
   const to = api(nodes[0].local);
   const [self, , torn] = nodes.map((node) => `127.0.0.1:${node.port}`);
   await to.publish('torn.yaml', 'a: right', { type: 'yaml' });

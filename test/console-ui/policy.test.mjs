@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
+import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, stage, write } from './stage.mjs';
 
@@ -123,7 +124,7 @@ test('the server asks as well: who sends the request by hand has to name the nam
   assert.equal(await config('by-hand.txt', 'live'), 'y');
 });
 
-test('a policy that came meanwhile is asked for, in Chinese as well', { skip }, async () => {
+test('a policy that came meanwhile is asked for, in Chinese as well', { skip: skip || slow }, async () => {
   await rule('prod', {});
   await on.to.publish('late.txt', 'one', { tenant: 'prod' });
   const page = await on.open({ settings: { language: 'zh' }, allow: [/^400 POST .*config\/publish$/] });

@@ -11,6 +11,7 @@ import { done, stage } from './stage.mjs';
 import { eventually } from './wait.mjs';
 
 const on = stage({
+  skip: slow,
   fill: async (server) => {
     const alive = [1, 2, 3].map((i) => ({ serviceName: 'order-service', ip: `10.0.0.${i}`, port: 8080, cluster: 'DEFAULT' }));
     const to = await seed(server.local);
@@ -55,7 +56,8 @@ function look(page) {
       const element = node.nodeType === Node.TEXT_NODE ? node.parentElement : node;
       if (element.closest(elsewhere)) continue;
       if (node !== element) {
-        if (raw(node.data)) say('English', element, node.data);
+        const text = element.querySelector(':scope > wbr') ? element.textContent : node.data; // <wbr> splits a name into several nodes
+        if (raw(text)) say('English', element, text);
         continue;
       }
       for (const name of ['aria-label', 'title', 'placeholder', 'alt', 'aria-description']) if (raw(node.getAttribute(name) ?? '')) say(`English ${name}`, node, node.getAttribute(name));
@@ -68,7 +70,7 @@ function look(page) {
   }, [data, dates]);
 }
 
-test('in a longer language no page has words of its own, and nothing is cut off', { skip: skip || slow }, async () => {
+test('in a longer language no page has words of its own, and nothing is cut off', { skip }, async () => {
   const page = await on.open();
   await page.addInitScript(() => location.protocol.startsWith('http') && localStorage.setItem('nc.pseudo', 'true'));
   const found = [];
@@ -83,7 +85,7 @@ test('in a longer language no page has words of its own, and nothing is cut off'
 // Those with the most words.
 const wordy = ['config-filter', 'gray-start', 'edit-review', 'service-edit', 'instance-edit', 'cluster-edit', 'namespace-delete', 'permission-grant', 'switch-edit', 'record-new', 'help'];
 
-test('nor has a dialog', { skip: skip || slow }, async () => {
+test('nor has a dialog', { skip }, async () => {
   const page = await on.open();
   await page.addInitScript(() => location.protocol.startsWith('http') && localStorage.setItem('nc.pseudo', 'true'));
   const found = [];

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { accessibilityInThemes, settled, visit } from './browser.mjs';
-import { lacking, long, target } from './need.mjs';
+import { lacking, long, slow, target } from './need.mjs';
 import { api } from './seed.mjs';
 import { root } from './server.mjs';
 import { done, password, stage } from './stage.mjs';
@@ -119,7 +119,7 @@ const leaves = (value, path = '') => (value && typeof value === 'object' ? Objec
 // These have every type of field between them. ALL_RULES=1 takes all kinds.
 const varied = ['shop-flow-rules', 'com.example.Orders::.configurators', 'shop.script-router', 'shop.MESHAPPRULE', 'edge.yaml'];
 
-test('a form changes one field and keeps the others, in Chinese on a phone', { skip }, async () => {
+test('a form changes one field and keeps the others, in Chinese on a phone', { skip: skip || slow }, async () => {
   const [page] = await enter('/ns/public/rules', { settings: { language: 'zh', theme: 'dark' }, viewport: { width: 360, height: 740 } });
   for (const dataId of process.env.ALL_RULES ? examples.map((one) => one.dataId) : varied) {
     await page.getByRole('link', { name: dataId, exact: true }).click();

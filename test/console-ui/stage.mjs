@@ -12,10 +12,11 @@ export const password = 'A-long-pass-42';
  * Starts both before the tests of the file that calls it, and stops them behind. fill puts
  * something in; what it gives back is on.to. Where there is no browser, on.skip says why.
  * With local, pages are opened over loopback: until there is an administrator, some changes are refused from elsewhere.
+ * A file whose tests are all skipped passes the reason as skip, so that nothing is started.
  */
-export function stage({ settings, local = false, fill = (server) => seed(server.local) } = {}) {
+export function stage({ settings, skip = false, local = false, fill = (server) => seed(server.local) } = {}) {
   const on = {
-    skip: missing(),
+    skip: missing() || skip,
     at: (path) => `${local ? on.server.local : on.server.outside}#${path}`,
     open: (options) => openPage(on.browser, options),
   };

@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { accessibility, settled } from './browser.mjs';
+import { slow } from './need.mjs';
 import { api } from './seed.mjs';
 import { done, logIn, password, stage } from './stage.mjs';
 
@@ -88,7 +89,7 @@ test('a team of two gets its rights in one dialog, and its receiver hears of a c
   await done(page);
 });
 
-test('a permission that has no words is kept, in Chinese on a phone', { skip }, async () => {
+test('a permission that has no words is kept, in Chinese on a phone', { skip: skip || slow }, async () => {
   await on.to.post('v1/auth/roles', { role: 'ops', username: 'bob' });
   for (const resource of ['prod:G:config/*', 'public:*:*']) await on.to.post('v1/auth/permissions', { role: 'ops', resource, action: 'r' });
   const page = await on.open({ allow, settings: { language: 'zh', theme: 'dark' }, viewport: { width: 390, height: 800 } });

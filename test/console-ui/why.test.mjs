@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { after, test } from 'node:test';
 import { accessibilityInThemes, settled } from './browser.mjs';
+import { slow } from './need.mjs';
 import { programs } from './sdk.mjs';
 import { api } from './seed.mjs';
 import { done, stage } from './stage.mjs';
@@ -37,7 +38,7 @@ async function ask(page, row, answer) {
   return dialog;
 }
 
-test('a wrong namespace, a wrong name, a stuck client, one in a gray release and one that only reads', { skip }, async () => {
+test('a wrong namespace, a wrong name, a stuck client, one in a gray release and one that only reads', { skip: skip || slow }, async () => {
   await on.to.publish('cart.yaml', 'a: 1');
   const stuck = await start('stuck', 'listen cart.yaml', 'register cart:7001');
   await stuck.until((told) => told.content === 'a: 1');
