@@ -2,6 +2,7 @@ package config
 
 import (
 	"encoding/binary"
+	"fmt"
 	"hash/fnv"
 	"math"
 	"math/bits"
@@ -11,6 +12,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/pharos-registry/pharos/service"
 )
 
 // audience has the terms among the addresses of a beta copy, which make the copy a rollout. No address
@@ -35,6 +38,13 @@ const (
 	maxAudience = 1024 // bytes of a list with terms: the width of beta_ips in Nacos's tables
 	maxLabels   = 16   // labels and zones of one list
 )
+
+// badTarget returns an error about a rollout target. The console translates it from the reason, the
+// target and the limit that was exceeded, which is 0 if none applies.
+func badTarget(reason, target string, limit int, format string, args ...any) error {
+	return service.Errorf(service.BadParam, format, args...).
+		Keyed("invalid", "reason", reason, "target", fmt.Sprintf("%.80s", target), "limit", strconv.Itoa(limit))
+}
 
 // parseAudience returns the terms of a list, nil if it has none. Nacos's routes take any list, so
 // what is malformed is left out.
@@ -74,9 +84,11 @@ func checkAudience(list string) (string, error) {
 	list = strings.Join(items, ",")
 	switch {
 	case list == "":
-		return "", bad("betaIps selects no clients; specify IP addresses, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR")
+		return "", badTarget("target_empty", list, 0,
+			"betaIps selects no clients; specify IP addresses, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR")
 	case terms && len(list) > maxAudience:
-		return "", bad("betaIps is limited to %d bytes when it contains share:, label:, zone: or net:; replace individual addresses with net:CIDR or a label", maxAudience)
+		return "", badTarget("target_too_long", list, maxAudience,
+			"betaIps is limited to %d bytes when it contains share:, label:, zone: or net:; replace individual addresses with net:CIDR or a label", maxAudience)
 	}
 	return list, nil
 }
@@ -98,14 +110,16 @@ func (a *audience) add(item string) (term bool, _ error) {
 	case addressOf(item).IsValid():
 		return false, nil
 	}
-	return false, bad("invalid rollout target %.80q; use an IP address, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR", item)
+	return false, badTarget("target_unknown", item, 0,
+		"invalid rollout target %.80q; use an IP address, count:N, share:PERCENT, label:KEY=VALUE, zone:NAME or net:CIDR", item)
 }
 
 func (a *audience) addShare(item, arg string) error {
 	percent, err := strconv.ParseFloat(arg, 64)
 	_, decimals, _ := strings.Cut(arg, ".")
 	if err != nil || strings.Trim(arg, "0123456789.") != "" || len(decimals) > 2 || percent <= 0 || percent > 100 {
-		return bad("invalid percentage in %.80q; use a number from 0.01 to 100 with at most two decimal places, such as share:10", item)
+		return badTarget("target_percentage", item, 0,
+			"invalid percentage in %.80q; use a number from 0.01 to 100 with at most two decimal places, such as share:10", item)
 	}
 	a.share = max(a.share, uint64(math.Round(percent*wholeShare/100)))
 	return nil
@@ -115,11 +129,14 @@ func (a *audience) addLabel(item string, l label, example string) error {
 	both := l.key + l.value
 	switch {
 	case strings.Contains(both, "，"):
-		return bad("invalid rollout target %.80q: separate targets with ASCII commas", item)
+		return badTarget("target_separator", item, 0,
+			"invalid rollout target %.80q: separate targets with ASCII commas", item)
 	case l.key == "" || l.value == "" || !utf8.ValidString(both) || strings.ContainsFunc(both, func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }):
-		return bad("invalid rollout target %.80q; use the form %s, without spaces", item, example)
+		return badTarget("target_label", item, 0,
+			"invalid rollout target %.80q; use the form %s, without spaces", item, example)
 	case len(a.labels) == maxLabels:
-		return bad("a rollout is limited to %d labels and zones in total", maxLabels)
+		return badTarget("target_too_many_labels", item, maxLabels,
+			"a rollout is limited to %d labels and zones in total", maxLabels)
 	}
 	a.labels = append(a.labels, l)
 	return nil
@@ -129,7 +146,8 @@ func (a *audience) addNet(item, arg string) error {
 	const mappedBits = 96
 	p, err := netip.ParsePrefix(arg)
 	if err != nil {
-		return bad("invalid network in %.80q; use CIDR notation, such as net:10.1.0.0/16", item)
+		return badTarget("target_network", item, 0,
+			"invalid network in %.80q; use CIDR notation, such as net:10.1.0.0/16", item)
 	}
 	if p.Addr().Is4In6() && p.Bits() >= mappedBits {
 		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-mappedBits)

@@ -26,15 +26,18 @@ var (
 // checkClientAddress returns an error for an item of a rollout's target that no client address can equal.
 func checkClientAddress(item string) error {
 	if withPort, err := netip.ParseAddrPort(item); err == nil {
-		return bad("invalid rollout target %.80q: clients are matched without a port; use %s", item, withPort.Addr())
+		return badTarget("target_port", item, 0,
+			"invalid rollout target %.80q: clients are matched without a port; use %s", item, withPort.Addr())
 	}
 	switch {
 	case addressOf(item).IsValid(), hostName.MatchString(item) && !mistypedAddress.MatchString(item):
 		return nil
 	case strings.ContainsAny(item, "，、；; \t\r\n\u3000"):
-		return bad("invalid rollout target %.80q: separate addresses with ASCII commas, as in 10.0.0.1,10.0.0.2", item)
+		return badTarget("target_separator", item, 0,
+			"invalid rollout target %.80q: separate addresses with ASCII commas, as in 10.0.0.1,10.0.0.2", item)
 	}
-	return bad("invalid rollout target %.80q: it is not an IP address; for a range of addresses, use a network such as net:10.0.0.0/24", item)
+	return badTarget("target_address", item, 0,
+		"invalid rollout target %.80q: it is not an IP address; for a range of addresses, use a network such as net:10.0.0.0/24", item)
 }
 
 // ResolveCount replaces the rollout target count:N by the addresses of N listeners of a config, and
@@ -47,14 +50,17 @@ func (s *Service) ResolveCount(k Key, list string, listeners func() []Viewer) (s
 	}
 	n, err := strconv.Atoi(strings.TrimPrefix(items[0], countPrefix))
 	if len(items) > 1 || err != nil || n < 1 || n > maxCount {
-		return "", bad("invalid rollout target %.80q; use count:N by itself, with N from 1 to %d, or use share:PERCENT", list, maxCount)
+		return "", badTarget("target_count", list, maxCount,
+			"invalid rollout target %.80q; use count:N by itself, with N from 1 to %d, or use share:PERCENT", list, maxCount)
 	}
 	addresses := s.rankClients(k, listeners())
 	switch {
 	case len(addresses) == 0:
-		return "", bad("cannot select clients by count because no client listens to this config; start a client first, or use share:PERCENT")
+		return "", badTarget("target_no_listeners", list, 0,
+			"cannot select clients by count because no client listens to this config; start a client first, or use share:PERCENT")
 	case n > len(addresses):
-		return "", bad("count:%d exceeds the number of client addresses that listen to this config; use at most count:%d", n, len(addresses))
+		return "", badTarget("target_too_few_listeners", list, len(addresses),
+			"count:%d exceeds the number of client addresses that listen to this config; use at most count:%d", n, len(addresses))
 	}
 	return strings.Join(addresses[:n], ","), nil
 }

@@ -2,6 +2,7 @@ package timemachine_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,6 +78,73 @@ func TestRestoreFromABackup(t *testing.T) {
 		_, err = m.Restore(ctx, &timemachine.Request{Query: timemachine.Query{Tenant: "other", Backup: f.Name}, Prune: true})
 		st.Refused(t, "a namespace that the backup lacks", err, service.NotFound)
 	})
+}
+
+func TestRestoreOfSelectedItemsConflictsOnlyIfTheyChanged(t *testing.T) {
+	t.Parallel()
+	for name, x := range map[string]struct {
+		expect             string // the items whose digests are sent, or "list"
+		published, deleted string // after the preview
+		conflict           bool
+	}{
+		"another config changed":             {expect: "removed same added", published: "other"},
+		"another config was deleted":         {expect: "removed same added", deleted: "other"},
+		"a deleted config was published":     {expect: "removed same added", published: "removed", conflict: true},
+		"an unchanged config changed":        {expect: "removed same added", published: "same", conflict: true},
+		"an added config changed":            {expect: "removed same added", published: "added", conflict: true},
+		"an added config was deleted":        {expect: "removed same added", deleted: "added", conflict: true},
+		"the digest of an item is missing":   {expect: "removed same other", conflict: true},
+		"list digest and no change":          {expect: "list"},
+		"list digest and a selected changed": {expect: "list", published: "removed", conflict: true},
+		"list digest and another changed":    {expect: "list", published: "other", conflict: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				c, ctx := st.New(t, 1), t.Context()
+				m, backups := withBackups(t, c, c.DB.Apply)
+				c.Start()
+				n := c.Nodes[0]
+				for _, id := range []string{"removed", "same", "other"} {
+					n.Publish(st.Config("", id), "good")
+				}
+				f, err := backups.Create(ctx)
+				st.Must(t, err)
+				st.Must(t, n.Config.Remove(ctx, st.Config("", "removed"), "", config.Author{}))
+				n.Publish(st.Config("", "added"), "new")
+				q := timemachine.Query{Backup: f.Name}
+				seen, err := m.View(ctx, &q)
+				st.Must(t, err)
+				digests := map[string]string{"list": seen.Digest}
+				var selected []timemachine.Key
+				for _, e := range seen.Entries {
+					if digests[e.Name] = e.Digest; e.Name != "other" {
+						selected = append(selected, e.Key)
+					}
+				}
+				var expect []string
+				for id := range strings.FieldsSeq(x.expect) {
+					expect = append(expect, digests[id])
+				}
+				if x.published != "" {
+					n.Publish(st.Config("", x.published), "later")
+				}
+				if x.deleted != "" {
+					st.Must(t, n.Config.Remove(ctx, st.Config("", x.deleted), "", config.Author{}))
+				}
+
+				before := view(t, m, q)
+				out, err := m.RestoreChosen(ctx, &timemachine.Request{Query: q, Prune: true, Expect: strings.Join(expect, ",")}, selected)
+				if x.conflict {
+					st.Refused(t, "the restore", err, service.Conflict)
+					st.Equal(t, "the items", view(t, m, q), before)
+					return
+				}
+				st.Must(t, err)
+				st.Equal(t, "restored", out, timemachine.Restored{Done: 2, Skipped: []string{}})
+			})
+		})
+	}
 }
 
 // A leader that gets no answer from a node completes that node's restore beside it.

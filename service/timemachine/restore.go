@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -42,7 +43,8 @@ func (s *Service) Restore(ctx context.Context, r *Request) (Restored, error) {
 	return s.restore(ctx, r, nil)
 }
 
-// RestoreChosen is Restore for some entries of the View.
+// RestoreChosen is Restore for some entries of the View. Request.Expect can also be the digests of
+// those entries, separated by commas. Changes to other items then do not cause a conflict.
 func (s *Service) RestoreChosen(ctx context.Context, r *Request, chosen []Key) (Restored, error) {
 	if len(chosen) == 0 || len(chosen) > maxChosen {
 		return Restored{}, service.Errorf(service.BadParam, "select 1 to %d items, or restore the whole namespace", maxChosen)
@@ -94,7 +96,9 @@ func (s *Service) plan(ctx context.Context, r *Request, chosen []Key) (p *plan, 
 	err = s.compare(ctx, &r.Query, func(c *comparison) (err error) {
 		v := c.view()
 		if r.Expect != "" && r.Expect != v.Digest {
-			return service.Errorf(service.Conflict, "the namespace has changed since the restore was previewed, so nothing was written; preview the restore again")
+			if err := c.checkChosen(r.Expect, chosen); err != nil {
+				return err
+			}
 		}
 		if chosen != nil {
 			if v.Entries, err = only(v.Entries, chosen); err != nil {
@@ -105,6 +109,22 @@ func (s *Service) plan(ctx context.Context, r *Request, chosen []Key) (p *plan, 
 		return err
 	})
 	return p, left, err
+}
+
+// checkChosen returns a conflict unless items are selected and expect lists the current digest of each.
+func (c *comparison) checkChosen(expect string, chosen []Key) error {
+	if len(chosen) == 0 {
+		return service.Errorf(service.Conflict, "the namespace has changed since the restore was previewed, so nothing was written; preview the restore again").
+			Keyed("conflict", "reason", "restore_namespace_changed")
+	}
+	seen := strings.SplitN(expect, ",", maxChosen+1)
+	for _, k := range chosen {
+		if !slices.Contains(seen, c.digestOf(k)) {
+			return service.Errorf(service.Conflict, "the preview of %s is out of date, so nothing was written; preview the restore again", k).
+				Keyed("conflict", "reason", "restore_item_changed", "name", k.Name)
+		}
+	}
+	return nil
 }
 
 // readPlan plans what is left of a restore of 66254ba.

@@ -93,7 +93,8 @@ const (
 type Entry struct {
 	Key
 
-	Since string `json:"since"`
+	Since  string `json:"since"`
+	Digest string `json:"digest"` // of both versions of the item, for RestoreChosen
 }
 
 // View is a namespace as it was, compared with the present.
@@ -106,6 +107,7 @@ type View struct {
 type comparison struct {
 	then, now state
 	past      *persistence.DB // has the contents of then
+	tenant    string
 }
 
 // compare lends fn the comparison that a query names.
@@ -169,7 +171,7 @@ func (s *Service) check(ctx context.Context, q *Query) error {
 }
 
 func (s *Service) load(ctx context.Context, q *Query, past *persistence.DB) (c *comparison, err error) {
-	c = &comparison{past: past}
+	c = &comparison{past: past, tenant: q.Tenant}
 	if c.now, err = s.read(ctx, s.o.Embedded, s.o.Rows, q.Tenant); err != nil {
 		return nil, err
 	}
@@ -215,13 +217,19 @@ func (c *comparison) since(k Key) string {
 	return added
 }
 
+// digestOf identifies what restoring one item would do, including whether it recreates the namespace.
+func (c *comparison) digestOf(k Key) string {
+	recreated := c.then[Key{Kind: kindNamespace, Name: c.tenant}]
+	return digest(fmt.Sprintln(k, c.then[k].digest, c.now[k].digest, recreated.digest))
+}
+
 func (c *comparison) view() View {
 	keys := slices.AppendSeq(slices.Collect(maps.Keys(c.then)), maps.Keys(c.now))
 	slices.SortFunc(keys, compareKeys)
 	entries := []Entry{}
 	var differences strings.Builder
 	for _, k := range slices.Compact(keys) {
-		if entries = append(entries, Entry{k, c.since(k)}); c.since(k) != same {
+		if entries = append(entries, Entry{k, c.since(k), c.digestOf(k)}); c.since(k) != same {
 			fmt.Fprintln(&differences, k, c.then[k].digest, c.now[k].digest)
 		}
 	}

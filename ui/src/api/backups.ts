@@ -27,7 +27,14 @@ export const backupAddress = (backup: string) => address(`${root}/backups/file`,
 /** A namespace in a backup or at a time, or one name in it. */
 export type Past = { namespaceId: string; backup?: string; at?: number; groupName?: string; name?: string };
 
-export type Entry = { kind: string; groupName: string; name: string; part: string; since: 'same' | 'changed' | 'deleted' | 'added' | 'unknown' };
+export type Entry = {
+  kind: string;
+  groupName: string;
+  name: string;
+  part: string;
+  since: 'same' | 'changed' | 'deleted' | 'added' | 'unknown';
+  digest?: string;
+};
 
 export const keyOf = (entry: Entry) => [entry.kind, entry.groupName, entry.name, entry.part].join('\n');
 
@@ -35,10 +42,17 @@ type Version = { attributes: string; content: string; type: string } | null;
 
 export const viewPast = (past: Past) => get<{ entries: Entry[]; digest: string }>(`${root}/timemachine`, past);
 export const getVersions = (past: Past, entry: Entry) =>
-  get<{ past: Version; present: Version }>(`${root}/timemachine/item`, { ...past, ...entry, masked: true });
+  get<{ past: Version; present: Version }>(`${root}/timemachine/item`, { ...past, ...entry, digest: undefined, masked: true });
 export const namespacesIn = (backup: string) => get<{ namespaceId: string; name: string }[]>(`${root}/timemachine/namespaces`, { backup });
-export const restorePast = (past: Past, chosen: Entry[] | undefined, expect: string, prune: boolean): Write => ({
+
+/** Selected items are guarded by their own digests. A 0.3.0 node returns only the digest of the list. */
+export const restorePast = (past: Past, chosen: Entry[] | undefined, listDigest: string, prune: boolean): Write => ({
   method: 'POST',
   path: `${root}/timemachine/restore${chosen ? '/chosen' : ''}`,
-  params: { ...past, items: chosen && JSON.stringify(chosen), expect, prune },
+  params: {
+    ...past,
+    items: chosen && JSON.stringify(chosen.map(({ kind, groupName, name, part }) => ({ kind, groupName, name, part }))),
+    expect: chosen?.every((entry) => entry.digest) ? chosen.map((entry) => entry.digest).join() : listDigest,
+    prune,
+  },
 });

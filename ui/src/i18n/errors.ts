@@ -11,6 +11,9 @@ export function errorText(error: unknown): string {
   if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error);
   if (error.needsAdmin) return t.errors.needsAdmin;
   if (error.key === 'csrf' && error.params.header === 'Host') return t.errors.hostMismatch;
+  // A reason refines a generic key, such as invalid or conflict.
+  const reason = t.errorReasons[String(error.params.reason)];
+  if (reason) return reason(error.params);
   const keyed: Record<string, string> = { ...t.errorKeys, ...t.plans.refusals };
   const coded = t.errorCodes as Record<string, string>;
   const known = keyed[error.key] ?? coded[String(error.code)];

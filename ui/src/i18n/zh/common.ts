@@ -2,7 +2,7 @@ import type { Dictionary } from '../dictionary';
 
 const n = new Intl.NumberFormat('zh-CN');
 
-export const common: Pick<Dictionary, 'common' | 'table' | 'states' | 'errors' | 'errorCodes' | 'errorKeys'> = {
+export const common: Pick<Dictionary, 'common' | 'table' | 'states' | 'errors' | 'errorCodes' | 'errorReasons' | 'errorKeys'> = {
   common: {
     version: (name) => (name.startsWith('(') ? '开发版本' : name),
     cancel: '取消',
@@ -119,6 +119,23 @@ export const common: Pick<Dictionary, 'common' | 'table' | 'states' | 'errors' |
     '21008': '没有该服务。',
     '22001': '没有该命名空间。',
     '22002': '该命名空间 ID 已被占用。',
+  },
+  errorReasons: {
+    restore_item_changed: (p) => `${p.name} 在预览加载后发生了变化，因此未恢复任何内容。请检查更新后的预览并重试。`,
+    restore_namespace_changed: () => '命名空间在预览加载后发生了变化，因此未恢复任何内容。请检查更新后的预览并重试。',
+    target_empty: () => '灰度范围未包含任何客户端。请填写比例、数量、标签、可用区或地址。',
+    target_too_long: (p) => `灰度范围超过了 ${p.limit} 字节。请用网段或标签代替逐个列出的地址。`,
+    target_unknown: (p) => `“${p.target}”不是有效的灰度范围。请填写 IP 地址、网段、比例、数量、标签或可用区。`,
+    target_percentage: () => '客户端百分比必须在 0.01 到 100 之间，且最多保留两位小数。',
+    target_separator: (p) => `“${p.target}”不是有效的灰度范围。多个值之间请用英文逗号（,）分隔。`,
+    target_label: (p) => `“${p.target}”不是有效的灰度范围。标签请按 key=value 填写，可用区请填写名称，均不能包含空格。`,
+    target_too_many_labels: (p) => `一次灰度发布的标签和可用区合计不能超过 ${p.limit} 个。`,
+    target_network: (p) => `“${p.target}”不是有效的网段。请使用 CIDR 格式，例如 10.1.0.0/16。`,
+    target_port: (p) => `匹配客户端时不使用端口。请去掉“${p.target}”中的端口。`,
+    target_address: (p) => `“${p.target}”不是 IP 地址。如需指定地址范围，请填写网段，例如 10.0.0.0/24。`,
+    target_count: (p) => `客户端数量必须在 1 到 ${p.limit} 之间，且不能与其他条件同时使用。`,
+    target_no_listeners: () => '没有客户端监听此配置，无法按数量选取。请先启动客户端，或改为按比例灰度。',
+    target_too_few_listeners: (p) => `监听此配置的客户端不足。客户端数量不能超过 ${p.limit}。`,
   },
   errorKeys: {
     password: '用户名或密码错误。',

@@ -1,16 +1,18 @@
 import { useQuery } from '@tanstack/react-query';
 import { RotateCcw } from 'lucide-react';
-import { useState } from 'react';
+import { useEffect, useState } from 'react';
 import { getVersions, keyOf, restorePast, viewPast, type Entry, type Past } from '../../api/backups';
 import { namespacesKey } from '../../api/core';
+import { ApiError } from '../../api/errors';
 import { usePreviewedWrite } from '../../app/preview';
 import { useT } from '../../i18n';
+import { errorText } from '../../i18n/errors';
 import { settings } from '../../lib/settings';
 import { Button } from '../../ui/button';
 import { Checkbox } from '../../ui/choice';
 import { CodeDiff, CodeView } from '../../ui/code/lazy';
 import { Dialog } from '../../ui/dialog';
-import { Loaded } from '../../ui/states';
+import { Loaded, Strip } from '../../ui/states';
 import { complain } from '../../ui/toast';
 import { PreviewDialog } from '../preview/preview';
 
@@ -67,16 +69,21 @@ export function Versions({ past, entry, onClose, onRestore }: { past: Past; entr
   );
 }
 
+const isOutdated = (error: unknown) => error instanceof ApiError && /^restore_\w+_changed$/.test(String(error.params.reason));
+
 /** Says what a restore would do. The server refuses it if that is no longer true. */
 export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[] | undefined; onClose: () => void }) {
-  const words = useT().timeMachine;
+  const t = useT();
+  const words = t.timeMachine;
   const ns = past.namespaceId;
   const [prune, setPrune] = useState(Boolean(chosen));
   const plan = useQuery({ queryKey: ['restore', past], queryFn: () => viewPast(past), gcTime: 0, refetchOnWindowFocus: false });
   const keys = chosen && new Set(chosen.map(keyOf));
   const entries = plan.data?.entries.filter((entry) => !keys || keys.has(keyOf(entry))) ?? [];
   const added = entries.filter((entry) => entry.since === 'added').length;
-  const write = usePreviewedWrite<{ done: number; skipped: string[] }>(ns, plan.data && restorePast(past, chosen && entries, plan.data.digest, prune), {
+  const gone = Boolean(plan.data && chosen) && !entries.length;
+  const request = plan.data && !gone ? restorePast(past, chosen && entries, plan.data.digest, prune) : undefined;
+  const write = usePreviewedWrite<{ done: number; skipped: string[] }>(ns, request, {
     consent: { offer: true },
     done: (result) => words.done(result.done),
     stale: [['timemachine'], ['configs', ns], namespacesKey],
@@ -84,11 +91,17 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
       if (skipped.length) complain(new Error(words.skipped(skipped.slice(0, 5).join('; ') + (skipped.length > 5 ? ' …' : ''))));
       onClose();
     },
-    fail: () => {
+    fail: (error) => {
       void plan.refetch();
-      return false;
+      return isOutdated(error);
     },
   });
+  // An item can also change between the comparison and its dry run.
+  const previewOutdated = isOutdated(write.preview.error);
+  const { refetch } = plan;
+  useEffect(() => {
+    if (previewOutdated) void refetch();
+  }, [previewOutdated, refetch]);
   return (
     <PreviewDialog
       write={write}
@@ -96,7 +109,13 @@ export function Restore({ past, chosen, onClose }: { past: Past; chosen: Entry[]
       onClose={onClose}
       title={chosen && chosen.length > 1 ? words.askChosen(chosen.length) : words.ask(chosen?.[0]?.name ?? past.name ?? ns)}
       submit={words.restore}
+      why={(plan.isFetching && t.preview.loading) || (gone && words.noChanges)}
     >
+      {isOutdated(write.act.error) && (
+        <div role="alert">
+          <Strip>{errorText(write.act.error)}</Strip>
+        </div>
+      )}
       <Loaded query={plan} rows={2}>
         {() => added > 0 && <Checkbox checked={prune} onChange={setPrune} label={words.prune(added)} />}
       </Loaded>
