@@ -10,7 +10,7 @@ import (
 func TestEveryTextIsTranslated(t *testing.T) {
 	t.Parallel()
 	formats := regexp.MustCompile(`e\.say\("([^"]+)"|e\.add\(\w+, [^,]+, (?:[\w.]+|\S+\(.*?\)), "([^"]+)"`)
-	for _, name := range []string{"explain.go", "config.go", "instances.go"} {
+	for _, name := range []string{"explain.go", "config.go", "instances.go", "target.go"} {
 		source, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

@@ -3,7 +3,6 @@ package explain
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -73,17 +72,13 @@ func (e *account) copies(it *config.Item, v config.Viewer, tag string, got *conf
 	first := it.View(v)
 	for _, c := range it.Candidates(v) {
 		digests = append(digests, c.MD5)
-		var rule struct{ Expr string }
-		if json.Unmarshal([]byte(c.Rule), &rule) != nil {
-			rule.Expr = c.Rule
-		}
 		switch {
 		case !c.Matches:
-			e.add(no, "no_match", e.nameOf(c.Copy), "targets %q; the client has %s", rule.Expr, e.attributes(v))
+			e.add(no, "no_match", e.nameOf(c.Copy), "is a rollout to %s; the client has %s", e.target(c.Rule), e.attributes(v))
 		case c.Copy != first:
 			e.add(no, "outranked", e.nameOf(c.Copy), "matches the client, but the %s takes precedence", e.nameOf(first))
 		default:
-			e.add(yes, "match", e.nameOf(c.Copy), "targets %q; the client has %s", rule.Expr, e.attributes(v))
+			e.add(yes, "match", e.nameOf(c.Copy), "is a rollout to %s; the client has %s", e.target(c.Rule), e.attributes(v))
 		}
 	}
 	main := e.say("main version")
