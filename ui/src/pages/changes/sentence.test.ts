@@ -76,3 +76,17 @@ test('a promotion is one row', () => {
   const rows = rowsOf([event('config', { action: 'delete', promoted: true }, 'beta'), published]);
   expect(rows.map((row) => [summary(row, en.changes), row.events.length])).toEqual([['li promoted a rollout of order', 2]]);
 });
+
+test.each<[string, Record<string, string>, string]>([
+  ['DELETE /nacos/v3/console/ext/sessions', { username: 'ann', id: '1' }, 'li ended a session of ann'],
+  ['DELETE /nacos/v3/console/ext/sessions', { username: 'ann', others: 'true' }, 'li ended all sessions of ann'],
+  ['DELETE /v3/console/ext/sessions', { username: 'li', id: '1' }, 'li ended one of their own sessions'],
+  ['DELETE /v3/console/ext/sessions', { others: 'true' }, 'li ended their other sessions'],
+  ['DELETE /nacos/v3/console/ext/backups', { backup: 'b1' }, 'li deleted the backup b1'],
+  ['POST /nacos/v3/console/ext/config/repush', { dataId: 'a.yaml' }, 'li pushed the config a.yaml to listeners again'],
+  ['POST /nacos/v3/admin/governance/alarm/receiver/test', { name: 'ops' }, 'li sent a test notification to the receiver ops'],
+])('%s with %o is described without its path', (call, params, want) => {
+  const one = event('server', { action: 'call', call, params });
+  expect(sentence(one, en.changes)).toContain(want);
+  expect(sentence(one, zh.changes)).not.toContain('/v3/');
+});

@@ -150,11 +150,31 @@ function generic(event: ChangeEvent, words: Words): string {
   return changed.length ? words.did.updateFields(thing, listed(changed, words)) : words.did.update(thing);
 }
 
+/** Describes a request that changes no stored item, if it is a common one. */
+function operation({ call = '', params = {}, user, subject: { name = '' } }: ChangeEvent, { did }: Words): string | undefined {
+  const is = (method: string, path: string) => call.startsWith(`${method} `) && call.endsWith(path);
+  if (is('DELETE', '/ext/sessions')) {
+    const owner = params.username === user ? undefined : params.username;
+    if (params.id) return owner ? did.endSession(owner) : did.endOwnSession;
+    return owner ? did.endSessions(owner) : did.endOtherSessions;
+  }
+  if (is('POST', '/backups')) return did.backUp;
+  if (is('DELETE', '/backups')) return did.deleteBackup(params.backup ?? '');
+  if (is('POST', '/config/repush')) return did.repush(params.dataId ?? name);
+  if (is('POST', '/receiver/test')) return did.testReceiver(params.name ?? '');
+  if (is('POST', '/client/move') || is('POST', '/loader/reloadClient')) return did.moveClient;
+  if (is('POST', '/loader/reloadCurrent') || is('POST', '/loader/smartReloadCluster')) return did.rebalance;
+  if (is('PUT', '/core/drain')) return did.drain(params.node || name);
+  if (is('DELETE', '/core/drain')) return did.undrain(params.node || name);
+  return is('PUT', '/ops/log') ? did.logLevel(name) : undefined;
+}
+
 function deed(event: ChangeEvent, words: Words): string {
   const { kind, name = '' } = event.subject;
   if (kind === 'login') return event.call?.startsWith('DELETE') ? words.did.logOut : words.did.logIn;
   if (event.action !== 'call') return (Object.hasOwn(tellers, kind) && tellers[kind]!(event, words, name)) || generic(event, words);
-  if (/^POST .*\/backups$/.test(event.call ?? '')) return words.did.backUp;
+  const known = operation(event, words);
+  if (known) return known;
   return kind === 'server' ? words.did.call(event.call ?? event.job ?? '') : words.did.callFor(event.call ?? '', name);
 }
 
