@@ -42,6 +42,10 @@ test('a token is shown once, works as a password, and is revoked', { skip }, asy
   await dialog.getByLabel('Configs').selectOption('Read and write');
   await submit(page, 'Create');
   const secret = await dialog.getByText(/^pharos_/).textContent();
+  const example = await dialog.getByText(/^export PHAROS_SERVER/).textContent();
+  assert.ok(example.includes(`PHAROS_PASSWORD='${secret}'`));
+  const url = /PHAROS_SERVER='(.*)'/.exec(example)[1] + /"\$PHAROS_SERVER(.*)"/.exec(example)[1];
+  assert.equal((await fetch(url, { headers: { Authorization: `Bearer ${secret}` } })).status, 200);
   await dialog.getByRole('button', { name: 'Close' }).last().click();
   await page.getByRole('row', { name: /ci.*olga.*shop:\*:config\/\*.*never/ }).waitFor();
   assert.ok(!(await page.content()).includes(secret));

@@ -28,6 +28,8 @@ export const tokens = {
     made: (name: string) => `Token ${name} created`,
     once: 'Copy the token now. It will not be shown again.',
     use: 'Use it as the password in an SDK, with any username, or set PHAROS_PASSWORD for the command line.',
+    example: 'Example with curl and the command line',
+    copyExample: 'Copy example',
     revoke: 'Revoke',
     revokeOne: (name: string) => `Revoke token ${name}`,
     revokeText:

@@ -30,6 +30,8 @@ export const tokens: Pick<Dictionary, 'tokens'> = {
     made: (name) => `令牌 ${name}`,
     once: '请立即复制，令牌不会再次显示。',
     use: '在 SDK 中将其作为密码（用户名任意），或通过 PHAROS_PASSWORD 交给命令行。',
+    example: 'curl 与命令行示例',
+    copyExample: '复制示例',
     revoke: '吊销',
     revokeOne: (name) => `吊销令牌 ${name}`,
     revokeText: '使用该令牌的应用将立即被拒绝，其 gRPC 连接会断开，经由这些连接注册的实例随之下线。',

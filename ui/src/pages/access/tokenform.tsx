@@ -1,4 +1,6 @@
+import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
+import { getSamples } from '../../api/session';
 import { createToken, tokensQuery, type Permission, type Token } from '../../api/tokens';
 import { useAct } from '../../app/mutate';
 import { useNamespace, useNamespaces } from '../../app/namespace';
@@ -9,6 +11,7 @@ import { Checkbox } from '../../ui/choice';
 import { CopyButton } from '../../ui/copybutton';
 import { Dialog, FormDialog } from '../../ui/dialog';
 import { Area, Field } from '../../ui/field';
+import { Snippet } from '../../ui/snippet';
 import { useDraft } from '../alarms/draft';
 import { Refusal } from '../dns/write';
 import { NeverMatches } from './warning';
@@ -27,12 +30,39 @@ function permissionOf(line: string): Permission {
   return { resource: line.slice(0, at), action: line.slice(at + 1) };
 }
 
-function Secret({ token: { name, secret, warnings }, onClose }: { token: Token & { secret: string }; onClose: () => void }) {
+/** Shows a request that uses the token: it looks up a service, or lists the configs of a namespace. */
+function Example({ secret, ns, services }: { secret: string; ns: string; services: boolean }) {
+  const words = useT().tokens;
+  const subject = { namespaceId: ns, groupName: 'DEFAULT_GROUP', dataId: 'application.yaml' };
+  const samples = useQuery({ queryKey: ['samples', subject], queryFn: () => getSamples(subject), staleTime: 60_000 }).data;
+  // The server knows the port and the context path of its API. They can differ from the console's.
+  const server = /'(https?:[^'\s]+?)\/v1\/cs\/configs/.exec(samples?.find((one) => one.language === 'bash')?.code ?? '')?.[1];
+  if (!server) return null;
+  const id = encodeURIComponent(ns);
+  const path = services ? `v1/ns/instance/list?namespaceId=${id}&serviceName=orders` : `v3/admin/cs/config/list?namespaceId=${id}`;
+  const code = [
+    `export PHAROS_SERVER='${server}'`,
+    `export PHAROS_PASSWORD='${secret}'`,
+    `curl -H "Authorization: Bearer $PHAROS_PASSWORD" \\\n  "$PHAROS_SERVER/${path}"`,
+    'pharos whoami',
+  ].join('\n');
+  return <Snippet title={words.example} code={code} copyLabel={words.copyExample} />;
+}
+
+interface SecretProps {
+  token: Token & { secret: string };
+  ns: string;
+  services: boolean;
+  onClose: () => void;
+}
+
+function Secret({ token: { name, secret, warnings }, ns, services, onClose }: SecretProps) {
   const t = useT();
   return (
     <Dialog
       open
       sticky
+      size="medium"
       onClose={onClose}
       title={t.tokens.made(name)}
       description={t.tokens.once}
@@ -46,7 +76,8 @@ function Secret({ token: { name, secret, warnings }, onClose }: { token: Token &
       }
     >
       <code className="block rounded-lg bg-sunken p-3 font-mono text-sm wrap-anywhere select-all">{secret}</code>
-      <p className="mt-3 text-sm text-fg-2">{t.tokens.use}</p>
+      <p className="text-sm text-fg-2">{t.tokens.use}</p>
+      <Example secret={secret} ns={ns} services={services} />
       {warnings?.map((warning) => (
         <NeverMatches key={warning} warning={warning} />
       ))}
@@ -61,7 +92,8 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
   const me = useMe();
   const here = useNamespace();
   const namespaces = Object.fromEntries((useNamespaces().data ?? []).map((one) => [one.namespace || 'public', one.namespaceShowName]));
-  const limit = Math.floor((useServer().limits.maxTokenLifetime ?? builtInLimit * 1000) / 1000);
+  const { limits, modules } = useServer();
+  const limit = Math.floor((limits.maxTokenLifetime ?? builtInLimit * 1000) / 1000);
   const limited = limit < builtInLimit;
   const lifetimes = limited ? [...usualLifetimes.filter((one) => one < limit), limit] : usualLifetimes;
   const lifetimeText = (seconds: number) =>
@@ -82,7 +114,8 @@ export function TokenForm({ onClose }: { onClose: () => void }) {
       ];
   const odd = lines.find((one) => !isPermission(one));
   const act = useAct({ run: () => createToken(name, draft.lifetime, admin, lines.map(permissionOf)), stale: [tokensQuery.queryKey], fail: () => true });
-  if (act.data) return <Secret token={act.data} onClose={onClose} />;
+  if (act.data)
+    return <Secret token={act.data} ns={draft.ns} services={!modules.config || (!admin && !draft.configs && Boolean(draft.services))} onClose={onClose} />;
   const why = (!name && words.nameMissing) || (!admin && !lines.length && words.scopeMissing) || (odd && words.badLine(odd));
   return (
     <FormDialog

@@ -9,25 +9,13 @@ import { CopyButton } from '../../ui/copybutton';
 import { cx } from '../../ui/cx';
 import { buttonLink } from '../../ui/link';
 import { Card } from '../../ui/page';
+import { Snippet } from '../../ui/snippet';
 import { Loaded, RowSkeleton } from '../../ui/states';
 
 /** Shortens a shell sample to the login, if the server requires one, and the first request. */
 function firstRequest(script: string): string {
   const lines = script.split('\n').filter((line) => !line.startsWith('#'));
   return lines.slice(0, lines.findIndex((line) => line.startsWith('curl')) + 1).join('\n');
-}
-
-function Snippet({ title, code, copyLabel, note }: { title: string; code: string; copyLabel: string; note?: string | false }) {
-  return (
-    <div className="flex min-w-0 flex-col rounded-lg border border-line bg-sunken">
-      <div className="flex items-center justify-between gap-2 border-b border-line py-0.5 pr-1 pl-3">
-        <h3 className="text-sm font-medium">{title}</h3>
-        <CopyButton text={code} label={copyLabel} />
-      </div>
-      <pre className="p-3 font-mono text-xs leading-5 wrap-anywhere whitespace-pre-wrap">{code.trimEnd()}</pre>
-      {note && <p className="mt-auto px-3 pb-3 text-xs text-fg-2">{note}</p>}
-    </div>
-  );
 }
 
 /** Shows how to connect the first application, and confirms when a client has connected. */
