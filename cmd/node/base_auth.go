@@ -9,12 +9,14 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/persistence"
+	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/audit"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/doctor"
@@ -200,11 +202,15 @@ func (n *base) logIgnoredPassword() {
 	}
 }
 
+func hasAccessCondition(n *base, condition string) bool {
+	return slices.Contains(alarm.AccessConditions(n.auth, n.set.Auth.Client() == settings.AuthEnforce), condition)
+}
+
 // examineAuth reports who is let in without a login.
 func (n *base) examineAuth(found *doctor.Findings) {
 	a := n.set.Auth
-	if a.Client() != settings.AuthEnforce {
-		found.Add("auth_open", "")
+	if hasAccessCondition(n, alarm.AuthOpen) {
+		found.Add(alarm.AuthOpen, "")
 	}
 	if a.Client() == settings.AuthOff && a.Management() == settings.AuthOff {
 		found.Add("management_open", "")

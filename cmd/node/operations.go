@@ -136,7 +136,7 @@ func (n *operationsPart) openNodes(clients *rpc.Server, listens *rpc.Configs) *n
 func (n *operationsPart) openMonitor() *live.Monitor {
 	o := live.Options{
 		Nodes: n.nodes, Peers: n.others, Config: n.on.config, Naming: n.on.naming, Auth: n.auth, Namespaces: n.spaces, Pushes: n.pushes, Masker: n.masker, Alarms: n.alarms,
-		Enforced: n.set.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals, Drafts: n.drafts, Listeners: n.listening, SLA: n.sla,
+		Enforced: n.set.Auth.Client() == settings.AuthEnforce, Requests: n.requests.Totals, Drafts: n.drafts, Listeners: n.listening, SLA: n.sla, Fleet: n.fleet,
 	}
 	if n.raft != nil {
 		o.Leader = n.leadership

@@ -141,7 +141,8 @@ func (p *vitals) examine(ctx context.Context) doctor.Findings {
 	n.examineFormer(ctx, p.self, &found)
 	if err := n.ready(); err != nil {
 		found.Add("not_ready", p.self, "error", err.Error())
-	} else if !n.auth.Settled() && n.set.Auth.Management() != settings.AuthOff {
+	} else if hasAccessCondition(n.base, alarm.SetupNeeded) && !n.auth.Settled() && n.set.Auth.Management() != settings.AuthOff {
+		// The doctor reports it only while creating an administrator would close the management APIs.
 		found.Add("no_admin", "")
 	}
 	if n.auth.HasShippedPassword() {

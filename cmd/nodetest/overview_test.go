@@ -1,14 +1,18 @@
 package nodetest_test
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/pharos-registry/pharos/cmd/nodetest"
+	"github.com/pharos-registry/pharos/cmd/settings"
 	"github.com/pharos-registry/pharos/service/live"
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
@@ -81,15 +85,18 @@ func TestOverviewOrdersIncidentsByImpact(t *testing.T) {
 		want := []string{
 			"bad pay (1): service_down",
 			"bad mail (0): out_of_traffic",
+			"warn 10.0.0.3:8848 (0): node_down, no_reserve",
 			"warn order (2): service_shrunk",
 			"warn redis (0): service_shrunk",
 			"warn a (1): config_behind, config_behind",
-			"warn 10.0.0.3:8848 (0): node_down, no_reserve",
 			"warn cart (0): unhealthy_instances",
 			"warn setup (0): setup_needed",
 		}
 		st.Equal(t, "incidents before the alarms fire", incidents(), want)
 		st.Equal(t, "summary", overview.Incidents[0].Problems[0].Params["summary"], "public/pay 没有可用实例")
+		if cart := overview.Incidents[6]; time.Since(time.UnixMilli(cart.Since)) > 10*time.Second {
+			t.Errorf("%s has been unhealthy since %d, want about 5 seconds ago", cart.ID, cart.Since)
+		}
 		last := func(series []*float64) float64 { return *series[len(series)-1] }
 		st.Equal(t, "listeners on another node", last(overview.Trends.Listeners), 1)
 		st.Equal(t, "services", last(overview.Trends.Services), 6)
@@ -107,5 +114,83 @@ func TestOverviewOrdersIncidentsByImpact(t *testing.T) {
 
 		send(t, m, "POST /v3/admin/governance/alarm/silence?duration=1h&condition=service_down&name=mail")
 		st.Equal(t, "silenced", incidents(), append(slices.Delete(want, 1, 2), "info mail (0): out_of_traffic"))
+	})
+}
+
+func TestOverviewReportsFrozenClientsAndCountsHTTPClientsOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		m := l.Nodes[0]
+		incidents := func() []string {
+			var overview live.Glance
+			consoleOf(t, m, "/overview", nil, &overview)
+			return describeIncidents(overview.Incidents)
+		}
+		publishOn(t, m, "a")
+		time.Sleep(time.Second)
+		frozen := dial(t, l, l.Nodes[1], "config")
+		frozen.ok("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"a","group":"G","md5":"`+md5OfOne+`"}]}`)
+		send(t, m, "POST /v1/cs/configs?group=G&content=2&dataId=a")
+		time.Sleep(20 * time.Second)
+		frozen.close() // the server closes the connection of a client that does not respond
+		st.Equal(t, "shortly after the publish", incidents(), []string{"warn setup (0): setup_needed"})
+
+		time.Sleep(160 * time.Second)
+		send(t, m, "POST /v1/ns/instance?serviceName=pay&ip=10.9.0.1&port=80&healthy=false")
+		for _, n := range l.Nodes {
+			send(t, n, "GET /v1/ns/instance/list?serviceName=pay&clientIP=10.8.0.1&udpPort=5000")
+		}
+		time.Sleep(2 * time.Second)
+		has(l, m, 0, "/v3/console/ext/fleet", true, `"state":"behind"`)
+		st.Equal(t, "after 3 minutes", incidents(), []string{"bad pay (1): no_healthy_instance", "warn a (1): config_behind", "warn setup (0): setup_needed"})
+	})
+}
+
+func TestOverviewReportsDeniedClientsAndMissingConfigs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.New(t, 1)
+		m := l.Nodes[0]
+		m.Tune(func(s *settings.Settings) { s.Auth.Enabled, s.Auth.AdminPassword = settings.Yes, "the-first-one" })
+		m.Start()
+		l.Ready()
+		admin := login(t, m, "nacos", "the-first-one")
+		post(t, m, "/v1/auth/users", admin, query("username", "dev", "password", "password-dev"))
+		post(t, m, "/v1/auth/roles", admin, query("username", "dev", "role", "developer"))
+		post(t, m, "/v1/auth/permissions", admin, query("role", "developer", "resource", "public:other:*", "action", "r"))
+		post(t, m, "/v1/cs/configs", admin, query("dataId", "shop.yaml", "group", "G", "content", "1"))
+		dev := login(t, m, "dev", "password-dev")
+		overview := func(token, namespace string) string {
+			status, body := m.Get(consolePath+"/overview", query("accessToken", token, "namespaceId", namespace))
+			st.Equal(t, "status", status, http.StatusOK)
+			var response struct{ Data live.Glance }
+			st.Must(t, json.Unmarshal([]byte(body), &response))
+			return strings.Join(append([]string{response.Data.Verdict.Level}, describeIncidents(response.Data.Incidents)...), "; ")
+		}
+		client := func(token string, configs ...string) *sdk {
+			c := dial(t, l, m, "config")
+			c.header = map[string]string{"accessToken": token}
+			for _, id := range configs {
+				c.ask("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"`+id+`","group":"G","md5":""}]}`)
+			}
+			return c
+		}
+
+		defer client(admin, "shop.yaml", "shop", "shop-prod.yaml").close()
+		st.Equal(t, "optional configs", overview(admin, ""), "ok")
+
+		defer client(admin, "cart.yaml", "mail.yaml").close()
+		time.Sleep(10 * time.Second)
+		const missing = "info config_missing (1): config_missing"
+		st.Equal(t, "missing configs", overview(admin, ""), "ok; "+missing)
+
+		defer client(dev, "shop.yaml").close()
+		st.Equal(t, "a denied client", overview(admin, ""), "warn; warn access_denied (1): access_denied; "+missing)
+		st.Equal(t, "another namespace", overview(admin, "prod"), "ok")
+		st.Equal(t, "a user who cannot read the configs", overview(dev, ""), "ok")
+
+		post(t, m, "/v1/auth/permissions", admin, query("role", "developer", "resource", "public:G:*", "action", "r"))
+		st.Equal(t, "after the permission is granted", overview(dev, ""), "ok; "+missing)
 	})
 }

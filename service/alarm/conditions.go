@@ -265,6 +265,24 @@ var table = [...]Condition{
 		Meaning: "Some voting nodes are down, and one more failure would lose the quorum.",
 	},
 	{
+		ID: AccessDenied, Severity: Warn, Silent: true, Outage: true,
+		Title: Words{"Access denied", "访问被拒绝"},
+		Text:  Words{"Requests from these clients are denied: {clients}", "以下客户端的请求被拒绝：{clients}"},
+		Cure: Words{
+			"The Clients page shows the account and the missing permission. Grant the permission, or correct the client's credentials or namespace ID.",
+			"“客户端”页面会显示所用账号和缺少的权限。请授予该权限，或更正客户端的凭据或命名空间 ID。",
+		},
+	},
+	{
+		ID: ConfigMissing, Severity: Note, Silent: true,
+		Title: Words{"Config not found", "配置不存在"},
+		Text:  Words{"Clients listen to configs that do not exist: {configs}", "客户端监听的配置不存在：{configs}"},
+		Cure: Words{
+			"Create the config, or correct the client's namespace, group or data ID. No action is needed if the config is optional.",
+			"请创建该配置，或更正客户端的命名空间、分组或 Data ID。如果该配置是可选的，则无需处理。",
+		},
+	},
+	{
 		ID: UnknownNamespace, Severity: Warn, Silent: true,
 		Title: Words{"Unknown namespace", "命名空间未创建"},
 		Text: Words{

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/ops"
@@ -70,16 +71,22 @@ func NodeFindings(all []nodes.State) (found []Finding) {
 	for i := range all {
 		n := &all[i]
 		if led = led || knowsLeader(n); n.State != ops.Up {
+			lost = max(lost, n.Seen)
+		}
+		if isDown(n) {
 			f := Found(NodeDown, service.Subject{Kind: ofNode, Name: n.Address}, "address", n.Address, "state", n.State)
-			f.Since, lost = n.Seen, max(lost, n.Seen)
+			f.Since = n.Seen
 			found = append(found, f)
 		}
 	}
-	switch log := nodes.LogOf(all); {
-	case log == nil:
-	case !led:
+	log := nodes.LogOf(all)
+	if log == nil {
+		return found
+	}
+	switch QuorumCondition(led, log.Up, log.Voters) {
+	case NoLeader:
 		found = append(found, nodeFinding(NoLeader, "", Facts{}))
-	case LacksFaultTolerance(log.Up, log.Voters):
+	case NoReserve:
 		f := Found(NoReserve, service.Subject{Kind: ofNode}, "up", strconv.Itoa(log.Up), "all", strconv.Itoa(log.Voters), "total", strconv.Itoa(len(all)))
 		f.Since = lost
 		found = append(found, f)
@@ -87,10 +94,35 @@ func NodeFindings(all []nodes.State) (found []Finding) {
 	return found
 }
 
+// isDown reports whether a node is unreachable. A node that is starting or has missed only a few pings is not.
+func isDown(n *nodes.State) bool { return n.State == ops.Down }
+
 func knowsLeader(n *nodes.State) bool { return n.Raft != nil && n.Raft.Leader != "" }
 
-// LacksFaultTolerance reports whether a voting node is down and another failure would lose the quorum.
-func LacksFaultTolerance(up, voters int) bool { return up < voters && up <= voters/2+1 }
+// QuorumCondition returns NoLeader, NoReserve if a voting node is down and another failure would lose
+// the quorum, or "" if neither holds.
+func QuorumCondition(hasLeader bool, up, voters int) string {
+	switch {
+	case !hasLeader:
+		return NoLeader
+	case up < voters && up <= voters/2+1:
+		return NoReserve
+	default:
+		return ""
+	}
+}
+
+// AccessConditions returns those of SetupNeeded and AuthOpen that hold, in this order. enforced is
+// whether clients must authenticate.
+func AccessConditions(users *auth.Service, enforced bool) (all []string) {
+	if !users.HasAdmin() {
+		all = append(all, SetupNeeded)
+	}
+	if !enforced {
+		all = append(all, AuthOpen)
+	}
+	return all
+}
 
 // Describe returns a finding with its texts in a language.
 func (f *Finding) Describe(language string) View { return wording(language).view(&Alarm{Finding: *f}) }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/pharos-registry/pharos/consistency/cluster"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/nodes"
 	"github.com/pharos-registry/pharos/service/sla"
@@ -142,7 +141,7 @@ func (s *Service) surveyNodes(w *world, all map[string]*status) {
 		st := all[m.Address]
 		if st == nil {
 			w.silent = append(w.silent, m.Address)
-			if m.State == cluster.Down.String() { // else it may be of a release without alarms
+			if isDown(&m) { // else it may be of a release without alarms
 				w.down++
 				w.lags(m.Address, lagUnreachable)
 			}

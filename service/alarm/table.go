@@ -33,6 +33,8 @@ const (
 	UnknownNamespace   = "unknown_namespace"
 	SetupNeeded        = "setup_needed"
 	AuthOpen           = "auth_open"
+	AccessDenied       = "access_denied"
+	ConfigMissing      = "config_missing"
 
 	noHealthyInstance = "no_healthy_instance"
 	outOfTraffic      = "out_of_traffic"

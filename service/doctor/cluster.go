@@ -138,11 +138,12 @@ func groups(byValue map[string][]string) string {
 func (all *Findings) quorum(exams []exam, voters []string, alive map[string]bool) {
 	up := len(slices.DeleteFunc(slices.Clone(voters), func(v string) bool { return !alive[v] }))
 	counts := []string{"up", strconv.Itoa(up), "all", strconv.Itoa(len(voters))}
-	switch {
-	case !slices.ContainsFunc(exams, func(e exam) bool { return e.Current }):
+	confirmed := slices.ContainsFunc(exams, func(e exam) bool { return e.Current }) // a leader has just reached a quorum
+	switch condition := alarm.QuorumCondition(confirmed, up, len(voters)); {
+	case condition == alarm.NoLeader:
 		all.Add("no_quorum", "", counts...)
 		return
-	case alarm.LacksFaultTolerance(up, len(voters)):
+	case condition == alarm.NoReserve:
 		all.Add(alarm.NoReserve, "", counts...)
 	case len(voters)%2 == 0:
 		all.Add("even_voters", "", counts...)

@@ -52,8 +52,9 @@ func clip(s string) string { return s[:min(len(s), maxDenialText)] }
 type deniedAttempt struct {
 	Attempt
 
-	user string // empty if authentication failed
-	at   time.Time
+	user  string // empty if authentication failed
+	at    time.Time
+	first time.Time // when the attempt was first denied
 }
 
 // Denials remembers the client requests that this node has recently denied.
@@ -85,12 +86,15 @@ func (d *Denials) MayHave(host string) bool { return d.bucket(host).Load() > 0 }
 // Record remembers that an attempt was denied. user is empty if authentication failed.
 func (d *Denials) Record(a *Attempt, user string) {
 	// The strings of a request share memory with its body.
-	e := deniedAttempt{a.mapText(func(s string) string { return strings.Clone(clip(s)) }), strings.Clone(user), time.Now()}
+	now := time.Now()
+	e := deniedAttempt{a.mapText(func(s string) string { return strings.Clone(clip(s)) }), strings.Clone(user), now, now}
 	k, count := e.key(), d.bucket(e.Host)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.expire(e.at)
-	if _, known := d.entries[k]; !known {
+	if old, known := d.entries[k]; known {
+		e.first = old.first
+	} else {
 		if len(d.entries) >= maxDenials || count.Load() >= maxDenialsOfHost {
 			return
 		}
@@ -155,6 +159,8 @@ type Denial struct {
 	// These fields are set if the client sent a namespace's display name instead of its ID.
 	NamespaceName string `json:"namespaceName,omitempty"`
 	NamespaceID   string `json:"namespaceId,omitempty"`
+
+	since int64 // when the request was first denied on this node, in unix ms
 }
 
 // noteDenial keeps the latest denial, and prefers one whose resource the viewer can see.
@@ -199,7 +205,7 @@ func (c *census) addDenials(namespaceIDs map[string]string) {
 		if !ok || !c.concerns(id.ip) || e.user != "" && c.Auth.Authorize(e.user, e.Resource, e.Action) == nil {
 			continue
 		}
-		d, target := &Denial{Action: string(e.Action), At: e.at.UnixMilli()}, e.Resource
+		d, target := &Denial{Action: string(e.Action), At: e.at.UnixMilli(), since: e.first.UnixMilli()}, e.Resource
 		if target.Kind == auth.Discovery {
 			target.Kind = auth.Naming
 		}

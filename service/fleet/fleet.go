@@ -41,12 +41,15 @@ type Options struct {
 }
 
 // Service knows the clients of all nodes.
-type Service struct{ o Options }
+type Service struct {
+	o       Options
+	missing *missingCache
+}
 
 // New returns the service of a node. It registers answers for the other nodes, so call it
 // before the node serves.
 func New(o Options) *Service {
-	s := &Service{o}
+	s := &Service{o, new(missingCache)}
 	peers.Handle(o.Peers, askClients, func(q question) peers.Rows[*Client] {
 		text := service.SearchFor(q.Text)
 		all, more := s.here(&q, naming.Roll{Scope: naming.Scope{Who: o.Auth.Viewer(q.User)}, First: peers.MaxRows, Text: text})

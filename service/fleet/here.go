@@ -31,16 +31,21 @@ type census struct {
 	services map[naming.Key]*offer
 }
 
-// here returns the parts that this node knows, and how many plain addresses it has left out.
-func (s *Service) here(q *question, roll naming.Roll) (parts []*Client, more int) {
+func (s *Service) newCensus(q *question, who auth.Viewer) *census {
 	c := &census{
-		Options: s.o, who: roll.Who, namespace: q.Namespace, only: q.Only,
+		Options: s.o, who: who, namespace: q.Namespace, only: q.Only,
 		parts: map[identity]*Client{}, conns: map[string]*nodes.Client{}, services: map[naming.Key]*offer{},
 	}
 	all := s.o.Connections()
 	for i := range all {
 		c.conns[all[i].ID], c.conns[all[i].Remote] = &all[i], &all[i]
 	}
+	return c
+}
+
+// here returns the parts that this node knows, and how many plain addresses it has left out.
+func (s *Service) here(q *question, roll naming.Roll) (parts []*Client, more int) {
+	c := s.newCensus(q, roll.Who)
 	if c.Naming != nil {
 		if info, err := c.Naming.Client(q.Only); err == nil {
 			c.only = info.IP

@@ -99,6 +99,9 @@ func (l *Line) Key() config.Key {
 // Troubled reports whether the client lacks something that it needs.
 func (l *Line) Troubled() bool { return l.State == Behind || l.State == Missing && !l.Optional }
 
+// Polls reports whether the client uses HTTP long polling.
+func (l *Line) Polls() bool { return l.Transport == transportPoll }
+
 // transportPoll is the transport of HTTP clients, which poll.
 const transportPoll = "poll"
 
@@ -120,10 +123,8 @@ func (s *Service) Here(k config.Key) []Line {
 	var out []Line
 	listed := map[string]bool{} // by the address of the connection
 	for _, l := range s.configs.Lags().Of(k) {
-		line := s.line(k, &l.Client)
-		line.MD5, line.State, line.Since = l.MD5, Behind, l.Since.UnixMilli()
 		listed[l.Client.Address] = true
-		out = append(out, line)
+		out = append(out, s.outdatedLine(&l))
 	}
 	for _, w := range waiting {
 		c := w.Client
@@ -142,6 +143,20 @@ func (s *Service) Here(k config.Key) []Line {
 			line.Since = v.Modified
 		}
 		out = append(out, line)
+	}
+	return out
+}
+
+func (s *Service) outdatedLine(l *config.Lag) Line {
+	line := s.line(l.Key, &l.Client)
+	line.MD5, line.State, line.Since = l.MD5, Behind, l.Since.UnixMilli()
+	return line
+}
+
+// OutdatedHere returns the lines of AllHere whose state is Behind, without scanning the others.
+func (s *Service) OutdatedHere() (out []Line) {
+	for _, l := range s.configs.Lags().All() {
+		out = append(out, s.outdatedLine(&l))
 	}
 	return out
 }

@@ -4,7 +4,8 @@ import (
 	"context"
 	"hash/fnv"
 
-	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/peers"
 	"github.com/pharos-registry/pharos/service/push"
 )
@@ -16,7 +17,7 @@ const askActivity = "activity"
 type userQuestion struct {
 	User *string `json:"user,omitempty"`
 
-	Subjects []service.Subject `json:"subjects,omitempty"` // whose callers to count, at most maxSubjects
+	Namespace string `json:"namespace,omitempty"` // of the client problems; "" is all
 }
 
 // activity has what each node counts for itself.
@@ -30,8 +31,8 @@ type activity struct {
 	Listened    []uint64    `json:"listened"` // digests of the keys with listeners, at most maxListened
 
 	// Release 0.3.0 does not return these.
-	Callers map[int]callers `json:"callers,omitempty"` // by index in the question's Subjects
-	Trends  Trends          `json:"trends,omitzero"`
+	Problems fleet.Problems `json:"problems,omitzero"`
+	Trends   Trends         `json:"trends,omitzero"`
 }
 
 // maxListened limits the keys with listeners that a node returns. With more of them the
@@ -39,8 +40,11 @@ type activity struct {
 const maxListened = 20_000
 
 // activityHere returns the counts of this node.
-func (s *Monitor) activityHere(q userQuestion) (n activity) {
-	n.Callers, n.Trends = s.callersHere(q.Subjects), s.trendsHere()
+func (s *Monitor) activityHere(namespace string, who auth.Viewer) (n activity) {
+	n.Trends = s.trendsHere()
+	if s.o.Fleet != nil {
+		n.Problems = s.o.Fleet.LocalProblems(namespace, who)
+	}
 	if s.o.Naming != nil {
 		c := s.o.Naming.Counts()
 		n.Subscribers, n.Clients, n.Pushes = c.Subscribers, c.Owned, s.o.Pushes.Ever()
@@ -72,29 +76,23 @@ type everywhere struct {
 	activity
 
 	listened map[uint64]bool
-	callers  map[service.Subject]callers
 	nodes    []peers.Answer
 }
 
 // activityOfAll asks all nodes for their activity.
-func (s *Monitor) activityOfAll(ctx context.Context, q userQuestion) *everywhere {
-	e := &everywhere{listened: map[uint64]bool{}, callers: map[service.Subject]callers{}}
-	add := func(n activity) {
-		e.add(&n)
-		for i, subject := range q.Subjects {
-			if c, ok := n.Callers[i]; ok {
-				sum := e.callers[subject]
-				e.callers[subject] = callers{sum.Count + c.Count, sum.Digest + c.Digest}
-			}
-		}
-	}
-	add(s.activityHere(q))
-	e.nodes = peers.Ask(ctx, s.o.Peers, askActivity, q, add)
+func (s *Monitor) activityOfAll(ctx context.Context, namespace string, who auth.Viewer) *everywhere {
+	e := &everywhere{listened: map[uint64]bool{}}
+	add := func(n activity) { e.add(&n) }
+	add(s.activityHere(namespace, who))
+	e.nodes = peers.Ask(ctx, s.o.Peers, askActivity, userQuestion{who.User, namespace}, add)
 	return e
 }
 
 func (e *everywhere) add(n *activity) {
 	e.Trends.add(&n.Trends)
+	e.Problems.Denied = append(e.Problems.Denied, n.Problems.Denied...)
+	e.Problems.Outdated = append(e.Problems.Outdated, n.Problems.Outdated...)
+	e.Problems.Missing = append(e.Problems.Missing, n.Problems.Missing...)
 	e.Subscribers += n.Subscribers
 	e.Clients += n.Clients
 	e.Listeners += n.Listeners

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/pharos-registry/pharos/service"
@@ -52,6 +53,8 @@ type Problem struct {
 	Since    int64             `json:"since"` // unix ms, 0 if it is unknown
 	Params   map[string]string `json:"params"`
 	Target   *service.Subject  `json:"target"`
+
+	subject service.Subject // also set if there is no Target
 }
 
 // Change is a release of a config.
@@ -95,11 +98,16 @@ func (s *Monitor) GlanceIn(ctx context.Context, who auth.Viewer, ns, language st
 	states, _ := s.o.Nodes.All(ctx)
 	o.addNodes(states)
 	in := naming.Scope{Namespace: ns, Who: who}
-	o.Problems = s.problems(in, language, slices.Concat(alarm.NodeFindings(states), s.accessFindings(), s.strayFindings(who, all), s.serviceFindings(in)))
-	subjects := subjectsOf(o.Problems)
-	e := s.activityOfAll(ctx, userQuestion{User: who.User, Subjects: subjects})
+	current := slices.Concat(alarm.NodeFindings(states), s.accessFindings(), s.strayFindings(who, all), s.serviceFindings(in))
+	firing := s.firingAlarms(in, language)
+	var counted map[service.Subject]callers
+	var wg sync.WaitGroup // so that an unresponsive node delays both requests only once
+	wg.Go(func() { counted = s.countSubscribers(ctx, current, firing) })
+	e := s.activityOfAll(ctx, ns, who)
+	wg.Wait()
+	o.Problems = s.problems(language, append(current, clientFindings(&e.Problems, counted)...), firing)
 	o.Asked, o.Trends = e.nodes, s.trends(in, e)
-	o.Incidents, o.OmittedIncidents = incidentsOf(o.Problems, e.callers)
+	o.Incidents, o.OmittedIncidents = incidentsOf(o.Problems, counted)
 	if s.o.Naming != nil {
 		s.addNaming(in, &o, e)
 	}

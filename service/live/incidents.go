@@ -2,11 +2,14 @@ package live
 
 import (
 	"cmp"
+	"context"
+	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 const (
@@ -20,58 +23,56 @@ type Incident struct {
 	Severity string           `json:"severity"`
 	Target   *service.Subject `json:"target"`
 	Since    int64            `json:"since"`    // unix ms, 0 if it is unknown
-	Affected int              `json:"affected"` // subscribers or outdated listeners on all nodes
+	Affected int              `json:"affected"` // clients on all nodes
 	Problems []Problem        `json:"problems"` // the worst first
 
-	rank int // of its worst problem
+	rank int // the lowest comes first
 }
 
-// callers are the subscribers of a service, or the outdated listeners of a config.
+// callers are the clients that the problems of a subject affect.
 type callers struct {
-	Count  int    `json:"count"`
-	Digest uint64 `json:"digest,omitempty"` // equal for configs with the same outdated listeners
+	count  int
+	digest uint64 // equal for configs with the same outdated listeners, and 0 for other subjects
 }
 
-// subjectsOf returns the services and configs that have problems.
-func subjectsOf(problems []Problem) (all []service.Subject) {
-	seen := map[service.Subject]bool{}
-	for i := range problems {
-		if t := problems[i].Target; t != nil && (t.Kind == subjectService || t.Kind == subjectConfig) && !seen[*t] && len(all) < maxSubjects {
-			all, seen[*t] = append(all, *t), true
+// countSubscribers returns the subscribers on all nodes of the services that have findings or alarms.
+func (s *Monitor) countSubscribers(ctx context.Context, current []alarm.Finding, firing []alarm.View) map[service.Subject]callers {
+	counted, subjects := map[service.Subject]callers{}, map[naming.Key]service.Subject{}
+	if s.o.SLA == nil {
+		return counted
+	}
+	add := func(subject service.Subject) {
+		if subject.Kind == subjectService && len(subjects) < maxSubjects {
+			subjects[serviceKey(&subject)] = subject
 		}
 	}
-	return all
+	for i := range current {
+		add(current[i].Subject)
+	}
+	for i := range firing {
+		add(firing[i].Subject)
+	}
+	counts, _ := s.o.SLA.Subscribers(ctx, slices.Collect(maps.Keys(subjects))) // the overview reports unreachable nodes
+	for k, subject := range subjects {
+		counted[subject] = callers{count: counts[k]}
+	}
+	return counted
 }
 
-// callersHere returns the callers on this node, by the index of their subject.
-func (s *Monitor) callersHere(subjects []service.Subject) map[int]callers {
-	all, configs := map[int]callers{}, map[service.Subject]int{}
-	for i := range subjects[:min(len(subjects), maxSubjects)] {
-		if subjects[i].Kind == subjectConfig {
-			configs[subjects[i]] = i
-		} else if s.o.Naming != nil {
-			all[i] = callers{Count: s.o.Naming.SubscriberCount(serviceKey(&subjects[i]))}
-		}
-	}
-	if s.o.Config == nil || len(configs) == 0 {
-		return all
-	}
-	for _, l := range s.o.Config.Lags().All() {
-		i, asked := configs[service.Subject{Kind: subjectConfig, Namespace: service.NamespaceID(l.Key.Tenant), Group: l.Key.Group, Name: l.Key.DataID}]
-		if asked && l.Connected() {
-			all[i] = callers{all[i].Count + 1, all[i].Digest + digestOf(l.Client.IP, l.Client.App)}
-		}
-	}
-	return all
-}
+// The ranks within one severity.
+const (
+	rankCluster = iota // the cluster has no fault tolerance, which puts every client at risk
+	rankOutage
+	rankOther
+	ranksPerLevel
+)
 
 // problemRank orders problems by severity, and outages first within a severity.
 func problemRank(p *Problem) int {
-	rank := 2 * levelRank(p.Severity)
-	if !alarm.Lookup(p.Kind).Outage {
-		rank++
+	if alarm.Lookup(p.Kind).Outage {
+		return ranksPerLevel*levelRank(p.Severity) + rankOutage
 	}
-	return rank
+	return ranksPerLevel*levelRank(p.Severity) + rankOther
 }
 
 // incidentsOf groups problems and orders the groups by their impact on callers.
@@ -112,8 +113,8 @@ func incidentIDs(problems []Problem, counted map[service.Subject]callers) func(*
 			return clusterID
 		case p.Target == nil:
 			return p.ID
-		case counted[*p.Target].Digest != 0:
-			return "clients/" + strconv.FormatUint(counted[*p.Target].Digest, 16)
+		case counted[*p.Target].digest != 0:
+			return "clients/" + strconv.FormatUint(counted[*p.Target].digest, 16)
 		default:
 			return subjectID(p.Target)
 		}
@@ -135,9 +136,10 @@ func incidentOf(id string, group []Problem, counted map[service.Subject]callers)
 		if p.Since != 0 && (x.Since == 0 || p.Since < x.Since) {
 			x.Since = p.Since
 		}
-		if p.Target != nil {
-			x.Affected = max(x.Affected, counted[*p.Target].Count)
+		if p.Kind == alarm.NoReserve {
+			x.rank = min(x.rank, ranksPerLevel*levelRank(p.Severity)+rankCluster)
 		}
+		x.Affected = max(x.Affected, counted[p.subject].count)
 	}
 	return x
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/fleet"
 	"github.com/pharos-registry/pharos/service/listeners"
 	"github.com/pharos-registry/pharos/service/mask"
 	"github.com/pharos-registry/pharos/service/namespace"
@@ -30,6 +31,7 @@ type Options struct {
 	SLA        *sla.Service       // nil: the state of every service is unknown
 	Drafts     *review.Service    // nil: none
 	Listeners  *listeners.Service // nil: clients are not searched
+	Fleet      *fleet.Service     // nil: problems of clients are not reported
 	Pushes     *push.Stats
 	Masker     *mask.Masker      // nil: secrets are not hidden
 	Leader     func() Leadership // nil: there is no log
@@ -53,7 +55,7 @@ type Monitor struct {
 // before the node serves.
 func New(o Options) *Monitor {
 	s := &Monitor{Events: NewEvents(), o: o, series: NewSeries()}
-	peers.Handle(o.Peers, askActivity, func(q userQuestion) activity { return s.activityHere(q) })
+	peers.Handle(o.Peers, askActivity, func(q userQuestion) activity { return s.activityHere(q.Namespace, o.Auth.Viewer(q.User)) })
 	if o.Alarms != nil {
 		o.Alarms.OnChange(func() { s.Events.Changed(Topic{Kind: topicAlarms}) })
 	}

@@ -40,14 +40,10 @@ func levelOf(severity string) string {
 
 // accessFindings reports a server that requires no login.
 func (s *Monitor) accessFindings() []alarm.Finding {
-	switch {
-	case !s.o.Auth.HasAdmin():
-		return []alarm.Finding{alarm.Found(alarm.SetupNeeded, service.Subject{})}
-	case !s.o.Enforced:
-		return []alarm.Finding{alarm.Found(alarm.AuthOpen, service.Subject{})}
-	default:
-		return nil
+	if all := alarm.AccessConditions(s.o.Auth, s.o.Enforced); len(all) > 0 {
+		return []alarm.Finding{alarm.Found(all[0], service.Subject{})}
 	}
+	return nil
 }
 
 // serviceFindings returns the conditions that hold now for the services of a scope.
@@ -57,6 +53,9 @@ func (s *Monitor) serviceFindings(in naming.Scope) (all []alarm.Finding) {
 	}
 	for _, b := range s.o.Naming.Faulty(in) {
 		if f, found := alarm.InstanceFinding(b); found {
+			if f.Condition == alarm.UnhealthyInstances && s.o.SLA != nil {
+				f.Since = s.o.SLA.UnhealthySince(b.Key())
+			}
 			all = append(all, f)
 		}
 	}
@@ -66,19 +65,27 @@ func (s *Monitor) serviceFindings(in naming.Scope) (all []alarm.Finding) {
 	return all
 }
 
-// problems merges the current findings with the firing alarms of a scope. Findings and alarms with
+// firingAlarms returns the firing alarms of a scope.
+func (s *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
+	if s.o.Alarms == nil {
+		return nil
+	}
+	return slices.DeleteFunc(s.o.Alarms.List(false, language, in.Who), func(v alarm.View) bool {
+		return in.Namespace != "" && v.Subject.Namespace != "" && v.Subject.Namespace != in.Namespace
+	})
+}
+
+// problems merges the current findings with the firing alarms. Findings and alarms with
 // the same cause become one problem, which has the kind of the first finding and the alarm's texts.
-func (s *Monitor) problems(in naming.Scope, language string, current []alarm.Finding) []Problem {
+func (s *Monitor) problems(language string, current []alarm.Finding, firing []alarm.View) []Problem {
 	views, silenced := make([]alarm.View, len(current)), func(*alarm.Cause) bool { return false }
 	for i := range current {
 		views[i] = current[i].Describe(language)
 	}
 	if s.o.Alarms != nil {
 		silenced = s.o.Alarms.Silencer()
-		views = append(views, slices.DeleteFunc(s.o.Alarms.List(false, language, in.Who), func(v alarm.View) bool {
-			return in.Namespace != "" && v.Subject.Namespace != "" && v.Subject.Namespace != in.Namespace
-		})...)
 	}
+	views = append(views, firing...)
 	var all []Problem
 	index := map[alarm.Cause]int{}
 	for i := range views {
@@ -107,7 +114,7 @@ func (s *Monitor) problems(in naming.Scope, language string, current []alarm.Fin
 
 // problemOf returns a problem without its texts.
 func problemOf(v *alarm.View) Problem {
-	p := Problem{ID: problemID(v), Severity: levelOf(v.Severity), Kind: v.Condition, Params: map[string]string{}}
+	p := Problem{ID: problemID(v), Severity: levelOf(v.Severity), Kind: v.Condition, Params: map[string]string{}, subject: v.Subject}
 	if subject := v.Subject; subject.Name != "" {
 		p.Target = &subject
 	}
@@ -135,6 +142,8 @@ func problemID(c *alarm.View) string {
 		return "setup"
 	case alarm.AuthOpen:
 		return "auth"
+	case alarm.AccessDenied, alarm.ConfigMissing:
+		return c.Condition
 	case alarm.UnknownNamespace:
 		return "unknown-namespace/" + url.PathEscape(c.Subject.Name)
 	}

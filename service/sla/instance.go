@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/pharos-registry/pharos/service/naming"
 )
 
 const (
@@ -63,6 +65,22 @@ func (in *instance) left() Seconds {
 		return 0
 	}
 	return in.Past.Left
+}
+
+// UnhealthySince returns when the longest-failing registered instance of a service became unhealthy,
+// in unix ms. It returns 0 if there is none.
+func (s *Service) UnhealthySince(k naming.Key) int64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	var since Seconds
+	if r := s.records[k]; r != nil {
+		for i := range r.Instances {
+			if in := &r.Instances[i]; !in.healthy() && in.left() == 0 {
+				since = min(cmp.Or(since, in.Past.Since), in.Past.Since)
+			}
+		}
+	}
+	return millis(since)
 }
 
 // heal books the downtime of an instance that is healthy again.

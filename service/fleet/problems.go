@@ -1,0 +1,115 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/pharos-registry/pharos/service/auth"
+	"github.com/pharos-registry/pharos/service/config"
+	"github.com/pharos-registry/pharos/service/listeners"
+)
+
+const (
+	// maxProblemListeners limits the outdated listeners, and the listeners of missing configs, that a node reports.
+	maxProblemListeners = 10_000
+	// missingTTL is how long a node reuses its list of listeners of missing configs.
+	missingTTL = 10 * time.Second
+)
+
+// Problems are the clients that need attention.
+type Problems struct {
+	Denied   []DeniedClient  `json:"denied,omitempty"`
+	Outdated []ConfigProblem `json:"outdated,omitempty"`
+	Missing  []ConfigProblem `json:"missing,omitempty"` // without optional configs
+}
+
+// DeniedClient is a client whose requests lack a permission.
+type DeniedClient struct {
+	IP    string `json:"ip"`
+	App   string `json:"app,omitempty"`
+	Since int64  `json:"since"` // unix ms
+}
+
+// ConfigProblem is a config and the listeners that do not have it.
+type ConfigProblem struct {
+	Key     config.Key `json:"key"`
+	Since   int64      `json:"since,omitempty"` // unix ms, of the earliest listener
+	Clients []string   `json:"clients"`         // IDs that are equal on all nodes
+}
+
+// LocalProblems returns the problems of this node's clients that a user may see, in one namespace
+// or, if namespace is "", in all.
+func (s *Service) LocalProblems(namespace string, who auth.Viewer) Problems {
+	p := Problems{Denied: s.deniedClients(namespace, who)}
+	if s.o.Listeners == nil {
+		return p
+	}
+	tenant := config.Namespace(namespace)
+	visible := func(l *listeners.Line) bool {
+		return (namespace == "" || l.Namespace == namespace || s.o.Listeners.Wants(l, tenant, who)) && who.Sees(config.Resource(l.Key()))
+	}
+	p.Outdated, p.Missing = groupByConfig(s.o.Listeners.OutdatedHere(), visible), groupByConfig(s.missing.get(s.o.Listeners), visible)
+	return p
+}
+
+func (s *Service) deniedClients(namespace string, who auth.Viewer) (all []DeniedClient) {
+	if !s.o.Denials.Any() {
+		return nil
+	}
+	c := s.newCensus(&question{Namespace: namespace}, who)
+	c.addDenials(nil)
+	for _, p := range c.parts {
+		if p.Within {
+			all = append(all, DeniedClient{p.IP, p.App, p.Denial.since})
+		}
+	}
+	return all
+}
+
+func groupByConfig(lines []listeners.Line, visible func(*listeners.Line) bool) (all []ConfigProblem) {
+	index, count := map[config.Key]int{}, 0
+	for i := 0; i < len(lines) && count < maxProblemListeners; i++ {
+		l := &lines[i]
+		if !visible(l) {
+			continue
+		}
+		at, seen := index[l.Key()]
+		if !seen {
+			at, index[l.Key()] = len(all), len(all)
+			all = append(all, ConfigProblem{Key: l.Key(), Since: l.Since})
+		}
+		p := &all[at]
+		p.Since, p.Clients = min(p.Since, l.Since), append(p.Clients, listenerID(l))
+		count++
+	}
+	return all
+}
+
+// listenerID identifies a listener. An HTTP client may use another connection and node for each poll.
+func listenerID(l *listeners.Line) string {
+	if l.Polls() {
+		return l.IP + " " + identify(l.IP, l.App).app
+	}
+	return cmp.Or(l.Address, l.IP)
+}
+
+// missingCache holds the listeners of missing configs, because finding them requires a scan of all listeners.
+type missingCache struct {
+	mu      sync.Mutex // guards the following fields
+	lines   []listeners.Line
+	expires time.Time
+}
+
+// get returns the listeners of missing configs that are not optional. The caller must not modify them.
+func (c *missingCache) get(source *listeners.Service) []listeners.Line {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now := time.Now(); !now.Before(c.expires) {
+		all := source.AllHere(func(config.Key) bool { return true })
+		all = slices.DeleteFunc(all, func(l listeners.Line) bool { return stateOf(&l) != listeners.Missing })
+		c.lines, c.expires = append([]listeners.Line(nil), all...), now.Add(missingTTL) // the copy releases the other lines
+	}
+	return c.lines
+}

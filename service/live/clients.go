@@ -1,0 +1,81 @@
+package live
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/pharos-registry/pharos/service"
+	"github.com/pharos-registry/pharos/service/alarm"
+	"github.com/pharos-registry/pharos/service/fleet"
+)
+
+// maxExamples limits the clients or configs that a summary names.
+const maxExamples = 3
+
+// clientFindings returns the findings for the client problems of all nodes, and adds the affected
+// clients to counted. Denied clients and missing configs produce at most one finding each.
+func clientFindings(p *fleet.Problems, counted map[service.Subject]callers) (all []alarm.Finding) {
+	add := func(f alarm.Finding, since int64, c callers) {
+		f.Since, f.Count = since, int64(c.count)
+		all, counted[f.Subject] = append(all, f), c
+	}
+	for subject, x := range mergeByConfig(p.Outdated) {
+		// The alarm ignores a client whose connection has closed, as that of a frozen process soon does.
+		if time.Since(time.UnixMilli(x.Since)) >= alarm.Lookup(alarm.ConfigBehind).For {
+			ids := distinct(x.Clients)
+			add(alarm.Found(alarm.ConfigBehind, subject), x.Since, callers{len(ids), digestOf(ids...)})
+		}
+	}
+	if len(p.Denied) > 0 {
+		names, since := deniedNames(p.Denied)
+		add(alarm.Found(alarm.AccessDenied, service.Subject{Kind: alarm.AccessDenied}, "clients", examples(names)), since, callers{count: len(names)})
+	}
+	if len(p.Missing) > 0 {
+		var names, ids []string
+		for i := range p.Missing {
+			x := &p.Missing[i]
+			names, ids = append(names, x.Key.DataID), append(ids, x.Clients...)
+		}
+		f := alarm.Found(alarm.ConfigMissing, service.Subject{Kind: alarm.ConfigMissing}, "configs", examples(distinct(names)))
+		add(f, 0, callers{count: len(distinct(ids))})
+	}
+	return all
+}
+
+// mergeByConfig combines the reports of several nodes.
+func mergeByConfig(all []fleet.ConfigProblem) map[service.Subject]fleet.ConfigProblem {
+	merged := map[service.Subject]fleet.ConfigProblem{}
+	for _, x := range all {
+		subject := service.Subject{Kind: subjectConfig, Namespace: service.NamespaceID(x.Key.Tenant), Group: x.Key.Group, Name: x.Key.DataID}
+		if old, ok := merged[subject]; ok {
+			x.Since, x.Clients = min(x.Since, old.Since), slices.Concat(x.Clients, old.Clients)
+		}
+		merged[subject] = x
+	}
+	return merged
+}
+
+// deniedNames returns the distinct names of denied clients, and the time of the earliest denial.
+func deniedNames(all []fleet.DeniedClient) (names []string, since int64) {
+	set := map[string]bool{}
+	for _, c := range all {
+		name := c.IP
+		if c.App != "" {
+			name = c.App + " (" + c.IP + ")"
+		}
+		set[name], since = true, min(cmp.Or(since, c.Since), c.Since)
+	}
+	return slices.Sorted(maps.Keys(set)), since
+}
+
+func distinct(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }
+
+func examples(names []string) string {
+	if len(names) > maxExamples {
+		return strings.Join(names[:maxExamples], ", ") + ", …"
+	}
+	return strings.Join(names, ", ")
+}
