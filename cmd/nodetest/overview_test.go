@@ -139,7 +139,7 @@ func TestOverviewReportsFrozenClientsAndCountsHTTPClientsOnce(t *testing.T) {
 		time.Sleep(160 * time.Second)
 		send(t, m, "POST /v1/ns/instance?serviceName=pay&ip=10.9.0.1&port=80&healthy=false")
 		for _, n := range l.Nodes {
-			send(t, n, "GET /v1/ns/instance/list?serviceName=pay&clientIP=10.8.0.1&udpPort=5000")
+			n.Get("/v1/ns/instance/list", query("serviceName", "pay", "udpPort", "4000", "clientIP", "10.9.1.1"), "User-Agent", "Nacos-Java-Client:v1.4.6", "X-Forwarded-For", "10.9.1.1")
 		}
 		time.Sleep(2 * time.Second)
 		has(l, m, 0, "/v3/console/ext/fleet", true, `"state":"behind"`)
