@@ -61,7 +61,7 @@ modules:
 	done
 
 check: format ui-check modules api lint ## run all checks and tests that need no server; run this before each merge
-	@PHAROS_TESTS=check $(call tests,./...)
+	@PHAROS_TESTS=check $(call tests,-timeout 10m ./...)
 
 format:
 	@files=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); \

@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -177,12 +178,21 @@ func (m *Member) Start() {
 	}
 }
 
-// Wait returns what Run returned.
+// exitTimeout is how long a node may take to exit, in simulated time.
+const exitTimeout = 10 * time.Minute
+
+// Wait waits for the node to exit, and returns the error from Run. If the node does not exit, Wait
+// panics with the stacks of all goroutines: the test cannot end while the node is running.
 func (m *Member) Wait() error {
-	err := <-m.done
-	m.Node = nil
-	m.cancel()
-	return err
+	select {
+	case err := <-m.done:
+		m.Node = nil
+		m.cancel()
+		return err
+	case <-time.After(exitTimeout):
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("node %d did not exit within %v", m.index, exitTimeout))
+	}
 }
 
 // Stop ends a node gracefully, if it runs.

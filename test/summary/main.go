@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -29,6 +30,7 @@ type report struct {
 	why    map[string][]string            // the packages of the tests that were left out, by reason
 	counts map[string]int                 // of tests, by how they ended
 	broken []string                       // packages that failed
+	stuck  []string                       // tests that did not finish, and the goroutines that may explain why
 }
 
 func main() {
@@ -102,7 +104,12 @@ func (r *report) endPackage(e event) {
 		r.broken = append(r.broken, e.Package)
 		// Tests that have not ended have the panic or the timeout. The package's own lines are last.
 		for _, test := range slices.Backward(slices.Sorted(maps.Keys(said))) {
-			r.printf("%s", strings.Join(said[test], ""))
+			output := strings.Join(said[test], "")
+			r.printf("%s", output)
+			if strings.Contains(output, "\ngoroutine ") {
+				r.stuck = append(r.stuck, "Did not finish: "+e.Package+" "+test)
+				r.stuck = append(r.stuck, activeGoroutines(output)...)
+			}
 		}
 	case e.Action == "pass" && len(own) > 0:
 		r.printf("%s", strings.Replace(own[len(own)-1], module, "", 1))
@@ -128,6 +135,29 @@ func (r *report) close() {
 	}
 	if len(r.broken) > 0 {
 		r.printf("\nFAIL: %s\n", strings.Join(r.broken, " "))
+		for _, line := range r.stuck {
+			r.printf("%s\n", line)
+		}
 	}
 	r.printf("\n%d passed, %d failed, %d skipped\n", r.counts["pass"], r.counts["fail"], r.counts["skip"])
+}
+
+// activeGoroutines condenses a stack dump to one line for each goroutine that is running, sleeping
+// or waiting for a lock or I/O. Such goroutines keep a synctest clock from advancing. The lines are
+// printed last, because CI systems often show only the end of a log.
+func activeGoroutines(dump string) (lines []string) {
+	const maxLines, maxFrames = 10, 5
+	header := regexp.MustCompile(`^goroutine \d+ [^[]*\[(runn|sleep|syscall|IO wait|sync\.(RW)?Mutex)[^,\]]*`)
+	frame := regexp.MustCompile(`(?m)^\t` + module + `(\S+)`)
+	for stack := range strings.SplitSeq(dump, "\n\n") {
+		_, state, active := strings.Cut(header.FindString(stack), "[")
+		var places []string
+		for _, m := range frame.FindAllStringSubmatch(stack, maxFrames) {
+			places = append(places, m[1])
+		}
+		if line := "  " + state + ": " + strings.Join(places, " < "); active && places != nil && !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines[:min(len(lines), maxLines)]
 }

@@ -27,6 +27,12 @@ func TestSummarize(t *testing.T) {
 		},
 		{"a panic", []event{{"output", "b", "TestB", "panic: x\n"}, {"fail", "b", "", ""}}, false, "panic: x\n\nFAIL: b\n"},
 		{"it does not build", []event{{"build-output", "", "", "b.go:1: no\n"}, {"fail", "b", "", ""}}, false, "b.go:1: no\n\nFAIL: b\n"},
+		{
+			"a timeout",
+			[]event{{"output", "b", "TestB", "panic: test timed out\n\ngoroutine 1 [select]:\nf()\n\t" + module + "b/idle.go:1 +0x1\n\n" +
+				"goroutine 2 [sync.Mutex.Lock, 9 minutes]:\ng()\n\t" + module + "b/b.go:2 +0x1\nh()\n\t" + module + "b/b.go:3 +0x1\n"}, {"fail", "b", "", ""}},
+			false, "FAIL: b\nDid not finish: b TestB\n  sync.Mutex.Lock: b/b.go:2 < b/b.go:3\n\n",
+		},
 		{"it never ends", []event{{"output", "b", "TestB", "begun\n"}}, false, "begun\n\nFAIL: b\n"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
