@@ -43,6 +43,7 @@ func newGovernance(ctx context.Context, names *namingPart, configs *configPart) 
 	o := usage.Options{Queries: n.queries, Naming: n.namingIfOn(), Peers: n.others, File: filepath.Join(n.set.Data.Dir, usageFile), Log: n.log}
 	o.Config, _ = n.configIfOn()
 	n.usage = usage.New(o)
+	n.listening.UseNamer(n.usage.Namer)
 	n.config.CheckContent(n.rules.CheckBlocking)
 	n.drafts.WarnAboutContent(n.rules.Warnings)
 	n.cards, err = card.New(ctx, card.Options{

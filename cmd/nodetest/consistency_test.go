@@ -13,6 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/cmd/nodetest"
 	"github.com/pharos-registry/pharos/cmd/settings"
 	st "github.com/pharos-registry/pharos/service/servicetest"
+	"github.com/pharos-registry/pharos/service/sla"
 )
 
 // serviceFigures are the state and counts of a service that several endpoints return.
@@ -24,6 +25,7 @@ type serviceFigures struct {
 type expectedService struct {
 	name, level        string
 	healthy, instances int
+	expected           int
 	figures            serviceFigures
 }
 
@@ -33,10 +35,11 @@ func TestServiceStateAndCountsAgreeOnAllPages(t *testing.T) {
 		l := nodetest.Cluster(t, 3)
 		first := l.Nodes[0]
 		services := []expectedService{ // by subscribers, descending
-			{"down", "bad", 0, 0, serviceFigures{"down", 0, 4, 4}},
-			{"shrunk", "warn", 1, 1, serviceFigures{"shrunk", 1, 4, 3}},
-			{"partly", "warn", 3, 4, serviceFigures{"up", 3, 4, 2}},
-			{"healthy", "ok", 4, 4, serviceFigures{"up", 4, 4, 1}},
+			{"down", "bad", 0, 0, 4, serviceFigures{"down", 0, 4, 5}},
+			{"shrunk", "warn", 1, 1, 4, serviceFigures{"shrunk", 1, 4, 4}},
+			{"partly", "warn", 3, 4, 4, serviceFigures{"up", 3, 4, 3}},
+			{"scaled", "ok", 3, 3, 3, serviceFigures{"up", 3, 4, 2}},
+			{"healthy", "ok", 4, 4, 4, serviceFigures{"up", 4, 4, 1}},
 		}
 		instance := func(service, n int) string {
 			return fmt.Sprintf(" /v1/ns/instance?port=80&serviceName=%s&ip=127.0.%d.%d", services[service].name, service, n+1)
@@ -61,11 +64,24 @@ func TestServiceStateAndCountsAgreeOnAllPages(t *testing.T) {
 				send(t, first, "POST"+instance(i, n)+lasting+"&healthy=false")
 			}
 		}
-		time.Sleep(3 * time.Second)
-		for _, m := range l.Nodes {
-			checkServicePages(t, m, services)
-			checkOverviewPages(t, m, services)
+		check := func() {
+			time.Sleep(3 * time.Second)
+			for _, m := range l.Nodes {
+				checkServicePages(t, m, services)
+				checkOverviewPages(t, m, services)
+			}
 		}
+		check()
+
+		// A service that has recovered is up on every page while its alarm still fires.
+		const alarms = "/v3/admin/governance/alarm/list"
+		has(l, first, time.Minute, alarms, true, `"condition":"service_down"`)
+		for n := range 4 {
+			send(t, first, "POST"+instance(0, n)+lasting)
+		}
+		services[0] = expectedService{"down", "ok", 4, 4, 4, serviceFigures{"up", 4, 4, 5}}
+		check()
+		has(l, first, 0, alarms, true, `"condition":"service_down"`)
 
 		// A 1.x client subscribes on every node that it polls, but is one subscriber.
 		for _, m := range l.Nodes {
@@ -85,7 +101,7 @@ func checkServicePages(t *testing.T, m *nodetest.Member, services []expectedServ
 		serviceFigures
 
 		ServiceName, Name, Level, Health string
-		Healthy, Instances               int
+		Healthy, Instances, Expected     int
 		SLA                              serviceFigures
 	}
 	var list, page struct{ PageItems []row }
@@ -98,21 +114,33 @@ func checkServicePages(t *testing.T, m *nodetest.Member, services []expectedServ
 		node := graph.Nodes[slices.IndexFunc(graph.Nodes, func(n row) bool { return n.Name == want.name })]
 		node.ServiceName, node.Level = node.Name, node.Health
 		for where, r := range map[string]row{"list": list.PageItems[i], "service page": page.PageItems[0], "topology": node} {
-			if got := (expectedService{r.ServiceName, r.Level, r.Healthy, r.Instances, r.serviceFigures}); got != want {
+			if got := (expectedService{r.ServiceName, r.Level, r.Healthy, r.Instances, r.Expected, r.serviceFigures}); got != want {
 				t.Errorf("%s at %s: got %+v, want %+v", where, m.Addr(), got, want)
 			}
 		}
 		if got := page.PageItems[0].SLA; got != want.figures {
 			t.Errorf("availability of %s at %s: got %+v, want %+v", want.name, m.Addr(), got, want.figures)
 		}
+		var report struct{ Data struct{ Health sla.Health } }
+		_, body := m.Get("/v3/admin/governance/sla", query("namespaceId", "public", "serviceName", want.name))
+		st.Must(t, json.Unmarshal([]byte(body), &report))
+		st.Equal(t, "SLA report of "+want.name, report.Data.Health, sla.Health{Level: want.level, Serving: want.figures.Serving, Expected: want.expected})
 	}
+	var degraded struct {
+		PageItems []row
+		Summary   struct{ Degraded int }
+		Board     struct{ Counts sla.Counts }
+	}
+	consoleOf(t, m, "/services", query("namespaceId", "public", "state", "degraded", "board", "true"), &degraded)
+	st.Equal(t, "degraded services", st.Join(degraded.PageItems, func(r row) string { return r.ServiceName }), "partly, shrunk")
+	st.Equal(t, "degraded in the list and the SLA view", []int{degraded.Summary.Degraded, degraded.Board.Counts.Degraded}, []int{2, 2})
 }
 
 func checkOverviewPages(t *testing.T, m *nodetest.Member, services []expectedService) {
 	t.Helper()
 	type cell struct {
 		Name, State, Level string
-		Healthy, Total     int
+		Serving, Total     int
 	}
 	var healthMap struct{ Services []cell }
 	var overview struct {
@@ -128,13 +156,48 @@ func checkOverviewPages(t *testing.T, m *nodetest.Member, services []expectedSer
 		affected[x.Target.Name] = x.Affected
 	}
 	for _, s := range services {
-		if want := (cell{s.name, s.figures.State, s.level, s.healthy, s.figures.Usual}); !slices.Contains(healthMap.Services, want) {
+		if want := (cell{s.name, s.figures.State, s.level, s.figures.Serving, s.expected}); !slices.Contains(healthMap.Services, want) {
 			t.Errorf("health map at %s: %+v lacks %+v", m.Addr(), healthMap.Services, want)
 		}
 		if got, listed := affected[s.name]; listed != (s.level != "ok") || listed && got != s.figures.Subscribers {
 			t.Errorf("incidents at %s: %v does not match %+v", m.Addr(), affected, s)
 		}
 	}
+}
+
+func TestClientHasTheSameNameOnAllPages(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := nodetest.Cluster(t, 3)
+		send(t, l.Nodes[0], "POST /v1/cs/configs?dataId=fares&group=G&content=a")
+		time.Sleep(time.Second)
+		// The application "test" registers boarding on one node and listens on another.
+		registry := dial(t, l, l.Nodes[0], "naming")
+		defer registry.close()
+		registry.ok("InstanceRequest", inService("boarding", `"type":"registerInstance","instance":{"ip":"10.1.0.1","port":81,"weight":1,"healthy":true,"enabled":true,"ephemeral":true}`))
+		registry.ok("SubscribeServiceRequest", inService("ticketing", `"subscribe":true,"clusters":""`))
+		time.Sleep(3 * time.Second)
+		configs := dial(t, l, l.Nodes[1], "config")
+		defer configs.close()
+		configs.ok("ConfigBatchListenRequest", `{"listen":true,"configListenContexts":[{"dataId":"fares","group":"G","tenant":"","md5":"0cc175b9c0f1b6a831c399e269772661"}]}`)
+
+		const config = "?namespaceId=public&groupName=G&dataId=fares"
+		for _, m := range l.Nodes {
+			for _, path := range []string{
+				consolePath + "/fleet?namespaceId=public",
+				consolePath + "/fleet/client?client=10.1.0.1&app=test",
+				consolePath + "/listeners?namespaceId=public",
+				consolePath + "/config/usedby" + config,
+				consolePath + "/config/convergence" + config,
+				consolePath + "/callers?namespaceId=public&serviceName=ticketing",
+			} {
+				has(l, m, 0, path, true, `"name":"boarding"`)
+			}
+			// Find and replace shows these dependency edges.
+			has(l, m, 0, "/v3/admin/governance/dependency?namespaceId=public&serviceName=boarding", true, `"name":"fares"`)
+			has(l, m, 0, consolePath+"/config/usedby"+config, true, `"app":"test"`)
+		}
+	})
 }
 
 func TestDeniedClientsShowTheMissingPermission(t *testing.T) {

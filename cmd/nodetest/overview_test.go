@@ -104,8 +104,8 @@ func TestOverviewOrdersIncidentsByImpact(t *testing.T) {
 		var health live.HealthMap
 		consoleOf(t, other, "/health-map", nil, &health)
 		st.Equal(t, "health map", st.Join(health.Services, func(h live.ServiceHealth) string {
-			return fmt.Sprintf("%s %s %s %d/%d", h.Name, h.Level, h.State, h.Healthy, h.Total)
-		}), "mail bad down 1/1, pay bad down 0/1, cart warn up 2/3, order warn shrunk 5/10, redis warn shrunk 1/2, web ok up 1/1")
+			return fmt.Sprintf("%s %s %s %d/%d", h.Name, h.Level, h.State, h.Serving, h.Total)
+		}), "mail bad down 0/1, pay bad down 0/1, cart warn up 2/3, order warn shrunk 5/10, redis warn shrunk 1/2, web ok up 1/1")
 
 		wait(15 * time.Second)
 		st.Equal(t, "incidents after service_down fires", incidents(), want)

@@ -95,6 +95,7 @@ func (a *browser) convergence(q *middleware.Request) (any, error) {
 	if len(out.Clients) > maxListeners {
 		out.Clients, out.Truncated = out.Clients[:maxListeners], true
 	}
+	a.Listeners.SetNames(out.Clients, q.Viewer())
 	it := a.Config.Cache().Get(k)
 	for _, g := range it.Grays() {
 		out.Gray = append(out.Gray, grayTarget{g.Name, g.MD5})

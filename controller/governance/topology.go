@@ -8,10 +8,10 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 	"github.com/pharos-registry/pharos/service"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/live"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/peers"
+	"github.com/pharos-registry/pharos/service/sla"
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
@@ -54,6 +54,7 @@ type topologyNode struct {
 	State       string `json:"state,omitempty"` // of a service, as in sla.Status
 	Serving     int    `json:"serving"`
 	Usual       int    `json:"usual"`
+	Expected    int    `json:"expected"`
 	Subscribers int    `json:"subscribers"`
 	Self        int    `json:"self"` // that are its own
 	Members     int    `json:"members"`
@@ -249,7 +250,7 @@ func impactOf(g *live.Graph, n live.GraphNode) *impact {
 	return i
 }
 
-// The health of a node is a catalog.Level, with these exceptions.
+// The health of a node is the level of an sla.Health, with these exceptions.
 const (
 	healthEmpty   = "empty"   // replaces the level "idle"
 	healthUnknown = "unknown" // it is no service
@@ -268,8 +269,9 @@ func (a *handlers) draw(view *topologyView, g *live.Graph, ns string) {
 			v := a.Naming.View(k)
 			t.Instances, t.Healthy = len(v.Instances), v.Healthy()
 			st := a.Availability.Of(v)
-			t.State, t.Serving, t.Usual = st.State, int(st.Serving), int(st.Usual)
-			if t.Health = catalog.Level(st, t.Serving, t.Instances); t.Health == "idle" {
+			health := st.HealthWith(int(st.Serving), t.Instances)
+			t.State, t.Serving, t.Usual, t.Expected = st.State, health.Serving, int(st.Usual), health.Expected
+			if t.Health = health.Level; t.Health == sla.LevelIdle {
 				t.Health = healthEmpty
 			}
 		}

@@ -22,29 +22,10 @@ type Availability struct {
 
 // Of returns the one state of a service, with the instances that serve at this moment.
 func (a Availability) Of(v *naming.View) sla.Status {
-	st := sla.Status{State: sla.Unknown}
-	if a.SLA != nil {
-		st = a.SLA.Status(v.Key)
-	}
+	st := a.status(v.Key)
 	st.Serving = sla.Serving(v)
 	st.Usual = max(st.Usual, st.Serving)
 	return st
-}
-
-// Level returns the severity of a service's status: "bad", "warn", "ok", or "idle"
-// if the service has no instances and none are expected. The status follows the registry with a
-// delay, so the instance counts take precedence.
-func Level(st sla.Status, serving, instances int) string {
-	switch {
-	case instances == 0 && st.State != sla.Down:
-		return "idle"
-	case serving == 0:
-		return "bad"
-	case serving < max(int(st.Usual), instances), st.State == sla.Flapping:
-		return "warn"
-	default:
-		return "ok"
-	}
 }
 
 // Subscribers counts the subscribers of services on all nodes, and reports which nodes responded.
@@ -55,12 +36,12 @@ func (a Availability) Subscribers(ctx context.Context, keys []naming.Key) (map[n
 	return a.SLA.Subscribers(ctx, keys)
 }
 
-// state returns the one state of a service.
-func (a Availability) state(k naming.Key) string {
+// status returns the recorded status of a service.
+func (a Availability) status(k naming.Key) sla.Status {
 	if a.SLA == nil {
-		return sla.Unknown
+		return sla.Status{State: sla.Unknown}
 	}
-	return a.SLA.Status(k).State
+	return a.SLA.Status(k)
 }
 
 // troubled returns the services that are meant to run and do not run well.

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/sla"
 )
 
-// degraded selects the services that are shrunk or flapping.
+// degraded selects the services that have the level sla.LevelWarn.
 const degraded = "degraded"
 
 // ServiceQuery selects the rows of the one list of services.
@@ -111,6 +111,11 @@ func (l *serviceList) summary(sums *naming.Sums, dropped []*naming.Brief) Summar
 			count(st.State)
 		}
 	}
+	for _, b := range l.n.Faulty(l.scope()) {
+		if _, counted := l.troubles[b.Key()]; !counted && l.is(b, degraded) && l.has(b) {
+			s.Degraded++
+		}
+	}
 	for _, b := range dropped {
 		if st, ok := l.troubles[b.Key()]; ok {
 			s.Empty++
@@ -166,8 +171,8 @@ func (a Availability) is(b *naming.Brief, state string) bool {
 	if serviceStates[state](b) {
 		return true
 	}
-	has := a.state(b.Key())
-	return has == state || state == degraded && (has == sla.Shrunk || has == sla.Flapping)
+	st := a.status(b.Key())
+	return st.State == state || state == degraded && st.HealthOf(b).Level == sla.LevelWarn
 }
 
 // Compare returns an order of views: by "owner", by "sla" with the worst first, or as
@@ -191,7 +196,9 @@ func (a Availability) compare(by string, ranked []naming.Key) func(x, y *naming.
 			places[k] = i - len(ranked)
 		}
 		states := []string{sla.Down, sla.Shrunk, sla.Flapping, sla.Up, sla.Unknown, sla.Gone}
-		return then(comparing(once(func(b *naming.Brief) int { return cmp.Or(places[b.Key()], slices.Index(states, a.state(b.Key()))) })), rest)
+		return then(comparing(once(func(b *naming.Brief) int {
+			return cmp.Or(places[b.Key()], slices.Index(states, a.status(b.Key()).State))
+		})), rest)
 	default:
 		return rest
 	}

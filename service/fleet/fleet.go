@@ -83,7 +83,8 @@ func rank(state string) int {
 
 // Client is an application at an address.
 type Client struct {
-	App        string   `json:"app"` // "" if it does not say
+	Name       string   `json:"name,omitempty"` // see usage.Service.Namer
+	App        string   `json:"app"`            // "" if it does not say
 	IP         string   `json:"ip"`
 	Service    string   `json:"serviceName"` // one that it registers
 	Agent      string   `json:"agent"`
@@ -239,7 +240,16 @@ func (s *Service) First(ctx context.Context, namespace, text string, n int, who 
 	for _, c := range f.Clients {
 		c.Within = false
 	}
+	s.setNames(who, f.Clients[:min(n, len(f.Clients))]...)
 	return f
+}
+
+// setNames names clients. One that has no other name is named after a service that it registers.
+func (s *Service) setNames(who auth.Viewer, clients ...*Client) {
+	name := s.o.Usage.Namer(who)
+	for _, c := range clients {
+		c.Name = cmp.Or(name(c.IP, c.App), c.Service)
+	}
 }
 
 // One returns a client with its details. It is named by its address and application, or by its id
@@ -261,6 +271,7 @@ func (s *Service) One(ctx context.Context, name, app string, who auth.Viewer) (*
 	}
 	c := f.Clients[max(at, 0)]
 	s.tidy(c, who)
+	s.setNames(who, c)
 	return c, f.Nodes, nil
 }
 

@@ -19,6 +19,7 @@ const maxUsers = 1000
 
 // User is a client that listens to a config, or has read it.
 type User struct {
+	Name    string `json:"name,omitempty"` // see usage.Service.Namer
 	App     string `json:"app"`
 	IP      string `json:"ip"`
 	Listens bool   `json:"listens"`
@@ -46,6 +47,13 @@ func (s *Service) UsersOf(ctx context.Context, k config.Key, who auth.Viewer) Us
 		u.Items, u.Misses, u.Truncated = append(u.Items, more.Items...), append(u.Misses, more.Misses...), u.Truncated || more.Truncated
 	})
 	u.settle(maxUsers)
+	name := s.o.Usage.Namer(who)
+	for i := range u.Items {
+		u.Items[i].Name = name(u.Items[i].IP, u.Items[i].App)
+	}
+	for i := range u.Misses {
+		u.Misses[i].Name = name(u.Misses[i].IP, u.Misses[i].App)
+	}
 	return u
 }
 

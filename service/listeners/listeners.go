@@ -51,12 +51,13 @@ const (
 type Service struct {
 	configs *config.Service
 	peers   *peers.Nodes
+	namer   func(auth.Viewer) func(ip, app string) string // may be nil
 }
 
 // New returns the service of a node. It registers answers for the other nodes, so call it
 // before the node serves.
 func New(c *config.Service, p *peers.Nodes, users *auth.Service) *Service {
-	s := &Service{c, p}
+	s := &Service{configs: c, peers: p}
 	peers.Handle(p, askListeners, func(q configQuestion) []Line { return s.Here(q.Config) })
 	peers.Handle(p, askLists, func(q listsQuestion) peers.Rows[Line] {
 		return s.listHere(&q.Listeners, users.Viewer(q.User), peers.Bounded(q.Rows))
@@ -66,6 +67,20 @@ func New(c *config.Service, p *peers.Nodes, users *auth.Service) *Service {
 	peers.Handle(p, askRepush, func(q repushQuestion) []Repushed { return s.repushHere(q.Config, q.Tell) })
 	peers.Handle(p, askRollouts, s.rolloutsHere)
 	return s
+}
+
+// UseNamer sets the source of client names, usage.Service.Namer. Call it before the node serves.
+func (s *Service) UseNamer(namer func(auth.Viewer) func(ip, app string) string) { s.namer = namer }
+
+// SetNames sets the name of each line's client.
+func (s *Service) SetNames(lines []Line, who auth.Viewer) {
+	if s.namer == nil {
+		return
+	}
+	name := s.namer(who)
+	for i := range lines {
+		lines[i].Name = name(lines[i].IP, lines[i].App)
+	}
 }
 
 // Line is a client that listens to a config.
@@ -85,6 +100,7 @@ type Line struct {
 	State     string `json:"state"`
 	Since     int64  `json:"since"` // unix ms
 
+	Name   string        `json:"name,omitempty"`   // of the client; see SetNames
 	Labels config.Labels `json:"labels,omitempty"` // of its connection
 	// Optional says of a missing config that the client gets another one of its family. Only lists
 	// of all configs have it.

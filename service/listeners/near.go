@@ -147,8 +147,9 @@ func nearAmong(all []name, asked name, who auth.Viewer) (near []Near) {
 	return near[:min(len(near), maxNear)]
 }
 
-// WithNear adds the near names to the lines whose config is missing.
+// WithNear names the clients of lines, and adds the near names to those whose config is missing.
 func (s *Service) WithNear(lines []Line, who auth.Viewer) []Row {
+	s.SetNames(lines, who)
 	near, rows := NearNames(s.configs.Cache(), who), make([]Row, len(lines))
 	for i := range lines {
 		if rows[i].Line = lines[i]; lines[i].State == Missing {

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/pharos-registry/pharos/service/alarm"
 	"github.com/pharos-registry/pharos/service/auth"
-	"github.com/pharos-registry/pharos/service/catalog"
 	"github.com/pharos-registry/pharos/service/naming"
 	"github.com/pharos-registry/pharos/service/sla"
 )
@@ -26,7 +26,8 @@ type ServiceHealth struct {
 	State     string `json:"state"` // as in sla.Status
 	Level     string `json:"level"`
 	Healthy   int    `json:"healthy"`
-	Total     int    `json:"total"` // the registered instances, or the usual number if that is higher
+	Serving   int    `json:"serving"`
+	Total     int    `json:"total"` // see sla.Health.Expected
 }
 
 // HealthMap returns the services that a user may see, in one namespace or, if ns is "", in all. It
@@ -63,7 +64,16 @@ func (s *Monitor) healthOf(b *naming.Brief) ServiceHealth {
 	if s.o.SLA != nil {
 		status = s.o.SLA.Status(k)
 	}
-	var sums naming.Sums
-	sums.Add(b)
-	return ServiceHealth{k.Namespace, k.Group, k.Service, status.State, catalog.Level(status, sums.Serving, b.Len()), b.Healthy(), max(b.Len(), int(status.Usual))}
+	h := status.HealthOf(b)
+	return ServiceHealth{k.Namespace, k.Group, k.Service, status.State, h.Level, b.Healthy(), h.Serving, h.Expected}
+}
+
+// hasRecovered reports whether v is an outage or capacity alarm whose service has left that state.
+// Such an alarm keeps firing for a while to avoid repeated notifications.
+func (s *Monitor) hasRecovered(v *alarm.View) bool {
+	if s.o.SLA == nil || v.Condition != alarm.ServiceDown && v.Condition != alarm.ServiceShrunk {
+		return false
+	}
+	state := s.o.SLA.Status(serviceKey(&v.Subject)).State
+	return state == sla.Up || state == sla.Flapping || state == sla.Shrunk && v.Condition == alarm.ServiceDown
 }

@@ -71,7 +71,7 @@ func (s *Monitor) firingAlarms(in naming.Scope, language string) []alarm.View {
 		return nil
 	}
 	return slices.DeleteFunc(s.o.Alarms.List(false, language, in.Who), func(v alarm.View) bool {
-		return in.Namespace != "" && v.Subject.Namespace != "" && v.Subject.Namespace != in.Namespace
+		return s.hasRecovered(&v) || in.Namespace != "" && v.Subject.Namespace != "" && v.Subject.Namespace != in.Namespace
 	})
 }
 

@@ -22,6 +22,7 @@ type Summary struct {
 	Status
 	Tally
 
+	Health       Health    `json:"health"`
 	Objective    Objective `json:"objective"`
 	Availability *float64  `json:"availability"`  // percent; nil: nothing was observed
 	Budget       float64   `json:"budgetSeconds"` // the downtime that the objective allows
@@ -51,6 +52,7 @@ func (s *Service) summarize(k naming.Key, x excerpt, days int) Summary {
 	o := s.Objective(k)
 	sum := Summary{Namespace: k.Namespace, Group: k.Group, Service: k.Service, Status: x.Status, Objective: o, Subscribers: x.Subscribers}
 	sum.State = cmp.Or(sum.State, Unknown)
+	sum.Health = sum.HealthOf(s.o.Naming.Brief(k))
 	today := narrow(time.Now().Unix()) / day
 	var ago [MaxDays]Tally
 	for _, r := range x.Days {
@@ -98,7 +100,7 @@ type Board struct {
 // Counts are numbers of services. Each counts once, for the first that applies.
 type Counts struct {
 	Down      int `json:"down"`
-	Degraded  int `json:"degraded"` // shrunk or flapping
+	Degraded  int `json:"degraded"` // shrunk, flapping, or with an instance that does not serve
 	Burning   int `json:"burning"`  // with a burn rate above 1
 	Overspent int `json:"overspent"`
 	Fine      int `json:"fine"`
@@ -107,7 +109,8 @@ type Counts struct {
 // add counts a service and returns its rank.
 func (c *Counts) add(s *Summary) int {
 	counters := [...]*int{&c.Down, &c.Degraded, &c.Burning, &c.Overspent, &c.Fine}
-	i := slices.Index([]bool{s.State == Down, s.State == Shrunk || s.State == Flapping, s.BurnRate > 1, s.BudgetLeft < 0, s.State == Up}, true)
+	degraded := s.State == Shrunk || s.State == Flapping || s.Health.Level == LevelWarn
+	i := slices.Index([]bool{s.State == Down, degraded, s.BurnRate > 1, s.BudgetLeft < 0, s.State == Up}, true)
 	if i < 0 || s.State == Gone {
 		return len(counters)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/pharos-registry/pharos/service/auth"
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
@@ -60,7 +61,7 @@ func (c *callers) append(b, ip, app []byte) (_ []byte, inferred bool) {
 		return OfService(*k).append(b), true
 	}
 	kind, name := KindApplication, app
-	if len(app) == 0 || string(app) == "unknown" || string(app) == "-" { // values of clients that have no name
+	if unnamed(app) {
 		kind, name = KindClient, ip
 	}
 	b = append(append(b, kind...), "\n\n\n"...)
@@ -77,4 +78,28 @@ func (s *Service) PartyAt(ip, app string) Party {
 	key, _ := s.callers.append(appendTarget(nil, "", Party{}), []byte(clipped(ip)), []byte(clipped(app)))
 	_, from, _ := parseKey(string(key))
 	return from
+}
+
+// Namer returns the function that names clients for a viewer, by the rule of the dependency edges:
+// the only service at the address, else the application. It returns "" if there is neither.
+func (s *Service) Namer(who auth.Viewer) func(ip, app string) string {
+	s.locked(func(time.Time) {
+		if len(s.callers.index) < largeSample { // cheap to rebuild, and a report would do so too
+			s.callers.built = time.Time{}
+		}
+	})
+	return func(ip, app string) string {
+		if p := s.PartyAt(ip, app); p.Kind == KindService && p.seenBy(who) {
+			return p.Name
+		}
+		if unnamed(app) {
+			return ""
+		}
+		return app
+	}
+}
+
+// unnamed reports whether app is what SDKs send if they have no application name.
+func unnamed[T string | []byte](app T) bool {
+	return len(app) == 0 || string(app) == "unknown" || string(app) == "-"
 }

@@ -26,8 +26,9 @@ type serviceLine struct {
 	Disabled    int           `json:"disabled"`
 	Serving     int           `json:"serving"` // healthy, enabled, and with a weight
 	Usual       int           `json:"usual"`
+	Expected    int           `json:"expected"`
 	State       string        `json:"state"` // as in sla.Status
-	Level       string        `json:"level"` // see catalog.Level
+	Level       string        `json:"level"` // as in sla.Health
 	Subscribers int           `json:"subscribers"`
 	Threshold   service.Float `json:"protectThreshold"`
 	Protected   bool          `json:"protected"`
@@ -48,8 +49,9 @@ type cardLine struct {
 
 func (a *browser) serviceLineOf(v *naming.View) serviceLine {
 	st := a.Availability.Of(v)
+	health := st.HealthWith(int(st.Serving), len(v.Instances))
 	return serviceLine{
-		Serving: int(st.Serving), Usual: int(st.Usual), State: st.State, Level: catalog.Level(st, int(st.Serving), len(v.Instances)),
+		Serving: int(st.Serving), Usual: int(st.Usual), State: st.State, Level: health.Level, Expected: health.Expected,
 		Namespace: v.Key.Namespace, Group: v.Key.Group, Name: v.Key.Service, Kind: catalog.KindOf(v), Clusters: len(v.Clusters()), Instances: len(v.Instances),
 		Healthy: v.Healthy(), Disabled: v.Disabled(), Threshold: service.Float(v.Threshold()),
 		Protected: v.Overridden(), Described: v.Meta != nil, Registered: v.Exists,

@@ -258,6 +258,7 @@ export const restore = (c: ConfigName, nid: string, expect: string): Write => ({
 export const listRecycle = (namespaceId: string, q: string, cursor: string) => get<Cursor<Version>>(`${root}/recycle`, { namespaceId, q, cursor, limit: 100 });
 
 export interface Listener {
+  name?: string;
   address: string;
   ip: string;
   app: string;

@@ -20,6 +20,7 @@ export interface Denial {
 
 /** An application at an address. */
 export interface Client {
+  name?: string;
   app: string;
   ip: string;
   /** One that it registers. */
@@ -60,6 +61,7 @@ export interface ClientFull extends Client {
 }
 
 export interface User {
+  name?: string;
   app: string;
   ip: string;
   listens: boolean;

@@ -81,6 +81,8 @@ export interface ServiceRow {
   serving: number;
   /** How many serve as a rule; 0 if none ever has. */
   usual: number;
+  /** The registered instances, or the usual number while the service is down or has low capacity. */
+  expected: number;
   state: 'up' | 'shrunk' | 'flapping' | 'down' | 'unknown' | 'gone';
   level: 'bad' | 'warn' | 'ok' | 'idle';
   subscribers: number;

@@ -51,6 +51,7 @@ export interface ServiceHealth {
   state: string;
   level: HealthLevel;
   healthy: number;
+  serving: number;
   total: number;
 }
 

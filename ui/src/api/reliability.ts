@@ -1,5 +1,6 @@
 import type { CardRef } from './cards';
 import { del, get, post, put, type Params } from './http';
+import type { HealthLevel } from './overview';
 import type { Answering, Page } from './types';
 
 export type ServiceState = 'down' | 'shrunk' | 'flapping' | 'up' | 'unknown' | 'gone';
@@ -19,6 +20,7 @@ export interface Summary extends Tally, CardRef {
   state: ServiceState;
   serving: number;
   usual: number;
+  health: { level: HealthLevel; serving: number; expected: number };
   subscribers: number;
   objective: Objective;
   /** Percent; null if nothing was observed. */

@@ -13,7 +13,7 @@ export interface TopologyNode {
   healthy: number;
   state?: ServiceRow['state'];
   serving: number;
-  usual: number;
+  expected: number;
   subscribers: number;
   self: number;
   members: number;

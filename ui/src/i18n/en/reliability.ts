@@ -6,7 +6,7 @@ export const reliability = {
     counts: { down: 'Down', degraded: 'Degraded', burning: 'High burn rate', overspent: 'Over budget', fine: 'On track' },
     countNotes: {
       down: 'No serving instances',
-      degraded: 'Low capacity or flapping',
+      degraded: 'Partly serving or flapping',
       burning: 'Up, burn rate above 1',
       overspent: 'Up, objective missed',
       fine: 'Up and within budget',

@@ -6,7 +6,7 @@ export const reliability: Pick<Dictionary, 'sla' | 'alarms'> = {
     text: '只要有一个健康且在接收流量的实例，服务即为可用。状况最差的排在最前。',
     states: { down: '不可用', shrunk: '实例不足', flapping: '抖动', up: '正常', unknown: '未知', gone: '已下线' },
     counts: { down: '不可用', degraded: '降级', burning: '消耗过快', overspent: '预算耗尽', fine: '正常' },
-    countNotes: { down: '没有可用实例', degraded: '实例不足或抖动', burning: '可用，消耗速率大于 1', overspent: '可用，但未达到目标', fine: '可用且未超预算' },
+    countNotes: { down: '没有可用实例', degraded: '部分可用或抖动', burning: '可用，消耗速率大于 1', overspent: '可用，但未达到目标', fine: '可用且未超预算' },
     legend: { fine: '无中断', within: '未超单日预算', missed: '超出单日预算', unobserved: '未观测' },
     settling: '本节点刚刚恢复，将在一分钟内、客户端重连后继续统计。',
     lossy: '服务数量超出节点的记录上限，部分服务未被统计。',

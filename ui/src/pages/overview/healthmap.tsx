@@ -10,6 +10,7 @@ import { linkLook } from '../../ui/link';
 import { Card } from '../../ui/page';
 import { Loaded, RowSkeleton } from '../../ui/states';
 import { State } from '../../ui/status';
+import { stateWord } from '../services/health';
 
 /** With more services than this, the map shows cells instead of named tiles. */
 const maxTiles = 60;
@@ -43,24 +44,22 @@ export function countLevels(services: ServiceHealth[]): Record<HealthLevel, numb
 
 const keyOf = ({ namespaceId, groupName, name }: ServiceHealth) => [namespaceId, groupName, name].join('\n');
 const linkTo = ({ namespaceId: ns, groupName: group, name }: ServiceHealth) => ({ to: '/ns/$ns/services/$group/$name', params: { ns, group, name } }) as const;
-const stateOf = (t: Dictionary, { state, level }: ServiceHealth) =>
-  state === 'down' || state === 'shrunk' || state === 'flapping' ? t.sla.states[state] : t.overview.map.levels[level];
-const detailsOf = (t: Dictionary, one: ServiceHealth) => `${stateOf(t, one)} · ${t.overview.map.healthy(one.healthy, one.total)}`;
+const detailsOf = (t: Dictionary, one: ServiceHealth) => `${stateWord(t, one.level, one.state)} · ${t.services.sentence(one.serving, one.total)}`;
 const describe = (t: Dictionary, one: ServiceHealth) => `${one.name} (${one.namespaceId} › ${one.groupName}) · ${detailsOf(t, one)}`;
 
 function Tiles({ services }: { services: ServiceHealth[] }) {
   const t = useT();
   return (
-    <ul className="grid grid-cols-[repeat(auto-fill,minmax(8.25rem,1fr))] gap-1.5 2xl:grid-cols-[repeat(auto-fill,minmax(11rem,1fr))]">
+    <ul className="grid grid-cols-[repeat(auto-fill,minmax(9rem,1fr))] gap-1.5 2xl:grid-cols-[repeat(auto-fill,minmax(11rem,1fr))]">
       {services.map((one) => (
         <li key={keyOf(one)}>
           <Link {...linkTo(one)} title={describe(t, one)} className={cx('block rounded-md border px-2 py-1 2xl:px-3 2xl:py-2.5', styles[one.level].tile)}>
             <span className="block truncate text-sm font-medium">{one.name}</span>
             <span className="flex items-center justify-between gap-2 text-xs text-fg-2">
               <State level={styles[one.level].icon} className="tabular-nums">
-                {number(one.healthy)}/{number(one.total)}
+                {number(one.serving)}/{number(one.total)}
               </State>
-              <span className="truncate">{one.level === 'bad' || one.level === 'warn' ? t.overview.map.levels[one.level] : one.namespaceId}</span>
+              <span className="truncate">{one.level === 'bad' || one.level === 'warn' ? stateWord(t, one.level, one.state) : one.namespaceId}</span>
             </span>
           </Link>
         </li>
@@ -169,7 +168,7 @@ export function HealthMap({ ns, count }: { ns: string; count: number }) {
         .filter((level) => counts[level] > 0)
         .map((level) => (
           <State key={level} level={styles[level].icon}>
-            {texts.levels[level]} <b className="font-semibold text-fg tabular-nums">{number(counts[level])}</b>
+            {stateWord(t, level)} <b className="font-semibold text-fg tabular-nums">{number(counts[level])}</b>
           </State>
         ))}
       <Link to="/ns/$ns/services" params={{ ns }} search={{ in: 'all' }} className={`${linkLook} text-sm`}>

@@ -36,7 +36,7 @@ function Clients() {
   const query = useQuery({ ...fleetQuery(within(ns, search), search.q ?? '', page, size), placeholderData: keepPreviousData, refetchInterval: 10_000 });
   const many = (query.data?.nodes.length ?? 0) > 1;
   const columns: Column<Client>[] = [
-    { key: 'client', title: t.listeners.client, cell: (row) => <ClientLink client={row} name={row.app || row.serviceName} /> },
+    { key: 'client', title: t.listeners.client, cell: (row) => <ClientLink client={row} /> },
     { key: 'state', title: t.common.state, width: '30%', narrow: '48%', cell: (row) => <ClientState client={row} /> },
     { key: 'registers', title: t.why.registers, wide: true, width: '6rem', align: 'end', cell: (row) => count(row.registers) },
     { key: 'subscribes', title: t.why.subscribes, wide: true, width: '6.5rem', align: 'end', cell: (row) => count(row.subscribes) },
@@ -178,7 +178,7 @@ function Body({ client }: { client: ClientFull }) {
   return (
     <>
       <PageHead
-        title={[client.app || client.serviceName, client.ip].filter(Boolean).join(' · ')}
+        title={[...new Set([client.name, client.app, client.ip])].filter(Boolean).join(' · ')}
         crumbs={
           <Link to="/ns/$ns/clients" params={{ ns }} className={linkLook}>
             {t.nav.clients}

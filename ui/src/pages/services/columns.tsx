@@ -8,7 +8,7 @@ import { Badge, Share } from '../../ui/status';
 import type { Column } from '../../ui/table';
 import { LifecycleBadge } from '../catalog/parts';
 import { Budget, Days, percent } from '../sla/parts';
-import { isOffline, levelOf, Protected, StateOf, wholeOf } from './health';
+import { isOffline, levelOf, Protected, StateOf } from './health';
 
 export const views = ['state', 'owners', 'sla'] as const;
 export type View = (typeof views)[number];
@@ -60,9 +60,9 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, onDelete
     cell: (row) => (
       <span className="flex flex-wrap items-center gap-x-1.5 gap-y-1 py-1">
         <StateOf row={row} />
-        {view !== 'state' && wholeOf(row) > 0 && (
+        {view !== 'state' && row.expected > 0 && (
           <span className="text-xs text-fg-3 tabular-nums">
-            {row.serving}/{wholeOf(row)}
+            {row.serving}/{row.expected}
           </span>
         )}
         <Protected row={row} />
@@ -153,7 +153,7 @@ export function columns(t: Dictionary, view: View, everywhere: boolean, onDelete
       sortable: true,
       width: '8.5rem',
       narrow: '5rem',
-      cell: (row) => (wholeOf(row) ? <Share part={row.serving} whole={wholeOf(row)} level={levelOf(row)} /> : none),
+      cell: (row) => (row.expected ? <Share part={row.serving} whole={row.expected} level={levelOf(row)} /> : none),
     },
     owner,
     sla,

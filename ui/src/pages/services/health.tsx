@@ -1,38 +1,34 @@
 import type { ServiceRow } from '../../api/naming';
 import { useT } from '../../i18n';
+import type { Dictionary } from '../../i18n/dictionary';
 import { number } from '../../lib/time';
 import { Tip } from '../../ui/button';
 import { Strip } from '../../ui/states';
 import { Badge, State, type Level } from '../../ui/status';
 
-type Counts = Pick<ServiceRow, 'instances' | 'healthy' | 'serving' | 'usual'>;
-
-/** Of how many instances those that serve are counted. */
-export const wholeOf = (row: Counts) => Math.max(row.usual, row.instances);
-
 /** It has healthy instances, and none of them gets traffic. */
-export const isOffline = (row: Counts) => row.healthy > 0 && row.serving === 0;
+export const isOffline = (row: Pick<ServiceRow, 'healthy' | 'serving'>) => row.healthy > 0 && row.serving === 0;
 
 /** The server's severity of a service, as a status color. */
 export const levelOf = ({ level }: Pick<ServiceRow, 'level'>): Level => (level === 'idle' ? 'unknown' : level);
 
-/** The state in a word. The record of availability follows the registry by some seconds, so the counts come first. */
+/** The word for a service's state, on every page. The recorded state lags by a second, so the level takes precedence. */
+export function stateWord(t: Dictionary, level: ServiceRow['level'], state?: string): string {
+  if (level === 'warn') return state === 'shrunk' || state === 'flapping' ? t.sla.states[state] : t.sla.counts.degraded;
+  return { bad: t.sla.states.down, ok: t.sla.states.up, idle: t.services.empty }[level];
+}
+
+/** The state of a service, with its icon. */
 export function StateOf({ row }: { row: ServiceRow }) {
   const t = useT();
   const lifecycle = row.card?.lifecycle;
   if (!row.instances && (lifecycle === 'planned' || lifecycle === 'retired')) return <State level="unknown">{t.cards.lifecycles[lifecycle]}</State>;
   const level = levelOf(row);
   if (level === 'unknown') return <State level={level}>{row.registered ? t.services.empty : t.summary.unregistered}</State>;
-  if (level === 'bad')
-    return (
-      <State level={level} className="font-medium text-bad">
-        {t.sla.states.down}
-      </State>
-    );
-  return row.state === 'shrunk' || row.state === 'flapping' ? (
-    <State level="warn">{t.sla.states[row.state]}</State>
-  ) : (
-    <State level={level}>{level === 'warn' ? t.sla.counts.degraded : t.sla.states.up}</State>
+  return (
+    <State level={level} className={level === 'bad' ? 'font-medium text-bad' : undefined}>
+      {stateWord(t, row.level, row.state)}
+    </State>
   );
 }
 

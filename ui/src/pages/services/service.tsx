@@ -25,7 +25,7 @@ import { TrafficTab } from '../traffic/tab';
 import { ActivityTab } from './activity';
 import { ClustersTab } from './clusters';
 import { Fold, tabOf } from './fold';
-import { isOffline, Protected, ProtectedStrip, StateOf, wholeOf } from './health';
+import { isOffline, Protected, ProtectedStrip, StateOf } from './health';
 import { InstanceTable } from './instancetable';
 import { ServiceForm } from './serviceform';
 import { SummaryTab } from './summary';
@@ -124,7 +124,7 @@ function Body({ service, row }: { service: ServiceDetail | undefined; row: Servi
               <span className="text-sm">
                 <StateOf row={row} />
               </span>
-              {wholeOf(row) > 0 && <span className="text-sm text-fg-2">{t.services.sentence(row.serving, wholeOf(row))}</span>}
+              {row.expected > 0 && <span className="text-sm text-fg-2">{t.services.sentence(row.serving, row.expected)}</span>}
               <Protected row={row} />
               {isOffline(row) && <Badge level="bad">{t.services.offline}</Badge>}
               <DeniedMark />

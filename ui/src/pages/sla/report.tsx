@@ -11,11 +11,12 @@ import { FormDialog } from '../../ui/dialog';
 import { Field, Input } from '../../ui/field';
 import { Card, Facts } from '../../ui/page';
 import { Loaded, Strip } from '../../ui/states';
-import { Badge } from '../../ui/status';
+import { Badge, State } from '../../ui/status';
 import { Table } from '../../ui/table';
 import { useCardRef } from '../catalog/parts';
 import { Partial } from '../config/listenerstab';
 import { Refusal } from '../dns/write';
+import { levelOf, stateWord } from '../services/health';
 import { Budget, dayLooks, Days, percent, StateName, Tile, useRefresh } from './parts';
 
 function ObjectiveForm({ objective, onClose }: { objective: Objective; onClose: () => void }) {
@@ -64,7 +65,7 @@ function ObjectiveForm({ objective, onClose }: { objective: Objective; onClose: 
 
 function Figures({ report }: { report: Report }) {
   const t = useT();
-  const { objective, outages, downSeconds } = report;
+  const { objective, outages, downSeconds, health } = report;
   const delay = (ms: number) => (ms < 2000 ? `${number(ms, ms < 10 ? 1 : 0)} ms` : duration(Math.round(ms / 1000)));
   const timing = (title: string, what: string, of?: Timing) => (
     <Tile title={title} note={of ? `${what} ${t.sla.longest(delay(of.maxMillis), number(of.count))}` : what}>
@@ -73,8 +74,8 @@ function Figures({ report }: { report: Report }) {
   );
   return (
     <dl className="grid grid-cols-2 gap-3 lg:grid-cols-4">
-      <Tile title={t.common.state} note={t.sla.serving(report.serving, report.usual)}>
-        <StateName state={report.state} />
+      <Tile title={t.common.state} note={t.sla.serving(health.serving, health.expected)}>
+        <State level={levelOf(health)}>{stateWord(t, health.level, report.state)}</State>
       </Tile>
       <Tile title={t.sla.availability} note={t.sla.aim(percent(objective.target), objective.days)}>
         {percent(report.availability)}

@@ -1,7 +1,7 @@
 import type { TopologyNode } from '../../api/topology';
 import type { Dictionary } from '../../i18n/dictionary';
 import type { Level } from '../../ui/status';
-import { wholeOf } from '../services/health';
+import { stateWord } from '../services/health';
 
 /** How well a node is. */
 export function levelOf(node: TopologyNode): Level {
@@ -15,8 +15,8 @@ export const nameOf = (t: Dictionary, node: TopologyNode): string =>
 /** What there is to say of a node, in a few words. */
 export function facts(t: Dictionary, node: TopologyNode): string {
   if (node.kind === 'service') {
-    const state = node.health === 'bad' ? t.sla.states.down : (node.state === 'shrunk' || node.state === 'flapping') && t.sla.states[node.state];
-    const counts = state ? `${state} · ${node.serving}/${wholeOf(node)}` : t.topology.serving(node.serving, wholeOf(node));
+    const state = (node.health === 'bad' || node.health === 'warn') && stateWord(t, node.health, node.state);
+    const counts = state ? `${state} · ${node.serving}/${node.expected}` : t.topology.serving(node.serving, node.expected);
     const health = node.health === 'empty' ? t.services.empty : counts;
     return node.lifecycle && node.lifecycle !== 'live' ? `${health} · ${t.cards.lifecycles[node.lifecycle]}` : health;
   }

@@ -28,8 +28,14 @@ export function StateOf({ row }: { row: { state: keyof typeof levels; optional?:
   return <State level={row.optional ? 'unknown' : (levels[row.state] ?? 'unknown')}>{useT().why.states[row.state] ?? row.state}</State>;
 }
 
-/** A client by its name, with its address below; without a name by its address. */
-export function ClientLink({ client, name = appOf(client) }: { client: { ip: string; app: string }; name?: string }) {
+type Named = { ip: string; app: string; name?: string };
+
+/** The name that the server gives a client. */
+export const clientName = (client: Named) => client.name || appOf(client);
+
+/** A client by its name, above its address and an application name that differs; without a name, by its address. */
+export function ClientLink({ client }: { client: Named }) {
+  const name = clientName(client);
   const { ns } = usePath();
   const app = appOf(client);
   return (
@@ -42,7 +48,12 @@ export function ClientLink({ client, name = appOf(client) }: { client: { ip: str
       >
         {name || client.ip}
       </Link>
-      {name && <span className="block font-mono text-xs text-fg-2">{client.ip}</span>}
+      {name && (
+        <span className="block text-xs text-fg-2">
+          {app && app !== name && `${app} · `}
+          <span className="font-mono">{client.ip}</span>
+        </span>
+      )}
     </span>
   );
 }

@@ -10,7 +10,7 @@ import { buttonLink, linkLook } from '../../ui/link';
 import { Loaded } from '../../ui/states';
 import { ConfigAnswer, ServiceAnswer } from './answers';
 import { DenialAnswer, DenialLine } from './denial';
-import { addressOf, appOf, StateOf } from './parts';
+import { addressOf, clientName, StateOf } from './parts';
 
 /**
  * A button that opens a diagnosis. A healthy row has no button, but an open dialog stays when its row recovers.
@@ -59,7 +59,7 @@ export function ListenerState({ row }: { row: ClientConfig }) {
   const leftOut = rollouts?.some((one) => one.groupName === row.groupName && one.dataId === row.dataId);
   return (
     <Asked row={row}>
-      <Why about={joined(appOf(row), row.ip, row.dataId)} healthy={row.state === 'current' && !leftOut}>
+      <Why about={joined(clientName(row), row.ip, row.dataId)} healthy={row.state === 'current' && !leftOut}>
         <ConfigAnswer row={row} />
       </Why>
     </Asked>
@@ -146,7 +146,7 @@ export function ClientState({ client }: { client: Client }) {
   return (
     <>
       <Asked row={client}>
-        <Why about={joined(client.app || client.serviceName, client.ip)} healthy={client.state === 'ok'}>
+        <Why about={joined(clientName(client), client.ip)} healthy={client.state === 'ok'}>
           <ClientAnswers client={client} />
         </Why>
       </Asked>
