@@ -240,7 +240,7 @@ func (s *Service) First(ctx context.Context, namespace, text string, n int, who 
 	for _, c := range f.Clients {
 		c.Within = false
 	}
-	s.setNames(who, f.Clients[:min(n, len(f.Clients))]...)
+	s.setNames(who, f.Clients...)
 	return f
 }
 
