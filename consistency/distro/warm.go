@@ -12,20 +12,21 @@ import (
 )
 
 const (
-	dumpBytes   = 4 << 20 // after which a message of large records takes no further bucket
+	dumpBytes   = 4 << 20 // a dump response adds no more buckets once it is this large
 	dumpTimeout = 10 * time.Second
 	warmEvery   = 500 * time.Millisecond
-	// warmRounds is how often all reachable peers must answer that they are starting too
-	// before this node concludes that no node has records.
+	// warmUpRounds is how many times every reachable peer must report that it is also starting
+	// before this node concludes that the cluster has no records.
 	warmRounds = 3
-	// warmPatience is how long peers that do not answer are waited for. If one has
-	// records and is merely cut off, its digest will bring them.
+	// warmUpTimeout limits the wait for unresponsive peers. If such a peer has records and is only
+	// partitioned, anti-entropy transfers them later.
 	warmPatience = 10 * time.Second
 )
 
-// WarmUp loads the records of the other nodes before this node answers for any. It
-// returns once one node has sent them, once it is clear that no node has any, or with
-// ctx. Run must be running, so that no change is missed.
+// WarmUp performs the initial load: it copies all records from a peer before this node serves any.
+// It returns when a peer has sent the records, when it is clear that no peer has any, or when ctx
+// is canceled. [Syncer.Run] must already be running, so that changes made during the load are not
+// missed.
 func (s *Syncer) WarmUp(ctx context.Context) error {
 	began := time.Now()
 	for starting := 0; ; {
@@ -45,8 +46,8 @@ func (s *Syncer) WarmUp(ctx context.Context) error {
 	}
 }
 
-// warm makes this node answer for its records. known is for how long the node that they
-// were loaded from has known all of them.
+// markReady lets this node start serving records. completeFor is how long the source peer has had a
+// complete copy of the records.
 func (s *Syncer) warm(known time.Duration) {
 	complete := s.opt.Recall == nil || s.opt.Recall(known)
 	if s.since = time.Now(); complete {
@@ -55,14 +56,14 @@ func (s *Syncer) warm(known time.Duration) {
 	if !s.ready.Swap(true) {
 		close(s.warmed)
 	}
-	if !complete { // the other nodes may be up already, and know less
+	if !complete { // The peers may have started first, with fewer records than this node restored.
 		s.verifyAll()
 	}
 }
 
-// loadAny loads all records from the first peer that has them, and returns for how long
-// it has known them. It counts the other members, and those that should answer and do
-// not.
+// loadFromAnyPeer loads all records from the first peer that is ready. It returns the number of
+// peers, the number of peers that appear to be up but did not respond, and how long the source peer
+// has had a complete copy.
 func (s *Syncer) loadAny(ctx context.Context) (others, silent int, known time.Duration, ok bool) {
 	v := s.opt.Members.View()
 	for _, m := range v.Members {
@@ -85,7 +86,7 @@ func (s *Syncer) loadAny(ctx context.Context) (others, silent int, known time.Du
 	return others, silent, 0, false
 }
 
-// load loads all records of one peer.
+// loadFromPeer loads all records from m, a range of buckets at a time, and returns their number.
 func (s *Syncer) load(ctx context.Context, m cluster.Member) (n int, err error) {
 	defer s.loading.Store(false)
 	for next := uint64(0); next < buckets; {
@@ -113,11 +114,12 @@ func (s *Syncer) load(ctx context.Context, m cluster.Member) (n int, err error) 
 	return n, nil
 }
 
-// always is for how long a node of an earlier version, which does not tell, has known all
-// records: longer than it ever matters.
+// assumedCompleteFor is used for a peer of an earlier version, which cannot report how long its
+// copy has been complete. It exceeds every timeout that it is compared with.
 const always = time.Hour
 
-// known asks a peer for how long it has known all records.
+// fetchCompleteFor returns how long m has had a complete copy of the records, or 0 if the request
+// fails.
 func (s *Syncer) known(ctx context.Context, m cluster.Member) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -133,7 +135,8 @@ func (s *Syncer) known(ctx context.Context, m cluster.Member) time.Duration {
 	return time.Duration(min(ms, maxAge)) * time.Millisecond
 }
 
-// servedKnown answers for how long this node has known all records.
+// handleCompleteFor responds with the number of milliseconds for which this node has had a complete
+// copy of the records.
 func (s *Syncer) servedKnown(context.Context, []byte) ([]byte, error) {
 	if !s.Ready() {
 		return nil, peer.Errorf(codeNotReady, "the node is still starting")
@@ -143,9 +146,9 @@ func (s *Syncer) servedKnown(context.Context, []byte) ([]byte, error) {
 	return w.b, nil
 }
 
-// Pull loads all records of one member that is up. It is for nodes whose records still
-// differ after several digests. Records that are older than the ones here, or were
-// removed, do not come back.
+// Pull loads all records from the member at addr. Use it to repair a node whose records still
+// differ after several rounds of anti-entropy. It does not overwrite newer local records or restore
+// deleted ones.
 func (s *Syncer) Pull(ctx context.Context, addr string) (records int, err error) {
 	m, ok := s.opt.Members.View().Member(addr)
 	if !ok {
@@ -154,8 +157,8 @@ func (s *Syncer) Pull(ctx context.Context, addr string) (records int, err error)
 	return s.load(ctx, m)
 }
 
-// servedDump answers with the records and removals of some buckets, after the number of
-// the next bucket.
+// handleDump responds with the records and tombstones of a range of buckets. The response starts
+// with the number of the next bucket to request.
 func (s *Syncer) servedDump(_ context.Context, b []byte) ([]byte, error) {
 	if !s.Ready() {
 		return nil, peer.Errorf(codeNotReady, "the node is still starting")
@@ -177,7 +180,7 @@ func (s *Syncer) servedDump(_ context.Context, b []byte) ([]byte, error) {
 	recs := newWriter(writerBytes)
 	for ; next < to && len(recs.b) < dumpBytes; next++ {
 		slices.Sort(by[next])
-		for _, id := range slices.Compact(by[next]) { // it may be here and have been removed
+		for _, id := range slices.Compact(by[next]) { // An ID can have both a record and a tombstone.
 			if rec, ok := s.state(id); ok {
 				recs.record(rec)
 			}
