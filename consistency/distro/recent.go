@@ -50,7 +50,7 @@ func (s *Syncer) appendRecent(w *writer) {
 	ids := s.recent.ids()
 	s.mu.Unlock()
 	for _, id := range ids {
-		if len(w.b) >= dumpBytes {
+		if len(w.b) >= maxDumpBytes {
 			return
 		}
 		if rec, ok := s.state(id); ok {

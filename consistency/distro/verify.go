@@ -280,9 +280,9 @@ func (s *Syncer) serve() {
 	n.Handle(callDigest, s.servedDigest)
 	n.Handle(callList, s.servedList)
 	n.Handle(callFetch, s.servedFetch)
-	n.Handle(callDump, s.servedDump)
+	n.Handle(callDump, s.handleDump)
 	n.Handle(callFlush, s.servedFlush)
-	n.Handle(callKnown, s.servedKnown)
+	n.Handle(callKnown, s.handleCompleteFor)
 }
 
 // sender returns the member that made a call.

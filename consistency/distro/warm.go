@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	dumpBytes   = 4 << 20 // a dump response adds no more buckets once it is this large
-	dumpTimeout = 10 * time.Second
-	warmEvery   = 500 * time.Millisecond
+	maxDumpBytes   = 4 << 20 // a dump response adds no more buckets once it is this large
+	dumpTimeout    = 10 * time.Second
+	warmUpInterval = 500 * time.Millisecond
 	// warmUpRounds is how many times every reachable peer must report that it is also starting
 	// before this node concludes that the cluster has no records.
-	warmRounds = 3
+	warmUpRounds = 3
 	// warmUpTimeout limits the wait for unresponsive peers. If such a peer has records and is only
 	// partitioned, anti-entropy transfers them later.
-	warmPatience = 10 * time.Second
+	warmUpTimeout = 10 * time.Second
 )
 
 // WarmUp performs the initial load: it copies all records from a peer before this node serves any.
@@ -28,30 +28,30 @@ const (
 // is canceled. [Syncer.Run] must already be running, so that changes made during the load are not
 // missed.
 func (s *Syncer) WarmUp(ctx context.Context) error {
-	began := time.Now()
+	start := time.Now()
 	for starting := 0; ; {
-		others, silent, known, ok := s.loadAny(ctx)
-		if silent == 0 {
+		peers, unresponsive, completeFor, ok := s.loadFromAnyPeer(ctx)
+		if unresponsive == 0 {
 			starting++
 		}
-		if ok || others == 0 || starting >= warmRounds || time.Since(began) >= warmPatience {
-			s.warm(known)
+		if ok || peers == 0 || starting >= warmUpRounds || time.Since(start) >= warmUpTimeout {
+			s.markReady(completeFor)
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-time.After(warmEvery):
+		case <-time.After(warmUpInterval):
 		}
 	}
 }
 
 // markReady lets this node start serving records. completeFor is how long the source peer has had a
 // complete copy of the records.
-func (s *Syncer) warm(known time.Duration) {
-	complete := s.opt.Recall == nil || s.opt.Recall(known)
+func (s *Syncer) markReady(completeFor time.Duration) {
+	complete := s.opt.Recall == nil || s.opt.Recall(completeFor)
 	if s.since = time.Now(); complete {
-		s.since = s.since.Add(-known)
+		s.since = s.since.Add(-completeFor)
 	}
 	if !s.ready.Swap(true) {
 		close(s.warmed)
@@ -64,30 +64,30 @@ func (s *Syncer) warm(known time.Duration) {
 // loadFromAnyPeer loads all records from the first peer that is ready. It returns the number of
 // peers, the number of peers that appear to be up but did not respond, and how long the source peer
 // has had a complete copy.
-func (s *Syncer) loadAny(ctx context.Context) (others, silent int, known time.Duration, ok bool) {
+func (s *Syncer) loadFromAnyPeer(ctx context.Context) (peers, unresponsive int, completeFor time.Duration, ok bool) {
 	v := s.opt.Members.View()
 	for _, m := range v.Members {
 		if m.Addr == v.Self {
 			continue
 		}
-		others++
+		peers++
 		if m.State == cluster.Down {
 			continue
 		}
-		n, err := s.load(ctx, m)
+		n, err := s.loadFromPeer(ctx, m)
 		if err == nil {
 			s.opt.Logger.Info("loaded ephemeral instances from node", "from", m.Addr, "count", n)
-			return others, silent, s.known(ctx, m), true
+			return peers, unresponsive, s.fetchCompleteFor(ctx, m), true
 		}
 		if peer.CodeOf(err) != codeNotReady {
-			silent++
+			unresponsive++
 		}
 	}
-	return others, silent, 0, false
+	return peers, unresponsive, 0, false
 }
 
 // loadFromPeer loads all records from m, a range of buckets at a time, and returns their number.
-func (s *Syncer) load(ctx context.Context, m cluster.Member) (n int, err error) {
+func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err error) {
 	defer s.loading.Store(false)
 	for next := uint64(0); next < buckets; {
 		w := newWriter(16)
@@ -116,17 +116,17 @@ func (s *Syncer) load(ctx context.Context, m cluster.Member) (n int, err error) 
 
 // assumedCompleteFor is used for a peer of an earlier version, which cannot report how long its
 // copy has been complete. It exceeds every timeout that it is compared with.
-const always = time.Hour
+const assumedCompleteFor = time.Hour
 
 // fetchCompleteFor returns how long m has had a complete copy of the records, or 0 if the request
 // fails.
-func (s *Syncer) known(ctx context.Context, m cluster.Member) time.Duration {
+func (s *Syncer) fetchCompleteFor(ctx context.Context, m cluster.Member) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	b, err := s.opt.Peer.Call(ctx, m.PeerAddr(), callKnown, newWriter(1).b)
 	if err != nil {
 		if errors.Is(err, peer.ErrNoHandler) {
-			return always
+			return assumedCompleteFor
 		}
 		return 0
 	}
@@ -137,7 +137,7 @@ func (s *Syncer) known(ctx context.Context, m cluster.Member) time.Duration {
 
 // handleCompleteFor responds with the number of milliseconds for which this node has had a complete
 // copy of the records.
-func (s *Syncer) servedKnown(context.Context, []byte) ([]byte, error) {
+func (s *Syncer) handleCompleteFor(context.Context, []byte) ([]byte, error) {
 	if !s.Ready() {
 		return nil, peer.Errorf(codeNotReady, "the node is still starting")
 	}
@@ -154,12 +154,12 @@ func (s *Syncer) Pull(ctx context.Context, addr string) (records int, err error)
 	if !ok {
 		return 0, fmt.Errorf("%s is not a member of the cluster", addr)
 	}
-	return s.load(ctx, m)
+	return s.loadFromPeer(ctx, m)
 }
 
 // handleDump responds with the records and tombstones of a range of buckets. The response starts
 // with the number of the next bucket to request.
-func (s *Syncer) servedDump(_ context.Context, b []byte) ([]byte, error) {
+func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 	if !s.Ready() {
 		return nil, peer.Errorf(codeNotReady, "the node is still starting")
 	}
@@ -171,16 +171,16 @@ func (s *Syncer) servedDump(_ context.Context, b []byte) ([]byte, error) {
 	s.noteDump()
 	next := int(from)
 	to := min(next+s.step(), buckets)
-	by := s.tombs.between(next, to)
+	idsByBucket := s.tombs.between(next, to)
 	s.records.each(anyHolder, span(next, to), func(e Entry) bool {
 		b := bucketOf(e.ID)
-		by[b] = append(by[b], e.ID)
+		idsByBucket[b] = append(idsByBucket[b], e.ID)
 		return false
 	})
 	recs := newWriter(writerBytes)
-	for ; next < to && len(recs.b) < dumpBytes; next++ {
-		slices.Sort(by[next])
-		for _, id := range slices.Compact(by[next]) { // An ID can have both a record and a tombstone.
+	for ; next < to && len(recs.b) < maxDumpBytes; next++ {
+		slices.Sort(idsByBucket[next])
+		for _, id := range slices.Compact(idsByBucket[next]) { // An ID can have both a record and a tombstone.
 			if rec, ok := s.state(id); ok {
 				recs.record(rec)
 			}
