@@ -74,6 +74,18 @@ test: build modules ## run the Go tests; requires only Go, and lists the tests s
 	@echo "Compiling and running the tests. Each package is reported when it finishes."
 	@PHAROS_TEST_BINARY=$(CURDIR)/bin/pharos $(call tests,-p $(AT_ONCE) ./test/... ./...) # the long ones first
 
+# The unit tests and the servers that the black-box tests start write their counters to one directory.
+# A server that a test kills writes none.
+.PHONY: cover
+cover: COVER := $(BIN)/cover
+cover: COVERED := -coverpkg=./cmd/...,./consistency/...,./controller/...,./middleware/...,./persistence/...,./service/...,./ui/...
+cover: modules ## run the Go tests and report statement coverage per package; the profile is .bin/cover/profile.txt
+	@rm -rf $(COVER) && mkdir -p $(COVER)/data
+	$(ROOMY) go build $(COVERED) -o $(COVER)/pharos ./cmd/pharos
+	@PHAROS_TEST_BINARY=$(COVER)/pharos $(call tests,-p $(AT_ONCE) $(COVERED) -exec 'env GOCOVERDIR=$(COVER)/data' ./test/... ./... \
+		-args -test.gocoverdir=$(COVER)/data) || status=1; \
+		go tool covdata textfmt -i $(COVER)/data -o $(COVER)/profile.txt; scripts/coverage $(COVER)/profile.txt; exit $${status:-0}
+
 test-long: export PHAROS_TESTS := long
 test-long: coredns ## run the extended tests: more storage types, seeds, themes and SDKs, fuzzing, and a short benchmark run
 	$(MAKE) test
