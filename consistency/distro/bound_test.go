@@ -10,15 +10,15 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// What is bound to a connection stays with its node, survives short absences of
-// it, and goes when the node is lost or comes back without it.
+// A record bound to a connection survives a short outage of its node. It is removed if the node
+// stays down, or restarts without the connection.
 func TestBound(t *testing.T) {
 	type step struct {
 		name  string
 		do    func(l *lab)
-		keep  time.Duration // the others keep the record at least that long
-		gone  time.Duration // and no longer than that; 0 is for ever
-		there bool          // and on the node itself it is there
+		keep  time.Duration // minimum time for which the peers retain the record
+		gone  time.Duration // deadline for its removal; 0 means never
+		there bool          // the home node still has the record
 	}
 	for _, tt := range []step{
 		{name: "node stays", do: func(*lab) {}, keep: 2 * time.Minute, there: true},
@@ -63,8 +63,7 @@ func TestBound(t *testing.T) {
 	}
 }
 
-// A connection that closes while its node cannot say so is closed for all
-// afterwards.
+// A connection that closes during a partition is removed everywhere after the partition heals.
 func TestBoundIsClosedUnseen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -81,7 +80,7 @@ func TestBoundIsClosedUnseen(t *testing.T) {
 	})
 }
 
-// A record larger than a message, and more of them than fit in one.
+// Replication handles records larger than a chunk, and batches that span several chunks.
 func TestNoSizeCliff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// flushTime limits the wait for a peer. A slower one is overloaded, and not waited
-	// for.
+	// flushTimeout limits the wait for a peer. A slower peer is treated as overloaded and skipped.
 	flushTime = 500 * time.Millisecond
 	flushLook = 5 * time.Millisecond
 )
 
-// Current waits until this node has the changes that were made on all reachable nodes
-// before the call. It is for the few operations whose answer needs data of other nodes.
+// Current is a read barrier: it waits until this node has received every change that the reachable
+// nodes made before the call, or until flushTimeout elapses. Use it only when a response depends on
+// recent changes made by other nodes.
 func (s *Syncer) Current(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, flushTime)
 	defer cancel()
@@ -57,7 +57,7 @@ func (s *Syncer) Flush(ctx context.Context) bool {
 	return !s.bye.Load()
 }
 
-// servedFlush answers once nothing is left to send to the caller.
+// handleFlush responds once no changes are pending for the calling node.
 func (s *Syncer) servedFlush(ctx context.Context, _ []byte) ([]byte, error) {
 	from, err := sender(ctx)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// A write on any node is at its owner in one hop, and on the others at once.
+// A write to any node reaches the owner in one hop, and the other nodes immediately.
 func TestRegister(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -28,8 +28,7 @@ func TestRegister(t *testing.T) {
 	})
 }
 
-// A record that is removed while a replica of it is being stored stays removed, and one
-// that is registered again at that moment stays.
+// A removal or a new registration that races with a merge is not undone by the merge.
 func TestRemovedMeanwhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2)
@@ -55,8 +54,7 @@ func TestRemovedMeanwhile(t *testing.T) {
 	})
 }
 
-// At 1,000 registrations a second the 99th percentile of being listed on the
-// other nodes is within 100 ms.
+// At 1,000 registrations per second, the p99 replication latency is at most 100 ms.
 func TestVisibleInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -84,8 +82,8 @@ func TestVisibleInTime(t *testing.T) {
 	})
 }
 
-// Beats at any node keep an instance alive everywhere; without them it expires
-// everywhere, at the times of Nacos.
+// Heartbeats to any node keep an instance alive on all nodes. Without them, it expires on all nodes
+// after the Nacos timeouts.
 func TestExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -112,8 +110,7 @@ func TestExpiry(t *testing.T) {
 	})
 }
 
-// Registered again after a removal, it is there; the older removal does not
-// reach it.
+// An earlier tombstone does not remove an instance that has registered again.
 func TestRegisterAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -128,7 +125,7 @@ func TestRegisterAgain(t *testing.T) {
 	})
 }
 
-// Nodes that are all started together do not wait for each other for long.
+// Nodes that start simultaneously become ready quickly.
 func TestAllStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -139,7 +136,7 @@ func TestAllStart(t *testing.T) {
 	})
 }
 
-// The first of three waits for others that are not there, but not for ever.
+// A node becomes ready after a bounded wait if its peers are down.
 func TestAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -157,7 +154,7 @@ func TestAlone(t *testing.T) {
 	})
 }
 
-// Loading takes several messages. A node that has finished also has the changes made in between.
+// The initial load spans several messages, and includes the changes made between them.
 func TestChangesDuringLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2)

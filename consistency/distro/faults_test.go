@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// The owner is cut off for longer than any time limit: the others take over the instance,
-// and when the owner is back, its own expiry does no harm.
+// If the owner is partitioned for longer than every timeout, the other nodes take over the
+// instance. The old owner's expiry does not remove it after the partition heals.
 func TestOwnerIsCutOff(t *testing.T) {
 	for _, cut := range []struct {
 		name string
@@ -27,7 +27,7 @@ func TestOwnerIsCutOff(t *testing.T) {
 				l.do(0, "put", id)
 				l.all(id, time.Second)
 				cut.do(l)
-				for range 24 { // two minutes, beats go to the majority
+				for range 24 { // two minutes of heartbeats to the majority side
 					time.Sleep(5 * time.Second)
 					_, _ = l.nodes[1].handle(t.Context(), write{Op: "beat", ID: id})
 					if l.nodes[1].list() != id || l.nodes[2].list() != id {
@@ -52,8 +52,8 @@ func TestOwnerIsCutOff(t *testing.T) {
 	}
 }
 
-// A node that was cut off, heard nothing and let go what others keep alive does
-// not take it from them.
+// A partitioned node expires an instance that the other nodes keep alive. The expiry does not
+// spread when the partition heals.
 func TestLonelyExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -78,8 +78,7 @@ func TestLonelyExpiry(t *testing.T) {
 	})
 }
 
-// A deregistration that a node missed is repeated to it: the instance does not
-// come back, neither there nor from there.
+// A node that missed a deregistration receives it later, and does not resurrect the instance.
 func TestLostDelete(t *testing.T) {
 	for away := 5 * time.Second; away <= 10*time.Minute; away += away/2 + 3*time.Second {
 		t.Run(away.String(), func(t *testing.T) {
@@ -104,8 +103,7 @@ func TestLostDelete(t *testing.T) {
 	}
 }
 
-// A node that restarts loads everything from the others before it answers, and no node's
-// list is incomplete at any time.
+// A restarted node loads all records before it becomes ready, so no node serves an incomplete list.
 func TestRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -134,8 +132,8 @@ func TestRestart(t *testing.T) {
 	})
 }
 
-// Goodbye: what is not yet sent is sent, the others own at once, and the
-// connections of the node that leaves are not taken for closed by their clients.
+// On a graceful shutdown, pending changes are sent and the peers take over immediately. Connections
+// closed by the shutdown do not remove their records.
 func TestHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -146,7 +144,7 @@ func TestHandover(t *testing.T) {
 		defer cancel()
 		l.nodes[0].syncer.Handover(ctx)
 		l.nodes[0].members.Leave(ctx)
-		l.nodes[0].del("conn") // its stream ends with the process
+		l.nodes[0].del("conn") // The shutdown closes the stream.
 		l.nodes[0].stop()
 		want := id + " conn"
 		if l.nodes[1].list() != want || l.nodes[2].list() != want {
@@ -161,7 +159,7 @@ func TestHandover(t *testing.T) {
 	})
 }
 
-// The digest repairs a replica that lost a record or missed a message within its interval.
+// Anti-entropy restores a node's lost records within one interval.
 func TestDigestMends(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -175,7 +173,7 @@ func TestDigestMends(t *testing.T) {
 		l.nodes[1].store.mu.Lock()
 		clear(l.nodes[1].store.items)
 		l.nodes[1].store.mu.Unlock()
-		l.all(want, 7*time.Second) // its own ones are offered back, the others sent again
+		l.all(want, 7*time.Second) // Peers offer back its own records and resend theirs.
 		if s := l.nodes[1].syncer.Stats(); s.Adopted == 0 {
 			t.Errorf("%+v", s)
 		}

@@ -6,18 +6,20 @@ import (
 	"time"
 )
 
-// Index has what digests need of each record of a Store, by bucket. With it a digest reads 32
-// bytes per record from arrays, and whatever concerns some buckets visits only their records.
-// Without it each of these is a pass over the Store. T is the Store's handle of a record.
+// Index groups a Store's records by bucket and caches the values that digests need. A digest then
+// reads 32 bytes per record from arrays, and an operation on a few buckets visits only their
+// records. Without an Index, each operation scans the whole Store. T is the Store's handle for a
+// record.
 type Index[T any] struct {
 	describe func(T) (Entry, bool)
 	count    atomic.Int64
 	parts    [buckets]part[T]
 }
 
-// part has the records of one bucket. Its cells never move.
+// indexBucket holds the records of one bucket. Cells are allocated in blocks and never move, so a
+// Listing can point to its cell.
 type part[T any] struct {
-	mu     sync.Mutex // guards the following fields and the cells; the last lock to take
+	mu     sync.Mutex // guards the fields below and the cells; a leaf lock
 	blocks []*[blockCells]cell[T]
 	free   []*cell[T]
 }
@@ -27,16 +29,16 @@ const blockCells = 16
 type cell[T any] struct {
 	record T
 	holder holder       // 0 if the cell is free
-	term   uint64       // its share of the bucket's sum
-	seen   atomic.Int64 // unix ms of the last confirmation; 0 is never
+	term   uint64       // the record's contribution to the bucket checksum
+	seen   atomic.Int64 // last confirmation in Unix ms; 0 means never
 }
 
-// Listing is the place of a record in an Index. The Store keeps it with the record, and calls Put
-// and Drop for one record one after the other.
+// Listing is a record's position in an Index. The Store embeds it in the record, and must serialize
+// the Put and Drop calls for that record.
 type Listing[T any] struct{ cell atomic.Pointer[cell[T]] }
 
-// Seen returns when another node has last confirmed the record, in unix ms; 0 is never. It takes
-// the place of Store.Renew: the Store counts it into the record's Version.
+// Seen returns when another node last confirmed the record, in Unix milliseconds, or 0 if none has.
+// An Index does not call Store.Renew, so the Store must include this time in the record's Version.
 func (l *Listing[T]) Seen() int64 {
 	if c := l.cell.Load(); c != nil {
 		return c.seen.Load()
@@ -44,15 +46,16 @@ func (l *Listing[T]) Seen() int64 {
 	return 0
 }
 
-// NewIndex returns an empty Index, which s asks in place of its Store's Each and Renew. describe
-// returns false for a record that is gone. Call NewIndex before s and its peer run.
+// NewIndex returns an empty Index, which s then uses instead of Store.Each and Store.Renew.
+// describe returns a record's Entry, or false if the record has been removed. Call NewIndex before
+// s and its peer node run.
 func NewIndex[T any](s *Syncer, describe func(T) (Entry, bool)) *Index[T] {
 	x := &Index[T]{describe: describe}
 	s.records = x
 	return x
 }
 
-// Put lists a record that is new, or has another revision or home.
+// Put adds a record to the index, or updates it after its revision or home has changed.
 func (x *Index[T]) Put(l *Listing[T], record T, e Entry) {
 	h := fnv(e.ID)
 	holder, term := holderOf(e), termOf(h, e.Rev)
@@ -69,7 +72,7 @@ func (x *Index[T]) Put(l *Listing[T], record T, e Entry) {
 	c.record, c.holder, c.term = record, holder, term
 }
 
-// take returns a free cell. p.mu is held.
+// allocCell returns a free cell. The caller must hold p.mu.
 func (p *part[T]) take() *cell[T] {
 	if len(p.free) == 0 {
 		block := new([blockCells]cell[T])
@@ -83,7 +86,7 @@ func (p *part[T]) take() *cell[T] {
 	return c
 }
 
-// Drop removes the record with this id, if it is listed.
+// Drop removes the record with the given ID. It does nothing if the record is not indexed.
 func (x *Index[T]) Drop(l *Listing[T], id string) {
 	c := l.cell.Swap(nil)
 	if c == nil {
@@ -100,7 +103,7 @@ func (x *Index[T]) Drop(l *Listing[T], id string) {
 	}
 }
 
-// cells calls fn with the cells of some holders, while p is locked.
+// eachCell calls fn, with p.mu held, for each used cell whose owner key matches.
 func (p *part[T]) cells(of holders, fn func(*cell[T])) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -140,7 +143,8 @@ func (x *Index[T]) each(of holders, in *bucketSet, fn func(Entry) (confirmed boo
 		some = some[:0]
 		x.parts[b].cells(of, func(c *cell[T]) { some = append(some, found{c, c.record}) })
 		for _, f := range some {
-			// If the cell has another record by now, that has just arrived and is as fresh.
+			// The cell may have been reused by now. Its new record has just arrived, so confirming
+			// that record is harmless.
 			if e, ok := x.describe(f.record); ok && fn(e) {
 				f.cell.seen.Store(time.Now().UnixMilli())
 			}

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// shelf is a Store of entries alone, with an Index.
+// indexedStore is a Store with an Index. It holds only entries, without data.
 type shelf struct {
 	Store
 
@@ -63,7 +63,7 @@ func (s *shelf) Renew(match func(Entry) bool, at time.Time) {
 	}
 }
 
-// After any changes an index answers as passes over all records do.
+// After random changes, an Index returns the same results as a full scan.
 func TestIndexEqualsPasses(t *testing.T) {
 	r, s := rand.New(rand.NewPCG(1, 2)), newShelf()
 	for round := range int64(20) {
@@ -101,7 +101,7 @@ func TestIndexEqualsPasses(t *testing.T) {
 	}
 }
 
-// A digest asks the store for no record, and a list only for those of its buckets.
+// A digest reads no records from the store, and a list reads only the records in its buckets.
 func TestIndexVisitsFew(t *testing.T) {
 	s, want := newShelf(), 0
 	for i := range 10_000 {

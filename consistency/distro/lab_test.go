@@ -30,7 +30,7 @@ type lab struct {
 	nodes []*node
 }
 
-// node is one process: its memory does not outlive it.
+// node simulates a server process. It loses its state when it stops.
 type node struct {
 	lab     *lab
 	i       int
@@ -39,7 +39,7 @@ type node struct {
 	syncer  *distro.Syncer
 	ring    *distro.Ring
 	store   *toy
-	up      atomic.Bool // warmed up
+	up      atomic.Bool // the initial load has finished
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 }
@@ -66,7 +66,7 @@ func newLab(tb testing.TB, size int) *lab {
 	return l
 }
 
-// ready waits until all nodes are up and see each other so.
+// waitReady waits until every node sees all nodes as up.
 func (l *lab) ready() {
 	l.tb.Helper()
 	all := make([]*cluster.Membership, 0, len(l.nodes))
@@ -124,21 +124,21 @@ func (l *lab) start(i int) *node {
 	return n
 }
 
-// stop ends the process, as a kill does.
+// stop simulates a crash.
 func (n *node) stop() {
 	n.up.Store(false)
 	n.cancel()
 	n.wg.Wait()
 }
 
-// restart is a kill and a new, empty process.
+// restart crashes node i, and starts it again without state after the given downtime.
 func (l *lab) restart(i int, down time.Duration) {
 	l.nodes[i].stop()
 	time.Sleep(down)
 	l.nodes[i] = l.start(i)
 }
 
-// list is what a node would answer: ids, with a ! where unhealthy.
+// list returns the node's sorted instance IDs, with "!" appended to unhealthy ones.
 func (n *node) list() string {
 	var out []string
 	for id, x := range n.store.snapshot() {
@@ -151,7 +151,8 @@ func (n *node) list() string {
 	return strings.Join(out, " ")
 }
 
-// all waits until every node lists want, and fails after within.
+// waitForList waits until every node lists want, and returns the elapsed time. It fails the test
+// after within.
 func (l *lab) all(want string, within time.Duration) time.Duration {
 	l.tb.Helper()
 	began := time.Now()
@@ -173,7 +174,7 @@ func (l *lab) all(want string, within time.Duration) time.Duration {
 	}
 }
 
-// do sends a client's request to node i.
+// request sends a client request to node i.
 func (l *lab) do(i int, op, id string) bool {
 	l.tb.Helper()
 	ok, err := l.nodes[i].handle(l.tb.Context(), write{Op: op, ID: id, Value: "v"})
@@ -183,7 +184,7 @@ func (l *lab) do(i int, op, id string) bool {
 	return ok
 }
 
-// ownedBy returns an id whose owner is node i while all are alive.
+// idOwnedBy returns an ID that node i currently owns.
 func (l *lab) ownedBy(i int) string {
 	for k := range 10_000 {
 		id := fmt.Sprintf("1.1.1.%d:80", k)

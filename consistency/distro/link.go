@@ -8,25 +8,26 @@ import (
 	"time"
 )
 
-// link sends changes to one peer.
+// link is the replication queue for one peer. It holds the IDs of changed records and sends their
+// current state in batches.
 type link struct {
 	s        *Syncer
-	member   string // its address
+	member   string // the peer's member address
 	peerAddr string
-	ctx      context.Context //nolint:containedctx // the link's own life
+	ctx      context.Context //nolint:containedctx // bounds the link's lifetime
 	end      context.CancelFunc
 	wake     chan struct{}
-	hurry    chan struct{} // ends the delay between two messages
-	compared atomic.Bool   // the changes from before the link existed have been queued
+	hurry    chan struct{} // cuts short the delay between batches
+	compared atomic.Bool   // the link's first anti-entropy round has finished
 
 	mu     sync.Mutex // guards the following fields
 	dirty  map[string]struct{}
-	flying int       // ids that are being sent
-	began  time.Time // when that began
-	since  time.Time // of the oldest change that is not sent; zero if there is none
+	flying int       // number of IDs in the batch being sent
+	began  time.Time // when that batch started
+	since  time.Time // time of the oldest unsent change; zero if none
 
-	failing bool          // the last message failed
-	waiting chan struct{} // closed when the next message has been sent or has failed; nil if nobody waits
+	failing bool          // the last batch failed
+	waiting chan struct{} // closed after the next send attempt; nil without waiters
 }
 
 func newLink(ctx context.Context, s *Syncer, member, peerAddr string) *link {
@@ -81,7 +82,7 @@ func (l *link) pending() int {
 	return len(l.dirty) + l.flying
 }
 
-// grab takes all dirty ids, and the channel of the callers that wait for them.
+// beginBatch removes and returns all dirty IDs, with the channel to close after the send attempt.
 func (l *link) grab() (ids map[string]struct{}, waiting chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,12 +103,12 @@ func (l *link) landed(sent bool) {
 	switch {
 	case len(l.dirty) == 0:
 		l.since = time.Time{}
-	case sent: // what is dirty now was changed while the rest was being sent
+	case sent: // The remaining IDs changed during the send.
 		l.since = l.began
 	}
 }
 
-// lag returns for how long the oldest change has waited.
+// lag returns the age of the oldest unsent change.
 func (l *link) lag(now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -117,9 +118,9 @@ func (l *link) lag(now time.Time) time.Duration {
 	return now.Sub(l.since)
 }
 
-// run sends changes until the link ends: the first at once, further ones together after a
-// short delay. It repeats what could not be sent for as long as the peer is a member; the
-// digest repairs the rest.
+// run sends changes until the link is canceled. The first change is sent immediately, and later
+// changes are batched. Failed sends are retried with exponential backoff; anti-entropy repairs any
+// changes that are still queued when the link is canceled.
 func (l *link) run() {
 	retry := retryLeast
 	for {
@@ -150,8 +151,7 @@ func (l *link) run() {
 	}
 }
 
-// send sends the records of ids in chunks. If a chunk fails, its ids and the ones after
-// it are dirty again.
+// send sends the records for ids in chunks. If a chunk fails, all unsent IDs are queued again.
 func (l *link) send(ids map[string]struct{}) error {
 	w := newWriter(writerBytes)
 	var chunk []string
@@ -171,8 +171,9 @@ func (l *link) send(ids map[string]struct{}) error {
 	return l.flush(w, ids, chunk)
 }
 
-// states yields the records of ids, and then the removals: a record that replaces another one
-// is there before that goes. It deletes the ids of which this node has neither.
+// recordsToSend yields the live records for ids and then the tombstones, so that a replacement
+// arrives before the record that it replaces is removed. It deletes from ids every ID that has
+// neither a record nor a tombstone.
 func (l *link) states(ids map[string]struct{}) iter.Seq2[string, Record] {
 	return func(yield func(string, Record) bool) {
 		var gone []Record

@@ -7,20 +7,20 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// lookup finds the records of a Store by holder and bucket.
+// recordFinder selects a Store's records by owner and bucket. Index and storeScanner implement it.
 type lookup interface {
-	// size returns the number of records, 0 if that is not known.
+	// size returns the number of records, or 0 if the number is unknown.
 	size() int
 	sums(of holders) *sums
-	// confirm notes that another node has the same records.
+	// confirm marks the selected records as confirmed by another node at the given time.
 	confirm(of holders, in *bucketSet, at time.Time)
-	// each calls fn, which must not call the Store, with some records, and confirms those for which
-	// it returns true.
+	// each calls fn for each selected record, and confirms the record if fn returns true. fn must
+	// not call the Store.
 	each(of holders, in *bucketSet, fn func(Entry) (confirmed bool))
 }
 
-// holder is what decides about the owner of a record, whoever is alive: a positive number for a
-// tag, a negative one for a home.
+// ownerKey is the input from which a record's owner is computed, independent of the current
+// membership. A positive key is a tag hash plus one, and a negative key identifies a home node.
 type holder int64
 
 func holderOf(e Entry) holder {
@@ -32,28 +32,29 @@ func holderOf(e Entry) holder {
 
 func boundTo(addr string) holder { return -holder(fnv(addr)>>2) - 1 }
 
-// holders chooses records.
+// ownerFilter selects records by their owner key.
 type holders func(holder) bool
 
 func anyHolder(holder) bool { return true }
 
-// ownedBy chooses the records that a member owns, as Owner does.
+// ownedBy selects the records that the member at addr owns in v. It must agree with Owner.
 func ownedBy(v *cluster.View, addr string) holders {
 	alive := v.Alive()
 	if len(alive) == 0 {
 		alive = []string{v.Self}
 	}
-	home, place, n := boundTo(addr), slices.Index(alive, addr), uint32(len(alive)) //nolint:gosec // a count of members
+	home, place, n := boundTo(addr), slices.Index(alive, addr), uint32(len(alive)) //nolint:gosec // a member count
 	return func(h holder) bool {
 		if h < 0 {
 			return h == home
 		}
-		return int(uint32(h-1)%n) == place //nolint:gosec // a hash of 31 bits
+		return int(uint32(h-1)%n) == place //nolint:gosec // a 31-bit hash
 	}
 }
 
-// orphaned chooses the records that are bound to a node which is no member, has shut down, or is
-// down and has not responded since cutoff. began is when this node started.
+// orphaned selects the records whose home node has left the cluster, has shut down, or is down and
+// has not responded since cutoff. Time before startedAt, this node's start time, does not count as
+// downtime.
 func orphaned(v *cluster.View, began, cutoff time.Time) holders {
 	there := []holder{boundTo(v.Self)}
 	for i := range v.Members {
@@ -64,7 +65,7 @@ func orphaned(v *cluster.View, began, cutoff time.Time) holders {
 	return func(h holder) bool { return h < 0 && !slices.Contains(there, h) }
 }
 
-// passes is the lookup of a Store without an Index: each question is a pass over all records.
+// storeScanner is the recordFinder for a Store without an Index. Each call scans all records.
 type passes struct{ store Store }
 
 func (passes) size() int { return 0 }

@@ -1,9 +1,3 @@
-// Package distro replicates ephemeral records. Each record has one owner among the live
-// nodes, which alone changes it, and a replica on every other node.
-//
-// Two rules hold everywhere. Absence is never evidence of removal: a record is removed
-// because its owner says so, which a tombstone repeats to nodes that missed it, or
-// because nothing renews it. And an operation reads the membership only once.
 package distro
 
 import (
@@ -16,12 +10,13 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// Owner returns the member that owns tag: the one that the hash of Nacos picks from the
-// sorted addresses of living members. If none is alive, it is this node.
+// Owner returns the member that owns tag. Like Nacos, it hashes tag into the sorted addresses of
+// the live members. If no member is alive, it returns this node.
 func Owner(v *cluster.View, tag string) string { return pick(v.Alive(), v.Self, tag) }
 
-// Responsible reports whether this node is to handle tag itself: because it owns it, or
-// because it is not in the ring, as while it starts, and cannot know the owner.
+// Responsible reports whether this node should handle tag instead of forwarding it. That is the
+// case if it owns tag, or if it is not a live member itself, as during startup, and cannot
+// determine the owner.
 func Responsible(v *cluster.View, tag string) bool {
 	alive := v.Alive()
 	if _, in := slices.BinarySearch(alive, v.Self); !in {
@@ -37,7 +32,8 @@ func pick(alive []string, self, tag string) string {
 	return alive[int(hash(tag))%len(alive)]
 }
 
-// hash returns |h mod 2^31-1| of the Java hash h of tag, as Nacos computes it.
+// tagHash returns abs(h % (2^31-1)), where h is Java's String.hashCode of tag. Nacos uses the same
+// hash.
 func hash(tag string) int32 {
 	var h int32
 	for i := 0; i < len(tag); {
@@ -60,14 +56,14 @@ func hash(tag string) int32 {
 }
 
 const (
-	// maxRings limits the ring's memory. No cluster changes more often than that within
-	// the longest silence that is ever counted.
+	// maxRingEpochs limits a Ring's history. Membership is not expected to change this often within
+	// the longest heartbeat timeout.
 	maxRings = 64
 )
 
-// Ring remembers which members were alive, so that a node that becomes the owner of a
-// record counts its publisher's silence from that moment on: before, another node
-// received the beats.
+// Ring is the recent history of the set of live members. A node that takes over a record uses it to
+// start the heartbeat timeout at the takeover, because the previous owner received the heartbeats
+// until then.
 type Ring struct {
 	self string
 
@@ -81,7 +77,7 @@ type ring struct {
 	alive []string
 }
 
-// NewRing follows m. Call it before m runs.
+// NewRing returns a Ring that tracks m. Call it before m runs.
 func NewRing(m *cluster.Membership) *Ring {
 	r := &Ring{self: m.Self(), rings: []ring{{time.Now(), m.View().Alive()}}}
 	m.OnChange(func(_, after *cluster.View) { r.add(after.Alive(), time.Now()) })
@@ -100,11 +96,13 @@ func (r *Ring) add(alive []string, now time.Time) {
 	r.rings = append(r.rings, ring{now, alive})
 }
 
-// maxPause is the longest time between two calls of Alive that does not count as a pause.
+// pauseThreshold is the gap between two calls to Alive above which the process is assumed to have
+// been paused.
 const maxPause = 5 * time.Second
 
-// Alive must be called each time before silence is judged. After a pause of the process,
-// in which no beats were received, all silence counts from now.
+// Alive detects process pauses, and must be called before each check for expired heartbeats. No
+// heartbeats are received during a pause, so after a pause Alive restarts all ownership periods at
+// now.
 func (r *Ring) Alive(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,8 +113,8 @@ func (r *Ring) Alive(now time.Time) {
 	r.looked = now
 }
 
-// Since returns from when on this node has been the owner of tag without a break. ok is
-// false if it is not the owner now.
+// Since returns the start of this node's current, uninterrupted ownership of tag. ok is false if
+// this node does not own tag.
 func (r *Ring) Since(tag string) (since time.Time, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// maxRecent limits each generation of recentChanges. The digests repair the rest.
+// maxRecentIDs limits each generation of recentChanges. Anti-entropy repairs the overflow.
 const maxRecent = 1 << 16
 
-// recentChanges has the ids that changed in this and the previous verify interval, as long as a
-// starting member could miss them. Syncer.mu guards it.
+// recentChanges holds the IDs that changed in the current and previous anti-entropy intervals. IDs
+// are recorded only while a starting member could miss them. Syncer.mu guards it.
 type recentChanges struct {
 	generations [2]map[string]struct{} // newest first
-	dumping     int                    // for how many more intervals a member may be loading the records
+	dumping     int                    // intervals left in which a member may be doing its initial load
 }
 
 func (r *recentChanges) add(id string) {
@@ -24,27 +24,27 @@ func (r *recentChanges) add(id string) {
 	}
 }
 
-// ids returns the ids, some of them twice.
+// ids returns the IDs of both generations, possibly with duplicates.
 func (r *recentChanges) ids() []string {
 	return slices.AppendSeq(slices.Collect(maps.Keys(r.generations[0])), maps.Keys(r.generations[1]))
 }
 
-// ageRecent starts a new interval.
+// rotateRecent discards the older generation and starts a new one.
 func (s *Syncer) ageRecent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.recent = recentChanges{[2]map[string]struct{}{nil, s.recent.generations[0]}, max(s.recent.dumping-1, 0)}
 }
 
-// noteDump records that a member is loading the records.
+// noteDump starts recording recent changes, because a member is doing its initial load.
 func (s *Syncer) noteDump() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.recent.dumping = len(s.recent.generations)
 }
 
-// appendRecent ends a dump with the records that changed meanwhile. A dump takes several messages,
-// so it could otherwise have the removal of a record, but not the record that replaced it.
+// appendRecent appends the recently changed records to the last message of a dump. A dump spans
+// several messages, so it could otherwise contain a record's tombstone but not its replacement.
 func (s *Syncer) appendRecent(w *writer) {
 	s.mu.Lock()
 	ids := s.recent.ids()

@@ -11,18 +11,18 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// Ownership moves with the members, and silence counts from then on.
+// Ownership follows membership changes, and the ownership period starts at the takeover.
 func TestRing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
 		id := l.ownedBy(0)
-		synctest.Wait() // a ring is notified after those that wait for a view
+		synctest.Wait() // Rings are notified after the goroutines that wait for a view.
 		began := time.Now()
 		if _, ok := l.nodes[1].ring.Since(id); ok {
 			t.Error("node 1 owns it")
 		}
 		l.nodes[0].stop()
-		for _, n := range l.nodes[1:] { // they miss it one after the other
+		for _, n := range l.nodes[1:] { // The nodes detect the failure at different times.
 			for distro.Owner(n.members.View(), id) == addr(0) {
 				time.Sleep(10 * time.Millisecond)
 			}
@@ -40,7 +40,7 @@ func TestRing(t *testing.T) {
 		if again, _ := heir.ring.Since(id); !again.Equal(since) {
 			t.Errorf("tenure began %v later", again.Sub(since))
 		}
-		now := time.Now().Add(time.Minute) // the process did not run for a minute
+		now := time.Now().Add(time.Minute) // Simulate a one-minute process pause.
 		heir.ring.Alive(now)
 		if again, ok := heir.ring.Since(id); !ok || !again.Equal(now) {
 			t.Errorf("after a pause tenure began %v later", again.Sub(since))
@@ -48,14 +48,14 @@ func TestRing(t *testing.T) {
 	})
 }
 
-// A registration that arrives at an unexpected node is safe there, and known to all.
+// A registration that a non-owner handles is replicated to all nodes.
 func TestWhereItLanded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
 		id := l.ownedBy(0)
 		l.nodes[2].local(write{Op: "put", ID: id, Value: "v"})
 		l.all(id, time.Second)
-		faketime.Pass(time.Minute) // its owner hears nothing, and lets it go
+		faketime.Pass(time.Minute) // The owner receives no heartbeats and expires it.
 		l.all("", time.Second)
 	})
 }
@@ -76,8 +76,8 @@ func TestStarting(t *testing.T) {
 	})
 }
 
-// Current waits for what the others have answered; a node that cannot be reached is not
-// waited for long.
+// Current waits for the writes that other nodes have acknowledged, but only briefly for an
+// unreachable node.
 func TestCurrent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -102,7 +102,7 @@ func TestCurrent(t *testing.T) {
 	})
 }
 
-// How far behind a node's word is shows in its Stats.
+// Stats reports the replication lag.
 func TestLag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2)

@@ -15,29 +15,29 @@ import (
 	"github.com/pharos-registry/pharos/test/schedule"
 )
 
-// After any sequence of faults, within 15 seconds all nodes list the living instances as
-// healthy, and none that was deregistered. Only if a node died while it was cut off, with
-// data that no other node had, it takes until the silence is noticed.
+// After any sequence of faults, all nodes converge within 15 seconds: live instances are healthy,
+// and deregistered ones are absent. If a partitioned node crashed with unreplicated changes,
+// convergence can take until the heartbeat timeout.
 func TestSchedules(t *testing.T) {
 	schedule.Each(t, need.Size(10, 30), func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
 		synctest.Test(t, func(t *testing.T) { runSchedule(t, seed) })
 	})
 }
 
-// client is an instance with an SDK: it beats every 5 s at a node that answers, and
-// registers when the answer asks for it.
+// client simulates an SDK. It sends a heartbeat every 5 seconds, and registers again if the server
+// does not know its instance.
 type client struct {
 	id    string
 	r     *rand.Rand
 	nodes func(i int) *node
 
 	mu    sync.Mutex // guards the following field
-	alive bool       // registered, as far as it knows
+	alive bool       // the client believes that it is registered
 }
 
-// request goes to one node after the other until one answers.
+// request tries the nodes in turn until one responds.
 func (c *client) request(ctx context.Context, op string) (done bool) {
-	time.Sleep(time.Millisecond) // fake time would let opposite requests be of one moment
+	time.Sleep(time.Millisecond) // Under fake time, consecutive requests would share a timestamp.
 	at := c.r.IntN(3)
 	for k := range 6 {
 		n := c.nodes((at + k) % 3)
@@ -60,8 +60,8 @@ func (c *client) setAlive(v bool) {
 	c.mu.Unlock()
 }
 
-// run lives and dies a few times. It leaves only when its deregistration was
-// answered, and only alive when its registration was.
+// run registers and deregisters repeatedly until ctx is canceled. It updates alive only after a
+// node has acknowledged the request.
 func (c *client) run(ctx context.Context) {
 	wait := func(d time.Duration) bool {
 		select {
@@ -90,10 +90,10 @@ func (c *client) run(ctx context.Context) {
 		if ctx.Err() != nil {
 			break
 		}
-		for !c.request(context.WithoutCancel(ctx), "del") && wait(time.Second) { //nolint:revive // until it is answered
+		for !c.request(context.WithoutCancel(ctx), "del") && wait(time.Second) { //nolint:revive // retry until acknowledged
 		}
 		if ctx.Err() != nil {
-			break // not known: it registers below
+			break // The outcome is unknown; runSchedule registers the client again.
 		}
 		c.setAlive(false)
 		if !wait(time.Duration(c.r.IntN(40)) * time.Second) {
@@ -145,7 +145,7 @@ func runSchedule(t *testing.T, seed uint64) {
 		case 5:
 			l.net.Reset(host(a), host(b))
 		case 6:
-			if cut || time.Since(healed) < 15*time.Second { // 30 s of silence, counted from when the members know each other again
+			if cut || time.Since(healed) < 15*time.Second { // Allow for the 30 s expiry after the members reconnect.
 				rounds = 10
 			}
 			l.nodes[a].stop()
@@ -160,7 +160,7 @@ func runSchedule(t *testing.T, seed uint64) {
 	l.net.HealAll()
 	cancel()
 	wg.Wait()
-	for range rounds { // with beats as before
+	for range rounds { // Heartbeats continue during convergence.
 		for _, c := range clients {
 			if c.alive && !c.request(t.Context(), "beat") {
 				c.request(t.Context(), "put")

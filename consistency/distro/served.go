@@ -8,10 +8,11 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// codeNotReady is the answer of a node that is still loading records itself.
+// codeNotReady is the error code of a node that has not finished its own initial load.
 const codeNotReady = peer.FirstFree + 11
 
-// servedSync stores records.
+// handleSync merges a peer's changes, and responds with the local state of the records that it
+// rejected.
 func (s *Syncer) servedSync(ctx context.Context, b []byte) ([]byte, error) {
 	from, err := sender(ctx)
 	if err != nil {
@@ -28,8 +29,9 @@ func (s *Syncer) servedSync(ctx context.Context, b []byte) ([]byte, error) {
 	return w.b, nil
 }
 
-// servedDigest compares the sums of another node's records with those of the replicas
-// here, and renews the replicas in buckets that are equal.
+// handleDigest compares the caller's bucket checksums with those of the local replicas of the
+// caller's records. It confirms the replicas in matching buckets, and responds with the other
+// buckets.
 func (s *Syncer) servedDigest(ctx context.Context, b []byte) ([]byte, error) {
 	from, err := sender(ctx)
 	if err != nil {
@@ -42,7 +44,7 @@ func (s *Syncer) servedDigest(ctx context.Context, b []byte) ([]byte, error) {
 		return nil, badMessage(r.err)
 	}
 	var differ, same bucketSet
-	if !s.loading.Load() { // else all differ, and the caller would send what is on its way already
+	if !s.loading.Load() { // During the initial load, a repair would only duplicate the dump.
 		of := ownedBy(s.opt.Members.View(), from)
 		for i, sum := range s.records.sums(of) {
 			if sum == theirs[i] {
@@ -58,7 +60,8 @@ func (s *Syncer) servedDigest(ctx context.Context, b []byte) ([]byte, error) {
 	return w.b, nil
 }
 
-// servedList compares the records of some buckets, one by one.
+// handleList compares the caller's record versions in a set of buckets with the local ones, and
+// responds with a repairPlan.
 func (s *Syncer) servedList(ctx context.Context, b []byte) ([]byte, error) {
 	from, err := sender(ctx)
 	if err != nil {
@@ -79,7 +82,11 @@ func (s *Syncer) servedList(ctx context.Context, b []byte) ([]byte, error) {
 	return a.write(), nil
 }
 
-// compare finds what either side has to repair.
+// planRepair compares listed, the records that the member from owns in the buckets of part, with
+// the local records. It modifies listed.
+//
+// An unlisted replica is offered back to its owner only if it predates stamp, the owner's clock
+// when the round began, and is either bound to the owner or was renewed recently.
 func (s *Syncer) compare(v *cluster.View, from string, stamp uint64, part *bucketSet, listed map[string]mention) (a verdict) {
 	now, theirs := time.Now(), ownedBy(v, from)
 	s.records.each(anyHolder, part, func(e Entry) (confirmed bool) {
@@ -108,9 +115,9 @@ func (s *Syncer) compare(v *cluster.View, from string, stamp uint64, part *bucke
 	return a
 }
 
-// sendInOrder sends a member the removal of one of its own records behind the other changes for
-// it, which may include the record that replaced it. If the link is not ready for that, the next
-// digest finds the record again.
+// queueTombstone queues the tombstone of a member's own record on that member's link, so that it
+// follows any pending replacement. Until the link has finished its first anti-entropy round,
+// queueTombstone does nothing, and a later round finds the record again.
 func (s *Syncer) sendInOrder(member, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,8 +126,8 @@ func (s *Syncer) sendInOrder(member, id string) {
 	}
 }
 
-// servedFetch answers with records, as many as fit, after the number of ids that they
-// answer.
+// handleFetch responds with as many of the requested records as fit in one chunk. The response
+// starts with the number of requested IDs that it covers.
 func (s *Syncer) servedFetch(_ context.Context, b []byte) ([]byte, error) {
 	r := newReader(b)
 	recs := newWriter(writerBytes)

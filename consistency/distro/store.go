@@ -5,33 +5,34 @@ import (
 	"time"
 )
 
-// A revision is [time:52][node:8][quiet:4]: the microsecond of the publisher's last act,
-// a byte for the node that received it, and how often that node has changed the record
-// since then because of the publisher's silence.
+// A revision has the bit layout [time:52][node:8][quiet:4]. time is the Unix time, in microseconds,
+// of the publisher's last write, and node is a hash of the node that received the write. quiet
+// counts the changes made since then because of missed heartbeats.
 const (
 	quietBits = 4
 	nodeBits  = 8
 )
 
-// slack is by how much two nodes may differ about when a publisher was last heard and
-// mean the same moment. Moments are sent as ages, so each message adds the time that it
-// takes, which is below callTimeout.
+// timeTolerance is the largest difference at which two nodes' timestamps count as the same moment.
+// Timestamps are sent as ages, so each message shifts them by its latency, which is less than
+// callTimeout.
 const slack = 4 * time.Second
 
-// Version is the state of a record and how recent it is. Two nodes that were cut off from
-// each other compare versions to find the later state.
+// Version identifies a state of a record. Nodes compare versions to find the newer state, for
+// example after a network partition.
 type Version struct {
-	Rev uint64 // from Clock
-	// Heard is when the publisher was last heard, as far as is known: by this node, or by
-	// the node that sent the record at the time when it was sent.
+	Rev uint64 // the revision, issued by a Clock
+	// Heard is the time of the publisher's last known heartbeat or write. It was observed either by
+	// this node or by the node that sent the record.
 	Heard time.Time
-	// Seen is when another node last sent or confirmed the record. Of a removal it is
-	// when the removal was made.
+	// Seen is when another node last sent or confirmed the record. In a tombstone, it is the time
+	// of the removal.
 	Seen time.Time
 }
 
-// Later reports whether a is the later of two states of one record: the one with the
-// publisher's later act, or else with the later sign of life.
+// Later reports whether a is newer than b. The version with the later publisher write wins. For the
+// same write, the later heartbeat wins, and then the higher revision. Equal revisions are never
+// newer than each other.
 func (a Version) Later(b Version) bool {
 	if a.Rev>>quietBits != b.Rev>>quietBits {
 		return a.Rev > b.Rev
@@ -45,8 +46,9 @@ func (a Version) Later(b Version) bool {
 	return a.Rev > b.Rev
 }
 
-// Ends reports whether a removal at a removes the record at b: the publisher removed it
-// after b, or it expired at a and has been neither heard nor confirmed since.
+// Ends reports whether a tombstone with version a supersedes a record with version b. It does if
+// the publisher removed the record after b, or if the record expired and has had neither a
+// heartbeat nor a confirmation since.
 func (a Version) Ends(b Version) bool {
 	if a.Rev>>quietBits != b.Rev>>quietBits {
 		return a.Rev > b.Rev
@@ -54,7 +56,7 @@ func (a Version) Ends(b Version) bool {
 	return b.Heard.Sub(a.Heard) <= slack && b.Seen.Sub(a.Seen) <= slack
 }
 
-// last returns when the record was last heard or confirmed.
+// lastRenewed returns the later of Heard and Seen.
 func (a Version) last() time.Time {
 	if a.Heard.After(a.Seen) {
 		return a.Heard
@@ -62,58 +64,56 @@ func (a Version) last() time.Time {
 	return a.Seen
 }
 
-// Entry describes a record of a Store.
+// Entry is the metadata of a record in a Store.
 type Entry struct {
 	Version
 
 	ID  string
-	Tag string // decides which node is the owner; not used if Home is set
-	// Home is the address of the node that the record is bound to, as the record of an
-	// open connection is. No other node can ever own it.
+	Tag string // hashed to select the owner; ignored if Home is set
+	// Home is the address of the node that the record is bound to, such as the node that holds the
+	// client's connection. A bound record never moves to another owner.
 	Home string
 }
 
-// Record is a record as it is sent to another node.
+// Record is a record or a tombstone in the form that is sent between nodes.
 type Record struct {
 	Version
 
 	ID   string
 	Home string
-	Gone bool   // it was removed, as of Version
+	Gone bool   // true for a tombstone; Version is that of the removal
 	Data []byte // nil when Gone
 }
 
-// Store is the data. Its methods are called by several goroutines. One with many records keeps an
-// Index, too.
+// Store holds the records that a Syncer replicates. It must be safe for concurrent use. A Store
+// with many records should also maintain an Index.
 type Store interface {
-	// Each calls fn for every record until fn returns false. fn does not call the
-	// store.
+	// Each calls fn for every record until fn returns false. fn must not call the Store.
 	Each(fn func(Entry) bool)
-	// Encode returns the record as it is now; ok is false when there is none.
+	// Encode returns the current state of a record. ok is false if the record does not exist.
 	Encode(id string) (rec Record, ok bool)
-	// Merge stores records from another node, whether that owns them or not. A record
-	// whose Version is Later than the one here replaces it; one that is Gone removes what
-	// its Version Ends. A stored record keeps the Heard that it came with, and it counts
-	// as Seen now, as does one of the same revision. Merge returns the ids of records
-	// that stayed although they differ.
+	// Merge applies records from another node, which need not be their owner. A record replaces the
+	// local one if its Version is Later, and a tombstone removes the local record if its Version
+	// Ends it. A stored record retains its Heard time. Its Seen time is set to now, which also
+	// happens if the revisions are equal. Merge returns the IDs for which it retained a local
+	// record that differs.
 	Merge(from string, recs []Record) (later []string)
-	// Renew sets Seen of all records that match: their owner has confirmed them.
+	// Renew sets the Seen time of all matching records, which their owner has confirmed.
 	Renew(match func(Entry) bool, at time.Time)
 }
 
-// Clock makes revisions. They follow this node's clock, but are never lower than any that
-// it made or saw before. It sees those of records from other nodes, and with each
-// forwarded request and its answer the latest one of the other node: so an act that
-// follows another one, on whichever node, has the higher revision, although their clocks
-// differ.
+// Clock is a hybrid logical clock that issues revisions. It follows the wall clock, but never falls
+// behind a revision that it has issued or observed. It observes the revisions of replicated
+// records, and the other node's latest revision in each forwarded request and response. Consecutive
+// writes therefore get increasing revisions across nodes, despite clock skew.
 type Clock struct {
 	node uint64
 	last atomic.Uint64
 }
 
-// Next returns the revision of a publisher's act: a registration, a change, the
-// first beat after a silence, a deregistration. prev is the record's revision
-// so far, 0 for none.
+// Next returns the revision for a publisher write: a registration, an update, a deregistration, or
+// the first heartbeat after a timeout. prev is the record's current revision, or 0 for a new
+// record.
 func (c *Clock) Next(prev uint64) uint64 {
 	const low = quietBits + nodeBits
 	for {
@@ -126,15 +126,16 @@ func (c *Clock) Next(prev uint64) uint64 {
 	}
 }
 
-// At returns the revision of an act that this node learns of later. It counts from when
-// the publisher acted, so that a deregistration in between stays in force.
+// At returns a backdated revision for a write that the publisher made at when, but that this node
+// learned of later. A deregistration since then still supersedes the write.
 func (c *Clock) At(prev uint64, when time.Time) uint64 {
 	const low = quietBits + nodeBits
 	return max(uint64(max(when.UnixMicro(), 0)), prev>>low+1)<<low | c.node<<quietBits
 }
 
-// Quiet returns the revision of a change that this node makes because the publisher is
-// silent: it is replicated, and gives way to a node that has heard the publisher since.
+// Quiet returns the revision for a change caused by missed heartbeats, such as marking an instance
+// unhealthy. The change is replicated, but loses to a node that has received a later heartbeat. The
+// counter saturates instead of overflowing.
 func (*Clock) Quiet(prev uint64) uint64 {
 	const most = 1<<quietBits - 1
 	if prev&most == most {
@@ -143,10 +144,10 @@ func (*Clock) Quiet(prev uint64) uint64 {
 	return prev + 1
 }
 
-// Last returns the highest revision that was made or seen so far.
+// Last returns the highest revision that Next has issued or See has observed.
 func (c *Clock) Last() uint64 { return c.last.Load() }
 
-// See records a revision that another node made.
+// See advances the clock to a revision that another node issued.
 func (c *Clock) See(rev uint64) {
 	for {
 		last := c.last.Load()

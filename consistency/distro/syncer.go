@@ -14,80 +14,79 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Names of the calls between nodes.
+// Names of the peer RPCs, each described as request -> response.
 const (
-	callSync   = "distro.sync"   // takes records; answers with those that are later there
-	callDigest = "distro.digest" // takes sums; answers with the buckets that differ
-	callList   = "distro.list"   // takes the ids in those; answers with what is to be repaired
-	callFetch  = "distro.fetch"  // takes ids; answers with records
-	callDump   = "distro.dump"   // takes a range of buckets; answers with records
-	callFlush  = "distro.flush"  // answers once the caller has been sent all changes so far
-	callKnown  = "distro.known"  // answers for how long, in ms, that node has known all records
+	callSync   = "distro.sync"   // records -> records that are newer on the receiver
+	callDigest = "distro.digest" // bucket checksums -> buckets that differ
+	callList   = "distro.list"   // record versions in those buckets -> repairPlan
+	callFetch  = "distro.fetch"  // IDs -> records
+	callDump   = "distro.dump"   // first bucket -> next bucket and records
+	callFlush  = "distro.flush"  // returns once the caller has all pending changes
+	callKnown  = "distro.known"  // returns the age in ms of the receiver's complete copy
 )
 
-// Defaults of Options.
+// Default options and replication limits.
 const (
-	// DefaultBatch is the delay of a message after another one, so that changes are sent
-	// together. The first change is sent at once.
+	// DefaultBatch is the delay between messages to a peer, during which changes are batched. The
+	// first change is sent immediately.
 	DefaultBatch = 20 * time.Millisecond
-	// DefaultVerify is the time between digests, as in Nacos.
+	// DefaultVerify is the anti-entropy interval, the same as in Nacos.
 	DefaultVerify = 5 * time.Second
-	// DefaultLost is for how long records that are bound to a node are kept after its
-	// last sign of life: long enough for its clients to connect elsewhere, or for the
-	// node to come back.
+	// DefaultLost is the grace period for the records bound to a failed node, measured from their
+	// last renewal. It gives the clients time to reconnect elsewhere, or the node time to recover.
 	DefaultLost = 15 * time.Second
 
 	callTimeout = 3 * time.Second
 	retryLeast  = 200 * time.Millisecond
 	retryMost   = 3 * time.Second
-	chunkBytes  = 512 << 10 // of records in one message, unless one is larger
-	// pieceRecords is about how many records a list or a dump has in one message, unless one bucket has
-	// more: a megabyte, behind which other calls to that node wait for some milliseconds.
+	chunkBytes  = 512 << 10 // record bytes per message; a single record may exceed it
+	// recordsPerMessage is the target size of a list or dump message; a single bucket may exceed
+	// it. It amounts to about a megabyte, which delays other calls to the node by a few
+	// milliseconds.
 	pieceRecords = 4096
 )
 
-// Options are what New needs.
+// Options configures a Syncer. Peer, Members, Store and Logger are required.
 type Options struct {
 	Peer    *peer.Node
 	Members *cluster.Membership
 	Store   Store
 	Logger  *slog.Logger
-	// Recall is called once, before this node answers for any record. known is for how
-	// long the node that the records were loaded from has known all of them, 0 if there
-	// was no such node. Recall passes to Take what this node remembers from its last run,
-	// and reports whether the records are complete without that. Nil: nothing is
-	// remembered.
+	// Recall, if not nil, restores the checkpoint of the previous run by passing its records to
+	// Take. It is called once, before this node becomes ready. known is how long the source of the
+	// initial load has had a complete copy, or 0 if there was no source. Recall reports whether the
+	// loaded records were complete without the checkpoint.
 	Recall func(known time.Duration) (complete bool)
 
-	Batch  time.Duration // 0 is the default, here and below
+	Batch  time.Duration // for Batch, Verify and Lost, 0 selects the default
 	Verify time.Duration
 	Lost   time.Duration
-	// Hold is how long records that are bound to a member are kept after its last response, unless
-	// it has announced its shutdown: it may be serving its clients on the other side of a
-	// partition. They are always kept for Lost.
+	// Hold is how long records bound to a member are retained after its last response, because it
+	// may still be serving clients across a partition. Hold does not apply to a member that
+	// announced its shutdown. Lost applies in either case.
 	Hold time.Duration
 }
 
-// Syncer keeps the replicas on other nodes like this node's records. It is level
-// triggered: it is notified that an id has changed, and sends the state at the time of
-// sending.
+// Syncer replicates this node's records to the other nodes and maintains replicas of theirs. It is
+// level-triggered: it queues the ID of a changed record, and reads the record's state only when it
+// sends it.
 type Syncer struct {
 	opt     Options
 	records lookup
 	clock   Clock
 	tombs   tombs
 	began   time.Time
-	since   time.Time // all records are known; set before ready is
+	since   time.Time // since when this node has all records; written before ready
 	ready   atomic.Bool
 	warmed  chan struct{} // closed when ready is set
-	loading atomic.Bool   // it is not ready, and another node is sending it all records
+	loading atomic.Bool   // an initial load is in progress
 	bye     atomic.Bool
 	count   counters
 
 	mu    sync.Mutex // guards the following fields
 	links map[string]*link
-	// linked is whether every member has a link. A restarted member loads the records and serves
-	// clients before this node notices it, so a new link starts with the recent changes.
+	// allLinked reports whether every other member has a link. A restarted member loads the records
+	// and serves clients before this node notices it, so a new link starts with the recent changes.
 	linked bool
 	recent recentChanges
 }
@@ -96,23 +95,23 @@ type counters struct {
 	sent, received, refused, errors, digests, mismatches, repaired, adopted atomic.Uint64
 }
 
-// Stats are counters since the start.
+// Stats describes a Syncer's state. The counters are cumulative since startup.
 type Stats struct {
 	Ready      bool
-	Sent       uint64 // records sent to peers, once for each
-	Received   uint64 // records stored
-	Refused    uint64 // records not stored, because they were removed or older
-	Errors     uint64 // messages that failed
-	Digests    uint64 // answered by a peer
+	Sent       uint64 // records sent, counted once per peer
+	Received   uint64 // records passed to the Store
+	Refused    uint64 // records rejected as removed or outdated
+	Errors     uint64 // failed messages
+	Digests    uint64 // digests that a peer responded to
 	Mismatches uint64 // buckets that differed in a digest
 	Repaired   uint64 // records that a peer requested after a digest
 	Adopted    uint64 // this node's own records that a peer sent back
 	Tombs      int
-	Pending    map[string]int // by member: changes not yet sent
-	Lag        time.Duration  // for how long the oldest of them has waited
+	Pending    map[string]int // unsent changes by member address
+	Lag        time.Duration  // age of the oldest unsent change
 }
 
-// New returns a Syncer for o.Store. It registers its calls with the peer.
+// New returns a Syncer for o.Store, and registers its RPC handlers with o.Peer.
 func New(o Options) (*Syncer, error) {
 	if o.Peer == nil || o.Members == nil || o.Store == nil || o.Logger == nil {
 		return nil, errors.New("distro: a required option is missing")
@@ -133,14 +132,14 @@ func orDefault(v, d time.Duration) time.Duration {
 	return v
 }
 
-// Clock returns the clock that makes the revisions of this node's records.
+// Clock returns the clock that issues revisions for this node's records.
 func (s *Syncer) Clock() *Clock { return &s.clock }
 
-// Ready reports whether this node has the records of the others. Before that, a record
-// that it lacks may well exist.
+// Ready reports whether the initial load has finished. Until then, a record that is missing locally
+// may exist on other nodes.
 func (s *Syncer) Ready() bool { return s.ready.Load() }
 
-// WaitReady waits until Ready is true. It returns false if ctx ends first.
+// WaitReady blocks until Ready is true. It returns false if ctx is canceled first.
 func (s *Syncer) WaitReady(ctx context.Context) bool {
 	select {
 	case <-s.warmed:
@@ -149,7 +148,7 @@ func (s *Syncer) WaitReady(ctx context.Context) bool {
 	return s.Ready()
 }
 
-// Changed records that a record of this node has changed. It never blocks.
+// Changed queues a changed record for replication to all peers. It never waits for the network.
 func (s *Syncer) Changed(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -161,11 +160,14 @@ func (s *Syncer) Changed(id string) {
 	}
 }
 
-// Removed records that a record is gone. If its publisher removed it, v has a new
-// revision from Clock. If it expired, v is the version of the record, with when its
-// publisher was last heard, so that a node that has heard the publisher since keeps the
-// record and sends it back. Removed never blocks. After Handover it does nothing:
-// connections that close because this node ends remove no record.
+// Removed creates a tombstone for a record and queues it for replication. It never waits for the
+// network.
+//
+// For a deregistration, v has a new revision from Clock. For an expiry, v is the record's own
+// version, so that a node with a later heartbeat retains the record and sends it back.
+//
+// After Handover, Removed does nothing, because connections closed by a shutdown must not remove
+// their records.
 func (s *Syncer) Removed(id string, v Version) {
 	if s.bye.Load() {
 		return
@@ -176,7 +178,7 @@ func (s *Syncer) Removed(id string, v Version) {
 	s.Changed(id)
 }
 
-// Run replicates until ctx ends.
+// Run performs replication and anti-entropy until ctx is canceled.
 func (s *Syncer) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { s.follow(ctx); return nil })
@@ -184,7 +186,7 @@ func (s *Syncer) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// follow keeps one link for each peer.
+// maintainLinks creates and cancels links as peers come and go, until ctx is canceled.
 func (s *Syncer) follow(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -207,7 +209,7 @@ func (s *Syncer) follow(ctx context.Context) {
 				s.links[addr] = l
 				l.add(s.recent.ids()...)
 				wg.Go(l.run)
-				wg.Go(func() { // it may have missed something
+				wg.Go(func() { // The peer may have missed changes while it had no link.
 					s.verifyOne(l.ctx, l)
 					l.compared.Store(true)
 				})
@@ -223,8 +225,9 @@ func (s *Syncer) follow(ctx context.Context) {
 	}
 }
 
-// Handover sends what is not yet sent, until ctx ends, and leaves this node's records to
-// the others. Membership.Leave follows it.
+// Handover prepares for shutdown: it stops replicating removals, and waits until all pending
+// changes are sent or ctx is canceled. Call Membership.Leave next, so that the peers take over this
+// node's records.
 func (s *Syncer) Handover(ctx context.Context) {
 	s.bye.Store(true)
 	tick := time.NewTicker(10 * time.Millisecond)
@@ -250,7 +253,7 @@ func (s *Syncer) pending() (n int) {
 	return n
 }
 
-// Stats reads the counters.
+// Stats returns the current statistics.
 func (s *Syncer) Stats() Stats {
 	c := &s.count
 	out := Stats{
@@ -268,10 +271,10 @@ func (s *Syncer) Stats() Stats {
 	return out
 }
 
-// Take stores records that this node remembers from its last run.
+// Take merges records restored from this node's checkpoint.
 func (s *Syncer) Take(recs []Record) { s.take(s.opt.Members.Self(), recs) }
 
-// Gone returns the removal of a record of the last minutes, from any node.
+// Gone returns the version of the tombstone for id, if any node removed the record recently.
 func (s *Syncer) Gone(id string) (at Version, ok bool) {
 	s.tombs.mu.Lock()
 	defer s.tombs.mu.Unlock()
@@ -279,7 +282,7 @@ func (s *Syncer) Gone(id string) (at Version, ok bool) {
 	return at, ok
 }
 
-// EachGone calls fn with the removals of the last minutes.
+// EachGone calls fn for each tombstone until fn returns false.
 func (s *Syncer) EachGone(fn func(id string, at Version) bool) {
 	for _, id := range s.tombs.ids() {
 		if at, ok := s.Gone(id); ok && !fn(id, at) {
@@ -288,14 +291,15 @@ func (s *Syncer) EachGone(fn func(id string, at Version) bool) {
 	}
 }
 
-// take stores records from another node, and returns those that are later here.
+// mergeRecords applies records and tombstones from a node. It returns the local state of those that
+// it rejected, so that the sender can catch up.
 func (s *Syncer) take(from string, recs []Record) (later []Record) {
 	accepted := make([]Record, 0, len(recs))
 	now, self := time.Now(), s.opt.Members.Self()
 	for _, r := range recs {
 		s.clock.See(r.Rev)
 		if r.Home == self && !r.Gone && s.Ready() {
-			continue // no other node knows this node's connections, except those of its last run
+			continue // Once ready, this node is the only authority on its own connections.
 		}
 		if r.Gone {
 			s.tombs.bury(r.ID, r.Version, now)
@@ -316,7 +320,8 @@ func (s *Syncer) take(from string, recs []Record) (later []Record) {
 	return later
 }
 
-// settled is state, for a record that stayed although a removal arrived.
+// resolveRetained returns the state of a record that the Store retained during a merge. Unlike
+// currentState, it discards a tombstone that the record has outlived.
 func (s *Syncer) settled(id string) (Record, bool) {
 	if r, ok := s.opt.Store.Encode(id); ok {
 		if at, dead := s.tombs.admit(id, r.Version); dead {
@@ -327,8 +332,8 @@ func (s *Syncer) settled(id string) (Record, bool) {
 	return s.state(id)
 }
 
-// overtaken removes those records again that were removed while they were being stored:
-// the removal found nothing yet.
+// reapplyTombstones closes a race: a removal that runs while a record is being merged finds nothing
+// to remove. It removes such records after the merge, and returns their tombstones.
 func (s *Syncer) overtaken(from string, recs []Record) (gone []Record) {
 	for _, r := range recs {
 		if at, dead := s.tombs.ends(r.ID, r.Version); dead && !r.Gone {
@@ -341,8 +346,9 @@ func (s *Syncer) overtaken(from string, recs []Record) (gone []Record) {
 	return gone
 }
 
-// state returns what this node knows of id: the record or, if that is later, its removal. A record
-// that was dated back behind its removal goes here too, as no peer would send the removal again.
+// currentState returns the record for id, or its tombstone if that supersedes the record. It also
+// removes a superseded record from the Store: a backdated record can fall behind its tombstone,
+// which no peer would send again.
 func (s *Syncer) state(id string) (Record, bool) {
 	r, ok := s.opt.Store.Encode(id)
 	at, dead := s.tombs.ends(id, r.Version)

@@ -8,26 +8,26 @@ import (
 )
 
 const (
-	// tombLife is how long a removal is repeated to nodes that missed it.
+	// tombstoneTTL is how long a tombstone is retained for nodes that missed the removal.
 	tombLife = 3 * time.Minute
-	// tombExtension is how much longer removals are kept while a member is down.
+	// tombstoneExtraTTL is the minimum extension of tombstoneTTL while a member is down.
 	tombExtension = 12 * time.Minute
-	// offerWithin is how recently a record must have been renewed to be offered to its
-	// owner as one that the owner has lost. It is shorter than tombLife, so a removal
-	// after that renewal still has its tombstone.
+	// offerWindow is how recently a replica must have been renewed to be offered back to an owner
+	// that lacks it. It is shorter than tombstoneTTL, so that a removal after the renewal still has
+	// its tombstone.
 	offerWithin = 2 * time.Minute
 
 	maxTombs = 1 << 19
 )
 
-// tombs has the removals of the last minutes.
+// tombstoneSet holds the recent removals.
 type tombs struct {
 	mu    sync.Mutex         // guards the following fields
-	by    map[string]Version // id to the version of the removal
-	order []buried           // by age; an id removed again is there twice
+	by    map[string]Version // version of the removal, by record ID
+	order []buried           // oldest first; an ID appears once per removal
 }
 
-// buried is one removal in the order of time.
+// tombstone is an entry in the expiry queue.
 type buried struct {
 	id     string
 	v      Version
@@ -35,7 +35,8 @@ type buried struct {
 	bucket int
 }
 
-// bury records that id was removed as of v.
+// add records that id was removed at version v, unless an existing tombstone supersedes v. If the
+// set is full, it evicts the oldest tombstone.
 func (t *tombs) bury(id string, v Version, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,7 +50,7 @@ func (t *tombs) bury(id string, v Version, now time.Time) {
 	}
 }
 
-// ends returns the removal that ends a record of that version, if there is one.
+// superseding returns the tombstone for id, and reports whether it supersedes version v.
 func (t *tombs) ends(id string, v Version) (at Version, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -57,8 +58,7 @@ func (t *tombs) ends(id string, v Version) (at Version, ok bool) {
 	return at, ok && at.Ends(v)
 }
 
-// admit returns the removal that ends a record of that version, if there is one.
-// Otherwise the record is later than its removal, which is dropped.
+// admit is like superseding, but also deletes a tombstone that version v has outlived.
 func (t *tombs) admit(id string, v Version) (at Version, dead bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -69,7 +69,7 @@ func (t *tombs) admit(id string, v Version) (at Version, dead bool) {
 	return at, dead
 }
 
-// sweep drops what is too old.
+// sweep deletes the tombstones that are at least tombstoneTTL old.
 func (t *tombs) sweep(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -78,23 +78,23 @@ func (t *tombs) sweep(now time.Time) {
 	}
 }
 
-// drop forgets the oldest. Called with mu held.
+// evictOldest deletes the oldest tombstone. The caller must hold t.mu.
 func (t *tombs) drop() {
-	if x := t.order[0]; t.by[x.id] == x.v { // not buried again since
+	if x := t.order[0]; t.by[x.id] == x.v { // Otherwise, a newer tombstone has replaced it.
 		delete(t.by, x.id)
 	}
 	t.order = t.order[1:]
 }
 
-// ids lists the ids that were removed.
+// ids returns the IDs that have a tombstone.
 func (t *tombs) ids() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.Collect(maps.Keys(t.by))
 }
 
-// between lists the ids of the buckets from one up to another, by bucket. An id may be there
-// twice, or not be removed any more.
+// idsInBuckets returns the removed IDs in buckets [from, to), grouped by bucket. The result can
+// include duplicates, and IDs that have been registered again.
 func (t *tombs) between(from, to int) map[int][]string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

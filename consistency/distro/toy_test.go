@@ -15,8 +15,7 @@ const (
 	removeAfter    = 30 * time.Second
 )
 
-// item is a record of the toy: an instance that beats, or one that is bound to
-// a connection.
+// item is a testStore record: an instance that sends heartbeats or is bound to a connection.
 type item struct {
 	value   string
 	home    string
@@ -24,20 +23,20 @@ type item struct {
 	rev     uint64
 	heard   time.Time
 	seen    time.Time
-	copied  time.Time // it came from another node, zero: it did not
+	copied  time.Time // when it was replicated to this node; zero if written locally
 }
 
 func (i *item) version() distro.Version {
 	return distro.Version{Rev: i.rev, Heard: i.heard, Seen: i.seen}
 }
 
-// toy is a registry of instances, as small as can be.
+// testStore is a minimal instance registry.
 type toy struct {
 	mu     sync.Mutex // guards the following fields
 	items  map[string]*item
-	landed map[string]time.Time // when an id was first there
-	came   sync.Cond            // something was merged
-	before func()               // called before records are merged; nil: nothing is
+	landed map[string]time.Time // when each ID was added
+	came   sync.Cond            // signaled after each merge
+	before func()               // if not nil, called once before the next merge
 }
 
 var _ distro.Store = (*toy)(nil)
@@ -136,7 +135,7 @@ func (t *toy) when() map[string]time.Time {
 	return maps.Clone(t.landed)
 }
 
-// await waits until so many ids were there.
+// waitForCount waits until n distinct IDs have been added.
 func (t *toy) await(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -145,8 +144,8 @@ func (t *toy) await(n int) {
 	}
 }
 
-// put is a publisher's act or, with beat, only a sign of life. It returns false for one
-// of an unknown publisher.
+// put registers an instance or, if beat is true, records a heartbeat. It returns false for a
+// heartbeat from an unknown instance.
 func (n *node) put(id, value, home string, beat bool) bool {
 	t := n.store
 	t.mu.Lock()
@@ -176,7 +175,8 @@ func (n *node) put(id, value, home string, beat bool) bool {
 	return true
 }
 
-// del removes an instance, also one that is not known: another node may have it.
+// del removes an instance. It creates a tombstone even for an unknown ID, which another node may
+// have.
 func (n *node) del(id string) {
 	t := n.store
 	t.mu.Lock()
@@ -190,7 +190,7 @@ func (n *node) del(id string) {
 	n.syncer.Removed(id, v)
 }
 
-// sweep is the owner's check for silent publishers.
+// sweep checks the instances that this node owns for missed heartbeats.
 func (n *node) sweep(now time.Time) {
 	n.ring.Alive(now)
 	gone := map[string]distro.Version{}
@@ -199,7 +199,7 @@ func (n *node) sweep(now time.Time) {
 	t.mu.Lock()
 	for id, x := range t.items {
 		since, mine := n.ring.Since(id)
-		if x.home == addr(n.i) && !x.copied.IsZero() && now.Sub(x.copied) > unhealthyAfter { // a connection of its last run
+		if x.home == addr(n.i) && !x.copied.IsZero() && now.Sub(x.copied) > unhealthyAfter { // a connection from the previous run
 			gone[id] = distro.Version{Rev: n.syncer.Clock().Next(x.rev), Heard: now}
 			delete(t.items, id)
 		}
@@ -238,14 +238,14 @@ func (n *node) sweeps(ctx context.Context) {
 	}
 }
 
-// write is a request of a client.
+// write is a client request.
 type write struct {
 	Op, ID, Value string
 }
 
 const callWrite = "toy.write"
 
-// handle does what the middleware does: here, or one hop away at the owner.
+// handle executes w locally or forwards it to the owner, as the Distro middleware does.
 func (n *node) handle(ctx context.Context, w write) (bool, error) {
 	v := n.members.View()
 	owner := distro.Owner(v, w.ID)

@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// The vectors are those of Nacos.
+// The expected hashes come from Nacos.
 func TestHash(t *testing.T) {
 	for _, tt := range []struct {
 		tag  string
@@ -92,7 +92,7 @@ func TestTombs(t *testing.T) {
 	now := time.Now()
 	v := Version{Rev: 100 << quietBits}
 	tb.bury("a", v, now)
-	tb.bury("a", Version{Rev: 50 << quietBits}, now) // older: no news
+	tb.bury("a", Version{Rev: 50 << quietBits}, now) // An older tombstone is ignored.
 	if at, ok := tb.ends("a", v); !ok || at != v {
 		t.Error(at, ok)
 	}

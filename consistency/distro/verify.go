@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// verify compares the replicas on other nodes with this node's records at each interval,
-// and drops records that nothing renews.
+// runAntiEntropy periodically compares this node's records with each peer's replicas. It also
+// expires tombstones and orphaned records.
 func (s *Syncer) verify(ctx context.Context) {
 	tick := time.NewTicker(s.opt.Verify)
 	defer tick.Stop()
@@ -25,7 +25,7 @@ func (s *Syncer) verify(ctx context.Context) {
 		if v := s.opt.Members.View(); len(v.Peers()) < len(v.Members)-1 {
 			degraded = now
 		}
-		if now.Sub(degraded) < tombLife { // that member may have missed removals
+		if now.Sub(degraded) < tombLife { // Extend the tombstones for the member that was down.
 			now = now.Add(-max(tombExtension, s.opt.Hold))
 		}
 		s.tombs.sweep(now)
@@ -35,7 +35,7 @@ func (s *Syncer) verify(ctx context.Context) {
 	}
 }
 
-// verifyAll compares with all peers.
+// verifyAll runs an anti-entropy round with all peers concurrently.
 func (s *Syncer) verifyAll() {
 	s.mu.Lock()
 	links := make([]*link, 0, len(s.links))
@@ -50,8 +50,8 @@ func (s *Syncer) verifyAll() {
 	wg.Wait()
 }
 
-// expire drops records that are bound to a node which has been down for long enough. It
-// leaves no tombstone: if the node was merely cut off, it still has them.
+// expireOrphans removes the records bound to a node that has been down for too long. It creates no
+// tombstones, because a node that was only partitioned still has valid records.
 func (s *Syncer) expire() {
 	v := s.opt.Members.View()
 	now := time.Now()
@@ -68,12 +68,12 @@ func (s *Syncer) expire() {
 	}
 }
 
-// looks is how many digests a comparison sends at most.
+// maxDigestAttempts limits the digests sent in one anti-entropy round.
 const looks = 4
 
-// verifyOne compares with one peer.
+// verifyPeer runs an anti-entropy round with one peer.
 func (s *Syncer) verifyOne(ctx context.Context, l *link) {
-	if !s.Ready() { // it may lack records that exist
+	if !s.Ready() { // This node's records may be incomplete.
 		return
 	}
 	differ := span(0, buckets)
@@ -82,10 +82,10 @@ func (s *Syncer) verifyOne(ctx context.Context, l *link) {
 		if !s.digest(ctx, l, v, stamp, differ) || differ.count() == 0 {
 			return
 		}
-		// Each change that is on its way makes a bucket differ for a moment. Among many records
-		// another digest costs less than the lists of those buckets.
+		// A change in flight makes its bucket differ briefly. With many records, sending another
+		// digest is cheaper than listing those buckets.
 		if look == looks || differ.count()*s.records.size()/buckets <= pieceRecords {
-			s.count.mismatches.Add(uint64(differ.count())) //nolint:gosec // a count
+			s.count.mismatches.Add(uint64(differ.count())) //nolint:gosec // never negative
 			s.mend(ctx, l, v, stamp, differ)
 			return
 		}
@@ -97,8 +97,8 @@ func (s *Syncer) verifyOne(ctx context.Context, l *link) {
 	}
 }
 
-// digest sends the sums of this node's records, and takes the buckets that are equal out of differ.
-// It returns false if there is no answer.
+// exchangeDigest sends the checksums of this node's records, and removes the matching buckets from
+// differ. It returns false if the call fails.
 func (s *Syncer) digest(ctx context.Context, l *link, v *cluster.View, stamp uint64, differ *bucketSet) bool {
 	w := newWriter(8 * (buckets + 2))
 	w.num(stamp)
@@ -124,8 +124,8 @@ func (s *Syncer) call(ctx context.Context, l *link, kind string, body []byte) ([
 	return out, err
 }
 
-// mend lists the records of the buckets that differ, and does what the peer asks for. It
-// lists whole buckets, because a record that is missing in a list means something.
+// repairBuckets reconciles the buckets that differ, several per message. A message always lists
+// whole buckets, because the peer concludes that this node lacks any unlisted record.
 func (s *Syncer) mend(ctx context.Context, l *link, v *cluster.View, stamp uint64, differ *bucketSet) {
 	var part bucketSet
 	step, left := s.step(), differ.count()
@@ -141,15 +141,15 @@ func (s *Syncer) mend(ctx context.Context, l *link, v *cluster.View, stamp uint6
 	}
 }
 
-// maxStep limits the buckets of one message.
 const maxStep = 64
 
-// step returns how many buckets have about pieceRecords records.
+// bucketsPerMessage returns the number of buckets that hold about recordsPerMessage records.
 func (s *Syncer) step() int {
 	return min(max(pieceRecords*buckets/(s.records.size()+s.tombs.len()+1), 1), maxStep)
 }
 
-// list sends the ids of some buckets and acts on the answer.
+// exchangeList sends the versions of this node's records in the buckets of part, and executes the
+// peer's repairPlan. It returns false if the call fails.
 func (s *Syncer) list(ctx context.Context, l *link, v *cluster.View, stamp uint64, part *bucketSet) bool {
 	w := newWriter(writerBytes)
 	w.num(stamp)
@@ -175,11 +175,11 @@ func (s *Syncer) list(ctx context.Context, l *link, v *cluster.View, stamp uint6
 	return true
 }
 
-// verdict is a peer's answer to a list.
+// repairPlan is a peer's response to a list of record versions.
 type verdict struct {
-	need  []string  // missing or older there
-	gone  []Record  // removed there after the listed version
-	offer []mention // there, and either not listed or later than listed
+	need  []string  // IDs that are missing or outdated on the peer
+	gone  []Record  // the peer's tombstones that supersede listed records
+	offer []mention // the peer's records that are unlisted or newer
 }
 
 func (a *verdict) write() []byte {
@@ -212,8 +212,9 @@ func readVerdict(b []byte) (a verdict, err error) {
 	return a, r.err
 }
 
-// consider decides about records that a peer has and this node did not list although it
-// is their owner: they were removed, or this node stores them again.
+// handleOffers resolves the records that a peer offered. If this node has a newer record or a
+// tombstone, it sends that to the peer. Otherwise, it fetches and adopts the peer's record, unless
+// the record is bound to this node.
 func (s *Syncer) consider(ctx context.Context, l *link, offers []mention) {
 	var want []string
 	for _, m := range offers {
@@ -222,11 +223,11 @@ func (s *Syncer) consider(ctx context.Context, l *link, offers []mention) {
 		_, dead := s.tombs.ends(m.id, m.Version)
 		switch {
 		case dead, have && rec.Later(m.Version):
-			l.add(m.id) // the peer is sent what this node has
+			l.add(m.id) // The peer is behind.
 		case have && rec.Rev == m.Rev:
 		case m.home == s.opt.Members.Self():
-			// A connection from an earlier run of this node, or one whose end the peer
-			// missed. Its client may still be connecting to another node.
+			// The record belongs to a connection that closed without the peer noticing, or to this
+			// node's previous run. Shortly after a restart, its client may still be reconnecting.
 			if time.Since(s.began) >= s.opt.Lost {
 				now := time.Now()
 				s.tombs.bury(m.id, Version{Rev: m.Rev, Heard: now, Seen: now}, now)
@@ -245,12 +246,13 @@ func (s *Syncer) consider(ctx context.Context, l *link, offers []mention) {
 	}
 	s.count.adopted.Add(uint64(len(recs)))
 	s.take(l.member, recs)
-	for _, r := range recs { // the other nodes get it from its owner
+	for _, r := range recs { // As the owner, replicate the adopted records.
 		s.Changed(r.ID)
 	}
 }
 
-// fetch gets records by their ids; those that are gone meanwhile are left out.
+// fetchRecords requests records by ID. An ID that has been removed meanwhile yields its tombstone,
+// or nothing.
 func (s *Syncer) fetch(ctx context.Context, l *link, ids []string) (out []Record, err error) {
 	for len(ids) > 0 {
 		w := newWriter(writerBytes)
@@ -285,7 +287,7 @@ func (s *Syncer) serve() {
 	n.Handle(callKnown, s.handleCompleteFor)
 }
 
-// sender returns the member that made a call.
+// callerAddr returns the member address of the node that made the RPC.
 func sender(ctx context.Context) (string, error) {
 	id, ok := peer.From(ctx)
 	if !ok || id.Member == "" {

@@ -8,19 +8,20 @@ import (
 	"time"
 )
 
-// Messages are binary: a version, then fields. Numbers are varints; strings and bytes
-// have their length before them.
+// wireVersion is the first byte of every message. In the fields that follow, numbers are varints,
+// and strings and byte slices have a length prefix.
 const wireVersion = 1
 
-// maxAge limits the age of a sign of life, in milliseconds: a day.
+// maxAge caps a decoded age at one day, in milliseconds.
 const maxAge = 24 * 60 * 60 * 1000
 
 var errWire = errors.New("malformed Distro message")
 
-// writerBytes is the initial size of a message: enough for a few records, as most have.
+// initialMessageBytes is a message buffer's initial capacity. Most messages have only a few
+// records.
 const writerBytes = 2 << 10
 
-// writer builds a message.
+// writer encodes a message.
 type writer struct{ b []byte }
 
 func newWriter(size int) *writer { return &writer{append(make([]byte, 0, size), wireVersion)} }
@@ -56,7 +57,7 @@ func (w *writer) version(v Version) {
 	w.age(v.Seen)
 }
 
-// age writes how long ago t was, in milliseconds from 1 on; 0 is never.
+// age writes the milliseconds since t, plus one. The zero time is written as 0.
 func (w *writer) age(t time.Time) {
 	if t.IsZero() {
 		w.num(0)
@@ -71,8 +72,8 @@ func (w *writer) set(s bucketSet) {
 	}
 }
 
-// reader reads the fields of a message. The first error is kept; what is read after it is
-// empty. Strings are copies, bytes share the message's memory.
+// reader decodes a message. Errors are sticky: after the first one, all reads return zero values.
+// Strings are copied, but byte slices alias the message.
 type reader struct {
 	b   []byte
 	err error
@@ -109,7 +110,7 @@ func (r *reader) bytes(n uint64) []byte {
 
 func (r *reader) str() string { return string(r.bytes(r.num())) }
 
-// more reports whether there is something left to read.
+// more reports whether unread bytes remain and no error has occurred.
 func (r *reader) more() bool { return r.err == nil && len(r.b) > 0 }
 
 func (r *reader) record() Record {
@@ -143,7 +144,7 @@ func (r *reader) set() (s bucketSet) {
 	return s
 }
 
-// mention names a record without its data.
+// recordHeader identifies a version of a record, without its data.
 type mention struct {
 	Version
 
@@ -151,11 +152,11 @@ type mention struct {
 	home string
 }
 
-// buckets is the number of parts of a digest. If one part differs, all its ids are
-// listed.
+// numBuckets is the number of checksums in a digest. If a checksum differs, all records in its
+// bucket are listed.
 const buckets = 1024
 
-// bucketOf returns the bucket of an id, by its FNV-1a hash.
+// bucketOf returns the bucket for a record ID.
 func bucketOf(id string) int { return int(fnv(id) % buckets) }
 
 func fnv(s string) uint64 {
@@ -166,13 +167,13 @@ func fnv(s string) uint64 {
 	return h
 }
 
-// bucketSet is a set of buckets.
+// bucketSet is a bitmap of buckets.
 type bucketSet [buckets / 64]uint64
 
 func (s *bucketSet) add(i int)      { s[i/64] |= 1 << (i % 64) }
 func (s *bucketSet) has(i int) bool { return s[i/64]&(1<<(i%64)) != 0 }
 
-// span returns the buckets from one up to another.
+// bucketRange returns the set of buckets in [from, to).
 func span(from, to int) *bucketSet {
 	s := new(bucketSet)
 	for i := from; i < to; i++ {
@@ -191,7 +192,7 @@ func (s *bucketSet) all() iter.Seq[int] {
 	}
 }
 
-// keep leaves in s what is in o, too.
+// intersect removes from s the buckets that are not in o.
 func (s *bucketSet) keep(o *bucketSet) {
 	for i := range s {
 		s[i] &= o[i]
@@ -205,8 +206,8 @@ func (s *bucketSet) count() (n int) {
 	return n
 }
 
-// sums is the digest of one owner's records: for each bucket a sum over ids and revisions
-// that does not depend on their order.
+// checksums is the digest of one owner's records. Each bucket has an order-independent checksum
+// over record IDs and revisions.
 type sums [buckets]uint64
 
 func (s *sums) add(id string, rev uint64) {
@@ -214,10 +215,10 @@ func (s *sums) add(id string, rev uint64) {
 	s[h%buckets] += termOf(h, rev)
 }
 
-// termOf returns what a record adds to its sum. h is the hash of its id.
+// checksumTerm returns a record's contribution to its bucket's checksum. h is the hash of the
+// record ID.
 func termOf(h, rev uint64) uint64 {
-	// The revision is mixed in by a permutation, so that two ids which swap
-	// revisions do not cancel out.
+	// The mixing is nonlinear, so that the checksum changes if two records swap revisions.
 	x := (h ^ rev) * 0xff51afd7ed558ccd
 	x ^= x >> 33
 	x *= 0xc4ceb9fe1a85ec53
