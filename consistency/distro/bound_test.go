@@ -12,35 +12,35 @@ import (
 
 // A record bound to a connection survives a short outage of its node. It is removed if the node
 // stays down, or restarts without the connection.
-func TestBound(t *testing.T) {
+func TestBoundRecordLifetime(t *testing.T) {
 	type step struct {
-		name  string
-		do    func(l *lab)
-		keep  time.Duration // minimum time for which the peers retain the record
-		gone  time.Duration // deadline for its removal; 0 means never
-		there bool          // the home node still has the record
+		name     string
+		do       func(l *testCluster)
+		keep     time.Duration // minimum time for which the peers retain the record
+		gone     time.Duration // deadline for its removal; 0 means never
+		retained bool          // the home node still has the record
 	}
 	for _, tt := range []step{
-		{name: "node stays", do: func(*lab) {}, keep: 2 * time.Minute, there: true},
-		{name: "node is lost", do: func(l *lab) { l.nodes[0].stop() }, keep: 9 * time.Second, gone: 25 * time.Second},
-		{name: "node restarts", do: func(l *lab) { l.restart(0, 2*time.Second) }, keep: 14 * time.Second, gone: 30 * time.Second},
-		{name: "short cut", do: func(l *lab) {
+		{name: "node stays", do: func(*testCluster) {}, keep: 2 * time.Minute, retained: true},
+		{name: "node is lost", do: func(l *testCluster) { l.nodes[0].stop() }, keep: 9 * time.Second, gone: 25 * time.Second},
+		{name: "node restarts", do: func(l *testCluster) { l.restart(0, 2*time.Second) }, keep: 14 * time.Second, gone: 30 * time.Second},
+		{name: "short cut", do: func(l *testCluster) {
 			l.net.Isolate(host(0), host(1), host(2))
 			time.Sleep(8 * time.Second)
 			l.net.HealAll()
-		}, keep: 2 * time.Minute, there: true},
-		{name: "long cut", do: func(l *lab) {
+		}, keep: 2 * time.Minute, retained: true},
+		{name: "long cut", do: func(l *testCluster) {
 			l.net.Isolate(host(0), host(1), host(2))
 			time.Sleep(time.Minute)
 			l.net.HealAll()
 			time.Sleep(10 * time.Second)
-		}, keep: 2 * time.Minute, there: true},
+		}, keep: 2 * time.Minute, retained: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLab(t, 3)
+				l := newTestCluster(t, 3)
 				l.nodes[0].put("conn", "v", addr(0), false)
-				l.all("conn", time.Second)
+				l.waitForList("conn", time.Second)
 				tt.do(l)
 				began := time.Now()
 				for time.Since(began) < tt.keep {
@@ -49,7 +49,7 @@ func TestBound(t *testing.T) {
 					}
 					time.Sleep(100 * time.Millisecond)
 				}
-				if tt.there && l.nodes[0].list() != "conn" {
+				if tt.retained && l.nodes[0].list() != "conn" {
 					t.Errorf("the node itself lists %q", l.nodes[0].list())
 				}
 				if tt.gone > 0 {
@@ -64,26 +64,26 @@ func TestBound(t *testing.T) {
 }
 
 // A connection that closes during a partition is removed everywhere after the partition heals.
-func TestBoundIsClosedUnseen(t *testing.T) {
+func TestConnectionClosedDuringPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		faketime.Pass(20 * time.Second)
 		l.nodes[0].put("conn", "v", addr(0), false)
-		l.all("conn", time.Second)
+		l.waitForList("conn", time.Second)
 		l.net.Isolate(host(0), host(1), host(2))
 		l.nodes[0].del("conn")
 		faketime.Pass(3 * time.Second)
 		l.net.HealAll()
-		l.all("", 10*time.Second)
+		l.waitForList("", 10*time.Second)
 		faketime.Pass(20 * time.Second)
-		l.all("", 0)
+		l.waitForList("", 0)
 	})
 }
 
 // Replication handles records larger than a chunk, and batches that span several chunks.
-func TestNoSizeCliff(t *testing.T) {
+func TestLargeRecordsAndBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		big := strings.Repeat("x", 3<<20)
 		for i := range 4 {
 			l.nodes[0].put(fmt.Sprintf("big%d", i), big, addr(0), false)
@@ -91,12 +91,12 @@ func TestNoSizeCliff(t *testing.T) {
 		for i := range 2000 {
 			l.nodes[0].put(fmt.Sprintf("some%04d", i), big[:1000], addr(0), false)
 		}
-		l.all(l.nodes[0].list(), 5*time.Second)
+		l.waitForList(l.nodes[0].list(), 5*time.Second)
 		if x := l.nodes[2].store.snapshot()["big3"]; x.value != big {
 			t.Errorf("%d bytes arrived", len(x.value))
 		}
 		l.restart(1, time.Second)
-		l.all(l.nodes[0].list(), 10*time.Second)
+		l.waitForList(l.nodes[0].list(), 10*time.Second)
 		faketime.Pass(6 * time.Second)
 		s := l.nodes[0].syncer.Stats()
 		if s.Sent < 4008 || s.Digests == 0 || !s.Ready {

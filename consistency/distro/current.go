@@ -10,15 +10,15 @@ import (
 
 const (
 	// flushTimeout limits the wait for a peer. A slower peer is treated as overloaded and skipped.
-	flushTime = 500 * time.Millisecond
-	flushLook = 5 * time.Millisecond
+	flushTimeout      = 500 * time.Millisecond
+	flushPollInterval = 5 * time.Millisecond
 )
 
 // Current is a read barrier: it waits until this node has received every change that the reachable
 // nodes made before the call, or until flushTimeout elapses. Use it only when a response depends on
 // recent changes made by other nodes.
 func (s *Syncer) Current(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, flushTime)
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
 	for _, m := range s.opt.Members.View().Peers() {
@@ -46,7 +46,7 @@ func (s *Syncer) Flush(ctx context.Context) bool {
 		}
 	}
 	s.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, flushTime)
+	ctx, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
 	for _, c := range sent {
 		select {
@@ -54,12 +54,12 @@ func (s *Syncer) Flush(ctx context.Context) bool {
 		case <-ctx.Done():
 		}
 	}
-	return !s.bye.Load()
+	return !s.leaving.Load()
 }
 
 // handleFlush responds once no changes are pending for the calling node.
-func (s *Syncer) servedFlush(ctx context.Context, _ []byte) ([]byte, error) {
-	from, err := sender(ctx)
+func (s *Syncer) handleFlush(ctx context.Context, _ []byte) ([]byte, error) {
+	from, err := callerAddr(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (s *Syncer) servedFlush(ctx context.Context, _ []byte) ([]byte, error) {
 	if l == nil {
 		return nil, nil
 	}
-	tick := time.NewTicker(flushLook)
+	tick := time.NewTicker(flushPollInterval)
 	defer tick.Stop()
 	for l.pending() > 0 {
 		select {

@@ -13,62 +13,62 @@ import (
 // A write to any node reaches the owner in one hop, and the other nodes immediately.
 func TestRegister(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		faketime.Pass(time.Second)
 		for i := range 3 {
-			l.do(i, "put", fmt.Sprintf("a%d", i))
+			l.request(i, "put", fmt.Sprintf("a%d", i))
 		}
-		if took := l.all("a0 a1 a2", time.Second); took > 50*time.Millisecond {
+		if took := l.waitForList("a0 a1 a2", time.Second); took > 50*time.Millisecond {
 			t.Errorf("took %v", took)
 		}
-		l.do(0, "del", "a1")
-		if took := l.all("a0 a2", time.Second); took > 50*time.Millisecond {
+		l.request(0, "del", "a1")
+		if took := l.waitForList("a0 a2", time.Second); took > 50*time.Millisecond {
 			t.Errorf("took %v", took)
 		}
 	})
 }
 
 // A removal or a new registration that races with a merge is not undone by the merge.
-func TestRemovedMeanwhile(t *testing.T) {
+func TestWriteRacesWithMerge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2)
+		l := newTestCluster(t, 2)
 		faketime.Pass(time.Second)
 		n := l.nodes[1]
 		meanwhile := func(fn func()) {
 			n.store.mu.Lock()
-			n.store.before = fn
+			n.store.beforeMerge = fn
 			n.store.mu.Unlock()
 		}
-		id := l.ownedBy(0)
+		id := l.idOwnedBy(0)
 		meanwhile(func() { n.del(id) })
-		l.do(0, "put", id)
+		l.request(0, "put", id)
 		faketime.Pass(time.Second)
-		l.all("", 0)
+		l.waitForList("", 0)
 
-		l.do(0, "put", id)
+		l.request(0, "put", id)
 		faketime.Pass(time.Second)
 		meanwhile(func() { n.put(id, "v", "", false) })
-		l.do(0, "del", id)
+		l.request(0, "del", id)
 		faketime.Pass(time.Second)
-		l.all(id, 0)
+		l.waitForList(id, 0)
 	})
 }
 
 // At 1,000 registrations per second, the p99 replication latency is at most 100 ms.
-func TestVisibleInTime(t *testing.T) {
+func TestReplicationLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		sent := map[string]time.Time{}
 		for i := range 3000 {
 			id := fmt.Sprintf("10.1.%d.%d:80", i/250, i%250)
 			sent[id] = time.Now()
-			l.do(i%3, "put", id)
+			l.request(i%3, "put", id)
 			time.Sleep(time.Millisecond)
 		}
 		faketime.Pass(time.Second)
 		var lags []time.Duration
 		for _, n := range l.nodes {
-			for id, at := range n.store.when() {
+			for id, at := range n.store.addTimes() {
 				lags = append(lags, at.Sub(sent[id]))
 			}
 		}
@@ -86,25 +86,25 @@ func TestVisibleInTime(t *testing.T) {
 // after the Nacos timeouts.
 func TestExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
-		l.do(0, "put", "a")
+		l := newTestCluster(t, 3)
+		l.request(0, "put", "a")
 		for i := range 100 {
 			time.Sleep(5 * time.Second)
-			if !l.do(i%3, "beat", "a") {
+			if !l.request(i%3, "beat", "a") {
 				t.Fatalf("after %d beats it is not known", i)
 			}
-			l.all("a", 0)
+			l.waitForList("a", 0)
 		}
 		began := time.Now()
-		l.all("a!", time.Minute)
+		l.waitForList("a!", time.Minute)
 		if d := time.Since(began); d < 15*time.Second || d > 17*time.Second {
 			t.Errorf("unhealthy after %v", d)
 		}
-		l.all("", time.Minute)
+		l.waitForList("", time.Minute)
 		if d := time.Since(began); d < 30*time.Second || d > 32*time.Second {
 			t.Errorf("gone after %v", d)
 		}
-		if l.do(1, "beat", "a") {
+		if l.request(1, "beat", "a") {
 			t.Error("a beat of an unknown client was taken")
 		}
 	})
@@ -113,23 +113,23 @@ func TestExpiry(t *testing.T) {
 // An earlier tombstone does not remove an instance that has registered again.
 func TestRegisterAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		for i := range 20 {
-			l.do(i%3, "put", "a")
-			l.do((i+1)%3, "del", "a")
-			l.do((i+2)%3, "put", "a")
+			l.request(i%3, "put", "a")
+			l.request((i+1)%3, "del", "a")
+			l.request((i+2)%3, "put", "a")
 		}
-		l.all("a", time.Second)
+		l.waitForList("a", time.Second)
 		faketime.Pass(12 * time.Second)
-		l.all("a", 0)
+		l.waitForList("a", 0)
 	})
 }
 
 // Nodes that start simultaneously become ready quickly.
-func TestAllStart(t *testing.T) {
+func TestSimultaneousStartup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		newLab(t, 3)
+		newTestCluster(t, 3)
 		if d := time.Since(began); d > 5*time.Second {
 			t.Errorf("up after %v", d)
 		}
@@ -137,9 +137,9 @@ func TestAllStart(t *testing.T) {
 }
 
 // A node becomes ready after a bounded wait if its peers are down.
-func TestAlone(t *testing.T) {
+func TestStartupWithoutPeers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		l.nodes[1].stop()
 		l.nodes[2].stop()
 		l.restart(0, time.Second)
@@ -150,18 +150,18 @@ func TestAlone(t *testing.T) {
 		if d := time.Since(began); d > 12*time.Second {
 			t.Errorf("up after %v", d)
 		}
-		l.do(0, "put", "a")
+		l.request(0, "put", "a")
 	})
 }
 
 // The initial load spans several messages, and includes the changes made between them.
 func TestChangesDuringLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2)
+		l := newTestCluster(t, 2)
 		source := l.nodes[0]
 		put := func(prefix string) {
 			for i := range 100 {
-				source.local(write{Op: "put", ID: fmt.Sprint(prefix, i), Value: "v"})
+				source.applyLocally(write{Op: "put", ID: fmt.Sprint(prefix, i), Value: "v"})
 			}
 		}
 		l.nodes[1].stop()

@@ -11,21 +11,21 @@ import (
 
 // If the owner is partitioned for longer than every timeout, the other nodes take over the
 // instance. The old owner's expiry does not remove it after the partition heals.
-func TestOwnerIsCutOff(t *testing.T) {
+func TestOwnerPartitioned(t *testing.T) {
 	for _, cut := range []struct {
 		name string
-		do   func(l *lab)
+		do   func(l *testCluster)
 	}{
-		{"both ways", func(l *lab) { l.net.Isolate(host(0), host(1), host(2)) }},
-		{"cannot send", func(l *lab) { l.net.Cut(host(0), host(1)); l.net.Cut(host(0), host(2)) }},
-		{"cannot receive", func(l *lab) { l.net.Cut(host(1), host(0)); l.net.Cut(host(2), host(0)) }},
+		{"both ways", func(l *testCluster) { l.net.Isolate(host(0), host(1), host(2)) }},
+		{"cannot send", func(l *testCluster) { l.net.Cut(host(0), host(1)); l.net.Cut(host(0), host(2)) }},
+		{"cannot receive", func(l *testCluster) { l.net.Cut(host(1), host(0)); l.net.Cut(host(2), host(0)) }},
 	} {
 		t.Run(cut.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLab(t, 3)
-				id := l.ownedBy(0)
-				l.do(0, "put", id)
-				l.all(id, time.Second)
+				l := newTestCluster(t, 3)
+				id := l.idOwnedBy(0)
+				l.request(0, "put", id)
+				l.waitForList(id, time.Second)
 				cut.do(l)
 				for range 24 { // two minutes of heartbeats to the majority side
 					time.Sleep(5 * time.Second)
@@ -44,9 +44,9 @@ func TestOwnerIsCutOff(t *testing.T) {
 					}
 					time.Sleep(50 * time.Millisecond)
 				}
-				l.all(id, 0)
-				l.do(2, "beat", id)
-				l.all(id, 0)
+				l.waitForList(id, 0)
+				l.request(2, "beat", id)
+				l.waitForList(id, 0)
 			})
 		})
 	}
@@ -54,15 +54,15 @@ func TestOwnerIsCutOff(t *testing.T) {
 
 // A partitioned node expires an instance that the other nodes keep alive. The expiry does not
 // spread when the partition heals.
-func TestLonelyExpiry(t *testing.T) {
+func TestExpiryOnPartitionedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
-		id := l.ownedBy(1)
-		l.do(1, "put", id)
+		l := newTestCluster(t, 3)
+		id := l.idOwnedBy(1)
+		l.request(1, "put", id)
 		l.net.Isolate(host(0), host(1), host(2))
 		for range 24 {
 			time.Sleep(5 * time.Second)
-			l.do(1, "beat", id)
+			l.request(1, "beat", id)
 		}
 		if l.nodes[0].list() != "" {
 			t.Error("the lonely node keeps what it cannot know")
@@ -74,21 +74,21 @@ func TestLonelyExpiry(t *testing.T) {
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
-		l.all(id, 0)
+		l.waitForList(id, 0)
 	})
 }
 
 // A node that missed a deregistration receives it later, and does not resurrect the instance.
-func TestLostDelete(t *testing.T) {
+func TestMissedDeregistration(t *testing.T) {
 	for away := 5 * time.Second; away <= 10*time.Minute; away += away/2 + 3*time.Second {
 		t.Run(away.String(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLab(t, 3)
-				id := l.ownedBy(1)
-				l.do(1, "put", id)
-				l.all(id, time.Second)
+				l := newTestCluster(t, 3)
+				id := l.idOwnedBy(1)
+				l.request(1, "put", id)
+				l.waitForList(id, time.Second)
 				l.net.Isolate(host(0), host(1), host(2))
-				l.do(1, "del", id)
+				l.request(1, "del", id)
 				time.Sleep(away)
 				l.net.HealAll()
 				for range 15 * 20 {
@@ -97,7 +97,7 @@ func TestLostDelete(t *testing.T) {
 					}
 					time.Sleep(50 * time.Millisecond)
 				}
-				l.all("", 0)
+				l.waitForList("", 0)
 			})
 		})
 	}
@@ -106,15 +106,15 @@ func TestLostDelete(t *testing.T) {
 // A restarted node loads all records before it becomes ready, so no node serves an incomplete list.
 func TestRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		var ids []string
 		for i := range 300 {
 			id := fmt.Sprintf("id%03d", i)
 			ids = append(ids, id)
-			l.do(i%3, "put", id)
+			l.request(i%3, "put", id)
 		}
 		want := strings.Join(ids, " ")
-		l.all(want, time.Second)
+		l.waitForList(want, time.Second)
 		for i := range 3 {
 			l.restart(i, time.Second)
 			for !l.nodes[i].up.Load() {
@@ -123,10 +123,10 @@ func TestRestart(t *testing.T) {
 			if l.nodes[i].list() != want {
 				t.Errorf("node %d is up and lists %d bytes of %d", i, len(l.nodes[i].list()), len(want))
 			}
-			l.ready()
-			l.all(want, 0)
+			l.waitReady()
+			l.waitForList(want, 0)
 			for k, id := range ids {
-				l.do(k%3, "beat", id)
+				l.request(k%3, "beat", id)
 			}
 		}
 	})
@@ -136,10 +136,10 @@ func TestRestart(t *testing.T) {
 // closed by the shutdown do not remove their records.
 func TestHandover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
-		id := l.ownedBy(0)
+		l := newTestCluster(t, 3)
+		id := l.idOwnedBy(0)
 		l.nodes[0].put("conn", "v", addr(0), false)
-		l.do(0, "put", id)
+		l.request(0, "put", id)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		l.nodes[0].syncer.Handover(ctx)
@@ -153,27 +153,27 @@ func TestHandover(t *testing.T) {
 		if got := l.nodes[1].members.View().Alive(); len(got) != 2 {
 			t.Errorf("alive %v", got)
 		}
-		if !l.do(1, "beat", id) {
+		if !l.request(1, "beat", id) {
 			t.Error("the new owner does not know it")
 		}
 	})
 }
 
 // Anti-entropy restores a node's lost records within one interval.
-func TestDigestMends(t *testing.T) {
+func TestAntiEntropyRestoresRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		var ids []string
 		for i := range 50 {
 			ids = append(ids, fmt.Sprintf("id%02d", i))
-			l.do(0, "put", ids[i])
+			l.request(0, "put", ids[i])
 		}
 		want := strings.Join(ids, " ")
-		l.all(want, time.Second)
+		l.waitForList(want, time.Second)
 		l.nodes[1].store.mu.Lock()
 		clear(l.nodes[1].store.items)
 		l.nodes[1].store.mu.Unlock()
-		l.all(want, 7*time.Second) // Peers offer back its own records and resend theirs.
+		l.waitForList(want, 7*time.Second) // Peers offer back its own records and resend theirs.
 		if s := l.nodes[1].syncer.Stats(); s.Adopted == 0 {
 			t.Errorf("%+v", s)
 		}

@@ -13,22 +13,22 @@ import (
 type Index[T any] struct {
 	describe func(T) (Entry, bool)
 	count    atomic.Int64
-	parts    [buckets]part[T]
+	buckets  [numBuckets]indexBucket[T]
 }
 
 // indexBucket holds the records of one bucket. Cells are allocated in blocks and never move, so a
 // Listing can point to its cell.
-type part[T any] struct {
+type indexBucket[T any] struct {
 	mu     sync.Mutex // guards the fields below and the cells; a leaf lock
-	blocks []*[blockCells]cell[T]
+	blocks []*[cellsPerBlock]cell[T]
 	free   []*cell[T]
 }
 
-const blockCells = 16
+const cellsPerBlock = 16
 
 type cell[T any] struct {
 	record T
-	holder holder       // 0 if the cell is free
+	owner  ownerKey     // 0 if the cell is free
 	term   uint64       // the record's contribution to the bucket checksum
 	seen   atomic.Int64 // last confirmation in Unix ms; 0 means never
 }
@@ -58,24 +58,24 @@ func NewIndex[T any](s *Syncer, describe func(T) (Entry, bool)) *Index[T] {
 // Put adds a record to the index, or updates it after its revision or home has changed.
 func (x *Index[T]) Put(l *Listing[T], record T, e Entry) {
 	h := fnv(e.ID)
-	holder, term := holderOf(e), termOf(h, e.Rev)
-	p := &x.parts[h%buckets]
+	holder, term := ownerKeyOf(e), checksumTerm(h, e.Rev)
+	p := &x.buckets[h%numBuckets]
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c := l.cell.Load()
 	if c == nil {
-		c = p.take()
+		c = p.allocCell()
 		c.seen.Store(0)
 		l.cell.Store(c)
 		x.count.Add(1)
 	}
-	c.record, c.holder, c.term = record, holder, term
+	c.record, c.owner, c.term = record, holder, term
 }
 
 // allocCell returns a free cell. The caller must hold p.mu.
-func (p *part[T]) take() *cell[T] {
+func (p *indexBucket[T]) allocCell() *cell[T] {
 	if len(p.free) == 0 {
-		block := new([blockCells]cell[T])
+		block := new([cellsPerBlock]cell[T])
 		p.blocks = append(p.blocks, block)
 		for i := range block {
 			p.free = append(p.free, &block[i])
@@ -93,23 +93,23 @@ func (x *Index[T]) Drop(l *Listing[T], id string) {
 		return
 	}
 	x.count.Add(-1)
-	p := &x.parts[bucketOf(id)]
+	p := &x.buckets[bucketOf(id)]
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var none T
-	c.record, c.holder = none, 0
-	if p.free = append(p.free, c); len(p.free) == blockCells*len(p.blocks) {
+	c.record, c.owner = none, 0
+	if p.free = append(p.free, c); len(p.free) == cellsPerBlock*len(p.blocks) {
 		p.blocks, p.free = nil, nil
 	}
 }
 
 // eachCell calls fn, with p.mu held, for each used cell whose owner key matches.
-func (p *part[T]) cells(of holders, fn func(*cell[T])) {
+func (p *indexBucket[T]) eachCell(match ownerFilter, fn func(*cell[T])) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, block := range p.blocks {
 		for i := range block {
-			if c := &block[i]; c.holder != 0 && of(c.holder) {
+			if c := &block[i]; c.owner != 0 && match(c.owner) {
 				fn(c)
 			}
 		}
@@ -118,31 +118,31 @@ func (p *part[T]) cells(of holders, fn func(*cell[T])) {
 
 func (x *Index[T]) size() int { return int(x.count.Load()) }
 
-func (x *Index[T]) sums(of holders) *sums {
-	out := new(sums)
-	for b := range x.parts {
-		x.parts[b].cells(of, func(c *cell[T]) { out[b] += c.term })
+func (x *Index[T]) checksums(match ownerFilter) *checksums {
+	out := new(checksums)
+	for b := range x.buckets {
+		x.buckets[b].eachCell(match, func(c *cell[T]) { out[b] += c.term })
 	}
 	return out
 }
 
-func (x *Index[T]) confirm(of holders, in *bucketSet, at time.Time) {
+func (x *Index[T]) confirm(match ownerFilter, in *bucketSet, at time.Time) {
 	ms := at.UnixMilli()
 	for b := range in.all() {
-		x.parts[b].cells(of, func(c *cell[T]) { c.seen.Store(ms) })
+		x.buckets[b].eachCell(match, func(c *cell[T]) { c.seen.Store(ms) })
 	}
 }
 
-func (x *Index[T]) each(of holders, in *bucketSet, fn func(Entry) (confirmed bool)) {
+func (x *Index[T]) each(match ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
 	type found struct {
 		cell   *cell[T]
 		record T
 	}
-	var some []found
+	var matches []found
 	for b := range in.all() {
-		some = some[:0]
-		x.parts[b].cells(of, func(c *cell[T]) { some = append(some, found{c, c.record}) })
-		for _, f := range some {
+		matches = matches[:0]
+		x.buckets[b].eachCell(match, func(c *cell[T]) { matches = append(matches, found{c, c.record}) })
+		for _, f := range matches {
 			// The cell may have been reused by now. Its new record has just arrived, so confirming
 			// that record is harmless.
 			if e, ok := x.describe(f.record); ok && fn(e) {

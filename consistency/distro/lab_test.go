@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-type lab struct {
+type testCluster struct {
 	tb    testing.TB
 	net   *peertest.Network
 	cred  peer.Credentials
@@ -32,13 +32,13 @@ type lab struct {
 
 // node simulates a server process. It loses its state when it stops.
 type node struct {
-	lab     *lab
+	cluster *testCluster
 	i       int
 	peer    *peer.Node
 	members *cluster.Membership
 	syncer  *distro.Syncer
 	ring    *distro.Ring
-	store   *toy
+	store   *testStore
 	up      atomic.Bool // the initial load has finished
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
@@ -47,13 +47,13 @@ type node struct {
 func addr(i int) string { return fmt.Sprintf("10.0.0.%d:8848", i) }
 func host(i int) string { return fmt.Sprintf("10.0.0.%d:7848", i) }
 
-func newLab(tb testing.TB, size int) *lab {
+func newTestCluster(tb testing.TB, size int) *testCluster {
 	tb.Helper()
 	c, err := peer.SharedSecret("distro test")
 	if err != nil {
 		tb.Fatal(err)
 	}
-	l := &lab{tb: tb, net: peertest.NewNetwork(), cred: c, size: size, nodes: make([]*node, size)}
+	l := &testCluster{tb: tb, net: peertest.NewNetwork(), cred: c, size: size, nodes: make([]*node, size)}
 	for i := range size {
 		l.nodes[i] = l.start(i)
 	}
@@ -62,12 +62,12 @@ func newLab(tb testing.TB, size int) *lab {
 			n.stop()
 		}
 	})
-	l.ready()
+	l.waitReady()
 	return l
 }
 
 // waitReady waits until every node sees all nodes as up.
-func (l *lab) ready() {
+func (l *testCluster) waitReady() {
 	l.tb.Helper()
 	all := make([]*cluster.Membership, 0, len(l.nodes))
 	for _, n := range l.nodes {
@@ -76,7 +76,7 @@ func (l *lab) ready() {
 	faketime.Meet(l.tb, all...)
 }
 
-func (l *lab) start(i int) *node {
+func (l *testCluster) start(i int) *node {
 	l.tb.Helper()
 	log := slog.New(slog.DiscardHandler)
 	p, err := peer.New(peer.Options{
@@ -97,12 +97,12 @@ func (l *lab) start(i int) *node {
 	if err != nil {
 		l.tb.Fatal(err)
 	}
-	n := &node{lab: l, i: i, peer: p, members: m, store: newToy()}
+	n := &node{cluster: l, i: i, peer: p, members: m, store: newTestStore()}
 	if n.syncer, err = distro.New(distro.Options{Peer: p, Members: m, Store: n.store, Logger: log}); err != nil {
 		l.tb.Fatal(err)
 	}
 	n.ring = distro.NewRing(m)
-	peer.Handle(p, callWrite, func(_ context.Context, w write) (bool, error) { return n.local(w), nil })
+	peer.Handle(p, callWrite, func(_ context.Context, w write) (bool, error) { return n.applyLocally(w), nil })
 	if _, err := p.Listen(l.tb.Context()); err != nil {
 		l.tb.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func (l *lab) start(i int) *node {
 	n.wg.Go(func() { _ = p.Run(ctx) })
 	n.wg.Go(func() { _ = m.Run(ctx) })
 	n.wg.Go(func() { _ = n.syncer.Run(ctx) })
-	n.wg.Go(func() { n.sweeps(ctx) })
+	n.wg.Go(func() { n.runSweeper(ctx) })
 	n.wg.Go(func() {
 		if n.syncer.WarmUp(ctx) == nil {
 			m.SetState(cluster.Up)
@@ -132,7 +132,7 @@ func (n *node) stop() {
 }
 
 // restart crashes node i, and starts it again without state after the given downtime.
-func (l *lab) restart(i int, down time.Duration) {
+func (l *testCluster) restart(i int, down time.Duration) {
 	l.nodes[i].stop()
 	time.Sleep(down)
 	l.nodes[i] = l.start(i)
@@ -153,7 +153,7 @@ func (n *node) list() string {
 
 // waitForList waits until every node lists want, and returns the elapsed time. It fails the test
 // after within.
-func (l *lab) all(want string, within time.Duration) time.Duration {
+func (l *testCluster) waitForList(want string, within time.Duration) time.Duration {
 	l.tb.Helper()
 	began := time.Now()
 	for {
@@ -175,7 +175,7 @@ func (l *lab) all(want string, within time.Duration) time.Duration {
 }
 
 // request sends a client request to node i.
-func (l *lab) do(i int, op, id string) bool {
+func (l *testCluster) request(i int, op, id string) bool {
 	l.tb.Helper()
 	ok, err := l.nodes[i].handle(l.tb.Context(), write{Op: op, ID: id, Value: "v"})
 	if err != nil {
@@ -185,7 +185,7 @@ func (l *lab) do(i int, op, id string) bool {
 }
 
 // idOwnedBy returns an ID that node i currently owns.
-func (l *lab) ownedBy(i int) string {
+func (l *testCluster) idOwnedBy(i int) string {
 	for k := range 10_000 {
 		id := fmt.Sprintf("1.1.1.%d:80", k)
 		if distro.Owner(l.nodes[i].members.View(), id) == addr(i) {

@@ -11,40 +11,40 @@ import (
 // link is the replication queue for one peer. It holds the IDs of changed records and sends their
 // current state in batches.
 type link struct {
-	s        *Syncer
-	member   string // the peer's member address
-	peerAddr string
-	ctx      context.Context //nolint:containedctx // bounds the link's lifetime
-	end      context.CancelFunc
-	wake     chan struct{}
-	hurry    chan struct{} // cuts short the delay between batches
-	compared atomic.Bool   // the link's first anti-entropy round has finished
+	s         *Syncer
+	member    string // the peer's member address
+	peerAddr  string
+	ctx       context.Context //nolint:containedctx // bounds the link's lifetime
+	cancel    context.CancelFunc
+	wake      chan struct{}
+	skipDelay chan struct{} // cuts short the delay between batches
+	verified  atomic.Bool   // the link's first anti-entropy round has finished
 
-	mu     sync.Mutex // guards the following fields
-	dirty  map[string]struct{}
-	flying int       // number of IDs in the batch being sent
-	began  time.Time // when that batch started
-	since  time.Time // time of the oldest unsent change; zero if none
+	mu           sync.Mutex // guards the following fields
+	dirty        map[string]struct{}
+	inFlight     int       // number of IDs in the batch being sent
+	batchStart   time.Time // when that batch started
+	oldestChange time.Time // time of the oldest unsent change; zero if none
 
-	failing bool          // the last batch failed
-	waiting chan struct{} // closed after the next send attempt; nil without waiters
+	failing     bool          // the last batch failed
+	attemptDone chan struct{} // closed after the next send attempt; nil without waiters
 }
 
 func newLink(ctx context.Context, s *Syncer, member, peerAddr string) *link {
-	ctx, end := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(ctx)
 	return &link{
-		s: s, member: member, peerAddr: peerAddr, ctx: ctx, end: end,
-		wake: make(chan struct{}, 1), hurry: make(chan struct{}, 1), dirty: map[string]struct{}{},
+		s: s, member: member, peerAddr: peerAddr, ctx: ctx, cancel: cancel,
+		wake: make(chan struct{}, 1), skipDelay: make(chan struct{}, 1), dirty: map[string]struct{}{},
 	}
 }
 
-func (l *link) add(ids ...string) {
+func (l *link) enqueue(ids ...string) {
 	if len(ids) == 0 {
 		return
 	}
 	l.mu.Lock()
-	if l.since.IsZero() {
-		l.since = time.Now()
+	if l.oldestChange.IsZero() {
+		l.oldestChange = time.Now()
 	}
 	for _, id := range ids {
 		l.dirty[id] = struct{}{}
@@ -65,46 +65,46 @@ func signal(c chan<- struct{}) {
 func (l *link) sendNow() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.failing || len(l.dirty)+l.flying == 0 {
+	if l.failing || len(l.dirty)+l.inFlight == 0 {
 		return nil
 	}
-	if l.waiting == nil {
-		l.waiting = make(chan struct{})
+	if l.attemptDone == nil {
+		l.attemptDone = make(chan struct{})
 	}
 	signal(l.wake)
-	signal(l.hurry)
-	return l.waiting
+	signal(l.skipDelay)
+	return l.attemptDone
 }
 
 func (l *link) pending() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.dirty) + l.flying
+	return len(l.dirty) + l.inFlight
 }
 
 // beginBatch removes and returns all dirty IDs, with the channel to close after the send attempt.
-func (l *link) grab() (ids map[string]struct{}, waiting chan struct{}) {
+func (l *link) beginBatch() (ids map[string]struct{}, waiting chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	ids, waiting = l.dirty, l.waiting
-	l.dirty, l.waiting = map[string]struct{}{}, nil
-	l.flying, l.began = len(ids), time.Now()
+	ids, waiting = l.dirty, l.attemptDone
+	l.dirty, l.attemptDone = map[string]struct{}{}, nil
+	l.inFlight, l.batchStart = len(ids), time.Now()
 	select {
-	case <-l.hurry:
+	case <-l.skipDelay:
 	default:
 	}
 	return ids, waiting
 }
 
-func (l *link) landed(sent bool) {
+func (l *link) finishBatch(sent bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.flying, l.failing = 0, !sent
+	l.inFlight, l.failing = 0, !sent
 	switch {
 	case len(l.dirty) == 0:
-		l.since = time.Time{}
+		l.oldestChange = time.Time{}
 	case sent: // The remaining IDs changed during the send.
-		l.since = l.began
+		l.oldestChange = l.batchStart
 	}
 }
 
@@ -112,17 +112,17 @@ func (l *link) landed(sent bool) {
 func (l *link) lag(now time.Time) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.since.IsZero() {
+	if l.oldestChange.IsZero() {
 		return 0
 	}
-	return now.Sub(l.since)
+	return now.Sub(l.oldestChange)
 }
 
 // run sends changes until the link is canceled. The first change is sent immediately, and later
 // changes are batched. Failed sends are retried with exponential backoff; anti-entropy repairs any
 // changes that are still queued when the link is canceled.
 func (l *link) run() {
-	retry := retryLeast
+	retry := minRetryDelay
 	for {
 		select {
 		case <-l.ctx.Done():
@@ -130,22 +130,22 @@ func (l *link) run() {
 		case <-l.wake:
 		}
 		var wait time.Duration
-		ids, waiting := l.grab()
+		ids, waiting := l.beginBatch()
 		err := l.send(ids)
 		if err != nil {
-			l.s.count.errors.Add(1)
+			l.s.counters.errors.Add(1)
 			l.s.opt.Logger.Debug("failed to replicate instance changes; will retry", "to", l.member, "error", err)
-			wait, retry = retry, min(2*retry, retryMost)
+			wait, retry = retry, min(2*retry, maxRetryDelay)
 		} else {
-			wait, retry = l.s.opt.Batch, retryLeast
+			wait, retry = l.s.opt.Batch, minRetryDelay
 		}
-		if l.landed(err == nil); waiting != nil {
+		if l.finishBatch(err == nil); waiting != nil {
 			close(waiting)
 		}
 		select {
 		case <-l.ctx.Done():
 			return
-		case <-l.hurry:
+		case <-l.skipDelay:
 		case <-time.After(wait):
 		}
 	}
@@ -153,14 +153,14 @@ func (l *link) run() {
 
 // send sends the records for ids in chunks. If a chunk fails, all unsent IDs are queued again.
 func (l *link) send(ids map[string]struct{}) error {
-	w := newWriter(writerBytes)
+	w := newWriter(initialMessageBytes)
 	var chunk []string
-	for id, r := range l.states(ids) {
-		if len(chunk) > 0 && len(w.b)+len(r.Data) > chunkBytes {
-			if err := l.flush(w, ids, chunk); err != nil {
+	for id, r := range l.recordsToSend(ids) {
+		if len(chunk) > 0 && len(w.b)+len(r.Data) > maxChunkBytes {
+			if err := l.sendChunk(w, ids, chunk); err != nil {
 				return err
 			}
-			w, chunk = newWriter(writerBytes), nil
+			w, chunk = newWriter(initialMessageBytes), nil
 		}
 		w.record(r)
 		chunk = append(chunk, id)
@@ -168,17 +168,17 @@ func (l *link) send(ids map[string]struct{}) error {
 	if len(chunk) == 0 {
 		return nil
 	}
-	return l.flush(w, ids, chunk)
+	return l.sendChunk(w, ids, chunk)
 }
 
 // recordsToSend yields the live records for ids and then the tombstones, so that a replacement
 // arrives before the record that it replaces is removed. It deletes from ids every ID that has
 // neither a record nor a tombstone.
-func (l *link) states(ids map[string]struct{}) iter.Seq2[string, Record] {
+func (l *link) recordsToSend(ids map[string]struct{}) iter.Seq2[string, Record] {
 	return func(yield func(string, Record) bool) {
 		var gone []Record
 		for id := range ids {
-			switch r, ok := l.s.state(id); {
+			switch r, ok := l.s.currentState(id); {
 			case !ok:
 				delete(ids, id)
 			case r.Gone:
@@ -195,17 +195,17 @@ func (l *link) states(ids map[string]struct{}) iter.Seq2[string, Record] {
 	}
 }
 
-func (l *link) flush(w *writer, ids map[string]struct{}, chunk []string) error {
+func (l *link) sendChunk(w *writer, ids map[string]struct{}, chunk []string) error {
 	ctx, cancel := context.WithTimeout(l.ctx, callTimeout)
 	defer cancel()
 	out, err := l.s.opt.Peer.Call(ctx, l.peerAddr, callSync, w.b)
 	if err != nil {
 		for id := range ids {
-			l.add(id)
+			l.enqueue(id)
 		}
 		return err
 	}
-	l.s.count.sent.Add(uint64(len(chunk)))
+	l.s.counters.sent.Add(uint64(len(chunk)))
 	for _, id := range chunk {
 		delete(ids, id)
 	}
@@ -214,7 +214,7 @@ func (l *link) flush(w *writer, ids map[string]struct{}, chunk []string) error {
 		return err
 	}
 	if len(recs) > 0 {
-		l.s.take(l.member, recs)
+		l.s.mergeRecords(l.member, recs)
 	}
 	return nil
 }

@@ -8,43 +8,43 @@ import (
 )
 
 // recordFinder selects a Store's records by owner and bucket. Index and storeScanner implement it.
-type lookup interface {
+type recordFinder interface {
 	// size returns the number of records, or 0 if the number is unknown.
 	size() int
-	sums(of holders) *sums
+	checksums(of ownerFilter) *checksums
 	// confirm marks the selected records as confirmed by another node at the given time.
-	confirm(of holders, in *bucketSet, at time.Time)
+	confirm(of ownerFilter, in *bucketSet, at time.Time)
 	// each calls fn for each selected record, and confirms the record if fn returns true. fn must
 	// not call the Store.
-	each(of holders, in *bucketSet, fn func(Entry) (confirmed bool))
+	each(of ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool))
 }
 
 // ownerKey is the input from which a record's owner is computed, independent of the current
 // membership. A positive key is a tag hash plus one, and a negative key identifies a home node.
-type holder int64
+type ownerKey int64
 
-func holderOf(e Entry) holder {
+func ownerKeyOf(e Entry) ownerKey {
 	if e.Home != "" {
-		return boundTo(e.Home)
+		return homeKey(e.Home)
 	}
-	return holder(hash(e.Tag)) + 1
+	return ownerKey(tagHash(e.Tag)) + 1
 }
 
-func boundTo(addr string) holder { return -holder(fnv(addr)>>2) - 1 }
+func homeKey(addr string) ownerKey { return -ownerKey(fnv(addr)>>2) - 1 }
 
 // ownerFilter selects records by their owner key.
-type holders func(holder) bool
+type ownerFilter func(ownerKey) bool
 
-func anyHolder(holder) bool { return true }
+func anyOwner(ownerKey) bool { return true }
 
 // ownedBy selects the records that the member at addr owns in v. It must agree with Owner.
-func ownedBy(v *cluster.View, addr string) holders {
+func ownedBy(v *cluster.View, addr string) ownerFilter {
 	alive := v.Alive()
 	if len(alive) == 0 {
 		alive = []string{v.Self}
 	}
-	home, place, n := boundTo(addr), slices.Index(alive, addr), uint32(len(alive)) //nolint:gosec // a member count
-	return func(h holder) bool {
+	home, place, n := homeKey(addr), slices.Index(alive, addr), uint32(len(alive)) //nolint:gosec // a member count
+	return func(h ownerKey) bool {
 		if h < 0 {
 			return h == home
 		}
@@ -55,25 +55,25 @@ func ownedBy(v *cluster.View, addr string) holders {
 // orphaned selects the records whose home node has left the cluster, has shut down, or is down and
 // has not responded since cutoff. Time before startedAt, this node's start time, does not count as
 // downtime.
-func orphaned(v *cluster.View, began, cutoff time.Time) holders {
-	there := []holder{boundTo(v.Self)}
+func orphaned(v *cluster.View, startedAt, cutoff time.Time) ownerFilter {
+	retained := []ownerKey{homeKey(v.Self)}
 	for i := range v.Members {
-		if m := &v.Members[i]; m.State != cluster.Down || !m.Stopped && (m.Refresh.After(cutoff) || began.After(cutoff)) {
-			there = append(there, boundTo(m.Addr))
+		if m := &v.Members[i]; m.State != cluster.Down || !m.Stopped && (m.Refresh.After(cutoff) || startedAt.After(cutoff)) {
+			retained = append(retained, homeKey(m.Addr))
 		}
 	}
-	return func(h holder) bool { return h < 0 && !slices.Contains(there, h) }
+	return func(h ownerKey) bool { return h < 0 && !slices.Contains(retained, h) }
 }
 
 // storeScanner is the recordFinder for a Store without an Index. Each call scans all records.
-type passes struct{ store Store }
+type storeScanner struct{ store Store }
 
-func (passes) size() int { return 0 }
+func (storeScanner) size() int { return 0 }
 
-func (p passes) sums(of holders) *sums {
-	out := new(sums)
+func (p storeScanner) checksums(match ownerFilter) *checksums {
+	out := new(checksums)
 	p.store.Each(func(e Entry) bool {
-		if of(holderOf(e)) {
+		if match(ownerKeyOf(e)) {
 			out.add(e.ID, e.Rev)
 		}
 		return true
@@ -81,14 +81,14 @@ func (p passes) sums(of holders) *sums {
 	return out
 }
 
-func (p passes) confirm(of holders, in *bucketSet, at time.Time) {
-	p.store.Renew(func(e Entry) bool { return of(holderOf(e)) && in.has(bucketOf(e.ID)) }, at)
+func (p storeScanner) confirm(match ownerFilter, in *bucketSet, at time.Time) {
+	p.store.Renew(func(e Entry) bool { return match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) }, at)
 }
 
-func (p passes) each(of holders, in *bucketSet, fn func(Entry) (confirmed bool)) {
+func (p storeScanner) each(match ownerFilter, in *bucketSet, fn func(Entry) (confirmed bool)) {
 	confirmed := map[string]bool{}
 	p.store.Each(func(e Entry) bool {
-		if of(holderOf(e)) && in.has(bucketOf(e.ID)) && fn(e) {
+		if match(ownerKeyOf(e)) && in.has(bucketOf(e.ID)) && fn(e) {
 			confirmed[e.ID] = true
 		}
 		return true

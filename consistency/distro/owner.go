@@ -12,7 +12,7 @@ import (
 
 // Owner returns the member that owns tag. Like Nacos, it hashes tag into the sorted addresses of
 // the live members. If no member is alive, it returns this node.
-func Owner(v *cluster.View, tag string) string { return pick(v.Alive(), v.Self, tag) }
+func Owner(v *cluster.View, tag string) string { return pickOwner(v.Alive(), v.Self, tag) }
 
 // Responsible reports whether this node should handle tag instead of forwarding it. That is the
 // case if it owns tag, or if it is not a live member itself, as during startup, and cannot
@@ -22,19 +22,19 @@ func Responsible(v *cluster.View, tag string) bool {
 	if _, in := slices.BinarySearch(alive, v.Self); !in {
 		return true
 	}
-	return pick(alive, v.Self, tag) == v.Self
+	return pickOwner(alive, v.Self, tag) == v.Self
 }
 
-func pick(alive []string, self, tag string) string {
+func pickOwner(alive []string, self, tag string) string {
 	if len(alive) == 0 {
 		return self
 	}
-	return alive[int(hash(tag))%len(alive)]
+	return alive[int(tagHash(tag))%len(alive)]
 }
 
 // tagHash returns abs(h % (2^31-1)), where h is Java's String.hashCode of tag. Nacos uses the same
 // hash.
-func hash(tag string) int32 {
+func tagHash(tag string) int32 {
 	var h int32
 	for i := 0; i < len(tag); {
 		c := tag[i]
@@ -58,7 +58,7 @@ func hash(tag string) int32 {
 const (
 	// maxRingEpochs limits a Ring's history. Membership is not expected to change this often within
 	// the longest heartbeat timeout.
-	maxRings = 64
+	maxRingEpochs = 64
 )
 
 // Ring is the recent history of the set of live members. A node that takes over a record uses it to
@@ -67,19 +67,19 @@ const (
 type Ring struct {
 	self string
 
-	mu     sync.Mutex // guards the following fields
-	rings  []ring     // oldest first
-	looked time.Time
+	mu        sync.Mutex  // guards the following fields
+	epochs    []ringEpoch // oldest first
+	lastCheck time.Time
 }
 
-type ring struct {
+type ringEpoch struct {
 	since time.Time
 	alive []string
 }
 
 // NewRing returns a Ring that tracks m. Call it before m runs.
 func NewRing(m *cluster.Membership) *Ring {
-	r := &Ring{self: m.Self(), rings: []ring{{time.Now(), m.View().Alive()}}}
+	r := &Ring{self: m.Self(), epochs: []ringEpoch{{time.Now(), m.View().Alive()}}}
 	m.OnChange(func(_, after *cluster.View) { r.add(after.Alive(), time.Now()) })
 	return r
 }
@@ -87,18 +87,18 @@ func NewRing(m *cluster.Membership) *Ring {
 func (r *Ring) add(alive []string, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if slices.Equal(r.rings[len(r.rings)-1].alive, alive) {
+	if slices.Equal(r.epochs[len(r.epochs)-1].alive, alive) {
 		return
 	}
-	if len(r.rings) == maxRings {
-		r.rings = slices.Delete(r.rings, 0, 1)
+	if len(r.epochs) == maxRingEpochs {
+		r.epochs = slices.Delete(r.epochs, 0, 1)
 	}
-	r.rings = append(r.rings, ring{now, alive})
+	r.epochs = append(r.epochs, ringEpoch{now, alive})
 }
 
 // pauseThreshold is the gap between two calls to Alive above which the process is assumed to have
 // been paused.
-const maxPause = 5 * time.Second
+const pauseThreshold = 5 * time.Second
 
 // Alive detects process pauses, and must be called before each check for expired heartbeats. No
 // heartbeats are received during a pause, so after a pause Alive restarts all ownership periods at
@@ -106,11 +106,11 @@ const maxPause = 5 * time.Second
 func (r *Ring) Alive(now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.looked.IsZero() && now.Sub(r.looked) > maxPause {
-		last := r.rings[len(r.rings)-1]
-		r.rings = append(r.rings[:0], ring{now, last.alive})
+	if !r.lastCheck.IsZero() && now.Sub(r.lastCheck) > pauseThreshold {
+		last := r.epochs[len(r.epochs)-1]
+		r.epochs = append(r.epochs[:0], ringEpoch{now, last.alive})
 	}
-	r.looked = now
+	r.lastCheck = now
 }
 
 // Since returns the start of this node's current, uninterrupted ownership of tag. ok is false if
@@ -118,8 +118,8 @@ func (r *Ring) Alive(now time.Time) {
 func (r *Ring) Since(tag string) (since time.Time, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, x := range slices.Backward(r.rings) {
-		if pick(x.alive, r.self, tag) != r.self {
+	for _, x := range slices.Backward(r.epochs) {
+		if pickOwner(x.alive, r.self, tag) != r.self {
 			break
 		}
 		since, ok = x.since, true

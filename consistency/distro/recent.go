@@ -6,20 +6,20 @@ import (
 )
 
 // maxRecentIDs limits each generation of recentChanges. Anti-entropy repairs the overflow.
-const maxRecent = 1 << 16
+const maxRecentIDs = 1 << 16
 
 // recentChanges holds the IDs that changed in the current and previous anti-entropy intervals. IDs
 // are recorded only while a starting member could miss them. Syncer.mu guards it.
 type recentChanges struct {
-	generations [2]map[string]struct{} // newest first
-	dumping     int                    // intervals left in which a member may be doing its initial load
+	generations       [2]map[string]struct{} // newest first
+	dumpIntervalsLeft int                    // intervals left in which a member may be doing its initial load
 }
 
 func (r *recentChanges) add(id string) {
 	if r.generations[0] == nil {
 		r.generations[0] = map[string]struct{}{}
 	}
-	if len(r.generations[0]) < maxRecent {
+	if len(r.generations[0]) < maxRecentIDs {
 		r.generations[0][id] = struct{}{}
 	}
 }
@@ -30,17 +30,17 @@ func (r *recentChanges) ids() []string {
 }
 
 // rotateRecent discards the older generation and starts a new one.
-func (s *Syncer) ageRecent() {
+func (s *Syncer) rotateRecent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.recent = recentChanges{[2]map[string]struct{}{nil, s.recent.generations[0]}, max(s.recent.dumping-1, 0)}
+	s.recent = recentChanges{[2]map[string]struct{}{nil, s.recent.generations[0]}, max(s.recent.dumpIntervalsLeft-1, 0)}
 }
 
 // noteDump starts recording recent changes, because a member is doing its initial load.
 func (s *Syncer) noteDump() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.recent.dumping = len(s.recent.generations)
+	s.recent.dumpIntervalsLeft = len(s.recent.generations)
 }
 
 // appendRecent appends the recently changed records to the last message of a dump. A dump spans
@@ -53,7 +53,7 @@ func (s *Syncer) appendRecent(w *writer) {
 		if len(w.b) >= maxDumpBytes {
 			return
 		}
-		if rec, ok := s.state(id); ok {
+		if rec, ok := s.currentState(id); ok {
 			w.record(rec)
 		}
 	}

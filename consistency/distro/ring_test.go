@@ -14,8 +14,8 @@ import (
 // Ownership follows membership changes, and the ownership period starts at the takeover.
 func TestRing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
-		id := l.ownedBy(0)
+		l := newTestCluster(t, 3)
+		id := l.idOwnedBy(0)
 		synctest.Wait() // Rings are notified after the goroutines that wait for a view.
 		began := time.Now()
 		if _, ok := l.nodes[1].ring.Since(id); ok {
@@ -49,21 +49,21 @@ func TestRing(t *testing.T) {
 }
 
 // A registration that a non-owner handles is replicated to all nodes.
-func TestWhereItLanded(t *testing.T) {
+func TestWriteOnNonOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
-		id := l.ownedBy(0)
-		l.nodes[2].local(write{Op: "put", ID: id, Value: "v"})
-		l.all(id, time.Second)
+		l := newTestCluster(t, 3)
+		id := l.idOwnedBy(0)
+		l.nodes[2].applyLocally(write{Op: "put", ID: id, Value: "v"})
+		l.waitForList(id, time.Second)
 		faketime.Pass(time.Minute) // The owner receives no heartbeats and expires it.
-		l.all("", time.Second)
+		l.waitForList("", time.Second)
 	})
 }
 
-func TestStarting(t *testing.T) {
+func TestStartingNodeOwnsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
-		id := l.ownedBy(0)
+		l := newTestCluster(t, 3)
+		id := l.idOwnedBy(0)
 		l.nodes[0].members.SetState(cluster.Starting)
 		faketime.Pass(2 * time.Second)
 		v := l.nodes[1].members.View()
@@ -80,7 +80,7 @@ func TestStarting(t *testing.T) {
 // unreachable node.
 func TestCurrent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		l.net.Delay(host(1), host(0), 50*time.Millisecond)
 		for k := range 20 {
 			id := fmt.Sprintf("9.9.9.%d:80", k)
@@ -105,7 +105,7 @@ func TestCurrent(t *testing.T) {
 // Stats reports the replication lag.
 func TestLag(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2)
+		l := newTestCluster(t, 2)
 		faketime.Pass(time.Second)
 		s := l.nodes[0].syncer
 		l.nodes[0].put("a", "v", "", false)
@@ -120,7 +120,7 @@ func TestLag(t *testing.T) {
 			t.Errorf("cut off: %+v", got)
 		}
 		l.net.HealAll()
-		l.all("a b", 10*time.Second)
+		l.waitForList("a b", 10*time.Second)
 		faketime.Pass(time.Second)
 		if got := s.Stats(); got.Lag != 0 {
 			t.Errorf("afterwards: %+v", got)

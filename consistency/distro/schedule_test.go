@@ -104,7 +104,7 @@ func (c *client) run(ctx context.Context) {
 
 func runSchedule(t *testing.T, seed uint64) {
 	t.Helper()
-	l := newLab(t, 3)
+	l := newTestCluster(t, 3)
 	r := rand.New(rand.NewPCG(seed, 0))
 	var mu sync.RWMutex // guards l.nodes against clients
 	nodes := func(i int) *node {
@@ -175,5 +175,5 @@ func runSchedule(t *testing.T, seed uint64) {
 		}
 	}
 	slices.Sort(want)
-	l.all(strings.Join(want, " "), time.Second)
+	l.waitForList(strings.Join(want, " "), time.Second)
 }

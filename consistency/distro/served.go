@@ -13,8 +13,8 @@ const codeNotReady = peer.FirstFree + 11
 
 // handleSync merges a peer's changes, and responds with the local state of the records that it
 // rejected.
-func (s *Syncer) servedSync(ctx context.Context, b []byte) ([]byte, error) {
-	from, err := sender(ctx)
+func (s *Syncer) handleSync(ctx context.Context, b []byte) ([]byte, error) {
+	from, err := callerAddr(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -23,7 +23,7 @@ func (s *Syncer) servedSync(ctx context.Context, b []byte) ([]byte, error) {
 		return nil, badMessage(err)
 	}
 	w := newWriter(64)
-	for _, r := range s.take(from, recs) {
+	for _, r := range s.mergeRecords(from, recs) {
 		w.record(r)
 	}
 	return w.b, nil
@@ -32,54 +32,54 @@ func (s *Syncer) servedSync(ctx context.Context, b []byte) ([]byte, error) {
 // handleDigest compares the caller's bucket checksums with those of the local replicas of the
 // caller's records. It confirms the replicas in matching buckets, and responds with the other
 // buckets.
-func (s *Syncer) servedDigest(ctx context.Context, b []byte) ([]byte, error) {
-	from, err := sender(ctx)
+func (s *Syncer) handleDigest(ctx context.Context, b []byte) ([]byte, error) {
+	from, err := callerAddr(ctx)
 	if err != nil {
 		return nil, err
 	}
 	r := newReader(b)
-	s.clock.See(r.num())
-	theirs := r.sums()
+	s.clock.See(r.uvarint())
+	remote := r.checksums()
 	if r.err != nil {
 		return nil, badMessage(r.err)
 	}
 	var differ, same bucketSet
 	if !s.loading.Load() { // During the initial load, a repair would only duplicate the dump.
-		of := ownedBy(s.opt.Members.View(), from)
-		for i, sum := range s.records.sums(of) {
-			if sum == theirs[i] {
+		match := ownedBy(s.opt.Members.View(), from)
+		for i, sum := range s.records.checksums(match) {
+			if sum == remote[i] {
 				same.add(i)
 			} else {
 				differ.add(i)
 			}
 		}
-		s.records.confirm(of, &same, time.Now())
+		s.records.confirm(match, &same, time.Now())
 	}
 	w := newWriter(8 * len(differ))
-	w.set(differ)
+	w.bucketSet(differ)
 	return w.b, nil
 }
 
 // handleList compares the caller's record versions in a set of buckets with the local ones, and
 // responds with a repairPlan.
-func (s *Syncer) servedList(ctx context.Context, b []byte) ([]byte, error) {
-	from, err := sender(ctx)
+func (s *Syncer) handleList(ctx context.Context, b []byte) ([]byte, error) {
+	from, err := callerAddr(ctx)
 	if err != nil {
 		return nil, err
 	}
 	r := newReader(b)
-	stamp := r.num()
-	part := r.set()
-	listed := map[string]mention{}
+	stamp := r.uvarint()
+	part := r.bucketSet()
+	listed := map[string]recordHeader{}
 	for r.more() {
-		m := r.mention()
+		m := r.header()
 		listed[m.id] = m
 	}
 	if r.err != nil {
 		return nil, badMessage(r.err)
 	}
-	a := s.compare(s.opt.Members.View(), from, stamp, &part, listed)
-	return a.write(), nil
+	plan := s.planRepair(s.opt.Members.View(), from, stamp, &part, listed)
+	return plan.encode(), nil
 }
 
 // planRepair compares listed, the records that the member from owns in the buckets of part, with
@@ -87,53 +87,53 @@ func (s *Syncer) servedList(ctx context.Context, b []byte) ([]byte, error) {
 //
 // An unlisted replica is offered back to its owner only if it predates stamp, the owner's clock
 // when the round began, and is either bound to the owner or was renewed recently.
-func (s *Syncer) compare(v *cluster.View, from string, stamp uint64, part *bucketSet, listed map[string]mention) (a verdict) {
-	now, theirs := time.Now(), ownedBy(v, from)
-	s.records.each(anyHolder, part, func(e Entry) (confirmed bool) {
+func (s *Syncer) planRepair(v *cluster.View, from string, stamp uint64, part *bucketSet, listed map[string]recordHeader) (plan repairPlan) {
+	now, remote := time.Now(), ownedBy(v, from)
+	s.records.each(anyOwner, part, func(e Entry) (confirmed bool) {
 		m, ok := listed[e.ID]
 		delete(listed, e.ID)
 		switch {
 		case ok && m.Rev == e.Rev:
 			return true
 		case ok && m.Later(e.Version):
-			a.need = append(a.need, e.ID)
-		case ok, e.Rev < stamp && theirs(holderOf(e)) && (e.Home == from || now.Sub(e.last()) < offerWithin+s.opt.Hold):
-			a.offer = append(a.offer, mention{id: e.ID, home: e.Home, Version: e.Version})
+			plan.needed = append(plan.needed, e.ID)
+		case ok, e.Rev < stamp && remote(ownerKeyOf(e)) && (e.Home == from || now.Sub(e.lastRenewed()) < offerWindow+s.opt.Hold):
+			plan.offers = append(plan.offers, recordHeader{id: e.ID, home: e.Home, Version: e.Version})
 		}
 		return false
 	})
 	for id, m := range listed {
-		switch at, dead := s.tombs.ends(id, m.Version); {
-		case !dead:
-			a.need = append(a.need, id)
+		switch at, superseded := s.tombstones.superseding(id, m.Version); {
+		case !superseded:
+			plan.needed = append(plan.needed, id)
 		case m.home == from:
-			s.sendInOrder(from, id)
+			s.queueTombstone(from, id)
 		default:
-			a.gone = append(a.gone, Record{ID: id, Version: at, Gone: true})
+			plan.tombstones = append(plan.tombstones, Record{ID: id, Version: at, Gone: true})
 		}
 	}
-	return a
+	return plan
 }
 
 // queueTombstone queues the tombstone of a member's own record on that member's link, so that it
 // follows any pending replacement. Until the link has finished its first anti-entropy round,
 // queueTombstone does nothing, and a later round finds the record again.
-func (s *Syncer) sendInOrder(member, id string) {
+func (s *Syncer) queueTombstone(member, id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if l := s.links[member]; l != nil && l.compared.Load() {
-		l.add(id)
+	if l := s.links[member]; l != nil && l.verified.Load() {
+		l.enqueue(id)
 	}
 }
 
 // handleFetch responds with as many of the requested records as fit in one chunk. The response
 // starts with the number of requested IDs that it covers.
-func (s *Syncer) servedFetch(_ context.Context, b []byte) ([]byte, error) {
+func (s *Syncer) handleFetch(_ context.Context, b []byte) ([]byte, error) {
 	r := newReader(b)
-	recs := newWriter(writerBytes)
+	recs := newWriter(initialMessageBytes)
 	done := uint64(0)
-	for r.more() && len(recs.b) < chunkBytes {
-		if rec, ok := s.state(r.str()); ok {
+	for r.more() && len(recs.b) < maxChunkBytes {
+		if rec, ok := s.currentState(r.str()); ok {
 			recs.record(rec)
 		}
 		done++
@@ -142,7 +142,7 @@ func (s *Syncer) servedFetch(_ context.Context, b []byte) ([]byte, error) {
 		return nil, badMessage(r.err)
 	}
 	w := newWriter(len(recs.b) + 16)
-	w.num(done)
+	w.uvarint(done)
 	w.b = append(w.b, recs.b[1:]...)
 	return w.b, nil
 }

@@ -16,7 +16,7 @@ const (
 // timeTolerance is the largest difference at which two nodes' timestamps count as the same moment.
 // Timestamps are sent as ages, so each message shifts them by its latency, which is less than
 // callTimeout.
-const slack = 4 * time.Second
+const timeTolerance = 4 * time.Second
 
 // Version identifies a state of a record. Nodes compare versions to find the newer state, for
 // example after a network partition.
@@ -40,7 +40,7 @@ func (a Version) Later(b Version) bool {
 	if a.Rev == b.Rev {
 		return false
 	}
-	if d := a.Heard.Sub(b.Heard); d > slack || d < -slack {
+	if d := a.Heard.Sub(b.Heard); d > timeTolerance || d < -timeTolerance {
 		return d > 0
 	}
 	return a.Rev > b.Rev
@@ -53,11 +53,11 @@ func (a Version) Ends(b Version) bool {
 	if a.Rev>>quietBits != b.Rev>>quietBits {
 		return a.Rev > b.Rev
 	}
-	return b.Heard.Sub(a.Heard) <= slack && b.Seen.Sub(a.Seen) <= slack
+	return b.Heard.Sub(a.Heard) <= timeTolerance && b.Seen.Sub(a.Seen) <= timeTolerance
 }
 
 // lastRenewed returns the later of Heard and Seen.
-func (a Version) last() time.Time {
+func (a Version) lastRenewed() time.Time {
 	if a.Heard.After(a.Seen) {
 		return a.Heard
 	}
@@ -137,8 +137,8 @@ func (c *Clock) At(prev uint64, when time.Time) uint64 {
 // unhealthy. The change is replicated, but loses to a node that has received a later heartbeat. The
 // counter saturates instead of overflowing.
 func (*Clock) Quiet(prev uint64) uint64 {
-	const most = 1<<quietBits - 1
-	if prev&most == most {
+	const maxQuiet = 1<<quietBits - 1
+	if prev&maxQuiet == maxQuiet {
 		return prev
 	}
 	return prev + 1

@@ -16,13 +16,13 @@ import (
 
 // Names of the peer RPCs, each described as request -> response.
 const (
-	callSync   = "distro.sync"   // records -> records that are newer on the receiver
-	callDigest = "distro.digest" // bucket checksums -> buckets that differ
-	callList   = "distro.list"   // record versions in those buckets -> repairPlan
-	callFetch  = "distro.fetch"  // IDs -> records
-	callDump   = "distro.dump"   // first bucket -> next bucket and records
-	callFlush  = "distro.flush"  // returns once the caller has all pending changes
-	callKnown  = "distro.known"  // returns the age in ms of the receiver's complete copy
+	callSync        = "distro.sync"   // records -> records that are newer on the receiver
+	callDigest      = "distro.digest" // bucket checksums -> buckets that differ
+	callList        = "distro.list"   // record versions in those buckets -> repairPlan
+	callFetch       = "distro.fetch"  // IDs -> records
+	callDump        = "distro.dump"   // first bucket -> next bucket and records
+	callFlush       = "distro.flush"  // returns once the caller has all pending changes
+	callCompleteFor = "distro.known"  // returns the age in ms of the receiver's complete copy
 )
 
 // Default options and replication limits.
@@ -36,14 +36,14 @@ const (
 	// last renewal. It gives the clients time to reconnect elsewhere, or the node time to recover.
 	DefaultLost = 15 * time.Second
 
-	callTimeout = 3 * time.Second
-	retryLeast  = 200 * time.Millisecond
-	retryMost   = 3 * time.Second
-	chunkBytes  = 512 << 10 // record bytes per message; a single record may exceed it
+	callTimeout   = 3 * time.Second
+	minRetryDelay = 200 * time.Millisecond
+	maxRetryDelay = 3 * time.Second
+	maxChunkBytes = 512 << 10 // record bytes per message; a single record may exceed it
 	// recordsPerMessage is the target size of a list or dump message; a single bucket may exceed
 	// it. It amounts to about a megabyte, which delays other calls to the node by a few
 	// milliseconds.
-	pieceRecords = 4096
+	recordsPerMessage = 4096
 )
 
 // Options configures a Syncer. Peer, Members, Store and Logger are required.
@@ -71,28 +71,28 @@ type Options struct {
 // level-triggered: it queues the ID of a changed record, and reads the record's state only when it
 // sends it.
 type Syncer struct {
-	opt     Options
-	records lookup
-	clock   Clock
-	tombs   tombs
-	began   time.Time
-	since   time.Time // since when this node has all records; written before ready
-	ready   atomic.Bool
-	warmed  chan struct{} // closed when ready is set
-	loading atomic.Bool   // an initial load is in progress
-	bye     atomic.Bool
-	count   counters
+	opt           Options
+	records       recordFinder
+	clock         Clock
+	tombstones    tombstoneSet
+	startedAt     time.Time
+	completeSince time.Time // since when this node has all records; written before ready
+	ready         atomic.Bool
+	readyCh       chan struct{} // closed when ready is set
+	loading       atomic.Bool   // an initial load is in progress
+	leaving       atomic.Bool
+	counters      counters
 
 	mu    sync.Mutex // guards the following fields
 	links map[string]*link
 	// allLinked reports whether every other member has a link. A restarted member loads the records
 	// and serves clients before this node notices it, so a new link starts with the recent changes.
-	linked bool
-	recent recentChanges
+	allLinked bool
+	recent    recentChanges
 }
 
 type counters struct {
-	sent, received, refused, errors, digests, mismatches, repaired, adopted atomic.Uint64
+	sent, received, rejected, errors, digests, mismatches, repaired, adopted atomic.Uint64
 }
 
 // Stats describes a Syncer's state. The counters are cumulative since startup.
@@ -119,9 +119,9 @@ func New(o Options) (*Syncer, error) {
 	o.Batch = orDefault(o.Batch, DefaultBatch)
 	o.Verify = orDefault(o.Verify, DefaultVerify)
 	o.Lost = orDefault(o.Lost, DefaultLost)
-	s := &Syncer{opt: o, records: passes{o.Store}, began: time.Now(), warmed: make(chan struct{}), links: map[string]*link{}, tombs: tombs{by: map[string]Version{}}}
+	s := &Syncer{opt: o, records: storeScanner{o.Store}, startedAt: time.Now(), readyCh: make(chan struct{}), links: map[string]*link{}, tombstones: tombstoneSet{byID: map[string]Version{}}}
 	s.clock.node = fnv(o.Peer.Self().ID) & (1<<nodeBits - 1)
-	s.serve()
+	s.registerHandlers()
 	return s, nil
 }
 
@@ -142,7 +142,7 @@ func (s *Syncer) Ready() bool { return s.ready.Load() }
 // WaitReady blocks until Ready is true. It returns false if ctx is canceled first.
 func (s *Syncer) WaitReady(ctx context.Context) bool {
 	select {
-	case <-s.warmed:
+	case <-s.readyCh:
 	case <-ctx.Done():
 	}
 	return s.Ready()
@@ -153,9 +153,9 @@ func (s *Syncer) Changed(id string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, l := range s.links {
-		l.add(id)
+		l.enqueue(id)
 	}
-	if !s.linked || s.recent.dumping > 0 {
+	if !s.allLinked || s.recent.dumpIntervalsLeft > 0 {
 		s.recent.add(id)
 	}
 }
@@ -169,53 +169,53 @@ func (s *Syncer) Changed(id string) {
 // After Handover, Removed does nothing, because connections closed by a shutdown must not remove
 // their records.
 func (s *Syncer) Removed(id string, v Version) {
-	if s.bye.Load() {
+	if s.leaving.Load() {
 		return
 	}
 	s.clock.See(v.Rev)
 	v.Seen = time.Now()
-	s.tombs.bury(id, v, v.Seen)
+	s.tombstones.add(id, v, v.Seen)
 	s.Changed(id)
 }
 
 // Run performs replication and anti-entropy until ctx is canceled.
 func (s *Syncer) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { s.follow(ctx); return nil })
-	g.Go(func() error { s.verify(ctx); return nil })
+	g.Go(func() error { s.maintainLinks(ctx); return nil })
+	g.Go(func() error { s.runAntiEntropy(ctx); return nil })
 	return g.Wait()
 }
 
 // maintainLinks creates and cancels links as peers come and go, until ctx is canceled.
-func (s *Syncer) follow(ctx context.Context) {
+func (s *Syncer) maintainLinks(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	for {
 		v := s.opt.Members.View()
-		now := map[string]string{}
+		peerAddrs := map[string]string{}
 		for _, m := range v.Peers() {
-			now[m.Addr] = m.PeerAddr()
+			peerAddrs[m.Addr] = m.PeerAddr()
 		}
 		s.mu.Lock()
 		for addr, l := range s.links {
-			if now[addr] == "" {
-				l.end()
+			if peerAddrs[addr] == "" {
+				l.cancel()
 				delete(s.links, addr)
 			}
 		}
-		for addr, peerAddr := range now {
+		for addr, peerAddr := range peerAddrs {
 			if s.links[addr] == nil {
 				l := newLink(ctx, s, addr, peerAddr)
 				s.links[addr] = l
-				l.add(s.recent.ids()...)
+				l.enqueue(s.recent.ids()...)
 				wg.Go(l.run)
 				wg.Go(func() { // The peer may have missed changes while it had no link.
-					s.verifyOne(l.ctx, l)
-					l.compared.Store(true)
+					s.verifyPeer(l.ctx, l)
+					l.verified.Store(true)
 				})
 			}
 		}
-		s.linked = len(s.links) >= len(v.Members)-1
+		s.allLinked = len(s.links) >= len(v.Members)-1
 		s.mu.Unlock()
 		select {
 		case <-ctx.Done():
@@ -229,7 +229,7 @@ func (s *Syncer) follow(ctx context.Context) {
 // changes are sent or ctx is canceled. Call Membership.Leave next, so that the peers take over this
 // node's records.
 func (s *Syncer) Handover(ctx context.Context) {
-	s.bye.Store(true)
+	s.leaving.Store(true)
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for s.pending() > 0 {
@@ -242,7 +242,7 @@ func (s *Syncer) Handover(ctx context.Context) {
 }
 
 // Leaving reports whether Handover was called.
-func (s *Syncer) Leaving() bool { return s.bye.Load() }
+func (s *Syncer) Leaving() bool { return s.leaving.Load() }
 
 func (s *Syncer) pending() (n int) {
 	s.mu.Lock()
@@ -255,11 +255,11 @@ func (s *Syncer) pending() (n int) {
 
 // Stats returns the current statistics.
 func (s *Syncer) Stats() Stats {
-	c := &s.count
+	c := &s.counters
 	out := Stats{
-		Ready: s.Ready(), Sent: c.sent.Load(), Received: c.received.Load(), Refused: c.refused.Load(), Errors: c.errors.Load(),
+		Ready: s.Ready(), Sent: c.sent.Load(), Received: c.received.Load(), Refused: c.rejected.Load(), Errors: c.errors.Load(),
 		Digests: c.digests.Load(), Mismatches: c.mismatches.Load(), Repaired: c.repaired.Load(), Adopted: c.adopted.Load(),
-		Tombs: s.tombs.len(), Pending: map[string]int{},
+		Tombs: s.tombstones.len(), Pending: map[string]int{},
 	}
 	now := time.Now()
 	s.mu.Lock()
@@ -272,19 +272,19 @@ func (s *Syncer) Stats() Stats {
 }
 
 // Take merges records restored from this node's checkpoint.
-func (s *Syncer) Take(recs []Record) { s.take(s.opt.Members.Self(), recs) }
+func (s *Syncer) Take(recs []Record) { s.mergeRecords(s.opt.Members.Self(), recs) }
 
 // Gone returns the version of the tombstone for id, if any node removed the record recently.
 func (s *Syncer) Gone(id string) (at Version, ok bool) {
-	s.tombs.mu.Lock()
-	defer s.tombs.mu.Unlock()
-	at, ok = s.tombs.by[id]
+	s.tombstones.mu.Lock()
+	defer s.tombstones.mu.Unlock()
+	at, ok = s.tombstones.byID[id]
 	return at, ok
 }
 
 // EachGone calls fn for each tombstone until fn returns false.
 func (s *Syncer) EachGone(fn func(id string, at Version) bool) {
-	for _, id := range s.tombs.ids() {
+	for _, id := range s.tombstones.ids() {
 		if at, ok := s.Gone(id); ok && !fn(id, at) {
 			return
 		}
@@ -293,7 +293,7 @@ func (s *Syncer) EachGone(fn func(id string, at Version) bool) {
 
 // mergeRecords applies records and tombstones from a node. It returns the local state of those that
 // it rejected, so that the sender can catch up.
-func (s *Syncer) take(from string, recs []Record) (later []Record) {
+func (s *Syncer) mergeRecords(from string, recs []Record) (later []Record) {
 	accepted := make([]Record, 0, len(recs))
 	now, self := time.Now(), s.opt.Members.Self()
 	for _, r := range recs {
@@ -302,41 +302,41 @@ func (s *Syncer) take(from string, recs []Record) (later []Record) {
 			continue // Once ready, this node is the only authority on its own connections.
 		}
 		if r.Gone {
-			s.tombs.bury(r.ID, r.Version, now)
-		} else if at, dead := s.tombs.admit(r.ID, r.Version); dead {
+			s.tombstones.add(r.ID, r.Version, now)
+		} else if at, superseded := s.tombstones.admit(r.ID, r.Version); superseded {
 			later = append(later, Record{ID: r.ID, Version: at, Gone: true})
 			continue
 		}
 		accepted = append(accepted, r)
 	}
-	s.count.received.Add(uint64(len(accepted)))
+	s.counters.received.Add(uint64(len(accepted)))
 	for _, id := range s.opt.Store.Merge(from, accepted) {
-		if r, ok := s.settled(id); ok {
+		if r, ok := s.resolveRetained(id); ok {
 			later = append(later, r)
 		}
 	}
-	later = append(later, s.overtaken(from, accepted)...)
-	s.count.refused.Add(uint64(len(later)))
+	later = append(later, s.reapplyTombstones(from, accepted)...)
+	s.counters.rejected.Add(uint64(len(later)))
 	return later
 }
 
 // resolveRetained returns the state of a record that the Store retained during a merge. Unlike
 // currentState, it discards a tombstone that the record has outlived.
-func (s *Syncer) settled(id string) (Record, bool) {
+func (s *Syncer) resolveRetained(id string) (Record, bool) {
 	if r, ok := s.opt.Store.Encode(id); ok {
-		if at, dead := s.tombs.admit(id, r.Version); dead {
+		if at, superseded := s.tombstones.admit(id, r.Version); superseded {
 			return Record{ID: id, Version: at, Gone: true}, true
 		}
 		return r, true
 	}
-	return s.state(id)
+	return s.currentState(id)
 }
 
 // reapplyTombstones closes a race: a removal that runs while a record is being merged finds nothing
 // to remove. It removes such records after the merge, and returns their tombstones.
-func (s *Syncer) overtaken(from string, recs []Record) (gone []Record) {
+func (s *Syncer) reapplyTombstones(from string, recs []Record) (gone []Record) {
 	for _, r := range recs {
-		if at, dead := s.tombs.ends(r.ID, r.Version); dead && !r.Gone {
+		if at, superseded := s.tombstones.superseding(r.ID, r.Version); superseded && !r.Gone {
 			gone = append(gone, Record{ID: r.ID, Home: r.Home, Version: at, Gone: true})
 		}
 	}
@@ -349,10 +349,10 @@ func (s *Syncer) overtaken(from string, recs []Record) (gone []Record) {
 // currentState returns the record for id, or its tombstone if that supersedes the record. It also
 // removes a superseded record from the Store: a backdated record can fall behind its tombstone,
 // which no peer would send again.
-func (s *Syncer) state(id string) (Record, bool) {
+func (s *Syncer) currentState(id string) (Record, bool) {
 	r, ok := s.opt.Store.Encode(id)
-	at, dead := s.tombs.ends(id, r.Version)
-	if !dead {
+	at, superseded := s.tombstones.superseding(id, r.Version)
+	if !superseded {
 		return r, ok
 	}
 	gone := Record{ID: id, Version: at, Gone: true}

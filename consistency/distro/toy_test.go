@@ -31,24 +31,24 @@ func (i *item) version() distro.Version {
 }
 
 // testStore is a minimal instance registry.
-type toy struct {
-	mu     sync.Mutex // guards the following fields
-	items  map[string]*item
-	landed map[string]time.Time // when each ID was added
-	came   sync.Cond            // signaled after each merge
-	before func()               // if not nil, called once before the next merge
+type testStore struct {
+	mu          sync.Mutex // guards the following fields
+	items       map[string]*item
+	addedAt     map[string]time.Time // when each ID was added
+	merged      sync.Cond            // signaled after each merge
+	beforeMerge func()               // if not nil, called once before the next merge
 }
 
-var _ distro.Store = (*toy)(nil)
+var _ distro.Store = (*testStore)(nil)
 
-func newToy() *toy {
-	t := &toy{items: map[string]*item{}, landed: map[string]time.Time{}}
-	t.came.L = &t.mu
+func newTestStore() *testStore {
+	t := &testStore{items: map[string]*item{}, addedAt: map[string]time.Time{}}
+	t.merged.L = &t.mu
 	return t
 }
 
 // Each implements distro.Store.
-func (t *toy) Each(fn func(distro.Entry) bool) {
+func (t *testStore) Each(fn func(distro.Entry) bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, x := range t.items {
@@ -59,7 +59,7 @@ func (t *toy) Each(fn func(distro.Entry) bool) {
 }
 
 // Encode implements distro.Store.
-func (t *toy) Encode(id string) (distro.Record, bool) {
+func (t *testStore) Encode(id string) (distro.Record, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	x := t.items[id]
@@ -74,17 +74,17 @@ func (t *toy) Encode(id string) (distro.Record, bool) {
 }
 
 // Merge implements distro.Store.
-func (t *toy) Merge(_ string, recs []distro.Record) (later []string) {
+func (t *testStore) Merge(_ string, recs []distro.Record) (later []string) {
 	t.mu.Lock()
-	before := t.before
-	t.before = nil
+	before := t.beforeMerge
+	t.beforeMerge = nil
 	t.mu.Unlock()
 	if before != nil {
 		before()
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	defer t.came.Broadcast()
+	defer t.merged.Broadcast()
 	now := time.Now()
 	for _, r := range recs {
 		x := t.items[r.ID]
@@ -96,7 +96,7 @@ func (t *toy) Merge(_ string, recs []distro.Record) (later []string) {
 		case r.Gone:
 		case x == nil || r.Later(x.version()):
 			if x == nil {
-				t.landed[r.ID] = now
+				t.addedAt[r.ID] = now
 			}
 			t.items[r.ID] = &item{value: string(r.Data[1:]), healthy: r.Data[0] == 1, home: r.Home, rev: r.Rev, heard: r.Heard, seen: now, copied: now}
 		case r.Rev == x.rev:
@@ -109,7 +109,7 @@ func (t *toy) Merge(_ string, recs []distro.Record) (later []string) {
 }
 
 // Renew implements distro.Store.
-func (t *toy) Renew(match func(distro.Entry) bool, at time.Time) {
+func (t *testStore) Renew(match func(distro.Entry) bool, at time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id, x := range t.items {
@@ -119,7 +119,7 @@ func (t *toy) Renew(match func(distro.Entry) bool, at time.Time) {
 	}
 }
 
-func (t *toy) snapshot() map[string]item {
+func (t *testStore) snapshot() map[string]item {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	out := map[string]item{}
@@ -129,18 +129,18 @@ func (t *toy) snapshot() map[string]item {
 	return out
 }
 
-func (t *toy) when() map[string]time.Time {
+func (t *testStore) addTimes() map[string]time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return maps.Clone(t.landed)
+	return maps.Clone(t.addedAt)
 }
 
 // waitForCount waits until n distinct IDs have been added.
-func (t *toy) await(n int) {
+func (t *testStore) waitForCount(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for len(t.landed) < n {
-		t.came.Wait()
+	for len(t.addedAt) < n {
+		t.merged.Wait()
 	}
 }
 
@@ -157,7 +157,7 @@ func (n *node) put(id, value, home string, beat bool) bool {
 		}
 		x = &item{}
 		t.items[id] = x
-		t.landed[id] = time.Now()
+		t.addedAt[id] = time.Now()
 	}
 	x.heard = time.Now()
 	changed := !x.healthy || !beat
@@ -198,12 +198,12 @@ func (n *node) sweep(now time.Time) {
 	t := n.store
 	t.mu.Lock()
 	for id, x := range t.items {
-		since, mine := n.ring.Since(id)
+		since, owned := n.ring.Since(id)
 		if x.home == addr(n.i) && !x.copied.IsZero() && now.Sub(x.copied) > unhealthyAfter { // a connection from the previous run
 			gone[id] = distro.Version{Rev: n.syncer.Clock().Next(x.rev), Heard: now}
 			delete(t.items, id)
 		}
-		if x.home != "" || !mine {
+		if x.home != "" || !owned {
 			continue
 		}
 		idle := min(now.Sub(x.heard), now.Sub(x.seen), now.Sub(since))
@@ -225,7 +225,7 @@ func (n *node) sweep(now time.Time) {
 	}
 }
 
-func (n *node) sweeps(ctx context.Context) {
+func (n *node) runSweeper(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for {
@@ -250,7 +250,7 @@ func (n *node) handle(ctx context.Context, w write) (bool, error) {
 	v := n.members.View()
 	owner := distro.Owner(v, w.ID)
 	if distro.Responsible(v, w.ID) {
-		return n.local(w), nil
+		return n.applyLocally(w), nil
 	}
 	m, ok := v.Member(owner)
 	if !ok {
@@ -261,7 +261,7 @@ func (n *node) handle(ctx context.Context, w write) (bool, error) {
 	return peer.Call[write, bool](ctx, n.peer, m.PeerAddr(), callWrite, w)
 }
 
-func (n *node) local(w write) bool {
+func (n *node) applyLocally(w write) bool {
 	switch w.Op {
 	case "put":
 		return n.put(w.ID, w.Value, "", false)

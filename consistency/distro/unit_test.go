@@ -9,7 +9,7 @@ import (
 )
 
 // The expected hashes come from Nacos.
-func TestHash(t *testing.T) {
+func TestTagHash(t *testing.T) {
 	for _, tt := range []struct {
 		tag  string
 		want int32
@@ -24,21 +24,21 @@ func TestHash(t *testing.T) {
 		{"日本", 0x65e5*31 + 0x672c},
 		{"😀", 0xd83d*31 + 0xde00}, // a surrogate pair
 	} {
-		if got := hash(tt.tag); got != tt.want {
+		if got := tagHash(tt.tag); got != tt.want {
 			t.Errorf("hash(%q) = %d, want %d", tt.tag, got, tt.want)
 		}
 	}
 }
 
-func TestPick(t *testing.T) {
+func TestPickOwner(t *testing.T) {
 	alive := []string{"a", "b", "c"}
 	for i, tag := range []string{"192.168.1.10:8080", "127.0.0.1:8848", "10.0.0.7:9090"} {
 		want := alive[[]int{189675087 % 3, 35729055 % 3, 1471539076 % 3}[i]]
-		if got := pick(alive, "self", tag); got != want {
+		if got := pickOwner(alive, "self", tag); got != want {
 			t.Errorf("%s is owned by %s, not %s", tag, got, want)
 		}
 	}
-	if got := pick(nil, "self", "x"); got != "self" {
+	if got := pickOwner(nil, "self", "x"); got != "self" {
 		t.Errorf("with no node alive %s owns it", got)
 	}
 }
@@ -87,29 +87,29 @@ func TestVersion(t *testing.T) {
 	}
 }
 
-func TestTombs(t *testing.T) {
-	tb := tombs{by: map[string]Version{}}
+func TestTombstones(t *testing.T) {
+	tb := tombstoneSet{byID: map[string]Version{}}
 	now := time.Now()
 	v := Version{Rev: 100 << quietBits}
-	tb.bury("a", v, now)
-	tb.bury("a", Version{Rev: 50 << quietBits}, now) // An older tombstone is ignored.
-	if at, ok := tb.ends("a", v); !ok || at != v {
+	tb.add("a", v, now)
+	tb.add("a", Version{Rev: 50 << quietBits}, now) // An older tombstone is ignored.
+	if at, ok := tb.superseding("a", v); !ok || at != v {
 		t.Error(at, ok)
 	}
-	if _, ok := tb.ends("a", Version{Rev: 101 << quietBits}); ok {
+	if _, ok := tb.superseding("a", Version{Rev: 101 << quietBits}); ok {
 		t.Error("a later registration is ended")
 	}
 	again := Version{Rev: 200 << quietBits}
-	tb.bury("a", again, now.Add(time.Minute))
-	tb.sweep(now.Add(tombLife))
-	if _, ok := tb.ends("a", again); !ok {
+	tb.add("a", again, now.Add(time.Minute))
+	tb.sweep(now.Add(tombstoneTTL))
+	if _, ok := tb.superseding("a", again); !ok {
 		t.Error("the later removal went with the earlier one")
 	}
-	tb.sweep(now.Add(time.Minute + tombLife))
-	if tb.len() != 0 || len(tb.order) != 0 {
+	tb.sweep(now.Add(time.Minute + tombstoneTTL))
+	if tb.len() != 0 || len(tb.queue) != 0 {
 		t.Error("it stays for ever")
 	}
-	if offerWithin >= tombLife {
+	if offerWindow >= tombstoneTTL {
 		t.Error("a record is offered after its tombstone is gone")
 	}
 }
@@ -145,8 +145,8 @@ func TestWire(t *testing.T) {
 	}
 }
 
-func TestSums(t *testing.T) {
-	var a, b sums
+func TestChecksums(t *testing.T) {
+	var a, b checksums
 	a.add("x", 1)
 	a.add("y", 2)
 	b.add("y", 2)
@@ -158,7 +158,7 @@ func TestSums(t *testing.T) {
 	if a == b {
 		t.Error("a record more is not seen")
 	}
-	var c, d sums
+	var c, d checksums
 	c.add("x", 1)
 	d.add("x", 2)
 	if c == d {
@@ -171,8 +171,8 @@ func FuzzWire(f *testing.F) {
 	w.record(Record{ID: "a", Version: Version{Rev: 3}, Data: []byte("d")})
 	w.record(Record{ID: "b", Gone: true})
 	f.Add(w.b)
-	v := verdict{need: []string{"a"}, gone: []Record{{ID: "g", Gone: true}}, offer: []mention{{id: "o"}}}
-	f.Add(v.write())
+	v := repairPlan{needed: []string{"a"}, tombstones: []Record{{ID: "g", Gone: true}}, offers: []recordHeader{{id: "o"}}}
+	f.Add(v.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if recs, err := readRecords(b); err == nil {
 			w := newWriter(0)
@@ -184,15 +184,15 @@ func FuzzWire(f *testing.F) {
 				t.Fatalf("%v became %v: %v", recs, again, err)
 			}
 		}
-		if v, err := readVerdict(b); err == nil {
-			if again, err := readVerdict(v.write()); err != nil || len(again.need) != len(v.need) || len(again.offer) != len(v.offer) {
+		if v, err := readRepairPlan(b); err == nil {
+			if again, err := readRepairPlan(v.encode()); err != nil || len(again.needed) != len(v.needed) || len(again.offers) != len(v.offers) {
 				t.Fatalf("%v became %v: %v", v, again, err)
 			}
 		}
 		r := newReader(b)
-		r.num()
-		r.sums()
-		r.set()
+		r.uvarint()
+		r.checksums()
+		r.bucketSet()
 	})
 }
 
@@ -200,6 +200,6 @@ func BenchmarkOwner(b *testing.B) {
 	alive := []string{"10.0.0.1:8848", "10.0.0.2:8848", "10.0.0.3:8848"}
 	b.ReportAllocs()
 	for b.Loop() {
-		pick(alive, "", "192.168.100.10:8080")
+		pickOwner(alive, "", "192.168.100.10:8080")
 	}
 }

@@ -50,11 +50,11 @@ func (s *Syncer) WarmUp(ctx context.Context) error {
 // complete copy of the records.
 func (s *Syncer) markReady(completeFor time.Duration) {
 	complete := s.opt.Recall == nil || s.opt.Recall(completeFor)
-	if s.since = time.Now(); complete {
-		s.since = s.since.Add(-completeFor)
+	if s.completeSince = time.Now(); complete {
+		s.completeSince = s.completeSince.Add(-completeFor)
 	}
 	if !s.ready.Swap(true) {
-		close(s.warmed)
+		close(s.readyCh)
 	}
 	if !complete { // The peers may have started first, with fewer records than this node restored.
 		s.verifyAll()
@@ -89,9 +89,9 @@ func (s *Syncer) loadFromAnyPeer(ctx context.Context) (peers, unresponsive int, 
 // loadFromPeer loads all records from m, a range of buckets at a time, and returns their number.
 func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err error) {
 	defer s.loading.Store(false)
-	for next := uint64(0); next < buckets; {
+	for next := uint64(0); next < numBuckets; {
 		w := newWriter(16)
-		w.num(next)
+		w.uvarint(next)
 		cctx, cancel := context.WithTimeout(ctx, dumpTimeout)
 		b, err := s.opt.Peer.Call(cctx, m.PeerAddr(), callDump, w.b)
 		cancel()
@@ -99,16 +99,16 @@ func (s *Syncer) loadFromPeer(ctx context.Context, m cluster.Member) (n int, err
 			return n, err
 		}
 		r := newReader(b)
-		to := r.num()
+		to := r.uvarint()
 		var recs []Record
 		for r.more() {
 			recs = append(recs, r.record())
 		}
 		if r.err != nil || to <= next {
-			return n, fmt.Errorf("%s: %w", m.Addr, errWire)
+			return n, fmt.Errorf("%s: %w", m.Addr, errMalformedMessage)
 		}
 		s.loading.Store(!s.Ready())
-		s.take(m.Addr, recs)
+		s.mergeRecords(m.Addr, recs)
 		n, next = n+len(recs), to
 	}
 	return n, nil
@@ -123,7 +123,7 @@ const assumedCompleteFor = time.Hour
 func (s *Syncer) fetchCompleteFor(ctx context.Context, m cluster.Member) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	b, err := s.opt.Peer.Call(ctx, m.PeerAddr(), callKnown, newWriter(1).b)
+	b, err := s.opt.Peer.Call(ctx, m.PeerAddr(), callCompleteFor, newWriter(1).b)
 	if err != nil {
 		if errors.Is(err, peer.ErrNoHandler) {
 			return assumedCompleteFor
@@ -131,7 +131,7 @@ func (s *Syncer) fetchCompleteFor(ctx context.Context, m cluster.Member) time.Du
 		return 0
 	}
 	r := newReader(b)
-	ms := r.num()
+	ms := r.uvarint()
 	return time.Duration(min(ms, maxAge)) * time.Millisecond
 }
 
@@ -142,7 +142,7 @@ func (s *Syncer) handleCompleteFor(context.Context, []byte) ([]byte, error) {
 		return nil, peer.Errorf(codeNotReady, "the node is still starting")
 	}
 	w := newWriter(16)
-	w.num(uint64(max(time.Since(s.since).Milliseconds(), 0)))
+	w.uvarint(uint64(max(time.Since(s.completeSince).Milliseconds(), 0)))
 	return w.b, nil
 }
 
@@ -164,33 +164,33 @@ func (s *Syncer) handleDump(_ context.Context, b []byte) ([]byte, error) {
 		return nil, peer.Errorf(codeNotReady, "the node is still starting")
 	}
 	r := newReader(b)
-	from := r.num()
-	if r.err != nil || from >= buckets {
-		return nil, badMessage(errWire)
+	from := r.uvarint()
+	if r.err != nil || from >= numBuckets {
+		return nil, badMessage(errMalformedMessage)
 	}
 	s.noteDump()
 	next := int(from)
-	to := min(next+s.step(), buckets)
-	idsByBucket := s.tombs.between(next, to)
-	s.records.each(anyHolder, span(next, to), func(e Entry) bool {
+	to := min(next+s.bucketsPerMessage(), numBuckets)
+	idsByBucket := s.tombstones.idsInBuckets(next, to)
+	s.records.each(anyOwner, bucketRange(next, to), func(e Entry) bool {
 		b := bucketOf(e.ID)
 		idsByBucket[b] = append(idsByBucket[b], e.ID)
 		return false
 	})
-	recs := newWriter(writerBytes)
+	recs := newWriter(initialMessageBytes)
 	for ; next < to && len(recs.b) < maxDumpBytes; next++ {
 		slices.Sort(idsByBucket[next])
 		for _, id := range slices.Compact(idsByBucket[next]) { // An ID can have both a record and a tombstone.
-			if rec, ok := s.state(id); ok {
+			if rec, ok := s.currentState(id); ok {
 				recs.record(rec)
 			}
 		}
 	}
-	if next == buckets {
+	if next == numBuckets {
 		s.appendRecent(recs)
 	}
 	w := newWriter(len(recs.b) + 16)
-	w.num(uint64(next))
+	w.uvarint(uint64(next))
 	w.b = append(w.b, recs.b[1:]...)
 	return w.b, nil
 }

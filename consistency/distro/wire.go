@@ -15,21 +15,21 @@ const wireVersion = 1
 // maxAge caps a decoded age at one day, in milliseconds.
 const maxAge = 24 * 60 * 60 * 1000
 
-var errWire = errors.New("malformed Distro message")
+var errMalformedMessage = errors.New("malformed Distro message")
 
 // initialMessageBytes is a message buffer's initial capacity. Most messages have only a few
 // records.
-const writerBytes = 2 << 10
+const initialMessageBytes = 2 << 10
 
 // writer encodes a message.
 type writer struct{ b []byte }
 
 func newWriter(size int) *writer { return &writer{append(make([]byte, 0, size), wireVersion)} }
 
-func (w *writer) num(n uint64) { w.b = binary.AppendUvarint(w.b, n) }
+func (w *writer) uvarint(n uint64) { w.b = binary.AppendUvarint(w.b, n) }
 
 func (w *writer) str(s string) {
-	w.num(uint64(len(s)))
+	w.uvarint(uint64(len(s)))
 	w.b = append(w.b, s...)
 }
 
@@ -38,21 +38,21 @@ func (w *writer) record(r Record) {
 	w.str(r.Home)
 	w.version(r.Version)
 	if r.Gone {
-		w.num(0)
+		w.uvarint(0)
 		return
 	}
-	w.num(uint64(len(r.Data)) + 1)
+	w.uvarint(uint64(len(r.Data)) + 1)
 	w.b = append(w.b, r.Data...)
 }
 
-func (w *writer) mention(m mention) {
+func (w *writer) header(m recordHeader) {
 	w.str(m.id)
 	w.str(m.home)
 	w.version(m.Version)
 }
 
 func (w *writer) version(v Version) {
-	w.num(v.Rev)
+	w.uvarint(v.Rev)
 	w.age(v.Heard)
 	w.age(v.Seen)
 }
@@ -60,13 +60,13 @@ func (w *writer) version(v Version) {
 // age writes the milliseconds since t, plus one. The zero time is written as 0.
 func (w *writer) age(t time.Time) {
 	if t.IsZero() {
-		w.num(0)
+		w.uvarint(0)
 		return
 	}
-	w.num(uint64(max(time.Since(t).Milliseconds(), 0)) + 1)
+	w.uvarint(uint64(max(time.Since(t).Milliseconds(), 0)) + 1)
 }
 
-func (w *writer) set(s bucketSet) {
+func (w *writer) bucketSet(s bucketSet) {
 	for _, x := range s {
 		w.b = binary.BigEndian.AppendUint64(w.b, x)
 	}
@@ -81,12 +81,12 @@ type reader struct {
 
 func newReader(b []byte) *reader {
 	if len(b) == 0 || b[0] != wireVersion {
-		return &reader{err: errWire}
+		return &reader{err: errMalformedMessage}
 	}
 	return &reader{b: b[1:]}
 }
 
-func (r *reader) num() uint64 {
+func (r *reader) uvarint() uint64 {
 	n, size := binary.Uvarint(r.b)
 	if size <= 0 {
 		r.fail()
@@ -96,7 +96,7 @@ func (r *reader) num() uint64 {
 	return n
 }
 
-func (r *reader) fail() { r.err, r.b = errWire, nil }
+func (r *reader) fail() { r.err, r.b = errMalformedMessage, nil }
 
 func (r *reader) bytes(n uint64) []byte {
 	if n > uint64(len(r.b)) {
@@ -108,14 +108,14 @@ func (r *reader) bytes(n uint64) []byte {
 	return out
 }
 
-func (r *reader) str() string { return string(r.bytes(r.num())) }
+func (r *reader) str() string { return string(r.bytes(r.uvarint())) }
 
 // more reports whether unread bytes remain and no error has occurred.
 func (r *reader) more() bool { return r.err == nil && len(r.b) > 0 }
 
 func (r *reader) record() Record {
 	out := Record{ID: r.str(), Home: r.str(), Version: r.version()}
-	if n := r.num(); n == 0 {
+	if n := r.uvarint(); n == 0 {
 		out.Gone = true
 	} else {
 		out.Data = r.bytes(n - 1)
@@ -123,19 +123,21 @@ func (r *reader) record() Record {
 	return out
 }
 
-func (r *reader) version() Version { return Version{Rev: r.num(), Heard: r.age(), Seen: r.age()} }
+func (r *reader) version() Version { return Version{Rev: r.uvarint(), Heard: r.age(), Seen: r.age()} }
 
 func (r *reader) age() time.Time {
-	n := r.num()
+	n := r.uvarint()
 	if n == 0 {
 		return time.Time{}
 	}
 	return time.Now().Add(-time.Duration(min(n-1, maxAge)) * time.Millisecond)
 }
 
-func (r *reader) mention() mention { return mention{id: r.str(), home: r.str(), Version: r.version()} }
+func (r *reader) header() recordHeader {
+	return recordHeader{id: r.str(), home: r.str(), Version: r.version()}
+}
 
-func (r *reader) set() (s bucketSet) {
+func (r *reader) bucketSet() (s bucketSet) {
 	for i := range s {
 		if b := r.bytes(8); b != nil {
 			s[i] = binary.BigEndian.Uint64(b)
@@ -145,7 +147,7 @@ func (r *reader) set() (s bucketSet) {
 }
 
 // recordHeader identifies a version of a record, without its data.
-type mention struct {
+type recordHeader struct {
 	Version
 
 	id   string
@@ -154,10 +156,10 @@ type mention struct {
 
 // numBuckets is the number of checksums in a digest. If a checksum differs, all records in its
 // bucket are listed.
-const buckets = 1024
+const numBuckets = 1024
 
 // bucketOf returns the bucket for a record ID.
-func bucketOf(id string) int { return int(fnv(id) % buckets) }
+func bucketOf(id string) int { return int(fnv(id) % numBuckets) }
 
 func fnv(s string) uint64 {
 	h := uint64(14695981039346656037)
@@ -168,13 +170,13 @@ func fnv(s string) uint64 {
 }
 
 // bucketSet is a bitmap of buckets.
-type bucketSet [buckets / 64]uint64
+type bucketSet [numBuckets / 64]uint64
 
 func (s *bucketSet) add(i int)      { s[i/64] |= 1 << (i % 64) }
 func (s *bucketSet) has(i int) bool { return s[i/64]&(1<<(i%64)) != 0 }
 
 // bucketRange returns the set of buckets in [from, to).
-func span(from, to int) *bucketSet {
+func bucketRange(from, to int) *bucketSet {
 	s := new(bucketSet)
 	for i := from; i < to; i++ {
 		s.add(i)
@@ -184,7 +186,7 @@ func span(from, to int) *bucketSet {
 
 func (s *bucketSet) all() iter.Seq[int] {
 	return func(yield func(int) bool) {
-		for i := range buckets {
+		for i := range numBuckets {
 			if s.has(i) && !yield(i) {
 				return
 			}
@@ -193,7 +195,7 @@ func (s *bucketSet) all() iter.Seq[int] {
 }
 
 // intersect removes from s the buckets that are not in o.
-func (s *bucketSet) keep(o *bucketSet) {
+func (s *bucketSet) intersect(o *bucketSet) {
 	for i := range s {
 		s[i] &= o[i]
 	}
@@ -208,16 +210,16 @@ func (s *bucketSet) count() (n int) {
 
 // checksums is the digest of one owner's records. Each bucket has an order-independent checksum
 // over record IDs and revisions.
-type sums [buckets]uint64
+type checksums [numBuckets]uint64
 
-func (s *sums) add(id string, rev uint64) {
+func (s *checksums) add(id string, rev uint64) {
 	h := fnv(id)
-	s[h%buckets] += termOf(h, rev)
+	s[h%numBuckets] += checksumTerm(h, rev)
 }
 
 // checksumTerm returns a record's contribution to its bucket's checksum. h is the hash of the
 // record ID.
-func termOf(h, rev uint64) uint64 {
+func checksumTerm(h, rev uint64) uint64 {
 	// The mixing is nonlinear, so that the checksum changes if two records swap revisions.
 	x := (h ^ rev) * 0xff51afd7ed558ccd
 	x ^= x >> 33
@@ -225,14 +227,14 @@ func termOf(h, rev uint64) uint64 {
 	return x ^ x>>29
 }
 
-func (w *writer) sums(s *sums) {
+func (w *writer) checksums(s *checksums) {
 	for _, x := range s {
 		w.b = binary.BigEndian.AppendUint64(w.b, x)
 	}
 }
 
-func (r *reader) sums() (s *sums) {
-	s = new(sums)
+func (r *reader) checksums() (s *checksums) {
+	s = new(checksums)
 	for i := range s {
 		if b := r.bytes(8); b != nil {
 			s[i] = binary.BigEndian.Uint64(b)
