@@ -18,12 +18,12 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 )
 
-// payload is what one write carries.
+// payload is the data of each benchmark write.
 var payload = make([]byte, 1024)
 
 const writers = 256
 
-// null is a state that keeps nothing: what is measured is the log.
+// nopApplier discards commands, so that the benchmark measures only the log.
 type null struct{ applied uint64 }
 
 func (s *null) Apply(c []raftlog.Command) ([]raftlog.Answer, error) {
@@ -41,8 +41,8 @@ func (*nullFSM) Apply(*raft.Log) any                 { return nil }
 func (*nullFSM) Snapshot() (raft.FSMSnapshot, error) { return nil, raft.ErrNothingNewToSnapshot }
 func (*nullFSM) Restore(rc io.ReadCloser) error      { return rc.Close() }
 
-// BenchmarkApply compares writes of 1 KB by 256 writers through this package
-// with the bare library at its defaults; run both in one go.
+// BenchmarkApply compares this package with the Raft library at its defaults, using 1 KB writes
+// from 256 writers. Compare only results from the same run.
 func BenchmarkApply(b *testing.B) {
 	b.Run("library", benchLibrary)
 	b.Run("raftlog", benchRaftlog)

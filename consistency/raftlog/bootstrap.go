@@ -15,28 +15,29 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// How a cluster begins. Nodes that were never in one ask all listed members. If one of
-// those has a log already, they wait until it adds them. Otherwise one of them, the one
-// with data or else the one with the lowest address, asks for grants. A node grants one
-// candidate at a time, so of two candidates at most one gets the majority of the listed
-// members, and only that one writes the first configuration.
+// Timing of the bootstrap protocol. A node without Raft state polls all listed members. If any
+// member has a log, the node waits to be added to that cluster. Otherwise, the node with existing
+// data, or else the node with the lowest address, becomes the candidate and requests grants. Each
+// node grants one candidate at a time, so only one candidate can reach a quorum of the listed
+// members and write the initial configuration.
 const (
 	formEvery = 500 * time.Millisecond
-	// formPatience is how long a majority waits for the other members, so that nodes that
-	// are started together form one cluster at once.
+	// bootstrapGracePeriod is how long a quorum waits for the remaining members, so that nodes that
+	// start together are all in the initial configuration.
 	formPatience = 3 * time.Second
 	grantLasts   = 10 * time.Second
 	formTimeout  = time.Second
 )
 
-// grant is the candidate that this node lets begin.
+// bootstrapGrant is this node's time-limited promise to let one candidate bootstrap the cluster.
 type grant struct {
 	mu    sync.Mutex // guards the following fields
 	to    string
 	until time.Time
 }
 
-// give grants candidate, unless another one has it.
+// tryGrant issues or renews the grant for candidate. It returns false while another candidate holds
+// it.
 func (g *grant) give(candidate string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -48,15 +49,16 @@ func (g *grant) give(candidate string) bool {
 	return true
 }
 
-// formRequest asks whether a node has state and, with Candidate, for its grant.
+// bootstrapRequest queries a node's bootstrap state. If Candidate is set, it also requests a grant
+// for that node ID.
 type formRequest struct {
 	Candidate string `json:"candidate,omitempty"`
 }
 
 type formAnswer struct {
 	ID       string `json:"id"`
-	Addr     string `json:"addr"`     // its peer address
-	HasState bool   `json:"hasState"` // it is in a cluster already
+	Addr     string `json:"addr"`     // the responder's peer address
+	HasState bool   `json:"hasState"` // the responder already belongs to a cluster
 	OwnData  bool   `json:"ownData"`
 	Joining  bool   `json:"joining"`
 	Follows  bool   `json:"follows,omitempty"`
@@ -65,13 +67,14 @@ type formAnswer struct {
 
 func (n *Node) selfPeerAddr() string {
 	a, err := peer.AddrOf(n.opt.Members.Self())
-	if err != nil { // membership has checked this address
+	if err != nil { // The membership has already validated the address.
 		return ""
 	}
 	return a
 }
 
-// form answers formRequest. hasState is read each time: Raft may have received entries.
+// handleBootstrap responds to a bootstrapRequest. It checks the store on each call, because Raft
+// may have received entries since the last one.
 func (n *Node) form(_ context.Context, r formRequest) (formAnswer, error) {
 	has, err := n.hasState()
 	if err != nil {
@@ -97,13 +100,13 @@ func (n *Node) hasState() (bool, error) {
 	return !empty, err
 }
 
-// begin returns once this node may start Raft: because it wrote the first configuration,
-// or because there is a cluster that can add it.
+// bootstrapOrJoin blocks until this node may start Raft: either it has written the initial
+// configuration, or a cluster exists that can add it.
 func (n *Node) begin(ctx context.Context, s *store) error {
 	if n.opt.Joining || n.opt.Learner {
 		return n.joins(nil)
 	}
-	var since time.Time // when a majority had answered
+	var since time.Time // since when a quorum has been responding
 	for {
 		asked := n.ask(ctx, formRequest{})
 		if i := slices.IndexFunc(asked, func(a formAnswer) bool { return a.HasState }); i >= 0 {
@@ -127,7 +130,8 @@ func (n *Node) begin(ctx context.Context, s *store) error {
 	}
 }
 
-// joins lets this node wait to be added to a cluster, unless it would lose data.
+// checkCanJoin returns ErrForeignData if joining a cluster would overwrite this node's own data.
+// member is a node of that cluster, or nil if none is known.
 func (n *Node) joins(by *formAnswer) error {
 	switch {
 	case !n.opt.OwnData:
@@ -139,21 +143,21 @@ func (n *Node) joins(by *formAnswer) error {
 	}
 }
 
-// tryBegin begins a cluster if this node is the candidate.
+// tryBootstrap bootstraps the cluster if this node is the candidate, and reports whether it did.
 func (n *Node) tryBegin(ctx context.Context, s *store, asked []formAnswer, size int) (bool, error) {
 	first, err := candidate(asked)
 	switch {
 	case err != nil && n.opt.OwnData:
-		sleep(ctx, formPatience) // long enough for the others to find the same
+		sleep(ctx, formPatience) // Give the other nodes time to detect the conflict too.
 		return false, err
 	case err != nil || first != n.ID():
-		return false, nil //nolint:nilerr // it is for those that hold data to refuse
+		return false, nil //nolint:nilerr // only the nodes that have data report the conflict
 	default:
 		return n.bootstrap(ctx, s, size)
 	}
 }
 
-// sleep waits for d or the end of ctx.
+// sleep waits until d has elapsed or ctx is canceled.
 func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():
@@ -161,7 +165,8 @@ func sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// candidate returns which of the nodes that answered is to begin.
+// chooseCandidate returns the ID of the node that should bootstrap, or "" if no node is eligible.
+// It fails if several eligible nodes have their own data.
 func candidate(asked []formAnswer) (string, error) {
 	asked = slices.DeleteFunc(slices.Clone(asked), func(a formAnswer) bool { return a.Joining || a.Follows })
 	slices.SortFunc(asked, func(a, b formAnswer) int { return strings.Compare(a.Addr, b.Addr) })
@@ -185,7 +190,7 @@ func candidate(asked []formAnswer) (string, error) {
 	}
 }
 
-// ask sends r to all members, including this node, and returns the answers that arrived.
+// pollMembers sends r to all members, including this node, and returns the successful responses.
 func (n *Node) ask(ctx context.Context, r formRequest) []formAnswer {
 	ctx, cancel := context.WithTimeout(ctx, formTimeout)
 	defer cancel()
@@ -216,24 +221,25 @@ func (n *Node) ask(ctx context.Context, r formRequest) []formAnswer {
 	return out
 }
 
-// bootstrap writes the first configuration with the nodes that grant it, if they are a
-// majority of the listed members.
+// bootstrap writes the initial configuration if a quorum of the size listed members grants it. The
+// granting nodes become the voters.
 func (n *Node) bootstrap(ctx context.Context, s *store, size int) (bool, error) {
 	servers := n.granted(ctx)
 	if len(servers) > size/2 && n.opt.Seed != nil && !n.opt.OwnData {
 		if err := n.opt.Seed(ctx); err != nil {
 			return false, err
 		}
-		servers = n.granted(ctx) // the grants may have ended meanwhile
+		servers = n.granted(ctx) // The grants may have expired during seeding.
 	}
 	if len(servers) <= size/2 || ctx.Err() != nil {
-		return false, nil //nolint:nilerr // who stops has not failed
+		return false, nil //nolint:nilerr // a shutdown is not a failure
 	}
 	n.opt.Logger.Info("bootstrapping new cluster", "voters", len(servers), "brings_data", n.opt.OwnData)
 	return true, n.found(s, raft.Configuration{Servers: servers})
 }
 
-// granted returns the nodes that let this one begin: none if one is in a cluster already.
+// collectGrants returns the nodes that grant this node the bootstrap. It returns nil if any member
+// already belongs to a cluster.
 func (n *Node) granted(ctx context.Context) (servers []raft.Server) {
 	for _, a := range n.ask(ctx, formRequest{Candidate: n.ID()}) {
 		if a.HasState {
@@ -246,8 +252,8 @@ func (n *Node) granted(ctx context.Context) (servers []raft.Server) {
 	return servers
 }
 
-// found writes the first configuration and makes this node's state the first
-// snapshot, so that all nodes begin with the same.
+// writeInitialState writes the initial configuration, and saves this node's state as the first
+// snapshot so that all nodes start from the same state.
 func (n *Node) found(s *store, c raft.Configuration) error {
 	conf := n.opt.config()
 	mark := filepath.Join(n.opt.Dir, foundingFile)

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// The state of a single node becomes the cluster's first snapshot.
+// A standalone node's data becomes the cluster's first snapshot.
 func TestFirstNodeBringsItsData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.OwnData = i == 2 })
@@ -77,10 +77,9 @@ func TestForeignDataIsRefused(t *testing.T) {
 	})
 }
 
-// Whatever the order in which nodes start and see each other, one cluster
-// begins, never two.
+// Exactly one cluster is bootstrapped, regardless of startup order and partitions.
 func TestOneClusterBegins(t *testing.T) {
-	for seed := range need.Size[uint64](9, 20) { // nine have each pair parted once
+	for seed := range need.Size[uint64](9, 20) { // Nine seeds partition each pair of nodes.
 		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, 3, nil)
 			a, b := int(seed%3), int(seed/3%3)
@@ -102,7 +101,7 @@ func TestOneClusterBegins(t *testing.T) {
 	}
 }
 
-// A minority of the listed members begins nothing.
+// A minority of the listed members does not bootstrap.
 func TestMinorityWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, nil)
@@ -117,7 +116,7 @@ func TestMinorityWaits(t *testing.T) {
 		l.nodes[1].start()
 		l.leader()
 		l.nodes[0].set("k", "v")
-		l.nodes[2].start() // late, and taken in
+		l.nodes[2].start() // A late node is added.
 		l.nodes[2].set("l", "v")
 		l.agree(5 * time.Second)
 		if n := len(l.leader().Stats().Servers); n != 3 {
@@ -126,8 +125,8 @@ func TestMinorityWaits(t *testing.T) {
 	})
 }
 
-// Nodes that may not begin a cluster never do, however many they are. One that may begins
-// it with all that are present.
+// Nodes with Follows set never bootstrap, even if they form a quorum. They become voters when an
+// eligible node starts.
 func TestFollowersWaitForTheFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.Follows = i != 1 })

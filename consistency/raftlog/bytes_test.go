@@ -14,9 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// TestLargeCommands has a node away while more is written than the log keeps in
-// memory, sends in one message and leaves behind a snapshot. All are equal in the
-// end, and the log was cut by its size: it has few entries.
+// A follower catches up after missing more data than the cache, one message and the trailing log
+// can hold. The log is compacted by size, although it has few entries.
 func TestLargeCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, nil)
@@ -43,8 +42,7 @@ func TestLargeCommands(t *testing.T) {
 	})
 }
 
-// TestDiskAway has the disks of all nodes refuse what is committed, for a while:
-// no node stops, and all go on by themselves.
+// If every node's disk fails temporarily, no node stops, and all resume without intervention.
 func TestDiskAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, nil)
@@ -81,8 +79,8 @@ func TestDiskAway(t *testing.T) {
 	})
 }
 
-// The data of large commands is in files beside the log. They are read again by a node
-// that starts, and removed with their entries, also where a process ended before that.
+// The blob files of large commands are read after a restart and deleted with their entries.
+// Orphaned files are deleted at startup.
 func TestLargeCommandsOnDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, small)
@@ -92,7 +90,7 @@ func TestLargeCommandsOnDisk(t *testing.T) {
 			l.leader().set("large", fmt.Sprint(i, large))
 		}
 		for _, n := range l.nodes {
-			n.crash(func(int) int { return 0 }) // the state has to be made from the log again
+			n.crash(func(int) int { return 0 }) // Force a replay of the log.
 		}
 		first := l.nodes[0]
 		files := func() int {

@@ -9,18 +9,17 @@ import (
 )
 
 const (
-	// snapshotBytes is how much the log may grow after a snapshot: a start applies it
-	// again, and the disk holds it twice. If the state is larger, the log may grow as
-	// much as that, so that snapshots write no more than the commands themselves.
+	// snapshotBytes is the log growth that triggers a snapshot. It bounds the replay at startup and
+	// the data that is on disk twice. If the last snapshot is larger, its size is the threshold
+	// instead, so that snapshots write no more than the commands do.
 	snapshotBytes = 64 << 20
-	// trailingBytes is how much of the log before a snapshot is kept for nodes that are a
-	// little behind.
+	// trailingBytes limits the entries that are retained before a snapshot for lagging followers.
 	trailingBytes = 32 << 20
 
 	compactEvery = time.Second
 )
 
-// tune changes Raft's configuration while it runs.
+// updateConfig applies change to Raft's reloadable configuration.
 func (n *Node) tune(change func(*raft.ReloadableConfig)) error {
 	n.tuning.Lock()
 	defer n.tuning.Unlock()
@@ -32,8 +31,8 @@ func (n *Node) tune(change func(*raft.ReloadableConfig)) error {
 	return n.raft.ReloadConfig(now)
 }
 
-// compact takes snapshots by the size of the log since the last one. Raft's library
-// counts entries instead.
+// runCompaction triggers snapshots by the log's size in bytes. The Raft library triggers them only
+// by entry count.
 func (n *Node) compact(ctx context.Context) {
 	tick := time.NewTicker(compactEvery)
 	defer tick.Stop()
@@ -68,7 +67,8 @@ func (n *Node) compactOnce() error {
 	return nil
 }
 
-// newest returns the last entry in the newest snapshot, and its size.
+// latestSnapshot returns the last index and the size of the latest snapshot, or zeros if there is
+// no snapshot.
 func (n *Node) newest() (index uint64, size int64, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -10,9 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// TestStopWhileAsked ends the leader while it is read from and written to, here
-// and from another node. Raft does not answer what waits in its queues when it is
-// shut down; the node has to end, and all that was asked has to be answered.
+// The leader shuts down promptly during local and forwarded reads and writes, and every request
+// returns. Raft itself never completes requests that are queued when it shuts down.
 func TestStopWhileAsked(t *testing.T) {
 	for range need.Size(3, 6) {
 		synctest.Test(t, func(t *testing.T) {
@@ -30,14 +29,14 @@ func TestStopWhileAsked(t *testing.T) {
 					wg.Go(func() {
 						for ctx.Err() == nil {
 							_ = log.Read(ctx)
-							time.Sleep(200 * time.Microsecond) // without a wait no fake time passes
+							time.Sleep(200 * time.Microsecond) // Fake time advances only while all goroutines block.
 						}
 					})
 				}
 				for range 2 {
 					wg.Go(func() {
 						for ctx.Err() == nil {
-							_, _ = propose(log, time.Second, op{Key: "k", Value: "v"}) //nolint:contextcheck // it has a limit of its own
+							_, _ = propose(log, time.Second, op{Key: "k", Value: "v"}) //nolint:contextcheck // propose has its own timeout
 							time.Sleep(time.Millisecond)
 						}
 					})

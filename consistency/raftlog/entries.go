@@ -8,21 +8,22 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Limits in bytes for the part of the log that is in memory. A command may have 24 MB,
-// and Raft's library counts entries.
+// Byte limits for log data in memory. The Raft library limits only entry counts, but a single
+// command can be 24 MB.
 const (
-	recentBytes  = 8 << 20 // of the newest entries, which followers and the state need next
-	messageBytes = 1 << 20 // of entries in one message to a follower, unless one entry is larger
-	applyBytes   = 4 << 20 // of entries applied at once, unless one is larger
+	recentBytes  = 8 << 20 // cache of the newest entries, which are about to be sent and applied
+	messageBytes = 1 << 20 // per AppendEntries message; a single entry may exceed it
+	applyBytes   = 4 << 20 // per applied batch; a single entry may exceed it
 
-	// residentBytes is how much of the log's file may be read or written before its pages
-	// are released.
+	// maxResidentBytes is how much of the log file is read or written before its mapped pages are
+	// released.
 	residentBytes = 4 << 20
 )
 
-// entries is the log on disk as Raft's library sees it: commands come without their data.
-// The library reads hundreds of entries ahead for a follower and queues as many to be
-// applied. fill adds the data where it is used, in portions.
+// lazyLogStore is a raft.LogStore that returns command entries without their data. The Raft library
+// reads hundreds of entries ahead for each follower, and queues as many to be applied, so loading
+// the data early could exhaust memory. The transport and the FSM load it with loadBatch when they
+// need it.
 type entries struct {
 	raft.LogStore
 
@@ -32,18 +33,18 @@ type entries struct {
 	appendErr atomic.Pointer[error] // the result of the last StoreLogs; nil before the first
 
 	mu     sync.Mutex       // guards the following fields
-	known  map[uint64]entry // commands that were stored or read since the start
-	oldest uint64           // no entry before it is in memory
-	bytes  int              // of those in memory
-	total  int              // of all that are known
-	read   int              // bytes written to the file or read since its pages were released
+	known  map[uint64]entry // commands stored or read since startup, by index
+	oldest uint64           // no entry below this index is cached
+	bytes  int              // data size of the cached commands
+	total  int              // data size of all known commands
+	read   int              // file I/O since the pages were last released
 }
 
-// entry describes a command in the log.
+// entryInfo is the in-memory metadata of a command entry.
 type entry struct {
 	term  uint64
 	size  int
-	whole *raft.Log // nil when it is on disk alone
+	whole *raft.Log // the entry with its data; nil if not cached
 }
 
 var _ raft.LogStore = (*entries)(nil)
@@ -85,7 +86,8 @@ func (e *entries) StoreLogs(logs []*raft.Log) (err error) {
 	return nil
 }
 
-// trim drops the data of the oldest entries before last until the rest is within the limit.
+// trimCache evicts the oldest cached entries below index last until the cache fits maxCachedBytes.
+// The caller must hold e.mu.
 func (e *entries) trim(last uint64) {
 	for ; e.bytes > recentBytes && e.oldest < last; e.oldest++ {
 		if k := e.known[e.oldest]; k.whole != nil {
@@ -112,7 +114,7 @@ func (e *entries) DeleteRange(first, last uint64) error {
 	return err
 }
 
-// forget drops an entry from memory. Called with mu held.
+// forget drops an entry's metadata and cached data. The caller must hold e.mu.
 func (e *entries) forget(index uint64) {
 	k := e.known[index]
 	if k.whole != nil {
@@ -122,7 +124,7 @@ func (e *entries) forget(index uint64) {
 	delete(e.known, index)
 }
 
-// GetLog implements raft.LogStore: of a command only the index and term.
+// GetLog implements raft.LogStore. For a command, it sets only the index, term and type.
 func (e *entries) GetLog(index uint64, l *raft.Log) error {
 	e.mu.Lock()
 	k, ok := e.known[index]
@@ -149,7 +151,8 @@ func (e *entries) GetLog(index uint64, l *raft.Log) error {
 	return nil
 }
 
-// fill returns an entry with its data. A command always has data.
+// loadData returns l with its data. Commands are never empty, so empty data means that GetLog
+// omitted it.
 func (e *entries) fill(l *raft.Log) (*raft.Log, error) {
 	if l.Type != raft.LogCommand || len(l.Data) > 0 {
 		return l, nil
@@ -165,20 +168,20 @@ func (e *entries) fill(l *raft.Log) (*raft.Log, error) {
 			err = e.files.load(whole)
 		}
 		if err != nil {
-			e.mu.Lock() // it may have been read just before it was deleted
+			e.mu.Lock() // GetLog may have cached the metadata just before the entry was deleted.
 			e.forget(l.Index)
 			e.mu.Unlock()
 			return nil, err
 		}
 	}
-	if whole.Term != l.Term { // an entry of another leader has replaced it
+	if whole.Term != l.Term { // Another leader has overwritten the entry.
 		return nil, fmt.Errorf("entry %d of term %d: %w", l.Index, l.Term, raft.ErrLogNotFound)
 	}
 	return whole, nil
 }
 
-// portion fills the first entries, as many as have up to limit bytes and at least one,
-// and returns the others as rest.
+// loadBatch loads the longest prefix of logs that fits in limit bytes, but at least one entry. It
+// also returns the remaining entries.
 func (e *entries) portion(logs []*raft.Log, limit int) (whole, rest []*raft.Log, err error) {
 	size := 0
 	for i, l := range logs {
@@ -203,8 +206,8 @@ func (e *entries) size(l *raft.Log) int {
 	return e.known[l.Index].size
 }
 
-// touch counts bytes of the file that were written or read, and releases its pages once
-// there are many.
+// accountIO counts bytes read from or written to the log file, and releases the file's mapped pages
+// after every maxResidentBytes.
 func (e *entries) touch(bytes int) {
 	e.mu.Lock()
 	e.read += bytes
@@ -218,14 +221,14 @@ func (e *entries) touch(bytes int) {
 	}
 }
 
-// large reports whether the known commands have more than limit bytes in total.
+// hasBytes reports whether the known commands total at least limit bytes.
 func (e *entries) large(limit int) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.total >= limit
 }
 
-// since returns how many bytes the known commands after index have.
+// bytesAfter returns the total size of the known commands after index.
 func (e *entries) since(index uint64) (bytes int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -237,8 +240,8 @@ func (e *entries) since(index uint64) (bytes int) {
 	return bytes
 }
 
-// trailing returns how many of the entries up to last have limit bytes in total: at least
-// one, and no more than most.
+// trailingCount returns how many entries, counting back from index last, fit in limit bytes. The
+// result is between 1 and maxCount.
 func (e *entries) trailing(last, most uint64, limit int) uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()

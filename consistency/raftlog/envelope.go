@@ -8,17 +8,17 @@ import (
 	"slices"
 )
 
-// Formats of a log entry. They are only ever added; an unknown one stops the
-// node.
+// The first byte of a log entry is its format. Formats are never changed or removed, and a node
+// stops if it has to apply an unknown one.
 const (
 	formatSingle byte = 1 // [1][kind][data]
 	formatPacked byte = 2 // [2] then for each command [kind][length][data]
-	formatLarge  byte = 3 // on disk alone, see files
+	formatLarge  byte = 3 // a stub that exists only on disk; see blobStore
 )
 
 var errEntry = errors.New("malformed Raft log entry")
 
-// item is one command of an entry.
+// item is one command within a log entry.
 type item struct {
 	kind Kind
 	data []byte
@@ -44,7 +44,7 @@ func encodeEntry(items []item) []byte {
 	return b
 }
 
-// decodeEntry reads what encodeEntry wrote. Data shares b's memory.
+// decodeEntry is the inverse of encodeEntry. The items' data aliases b.
 func decodeEntry(b []byte) ([]item, error) {
 	if len(b) == 0 {
 		return nil, errEntry
@@ -78,17 +78,18 @@ func decodePacked(b []byte) ([]item, error) {
 	return out, nil
 }
 
-// takeBytes reads [length][bytes].
+// cutLengthPrefixed splits a varint-length-prefixed field off the front of b.
 func takeBytes(b []byte) (data, rest []byte, err error) {
 	size, n := binary.Uvarint(b)
-	if n <= 0 || size > uint64(len(b)-n) { //nolint:gosec // n is at most the length
+	if n <= 0 || size > uint64(len(b)-n) { //nolint:gosec // n is at most len(b)
 		return nil, nil, errEntry
 	}
-	end := n + int(size) //nolint:gosec // at most the length of b
+	end := n + int(size) //nolint:gosec // size is at most len(b)
 	return b[n:end:end], b[end:], nil
 }
 
-// encodeAnswers writes [index:8] then for each [code:2][length][body].
+// encodeResults encodes the response to a forwarded entry: [index:8], then [code:2][length][body]
+// for each command.
 func encodeAnswers(index uint64, answers []Answer) []byte {
 	b := binary.BigEndian.AppendUint64(nil, index)
 	for _, a := range answers {
@@ -99,7 +100,7 @@ func encodeAnswers(index uint64, answers []Answer) []byte {
 	return b
 }
 
-// decodeAnswers reads what encodeAnswers wrote.
+// decodeResults is the inverse of encodeResults.
 func decodeAnswers(b []byte) (index uint64, answers []Answer, err error) {
 	if len(b) < 8 {
 		return 0, nil, errEntry

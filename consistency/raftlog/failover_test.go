@@ -10,9 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 )
 
-// TestFailoverIsQuick measures from the loss of the leader to the first write
-// that is answered, asked for at a follower at the moment of the loss. SDKs wait
-// three seconds for it, and this node's own patience is less.
+// TestFailoverLatency measures the time from the loss of the leader until a write through a
+// follower succeeds. SDKs time out after three seconds.
 func TestFailoverIsQuick(t *testing.T) {
 	t.Parallel()
 	const rounds = 25
@@ -48,7 +47,7 @@ func TestFailoverIsQuick(t *testing.T) {
 						if err == nil {
 							break
 						}
-						if !errors.Is(err, raftlog.ErrUnknown) { // it was on its way to the one that is lost
+						if !errors.Is(err, raftlog.ErrUnknown) { // The write was in flight to the old leader.
 							t.Fatal(err)
 						}
 					}
@@ -57,7 +56,7 @@ func TestFailoverIsQuick(t *testing.T) {
 				})
 			}
 			slices.Sort(took)
-			often, most := took[rounds*9/10], took[rounds-1] // one election in many is split and held again
+			often, most := took[rounds*9/10], took[rounds-1] // An occasional split vote needs a second election.
 			t.Logf("of %d: median %v, nine of ten %v, longest %v", rounds, took[rounds/2], often, most)
 			if often > c.limit || most > 3*c.limit {
 				t.Errorf("nine of ten took %v at most and the longest %v; the limit is %v", often, most, c.limit)

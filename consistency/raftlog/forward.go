@@ -10,7 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// forward sends an entry to the leader, which does not forward it again.
+// forward sends an entry to the leader and returns its index and results. The receiver never
+// forwards it again.
 func (n *Node) forward(ctx context.Context, entry []byte) (uint64, []Answer, error) {
 	id, addr := n.leaderNow()
 	if addr == "" {
@@ -32,12 +33,12 @@ func (n *Node) forward(ctx context.Context, entry []byte) (uint64, []Answer, err
 	return decodeAnswers(b)
 }
 
-// whileLeads returns a context that ends once the leader is not the node id any more: a
-// silent leader is not waited for. It compares ids, not addresses, as this node may
-// meanwhile find out that the same leader has moved.
+// cancelOnLeaderChange returns a context that is canceled when a node other than id becomes the
+// leader, so that a call to an unresponsive leader does not hang. It compares IDs because the same
+// leader's address can change.
 func (n *Node) whileLeads(ctx context.Context, id raft.ServerID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	go func() { // ends with the context, as its caller does
+	go func() { // The goroutine exits when the caller cancels ctx.
 		for {
 			changed := n.leaderChanged()
 			if now, _ := n.leaderNow(); now != "" && now != id {
@@ -54,7 +55,7 @@ func (n *Node) whileLeads(ctx context.Context, id raft.ServerID) (context.Contex
 	return ctx, cancel
 }
 
-// served commits an entry that a follower forwards.
+// handlePropose commits an entry that a follower has forwarded.
 func (n *Node) served(ctx context.Context, entry []byte) ([]byte, error) {
 	items, err := decodeEntry(entry)
 	if err != nil {
@@ -72,7 +73,7 @@ func (n *Node) served(ctx context.Context, entry []byte) ([]byte, error) {
 		err     error
 	}
 	done := make(chan result, 1)
-	go func() { // ends when Raft answers, at the latest when it stops
+	go func() { // The goroutine exits when Raft responds or shuts down.
 		i, a, err := n.append(entry)
 		done <- result{i, a, err}
 	}()
@@ -91,7 +92,7 @@ func (n *Node) served(ctx context.Context, entry []byte) ([]byte, error) {
 	return encodeAnswers(r.index, r.answers), nil
 }
 
-// leads reports whether this node runs and takes itself for the leader.
+// isLeader reports whether Raft is running and considers this node the leader.
 func (n *Node) leads() bool {
 	select {
 	case <-n.stopped:
@@ -106,8 +107,8 @@ func (n *Node) leads() bool {
 	}
 }
 
-// leaderNow returns the leader and its present peer address according to membership, both
-// empty if there is none.
+// currentLeader returns the leader's ID and peer address, or empty strings if there is no leader.
+// It prefers the membership's address to the one in the Raft configuration, which may be stale.
 func (n *Node) leaderNow() (id raft.ServerID, addr string) {
 	at, id := n.raft.LeaderWithID()
 	if at == "" || id == "" {

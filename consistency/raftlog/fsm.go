@@ -18,31 +18,31 @@ type fsm struct{ n *Node }
 
 var _ raft.BatchingFSM = fsm{}
 
-// Apply implements raft.FSM. Raft uses it where it does not batch.
+// Apply implements raft.FSM. Raft calls it instead of ApplyBatch when it does not batch.
 func (f fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM. The response to an entry is its []Answer, nil
-// for an entry that is no command.
+// ApplyBatch implements raft.BatchingFSM. The response is an []Answer for a command entry, and nil
+// for any other entry.
 func (f fsm) ApplyBatch(logs []*raft.Log) []any {
 	out := make([]any, 0, len(logs))
-	if f.n.failure.Load() != nil { // nothing may be applied after an entry that could not be
+	if f.n.failure.Load() != nil { // Never apply past a failed entry.
 		return make([]any, len(logs))
 	}
 	for rest := logs; len(rest) > 0; {
 		some, err := f.n.applySome(&rest)
 		if err != nil {
 			f.n.fail(err)
-			return make([]any, len(logs)) // no caller is told that it took effect
+			return make([]any, len(logs)) // Report success to no caller.
 		}
 		out = append(out, some...)
 	}
 	return out
 }
 
-// applySome applies the first of these entries, as many as may be in memory at once, and
-// removes them from logs.
+// applyNextBatch applies as many of the leading entries as fit in maxApplyBytes, and removes them
+// from *logs.
 func (n *Node) applySome(logs *[]*raft.Log) ([]any, error) {
-	if held := n.held(); (*logs)[0].Index <= held { // as after a start; no caller waits for the answers
+	if held := n.held(); (*logs)[0].Index <= held { // Skip replayed entries; no caller waits for their results.
 		i := 0
 		for i < len(*logs) && (*logs)[i].Index <= held {
 			i++
@@ -63,9 +63,9 @@ const (
 	lastRetry  = 5 * time.Second
 )
 
-// applyAtLast applies entries as soon as the disk accepts them. If nodes stopped because
-// a disk is full or fails for a moment, all of them could stop at once. Until then the
-// node is not ready and does not lead.
+// applyWithRetry applies entries, and retries with backoff for as long as an Applier returns
+// ErrAgain. Stopping instead would let a full or briefly failing disk take down every node at once.
+// While it retries, the node reports a Failure and tries to give up leadership.
 func (n *Node) applyAtLast(logs []*raft.Log) ([]any, error) {
 	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
 		out, err := n.apply(logs)
@@ -87,14 +87,14 @@ func (n *Node) applyAtLast(logs []*raft.Log) ([]any, error) {
 	}
 }
 
-// leaveLead hands leadership to another node, if this one leads and another one can.
+// stepDown starts a leadership transfer if this node is the leader.
 func (n *Node) leaveLead() {
 	if n.leads() {
-		_ = n.raft.LeadershipTransfer() // repeated at the next try
+		_ = n.raft.LeadershipTransfer() // A failed transfer is repeated on the next retry.
 	}
 }
 
-// held returns the index up to which every Applier has all entries.
+// minApplied returns the lowest applied index among the Appliers.
 func (n *Node) held() uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -105,18 +105,18 @@ func (n *Node) held() uint64 {
 	return held
 }
 
-// run is consecutive commands of one kind.
+// commandRun is a sequence of consecutive commands of one kind.
 type run struct {
 	kind     Kind
 	commands []Command
-	entry    []int // of each command: its place in the batch
+	entry    []int // for each command, its entry's position in the batch
 }
 
 // apply passes a batch of entries to the Appliers.
 func (n *Node) apply(logs []*raft.Log) (out []any, err error) {
 	out = make([]any, len(logs))
 	var runs []run
-	var last uint64 // no caller waits for Raft's own entries
+	var last uint64 // the last command; callers never wait for Raft's internal entries
 	for i, l := range logs {
 		if l.Type != raft.LogCommand {
 			continue
@@ -152,8 +152,8 @@ func (n *Node) apply(logs []*raft.Log) (out []any, err error) {
 	return out, nil
 }
 
-// applyRun applies commands of one kind. It leaves out commands that the state already
-// holds; no caller waits for their answers.
+// applyRun passes a run to its Applier, and converts a panic to an error. It skips commands that
+// the state already contains, whose results no caller waits for.
 func (n *Node) applyRun(r run) (answers []Answer, err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -165,7 +165,7 @@ func (n *Node) applyRun(r run) (answers []Answer, err error) {
 	}()
 	answers = make([]Answer, len(r.commands))
 	a := n.opt.Appliers[r.kind]
-	if a == nil { // of a kind that may be skipped
+	if a == nil { // The kind is ignorable.
 		return answers, nil
 	}
 	n.mu.Lock()
@@ -191,11 +191,11 @@ func (n *Node) applyRun(r run) (answers []Answer, err error) {
 	return answers, nil
 }
 
-// fail stops a node that cannot apply what the others did. It blocks Raft's applying
-// goroutine until the node is closed: no further entry is applied or counted as applied,
-// and no snapshot is taken of an incomplete state.
+// fail stops the node after it could not apply a committed entry. It blocks Raft's FSM goroutine
+// until the node has stopped, so that no later entry counts as applied and no snapshot captures an
+// incomplete state.
 func (n *Node) fail(err error) {
-	if n.failure.CompareAndSwap(nil, &err) && !errors.Is(err, ErrAgain) { // else the node is stopping already
+	if n.failure.CompareAndSwap(nil, &err) && !errors.Is(err, ErrAgain) { // ErrAgain gets here only during shutdown.
 		n.opt.Logger.Error("failed to apply committed Raft log entry; stopping this node", "error", err)
 		go func() {
 			n.stop()
@@ -256,7 +256,7 @@ func (n *Node) restore(r io.Reader) error {
 	return n.recall()
 }
 
-// recall reads from the Appliers up to which index their state goes.
+// loadAppliedIndexes reads each Applier's applied index into the node.
 func (n *Node) recall() error {
 	held := map[Kind]uint64{}
 	var highest uint64
@@ -272,13 +272,14 @@ func (n *Node) recall() error {
 	return nil
 }
 
-// waiter waits for an index to be applied.
+// waiter is a caller that is blocked until an index has been applied.
 type waiter struct {
 	index uint64
 	done  chan struct{}
 }
 
-// advance records what is applied and wakes the callers that wait for it.
+// advanceApplied records the overall and per-kind applied indexes, and wakes the waiters that are
+// satisfied.
 func (n *Node) advance(index uint64, byKind map[Kind]uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -302,7 +303,7 @@ func (n *Node) Applied() uint64 {
 	return n.applied
 }
 
-// wait returns once index is applied on this node.
+// waitApplied blocks until this node has applied index.
 func (n *Node) wait(ctx context.Context, index uint64) error {
 	n.mu.Lock()
 	if n.applied >= index {

@@ -32,7 +32,7 @@ func TestEntryRoundTrip(t *testing.T) {
 			}
 		})
 	}
-	// The format on disk is for ever.
+	// The on-disk format must never change.
 	if b := encodeEntry([]item{{1, []byte("x")}}); !bytes.Equal(b, []byte("\x01\x01x")) {
 		t.Errorf("%q", b)
 	}
@@ -67,7 +67,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 		got = map[Kind]string{}
 		err = readSections(r, func(k Kind, r io.Reader) error {
 			if k == 3 {
-				return nil // not read: skipped
+				return nil // An unread section is skipped.
 			}
 			x, err := io.ReadAll(r)
 			got[k] = string(x)

@@ -8,11 +8,10 @@ import (
 	"github.com/pharos-registry/pharos/consistency/cluster"
 )
 
-// hurry shortens the heartbeat timeout if membership knows that the leader's process has
-// ended. Silence alone shows that only after one to two heartbeat timeouts, or three if
-// the first check is just too early, and a vote needs a majority that misses the leader.
-// Half the timeout is the least that the library allows, as it is the leader's lease. A
-// shorter timeout also makes the library check at once.
+// speedUpFailover shortens the heartbeat timeout while the membership reports the leader as down.
+// Raft alone needs one to three timeouts to notice, and an election requires that a quorum has
+// noticed. The short timeout equals the leader lease, which is the library's minimum. Lowering the
+// timeout also makes the library check the leader immediately.
 func (n *Node) hurry(ctx context.Context) {
 	calm := n.opt.config().HeartbeatTimeout
 	quick := n.opt.config().LeaderLeaseTimeout
@@ -35,15 +34,15 @@ func (n *Node) hurry(ctx context.Context) {
 	}
 }
 
-// leaderGone reports whether the leader that this node follows is down.
+// isLeaderDown reports whether this node follows a leader that the membership reports as down.
 func (n *Node) leaderGone() bool {
 	_, id := n.raft.LeaderWithID()
 	m, ok := n.opt.Members.View().ByID(string(id))
 	return ok && m.State == cluster.Down && string(id) != n.ID()
 }
 
-// doubt makes membership ping all members, because a connection on which another node has
-// sent entries has ended: that node was the leader, or a former one.
+// suspectLeader makes the membership ping all members. It is called when an inbound Raft connection
+// closes, which can mean that the leader has died.
 func (n *Node) doubt() {
 	select {
 	case <-n.stopped:

@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// lab is a cluster in one process.
+// testCluster is an in-process cluster.
 type lab struct {
 	tb    testing.TB
 	net   *peertest.Network
@@ -31,22 +31,22 @@ type lab struct {
 	tune  func(i int, o *raftlog.Options, m *cluster.Options)
 }
 
-// node is one member; its disk and directory outlive a restart.
+// node is a cluster member. Its disk and directory survive a restart.
 type node struct {
-	*raftlog.Node // nil while it is down
+	*raftlog.Node // nil while the node is down
 
-	live    atomic.Pointer[raftlog.Node] // the same, for clients that do not care whether it is up
+	live    atomic.Pointer[raftlog.Node] // the same Node, for concurrent clients
 	lab     *lab
 	i       int
 	id      string
 	dir     string
 	disk    *disk
-	hollow  bool // a member whose log does not run
+	hollow  bool // runs the membership, but not Raft
 	members *cluster.Membership
 	peer    *peer.Node
 	cancel  context.CancelFunc
 	done    chan struct{}
-	err     error // what Run returned; read after done
+	err     error // the result of Run; read only after done is closed
 
 	mu    sync.Mutex // guards the following field
 	fatal error
@@ -160,7 +160,7 @@ func (n *node) start() {
 	}()
 }
 
-// stop ends the node as a SIGTERM does.
+// stop shuts the node down gracefully.
 func (n *node) stop() {
 	n.live.Store(nil)
 	n.cancel()
@@ -168,8 +168,8 @@ func (n *node) stop() {
 	n.Node = nil
 }
 
-// crash ends it as a kill does: without a message to other nodes, and possibly before the
-// last transactions have reached the disk.
+// crash stops the node without notifying its peers. If pick is not nil, the disk also loses its
+// last transactions.
 func (n *node) crash(pick func(int) int) {
 	for _, o := range n.lab.nodes {
 		if o != n {
@@ -188,8 +188,7 @@ func (n *node) crash(pick func(int) int) {
 	}
 }
 
-// form starts all and waits until they have a leader and no vote is under way: the
-// first one may have had a rival.
+// startAndSettle starts all nodes, and waits for a leader and for any competing election to finish.
 func (l *lab) form() {
 	l.tb.Helper()
 	l.startAll()
@@ -197,7 +196,7 @@ func (l *lab) form() {
 	time.Sleep(5 * time.Second)
 }
 
-// leader waits for a leader that is none of but.
+// leader waits for a leader other than the excluded nodes.
 func (l *lab) leader(but ...*node) *node {
 	l.tb.Helper()
 	for range 600 {
@@ -218,7 +217,7 @@ func (l *lab) leader(but ...*node) *node {
 	return nil
 }
 
-// set writes and requires that it took effect.
+// set writes a key, and checks that the node reads its own write.
 func (n *node) set(key, value string) {
 	n.lab.tb.Helper()
 	if a, err := n.propose(10*time.Second, op{Key: key, Value: value}); err != nil || a.Code != 0 || string(a.Body) != key {
@@ -243,7 +242,7 @@ func propose(n *raftlog.Node, within time.Duration, o op) (raftlog.Answer, error
 	return n.Propose(ctx, raftlog.KindDB, 1, b)
 }
 
-// agree waits until all running nodes have the same state.
+// waitConverged waits until all running nodes have the same state, and returns that state.
 func (l *lab) agree(within time.Duration) toyState {
 	l.tb.Helper()
 	deadline := time.Now().Add(within)
@@ -278,9 +277,9 @@ func isUnavailable(err error) bool {
 	return errors.Is(err, raftlog.ErrNoLeader) || errors.Is(err, raftlog.ErrUnknown) || errors.Is(err, raftlog.ErrStopped)
 }
 
-const debugTest = "" // the test whose nodes log, with -v
+const debugTest = "" // Set this to a test's name to see its node logs with -v.
 
-// options are those of a node that is not running.
+// offlineOptions returns the options for accessing the files of the stopped node n.
 func options(tb testing.TB, l *lab, n *node) raftlog.Options {
 	tb.Helper()
 	log := slog.New(slog.DiscardHandler)
@@ -302,7 +301,7 @@ func options(tb testing.TB, l *lab, n *node) raftlog.Options {
 	}
 }
 
-// stopped is a node of those options.
+// offlineNode returns a Node for the files of n, without running it.
 func stopped(tb testing.TB, l *lab, n *node) *raftlog.Node {
 	tb.Helper()
 	x, err := raftlog.New(options(tb, l, n))

@@ -14,22 +14,22 @@ import (
 )
 
 const (
-	// largeBytes is how much data a command may have in the log's file itself. With each
-	// entry bbolt writes up to four neighbours again, and it maps all that it writes, reads
-	// or deletes.
+	// maxInlineBytes is the largest command that is stored in the bbolt file itself. Large values
+	// are costly there: bbolt rewrites up to four neighbors with each entry, and maps everything
+	// that it writes, reads or deletes.
 	largeBytes = packBytes
 	largeDir   = "large"
 )
 
-// files keeps the data of large commands in files of their own. The log's file has a stub
+// blobStore stores the data of each large command in a separate file. The bbolt file holds a stub
 // instead: [formatLarge][length].
 type files struct {
 	dir    string
 	noSync bool
 }
 
-// openFiles removes files without an entry, as a process leaves them that ends while it
-// stores or deletes entries.
+// openBlobStore opens the blob directory, and removes the files that have no log entry. A crash
+// while storing or deleting entries leaves such files behind.
 func openFiles(o Options, logs raft.LogStore) (files, error) {
 	f := files{filepath.Join(o.Dir, largeDir), o.NoSync}
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
@@ -60,7 +60,8 @@ func (f files) each(fn func(index, term uint64, path string) error) error {
 	return err
 }
 
-// store writes the data of large commands, and returns the entries for the log's file.
+// store writes the data of large commands to files, and returns logs with stubs in their place. It
+// does not modify logs.
 func (f files) store(logs []*raft.Log) ([]*raft.Log, error) {
 	out, wrote := logs, false
 	for i, l := range logs {
@@ -84,7 +85,7 @@ func (f files) store(logs []*raft.Log) ([]*raft.Log, error) {
 }
 
 func (f files) write(path string, data []byte) error {
-	w, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // in the log's own folder
+	w, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the path is inside the log directory
 	if err != nil {
 		return err
 	}
@@ -93,39 +94,39 @@ func (f files) write(path string, data []byte) error {
 		err = w.Sync()
 	}
 	if err = errors.Join(err, w.Close()); err != nil {
-		err = errors.Join(err, os.Remove(path)) // the disk may be full
+		err = errors.Join(err, os.Remove(path)) // Free the space, as the disk may be full.
 	}
 	return err
 }
 
 func syncDir(dir string) error {
-	if runtime.GOOS == "windows" { // it refuses to flush a handle that is open for reading
+	if runtime.GOOS == "windows" { // Windows cannot sync a read-only handle.
 		return nil
 	}
-	d, err := os.Open(dir) //nolint:gosec // in the log's own folder
+	d, err := os.Open(dir) //nolint:gosec // the path is inside the log directory
 	if err != nil {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// sizeOfStub returns how many bytes of data a command has whose entry is a stub.
+// sizeOfStub returns the size of the data that a stub stands for. ok is false if l is not a stub.
 func sizeOfStub(l *raft.Log) (size int, ok bool) {
 	if l.Type != raft.LogCommand || len(l.Data) == 0 || l.Data[0] != formatLarge {
 		return 0, false
 	}
 	n, _ := binary.Uvarint(l.Data[1:])
-	return int(n), true //nolint:gosec // at most MaxCommand and a little
+	return int(n), true //nolint:gosec // bounded by MaxCommand plus a header
 }
 
-// load replaces the stub of an entry by its data.
+// load replaces a stub in l with the data from its file.
 func (f files) load(l *raft.Log) error {
 	size, ok := sizeOfStub(l)
 	if !ok {
 		return nil
 	}
 	r, err := os.Open(f.path(l))
-	if errors.Is(err, fs.ErrNotExist) { // deleted since the stub was read
+	if errors.Is(err, fs.ErrNotExist) { // The entry was deleted after the stub was read.
 		return raft.ErrLogNotFound
 	}
 	if err != nil {
@@ -136,8 +137,8 @@ func (f files) load(l *raft.Log) error {
 	return errors.Join(err, r.Close())
 }
 
-// remove removes the data of deleted entries. What cannot be removed now is at the next
-// start.
+// remove deletes the files of the entries in [first, last]. It ignores errors, because
+// openBlobStore removes leftovers at the next startup.
 func (f files) remove(first, last uint64) {
 	_ = f.each(func(index, _ uint64, path string) error {
 		if index < first || index > last {

@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// newLogger returns a logger for Raft's library that writes to l.
+// newLogger returns a logger for the Raft library that writes to l.
 func newLogger(l *slog.Logger) hclog.Logger {
 	h := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Info})
 	h.RegisterSink(sink{l})
@@ -19,9 +19,9 @@ func newLogger(l *slog.Logger) hclog.Logger {
 
 type sink struct{ l *slog.Logger }
 
-// Accept implements hclog.SinkAdapter. The library's information and warnings are about
-// normal events, such as an election or a peer that does not answer; this package logs
-// what an operator needs of those. Errors of the library are logged as warnings.
+// Accept implements hclog.SinkAdapter. It logs the library's unexpected errors as warnings, and
+// everything else at debug level. The library's other messages describe routine events such as
+// elections, and this package logs the important ones itself.
 func (s sink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
 	if level == hclog.Error && !daily(msg) {
@@ -32,8 +32,8 @@ func (s sink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	}
 }
 
-// daily reports whether an error of the library is a normal event too: a peer that does
-// not answer or has left, or a follower that needs a snapshot.
+// isRoutineError reports whether a library error message describes a normal event, such as an
+// unreachable or removed peer, or a follower that needs a snapshot.
 func daily(msg string) bool {
 	switch msg {
 	case "failed to decode incoming command", "failed to get log", "failed to appendEntries to", "failed to heartbeat to",
@@ -45,7 +45,7 @@ func daily(msg string) bool {
 	}
 }
 
-// pairs writes names and values as name=value.
+// formatPairs formats alternating keys and values as space-separated key=value pairs.
 func pairs(args []any) string {
 	var b strings.Builder
 	for i := 0; i+1 < len(args); i += 2 {

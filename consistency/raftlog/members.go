@@ -14,14 +14,14 @@ import (
 
 const (
 	reconcileEvery = time.Second
-	changeTimeout  = 5 * time.Second // of one change of the configuration
-	// LearnerKey is set in cluster.Meta.Extra by a node that is to have no vote.
+	changeTimeout  = 5 * time.Second // for one configuration change
+	// LearnerKey is the key in cluster.Meta.Extra with which a node asks to remain a non-voter.
 	LearnerKey = "raft.learner"
 )
 
-// reconcile makes the leader bring the log's configuration in line with the membership:
-// it adds new members, updates the addresses of those that moved, and removes those that
-// were removed. A node that merely does not answer stays, as it counts for the majority.
+// reconcile keeps the Raft configuration consistent with the cluster membership while this node is
+// the leader. It adds new members, updates changed addresses, and removes members that have left.
+// An unreachable member stays, and still counts toward the quorum size.
 func (n *Node) reconcile(ctx context.Context) {
 	tick := time.NewTicker(reconcileEvery)
 	defer tick.Stop()
@@ -41,7 +41,7 @@ func (n *Node) reconcile(ctx context.Context) {
 	}
 }
 
-// reconcileOnce makes at most one change.
+// reconcileOnce makes at most one configuration change.
 func (n *Node) reconcileOnce(ctx context.Context) error {
 	f := n.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
@@ -49,7 +49,7 @@ func (n *Node) reconcileOnce(ctx context.Context) error {
 	}
 	c, v := f.Configuration(), n.opt.Members.View()
 	if v.Removed && len(c.Servers) > 1 {
-		return n.raft.LeadershipTransfer().Error() // the next leader removes this node
+		return n.raft.LeadershipTransfer().Error() // The next leader removes this node.
 	}
 	byID := map[raft.ServerID]raft.Server{}
 	byAddr := map[raft.ServerAddress]raft.Server{}
@@ -70,8 +70,8 @@ func (n *Node) reconcileOnce(ctx context.Context) error {
 	return nil
 }
 
-// change makes the change that the log's configuration needs for a member. It returns nil
-// if there is nothing to do, or nothing that can be done now.
+// planChange returns a function that makes the configuration change that m needs, given the current
+// configuration's index. It returns nil if no change is needed, or if none is possible yet.
 func (n *Node) change(
 	ctx context.Context, v *cluster.View, m cluster.Member, byID map[raft.ServerID]raft.Server, byAddr map[raft.ServerAddress]raft.Server,
 ) func(index uint64) error {
@@ -89,9 +89,9 @@ func (n *Node) change(
 		return nil
 	case known && s.Address == addr && (s.Suffrage == raft.Voter || learner):
 		return nil
-	case byAddr[addr].ID != "" && byAddr[addr].ID != id: // the node's former id is removed first
+	case byAddr[addr].ID != "" && byAddr[addr].ID != id: // The previous ID at this address must be removed first.
 		return nil
-	case known && s.Address == addr: // a learner that is no longer one gets its vote too
+	case known && s.Address == addr: // Promote a new member or a former learner.
 		if !n.hasCaughtUp(ctx, addr) {
 			return nil
 		}
@@ -107,7 +107,8 @@ func (n *Node) change(
 	}
 }
 
-// welcome reports whether a member that is not in the log may be added to it.
+// canAdd reports whether a member may be added to the Raft group: it must be recent enough, and
+// must not have data from another cluster.
 func (n *Node) welcome(ctx context.Context, v *cluster.View, m cluster.Member, addr raft.ServerAddress) bool {
 	if !n.outdated(v, m) {
 		return n.ours(ctx, m.ID, addr)
@@ -120,12 +121,12 @@ func (n *Node) welcome(ctx context.Context, v *cluster.View, m cluster.Member, a
 	return false
 }
 
-// dismissAfter is for how long a node that was never added to the log, because it held
-// other data, may be down before it is removed from the membership.
+// dismissTimeout is how long a member that was never added to the Raft group, for example because
+// it had foreign data, may be down before it is removed from the membership.
 const dismissAfter = 2 * time.Minute
 
-// dismiss removes members from the membership that joined by themselves, were never in
-// the log, and are gone. Members in the configured list stay.
+// dismissAbandoned removes members that joined dynamically, are not in the Raft group, and have
+// been down for dismissTimeout. Members from the configured list are retained.
 func (n *Node) dismiss(v *cluster.View, inLog map[raft.ServerID]raft.Server) {
 	absent := map[string]time.Time{}
 	for _, m := range v.Members {
@@ -145,8 +146,9 @@ func (n *Node) dismiss(v *cluster.View, inLog map[raft.ServerID]raft.Server) {
 	n.absent = absent
 }
 
-// gone reports whether a server is to leave the log: it was removed from the cluster, or
-// the node at its address has another id, as after it lost its data.
+// shouldRemove reports whether s should leave the Raft group, and why. Either it was removed from
+// the cluster, or its address now belongs to a different node ID, as happens after a node loses its
+// data.
 func (n *Node) gone(v *cluster.View, s raft.Server) (gone bool, why string) {
 	if string(s.ID) == n.ID() {
 		return false, ""
@@ -167,14 +169,14 @@ func (n *Node) gone(v *cluster.View, s raft.Server) (gone bool, why string) {
 	return false, ""
 }
 
-// Errors of the operations on the log.
+// Errors of administrative operations.
 var (
-	// ErrNoServer: the log has no such member.
+	// ErrNoServer means that no server in the Raft group has the given address.
 	ErrNoServer = errors.New("node not found in the Raft group")
 	errAdmin    = errors.New("unknown Raft operation")
 )
 
-// admin is an operation on the log that the leader runs.
+// adminRequest is an administrative operation that the leader executes.
 type admin struct {
 	Op   string `json:"op"`
 	Addr string `json:"addr,omitempty"`
@@ -185,14 +187,14 @@ const (
 	adminRemove   = "remove"
 )
 
-// TransferLeadership hands leadership to the member at addr, a peer address; "" is the
-// one whose log is the most complete.
+// TransferLeadership transfers leadership to the server with the peer address addr. If addr is
+// empty, the most up-to-date server is chosen.
 func (n *Node) TransferLeadership(ctx context.Context, addr string) error {
 	return n.admin(ctx, admin{Op: adminTransfer, Addr: addr})
 }
 
-// RemoveServer removes the member at addr, a peer address, from the log. While it is a
-// member of the cluster it is added again: see cluster.Membership.Remove.
+// RemoveServer removes the server with the peer address addr from the Raft group. The leader adds
+// it again if it is still a cluster member; see cluster.Membership.Remove.
 func (n *Node) RemoveServer(ctx context.Context, addr string) error {
 	return n.admin(ctx, admin{Op: adminRemove, Addr: addr})
 }
@@ -208,7 +210,8 @@ func (n *Node) TakeSnapshot(ctx context.Context) error {
 	return nil
 }
 
-// admin runs an operation here or, one hop away, on the leader.
+// runOnLeader executes a locally if this node is the leader, and otherwise forwards it to the
+// leader.
 func (n *Node) admin(ctx context.Context, a admin) error {
 	if err := n.running(ctx); err != nil {
 		return err

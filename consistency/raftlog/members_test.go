@@ -56,7 +56,7 @@ func TestMembersChange(t *testing.T) {
 			t.Errorf("after a removal %d voters, %d learners", v, n)
 		}
 		victim.stop()
-		// the leader itself is removed by another
+		// Another node removes the leader.
 		old := l.leader()
 		by := l.nodes[3]
 		if old == by {
@@ -76,8 +76,8 @@ func TestMembersChange(t *testing.T) {
 	})
 }
 
-// A node that was added and cannot follow the log takes nothing from those that
-// can: one of three may still be lost. When it can, it counts.
+// A new member that cannot replicate the log does not reduce fault tolerance. It becomes a voter
+// once it has caught up.
 func TestNewMemberHasNoVoteYet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, func(i int, o *raftlog.Options, m *cluster.Options) {
@@ -104,7 +104,7 @@ func TestNewMemberHasNoVoteYet(t *testing.T) {
 			t.Fatalf("an empty node is known to the log: %v, and has a vote: %v", known, voter)
 		}
 		l.nodes[1].stop()
-		l.nodes[0].set("b", "1") // two of four would be no majority
+		l.nodes[0].set("b", "1") // With four voters, two would not be a quorum.
 		l.nodes[1].start()
 		added.stop()
 		added.hollow = false
@@ -120,9 +120,8 @@ func TestNewMemberHasNoVoteYet(t *testing.T) {
 	})
 }
 
-// Two of three nodes lose their data and form a new cluster while the third one is down.
-// That one has other entries at the same places of its log: it must not become a
-// follower, as it would differ without noticing. Emptied, it joins.
+// Two of three nodes lose their data and bootstrap a new cluster while the third is down. The third
+// has different entries at the same indexes, so it must not be added until it has been wiped.
 func TestMemberOfAnotherLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, nil)
@@ -162,14 +161,14 @@ func TestMemberOfAnotherLog(t *testing.T) {
 	})
 }
 
-// A node that joined and was never taken into the log is no member any more two minutes
-// after it has gone. One of the log that is down stays.
+// A node that was never added to the Raft group leaves the membership after two minutes of
+// downtime. A Raft server that is down stays.
 func TestRefusedNodeIsDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, func(i int, o *raftlog.Options, m *cluster.Options) {
 			version := 2
 			if i == 3 {
-				version = 1 // too old for what is in the log
+				version = 1 // too old for the entries in the log
 				o.Joining, m.Join, m.Source = true, []string{addr(0)}, nil
 			}
 			m.Meta = func() cluster.Meta { return cluster.Meta{LogVersion: version} }
@@ -192,7 +191,7 @@ func TestRefusedNodeIsDropped(t *testing.T) {
 	})
 }
 
-// A node whose data is lost comes back under a new id at the old address.
+// A node that lost its data rejoins with a new ID at its old address.
 func TestWipedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, nil)
@@ -218,7 +217,7 @@ func TestWipedNode(t *testing.T) {
 	})
 }
 
-// A node that moves keeps its log, and its place in it.
+// A node whose address changes retains its log and its ID.
 func TestAddressChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, nil)

@@ -8,22 +8,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// nudgeTries is how often a follower that has not received the entry yet is told. The
-// first wait is a millisecond, and each further one is twice as long.
+// maxNotifyAttempts limits the commit notifications to a follower that does not have the entry yet.
+// The delay between attempts starts at one millisecond and doubles.
 const nudgeTries = 5
 
-// nudges tells followers at once what was committed. Raft's library tells them with the
-// next entry or after its commit timeout, whichever is first: with few writes, the node
-// that a write came from would wait tens of milliseconds for an entry that is committed
-// already.
+// runCommitNotifier sends the commit index to the followers as soon as it advances. The Raft
+// library sends it only with the next entry or after its commit timeout, so on an idle cluster a
+// write through a follower would wait tens of milliseconds for an entry that is already committed.
 //
-// A nudge is an ordinary AppendEntries without entries, as the leader itself sends. It
-// names the term in which this node wrote the entry at index, so a follower accepts it
-// only from the leader of its term, and only if its own log has that entry.
+// A notification is an ordinary empty AppendEntries request. It carries the term of the committed
+// entry, which must be the current term, so a follower accepts it only from the current leader and
+// only if its log has that entry.
 func (n *Node) nudges(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	to := map[raft.ServerID]chan struct{}{} // one goroutine for each follower: one that hangs does not delay the others
+	to := map[raft.ServerID]chan struct{}{} // One goroutine per follower isolates a follower that hangs.
 	for {
 		select {
 		case <-ctx.Done():
@@ -49,7 +48,7 @@ func (n *Node) nudges(ctx context.Context) {
 	}
 }
 
-// nudgeOne nudges one follower at each request on ask.
+// notifyFollower sends the commit index to s each time wake is signaled.
 func (n *Node) nudgeOne(ctx context.Context, s raft.Server, ask <-chan struct{}) {
 	for {
 		select {
@@ -72,12 +71,13 @@ func (n *Node) nudgeOne(ctx context.Context, s raft.Server, ask <-chan struct{})
 	}
 }
 
-// tell sends one nudge. It reports false if the follower lacks the entry.
+// sendCommitIndex sends one notification. It returns false if the follower rejected it, typically
+// because it does not have the entry yet.
 func (n *Node) tell(s raft.Server) bool {
 	index, term := n.raft.CommitIndex(), n.raft.CurrentTerm()
 	var l raft.Log
 	if n.raft.State() != raft.Leader || n.logs.GetLog(index, &l) != nil || l.Term != term {
-		return true // nothing to say
+		return true // There is nothing to send.
 	}
 	addr := raft.ServerAddress(n.selfPeerAddr())
 	me := n.trans.EncodePeer(raft.ServerID(n.ID()), addr)
@@ -87,7 +87,7 @@ func (n *Node) tell(s raft.Server) bool {
 	}
 	var resp raft.AppendEntriesResponse
 	if err := n.trans.NetworkTransport.AppendEntries(s.ID, s.Address, req, &resp); err != nil {
-		return true // the library sends its own later
+		return true // The library sends the commit index later.
 	}
 	return resp.Success
 }

@@ -7,37 +7,37 @@ import (
 )
 
 const (
-	transportTimeout = 3 * time.Second // of one message, and more by its size
-	transportRate    = 1 << 20         // bytes per second that the network and a follower's disk can handle at least
+	transportTimeout = 3 * time.Second // base timeout of a message; see timeoutFor
+	transportRate    = 1 << 20         // assumed minimum of the network and a follower's disk, in bytes per second
 
-	// restoreTimeout is added for a follower to restore a snapshot: on a slow or busy disk it
-	// waits for each of many writes. A leader that gives up earlier sends the snapshot over
-	// and over again, and the follower never catches up.
+	// restoreTimeout is the extra time that a follower gets to restore a snapshot, which takes many
+	// writes on a possibly slow disk. If the leader timed out earlier, it would resend the snapshot
+	// forever and the follower would never catch up.
 	restoreTimeout = time.Minute
-	// snapshotScale makes the library's own limit for a snapshot, which is transportTimeout
-	// for every so many bytes, so late that it never counts.
+	// snapshotTimeoutScale effectively disables the library's snapshot timeout, which is
+	// transportTimeout for each snapshotTimeoutScale bytes.
 	snapshotScale = 16
 )
 
-// timeFor returns how long a message of so many bytes may take.
+// timeoutFor returns the timeout for a message of the given size.
 func timeFor(bytes int) time.Duration {
 	return transportTimeout + time.Duration(bytes)*time.Second/transportRate
 }
 
-// outbound is a connection to a follower that gives larger messages more time, and
-// snapshots restoreTimeout besides. The library gives the same short time to all messages but
+// outboundConn is a connection to a follower whose deadlines grow with the message size. Snapshots
+// also get restoreTimeout. The Raft library uses the same short timeout for every message except
 // snapshots.
 type outbound struct {
 	net.Conn
 
-	stopped <-chan struct{} // closed when this node stops, which ends the wait for a follower
+	stopped <-chan struct{} // closed when this node stops; aborts a snapshot transfer
 	watch   sync.Once
 	end     sync.Once
 	closed  chan struct{}
 
 	mu           sync.Mutex // guards the following fields
-	read, write  time.Time  // the library's limits
-	sent, before int        // bytes since the last answer, and between the last two answers: two messages may be in flight
+	read, write  time.Time  // as requested by the library
+	sent, before int        // bytes sent since the last response, and before it; two messages can be in flight
 }
 
 // SetDeadline implements net.Conn.
@@ -70,14 +70,15 @@ func (c *outbound) Close() error {
 	return c.Conn.Close()
 }
 
-// until returns the time limit of a message of so many bytes; limit is the library's. A
-// snapshot, which has a connection of its own, also ends when this node stops.
+// deadlineFor returns the deadline for a message of the given size, replacing limit, the library's
+// deadline. A later limit identifies a snapshot. A snapshot has a dedicated connection, which
+// deadlineFor arranges to close when this node stops.
 func (c *outbound) until(limit time.Time, bytes int) time.Time {
 	own := time.Now().Add(timeFor(bytes))
 	switch {
 	case limit.IsZero():
 		return limit
-	case !limit.After(own): // no snapshot
+	case !limit.After(own): // not a snapshot
 		return own
 	}
 	c.watch.Do(func() {

@@ -13,26 +13,27 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// A node that is new to the log follows it without a vote until it has caught up. If it
-// had a vote and an empty log, it would count for the majority without being able to help
-// it: the loss of one more node would stop all writes until it has caught up.
+// A new server joins as a non-voter and is promoted once it has caught up. A voter with an empty
+// log would increase the quorum size without being able to acknowledge writes, so one more failure
+// would block all writes until it had caught up.
 const (
-	// promoteLag is how many entries a node may lack and still get its vote: under load
-	// some are always in flight, for a fraction of a second.
+	// maxPromoteLag is how many entries a server may lag and still be promoted. Under load, some
+	// entries are always in flight.
 	promoteLag      = 256
 	progressTimeout = time.Second
 	voteEvery       = 100 * time.Millisecond
 )
 
-// progress is how far a node's log goes, and a digest of its content: Sum is that of the
-// entry at Applied, empty if that is only in a snapshot.
+// progress reports a node's last and applied log indexes. Sum is the checksum of the entry at
+// Applied, or empty if that entry has been compacted.
 type progress struct {
 	Last    uint64 `json:"last"`
 	Applied uint64 `json:"applied"`
 	Sum     []byte `json:"sum,omitempty"`
 }
 
-// servedProgress answers the leader. Before the log runs there is nothing in it.
+// handleProgress reports this node's progress to the leader. Before Raft has started, it reports an
+// empty log.
 func (n *Node) servedProgress(context.Context, struct{}) (progress, error) {
 	select {
 	case <-n.started:
@@ -44,7 +45,7 @@ func (n *Node) servedProgress(context.Context, struct{}) (progress, error) {
 	return p, nil
 }
 
-// sum returns the digest of an entry of this node's log.
+// entryChecksum returns the SHA-256 hash of the data and term of the entry at index.
 func (n *Node) sum(index uint64) ([]byte, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -63,8 +64,8 @@ func (n *Node) sum(index uint64) ([]byte, error) {
 	return h[:], nil
 }
 
-// progressOf asks the node at addr for its progress. old is true for a node of a version
-// that does not know this call, which counts as having caught up.
+// fetchProgress requests the progress of the node at addr. old is true if the node runs an earlier
+// version without this RPC; such a node is assumed to have caught up.
 func (n *Node) progressOf(ctx context.Context, addr raft.ServerAddress) (p progress, old bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
@@ -75,28 +76,28 @@ func (n *Node) progressOf(ctx context.Context, addr raft.ServerAddress) (p progr
 	return p, false, err
 }
 
-// hasCaughtUp reports whether the log at addr is about as long as this one.
+// hasCaughtUp reports whether the node at addr is within maxPromoteLag entries of the commit index.
 func (n *Node) hasCaughtUp(ctx context.Context, addr raft.ServerAddress) bool {
 	commit := n.raft.CommitIndex()
 	p, old, err := n.progressOf(ctx, addr)
 	return err == nil && (old || p.Last > 0 && p.Last+promoteLag >= commit)
 }
 
-// ours reports whether what the node at addr has applied comes from this log, so that it
-// may follow it. It would skip entries that it has applied already: with those of another
-// log it would differ for good, and unnoticed. That can happen if two of three nodes lose
-// their data and form a new cluster while the third one is down.
+// sharesHistory reports whether the entries that the node at addr has applied come from this log. A
+// node skips indexes that it has already applied, so a node from another log would silently
+// diverge. This can happen if two of three nodes lose their data and bootstrap a new cluster while
+// the third is down.
 func (n *Node) ours(ctx context.Context, id string, addr raft.ServerAddress) bool {
 	p, old, err := n.progressOf(ctx, addr)
 	if err != nil {
-		return false // it is asked again later
+		return false // The next reconciliation retries.
 	}
 	if old || p.Applied == 0 {
 		return true
 	}
 	mine, err := n.sum(p.Applied)
 	foreign := p.Applied > n.raft.LastIndex()
-	if err == nil && len(p.Sum) > 0 { // else one of the two has it in a snapshot only
+	if err == nil && len(p.Sum) > 0 { // Otherwise, one of the nodes has compacted the entry.
 		foreign = foreign || !bytes.Equal(mine, p.Sum)
 	}
 	if foreign && n.strangers[id] != p.Applied {
@@ -107,9 +108,9 @@ func (n *Node) ours(ctx context.Context, id string, addr raft.ServerAddress) boo
 	return !foreign
 }
 
-// AwaitVote returns once this node has a vote in the log, or is to have none, or when ctx
-// ends. If the node reported earlier that it is ready, an operator might remove the one
-// that it replaces too soon.
+// AwaitVote blocks until this node is a voter or ctx is canceled. For a learner, it waits only
+// until Raft has started. A node that reported readiness any earlier could lead an operator to
+// remove its predecessor too soon.
 func (n *Node) AwaitVote(ctx context.Context) error {
 	if err := n.running(ctx); err != nil || n.opt.Learner {
 		return err

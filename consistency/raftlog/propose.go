@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Names of the calls between nodes, and the codes of their errors.
+// Names and error codes of the peer RPCs.
 const (
 	callPropose = "raft.propose"
 	callRead    = "raft.read"
@@ -24,19 +24,18 @@ const (
 	callProgress = "raft.progress"
 
 	codeNotLeader = peer.FirstFree + 1 // nothing was written
-	codeUnknown   = peer.FirstFree + 2 // it may have been written
+	codeUnknown   = peer.FirstFree + 2 // the entry may have been written
 	codeOldMember = peer.FirstFree + 3 // nothing was written
 )
 
-// enqueueTimeout is how long the leader's own queue may be full before a write
-// is refused.
+// enqueueTimeout is how long a write waits for room in the leader's Raft queue before it fails.
 const enqueueTimeout = 5 * time.Second
 
-// proposal is one command on its way.
+// proposal is a command that is waiting to be committed.
 type proposal struct {
 	item
 
-	ctx  context.Context //nolint:containedctx // of the caller, who may leave before the command is packed
+	ctx  context.Context //nolint:containedctx // the caller's, which may be canceled while the command is queued
 	done chan outcome
 }
 
@@ -45,14 +44,14 @@ type outcome struct {
 	err    error
 }
 
-// Propose commits a command and returns its answer after this node has applied it. since
-// is the first version of the commands that has it, as members announce it in
-// cluster.Meta. A member that cannot apply a committed command has to stop, so a command
-// that some member does not know is refused with ErrOldMember. Every member knows the
-// commands of version 1.
+// Propose commits a command, and returns its result after this node has applied it.
 //
-// It fails with ErrNoLeader if nothing was written, and with ErrUnknown if that is not
-// certain.
+// since is the log version that introduced the command. A node that cannot apply a committed
+// command must stop, so Propose returns ErrOldMember unless every server announces at least that
+// version in cluster.Meta. All servers support version 1.
+//
+// ErrNoLeader means that nothing was written. ErrUnknown means that the command may still take
+// effect.
 func (n *Node) Propose(ctx context.Context, k Kind, since int, data []byte) (Answer, error) {
 	if len(data) > MaxCommand {
 		return Answer{}, ErrTooLarge
@@ -77,8 +76,9 @@ func (n *Node) Propose(ctx context.Context, k Kind, since int, data []byte) (Ans
 	return o.answer, o.err
 }
 
-// await returns the outcome of a queued proposal. The library makes a leader wait until it has
-// applied the entry, which does not happen while its disk is full.
+// awaitOutcome waits for the outcome of a queued proposal. The Raft library blocks until the leader
+// has applied the entry, which never happens while its disk is full, so awaitOutcome also checks
+// periodically for that condition.
 func (n *Node) await(ctx context.Context, p *proposal) outcome {
 	check := time.NewTicker(n.opt.ProposeTimeout)
 	defer check.Stop()
@@ -103,9 +103,9 @@ func (n *Node) await(ctx context.Context, p *proposal) outcome {
 	}
 }
 
-// known refuses a command of a version that not every member of the log has. A member
-// that has never answered may have any version. Members that are not in the log, because
-// they were refused or never started, do not count: see outdated.
+// checkVersion returns ErrOldMember unless every server in the Raft group supports log version
+// since. A server that has never responded is assumed not to. Members outside the group are
+// ignored; isTooOld checks them when they join.
 func (n *Node) known(since int) error {
 	v := n.opt.Members.View()
 	if since <= 1 || since <= v.LogVersion() {
@@ -123,8 +123,8 @@ func (n *Node) known(since int) error {
 	return fmt.Errorf("%w: it requires log version %d, and these nodes have not reported support for it: %s", ErrOldMember, since, strings.Join(old, ", "))
 }
 
-// followers returns the members that are in the log, including this node; all members
-// before the log runs.
+// groupMembers returns the members in the Raft configuration, including this node. Before Raft has
+// started, it returns all cluster members.
 func (n *Node) followers(v *cluster.View) []cluster.Member {
 	select {
 	case <-n.started:
@@ -138,7 +138,7 @@ func (n *Node) followers(v *cluster.View) []cluster.Member {
 	var out []cluster.Member
 	for _, s := range f.Configuration().Servers {
 		m, ok := v.ByID(string(s.ID))
-		if !ok { // it has not answered since the start
+		if !ok { // The server has not responded since this node started.
 			m.Addr = string(s.Address)
 			if a, err := peer.MemberOf(m.Addr); err == nil {
 				m.Addr = a
@@ -149,8 +149,8 @@ func (n *Node) followers(v *cluster.View) []cluster.Member {
 	return out
 }
 
-// outdated reports whether a member that is to join the log may not know a command that
-// is in it already.
+// isTooOld reports whether m has a lower log version than every server in the group. The log may
+// then contain commands that m cannot apply.
 func (n *Node) outdated(v *cluster.View, m cluster.Member) bool {
 	least := m.Meta.LogVersion
 	for _, f := range n.followers(v) {
@@ -161,10 +161,9 @@ func (n *Node) outdated(v *cluster.View, m cluster.Member) bool {
 	return true
 }
 
-// admit is called on the leader before an entry enters the log: the proposing node may
-// know other members than the leader, or may have checked before one joined. A command
-// that some member, including this node, cannot apply must not get in, as that member
-// would have to stop.
+// checkSupported verifies on the leader that every server can apply items, because a server that
+// cannot would have to stop. The proposer's own check is not enough: its membership view may
+// differ, or a member may have joined since.
 func (n *Node) admit(items []item) error {
 	for _, it := range items {
 		if n.opt.Appliers[it.kind] == nil {
@@ -184,12 +183,12 @@ func (n *Node) admit(items []item) error {
 	return nil
 }
 
-// propose packs waiting commands into entries. The window limits how many entries are in
-// flight; under load commands wait, and are packed together.
+// runProposer packs queued commands into log entries and commits them. At most maxInFlight entries
+// are in flight, so under load commands accumulate and share an entry.
 func (n *Node) propose(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	var held *proposal // a command that did not fit into the last entry
+	var held *proposal // a command that did not fit in the previous entry
 	for {
 		select {
 		case n.inFlight <- struct{}{}:
@@ -214,7 +213,8 @@ func (n *Node) propose(ctx context.Context) {
 	}
 }
 
-// pack takes waiting commands up to the limits of an entry; left is one that did not fit.
+// collectBatch returns first and as many queued commands as fit in one entry. overflow is a
+// dequeued command that did not fit, or nil.
 func (n *Node) pack(first *proposal) (pack []*proposal, left *proposal) {
 	pack = append(pack, first)
 	size := len(first.data)
@@ -232,7 +232,7 @@ func (n *Node) pack(first *proposal) (pack []*proposal, left *proposal) {
 	return pack, nil
 }
 
-// refuse answers the remaining commands when the node stops.
+// failQueued stops the node, and fails overflow, if not nil, and all queued commands.
 func (n *Node) refuse(held *proposal) {
 	n.stop()
 	if held != nil {
@@ -248,14 +248,14 @@ func (n *Node) refuse(held *proposal) {
 	}
 }
 
-// commit gets one entry committed and answers its commands.
+// commit commits a batch of proposals as one entry, and delivers their outcomes.
 func (n *Node) commit(ctx context.Context, pack []*proposal) {
 	live := pack[:0]
 	items := make([]item, 0, len(pack))
 	for _, p := range pack {
-		if p.ctx.Err() == nil { // its caller still waits
+		if p.ctx.Err() == nil { // The caller is still waiting.
 			live, items = append(live, p), append(items, p.item)
-			ctx = n.opt.Peer.OnBehalf(ctx, p.ctx) //nolint:fatcontext // only the first traced one wraps it
+			ctx = n.opt.Peer.OnBehalf(ctx, p.ctx) //nolint:fatcontext // only the first traced proposal wraps ctx
 		}
 	}
 	if len(live) == 0 {
@@ -264,14 +264,14 @@ func (n *Node) commit(ctx context.Context, pack []*proposal) {
 	ctx, cancel := context.WithTimeout(ctx, n.opt.ProposeTimeout)
 	defer cancel()
 	index, answers, err := n.route(ctx, items)
-	if errors.Is(err, ErrOldMember) && len(live) > 1 { // only one of them may be the reason: try each by itself
+	if errors.Is(err, ErrOldMember) && len(live) > 1 { // Retry individually, so that only the unsupported commands fail.
 		for _, p := range live {
 			n.commit(ctx, []*proposal{p})
 		}
 		return
 	}
 	if err == nil && len(answers) != len(live) {
-		err = ErrUnknown // the leader stopped while applying
+		err = ErrUnknown // The leader stopped while applying the entry.
 	}
 	if err == nil {
 		if werr := n.wait(ctx, index); werr != nil {
@@ -287,8 +287,8 @@ func (n *Node) commit(ctx context.Context, pack []*proposal) {
 	}
 }
 
-// route brings an entry to the present leader. It tries again as long as it is certain
-// that nothing was written.
+// submitToLeader commits items on the current leader. It retries for up to LeaderTimeout, but only
+// while it is certain that nothing was written.
 func (n *Node) route(ctx context.Context, items []item) (index uint64, answers []Answer, err error) {
 	entry := encodeEntry(items)
 	patience, cancel := context.WithTimeout(ctx, n.opt.LeaderTimeout)
@@ -311,7 +311,7 @@ func (n *Node) route(ctx context.Context, items []item) (index uint64, answers [
 		}
 		select {
 		case <-changed:
-		case <-time.After(100 * time.Millisecond): // the leader may know that it leads before this node does
+		case <-time.After(100 * time.Millisecond): // Retry even without a change, as this node's view may lag.
 		case <-n.stopped:
 			return 0, nil, n.stopReason()
 		case <-patience.Done():
@@ -320,7 +320,8 @@ func (n *Node) route(ctx context.Context, items []item) (index uint64, answers [
 	}
 }
 
-// append commits an entry on this node, which takes itself for the leader.
+// appendAsLeader commits an entry through the local Raft instance, which is expected to be the
+// leader.
 func (n *Node) append(entry []byte) (uint64, []Answer, error) {
 	var f raft.ApplyFuture
 	err := n.answered(func() raft.Future {
@@ -329,7 +330,7 @@ func (n *Node) append(entry []byte) (uint64, []Answer, error) {
 	})
 	switch {
 	case err == nil:
-	case f == nil: // the entry was not given to Raft
+	case f == nil: // The entry never reached Raft.
 		return 0, nil, fmt.Errorf("%w: %w", ErrNoLeader, err)
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress), errors.Is(err, raft.ErrEnqueueTimeout):
 		return 0, nil, fmt.Errorf("%w: %w", ErrNoLeader, err)

@@ -1,10 +1,3 @@
-// Package raftlog replicates typed commands by Raft. It does not interpret them: each
-// Kind has one Applier, which owns the state.
-//
-// A command may be proposed on any node. It reaches the leader in at most one hop, and is
-// answered once the proposing node has applied it, so that clients read their own writes.
-// The index of the last applied command is stored in the Applier's state, so that a
-// replay after a crash is exact.
 package raftlog
 
 import (
@@ -22,9 +15,9 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Kind names the Applier of a command. Kinds are only ever added. A kind with
-// the high bit set may be skipped by a node that does not know it; any other
-// unknown kind stops the node, as going on would let it diverge.
+// Kind selects the Applier for a command. Kinds are never changed or removed. A node skips an
+// unknown kind that has the high bit set. Any other unknown kind stops the node, which would
+// otherwise diverge.
 type Kind uint8
 
 const (
@@ -34,104 +27,110 @@ const (
 	ignorable Kind = 0x80
 )
 
-// Command is one committed command.
+// Command is a committed command.
 type Command struct {
-	Index uint64 // in the log; commands that were packed together share it
+	Index uint64 // log index; shared by the commands of one entry
 	Data  []byte
 }
 
-// Answer is the outcome of a command, the same on every node.
+// Answer is the result of applying a command. It is the same on every node.
 type Answer struct {
-	Code uint16 // 0: it took effect
+	Code uint16 // 0 means that the command took effect
 	Body []byte
 }
 
-// Applier owns the state behind one Kind. Its methods but Applied are called by
-// one goroutine at a time.
+// Applier is the state machine for one Kind. Applied must be safe for concurrent use; the other
+// methods are called by one goroutine at a time.
 type Applier interface {
-	// Apply runs committed commands in order and answers each. Commands of one Index take
-	// effect in one transaction together with the index; such groups are never split over
-	// two calls, and several may share a transaction. The effect of a command must depend
-	// only on the state and the command, not on how commands are grouped. An error is not
-	// an answer: it means that this node cannot apply what the others did, and stops the
-	// node; or, with ErrAgain, that nothing took effect and the call is to be repeated.
+	// Apply executes committed commands in order and returns one result for each.
+	//
+	// Commands with the same Index must be stored in one transaction, together with that index.
+	// They are never split across calls, and several indexes may share a transaction. A command's
+	// effect must depend only on the state and the command, not on batching.
+	//
+	// A rejected command is reported in its Answer. An error means that this node cannot apply the
+	// commands, and stops the node. The exception is ErrAgain, which means that nothing took effect
+	// and that the call should be retried.
 	Apply([]Command) ([]Answer, error)
-	// Applied returns the highest index in the state, 0 when there is none.
+	// Applied returns the highest index that the state contains, or 0 if it contains none.
 	Applied() (uint64, error)
-	// Snapshot returns the state as it is now. It is read while Apply goes on.
+	// Snapshot returns a point-in-time copy of the state, which is read concurrently with later
+	// calls to Apply.
 	Snapshot() (io.ReadCloser, error)
-	// Restore replaces the state, completely or not at all.
+	// Restore atomically replaces the state with a snapshot.
 	Restore(io.Reader) error
 }
 
 // Errors of Propose and Read.
 var (
-	// ErrNoLeader: no leader can be reached. Nothing was written.
+	// ErrNoLeader means that no leader was reachable. Nothing was written.
 	ErrNoLeader = errors.New("the cluster has no leader")
-	// ErrUnknown: the write may or may not take effect. Only an idempotent write may be
-	// tried again.
+	// ErrUnknown means that the write may or may not take effect. Only an idempotent write is safe
+	// to retry.
 	ErrUnknown = errors.New("the write may or may not have taken effect")
-	// ErrTooLarge: the command is above MaxCommand.
+	// ErrTooLarge means that the command exceeds MaxCommand.
 	ErrTooLarge = errors.New("the write is too large for the Raft log")
-	// ErrOldMember: a member is too old for the command. Nothing was written.
+	// ErrOldMember means that a member's version does not support the command. Nothing was written.
 	ErrOldMember = errors.New("a node in the cluster does not support this type of write")
-	// ErrStopped: this node's log has stopped.
+	// ErrStopped means that Raft has stopped on this node.
 	ErrStopped = errors.New("the Raft log has stopped on this node")
-	// ErrAgain is for Appliers: a disk that is full or fails is no fault of the command,
-	// which is applied as soon as possible.
+	// ErrAgain is returned by an Applier for a temporary failure, such as a full disk. The node
+	// retries the commands instead of stopping.
 	ErrAgain = errors.New("this node is temporarily unable to write to its database")
-	// ErrForeignData: the node has rows of its own and the cluster has others.
+	// ErrForeignData means that joining the cluster would overwrite this node's existing data.
 	ErrForeignData = errors.New("this node cannot join because it and the cluster each have their own data; start this node with an empty data directory")
 )
 
 const (
-	// MaxCommand limits one command, in bytes: a config of 10 MB as JSON.
+	// MaxCommand is the maximum size of a command in bytes. It accommodates a 10 MB config encoded
+	// as JSON.
 	MaxCommand = 24 << 20
 
 	packCommands = 64        // per log entry
-	packBytes    = 256 << 10 // per log entry, unless one command is larger
-	window       = 16        // entries in flight from one node; waiting commands are packed
+	packBytes    = 256 << 10 // per log entry; a single command may exceed it
+	window       = 16        // uncommitted entries from one node; further commands are batched
 )
 
-// Options are what New needs.
+// Options configures a Node. Dir, Peer, Members, Appliers, Logger and Fatal are required.
 type Options struct {
-	Dir      string // for the log and its snapshots
+	Dir      string // directory for the log and snapshots
 	Peer     *peer.Node
 	Members  *cluster.Membership
 	Appliers map[Kind]Applier
 	Logger   *slog.Logger
 
-	// Since returns the first version of the commands that has a command, see Propose, or
-	// an error if this node does not know it. The leader calls it before an entry enters
-	// the log. Nil: all commands are of version 1.
+	// Since returns the log version that introduced a command (see Propose), or an error if this
+	// node does not support the command. The leader calls it before it appends an entry. If Since
+	// is nil, all commands have version 1.
 	Since func(Kind, []byte) (int, error)
-	// Fatal is called once, from another goroutine, when this node cannot apply
-	// a committed command. The node has stopped taking part by then.
+	// Fatal is called once, on a separate goroutine, if this node cannot apply a committed command.
+	// The node has already stopped by then.
 	Fatal func(error)
-	// OwnData is set if the state was written before there was a cluster. Such a node can
-	// only be the first of one; its state becomes the first snapshot.
+	// OwnData indicates that the state was written before the node belonged to a cluster. Such a
+	// node can bootstrap a cluster, with its state as the first snapshot, but cannot join one.
 	OwnData bool
-	// Seed may fill the state of a node without OwnData that is about to begin a cluster. It
-	// may be called again. Nil fills nothing.
+	// Seed, if not nil, populates the state of a node without OwnData just before it bootstraps a
+	// cluster. It can be called more than once.
 	Seed func(context.Context) error
-	// Joining is set on a node that is to join a cluster: it never begins one.
+	// Joining makes the node wait to be added to an existing cluster. It takes no part in a
+	// bootstrap.
 	Joining bool
-	// Follows lets a cluster begin with this node, but not on it.
+	// Follows allows the node to be an initial voter, but not the node that bootstraps the cluster.
 	Follows bool
-	// Learner makes the node follow the log without a vote.
+	// Learner makes the node replicate the log as a non-voter.
 	Learner bool
 
-	ProposeTimeout    time.Duration // 0 is 10 s
-	LeaderTimeout     time.Duration // part of ProposeTimeout in which a leader has to accept the write; 0 is all of it
-	ElectionTimeout   time.Duration // 0 is 500 ms; the leader's lease is half of it
-	CommitTimeout     time.Duration // 0 is Raft's 50 ms
-	SnapshotEvery     time.Duration // how often to check whether one is due; 0 is 30 s
-	SnapshotThreshold uint64        // entries since the last one; 0 is 8192
-	TrailingLogs      uint64        // entries kept behind a snapshot; 0 is 10240
-	NoSync            bool          // for tests: do not wait for the disk
+	ProposeTimeout    time.Duration // default 10 s
+	LeaderTimeout     time.Duration // time within ProposeTimeout to find a leader; default ProposeTimeout
+	ElectionTimeout   time.Duration // default 500 ms; the leader lease is half as long
+	CommitTimeout     time.Duration // default 50 ms
+	SnapshotEvery     time.Duration // interval between checks of SnapshotThreshold; default 30 s
+	SnapshotThreshold uint64        // number of new entries that triggers a snapshot; default 8192
+	TrailingLogs      uint64        // entries retained after compaction; default 10240
+	NoSync            bool          // skips fsync; for tests only
 }
 
-// Node is one member of the replicated log.
+// Node is one server of a Raft group.
 type Node struct {
 	opt      Options
 	kinds    []Kind // sorted
@@ -139,33 +138,33 @@ type Node struct {
 	queue    chan *proposal
 	inFlight chan struct{}
 	nudge    chan struct{}
-	started  chan struct{} // closed when raft is set
-	stopped  chan struct{} // closed when the node stops taking part
+	started  chan struct{} // closed once Raft has started
+	stopped  chan struct{} // closed when the node stops
 	stopOnce sync.Once
 
 	raft    *raft.Raft // set before started is closed
 	trans   transport
 	inlet   inlet
 	logs    *entries
-	ready   atomic.Uint64 // the term whose first entry this leader knows to be committed
+	ready   atomic.Uint64 // the last term in which this node committed a barrier
 	count   counters
 	failure atomic.Pointer[error]
-	waits   atomic.Pointer[error] // why entries are not applied now
-	tuning  sync.Mutex            // held while Raft's configuration is changed
+	waits   atomic.Pointer[error] // the error that applyWithRetry is retrying, or nil
+	tuning  sync.Mutex            // serializes updateConfig
 
 	grant grant
 
-	strangers map[string]uint64    // used by reconcile alone: nodes with another log that were logged
-	outdates  map[string]bool      // used by reconcile alone: nodes too old for the log that were logged
-	absent    map[string]time.Time // used by reconcile alone: since when members that are not in the log have been down
+	strangers map[string]uint64    // reconcile only: applied index of nodes logged as foreign, by ID
+	outdates  map[string]bool      // reconcile only: IDs of nodes logged as too old
+	absent    map[string]time.Time // reconcile only: since when a member outside the group is down
 
 	mu      sync.Mutex      // guards the following fields
-	store   *store          // nil while it is not open
-	applied uint64          // highest command applied here
-	byKind  map[Kind]uint64 // the same for each Applier
+	store   *store          // nil while the log is closed
+	applied uint64          // index of the last applied command
+	byKind  map[Kind]uint64 // applied index of each Applier
 	waiters map[*waiter]struct{}
 	leader  chan struct{} // closed and replaced when the leader changes
-	ending  bool          // no request is made to Raft any more
+	ending  bool          // submit rejects new requests
 	asking  sync.WaitGroup
 }
 
@@ -173,7 +172,7 @@ type counters struct {
 	proposed, entries, forwarded, failed atomic.Uint64
 }
 
-// New returns a node. It registers its calls with the peer, and opens nothing.
+// New returns a Node and registers its RPC handlers with o.Peer. It opens no files; Run does.
 func New(o Options) (*Node, error) {
 	if o.Dir == "" || o.Peer == nil || o.Members == nil || o.Logger == nil || o.Fatal == nil || len(o.Appliers) == 0 {
 		return nil, errors.New("raftlog: a required option is missing")
@@ -195,12 +194,12 @@ func New(o Options) (*Node, error) {
 	return n, nil
 }
 
-// ID returns this node's id in the log.
+// ID returns this node's Raft server ID.
 func (n *Node) ID() string { return n.opt.Peer.Self().ID }
 
 func (n *Node) stop() { n.stopOnce.Do(func() { close(n.stopped) }) }
 
-// running waits until Raft runs.
+// waitStarted blocks until Raft has started. It returns ErrNoLeader if ctx is canceled first.
 func (n *Node) running(ctx context.Context) error {
 	select {
 	case <-n.started:
@@ -212,9 +211,8 @@ func (n *Node) running(ctx context.Context) error {
 	}
 }
 
-// answered makes a request to Raft and waits for the answer. It refuses the request if
-// Raft is about to be shut down: one that then still waits in a queue of Raft's is never
-// answered.
+// submit makes a request to Raft and waits for its future. It rejects requests once shutdown has
+// begun, because Raft never completes a future that is still queued when it shuts down.
 func (n *Node) answered(request func() raft.Future) error {
 	n.mu.Lock()
 	if n.ending {
@@ -227,9 +225,9 @@ func (n *Node) answered(request func() raft.Future) error {
 	return request().Error()
 }
 
-// askedAll allows no further requests and waits until Raft, which still runs, has
-// answered the present ones. That takes a moment, with or without a majority; if it takes
-// too long, the node ends nevertheless.
+// drainRequests makes submit reject new requests, and waits for the pending ones while Raft is
+// still running. They complete quickly even without a quorum, but the wait is limited to
+// transferTimeout.
 func (n *Node) askedAll() {
 	n.mu.Lock()
 	n.ending = true
@@ -246,7 +244,7 @@ func (n *Node) askedAll() {
 	}
 }
 
-// stopReason returns the error of a stopped node.
+// stopReason returns ErrStopped, joined with the apply error if one stopped the node.
 func (n *Node) stopReason() error {
 	if p := n.failure.Load(); p != nil {
 		return errors.Join(ErrStopped, *p)
@@ -254,8 +252,8 @@ func (n *Node) stopReason() error {
 	return ErrStopped
 }
 
-// AppendError returns why this node could not store the last entries that it received, or nil.
-// Such a node still has a leader, but does not learn of new writes.
+// AppendError returns the error from the last attempt to store log entries, or nil. A node with
+// such an error still has a leader, but receives no new writes.
 func (n *Node) AppendError() error {
 	if err := n.logs.appendErr.Load(); err != nil {
 		return *err
@@ -263,8 +261,8 @@ func (n *Node) AppendError() error {
 	return nil
 }
 
-// Failure returns the reason why this node cannot apply a command, nil if it can. It may
-// pass, see ErrAgain.
+// Failure returns the error that prevents this node from applying commands, or nil. The failure is
+// temporary if it wraps ErrAgain.
 func (n *Node) Failure() error {
 	for _, p := range []*error{n.failure.Load(), n.waits.Load()} {
 		if p != nil {

@@ -43,8 +43,7 @@ func TestWriteOnAnyNode(t *testing.T) {
 	})
 }
 
-// A node that was away for long has what was written meanwhile as soon as it is
-// heard of again.
+// After a long downtime, a node catches up as soon as it is reachable.
 func TestBackAfterLong(t *testing.T) {
 	for name, start := range map[string]func(*lab){"met": (*lab).form, "hardly met": (*lab).startAll} {
 		t.Run(name, func(t *testing.T) {
@@ -58,7 +57,7 @@ func TestBackAfterLong(t *testing.T) {
 					var last string
 					for i := range seconds {
 						last = fmt.Sprintf("%d of %d", i, seconds)
-						for err := errors.New("not written"); err != nil; { // a leader may have a rival yet
+						for err := errors.New("not written"); err != nil; { // An election may still be in progress.
 							_, err = l.leader(away).propose(time.Second, op{Key: "k", Value: last})
 						}
 						time.Sleep(time.Second)
@@ -76,7 +75,7 @@ func TestBackAfterLong(t *testing.T) {
 	}
 }
 
-// A single write through a follower takes network time, not timer time.
+// A single write through a follower does not wait for the commit timeout.
 func TestFollowerWriteIsQuick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, nil)
@@ -95,7 +94,7 @@ func TestFollowerWriteIsQuick(t *testing.T) {
 	})
 }
 
-// Many writers at once are packed, and each gets its own answer.
+// Concurrent writes share log entries, and each receives its own result.
 func TestPacking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, nil)
@@ -147,7 +146,7 @@ func TestLeaderIsLost(t *testing.T) {
 				l.startAll()
 				l.nodes[0].set("before", "1")
 				lead := l.leader()
-				limit := 15 * time.Second // the others may be receiving a snapshot from it
+				limit := 15 * time.Second // The followers may still be receiving a snapshot from the leader.
 				if tt.settled {
 					limit = 8 * time.Second
 					l.agree(5 * time.Second)
@@ -156,7 +155,7 @@ func TestLeaderIsLost(t *testing.T) {
 				began := time.Now()
 				other := l.nodes[(lead.i+1)%3]
 				_, err := other.propose(10*time.Second, op{Key: "during", Value: "1"})
-				if errors.Is(err, raftlog.ErrUnknown) { // it was on its way to the leader, and may be repeated
+				if errors.Is(err, raftlog.ErrUnknown) { // The write was in flight, and is safe to repeat.
 					_, err = other.propose(10*time.Second, op{Key: "during", Value: "1"})
 				}
 				if err != nil {
@@ -165,7 +164,7 @@ func TestLeaderIsLost(t *testing.T) {
 				if took := time.Since(began); took > limit {
 					t.Errorf("no writes for %v", took)
 				}
-				if lead.Node != nil { // it must not answer for the others any more
+				if lead.Node != nil { // The old leader must no longer serve reads or writes.
 					ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 					if err := lead.Read(ctx); err == nil {
 						t.Error("a leader cut off confirms a read")

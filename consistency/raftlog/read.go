@@ -12,9 +12,9 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Read returns once this node's state holds every write that any node answered before the
-// call: what is read from it then is linearizable. It takes a round of heartbeats, and
-// one more hop on a follower.
+// Read is a read barrier: it returns once this node has applied every write that any node
+// acknowledged before the call, so that a subsequent read of the state is linearizable. It costs
+// one round of heartbeats, plus a round trip to the leader on a follower.
 func (n *Node) Read(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.opt.ProposeTimeout)
 	defer cancel()
@@ -29,7 +29,7 @@ func (n *Node) Read(ctx context.Context) error {
 		if err == nil {
 			return n.wait(ctx, index)
 		}
-		select { // a read is idempotent
+		select { // Reads are safe to retry after any error.
 		case <-changed:
 		case <-time.After(100 * time.Millisecond):
 		case <-n.stopped:
@@ -58,7 +58,7 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 	return binary.BigEndian.Uint64(b), nil
 }
 
-// servedRead answers a follower that wants to read.
+// handleReadIndex returns the read index to a follower.
 func (n *Node) servedRead(context.Context, []byte) ([]byte, error) {
 	if !n.leads() {
 		return nil, peer.Errorf(codeNotLeader, "not the leader")
@@ -70,11 +70,10 @@ func (n *Node) servedRead(context.Context, []byte) ([]byte, error) {
 	return binary.BigEndian.AppendUint64(nil, index), nil
 }
 
-// confirm returns the last committed command as of some time after the call began: a
-// leader that is cut off from the others gets no answer.
+// leaderReadIndex returns the index of the last committed command, after confirming leadership with
+// a quorum. It fails on a partitioned leader.
 func (n *Node) confirm() (uint64, error) {
-	// A new leader does not know what its predecessor committed until an entry of its own
-	// term is committed.
+	// A new leader does not know the commit index until it has committed an entry in its own term.
 	term := n.raft.CurrentTerm()
 	if n.ready.Load() != term {
 		if err := n.answered(func() raft.Future { return n.raft.Barrier(enqueueTimeout) }); err != nil {
@@ -91,15 +90,16 @@ func (n *Node) confirm() (uint64, error) {
 	return n.lastCommand(commit), nil
 }
 
-// lastCommand returns the last command at or before index. Raft's own entries never reach
-// an Applier, so a caller must not wait for them.
+// lastCommandIndex returns the index of the last command at or before index, but at least the
+// applied index. Raft's internal entries never reach an Applier, so waiting for one could block
+// forever.
 func (n *Node) lastCommand(index uint64) uint64 {
 	applied := n.Applied()
 	for ; index > applied; index-- {
 		var l raft.Log
 		err := n.logs.GetLog(index, &l)
 		if errors.Is(err, raft.ErrLogNotFound) {
-			return applied // compacted: a snapshot has only applied entries
+			return applied // The entry was compacted, so it has been applied.
 		}
 		if err == nil && l.Type == raft.LogCommand {
 			return index

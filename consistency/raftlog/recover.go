@@ -10,38 +10,38 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Recovery is for a cluster that has lost the majority of its voters for good. One
-// surviving node, the one with the longest log, becomes a cluster of its own; the others
-// are emptied and join it. Writes that only the lost nodes had are lost. Recovery works
-// on the files of a stopped node.
+// Recovery holds the arguments of Recover, which is for a cluster that has permanently lost its
+// quorum. The surviving node with the longest log becomes a single-node cluster, and the other
+// nodes are wiped and join it. Writes that only the failed nodes had are lost. The node must be
+// stopped.
 type Recovery struct {
-	Options Options // Dir, Peer, Members, Appliers and Logger are used
+	Options Options // as for New
 
-	// Reachable reports whether the node at a peer address answers. Recovery is
-	// refused while a majority of the voters may be alive.
+	// Reachable reports whether the node at a peer address responds. Recover fails if a quorum of
+	// the voters is reachable.
 	Reachable func(addr string) bool
-	// LastIndex repeats what Inspect reported, to show that the operator has compared the
-	// survivors.
+	// LastIndex must equal the index that Inspect reported. It confirms that the operator has
+	// compared the surviving nodes.
 	LastIndex uint64
 }
 
-// Errors of recovery.
+// Errors of Inspect and Recover.
 var (
-	// ErrQuorum: the majority is alive, and recovery would split the cluster.
+	// ErrQuorum means that a quorum is reachable, so recovery would split the cluster.
 	ErrQuorum = errors.New("recovery is unnecessary and would split the cluster, because a quorum is still reachable")
-	// ErrNoLog: the directory has no log.
+	// ErrNoLog means that the directory has no Raft log for this node.
 	ErrNoLog = errors.New("this node was never part of a cluster")
-	// ErrIndex: the given last index is not that of the log.
+	// ErrIndex means that Recovery.LastIndex does not match the log.
 	ErrIndex = errors.New("the given last index does not match this node's Raft log; inspect all surviving nodes and recover the node with the highest index")
 )
 
-// Survivor describes the log on the disk of a stopped node.
+// Survivor describes the on-disk log of a stopped node.
 type Survivor struct {
 	LastIndex, LastTerm uint64
 	Servers             []Server
 }
 
-// Inspect reads the log of a stopped node. A running one is locked.
+// Inspect reads the log of a stopped node. It fails while a running node holds the file lock.
 func (n *Node) Inspect() (Survivor, error) {
 	s, err := openStore(n.opt)
 	if err != nil {
@@ -137,7 +137,7 @@ func (n *Node) recover(r Recovery, s *store) error {
 		return err
 	}
 	n.logs = s.logs
-	_, trans := raft.NewInmemTransport(raft.ServerAddress(n.selfPeerAddr())) // encodes addresses, no more
+	_, trans := raft.NewInmemTransport(raft.ServerAddress(n.selfPeerAddr())) // used only to encode addresses
 	addr, err := peer.AddrOf(n.opt.Members.Self())
 	if err != nil {
 		return err

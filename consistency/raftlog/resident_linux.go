@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// release gives up the pages of a file that this process has mapped for reading.
-// Otherwise all that was ever read would count as its resident memory. The system's cache
-// keeps the pages while there is memory, and to read one again costs a page fault.
+// releasePages drops the pages of this process's read-only mappings of a file. Otherwise, every
+// page ever read would count as resident memory. The pages stay in the OS page cache, so reading
+// them again usually costs only a page fault.
 func release(path string) {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
@@ -24,7 +24,7 @@ func release(path string) {
 		return
 	}
 	for line := range strings.Lines(string(maps)) {
-		// address range, permissions, offset, device, inode, path
+		// The fields are address range, permissions, offset, device, inode and path.
 		area, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		if !strings.HasPrefix(rest, "r--s ") || !strings.HasSuffix(rest, " "+path) {
 			continue
@@ -35,7 +35,7 @@ func release(path string) {
 		if err1 != nil || err2 != nil {
 			continue
 		}
-		// If the system refuses, the pages stay. The mapping is never written.
+		// The mapping is read-only, so no data is lost. On error, the pages just stay resident.
 		_, _, _ = syscall.Syscall(syscall.SYS_MADVISE, uintptr(start), uintptr(end-start), syscall.MADV_DONTNEED)
 	}
 }

@@ -2,5 +2,5 @@
 
 package raftlog
 
-// release does nothing: it is implemented for Linux only.
+// releasePages does nothing on systems other than Linux.
 func release(string) {}

@@ -15,11 +15,10 @@ import (
 )
 
 func small(_ int, o *raftlog.Options, _ *cluster.Options) {
-	o.TrailingLogs, o.SnapshotThreshold, o.SnapshotEvery = 5, 1<<40, time.Hour // only on demand
+	o.TrailingLogs, o.SnapshotThreshold, o.SnapshotEvery = 5, 1<<40, time.Hour // Take snapshots only on demand.
 }
 
-// A node that was away too long gets a snapshot, also where its disk takes long to make it
-// the state.
+// A node that lags too far receives one snapshot, even if restoring it is slow.
 func TestSnapshotToReturningNode(t *testing.T) {
 	t.Run("quick disk", func(t *testing.T) { testSnapshotToReturningNode(t, 0) })
 	t.Run("slow disk", func(t *testing.T) { testSnapshotToReturningNode(t, 20*time.Second) })
@@ -50,14 +49,13 @@ func testSnapshotToReturningNode(t *testing.T, slow time.Duration) {
 		if away.disk.restore != before+1 {
 			t.Errorf("restored %d snapshots", away.disk.restore-before)
 		}
-		away.set("x", "y") // and it goes on from there
+		away.set("x", "y") // Replication resumes after the snapshot.
 		l.agree(time.Second)
 	})
 }
 
-// A node that crashes between receiving a snapshot and restoring it has a state
-// older than its newest snapshot, and must restore that; one whose state is
-// newer must not.
+// At startup, a node restores the latest snapshot only if its state is older, as after a crash
+// between receiving and restoring the snapshot.
 func TestRestoreOnStart(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
@@ -97,7 +95,7 @@ func TestRestoreOnStart(t *testing.T) {
 	}
 }
 
-// Replay gives the state nothing that it holds already: the toy would fail.
+// Replay skips the commands that the state already contains; the test Applier would reject them.
 func TestRestartReplaysExactly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3, nil)
@@ -118,8 +116,8 @@ func TestRestartReplaysExactly(t *testing.T) {
 	})
 }
 
-// A node that cannot apply an entry stops, reports why, and does not diverge. Once its
-// disk works again, it continues where it was.
+// A node that cannot apply an entry stops and reports the error instead of diverging. After a
+// restart with a working disk, it catches up.
 func TestCannotApply(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
@@ -132,7 +130,7 @@ func TestCannotApply(t *testing.T) {
 				lead := l.leader()
 				lead.set("a", "1")
 				f := l.nodes[(lead.i+1)%3]
-				if tt.poison { // it stops all nodes, as none can apply it
+				if tt.poison { // No node can apply the command, so all of them stop.
 					if _, err := lead.propose(5*time.Second, op{Poison: true}); !isUnavailable(err) {
 						t.Errorf("poison: %v", err)
 					}
@@ -155,7 +153,7 @@ func TestCannotApply(t *testing.T) {
 				if _, err := f.propose(time.Second, op{Key: "x"}); !errors.Is(err, raftlog.ErrStopped) || !errors.Is(err, errDisk) {
 					t.Errorf("propose on a stopped node: %v", err)
 				}
-				lead.set("c", "3") // the other two go on
+				lead.set("c", "3") // The other two nodes continue.
 				f.disk.fail = nil
 				f.start()
 				l.agree(10 * time.Second)
@@ -164,7 +162,7 @@ func TestCannotApply(t *testing.T) {
 	}
 }
 
-// A damaged snapshot does not take the place of a good state.
+// A corrupt snapshot does not replace a valid state.
 func TestDamagedSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, small)

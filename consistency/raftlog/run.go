@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// transferTimeout limits the transfer of leadership at the end.
+// transferTimeout limits the leadership transfer at shutdown, and the wait for pending requests.
 const transferTimeout = 3 * time.Second
 
 func (n *Node) serve() {
@@ -23,8 +23,8 @@ func (n *Node) serve() {
 	peer.Handle(n.opt.Peer, callAdmin, n.servedAdmin)
 }
 
-// Run takes part in the log until ctx ends or the node cannot apply an entry. The peer
-// must be running, and must be closed after Run has returned.
+// Run runs the Raft server until ctx is canceled or an entry cannot be applied. The peer node must
+// already be running, and must stay open until Run returns.
 func (n *Node) Run(ctx context.Context) (err error) {
 	defer n.stop()
 	if err := n.recall(); err != nil {
@@ -74,12 +74,12 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	})
 	err = g.Wait()
 	n.handOver()
-	n.stop() // before Raft: its applying goroutine may wait for it
+	n.stop() // Stop before Raft shuts down, because its FSM goroutine may be waiting for this.
 	n.askedAll()
 	return errors.Join(err, n.raft.Shutdown().Error())
 }
 
-// ended returns nil for a node that was stopped before it began, else err.
+// ignoreIfCanceled returns nil if ctx is canceled, and err otherwise.
 func ended(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return err
@@ -93,9 +93,9 @@ func (n *Node) setStore(s *store) {
 	n.mu.Unlock()
 }
 
-// start runs Raft on what is on disk.
+// startRaft starts Raft from the stored log and snapshots.
 func (n *Node) start(s *store) error {
-	if err := n.recall(); err != nil { // the beginning of a cluster may have changed it
+	if err := n.recall(); err != nil { // A bootstrap may have changed the state.
 		return err
 	}
 	c := n.opt.config()
@@ -110,7 +110,8 @@ func (n *Node) start(s *store) error {
 	return nil
 }
 
-// watchLeader wakes callers that wait for a leader when there may be one.
+// watchLeader wakes the callers of leaderChanged whenever the leader or this node's Raft state
+// changes.
 func (n *Node) watchLeader(ctx context.Context) {
 	seen := make(chan raft.Observation, 16)
 	o := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
@@ -139,15 +140,15 @@ func (n *Node) watchLeader(ctx context.Context) {
 	}
 }
 
-// handOver transfers leadership before the node ends, so that the others need no
-// election.
+// transferBeforeShutdown transfers leadership, so that the other nodes need not wait for an
+// election timeout.
 func (n *Node) handOver() {
 	if n.failure.Load() != nil || n.raft.State() != raft.Leader || len(n.opt.Members.View().Alive()) < 2 {
 		return
 	}
 	f := n.raft.LeadershipTransfer()
 	done := make(chan error, 1)
-	go func() { done <- f.Error() }() // ends with Raft at the latest
+	go func() { done <- f.Error() }() // The goroutine exits at the latest when Raft shuts down.
 	select {
 	case err := <-done:
 		if err != nil {

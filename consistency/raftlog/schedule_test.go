@@ -22,8 +22,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// Whatever is cut, crashes or comes back: what clients saw is linearizable, and
-// all nodes end with one state.
+// Under random partitions, crashes and restarts, the client history is linearizable and all nodes
+// converge.
 func TestSchedules(t *testing.T) {
 	schedule.Each(t, need.Size(10, 40), func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
 		var h history
@@ -34,19 +34,19 @@ func TestSchedules(t *testing.T) {
 	})
 }
 
-// input is one operation of a client: a read, or op.
+// input is a client operation: a read of op.Key, or the write op.
 type input struct {
 	read bool
 	op   op
 }
 
 type output struct {
-	value   string // of a read
-	refused bool   // of a write that compares
+	value   string // the result of a read
+	refused bool   // a compare-and-swap failed
 	unknown bool
 }
 
-// history is what the clients saw. Call and return are moments in one order.
+// history records the client operations. One logical clock orders their calls and returns.
 type history struct {
 	clock atomic.Int64
 
@@ -57,7 +57,7 @@ type history struct {
 func (h *history) add(client int, call int64, in input, out output) {
 	ret := h.clock.Add(1)
 	if out.unknown {
-		ret = math.MaxInt64 // it may take effect at any later time
+		ret = math.MaxInt64 // The write may take effect at any later time.
 	}
 	h.mu.Lock()
 	h.ops = append(h.ops, porcupine.Operation{ClientId: client, Input: in, Call: call, Output: out, Return: ret})
@@ -109,7 +109,7 @@ func runSchedule(t *testing.T, seed uint64, h *history) {
 		cr := rand.New(rand.NewPCG(seed, uint64(c+10)))
 		wg.Go(func() {
 			for k := 0; ctx.Err() == nil; k++ {
-				step(l.nodes[cr.IntN(3)], cr, c, k, h) //nolint:contextcheck // an operation ends by itself
+				step(l.nodes[cr.IntN(3)], cr, c, k, h) //nolint:contextcheck // each operation has its own timeout
 				time.Sleep(time.Duration(cr.IntN(400)) * time.Millisecond)
 			}
 		})
@@ -123,7 +123,7 @@ func runSchedule(t *testing.T, seed uint64, h *history) {
 	cancel()
 	wg.Wait()
 	l.agree(20 * time.Second)
-	for k := range 4 { // what is there at the end is part of the history
+	for k := range 4 { // Add the final values to the history.
 		call := h.clock.Add(1)
 		n := l.nodes[r.IntN(3)]
 		if err := n.Read(t.Context()); err != nil {
@@ -134,7 +134,7 @@ func runSchedule(t *testing.T, seed uint64, h *history) {
 	}
 }
 
-// fault does one thing to the cluster.
+// injectFault applies one random network change or crash.
 func fault(l *lab, r *rand.Rand) {
 	a, b := r.IntN(3), r.IntN(3)
 	switch r.IntN(8) {
@@ -157,7 +157,7 @@ func fault(l *lab, r *rand.Rand) {
 	}
 }
 
-// step does one operation, if the node is up.
+// runClientOp performs one random operation if the node is up.
 func step(n *node, r *rand.Rand, client, k int, h *history) {
 	live := n.live.Load()
 	if live == nil {
@@ -171,7 +171,7 @@ func step(n *node, r *rand.Rand, client, k int, h *history) {
 		if live.Read(ctx) != nil {
 			return
 		}
-		if v := n.disk.get(key); n.live.Load() == live { // else it may be what a crash left
+		if v := n.disk.get(key); n.live.Load() == live { // After a crash, the value may have been rolled back.
 			h.add(client, call, input{read: true, op: op{Key: key}}, output{value: v})
 		}
 		return

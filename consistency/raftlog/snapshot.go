@@ -11,13 +11,13 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A snapshot is
+// A snapshot has this format:
 //
 //	"PHSN" [version:1] [length:4][header, JSON]
 //	for each Applier, by kind: [kind:1] chunks of [length:4][bytes], ended by [0:4]
 //	[0:1]
 //
-// Raft's own store adds a checksum over all of it.
+// The Raft library's snapshot store adds a checksum.
 const (
 	snapshotMagic   = "PHSN"
 	snapshotVersion = 1
@@ -27,19 +27,20 @@ const (
 
 var errSnapshot = errors.New("malformed Raft snapshot")
 
-// snapshotHeader describes the content of a snapshot. At the start, Applied shows whether
-// the state on disk is older than the snapshot.
+// snapshotHeader holds each Applier's applied index. At startup, it shows whether the state on disk
+// is older than the snapshot.
 type snapshotHeader struct {
 	Applied map[Kind]uint64 `json:"applied"`
 }
 
-// section is one Applier's part.
+// section is one Applier's part of a snapshot.
 type section struct {
 	kind Kind
 	r    io.ReadCloser
 }
 
-// snapshot is what Raft persists while further commands are applied.
+// snapshot is a point-in-time copy of all Appliers, which Raft persists while it applies further
+// commands.
 type snapshot struct {
 	header   snapshotHeader
 	sections []section
@@ -73,7 +74,7 @@ func (s *snapshot) write(w io.Writer) error {
 		return err
 	}
 	b := append([]byte(snapshotMagic), snapshotVersion)
-	b = binary.BigEndian.AppendUint32(b, uint32(len(h))) //nolint:gosec // a header has some hundred bytes
+	b = binary.BigEndian.AppendUint32(b, uint32(len(h))) //nolint:gosec // a header is a few hundred bytes at most
 	if _, err := w.Write(append(b, h...)); err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func writeSection(w io.Writer, x section) error {
 	}
 }
 
-// readHeader reads the beginning of a snapshot.
+// readHeader validates a snapshot's magic and version, and decodes its header.
 func readHeader(r io.Reader) (h snapshotHeader, err error) {
 	var b [len(snapshotMagic) + 1 + 4]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {
@@ -133,7 +134,7 @@ func readHeader(r io.Reader) (h snapshotHeader, err error) {
 	return h, json.Unmarshal(j, &h)
 }
 
-// readSections calls fn for each section in turn; fn need not read it whole.
+// readSections calls fn for each section in order, and discards any data that fn leaves unread.
 func readSections(r io.Reader, fn func(Kind, io.Reader) error) error {
 	for {
 		var k [1]byte
@@ -153,7 +154,7 @@ func readSections(r io.Reader, fn func(Kind, io.Reader) error) error {
 	}
 }
 
-// chunks reads one section.
+// sectionReader reads the chunks of one section as a stream.
 type chunks struct {
 	r    io.Reader
 	left uint32
@@ -180,14 +181,14 @@ func (c *chunks) Read(b []byte) (int, error) {
 		b = b[:c.left]
 	}
 	n, err := c.r.Read(b)
-	c.left -= uint32(n) //nolint:gosec // at most c.left
+	c.left -= uint32(n) //nolint:gosec // n is at most c.remaining
 	if n > 0 {
 		err = nil
 	}
 	return n, unexpected(err)
 }
 
-// unexpected turns the end of a file into an error: a snapshot has an end mark.
+// noEOF converts io.EOF to io.ErrUnexpectedEOF, because a complete snapshot ends with a marker.
 func unexpected(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF

@@ -7,33 +7,34 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Stats describes the log as this node sees it.
+// Stats describes this node's view of the Raft group.
 type Stats struct {
 	ID       string
-	State    string // Leader, Follower, Candidate, Shutdown; "" before Raft runs
+	State    string // Leader, Follower, Candidate or Shutdown; empty before Raft starts
 	Term     uint64
 	LeaderID string
-	Leader   string // peer address; "" when there is none
+	Leader   string // the leader's peer address; empty without a leader
 	Servers  []Server
 
-	First, Last, Commit uint64 // log entries; Last and Commit as Raft knows them
-	Handled             uint64 // last entry that this node has handled, whether a command or Raft's own
-	Applied             uint64 // last command in this node's state
-	Snapshot            uint64 // last entry in the newest snapshot
+	First, Last, Commit uint64 // first, last and committed log indexes
+	Handled             uint64 // Raft's applied index, which includes its internal entries
+	Applied             uint64 // index of the last command in this node's state
+	Snapshot            uint64 // last index in the latest snapshot
 	LastContact         time.Duration
-	Failure             error // why this node could not apply an entry
+	Failure             error // see Node.Failure
 
-	Proposed, Entries, Forwarded, Failed uint64 // since the start
+	Proposed, Entries, Forwarded, Failed uint64 // cumulative since startup
 	Queued                               int    // commands waiting to be packed
 }
 
-// Server is one member of the log.
+// Server is a member of the Raft configuration.
 type Server struct {
 	ID, Addr string
 	Voter    bool
 }
 
-// Stats reads the log's state. LastContact is -1 if there was none.
+// Stats returns the current statistics. Once Raft has started, LastContact is 0 on the leader, and
+// -1 on a node that no leader has contacted.
 func (n *Node) Stats() Stats {
 	out := Stats{
 		ID: n.ID(), Applied: n.Applied(), Failure: n.Failure(), Queued: len(n.queue),
@@ -71,10 +72,10 @@ func (n *Node) Stats() Stats {
 	return out
 }
 
-// Leader returns the peer address of the leader, "" if this node knows none, the term,
+// Leader returns the leader's peer address, which is empty if no leader is known, the current term,
 // and a channel that is closed when either may have changed.
 func (n *Node) Leader() (addr string, term uint64, changed <-chan struct{}) {
-	changed = n.leaderChanged() // taken first, so that no later change is missed
+	changed = n.leaderChanged() // Get the channel first, so that no change is missed.
 	select {
 	case <-n.started:
 		at, _ := n.raft.LeaderWithID()
@@ -84,11 +85,11 @@ func (n *Node) Leader() (addr string, term uint64, changed <-chan struct{}) {
 	}
 }
 
-// Leads reports whether this node is the leader, as far as it knows. Tasks for one node
-// of the cluster check it, and must tolerate two leaders for a moment.
+// Leads reports whether this node considers itself the leader. Jobs that run on a single node check
+// it, and must tolerate a brief overlap of two leaders.
 func (n *Node) Leads() bool { return n.leads() }
 
-// HasLeader reports whether this node knows a leader.
+// HasLeader reports whether a leader is currently known.
 func (n *Node) HasLeader() bool {
 	select {
 	case <-n.started:

@@ -13,26 +13,26 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// Defaults of Options, and what is not worth an option.
+// Default options and fixed settings.
 const (
-	// defaultElectionTimeout lets a write that is sent to a dying leader succeed within
-	// the three seconds that SDKs allow: a silent leader is missed after 0.5 to 1.5 s.
-	// The library's default of one second is meant for nodes that are further apart.
+	// defaultElectionTimeout lets a write to a failing leader succeed within the SDKs' three-second
+	// timeout: followers notice an unresponsive leader after 0.5 to 1.5 s. The library's default of
+	// one second is meant for higher network latencies.
 	defaultElectionTimeout = 500 * time.Millisecond
 
 	defaultSnapshotEvery     = 30 * time.Second
 	defaultSnapshotThreshold = 8192
-	// defaultTrailing is how far a node may be behind before it needs a whole snapshot. A
-	// higher value would make each truncation of the log slow.
+	// defaultTrailingLogs is how many entries a follower may lag before it needs a snapshot. A
+	// higher value would slow down each log truncation.
 	defaultTrailing = 10240
 
 	keepSnapshots = 2
-	maxAppend     = 256         // entries in one message to a follower
-	openTimeout   = time.Second // for the lock of the log's file
+	maxAppend     = 256         // entries per AppendEntries message
+	openTimeout   = time.Second // for acquiring the log file's lock
 	logFile       = "raft.db"
 )
 
-// store is the log and its snapshots on disk.
+// store holds the on-disk log and snapshots.
 type store struct {
 	bolt  *raftboltdb.BoltStore
 	logs  *entries
@@ -46,8 +46,8 @@ func openStore(o Options) (*store, error) {
 	if err := unfound(o.Dir); err != nil {
 		return nil, fmt.Errorf("failed to open the Raft log: %w", err)
 	}
-	// Without a synced freelist a truncation does not slow later writes; the list is
-	// rebuilt when the file is opened.
+	// With NoFreelistSync, a truncation does not slow down later writes. bbolt rebuilds the
+	// freelist when it opens the file.
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path:   filepath.Join(o.Dir, logFile),
 		NoSync: o.NoSync,
@@ -72,8 +72,8 @@ func openStore(o Options) (*store, error) {
 	return &store{bolt: bolt, logs: newEntries(bolt, large, filepath.Join(o.Dir, logFile)), snaps: snaps}, nil
 }
 
-// sweepSnapshots removes what is left of a snapshot that a process was taking or
-// receiving when it ended.
+// removePartialSnapshots removes the snapshots that were being written or received when the process
+// exited.
 func sweepSnapshots(dir string) error {
 	left, err := fs.Glob(os.DirFS(dir), "snapshots/*.tmp")
 	for _, name := range left {
@@ -84,20 +84,20 @@ func sweepSnapshots(dir string) error {
 
 func (s *store) close() error { return s.bolt.Close() }
 
-// foundingFile exists while a cluster begins on this node. A log that is found beside it
-// has a first configuration and perhaps no snapshot of the state before. No other node
-// has used it, so it is removed and the beginning is repeated.
+// bootstrapMarker is a file that exists while this node bootstraps a cluster. If it is found later,
+// the log may have the initial configuration but not the initial snapshot. No other node has used
+// that log, so it is deleted and the bootstrap starts over.
 const foundingFile = "founding"
 
 func writeMark(path string) error {
-	f, err := os.Create(path) //nolint:gosec // in the log's own folder
+	f, err := os.Create(path) //nolint:gosec // the path is inside the log directory
 	if err != nil {
 		return err
 	}
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// unfound removes the log of a node that ended while it began a cluster.
+// discardPartialBootstrap deletes the log and snapshots if a bootstrap was interrupted.
 func unfound(dir string) error {
 	mark := filepath.Join(dir, foundingFile)
 	if _, err := os.Stat(mark); err != nil {
@@ -109,8 +109,8 @@ func unfound(dir string) error {
 	return errors.Join(os.RemoveAll(filepath.Join(dir, logFile)), os.RemoveAll(filepath.Join(dir, "snapshots")), os.Remove(mark))
 }
 
-// HasLog reports whether a folder has the log of a node that took part in a cluster, or
-// may have done so.
+// HasLog reports whether dir contains a Raft log file, in which case the node may have been part of
+// a cluster. It first deletes the log of an interrupted bootstrap.
 func HasLog(dir string) (bool, error) {
 	if err := unfound(dir); err != nil {
 		return false, err
@@ -122,13 +122,14 @@ func HasLog(dir string) (bool, error) {
 	return err == nil, err
 }
 
-// empty reports whether this node was never part of a cluster.
+// isEmpty reports whether the store has no Raft state, meaning that this node was never part of a
+// cluster.
 func (s *store) empty() (bool, error) {
 	has, err := raft.HasExistingState(s.logs, s.bolt, s.snaps)
 	return !has, err
 }
 
-// config is Raft's configuration of this node.
+// raftConfig returns the Raft library's configuration for this node.
 func (o *Options) config() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(o.Peer.Self().ID)
@@ -136,7 +137,7 @@ func (o *Options) config() *raft.Config {
 	c.BatchApplyCh = true
 	c.MaxAppendEntries = maxAppend
 	c.NoLegacyTelemetry = true
-	c.ShutdownOnRemove = false // a removed node goes on running and reports it
+	c.ShutdownOnRemove = false // A removed node keeps running, so that it can report its removal.
 	c.SnapshotInterval = orDefault(o.SnapshotEvery, defaultSnapshotEvery)
 	c.SnapshotThreshold = orDefault(o.SnapshotThreshold, defaultSnapshotThreshold)
 	c.TrailingLogs = orDefault(o.TrailingLogs, defaultTrailing)
@@ -154,9 +155,9 @@ func orDefault[T comparable](v, d T) T {
 	return v
 }
 
-// current reports whether the state holds all that the newest snapshot does. Only then
-// may Raft start without restoring it: otherwise, after a crash between receiving and
-// restoring a snapshot, entries would be missing for good.
+// isStateCurrent reports whether every Applier is at least as recent as the latest snapshot. Only
+// then may Raft skip restoring the snapshot at startup. Otherwise, a crash between receiving and
+// restoring a snapshot would lose entries permanently.
 func (n *Node) current(s *store) (bool, error) {
 	list, err := s.snaps.List()
 	if err != nil || len(list) == 0 {

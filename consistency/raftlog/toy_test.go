@@ -15,33 +15,33 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 )
 
-// op is a command of the toy: set a key, if it is what was expected.
+// op is a test command. It sets Key to Value; with CAS, only if the current value is Old.
 type op struct {
 	Key, Value string
 	CAS        bool
 	Old        string
-	Poison     bool // cannot be applied
+	Poison     bool // makes Apply panic
 }
 
 const refused = 7
 
-// disk is what survives a restart of a toy: its state, and a few states before
-// it, one of which a crash may bring back.
+// disk is a key-value Applier that survives restarts. It retains a few earlier states, to which a
+// simulated crash can roll back.
 type disk struct {
 	mu      sync.Mutex // guards the following fields
 	state   toyState
 	history []toyState
-	fail    error // what Apply returns
-	restore int   // how often a snapshot was restored
-	applies int   // calls of Apply
+	fail    error // if not nil, returned by Apply
+	restore int   // number of calls to Restore
+	applies int   // number of calls to Apply
 
-	slow time.Duration // that a restore takes
+	slow time.Duration // duration of Restore
 }
 
 type toyState struct {
 	Applied uint64
 	Values  map[string]string
-	Chain   uint64 // hash over all commands so far: equal only if all were equal, in order
+	Chain   uint64 // hash chain over all applied commands, in order
 	Count   int
 }
 
@@ -132,8 +132,7 @@ func (d *disk) now() toyState {
 	return d.state
 }
 
-// lose brings back an earlier state, as a crash does whose last transactions
-// had not reached the disk.
+// rollBack reverts to an earlier state, like a crash that loses unsynced transactions.
 func (d *disk) lose(pick func(int) int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

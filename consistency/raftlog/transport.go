@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	transportPool = 3           // idle connections to each node
-	absenceLimit  = time.Minute // how long a message to an absent node is held back
+	transportPool = 3           // idle connections per node
+	absenceLimit  = time.Minute // how long AppendEntries waits for a follower to recover
 )
 
 func (n *Node) newTransport() transport {
@@ -31,16 +31,16 @@ func (n *Node) newTransport() transport {
 	return transport{n: n, NetworkTransport: t}
 }
 
-// closeTransport ends the transport and waits for its handlers. The library does not
-// wait, and a late handler of a heartbeat writes to the log's file, which is closed by
-// then.
+// closeTransport closes the transport and waits for its connection handlers. The library does not
+// wait for them, and a late heartbeat handler would write to the closed log file.
 func (n *Node) closeTransport() error {
 	err := n.trans.Close()
 	n.inlet.close()
 	return err
 }
 
-// inlet has the accepted connections, each with a handler of the library.
+// inboundSet tracks the accepted connections, each of which has a handler goroutine in the Raft
+// library.
 type inlet struct {
 	mu     sync.Mutex // guards the following fields
 	conns  map[*inbound]struct{}
@@ -48,7 +48,7 @@ type inlet struct {
 	wg     sync.WaitGroup
 }
 
-// add adds a connection, or refuses it if the inlet is closed.
+// add wraps and tracks a connection. It returns false if the set is closed.
 func (i *inlet) add(c net.Conn, ended func()) (*inbound, bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -74,16 +74,15 @@ func (i *inlet) close() {
 	i.wg.Wait()
 }
 
-// layer is the stream between nodes as Raft's transport needs it. A server is dialed as
-// id@address, and only a node with that id is accepted: a node that lost its data and
-// came back with a new id must not answer for votes and entries that it confirmed under
-// its old one.
+// streamLayer adapts a peer stream to raft.StreamLayer. Dial targets have the form id@address, and
+// the remote node must have that ID. A node that lost its data and returned with a new ID must not
+// stand in for the votes and entries that it acknowledged under its old ID.
 type layer struct {
 	*peer.Stream
 
 	addr  string
 	inlet *inlet
-	ended func() // called when an accepted connection has ended
+	ended func() // called when an accepted connection is closed
 
 	stopped <-chan struct{} // closed when this node stops
 }
@@ -117,18 +116,18 @@ func (l layer) Accept() (net.Conn, error) {
 	return in, nil
 }
 
-// inbound is an accepted connection that may be idle between messages, but not within
-// one. The library receives a snapshot in its main loop and without a deadline: a leader
-// that is cut off while it sends one would keep this node from voting until TCP gives up.
+// inboundConn is an accepted connection that may be idle between messages, but not in the middle of
+// one. The library receives a snapshot in its main loop without a deadline, so a leader that is
+// partitioned mid-transfer would otherwise stop this node from voting until TCP times out.
 type inbound struct {
 	net.Conn
 
 	inlet *inlet
 	ended func()
-	midst bool // something was read and not yet answered
+	midst bool // a request has begun and has no response yet
 }
 
-// Close implements net.Conn. The handler calls it when it ends.
+// Close implements net.Conn. The library's handler calls it when it exits.
 func (c *inbound) Close() error {
 	c.ended()
 	c.inlet.mu.Lock()
@@ -154,13 +153,14 @@ func (c *inbound) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Write implements net.Conn. One goroutine reads a message and answers it.
+// Write implements net.Conn. It needs no lock, because the same goroutine reads each request and
+// writes the response.
 func (c *inbound) Write(b []byte) (int, error) {
 	c.midst = false
 	return c.Conn.Write(b)
 }
 
-// Addr returns the address that the other nodes know.
+// Addr returns this node's advertised peer address.
 func (l layer) Addr() net.Addr { return advertised(l.addr) }
 
 type advertised string
@@ -168,8 +168,8 @@ type advertised string
 func (advertised) Network() string  { return "peer" }
 func (a advertised) String() string { return string(a) }
 
-// transport is the library's, except that messages name a server by its address alone,
-// not by what is dialed, and that entries for an absent node are held back.
+// transport wraps the library's transport. It loads the data of outgoing entries, delays retries to
+// unavailable followers, and encodes a server as its plain address instead of its dial target.
 type transport struct {
 	*raft.NetworkTransport
 
@@ -181,15 +181,13 @@ var _ raft.WithPreVote = transport{}
 // EncodePeer implements raft.Transport.
 func (transport) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { return []byte(addr) }
 
-// AppendEntries implements raft.Transport. After each failure the library waits twice as
-// long, up to ten seconds, before it sends a follower entries again: a node that comes
-// back would be that much behind, although it answers pings at once. So a failure is not
-// reported while the node looks absent; the entries are sent once more when it is back.
-// If it is back at another address, the failure is reported, as the library has to look
-// up the new address first.
+// AppendEntries implements raft.Transport. It truncates args.Entries to maxMessageBytes; the
+// library sends the remainder next.
 //
-// A call sends as many of the entries as fit into one message. It shortens args
-// accordingly, and the library sends the rest next.
+// After failures, the library backs off for up to ten seconds, which would leave a restarted
+// follower that far behind. AppendEntries therefore blocks while the follower is unreachable, and
+// resends as soon as it returns. If the follower returns at a new address, AppendEntries fails so
+// that the library resolves the address again.
 func (t transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	some, _, err := t.n.logs.portion(args.Entries, messageBytes)
 	if err != nil {
@@ -213,19 +211,20 @@ func (t transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, ar
 	return err
 }
 
-// storeRetry is how often entries are sent to a follower that cannot store them.
+// storeRetryInterval is the delay before entries are resent to a follower that could not store
+// them.
 const storeRetry = time.Second
 
 var errNotStored = errors.New("the follower cannot store log entries")
 
-// notStored reports whether a follower rejected entries that fit its log, which happens when its
-// disk is full. The library would treat that as a mismatch: it would go back entry by entry, and
-// finally replace the follower's state with an older snapshot.
+// isStoreFailure reports whether a follower rejected entries that match its log, which happens when
+// its disk is full. The library would treat that as a log mismatch: it would go back entry by
+// entry, and finally replace the follower's state with an older snapshot.
 func notStored(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
 	return !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term
 }
 
-// leadsAfter waits for d, and reports whether this node is still the leader.
+// isLeaderAfter waits for d, and reports whether this node is still the leader.
 func (n *Node) leadsAfter(d time.Duration) bool {
 	select {
 	case <-n.stopped:
@@ -235,9 +234,9 @@ func (n *Node) leadsAfter(d time.Duration) bool {
 	}
 }
 
-// back waits until a member that looks absent, or has not answered yet, is back. It
-// reports false if the member stays absent, is back at another address, or is no longer
-// needed.
+// waitForReturn blocks while the member id is unreachable or has never responded. It returns true
+// only if the member was unreachable and has returned at addr. It gives up after maxFollowerWait,
+// or when this node stops or loses leadership.
 func (n *Node) back(id, addr string) (absent bool) {
 	late := time.NewTimer(absenceLimit)
 	defer late.Stop()
@@ -271,19 +270,19 @@ func (t transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAdd
 	return pipeline{p, t.n.logs}, nil
 }
 
-// pipeline is the library's, with a limit on how long it takes a message. When a follower
-// refuses an entry, the library stops reading answers and may still send one more
-// message, for which it waits forever: that follower would get no entries until there is
-// another leader, and this node could not be shut down. After it is closed, the library
-// uses plain messages and opens a new one later.
+// pipeline wraps the library's pipeline, and closes it if a send blocks for too long. When a
+// follower rejects an entry, the library stops reading responses, but may send one more message and
+// block forever. That follower would receive no entries until the next election, and this node
+// could not shut down. After the close, the library falls back to plain RPCs and opens a new
+// pipeline later.
 type pipeline struct {
 	raft.AppendPipeline
 
 	logs *entries
 }
 
-// AppendEntries implements raft.AppendPipeline. What is too large for one message is sent
-// in several, each with an answer of its own.
+// AppendEntries implements raft.AppendPipeline. It splits a request that exceeds maxMessageBytes
+// into several messages, each with its own response.
 func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	message := *args
 	for rest := args.Entries; ; {
@@ -313,8 +312,8 @@ func sizeOf(logs []*raft.Log) (bytes int) {
 	return bytes
 }
 
-// whereabouts looks up the address of a server: the present one from membership, else the
-// one in the log, which may be from before a move.
+// addressResolver maps a server ID to its dial target. It prefers the membership's address to the
+// one in the Raft configuration, which may be stale.
 type whereabouts struct{ n *Node }
 
 // ServerAddr implements raft.ServerAddressProvider.

@@ -13,9 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// TestOldMember upgrades one node after the other. A command of the newer version
-// gets through when the last member of the log has it, whether that one is of the
-// older version or down in it.
+// During a rolling upgrade, a new kind of command is rejected until every Raft server supports it,
+// including servers that are down.
 func TestOldMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		versions := []int{2, 2, 1}
@@ -53,8 +52,8 @@ func TestOldMember(t *testing.T) {
 	})
 }
 
-// TestNeverAdmitted has a listed member that never started hold back nothing; it
-// is taken into the log when it knows what is in there.
+// A listed member that was never added to the Raft group does not block new commands. It is added
+// once it supports the commands in the log.
 func TestNeverAdmitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		versions := []int{2, 2, 1}
@@ -91,15 +90,15 @@ func versionLab(t *testing.T, versions []int) *lab {
 	})
 }
 
-// newer proposes a command of the second version.
+// proposeV2 proposes a command that requires log version 2.
 func newer(t *testing.T, n *node) error {
 	t.Helper()
 	_, err := n.Propose(t.Context(), raftlog.KindDB, 2, []byte(`{"Key":"new","Value":"1"}`))
 	return err
 }
 
-// TestOldMemberOfTheLeader has a proposer think that all members are new, when the
-// leader knows of one that is not: it refuses, and what was packed with it gets in.
+// The leader rejects an unsupported command that the proposer let through, and commits the commands
+// that were batched with it.
 func TestOldMemberOfTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		errNew := errors.New("not known here")
