@@ -24,22 +24,22 @@ var payload = make([]byte, 1024)
 const writers = 256
 
 // nopApplier discards commands, so that the benchmark measures only the log.
-type null struct{ applied uint64 }
+type nopApplier struct{ applied uint64 }
 
-func (s *null) Apply(c []raftlog.Command) ([]raftlog.Answer, error) {
+func (s *nopApplier) Apply(c []raftlog.Command) ([]raftlog.Answer, error) {
 	s.applied = c[len(c)-1].Index
 	return make([]raftlog.Answer, len(c)), nil
 }
-func (s *null) Applied() (uint64, error)           { return s.applied, nil }
-func (*null) Snapshot() (io.ReadCloser, error)     { return io.NopCloser(&io.LimitedReader{}), nil }
-func (*null) Restore(r io.Reader) error            { _, err := io.Copy(io.Discard, r); return err }
-func (*null) ApplyBatch(l []*raft.Log) (out []any) { return make([]any, len(l)) }
+func (s *nopApplier) Applied() (uint64, error)           { return s.applied, nil }
+func (*nopApplier) Snapshot() (io.ReadCloser, error)     { return io.NopCloser(&io.LimitedReader{}), nil }
+func (*nopApplier) Restore(r io.Reader) error            { _, err := io.Copy(io.Discard, r); return err }
+func (*nopApplier) ApplyBatch(l []*raft.Log) (out []any) { return make([]any, len(l)) }
 
-type nullFSM struct{ null }
+type nopFSM struct{ nopApplier }
 
-func (*nullFSM) Apply(*raft.Log) any                 { return nil }
-func (*nullFSM) Snapshot() (raft.FSMSnapshot, error) { return nil, raft.ErrNothingNewToSnapshot }
-func (*nullFSM) Restore(rc io.ReadCloser) error      { return rc.Close() }
+func (*nopFSM) Apply(*raft.Log) any                 { return nil }
+func (*nopFSM) Snapshot() (raft.FSMSnapshot, error) { return nil, raft.ErrNothingNewToSnapshot }
+func (*nopFSM) Restore(rc io.ReadCloser) error      { return rc.Close() }
 
 // BenchmarkApply compares this package with the Raft library at its defaults, using 1 KB writes
 // from 256 writers. Compare only results from the same run.
@@ -61,7 +61,7 @@ func benchLibrary(b *testing.B) {
 	c := raft.DefaultConfig()
 	c.LocalID, c.Logger = "a", hclog.NewNullLogger()
 	addr, trans := raft.NewInmemTransport("a")
-	r, err := raft.NewRaft(c, &nullFSM{}, store, store, snaps, trans)
+	r, err := raft.NewRaft(c, &nopFSM{}, store, store, snaps, trans)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -103,7 +103,7 @@ func benchRaftlog(b *testing.B) {
 	}
 	n, err := raftlog.New(raftlog.Options{
 		Dir: b.TempDir(), Peer: p, Members: m, Logger: log, Fatal: func(err error) { b.Error(err) },
-		Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: &null{}}, ProposeTimeout: time.Minute,
+		Appliers: map[raftlog.Kind]raftlog.Applier{raftlog.KindDB: &nopApplier{}}, ProposeTimeout: time.Minute,
 	})
 	if err != nil {
 		b.Fatal(err)

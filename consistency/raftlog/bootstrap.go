@@ -21,41 +21,41 @@ import (
 // node grants one candidate at a time, so only one candidate can reach a quorum of the listed
 // members and write the initial configuration.
 const (
-	formEvery = 500 * time.Millisecond
+	bootstrapPollInterval = 500 * time.Millisecond
 	// bootstrapGracePeriod is how long a quorum waits for the remaining members, so that nodes that
 	// start together are all in the initial configuration.
-	formPatience = 3 * time.Second
-	grantLasts   = 10 * time.Second
-	formTimeout  = time.Second
+	bootstrapGracePeriod = 3 * time.Second
+	grantTTL             = 10 * time.Second
+	bootstrapCallTimeout = time.Second
 )
 
 // bootstrapGrant is this node's time-limited promise to let one candidate bootstrap the cluster.
-type grant struct {
-	mu    sync.Mutex // guards the following fields
-	to    string
-	until time.Time
+type bootstrapGrant struct {
+	mu          sync.Mutex // guards the following fields
+	candidateID string
+	expiresAt   time.Time
 }
 
 // tryGrant issues or renews the grant for candidate. It returns false while another candidate holds
 // it.
-func (g *grant) give(candidate string) bool {
+func (g *bootstrapGrant) tryGrant(candidate string) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := time.Now()
-	if g.to != "" && g.to != candidate && now.Before(g.until) {
+	if g.candidateID != "" && g.candidateID != candidate && now.Before(g.expiresAt) {
 		return false
 	}
-	g.to, g.until = candidate, now.Add(grantLasts)
+	g.candidateID, g.expiresAt = candidate, now.Add(grantTTL)
 	return true
 }
 
 // bootstrapRequest queries a node's bootstrap state. If Candidate is set, it also requests a grant
 // for that node ID.
-type formRequest struct {
+type bootstrapRequest struct {
 	Candidate string `json:"candidate,omitempty"`
 }
 
-type formAnswer struct {
+type bootstrapResponse struct {
 	ID       string `json:"id"`
 	Addr     string `json:"addr"`     // the responder's peer address
 	HasState bool   `json:"hasState"` // the responder already belongs to a cluster
@@ -75,16 +75,16 @@ func (n *Node) selfPeerAddr() string {
 
 // handleBootstrap responds to a bootstrapRequest. It checks the store on each call, because Raft
 // may have received entries since the last one.
-func (n *Node) form(_ context.Context, r formRequest) (formAnswer, error) {
+func (n *Node) handleBootstrap(_ context.Context, r bootstrapRequest) (bootstrapResponse, error) {
 	has, err := n.hasState()
 	if err != nil {
-		return formAnswer{}, err
+		return bootstrapResponse{}, err
 	}
-	a := formAnswer{
+	a := bootstrapResponse{
 		ID: n.ID(), Addr: n.selfPeerAddr(), HasState: has, OwnData: n.opt.OwnData, Joining: n.opt.Joining || n.opt.Learner, Follows: n.opt.Follows,
 	}
 	if r.Candidate != "" && !has && (!a.OwnData || r.Candidate == n.ID()) && !a.Joining {
-		a.Granted = n.grant.give(r.Candidate)
+		a.Granted = n.grant.tryGrant(r.Candidate)
 	}
 	return a, nil
 }
@@ -96,35 +96,35 @@ func (n *Node) hasState() (bool, error) {
 	if s == nil {
 		return false, peer.Errorf(peer.Busy, "the Raft log is not open")
 	}
-	empty, err := s.empty()
+	empty, err := s.isEmpty()
 	return !empty, err
 }
 
 // bootstrapOrJoin blocks until this node may start Raft: either it has written the initial
 // configuration, or a cluster exists that can add it.
-func (n *Node) begin(ctx context.Context, s *store) error {
+func (n *Node) bootstrapOrJoin(ctx context.Context, s *store) error {
 	if n.opt.Joining || n.opt.Learner {
-		return n.joins(nil)
+		return n.checkCanJoin(nil)
 	}
 	var since time.Time // since when a quorum has been responding
 	for {
-		asked := n.ask(ctx, formRequest{})
-		if i := slices.IndexFunc(asked, func(a formAnswer) bool { return a.HasState }); i >= 0 {
-			return n.joins(&asked[i])
+		responses := n.pollMembers(ctx, bootstrapRequest{})
+		if i := slices.IndexFunc(responses, func(a bootstrapResponse) bool { return a.HasState }); i >= 0 {
+			return n.checkCanJoin(&responses[i])
 		}
 		size := len(n.opt.Members.View().Members)
 		switch {
-		case len(asked) <= size/2:
+		case len(responses) <= size/2:
 			since = time.Time{}
 		case since.IsZero():
 			since = time.Now()
 		}
-		if len(asked) == size || !since.IsZero() && time.Since(since) >= formPatience {
-			if done, err := n.tryBegin(ctx, s, asked, size); done || err != nil {
+		if len(responses) == size || !since.IsZero() && time.Since(since) >= bootstrapGracePeriod {
+			if done, err := n.tryBootstrap(ctx, s, responses, size); done || err != nil {
 				return err
 			}
 		}
-		if sleep(ctx, formEvery); ctx.Err() != nil {
+		if sleep(ctx, bootstrapPollInterval); ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
@@ -132,23 +132,23 @@ func (n *Node) begin(ctx context.Context, s *store) error {
 
 // checkCanJoin returns ErrForeignData if joining a cluster would overwrite this node's own data.
 // member is a node of that cluster, or nil if none is known.
-func (n *Node) joins(by *formAnswer) error {
+func (n *Node) checkCanJoin(member *bootstrapResponse) error {
 	switch {
 	case !n.opt.OwnData:
 		return nil
-	case by == nil:
+	case member == nil:
 		return ErrForeignData
 	default:
-		return fmt.Errorf("%w (node %s already belongs to the cluster)", ErrForeignData, by.Addr)
+		return fmt.Errorf("%w (node %s already belongs to the cluster)", ErrForeignData, member.Addr)
 	}
 }
 
 // tryBootstrap bootstraps the cluster if this node is the candidate, and reports whether it did.
-func (n *Node) tryBegin(ctx context.Context, s *store, asked []formAnswer, size int) (bool, error) {
-	first, err := candidate(asked)
+func (n *Node) tryBootstrap(ctx context.Context, s *store, responses []bootstrapResponse, size int) (bool, error) {
+	first, err := chooseCandidate(responses)
 	switch {
 	case err != nil && n.opt.OwnData:
-		sleep(ctx, formPatience) // Give the other nodes time to detect the conflict too.
+		sleep(ctx, bootstrapGracePeriod) // Give the other nodes time to detect the conflict too.
 		return false, err
 	case err != nil || first != n.ID():
 		return false, nil //nolint:nilerr // only the nodes that have data report the conflict
@@ -167,53 +167,53 @@ func sleep(ctx context.Context, d time.Duration) {
 
 // chooseCandidate returns the ID of the node that should bootstrap, or "" if no node is eligible.
 // It fails if several eligible nodes have their own data.
-func candidate(asked []formAnswer) (string, error) {
-	asked = slices.DeleteFunc(slices.Clone(asked), func(a formAnswer) bool { return a.Joining || a.Follows })
-	slices.SortFunc(asked, func(a, b formAnswer) int { return strings.Compare(a.Addr, b.Addr) })
+func chooseCandidate(responses []bootstrapResponse) (string, error) {
+	responses = slices.DeleteFunc(slices.Clone(responses), func(a bootstrapResponse) bool { return a.Joining || a.Follows })
+	slices.SortFunc(responses, func(a, b bootstrapResponse) int { return strings.Compare(a.Addr, b.Addr) })
 	var own []string
-	for _, a := range asked {
+	for _, a := range responses {
 		if a.OwnData {
 			own = append(own, a.Addr)
 		}
 	}
 	switch len(own) {
 	case 0:
-		if len(asked) == 0 {
+		if len(responses) == 0 {
 			return "", nil
 		}
-		return asked[0].ID, nil
+		return responses[0].ID, nil
 	case 1:
-		i := slices.IndexFunc(asked, func(a formAnswer) bool { return a.OwnData })
-		return asked[i].ID, nil
+		i := slices.IndexFunc(responses, func(a bootstrapResponse) bool { return a.OwnData })
+		return responses[i].ID, nil
 	default:
 		return "", fmt.Errorf("%w (nodes %s each have data, but only one node can provide the data for a new cluster)", ErrForeignData, strings.Join(own, ", "))
 	}
 }
 
 // pollMembers sends r to all members, including this node, and returns the successful responses.
-func (n *Node) ask(ctx context.Context, r formRequest) []formAnswer {
-	ctx, cancel := context.WithTimeout(ctx, formTimeout)
+func (n *Node) pollMembers(ctx context.Context, r bootstrapRequest) []bootstrapResponse {
+	ctx, cancel := context.WithTimeout(ctx, bootstrapCallTimeout)
 	defer cancel()
 	v := n.opt.Members.View()
-	answers := make([]*formAnswer, len(v.Members))
+	responses := make([]*bootstrapResponse, len(v.Members))
 	var wg sync.WaitGroup
 	for i, m := range v.Members {
 		wg.Go(func() {
-			var a formAnswer
+			var a bootstrapResponse
 			var err error
 			if m.Addr == v.Self {
-				a, err = n.form(ctx, r)
+				a, err = n.handleBootstrap(ctx, r)
 			} else {
-				a, err = peer.Call[formRequest, formAnswer](ctx, n.opt.Peer, m.PeerAddr(), callForm, r)
+				a, err = peer.Call[bootstrapRequest, bootstrapResponse](ctx, n.opt.Peer, m.PeerAddr(), callBootstrap, r)
 			}
 			if err == nil {
-				answers[i] = &a
+				responses[i] = &a
 			}
 		})
 	}
 	wg.Wait()
-	var out []formAnswer
-	for _, a := range answers {
+	var out []bootstrapResponse
+	for _, a := range responses {
 		if a != nil {
 			out = append(out, *a)
 		}
@@ -224,24 +224,24 @@ func (n *Node) ask(ctx context.Context, r formRequest) []formAnswer {
 // bootstrap writes the initial configuration if a quorum of the size listed members grants it. The
 // granting nodes become the voters.
 func (n *Node) bootstrap(ctx context.Context, s *store, size int) (bool, error) {
-	servers := n.granted(ctx)
+	servers := n.collectGrants(ctx)
 	if len(servers) > size/2 && n.opt.Seed != nil && !n.opt.OwnData {
 		if err := n.opt.Seed(ctx); err != nil {
 			return false, err
 		}
-		servers = n.granted(ctx) // The grants may have expired during seeding.
+		servers = n.collectGrants(ctx) // The grants may have expired during seeding.
 	}
 	if len(servers) <= size/2 || ctx.Err() != nil {
 		return false, nil //nolint:nilerr // a shutdown is not a failure
 	}
 	n.opt.Logger.Info("bootstrapping new cluster", "voters", len(servers), "brings_data", n.opt.OwnData)
-	return true, n.found(s, raft.Configuration{Servers: servers})
+	return true, n.writeInitialState(s, raft.Configuration{Servers: servers})
 }
 
 // collectGrants returns the nodes that grant this node the bootstrap. It returns nil if any member
 // already belongs to a cluster.
-func (n *Node) granted(ctx context.Context) (servers []raft.Server) {
-	for _, a := range n.ask(ctx, formRequest{Candidate: n.ID()}) {
+func (n *Node) collectGrants(ctx context.Context) (servers []raft.Server) {
+	for _, a := range n.pollMembers(ctx, bootstrapRequest{Candidate: n.ID()}) {
 		if a.HasState {
 			return nil
 		}
@@ -254,10 +254,10 @@ func (n *Node) granted(ctx context.Context) (servers []raft.Server) {
 
 // writeInitialState writes the initial configuration, and saves this node's state as the first
 // snapshot so that all nodes start from the same state.
-func (n *Node) found(s *store, c raft.Configuration) error {
-	conf := n.opt.config()
-	mark := filepath.Join(n.opt.Dir, foundingFile)
-	if err := writeMark(mark); err != nil {
+func (n *Node) writeInitialState(s *store, c raft.Configuration) error {
+	conf := n.opt.raftConfig()
+	mark := filepath.Join(n.opt.Dir, bootstrapMarker)
+	if err := createMarker(mark); err != nil {
 		return fmt.Errorf("failed to write the initial Raft configuration: %w", err)
 	}
 	if err := raft.BootstrapCluster(conf, s.logs, s.bolt, s.snaps, n.trans, c); err != nil {

@@ -14,14 +14,14 @@ import (
 )
 
 // A standalone node's data becomes the cluster's first snapshot.
-func TestFirstNodeBringsItsData(t *testing.T) {
+func TestBootstrapWithExistingData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.OwnData = i == 2 })
+		l := newTestCluster(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.OwnData = i == 2 })
 		l.nodes[2].disk.state.Values["old"] = "data"
 		l.startAll()
 		l.leader()
 		l.nodes[0].set("new", "1")
-		l.agree(5 * time.Second)
+		l.waitConverged(5 * time.Second)
 		for _, n := range l.nodes {
 			if n.disk.get("old") != "data" {
 				t.Errorf("%s lacks the data from before", n.id)
@@ -31,14 +31,14 @@ func TestFirstNodeBringsItsData(t *testing.T) {
 		n.crash(nil)
 		n.start()
 		n.set("newer", "1")
-		l.agree(5 * time.Second)
+		l.waitConverged(5 * time.Second)
 	})
 }
 
-func TestForeignDataIsRefused(t *testing.T) {
+func TestForeignDataIsRejected(t *testing.T) {
 	t.Run("into a cluster", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			l := newLab(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.OwnData = i == 2 })
+			l := newTestCluster(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.OwnData = i == 2 })
 			l.nodes[0].start()
 			l.nodes[1].start()
 			l.leader()
@@ -55,7 +55,7 @@ func TestForeignDataIsRefused(t *testing.T) {
 	})
 	t.Run("two of them", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			l := newLab(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.OwnData = i > 0 })
+			l := newTestCluster(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.OwnData = i > 0 })
 			l.startAll()
 			for _, n := range l.nodes[1:] {
 				<-n.done
@@ -67,7 +67,7 @@ func TestForeignDataIsRefused(t *testing.T) {
 	})
 	t.Run("told to join", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			l := newLab(t, 1, func(_ int, o *raftlog.Options, _ *cluster.Options) { o.OwnData, o.Joining = true, true })
+			l := newTestCluster(t, 1, func(_ int, o *raftlog.Options, _ *cluster.Options) { o.OwnData, o.Joining = true, true })
 			l.startAll()
 			<-l.nodes[0].done
 			if !errors.Is(l.nodes[0].err, raftlog.ErrForeignData) {
@@ -78,10 +78,10 @@ func TestForeignDataIsRefused(t *testing.T) {
 }
 
 // Exactly one cluster is bootstrapped, regardless of startup order and partitions.
-func TestOneClusterBegins(t *testing.T) {
+func TestOnlyOneClusterBootstraps(t *testing.T) {
 	for seed := range need.Size[uint64](9, 20) { // Nine seeds partition each pair of nodes.
 		synctest.Test(t, func(t *testing.T) {
-			l := newLab(t, 3, nil)
+			l := newTestCluster(t, 3, nil)
 			a, b := int(seed%3), int(seed/3%3)
 			l.net.Part(host(a), host(b))
 			for i := range 3 {
@@ -94,7 +94,7 @@ func TestOneClusterBegins(t *testing.T) {
 			for _, n := range l.nodes {
 				n.set(n.id, "1")
 			}
-			if s := l.agree(10 * time.Second); len(s.Values) != 3 {
+			if s := l.waitConverged(10 * time.Second); len(s.Values) != 3 {
 				t.Errorf("seed %d: %v", seed, s.Values)
 			}
 		})
@@ -104,7 +104,7 @@ func TestOneClusterBegins(t *testing.T) {
 // A minority of the listed members does not bootstrap.
 func TestMinorityWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
+		l := newTestCluster(t, 3, nil)
 		l.nodes[0].start()
 		faketime.Pass(time.Minute)
 		if l.nodes[0].HasLeader() {
@@ -118,7 +118,7 @@ func TestMinorityWaits(t *testing.T) {
 		l.nodes[0].set("k", "v")
 		l.nodes[2].start() // A late node is added.
 		l.nodes[2].set("l", "v")
-		l.agree(5 * time.Second)
+		l.waitConverged(5 * time.Second)
 		if n := len(l.leader().Stats().Servers); n != 3 {
 			t.Errorf("%d servers", n)
 		}
@@ -127,9 +127,9 @@ func TestMinorityWaits(t *testing.T) {
 
 // Nodes with Follows set never bootstrap, even if they form a quorum. They become voters when an
 // eligible node starts.
-func TestFollowersWaitForTheFirst(t *testing.T) {
+func TestFollowsPreventsBootstrap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.Follows = i != 1 })
+		l := newTestCluster(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) { o.Follows = i != 1 })
 		l.nodes[0].start()
 		l.nodes[2].start()
 		faketime.Pass(time.Minute)
@@ -141,6 +141,6 @@ func TestFollowersWaitForTheFirst(t *testing.T) {
 		l.nodes[1].start()
 		l.leader()
 		l.nodes[0].set("a", "1")
-		l.agree(5 * time.Second)
+		l.waitConverged(5 * time.Second)
 	})
 }

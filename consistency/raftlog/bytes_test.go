@@ -18,11 +18,11 @@ import (
 // can hold. The log is compacted by size, although it has few entries.
 func TestLargeCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		lead := l.leader()
-		away := l.nodes[(lead.i+1)%3]
-		away.stop()
+		offline := l.nodes[(lead.i+1)%3]
+		offline.stop()
 		large := strings.Repeat("x", 4<<20)
 		for i := range 24 {
 			lead.set("large", fmt.Sprint(i, large))
@@ -32,8 +32,8 @@ func TestLargeCommands(t *testing.T) {
 		if s := lead.Stats(); s.Snapshot == 0 || s.Last-s.First > 40 {
 			t.Errorf("the log was not cut by its size: %+v", s)
 		}
-		away.start()
-		if s := l.agree(30 * time.Second); s.Count != 48 {
+		offline.start()
+		if s := l.waitConverged(30 * time.Second); s.Count != 48 {
 			t.Errorf("%d commands, not 48", s.Count)
 		}
 		if lead != l.leader() {
@@ -43,10 +43,10 @@ func TestLargeCommands(t *testing.T) {
 }
 
 // If every node's disk fails temporarily, no node stops, and all resume without intervention.
-func TestDiskAway(t *testing.T) {
+func TestTemporaryDiskFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		l.leader().set("a", "1")
 		fail := func(err error) {
 			for _, n := range l.nodes {
@@ -68,7 +68,7 @@ func TestDiskAway(t *testing.T) {
 		fail(nil)
 		faketime.Pass(10 * time.Second)
 		l.leader().set("c", "1")
-		if s := l.agree(10 * time.Second); s.Count != 3 {
+		if s := l.waitConverged(10 * time.Second); s.Count != 3 {
 			t.Errorf("%d commands, not 3", s.Count)
 		}
 		for _, n := range l.nodes {
@@ -83,8 +83,8 @@ func TestDiskAway(t *testing.T) {
 // Orphaned files are deleted at startup.
 func TestLargeCommandsOnDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, small)
-		l.form()
+		l := newTestCluster(t, 3, withShortLog)
+		l.startAndSettle()
 		large := strings.Repeat("x", 1<<20)
 		for i := range 20 {
 			l.leader().set("large", fmt.Sprint(i, large))
@@ -106,8 +106,8 @@ func TestLargeCommandsOnDisk(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(first.dir, "large", "1000-1"), []byte("half"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		l.form()
-		if s := l.agree(10 * time.Second); s.Count != 20 {
+		l.startAndSettle()
+		if s := l.waitConverged(10 * time.Second); s.Count != 20 {
 			t.Errorf("%d commands, not 20", s.Count)
 		}
 		if n := files(); n != 20 {

@@ -16,25 +16,25 @@ const (
 	// trailingBytes limits the entries that are retained before a snapshot for lagging followers.
 	trailingBytes = 32 << 20
 
-	compactEvery = time.Second
+	compactInterval = time.Second
 )
 
 // updateConfig applies change to Raft's reloadable configuration.
-func (n *Node) tune(change func(*raft.ReloadableConfig)) error {
-	n.tuning.Lock()
-	defer n.tuning.Unlock()
-	was := n.raft.ReloadableConfig()
-	now := was
-	if change(&now); now == was {
+func (n *Node) updateConfig(change func(*raft.ReloadableConfig)) error {
+	n.configMu.Lock()
+	defer n.configMu.Unlock()
+	current := n.raft.ReloadableConfig()
+	updated := current
+	if change(&updated); updated == current {
 		return nil
 	}
-	return n.raft.ReloadConfig(now)
+	return n.raft.ReloadConfig(updated)
 }
 
 // runCompaction triggers snapshots by the log's size in bytes. The Raft library triggers them only
 // by entry count.
-func (n *Node) compact(ctx context.Context) {
-	tick := time.NewTicker(compactEvery)
+func (n *Node) runCompaction(ctx context.Context) {
+	tick := time.NewTicker(compactInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -44,24 +44,24 @@ func (n *Node) compact(ctx context.Context) {
 		}
 		if err := n.compactOnce(); err != nil && ctx.Err() == nil {
 			n.opt.Logger.Warn("failed to compact Raft log; will retry", "error", err)
-			sleep(ctx, n.opt.config().SnapshotInterval)
+			sleep(ctx, n.opt.raftConfig().SnapshotInterval)
 		}
 	}
 }
 
 func (n *Node) compactOnce() error {
-	keep := n.logs.trailing(n.raft.LastIndex(), n.opt.config().TrailingLogs, trailingBytes)
-	if err := n.tune(func(c *raft.ReloadableConfig) { c.TrailingLogs = keep }); err != nil {
+	keep := n.logs.trailingCount(n.raft.LastIndex(), n.opt.raftConfig().TrailingLogs, trailingBytes)
+	if err := n.updateConfig(func(c *raft.ReloadableConfig) { c.TrailingLogs = keep }); err != nil {
 		return err
 	}
-	if !n.logs.large(snapshotBytes) {
+	if !n.logs.hasBytes(snapshotBytes) {
 		return nil
 	}
-	index, size, err := n.newest()
-	if err != nil || int64(n.logs.since(index)) < max(snapshotBytes, size) {
+	index, size, err := n.latestSnapshot()
+	if err != nil || int64(n.logs.bytesAfter(index)) < max(snapshotBytes, size) {
 		return err
 	}
-	if err := n.answered(func() raft.Future { return n.raft.Snapshot() }); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+	if err := n.submit(func() raft.Future { return n.raft.Snapshot() }); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return err
 	}
 	return nil
@@ -69,7 +69,7 @@ func (n *Node) compactOnce() error {
 
 // latestSnapshot returns the last index and the size of the latest snapshot, or zeros if there is
 // no snapshot.
-func (n *Node) newest() (index uint64, size int64, err error) {
+func (n *Node) latestSnapshot() (index uint64, size int64, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.store == nil {

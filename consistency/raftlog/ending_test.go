@@ -12,11 +12,11 @@ import (
 
 // The leader shuts down promptly during local and forwarded reads and writes, and every request
 // returns. Raft itself never completes requests that are queued when it shuts down.
-func TestStopWhileAsked(t *testing.T) {
+func TestShutdownWithPendingRequests(t *testing.T) {
 	for range need.Size(3, 6) {
 		synctest.Test(t, func(t *testing.T) {
-			l := newLab(t, 3, nil)
-			l.form()
+			l := newTestCluster(t, 3, nil)
+			l.startAndSettle()
 			lead := l.leader()
 			lead.set("before", "1")
 			other := l.nodes[(lead.i+1)%3]

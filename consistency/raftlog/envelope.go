@@ -16,7 +16,7 @@ const (
 	formatLarge  byte = 3 // a stub that exists only on disk; see blobStore
 )
 
-var errEntry = errors.New("malformed Raft log entry")
+var errMalformedEntry = errors.New("malformed Raft log entry")
 
 // item is one command within a log entry.
 type item struct {
@@ -47,18 +47,18 @@ func encodeEntry(items []item) []byte {
 // decodeEntry is the inverse of encodeEntry. The items' data aliases b.
 func decodeEntry(b []byte) ([]item, error) {
 	if len(b) == 0 {
-		return nil, errEntry
+		return nil, errMalformedEntry
 	}
 	switch b[0] {
 	case formatSingle:
 		if len(b) < 2 {
-			return nil, errEntry
+			return nil, errMalformedEntry
 		}
 		return []item{{Kind(b[1]), b[2:]}}, nil
 	case formatPacked:
 		return decodePacked(b[1:])
 	default:
-		return nil, fmt.Errorf("%w: unknown format %d", errEntry, b[0])
+		return nil, fmt.Errorf("%w: unknown format %d", errMalformedEntry, b[0])
 	}
 }
 
@@ -66,23 +66,23 @@ func decodePacked(b []byte) ([]item, error) {
 	var out []item
 	for len(b) > 0 {
 		k := Kind(b[0])
-		data, rest, err := takeBytes(b[1:])
+		data, rest, err := cutLengthPrefixed(b[1:])
 		if err != nil {
 			return nil, err
 		}
 		out, b = append(out, item{k, data}), rest
 	}
 	if len(out) == 0 {
-		return nil, errEntry
+		return nil, errMalformedEntry
 	}
 	return out, nil
 }
 
 // cutLengthPrefixed splits a varint-length-prefixed field off the front of b.
-func takeBytes(b []byte) (data, rest []byte, err error) {
+func cutLengthPrefixed(b []byte) (data, rest []byte, err error) {
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(len(b)-n) { //nolint:gosec // n is at most len(b)
-		return nil, nil, errEntry
+		return nil, nil, errMalformedEntry
 	}
 	end := n + int(size) //nolint:gosec // size is at most len(b)
 	return b[n:end:end], b[end:], nil
@@ -90,9 +90,9 @@ func takeBytes(b []byte) (data, rest []byte, err error) {
 
 // encodeResults encodes the response to a forwarded entry: [index:8], then [code:2][length][body]
 // for each command.
-func encodeAnswers(index uint64, answers []Answer) []byte {
+func encodeResults(index uint64, results []Answer) []byte {
 	b := binary.BigEndian.AppendUint64(nil, index)
-	for _, a := range answers {
+	for _, a := range results {
 		b = binary.BigEndian.AppendUint16(b, a.Code)
 		b = binary.AppendUvarint(b, uint64(len(a.Body)))
 		b = append(b, a.Body...)
@@ -101,23 +101,23 @@ func encodeAnswers(index uint64, answers []Answer) []byte {
 }
 
 // decodeResults is the inverse of encodeResults.
-func decodeAnswers(b []byte) (index uint64, answers []Answer, err error) {
+func decodeResults(b []byte) (index uint64, results []Answer, err error) {
 	if len(b) < 8 {
-		return 0, nil, errEntry
+		return 0, nil, errMalformedEntry
 	}
 	index, b = binary.BigEndian.Uint64(b), b[8:]
 	for len(b) > 0 {
 		if len(b) < 2 {
-			return 0, nil, errEntry
+			return 0, nil, errMalformedEntry
 		}
 		code := binary.BigEndian.Uint16(b)
-		body, rest, err := takeBytes(b[2:])
+		body, rest, err := cutLengthPrefixed(b[2:])
 		if err != nil {
 			return 0, nil, err
 		}
-		answers, b = append(answers, Answer{Code: code, Body: body}), rest
+		results, b = append(results, Answer{Code: code, Body: body}), rest
 	}
-	return index, answers, nil
+	return index, results, nil
 }
 
 func sortedKinds(m map[Kind]Applier) []Kind { return slices.Sorted(maps.Keys(m)) }

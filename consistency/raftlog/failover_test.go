@@ -12,16 +12,16 @@ import (
 
 // TestFailoverLatency measures the time from the loss of the leader until a write through a
 // follower succeeds. SDKs time out after three seconds.
-func TestFailoverIsQuick(t *testing.T) {
+func TestFailoverLatency(t *testing.T) {
 	t.Parallel()
 	const rounds = 25
 	for _, c := range []struct {
 		name  string
-		lose  func(l *lab, n *node)
+		lose  func(l *testCluster, n *node)
 		limit time.Duration
 	}{
-		{"its process ends", func(_ *lab, n *node) { _ = n.peer.Close() }, 1200 * time.Millisecond},
-		{"it falls silent", func(l *lab, n *node) {
+		{"its process ends", func(_ *testCluster, n *node) { _ = n.peer.Close() }, 1200 * time.Millisecond},
+		{"it falls silent", func(l *testCluster, n *node) {
 			for _, o := range l.nodes {
 				if o != n {
 					l.net.Part(host(n.i), host(o.i))
@@ -34,8 +34,8 @@ func TestFailoverIsQuick(t *testing.T) {
 			var took []time.Duration
 			for range rounds {
 				synctest.Test(t, func(t *testing.T) {
-					l := newLab(t, 3, nil)
-					l.form()
+					l := newTestCluster(t, 3, nil)
+					l.startAndSettle()
 					old := l.leader()
 					old.set("before", "1")
 					other := l.nodes[(old.i+1)%3]
@@ -56,10 +56,10 @@ func TestFailoverIsQuick(t *testing.T) {
 				})
 			}
 			slices.Sort(took)
-			often, most := took[rounds*9/10], took[rounds-1] // An occasional split vote needs a second election.
-			t.Logf("of %d: median %v, nine of ten %v, longest %v", rounds, took[rounds/2], often, most)
-			if often > c.limit || most > 3*c.limit {
-				t.Errorf("nine of ten took %v at most and the longest %v; the limit is %v", often, most, c.limit)
+			p90, longest := took[rounds*9/10], took[rounds-1] // An occasional split vote needs a second election.
+			t.Logf("of %d: median %v, nine of ten %v, longest %v", rounds, took[rounds/2], p90, longest)
+			if p90 > c.limit || longest > 3*c.limit {
+				t.Errorf("nine of ten took %v at most and the longest %v; the limit is %v", p90, longest, c.limit)
 			}
 		})
 	}

@@ -13,12 +13,12 @@ import (
 // forward sends an entry to the leader and returns its index and results. The receiver never
 // forwards it again.
 func (n *Node) forward(ctx context.Context, entry []byte) (uint64, []Answer, error) {
-	id, addr := n.leaderNow()
+	id, addr := n.currentLeader()
 	if addr == "" {
 		return 0, nil, ErrNoLeader
 	}
-	n.count.forwarded.Add(1)
-	ctx, cancel := n.whileLeads(ctx, id)
+	n.counters.forwarded.Add(1)
+	ctx, cancel := n.cancelOnLeaderChange(ctx, id)
 	defer cancel()
 	b, err := n.opt.Peer.Call(ctx, addr, callPropose, entry)
 	if err != nil {
@@ -30,18 +30,18 @@ func (n *Node) forward(ctx context.Context, entry []byte) (uint64, []Answer, err
 		}
 		return 0, nil, fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
-	return decodeAnswers(b)
+	return decodeResults(b)
 }
 
 // cancelOnLeaderChange returns a context that is canceled when a node other than id becomes the
 // leader, so that a call to an unresponsive leader does not hang. It compares IDs because the same
 // leader's address can change.
-func (n *Node) whileLeads(ctx context.Context, id raft.ServerID) (context.Context, context.CancelFunc) {
+func (n *Node) cancelOnLeaderChange(ctx context.Context, id raft.ServerID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	go func() { // The goroutine exits when the caller cancels ctx.
 		for {
 			changed := n.leaderChanged()
-			if now, _ := n.leaderNow(); now != "" && now != id {
+			if now, _ := n.currentLeader(); now != "" && now != id {
 				cancel()
 				return
 			}
@@ -56,25 +56,25 @@ func (n *Node) whileLeads(ctx context.Context, id raft.ServerID) (context.Contex
 }
 
 // handlePropose commits an entry that a follower has forwarded.
-func (n *Node) served(ctx context.Context, entry []byte) ([]byte, error) {
+func (n *Node) handlePropose(ctx context.Context, entry []byte) ([]byte, error) {
 	items, err := decodeEntry(entry)
 	if err != nil {
 		return nil, peer.Errorf(peer.BadRequest, "%v", err)
 	}
-	if !n.leads() {
+	if !n.isLeader() {
 		return nil, peer.Errorf(codeNotLeader, "not the leader")
 	}
-	if err := n.admit(items); err != nil {
+	if err := n.checkSupported(items); err != nil {
 		return nil, peer.Errorf(codeOldMember, "%v", err)
 	}
 	type result struct {
 		index   uint64
-		answers []Answer
+		results []Answer
 		err     error
 	}
 	done := make(chan result, 1)
 	go func() { // The goroutine exits when Raft responds or shuts down.
-		i, a, err := n.append(entry)
+		i, a, err := n.appendAsLeader(entry)
 		done <- result{i, a, err}
 	}()
 	var r result
@@ -89,11 +89,11 @@ func (n *Node) served(ctx context.Context, entry []byte) ([]byte, error) {
 	case r.err != nil:
 		return nil, peer.Errorf(codeUnknown, "%v", r.err)
 	}
-	return encodeAnswers(r.index, r.answers), nil
+	return encodeResults(r.index, r.results), nil
 }
 
 // isLeader reports whether Raft is running and considers this node the leader.
-func (n *Node) leads() bool {
+func (n *Node) isLeader() bool {
 	select {
 	case <-n.stopped:
 		return false
@@ -109,7 +109,7 @@ func (n *Node) leads() bool {
 
 // currentLeader returns the leader's ID and peer address, or empty strings if there is no leader.
 // It prefers the membership's address to the one in the Raft configuration, which may be stale.
-func (n *Node) leaderNow() (id raft.ServerID, addr string) {
+func (n *Node) currentLeader() (id raft.ServerID, addr string) {
 	at, id := n.raft.LeaderWithID()
 	if at == "" || id == "" {
 		return "", ""
@@ -123,5 +123,5 @@ func (n *Node) leaderNow() (id raft.ServerID, addr string) {
 func (n *Node) leaderChanged() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.leader
+	return n.leaderCh
 }

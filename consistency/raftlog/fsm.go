@@ -29,56 +29,56 @@ func (f fsm) ApplyBatch(logs []*raft.Log) []any {
 		return make([]any, len(logs))
 	}
 	for rest := logs; len(rest) > 0; {
-		some, err := f.n.applySome(&rest)
+		batch, err := f.n.applyNextBatch(&rest)
 		if err != nil {
 			f.n.fail(err)
 			return make([]any, len(logs)) // Report success to no caller.
 		}
-		out = append(out, some...)
+		out = append(out, batch...)
 	}
 	return out
 }
 
 // applyNextBatch applies as many of the leading entries as fit in maxApplyBytes, and removes them
 // from *logs.
-func (n *Node) applySome(logs *[]*raft.Log) ([]any, error) {
-	if held := n.held(); (*logs)[0].Index <= held { // Skip replayed entries; no caller waits for their results.
+func (n *Node) applyNextBatch(logs *[]*raft.Log) ([]any, error) {
+	if applied := n.minApplied(); (*logs)[0].Index <= applied { // Skip replayed entries; no caller waits for their results.
 		i := 0
-		for i < len(*logs) && (*logs)[i].Index <= held {
+		for i < len(*logs) && (*logs)[i].Index <= applied {
 			i++
 		}
 		*logs = (*logs)[i:]
 		return make([]any, i), nil
 	}
-	some, rest, err := n.logs.portion(*logs, applyBytes)
+	batch, rest, err := n.logs.loadBatch(*logs, maxApplyBytes)
 	if err != nil {
 		return nil, err
 	}
 	*logs = rest
-	return n.applyAtLast(some)
+	return n.applyWithRetry(batch)
 }
 
 const (
-	firstRetry = 50 * time.Millisecond
-	lastRetry  = 5 * time.Second
+	minApplyRetryDelay = 50 * time.Millisecond
+	maxApplyRetryDelay = 5 * time.Second
 )
 
 // applyWithRetry applies entries, and retries with backoff for as long as an Applier returns
 // ErrAgain. Stopping instead would let a full or briefly failing disk take down every node at once.
 // While it retries, the node reports a Failure and tries to give up leadership.
-func (n *Node) applyAtLast(logs []*raft.Log) ([]any, error) {
-	for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
+func (n *Node) applyWithRetry(logs []*raft.Log) ([]any, error) {
+	for wait := minApplyRetryDelay; ; wait = min(2*wait, maxApplyRetryDelay) {
 		out, err := n.apply(logs)
 		if !errors.Is(err, ErrAgain) {
-			if n.waits.Swap(nil) != nil && err == nil {
+			if n.retryErr.Swap(nil) != nil && err == nil {
 				n.opt.Logger.Info("resumed applying Raft log entries")
 			}
 			return out, err
 		}
-		if n.waits.Swap(&err) == nil {
+		if n.retryErr.Swap(&err) == nil {
 			n.opt.Logger.Error("failed to apply committed Raft log entries; will retry", "error", err)
 		}
-		n.leaveLead()
+		n.stepDown()
 		select {
 		case <-n.stopped:
 			return nil, err
@@ -88,34 +88,34 @@ func (n *Node) applyAtLast(logs []*raft.Log) ([]any, error) {
 }
 
 // stepDown starts a leadership transfer if this node is the leader.
-func (n *Node) leaveLead() {
-	if n.leads() {
+func (n *Node) stepDown() {
+	if n.isLeader() {
 		_ = n.raft.LeadershipTransfer() // A failed transfer is repeated on the next retry.
 	}
 }
 
 // minApplied returns the lowest applied index among the Appliers.
-func (n *Node) held() uint64 {
+func (n *Node) minApplied() uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	held := uint64(math.MaxUint64)
+	lowest := uint64(math.MaxUint64)
 	for _, k := range n.kinds {
-		held = min(held, n.byKind[k])
+		lowest = min(lowest, n.appliedByKind[k])
 	}
-	return held
+	return lowest
 }
 
 // commandRun is a sequence of consecutive commands of one kind.
-type run struct {
+type commandRun struct {
 	kind     Kind
 	commands []Command
-	entry    []int // for each command, its entry's position in the batch
+	entryPos []int // for each command, its entry's position in the batch
 }
 
 // apply passes a batch of entries to the Appliers.
 func (n *Node) apply(logs []*raft.Log) (out []any, err error) {
 	out = make([]any, len(logs))
-	var runs []run
+	var runs []commandRun
 	var last uint64 // the last command; callers never wait for Raft's internal entries
 	for i, l := range logs {
 		if l.Type != raft.LogCommand {
@@ -127,34 +127,34 @@ func (n *Node) apply(logs []*raft.Log) (out []any, err error) {
 		}
 		out[i], last = make([]Answer, 0, len(items)), l.Index
 		for _, it := range items {
-			if n.opt.Appliers[it.kind] == nil && it.kind&ignorable == 0 {
+			if n.opt.Appliers[it.kind] == nil && it.kind&ignorableBit == 0 {
 				return nil, fmt.Errorf("log entry %d: unknown kind %d; upgrade this node to the version that the other nodes run", l.Index, it.kind)
 			}
 			if len(runs) == 0 || runs[len(runs)-1].kind != it.kind {
-				runs = append(runs, run{kind: it.kind})
+				runs = append(runs, commandRun{kind: it.kind})
 			}
 			r := &runs[len(runs)-1]
 			r.commands = append(r.commands, Command{Index: l.Index, Data: it.data})
-			r.entry = append(r.entry, i)
+			r.entryPos = append(r.entryPos, i)
 		}
 	}
 	for _, r := range runs {
-		answers, err := n.applyRun(r)
+		results, err := n.applyRun(r)
 		if err != nil {
 			return nil, fmt.Errorf("log entries %d to %d: %w", r.commands[0].Index, r.commands[len(r.commands)-1].Index, err)
 		}
-		for i, a := range answers {
-			of := r.entry[i]
-			out[of] = append(out[of].([]Answer), a)
+		for i, a := range results {
+			pos := r.entryPos[i]
+			out[pos] = append(out[pos].([]Answer), a)
 		}
 	}
-	n.advance(last, nil)
+	n.advanceApplied(last, nil)
 	return out, nil
 }
 
 // applyRun passes a run to its Applier, and converts a panic to an error. It skips commands that
 // the state already contains, whose results no caller waits for.
-func (n *Node) applyRun(r run) (answers []Answer, err error) {
+func (n *Node) applyRun(r commandRun) (results []Answer, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v", p)
@@ -163,13 +163,13 @@ func (n *Node) applyRun(r run) (answers []Answer, err error) {
 			}
 		}
 	}()
-	answers = make([]Answer, len(r.commands))
+	results = make([]Answer, len(r.commands))
 	a := n.opt.Appliers[r.kind]
 	if a == nil { // The kind is ignorable.
-		return answers, nil
+		return results, nil
 	}
 	n.mu.Lock()
-	have := n.byKind[r.kind]
+	have := n.appliedByKind[r.kind]
 	n.mu.Unlock()
 	skip := 0
 	for skip < len(r.commands) && r.commands[skip].Index <= have {
@@ -177,7 +177,7 @@ func (n *Node) applyRun(r run) (answers []Answer, err error) {
 	}
 	todo := r.commands[skip:]
 	if len(todo) == 0 {
-		return answers, nil
+		return results, nil
 	}
 	got, err := a.Apply(todo)
 	if err != nil {
@@ -186,9 +186,9 @@ func (n *Node) applyRun(r run) (answers []Answer, err error) {
 	if len(got) != len(todo) {
 		return nil, fmt.Errorf("got %d results for %d commands", len(got), len(todo))
 	}
-	copy(answers[skip:], got)
-	n.advance(0, map[Kind]uint64{r.kind: todo[len(todo)-1].Index})
-	return answers, nil
+	copy(results[skip:], got)
+	n.advanceApplied(0, map[Kind]uint64{r.kind: todo[len(todo)-1].Index})
+	return results, nil
 }
 
 // fail stops the node after it could not apply a committed entry. It blocks Raft's FSM goroutine
@@ -231,7 +231,7 @@ func (f fsm) Snapshot() (raft.FSMSnapshot, error) {
 
 // Restore implements raft.FSM.
 func (f fsm) Restore(rc io.ReadCloser) error {
-	err := f.n.restore(bufio.NewReaderSize(rc, maxChunk))
+	err := f.n.restore(bufio.NewReaderSize(rc, maxChunkBytes))
 	return errors.Join(err, rc.Close())
 }
 
@@ -244,7 +244,7 @@ func (n *Node) restore(r io.Reader) error {
 		switch {
 		case a != nil:
 			return a.Restore(r)
-		case k&ignorable == 0:
+		case k&ignorableBit == 0:
 			return fmt.Errorf("unknown kind %d; upgrade this node to the version that the other nodes run", k)
 		default:
 			return nil
@@ -253,22 +253,22 @@ func (n *Node) restore(r io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("failed to restore the Raft snapshot: %w", err)
 	}
-	return n.recall()
+	return n.loadAppliedIndexes()
 }
 
 // loadAppliedIndexes reads each Applier's applied index into the node.
-func (n *Node) recall() error {
-	held := map[Kind]uint64{}
+func (n *Node) loadAppliedIndexes() error {
+	applied := map[Kind]uint64{}
 	var highest uint64
 	for _, k := range n.kinds {
 		index, err := n.opt.Appliers[k].Applied()
 		if err != nil {
 			return fmt.Errorf("failed to read the last applied Raft index (kind %d): %w", k, err)
 		}
-		held[k] = index
+		applied[k] = index
 		highest = max(highest, index)
 	}
-	n.advance(highest, held)
+	n.advanceApplied(highest, applied)
 	return nil
 }
 
@@ -280,10 +280,10 @@ type waiter struct {
 
 // advanceApplied records the overall and per-kind applied indexes, and wakes the waiters that are
 // satisfied.
-func (n *Node) advance(index uint64, byKind map[Kind]uint64) {
+func (n *Node) advanceApplied(index uint64, byKind map[Kind]uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	maps.Copy(n.byKind, byKind)
+	maps.Copy(n.appliedByKind, byKind)
 	if index <= n.applied {
 		return
 	}
@@ -304,7 +304,7 @@ func (n *Node) Applied() uint64 {
 }
 
 // waitApplied blocks until this node has applied index.
-func (n *Node) wait(ctx context.Context, index uint64) error {
+func (n *Node) waitApplied(ctx context.Context, index uint64) error {
 	n.mu.Lock()
 	if n.applied >= index {
 		n.mu.Unlock()

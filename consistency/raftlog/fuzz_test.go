@@ -58,7 +58,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 	if err := s.write(&b); err != nil {
 		t.Fatal(err)
 	}
-	whole := b.Bytes()
+	full := b.Bytes()
 	read := func(b []byte) (h snapshotHeader, got map[Kind]string, err error) {
 		r := bytes.NewReader(b)
 		if h, err = readHeader(r); err != nil {
@@ -75,16 +75,16 @@ func TestSnapshotRoundTrip(t *testing.T) {
 		})
 		return h, got, err
 	}
-	h, got, err := read(whole)
+	h, got, err := read(full)
 	if diff := cmp.Diff(s.header, h); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
 	if diff := cmp.Diff(map[Kind]string{1: large, 2: ""}, got); diff != "" {
 		t.Error(diff)
 	}
-	for _, n := range []int{0, 3, 5, 20, 40, len(whole) / 2, len(whole) - 1} {
-		if _, _, err := read(whole[:n]); err == nil {
-			t.Errorf("%d of %d bytes were taken for a snapshot", n, len(whole))
+	for _, n := range []int{0, 3, 5, 20, 40, len(full) / 2, len(full) - 1} {
+		if _, _, err := read(full[:n]); err == nil {
+			t.Errorf("%d of %d bytes were taken for a snapshot", n, len(full))
 		}
 	}
 }
@@ -92,7 +92,7 @@ func TestSnapshotRoundTrip(t *testing.T) {
 func FuzzEntry(f *testing.F) {
 	f.Add(encodeEntry([]item{{1, []byte("a")}}))
 	f.Add(encodeEntry([]item{{1, []byte("a")}, {2, nil}}))
-	f.Add(encodeAnswers(7, []Answer{{1, []byte("x")}, {}}))
+	f.Add(encodeResults(7, []Answer{{1, []byte("x")}, {}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if items, err := decodeEntry(b); err == nil {
 			again, err := decodeEntry(encodeEntry(items))
@@ -100,8 +100,8 @@ func FuzzEntry(f *testing.F) {
 				t.Fatalf("%v became %v: %v", items, again, err)
 			}
 		}
-		if i, a, err := decodeAnswers(b); err == nil {
-			i2, a2, err := decodeAnswers(encodeAnswers(i, a))
+		if i, a, err := decodeResults(b); err == nil {
+			i2, a2, err := decodeResults(encodeResults(i, a))
 			if err != nil || i2 != i || len(a2) != len(a) {
 				t.Fatalf("%v became %v: %v", a, a2, err)
 			}

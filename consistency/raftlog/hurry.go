@@ -12,16 +12,16 @@ import (
 // Raft alone needs one to three timeouts to notice, and an election requires that a quorum has
 // noticed. The short timeout equals the leader lease, which is the library's minimum. Lowering the
 // timeout also makes the library check the leader immediately.
-func (n *Node) hurry(ctx context.Context) {
-	calm := n.opt.config().HeartbeatTimeout
-	quick := n.opt.config().LeaderLeaseTimeout
+func (n *Node) speedUpFailover(ctx context.Context) {
+	normal := n.opt.raftConfig().HeartbeatTimeout
+	short := n.opt.raftConfig().LeaderLeaseTimeout
 	for {
 		changed, leader := n.opt.Members.View().Changed(), n.leaderChanged()
-		want := calm
-		if n.leaderGone() {
-			want = quick
+		want := normal
+		if n.isLeaderDown() {
+			want = short
 		}
-		if err := n.tune(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout = want }); err != nil {
+		if err := n.updateConfig(func(c *raft.ReloadableConfig) { c.HeartbeatTimeout = want }); err != nil {
 			n.opt.Logger.Error("failed to set Raft timeouts", "error", err)
 			return
 		}
@@ -35,7 +35,7 @@ func (n *Node) hurry(ctx context.Context) {
 }
 
 // isLeaderDown reports whether this node follows a leader that the membership reports as down.
-func (n *Node) leaderGone() bool {
+func (n *Node) isLeaderDown() bool {
 	_, id := n.raft.LeaderWithID()
 	m, ok := n.opt.Members.View().ByID(string(id))
 	return ok && m.State == cluster.Down && string(id) != n.ID()
@@ -43,7 +43,7 @@ func (n *Node) leaderGone() bool {
 
 // suspectLeader makes the membership ping all members. It is called when an inbound Raft connection
 // closes, which can mean that the leader has died.
-func (n *Node) doubt() {
+func (n *Node) suspectLeader() {
 	select {
 	case <-n.stopped:
 	case <-n.started:

@@ -22,7 +22,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testCluster is an in-process cluster.
-type lab struct {
+type testCluster struct {
 	tb    testing.TB
 	net   *peertest.Network
 	cred  peer.Credentials
@@ -35,18 +35,18 @@ type lab struct {
 type node struct {
 	*raftlog.Node // nil while the node is down
 
-	live    atomic.Pointer[raftlog.Node] // the same Node, for concurrent clients
-	lab     *lab
-	i       int
-	id      string
-	dir     string
-	disk    *disk
-	hollow  bool // runs the membership, but not Raft
-	members *cluster.Membership
-	peer    *peer.Node
-	cancel  context.CancelFunc
-	done    chan struct{}
-	err     error // the result of Run; read only after done is closed
+	live        atomic.Pointer[raftlog.Node] // the same Node, for concurrent clients
+	cluster     *testCluster
+	i           int
+	id          string
+	dir         string
+	disk        *disk
+	withoutRaft bool // runs the membership, but not Raft
+	members     *cluster.Membership
+	peer        *peer.Node
+	cancel      context.CancelFunc
+	done        chan struct{}
+	err         error // the result of Run; read only after done is closed
 
 	mu    sync.Mutex // guards the following field
 	fatal error
@@ -55,25 +55,25 @@ type node struct {
 func addr(i int) string { return fmt.Sprintf("10.0.0.%d:8848", i) }
 func host(i int) string { return fmt.Sprintf("10.0.0.%d:7848", i) }
 
-func newLab(tb testing.TB, size int, tune func(i int, o *raftlog.Options, m *cluster.Options)) *lab {
+func newTestCluster(tb testing.TB, size int, tune func(i int, o *raftlog.Options, m *cluster.Options)) *testCluster {
 	tb.Helper()
 	c, err := peer.SharedSecret("raftlog test")
 	if err != nil {
 		tb.Fatal(err)
 	}
-	l := &lab{tb: tb, net: peertest.NewNetwork(), cred: c, dir: tb.TempDir(), tune: tune}
+	l := &testCluster{tb: tb, net: peertest.NewNetwork(), cred: c, dir: tb.TempDir(), tune: tune}
 	for i := range size {
-		l.nodes = append(l.nodes, l.node(i, fmt.Sprintf("id%d", i)))
+		l.nodes = append(l.nodes, l.newNode(i, fmt.Sprintf("id%d", i)))
 	}
 	tb.Cleanup(l.close)
 	return l
 }
 
-func (l *lab) node(i int, id string) *node {
-	return &node{lab: l, i: i, id: id, dir: filepath.Join(l.dir, id), disk: newDisk()}
+func (l *testCluster) newNode(i int, id string) *node {
+	return &node{cluster: l, i: i, id: id, dir: filepath.Join(l.dir, id), disk: newDisk()}
 }
 
-func (l *lab) close() {
+func (l *testCluster) close() {
 	for _, n := range l.nodes {
 		if n.Node != nil {
 			n.stop()
@@ -81,7 +81,7 @@ func (l *lab) close() {
 	}
 }
 
-func (l *lab) addrs() []string {
+func (l *testCluster) addrs() []string {
 	var out []string
 	for _, n := range l.nodes {
 		out = append(out, addr(n.i))
@@ -89,7 +89,7 @@ func (l *lab) addrs() []string {
 	return out
 }
 
-func (l *lab) startAll() {
+func (l *testCluster) startAll() {
 	l.tb.Helper()
 	for _, n := range l.nodes {
 		n.start()
@@ -97,21 +97,21 @@ func (l *lab) startAll() {
 }
 
 func (n *node) start() {
-	tb := n.lab.tb
+	tb := n.cluster.tb
 	tb.Helper()
 	log := slog.New(slog.DiscardHandler)
 	if testing.Verbose() && tb.Name() == debugTest {
 		log = slog.New(slog.NewTextHandler(tb.Output(), &slog.HandlerOptions{Level: slog.LevelDebug})).With("node", n.id)
 	}
 	p, err := peer.New(peer.Options{
-		Self: peer.Ident{ID: n.id, Member: addr(n.i)}, Listen: host(n.i), Credentials: n.lab.cred,
-		Transport: n.lab.net.Host(host(n.i)), Logger: log,
+		Self: peer.Ident{ID: n.id, Member: addr(n.i)}, Listen: host(n.i), Credentials: n.cluster.cred,
+		Transport: n.cluster.net.Host(host(n.i)), Logger: log,
 	})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	mo := cluster.Options{
-		ID: n.id, Self: addr(n.i), Peer: p, Source: cluster.Static(n.lab.addrs()), Logger: log,
+		ID: n.id, Self: addr(n.i), Peer: p, Source: cluster.Static(n.cluster.addrs()), Logger: log,
 		Meta: func() cluster.Meta { return cluster.Meta{} },
 	}
 	ro := raftlog.Options{
@@ -122,8 +122,8 @@ func (n *node) start() {
 			n.mu.Unlock()
 		},
 	}
-	if n.lab.tune != nil {
-		n.lab.tune(n.i, &ro, &mo)
+	if n.cluster.tune != nil {
+		n.cluster.tune(n.i, &ro, &mo)
 	}
 	if n.members, err = cluster.New(mo); err != nil {
 		tb.Fatal(err)
@@ -149,7 +149,7 @@ func (n *node) start() {
 	wg.Go(func() { _ = p.Run(pctx) })
 	wg.Go(func() { _ = n.members.Run(pctx) })
 	go func() {
-		if n.hollow {
+		if n.withoutRaft {
 			<-ctx.Done()
 		} else {
 			n.err = n.Run(ctx)
@@ -171,25 +171,25 @@ func (n *node) stop() {
 // crash stops the node without notifying its peers. If pick is not nil, the disk also loses its
 // last transactions.
 func (n *node) crash(pick func(int) int) {
-	for _, o := range n.lab.nodes {
+	for _, o := range n.cluster.nodes {
 		if o != n {
-			n.lab.net.Part(host(n.i), host(o.i))
+			n.cluster.net.Part(host(n.i), host(o.i))
 		}
 	}
 	n.stop()
-	for _, o := range n.lab.nodes {
+	for _, o := range n.cluster.nodes {
 		if o != n {
-			n.lab.net.Join(host(n.i), host(o.i))
-			n.lab.net.Reset(host(n.i), host(o.i))
+			n.cluster.net.Join(host(n.i), host(o.i))
+			n.cluster.net.Reset(host(n.i), host(o.i))
 		}
 	}
 	if pick != nil {
-		n.disk.lose(pick)
+		n.disk.rollBack(pick)
 	}
 }
 
 // startAndSettle starts all nodes, and waits for a leader and for any competing election to finish.
-func (l *lab) form() {
+func (l *testCluster) startAndSettle() {
 	l.tb.Helper()
 	l.startAll()
 	l.leader()
@@ -197,12 +197,12 @@ func (l *lab) form() {
 }
 
 // leader waits for a leader other than the excluded nodes.
-func (l *lab) leader(but ...*node) *node {
+func (l *testCluster) leader(excluded ...*node) *node {
 	l.tb.Helper()
 	for range 600 {
 	next:
 		for _, n := range l.nodes {
-			for _, b := range but {
+			for _, b := range excluded {
 				if b == n {
 					continue next
 				}
@@ -219,12 +219,12 @@ func (l *lab) leader(but ...*node) *node {
 
 // set writes a key, and checks that the node reads its own write.
 func (n *node) set(key, value string) {
-	n.lab.tb.Helper()
+	n.cluster.tb.Helper()
 	if a, err := n.propose(10*time.Second, op{Key: key, Value: value}); err != nil || a.Code != 0 || string(a.Body) != key {
-		n.lab.tb.Fatalf("set %s on %s: %d %q %v", key, n.id, a.Code, a.Body, err)
+		n.cluster.tb.Fatalf("set %s on %s: %d %q %v", key, n.id, a.Code, a.Body, err)
 	}
 	if got := n.disk.get(key); got != value {
-		n.lab.tb.Fatalf("%s does not read its own write: %q, not %q", n.id, got, value)
+		n.cluster.tb.Fatalf("%s does not read its own write: %q, not %q", n.id, got, value)
 	}
 }
 
@@ -243,14 +243,14 @@ func propose(n *raftlog.Node, within time.Duration, o op) (raftlog.Answer, error
 }
 
 // waitConverged waits until all running nodes have the same state, and returns that state.
-func (l *lab) agree(within time.Duration) toyState {
+func (l *testCluster) waitConverged(within time.Duration) diskState {
 	l.tb.Helper()
 	deadline := time.Now().Add(within)
 	for {
-		var states []toyState
+		var states []diskState
 		for _, n := range l.nodes {
 			if n.Node != nil {
-				states = append(states, n.disk.now())
+				states = append(states, n.disk.currentState())
 			}
 		}
 		same := true
@@ -263,7 +263,7 @@ func (l *lab) agree(within time.Duration) toyState {
 		if time.Now().After(deadline) {
 			for _, n := range l.nodes {
 				if n.Node != nil {
-					s := n.disk.now()
+					s := n.disk.currentState()
 					l.tb.Logf("%s: applied %d, %d commands, chain %x, %+v", n.id, s.Applied, s.Count, s.Chain, n.Stats())
 				}
 			}
@@ -280,7 +280,7 @@ func isUnavailable(err error) bool {
 const debugTest = "" // Set this to a test's name to see its node logs with -v.
 
 // offlineOptions returns the options for accessing the files of the stopped node n.
-func options(tb testing.TB, l *lab, n *node) raftlog.Options {
+func offlineOptions(tb testing.TB, l *testCluster, n *node) raftlog.Options {
 	tb.Helper()
 	log := slog.New(slog.DiscardHandler)
 	p, err := peer.New(peer.Options{
@@ -302,9 +302,9 @@ func options(tb testing.TB, l *lab, n *node) raftlog.Options {
 }
 
 // offlineNode returns a Node for the files of n, without running it.
-func stopped(tb testing.TB, l *lab, n *node) *raftlog.Node {
+func offlineNode(tb testing.TB, l *testCluster, n *node) *raftlog.Node {
 	tb.Helper()
-	x, err := raftlog.New(options(tb, l, n))
+	x, err := raftlog.New(offlineOptions(tb, l, n))
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -17,21 +17,21 @@ const (
 	// maxInlineBytes is the largest command that is stored in the bbolt file itself. Large values
 	// are costly there: bbolt rewrites up to four neighbors with each entry, and maps everything
 	// that it writes, reads or deletes.
-	largeBytes = packBytes
-	largeDir   = "large"
+	maxInlineBytes = maxPackedBytes
+	blobDir        = "large"
 )
 
 // blobStore stores the data of each large command in a separate file. The bbolt file holds a stub
 // instead: [formatLarge][length].
-type files struct {
+type blobStore struct {
 	dir    string
 	noSync bool
 }
 
 // openBlobStore opens the blob directory, and removes the files that have no log entry. A crash
 // while storing or deleting entries leaves such files behind.
-func openFiles(o Options, logs raft.LogStore) (files, error) {
-	f := files{filepath.Join(o.Dir, largeDir), o.NoSync}
+func openBlobStore(o Options, logs raft.LogStore) (blobStore, error) {
+	f := blobStore{filepath.Join(o.Dir, blobDir), o.NoSync}
 	if err := os.MkdirAll(f.dir, 0o700); err != nil {
 		return f, err
 	}
@@ -45,11 +45,11 @@ func openFiles(o Options, logs raft.LogStore) (files, error) {
 	})
 }
 
-func (f files) path(l *raft.Log) string {
+func (f blobStore) path(l *raft.Log) string {
 	return filepath.Join(f.dir, fmt.Sprintf("%d-%d", l.Index, l.Term))
 }
 
-func (f files) each(fn func(index, term uint64, path string) error) error {
+func (f blobStore) each(fn func(index, term uint64, path string) error) error {
 	found, err := os.ReadDir(f.dir)
 	for _, x := range found {
 		var index, term uint64
@@ -62,10 +62,10 @@ func (f files) each(fn func(index, term uint64, path string) error) error {
 
 // store writes the data of large commands to files, and returns logs with stubs in their place. It
 // does not modify logs.
-func (f files) store(logs []*raft.Log) ([]*raft.Log, error) {
+func (f blobStore) store(logs []*raft.Log) ([]*raft.Log, error) {
 	out, wrote := logs, false
 	for i, l := range logs {
-		if l.Type != raft.LogCommand || len(l.Data) <= largeBytes {
+		if l.Type != raft.LogCommand || len(l.Data) <= maxInlineBytes {
 			continue
 		}
 		if !wrote {
@@ -84,7 +84,7 @@ func (f files) store(logs []*raft.Log) ([]*raft.Log, error) {
 	return out, syncDir(f.dir)
 }
 
-func (f files) write(path string, data []byte) error {
+func (f blobStore) write(path string, data []byte) error {
 	w, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the path is inside the log directory
 	if err != nil {
 		return err
@@ -120,7 +120,7 @@ func sizeOfStub(l *raft.Log) (size int, ok bool) {
 }
 
 // load replaces a stub in l with the data from its file.
-func (f files) load(l *raft.Log) error {
+func (f blobStore) load(l *raft.Log) error {
 	size, ok := sizeOfStub(l)
 	if !ok {
 		return nil
@@ -139,7 +139,7 @@ func (f files) load(l *raft.Log) error {
 
 // remove deletes the files of the entries in [first, last]. It ignores errors, because
 // openBlobStore removes leftovers at the next startup.
-func (f files) remove(first, last uint64) {
+func (f blobStore) remove(first, last uint64) {
 	_ = f.each(func(index, _ uint64, path string) error {
 		if index < first || index > last {
 			return nil

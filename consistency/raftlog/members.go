@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	reconcileEvery = time.Second
-	changeTimeout  = 5 * time.Second // for one configuration change
+	reconcileInterval = time.Second
+	changeTimeout     = 5 * time.Second // for one configuration change
 	// LearnerKey is the key in cluster.Meta.Extra with which a node asks to remain a non-voter.
 	LearnerKey = "raft.learner"
 )
@@ -23,7 +23,7 @@ const (
 // the leader. It adds new members, updates changed addresses, and removes members that have left.
 // An unreachable member stays, and still counts toward the quorum size.
 func (n *Node) reconcile(ctx context.Context) {
-	tick := time.NewTicker(reconcileEvery)
+	tick := time.NewTicker(reconcileInterval)
 	defer tick.Stop()
 	for {
 		changed := n.opt.Members.View().Changed()
@@ -55,14 +55,14 @@ func (n *Node) reconcileOnce(ctx context.Context) error {
 	byAddr := map[raft.ServerAddress]raft.Server{}
 	for _, s := range c.Servers {
 		byID[s.ID], byAddr[s.Address] = s, s
-		if gone, why := n.gone(v, s); gone {
-			n.opt.Logger.Info("removing node from Raft group", "id", string(s.ID), "addr", string(s.Address), "why", why)
+		if gone, reason := n.shouldRemove(v, s); gone {
+			n.opt.Logger.Info("removing node from Raft group", "id", string(s.ID), "addr", string(s.Address), "why", reason)
 			return n.raft.RemoveServer(s.ID, f.Index(), changeTimeout).Error()
 		}
 	}
-	n.dismiss(v, byID)
+	n.dismissAbandoned(v, byID)
 	for _, m := range v.Members {
-		change := n.change(ctx, v, m, byID, byAddr)
+		change := n.planChange(ctx, v, m, byID, byAddr)
 		if change != nil {
 			return change(f.Index())
 		}
@@ -72,7 +72,7 @@ func (n *Node) reconcileOnce(ctx context.Context) error {
 
 // planChange returns a function that makes the configuration change that m needs, given the current
 // configuration's index. It returns nil if no change is needed, or if none is possible yet.
-func (n *Node) change(
+func (n *Node) planChange(
 	ctx context.Context, v *cluster.View, m cluster.Member, byID map[raft.ServerID]raft.Server, byAddr map[raft.ServerAddress]raft.Server,
 ) func(index uint64) error {
 	id, addr := raft.ServerID(m.ID), raft.ServerAddress(m.PeerAddr())
@@ -98,7 +98,7 @@ func (n *Node) change(
 		return vote(false)
 	case known && s.Suffrage == raft.Voter:
 		return vote(true)
-	case !known && !n.welcome(ctx, v, m, addr):
+	case !known && !n.canAdd(ctx, v, m, addr):
 		return nil
 	}
 	return func(index uint64) error {
@@ -109,12 +109,12 @@ func (n *Node) change(
 
 // canAdd reports whether a member may be added to the Raft group: it must be recent enough, and
 // must not have data from another cluster.
-func (n *Node) welcome(ctx context.Context, v *cluster.View, m cluster.Member, addr raft.ServerAddress) bool {
-	if !n.outdated(v, m) {
-		return n.ours(ctx, m.ID, addr)
+func (n *Node) canAdd(ctx context.Context, v *cluster.View, m cluster.Member, addr raft.ServerAddress) bool {
+	if !n.isTooOld(v, m) {
+		return n.sharesHistory(ctx, m.ID, addr)
 	}
-	if !n.outdates[m.ID] {
-		n.outdates[m.ID] = true
+	if !n.loggedTooOld[m.ID] {
+		n.loggedTooOld[m.ID] = true
 		n.opt.Logger.Error("node cannot join because its version is too old; upgrade it to the version that the other nodes run",
 			"id", m.ID, "addr", m.Addr, "version", m.Meta.Version)
 	}
@@ -123,33 +123,33 @@ func (n *Node) welcome(ctx context.Context, v *cluster.View, m cluster.Member, a
 
 // dismissTimeout is how long a member that was never added to the Raft group, for example because
 // it had foreign data, may be down before it is removed from the membership.
-const dismissAfter = 2 * time.Minute
+const dismissTimeout = 2 * time.Minute
 
 // dismissAbandoned removes members that joined dynamically, are not in the Raft group, and have
 // been down for dismissTimeout. Members from the configured list are retained.
-func (n *Node) dismiss(v *cluster.View, inLog map[raft.ServerID]raft.Server) {
+func (n *Node) dismissAbandoned(v *cluster.View, inLog map[raft.ServerID]raft.Server) {
 	absent := map[string]time.Time{}
 	for _, m := range v.Members {
 		if _, ok := inLog[raft.ServerID(m.ID)]; ok || m.State != cluster.Down {
 			continue
 		}
-		since, ok := n.absent[m.Addr]
+		since, ok := n.downSince[m.Addr]
 		switch {
 		case !ok:
 			absent[m.Addr] = time.Now()
-		case time.Since(since) < dismissAfter:
+		case time.Since(since) < dismissTimeout:
 			absent[m.Addr] = since
 		case n.opt.Members.Dismiss(m.Addr):
 			n.opt.Logger.Warn("removed unreachable node that never finished joining the cluster", "id", m.ID, "addr", m.Addr)
 		}
 	}
-	n.absent = absent
+	n.downSince = absent
 }
 
 // shouldRemove reports whether s should leave the Raft group, and why. Either it was removed from
 // the cluster, or its address now belongs to a different node ID, as happens after a node loses its
 // data.
-func (n *Node) gone(v *cluster.View, s raft.Server) (gone bool, why string) {
+func (n *Node) shouldRemove(v *cluster.View, s raft.Server) (gone bool, reason string) {
 	if string(s.ID) == n.ID() {
 		return false, ""
 	}
@@ -172,12 +172,12 @@ func (n *Node) gone(v *cluster.View, s raft.Server) (gone bool, why string) {
 // Errors of administrative operations.
 var (
 	// ErrNoServer means that no server in the Raft group has the given address.
-	ErrNoServer = errors.New("node not found in the Raft group")
-	errAdmin    = errors.New("unknown Raft operation")
+	ErrNoServer       = errors.New("node not found in the Raft group")
+	errUnknownAdminOp = errors.New("unknown Raft operation")
 )
 
 // adminRequest is an administrative operation that the leader executes.
-type admin struct {
+type adminRequest struct {
 	Op   string `json:"op"`
 	Addr string `json:"addr,omitempty"`
 }
@@ -190,18 +190,18 @@ const (
 // TransferLeadership transfers leadership to the server with the peer address addr. If addr is
 // empty, the most up-to-date server is chosen.
 func (n *Node) TransferLeadership(ctx context.Context, addr string) error {
-	return n.admin(ctx, admin{Op: adminTransfer, Addr: addr})
+	return n.runOnLeader(ctx, adminRequest{Op: adminTransfer, Addr: addr})
 }
 
 // RemoveServer removes the server with the peer address addr from the Raft group. The leader adds
 // it again if it is still a cluster member; see cluster.Membership.Remove.
 func (n *Node) RemoveServer(ctx context.Context, addr string) error {
-	return n.admin(ctx, admin{Op: adminRemove, Addr: addr})
+	return n.runOnLeader(ctx, adminRequest{Op: adminRemove, Addr: addr})
 }
 
 // TakeSnapshot takes a snapshot on this node now.
 func (n *Node) TakeSnapshot(ctx context.Context) error {
-	if err := n.running(ctx); err != nil {
+	if err := n.waitStarted(ctx); err != nil {
 		return err
 	}
 	if err := n.raft.Snapshot().Error(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
@@ -212,32 +212,32 @@ func (n *Node) TakeSnapshot(ctx context.Context) error {
 
 // runOnLeader executes a locally if this node is the leader, and otherwise forwards it to the
 // leader.
-func (n *Node) admin(ctx context.Context, a admin) error {
-	if err := n.running(ctx); err != nil {
+func (n *Node) runOnLeader(ctx context.Context, a adminRequest) error {
+	if err := n.waitStarted(ctx); err != nil {
 		return err
 	}
 	if n.raft.State() == raft.Leader {
-		return n.operate(a)
+		return n.executeAdmin(a)
 	}
-	_, addr := n.leaderNow()
+	_, addr := n.currentLeader()
 	if addr == "" {
 		return ErrNoLeader
 	}
-	_, err := peer.Call[admin, bool](ctx, n.opt.Peer, addr, callAdmin, a)
+	_, err := peer.Call[adminRequest, bool](ctx, n.opt.Peer, addr, callAdmin, a)
 	return err
 }
 
-func (n *Node) servedAdmin(_ context.Context, a admin) (bool, error) {
-	if !n.leads() {
+func (n *Node) handleAdmin(_ context.Context, a adminRequest) (bool, error) {
+	if !n.isLeader() {
 		return false, peer.Errorf(codeNotLeader, "not the leader")
 	}
-	if err := n.operate(a); err != nil {
+	if err := n.executeAdmin(a); err != nil {
 		return false, peer.Errorf(codeUnknown, "%v", err)
 	}
 	return true, nil
 }
 
-func (n *Node) operate(a admin) error {
+func (n *Node) executeAdmin(a adminRequest) error {
 	f := n.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
 		return err
@@ -253,14 +253,14 @@ func (n *Node) operate(a admin) error {
 	}
 	switch {
 	case a.Op == adminTransfer && a.Addr == "":
-		return n.answered(n.raft.LeadershipTransfer)
+		return n.submit(n.raft.LeadershipTransfer)
 	case a.Op == adminTransfer && string(s.ID) == n.ID():
 		return nil
 	case a.Op == adminTransfer:
-		return n.answered(func() raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) })
+		return n.submit(func() raft.Future { return n.raft.LeadershipTransferToServer(s.ID, s.Address) })
 	case a.Op == adminRemove && a.Addr != "":
-		return n.answered(func() raft.Future { return n.raft.RemoveServer(s.ID, f.Index(), changeTimeout) })
+		return n.submit(func() raft.Future { return n.raft.RemoveServer(s.ID, f.Index(), changeTimeout) })
 	default:
-		return errAdmin
+		return errUnknownAdminOp
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 func TestMembersChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, func(i int, o *raftlog.Options, m *cluster.Options) {
+		l := newTestCluster(t, 3, func(i int, o *raftlog.Options, m *cluster.Options) {
 			if i >= 3 {
 				o.Joining, m.Join, m.Source = true, []string{addr(0)}, nil
 			}
@@ -24,15 +24,15 @@ func TestMembersChange(t *testing.T) {
 				m.Meta = func() cluster.Meta { return cluster.Meta{Extra: map[string]string{raftlog.LearnerKey: "true"}} }
 			}
 		})
-		l.form()
+		l.startAndSettle()
 		l.nodes[0].set("a", "1")
 		for i := 3; i < 5; i++ {
-			n := l.node(i, fmt.Sprintf("id%d", i))
+			n := l.newNode(i, fmt.Sprintf("id%d", i))
 			l.nodes = append(l.nodes, n)
 			n.start()
 			n.set("from"+n.id, "1")
 		}
-		l.agree(5 * time.Second)
+		l.waitConverged(5 * time.Second)
 		servers := func() (voters, learners int) {
 			for _, s := range l.leader().Stats().Servers {
 				if s.Voter {
@@ -72,23 +72,23 @@ func TestMembersChange(t *testing.T) {
 		}
 		old.stop()
 		now.set("b", "2")
-		l.agree(5 * time.Second)
+		l.waitConverged(5 * time.Second)
 	})
 }
 
 // A new member that cannot replicate the log does not reduce fault tolerance. It becomes a voter
 // once it has caught up.
-func TestNewMemberHasNoVoteYet(t *testing.T) {
+func TestNewMemberStartsAsNonvoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, func(i int, o *raftlog.Options, m *cluster.Options) {
+		l := newTestCluster(t, 3, func(i int, o *raftlog.Options, m *cluster.Options) {
 			if i >= 3 {
 				o.Joining, m.Join, m.Source = true, []string{addr(0), addr(1), addr(2)}, nil
 			}
 		})
-		l.form()
+		l.startAndSettle()
 		l.nodes[0].set("a", "1")
-		added := l.node(3, "id3")
-		added.hollow = true
+		added := l.newNode(3, "id3")
+		added.withoutRaft = true
 		l.nodes = append(l.nodes, added)
 		added.start()
 		vote := func() (known, voter bool) {
@@ -107,7 +107,7 @@ func TestNewMemberHasNoVoteYet(t *testing.T) {
 		l.nodes[0].set("b", "1") // With four voters, two would not be a quorum.
 		l.nodes[1].start()
 		added.stop()
-		added.hollow = false
+		added.withoutRaft = false
 		added.start()
 		if err := added.AwaitVote(t.Context()); err != nil {
 			t.Fatal(err)
@@ -116,7 +116,7 @@ func TestNewMemberHasNoVoteYet(t *testing.T) {
 			t.Error("it follows the log and has no vote")
 		}
 		added.set("c", "1")
-		l.agree(5 * time.Second)
+		l.waitConverged(5 * time.Second)
 	})
 }
 
@@ -124,20 +124,20 @@ func TestNewMemberHasNoVoteYet(t *testing.T) {
 // has different entries at the same indexes, so it must not be added until it has been wiped.
 func TestMemberOfAnotherLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		for i := range 5 {
 			l.leader().set(fmt.Sprintf("old%d", i), "1")
 		}
-		l.agree(5 * time.Second)
+		l.waitConverged(5 * time.Second)
 		for i, n := range l.nodes {
 			n.stop()
 			if i < 2 {
-				l.nodes[i] = l.node(i, fmt.Sprintf("fresh%d", i))
+				l.nodes[i] = l.newNode(i, fmt.Sprintf("fresh%d", i))
 			}
 		}
 		third := l.nodes[2]
-		was := third.disk.now()
+		before := third.disk.currentState()
 		l.nodes[0].start()
 		l.nodes[1].start()
 		for i := range 20 {
@@ -145,17 +145,17 @@ func TestMemberOfAnotherLog(t *testing.T) {
 		}
 		third.start()
 		faketime.Pass(15 * time.Second)
-		if s := third.disk.now(); s.Chain != was.Chain || s.Applied != was.Applied {
-			t.Errorf("it applied what is of another log: %+v, before %+v", s, was)
+		if s := third.disk.currentState(); s.Chain != before.Chain || s.Applied != before.Applied {
+			t.Errorf("it applied what is of another log: %+v, before %+v", s, before)
 		}
 		if n := len(l.leader().Stats().Servers); n != 2 || third.HasLeader() {
 			t.Errorf("%d servers, and a leader for the third: %v", n, third.HasLeader())
 		}
 		third.stop()
-		l.nodes[2] = l.node(2, "fresh2")
+		l.nodes[2] = l.newNode(2, "fresh2")
 		l.nodes[2].start()
 		l.nodes[2].set("b", "1")
-		if s := l.agree(10 * time.Second); s.Values["new0"] != "1" || s.Values["old0"] != "" {
+		if s := l.waitConverged(10 * time.Second); s.Values["new0"] != "1" || s.Values["old0"] != "" {
 			t.Errorf("%v", s.Values)
 		}
 	})
@@ -163,9 +163,9 @@ func TestMemberOfAnotherLog(t *testing.T) {
 
 // A node that was never added to the Raft group leaves the membership after two minutes of
 // downtime. A Raft server that is down stays.
-func TestRefusedNodeIsDropped(t *testing.T) {
+func TestRejectedNodeIsDismissed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, func(i int, o *raftlog.Options, m *cluster.Options) {
+		l := newTestCluster(t, 3, func(i int, o *raftlog.Options, m *cluster.Options) {
 			version := 2
 			if i == 3 {
 				version = 1 // too old for the entries in the log
@@ -173,11 +173,11 @@ func TestRefusedNodeIsDropped(t *testing.T) {
 			}
 			m.Meta = func() cluster.Meta { return cluster.Meta{LogVersion: version} }
 		})
-		l.form()
-		if err := newer(t, l.nodes[0]); err != nil {
+		l.startAndSettle()
+		if err := proposeV2(t, l.nodes[0]); err != nil {
 			t.Fatal(err)
 		}
-		refused := l.node(3, "id3")
+		refused := l.newNode(3, "id3")
 		refused.start()
 		faketime.Pass(10 * time.Second)
 		refused.stop()
@@ -194,16 +194,16 @@ func TestRefusedNodeIsDropped(t *testing.T) {
 // A node that lost its data rejoins with a new ID at its old address.
 func TestWipedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		l.nodes[0].set("a", "1")
 		lead := l.leader()
 		i := (lead.i + 1) % 3
 		l.nodes[i].crash(nil)
-		l.nodes[i] = l.node(i, "fresh")
+		l.nodes[i] = l.newNode(i, "fresh")
 		l.nodes[i].start()
 		l.nodes[i].set("b", "2")
-		if s := l.agree(10 * time.Second); s.Values["a"] != "1" {
+		if s := l.waitConverged(10 * time.Second); s.Values["a"] != "1" {
 			t.Error("it lacks what was before")
 		}
 		if n := len(lead.Stats().Servers); n != 3 {
@@ -220,8 +220,8 @@ func TestWipedNode(t *testing.T) {
 // A node whose address changes retains its log and its ID.
 func TestAddressChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		l.nodes[0].set("a", "1")
 		lead := l.leader()
 		n := l.nodes[(lead.i+1)%3]
@@ -230,7 +230,7 @@ func TestAddressChanges(t *testing.T) {
 		n.start()
 		n.set("b", "2")
 		faketime.Pass(10 * time.Second)
-		l.agree(time.Second)
+		l.waitConverged(time.Second)
 		found := false
 		for _, s := range l.leader().Stats().Servers {
 			found = found || s.ID == n.id && s.Addr == host(9)
@@ -243,8 +243,8 @@ func TestAddressChanges(t *testing.T) {
 
 func TestTransferLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		lead := l.leader()
 		to, via := l.nodes[(lead.i+1)%3], l.nodes[(lead.i+2)%3]
 		via.set("a", "1")
@@ -264,20 +264,20 @@ func TestTransferLeadership(t *testing.T) {
 
 func TestRecover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		for i := range 10 {
 			l.nodes[0].set(strconv.Itoa(i), "v")
 		}
-		l.agree(5 * time.Second)
+		l.waitConverged(5 * time.Second)
 		n := l.nodes[0]
 		n.stop()
 		l.tune = func(_ int, _ *raftlog.Options, m *cluster.Options) { m.Source = nil }
 		for i, x := range l.nodes[1:] {
 			x.crash(nil)
-			l.nodes[1+i] = l.node(1+i, "new"+x.id)
+			l.nodes[1+i] = l.newNode(1+i, "new"+x.id)
 		}
-		inspect := stopped(t, l, n)
+		inspect := offlineNode(t, l, n)
 		s, err := inspect.Inspect()
 		if err != nil || len(s.Servers) != 3 || s.LastIndex == 0 {
 			t.Fatalf("%+v %v", s, err)
@@ -290,12 +290,12 @@ func TestRecover(t *testing.T) {
 			{"others are alive", raftlog.Recovery{LastIndex: s.LastIndex, Reachable: func(string) bool { return true }}, raftlog.ErrQuorum},
 			{"wrong index", raftlog.Recovery{LastIndex: s.LastIndex + 1, Reachable: func(string) bool { return false }}, raftlog.ErrIndex},
 		} {
-			bad.r.Options = options(t, l, n)
+			bad.r.Options = offlineOptions(t, l, n)
 			if err := raftlog.Recover(bad.r); !errors.Is(err, bad.want) {
 				t.Errorf("%s: %v", bad.name, err)
 			}
 		}
-		r := raftlog.Recovery{Options: options(t, l, n), LastIndex: s.LastIndex, Reachable: func(string) bool { return false }}
+		r := raftlog.Recovery{Options: offlineOptions(t, l, n), LastIndex: s.LastIndex, Reachable: func(string) bool { return false }}
 		if err := raftlog.Recover(r); err != nil {
 			t.Fatal(err)
 		}
@@ -311,14 +311,14 @@ func TestRecover(t *testing.T) {
 			x.start()
 			x.set("from"+x.id, "1")
 		}
-		if s := l.agree(10 * time.Second); len(s.Values) != 13 {
+		if s := l.waitConverged(10 * time.Second); len(s.Values) != 13 {
 			t.Errorf("%v", s.Values)
 		}
 	})
 	t.Run("no log", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			l := newLab(t, 1, nil)
-			if err := raftlog.Recover(raftlog.Recovery{Options: options(t, l, l.nodes[0]), Reachable: func(string) bool { return false }}); !errors.Is(err, raftlog.ErrNoLog) {
+			l := newTestCluster(t, 1, nil)
+			if err := raftlog.Recover(raftlog.Recovery{Options: offlineOptions(t, l, l.nodes[0]), Reachable: func(string) bool { return false }}); !errors.Is(err, raftlog.ErrNoLog) {
 				t.Error(err)
 			}
 		})

@@ -10,7 +10,7 @@ import (
 
 // maxNotifyAttempts limits the commit notifications to a follower that does not have the entry yet.
 // The delay between attempts starts at one millisecond and doubles.
-const nudgeTries = 5
+const maxNotifyAttempts = 5
 
 // runCommitNotifier sends the commit index to the followers as soon as it advances. The Raft
 // library sends it only with the next entry or after its commit timeout, so on an idle cluster a
@@ -19,15 +19,15 @@ const nudgeTries = 5
 // A notification is an ordinary empty AppendEntries request. It carries the term of the committed
 // entry, which must be the current term, so a follower accepts it only from the current leader and
 // only if its log has that entry.
-func (n *Node) nudges(ctx context.Context) {
+func (n *Node) runCommitNotifier(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	to := map[raft.ServerID]chan struct{}{} // One goroutine per follower isolates a follower that hangs.
+	followers := map[raft.ServerID]chan struct{}{} // One goroutine per follower isolates a follower that hangs.
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-n.nudge:
+		case <-n.committed:
 		}
 		f := n.raft.GetConfiguration()
 		if f.Error() != nil {
@@ -37,11 +37,11 @@ func (n *Node) nudges(ctx context.Context) {
 			if string(s.ID) == n.ID() {
 				continue
 			}
-			ch := to[s.ID]
+			ch := followers[s.ID]
 			if ch == nil {
 				ch = make(chan struct{}, 1)
-				to[s.ID] = ch
-				wg.Go(func() { n.nudgeOne(ctx, s, ch) })
+				followers[s.ID] = ch
+				wg.Go(func() { n.notifyFollower(ctx, s, ch) })
 			}
 			signal(ch)
 		}
@@ -49,16 +49,16 @@ func (n *Node) nudges(ctx context.Context) {
 }
 
 // notifyFollower sends the commit index to s each time wake is signaled.
-func (n *Node) nudgeOne(ctx context.Context, s raft.Server, ask <-chan struct{}) {
+func (n *Node) notifyFollower(ctx context.Context, s raft.Server, wake <-chan struct{}) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ask:
+		case <-wake:
 		}
 		wait := time.Millisecond
-		for range nudgeTries {
-			if n.tell(s) {
+		for range maxNotifyAttempts {
+			if n.sendCommitIndex(s) {
 				break
 			}
 			select {
@@ -73,7 +73,7 @@ func (n *Node) nudgeOne(ctx context.Context, s raft.Server, ask <-chan struct{})
 
 // sendCommitIndex sends one notification. It returns false if the follower rejected it, typically
 // because it does not have the entry yet.
-func (n *Node) tell(s raft.Server) bool {
+func (n *Node) sendCommitIndex(s raft.Server) bool {
 	index, term := n.raft.CommitIndex(), n.raft.CurrentTerm()
 	var l raft.Log
 	if n.raft.State() != raft.Leader || n.logs.GetLog(index, &l) != nil || l.Term != term {

@@ -8,7 +8,7 @@ import (
 
 const (
 	transportTimeout = 3 * time.Second // base timeout of a message; see timeoutFor
-	transportRate    = 1 << 20         // assumed minimum of the network and a follower's disk, in bytes per second
+	minTransportRate = 1 << 20         // assumed minimum of the network and a follower's disk, in bytes per second
 
 	// restoreTimeout is the extra time that a follower gets to restore a snapshot, which takes many
 	// writes on a possibly slow disk. If the leader timed out earlier, it would resend the snapshot
@@ -16,72 +16,72 @@ const (
 	restoreTimeout = time.Minute
 	// snapshotTimeoutScale effectively disables the library's snapshot timeout, which is
 	// transportTimeout for each snapshotTimeoutScale bytes.
-	snapshotScale = 16
+	snapshotTimeoutScale = 16
 )
 
 // timeoutFor returns the timeout for a message of the given size.
-func timeFor(bytes int) time.Duration {
-	return transportTimeout + time.Duration(bytes)*time.Second/transportRate
+func timeoutFor(bytes int) time.Duration {
+	return transportTimeout + time.Duration(bytes)*time.Second/minTransportRate
 }
 
 // outboundConn is a connection to a follower whose deadlines grow with the message size. Snapshots
 // also get restoreTimeout. The Raft library uses the same short timeout for every message except
 // snapshots.
-type outbound struct {
+type outboundConn struct {
 	net.Conn
 
-	stopped <-chan struct{} // closed when this node stops; aborts a snapshot transfer
-	watch   sync.Once
-	end     sync.Once
-	closed  chan struct{}
+	stopped   <-chan struct{} // closed when this node stops; aborts a snapshot transfer
+	watchOnce sync.Once
+	closeOnce sync.Once
+	closed    chan struct{}
 
-	mu           sync.Mutex // guards the following fields
-	read, write  time.Time  // as requested by the library
-	sent, before int        // bytes sent since the last response, and before it; two messages can be in flight
+	mu                          sync.Mutex // guards the following fields
+	readDeadline, writeDeadline time.Time  // as requested by the library
+	sent, prevSent              int        // bytes sent since the last response, and before it; two messages can be in flight
 }
 
 // SetDeadline implements net.Conn.
-func (c *outbound) SetDeadline(t time.Time) error {
+func (c *outboundConn) SetDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.read, c.write = t, t
+	c.readDeadline, c.writeDeadline = t, t
 	return nil
 }
 
 // SetReadDeadline implements net.Conn.
-func (c *outbound) SetReadDeadline(t time.Time) error {
+func (c *outboundConn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.read = t
+	c.readDeadline = t
 	return nil
 }
 
 // SetWriteDeadline implements net.Conn.
-func (c *outbound) SetWriteDeadline(t time.Time) error {
+func (c *outboundConn) SetWriteDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.write = t
+	c.writeDeadline = t
 	return nil
 }
 
 // Close implements net.Conn.
-func (c *outbound) Close() error {
-	c.end.Do(func() { close(c.closed) })
+func (c *outboundConn) Close() error {
+	c.closeOnce.Do(func() { close(c.closed) })
 	return c.Conn.Close()
 }
 
 // deadlineFor returns the deadline for a message of the given size, replacing limit, the library's
 // deadline. A later limit identifies a snapshot. A snapshot has a dedicated connection, which
 // deadlineFor arranges to close when this node stops.
-func (c *outbound) until(limit time.Time, bytes int) time.Time {
-	own := time.Now().Add(timeFor(bytes))
+func (c *outboundConn) deadlineFor(limit time.Time, bytes int) time.Time {
+	own := time.Now().Add(timeoutFor(bytes))
 	switch {
 	case limit.IsZero():
 		return limit
 	case !limit.After(own): // not a snapshot
 		return own
 	}
-	c.watch.Do(func() {
+	c.watchOnce.Do(func() {
 		go func() {
 			select {
 			case <-c.stopped:
@@ -94,9 +94,9 @@ func (c *outbound) until(limit time.Time, bytes int) time.Time {
 }
 
 // Write implements net.Conn.
-func (c *outbound) Write(b []byte) (int, error) {
+func (c *outboundConn) Write(b []byte) (int, error) {
 	c.mu.Lock()
-	limit := c.until(c.write, len(b))
+	limit := c.deadlineFor(c.writeDeadline, len(b))
 	c.sent += len(b)
 	c.mu.Unlock()
 	if err := c.Conn.SetWriteDeadline(limit); err != nil {
@@ -106,9 +106,9 @@ func (c *outbound) Write(b []byte) (int, error) {
 }
 
 // Read implements net.Conn.
-func (c *outbound) Read(b []byte) (int, error) {
+func (c *outboundConn) Read(b []byte) (int, error) {
 	c.mu.Lock()
-	limit := c.until(c.read, c.sent+c.before)
+	limit := c.deadlineFor(c.readDeadline, c.sent+c.prevSent)
 	c.mu.Unlock()
 	if err := c.Conn.SetReadDeadline(limit); err != nil {
 		return 0, err
@@ -116,7 +116,7 @@ func (c *outbound) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {
 		c.mu.Lock()
-		c.sent, c.before = 0, c.sent
+		c.sent, c.prevSent = 0, c.sent
 		c.mu.Unlock()
 	}
 	return n, err

@@ -19,9 +19,9 @@ import (
 const (
 	// maxPromoteLag is how many entries a server may lag and still be promoted. Under load, some
 	// entries are always in flight.
-	promoteLag      = 256
-	progressTimeout = time.Second
-	voteEvery       = 100 * time.Millisecond
+	maxPromoteLag     = 256
+	progressTimeout   = time.Second
+	voterPollInterval = 100 * time.Millisecond
 )
 
 // progress reports a node's last and applied log indexes. Sum is the checksum of the entry at
@@ -34,19 +34,19 @@ type progress struct {
 
 // handleProgress reports this node's progress to the leader. Before Raft has started, it reports an
 // empty log.
-func (n *Node) servedProgress(context.Context, struct{}) (progress, error) {
+func (n *Node) handleProgress(context.Context, struct{}) (progress, error) {
 	select {
 	case <-n.started:
 	default:
 		return progress{}, nil
 	}
 	p := progress{Last: n.raft.LastIndex(), Applied: n.Applied()}
-	p.Sum, _ = n.sum(p.Applied)
+	p.Sum, _ = n.entryChecksum(p.Applied)
 	return p, nil
 }
 
 // entryChecksum returns the SHA-256 hash of the data and term of the entry at index.
-func (n *Node) sum(index uint64) ([]byte, error) {
+func (n *Node) entryChecksum(index uint64) ([]byte, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.store == nil { // Raft may be shutting down
@@ -56,17 +56,17 @@ func (n *Node) sum(index uint64) ([]byte, error) {
 	if err := n.logs.GetLog(index, &l); err != nil {
 		return nil, err
 	}
-	whole, err := n.logs.fill(&l)
+	full, err := n.logs.loadData(&l)
 	if err != nil {
 		return nil, err
 	}
-	h := sha256.Sum256(binary.BigEndian.AppendUint64(slices.Clip(whole.Data), whole.Term))
+	h := sha256.Sum256(binary.BigEndian.AppendUint64(slices.Clip(full.Data), full.Term))
 	return h[:], nil
 }
 
 // fetchProgress requests the progress of the node at addr. old is true if the node runs an earlier
 // version without this RPC; such a node is assumed to have caught up.
-func (n *Node) progressOf(ctx context.Context, addr raft.ServerAddress) (p progress, old bool, err error) {
+func (n *Node) fetchProgress(ctx context.Context, addr raft.ServerAddress) (p progress, old bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, progressTimeout)
 	defer cancel()
 	p, err = peer.Call[struct{}, progress](ctx, n.opt.Peer, string(addr), callProgress, struct{}{})
@@ -79,29 +79,29 @@ func (n *Node) progressOf(ctx context.Context, addr raft.ServerAddress) (p progr
 // hasCaughtUp reports whether the node at addr is within maxPromoteLag entries of the commit index.
 func (n *Node) hasCaughtUp(ctx context.Context, addr raft.ServerAddress) bool {
 	commit := n.raft.CommitIndex()
-	p, old, err := n.progressOf(ctx, addr)
-	return err == nil && (old || p.Last > 0 && p.Last+promoteLag >= commit)
+	p, old, err := n.fetchProgress(ctx, addr)
+	return err == nil && (old || p.Last > 0 && p.Last+maxPromoteLag >= commit)
 }
 
 // sharesHistory reports whether the entries that the node at addr has applied come from this log. A
 // node skips indexes that it has already applied, so a node from another log would silently
 // diverge. This can happen if two of three nodes lose their data and bootstrap a new cluster while
 // the third is down.
-func (n *Node) ours(ctx context.Context, id string, addr raft.ServerAddress) bool {
-	p, old, err := n.progressOf(ctx, addr)
+func (n *Node) sharesHistory(ctx context.Context, id string, addr raft.ServerAddress) bool {
+	p, old, err := n.fetchProgress(ctx, addr)
 	if err != nil {
 		return false // The next reconciliation retries.
 	}
 	if old || p.Applied == 0 {
 		return true
 	}
-	mine, err := n.sum(p.Applied)
+	local, err := n.entryChecksum(p.Applied)
 	foreign := p.Applied > n.raft.LastIndex()
 	if err == nil && len(p.Sum) > 0 { // Otherwise, one of the nodes has compacted the entry.
-		foreign = foreign || !bytes.Equal(mine, p.Sum)
+		foreign = foreign || !bytes.Equal(local, p.Sum)
 	}
-	if foreign && n.strangers[id] != p.Applied {
-		n.strangers[id] = p.Applied
+	if foreign && n.loggedForeign[id] != p.Applied {
+		n.loggedForeign[id] = p.Applied
 		n.opt.Logger.Error("node cannot join because it has data from a different cluster", "id", id, "addr", string(addr), "applied", p.Applied,
 			"hint", "empty that node's data directory; to keep its data instead, empty the data directories of all other nodes")
 	}
@@ -112,10 +112,10 @@ func (n *Node) ours(ctx context.Context, id string, addr raft.ServerAddress) boo
 // until Raft has started. A node that reported readiness any earlier could lead an operator to
 // remove its predecessor too soon.
 func (n *Node) AwaitVote(ctx context.Context) error {
-	if err := n.running(ctx); err != nil || n.opt.Learner {
+	if err := n.waitStarted(ctx); err != nil || n.opt.Learner {
 		return err
 	}
-	tick := time.NewTicker(voteEvery)
+	tick := time.NewTicker(voterPollInterval)
 	defer tick.Stop()
 	for {
 		f := n.raft.GetConfiguration()

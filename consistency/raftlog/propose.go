@@ -16,10 +16,10 @@ import (
 
 // Names and error codes of the peer RPCs.
 const (
-	callPropose = "raft.propose"
-	callRead    = "raft.read"
-	callForm    = "raft.form"
-	callAdmin   = "raft.admin"
+	callPropose   = "raft.propose"
+	callRead      = "raft.read"
+	callBootstrap = "raft.form"
+	callAdmin     = "raft.admin"
 
 	callProgress = "raft.progress"
 
@@ -40,7 +40,7 @@ type proposal struct {
 }
 
 type outcome struct {
-	answer Answer
+	result Answer
 	err    error
 }
 
@@ -56,11 +56,11 @@ func (n *Node) Propose(ctx context.Context, k Kind, since int, data []byte) (Ans
 	if len(data) > MaxCommand {
 		return Answer{}, ErrTooLarge
 	}
-	if err := n.known(since); err != nil {
-		n.count.failed.Add(1)
+	if err := n.checkVersion(since); err != nil {
+		n.counters.failed.Add(1)
 		return Answer{}, err
 	}
-	n.count.proposed.Add(1)
+	n.counters.proposed.Add(1)
 	p := &proposal{item: item{k, data}, ctx: ctx, done: make(chan outcome, 1)}
 	select {
 	case n.queue <- p:
@@ -69,17 +69,17 @@ func (n *Node) Propose(ctx context.Context, k Kind, since int, data []byte) (Ans
 	case <-ctx.Done():
 		return Answer{}, fmt.Errorf("%w: %w", ErrNoLeader, ctx.Err())
 	}
-	o := n.await(ctx, p)
+	o := n.awaitOutcome(ctx, p)
 	if o.err != nil {
-		n.count.failed.Add(1)
+		n.counters.failed.Add(1)
 	}
-	return o.answer, o.err
+	return o.result, o.err
 }
 
 // awaitOutcome waits for the outcome of a queued proposal. The Raft library blocks until the leader
 // has applied the entry, which never happens while its disk is full, so awaitOutcome also checks
 // periodically for that condition.
-func (n *Node) await(ctx context.Context, p *proposal) outcome {
+func (n *Node) awaitOutcome(ctx context.Context, p *proposal) outcome {
 	check := time.NewTicker(n.opt.ProposeTimeout)
 	defer check.Stop()
 	for {
@@ -87,7 +87,7 @@ func (n *Node) await(ctx context.Context, p *proposal) outcome {
 		case o := <-p.done:
 			return o
 		case <-check.C:
-			if err := n.waits.Load(); err != nil {
+			if err := n.retryErr.Load(); err != nil {
 				return outcome{err: fmt.Errorf("%w: %w", ErrUnknown, *err)}
 			}
 		case <-n.stopped:
@@ -106,13 +106,13 @@ func (n *Node) await(ctx context.Context, p *proposal) outcome {
 // checkVersion returns ErrOldMember unless every server in the Raft group supports log version
 // since. A server that has never responded is assumed not to. Members outside the group are
 // ignored; isTooOld checks them when they join.
-func (n *Node) known(since int) error {
+func (n *Node) checkVersion(since int) error {
 	v := n.opt.Members.View()
 	if since <= 1 || since <= v.LogVersion() {
 		return nil
 	}
 	var old []string
-	for _, m := range n.followers(v) {
+	for _, m := range n.groupMembers(v) {
 		if m.Meta.LogVersion < since {
 			old = append(old, m.Addr)
 		}
@@ -125,7 +125,7 @@ func (n *Node) known(since int) error {
 
 // groupMembers returns the members in the Raft configuration, including this node. Before Raft has
 // started, it returns all cluster members.
-func (n *Node) followers(v *cluster.View) []cluster.Member {
+func (n *Node) groupMembers(v *cluster.View) []cluster.Member {
 	select {
 	case <-n.started:
 	default:
@@ -151,10 +151,10 @@ func (n *Node) followers(v *cluster.View) []cluster.Member {
 
 // isTooOld reports whether m has a lower log version than every server in the group. The log may
 // then contain commands that m cannot apply.
-func (n *Node) outdated(v *cluster.View, m cluster.Member) bool {
-	least := m.Meta.LogVersion
-	for _, f := range n.followers(v) {
-		if f.Meta.LogVersion <= least {
+func (n *Node) isTooOld(v *cluster.View, m cluster.Member) bool {
+	version := m.Meta.LogVersion
+	for _, f := range n.groupMembers(v) {
+		if f.Meta.LogVersion <= version {
 			return false
 		}
 	}
@@ -164,7 +164,7 @@ func (n *Node) outdated(v *cluster.View, m cluster.Member) bool {
 // checkSupported verifies on the leader that every server can apply items, because a server that
 // cannot would have to stop. The proposer's own check is not enough: its membership view may
 // differ, or a member may have joined since.
-func (n *Node) admit(items []item) error {
+func (n *Node) checkSupported(items []item) error {
 	for _, it := range items {
 		if n.opt.Appliers[it.kind] == nil {
 			return fmt.Errorf("%w: the leader does not support kind %d", ErrOldMember, it.kind)
@@ -176,7 +176,7 @@ func (n *Node) admit(items []item) error {
 		if err != nil {
 			return fmt.Errorf("%w: the leader cannot apply it: %w", ErrOldMember, err)
 		}
-		if err := n.known(since); err != nil {
+		if err := n.checkVersion(since); err != nil {
 			return err
 		}
 	}
@@ -185,58 +185,58 @@ func (n *Node) admit(items []item) error {
 
 // runProposer packs queued commands into log entries and commits them. At most maxInFlight entries
 // are in flight, so under load commands accumulate and share an entry.
-func (n *Node) propose(ctx context.Context) {
+func (n *Node) runProposer(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	var held *proposal // a command that did not fit in the previous entry
+	var overflow *proposal // a command that did not fit in the previous entry
 	for {
 		select {
 		case n.inFlight <- struct{}{}:
 		case <-ctx.Done():
-			n.refuse(held)
+			n.failQueued(overflow)
 			return
 		}
-		if held == nil {
+		if overflow == nil {
 			select {
-			case held = <-n.queue:
+			case overflow = <-n.queue:
 			case <-ctx.Done():
-				n.refuse(nil)
+				n.failQueued(nil)
 				return
 			}
 		}
-		var pack []*proposal
-		pack, held = n.pack(held)
+		var batch []*proposal
+		batch, overflow = n.collectBatch(overflow)
 		wg.Go(func() {
 			defer func() { <-n.inFlight }()
-			n.commit(ctx, pack)
+			n.commit(ctx, batch)
 		})
 	}
 }
 
 // collectBatch returns first and as many queued commands as fit in one entry. overflow is a
 // dequeued command that did not fit, or nil.
-func (n *Node) pack(first *proposal) (pack []*proposal, left *proposal) {
-	pack = append(pack, first)
+func (n *Node) collectBatch(first *proposal) (batch []*proposal, overflow *proposal) {
+	batch = append(batch, first)
 	size := len(first.data)
-	for len(pack) < packCommands {
+	for len(batch) < maxPackedCommands {
 		select {
 		case p := <-n.queue:
-			if size += len(p.data); size > packBytes {
-				return pack, p
+			if size += len(p.data); size > maxPackedBytes {
+				return batch, p
 			}
-			pack = append(pack, p)
+			batch = append(batch, p)
 		default:
-			return pack, nil
+			return batch, nil
 		}
 	}
-	return pack, nil
+	return batch, nil
 }
 
 // failQueued stops the node, and fails overflow, if not nil, and all queued commands.
-func (n *Node) refuse(held *proposal) {
+func (n *Node) failQueued(overflow *proposal) {
 	n.stop()
-	if held != nil {
-		held.done <- outcome{err: n.stopReason()}
+	if overflow != nil {
+		overflow.done <- outcome{err: n.stopReason()}
 	}
 	for {
 		select {
@@ -249,10 +249,10 @@ func (n *Node) refuse(held *proposal) {
 }
 
 // commit commits a batch of proposals as one entry, and delivers their outcomes.
-func (n *Node) commit(ctx context.Context, pack []*proposal) {
-	live := pack[:0]
-	items := make([]item, 0, len(pack))
-	for _, p := range pack {
+func (n *Node) commit(ctx context.Context, batch []*proposal) {
+	live := batch[:0]
+	items := make([]item, 0, len(batch))
+	for _, p := range batch {
 		if p.ctx.Err() == nil { // The caller is still waiting.
 			live, items = append(live, p), append(items, p.item)
 			ctx = n.opt.Peer.OnBehalf(ctx, p.ctx) //nolint:fatcontext // only the first traced proposal wraps ctx
@@ -263,18 +263,18 @@ func (n *Node) commit(ctx context.Context, pack []*proposal) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, n.opt.ProposeTimeout)
 	defer cancel()
-	index, answers, err := n.route(ctx, items)
+	index, results, err := n.submitToLeader(ctx, items)
 	if errors.Is(err, ErrOldMember) && len(live) > 1 { // Retry individually, so that only the unsupported commands fail.
 		for _, p := range live {
 			n.commit(ctx, []*proposal{p})
 		}
 		return
 	}
-	if err == nil && len(answers) != len(live) {
+	if err == nil && len(results) != len(live) {
 		err = ErrUnknown // The leader stopped while applying the entry.
 	}
 	if err == nil {
-		if werr := n.wait(ctx, index); werr != nil {
+		if werr := n.waitApplied(ctx, index); werr != nil {
 			err = fmt.Errorf("%w: committed, but not yet applied on this node: %w", ErrUnknown, werr)
 		}
 	}
@@ -282,39 +282,39 @@ func (n *Node) commit(ctx context.Context, pack []*proposal) {
 		if err != nil {
 			p.done <- outcome{err: err}
 		} else {
-			p.done <- outcome{answer: answers[i]}
+			p.done <- outcome{result: results[i]}
 		}
 	}
 }
 
 // submitToLeader commits items on the current leader. It retries for up to LeaderTimeout, but only
 // while it is certain that nothing was written.
-func (n *Node) route(ctx context.Context, items []item) (index uint64, answers []Answer, err error) {
+func (n *Node) submitToLeader(ctx context.Context, items []item) (index uint64, results []Answer, err error) {
 	entry := encodeEntry(items)
-	patience, cancel := context.WithTimeout(ctx, n.opt.LeaderTimeout)
+	leaderCtx, cancel := context.WithTimeout(ctx, n.opt.LeaderTimeout)
 	defer cancel()
-	if err := n.running(patience); err != nil {
+	if err := n.waitStarted(leaderCtx); err != nil {
 		return 0, nil, err
 	}
 	for {
 		changed := n.leaderChanged()
 		if n.raft.State() == raft.Leader {
-			if err := n.admit(items); err != nil {
+			if err := n.checkSupported(items); err != nil {
 				return 0, nil, err
 			}
-			index, answers, err = n.append(entry)
+			index, results, err = n.appendAsLeader(entry)
 		} else {
-			index, answers, err = n.forward(ctx, entry)
+			index, results, err = n.forward(ctx, entry)
 		}
 		if !errors.Is(err, ErrNoLeader) {
-			return index, answers, err
+			return index, results, err
 		}
 		select {
 		case <-changed:
 		case <-time.After(100 * time.Millisecond): // Retry even without a change, as this node's view may lag.
 		case <-n.stopped:
 			return 0, nil, n.stopReason()
-		case <-patience.Done():
+		case <-leaderCtx.Done():
 			return 0, nil, err
 		}
 	}
@@ -322,9 +322,9 @@ func (n *Node) route(ctx context.Context, items []item) (index uint64, answers [
 
 // appendAsLeader commits an entry through the local Raft instance, which is expected to be the
 // leader.
-func (n *Node) append(entry []byte) (uint64, []Answer, error) {
+func (n *Node) appendAsLeader(entry []byte) (uint64, []Answer, error) {
 	var f raft.ApplyFuture
-	err := n.answered(func() raft.Future {
+	err := n.submit(func() raft.Future {
 		f = n.raft.Apply(entry, enqueueTimeout)
 		return f
 	})
@@ -337,13 +337,13 @@ func (n *Node) append(entry []byte) (uint64, []Answer, error) {
 	default:
 		return 0, nil, fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
-	n.count.entries.Add(1)
-	answers, ok := f.Response().([]Answer)
+	n.counters.entries.Add(1)
+	results, ok := f.Response().([]Answer)
 	if !ok {
 		return 0, nil, errors.Join(ErrUnknown, n.stopReason())
 	}
-	signal(n.nudge)
-	return f.Index(), answers, nil
+	signal(n.committed)
+	return f.Index(), results, nil
 }
 
 func signal(ch chan struct{}) {

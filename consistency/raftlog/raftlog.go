@@ -24,7 +24,7 @@ const (
 	// KindDB is a write to the database.
 	KindDB Kind = 1
 
-	ignorable Kind = 0x80
+	ignorableBit Kind = 0x80
 )
 
 // Command is a committed command.
@@ -86,9 +86,9 @@ const (
 	// as JSON.
 	MaxCommand = 24 << 20
 
-	packCommands = 64        // per log entry
-	packBytes    = 256 << 10 // per log entry; a single command may exceed it
-	window       = 16        // uncommitted entries from one node; further commands are batched
+	maxPackedCommands = 64        // per log entry
+	maxPackedBytes    = 256 << 10 // per log entry; a single command may exceed it
+	maxInFlight       = 16        // uncommitted entries from one node; further commands are batched
 )
 
 // Options configures a Node. Dir, Peer, Members, Appliers, Logger and Fatal are required.
@@ -132,40 +132,40 @@ type Options struct {
 
 // Node is one server of a Raft group.
 type Node struct {
-	opt      Options
-	kinds    []Kind // sorted
-	stream   *peer.Stream
-	queue    chan *proposal
-	inFlight chan struct{}
-	nudge    chan struct{}
-	started  chan struct{} // closed once Raft has started
-	stopped  chan struct{} // closed when the node stops
-	stopOnce sync.Once
+	opt       Options
+	kinds     []Kind // sorted
+	stream    *peer.Stream
+	queue     chan *proposal
+	inFlight  chan struct{}
+	committed chan struct{}
+	started   chan struct{} // closed once Raft has started
+	stopped   chan struct{} // closed when the node stops
+	stopOnce  sync.Once
 
-	raft    *raft.Raft // set before started is closed
-	trans   transport
-	inlet   inlet
-	logs    *entries
-	ready   atomic.Uint64 // the last term in which this node committed a barrier
-	count   counters
-	failure atomic.Pointer[error]
-	waits   atomic.Pointer[error] // the error that applyWithRetry is retrying, or nil
-	tuning  sync.Mutex            // serializes updateConfig
+	raft        *raft.Raft // set before started is closed
+	trans       transport
+	inbound     inboundSet
+	logs        *lazyLogStore
+	barrierTerm atomic.Uint64 // the last term in which this node committed a barrier
+	counters    counters
+	failure     atomic.Pointer[error]
+	retryErr    atomic.Pointer[error] // the error that applyWithRetry is retrying, or nil
+	configMu    sync.Mutex            // serializes updateConfig
 
-	grant grant
+	grant bootstrapGrant
 
-	strangers map[string]uint64    // reconcile only: applied index of nodes logged as foreign, by ID
-	outdates  map[string]bool      // reconcile only: IDs of nodes logged as too old
-	absent    map[string]time.Time // reconcile only: since when a member outside the group is down
+	loggedForeign map[string]uint64    // reconcile only: applied index of nodes logged as foreign, by ID
+	loggedTooOld  map[string]bool      // reconcile only: IDs of nodes logged as too old
+	downSince     map[string]time.Time // reconcile only: since when a member outside the group is down
 
-	mu      sync.Mutex      // guards the following fields
-	store   *store          // nil while the log is closed
-	applied uint64          // index of the last applied command
-	byKind  map[Kind]uint64 // applied index of each Applier
-	waiters map[*waiter]struct{}
-	leader  chan struct{} // closed and replaced when the leader changes
-	ending  bool          // submit rejects new requests
-	asking  sync.WaitGroup
+	mu              sync.Mutex      // guards the following fields
+	store           *store          // nil while the log is closed
+	applied         uint64          // index of the last applied command
+	appliedByKind   map[Kind]uint64 // applied index of each Applier
+	waiters         map[*waiter]struct{}
+	leaderCh        chan struct{} // closed and replaced when the leader changes
+	draining        bool          // submit rejects new requests
+	pendingRequests sync.WaitGroup
 }
 
 type counters struct {
@@ -184,13 +184,13 @@ func New(o Options) (*Node, error) {
 		o.LeaderTimeout = o.ProposeTimeout
 	}
 	n := &Node{
-		opt: o, queue: make(chan *proposal, 1024), inFlight: make(chan struct{}, window),
-		nudge: make(chan struct{}, 1), started: make(chan struct{}), stopped: make(chan struct{}),
-		byKind: map[Kind]uint64{}, waiters: map[*waiter]struct{}{}, strangers: map[string]uint64{}, outdates: map[string]bool{}, leader: make(chan struct{}),
+		opt: o, queue: make(chan *proposal, 1024), inFlight: make(chan struct{}, maxInFlight),
+		committed: make(chan struct{}, 1), started: make(chan struct{}), stopped: make(chan struct{}),
+		appliedByKind: map[Kind]uint64{}, waiters: map[*waiter]struct{}{}, loggedForeign: map[string]uint64{}, loggedTooOld: map[string]bool{}, leaderCh: make(chan struct{}),
 	}
 	n.kinds = sortedKinds(o.Appliers)
 	n.stream = o.Peer.Stream("raft")
-	n.serve()
+	n.registerHandlers()
 	return n, nil
 }
 
@@ -200,7 +200,7 @@ func (n *Node) ID() string { return n.opt.Peer.Self().ID }
 func (n *Node) stop() { n.stopOnce.Do(func() { close(n.stopped) }) }
 
 // waitStarted blocks until Raft has started. It returns ErrNoLeader if ctx is canceled first.
-func (n *Node) running(ctx context.Context) error {
+func (n *Node) waitStarted(ctx context.Context) error {
 	select {
 	case <-n.started:
 		return nil
@@ -213,28 +213,28 @@ func (n *Node) running(ctx context.Context) error {
 
 // submit makes a request to Raft and waits for its future. It rejects requests once shutdown has
 // begun, because Raft never completes a future that is still queued when it shuts down.
-func (n *Node) answered(request func() raft.Future) error {
+func (n *Node) submit(request func() raft.Future) error {
 	n.mu.Lock()
-	if n.ending {
+	if n.draining {
 		n.mu.Unlock()
 		return n.stopReason()
 	}
-	n.asking.Add(1)
+	n.pendingRequests.Add(1)
 	n.mu.Unlock()
-	defer n.asking.Done()
+	defer n.pendingRequests.Done()
 	return request().Error()
 }
 
 // drainRequests makes submit reject new requests, and waits for the pending ones while Raft is
 // still running. They complete quickly even without a quorum, but the wait is limited to
 // transferTimeout.
-func (n *Node) askedAll() {
+func (n *Node) drainRequests() {
 	n.mu.Lock()
-	n.ending = true
+	n.draining = true
 	n.mu.Unlock()
 	done := make(chan struct{})
 	go func() {
-		n.asking.Wait()
+		n.pendingRequests.Wait()
 		close(done)
 	}()
 	select {
@@ -264,7 +264,7 @@ func (n *Node) AppendError() error {
 // Failure returns the error that prevents this node from applying commands, or nil. The failure is
 // temporary if it wraps ErrAgain.
 func (n *Node) Failure() error {
-	for _, p := range []*error{n.failure.Load(), n.waits.Load()} {
+	for _, p := range []*error{n.failure.Load(), n.retryErr.Load()} {
 		if p != nil {
 			return *p
 		}

@@ -15,16 +15,16 @@ import (
 
 func TestWriteOnAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		lead := l.leader()
 		for i, n := range l.nodes {
 			n.set("k"+strconv.Itoa(i), "v")
-			if a, err := n.propose(time.Second, op{Key: "k0", Value: "w", CAS: true, Old: "other"}); err != nil || a.Code != refused || string(a.Body) != "v" {
+			if a, err := n.propose(time.Second, op{Key: "k0", Value: "w", CAS: true, Old: "other"}); err != nil || a.Code != codeCASFailed || string(a.Body) != "v" {
 				t.Errorf("cas on %s: %d %q %v", n.id, a.Code, a.Body, err)
 			}
 		}
-		s := l.agree(time.Second)
+		s := l.waitConverged(time.Second)
 		if s.Count != 6 {
 			t.Errorf("%d commands", s.Count)
 		}
@@ -44,27 +44,27 @@ func TestWriteOnAnyNode(t *testing.T) {
 }
 
 // After a long downtime, a node catches up as soon as it is reachable.
-func TestBackAfterLong(t *testing.T) {
-	for name, start := range map[string]func(*lab){"met": (*lab).form, "hardly met": (*lab).startAll} {
+func TestCatchUpAfterLongDowntime(t *testing.T) {
+	for name, start := range map[string]func(*testCluster){"met": (*testCluster).startAndSettle, "hardly met": (*testCluster).startAll} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLab(t, 3, nil)
+				l := newTestCluster(t, 3, nil)
 				start(l)
 				lead := l.leader()
-				away := l.nodes[(lead.i+1)%3]
+				offline := l.nodes[(lead.i+1)%3]
 				for _, seconds := range []int{12, 15, 18, 23, 60} {
-					away.stop()
+					offline.stop()
 					var last string
 					for i := range seconds {
 						last = fmt.Sprintf("%d of %d", i, seconds)
 						for err := errors.New("not written"); err != nil; { // An election may still be in progress.
-							_, err = l.leader(away).propose(time.Second, op{Key: "k", Value: last})
+							_, err = l.leader(offline).propose(time.Second, op{Key: "k", Value: last})
 						}
 						time.Sleep(time.Second)
 					}
-					away.start()
+					offline.start()
 					began := time.Now()
-					for away.disk.get("k") != last {
+					for offline.disk.get("k") != last {
 						if time.Sleep(100 * time.Millisecond); time.Since(began) > 3*time.Second {
 							t.Fatalf("away for %d s, behind for more than %v", seconds, time.Since(began))
 						}
@@ -76,10 +76,10 @@ func TestBackAfterLong(t *testing.T) {
 }
 
 // A single write through a follower does not wait for the commit timeout.
-func TestFollowerWriteIsQuick(t *testing.T) {
+func TestFollowerWriteLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		lead := l.leader()
 		f := l.nodes[(lead.i+1)%3]
 		f.set("warm", "up")
@@ -97,8 +97,8 @@ func TestFollowerWriteIsQuick(t *testing.T) {
 // Concurrent writes share log entries, and each receives its own result.
 func TestPacking(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		lead := l.leader()
 		var wg sync.WaitGroup
 		const writers = 1500
@@ -106,7 +106,7 @@ func TestPacking(t *testing.T) {
 			wg.Go(func() { l.nodes[i%3].set("k"+strconv.Itoa(i), "v") })
 		}
 		wg.Wait()
-		if s := l.agree(time.Second); s.Count != writers {
+		if s := l.waitConverged(time.Second); s.Count != writers {
 			t.Errorf("%d commands", s.Count)
 		}
 		if e := lead.Stats().Entries; e > writers/4 {
@@ -115,7 +115,7 @@ func TestPacking(t *testing.T) {
 	})
 }
 
-func TestLeaderIsLost(t *testing.T) {
+func TestLeaderFailure(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		settled bool
@@ -124,32 +124,32 @@ func TestLeaderIsLost(t *testing.T) {
 		{"stops", true, func(n *node) { n.stop() }},
 		{"crashes", true, func(n *node) { n.crash(nil) }},
 		{"is isolated", true, func(n *node) {
-			n.lab.net.Isolate(host(n.i), host(0), host(1), host(2))
+			n.cluster.net.Isolate(host(n.i), host(0), host(1), host(2))
 		}},
 		{"is isolated at once", false, func(n *node) {
-			n.lab.net.Isolate(host(n.i), host(0), host(1), host(2))
+			n.cluster.net.Isolate(host(n.i), host(0), host(1), host(2))
 		}},
 		{"cannot send", true, func(n *node) {
 			for j := range 3 {
-				n.lab.net.Cut(host(n.i), host(j))
+				n.cluster.net.Cut(host(n.i), host(j))
 			}
 		}},
 		{"cannot receive", true, func(n *node) {
 			for j := range 3 {
-				n.lab.net.Cut(host(j), host(n.i))
+				n.cluster.net.Cut(host(j), host(n.i))
 			}
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLab(t, 3, nil)
+				l := newTestCluster(t, 3, nil)
 				l.startAll()
 				l.nodes[0].set("before", "1")
 				lead := l.leader()
 				limit := 15 * time.Second // The followers may still be receiving a snapshot from the leader.
 				if tt.settled {
 					limit = 8 * time.Second
-					l.agree(5 * time.Second)
+					l.waitConverged(5 * time.Second)
 				}
 				tt.lose(lead)
 				began := time.Now()
@@ -182,7 +182,7 @@ func TestLeaderIsLost(t *testing.T) {
 				}
 				l.leader()
 				other.set("after", "1")
-				s := l.agree(15 * time.Second)
+				s := l.waitConverged(15 * time.Second)
 				for _, k := range []string{"before", "during", "after"} {
 					if s.Values[k] != "1" {
 						t.Errorf("%s is lost", k)

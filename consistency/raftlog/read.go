@@ -18,23 +18,23 @@ import (
 func (n *Node) Read(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, n.opt.ProposeTimeout)
 	defer cancel()
-	patience, cancel := context.WithTimeout(ctx, n.opt.LeaderTimeout)
+	leaderCtx, cancel := context.WithTimeout(ctx, n.opt.LeaderTimeout)
 	defer cancel()
-	if err := n.running(patience); err != nil {
+	if err := n.waitStarted(leaderCtx); err != nil {
 		return err
 	}
 	for {
 		changed := n.leaderChanged()
-		index, err := n.readIndex(patience)
+		index, err := n.readIndex(leaderCtx)
 		if err == nil {
-			return n.wait(ctx, index)
+			return n.waitApplied(ctx, index)
 		}
 		select { // Reads are safe to retry after any error.
 		case <-changed:
 		case <-time.After(100 * time.Millisecond):
 		case <-n.stopped:
 			return n.stopReason()
-		case <-patience.Done():
+		case <-leaderCtx.Done():
 			return fmt.Errorf("%w: %w", ErrNoLeader, err)
 		}
 	}
@@ -42,9 +42,9 @@ func (n *Node) Read(ctx context.Context) error {
 
 func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 	if n.raft.State() == raft.Leader {
-		return n.confirm()
+		return n.leaderReadIndex()
 	}
-	_, addr := n.leaderNow()
+	_, addr := n.currentLeader()
 	if addr == "" {
 		return 0, ErrNoLeader
 	}
@@ -53,17 +53,17 @@ func (n *Node) readIndex(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	if len(b) != 8 {
-		return 0, errEntry
+		return 0, errMalformedEntry
 	}
 	return binary.BigEndian.Uint64(b), nil
 }
 
 // handleReadIndex returns the read index to a follower.
-func (n *Node) servedRead(context.Context, []byte) ([]byte, error) {
-	if !n.leads() {
+func (n *Node) handleReadIndex(context.Context, []byte) ([]byte, error) {
+	if !n.isLeader() {
 		return nil, peer.Errorf(codeNotLeader, "not the leader")
 	}
-	index, err := n.confirm()
+	index, err := n.leaderReadIndex()
 	if err != nil {
 		return nil, peer.Errorf(codeNotLeader, "%v", err)
 	}
@@ -72,28 +72,28 @@ func (n *Node) servedRead(context.Context, []byte) ([]byte, error) {
 
 // leaderReadIndex returns the index of the last committed command, after confirming leadership with
 // a quorum. It fails on a partitioned leader.
-func (n *Node) confirm() (uint64, error) {
+func (n *Node) leaderReadIndex() (uint64, error) {
 	// A new leader does not know the commit index until it has committed an entry in its own term.
 	term := n.raft.CurrentTerm()
-	if n.ready.Load() != term {
-		if err := n.answered(func() raft.Future { return n.raft.Barrier(enqueueTimeout) }); err != nil {
+	if n.barrierTerm.Load() != term {
+		if err := n.submit(func() raft.Future { return n.raft.Barrier(enqueueTimeout) }); err != nil {
 			return 0, err
 		}
 		if n.raft.CurrentTerm() == term {
-			n.ready.Store(term)
+			n.barrierTerm.Store(term)
 		}
 	}
 	commit := n.raft.CommitIndex()
-	if err := n.answered(n.raft.VerifyLeader); err != nil {
+	if err := n.submit(n.raft.VerifyLeader); err != nil {
 		return 0, err
 	}
-	return n.lastCommand(commit), nil
+	return n.lastCommandIndex(commit), nil
 }
 
 // lastCommandIndex returns the index of the last command at or before index, but at least the
 // applied index. Raft's internal entries never reach an Applier, so waiting for one could block
 // forever.
-func (n *Node) lastCommand(index uint64) uint64 {
+func (n *Node) lastCommandIndex(index uint64) uint64 {
 	applied := n.Applied()
 	for ; index > applied; index-- {
 		var l raft.Log

@@ -52,7 +52,7 @@ func (n *Node) Inspect() (Survivor, error) {
 }
 
 func (n *Node) inspect(s *store) (out Survivor, err error) {
-	empty, err := s.empty()
+	empty, err := s.isEmpty()
 	if err != nil {
 		return out, err
 	}
@@ -133,7 +133,7 @@ func (n *Node) recover(r Recovery, s *store) error {
 	if alive+1 > voters/2 && voters > 1 {
 		return fmt.Errorf("%w (%d of %d voters)", ErrQuorum, alive+1, voters)
 	}
-	if err := n.recall(); err != nil {
+	if err := n.loadAppliedIndexes(); err != nil {
 		return err
 	}
 	n.logs = s.logs
@@ -143,7 +143,7 @@ func (n *Node) recover(r Recovery, s *store) error {
 		return err
 	}
 	c := raft.Configuration{Servers: []raft.Server{{ID: raft.ServerID(n.ID()), Address: raft.ServerAddress(addr)}}}
-	if err := raft.RecoverCluster(n.opt.config(), fsm{n}, s.logs, s.bolt, s.snaps, trans, c); err != nil {
+	if err := raft.RecoverCluster(n.opt.raftConfig(), fsm{n}, s.logs, s.bolt, s.snaps, trans, c); err != nil {
 		return fmt.Errorf("failed to recover the cluster: %w", err)
 	}
 	n.opt.Logger.Warn("this node is now the only voter in its cluster", "last_index", found.LastIndex, "voters_before", voters)

@@ -11,7 +11,7 @@ import (
 // releasePages drops the pages of this process's read-only mappings of a file. Otherwise, every
 // page ever read would count as resident memory. The pages stay in the OS page cache, so reading
 // them again usually costs only a page fault.
-func release(path string) {
+func releasePages(path string) {
 	path, err := filepath.EvalSymlinks(path)
 	if err != nil {
 		return

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 )
 
-func small(_ int, o *raftlog.Options, _ *cluster.Options) {
+func withShortLog(_ int, o *raftlog.Options, _ *cluster.Options) {
 	o.TrailingLogs, o.SnapshotThreshold, o.SnapshotEvery = 5, 1<<40, time.Hour // Take snapshots only on demand.
 }
 
@@ -27,12 +27,12 @@ func TestSnapshotToReturningNode(t *testing.T) {
 func testSnapshotToReturningNode(t *testing.T, slow time.Duration) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, small)
-		l.form()
+		l := newTestCluster(t, 3, withShortLog)
+		l.startAndSettle()
 		lead := l.leader()
-		away := l.nodes[(lead.i+1)%3]
-		away.stop()
-		away.disk.slow = slow
+		offline := l.nodes[(lead.i+1)%3]
+		offline.stop()
+		offline.disk.restoreDelay = slow
 		for i := range 50 {
 			lead.set(strconv.Itoa(i), "v")
 		}
@@ -43,14 +43,14 @@ func testSnapshotToReturningNode(t *testing.T, slow time.Duration) {
 				}
 			}
 		}
-		before := away.disk.restore
-		away.start()
-		l.agree(10*time.Second + slow)
-		if away.disk.restore != before+1 {
-			t.Errorf("restored %d snapshots", away.disk.restore-before)
+		before := offline.disk.restores
+		offline.start()
+		l.waitConverged(10*time.Second + slow)
+		if offline.disk.restores != before+1 {
+			t.Errorf("restored %d snapshots", offline.disk.restores-before)
 		}
-		away.set("x", "y") // Replication resumes after the snapshot.
-		l.agree(time.Second)
+		offline.set("x", "y") // Replication resumes after the snapshot.
+		l.waitConverged(time.Second)
 	})
 }
 
@@ -64,12 +64,12 @@ func TestRestoreOnStart(t *testing.T) {
 	}{{"state behind the snapshot", true, 1}, {"state ahead of it", false, 0}} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLab(t, 3, small)
-				l.form()
+				l := newTestCluster(t, 3, withShortLog)
+				l.startAndSettle()
 				lead := l.leader()
 				f := l.nodes[(lead.i+1)%3]
 				f.set("first", "1")
-				old := f.disk.now()
+				old := f.disk.currentState()
 				for i := range 20 {
 					f.set(strconv.Itoa(i), "v")
 				}
@@ -83,11 +83,11 @@ func TestRestoreOnStart(t *testing.T) {
 				if tt.old {
 					f.disk.state = old
 				}
-				before := f.disk.restore
+				before := f.disk.restores
 				f.start()
 				f.set("again", "1")
-				l.agree(10 * time.Second)
-				if got := f.disk.restore - before; got != tt.restores {
+				l.waitConverged(10 * time.Second)
+				if got := f.disk.restores - before; got != tt.restores {
 					t.Errorf("restored %d times, want %d", got, tt.restores)
 				}
 			})
@@ -98,21 +98,21 @@ func TestRestoreOnStart(t *testing.T) {
 // Replay skips the commands that the state already contains; the test Applier would reject them.
 func TestRestartReplaysExactly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3, nil)
-		l.form()
+		l := newTestCluster(t, 3, nil)
+		l.startAndSettle()
 		for i := range 10 {
 			l.nodes[i%3].set(strconv.Itoa(i), "v")
 		}
 		for _, n := range l.nodes {
 			n.stop()
 		}
-		l.nodes[0].disk.lose(func(n int) int { return n / 2 })
-		l.form()
-		if s := l.agree(10 * time.Second); s.Count != 10 {
+		l.nodes[0].disk.rollBack(func(n int) int { return n / 2 })
+		l.startAndSettle()
+		if s := l.waitConverged(10 * time.Second); s.Count != 10 {
 			t.Errorf("%d commands", s.Count)
 		}
 		l.nodes[0].set("more", "1")
-		l.agree(time.Second)
+		l.waitConverged(time.Second)
 	})
 }
 
@@ -125,8 +125,8 @@ func TestCannotApply(t *testing.T) {
 	}{{"disk full", false}, {"panic", true}} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLab(t, 3, small)
-				l.form()
+				l := newTestCluster(t, 3, withShortLog)
+				l.startAndSettle()
 				lead := l.leader()
 				lead.set("a", "1")
 				f := l.nodes[(lead.i+1)%3]
@@ -156,7 +156,7 @@ func TestCannotApply(t *testing.T) {
 				lead.set("c", "3") // The other two nodes continue.
 				f.disk.fail = nil
 				f.start()
-				l.agree(10 * time.Second)
+				l.waitConverged(10 * time.Second)
 			})
 		})
 	}
@@ -165,8 +165,8 @@ func TestCannotApply(t *testing.T) {
 // A corrupt snapshot does not replace a valid state.
 func TestDamagedSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 1, small)
-		l.form()
+		l := newTestCluster(t, 1, withShortLog)
+		l.startAndSettle()
 		n := l.nodes[0]
 		n.set("a", "1")
 		if err := n.TakeSnapshot(t.Context()); err != nil {

@@ -15,19 +15,19 @@ import (
 // transferTimeout limits the leadership transfer at shutdown, and the wait for pending requests.
 const transferTimeout = 3 * time.Second
 
-func (n *Node) serve() {
-	n.opt.Peer.Handle(callPropose, n.served)
-	n.opt.Peer.Handle(callRead, n.servedRead)
-	peer.Handle(n.opt.Peer, callProgress, n.servedProgress)
-	peer.Handle(n.opt.Peer, callForm, n.form)
-	peer.Handle(n.opt.Peer, callAdmin, n.servedAdmin)
+func (n *Node) registerHandlers() {
+	n.opt.Peer.Handle(callPropose, n.handlePropose)
+	n.opt.Peer.Handle(callRead, n.handleReadIndex)
+	peer.Handle(n.opt.Peer, callProgress, n.handleProgress)
+	peer.Handle(n.opt.Peer, callBootstrap, n.handleBootstrap)
+	peer.Handle(n.opt.Peer, callAdmin, n.handleAdmin)
 }
 
 // Run runs the Raft server until ctx is canceled or an entry cannot be applied. The peer node must
 // already be running, and must stay open until Run returns.
 func (n *Node) Run(ctx context.Context) (err error) {
 	defer n.stop()
-	if err := n.recall(); err != nil {
+	if err := n.loadAppliedIndexes(); err != nil {
 		return err
 	}
 	s, err := openStore(n.opt)
@@ -42,25 +42,25 @@ func (n *Node) Run(ctx context.Context) (err error) {
 	n.logs = s.logs
 	n.trans = n.newTransport()
 	defer func() { err = errors.Join(err, n.closeTransport()) }()
-	empty, err := s.empty()
+	empty, err := s.isEmpty()
 	if err != nil {
 		return err
 	}
 	if empty {
-		if err := n.begin(ctx, s); err != nil {
-			return ended(ctx, err)
+		if err := n.bootstrapOrJoin(ctx, s); err != nil {
+			return ignoreIfCanceled(ctx, err)
 		}
 	}
-	if err := n.start(s); err != nil {
+	if err := n.startRaft(s); err != nil {
 		return err
 	}
 	g, gctx := errgroup.WithContext(ctx)
-	g.Go(func() error { n.propose(gctx); return nil })
+	g.Go(func() error { n.runProposer(gctx); return nil })
 	g.Go(func() error { n.watchLeader(gctx); return nil })
-	g.Go(func() error { n.hurry(gctx); return nil })
-	g.Go(func() error { n.nudges(gctx); return nil })
+	g.Go(func() error { n.speedUpFailover(gctx); return nil })
+	g.Go(func() error { n.runCommitNotifier(gctx); return nil })
 	g.Go(func() error { n.reconcile(gctx); return nil })
-	g.Go(func() error { n.compact(gctx); return nil })
+	g.Go(func() error { n.runCompaction(gctx); return nil })
 	g.Go(func() error {
 		select {
 		case <-gctx.Done():
@@ -73,14 +73,14 @@ func (n *Node) Run(ctx context.Context) (err error) {
 		}
 	})
 	err = g.Wait()
-	n.handOver()
+	n.transferBeforeShutdown()
 	n.stop() // Stop before Raft shuts down, because its FSM goroutine may be waiting for this.
-	n.askedAll()
+	n.drainRequests()
 	return errors.Join(err, n.raft.Shutdown().Error())
 }
 
 // ignoreIfCanceled returns nil if ctx is canceled, and err otherwise.
-func ended(ctx context.Context, err error) error {
+func ignoreIfCanceled(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return err
 	}
@@ -94,13 +94,13 @@ func (n *Node) setStore(s *store) {
 }
 
 // startRaft starts Raft from the stored log and snapshots.
-func (n *Node) start(s *store) error {
-	if err := n.recall(); err != nil { // A bootstrap may have changed the state.
+func (n *Node) startRaft(s *store) error {
+	if err := n.loadAppliedIndexes(); err != nil { // A bootstrap may have changed the state.
 		return err
 	}
-	c := n.opt.config()
+	c := n.opt.raftConfig()
 	var err error
-	if c.NoSnapshotRestoreOnStart, err = n.current(s); err != nil {
+	if c.NoSnapshotRestoreOnStart, err = n.isStateCurrent(s); err != nil {
 		return err
 	}
 	if n.raft, err = raft.NewRaft(c, fsm{n}, s.logs, s.bolt, s.snaps, n.trans); err != nil {
@@ -130,8 +130,8 @@ func (n *Node) watchLeader(ctx context.Context) {
 			return
 		case x := <-seen:
 			n.mu.Lock()
-			close(n.leader)
-			n.leader = make(chan struct{})
+			close(n.leaderCh)
+			n.leaderCh = make(chan struct{})
 			n.mu.Unlock()
 			if l, ok := x.Data.(raft.LeaderObservation); ok {
 				n.opt.Logger.Info("Raft leader changed", "id", string(l.LeaderID), "addr", string(l.LeaderAddr), "term", n.raft.CurrentTerm())
@@ -142,7 +142,7 @@ func (n *Node) watchLeader(ctx context.Context) {
 
 // transferBeforeShutdown transfers leadership, so that the other nodes need not wait for an
 // election timeout.
-func (n *Node) handOver() {
+func (n *Node) transferBeforeShutdown() {
 	if n.failure.Load() != nil || n.raft.State() != raft.Leader || len(n.opt.Members.View().Alive()) < 2 {
 		return
 	}

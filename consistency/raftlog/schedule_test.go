@@ -28,7 +28,7 @@ func TestSchedules(t *testing.T) {
 	schedule.Each(t, need.Size(10, 40), func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
 		var h history
 		synctest.Test(t, func(t *testing.T) { runSchedule(t, seed, &h) })
-		if res := porcupine.CheckOperationsTimeout(registers(), h.ops, wait.Limit); res == porcupine.Illegal {
+		if res := porcupine.CheckOperationsTimeout(registerModel(), h.ops, wait.Limit); res == porcupine.Illegal {
 			t.Errorf("not linearizable: %d operations", len(h.ops))
 		}
 	})
@@ -41,9 +41,9 @@ type input struct {
 }
 
 type output struct {
-	value   string // the result of a read
-	refused bool   // a compare-and-swap failed
-	unknown bool
+	value     string // the result of a read
+	casFailed bool   // a compare-and-swap failed
+	unknown   bool
 }
 
 // history records the client operations. One logical clock orders their calls and returns.
@@ -64,7 +64,7 @@ func (h *history) add(client int, call int64, in input, out output) {
 	h.mu.Unlock()
 }
 
-func registers() porcupine.Model {
+func registerModel() porcupine.Model {
 	return porcupine.Model{
 		Partition: func(all []porcupine.Operation) [][]porcupine.Operation {
 			by := map[string][]porcupine.Operation{}
@@ -87,9 +87,9 @@ func registers() porcupine.Model {
 			case !i.op.CAS:
 				return true, i.op.Value
 			case i.op.Old == s:
-				return o.unknown || !o.refused, i.op.Value
+				return o.unknown || !o.casFailed, i.op.Value
 			default:
-				return o.unknown || o.refused, s
+				return o.unknown || o.casFailed, s
 			}
 		},
 	}
@@ -98,7 +98,7 @@ func registers() porcupine.Model {
 func runSchedule(t *testing.T, seed uint64, h *history) {
 	t.Helper()
 	r := rand.New(rand.NewPCG(seed, 1))
-	l := newLab(t, 3, func(_ int, o *raftlog.Options, _ *cluster.Options) {
+	l := newTestCluster(t, 3, func(_ int, o *raftlog.Options, _ *cluster.Options) {
 		o.TrailingLogs, o.SnapshotThreshold, o.SnapshotEvery = 8, 20, 3*time.Second
 	})
 	l.startAll()
@@ -109,20 +109,20 @@ func runSchedule(t *testing.T, seed uint64, h *history) {
 		cr := rand.New(rand.NewPCG(seed, uint64(c+10)))
 		wg.Go(func() {
 			for k := 0; ctx.Err() == nil; k++ {
-				step(l.nodes[cr.IntN(3)], cr, c, k, h) //nolint:contextcheck // each operation has its own timeout
+				runClientOp(l.nodes[cr.IntN(3)], cr, c, k, h) //nolint:contextcheck // each operation has its own timeout
 				time.Sleep(time.Duration(cr.IntN(400)) * time.Millisecond)
 			}
 		})
 	}
 	for range 10 {
-		fault(l, r)
+		injectFault(l, r)
 		time.Sleep(time.Duration(r.IntN(3000)) * time.Millisecond)
 	}
 	l.net.HealAll()
 	time.Sleep(2 * time.Second)
 	cancel()
 	wg.Wait()
-	l.agree(20 * time.Second)
+	l.waitConverged(20 * time.Second)
 	for k := range 4 { // Add the final values to the history.
 		call := h.clock.Add(1)
 		n := l.nodes[r.IntN(3)]
@@ -135,7 +135,7 @@ func runSchedule(t *testing.T, seed uint64, h *history) {
 }
 
 // injectFault applies one random network change or crash.
-func fault(l *lab, r *rand.Rand) {
+func injectFault(l *testCluster, r *rand.Rand) {
 	a, b := r.IntN(3), r.IntN(3)
 	switch r.IntN(8) {
 	case 0:
@@ -158,7 +158,7 @@ func fault(l *lab, r *rand.Rand) {
 }
 
 // runClientOp performs one random operation if the node is up.
-func step(n *node, r *rand.Rand, client, k int, h *history) {
+func runClientOp(n *node, r *rand.Rand, client, k int, h *history) {
 	live := n.live.Load()
 	if live == nil {
 		return
@@ -183,7 +183,7 @@ func step(n *node, r *rand.Rand, client, k int, h *history) {
 	a, err := propose(live, 3*time.Second, o)
 	switch {
 	case err == nil:
-		h.add(client, call, input{op: o}, output{refused: a.Code == refused})
+		h.add(client, call, input{op: o}, output{casFailed: a.Code == codeCASFailed})
 	case errors.Is(err, raftlog.ErrUnknown):
 		h.add(client, call, input{op: o}, output{unknown: true})
 	}

@@ -21,11 +21,11 @@ import (
 const (
 	snapshotMagic   = "PHSN"
 	snapshotVersion = 1
-	maxHeader       = 64 << 10
-	maxChunk        = 1 << 20
+	maxHeaderBytes  = 64 << 10
+	maxChunkBytes   = 1 << 20
 )
 
-var errSnapshot = errors.New("malformed Raft snapshot")
+var errMalformedSnapshot = errors.New("malformed Raft snapshot")
 
 // snapshotHeader holds each Applier's applied index. At startup, it shows whether the state on disk
 // is older than the snapshot.
@@ -50,7 +50,7 @@ var _ raft.FSMSnapshot = (*snapshot)(nil)
 
 // Persist implements raft.FSMSnapshot.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	w := bufio.NewWriterSize(sink, maxChunk)
+	w := bufio.NewWriterSize(sink, maxChunkBytes)
 	err := s.write(w)
 	if err == nil {
 		err = w.Flush()
@@ -91,7 +91,7 @@ func writeSection(w io.Writer, x section) error {
 	if _, err := w.Write([]byte{byte(x.kind)}); err != nil {
 		return err
 	}
-	buf := make([]byte, 4+maxChunk)
+	buf := make([]byte, 4+maxChunkBytes)
 	for {
 		n, err := io.ReadFull(x.r, buf[4:])
 		ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
@@ -118,14 +118,14 @@ func readHeader(r io.Reader) (h snapshotHeader, err error) {
 		return h, err
 	}
 	if string(b[:len(snapshotMagic)]) != snapshotMagic {
-		return h, errSnapshot
+		return h, errMalformedSnapshot
 	}
 	if v := b[len(snapshotMagic)]; v != snapshotVersion {
-		return h, fmt.Errorf("%w: unknown version %d", errSnapshot, v)
+		return h, fmt.Errorf("%w: unknown version %d", errMalformedSnapshot, v)
 	}
 	size := binary.BigEndian.Uint32(b[len(snapshotMagic)+1:])
-	if size > maxHeader {
-		return h, errSnapshot
+	if size > maxHeaderBytes {
+		return h, errMalformedSnapshot
 	}
 	j := make([]byte, size)
 	if _, err := io.ReadFull(r, j); err != nil {
@@ -139,12 +139,12 @@ func readSections(r io.Reader, fn func(Kind, io.Reader) error) error {
 	for {
 		var k [1]byte
 		if _, err := io.ReadFull(r, k[:]); err != nil {
-			return unexpected(err)
+			return noEOF(err)
 		}
 		if k[0] == 0 {
 			return nil
 		}
-		c := &chunks{r: r}
+		c := &sectionReader{r: r}
 		if err := fn(Kind(k[0]), c); err != nil {
 			return err
 		}
@@ -155,41 +155,41 @@ func readSections(r io.Reader, fn func(Kind, io.Reader) error) error {
 }
 
 // sectionReader reads the chunks of one section as a stream.
-type chunks struct {
-	r    io.Reader
-	left uint32
-	done bool
+type sectionReader struct {
+	r         io.Reader
+	remaining uint32
+	done      bool
 }
 
 // Read implements io.Reader.
-func (c *chunks) Read(b []byte) (int, error) {
-	for c.left == 0 {
+func (c *sectionReader) Read(b []byte) (int, error) {
+	for c.remaining == 0 {
 		if c.done {
 			return 0, io.EOF
 		}
 		var h [4]byte
 		if _, err := io.ReadFull(c.r, h[:]); err != nil {
-			return 0, unexpected(err)
+			return 0, noEOF(err)
 		}
-		c.left = binary.BigEndian.Uint32(h[:])
-		c.done = c.left == 0
-		if c.left > maxChunk {
-			return 0, errSnapshot
+		c.remaining = binary.BigEndian.Uint32(h[:])
+		c.done = c.remaining == 0
+		if c.remaining > maxChunkBytes {
+			return 0, errMalformedSnapshot
 		}
 	}
-	if uint32(min(len(b), maxChunk)) > c.left {
-		b = b[:c.left]
+	if uint32(min(len(b), maxChunkBytes)) > c.remaining {
+		b = b[:c.remaining]
 	}
 	n, err := c.r.Read(b)
-	c.left -= uint32(n) //nolint:gosec // n is at most c.remaining
+	c.remaining -= uint32(n) //nolint:gosec // n is at most c.remaining
 	if n > 0 {
 		err = nil
 	}
-	return n, unexpected(err)
+	return n, noEOF(err)
 }
 
 // noEOF converts io.EOF to io.ErrUnexpectedEOF, because a complete snapshot ends with a marker.
-func unexpected(err error) error {
+func noEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
 	}

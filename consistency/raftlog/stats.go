@@ -38,8 +38,8 @@ type Server struct {
 func (n *Node) Stats() Stats {
 	out := Stats{
 		ID: n.ID(), Applied: n.Applied(), Failure: n.Failure(), Queued: len(n.queue),
-		Proposed: n.count.proposed.Load(), Entries: n.count.entries.Load(),
-		Forwarded: n.count.forwarded.Load(), Failed: n.count.failed.Load(),
+		Proposed: n.counters.proposed.Load(), Entries: n.counters.entries.Load(),
+		Forwarded: n.counters.forwarded.Load(), Failed: n.counters.failed.Load(),
 	}
 	select {
 	case <-n.started:
@@ -87,7 +87,7 @@ func (n *Node) Leader() (addr string, term uint64, changed <-chan struct{}) {
 
 // Leads reports whether this node considers itself the leader. Jobs that run on a single node check
 // it, and must tolerate a brief overlap of two leaders.
-func (n *Node) Leads() bool { return n.leads() }
+func (n *Node) Leads() bool { return n.isLeader() }
 
 // HasLeader reports whether a leader is currently known.
 func (n *Node) HasLeader() bool {

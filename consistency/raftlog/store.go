@@ -20,22 +20,22 @@ const (
 	// one second is meant for higher network latencies.
 	defaultElectionTimeout = 500 * time.Millisecond
 
-	defaultSnapshotEvery     = 30 * time.Second
+	defaultSnapshotInterval  = 30 * time.Second
 	defaultSnapshotThreshold = 8192
 	// defaultTrailingLogs is how many entries a follower may lag before it needs a snapshot. A
 	// higher value would slow down each log truncation.
-	defaultTrailing = 10240
+	defaultTrailingLogs = 10240
 
-	keepSnapshots = 2
-	maxAppend     = 256         // entries per AppendEntries message
-	openTimeout   = time.Second // for acquiring the log file's lock
-	logFile       = "raft.db"
+	maxSnapshots     = 2
+	maxAppendEntries = 256         // entries per AppendEntries message
+	openTimeout      = time.Second // for acquiring the log file's lock
+	logFile          = "raft.db"
 )
 
 // store holds the on-disk log and snapshots.
 type store struct {
 	bolt  *raftboltdb.BoltStore
-	logs  *entries
+	logs  *lazyLogStore
 	snaps *raft.FileSnapshotStore
 }
 
@@ -43,7 +43,7 @@ func openStore(o Options) (*store, error) {
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("failed to open the Raft log: %w", err)
 	}
-	if err := unfound(o.Dir); err != nil {
+	if err := discardPartialBootstrap(o.Dir); err != nil {
 		return nil, fmt.Errorf("failed to open the Raft log: %w", err)
 	}
 	// With NoFreelistSync, a truncation does not slow down later writes. bbolt rebuilds the
@@ -58,25 +58,25 @@ func openStore(o Options) (*store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("failed to open the Raft log %s: %w", filepath.Join(o.Dir, logFile), err)
 	}
-	if err := sweepSnapshots(o.Dir); err != nil {
+	if err := removePartialSnapshots(o.Dir); err != nil {
 		return nil, errors.Join(fmt.Errorf("failed to open the Raft snapshot directory: %w", err), bolt.Close())
 	}
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, keepSnapshots, newLogger(o.Logger))
+	snaps, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, maxSnapshots, newLogger(o.Logger))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("failed to open the Raft snapshot directory: %w", err), bolt.Close())
 	}
-	large, err := openFiles(o, bolt)
+	blobs, err := openBlobStore(o, bolt)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("failed to open the Raft log: %w", err), bolt.Close())
 	}
-	return &store{bolt: bolt, logs: newEntries(bolt, large, filepath.Join(o.Dir, logFile)), snaps: snaps}, nil
+	return &store{bolt: bolt, logs: newLazyLogStore(bolt, blobs, filepath.Join(o.Dir, logFile)), snaps: snaps}, nil
 }
 
 // removePartialSnapshots removes the snapshots that were being written or received when the process
 // exited.
-func sweepSnapshots(dir string) error {
-	left, err := fs.Glob(os.DirFS(dir), "snapshots/*.tmp")
-	for _, name := range left {
+func removePartialSnapshots(dir string) error {
+	partial, err := fs.Glob(os.DirFS(dir), "snapshots/*.tmp")
+	for _, name := range partial {
 		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
 	}
 	return err
@@ -87,9 +87,9 @@ func (s *store) close() error { return s.bolt.Close() }
 // bootstrapMarker is a file that exists while this node bootstraps a cluster. If it is found later,
 // the log may have the initial configuration but not the initial snapshot. No other node has used
 // that log, so it is deleted and the bootstrap starts over.
-const foundingFile = "founding"
+const bootstrapMarker = "founding"
 
-func writeMark(path string) error {
+func createMarker(path string) error {
 	f, err := os.Create(path) //nolint:gosec // the path is inside the log directory
 	if err != nil {
 		return err
@@ -98,8 +98,8 @@ func writeMark(path string) error {
 }
 
 // discardPartialBootstrap deletes the log and snapshots if a bootstrap was interrupted.
-func unfound(dir string) error {
-	mark := filepath.Join(dir, foundingFile)
+func discardPartialBootstrap(dir string) error {
+	mark := filepath.Join(dir, bootstrapMarker)
 	if _, err := os.Stat(mark); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
@@ -112,7 +112,7 @@ func unfound(dir string) error {
 // HasLog reports whether dir contains a Raft log file, in which case the node may have been part of
 // a cluster. It first deletes the log of an interrupted bootstrap.
 func HasLog(dir string) (bool, error) {
-	if err := unfound(dir); err != nil {
+	if err := discardPartialBootstrap(dir); err != nil {
 		return false, err
 	}
 	_, err := os.Stat(filepath.Join(dir, logFile))
@@ -124,23 +124,23 @@ func HasLog(dir string) (bool, error) {
 
 // isEmpty reports whether the store has no Raft state, meaning that this node was never part of a
 // cluster.
-func (s *store) empty() (bool, error) {
+func (s *store) isEmpty() (bool, error) {
 	has, err := raft.HasExistingState(s.logs, s.bolt, s.snaps)
 	return !has, err
 }
 
 // raftConfig returns the Raft library's configuration for this node.
-func (o *Options) config() *raft.Config {
+func (o *Options) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.LocalID = raft.ServerID(o.Peer.Self().ID)
 	c.Logger = newLogger(o.Logger)
 	c.BatchApplyCh = true
-	c.MaxAppendEntries = maxAppend
+	c.MaxAppendEntries = maxAppendEntries
 	c.NoLegacyTelemetry = true
 	c.ShutdownOnRemove = false // A removed node keeps running, so that it can report its removal.
-	c.SnapshotInterval = orDefault(o.SnapshotEvery, defaultSnapshotEvery)
+	c.SnapshotInterval = orDefault(o.SnapshotEvery, defaultSnapshotInterval)
 	c.SnapshotThreshold = orDefault(o.SnapshotThreshold, defaultSnapshotThreshold)
-	c.TrailingLogs = orDefault(o.TrailingLogs, defaultTrailing)
+	c.TrailingLogs = orDefault(o.TrailingLogs, defaultTrailingLogs)
 	c.CommitTimeout = orDefault(o.CommitTimeout, c.CommitTimeout)
 	t := orDefault(o.ElectionTimeout, defaultElectionTimeout)
 	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = t, t, t/2
@@ -158,7 +158,7 @@ func orDefault[T comparable](v, d T) T {
 // isStateCurrent reports whether every Applier is at least as recent as the latest snapshot. Only
 // then may Raft skip restoring the snapshot at startup. Otherwise, a crash between receiving and
 // restoring a snapshot would lose entries permanently.
-func (n *Node) current(s *store) (bool, error) {
+func (n *Node) isStateCurrent(s *store) (bool, error) {
 	list, err := s.snaps.List()
 	if err != nil || len(list) == 0 {
 		return err == nil, err
@@ -174,7 +174,7 @@ func (n *Node) current(s *store) (bool, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for k, index := range h.Applied {
-		if n.byKind[k] < index {
+		if n.appliedByKind[k] < index {
 			return false, nil
 		}
 	}

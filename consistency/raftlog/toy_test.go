@@ -23,22 +23,22 @@ type op struct {
 	Poison     bool // makes Apply panic
 }
 
-const refused = 7
+const codeCASFailed = 7
 
 // disk is a key-value Applier that survives restarts. It retains a few earlier states, to which a
 // simulated crash can roll back.
 type disk struct {
-	mu      sync.Mutex // guards the following fields
-	state   toyState
-	history []toyState
-	fail    error // if not nil, returned by Apply
-	restore int   // number of calls to Restore
-	applies int   // number of calls to Apply
+	mu       sync.Mutex // guards the following fields
+	state    diskState
+	history  []diskState
+	fail     error // if not nil, returned by Apply
+	restores int   // number of calls to Restore
+	applies  int   // number of calls to Apply
 
-	slow time.Duration // duration of Restore
+	restoreDelay time.Duration // duration of Restore
 }
 
-type toyState struct {
+type diskState struct {
 	Applied uint64
 	Values  map[string]string
 	Chain   uint64 // hash chain over all applied commands, in order
@@ -47,7 +47,7 @@ type toyState struct {
 
 var _ raftlog.Applier = (*disk)(nil)
 
-func newDisk() *disk { return &disk{state: toyState{Values: map[string]string{}}} }
+func newDisk() *disk { return &disk{state: diskState{Values: map[string]string{}}} }
 
 // Apply implements raftlog.Applier.
 func (d *disk) Apply(cmds []raftlog.Command) ([]raftlog.Answer, error) {
@@ -83,9 +83,9 @@ func (d *disk) Apply(cmds []raftlog.Command) ([]raftlog.Answer, error) {
 	return out, nil
 }
 
-func (s *toyState) run(o op) raftlog.Answer {
+func (s *diskState) run(o op) raftlog.Answer {
 	if old := s.Values[o.Key]; o.CAS && old != o.Old {
-		return raftlog.Answer{Code: refused, Body: []byte(old)}
+		return raftlog.Answer{Code: codeCASFailed, Body: []byte(old)}
 	}
 	s.Values[o.Key] = o.Value
 	return raftlog.Answer{Body: []byte(o.Key)}
@@ -108,15 +108,15 @@ func (d *disk) Snapshot() (io.ReadCloser, error) {
 
 // Restore implements raftlog.Applier.
 func (d *disk) Restore(r io.Reader) error {
-	var s toyState
+	var s diskState
 	if err := json.NewDecoder(r).Decode(&s); err != nil {
 		return err
 	}
-	time.Sleep(d.slow)
+	time.Sleep(d.restoreDelay)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.state, d.history = s, nil
-	d.restore++
+	d.restores++
 	return nil
 }
 
@@ -126,14 +126,14 @@ func (d *disk) get(key string) string {
 	return d.state.Values[key]
 }
 
-func (d *disk) now() toyState {
+func (d *disk) currentState() diskState {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.state
 }
 
 // rollBack reverts to an earlier state, like a crash that loses unsynced transactions.
-func (d *disk) lose(pick func(int) int) {
+func (d *disk) rollBack(pick func(int) int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.history) > 0 {

@@ -15,19 +15,19 @@ import (
 )
 
 const (
-	transportPool = 3           // idle connections per node
-	absenceLimit  = time.Minute // how long AppendEntries waits for a follower to recover
+	maxIdleConns    = 3           // idle connections per node
+	maxFollowerWait = time.Minute // how long AppendEntries waits for a follower to recover
 )
 
 func (n *Node) newTransport() transport {
 	t := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		ServerAddressProvider: whereabouts{n},
+		ServerAddressProvider: addressResolver{n},
 		Logger:                newLogger(n.opt.Logger),
-		Stream:                layer{n.stream, n.selfPeerAddr(), &n.inlet, n.doubt, n.stopped},
-		MaxPool:               transportPool,
+		Stream:                streamLayer{n.stream, n.selfPeerAddr(), &n.inbound, n.suspectLeader, n.stopped},
+		MaxPool:               maxIdleConns,
 		Timeout:               transportTimeout,
 	})
-	t.TimeoutScale = snapshotScale
+	t.TimeoutScale = snapshotTimeoutScale
 	return transport{n: n, NetworkTransport: t}
 }
 
@@ -35,36 +35,36 @@ func (n *Node) newTransport() transport {
 // wait for them, and a late heartbeat handler would write to the closed log file.
 func (n *Node) closeTransport() error {
 	err := n.trans.Close()
-	n.inlet.close()
+	n.inbound.close()
 	return err
 }
 
 // inboundSet tracks the accepted connections, each of which has a handler goroutine in the Raft
 // library.
-type inlet struct {
+type inboundSet struct {
 	mu     sync.Mutex // guards the following fields
-	conns  map[*inbound]struct{}
+	conns  map[*inboundConn]struct{}
 	closed bool
 	wg     sync.WaitGroup
 }
 
 // add wraps and tracks a connection. It returns false if the set is closed.
-func (i *inlet) add(c net.Conn, ended func()) (*inbound, bool) {
+func (i *inboundSet) add(c net.Conn, onClose func()) (*inboundConn, bool) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.closed {
 		return nil, false
 	}
 	if i.conns == nil {
-		i.conns = map[*inbound]struct{}{}
+		i.conns = map[*inboundConn]struct{}{}
 	}
-	in := &inbound{Conn: c, inlet: i, ended: ended}
+	in := &inboundConn{Conn: c, set: i, onClose: onClose}
 	i.conns[in] = struct{}{}
 	i.wg.Add(1)
 	return in, true
 }
 
-func (i *inlet) close() {
+func (i *inboundSet) close() {
 	i.mu.Lock()
 	i.closed = true
 	for c := range i.conns {
@@ -77,18 +77,18 @@ func (i *inlet) close() {
 // streamLayer adapts a peer stream to raft.StreamLayer. Dial targets have the form id@address, and
 // the remote node must have that ID. A node that lost its data and returned with a new ID must not
 // stand in for the votes and entries that it acknowledged under its old ID.
-type layer struct {
+type streamLayer struct {
 	*peer.Stream
 
-	addr  string
-	inlet *inlet
-	ended func() // called when an accepted connection is closed
+	addr    string
+	inbound *inboundSet
+	onClose func() // called when an accepted connection is closed
 
 	stopped <-chan struct{} // closed when this node stops
 }
 
 // Dial implements raft.StreamLayer.
-func (l layer) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+func (l streamLayer) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	id, addr, ok := strings.Cut(string(target), "@")
 	if !ok {
 		return nil, fmt.Errorf("server address %s has no node ID", target)
@@ -97,19 +97,19 @@ func (l layer) Dial(target raft.ServerAddress, timeout time.Duration) (net.Conn,
 	if err != nil {
 		return nil, err
 	}
-	if who, ok := peer.IdentOf(c); !ok || who.ID != id {
-		return nil, errors.Join(fmt.Errorf("the node at %s has ID %s, expected %s", addr, who.ID, id), c.Close())
+	if remote, ok := peer.IdentOf(c); !ok || remote.ID != id {
+		return nil, errors.Join(fmt.Errorf("the node at %s has ID %s, expected %s", addr, remote.ID, id), c.Close())
 	}
-	return &outbound{Conn: c, stopped: l.stopped, closed: make(chan struct{})}, nil
+	return &outboundConn{Conn: c, stopped: l.stopped, closed: make(chan struct{})}, nil
 }
 
 // Accept implements net.Listener.
-func (l layer) Accept() (net.Conn, error) {
+func (l streamLayer) Accept() (net.Conn, error) {
 	c, err := l.Stream.Accept()
 	if err != nil {
 		return nil, err
 	}
-	in, ok := l.inlet.add(c, l.ended)
+	in, ok := l.inbound.add(c, l.onClose)
 	if !ok {
 		return nil, errors.Join(net.ErrClosed, c.Close())
 	}
@@ -119,54 +119,54 @@ func (l layer) Accept() (net.Conn, error) {
 // inboundConn is an accepted connection that may be idle between messages, but not in the middle of
 // one. The library receives a snapshot in its main loop without a deadline, so a leader that is
 // partitioned mid-transfer would otherwise stop this node from voting until TCP times out.
-type inbound struct {
+type inboundConn struct {
 	net.Conn
 
-	inlet *inlet
-	ended func()
-	midst bool // a request has begun and has no response yet
+	set       *inboundSet
+	onClose   func()
+	inRequest bool // a request has begun and has no response yet
 }
 
 // Close implements net.Conn. The library's handler calls it when it exits.
-func (c *inbound) Close() error {
-	c.ended()
-	c.inlet.mu.Lock()
-	if _, ok := c.inlet.conns[c]; ok {
-		delete(c.inlet.conns, c)
-		c.inlet.wg.Done()
+func (c *inboundConn) Close() error {
+	c.onClose()
+	c.set.mu.Lock()
+	if _, ok := c.set.conns[c]; ok {
+		delete(c.set.conns, c)
+		c.set.wg.Done()
 	}
-	c.inlet.mu.Unlock()
+	c.set.mu.Unlock()
 	return c.Conn.Close()
 }
 
 // Read implements net.Conn.
-func (c *inbound) Read(b []byte) (int, error) {
+func (c *inboundConn) Read(b []byte) (int, error) {
 	var limit time.Time
-	if c.midst {
+	if c.inRequest {
 		limit = time.Now().Add(transportTimeout)
 	}
 	if err := c.SetReadDeadline(limit); err != nil {
 		return 0, err
 	}
 	n, err := c.Conn.Read(b)
-	c.midst = c.midst || n > 0
+	c.inRequest = c.inRequest || n > 0
 	return n, err
 }
 
 // Write implements net.Conn. It needs no lock, because the same goroutine reads each request and
 // writes the response.
-func (c *inbound) Write(b []byte) (int, error) {
-	c.midst = false
+func (c *inboundConn) Write(b []byte) (int, error) {
+	c.inRequest = false
 	return c.Conn.Write(b)
 }
 
 // Addr returns this node's advertised peer address.
-func (l layer) Addr() net.Addr { return advertised(l.addr) }
+func (l streamLayer) Addr() net.Addr { return advertisedAddr(l.addr) }
 
-type advertised string
+type advertisedAddr string
 
-func (advertised) Network() string  { return "peer" }
-func (a advertised) String() string { return string(a) }
+func (advertisedAddr) Network() string  { return "peer" }
+func (a advertisedAddr) String() string { return string(a) }
 
 // transport wraps the library's transport. It loads the data of outgoing entries, delays retries to
 // unavailable followers, and encodes a server as its plain address instead of its dial target.
@@ -189,20 +189,20 @@ func (transport) EncodePeer(_ raft.ServerID, addr raft.ServerAddress) []byte { r
 // resends as soon as it returns. If the follower returns at a new address, AppendEntries fails so
 // that the library resolves the address again.
 func (t transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	some, _, err := t.n.logs.portion(args.Entries, messageBytes)
+	batch, _, err := t.n.logs.loadBatch(args.Entries, maxMessageBytes)
 	if err != nil {
 		return err
 	}
-	args.Entries = some
+	args.Entries = batch
 	err = t.NetworkTransport.AppendEntries(id, target, args, resp)
 	if heartbeat := args.PrevLogEntry == 0 && len(args.Entries) == 0; heartbeat {
 		return err
 	}
-	for err != nil && t.n.back(string(id), string(target)) {
+	for err != nil && t.n.waitForReturn(string(id), string(target)) {
 		err = t.NetworkTransport.AppendEntries(id, target, args, resp)
 	}
-	for start := time.Now(); err == nil && notStored(args, resp); {
-		if time.Since(start) >= absenceLimit || !t.n.leadsAfter(storeRetry) {
+	for start := time.Now(); err == nil && isStoreFailure(args, resp); {
+		if time.Since(start) >= maxFollowerWait || !t.n.isLeaderAfter(storeRetryInterval) {
 			return errNotStored
 		}
 		*resp = raft.AppendEntriesResponse{}
@@ -213,19 +213,19 @@ func (t transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, ar
 
 // storeRetryInterval is the delay before entries are resent to a follower that could not store
 // them.
-const storeRetry = time.Second
+const storeRetryInterval = time.Second
 
 var errNotStored = errors.New("the follower cannot store log entries")
 
 // isStoreFailure reports whether a follower rejected entries that match its log, which happens when
 // its disk is full. The library would treat that as a log mismatch: it would go back entry by
 // entry, and finally replace the follower's state with an older snapshot.
-func notStored(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
+func isStoreFailure(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) bool {
 	return !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term
 }
 
 // isLeaderAfter waits for d, and reports whether this node is still the leader.
-func (n *Node) leadsAfter(d time.Duration) bool {
+func (n *Node) isLeaderAfter(d time.Duration) bool {
 	select {
 	case <-n.stopped:
 		return false
@@ -237,9 +237,9 @@ func (n *Node) leadsAfter(d time.Duration) bool {
 // waitForReturn blocks while the member id is unreachable or has never responded. It returns true
 // only if the member was unreachable and has returned at addr. It gives up after maxFollowerWait,
 // or when this node stops or loses leadership.
-func (n *Node) back(id, addr string) (absent bool) {
-	late := time.NewTimer(absenceLimit)
-	defer late.Stop()
+func (n *Node) waitForReturn(id, addr string) (absent bool) {
+	timeout := time.NewTimer(maxFollowerWait)
+	defer timeout.Stop()
 	for n.raft.State() == raft.Leader {
 		v := n.opt.Members.View()
 		if m, ok := v.ByID(id); ok && m.State != cluster.Down && m.State != cluster.Suspicious {
@@ -247,14 +247,14 @@ func (n *Node) back(id, addr string) (absent bool) {
 		}
 		absent = true
 		n.mu.Lock()
-		other := n.leader
+		leaderCh := n.leaderCh
 		n.mu.Unlock()
 		select {
 		case <-v.Changed():
-		case <-other:
+		case <-leaderCh:
 		case <-n.stopped:
 			return false
-		case <-late.C:
+		case <-timeout.C:
 			return false
 		}
 	}
@@ -278,7 +278,7 @@ func (t transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAdd
 type pipeline struct {
 	raft.AppendPipeline
 
-	logs *entries
+	logs *lazyLogStore
 }
 
 // AppendEntries implements raft.AppendPipeline. It splits a request that exceeds maxMessageBytes
@@ -287,7 +287,7 @@ func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.Appe
 	message := *args
 	for rest := args.Entries; ; {
 		var err error
-		if message.Entries, rest, err = p.logs.portion(rest, messageBytes); err != nil {
+		if message.Entries, rest, err = p.logs.loadBatch(rest, maxMessageBytes); err != nil {
 			return nil, err
 		}
 		f, err := p.send(message, resp)
@@ -300,7 +300,7 @@ func (p pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.Appe
 }
 
 func (p pipeline) send(message raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
-	limit := time.AfterFunc(timeFor(sizeOf(message.Entries)), func() { _ = p.Close() })
+	limit := time.AfterFunc(timeoutFor(sizeOf(message.Entries)), func() { _ = p.Close() })
 	defer limit.Stop()
 	return p.AppendPipeline.AppendEntries(&message, resp)
 }
@@ -314,10 +314,10 @@ func sizeOf(logs []*raft.Log) (bytes int) {
 
 // addressResolver maps a server ID to its dial target. It prefers the membership's address to the
 // one in the Raft configuration, which may be stale.
-type whereabouts struct{ n *Node }
+type addressResolver struct{ n *Node }
 
 // ServerAddr implements raft.ServerAddressProvider.
-func (w whereabouts) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
+func (w addressResolver) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	if m, ok := w.n.opt.Members.View().ByID(string(id)); ok {
 		return raft.ServerAddress(string(id) + "@" + m.PeerAddr()), nil
 	}

@@ -18,11 +18,11 @@ import (
 func TestOldMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		versions := []int{2, 2, 1}
-		l := versionLab(t, versions)
+		l := newVersionedCluster(t, versions)
 		refused := func(when string) {
 			t.Helper()
 			for _, n := range l.nodes[:2] {
-				err := newer(t, n)
+				err := proposeV2(t, n)
 				if !errors.Is(err, raftlog.ErrOldMember) || !strings.HasSuffix(err.Error(), " "+addr(2)) {
 					t.Errorf("%s: %s answers %v", when, n.id, err)
 				}
@@ -32,7 +32,7 @@ func TestOldMember(t *testing.T) {
 				t.Errorf("%s: it was written", when)
 			}
 		}
-		l.form()
+		l.startAndSettle()
 		old := l.nodes[2]
 		refused("an older member")
 		old.stop()
@@ -42,11 +42,11 @@ func TestOldMember(t *testing.T) {
 		old.start()
 		faketime.Pass(5 * time.Second)
 		for _, n := range l.nodes {
-			if err := newer(t, n); err != nil {
+			if err := proposeV2(t, n); err != nil {
 				t.Errorf("all are new: %s answers %v", n.id, err)
 			}
 		}
-		if s := l.agree(5 * time.Second); s.Count != 7 {
+		if s := l.waitConverged(5 * time.Second); s.Count != 7 {
 			t.Errorf("%d commands, not 4 known ones and 3 new ones", s.Count)
 		}
 	})
@@ -54,44 +54,44 @@ func TestOldMember(t *testing.T) {
 
 // A listed member that was never added to the Raft group does not block new commands. It is added
 // once it supports the commands in the log.
-func TestNeverAdmitted(t *testing.T) {
+func TestMemberOutsideGroupDoesNotBlockUpgrade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		versions := []int{2, 2, 1}
-		l := versionLab(t, versions)
+		l := newVersionedCluster(t, versions)
 		late := l.nodes[2]
 		l.nodes[0].start()
 		l.nodes[1].start()
 		l.leader()
-		if err := newer(t, l.nodes[0]); err != nil {
+		if err := proposeV2(t, l.nodes[0]); err != nil {
 			t.Errorf("a member that was never seen holds it back: %v", err)
 		}
 		late.start()
 		faketime.Pass(10 * time.Second)
-		if got := late.disk.now().Applied; got != 0 || late.Failure() != nil {
+		if got := late.disk.currentState().Applied; got != 0 || late.Failure() != nil {
 			t.Errorf("an older member was given the log up to %d: %v", got, late.Failure())
 		}
-		if err := newer(t, l.nodes[1]); err != nil {
+		if err := proposeV2(t, l.nodes[1]); err != nil {
 			t.Errorf("a member that was refused holds it back: %v", err)
 		}
 		late.stop()
 		versions[2] = 2
 		late.start()
 		faketime.Pass(5 * time.Second)
-		if s := l.agree(5 * time.Second); s.Count != 2 {
+		if s := l.waitConverged(5 * time.Second); s.Count != 2 {
 			t.Errorf("%d commands, not 2", s.Count)
 		}
 	})
 }
 
-func versionLab(t *testing.T, versions []int) *lab {
+func newVersionedCluster(t *testing.T, versions []int) *testCluster {
 	t.Helper()
-	return newLab(t, len(versions), func(i int, _ *raftlog.Options, m *cluster.Options) {
+	return newTestCluster(t, len(versions), func(i int, _ *raftlog.Options, m *cluster.Options) {
 		m.Meta = func() cluster.Meta { return cluster.Meta{LogVersion: versions[i]} }
 	})
 }
 
 // proposeV2 proposes a command that requires log version 2.
-func newer(t *testing.T, n *node) error {
+func proposeV2(t *testing.T, n *node) error {
 	t.Helper()
 	_, err := n.Propose(t.Context(), raftlog.KindDB, 2, []byte(`{"Key":"new","Value":"1"}`))
 	return err
@@ -99,11 +99,11 @@ func newer(t *testing.T, n *node) error {
 
 // The leader rejects an unsupported command that the proposer let through, and commits the commands
 // that were batched with it.
-func TestOldMemberOfTheLeader(t *testing.T) {
+func TestLeaderChecksLogVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		errNew := errors.New("not known here")
 		knows := []int{2, 2, 2}
-		l := newLab(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) {
+		l := newTestCluster(t, 3, func(i int, o *raftlog.Options, _ *cluster.Options) {
 			o.Since = func(_ raftlog.Kind, data []byte) (int, error) {
 				switch {
 				case !strings.Contains(string(data), `"new"`):
@@ -115,7 +115,7 @@ func TestOldMemberOfTheLeader(t *testing.T) {
 				}
 			}
 		})
-		l.form()
+		l.startAndSettle()
 		lead := l.leader()
 		// No node announces version 2, and the proposing node does not check.
 		for _, n := range l.nodes {
@@ -138,7 +138,7 @@ func TestOldMemberOfTheLeader(t *testing.T) {
 		if _, err := other.propose(5*time.Second, op{Key: "new", Value: "1"}); !errors.Is(err, raftlog.ErrOldMember) || !strings.Contains(err.Error(), "the leader cannot apply it") {
 			t.Errorf("a leader that does not know it: %v", err)
 		}
-		if s := l.agree(5 * time.Second); s.Count != 12 {
+		if s := l.waitConverged(5 * time.Second); s.Count != 12 {
 			t.Errorf("%d commands, not 12", s.Count)
 		}
 		for _, n := range l.nodes {
