@@ -3,4 +3,4 @@
 package raftlog
 
 // releasePages does nothing on systems other than Linux.
-func release(string) {}
+func releasePages(string) {}
