@@ -7,16 +7,16 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Answer is what one node said to a question that was put to all.
+// Answer is one node's response to a broadcast request.
 type Answer[T any] struct {
-	Address string // of the node
+	Address string // the node's member address
 	Value   T
-	Err     error // why there is no value
+	Err     error // non-nil if the call failed
 }
 
-// Ask puts a question to all other nodes at once, and returns their answers in the order
-// of their addresses. ctx bounds the wait. The counterpart is peer.Handle with the same
-// call.
+// Ask broadcasts a request to all peers that are not down, concurrently, and returns their
+// responses sorted by address. ctx limits the wait. The peers must have registered call with
+// peer.Handle.
 func Ask[Q, A any](ctx context.Context, m *Membership, n *peer.Node, call string, question Q) []Answer[A] {
 	peers := m.View().Peers()
 	answers := make([]Answer[A], len(peers))

@@ -42,8 +42,8 @@ func TestThreeNodes(t *testing.T) {
 	})
 }
 
-// A node whose process is gone is down at once; one that is silent is
-// suspicious first and keeps what it owns for that long.
+// A node whose process has exited is down immediately. An unresponsive node is suspicious first,
+// and retains its records during that time.
 func TestFaults(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
@@ -107,14 +107,14 @@ func TestGoodbye(t *testing.T) {
 		if took := l.states(n[0], "UP DOWN UP", time.Second); took != 0 {
 			t.Errorf("goodbye took %v", took)
 		}
-		faketime.Pass(5 * time.Second) // it still answers pings, and says the same
+		faketime.Pass(5 * time.Second) // The node still responds to pings, but reports itself as down.
 		if got := stateLine(n[2].View()); got != "UP DOWN UP" {
 			t.Errorf("later %q", got)
 		}
 	})
 }
 
-// A node that is not ready owns nothing, and all know.
+// A starting node is a peer, but owns no records.
 func TestStarting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
@@ -130,7 +130,7 @@ func TestStarting(t *testing.T) {
 	})
 }
 
-// Nodes come and go without an edit or a restart anywhere else.
+// Nodes join and leave without a config change or restart on the other nodes.
 func TestJoinAndRemove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
@@ -150,7 +150,7 @@ func TestJoinAndRemove(t *testing.T) {
 			l.states(x, "UP UP UP UP", 5*time.Second)
 		}
 		n[0].stop()
-		n[0] = l.start(0, "id0", opt(0)) // knows all four from its roster
+		n[0] = l.start(0, "id0", opt(0)) // It learns all four members from its roster file.
 		l.states(n[0], "UP UP UP UP", 5*time.Second)
 
 		if err := n[0].Remove(addr(2)); err != nil {
@@ -172,7 +172,7 @@ func TestJoinAndRemove(t *testing.T) {
 		}
 		l.states(n[1], "UP UP UP", time.Second)
 		back.stop()
-		n[2] = joiner(2, "id2") // asked for by name
+		n[2] = joiner(2, "id2") // An explicit join overrides the removal.
 		for _, x := range n {
 			l.states(x, "UP UP UP UP", 5*time.Second)
 		}
@@ -206,7 +206,7 @@ func TestAddressChanges(t *testing.T) {
 		if n[0].View().Left("id2", addr(2)) {
 			t.Error("a node that moved counts as one that left")
 		}
-		twin := l.start(8, "id2", cluster.Options{Join: addrs(0)}) // its data directory was copied
+		twin := l.start(8, "id2", cluster.Options{Join: addrs(0)}) // Simulate a copied data directory.
 		faketime.Pass(10 * time.Second)
 		l.states(n[0], "UP UP UP", time.Second)
 		twin.stop()
@@ -222,7 +222,7 @@ func TestOwnAddressTwice(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer func() { _ = ln.Close() }()
-		go func() { // host 5 leads to node 0
+		go func() { // Proxy host 5 to node 0.
 			for {
 				in, err := ln.Accept()
 				if err != nil {
@@ -274,7 +274,7 @@ func TestState(t *testing.T) {
 	}
 }
 
-// A node with another secret logs that, once.
+// A node with the wrong secret logs the error once.
 func TestAnotherSecret(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)

@@ -9,15 +9,15 @@ import (
 	"sync/atomic"
 )
 
-// Resolver looks up the addresses of a host, as net.Resolver does.
+// Resolver resolves host names. *net.Resolver implements it.
 type Resolver interface {
 	LookupHost(ctx context.Context, host string) ([]string, error)
 }
 
-// Existing counts the members that exist according to the name service, including this
-// node, and all members. A host whose name does not resolve does not exist. Neither does
-// an address that is missing from a name which resolves to all members. Any other address
-// counts as existing.
+// Existing returns the number of members that exist according to DNS, including this node, and the
+// total number of members. A member does not exist if DNS reports its host name as not found or,
+// with a DNS source, does not list its address. In every other case, including lookup errors, it is
+// assumed to exist.
 func (m *Membership) Existing(ctx context.Context) (there, all int) {
 	m.mu.Lock()
 	src := m.source
@@ -53,7 +53,7 @@ func (o *Options) resolver() Resolver {
 	return net.DefaultResolver
 }
 
-// hostExists asks the name service for the host of addr.
+// hostExists returns false only if DNS reports that the host of addr does not exist.
 func hostExists(ctx context.Context, r Resolver, addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil || net.ParseIP(host) != nil {
@@ -63,7 +63,7 @@ func hostExists(ctx context.Context, r Resolver, addr string) bool {
 	return !noSuchHost(err)
 }
 
-// noSuchHost reports whether the name service answered that there is no such name.
+// isNoSuchHost reports whether err is a DNS "not found" response, as opposed to a failed lookup.
 func noSuchHost(err error) bool {
 	var dns *net.DNSError
 	return errors.As(err, &dns) && dns.IsNotFound

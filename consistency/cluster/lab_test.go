@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// node is one running member.
+// node is a running member.
 type node struct {
 	*cluster.Membership
 
@@ -26,14 +26,14 @@ type node struct {
 	addr string
 	host string
 	stop func()
-	seen []string // lines of states that were announced; read it after stop
+	seen []string // member states passed to OnChange; read only after stop
 }
 
 type lab struct {
 	t   *testing.T
 	net *peertest.Network
 	cr  peer.Credentials
-	log *slog.Logger // of the nodes that start from now on
+	log *slog.Logger // used by nodes started from now on
 }
 
 func newLab(t *testing.T) *lab {
@@ -116,7 +116,7 @@ func (l *lab) three() []*node {
 	return out
 }
 
-// states waits until the members' states are want, and returns how long it took.
+// waitForStates waits until n sees the member states want, and returns the elapsed time.
 func (l *lab) states(n *node, want string, within time.Duration) time.Duration {
 	l.t.Helper()
 	ctx, cancel := context.WithTimeout(l.t.Context(), within)

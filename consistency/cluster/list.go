@@ -17,10 +17,9 @@ const (
 	maxMembers   = 1000
 )
 
-// ParseList reads member addresses in the syntax of cluster.conf: one or more on each
-// line, separated by commas. A host without a port has defaultPort, # begins a comment,
-// and what follows a ? is ignored, as in the sample file of Nacos. It returns the
-// addresses sorted, each once.
+// ParseList parses member addresses in the cluster.conf syntax: one or more per line, separated by
+// commas. defaultPort applies to a host without a port, and "#" starts a comment. A "?" suffix, as
+// in the Nacos sample file, is ignored. The result is sorted and has no duplicates.
 func ParseList(text string, defaultPort int) ([]string, error) {
 	if len(text) > maxListBytes {
 		return nil, fmt.Errorf("member list is %d bytes; the limit is %d", len(text), maxListBytes)
@@ -48,7 +47,7 @@ func ParseList(text string, defaultPort int) ([]string, error) {
 	return slices.Compact(out), nil
 }
 
-// parseAddr reads ip, host, ip:port, host:port, [ipv6] or [ipv6]:port.
+// parseAddr normalizes ip, host, ip:port, host:port, [ipv6] or [ipv6]:port to host:port.
 func parseAddr(s string, defaultPort int) (string, error) {
 	host, port := s, strconv.Itoa(defaultPort)
 	switch bare := strings.TrimSuffix(strings.TrimPrefix(s, "["), "]"); {
@@ -68,6 +67,6 @@ func parseAddr(s string, defaultPort int) (string, error) {
 		return "", fmt.Errorf("invalid host in address %q", s)
 	}
 	addr := net.JoinHostPort(host, port)
-	_, err := peer.AddrOf(addr) // the peer port must exist as well
+	_, err := peer.AddrOf(addr) // The derived peer port must be valid too.
 	return addr, err
 }

@@ -47,7 +47,7 @@ func TestFileIsWatched(t *testing.T) {
 			faketime.Pass(5 * time.Second)
 			l.states(n[0], "UP UP UP", time.Second)
 		}
-		write("10.0.0.0\n10.0.0.2\n") // taken out by an operator: all nodes learn it
+		write("10.0.0.0\n10.0.0.2\n") // An operator's removal spreads to all nodes.
 		l.states(n[0], "UP UP", 5*time.Second)
 		if _, err := n[1].Wait(t.Context(), func(v *cluster.View) bool { return v.Removed }); err != nil {
 			t.Error(err)
@@ -71,7 +71,7 @@ func (r *resolver) LookupHost(context.Context, string) ([]string, error) {
 	return nil, errors.New("no such host")
 }
 
-// A name server that forgets a living node does not remove it.
+// A running node stays a member when DNS stops listing it.
 func TestDNS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
@@ -135,7 +135,7 @@ func TestLoadFails(t *testing.T) {
 		if err := m.Load(t.Context()); !errors.Is(err, os.ErrNotExist) {
 			t.Error(err)
 		}
-		if stateLine(m.View()) != "UP" { // alone for good
+		if stateLine(m.View()) != "UP" { // A standalone node is up from the start.
 			t.Error(stateLine(m.View()))
 		}
 	})
@@ -183,8 +183,8 @@ func FuzzParseList(f *testing.F) {
 	})
 }
 
-// What people save in a cluster.conf names their members, or is refused with the
-// file and the line: a member that there is not would count for the majority.
+// A cluster.conf with a common encoding or typo is either parsed correctly or rejected with its
+// path. A misparsed address would count toward the quorum size.
 func TestFileAsPeopleSaveIt(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cluster.conf")
 	for _, tt := range []struct{ text, want, refused string }{
@@ -209,7 +209,7 @@ func TestFileAsPeopleSaveIt(t *testing.T) {
 	}
 }
 
-// names is a name service that knows these hosts.
+// hostList is a Resolver for which only the listed hosts exist.
 type names []string
 
 func (n names) LookupHost(_ context.Context, host string) ([]string, error) {
@@ -219,8 +219,8 @@ func (n names) LookupHost(_ context.Context, host string) ([]string, error) {
 	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 }
 
-// Pods that Kubernetes has not made yet have no name. Of a member that is listed by
-// its address nothing can be said.
+// A pod that Kubernetes has not created yet has no DNS name. A member listed by IP address is
+// assumed to exist.
 func TestExisting(t *testing.T) {
 	for _, tt := range []struct {
 		source cluster.Source

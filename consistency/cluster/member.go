@@ -1,7 +1,3 @@
-// Package cluster keeps the membership: which nodes there are, and which of them answer.
-//
-// A node is identified by its stable id. Its address, ip:port of its HTTP port, is an
-// attribute that may change, though record owners are chosen by address.
 package cluster
 
 import (
@@ -14,19 +10,19 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// State is the state of a member as this node sees it. The names are those of Nacos.
+// State is a member's state as observed by this node. The state names match those of Nacos.
 type State int
 
-// The states of a member.
+// Member states. Code compares them by order.
 const (
-	Starting   State = iota // it answers, but is not ready to own anything
-	Up                      // it answers
-	Suspicious              // it missed a few pings, and keeps its records
-	Down                    // it does not answer, or has left
-	Isolation               // never set; Nacos has it
+	Starting   State = iota // reachable, but not ready to own records
+	Up                      // reachable and ready
+	Suspicious              // missed a few pings, but still owns its records
+	Down                    // unreachable or shut down
+	Isolation               // never set; defined for Nacos compatibility
 )
 
-// String returns the name on the wire.
+// String returns the state's wire name, such as "UP".
 func (s State) String() string {
 	switch s {
 	case Starting:
@@ -44,7 +40,7 @@ func (s State) String() string {
 	}
 }
 
-// ParseState reads a state's name in any case.
+// ParseState parses a state name, ignoring case.
 func ParseState(name string) (State, error) {
 	for s := Starting; s <= Isolation; s++ {
 		if strings.EqualFold(s.String(), name) {
@@ -54,10 +50,10 @@ func ParseState(name string) (State, error) {
 	return 0, fmt.Errorf("unknown node state %q", name)
 }
 
-// MarshalJSON writes the name.
+// MarshalJSON encodes the state as its name.
 func (s State) MarshalJSON() ([]byte, error) { return json.Marshal(s.String()) }
 
-// UnmarshalJSON reads the name.
+// UnmarshalJSON decodes a state name.
 func (s *State) UnmarshalJSON(b []byte) error {
 	var name string
 	err := json.Unmarshal(b, &name)
@@ -67,30 +63,30 @@ func (s *State) UnmarshalJSON(b []byte) error {
 	return err
 }
 
-// Meta describes a node to the others, in each ping.
+// Meta is the metadata that a node sends with each ping and ping response.
 type Meta struct {
-	Version    string            `json:"version"`         // of Pharos
-	LogVersion int               `json:"logVersion"`      // highest log code it can apply
-	GRPCPort   int               `json:"grpcPort"`        // 0: none
-	Extra      map[string]string `json:"extra,omitempty"` // further facts that services publish
+	Version    string            `json:"version"`         // Pharos version
+	LogVersion int               `json:"logVersion"`      // highest Raft log version that it can apply
+	GRPCPort   int               `json:"grpcPort"`        // 0 if it has no gRPC port
+	Extra      map[string]string `json:"extra,omitempty"` // values published by other packages
 }
 
-// Member is one node as this node sees it.
+// Member is this node's knowledge of one cluster node.
 type Member struct {
-	Addr    string    // ip:port of its HTTP
-	ID      string    // "" until its first answer
-	State   State     //
-	Fails   int       // pings missed in a row
-	Refresh time.Time // when it last answered
-	Meta    Meta      // as of then
-	Stopped bool      // it announced its shutdown, and has not started again
-	Refused bool      // its host refused the last connection, so its process is probably not running
+	Addr    string // ip:port of its HTTP server
+	ID      string // stable node ID; empty until known
+	State   State
+	Fails   int       // consecutive missed pings
+	Refresh time.Time // time of its last ping response, as of this view
+	Meta    Meta      // from its last ping response
+	Stopped bool      // it announced its shutdown and has not restarted
+	Refused bool      // its host refused the last connection, so the process is probably not running
 }
 
-// PeerAddr returns the address that takes calls from other nodes.
+// PeerAddr returns the address of the member's peer port.
 func (m *Member) PeerAddr() string {
 	a, err := peer.AddrOf(m.Addr)
-	if err != nil { // every address was checked when it was added
+	if err != nil { // Addresses are validated when they are added.
 		return ""
 	}
 	return a
@@ -98,14 +94,14 @@ func (m *Member) PeerAddr() string {
 
 func (m *Member) alive() bool { return m.State == Up || m.State == Suspicious }
 
-// View is all members at one moment. It is never changed.
+// View is an immutable snapshot of the membership.
 type View struct {
 	Self    string
-	Members []Member // sorted by address, this node among them
-	Removed bool     // this node is no longer a member
+	Members []Member // sorted by address; includes this node
+	Removed bool     // this node has been removed from the cluster
 
 	alive   []string
-	left    map[string]string // address to id
+	left    map[string]string // IDs of removed nodes, by address
 	changed chan struct{}
 }
 
@@ -121,11 +117,11 @@ func newView(self string, members []Member, left map[string]string) *View {
 	return v
 }
 
-// Alive lists the addresses of members that may own records, sorted. The slice
-// is shared: it must not be changed.
+// Alive returns the sorted addresses of the members that can own records, which are those that are
+// Up or Suspicious. The caller must not modify the slice.
 func (v *View) Alive() []string { return v.alive }
 
-// Changed returns a channel that is closed once there is a newer view.
+// Changed returns a channel that is closed when a newer view replaces v.
 func (v *View) Changed() <-chan struct{} { return v.changed }
 
 // Member returns the member at addr.
@@ -137,8 +133,8 @@ func (v *View) Member(addr string) (Member, bool) {
 	return v.Members[i], true
 }
 
-// ByID returns the member with that id. If the address that it had before a move is still
-// listed, that is the one that answers.
+// ByID returns the member with the given node ID. If the node has moved and both addresses are
+// listed, it returns the healthier entry.
 func (v *View) ByID(id string) (m Member, ok bool) {
 	for i := range v.Members {
 		if id != "" && v.Members[i].ID == id && (!ok || v.Members[i].State < m.State) {
@@ -148,17 +144,17 @@ func (v *View) ByID(id string) (m Member, ok bool) {
 	return m, ok
 }
 
-// Left reports whether the node with that id, then at addr, was removed from the cluster.
-// A node that merely does not answer has not left.
+// Left reports whether the node with the given ID, last known at addr, was removed from the
+// cluster. A node that is only unreachable has not left.
 func (v *View) Left(id, addr string) bool {
 	was, ok := v.left[addr]
 	if m, here := v.ByID(id); here && m.Addr != addr {
-		return false // it moved
+		return false // The node has moved to another address.
 	}
 	return ok && (was == "" || was == id)
 }
 
-// Peers lists the other members that are not down, including those that are starting.
+// Peers returns the other members that are not down, including starting ones.
 func (v *View) Peers() []Member {
 	out := make([]Member, 0, len(v.Members))
 	for i := range v.Members {
@@ -169,8 +165,8 @@ func (v *View) Peers() []Member {
 	return out
 }
 
-// LogVersion returns the highest log version that every member is known to have. A member
-// that has never answered counts as 0.
+// LogVersion returns the highest Raft log version that every member supports. A member that has
+// never responded counts as version 0.
 func (v *View) LogVersion() int {
 	least := v.Members[0].Meta.LogVersion
 	for i := range v.Members {

@@ -16,65 +16,66 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Defaults of Options.
+// Default options.
 const (
 	DefaultPingEvery   = time.Second
 	DefaultPingTimeout = time.Second
-	// DefaultFailLimit is nacos.core.member.fail-access-cnt: a member is down once it has
-	// missed more pings in a row.
+	// DefaultFailLimit corresponds to nacos.core.member.fail-access-cnt. A member is down once it
+	// has missed more than this many consecutive pings.
 	DefaultFailLimit = 3
 
-	// DefaultFirstLoads is nacos.core.address-server.retry: attempts at a source, a
-	// second apart, before the start fails.
+	// DefaultFirstLoads corresponds to nacos.core.address-server.retry. It is the number of
+	// attempts, one second apart, to load the member list before startup fails.
 	DefaultFirstLoads = 5
 )
 
-// Options are what New needs. Peer is nil on a node that never has peers.
+// Options configures a Membership. ID, Self, Meta and Logger are required. Peer is nil on a
+// standalone node.
 type Options struct {
-	ID     string // stable, from the data directory
-	Self   string // ip:port of this node's HTTP
+	ID     string // stable node ID, stored in the data directory
+	Self   string // ip:port of this node's HTTP server
 	Peer   *peer.Node
-	Source Source      // nil lists no other node
-	Join   []string    // members to ask for admission besides the listed ones
-	Roster string      // file for members learned while running; "" keeps none
-	Meta   func() Meta // what the other nodes are to know; called at each ping; must not block or call the membership
+	Source Source      // nil means an empty member list
+	Join   []string    // additional members to send join requests to
+	Roster string      // file that stores joins and removals; empty disables it
+	Meta   func() Meta // called for each ping; must not block or call the Membership
 	Logger *slog.Logger
-	Relay  bool // reach a member through another one when only the direct link is broken
+	Relay  bool // route through another member if a direct link is broken
 
-	Resolver Resolver // for Existing; nil is the system's
+	Resolver Resolver // used by Existing; nil means the system resolver
 
-	PingEvery   time.Duration // 0 is the default, here and below
+	PingEvery   time.Duration // for this and the following fields, 0 selects the default
 	PingTimeout time.Duration
 	FailLimit   int
 	FirstLoads  int
 }
 
-// Membership is this node's view of the cluster.
+// Membership tracks the cluster's members and their health, and publishes them as a View.
 //
-// Lock order: change, then mu.
+// Lock order: updateMu, then mu.
 type Membership struct {
 	opt     Options
 	view    atomic.Pointer[View]
-	kick    chan struct{} // starts a round of pings now
-	relook  chan struct{} // reads the source now
+	kick    chan struct{} // triggers an immediate round of pings
+	relook  chan struct{} // triggers an immediate reload of the source
 	observe []func(before, after *View)
 
-	change sync.Mutex // held while a change is made and observers are notified
+	change sync.Mutex // serializes updates, including observer calls
 
 	mu        sync.Mutex // guards the following fields
 	source    Source
-	listed    []string // the last list of the source that was accepted
-	seen      []string // the last list of the source
+	listed    []string // the member list in effect
+	seen      []string // the list that the source returned last
 	members   map[string]*Member
-	aliases   map[string]bool // other addresses of this node
+	aliases   map[string]bool // listed addresses that turned out to be this node
 	roster    roster
-	state     State // of this node
+	state     State // this node's own state
 	pinging   map[string]bool
 	rerouting map[string]bool
 }
 
-// New returns a membership of this node and of the members in the roster. It calls no
-// other node. Load adds what the source lists.
+// New returns a Membership that contains this node and the members in the roster file. It contacts
+// no other node. Call Load to add the members from the source.
 func New(o Options) (*Membership, error) {
 	if _, err := parseAddr(o.Self, 0); err != nil {
 		return nil, fmt.Errorf("invalid address for this node: %w", err)
@@ -115,17 +116,19 @@ func orDefault[T comparable](v, d T) T {
 	return v
 }
 
-// View returns the present membership. An operation must read it only once.
+// View returns the current membership. An operation should call it once, so that it sees a
+// consistent snapshot.
 func (m *Membership) View() *View { return m.view.Load() }
 
-// Self returns this node's address.
+// Self returns this node's member address.
 func (m *Membership) Self() string { return m.opt.Self }
 
-// OnChange registers fn to be called after each change, in order. fn must not block and
-// must not change the membership. Call OnChange before Run.
+// OnChange registers fn to be called after each change, in the order of the changes. fn must not
+// block or modify the membership. Call OnChange before Run.
 func (m *Membership) OnChange(fn func(before, after *View)) { m.observe = append(m.observe, fn) }
 
-// Wait returns the first view for which ok is true.
+// Wait blocks until ok returns true for the current view, and returns that view. If ctx is canceled
+// first, it returns the last view and the context's error.
 func (m *Membership) Wait(ctx context.Context, ok func(*View) bool) (*View, error) {
 	for {
 		v := m.View()
@@ -140,8 +143,8 @@ func (m *Membership) Wait(ctx context.Context, ok func(*View) bool) (*View, erro
 	}
 }
 
-// SetState sets this node's state: Starting until it can answer for its records, then Up.
-// Leave sets Down.
+// SetState sets this node's own state. A node is Starting until it can serve its records, and then
+// Up. Leave sets it to Down.
 func (m *Membership) SetState(s State) {
 	m.update(func() { m.state = s })
 	m.ping()
@@ -154,7 +157,7 @@ func (m *Membership) SourceName() string {
 	return m.source.Name()
 }
 
-// SetSource replaces the source.
+// SetSource replaces the source and triggers a reload.
 func (m *Membership) SetSource(s Source) {
 	m.mu.Lock()
 	m.source = s
@@ -162,8 +165,8 @@ func (m *Membership) SetSource(s Source) {
 	signal(m.relook)
 }
 
-// Remove removes the member at addr from the cluster, on all nodes. It can only come back
-// by an explicit join.
+// Remove removes the member at addr from the cluster; pings spread the removal to all nodes. The
+// node cannot rejoin just by restarting, but needs an explicit join.
 func (m *Membership) Remove(addr string) error {
 	if addr == m.opt.Self {
 		return errors.New("a node cannot remove itself; send the request to another node")
@@ -180,8 +183,7 @@ func (m *Membership) Remove(addr string) error {
 	return nil
 }
 
-// Dismiss removes a member that joined by itself and is not needed. It keeps one that the
-// source lists.
+// Dismiss removes the member at addr unless the source lists it, and reports whether it did.
 func (m *Membership) Dismiss(addr string) (gone bool) {
 	m.mu.Lock()
 	stays := slices.Contains(m.listed, addr)
@@ -189,7 +191,8 @@ func (m *Membership) Dismiss(addr string) (gone bool) {
 	return !stays && m.Remove(addr) == nil
 }
 
-// update changes the membership by fn, computes the view and notifies observers.
+// update calls fn with m.mu held. It then saves the roster if it changed, publishes a new view and
+// notifies the observers.
 func (m *Membership) update(fn func()) {
 	m.change.Lock()
 	defer m.change.Unlock()
@@ -224,12 +227,12 @@ func (m *Membership) update(fn func()) {
 	}
 }
 
-// settle derives members from the list and the roster. Called with mu held.
+// rebuildMembers derives m.members from the member list and the roster. The caller must hold m.mu.
 func (m *Membership) settle() {
 	want := map[string]State{}
 	for _, a := range m.listed {
 		if !m.roster[a].Left {
-			want[a] = Up // until a ping shows another state, as in Nacos
+			want[a] = Up // As in Nacos, a listed member is up until a ping shows otherwise.
 		}
 	}
 	for a, e := range m.roster {
@@ -268,12 +271,12 @@ func (m *Membership) compute() *View {
 	return newView(m.opt.Self, append(all, self), left)
 }
 
-// me returns the entry of this node. Called with mu held.
+// selfMember returns this node's own entry. The caller must hold m.mu.
 func (m *Membership) me() Member {
 	return Member{Addr: m.opt.Self, ID: m.opt.ID, State: m.state, Refresh: time.Now(), Meta: m.opt.Meta()}
 }
 
-// Load reads the source until it answers, FirstLoads times at most.
+// Load loads the initial member list from the source, making up to FirstLoads attempts.
 func (m *Membership) Load(ctx context.Context) error {
 	var err error
 	for range m.opt.FirstLoads {
@@ -289,7 +292,7 @@ func (m *Membership) Load(ctx context.Context) error {
 	return fmt.Errorf("failed to load the cluster member list: %w", err)
 }
 
-// Run keeps the membership up to date until ctx ends.
+// Run joins the cluster, and then pings the members and polls the source until ctx is canceled.
 func (m *Membership) Run(ctx context.Context) error {
 	if m.opt.Peer == nil {
 		<-ctx.Done()
@@ -302,7 +305,7 @@ func (m *Membership) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// watch reads the source at its interval.
+// pollSource reloads the source at its interval, and after SetSource.
 func (m *Membership) watch(ctx context.Context) {
 	var failed error
 	for {
@@ -329,9 +332,9 @@ func (m *Membership) watch(ctx context.Context) {
 	}
 }
 
-// look reads the source and applies what changed. Unless asked is set, it applies a
-// change only if the next look finds the same: a file may be read while it is being
-// written, and an address that is missing in it counts as removed by an operator.
+// reloadSource loads the member list and applies any change. Unless immediate is set, a change
+// takes effect only after two consecutive loads agree. A file can be read while it is half written,
+// and a missing address would count as a removal by an operator.
 func (m *Membership) look(ctx context.Context, asked bool) error {
 	m.mu.Lock()
 	s, before, seen := m.source, m.listed, m.seen
@@ -357,8 +360,11 @@ func (m *Membership) look(ctx context.Context, asked bool) error {
 	return nil
 }
 
-// relist applies a list. A change since the last list is sent to all nodes, the first
-// list of this process is not.
+// applyList replaces the member list before with list. The caller must hold m.mu.
+//
+// If the source is authoritative, a dropped address is removed on all nodes through the roster;
+// otherwise, it stays listed until it is down. Listing a removed address again readmits it. The
+// first list after startup never changes the roster.
 func (m *Membership) relist(before, list []string, decides bool) {
 	if before == nil {
 		m.listed = list

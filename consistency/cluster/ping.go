@@ -13,14 +13,14 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Names of the calls between nodes.
+// Names of the peer RPCs.
 const (
 	callPing = "cluster.ping"
 	callJoin = "cluster.join"
 	callBye  = "cluster.bye"
 )
 
-// status describes a node, in a ping and in its answer.
+// status is the body of both a ping and its response. It describes the sender.
 type status struct {
 	Addr   string `json:"addr"`
 	ID     string `json:"id"`
@@ -32,7 +32,7 @@ type status struct {
 type joinRequest struct {
 	Addr     string `json:"addr"`
 	ID       string `json:"id"`
-	Explicit bool   `json:"explicit"` // an operator has asked for it
+	Explicit bool   `json:"explicit"` // an operator requested the join, which overrides a removal
 }
 
 type joinAnswer struct {
@@ -40,10 +40,10 @@ type joinAnswer struct {
 	Members []string `json:"members"`
 }
 
-// codeRemoved is the answer to a node that was removed from the cluster.
+// codeRemoved is the error code of ErrRemoved.
 const codeRemoved = peer.FirstFree - 1
 
-// ErrRemoved is returned to a node that was removed and has not asked to join again.
+// ErrRemoved rejects the join request of a removed node, unless the join is explicit.
 var ErrRemoved = &peer.Error{Code: codeRemoved, Msg: "this node was removed from the cluster; restart it with --join to rejoin"}
 
 func (m *Membership) serve() {
@@ -72,8 +72,8 @@ func (m *Membership) status() status {
 	return status{Addr: me.Addr, ID: me.ID, State: me.State, Meta: me.Meta, Roster: maps.Clone(m.roster)}
 }
 
-// heard applies the news in a ping from another node. It does not show that this node can
-// reach that one.
+// mergePingRoster merges the roster from an incoming ping. It leaves the sender's state unchanged,
+// because an incoming ping does not prove that this node can reach the sender.
 func (m *Membership) heard(s status) {
 	m.mu.Lock()
 	clone := maps.Clone(m.roster)
@@ -84,11 +84,10 @@ func (m *Membership) heard(s status) {
 	}
 }
 
-// ping starts a round of pings now.
+// triggerPings starts a round of pings immediately.
 func (m *Membership) ping() { signal(m.kick) }
 
-// Doubt starts a round of pings now instead of at its time: to be called on a sign that a
-// member may be gone.
+// Doubt triggers an immediate round of pings. Call it on any sign that a member may have failed.
 func (m *Membership) Doubt() { m.ping() }
 
 func (m *Membership) pings(ctx context.Context) {
@@ -96,12 +95,12 @@ func (m *Membership) pings(ctx context.Context) {
 	defer wg.Wait()
 	tick := time.NewTicker(m.opt.PingEvery)
 	defer tick.Stop()
-	count := map[string]int{} // pings so far, by member
+	count := map[string]int{} // number of pings, by member address
 	for {
 		m.mu.Lock()
 		var due []Member
 		for a, x := range m.members {
-			if !m.pinging[a] { // the last one has not ended
+			if !m.pinging[a] { // At most one ping per member is in flight.
 				m.pinging[a] = true
 				due = append(due, *x)
 			}
@@ -141,21 +140,21 @@ func (m *Membership) pingOne(ctx context.Context, x Member) {
 	}
 }
 
-// missed counts a failed ping. A member whose host refuses the connection is down at
-// once: the machine runs, the process does not.
+// handlePingFailure records a failed ping. A refused connection marks the member as down
+// immediately, because its host is running but its process is not.
 func (m *Membership) missed(addr string, err error) {
 	m.mu.Lock()
 	x := m.members[addr]
 	refused := errors.Is(err, syscall.ECONNREFUSED)
 	same := x == nil || x.State == Down && x.Refused == refused
 	if x != nil && same {
-		x.Fails++ // no change of its state
+		x.Fails++ // The state is unchanged, so no new view is needed.
 	}
 	m.mu.Unlock()
 	if same {
 		return
 	}
-	again := false // not a timeout: another ping shows at once whether there is a process
+	again := false // After an error other than a timeout, a second ping quickly shows whether the process is gone.
 	m.update(func() {
 		x := m.members[addr]
 		if x == nil {
@@ -180,7 +179,8 @@ func (m *Membership) missed(addr string, err error) {
 	}
 }
 
-// answered applies a member's answer.
+// handlePingResponse updates the member at addr from its response. It publishes a new view only if
+// something other than the refresh time has changed.
 func (m *Membership) answered(addr string, s status) {
 	m.mu.Lock()
 	x := m.members[addr]
@@ -217,11 +217,11 @@ func (m *Membership) answered(addr string, s status) {
 	})
 }
 
-// twin returns the address of another living member with that id. Called with
-// mu held.
+// findDuplicateID returns the address of a member other than x that has the given ID and is not
+// down, or "". The caller must hold m.mu.
 func (m *Membership) twin(x *Member, id string) string {
 	if x.ID == id {
-		return "" // reported before
+		return "" // A duplicate was reported when x got this ID.
 	}
 	for a, o := range m.members {
 		if a != x.Addr && o.ID == id && o.State != Down {
@@ -231,8 +231,8 @@ func (m *Membership) twin(x *Member, id string) string {
 	return ""
 }
 
-// moved drops the previous address of a member if only the roster has it. Called with mu
-// held.
+// retireOldAddress marks x's previous address as removed, if that address is in the roster and is
+// down. The caller must hold m.mu.
 func (m *Membership) moved(x *Member) {
 	for a, e := range m.roster {
 		old := m.members[a]
@@ -246,12 +246,12 @@ func equalMeta(a, b Meta) bool {
 	return a.Version == b.Version && a.LogVersion == b.LogVersion && a.GRPCPort == b.GRPCPort && maps.Equal(a.Extra, b.Extra)
 }
 
-// errDuplicate is returned to a node whose id a living member has, because its data
-// directory was copied or its old process still runs.
+// errDuplicateID rejects a node whose ID a running member already has. Either its data directory is
+// a copy, or its old process is still running.
 var errDuplicate = &peer.Error{Code: codeRemoved - 1, Msg: "another running node has the same node ID; each node needs its own data directory, not a copy"}
 
-// admit answers a node that wants to be a member. Any node that has the secret may,
-// except one that was removed and does not know it yet.
+// handleJoin handles a join request. Any authenticated node may join, unless its ID is in use, or
+// it was removed and the request is not explicit.
 func (m *Membership) admit(_ context.Context, r joinRequest) (joinAnswer, error) {
 	if _, err := parseAddr(r.Addr, 0); err != nil || r.ID == "" {
 		return joinAnswer{}, peer.Errorf(peer.BadRequest, "malformed join request: %v", err)
@@ -274,7 +274,7 @@ func (m *Membership) admit(_ context.Context, r joinRequest) (joinAnswer, error)
 		m.opt.Logger.Info("node is joining the cluster", "addr", r.Addr, "id", r.ID)
 		m.update(func() {
 			m.roster.say(r.Addr, false, r.ID)
-			for a, x := range m.members { // it was here before, under another address
+			for a, x := range m.members { // Remove the node's previous address.
 				if a != r.Addr && x.ID == r.ID {
 					m.roster.say(a, true, r.ID)
 				}
@@ -288,8 +288,8 @@ func (m *Membership) admit(_ context.Context, r joinRequest) (joinAnswer, error)
 	return joinAnswer{Roster: maps.Clone(m.roster), Members: append(all, m.opt.Self)}, nil
 }
 
-// admission asks the other members to admit this node, until one of them does. If there
-// is no other member, there is nothing to do.
+// joinCluster sends join requests to the other members until one accepts, or reports that this node
+// was removed. It returns immediately if no other member is known.
 func (m *Membership) admission(ctx context.Context) {
 	var said string
 	for {
@@ -324,8 +324,8 @@ func (m *Membership) admission(ctx context.Context) {
 	}
 }
 
-// final reports whether only an operator can resolve a refusal, as by giving this node
-// the secret of the others.
+// needsOperator reports whether only an operator can resolve a join error, for example by
+// configuring the right cluster secret.
 func final(err error) bool {
 	return errors.Is(err, errDuplicate) || errors.Is(err, peer.ErrUnauthenticated) || errors.Is(err, peer.ErrIncompatible)
 }
@@ -347,7 +347,7 @@ func (m *Membership) present(ctx context.Context, addr string) error {
 		if len(m.opt.Join) > 0 && m.roster[m.opt.Self].Left {
 			m.roster.say(m.opt.Self, false, m.opt.ID)
 		}
-		for _, x := range a.Members { // those that the others have from their own lists
+		for _, x := range a.Members { // Add the members that the responder knows only from its source.
 			if _, known := m.roster[x]; !known && x != m.opt.Self && m.members[x] == nil {
 				m.roster.merge(roster{x: {Stamp: 1}})
 			}
@@ -357,8 +357,8 @@ func (m *Membership) present(ctx context.Context, addr string) error {
 	return nil
 }
 
-// Leave announces that this node ends, so that the others take over its records at once
-// instead of after missed pings.
+// Leave announces this node's shutdown, so that the peers take over its records immediately instead
+// of after missed pings.
 func (m *Membership) Leave(ctx context.Context) {
 	m.update(func() { m.state = Down })
 	if m.opt.Peer == nil {

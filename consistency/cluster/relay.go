@@ -5,17 +5,19 @@ import (
 	"slices"
 )
 
-// rerouteEvery is the number of pings between two searches for a path to a member that stays
-// unreachable, or that is reached through a relay and may be directly reachable again.
+// pingsPerReroute is the number of pings between route searches for a member that is unreachable,
+// or that is reached through a relay and may be directly reachable again.
 const rerouteEvery = 5
 
-// mayRelay reports whether other members may connect to addr through this node.
+// mayRelay reports whether this node relays connections to the peer address addr, which must belong
+// to another member.
 func (m *Membership) mayRelay(addr string) bool {
 	v := m.View()
 	return slices.ContainsFunc(v.Members, func(x Member) bool { return x.Addr != v.Self && x.PeerAddr() == addr })
 }
 
-// checkRoute searches for a path to a member if one is due. It is called after each ping.
+// checkRoute runs after each ping, and searches for a working route to the member at addr if a
+// search is due. round is the number of pings to that member so far.
 func (m *Membership) checkRoute(ctx context.Context, addr string, round int) {
 	m.mu.Lock()
 	var x Member

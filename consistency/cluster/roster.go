@@ -12,29 +12,29 @@ import (
 	"github.com/pharos-registry/pharos/persistence/atomicfile"
 )
 
-// roster has the members that joined or were removed while the cluster ran: for each
-// address the entry with the latest stamp. Nodes exchange it in every ping, so that a
-// change made on one node reaches all of them, and keep it in a file across restarts.
+// roster records the members that joined or were removed at run time. It is a last-writer-wins map
+// keyed by member address. Every ping carries it, so a change spreads to all nodes, and each node
+// saves it to a file.
 type roster map[string]entry
 
 type entry struct {
-	Stamp int64  `json:"stamp"` // ms; the highest wins
+	Stamp int64  `json:"stamp"` // Unix ms; the highest wins
 	Left  bool   `json:"left,omitempty"`
 	ID    string `json:"id,omitempty"`
 }
 
-// wins reports whether e replaces old. Of two entries with the same stamp the removal
-// wins, so that all nodes decide alike.
+// supersedes reports whether e replaces old. On equal stamps, a removal wins, so that all nodes
+// converge.
 func (e entry) wins(old entry) bool {
 	return e.Stamp > old.Stamp || e.Stamp == old.Stamp && e.Left && !old.Left
 }
 
-// say adds a new entry for addr, later than the one before.
+// set records a join or, if left is true, a removal, with a stamp later than the previous one.
 func (r roster) say(addr string, left bool, id string) {
 	r[addr] = entry{Stamp: max(time.Now().UnixMilli(), r[addr].Stamp+1), Left: left, ID: id}
 }
 
-// merge applies the later entries of other, and reports whether there were any.
+// merge adopts the newer entries of other, and reports whether r changed.
 func (r roster) merge(other roster) (changed bool) {
 	for addr, e := range other {
 		if _, err := parseAddr(addr, 0); err != nil || len(r) >= maxMembers {
@@ -52,7 +52,7 @@ func loadRoster(path string) (roster, error) {
 	if path == "" {
 		return r, nil
 	}
-	b, err := os.ReadFile(path) //nolint:gosec // in the data directory, which is a setting
+	b, err := os.ReadFile(path) //nolint:gosec // the path is in the configured data directory
 	if errors.Is(err, fs.ErrNotExist) {
 		return r, nil
 	}
@@ -76,7 +76,8 @@ func (r roster) save(path string) error {
 	return atomicfile.Write(path, b)
 }
 
-// Known lists the members in a roster file, which need not exist.
+// Known returns the sorted addresses of the current members in a roster file. A missing file has no
+// members.
 func Known(path string) ([]string, error) {
 	r, err := loadRoster(path)
 	var out []string

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/test/schedule"
 )
 
-// Whatever happens, all agree once the faults are over.
+// After random faults, all nodes converge on the same membership.
 func TestSchedules(t *testing.T) {
 	schedule.Each(t, need.Size(15, 60), func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
 		synctest.Test(t, func(t *testing.T) { runSchedule(t, rand.New(rand.NewPCG(seed, 0))) })

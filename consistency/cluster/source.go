@@ -13,28 +13,28 @@ import (
 	"time"
 )
 
-// Source lists the members of the cluster.
+// Source provides the configured member list.
 type Source interface {
-	// Name is its name in the lookup endpoints.
+	// Name returns the source's name, as shown by the lookup endpoints.
 	Name() string
-	// Load returns the addresses listed now. It may block until ctx ends.
+	// Load returns the current member addresses. It may block until ctx is canceled.
 	Load(ctx context.Context) ([]string, error)
-	// Every is how often to load again; 0 is never.
+	// Every returns the polling interval, or 0 if the source is never polled.
 	Every() time.Duration
-	// Decides reports whether an address that leaves the list while this node runs leaves
-	// the cluster. It does for a list that an operator writes. With any other list a
-	// member is dropped only if it does not answer either.
+	// Decides reports whether the source is authoritative, as a list written by an operator is.
+	// Dropping an address from an authoritative source removes the member from the cluster. With
+	// any other source, the member is dropped only once it is also down.
 	Decides() bool
 }
 
-// Intervals at which sources are read.
+// Polling intervals of the sources.
 const (
 	fileEvery    = time.Second
 	dnsEvery     = 5 * time.Second
 	addressEvery = 5 * time.Second // as in Nacos
 )
 
-// Static is a list from the settings.
+// Static is a fixed member list from the settings.
 type Static []string
 
 var _ Source = Static(nil)
@@ -51,10 +51,10 @@ func (Static) Every() time.Duration { return 0 }
 // Decides implements Source.
 func (Static) Decides() bool { return true }
 
-// File is a cluster.conf.
+// File is a member list in a cluster.conf file.
 type File struct {
 	Path string
-	Port int // of entries without one
+	Port int // default port for entries without one
 }
 
 var _ Source = File{}
@@ -62,8 +62,8 @@ var _ Source = File{}
 // Name implements Source.
 func (File) Name() string { return "file" }
 
-// Load implements Source. An empty list is an error: an editor may have truncated the
-// file and be about to write it.
+// Load implements Source. An empty list is an error, because an editor may have truncated the file
+// before rewriting it.
 func (f File) Load(context.Context) ([]string, error) {
 	r, err := os.Open(f.Path)
 	if err != nil {
@@ -93,12 +93,13 @@ func (File) Every() time.Duration { return fileEvery }
 // Decides implements Source.
 func (File) Decides() bool { return true }
 
-// DNS is a name whose addresses are the members, such as that of a headless service.
+// DNS is a source that resolves one host name to all members, such as a Kubernetes headless
+// service.
 type DNS struct {
 	Host     string
 	Port     int
-	Interval time.Duration // how often to resolve again; 0 is 5 s
-	Resolver Resolver      // nil is the system's
+	Interval time.Duration // polling interval; default 5 s
+	Resolver Resolver      // nil means the system resolver
 }
 
 var _ Source = DNS{}
@@ -126,18 +127,19 @@ func (d DNS) Load(ctx context.Context) ([]string, error) {
 // Every implements Source.
 func (d DNS) Every() time.Duration { return orDefault(d.Interval, dnsEvery) }
 
-// Decides implements Source: a name server drops a node that restarts.
+// Decides implements Source. DNS is not authoritative, because it omits a node while that node
+// restarts.
 func (DNS) Decides() bool { return false }
 
-// maxAddressFails is after how many failures the address server counts as
-// unhealthy: maxHealthCheckFailCount of Nacos.
+// maxAddressServerFailures is the number of consecutive failures at which the address server counts
+// as unhealthy. Nacos calls it maxHealthCheckFailCount.
 const maxAddressFails = 12
 
-// AddressServer is an HTTP server that answers with a member list.
+// AddressServer is a source that fetches the member list from an HTTP server.
 type AddressServer struct {
 	URL    string
-	Port   int          // of entries without one
-	Client *http.Client // its dialer decides which addresses are allowed
+	Port   int          // default port for entries without one
+	Client *http.Client // its dialer enforces which addresses are allowed
 
 	fails atomic.Int64
 }
@@ -183,11 +185,10 @@ func (a *AddressServer) load(ctx context.Context) ([]string, error) {
 	return list, err
 }
 
-// Fails returns the number of failed polls in a row. Above 12 the server counts as
-// unhealthy.
+// Fails returns the number of consecutive failed polls.
 func (a *AddressServer) Fails() int { return int(a.fails.Load()) }
 
-// Healthy reports whether the last polls did not all fail.
+// Healthy reports whether fewer than 12 consecutive polls have failed.
 func (a *AddressServer) Healthy() bool { return a.Fails() < maxAddressFails }
 
 // Every implements Source.

@@ -7,11 +7,11 @@ import (
 	"golang.org/x/text/encoding/unicode"
 )
 
-// errUTF16 is returned for a text in UTF-16 without a byte-order mark.
+// errUTF16 is returned for a file that appears to be UTF-16 without a byte-order mark.
 var errUTF16 = errors.New("the file is encoded in UTF-16 without a byte-order mark; save it as UTF-8")
 
-// Text returns the content of a file that a person has edited, without its byte-order
-// mark. Windows saves such files in UTF-16, which the mark shows.
+// Text converts the content of a hand-edited file to UTF-8 without a byte-order mark. It accepts
+// UTF-16 with a byte-order mark, which Windows tools often write.
 func Text(raw []byte) ([]byte, error) {
 	switch {
 	case bytes.HasPrefix(raw, []byte("\xef\xbb\xbf")):

@@ -37,7 +37,7 @@ func TestAuthentication(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				time.Sleep(time.Until(time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC))) // certificates are of a real date
+				time.Sleep(time.Until(time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC))) // Advance fake time into the certificates' validity period.
 				nw := peertest.NewNetwork()
 				a := newNode(t, nw, "a:1", tt.client, nil)
 				newNode(t, nw, "b:1", tt.srv, echo)
@@ -82,7 +82,8 @@ func authority(t *testing.T) ca {
 	return ca{cert, key}
 }
 
-// mutual returns credentials with a certificate of by that trust trusted.
+// mutualCredentials returns credentials that have a certificate signed by issuer and that trust the
+// CA trusted.
 func mutual(t *testing.T, by, trusted ca) Credentials {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -107,8 +108,8 @@ func mutual(t *testing.T, by, trusted ca) Credentials {
 	return c
 }
 
-// A stranger gets no byte beyond TLS's own, whatever it sends, and is hung up
-// on in time.
+// An unauthenticated host receives nothing beyond the TLS handshake, and is disconnected within the
+// handshake timeout.
 func TestStrangerLearnsNothing(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -134,7 +135,7 @@ func TestStrangerLearnsNothing(t *testing.T) {
 				if err := tc.Handshake(); err != nil {
 					t.Fatal(err)
 				}
-				if _, err := tc.Write(tt.said); err != nil && !errors.Is(err, syscall.EPIPE) { // hung up on already
+				if _, err := tc.Write(tt.said); err != nil && !errors.Is(err, syscall.EPIPE) { // The server may have closed the connection already.
 					t.Fatal(err)
 				}
 				began := time.Now()
@@ -151,7 +152,7 @@ func TestStrangerLearnsNothing(t *testing.T) {
 	}
 }
 
-// A host between two nodes that has a TLS session with each cannot pass their proofs on.
+// A man in the middle that terminates TLS on both sides cannot relay the proofs.
 func TestRelayIsNoPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 )
 
-// Call sends req to the peer at addr and decodes its answer. Bodies are JSON; a []byte is
-// sent as it is.
+// Call sends req to the peer at addr and decodes the response. Bodies are encoded as JSON, except
+// that a []byte is sent unchanged.
 func Call[Req, Resp any](ctx context.Context, n *Node, addr, kind string, req Req) (resp Resp, err error) {
 	b, err := encode(req)
 	if err != nil {
@@ -22,7 +22,8 @@ func Call[Req, Resp any](ctx context.Context, n *Node, addr, kind string, req Re
 	return resp, nil
 }
 
-// Handle answers calls of kind with fn, the counterpart of Call.
+// Handle registers fn as the handler for calls of the given kind. It encodes bodies in the same way
+// as Call.
 func Handle[Req, Resp any](n *Node, kind string, fn func(context.Context, Req) (Resp, error)) {
 	n.Handle(kind, func(ctx context.Context, body []byte) ([]byte, error) {
 		var req Req

@@ -8,35 +8,35 @@ import (
 	"time"
 )
 
-// A forwarded request carries a time limit for its start, in terms of the clock of the
-// node that is to serve it. Without it, a process that was stopped and continues, or a
-// network that was cut and heals, would deliver writes that their callers have long given
-// up. The clocks need not agree. Each node counts from the start of its process and sends
-// its time with every answer, so that the other node knows a lower bound: when the answer
-// arrives, the sender's clock shows that time or later. A delayed answer makes that bound
-// lower and the limit earlier, never later.
+// A forwarded request carries a start deadline, expressed in the receiver's clock. Without it, a
+// paused process or a healed partition could deliver a write long after its caller has timed out.
+//
+// The clocks need not be synchronized. Each node measures time since its process started, and
+// includes that time in every response. When the response arrives, the responder's clock shows at
+// least that time, which gives the sender a lower bound. A delayed response can only make the
+// deadline earlier, never later.
 
-// readingLife is for how long a reading of another clock is kept if no better one
-// follows: two clocks drift apart by some ten microseconds per second.
+// readingTTL is how long a clock reading takes precedence over later readings with a lower bound.
+// It is limited because clocks drift apart by tens of microseconds per second.
 const readingLife = time.Minute
 
-// clock is the time of one process.
+// clock measures the time since this process started.
 type clock struct {
-	run   string // identifies this process among others at the same address
+	run   string // random; distinguishes successive processes at one address
 	began time.Time
 }
 
 func newClock() clock { return clock{run: rand.Text()[:10], began: time.Now()} }
 
-// text returns the time now, rounded down.
+// timestamp returns the current time as "<process ID>-<milliseconds>".
 func (c clock) text() string { return c.at(time.Since(c.began)) }
 
 func (c clock) at(d time.Duration) string {
 	return c.run + "-" + strconv.FormatInt(d.Milliseconds(), 10)
 }
 
-// passed reports whether a limit is over. One in terms of another clock counts as over,
-// since its age is unknown.
+// isExpired reports whether the deadline limit has passed. A malformed deadline, or one in another
+// process's clock, counts as expired because its age is unknown.
 func (c clock) passed(limit string) bool {
 	run, at, ok := parseTime(limit)
 	return !ok || run != c.run || time.Since(c.began) > at
@@ -51,7 +51,7 @@ func parseTime(text string) (run string, at time.Duration, ok bool) {
 	return run, time.Duration(n) * time.Millisecond, true
 }
 
-// clocks has the latest readings of other nodes' clocks.
+// remoteClocks holds the best recent reading of each peer's clock.
 type clocks struct {
 	base time.Time
 
@@ -59,8 +59,8 @@ type clocks struct {
 	at map[string]reading
 }
 
-// reading is one reading of another clock: when it is base here, that clock shows base +
-// ahead or later.
+// reading is a lower bound on a peer's clock: at the local time remoteClocks.base + d, the peer's
+// clock shows at least offset + d.
 type reading struct {
 	run   string
 	ahead time.Duration
@@ -69,7 +69,7 @@ type reading struct {
 
 func newClocks() *clocks { return &clocks{base: time.Now(), at: map[string]reading{}} }
 
-// hear records the time in an answer that the node at addr has just sent.
+// observe records the timestamp in a response that has just arrived from addr.
 func (c *clocks) hear(addr, text string) {
 	run, at, ok := parseTime(text)
 	if !ok {
@@ -84,8 +84,8 @@ func (c *clocks) hear(addr, text string) {
 	}
 }
 
-// limit returns an instant of this node in terms of the clock at addr. If there is no
-// reading of that clock, the result is over for every clock.
+// toRemote converts the local time t to a timestamp in the clock of the peer at addr. Without a
+// reading of that clock, it returns a timestamp that every peer treats as expired.
 func (c *clocks) limit(addr string, t time.Time) string {
 	c.mu.Lock()
 	r := c.at[addr]

@@ -13,7 +13,7 @@ type answer struct {
 	err  error
 }
 
-// conn is a dialed connection that carries many calls at once.
+// clientConn is a dialed connection that multiplexes concurrent calls.
 type conn struct {
 	sc    *secureConn
 	out   *writer
@@ -22,15 +22,15 @@ type conn struct {
 	mu      sync.Mutex // guards the following fields
 	next    uint64
 	pending map[uint64]chan answer
-	latest  uint64 // highest request that was answered
-	err     error  // why the connection ended
+	latest  uint64 // highest request ID that has received a response
+	err     error  // why the connection is unusable; nil while it is open
 }
 
 func newConn(sc *secureConn, limit int) *conn {
 	return &conn{sc: sc, out: newWriter(sc), limit: limit, pending: map[uint64]chan answer{}}
 }
 
-// run reads answers until the connection ends.
+// run dispatches responses to their callers until the connection closes.
 func (c *conn) run() {
 	var wg sync.WaitGroup
 	wg.Go(c.out.run)
@@ -46,7 +46,7 @@ func (c *conn) run() {
 		ch := c.pending[f.id]
 		delete(c.pending, f.id)
 		c.mu.Unlock()
-		if ch == nil { // its caller has given up
+		if ch == nil { // The caller is no longer waiting.
 			continue
 		}
 		if f.typ == frameAnswer {
@@ -58,7 +58,7 @@ func (c *conn) run() {
 	wg.Wait()
 }
 
-// close ends the connection and every call on it.
+// close closes the connection and fails all pending calls with err.
 func (c *conn) close(err error) {
 	c.mu.Lock()
 	if c.err == nil {
@@ -80,13 +80,13 @@ func (c *conn) dead() bool {
 	return c.err != nil
 }
 
-// call sends one request and waits for its answer. sent is false if the request certainly
-// did not leave this node.
+// call sends a request and waits for the response. sent is false only if the request certainly did
+// not leave this node.
 func (c *conn) call(ctx context.Context, kind, parent string, body []byte) (out []byte, sent bool, err error) {
 	ch := make(chan answer, 1)
 	began := time.Now()
-	// The reader may not have seen yet that the peer has gone. It ends the connection, as
-	// answers may still wait for it.
+	// The read loop may not have noticed yet that the peer has closed the connection. Reject new
+	// calls, but leave closing to the read loop, which may still have responses to deliver.
 	if hungUp(c.sc.NetConn()) {
 		c.mu.Lock()
 		c.err = cmp.Or(c.err, error(ErrInterrupted))
@@ -102,7 +102,7 @@ func (c *conn) call(ctx context.Context, kind, parent string, body []byte) (out 
 	c.pending[id] = ch
 	c.mu.Unlock()
 
-	deadline, _ := ctx.Deadline() // Call sets one
+	deadline, _ := ctx.Deadline() // Node.call always sets a deadline.
 	frames := encodeRequest(id, time.Until(deadline), kind, body)
 	if parent != "" {
 		frames = append(encodeFrame(frameTrace, id, []byte(parent)), frames...)
@@ -130,10 +130,9 @@ func (c *conn) forget(id uint64) {
 	c.mu.Unlock()
 }
 
-// gaveUp tells the peer that the answer is no longer wanted. Unless a later request was
-// answered, the request may not have arrived yet; after a second or more the connection
-// is then closed too. Otherwise TCP would deliver the request long after the network has
-// healed, when it must not be served.
+// abandon cancels request id on the peer. Unless a later request has received a response, the
+// request may still be in transit; if it is at least a second old, abandon closes the connection
+// instead. Otherwise, TCP could deliver the stale request after a partition heals.
 func (c *conn) gaveUp(id uint64, began time.Time) {
 	c.mu.Lock()
 	lost := c.latest < id && time.Since(began) >= time.Second
@@ -144,6 +143,6 @@ func (c *conn) gaveUp(id uint64, began time.Time) {
 	}
 	select {
 	case c.out.queue <- encodeFrame(frameCancel, id, nil):
-	default: // congested; the peer stops at the deadline
+	default: // The queue is full; the peer cancels the call at its deadline.
 	}
 }

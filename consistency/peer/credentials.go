@@ -15,24 +15,24 @@ import (
 	"time"
 )
 
-// MinSecret is the least length of a shared secret, in bytes. A host at a member's
-// address can guess secrets offline, so a real one should be long and random; this limit
-// refuses only what is no secret at all.
+// MinSecret is the minimum length of a shared secret, in bytes. It rejects only trivial secrets. A
+// real secret should be long and random, because a host that takes over a member's address can
+// guess it offline.
 const MinSecret = 8
 
 // ErrWeakSecret is returned for a secret shorter than MinSecret.
 var ErrWeakSecret = fmt.Errorf("cluster secret is shorter than %d bytes", MinSecret)
 
-// Credentials let two nodes trust each other. The zero value is not
-// usable: use SharedSecret or MutualTLS.
+// Credentials authenticate nodes to each other. The zero value is not usable; call SharedSecret or
+// MutualTLS.
 type Credentials struct {
 	server, client       *tls.Config
-	fromClient, toClient []byte // keys of the two proofs
+	fromClient, toClient []byte // HMAC keys for the client's and the server's proof
 }
 
-// SharedSecret makes nodes trust every node that has secret. Each process makes a new
-// certificate, which proves nothing; the proof of the secret is bound to the TLS session
-// (see handshake), so it cannot be relayed.
+// SharedSecret returns credentials that trust every node with the same secret. TLS uses a throwaway
+// self-signed certificate, which authenticates nothing. The handshake then proves knowledge of the
+// secret, bound to the TLS session so that the proof cannot be relayed.
 func SharedSecret(secret string) (Credentials, error) {
 	if len(secret) < MinSecret {
 		return Credentials{}, ErrWeakSecret
@@ -43,12 +43,12 @@ func SharedSecret(secret string) (Credentials, error) {
 	}
 	c := Credentials{server: baseTLS(), client: baseTLS()}
 	c.server.Certificates = []tls.Certificate{cert}
-	c.client.InsecureSkipVerify = true // the handshake proves the secret instead
+	c.client.InsecureSkipVerify = true // The handshake verifies the secret instead.
 	return c, c.derive(secret)
 }
 
-// MutualTLS makes nodes trust certificates signed by ca, and no others. The host name is
-// not checked, as a node may move to another host.
+// MutualTLS returns credentials that trust only certificates signed by ca. Host names are not
+// verified, because a node can move to another host.
 func MutualTLS(cert tls.Certificate, ca *x509.CertPool) (Credentials, error) {
 	if len(cert.Certificate) == 0 || ca == nil {
 		return Credentials{}, errors.New("peer TLS requires a certificate and a CA")
@@ -56,7 +56,7 @@ func MutualTLS(cert tls.Certificate, ca *x509.CertPool) (Credentials, error) {
 	c := Credentials{server: baseTLS(), client: baseTLS()}
 	c.server.Certificates, c.client.Certificates = []tls.Certificate{cert}, []tls.Certificate{cert}
 	c.server.ClientAuth, c.server.ClientCAs = tls.RequireAndVerifyClientCert, ca
-	c.client.InsecureSkipVerify = true // VerifyConnection below verifies all but the host name
+	c.client.InsecureSkipVerify = true // VerifyConnection checks everything but the host name.
 	c.client.VerifyConnection = func(s tls.ConnectionState) error {
 		o := x509.VerifyOptions{
 			Roots:         ca,
@@ -71,7 +71,7 @@ func MutualTLS(cert tls.Certificate, ca *x509.CertPool) (Credentials, error) {
 		}
 		return nil
 	}
-	return c, c.derive("certificates") // no secret: the certificates are the proof
+	return c, c.derive("certificates") // The keys are public; the certificates authenticate the nodes.
 }
 
 func (c *Credentials) derive(secret string) (err error) {
@@ -90,7 +90,7 @@ func (c *Credentials) usable() bool { return c.server != nil && c.client != nil 
 
 func baseTLS() *tls.Config {
 	return &tls.Config{
-		MinVersion:             tls.VersionTLS13, // the exporter of 1.3 is bound to the whole handshake
+		MinVersion:             tls.VersionTLS13, // In TLS 1.3, the exporter is bound to the whole handshake.
 		SessionTicketsDisabled: true,
 		NextProtos:             []string{"pharos-peer"},
 	}

@@ -57,7 +57,7 @@ func TestCutAndHeal(t *testing.T) {
 	}
 }
 
-// A call that was given up while the network was cut is not made when it heals.
+// A call that timed out during a partition is not executed after the partition heals.
 func TestGivenUpIsNotMade(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
@@ -95,7 +95,7 @@ func TestDelay(t *testing.T) {
 		for _, d := range []time.Duration{0, 30 * time.Millisecond} {
 			nw.Delay("a:1", "b:1", d)
 			nw.Delay("b:1", "a:1", d)
-			for range 2 { // the first call of all connects
+			for range 2 { // The very first call also dials.
 				began := time.Now()
 				if _, err := Call[point, point](t.Context(), a, "b:1", "swap", point{}); err != nil {
 					t.Fatal(err)
@@ -108,7 +108,7 @@ func TestDelay(t *testing.T) {
 	})
 }
 
-// A peer that restarts is reached by the next call.
+// The next call after a peer's restart reconnects.
 func TestPeerRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
@@ -129,7 +129,7 @@ func TestPeerRestarts(t *testing.T) {
 	})
 }
 
-// Giving up cancels the handler over there.
+// Canceling a call cancels the remote handler.
 func TestCancelCrossesTheWire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()

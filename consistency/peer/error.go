@@ -8,39 +8,40 @@ import (
 	"unicode/utf8"
 )
 
-// Code is the outcome of a failed call. Codes are sent between nodes, so they are only
-// ever added and a retired one keeps its line.
+// Code classifies a failed call. Codes are part of the wire protocol, so they are never renumbered
+// or reused.
 type Code uint16
 
-// The codes of this package. Services define their own codes from FirstFree on.
+// Error codes of this package. Other packages define their own, starting at FirstFree.
 const (
-	// Unreachable: the request was not sent. It is safe to try elsewhere.
+	// Unreachable means that the request was not sent. It is safe to retry on another node.
 	Unreachable Code = 1
-	// Interrupted: the request was sent and the connection broke. Whether the
-	// peer acted on it is not known.
+	// Interrupted means that the connection broke after the request was sent. The peer may have
+	// executed it.
 	Interrupted Code = 2
-	// Timeout: the deadline passed or the caller gave up. Whether the peer acted
-	// on it is not known.
+	// Timeout means that the deadline passed or the call was canceled. The peer may have executed
+	// the request.
 	Timeout Code = 3
-	// NoHandler: the peer does not serve this kind of call; it may be older.
+	// NoHandler means that the peer does not support the call, possibly because it runs an earlier
+	// version.
 	NoHandler Code = 4
-	// TooLarge: the request or the answer is above the frame limit.
+	// TooLarge means that the request or the response exceeds the frame limit.
 	TooLarge Code = 5
-	// Busy: the peer refused the request before acting on it.
+	// Busy means that the peer rejected the request without executing it.
 	Busy Code = 6
-	// BadRequest: the body did not decode.
+	// BadRequest means that the request body is malformed.
 	BadRequest Code = 7
-	// Internal: the handler failed without a code.
+	// Internal means that the handler returned an error without a code.
 	Internal Code = 8
-	// Unauthenticated: the two nodes do not share a secret.
+	// Unauthenticated means that the nodes' secrets or certificates do not match.
 	Unauthenticated Code = 9
-	// Incompatible: the two nodes have no protocol version in common.
+	// Incompatible means that the nodes have no protocol version in common.
 	Incompatible Code = 10
-	// FirstFree is the first code that services may define.
+	// FirstFree is the first code that other packages may define.
 	FirstFree Code = 1000
 )
 
-// Errors of this package, for errors.Is: two Errors are the same if their codes are.
+// Sentinel errors for errors.Is, which compares only the codes.
 var (
 	ErrUnreachable     = &Error{Code: Unreachable, Msg: "peer unreachable"}
 	ErrInterrupted     = &Error{Code: Interrupted, Msg: "connection to peer was lost"}
@@ -52,17 +53,18 @@ var (
 	ErrIncompatible    = &Error{Code: Incompatible, Msg: "peer uses an incompatible protocol version"}
 )
 
-// maxErrorText limits the text of an error on the wire, in bytes.
+// maxErrorBytes limits the length of an error message on the wire.
 const maxErrorText = 1024
 
-// Error is the failure of a call, here or on the peer.
+// Error describes a failed call. It can originate on this node or on the peer.
 type Error struct {
 	Code Code
-	Msg  string // for people; never compared
-	Err  error  // the cause on this side; not sent to the peer
+	Msg  string // human-readable; ignored by Is
+	Err  error  // the local cause; only its text is sent to the peer
 }
 
-// Errorf returns an Error whose code reaches the caller unchanged.
+// Errorf returns an Error with the given code. If a handler returns it, the caller receives the
+// same code.
 func Errorf(c Code, format string, args ...any) *Error {
 	return &Error{Code: c, Msg: fmt.Sprintf(format, args...)}
 }
@@ -84,7 +86,7 @@ func (e *Error) Is(target error) bool {
 	return ok && t.Code == e.Code
 }
 
-// CodeOf returns the code in err, or Internal when it has none.
+// CodeOf returns the code of the first Error in err's chain, or Internal if there is no such Error.
 func CodeOf(err error) Code {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code
@@ -92,7 +94,8 @@ func CodeOf(err error) Code {
 	return Internal
 }
 
-// NotSent reports whether it is certain that the peer did not act.
+// NotSent reports whether err guarantees that the peer did not execute the request, so that a retry
+// is safe.
 func NotSent(err error) bool {
 	switch CodeOf(err) {
 	case Unreachable, NoHandler, Busy, BadRequest, Unauthenticated, Incompatible:
@@ -119,13 +122,13 @@ func encodeError(err error) []byte {
 	return append(b, msg...)
 }
 
-// decodeError reads what encodeError wrote.
+// decodeError is the inverse of encodeError.
 func decodeError(b []byte) error {
 	if len(b) < 2 {
 		return Errorf(Internal, "peer sent a malformed error response")
 	}
 	e := &Error{Code: Code(binary.BigEndian.Uint16(b)), Msg: string(b[2:])}
-	if e.Code == Timeout { // the peer keeps the caller's deadline, and may see it pass first
+	if e.Code == Timeout { // The peer enforces the caller's deadline too, and may reach it first.
 		e.Err = context.DeadlineExceeded
 	}
 	return e

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// A frame is [length:4][type:1][id:8][payload]; length counts what follows it.
+// A frame is [length:4][type:1][id:8][payload]. The length excludes its own four bytes.
 const (
 	frameHeader = 1 + 8
 	lengthBytes = 4
-	maxKind     = 255 // bytes of a call's name
+	maxKind     = 255 // maximum length of a call name
 )
 
 type frameType byte
@@ -21,8 +21,8 @@ const (
 	frameRequest frameType = 1 // [timeout ms:4][len:1][kind][body]
 	frameAnswer  frameType = 2 // body
 	frameError   frameType = 3 // see encodeError
-	frameCancel  frameType = 4 // nothing: the caller no longer waits
-	frameTrace   frameType = 5 // the traceparent of the request that follows; earlier versions skip it
+	frameCancel  frameType = 4 // no payload; cancels the request with this ID
+	frameTrace   frameType = 5 // traceparent of the next request; ignored by earlier versions
 )
 
 var errFrame = errors.New("malformed frame")
@@ -33,20 +33,20 @@ type frame struct {
 	payload []byte
 }
 
-// appendHeader starts a frame whose payload has n bytes.
+// appendHeader appends the header of a frame with an n-byte payload.
 func appendHeader(b []byte, t frameType, id uint64, n int) []byte {
-	b = binary.BigEndian.AppendUint32(b, uint32(frameHeader+n)) //nolint:gosec // bounded by the frame limit before
+	b = binary.BigEndian.AppendUint32(b, uint32(frameHeader+n)) //nolint:gosec // callers enforce the frame limit
 	b = append(b, byte(t))
 	return binary.BigEndian.AppendUint64(b, id)
 }
 
-// encodeFrame returns a whole frame.
 func encodeFrame(t frameType, id uint64, payload []byte) []byte {
 	b := make([]byte, 0, lengthBytes+frameHeader+len(payload))
 	return append(appendHeader(b, t, id, len(payload)), payload...)
 }
 
-// readFrame reads one frame of at most limit bytes. A longer one is not read.
+// readFrame reads one frame. It rejects a frame longer than limit bytes without reading the
+// payload.
 func readFrame(r io.Reader, limit int) (frame, error) {
 	var h [lengthBytes + frameHeader]byte
 	if _, err := io.ReadFull(r, h[:]); err != nil {
@@ -56,7 +56,7 @@ func readFrame(r io.Reader, limit int) (frame, error) {
 	if n < frameHeader {
 		return frame{}, errFrame
 	}
-	if n > uint64(limit) { //nolint:gosec // a limit is positive
+	if n > uint64(limit) { //nolint:gosec // limit is positive
 		return frame{}, fmt.Errorf("%w: %d bytes exceeds the limit of %d", errFrame, n, limit)
 	}
 	f := frame{typ: frameType(h[lengthBytes]), id: binary.BigEndian.Uint64(h[lengthBytes+1:])}
@@ -65,17 +65,16 @@ func readFrame(r io.Reader, limit int) (frame, error) {
 	return f, err
 }
 
-// encodeRequest returns the frame of a request.
 func encodeRequest(id uint64, timeout time.Duration, kind string, body []byte) []byte {
 	n := 4 + 1 + len(kind) + len(body)
 	b := appendHeader(make([]byte, 0, lengthBytes+frameHeader+n), frameRequest, id, n)
-	b = binary.BigEndian.AppendUint32(b, uint32(timeout.Milliseconds())) //nolint:gosec // a limit of weeks would do no harm
-	b = append(b, byte(len(kind)))                                       //nolint:gosec // Handle bounds the names of calls
+	b = binary.BigEndian.AppendUint32(b, uint32(timeout.Milliseconds())) //nolint:gosec // overflows only after weeks
+	b = append(b, byte(len(kind)))                                       //nolint:gosec // Handle limits the length of call names
 	b = append(b, kind...)
 	return append(b, body...)
 }
 
-// decodeRequest reads the payload of a request. body shares p's memory.
+// decodeRequest parses the payload of a request frame. body aliases p.
 func decodeRequest(p []byte) (timeout time.Duration, kind string, body []byte, err error) {
 	if len(p) < 5 || len(p) < 5+int(p[4]) {
 		return 0, "", nil, errFrame

@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// Protocol versions that this build knows. Both ends use the highest that both know, so
-// nodes of two releases work together during an upgrade.
+// The range of protocol versions that this build supports. Two nodes use their highest common
+// version, so that different releases interoperate during an upgrade.
 const (
 	minVersion = 1
 	maxVersion = 1
@@ -23,18 +23,18 @@ const (
 
 const (
 	handshakeTimeout = 5 * time.Second
-	maxHello         = 4 << 10 // bytes
+	maxHello         = 4 << 10
 	exporterLabel    = "EXPORTER-pharos-peer"
 )
 
-// Ident identifies a node. The node names itself, and is believed because it has proved
-// that it belongs to the cluster.
+// Ident identifies a node. It is self-reported, and is trusted because the node has authenticated
+// as a cluster member.
 type Ident struct {
-	ID     string `json:"id"`     // stable over restarts and moves
-	Member string `json:"member"` // its member address, ip:port of its HTTP port
+	ID     string `json:"id"`     // stable across restarts and address changes
+	Member string `json:"member"` // member address: ip:port of its HTTP server
 }
 
-// clientHello is the first message after TLS.
+// clientHello is the first message after the TLS handshake.
 type clientHello struct {
 	Ident
 
@@ -43,7 +43,7 @@ type clientHello struct {
 	Purpose string `json:"purpose"` // purposeCalls or a stream's name
 }
 
-// serverHello answers it. Code is zero when the connection may be used.
+// serverHello is the response to a clientHello. A nonzero Code rejects the connection.
 type serverHello struct {
 	Ident
 
@@ -52,7 +52,7 @@ type serverHello struct {
 	Msg     string `json:"msg,omitempty"`
 }
 
-// secureConn is a connection whose ends have authenticated each other.
+// secureConn is a mutually authenticated connection.
 type secureConn struct {
 	*tls.Conn
 
@@ -61,11 +61,10 @@ type secureConn struct {
 	dialed  bool
 }
 
-// Close closes the connection at once. TLS would try to notify a peer that may be gone,
-// and no message of this package depends on that. Data of a caller that gave up which the
-// network has not yet delivered is dropped: otherwise a write would be made when the
-// network heals, long after its failure was reported, and perhaps after a write that
-// reverses it.
+// Close closes the connection immediately, without a TLS close notification to a peer that may be
+// gone. On a dialed connection, it also discards undelivered data. Otherwise, a write could be
+// executed when a partition heals, long after it was reported as failed and possibly after a write
+// that reverses it.
 func (c *secureConn) Close() error {
 	nc := c.NetConn()
 	if c.dialed {
@@ -81,9 +80,9 @@ func discardUnsent(nc net.Conn) {
 	}
 }
 
-// proof returns what only a holder of the key can compute for this TLS session. The
-// exporter differs for every session, so a proof relayed by a host between two sessions
-// is worthless; the keys differ by direction, so it cannot be reflected either.
+// sessionProof returns an HMAC of the TLS session's exported keying material and the given
+// messages. The material is unique to the session, so a man in the middle cannot relay the proof.
+// Each direction has its own key, so the proof cannot be reflected either.
 func proof(key []byte, c *tls.Conn, said ...[]byte) ([]byte, error) {
 	state := c.ConnectionState()
 	ekm, err := state.ExportKeyingMaterial(exporterLabel, nil, sha256.Size)
@@ -98,13 +97,13 @@ func proof(key []byte, c *tls.Conn, said ...[]byte) ([]byte, error) {
 	return m.Sum(nil), nil
 }
 
-// clientHandshake makes nc a secure connection for one purpose.
+// clientHandshake runs the TLS and hello handshakes on a dialed connection.
 func clientHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Ident, purpose string) (*secureConn, error) {
 	tc := tls.Client(nc, cred.client)
 	stop := context.AfterFunc(ctx, func() { _ = nc.Close() })
 	defer stop()
 	if err := tc.HandshakeContext(ctx); err != nil {
-		if errors.Is(err, ErrUnauthenticated) { // the certificate was refused by MutualTLS
+		if errors.Is(err, ErrUnauthenticated) { // MutualTLS rejected the server's certificate.
 			return nil, err
 		}
 		return nil, wrap(ErrUnreachable, err)
@@ -141,8 +140,8 @@ func clientHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	return &secureConn{Conn: tc, remote: h.Ident, purpose: purpose, dialed: true}, nil
 }
 
-// handshakeFailed distinguishes a peer that closed the connection after TLS, as one does
-// that has another secret or CA, from one that does not answer.
+// classifyHandshakeError distinguishes an unresponsive peer from a peer that closed the connection
+// after the TLS handshake, which indicates a different secret or CA.
 func handshakeFailed(err error) error {
 	if ne, ok := errors.AsType[net.Error](err); ok && ne.Timeout() || errors.Is(err, net.ErrClosed) {
 		return wrap(ErrUnreachable, err)
@@ -150,8 +149,9 @@ func handshakeFailed(err error) error {
 	return wrap(ErrUnauthenticated, err)
 }
 
-// serverHandshake accepts nc, or returns an error without having sent anything that an
-// unauthenticated host could learn from. refuse decides about an authenticated hello.
+// serverHandshake runs the TLS and hello handshakes on an accepted connection. It sends nothing
+// beyond the TLS handshake to an unauthenticated host. For an authenticated peer, checkPurpose can
+// reject the connection by returning an error.
 func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Ident, refuse func(purpose string) *Error) (*secureConn, error) {
 	tc := tls.Server(nc, cred.server)
 	if err := tc.HandshakeContext(ctx); err != nil {
@@ -204,14 +204,14 @@ func writeHello(w io.Writer, hello, mac []byte) error {
 	if len(hello) > maxHello {
 		return fmt.Errorf("handshake message is too large (%d bytes)", len(hello))
 	}
-	b := binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(hello)+len(mac)), uint16(len(hello))) //nolint:gosec // bounded above
+	b := binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(hello)+len(mac)), uint16(len(hello))) //nolint:gosec // checked above
 	b = append(b, hello...)
 	_, err := w.Write(append(b, mac...))
 	return err
 }
 
-// readHello reads what writeHello wrote. It does not parse the hello, which may come from
-// an unauthenticated host.
+// readHello is the inverse of writeHello. It leaves the hello unparsed, because the sender is not
+// authenticated yet.
 func readHello(r io.Reader) (hello, mac []byte, err error) {
 	var n [2]byte
 	if _, err := io.ReadFull(r, n[:]); err != nil {

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// hungUp reports whether the system knows that the other end has closed nc. A request
-// that is not sent then can be made elsewhere; one that is sent has an unknown outcome.
+// isPeerClosed reports whether the kernel has seen the remote end close nc. Checking before a send
+// turns an unknown outcome into an unsent request, which is safe to retry elsewhere.
 func hungUp(nc net.Conn) (closed bool) {
 	sc, ok := nc.(syscall.Conn)
 	if !ok {
@@ -18,8 +18,8 @@ func hungUp(nc net.Conn) (closed bool) {
 	if err != nil {
 		return false
 	}
-	_ = raw.Control(func(fd uintptr) { // it fails if this end is closed, which the caller sees anyway
-		socket := [1]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}} //nolint:gosec // a descriptor
+	_ = raw.Control(func(fd uintptr) { // Control fails only if nc is closed, which the caller notices anyway.
+		socket := [1]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}} //nolint:gosec // a file descriptor
 		n, err := unix.Poll(socket[:], 0)
 		closed = err == nil && n > 0
 	})

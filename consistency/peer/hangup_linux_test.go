@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// A follower that forwards a write just after its leader was killed must know that the
-// write was not made, however late the reader of the connection gets a processor.
+// A write forwarded just after the leader was killed must be reported as not sent, even if the read
+// loop has not run yet.
 func TestNothingIsSentToAPeerThatHasGone(t *testing.T) {
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -30,11 +30,11 @@ func TestNothingIsSentToAPeerThatHasGone(t *testing.T) {
 		t.Error("an open connection counts as closed")
 	}
 	_ = other.Close()
-	if n, _ := nc.Read(make([]byte, 1)); n != 0 { // returns once the system knows
+	if n, _ := nc.Read(make([]byte, 1)); n != 0 { // Read returns once the kernel has seen the close.
 		t.Fatal("the peer has sent something")
 	}
 
-	c := newConn(&secureConn{Conn: tls.Client(nc, shared(t, secret).client)}, 1<<20) // its reader never runs
+	c := newConn(&secureConn{Conn: tls.Client(nc, shared(t, secret).client)}, 1<<20) // The read loop is never started.
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	if _, sent, err := c.call(ctx, "write", "", nil); sent || !NotSent(err) {

@@ -4,5 +4,6 @@ package peer
 
 import "net"
 
-// hungUp is implemented for Linux only; elsewhere the reader finds out a moment later.
+// isPeerClosed always returns false on systems other than Linux. The read loop detects the close
+// slightly later.
 func hungUp(net.Conn) bool { return false }

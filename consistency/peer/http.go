@@ -14,54 +14,53 @@ const (
 	streamHTTP     = "http"
 	headerCaller   = "Pharos-Forwarded-Caller" // base64
 	headerRemote   = "Pharos-Forwarded-Remote"
-	headerUntil    = "Pharos-Forwarded-Until" // until when it may be started; see clock
-	headerClock    = "Pharos-Clock"           // of an answer: the time at the answering node
-	headerLate     = "Pharos-Forwarded-Late"  // of an answer: the request was not served
+	headerUntil    = "Pharos-Forwarded-Until" // start deadline; see clock.go
+	headerClock    = "Pharos-Clock"           // in a response: the responder's clock
+	headerLate     = "Pharos-Forwarded-Late"  // in a response: the request was rejected as late
 	maxCallerBytes = 16 << 10
-	// forwardConns limits the connections to one peer for forwarded requests. Each
-	// carries one request at a time; further requests wait for a free one.
+	// maxForwardConns limits the connections to one peer for forwarded requests. Each carries one
+	// request at a time, and further requests wait.
 	forwardConns = 32
 )
 
-// Forwarded is what accompanies an HTTP request that one node forwards to another. It is
-// sent in headers of an authenticated connection, and reaches the handler only in the
-// request's context: headers of that name from a client are dropped by both nodes, and
-// mean nothing on the public port.
+// Forwarded is the metadata of an HTTP request that one node forwards to another. It travels in
+// headers over an authenticated connection, and reaches the handler only through the request
+// context. A client cannot forge it: the sender overwrites the caller and address headers, and the
+// public port ignores them.
 type Forwarded struct {
-	Caller []byte // the authenticated caller, as the middlewares of both nodes encode it
+	Caller []byte // the authenticated caller, encoded by the middleware
 	Remote string // ip:port of the client
-	From   Ident  // the node that forwarded it; set on the receiving side
+	From   Ident  // the forwarding node; set by the receiver
 
-	clock clock  // of the receiving side
-	until string // until when the request may be started; "" from an older node, which sets no limit
+	clock clock  // the receiver's clock
+	until string // start deadline; empty if the sender set none, as earlier versions do
 }
 
-// Late reports whether it is too late to start a request that was forwarded to this node.
-// It is checked again right before a write is made, as the body may arrive long after the
-// header.
+// Late reports whether the request's start deadline has passed. Check it again just before a write,
+// because the body can arrive long after the headers.
 func (f *Forwarded) Late() bool { return f.until != "" && f.clock.passed(f.until) }
 
 type forwardedKey struct{}
 
-// WithForwarded returns a context whose request, sent with HTTP, carries f.
+// WithForwarded attaches f to ctx. The transport from Node.HTTP sends f along with a request that
+// has this context.
 func WithForwarded(ctx context.Context, f Forwarded) context.Context {
 	return context.WithValue(ctx, forwardedKey{}, f)
 }
 
-// ForwardedFrom returns what accompanied a request that a peer forwarded. ok is false for
-// any other request.
+// ForwardedFrom returns the metadata of a request that a peer forwarded. ok is false for any other
+// request.
 func ForwardedFrom(ctx context.Context) (f Forwarded, ok bool) {
 	f, ok = ctx.Value(forwardedKey{}).(Forwarded)
 	return f, ok
 }
 
-// HTTP returns the transport of forwarded requests. The URL's host is the peer address,
-// its scheme http; the request's Host is kept. Connections are pooled. The time limit is
-// that of the request's context, after which the peer does not start the request, however
-// late it may arrive.
+// HTTP returns the transport for forwarding requests over pooled peer connections. The URL must
+// have the scheme http and the peer address as its host; the request's Host field is preserved. The
+// peer does not start a request that arrives after the deadline of the request's context.
 func (n *Node) HTTP() http.RoundTripper { return n.forward }
 
-// HandleHTTP makes h serve the requests that peers forward. Call it before Run.
+// HandleHTTP sets the handler for requests that peers forward. Call it before Run.
 func (n *Node) HandleHTTP(h http.Handler) {
 	n.Stream(streamHTTP)
 	n.http = &http.Server{
@@ -82,12 +81,12 @@ func (n *Node) HandleHTTP(h http.Handler) {
 func (n *Node) serveHTTP() {
 	if n.http != nil {
 		l := n.streams[streamHTTP]
-		n.start(func() { _ = n.http.Serve(l) }) // ends with Close
+		n.start(func() { _ = n.http.Serve(l) }) // Serve returns when the node closes.
 	}
 }
 
-// received moves what accompanies the request from its headers to its context. It refuses
-// a request that is too late.
+// receiveForwarded returns a handler that moves the forwarding headers into the request context
+// before it calls h. It rejects requests whose start deadline has passed.
 func (n *Node) received(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(headerClock, n.clock.text())
@@ -111,7 +110,7 @@ func (n *Node) received(h http.Handler) http.Handler {
 	})
 }
 
-// forward is the sending side.
+// forwarder is the http.RoundTripper that sends forwarded requests.
 type forward struct {
 	t      *http.Transport
 	clocks *clocks
@@ -121,17 +120,17 @@ func newForward(n *Node) *forward {
 	s := &Stream{n: n, name: streamHTTP}
 	return &forward{clocks: newClocks(), t: &http.Transport{
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return s.DialContext(ctx, addr) },
-		// As many are kept as may be open: otherwise a burst would end in one handshake
-		// for each request, which slows all of them and makes the burst larger.
+		// Keep every connection in the pool. Otherwise, a burst would need a handshake per request,
+		// which would slow the requests down and enlarge the burst.
 		MaxIdleConnsPerHost: forwardConns,
 		MaxConnsPerHost:     forwardConns,
 		IdleConnTimeout:     time.Minute,
-		DisableCompression:  true, // the client's own Accept-Encoding is kept
+		DisableCompression:  true, // Preserve the client's Accept-Encoding.
 	}}
 }
 
-// errLate is returned for a request that the peer refused as too late, or because it
-// could not read the limit.
+// errLate means that the peer rejected a request because its start deadline had passed or could not
+// be interpreted.
 var errLate = &Error{Code: Busy, Msg: "the request reached the peer after its deadline"}
 
 // RoundTrip implements http.RoundTripper.
@@ -141,8 +140,8 @@ func (f *forward) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.Header.Set(headerCaller, base64.StdEncoding.EncodeToString(v.Caller))
 	r.Header.Set(headerRemote, v.Remote)
 	resp, err := f.inTime(r)
-	// The refusal has brought the time of a peer whose clock was unknown or whose process
-	// has been restarted, or a better reading where a slow answer had given a low bound.
+	// The rejection carried a fresh reading of the peer's clock, so retry once. The previous
+	// reading may have been missing, from before a restart, or too low because of a slow response.
 	if errors.Is(err, errLate) && (r.Body == nil || r.GetBody != nil) {
 		if r.GetBody != nil {
 			if r.Body, err = r.GetBody(); err != nil {
@@ -154,10 +153,11 @@ func (f *forward) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-// inTime sends r once, with its time limit.
+// sendWithDeadline sends r once, with its start deadline, and records the peer's clock from the
+// response.
 func (f *forward) inTime(r *http.Request) (*http.Response, error) {
 	if at, ok := r.Context().Deadline(); ok {
-		if !time.Now().Before(at) { // its timer may not have fired yet
+		if !time.Now().Before(at) { // The context's timer may not have fired yet.
 			return nil, wrap(ErrUnreachable, context.DeadlineExceeded)
 		}
 		r.Header.Set(headerUntil, f.clocks.limit(r.URL.Host, at))

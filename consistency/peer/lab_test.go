@@ -24,7 +24,8 @@ func shared(tb testing.TB, s string) Credentials {
 	return c
 }
 
-// newNode makes a node on net that setup prepares, and runs it.
+// newNode creates a node on nw, calls setup if it is not nil, and runs the node until the test
+// ends.
 func newNode(tb testing.TB, nw *peertest.Network, addr string, c Credentials, setup func(*Node)) *Node {
 	tb.Helper()
 	return newNodeOver(tb, nw.Host(addr), addr, c, setup)

@@ -16,9 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
 )
 
-// stopped is the network as a process has it that stands still until a time: what
-// it was about to send is sent then, what has come for it is read then, and it
-// gives nothing up before.
+// pausableTransport simulates a paused process, whose reads, writes and closes are all delayed
+// until the pause is over.
 type stopped struct {
 	Transport
 
@@ -32,7 +31,7 @@ func (s *stopped) stop(d time.Duration) {
 	s.mu.Unlock()
 }
 
-// left is for how long the process stands still yet.
+// remaining returns the time until the pause is over.
 func (s *stopped) left() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -80,15 +79,15 @@ func (c stoppedConn) Close() error {
 	if left <= 0 {
 		return c.Conn.Close()
 	}
-	go func() { // the caller of Close may hold a lock
-		time.Sleep(left + 100*time.Millisecond) // what was on its way arrives first
+	go func() { // The caller of Close may hold a lock.
+		time.Sleep(left + 100*time.Millisecond) // Let the data in flight arrive first.
 		_ = c.Conn.Close()
 	}()
 	return nil
 }
 
-// counting is a node that counts what it serves of forwarded requests, and those
-// that are late by the time that their body is there.
+// countForwarded returns a node setup that counts the forwarded requests that are served, and those
+// that are late once their body has been read.
 func counting(made, late *atomic.Int64) func(*Node) {
 	return func(n *Node) {
 		n.HandleHTTP(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -125,8 +124,8 @@ func put(t *testing.T, n *Node, addr string, limit time.Duration, body io.Reader
 	return err
 }
 
-// A forwarded request that its sender has given up is not served, however late it
-// comes: because the sender stood still with it, or because the receiver did.
+// A forwarded request is not served after its deadline, whether the sender or the receiver was
+// paused.
 func TestLateIsNotServed(t *testing.T) {
 	for _, who := range []string{"sender", "receiver"} {
 		t.Run(who, func(t *testing.T) {
@@ -134,7 +133,7 @@ func TestLateIsNotServed(t *testing.T) {
 				nw := peertest.NewNetwork()
 				over := map[string]*stopped{"sender": {Transport: nw.Host("a:1")}, "receiver": {Transport: nw.Host("b:1")}}
 				a := newNodeOver(t, over["sender"], "a:1", shared(t, secret), nil)
-				time.Sleep(time.Minute) // the clocks need not agree
+				time.Sleep(time.Minute) // Make the two clocks differ.
 				var made, late atomic.Int64
 				newNodeOver(t, over["receiver"], "b:1", shared(t, secret), counting(&made, &late))
 				if err := put(t, a, "b:1", 2*time.Second, strings.NewReader("x")); err != nil || made.Load() != 1 {
@@ -156,8 +155,7 @@ func TestLateIsNotServed(t *testing.T) {
 	}
 }
 
-// A request that came in time is late when what is before its handler took too
-// long.
+// Late becomes true if the deadline passes while the handler is running.
 func TestLateInTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
@@ -180,12 +178,11 @@ func TestLateInTheEnd(t *testing.T) {
 				t.Errorf("after %d s: late %v, not %v", i, got, want)
 			}
 		}
-		time.Sleep(time.Second) // the handler's last
+		time.Sleep(time.Second) // Wait for the handler's last sleep.
 	})
 }
 
-// Another process at the same address has another clock. What an answer that took
-// long tells of the time makes nothing fail either.
+// Forwarding succeeds despite slow responses, and after a restart has replaced the peer's clock.
 func TestClockOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()

@@ -1,8 +1,3 @@
-// Package peer connects the nodes of one cluster: typed calls, raw streams and forwarded
-// HTTP requests, on one port, between nodes that have authenticated each other.
-//
-// It does not know what the calls are for. A peer address is the host:port of that port;
-// package cluster knows which ones there are.
 package peer
 
 import (
@@ -18,10 +13,10 @@ import (
 	"time"
 )
 
-// PortOffset is the difference between a member's HTTP port and its peer port.
+// PortOffset is added to a member's HTTP port to get its peer port.
 const PortOffset = -1000
 
-// AddrOf returns the peer address of the member with that HTTP address.
+// AddrOf converts a member's HTTP address to its peer address.
 func AddrOf(member string) (string, error) {
 	host, port, err := net.SplitHostPort(member)
 	if err != nil {
@@ -47,13 +42,13 @@ func MemberOf(peerAddr string) (string, error) {
 	return net.JoinHostPort(host, strconv.Itoa(p-PortOffset)), nil
 }
 
-// Transport opens and accepts raw connections: TCP, or a Host of package peertest.
+// Transport creates raw connections. TCP and peertest.Host implement it.
 type Transport interface {
 	Dial(ctx context.Context, addr string) (net.Conn, error)
 	Listen(ctx context.Context, addr string) (net.Listener, error)
 }
 
-// TCP is the Transport of real nodes.
+// TCP is the production Transport.
 type TCP struct{}
 
 var _ Transport = TCP{}
@@ -70,37 +65,37 @@ func (TCP) Listen(ctx context.Context, addr string) (net.Listener, error) {
 
 // Default limits.
 const (
-	// DefaultMaxFrame limits one request or answer, in bytes. The largest message is a
-	// config of 10 MB, escaped.
+	// DefaultMaxFrame limits a request or response, in bytes. It accommodates the largest message,
+	// an escaped 10 MB config.
 	DefaultMaxFrame = 32 << 20
-	// DefaultTimeout is the deadline of a call whose context has none.
+	// DefaultTimeout applies to a call whose context has no deadline.
 	DefaultTimeout = 10 * time.Second
 
 	dialTimeout    = 3 * time.Second
 	writeTimeout   = 10 * time.Second
-	maxHandshakes  = 64        // connections that are not authenticated yet
-	maxConns       = 1024      // accepted and authenticated
-	maxServing     = 1024      // requests served at once, for each connection
-	maxServedBytes = 256 << 20 // of request bodies being served
+	maxHandshakes  = 64        // concurrent unauthenticated connections
+	maxConns       = 1024      // accepted connections and dialed streams
+	maxServing     = 1024      // concurrent requests per connection
+	maxServedBytes = 256 << 20 // total size of the requests in progress
 )
 
-// Options are what New needs.
+// Options configures a Node. Credentials and Logger are required.
 type Options struct {
 	Self        Ident
 	Listen      string      // host:port to listen on
 	Credentials Credentials // from SharedSecret or MutualTLS
-	Transport   Transport   // nil is TCP
+	Transport   Transport   // nil means TCP
 	Logger      *slog.Logger
-	MaxFrame    int    // bytes; 0 is DefaultMaxFrame
-	Tracer      Tracer // nil is none
+	MaxFrame    int    // in bytes; 0 means DefaultMaxFrame
+	Tracer      Tracer // nil disables tracing
 }
 
-// Handler answers one kind of call. It owns body. An *Error reaches the caller with its
-// code, any other error as Internal.
+// Handler serves one kind of call, and may retain body. The caller receives the code of an *Error,
+// Timeout for a context error, and Internal for any other error.
 type Handler func(ctx context.Context, body []byte) ([]byte, error)
 
-// Node is one node's end of all its connections with peers. Handlers and streams are registered
-// before Run; calls may be made at any time.
+// Node manages all of this node's peer connections. Register handlers and streams before Run. Calls
+// can be made at any time.
 type Node struct {
 	opt      Options
 	handlers map[string]Handler
@@ -109,22 +104,22 @@ type Node struct {
 	forward  *forward
 	clock    clock
 	routes   routes
-	mayRelay func(addr string) bool // nil: this node is no relay
+	mayRelay func(addr string) bool // nil if this node does not relay
 
-	life       context.Context // ends with Close
+	life       context.Context // canceled by Close
 	end        context.CancelFunc
 	handshakes chan struct{}
-	served     atomic.Int64 // bytes
+	served     atomic.Int64 // total size of the requests in progress
 
 	mu       sync.Mutex // guards the following fields
 	listener net.Listener
 	pool     map[string]*slot
-	conns    map[net.Conn]struct{} // accepted ones, and dialed streams
+	conns    map[net.Conn]struct{} // accepted connections and dialed streams
 	closed   bool
-	wg       sync.WaitGroup // Add is called with mu held and closed false
+	wg       sync.WaitGroup // added to only with mu held and closed false
 }
 
-// New returns a node. It opens no socket and starts no goroutine.
+// New returns a Node. It opens no socket and starts no goroutine.
 func New(o Options) (*Node, error) {
 	if !o.Credentials.usable() {
 		return nil, errors.New("cluster mode requires a shared secret or TLS certificates")
@@ -152,8 +147,8 @@ func New(o Options) (*Node, error) {
 // Self returns the identity of this node.
 func (n *Node) Self() Ident { return n.opt.Self }
 
-// Handle answers calls of kind with h. It panics if the name is taken or too long: both
-// are programming errors.
+// Handle registers h for calls of the given kind. It panics if kind is empty, too long or already
+// registered.
 func (n *Node) Handle(kind string, h Handler) {
 	if n.handlers[kind] != nil || kind == "" || len(kind) > maxKind {
 		panic("peer: call " + kind + " cannot be registered")
@@ -161,8 +156,8 @@ func (n *Node) Handle(kind string, h Handler) {
 	n.handlers[kind] = h
 }
 
-// Listen binds the peer port, so that a port in use is found before anything starts. Run
-// calls it if it has not been called.
+// Listen binds the peer port. Call it early to detect a port conflict before anything else starts;
+// otherwise, Run calls it.
 func (n *Node) Listen(ctx context.Context) (net.Addr, error) {
 	l, err := n.opt.Transport.Listen(ctx, n.opt.Listen)
 	if err != nil {
@@ -177,7 +172,7 @@ func (n *Node) Listen(ctx context.Context) (net.Addr, error) {
 	return l.Addr(), nil
 }
 
-// Run serves until ctx ends, then closes the node.
+// Run serves connections until ctx is canceled, and then closes the node.
 func (n *Node) Run(ctx context.Context) error {
 	n.mu.Lock()
 	l := n.listener
@@ -193,14 +188,14 @@ func (n *Node) Run(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { _ = l.Close() })
 	defer stop()
 	n.serveHTTP()
-	err := n.accept(l) //nolint:contextcheck // a request lives as long as the node, or its connection
+	err := n.accept(l) //nolint:contextcheck // requests are bound to the node's and the connection's lifetime
 	if ctx.Err() != nil || n.life.Err() != nil {
 		err = nil
 	}
 	return errors.Join(err, n.Close())
 }
 
-// Close ends every connection and waits until its goroutines have ended.
+// Close closes all connections and waits for the node's goroutines to exit.
 func (n *Node) Close() error {
 	n.mu.Lock()
 	if n.closed {
@@ -239,7 +234,7 @@ func (n *Node) Close() error {
 	return nil
 }
 
-// start runs fn as part of the node, or reports that the node is closed.
+// spawn runs fn in a goroutine that Close waits for. It returns false if the node is closed.
 func (n *Node) start(fn func()) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -250,8 +245,8 @@ func (n *Node) start(fn func()) bool {
 	return true
 }
 
-// track records a connection that Close must close. It reports false if the node is
-// closed or has too many.
+// track registers a connection for Close to close. It returns false if the node is closed or
+// already has maxConns connections.
 func (n *Node) track(c net.Conn) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -60,7 +60,7 @@ func TestCall(t *testing.T) {
 	})
 }
 
-// Hundreds of calls share the connections and get their own answers.
+// Concurrent calls share one connection, and each receives its own response.
 func TestCallsShareAConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()

@@ -8,17 +8,18 @@ import (
 	"time"
 )
 
-// largeBody is the size in bytes from which on a request takes the second connection, so
-// that a ping does not wait behind it.
+// largeBodyBytes is the size at which a request uses the second connection to a peer, so that it
+// does not delay pings.
 const largeBody = 64 << 10
 
-// lanes is the number of connections for calls to one peer.
+// numLanes is the number of call connections per peer: one for small requests and one for large
+// ones.
 const lanes = 2
 
-// slot has the connections to one peer.
+// peerConns holds the call connections to one peer.
 type slot struct {
 	lane [lanes]struct {
-		dial chan struct{} // holds one token, which a goroutine has to take before it dials
+		dial chan struct{} // a semaphore that allows one dial at a time
 
 		mu sync.Mutex // guards the following field
 		c  *conn
@@ -45,8 +46,8 @@ func (s *slot) close(err error) {
 	}
 }
 
-// Forget closes the connections to a peer that is no longer a member. Calls on
-// them fail as interrupted.
+// Forget closes the call connections to a former member, and discards its route and clock reading.
+// Pending calls fail as interrupted.
 func (n *Node) Forget(addr string) {
 	n.mu.Lock()
 	s := n.pool[addr]
@@ -59,8 +60,8 @@ func (n *Node) Forget(addr string) {
 	}
 }
 
-// Call sends body to the peer at addr and returns its answer. A context without
-// a deadline gets DefaultTimeout.
+// Call sends body to the peer at addr and returns the response. If ctx has no deadline,
+// DefaultTimeout applies.
 func (n *Node) Call(ctx context.Context, addr, kind string, body []byte) ([]byte, error) {
 	if n.opt.Tracer == nil {
 		return n.call(ctx, addr, kind, "", body)
@@ -91,13 +92,14 @@ func (n *Node) call(ctx context.Context, addr, kind, parent string, body []byte)
 		}
 		out, sent, err := c.call(ctx, kind, parent, body)
 		if err != nil && !sent && !fresh && ctx.Err() == nil {
-			continue // the pooled connection had ended, but the peer may be back
+			continue // The pooled connection was dead, but the peer may have restarted.
 		}
 		return out, err
 	}
 }
 
-// conn returns a live connection to addr, dialing at most one at a time.
+// getConn returns a live connection to addr, and dials one if necessary. fresh reports whether this
+// call dialed it.
 func (n *Node) conn(ctx context.Context, addr string, lane int) (c *conn, fresh bool, err error) {
 	n.mu.Lock()
 	if n.closed {
@@ -128,7 +130,7 @@ func (n *Node) conn(ctx context.Context, addr string, lane int) (c *conn, fresh 
 		return nil, false, wrap(ErrUnreachable, ctx.Err())
 	}
 	defer func() { <-l.dial }()
-	if c := live(); c != nil { // dialed by the goroutine that had the token
+	if c := live(); c != nil { // Another goroutine dialed while this one waited.
 		return c, false, nil
 	}
 	sc, err := n.dial(ctx, addr, purposeCalls)
@@ -143,30 +145,30 @@ func (n *Node) conn(ctx context.Context, addr string, lane int) (c *conn, fresh 
 	l.mu.Lock()
 	l.c = c
 	l.mu.Unlock()
-	if n.gone(addr, s) { // closed or forgotten meanwhile
+	if n.gone(addr, s) { // The node was closed, or the peer forgotten or rerouted, during the dial.
 		c.close(ErrUnreachable)
 		return nil, false, ErrUnreachable
 	}
 	return c, true, nil
 }
 
-// gone reports whether s is no longer the slot for addr.
+// isEvicted reports whether s is no longer the pool entry for addr.
 func (n *Node) gone(addr string, s *slot) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.pool[addr] != s
 }
 
-// dial opens an authenticated connection.
+// dial opens an authenticated connection to addr over the current route.
 func (n *Node) dial(ctx context.Context, addr, purpose string) (*secureConn, error) {
 	return n.dialVia(ctx, addr, n.Via(addr), purpose)
 }
 
-// dialVia is dial through the relay via, or directly if via is empty.
+// dialVia opens an authenticated connection through the relay via, or directly if via is empty.
 func (n *Node) dialVia(ctx context.Context, addr, via, purpose string) (*secureConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	stop := context.AfterFunc(n.life, cancel) //nolint:contextcheck // whichever ends first: the caller or the node
+	stop := context.AfterFunc(n.life, cancel) //nolint:contextcheck // canceled by either the caller or the node
 	defer stop()
 	var nc net.Conn
 	var err error
@@ -175,7 +177,8 @@ func (n *Node) dialVia(ctx context.Context, addr, via, purpose string) (*secureC
 			return nil, wrap(ErrUnreachable, err)
 		}
 	} else if nc, err = n.openTunnel(ctx, addr, via); err != nil {
-		// The cause is not wrapped: a relay that refuses connections says nothing about addr.
+		// Do not wrap the cause: a connection refused by the relay must not look like one refused
+		// by addr.
 		return nil, Errorf(Unreachable, "relay %s is unreachable: %v", via, err)
 	}
 	if d, ok := ctx.Deadline(); ok {

@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-// When only the link between two nodes is broken, they connect through a third node. The relay
-// copies bytes: the two ends authenticate each other and encrypt as on a direct connection, so
-// calls, forwarded requests and Raft work unchanged.
+// If only the link between two nodes is broken, they connect through a third node. The relay only
+// copies bytes. The two ends authenticate and encrypt as on a direct connection, so calls,
+// forwarded requests and Raft work unchanged.
 
 // streamRelay is the purpose of a connection to a relay. Its first message is the address of the
 // target. The relay closes the connection if it cannot reach the target.
 const streamRelay = "peer.relay"
 
-// routes records the peers that are reached through a relay.
+// routeTable records the peers that are reached through a relay.
 type routes struct {
 	mu      sync.Mutex                      // guards the following fields
-	via     map[string]string               // the relay, by target
-	tunnels map[string]map[*tunnel]struct{} // open connections, by target
+	via     map[string]string               // relay address, by target address
+	tunnels map[string]map[*tunnel]struct{} // open tunnels, by target address
 }
 
 // tunnel is a connection to target through a relay.
@@ -51,9 +51,9 @@ func (n *Node) Via(addr string) string {
 	return n.routes.via[addr]
 }
 
-// Reroute finds a working path to addr and uses it for new connections. It tries the direct link
-// and then each of the relays, with timeout for each attempt. If none works, it returns an error,
-// and new connections are direct.
+// Reroute finds a working route to addr and uses it for new connections. It tries the direct link
+// and then each relay, with the given timeout for each attempt. If all fail, it returns an error
+// and reverts to direct connections.
 func (n *Node) Reroute(ctx context.Context, addr string, relays []string, timeout time.Duration) error {
 	var failures []error
 	for _, via := range append([]string{""}, relays...) {
@@ -70,8 +70,8 @@ func (n *Node) Reroute(ctx context.Context, addr string, relays []string, timeou
 	return errors.Join(failures...)
 }
 
-// setRoute changes the path to addr. The tunnels of the previous path are closed once the calls
-// that are using them have had time to finish.
+// setRoute changes the route to addr; an empty via means direct. The old route's connections are
+// closed after DefaultTimeout, so that pending calls can finish.
 func (n *Node) setRoute(addr, via string) {
 	r := &n.routes
 	r.mu.Lock()
@@ -116,9 +116,9 @@ func (n *Node) openTunnel(ctx context.Context, addr, via string) (net.Conn, erro
 	if err != nil {
 		return nil, err
 	}
-	deadline, _ := ctx.Deadline() // dialVia sets one
+	deadline, _ := ctx.Deadline() // dialVia always sets a deadline.
 	_ = sc.SetDeadline(deadline)
-	if err := writeHello(sc, []byte(addr), make([]byte, sha256.Size)); err != nil { // it needs no further proof
+	if err := writeHello(sc, []byte(addr), make([]byte, sha256.Size)); err != nil { // The stream is already authenticated, so the proof is zero.
 		_ = sc.Close()
 		return nil, err
 	}
@@ -152,7 +152,7 @@ func (n *Node) relay(from *secureConn) {
 		return
 	}
 	abort := func() {
-		discardUnsent(to) // as the caller does on its own connections
+		discardUnsent(to) // See secureConn.Close.
 		_ = to.Close()
 		_ = from.Close()
 	}

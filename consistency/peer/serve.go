@@ -9,13 +9,13 @@ import (
 	"time"
 )
 
-// purposeCalls is the purpose of a connection that carries calls; any other purpose is
-// the name of a stream.
+// purposeCalls is the handshake purpose of a connection that carries calls. Any other purpose names
+// a stream.
 const purposeCalls = "calls"
 
 type identKey struct{}
 
-// From returns the node that made the call or request of ctx.
+// From returns the node that sent the call or forwarded request being served with ctx.
 func From(ctx context.Context) (Ident, bool) {
 	id, ok := ctx.Value(identKey{}).(Ident)
 	return id, ok
@@ -32,7 +32,7 @@ func (n *Node) accept(l net.Listener) error {
 		}
 		select {
 		case n.handshakes <- struct{}{}:
-		default: // too many connections that are not authenticated yet
+		default: // Too many handshakes are in progress.
 			_ = nc.Close()
 			continue
 		}
@@ -44,8 +44,8 @@ func (n *Node) accept(l net.Listener) error {
 	}
 }
 
-// admit authenticates a connection and serves it. It closes one that fails without
-// sending a reason.
+// serveConn authenticates an accepted connection and dispatches it by purpose. If authentication
+// fails, it closes the connection without sending a reason.
 func (n *Node) admit(nc net.Conn) {
 	ctx, cancel := context.WithTimeout(n.life, handshakeTimeout)
 	_ = nc.SetDeadline(time.Now().Add(handshakeTimeout))
@@ -78,7 +78,7 @@ func (n *Node) refuse(purpose string) *Error {
 	return nil
 }
 
-// session is one accepted connection of calls.
+// serverConn is an accepted connection that carries calls.
 type session struct {
 	n   *Node
 	ctx context.Context
@@ -108,7 +108,7 @@ func (n *Node) serveCalls(sc *secureConn) {
 			parent = ""
 		case frameCancel:
 			s.cancel(f.id)
-		default: // a frame of a newer peer, which the protocol version allows to skip
+		default: // Ignore unknown frame types, which a newer peer may send.
 		}
 	}
 	cancel()
@@ -126,8 +126,8 @@ func (s *session) cancel(id uint64) {
 	}
 }
 
-// request starts one request, or refuses it if the node is overloaded: reading must never
-// stop, as cancellations arrive on the same connection.
+// startRequest runs a request's handler in a new goroutine. Under overload, it rejects the request
+// instead of waiting, because the read loop must keep receiving cancellations.
 func (s *session) request(f frame, parent string, wg *sync.WaitGroup) {
 	timeout, kind, body, err := decodeRequest(f.payload)
 	if err != nil {
@@ -160,11 +160,11 @@ func (s *session) request(f frame, parent string, wg *sync.WaitGroup) {
 		s.mu.Lock()
 		delete(s.serving, f.id)
 		s.mu.Unlock()
-		s.out.send(s.ctx, out) //nolint:contextcheck // the answer is due after the request's own context ended
+		s.out.send(s.ctx, out) //nolint:contextcheck // the response is sent even if the request's context is done
 	})
 }
 
-// answer runs h and encodes what it returned.
+// runHandler calls h and returns the encoded response or error frame.
 func (s *session) answer(ctx context.Context, id uint64, h Handler, body []byte) []byte {
 	out, err := h(ctx, body)
 	if err == nil && frameHeader+len(out) > s.n.opt.MaxFrame {

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Stream is a net.Listener for raw connections of one name, and dials them. Raft and HTTP
-// run on streams. Their bytes are encrypted and both ends are authenticated.
+// Stream is a named channel for raw connections between nodes. It is both a net.Listener and a
+// dialer. Raft and forwarded HTTP run on streams, which are encrypted and mutually authenticated.
 type Stream struct {
 	n      *Node
 	name   string
@@ -19,7 +19,7 @@ type Stream struct {
 
 var _ net.Listener = (*Stream)(nil)
 
-// Stream registers a stream. Call it before Run; it panics on a name in use.
+// Stream registers and returns a stream. Call it before Run. It panics if name is empty or in use.
 func (n *Node) Stream(name string) *Stream {
 	if n.streams[name] != nil || name == purposeCalls || name == "" {
 		panic("peer: stream " + name + " cannot be registered")
@@ -36,7 +36,7 @@ func (s *Stream) Dial(addr string, timeout time.Duration) (net.Conn, error) {
 	return s.DialContext(ctx, addr)
 }
 
-// DialContext is Dial with a context that limits connecting.
+// DialContext is like Dial, but ctx limits the connection attempt.
 func (s *Stream) DialContext(ctx context.Context, addr string) (net.Conn, error) {
 	sc, err := s.n.dial(ctx, addr, s.name)
 	if err != nil {
@@ -60,7 +60,7 @@ func (s *Stream) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends Accept. Accepted connections stay open.
+// Close makes Accept return net.ErrClosed. Accepted connections stay open.
 func (s *Stream) Close() error {
 	s.once.Do(func() { close(s.done) })
 	return nil
@@ -96,7 +96,8 @@ func (s *Stream) deliver(sc *secureConn) {
 	}
 }
 
-// IdentOf returns the node at the other end of a connection of a Stream.
+// IdentOf returns the identity of the remote node. It returns false if c does not come from a
+// Stream.
 func IdentOf(c net.Conn) (Ident, bool) {
 	sc, ok := c.(*streamConn)
 	if !ok {

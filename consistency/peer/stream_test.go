@@ -106,7 +106,7 @@ func TestHTTP(t *testing.T) {
 	})
 }
 
-// The same over real sockets.
+// Calls also work over real TCP sockets.
 func TestOverTCP(t *testing.T) {
 	start := func(setup func(*Node)) (*Node, string) {
 		n, err := New(Options{Self: Ident{ID: "x"}, Listen: "127.0.0.1:0", Credentials: shared(t, secret), Logger: slog.New(slog.DiscardHandler)})

@@ -2,17 +2,19 @@ package peer
 
 import "context"
 
-// Tracer follows calls from node to node. It is safe for concurrent use.
+// Tracer propagates distributed traces across calls. It must be safe for concurrent use.
 type Tracer interface {
-	// Send begins a call. parent is its W3C traceparent, "" if it is not traced.
+	// Send starts the client span of a call. parent is its W3C traceparent, or empty if the call is
+	// not traced.
 	Send(ctx context.Context, kind, addr string) (parent string, end func(error))
-	// Receive begins to serve a traced call.
+	// Receive starts the server span of a traced call.
 	Receive(ctx context.Context, kind, parent string) (_ context.Context, end func(error))
-	// Join returns ctx in the trace of request, unless it is in one already.
+	// Join adds ctx to the trace of request, unless ctx already belongs to a trace.
 	Join(ctx, request context.Context) context.Context
 }
 
-// OnBehalf returns ctx for calls that a background loop makes for a request.
+// OnBehalf adds ctx to the trace of request. A background loop uses it for the calls that it makes
+// on a request's behalf.
 func (n *Node) OnBehalf(ctx, request context.Context) context.Context {
 	if n.opt.Tracer == nil {
 		return ctx
@@ -20,7 +22,7 @@ func (n *Node) OnBehalf(ctx, request context.Context) context.Context {
 	return n.opt.Tracer.Join(ctx, request)
 }
 
-// traced returns h inside a span, if both nodes trace.
+// withSpan wraps h in a server span if tracing is enabled on both nodes.
 func (n *Node) traced(kind, parent string, h Handler) Handler {
 	if n.opt.Tracer == nil || parent == "" {
 		return h

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// writer sends frames over one connection in the order in which they were queued. Frames
-// that follow each other quickly share a system call.
+// frameWriter writes queued frames to a connection in order, and coalesces them to save system
+// calls.
 type writer struct {
 	nc    net.Conn
 	queue chan []byte
@@ -21,10 +21,10 @@ func newWriter(nc net.Conn) *writer {
 	return &writer{nc: nc, queue: make(chan []byte, 256), done: make(chan struct{})}
 }
 
-// send queues a frame. It reports false if the connection or ctx ended first.
+// send queues a frame. It returns false if the writer is closed or ctx is canceled first.
 func (w *writer) send(ctx context.Context, b []byte) bool {
 	select {
-	case <-w.done: // select chooses at random: a closed writer must not accept a frame by chance
+	case <-w.done: // Check first, because the select below chooses randomly among ready cases.
 		return false
 	default:
 	}
@@ -40,8 +40,8 @@ func (w *writer) send(ctx context.Context, b []byte) bool {
 
 func (w *writer) close() { w.once.Do(func() { close(w.done) }) }
 
-// run writes until the writer is closed or the connection fails. It then closes the
-// connection, which its reader notices.
+// run writes frames until the writer is closed or a write fails. After a failure, it closes the
+// connection so that the read loop exits too.
 func (w *writer) run() {
 	defer w.close()
 	b := bufio.NewWriterSize(w.nc, 64<<10)
@@ -60,7 +60,7 @@ func (w *writer) run() {
 	}
 }
 
-// drain writes f and all other waiting frames.
+// drain writes f and all queued frames, and then flushes.
 func (w *writer) drain(b *bufio.Writer, f []byte) error {
 	for {
 		if _, err := b.Write(f); err != nil {

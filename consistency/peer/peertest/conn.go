@@ -11,25 +11,25 @@ import (
 	"time"
 )
 
-// maxInFlight is how many bytes a half holds before its writer waits.
+// maxInFlight is the number of bytes that a pipe buffers before its writer blocks.
 const maxInFlight = 1 << 20
 
-// half is one direction of a connection in memory.
+// pipe is one direction of an in-memory connection.
 type half struct {
 	link *link
 
 	mu      sync.Mutex // guards the following fields
 	packets []packet
 	size    int
-	err     error         // why nothing more can be written
-	broken  bool          // packets in flight are lost as well
-	gone    bool          // the reader closed; its writer notices once packets pass
+	err     error         // non-nil once writing has stopped
+	broken  bool          // the connection was reset; reads fail even during a cut
+	gone    bool          // the writer sees this only while the link is not cut
 	changed chan struct{} // closed and replaced at each change
 }
 
 type packet struct {
 	data []byte
-	at   time.Time // when it arrives
+	at   time.Time // arrival time
 }
 
 func newHalf(l *link) *half { return &half{link: l, changed: make(chan struct{})} }
@@ -39,7 +39,7 @@ func (h *half) signal() {
 	h.changed = make(chan struct{})
 }
 
-// end stops writing; the reader gets what is in flight, then err.
+// closeWrite stops writes. The reader receives the data in flight, and then err.
 func (h *half) end(err error) {
 	h.mu.Lock()
 	if h.err == nil {
@@ -49,7 +49,7 @@ func (h *half) end(err error) {
 	h.mu.Unlock()
 }
 
-// fail breaks the direction at once.
+// fail discards the data in flight, and makes reads and writes fail with err immediately.
 func (h *half) fail(err error) {
 	h.mu.Lock()
 	h.err, h.broken = err, true
@@ -58,7 +58,8 @@ func (h *half) fail(err error) {
 	h.mu.Unlock()
 }
 
-// abort ends writing and drops what is in flight.
+// abort stops writes and discards the data in flight. The reader sees ECONNRESET once the link is
+// not cut.
 func (h *half) abort() {
 	h.mu.Lock()
 	h.err, h.packets, h.size = syscall.ECONNRESET, nil, 0
@@ -66,7 +67,7 @@ func (h *half) abort() {
 	h.mu.Unlock()
 }
 
-// leave records that the reader has closed.
+// closeRead records that the reader has closed its end.
 func (h *half) leave() {
 	h.mu.Lock()
 	h.gone = true
@@ -94,12 +95,12 @@ func (h *half) write(b []byte, d *deadline) (n int, err error) {
 	return n, nil
 }
 
-// put sends as much as there is room for.
+// tryWrite queues as much of b as fits. If nothing fits, it returns a channel to wait on.
 func (h *half) put(b []byte, delay time.Duration, cut bool) (n int, changed <-chan struct{}, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {
-	case errors.Is(h.err, io.EOF): // this end was closed
+	case errors.Is(h.err, io.EOF): // The local end was closed.
 		return 0, nil, net.ErrClosed
 	case h.err != nil:
 		return 0, nil, h.err
@@ -142,7 +143,8 @@ func (h *half) read(b []byte, d *deadline) (int, error) {
 	}
 }
 
-// take returns what has arrived, or what to wait for.
+// tryRead copies data that has arrived into b. If there is none, it returns a channel to wait on,
+// and the time until the next packet arrives, if any.
 func (h *half) take(b []byte, cut bool) (n int, wait time.Duration, changed <-chan struct{}, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -172,16 +174,16 @@ func (h *half) take(b []byte, cut bool) (n int, wait time.Duration, changed <-ch
 	return n, 0, nil, nil
 }
 
-// memConn is one end of a connection in memory.
+// memConn is one end of an in-memory connection.
 type memConn struct {
 	n             *Network
 	local, remote string
 	in, out       *half
 	read, write   deadline
-	linger        atomic.Bool // Close drops what is in flight
+	linger        atomic.Bool // Close discards the data in flight
 }
 
-// SetLinger works as that of a TCP connection with 0 seconds.
+// SetLinger behaves like net.TCPConn.SetLinger(0), regardless of its argument.
 func (c *memConn) SetLinger(int) error {
 	c.linger.Store(true)
 	return nil
@@ -201,8 +203,8 @@ func (c *memConn) Read(b []byte) (int, error) { return c.in.read(b, &c.read) }
 // Write implements net.Conn.
 func (c *memConn) Write(b []byte) (int, error) { return c.out.write(b, &c.write) }
 
-// Close implements net.Conn. The other end reads what is in flight, then EOF, once
-// packets reach it.
+// Close implements net.Conn. Once the link is not cut, the other end reads the data in flight and
+// then EOF.
 func (c *memConn) Close() error {
 	c.n.mu.Lock()
 	delete(c.n.conns, c)
@@ -235,7 +237,7 @@ func (c *memConn) SetReadDeadline(t time.Time) error { c.read.set(t); return nil
 // SetWriteDeadline implements net.Conn.
 func (c *memConn) SetWriteDeadline(t time.Time) error { c.write.set(t); return nil }
 
-// deadline is a channel that is closed at a given time.
+// deadline provides a channel that is closed at a settable time.
 type deadline struct {
 	mu    sync.Mutex // guards the following fields
 	timer *time.Timer
@@ -252,7 +254,7 @@ func (d *deadline) set(t time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.timer != nil && !d.timer.Stop() {
-		<-d.cond // the timer fired: wait until it closed the channel
+		<-d.cond // The timer has fired; wait until it has closed the channel.
 	}
 	d.timer = nil
 	select {

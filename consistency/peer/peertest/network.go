@@ -1,4 +1,13 @@
-// Package peertest is a network in memory, for tests with several nodes in one process.
+// Package peertest provides an in-memory network with fault injection, for tests that run several
+// nodes in one process.
+//
+// A [Network] has one link for each direction between two hosts, which a test can cut or delay. A
+// connection consists of two buffered pipes, one on each link. As with TCP, a cut delays data but
+// does not lose or reorder it; only a reset or an aborting close discards data. All waits use
+// channels and timers, so the network works under testing/synctest.
+//
+// The network, each link, each pipe and each deadline have their own lock, and no two of them are
+// held together. Read network.go first, then conn.go.
 package peertest
 
 import (
@@ -10,9 +19,9 @@ import (
 	"time"
 )
 
-// Network connects hosts by their addresses. Packets from one host to another can be
-// dropped, one way or both, and delayed. As under TCP, a connection outlives a cut:
-// what was sent arrives once the cut heals, unless one end gave up before.
+// Network connects hosts by address. Traffic between two hosts can be blocked or delayed in either
+// direction. As with TCP, a connection survives a cut, and its data arrives once the cut heals,
+// unless the connection was aborted first.
 type Network struct {
 	mu        sync.Mutex // guards the following fields
 	listeners map[string]*memListener
@@ -20,14 +29,14 @@ type Network struct {
 	conns     map[*memConn]struct{}
 }
 
-// NewNetwork returns a network without hosts.
+// NewNetwork returns an empty network.
 func NewNetwork() *Network {
 	return &Network{
 		listeners: map[string]*memListener{}, links: map[[2]string]*link{}, conns: map[*memConn]struct{}{},
 	}
 }
 
-// link is one direction between two hosts.
+// link is the one-way path from one host to another.
 type link struct {
 	mu      sync.Mutex // guards the following fields
 	cut     bool
@@ -61,19 +70,19 @@ func (n *Network) link(from, to string) *link {
 	return l
 }
 
-// Cut drops what one host sends to another: one way.
+// Cut blocks traffic from one host to another, in that direction only.
 func (n *Network) Cut(from, to string) { n.link(from, to).update(func(l *link) { l.cut = true }) }
 
-// Heal ends what Cut began.
+// Heal undoes Cut.
 func (n *Network) Heal(from, to string) { n.link(from, to).update(func(l *link) { l.cut = false }) }
 
-// Part cuts both ways between two hosts.
+// Part partitions two hosts by cutting both directions.
 func (n *Network) Part(a, b string) { n.Cut(a, b); n.Cut(b, a) }
 
-// Join ends what Part began.
+// Join undoes Part.
 func (n *Network) Join(a, b string) { n.Heal(a, b); n.Heal(b, a) }
 
-// Isolate cuts a host off from the others, both ways.
+// Isolate partitions host from each of the others.
 func (n *Network) Isolate(host string, others ...string) {
 	for _, o := range others {
 		if o != host {
@@ -82,7 +91,7 @@ func (n *Network) Isolate(host string, others ...string) {
 	}
 }
 
-// HealAll ends every cut and delay.
+// HealAll removes all cuts and delays.
 func (n *Network) HealAll() {
 	n.mu.Lock()
 	all := make([]*link, 0, len(n.links))
@@ -95,13 +104,12 @@ func (n *Network) HealAll() {
 	}
 }
 
-// Delay holds back what one host sends to another.
+// Delay sets the one-way latency from one host to another.
 func (n *Network) Delay(from, to string, d time.Duration) {
 	n.link(from, to).update(func(l *link) { l.delay = d })
 }
 
-// Reset breaks every connection between two hosts, as a firewall that lost its state
-// does.
+// Reset resets all connections between two hosts, like a firewall that has lost its state.
 func (n *Network) Reset(a, b string) {
 	n.mu.Lock()
 	var hit []*memConn
@@ -117,7 +125,7 @@ func (n *Network) Reset(a, b string) {
 	}
 }
 
-// Host returns the network as seen from addr.
+// Host returns the transport of the host at addr.
 func (n *Network) Host(addr string) Host { return Host{n, addr} }
 
 // Host is one host of a network. It implements peer.Transport.
@@ -138,7 +146,7 @@ func (h Host) Listen(_ context.Context, addr string) (net.Listener, error) {
 	return l, nil
 }
 
-// Dial connects to addr. It needs both directions, as a TCP connect does.
+// Dial connects to addr. Like a TCP handshake, it needs a round trip.
 func (h Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	for _, l := range []*link{h.n.link(h.addr, addr), h.n.link(addr, h.addr)} {
 		if err := l.pass(ctx); err != nil {
@@ -163,7 +171,7 @@ func (h Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return here, nil
 }
 
-// pass waits for as long as one packet takes.
+// traverse blocks until a packet would have crossed the link.
 func (l *link) pass(ctx context.Context) error {
 	for {
 		cut, delay, changed := l.state()
