@@ -24,8 +24,8 @@ import (
 
 func TestThreeNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		n := l.three()
+		l := newTestCluster(t)
+		n := l.startThree()
 		v := n[0].View()
 		if diff := cmp.Diff(addrs(0, 1, 2), v.Alive()); diff != "" {
 			t.Error(diff)
@@ -47,64 +47,66 @@ func TestThreeNodes(t *testing.T) {
 func TestFaults(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
-		fault      func(*lab, []*node)
-		mend       func(*lab, []*node)
+		fault      func(*testCluster, []*node)
+		mend       func(*testCluster, []*node)
 		atLeast    time.Duration
 		victimSees string
 	}{
 		{
-			name:       "process ends",
-			fault:      func(_ *lab, n []*node) { n[2].stop() },
-			mend:       func(l *lab, _ []*node) { l.start(2, "id2", cluster.Options{Source: cluster.Static(addrs(0, 1, 2))}) },
+			name:  "process ends",
+			fault: func(_ *testCluster, n []*node) { n[2].stop() },
+			mend: func(l *testCluster, _ []*node) {
+				l.start(2, "id2", cluster.Options{Source: cluster.Static(addrs(0, 1, 2))})
+			},
 			victimSees: "UP UP UP",
 		},
 		{
 			name:       "isolated",
-			fault:      func(l *lab, n []*node) { l.net.Isolate(n[2].host, n[0].host, n[1].host) },
-			mend:       func(l *lab, _ []*node) { l.net.HealAll() },
+			fault:      func(l *testCluster, n []*node) { l.net.Isolate(n[2].host, n[0].host, n[1].host) },
+			mend:       func(l *testCluster, _ []*node) { l.net.HealAll() },
 			atLeast:    3 * time.Second,
 			victimSees: "DOWN DOWN UP",
 		},
 		{
 			name: "cut one way",
-			fault: func(l *lab, n []*node) {
+			fault: func(l *testCluster, n []*node) {
 				l.net.Cut(n[2].host, n[0].host)
 				l.net.Cut(n[2].host, n[1].host)
 			},
-			mend:       func(l *lab, _ []*node) { l.net.HealAll() },
+			mend:       func(l *testCluster, _ []*node) { l.net.HealAll() },
 			atLeast:    3 * time.Second,
 			victimSees: "DOWN DOWN UP",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := newLab(t)
-				n := l.three()
+				l := newTestCluster(t)
+				n := l.startThree()
 				tt.fault(l, n)
-				if took := l.states(n[0], "UP UP DOWN", 10*time.Second); took < tt.atLeast {
+				if took := l.waitForStates(n[0], "UP UP DOWN", 10*time.Second); took < tt.atLeast {
 					t.Errorf("down after %v", took)
 				}
-				l.states(n[1], "UP UP DOWN", 10*time.Second)
+				l.waitForStates(n[1], "UP UP DOWN", 10*time.Second)
 				if n[0].View().Left("id2", addr(2)) {
 					t.Error("a silent node counts as one that left")
 				}
-				l.states(n[2], tt.victimSees, 10*time.Second)
+				l.waitForStates(n[2], tt.victimSees, 10*time.Second)
 				if diff := cmp.Diff(addrs(0, 1), n[0].View().Alive()); diff != "" {
 					t.Error(diff)
 				}
 				tt.mend(l, n)
-				l.states(n[0], "UP UP UP", 5*time.Second)
+				l.waitForStates(n[0], "UP UP UP", 5*time.Second)
 			})
 		})
 	}
 }
 
-func TestGoodbye(t *testing.T) {
+func TestLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		n := l.three()
+		l := newTestCluster(t)
+		n := l.startThree()
 		n[1].Leave(t.Context())
-		if took := l.states(n[0], "UP DOWN UP", time.Second); took != 0 {
+		if took := l.waitForStates(n[0], "UP DOWN UP", time.Second); took != 0 {
 			t.Errorf("goodbye took %v", took)
 		}
 		faketime.Pass(5 * time.Second) // The node still responds to pings, but reports itself as down.
@@ -117,10 +119,10 @@ func TestGoodbye(t *testing.T) {
 // A starting node is a peer, but owns no records.
 func TestStarting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		n := l.three()
+		l := newTestCluster(t)
+		n := l.startThree()
 		n[0].SetState(cluster.Starting)
-		l.states(n[1], "STARTING UP UP", 2*time.Second)
+		l.waitForStates(n[1], "STARTING UP UP", 2*time.Second)
 		if diff := cmp.Diff(addrs(1, 2), n[0].View().Alive()); diff != "" {
 			t.Error(diff)
 		}
@@ -133,7 +135,7 @@ func TestStarting(t *testing.T) {
 // Nodes join and leave without a config change or restart on the other nodes.
 func TestJoinAndRemove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newTestCluster(t)
 		dir := t.TempDir()
 		n := make([]*node, 0, 4)
 		opt := func(i int) cluster.Options {
@@ -147,17 +149,17 @@ func TestJoinAndRemove(t *testing.T) {
 		}
 		n = append(n, joiner(2, "id2"), l.start(3, "id3", cluster.Options{Source: cluster.Static(addrs(0, 3)), Roster: filepath.Join(dir, "id3")}))
 		for _, x := range n {
-			l.states(x, "UP UP UP UP", 5*time.Second)
+			l.waitForStates(x, "UP UP UP UP", 5*time.Second)
 		}
 		n[0].stop()
 		n[0] = l.start(0, "id0", opt(0)) // It learns all four members from its roster file.
-		l.states(n[0], "UP UP UP UP", 5*time.Second)
+		l.waitForStates(n[0], "UP UP UP UP", 5*time.Second)
 
 		if err := n[0].Remove(addr(2)); err != nil {
 			t.Fatal(err)
 		}
 		for _, i := range []int{0, 1, 3} {
-			l.states(n[i], "UP UP UP", 5*time.Second)
+			l.waitForStates(n[i], "UP UP UP", 5*time.Second)
 		}
 		if !n[3].View().Left("id2", addr(2)) {
 			t.Error("the third does not know that node 2 left")
@@ -170,11 +172,11 @@ func TestJoinAndRemove(t *testing.T) {
 		if _, err := back.Wait(t.Context(), func(v *cluster.View) bool { return v.Removed }); err != nil {
 			t.Error(err)
 		}
-		l.states(n[1], "UP UP UP", time.Second)
+		l.waitForStates(n[1], "UP UP UP", time.Second)
 		back.stop()
 		n[2] = joiner(2, "id2") // An explicit join overrides the removal.
 		for _, x := range n {
-			l.states(x, "UP UP UP UP", 5*time.Second)
+			l.waitForStates(x, "UP UP UP UP", 5*time.Second)
 		}
 		if n[0].View().Left("id2", addr(2)) || n[2].View().Removed {
 			t.Error("a node that came back counts as one that left")
@@ -189,13 +191,13 @@ func TestJoinAndRemove(t *testing.T) {
 
 func TestAddressChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		n := l.three()
+		l := newTestCluster(t)
+		n := l.startThree()
 		n[2].stop()
-		l.states(n[0], "UP UP DOWN", 5*time.Second)
+		l.waitForStates(n[0], "UP UP DOWN", 5*time.Second)
 		n[2] = l.start(7, "id2", cluster.Options{Source: cluster.Static(addrs(0, 1, 7))})
 		for _, x := range n {
-			l.states(x, "UP UP UP", 5*time.Second)
+			l.waitForStates(x, "UP UP UP", 5*time.Second)
 		}
 		if diff := cmp.Diff(addrs(0, 1, 7), n[0].View().Alive()); diff != "" {
 			t.Error(diff)
@@ -206,16 +208,16 @@ func TestAddressChanges(t *testing.T) {
 		if n[0].View().Left("id2", addr(2)) {
 			t.Error("a node that moved counts as one that left")
 		}
-		twin := l.start(8, "id2", cluster.Options{Join: addrs(0)}) // Simulate a copied data directory.
+		duplicate := l.start(8, "id2", cluster.Options{Join: addrs(0)}) // Simulate a copied data directory.
 		faketime.Pass(10 * time.Second)
-		l.states(n[0], "UP UP UP", time.Second)
-		twin.stop()
+		l.waitForStates(n[0], "UP UP UP", time.Second)
+		duplicate.stop()
 	})
 }
 
-func TestOwnAddressTwice(t *testing.T) {
+func TestAliasOfOwnAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newTestCluster(t)
 		n := l.start(0, "id0", cluster.Options{Source: cluster.Static{addr(0), addr(5)}})
 		ln, err := l.net.Host(host(5)).Listen(t.Context(), host(5))
 		if err != nil {
@@ -236,7 +238,7 @@ func TestOwnAddressTwice(t *testing.T) {
 				go pipe(in, out)
 			}
 		}()
-		l.states(n, "UP", 3*time.Second)
+		l.waitForStates(n, "UP", 3*time.Second)
 	})
 }
 
@@ -247,10 +249,10 @@ func pipe(dst io.WriteCloser, src io.Reader) {
 
 func TestOnChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		n := l.three()
+		l := newTestCluster(t)
+		n := l.startThree()
 		n[2].stop()
-		l.states(n[0], "UP UP DOWN", 5*time.Second)
+		l.waitForStates(n[0], "UP UP DOWN", 5*time.Second)
 		n[0].stop()
 		if !slices.Contains(n[0].seen, "UP UP DOWN") {
 			t.Errorf("announced: %v", n[0].seen)
@@ -275,21 +277,21 @@ func TestState(t *testing.T) {
 }
 
 // A node with the wrong secret logs the error once.
-func TestAnotherSecret(t *testing.T) {
+func TestWrongSecretIsLoggedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newTestCluster(t)
 		l.start(0, "a", cluster.Options{})
 		var err error
-		if l.cr, err = peer.SharedSecret("another secret"); err != nil {
+		if l.cred, err = peer.SharedSecret("another secret"); err != nil {
 			t.Fatal(err)
 		}
-		var said bytes.Buffer
-		l.log = slog.New(slog.NewTextHandler(&said, nil))
+		var logs bytes.Buffer
+		l.log = slog.New(slog.NewTextHandler(&logs, nil))
 		b := l.start(1, "b", cluster.Options{Join: addrs(0)})
 		time.Sleep(time.Minute)
 		b.stop()
-		if got := strings.Count(said.String(), peer.ErrUnauthenticated.Error()); got != 1 || !strings.Contains(said.String(), "level=ERROR") {
-			t.Errorf("it said it %d times: %s", got, said.String())
+		if got := strings.Count(logs.String(), peer.ErrUnauthenticated.Error()); got != 1 || !strings.Contains(logs.String(), "level=ERROR") {
+			t.Errorf("it said it %d times: %s", got, logs.String())
 		}
 		if n := len(b.View().Members); n != 1 {
 			t.Errorf("%d members", n)

@@ -18,14 +18,14 @@ type Resolver interface {
 // total number of members. A member does not exist if DNS reports its host name as not found or,
 // with a DNS source, does not list its address. In every other case, including lookup errors, it is
 // assumed to exist.
-func (m *Membership) Existing(ctx context.Context) (there, all int) {
+func (m *Membership) Existing(ctx context.Context) (existing, all int) {
 	m.mu.Lock()
 	src := m.source
 	m.mu.Unlock()
 	exists := hostExists
 	if d, ok := src.(DNS); ok {
 		listed, err := d.Load(ctx)
-		if err != nil && !noSuchHost(err) {
+		if err != nil && !isNoSuchHost(err) {
 			return len(m.View().Members), len(m.View().Members)
 		}
 		exists = func(_ context.Context, _ Resolver, addr string) bool { return slices.Contains(listed, addr) }
@@ -60,11 +60,11 @@ func hostExists(ctx context.Context, r Resolver, addr string) bool {
 		return true
 	}
 	_, err = r.LookupHost(ctx, host)
-	return !noSuchHost(err)
+	return !isNoSuchHost(err)
 }
 
 // isNoSuchHost reports whether err is a DNS "not found" response, as opposed to a failed lookup.
-func noSuchHost(err error) bool {
+func isNoSuchHost(err error) bool {
 	var dns *net.DNSError
 	return errors.As(err, &dns) && dns.IsNotFound
 }

@@ -29,20 +29,20 @@ type node struct {
 	seen []string // member states passed to OnChange; read only after stop
 }
 
-type lab struct {
-	t   *testing.T
-	net *peertest.Network
-	cr  peer.Credentials
-	log *slog.Logger // used by nodes started from now on
+type testCluster struct {
+	t    *testing.T
+	net  *peertest.Network
+	cred peer.Credentials
+	log  *slog.Logger // used by nodes started from now on
 }
 
-func newLab(t *testing.T) *lab {
+func newTestCluster(t *testing.T) *testCluster {
 	t.Helper()
 	c, err := peer.SharedSecret("cluster test")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &lab{t: t, net: peertest.NewNetwork(), cr: c, log: slog.New(slog.DiscardHandler)}
+	return &testCluster{t: t, net: peertest.NewNetwork(), cred: c, log: slog.New(slog.DiscardHandler)}
 }
 
 func addr(i int) string { return fmt.Sprintf("10.0.0.%d:8848", i) }
@@ -56,10 +56,10 @@ func addrs(is ...int) []string {
 	return out
 }
 
-func (l *lab) start(i int, id string, o cluster.Options) *node {
+func (l *testCluster) start(i int, id string, o cluster.Options) *node {
 	l.t.Helper()
 	p, err := peer.New(peer.Options{
-		Self: peer.Ident{ID: id, Member: addr(i)}, Listen: host(i), Credentials: l.cr, Transport: l.net.Host(host(i)), Logger: l.log,
+		Self: peer.Ident{ID: id, Member: addr(i)}, Listen: host(i), Credentials: l.cred, Transport: l.net.Host(host(i)), Logger: l.log,
 	})
 	if err != nil {
 		l.t.Fatal(err)
@@ -98,14 +98,14 @@ func (l *lab) start(i int, id string, o cluster.Options) *node {
 	return n
 }
 
-func (l *lab) three() []*node {
+func (l *testCluster) startThree() []*node {
 	l.t.Helper()
 	out := make([]*node, 0, 3)
 	for i := range 3 {
 		out = append(out, l.start(i, fmt.Sprintf("id%d", i), cluster.Options{Source: cluster.Static(addrs(0, 1, 2))}))
 	}
 	for _, n := range out {
-		l.states(n, "UP UP UP", 2*time.Second)
+		l.waitForStates(n, "UP UP UP", 2*time.Second)
 		met := func(v *cluster.View) bool {
 			return !slices.ContainsFunc(v.Members, func(m cluster.Member) bool { return m.ID == "" })
 		}
@@ -117,7 +117,7 @@ func (l *lab) three() []*node {
 }
 
 // waitForStates waits until n sees the member states want, and returns the elapsed time.
-func (l *lab) states(n *node, want string, within time.Duration) time.Duration {
+func (l *testCluster) waitForStates(n *node, want string, within time.Duration) time.Duration {
 	l.t.Helper()
 	ctx, cancel := context.WithTimeout(l.t.Context(), within)
 	defer cancel()

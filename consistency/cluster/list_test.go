@@ -24,7 +24,7 @@ import (
 
 func TestFileIsWatched(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newTestCluster(t)
 		path := filepath.Join(t.TempDir(), "cluster.conf")
 		write := func(text string) {
 			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -37,28 +37,28 @@ func TestFileIsWatched(t *testing.T) {
 			l.start(1, "id1", cluster.Options{Source: cluster.Static(addrs(0, 1))}),
 		}
 		for _, x := range n {
-			l.states(x, "UP UP", 3*time.Second)
+			l.waitForStates(x, "UP UP", 3*time.Second)
 		}
 		l.start(2, "id2", cluster.Options{Source: cluster.Static(addrs(2))})
 		write("10.0.0.0\n10.0.0.1\n10.0.0.2\n")
-		l.states(n[0], "UP UP UP", 5*time.Second)
+		l.waitForStates(n[0], "UP UP UP", 5*time.Second)
 		for _, bad := range []string{"", "10.0.0.0,,:::\n", "#\n"} {
 			write(bad)
 			faketime.Pass(5 * time.Second)
-			l.states(n[0], "UP UP UP", time.Second)
+			l.waitForStates(n[0], "UP UP UP", time.Second)
 		}
 		write("10.0.0.0\n10.0.0.2\n") // An operator's removal spreads to all nodes.
-		l.states(n[0], "UP UP", 5*time.Second)
+		l.waitForStates(n[0], "UP UP", 5*time.Second)
 		if _, err := n[1].Wait(t.Context(), func(v *cluster.View) bool { return v.Removed }); err != nil {
 			t.Error(err)
 		}
 		write("10.0.0.0\n10.0.0.1\n10.0.0.2\n")
-		l.states(n[0], "UP UP UP", 5*time.Second)
+		l.waitForStates(n[0], "UP UP UP", 5*time.Second)
 		if n[0].SourceName() != "file" {
 			t.Error(n[0].SourceName())
 		}
 		n[0].SetSource(cluster.Static(addrs(0, 1)))
-		l.states(n[0], "UP UP", 5*time.Second)
+		l.waitForStates(n[0], "UP UP", 5*time.Second)
 	})
 }
 
@@ -74,20 +74,20 @@ func (r *resolver) LookupHost(context.Context, string) ([]string, error) {
 // A running node stays a member when DNS stops listing it.
 func TestDNS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newTestCluster(t)
 		var r resolver
 		r.ips.Store(&[]string{"10.0.0.1", "10.0.0.0"})
 		o := cluster.Options{Source: cluster.DNS{Host: "pharos", Port: 8848, Resolver: &r}}
 		n := []*node{l.start(0, "id0", o), l.start(1, "id1", o)}
-		l.states(n[0], "UP UP", 3*time.Second)
+		l.waitForStates(n[0], "UP UP", 3*time.Second)
 		r.ips.Store(&[]string{"10.0.0.0"})
 		faketime.Pass(20 * time.Second)
-		l.states(n[0], "UP UP", time.Second)
+		l.waitForStates(n[0], "UP UP", time.Second)
 		n[1].stop()
-		l.states(n[0], "UP", 20*time.Second)
+		l.waitForStates(n[0], "UP", 20*time.Second)
 		r.ips.Store(nil)
 		faketime.Pass(20 * time.Second)
-		l.states(n[0], "UP", time.Second)
+		l.waitForStates(n[0], "UP", time.Second)
 		if n[0].View().Left("id1", addr(1)) {
 			t.Error("DNS removed a node for good")
 		}
@@ -176,16 +176,16 @@ func FuzzParseList(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := cluster.ParseList(strings.Join(list, "\n"), 1)
-		if err != nil || !slices.Equal(list, again) {
-			t.Fatalf("%q became %q: %v", list, again, err)
+		pingAgain, err := cluster.ParseList(strings.Join(list, "\n"), 1)
+		if err != nil || !slices.Equal(list, pingAgain) {
+			t.Fatalf("%q became %q: %v", list, pingAgain, err)
 		}
 	})
 }
 
 // A cluster.conf with a common encoding or typo is either parsed correctly or rejected with its
 // path. A misparsed address would count toward the quorum size.
-func TestFileAsPeopleSaveIt(t *testing.T) {
+func TestFileEncodingsAndTypos(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cluster.conf")
 	for _, tt := range []struct{ text, want, refused string }{
 		{text: "\uFEFF10.0.0.1:8848\r\n10.0.0.2\r\n", want: "10.0.0.1:8848 10.0.0.2:8848"},
@@ -210,9 +210,9 @@ func TestFileAsPeopleSaveIt(t *testing.T) {
 }
 
 // hostList is a Resolver for which only the listed hosts exist.
-type names []string
+type hostList []string
 
-func (n names) LookupHost(_ context.Context, host string) ([]string, error) {
+func (n hostList) LookupHost(_ context.Context, host string) ([]string, error) {
 	if slices.Contains(n, host) {
 		return []string{"10.0.0.1"}, nil
 	}
@@ -223,15 +223,15 @@ func (n names) LookupHost(_ context.Context, host string) ([]string, error) {
 // assumed to exist.
 func TestExisting(t *testing.T) {
 	for _, tt := range []struct {
-		source cluster.Source
-		there  int
+		source   cluster.Source
+		existing int
 	}{
 		{cluster.Static{"p-0.x:8848", "p-1.x:8848", "p-2.x:8848"}, 1},
 		{cluster.Static{"p-0.x:8848", "p-1.x:8848", "known:8848"}, 2},
 		{cluster.Static{"p-0.x:8848", "10.0.0.2:8848", "10.0.0.3:8848"}, 3},
 	} {
 		m, err := cluster.New(cluster.Options{
-			ID: "id0", Self: "p-0.x:8848", Source: tt.source, Resolver: names{"known"}, Logger: slog.New(slog.DiscardHandler),
+			ID: "id0", Self: "p-0.x:8848", Source: tt.source, Resolver: hostList{"known"}, Logger: slog.New(slog.DiscardHandler),
 			Meta: func() cluster.Meta { return cluster.Meta{} },
 		})
 		if err != nil {
@@ -240,8 +240,8 @@ func TestExisting(t *testing.T) {
 		if err := m.Load(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if there, all := m.Existing(t.Context()); there != tt.there || all != 3 {
-			t.Errorf("%v: %d of %d exist, want %d of 3", tt.source, there, all, tt.there)
+		if existing, all := m.Existing(t.Context()); existing != tt.existing || all != 3 {
+			t.Errorf("%v: %d of %d exist, want %d of 3", tt.source, existing, all, tt.existing)
 		}
 	}
 }

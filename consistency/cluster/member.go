@@ -92,7 +92,7 @@ func (m *Member) PeerAddr() string {
 	return a
 }
 
-func (m *Member) alive() bool { return m.State == Up || m.State == Suspicious }
+func (m *Member) isAlive() bool { return m.State == Up || m.State == Suspicious }
 
 // View is an immutable snapshot of the membership.
 type View struct {
@@ -101,16 +101,16 @@ type View struct {
 	Removed bool     // this node has been removed from the cluster
 
 	alive   []string
-	left    map[string]string // IDs of removed nodes, by address
+	removed map[string]string // IDs of removed nodes, by address
 	changed chan struct{}
 }
 
-func newView(self string, members []Member, left map[string]string) *View {
-	v := &View{Self: self, Members: members, left: left, changed: make(chan struct{})}
-	_, v.Removed = left[self]
+func newView(self string, members []Member, removed map[string]string) *View {
+	v := &View{Self: self, Members: members, removed: removed, changed: make(chan struct{})}
+	_, v.Removed = removed[self]
 	slices.SortFunc(v.Members, func(a, b Member) int { return strings.Compare(a.Addr, b.Addr) })
 	for i := range v.Members {
-		if v.Members[i].alive() {
+		if v.Members[i].isAlive() {
 			v.alive = append(v.alive, v.Members[i].Addr)
 		}
 	}
@@ -147,11 +147,11 @@ func (v *View) ByID(id string) (m Member, ok bool) {
 // Left reports whether the node with the given ID, last known at addr, was removed from the
 // cluster. A node that is only unreachable has not left.
 func (v *View) Left(id, addr string) bool {
-	was, ok := v.left[addr]
-	if m, here := v.ByID(id); here && m.Addr != addr {
+	removedID, ok := v.removed[addr]
+	if m, found := v.ByID(id); found && m.Addr != addr {
 		return false // The node has moved to another address.
 	}
-	return ok && (was == "" || was == id)
+	return ok && (removedID == "" || removedID == id)
 }
 
 // Peers returns the other members that are not down, including starting ones.
@@ -168,9 +168,9 @@ func (v *View) Peers() []Member {
 // LogVersion returns the highest Raft log version that every member supports. A member that has
 // never responded counts as version 0.
 func (v *View) LogVersion() int {
-	least := v.Members[0].Meta.LogVersion
+	lowest := v.Members[0].Meta.LogVersion
 	for i := range v.Members {
-		least = min(least, v.Members[i].Meta.LogVersion)
+		lowest = min(lowest, v.Members[i].Meta.LogVersion)
 	}
-	return least
+	return lowest
 }

@@ -54,24 +54,24 @@ type Options struct {
 //
 // Lock order: updateMu, then mu.
 type Membership struct {
-	opt     Options
-	view    atomic.Pointer[View]
-	kick    chan struct{} // triggers an immediate round of pings
-	relook  chan struct{} // triggers an immediate reload of the source
-	observe []func(before, after *View)
+	opt       Options
+	view      atomic.Pointer[View]
+	pingNow   chan struct{} // triggers an immediate round of pings
+	reloadNow chan struct{} // triggers an immediate reload of the source
+	observers []func(before, after *View)
 
-	change sync.Mutex // serializes updates, including observer calls
+	updateMu sync.Mutex // serializes updates, including observer calls
 
-	mu        sync.Mutex // guards the following fields
-	source    Source
-	listed    []string // the member list in effect
-	seen      []string // the list that the source returned last
-	members   map[string]*Member
-	aliases   map[string]bool // listed addresses that turned out to be this node
-	roster    roster
-	state     State // this node's own state
-	pinging   map[string]bool
-	rerouting map[string]bool
+	mu         sync.Mutex // guards the following fields
+	source     Source
+	listed     []string // the member list in effect
+	lastLoaded []string // the list that the source returned last
+	members    map[string]*Member
+	aliases    map[string]bool // listed addresses that turned out to be this node
+	roster     roster
+	state      State // this node's own state
+	pinging    map[string]bool
+	rerouting  map[string]bool
 }
 
 // New returns a Membership that contains this node and the members in the roster file. It contacts
@@ -95,14 +95,14 @@ func New(o Options) (*Membership, error) {
 		return nil, err
 	}
 	m := &Membership{
-		opt: o, kick: make(chan struct{}, 1), relook: make(chan struct{}, 1),
+		opt: o, pingNow: make(chan struct{}, 1), reloadNow: make(chan struct{}, 1),
 		source: o.Source, members: map[string]*Member{}, aliases: map[string]bool{}, roster: r, pinging: map[string]bool{},
 		rerouting: map[string]bool{},
 	}
 	if o.Peer == nil {
 		m.state = Up
 	} else {
-		m.serve()
+		m.registerHandlers()
 	}
 	m.update(func() {})
 	return m, nil
@@ -125,7 +125,7 @@ func (m *Membership) Self() string { return m.opt.Self }
 
 // OnChange registers fn to be called after each change, in the order of the changes. fn must not
 // block or modify the membership. Call OnChange before Run.
-func (m *Membership) OnChange(fn func(before, after *View)) { m.observe = append(m.observe, fn) }
+func (m *Membership) OnChange(fn func(before, after *View)) { m.observers = append(m.observers, fn) }
 
 // Wait blocks until ok returns true for the current view, and returns that view. If ctx is canceled
 // first, it returns the last view and the context's error.
@@ -147,7 +147,7 @@ func (m *Membership) Wait(ctx context.Context, ok func(*View) bool) (*View, erro
 // Up. Leave sets it to Down.
 func (m *Membership) SetState(s State) {
 	m.update(func() { m.state = s })
-	m.ping()
+	m.triggerPings()
 }
 
 // SourceName returns the name of the source in use.
@@ -162,7 +162,7 @@ func (m *Membership) SetSource(s Source) {
 	m.mu.Lock()
 	m.source = s
 	m.mu.Unlock()
-	signal(m.relook)
+	signal(m.reloadNow)
 }
 
 // Remove removes the member at addr from the cluster; pings spread the removal to all nodes. The
@@ -176,31 +176,31 @@ func (m *Membership) Remove(addr string) error {
 	}
 	m.update(func() {
 		if x := m.members[addr]; x != nil {
-			m.roster.say(addr, true, x.ID)
+			m.roster.set(addr, true, x.ID)
 		}
 	})
-	m.ping()
+	m.triggerPings()
 	return nil
 }
 
 // Dismiss removes the member at addr unless the source lists it, and reports whether it did.
-func (m *Membership) Dismiss(addr string) (gone bool) {
+func (m *Membership) Dismiss(addr string) (removed bool) {
 	m.mu.Lock()
-	stays := slices.Contains(m.listed, addr)
+	listed := slices.Contains(m.listed, addr)
 	m.mu.Unlock()
-	return !stays && m.Remove(addr) == nil
+	return !listed && m.Remove(addr) == nil
 }
 
 // update calls fn with m.mu held. It then saves the roster if it changed, publishes a new view and
 // notifies the observers.
 func (m *Membership) update(fn func()) {
-	m.change.Lock()
-	defer m.change.Unlock()
+	m.updateMu.Lock()
+	defer m.updateMu.Unlock()
 	m.mu.Lock()
 	before := maps.Clone(m.roster)
 	fn()
-	m.settle()
-	v := m.compute()
+	m.rebuildMembers()
+	v := m.buildView()
 	var save roster
 	if !maps.Equal(before, m.roster) {
 		save = maps.Clone(m.roster)
@@ -222,13 +222,13 @@ func (m *Membership) update(fn func()) {
 			m.opt.Peer.Forget(a.PeerAddr())
 		}
 	}
-	for _, fn := range m.observe {
+	for _, fn := range m.observers {
 		fn(old, v)
 	}
 }
 
 // rebuildMembers derives m.members from the member list and the roster. The caller must hold m.mu.
-func (m *Membership) settle() {
+func (m *Membership) rebuildMembers() {
 	want := map[string]State{}
 	for _, a := range m.listed {
 		if !m.roster[a].Left {
@@ -256,23 +256,23 @@ func (m *Membership) settle() {
 	}
 }
 
-func (m *Membership) compute() *View {
+func (m *Membership) buildView() *View {
 	all := make([]Member, 0, len(m.members)+1)
 	for _, x := range m.members {
 		all = append(all, *x)
 	}
-	self := m.me()
-	left := map[string]string{}
+	self := m.selfMember()
+	removed := map[string]string{}
 	for a, e := range m.roster {
 		if e.Left {
-			left[a] = e.ID
+			removed[a] = e.ID
 		}
 	}
-	return newView(m.opt.Self, append(all, self), left)
+	return newView(m.opt.Self, append(all, self), removed)
 }
 
 // selfMember returns this node's own entry. The caller must hold m.mu.
-func (m *Membership) me() Member {
+func (m *Membership) selfMember() Member {
 	return Member{Addr: m.opt.Self, ID: m.opt.ID, State: m.state, Refresh: time.Now(), Meta: m.opt.Meta()}
 }
 
@@ -280,7 +280,7 @@ func (m *Membership) me() Member {
 func (m *Membership) Load(ctx context.Context) error {
 	var err error
 	for range m.opt.FirstLoads {
-		if err = m.look(ctx, true); err == nil {
+		if err = m.reloadSource(ctx, true); err == nil {
 			return nil
 		}
 		select {
@@ -299,14 +299,14 @@ func (m *Membership) Run(ctx context.Context) error {
 		return nil
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { m.admission(ctx); return nil })
-	g.Go(func() error { m.watch(ctx); return nil })
-	g.Go(func() error { m.pings(ctx); return nil })
+	g.Go(func() error { m.joinCluster(ctx); return nil })
+	g.Go(func() error { m.pollSource(ctx); return nil })
+	g.Go(func() error { m.runPingLoop(ctx); return nil })
 	return g.Wait()
 }
 
 // pollSource reloads the source at its interval, and after SetSource.
-func (m *Membership) watch(ctx context.Context) {
+func (m *Membership) pollSource(ctx context.Context) {
 	var failed error
 	for {
 		m.mu.Lock()
@@ -316,15 +316,15 @@ func (m *Membership) watch(ctx context.Context) {
 		if every > 0 {
 			tick = time.After(every)
 		}
-		asked := false
+		immediate := false
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick:
-		case <-m.relook:
-			asked = true
+		case <-m.reloadNow:
+			immediate = true
 		}
-		err := m.look(ctx, asked)
+		err := m.reloadSource(ctx, immediate)
 		if err != nil && ctx.Err() == nil && (failed == nil || failed.Error() != err.Error()) {
 			m.opt.Logger.Warn("failed to reload member list; still using the previous list", "error", err)
 		}
@@ -335,9 +335,9 @@ func (m *Membership) watch(ctx context.Context) {
 // reloadSource loads the member list and applies any change. Unless immediate is set, a change
 // takes effect only after two consecutive loads agree. A file can be read while it is half written,
 // and a missing address would count as a removal by an operator.
-func (m *Membership) look(ctx context.Context, asked bool) error {
+func (m *Membership) reloadSource(ctx context.Context, immediate bool) error {
 	m.mu.Lock()
-	s, before, seen := m.source, m.listed, m.seen
+	s, before, seen := m.source, m.listed, m.lastLoaded
 	m.mu.Unlock()
 	list, err := s.Load(ctx)
 	if err != nil {
@@ -350,13 +350,13 @@ func (m *Membership) look(ctx context.Context, asked bool) error {
 		}
 	}
 	m.mu.Lock()
-	m.seen = list
+	m.lastLoaded = list
 	m.mu.Unlock()
-	if slices.Equal(list, before) || !asked && !slices.Equal(list, seen) {
+	if slices.Equal(list, before) || !immediate && !slices.Equal(list, seen) {
 		return nil
 	}
-	m.update(func() { m.relist(before, list, s.Decides()) })
-	m.ping()
+	m.update(func() { m.applyList(before, list, s.Decides()) })
+	m.triggerPings()
 	return nil
 }
 
@@ -365,14 +365,14 @@ func (m *Membership) look(ctx context.Context, asked bool) error {
 // If the source is authoritative, a dropped address is removed on all nodes through the roster;
 // otherwise, it stays listed until it is down. Listing a removed address again readmits it. The
 // first list after startup never changes the roster.
-func (m *Membership) relist(before, list []string, decides bool) {
+func (m *Membership) applyList(before, list []string, authoritative bool) {
 	if before == nil {
 		m.listed = list
 		return
 	}
 	for _, a := range list {
 		if !slices.Contains(before, a) && m.roster[a].Left {
-			m.roster.say(a, false, "")
+			m.roster.set(a, false, "")
 		}
 	}
 	keep := slices.Clone(list)
@@ -380,8 +380,8 @@ func (m *Membership) relist(before, list []string, decides bool) {
 		if slices.Contains(list, a) || a == m.opt.Self {
 			continue
 		}
-		if decides {
-			m.roster.say(a, true, "")
+		if authoritative {
+			m.roster.set(a, true, "")
 		} else if x := m.members[a]; x != nil && x.State != Down {
 			keep = append(keep, a)
 		}

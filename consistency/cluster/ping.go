@@ -15,9 +15,9 @@ import (
 
 // Names of the peer RPCs.
 const (
-	callPing = "cluster.ping"
-	callJoin = "cluster.join"
-	callBye  = "cluster.bye"
+	callPing     = "cluster.ping"
+	callJoin     = "cluster.join"
+	callShutdown = "cluster.bye"
 )
 
 // status is the body of both a ping and its response. It describes the sender.
@@ -35,7 +35,7 @@ type joinRequest struct {
 	Explicit bool   `json:"explicit"` // an operator requested the join, which overrides a removal
 }
 
-type joinAnswer struct {
+type joinResponse struct {
 	Roster  roster   `json:"roster"`
 	Members []string `json:"members"`
 }
@@ -46,16 +46,16 @@ const codeRemoved = peer.FirstFree - 1
 // ErrRemoved rejects the join request of a removed node, unless the join is explicit.
 var ErrRemoved = &peer.Error{Code: codeRemoved, Msg: "this node was removed from the cluster; restart it with --join to rejoin"}
 
-func (m *Membership) serve() {
+func (m *Membership) registerHandlers() {
 	peer.Handle(m.opt.Peer, callPing, func(_ context.Context, s status) (status, error) {
-		m.heard(s)
+		m.mergePingRoster(s)
 		return m.status(), nil
 	})
-	peer.Handle(m.opt.Peer, callJoin, m.admit)
+	peer.Handle(m.opt.Peer, callJoin, m.handleJoin)
 	if m.opt.Relay {
 		m.opt.Peer.ServeRelay(m.mayRelay)
 	}
-	peer.Handle(m.opt.Peer, callBye, func(_ context.Context, addr string) (bool, error) {
+	peer.Handle(m.opt.Peer, callShutdown, func(_ context.Context, addr string) (bool, error) {
 		m.update(func() {
 			if x := m.members[addr]; x != nil {
 				x.State, x.Stopped = Down, true
@@ -68,29 +68,29 @@ func (m *Membership) serve() {
 func (m *Membership) status() status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	me := m.me()
+	me := m.selfMember()
 	return status{Addr: me.Addr, ID: me.ID, State: me.State, Meta: me.Meta, Roster: maps.Clone(m.roster)}
 }
 
 // mergePingRoster merges the roster from an incoming ping. It leaves the sender's state unchanged,
 // because an incoming ping does not prove that this node can reach the sender.
-func (m *Membership) heard(s status) {
+func (m *Membership) mergePingRoster(s status) {
 	m.mu.Lock()
 	clone := maps.Clone(m.roster)
-	news := clone.merge(s.Roster)
+	changed := clone.merge(s.Roster)
 	m.mu.Unlock()
-	if news {
+	if changed {
 		m.update(func() { m.roster.merge(s.Roster) })
 	}
 }
 
 // triggerPings starts a round of pings immediately.
-func (m *Membership) ping() { signal(m.kick) }
+func (m *Membership) triggerPings() { signal(m.pingNow) }
 
 // Doubt triggers an immediate round of pings. Call it on any sign that a member may have failed.
-func (m *Membership) Doubt() { m.ping() }
+func (m *Membership) Doubt() { m.triggerPings() }
 
-func (m *Membership) pings(ctx context.Context) {
+func (m *Membership) runPingLoop(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	tick := time.NewTicker(m.opt.PingEvery)
@@ -110,7 +110,7 @@ func (m *Membership) pings(ctx context.Context) {
 			count[x.Addr]++
 			round := count[x.Addr]
 			wg.Go(func() {
-				if m.pingOne(ctx, x); m.opt.Relay && ctx.Err() == nil {
+				if m.pingMember(ctx, x); m.opt.Relay && ctx.Err() == nil {
 					m.checkRoute(ctx, x.Addr, round)
 				}
 			})
@@ -119,12 +119,12 @@ func (m *Membership) pings(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-		case <-m.kick:
+		case <-m.pingNow:
 		}
 	}
 }
 
-func (m *Membership) pingOne(ctx context.Context, x Member) {
+func (m *Membership) pingMember(ctx context.Context, x Member) {
 	cctx, cancel := context.WithTimeout(ctx, m.opt.PingTimeout)
 	s, err := peer.Call[status, status](cctx, m.opt.Peer, x.PeerAddr(), callPing, m.status())
 	cancel()
@@ -134,15 +134,15 @@ func (m *Membership) pingOne(ctx context.Context, x Member) {
 	switch {
 	case ctx.Err() != nil:
 	case err != nil:
-		m.missed(x.Addr, err)
+		m.handlePingFailure(x.Addr, err)
 	default:
-		m.answered(x.Addr, s)
+		m.handlePingResponse(x.Addr, s)
 	}
 }
 
 // handlePingFailure records a failed ping. A refused connection marks the member as down
 // immediately, because its host is running but its process is not.
-func (m *Membership) missed(addr string, err error) {
+func (m *Membership) handlePingFailure(addr string, err error) {
 	m.mu.Lock()
 	x := m.members[addr]
 	refused := errors.Is(err, syscall.ECONNREFUSED)
@@ -154,7 +154,7 @@ func (m *Membership) missed(addr string, err error) {
 	if same {
 		return
 	}
-	again := false // After an error other than a timeout, a second ping quickly shows whether the process is gone.
+	pingAgain := false // After an error other than a timeout, a second ping quickly shows whether the process is gone.
 	m.update(func() {
 		x := m.members[addr]
 		if x == nil {
@@ -168,30 +168,30 @@ func (m *Membership) missed(addr string, err error) {
 			x.State = Down
 		case x.State == Up:
 			x.State = Suspicious
-			again = !errors.Is(err, context.DeadlineExceeded)
+			pingAgain = !errors.Is(err, context.DeadlineExceeded)
 		}
 		if x.State != before {
 			m.opt.Logger.Warn("node is unreachable", "addr", addr, "state", x.State.String(), "fails", x.Fails, "error", err)
 		}
 	})
-	if again {
-		m.ping()
+	if pingAgain {
+		m.triggerPings()
 	}
 }
 
 // handlePingResponse updates the member at addr from its response. It publishes a new view only if
 // something other than the refresh time has changed.
-func (m *Membership) answered(addr string, s status) {
+func (m *Membership) handlePingResponse(addr string, s status) {
 	m.mu.Lock()
 	x := m.members[addr]
-	quiet := x != nil && x.State == s.State && x.Fails == 0 && x.ID == s.ID && equalMeta(x.Meta, s.Meta)
-	if quiet {
+	unchanged := x != nil && x.State == s.State && x.Fails == 0 && x.ID == s.ID && equalMeta(x.Meta, s.Meta)
+	if unchanged {
 		clone := maps.Clone(m.roster)
-		quiet = !clone.merge(s.Roster)
+		unchanged = !clone.merge(s.Roster)
 		x.Refresh = time.Now()
 	}
 	m.mu.Unlock()
-	if quiet || x == nil {
+	if unchanged || x == nil {
 		return
 	}
 	m.update(func() {
@@ -205,7 +205,7 @@ func (m *Membership) answered(addr string, s status) {
 			m.aliases[addr] = true
 			return
 		}
-		if other := m.twin(x, s.ID); other != "" {
+		if other := m.findDuplicateID(x, s.ID); other != "" {
 			m.opt.Logger.Error("two running nodes have the same node ID", "addr", addr, "other", other, "id", s.ID)
 		}
 		if x.State != s.State {
@@ -213,13 +213,13 @@ func (m *Membership) answered(addr string, s status) {
 		}
 		x.State, x.Fails, x.ID, x.Meta, x.Refresh = s.State, 0, s.ID, s.Meta, time.Now()
 		x.Stopped, x.Refused = s.State == Down, false
-		m.moved(x)
+		m.retireOldAddress(x)
 	})
 }
 
 // findDuplicateID returns the address of a member other than x that has the given ID and is not
 // down, or "". The caller must hold m.mu.
-func (m *Membership) twin(x *Member, id string) string {
+func (m *Membership) findDuplicateID(x *Member, id string) string {
 	if x.ID == id {
 		return "" // A duplicate was reported when x got this ID.
 	}
@@ -233,11 +233,11 @@ func (m *Membership) twin(x *Member, id string) string {
 
 // retireOldAddress marks x's previous address as removed, if that address is in the roster and is
 // down. The caller must hold m.mu.
-func (m *Membership) moved(x *Member) {
+func (m *Membership) retireOldAddress(x *Member) {
 	for a, e := range m.roster {
 		old := m.members[a]
 		if a != x.Addr && !e.Left && old != nil && old.State == Down && (old.ID == x.ID || e.ID == x.ID) {
-			m.roster.say(a, true, x.ID)
+			m.roster.set(a, true, x.ID)
 		}
 	}
 }
@@ -248,50 +248,50 @@ func equalMeta(a, b Meta) bool {
 
 // errDuplicateID rejects a node whose ID a running member already has. Either its data directory is
 // a copy, or its old process is still running.
-var errDuplicate = &peer.Error{Code: codeRemoved - 1, Msg: "another running node has the same node ID; each node needs its own data directory, not a copy"}
+var errDuplicateID = &peer.Error{Code: codeRemoved - 1, Msg: "another running node has the same node ID; each node needs its own data directory, not a copy"}
 
 // handleJoin handles a join request. Any authenticated node may join, unless its ID is in use, or
 // it was removed and the request is not explicit.
-func (m *Membership) admit(_ context.Context, r joinRequest) (joinAnswer, error) {
+func (m *Membership) handleJoin(_ context.Context, r joinRequest) (joinResponse, error) {
 	if _, err := parseAddr(r.Addr, 0); err != nil || r.ID == "" {
-		return joinAnswer{}, peer.Errorf(peer.BadRequest, "malformed join request: %v", err)
+		return joinResponse{}, peer.Errorf(peer.BadRequest, "malformed join request: %v", err)
 	}
 	m.mu.Lock()
 	e, known := m.roster[r.Addr]
 	member := m.members[r.Addr] != nil
-	twin := r.ID == m.opt.ID
+	duplicate := r.ID == m.opt.ID
 	for a, x := range m.members {
-		twin = twin || a != r.Addr && x.ID == r.ID && x.State != Down
+		duplicate = duplicate || a != r.Addr && x.ID == r.ID && x.State != Down
 	}
 	m.mu.Unlock()
-	if twin {
-		return joinAnswer{}, errDuplicate
+	if duplicate {
+		return joinResponse{}, errDuplicateID
 	}
 	if e.Left && !r.Explicit && (e.ID == "" || e.ID == r.ID) {
-		return joinAnswer{}, ErrRemoved
+		return joinResponse{}, ErrRemoved
 	}
 	if !member && (!known || e.Left) {
 		m.opt.Logger.Info("node is joining the cluster", "addr", r.Addr, "id", r.ID)
 		m.update(func() {
-			m.roster.say(r.Addr, false, r.ID)
+			m.roster.set(r.Addr, false, r.ID)
 			for a, x := range m.members { // Remove the node's previous address.
 				if a != r.Addr && x.ID == r.ID {
-					m.roster.say(a, true, r.ID)
+					m.roster.set(a, true, r.ID)
 				}
 			}
 		})
-		m.ping()
+		m.triggerPings()
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all := slices.Collect(maps.Keys(m.members))
-	return joinAnswer{Roster: maps.Clone(m.roster), Members: append(all, m.opt.Self)}, nil
+	return joinResponse{Roster: maps.Clone(m.roster), Members: append(all, m.opt.Self)}, nil
 }
 
 // joinCluster sends join requests to the other members until one accepts, or reports that this node
 // was removed. It returns immediately if no other member is known.
-func (m *Membership) admission(ctx context.Context) {
-	var said string
+func (m *Membership) joinCluster(ctx context.Context) {
+	var lastLogged string
 	for {
 		targets := slices.Clone(m.opt.Join)
 		for _, x := range m.View().Members {
@@ -302,17 +302,17 @@ func (m *Membership) admission(ctx context.Context) {
 			return
 		}
 		for _, a := range targets {
-			err := m.present(ctx, a)
+			err := m.requestJoin(ctx, a)
 			if err == nil {
 				return
 			}
 			if errors.Is(err, ErrRemoved) {
 				m.opt.Logger.Error("this node is no longer a cluster member", "asked", a, "error", err)
-				m.update(func() { m.roster.say(m.opt.Self, true, m.opt.ID) })
+				m.update(func() { m.roster.set(m.opt.Self, true, m.opt.ID) })
 				return
 			}
-			if final(err) && err.Error() != said {
-				said = err.Error()
+			if needsOperator(err) && err.Error() != lastLogged {
+				lastLogged = err.Error()
 				m.opt.Logger.Error("join request was rejected; will retry", "asked", a, "error", err)
 			}
 		}
@@ -326,11 +326,11 @@ func (m *Membership) admission(ctx context.Context) {
 
 // needsOperator reports whether only an operator can resolve a join error, for example by
 // configuring the right cluster secret.
-func final(err error) bool {
-	return errors.Is(err, errDuplicate) || errors.Is(err, peer.ErrUnauthenticated) || errors.Is(err, peer.ErrIncompatible)
+func needsOperator(err error) bool {
+	return errors.Is(err, errDuplicateID) || errors.Is(err, peer.ErrUnauthenticated) || errors.Is(err, peer.ErrIncompatible)
 }
 
-func (m *Membership) present(ctx context.Context, addr string) error {
+func (m *Membership) requestJoin(ctx context.Context, addr string) error {
 	to, err := peer.AddrOf(addr)
 	if err != nil {
 		return fmt.Errorf("failed to join the cluster: %w", err)
@@ -338,14 +338,14 @@ func (m *Membership) present(ctx context.Context, addr string) error {
 	cctx, cancel := context.WithTimeout(ctx, 2*m.opt.PingTimeout)
 	defer cancel()
 	req := joinRequest{Addr: m.opt.Self, ID: m.opt.ID, Explicit: len(m.opt.Join) > 0}
-	a, err := peer.Call[joinRequest, joinAnswer](cctx, m.opt.Peer, to, callJoin, req)
+	a, err := peer.Call[joinRequest, joinResponse](cctx, m.opt.Peer, to, callJoin, req)
 	if err != nil {
 		return err
 	}
 	m.update(func() {
 		m.roster.merge(a.Roster)
 		if len(m.opt.Join) > 0 && m.roster[m.opt.Self].Left {
-			m.roster.say(m.opt.Self, false, m.opt.ID)
+			m.roster.set(m.opt.Self, false, m.opt.ID)
 		}
 		for _, x := range a.Members { // Add the members that the responder knows only from its source.
 			if _, known := m.roster[x]; !known && x != m.opt.Self && m.members[x] == nil {
@@ -353,7 +353,7 @@ func (m *Membership) present(ctx context.Context, addr string) error {
 			}
 		}
 	})
-	m.ping()
+	m.triggerPings()
 	return nil
 }
 
@@ -369,7 +369,7 @@ func (m *Membership) Leave(ctx context.Context) {
 		wg.Go(func() {
 			cctx, cancel := context.WithTimeout(ctx, m.opt.PingTimeout)
 			defer cancel()
-			if _, err := peer.Call[string, bool](cctx, m.opt.Peer, x.PeerAddr(), callBye, m.opt.Self); err != nil {
+			if _, err := peer.Call[string, bool](cctx, m.opt.Peer, x.PeerAddr(), callShutdown, m.opt.Self); err != nil {
 				m.opt.Logger.Debug("failed to notify node of shutdown", "addr", x.Addr, "error", err)
 			}
 		})

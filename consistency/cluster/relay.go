@@ -7,7 +7,7 @@ import (
 
 // pingsPerReroute is the number of pings between route searches for a member that is unreachable,
 // or that is reached through a relay and may be directly reachable again.
-const rerouteEvery = 5
+const pingsPerReroute = 5
 
 // mayRelay reports whether this node relays connections to the peer address addr, which must belong
 // to another member.
@@ -25,7 +25,7 @@ func (m *Membership) checkRoute(ctx context.Context, addr string, round int) {
 		x = *known
 	}
 	before := m.opt.Peer.Via(x.PeerAddr())
-	periodic := round%rerouteEvery == 0
+	periodic := round%pingsPerReroute == 0
 	due := x.Fails == 2 || x.Fails == 1 && (x.Refused || before != "") || periodic && (x.Fails > 2 || before != "")
 	if !due || m.rerouting[addr] {
 		m.mu.Unlock()
@@ -56,5 +56,5 @@ func (m *Membership) checkRoute(ctx context.Context, addr string, round int) {
 	default:
 		m.opt.Logger.Warn("no direct connection to node; relaying through another node", "addr", addr, "via", via)
 	}
-	m.ping()
+	m.triggerPings()
 }

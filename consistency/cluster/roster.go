@@ -15,9 +15,9 @@ import (
 // roster records the members that joined or were removed at run time. It is a last-writer-wins map
 // keyed by member address. Every ping carries it, so a change spreads to all nodes, and each node
 // saves it to a file.
-type roster map[string]entry
+type roster map[string]rosterEntry
 
-type entry struct {
+type rosterEntry struct {
 	Stamp int64  `json:"stamp"` // Unix ms; the highest wins
 	Left  bool   `json:"left,omitempty"`
 	ID    string `json:"id,omitempty"`
@@ -25,13 +25,13 @@ type entry struct {
 
 // supersedes reports whether e replaces old. On equal stamps, a removal wins, so that all nodes
 // converge.
-func (e entry) wins(old entry) bool {
+func (e rosterEntry) supersedes(old rosterEntry) bool {
 	return e.Stamp > old.Stamp || e.Stamp == old.Stamp && e.Left && !old.Left
 }
 
 // set records a join or, if left is true, a removal, with a stamp later than the previous one.
-func (r roster) say(addr string, left bool, id string) {
-	r[addr] = entry{Stamp: max(time.Now().UnixMilli(), r[addr].Stamp+1), Left: left, ID: id}
+func (r roster) set(addr string, left bool, id string) {
+	r[addr] = rosterEntry{Stamp: max(time.Now().UnixMilli(), r[addr].Stamp+1), Left: left, ID: id}
 }
 
 // merge adopts the newer entries of other, and reports whether r changed.
@@ -40,7 +40,7 @@ func (r roster) merge(other roster) (changed bool) {
 		if _, err := parseAddr(addr, 0); err != nil || len(r) >= maxMembers {
 			continue
 		}
-		if old, ok := r[addr]; !ok || e.wins(old) {
+		if old, ok := r[addr]; !ok || e.supersedes(old) {
 			r[addr], changed = e, true
 		}
 	}

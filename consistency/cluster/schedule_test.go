@@ -23,7 +23,7 @@ func TestSchedules(t *testing.T) {
 func runSchedule(t *testing.T, r *rand.Rand) {
 	t.Helper()
 	const size = 4
-	l := newLab(t)
+	l := newTestCluster(t)
 	all := addrs(0, 1, 2, 3)
 	n := make([]*node, size)
 	start := func(i int) { n[i] = l.start(i, fmt.Sprintf("id%d", i), cluster.Options{Source: cluster.Static(all)}) }
@@ -57,6 +57,6 @@ func runSchedule(t *testing.T, r *rand.Rand) {
 	}
 	l.net.HealAll()
 	for _, x := range n {
-		l.states(x, strings.TrimSpace(strings.Repeat("UP ", size)), 10*time.Second)
+		l.waitForStates(x, strings.TrimSpace(strings.Repeat("UP ", size)), 10*time.Second)
 	}
 }

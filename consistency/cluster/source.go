@@ -29,9 +29,9 @@ type Source interface {
 
 // Polling intervals of the sources.
 const (
-	fileEvery    = time.Second
-	dnsEvery     = 5 * time.Second
-	addressEvery = 5 * time.Second // as in Nacos
+	filePollInterval          = time.Second
+	dnsPollInterval           = 5 * time.Second
+	addressServerPollInterval = 5 * time.Second // as in Nacos
 )
 
 // Static is a fixed member list from the settings.
@@ -88,7 +88,7 @@ func (f File) Load(context.Context) ([]string, error) {
 }
 
 // Every implements Source.
-func (File) Every() time.Duration { return fileEvery }
+func (File) Every() time.Duration { return filePollInterval }
 
 // Decides implements Source.
 func (File) Decides() bool { return true }
@@ -125,7 +125,7 @@ func (d DNS) Load(ctx context.Context) ([]string, error) {
 }
 
 // Every implements Source.
-func (d DNS) Every() time.Duration { return orDefault(d.Interval, dnsEvery) }
+func (d DNS) Every() time.Duration { return orDefault(d.Interval, dnsPollInterval) }
 
 // Decides implements Source. DNS is not authoritative, because it omits a node while that node
 // restarts.
@@ -133,7 +133,7 @@ func (DNS) Decides() bool { return false }
 
 // maxAddressServerFailures is the number of consecutive failures at which the address server counts
 // as unhealthy. Nacos calls it maxHealthCheckFailCount.
-const maxAddressFails = 12
+const maxAddressServerFailures = 12
 
 // AddressServer is a source that fetches the member list from an HTTP server.
 type AddressServer struct {
@@ -189,10 +189,10 @@ func (a *AddressServer) load(ctx context.Context) ([]string, error) {
 func (a *AddressServer) Fails() int { return int(a.fails.Load()) }
 
 // Healthy reports whether fewer than 12 consecutive polls have failed.
-func (a *AddressServer) Healthy() bool { return a.Fails() < maxAddressFails }
+func (a *AddressServer) Healthy() bool { return a.Fails() < maxAddressServerFailures }
 
 // Every implements Source.
-func (*AddressServer) Every() time.Duration { return addressEvery }
+func (*AddressServer) Every() time.Duration { return addressServerPollInterval }
 
 // Decides implements Source.
 func (*AddressServer) Decides() bool { return false }

@@ -21,26 +21,26 @@ import (
 )
 
 func TestAuthentication(t *testing.T) {
-	mine, theirs := authority(t), authority(t)
+	clusterCA, otherCA := newCA(t), newCA(t)
 	for _, tt := range []struct {
 		name         string
 		client, srv  Credentials
 		want         error
 		clientLearns bool
 	}{
-		{name: "one secret", client: shared(t, secret), srv: shared(t, secret)},
-		{name: "two secrets", client: shared(t, secret), srv: shared(t, "another secret"), want: ErrUnauthenticated},
-		{name: "one CA", client: mutual(t, mine, mine), srv: mutual(t, mine, mine)},
-		{name: "client of another CA", client: mutual(t, theirs, mine), srv: mutual(t, mine, mine), want: ErrUnauthenticated},
-		{name: "server of another CA", client: mutual(t, mine, mine), srv: mutual(t, theirs, mine), want: ErrUnauthenticated},
-		{name: "secret against certificates", client: shared(t, secret), srv: mutual(t, mine, mine), want: ErrUnauthenticated},
+		{name: "one secret", client: secretCredentials(t, secret), srv: secretCredentials(t, secret)},
+		{name: "two secrets", client: secretCredentials(t, secret), srv: secretCredentials(t, "another secret"), want: ErrUnauthenticated},
+		{name: "one CA", client: mutualCredentials(t, clusterCA, clusterCA), srv: mutualCredentials(t, clusterCA, clusterCA)},
+		{name: "client of another CA", client: mutualCredentials(t, otherCA, clusterCA), srv: mutualCredentials(t, clusterCA, clusterCA), want: ErrUnauthenticated},
+		{name: "server of another CA", client: mutualCredentials(t, clusterCA, clusterCA), srv: mutualCredentials(t, otherCA, clusterCA), want: ErrUnauthenticated},
+		{name: "secret against certificates", client: secretCredentials(t, secret), srv: mutualCredentials(t, clusterCA, clusterCA), want: ErrUnauthenticated},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				time.Sleep(time.Until(time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC))) // Advance fake time into the certificates' validity period.
 				nw := peertest.NewNetwork()
 				a := newNode(t, nw, "a:1", tt.client, nil)
-				newNode(t, nw, "b:1", tt.srv, echo)
+				newNode(t, nw, "b:1", tt.srv, registerTestHandlers)
 				_, err := Call[point, point](t.Context(), a, "b:1", "swap", point{})
 				if !errors.Is(err, tt.want) || (err == nil) != (tt.want == nil) {
 					t.Fatalf("got %v, want %v", err, tt.want)
@@ -61,7 +61,7 @@ type ca struct {
 	key  *ecdsa.PrivateKey
 }
 
-func authority(t *testing.T) ca {
+func newCA(t *testing.T) ca {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -84,7 +84,7 @@ func authority(t *testing.T) ca {
 
 // mutualCredentials returns credentials that have a certificate signed by issuer and that trust the
 // CA trusted.
-func mutual(t *testing.T, by, trusted ca) Credentials {
+func mutualCredentials(t *testing.T, issuer, trusted ca) Credentials {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -92,10 +92,10 @@ func mutual(t *testing.T, by, trusted ca) Credentials {
 	}
 	tmpl := &x509.Certificate{
 		SerialNumber: big.NewInt(2), Subject: pkix.Name{CommonName: "node"},
-		NotBefore: by.cert.NotBefore, NotAfter: by.cert.NotAfter,
+		NotBefore: issuer.cert.NotBefore, NotAfter: issuer.cert.NotAfter,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, by.cert, &key.PublicKey, by.key)
+	der, err := x509.CreateCertificate(rand.Reader, tmpl, issuer.cert, &key.PublicKey, issuer.key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +110,7 @@ func mutual(t *testing.T, by, trusted ca) Credentials {
 
 // An unauthenticated host receives nothing beyond the TLS handshake, and is disconnected within the
 // handshake timeout.
-func TestStrangerLearnsNothing(t *testing.T) {
+func TestUnauthenticatedHostReceivesNothing(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		said []byte
@@ -124,12 +124,12 @@ func TestStrangerLearnsNothing(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				nw := peertest.NewNetwork()
-				newNode(t, nw, "b:1", shared(t, secret), echo)
+				newNode(t, nw, "b:1", secretCredentials(t, secret), registerTestHandlers)
 				nc, err := nw.Host("x:1").Dial(t.Context(), "b:1")
 				if err != nil {
 					t.Fatal(err)
 				}
-				cfg := baseTLS()
+				cfg := baseTLSConfig()
 				cfg.InsecureSkipVerify = true
 				tc := tls.Client(nc, cfg)
 				if err := tc.Handshake(); err != nil {
@@ -153,11 +153,11 @@ func TestStrangerLearnsNothing(t *testing.T) {
 }
 
 // A man in the middle that terminates TLS on both sides cannot relay the proofs.
-func TestRelayIsNoPeer(t *testing.T) {
+func TestManInTheMiddleIsRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
-		newNode(t, nw, "b:1", shared(t, secret), echo)
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
+		newNode(t, nw, "b:1", secretCredentials(t, secret), registerTestHandlers)
 		l, err := nw.Host("m:1").Listen(t.Context(), "m:1")
 		if err != nil {
 			t.Fatal(err)
@@ -168,12 +168,12 @@ func TestRelayIsNoPeer(t *testing.T) {
 			if err != nil {
 				return
 			}
-			victim := tls.Server(in, shared(t, "anything goes").server)
+			victim := tls.Server(in, secretCredentials(t, "anything goes").server)
 			nc, err := nw.Host("m:1").Dial(t.Context(), "b:1")
 			if err != nil {
 				return
 			}
-			cfg := baseTLS()
+			cfg := baseTLSConfig()
 			cfg.InsecureSkipVerify = true
 			far := tls.Client(nc, cfg)
 			go func() {

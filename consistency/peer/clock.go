@@ -18,83 +18,85 @@ import (
 
 // readingTTL is how long a clock reading takes precedence over later readings with a lower bound.
 // It is limited because clocks drift apart by tens of microseconds per second.
-const readingLife = time.Minute
+const readingTTL = time.Minute
 
 // clock measures the time since this process started.
 type clock struct {
-	run   string // random; distinguishes successive processes at one address
-	began time.Time
+	processID string // random; distinguishes successive processes at one address
+	startedAt time.Time
 }
 
-func newClock() clock { return clock{run: rand.Text()[:10], began: time.Now()} }
+func newClock() clock { return clock{processID: rand.Text()[:10], startedAt: time.Now()} }
 
 // timestamp returns the current time as "<process ID>-<milliseconds>".
-func (c clock) text() string { return c.at(time.Since(c.began)) }
+func (c clock) timestamp() string { return c.format(time.Since(c.startedAt)) }
 
-func (c clock) at(d time.Duration) string {
-	return c.run + "-" + strconv.FormatInt(d.Milliseconds(), 10)
+func (c clock) format(d time.Duration) string {
+	return c.processID + "-" + strconv.FormatInt(d.Milliseconds(), 10)
 }
 
 // isExpired reports whether the deadline limit has passed. A malformed deadline, or one in another
 // process's clock, counts as expired because its age is unknown.
-func (c clock) passed(limit string) bool {
-	run, at, ok := parseTime(limit)
-	return !ok || run != c.run || time.Since(c.began) > at
+func (c clock) isExpired(limit string) bool {
+	processID, at, ok := parseTimestamp(limit)
+	return !ok || processID != c.processID || time.Since(c.startedAt) > at
 }
 
-func parseTime(text string) (run string, at time.Duration, ok bool) {
-	run, ms, found := strings.Cut(text, "-")
+func parseTimestamp(text string) (processID string, at time.Duration, ok bool) {
+	processID, ms, found := strings.Cut(text, "-")
 	n, err := strconv.ParseInt(ms, 10, 64)
 	if !found || err != nil || n > int64(1<<62/time.Millisecond) || n < -int64(1<<62/time.Millisecond) {
 		return "", 0, false
 	}
-	return run, time.Duration(n) * time.Millisecond, true
+	return processID, time.Duration(n) * time.Millisecond, true
 }
 
 // remoteClocks holds the best recent reading of each peer's clock.
-type clocks struct {
+type remoteClocks struct {
 	base time.Time
 
-	mu sync.Mutex // guards the following field
-	at map[string]reading
+	mu       sync.Mutex // guards the following field
+	readings map[string]reading
 }
 
 // reading is a lower bound on a peer's clock: at the local time remoteClocks.base + d, the peer's
 // clock shows at least offset + d.
 type reading struct {
-	run   string
-	ahead time.Duration
-	taken time.Time
+	processID string
+	offset    time.Duration
+	takenAt   time.Time
 }
 
-func newClocks() *clocks { return &clocks{base: time.Now(), at: map[string]reading{}} }
+func newRemoteClocks() *remoteClocks {
+	return &remoteClocks{base: time.Now(), readings: map[string]reading{}}
+}
 
 // observe records the timestamp in a response that has just arrived from addr.
-func (c *clocks) hear(addr, text string) {
-	run, at, ok := parseTime(text)
+func (c *remoteClocks) observe(addr, text string) {
+	processID, at, ok := parseTimestamp(text)
 	if !ok {
 		return
 	}
 	now := time.Now()
-	r := reading{run: run, ahead: at - now.Sub(c.base), taken: now}
+	r := reading{processID: processID, offset: at - now.Sub(c.base), takenAt: now}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if old := c.at[addr]; old.run != run || r.ahead >= old.ahead || now.Sub(old.taken) > readingLife {
-		c.at[addr] = r
+	if old := c.readings[addr]; old.processID != processID || r.offset >= old.offset || now.Sub(old.takenAt) > readingTTL {
+		c.readings[addr] = r
 	}
 }
 
 // toRemote converts the local time t to a timestamp in the clock of the peer at addr. Without a
 // reading of that clock, it returns a timestamp that every peer treats as expired.
-func (c *clocks) limit(addr string, t time.Time) string {
+func (c *remoteClocks) toRemote(addr string, t time.Time) string {
 	c.mu.Lock()
-	r := c.at[addr]
+	r := c.readings[addr]
 	c.mu.Unlock()
-	return clock{run: r.run}.at(t.Sub(c.base) + r.ahead)
+	return clock{processID: r.processID}.format(t.Sub(c.base) + r.offset)
 }
 
-func (c *clocks) forget(addr string) {
+func (c *remoteClocks) forget(addr string) {
 	c.mu.Lock()
-	delete(c.at, addr)
+	delete(c.readings, addr)
 	c.mu.Unlock()
 }

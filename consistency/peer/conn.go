@@ -8,73 +8,73 @@ import (
 	"time"
 )
 
-type answer struct {
+type callResult struct {
 	body []byte
 	err  error
 }
 
 // clientConn is a dialed connection that multiplexes concurrent calls.
-type conn struct {
-	sc    *secureConn
-	out   *writer
-	limit int
+type clientConn struct {
+	sc       *secureConn
+	out      *frameWriter
+	maxFrame int
 
-	mu      sync.Mutex // guards the following fields
-	next    uint64
-	pending map[uint64]chan answer
-	latest  uint64 // highest request ID that has received a response
-	err     error  // why the connection is unusable; nil while it is open
+	mu             sync.Mutex // guards the following fields
+	lastID         uint64
+	pending        map[uint64]chan callResult
+	lastResponseID uint64 // highest request ID that has received a response
+	err            error  // why the connection is unusable; nil while it is open
 }
 
-func newConn(sc *secureConn, limit int) *conn {
-	return &conn{sc: sc, out: newWriter(sc), limit: limit, pending: map[uint64]chan answer{}}
+func newClientConn(sc *secureConn, limit int) *clientConn {
+	return &clientConn{sc: sc, out: newFrameWriter(sc), maxFrame: limit, pending: map[uint64]chan callResult{}}
 }
 
 // run dispatches responses to their callers until the connection closes.
-func (c *conn) run() {
+func (c *clientConn) run() {
 	var wg sync.WaitGroup
 	wg.Go(c.out.run)
 	r := bufio.NewReaderSize(c.sc, 64<<10)
 	for {
-		f, err := readFrame(r, c.limit)
+		f, err := readFrame(r, c.maxFrame)
 		if err != nil {
 			c.close(wrap(ErrInterrupted, err))
 			break
 		}
 		c.mu.Lock()
-		c.latest = max(c.latest, f.id)
+		c.lastResponseID = max(c.lastResponseID, f.id)
 		ch := c.pending[f.id]
 		delete(c.pending, f.id)
 		c.mu.Unlock()
 		if ch == nil { // The caller is no longer waiting.
 			continue
 		}
-		if f.typ == frameAnswer {
-			ch <- answer{body: f.payload}
+		if f.typ == frameResponse {
+			ch <- callResult{body: f.payload}
 		} else {
-			ch <- answer{err: decodeError(f.payload)}
+			ch <- callResult{err: decodeError(f.payload)}
 		}
 	}
 	wg.Wait()
 }
 
 // close closes the connection and fails all pending calls with err.
-func (c *conn) close(err error) {
+func (c *clientConn) close(err error) {
 	c.mu.Lock()
 	if c.err == nil {
 		c.err = err
 	}
 	pending := c.pending
-	c.pending = map[uint64]chan answer{}
+	c.pending = map[uint64]chan callResult{}
 	c.mu.Unlock()
 	c.out.close()
 	_ = c.sc.Close()
 	for _, ch := range pending {
-		ch <- answer{err: err}
+		ch <- callResult{err: err}
 	}
 }
 
-func (c *conn) dead() bool {
+func (c *clientConn) isDead() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.err != nil
@@ -82,12 +82,12 @@ func (c *conn) dead() bool {
 
 // call sends a request and waits for the response. sent is false only if the request certainly did
 // not leave this node.
-func (c *conn) call(ctx context.Context, kind, parent string, body []byte) (out []byte, sent bool, err error) {
-	ch := make(chan answer, 1)
+func (c *clientConn) call(ctx context.Context, kind, parent string, body []byte) (out []byte, sent bool, err error) {
+	ch := make(chan callResult, 1)
 	began := time.Now()
 	// The read loop may not have noticed yet that the peer has closed the connection. Reject new
 	// calls, but leave closing to the read loop, which may still have responses to deliver.
-	if hungUp(c.sc.NetConn()) {
+	if isPeerClosed(c.sc.NetConn()) {
 		c.mu.Lock()
 		c.err = cmp.Or(c.err, error(ErrInterrupted))
 		c.mu.Unlock()
@@ -97,8 +97,8 @@ func (c *conn) call(ctx context.Context, kind, parent string, body []byte) (out 
 		c.mu.Unlock()
 		return nil, false, wrap(ErrUnreachable, c.err)
 	}
-	c.next++
-	id := c.next
+	c.lastID++
+	id := c.lastID
 	c.pending[id] = ch
 	c.mu.Unlock()
 
@@ -120,11 +120,11 @@ func (c *conn) call(ctx context.Context, kind, parent string, body []byte) (out 
 	case <-ctx.Done():
 	}
 	c.forget(id)
-	c.gaveUp(id, began)
+	c.abandon(id, began)
 	return nil, true, wrap(ErrTimeout, ctx.Err())
 }
 
-func (c *conn) forget(id uint64) {
+func (c *clientConn) forget(id uint64) {
 	c.mu.Lock()
 	delete(c.pending, id)
 	c.mu.Unlock()
@@ -133,9 +133,9 @@ func (c *conn) forget(id uint64) {
 // abandon cancels request id on the peer. Unless a later request has received a response, the
 // request may still be in transit; if it is at least a second old, abandon closes the connection
 // instead. Otherwise, TCP could deliver the stale request after a partition heals.
-func (c *conn) gaveUp(id uint64, began time.Time) {
+func (c *clientConn) abandon(id uint64, began time.Time) {
 	c.mu.Lock()
-	lost := c.latest < id && time.Since(began) >= time.Second
+	lost := c.lastResponseID < id && time.Since(began) >= time.Second
 	c.mu.Unlock()
 	if lost {
 		c.close(ErrInterrupted)

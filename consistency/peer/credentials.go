@@ -27,7 +27,7 @@ var ErrWeakSecret = fmt.Errorf("cluster secret is shorter than %d bytes", MinSec
 // MutualTLS.
 type Credentials struct {
 	server, client       *tls.Config
-	fromClient, toClient []byte // HMAC keys for the client's and the server's proof
+	clientKey, serverKey []byte // HMAC keys for the client's and the server's proof
 }
 
 // SharedSecret returns credentials that trust every node with the same secret. TLS uses a throwaway
@@ -37,14 +37,14 @@ func SharedSecret(secret string) (Credentials, error) {
 	if len(secret) < MinSecret {
 		return Credentials{}, ErrWeakSecret
 	}
-	cert, err := selfSigned()
+	cert, err := newSelfSignedCert()
 	if err != nil {
 		return Credentials{}, fmt.Errorf("failed to generate a peer certificate: %w", err)
 	}
-	c := Credentials{server: baseTLS(), client: baseTLS()}
+	c := Credentials{server: baseTLSConfig(), client: baseTLSConfig()}
 	c.server.Certificates = []tls.Certificate{cert}
 	c.client.InsecureSkipVerify = true // The handshake verifies the secret instead.
-	return c, c.derive(secret)
+	return c, c.deriveKeys(secret)
 }
 
 // MutualTLS returns credentials that trust only certificates signed by ca. Host names are not
@@ -53,7 +53,7 @@ func MutualTLS(cert tls.Certificate, ca *x509.CertPool) (Credentials, error) {
 	if len(cert.Certificate) == 0 || ca == nil {
 		return Credentials{}, errors.New("peer TLS requires a certificate and a CA")
 	}
-	c := Credentials{server: baseTLS(), client: baseTLS()}
+	c := Credentials{server: baseTLSConfig(), client: baseTLSConfig()}
 	c.server.Certificates, c.client.Certificates = []tls.Certificate{cert}, []tls.Certificate{cert}
 	c.server.ClientAuth, c.server.ClientCAs = tls.RequireAndVerifyClientCert, ca
 	c.client.InsecureSkipVerify = true // VerifyConnection checks everything but the host name.
@@ -71,24 +71,24 @@ func MutualTLS(cert tls.Certificate, ca *x509.CertPool) (Credentials, error) {
 		}
 		return nil
 	}
-	return c, c.derive("certificates") // The keys are public; the certificates authenticate the nodes.
+	return c, c.deriveKeys("certificates") // The keys are public; the certificates authenticate the nodes.
 }
 
-func (c *Credentials) derive(secret string) (err error) {
+func (c *Credentials) deriveKeys(secret string) (err error) {
 	prk, err := hkdf.Extract(sha256.New, []byte(secret), []byte("pharos peer 1"))
 	if err != nil {
 		return err
 	}
-	if c.fromClient, err = hkdf.Expand(sha256.New, prk, "proof of the caller", sha256.Size); err != nil {
+	if c.clientKey, err = hkdf.Expand(sha256.New, prk, "proof of the caller", sha256.Size); err != nil {
 		return err
 	}
-	c.toClient, err = hkdf.Expand(sha256.New, prk, "proof of the callee", sha256.Size)
+	c.serverKey, err = hkdf.Expand(sha256.New, prk, "proof of the callee", sha256.Size)
 	return err
 }
 
-func (c *Credentials) usable() bool { return c.server != nil && c.client != nil }
+func (c *Credentials) isUsable() bool { return c.server != nil && c.client != nil }
 
-func baseTLS() *tls.Config {
+func baseTLSConfig() *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13, // In TLS 1.3, the exporter is bound to the whole handshake.
 		SessionTicketsDisabled: true,
@@ -96,7 +96,7 @@ func baseTLS() *tls.Config {
 	}
 }
 
-func selfSigned() (tls.Certificate, error) {
+func newSelfSignedCert() (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return tls.Certificate{}, err

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer/peertest"
 )
 
-func TestCutAndHeal(t *testing.T) {
+func TestPartitionAndHeal(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		cut  func(*peertest.Network)
@@ -25,8 +25,8 @@ func TestCutAndHeal(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				nw := peertest.NewNetwork()
-				a := newNode(t, nw, "a:1", shared(t, secret), nil)
-				newNode(t, nw, "b:1", shared(t, secret), echo)
+				a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
+				newNode(t, nw, "b:1", secretCredentials(t, secret), registerTestHandlers)
 				call := func() error {
 					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 					defer cancel()
@@ -58,14 +58,14 @@ func TestCutAndHeal(t *testing.T) {
 }
 
 // A call that timed out during a partition is not executed after the partition heals.
-func TestGivenUpIsNotMade(t *testing.T) {
+func TestAbandonedCallIsNotExecuted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
-		var made atomic.Int64
-		newNode(t, nw, "b:1", shared(t, secret), func(n *Node) {
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
+		var served atomic.Int64
+		newNode(t, nw, "b:1", secretCredentials(t, secret), func(n *Node) {
 			n.Handle("count", func(context.Context, []byte) ([]byte, error) {
-				made.Add(1)
+				served.Add(1)
 				return nil, nil
 			})
 		})
@@ -81,8 +81,8 @@ func TestGivenUpIsNotMade(t *testing.T) {
 		nw.HealAll()
 		time.Sleep(time.Second)
 		synctest.Wait()
-		if made.Load() != 1 {
-			t.Errorf("made %d times", made.Load())
+		if served.Load() != 1 {
+			t.Errorf("made %d times", served.Load())
 		}
 	})
 }
@@ -90,8 +90,8 @@ func TestGivenUpIsNotMade(t *testing.T) {
 func TestDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
-		newNode(t, nw, "b:1", shared(t, secret), echo)
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
+		newNode(t, nw, "b:1", secretCredentials(t, secret), registerTestHandlers)
 		for _, d := range []time.Duration{0, 30 * time.Millisecond} {
 			nw.Delay("a:1", "b:1", d)
 			nw.Delay("b:1", "a:1", d)
@@ -112,9 +112,9 @@ func TestDelay(t *testing.T) {
 func TestPeerRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
 		for range 3 {
-			b := newNode(t, nw, "b:1", shared(t, secret), echo)
+			b := newNode(t, nw, "b:1", secretCredentials(t, secret), registerTestHandlers)
 			if _, err := Call[point, point](t.Context(), a, "b:1", "swap", point{}); err != nil {
 				t.Fatal(err)
 			}
@@ -130,12 +130,12 @@ func TestPeerRestarts(t *testing.T) {
 }
 
 // Canceling a call cancels the remote handler.
-func TestCancelCrossesTheWire(t *testing.T) {
+func TestCancelPropagates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
 		ended := make(chan time.Time, 1)
-		newNode(t, nw, "b:1", shared(t, secret), func(n *Node) {
+		newNode(t, nw, "b:1", secretCredentials(t, secret), func(n *Node) {
 			n.Handle("hang", func(ctx context.Context, _ []byte) ([]byte, error) {
 				<-ctx.Done()
 				ended <- time.Now()
@@ -157,11 +157,11 @@ func TestCancelCrossesTheWire(t *testing.T) {
 func TestBusy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
-		newNode(t, nw, "b:1", shared(t, secret), echo)
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
+		newNode(t, nw, "b:1", secretCredentials(t, secret), registerTestHandlers)
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
-		for range maxServing {
+		for range maxInFlightRequests {
 			wg.Go(func() { _, _ = Call[any, bool](ctx, a, "b:1", "hang", struct{}{}) })
 		}
 		synctest.Wait()

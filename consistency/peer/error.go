@@ -54,7 +54,7 @@ var (
 )
 
 // maxErrorBytes limits the length of an error message on the wire.
-const maxErrorText = 1024
+const maxErrorBytes = 1024
 
 // Error describes a failed call. It can originate on this node or on the peer.
 type Error struct {
@@ -112,9 +112,9 @@ func wrap(sentinel *Error, cause error) *Error {
 // encodeError writes err as [code:2][text].
 func encodeError(err error) []byte {
 	msg := err.Error()
-	if len(msg) > maxErrorText {
-		msg = msg[:maxErrorText]
-		for !utf8.ValidString(msg) && len(msg) > maxErrorText-utf8.UTFMax {
+	if len(msg) > maxErrorBytes {
+		msg = msg[:maxErrorBytes]
+		for !utf8.ValidString(msg) && len(msg) > maxErrorBytes-utf8.UTFMax {
 			msg = msg[:len(msg)-1]
 		}
 	}

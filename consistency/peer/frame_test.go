@@ -13,25 +13,25 @@ import (
 func TestVersions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		newNode(t, nw, "b:1", shared(t, secret), echo)
+		newNode(t, nw, "b:1", secretCredentials(t, secret), registerTestHandlers)
 		nc, err := nw.Host("a:1").Dial(t.Context(), "b:1")
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = nc.Close() }()
-		c := shared(t, secret)
+		c := secretCredentials(t, secret)
 		tc := tls.Client(nc, c.client)
 		if err := tc.Handshake(); err != nil {
 			t.Fatal(err)
 		}
 		hello := []byte(`{"id":"new","min":99,"max":120,"purpose":"calls","later":true}`)
-		mac, _ := proof(c.fromClient, tc, hello)
+		mac, _ := sessionProof(c.clientKey, tc, hello)
 		if err := writeHello(tc, hello, mac); err != nil {
 			t.Fatal(err)
 		}
-		answer, _, err := readHello(tc)
-		if err != nil || !bytes.Contains(answer, []byte(`"code":10`)) {
-			t.Errorf("a node far ahead receives %q, %v", answer, err)
+		response, _, err := readHello(tc)
+		if err != nil || !bytes.Contains(response, []byte(`"code":10`)) {
+			t.Errorf("a node far ahead receives %q, %v", response, err)
 		}
 	})
 }
@@ -54,7 +54,7 @@ func FuzzFrame(f *testing.F) {
 		}
 		if timeout, kind, body, err := decodeRequest(fr.payload); err == nil {
 			re := encodeRequest(fr.id, timeout, kind, body)
-			if !bytes.Equal(re[lengthBytes+frameHeader:], fr.payload) {
+			if !bytes.Equal(re[lengthBytes+frameHeaderBytes:], fr.payload) {
 				t.Fatal("a request does not survive")
 			}
 		}

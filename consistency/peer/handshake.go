@@ -23,7 +23,7 @@ const (
 
 const (
 	handshakeTimeout = 5 * time.Second
-	maxHello         = 4 << 10
+	maxHelloBytes    = 4 << 10
 	exporterLabel    = "EXPORTER-pharos-peer"
 )
 
@@ -83,7 +83,7 @@ func discardUnsent(nc net.Conn) {
 // sessionProof returns an HMAC of the TLS session's exported keying material and the given
 // messages. The material is unique to the session, so a man in the middle cannot relay the proof.
 // Each direction has its own key, so the proof cannot be reflected either.
-func proof(key []byte, c *tls.Conn, said ...[]byte) ([]byte, error) {
+func sessionProof(key []byte, c *tls.Conn, messages ...[]byte) ([]byte, error) {
 	state := c.ConnectionState()
 	ekm, err := state.ExportKeyingMaterial(exporterLabel, nil, sha256.Size)
 	if err != nil {
@@ -91,7 +91,7 @@ func proof(key []byte, c *tls.Conn, said ...[]byte) ([]byte, error) {
 	}
 	m := hmac.New(sha256.New, key)
 	m.Write(ekm)
-	for _, s := range said {
+	for _, s := range messages {
 		m.Write(s)
 	}
 	return m.Sum(nil), nil
@@ -112,26 +112,26 @@ func clientHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 	if err != nil {
 		return nil, err
 	}
-	mac, err := proof(cred.fromClient, tc, hello)
+	mac, err := sessionProof(cred.clientKey, tc, hello)
 	if err != nil {
 		return nil, err
 	}
 	if err := writeHello(tc, hello, mac); err != nil {
-		return nil, handshakeFailed(err)
+		return nil, classifyHandshakeError(err)
 	}
-	answer, theirs, err := readHello(tc)
+	response, remoteMAC, err := readHello(tc)
 	if err != nil {
-		return nil, handshakeFailed(err)
+		return nil, classifyHandshakeError(err)
 	}
-	want, err := proof(cred.toClient, tc, mac, answer)
+	want, err := sessionProof(cred.serverKey, tc, mac, response)
 	if err != nil {
 		return nil, err
 	}
-	if !hmac.Equal(want, theirs) {
+	if !hmac.Equal(want, remoteMAC) {
 		return nil, ErrUnauthenticated
 	}
 	var h serverHello
-	if err := json.Unmarshal(answer, &h); err != nil {
+	if err := json.Unmarshal(response, &h); err != nil {
 		return nil, wrap(ErrIncompatible, err)
 	}
 	if h.Code != 0 {
@@ -142,7 +142,7 @@ func clientHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 
 // classifyHandshakeError distinguishes an unresponsive peer from a peer that closed the connection
 // after the TLS handshake, which indicates a different secret or CA.
-func handshakeFailed(err error) error {
+func classifyHandshakeError(err error) error {
 	if ne, ok := errors.AsType[net.Error](err); ok && ne.Timeout() || errors.Is(err, net.ErrClosed) {
 		return wrap(ErrUnreachable, err)
 	}
@@ -152,20 +152,20 @@ func handshakeFailed(err error) error {
 // serverHandshake runs the TLS and hello handshakes on an accepted connection. It sends nothing
 // beyond the TLS handshake to an unauthenticated host. For an authenticated peer, checkPurpose can
 // reject the connection by returning an error.
-func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Ident, refuse func(purpose string) *Error) (*secureConn, error) {
+func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Ident, checkPurpose func(purpose string) *Error) (*secureConn, error) {
 	tc := tls.Server(nc, cred.server)
 	if err := tc.HandshakeContext(ctx); err != nil {
 		return nil, wrap(ErrUnauthenticated, err)
 	}
-	hello, theirs, err := readHello(tc)
+	hello, remoteMAC, err := readHello(tc)
 	if err != nil {
 		return nil, wrap(ErrUnauthenticated, err)
 	}
-	want, err := proof(cred.fromClient, tc, hello)
+	want, err := sessionProof(cred.clientKey, tc, hello)
 	if err != nil {
 		return nil, err
 	}
-	if !hmac.Equal(want, theirs) {
+	if !hmac.Equal(want, remoteMAC) {
 		return nil, ErrUnauthenticated
 	}
 	var h clientHello
@@ -173,35 +173,35 @@ func serverHandshake(ctx context.Context, nc net.Conn, cred Credentials, self Id
 		return nil, wrap(ErrIncompatible, err)
 	}
 	out := serverHello{Ident: self, Version: min(maxVersion, h.Max)}
-	var refused *Error
+	var rejection *Error
 	if out.Version < max(minVersion, h.Min) {
-		refused = Errorf(Incompatible, "incompatible peer protocol: the connecting node supports versions %d to %d, but the receiving node supports %d to %d", h.Min, h.Max, minVersion, maxVersion)
+		rejection = Errorf(Incompatible, "incompatible peer protocol: the connecting node supports versions %d to %d, but the receiving node supports %d to %d", h.Min, h.Max, minVersion, maxVersion)
 	} else {
-		refused = refuse(h.Purpose)
+		rejection = checkPurpose(h.Purpose)
 	}
-	if refused != nil {
-		out.Code, out.Msg = refused.Code, refused.Msg
+	if rejection != nil {
+		out.Code, out.Msg = rejection.Code, rejection.Msg
 	}
-	answer, err := json.Marshal(out)
+	response, err := json.Marshal(out)
 	if err != nil {
 		return nil, err
 	}
-	mac, err := proof(cred.toClient, tc, theirs, answer)
+	mac, err := sessionProof(cred.serverKey, tc, remoteMAC, response)
 	if err != nil {
 		return nil, err
 	}
-	if err := writeHello(tc, answer, mac); err != nil {
+	if err := writeHello(tc, response, mac); err != nil {
 		return nil, err
 	}
-	if refused != nil {
-		return nil, refused
+	if rejection != nil {
+		return nil, rejection
 	}
 	return &secureConn{Conn: tc, remote: h.Ident, purpose: h.Purpose}, nil
 }
 
 // writeHello writes [length:2][hello][proof].
 func writeHello(w io.Writer, hello, mac []byte) error {
-	if len(hello) > maxHello {
+	if len(hello) > maxHelloBytes {
 		return fmt.Errorf("handshake message is too large (%d bytes)", len(hello))
 	}
 	b := binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(hello)+len(mac)), uint16(len(hello))) //nolint:gosec // checked above
@@ -218,7 +218,7 @@ func readHello(r io.Reader) (hello, mac []byte, err error) {
 		return nil, nil, err
 	}
 	size := int(binary.BigEndian.Uint16(n[:]))
-	if size > maxHello {
+	if size > maxHelloBytes {
 		return nil, nil, fmt.Errorf("handshake message is too large (%d bytes)", size)
 	}
 	b := make([]byte, size+sha256.Size)

@@ -9,7 +9,7 @@ import (
 
 // isPeerClosed reports whether the kernel has seen the remote end close nc. Checking before a send
 // turns an unknown outcome into an unsent request, which is safe to retry elsewhere.
-func hungUp(nc net.Conn) (closed bool) {
+func isPeerClosed(nc net.Conn) (closed bool) {
 	sc, ok := nc.(syscall.Conn)
 	if !ok {
 		return false

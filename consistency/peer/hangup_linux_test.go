@@ -11,7 +11,7 @@ import (
 
 // A write forwarded just after the leader was killed must be reported as not sent, even if the read
 // loop has not run yet.
-func TestNothingIsSentToAPeerThatHasGone(t *testing.T) {
+func TestCallOnClosedConnectionIsNotSent(t *testing.T) {
 	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -26,7 +26,7 @@ func TestNothingIsSentToAPeerThatHasGone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if hungUp(nc) {
+	if isPeerClosed(nc) {
 		t.Error("an open connection counts as closed")
 	}
 	_ = other.Close()
@@ -34,7 +34,7 @@ func TestNothingIsSentToAPeerThatHasGone(t *testing.T) {
 		t.Fatal("the peer has sent something")
 	}
 
-	c := newConn(&secureConn{Conn: tls.Client(nc, shared(t, secret).client)}, 1<<20) // The read loop is never started.
+	c := newClientConn(&secureConn{Conn: tls.Client(nc, secretCredentials(t, secret).client)}, 1<<20) // The read loop is never started.
 	ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 	defer cancel()
 	if _, sent, err := c.call(ctx, "write", "", nil); sent || !NotSent(err) {

@@ -6,4 +6,4 @@ import "net"
 
 // isPeerClosed always returns false on systems other than Linux. The read loop detects the close
 // slightly later.
-func hungUp(net.Conn) bool { return false }
+func isPeerClosed(net.Conn) bool { return false }

@@ -14,13 +14,13 @@ const (
 	streamHTTP     = "http"
 	headerCaller   = "Pharos-Forwarded-Caller" // base64
 	headerRemote   = "Pharos-Forwarded-Remote"
-	headerUntil    = "Pharos-Forwarded-Until" // start deadline; see clock.go
+	headerDeadline = "Pharos-Forwarded-Until" // start deadline; see clock.go
 	headerClock    = "Pharos-Clock"           // in a response: the responder's clock
 	headerLate     = "Pharos-Forwarded-Late"  // in a response: the request was rejected as late
 	maxCallerBytes = 16 << 10
 	// maxForwardConns limits the connections to one peer for forwarded requests. Each carries one
 	// request at a time, and further requests wait.
-	forwardConns = 32
+	maxForwardConns = 32
 )
 
 // Forwarded is the metadata of an HTTP request that one node forwards to another. It travels in
@@ -32,13 +32,13 @@ type Forwarded struct {
 	Remote string // ip:port of the client
 	From   Ident  // the forwarding node; set by the receiver
 
-	clock clock  // the receiver's clock
-	until string // start deadline; empty if the sender set none, as earlier versions do
+	clock    clock  // the receiver's clock
+	deadline string // start deadline; empty if the sender set none, as earlier versions do
 }
 
 // Late reports whether the request's start deadline has passed. Check it again just before a write,
 // because the body can arrive long after the headers.
-func (f *Forwarded) Late() bool { return f.until != "" && f.clock.passed(f.until) }
+func (f *Forwarded) Late() bool { return f.deadline != "" && f.clock.isExpired(f.deadline) }
 
 type forwardedKey struct{}
 
@@ -58,13 +58,13 @@ func ForwardedFrom(ctx context.Context) (f Forwarded, ok bool) {
 // HTTP returns the transport for forwarding requests over pooled peer connections. The URL must
 // have the scheme http and the peer address as its host; the request's Host field is preserved. The
 // peer does not start a request that arrives after the deadline of the request's context.
-func (n *Node) HTTP() http.RoundTripper { return n.forward }
+func (n *Node) HTTP() http.RoundTripper { return n.forwarder }
 
 // HandleHTTP sets the handler for requests that peers forward. Call it before Run.
 func (n *Node) HandleHTTP(h http.Handler) {
 	n.Stream(streamHTTP)
 	n.http = &http.Server{
-		Handler:           http.MaxBytesHandler(n.received(h), int64(n.opt.MaxFrame)),
+		Handler:           http.MaxBytesHandler(n.receiveForwarded(h), int64(n.opt.MaxFrame)),
 		ReadHeaderTimeout: 10 * time.Second,
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    64 << 10,
@@ -81,16 +81,16 @@ func (n *Node) HandleHTTP(h http.Handler) {
 func (n *Node) serveHTTP() {
 	if n.http != nil {
 		l := n.streams[streamHTTP]
-		n.start(func() { _ = n.http.Serve(l) }) // Serve returns when the node closes.
+		n.spawn(func() { _ = n.http.Serve(l) }) // Serve returns when the node closes.
 	}
 }
 
 // receiveForwarded returns a handler that moves the forwarding headers into the request context
 // before it calls h. It rejects requests whose start deadline has passed.
-func (n *Node) received(h http.Handler) http.Handler {
+func (n *Node) receiveForwarded(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set(headerClock, n.clock.text())
-		f := Forwarded{Remote: r.Header.Get(headerRemote), clock: n.clock, until: r.Header.Get(headerUntil)}
+		w.Header().Set(headerClock, n.clock.timestamp())
+		f := Forwarded{Remote: r.Header.Get(headerRemote), clock: n.clock, deadline: r.Header.Get(headerDeadline)}
 		if f.Late() {
 			w.Header().Set(headerLate, "true")
 			w.WriteHeader(http.StatusTooEarly)
@@ -105,25 +105,25 @@ func (n *Node) received(h http.Handler) http.Handler {
 		f.Caller, f.From = caller, from
 		r.Header.Del(headerCaller)
 		r.Header.Del(headerRemote)
-		r.Header.Del(headerUntil)
+		r.Header.Del(headerDeadline)
 		h.ServeHTTP(w, r.WithContext(WithForwarded(r.Context(), f)))
 	})
 }
 
 // forwarder is the http.RoundTripper that sends forwarded requests.
-type forward struct {
-	t      *http.Transport
-	clocks *clocks
+type forwarder struct {
+	transport *http.Transport
+	clocks    *remoteClocks
 }
 
-func newForward(n *Node) *forward {
+func newForwarder(n *Node) *forwarder {
 	s := &Stream{n: n, name: streamHTTP}
-	return &forward{clocks: newClocks(), t: &http.Transport{
+	return &forwarder{clocks: newRemoteClocks(), transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return s.DialContext(ctx, addr) },
 		// Keep every connection in the pool. Otherwise, a burst would need a handshake per request,
 		// which would slow the requests down and enlarge the burst.
-		MaxIdleConnsPerHost: forwardConns,
-		MaxConnsPerHost:     forwardConns,
+		MaxIdleConnsPerHost: maxForwardConns,
+		MaxConnsPerHost:     maxForwardConns,
 		IdleConnTimeout:     time.Minute,
 		DisableCompression:  true, // Preserve the client's Accept-Encoding.
 	}}
@@ -134,12 +134,12 @@ func newForward(n *Node) *forward {
 var errLate = &Error{Code: Busy, Msg: "the request reached the peer after its deadline"}
 
 // RoundTrip implements http.RoundTripper.
-func (f *forward) RoundTrip(r *http.Request) (*http.Response, error) {
+func (f *forwarder) RoundTrip(r *http.Request) (*http.Response, error) {
 	v, _ := ForwardedFrom(r.Context())
 	r = r.Clone(r.Context())
 	r.Header.Set(headerCaller, base64.StdEncoding.EncodeToString(v.Caller))
 	r.Header.Set(headerRemote, v.Remote)
-	resp, err := f.inTime(r)
+	resp, err := f.sendWithDeadline(r)
 	// The rejection carried a fresh reading of the peer's clock, so retry once. The previous
 	// reading may have been missing, from before a restart, or too low because of a slow response.
 	if errors.Is(err, errLate) && (r.Body == nil || r.GetBody != nil) {
@@ -148,25 +148,25 @@ func (f *forward) RoundTrip(r *http.Request) (*http.Response, error) {
 				return nil, err
 			}
 		}
-		return f.inTime(r)
+		return f.sendWithDeadline(r)
 	}
 	return resp, err
 }
 
 // sendWithDeadline sends r once, with its start deadline, and records the peer's clock from the
 // response.
-func (f *forward) inTime(r *http.Request) (*http.Response, error) {
+func (f *forwarder) sendWithDeadline(r *http.Request) (*http.Response, error) {
 	if at, ok := r.Context().Deadline(); ok {
 		if !time.Now().Before(at) { // The context's timer may not have fired yet.
 			return nil, wrap(ErrUnreachable, context.DeadlineExceeded)
 		}
-		r.Header.Set(headerUntil, f.clocks.limit(r.URL.Host, at))
+		r.Header.Set(headerDeadline, f.clocks.toRemote(r.URL.Host, at))
 	}
-	resp, err := f.t.RoundTrip(r)
+	resp, err := f.transport.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
-	f.clocks.hear(r.URL.Host, resp.Header.Get(headerClock))
+	f.clocks.observe(r.URL.Host, resp.Header.Get(headerClock))
 	late := resp.Header.Get(headerLate) != ""
 	resp.Header.Del(headerClock)
 	resp.Header.Del(headerLate)

@@ -15,7 +15,7 @@ const secret = "a secret of the cluster"
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func shared(tb testing.TB, s string) Credentials {
+func secretCredentials(tb testing.TB, s string) Credentials {
 	tb.Helper()
 	c, err := SharedSecret(s)
 	if err != nil {
@@ -59,7 +59,7 @@ func newNodeOver(tb testing.TB, over Transport, addr string, c Credentials, setu
 
 type point struct{ X, Y int }
 
-func echo(n *Node) {
+func registerTestHandlers(n *Node) {
 	Handle(n, "swap", func(_ context.Context, p point) (point, error) { return point{p.Y, p.X}, nil })
 	Handle(n, "raw", func(_ context.Context, b []byte) ([]byte, error) { return append([]byte("got "), b...), nil })
 	Handle(n, "who", func(ctx context.Context, _ struct{}) (Ident, error) {

@@ -18,69 +18,69 @@ import (
 
 // pausableTransport simulates a paused process, whose reads, writes and closes are all delayed
 // until the pause is over.
-type stopped struct {
+type pausableTransport struct {
 	Transport
 
 	mu    sync.Mutex // guards the following field
 	until time.Time
 }
 
-func (s *stopped) stop(d time.Duration) {
+func (s *pausableTransport) pause(d time.Duration) {
 	s.mu.Lock()
 	s.until = time.Now().Add(d)
 	s.mu.Unlock()
 }
 
 // remaining returns the time until the pause is over.
-func (s *stopped) left() time.Duration {
+func (s *pausableTransport) remaining() time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Until(s.until)
 }
 
-func (s *stopped) Dial(ctx context.Context, addr string) (net.Conn, error) {
+func (s *pausableTransport) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	c, err := s.Transport.Dial(ctx, addr)
-	return stoppedConn{c, s}, err
+	return pausableConn{c, s}, err
 }
 
-func (s *stopped) Listen(ctx context.Context, addr string) (net.Listener, error) {
+func (s *pausableTransport) Listen(ctx context.Context, addr string) (net.Listener, error) {
 	l, err := s.Transport.Listen(ctx, addr)
-	return stoppedListener{l, s}, err
+	return pausableListener{l, s}, err
 }
 
-type stoppedListener struct {
+type pausableListener struct {
 	net.Listener
-	s *stopped
+	s *pausableTransport
 }
 
-func (l stoppedListener) Accept() (net.Conn, error) {
+func (l pausableListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
-	return stoppedConn{c, l.s}, err
+	return pausableConn{c, l.s}, err
 }
 
-type stoppedConn struct {
+type pausableConn struct {
 	net.Conn
-	s *stopped
+	s *pausableTransport
 }
 
-func (c stoppedConn) Read(p []byte) (int, error) {
+func (c pausableConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	time.Sleep(c.s.left())
+	time.Sleep(c.s.remaining())
 	return n, err
 }
 
-func (c stoppedConn) Write(p []byte) (int, error) {
-	time.Sleep(c.s.left())
+func (c pausableConn) Write(p []byte) (int, error) {
+	time.Sleep(c.s.remaining())
 	return c.Conn.Write(p)
 }
 
-func (c stoppedConn) Close() error {
-	left := c.s.left()
-	if left <= 0 {
+func (c pausableConn) Close() error {
+	remaining := c.s.remaining()
+	if remaining <= 0 {
 		return c.Conn.Close()
 	}
 	go func() { // The caller of Close may hold a lock.
-		time.Sleep(left + 100*time.Millisecond) // Let the data in flight arrive first.
+		time.Sleep(remaining + 100*time.Millisecond) // Let the data in flight arrive first.
 		_ = c.Conn.Close()
 	}()
 	return nil
@@ -88,7 +88,7 @@ func (c stoppedConn) Close() error {
 
 // countForwarded returns a node setup that counts the forwarded requests that are served, and those
 // that are late once their body has been read.
-func counting(made, late *atomic.Int64) func(*Node) {
+func countForwarded(served, late *atomic.Int64) func(*Node) {
 	return func(n *Node) {
 		n.HandleHTTP(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if _, err := io.ReadAll(r.Body); err != nil {
@@ -98,13 +98,13 @@ func counting(made, late *atomic.Int64) func(*Node) {
 				late.Add(1)
 				return
 			}
-			made.Add(1)
+			served.Add(1)
 			w.WriteHeader(http.StatusNoContent)
 		}))
 	}
 }
 
-func put(t *testing.T, n *Node, addr string, limit time.Duration, body io.Reader) error {
+func forwardPut(t *testing.T, n *Node, addr string, limit time.Duration, body io.Reader) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	defer cancel()
@@ -131,24 +131,24 @@ func TestLateIsNotServed(t *testing.T) {
 		t.Run(who, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				nw := peertest.NewNetwork()
-				over := map[string]*stopped{"sender": {Transport: nw.Host("a:1")}, "receiver": {Transport: nw.Host("b:1")}}
-				a := newNodeOver(t, over["sender"], "a:1", shared(t, secret), nil)
+				over := map[string]*pausableTransport{"sender": {Transport: nw.Host("a:1")}, "receiver": {Transport: nw.Host("b:1")}}
+				a := newNodeOver(t, over["sender"], "a:1", secretCredentials(t, secret), nil)
 				time.Sleep(time.Minute) // Make the two clocks differ.
-				var made, late atomic.Int64
-				newNodeOver(t, over["receiver"], "b:1", shared(t, secret), counting(&made, &late))
-				if err := put(t, a, "b:1", 2*time.Second, strings.NewReader("x")); err != nil || made.Load() != 1 {
-					t.Fatal(err, made.Load())
+				var served, late atomic.Int64
+				newNodeOver(t, over["receiver"], "b:1", secretCredentials(t, secret), countForwarded(&served, &late))
+				if err := forwardPut(t, a, "b:1", 2*time.Second, strings.NewReader("x")); err != nil || served.Load() != 1 {
+					t.Fatal(err, served.Load())
 				}
-				over[who].stop(8 * time.Second)
-				if err := put(t, a, "b:1", 2*time.Second, strings.NewReader("x")); err == nil {
+				over[who].pause(8 * time.Second)
+				if err := forwardPut(t, a, "b:1", 2*time.Second, strings.NewReader("x")); err == nil {
 					t.Error("it was answered")
 				}
 				time.Sleep(10 * time.Second)
-				if made.Load() != 1 {
+				if served.Load() != 1 {
 					t.Error("it was served")
 				}
-				if err := put(t, a, "b:1", 2*time.Second, strings.NewReader("x")); err != nil || made.Load() != 2 {
-					t.Errorf("afterwards: %v, served %d", err, made.Load())
+				if err := forwardPut(t, a, "b:1", 2*time.Second, strings.NewReader("x")); err != nil || served.Load() != 2 {
+					t.Errorf("afterwards: %v, served %d", err, served.Load())
 				}
 			})
 		})
@@ -156,12 +156,12 @@ func TestLateIsNotServed(t *testing.T) {
 }
 
 // Late becomes true if the deadline passes while the handler is running.
-func TestLateInTheEnd(t *testing.T) {
+func TestDeadlinePassesDuringHandler(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
 		late := make(chan bool, 3)
-		newNode(t, nw, "b:1", shared(t, secret), func(n *Node) {
+		newNode(t, nw, "b:1", secretCredentials(t, secret), func(n *Node) {
 			n.HandleHTTP(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				f, _ := ForwardedFrom(r.Context())
 				for range 3 {
@@ -170,7 +170,7 @@ func TestLateInTheEnd(t *testing.T) {
 				}
 			}))
 		})
-		if err := put(t, a, "b:1", 1500*time.Millisecond, nil); !errors.Is(err, context.DeadlineExceeded) {
+		if err := forwardPut(t, a, "b:1", 1500*time.Millisecond, nil); !errors.Is(err, context.DeadlineExceeded) {
 			t.Error(err)
 		}
 		for i, want := range []bool{false, false, true} {
@@ -183,21 +183,21 @@ func TestLateInTheEnd(t *testing.T) {
 }
 
 // Forwarding succeeds despite slow responses, and after a restart has replaced the peer's clock.
-func TestClockOfAnother(t *testing.T) {
+func TestForwardAfterPeerRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
-		var made, late atomic.Int64
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
+		var served, late atomic.Int64
 		for range 2 {
 			time.Sleep(time.Minute)
-			b := newNode(t, nw, "b:1", shared(t, secret), counting(&made, &late))
+			b := newNode(t, nw, "b:1", secretCredentials(t, secret), countForwarded(&served, &late))
 			nw.Delay("b:1", "a:1", 400*time.Millisecond)
 			nw.Delay("a:1", "b:1", 100*time.Millisecond)
 			for range 5 {
-				if err := put(t, a, "b:1", 5*time.Second, strings.NewReader("x")); err != nil {
+				if err := forwardPut(t, a, "b:1", 5*time.Second, strings.NewReader("x")); err != nil {
 					t.Error(err)
 				}
-				time.Sleep(readingLife)
+				time.Sleep(readingTTL)
 			}
 			nw.Delay("b:1", "a:1", 0)
 			if err := b.Close(); err != nil {
@@ -205,13 +205,13 @@ func TestClockOfAnother(t *testing.T) {
 			}
 			synctest.Wait()
 		}
-		if made.Load() != 10 || late.Load() != 0 {
-			t.Errorf("served %d, late %d", made.Load(), late.Load())
+		if served.Load() != 10 || late.Load() != 0 {
+			t.Errorf("served %d, late %d", served.Load(), late.Load())
 		}
 	})
 }
 
-func TestClockText(t *testing.T) {
+func TestClockIsExpired(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClock()
 		time.Sleep(2500 * time.Millisecond)
@@ -219,19 +219,19 @@ func TestClockText(t *testing.T) {
 			limit string
 			want  bool
 		}{
-			{c.text(), false},
-			{c.run + "-2499", true},
-			{c.run + "-2501", false},
-			{c.run + "--1", true},
-			{newClock().text(), true},
+			{c.timestamp(), false},
+			{c.processID + "-2499", true},
+			{c.processID + "-2501", false},
+			{c.processID + "--1", true},
+			{newClock().timestamp(), true},
 			{"-9999", true},
 			{"", true},
-			{c.run, true},
-			{c.run + "-9223372036854775807", true},
-			{c.run + "-1e9", true},
+			{c.processID, true},
+			{c.processID + "-9223372036854775807", true},
+			{c.processID + "-1e9", true},
 		} {
-			if got := c.passed(tt.limit); got != tt.want {
-				t.Errorf("%q at %s: %v", tt.limit, c.text(), got)
+			if got := c.isExpired(tt.limit); got != tt.want {
+				t.Errorf("%q at %s: %v", tt.limit, c.timestamp(), got)
 			}
 		}
 	})

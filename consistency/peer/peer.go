@@ -71,12 +71,12 @@ const (
 	// DefaultTimeout applies to a call whose context has no deadline.
 	DefaultTimeout = 10 * time.Second
 
-	dialTimeout    = 3 * time.Second
-	writeTimeout   = 10 * time.Second
-	maxHandshakes  = 64        // concurrent unauthenticated connections
-	maxConns       = 1024      // accepted connections and dialed streams
-	maxServing     = 1024      // concurrent requests per connection
-	maxServedBytes = 256 << 20 // total size of the requests in progress
+	dialTimeout         = 3 * time.Second
+	writeTimeout        = 10 * time.Second
+	maxHandshakes       = 64        // concurrent unauthenticated connections
+	maxConns            = 1024      // accepted connections and dialed streams
+	maxInFlightRequests = 1024      // concurrent requests per connection
+	maxInFlightBytes    = 256 << 20 // total size of the requests in progress
 )
 
 // Options configures a Node. Credentials and Logger are required.
@@ -97,23 +97,23 @@ type Handler func(ctx context.Context, body []byte) ([]byte, error)
 // Node manages all of this node's peer connections. Register handlers and streams before Run. Calls
 // can be made at any time.
 type Node struct {
-	opt      Options
-	handlers map[string]Handler
-	streams  map[string]*Stream
-	http     *http.Server
-	forward  *forward
-	clock    clock
-	routes   routes
-	mayRelay func(addr string) bool // nil if this node does not relay
+	opt       Options
+	handlers  map[string]Handler
+	streams   map[string]*Stream
+	http      *http.Server
+	forwarder *forwarder
+	clock     clock
+	routes    routeTable
+	mayRelay  func(addr string) bool // nil if this node does not relay
 
-	life       context.Context // canceled by Close
-	end        context.CancelFunc
-	handshakes chan struct{}
-	served     atomic.Int64 // total size of the requests in progress
+	ctx           context.Context // canceled by Close
+	cancel        context.CancelFunc
+	handshakes    chan struct{}
+	inFlightBytes atomic.Int64 // total size of the requests in progress
 
 	mu       sync.Mutex // guards the following fields
 	listener net.Listener
-	pool     map[string]*slot
+	pool     map[string]*peerConns
 	conns    map[net.Conn]struct{} // accepted connections and dialed streams
 	closed   bool
 	wg       sync.WaitGroup // added to only with mu held and closed false
@@ -121,7 +121,7 @@ type Node struct {
 
 // New returns a Node. It opens no socket and starts no goroutine.
 func New(o Options) (*Node, error) {
-	if !o.Credentials.usable() {
+	if !o.Credentials.isUsable() {
 		return nil, errors.New("cluster mode requires a shared secret or TLS certificates")
 	}
 	if o.Logger == nil {
@@ -136,11 +136,11 @@ func New(o Options) (*Node, error) {
 	n := &Node{
 		opt: o, handlers: map[string]Handler{}, streams: map[string]*Stream{},
 		handshakes: make(chan struct{}, maxHandshakes),
-		pool:       map[string]*slot{}, conns: map[net.Conn]struct{}{}, clock: newClock(),
-		routes: routes{via: map[string]string{}, tunnels: map[string]map[*tunnel]struct{}{}},
+		pool:       map[string]*peerConns{}, conns: map[net.Conn]struct{}{}, clock: newClock(),
+		routes: routeTable{via: map[string]string{}, tunnels: map[string]map[*tunnel]struct{}{}},
 	}
-	n.life, n.end = context.WithCancel(context.Background())
-	n.forward = newForward(n)
+	n.ctx, n.cancel = context.WithCancel(context.Background())
+	n.forwarder = newForwarder(n)
 	return n, nil
 }
 
@@ -150,7 +150,7 @@ func (n *Node) Self() Ident { return n.opt.Self }
 // Handle registers h for calls of the given kind. It panics if kind is empty, too long or already
 // registered.
 func (n *Node) Handle(kind string, h Handler) {
-	if n.handlers[kind] != nil || kind == "" || len(kind) > maxKind {
+	if n.handlers[kind] != nil || kind == "" || len(kind) > maxKindBytes {
 		panic("peer: call " + kind + " cannot be registered")
 	}
 	n.handlers[kind] = h
@@ -188,8 +188,8 @@ func (n *Node) Run(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, func() { _ = l.Close() })
 	defer stop()
 	n.serveHTTP()
-	err := n.accept(l) //nolint:contextcheck // requests are bound to the node's and the connection's lifetime
-	if ctx.Err() != nil || n.life.Err() != nil {
+	err := n.acceptLoop(l) //nolint:contextcheck // requests are bound to the node's and the connection's lifetime
+	if ctx.Err() != nil || n.ctx.Err() != nil {
 		err = nil
 	}
 	return errors.Join(err, n.Close())
@@ -210,10 +210,10 @@ func (n *Node) Close() error {
 		conns = append(conns, c)
 	}
 	slots := n.pool
-	n.pool = map[string]*slot{}
+	n.pool = map[string]*peerConns{}
 	n.mu.Unlock()
 
-	n.end()
+	n.cancel()
 	if l != nil {
 		_ = l.Close()
 	}
@@ -223,7 +223,7 @@ func (n *Node) Close() error {
 	if n.http != nil {
 		_ = n.http.Close()
 	}
-	n.forward.t.CloseIdleConnections()
+	n.forwarder.transport.CloseIdleConnections()
 	for _, s := range slots {
 		s.close(ErrUnreachable)
 	}
@@ -235,7 +235,7 @@ func (n *Node) Close() error {
 }
 
 // spawn runs fn in a goroutine that Close waits for. It returns false if the node is closed.
-func (n *Node) start(fn func()) bool {
+func (n *Node) spawn(fn func()) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.closed {

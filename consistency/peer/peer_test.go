@@ -16,8 +16,8 @@ import (
 func TestCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
-		newNode(t, nw, "b:1", shared(t, secret), echo)
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
+		newNode(t, nw, "b:1", secretCredentials(t, secret), registerTestHandlers)
 		ctx := t.Context()
 		if p, err := Call[point, point](ctx, a, "b:1", "swap", point{1, 2}); err != nil || p != (point{2, 1}) {
 			t.Fatalf("swap: %v %v", p, err)
@@ -64,8 +64,8 @@ func TestCall(t *testing.T) {
 func TestCallsShareAConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
-		b := newNode(t, nw, "b:1", shared(t, secret), echo)
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
+		b := newNode(t, nw, "b:1", secretCredentials(t, secret), registerTestHandlers)
 		var wg sync.WaitGroup
 		for i := range 500 {
 			wg.Go(func() {
@@ -109,8 +109,8 @@ func TestAddr(t *testing.T) {
 
 func BenchmarkCall(b *testing.B) {
 	nw := peertest.NewNetwork()
-	x := newNode(b, nw, "a:1", shared(b, secret), nil)
-	newNode(b, nw, "b:1", shared(b, secret), echo)
+	x := newNode(b, nw, "a:1", secretCredentials(b, secret), nil)
+	newNode(b, nw, "b:1", secretCredentials(b, secret), registerTestHandlers)
 	body := make([]byte, 512)
 	b.ReportAllocs()
 	b.SetParallelism(32)

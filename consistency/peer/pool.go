@@ -10,36 +10,36 @@ import (
 
 // largeBodyBytes is the size at which a request uses the second connection to a peer, so that it
 // does not delay pings.
-const largeBody = 64 << 10
+const largeBodyBytes = 64 << 10
 
 // numLanes is the number of call connections per peer: one for small requests and one for large
 // ones.
-const lanes = 2
+const numLanes = 2
 
 // peerConns holds the call connections to one peer.
-type slot struct {
-	lane [lanes]struct {
+type peerConns struct {
+	lanes [numLanes]struct {
 		dial chan struct{} // a semaphore that allows one dial at a time
 
 		mu sync.Mutex // guards the following field
-		c  *conn
+		c  *clientConn
 	}
 }
 
-func newSlot() *slot {
-	s := &slot{}
-	for i := range s.lane {
-		s.lane[i].dial = make(chan struct{}, 1)
+func newPeerConns() *peerConns {
+	s := &peerConns{}
+	for i := range s.lanes {
+		s.lanes[i].dial = make(chan struct{}, 1)
 	}
 	return s
 }
 
-func (s *slot) close(err error) {
-	for i := range s.lane {
-		s.lane[i].mu.Lock()
-		c := s.lane[i].c
-		s.lane[i].c = nil
-		s.lane[i].mu.Unlock()
+func (s *peerConns) close(err error) {
+	for i := range s.lanes {
+		s.lanes[i].mu.Lock()
+		c := s.lanes[i].c
+		s.lanes[i].c = nil
+		s.lanes[i].mu.Unlock()
 		if c != nil {
 			c.close(err)
 		}
@@ -53,7 +53,7 @@ func (n *Node) Forget(addr string) {
 	s := n.pool[addr]
 	delete(n.pool, addr)
 	n.mu.Unlock()
-	n.forward.clocks.forget(addr)
+	n.forwarder.clocks.forget(addr)
 	n.setRoute(addr, "")
 	if s != nil {
 		s.close(ErrInterrupted)
@@ -73,7 +73,7 @@ func (n *Node) Call(ctx context.Context, addr, kind string, body []byte) ([]byte
 }
 
 func (n *Node) call(ctx context.Context, addr, kind, parent string, body []byte) ([]byte, error) {
-	if lengthBytes+frameHeader+maxKind+len(body) > n.opt.MaxFrame {
+	if lengthBytes+frameHeaderBytes+maxKindBytes+len(body) > n.opt.MaxFrame {
 		return nil, Errorf(TooLarge, "request is too large (%d bytes)", len(body))
 	}
 	if _, ok := ctx.Deadline(); !ok {
@@ -82,11 +82,11 @@ func (n *Node) call(ctx context.Context, addr, kind, parent string, body []byte)
 		defer cancel()
 	}
 	lane := 0
-	if len(body) >= largeBody {
+	if len(body) >= largeBodyBytes {
 		lane = 1
 	}
 	for {
-		c, fresh, err := n.conn(ctx, addr, lane)
+		c, fresh, err := n.getConn(ctx, addr, lane)
 		if err != nil {
 			return nil, err
 		}
@@ -100,7 +100,7 @@ func (n *Node) call(ctx context.Context, addr, kind, parent string, body []byte)
 
 // getConn returns a live connection to addr, and dials one if necessary. fresh reports whether this
 // call dialed it.
-func (n *Node) conn(ctx context.Context, addr string, lane int) (c *conn, fresh bool, err error) {
+func (n *Node) getConn(ctx context.Context, addr string, lane int) (c *clientConn, fresh bool, err error) {
 	n.mu.Lock()
 	if n.closed {
 		n.mu.Unlock()
@@ -108,15 +108,15 @@ func (n *Node) conn(ctx context.Context, addr string, lane int) (c *conn, fresh 
 	}
 	s := n.pool[addr]
 	if s == nil {
-		s = newSlot()
+		s = newPeerConns()
 		n.pool[addr] = s
 	}
 	n.mu.Unlock()
-	l := &s.lane[lane]
-	live := func() *conn {
+	l := &s.lanes[lane]
+	live := func() *clientConn {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.c != nil && l.c.dead() {
+		if l.c != nil && l.c.isDead() {
 			l.c = nil
 		}
 		return l.c
@@ -137,15 +137,15 @@ func (n *Node) conn(ctx context.Context, addr string, lane int) (c *conn, fresh 
 	if err != nil {
 		return nil, false, err
 	}
-	c = newConn(sc, n.opt.MaxFrame)
-	if !n.start(c.run) {
+	c = newClientConn(sc, n.opt.MaxFrame)
+	if !n.spawn(c.run) {
 		c.close(ErrUnreachable)
 		return nil, false, ErrUnreachable
 	}
 	l.mu.Lock()
 	l.c = c
 	l.mu.Unlock()
-	if n.gone(addr, s) { // The node was closed, or the peer forgotten or rerouted, during the dial.
+	if n.isEvicted(addr, s) { // The node was closed, or the peer forgotten or rerouted, during the dial.
 		c.close(ErrUnreachable)
 		return nil, false, ErrUnreachable
 	}
@@ -153,7 +153,7 @@ func (n *Node) conn(ctx context.Context, addr string, lane int) (c *conn, fresh 
 }
 
 // isEvicted reports whether s is no longer the pool entry for addr.
-func (n *Node) gone(addr string, s *slot) bool {
+func (n *Node) isEvicted(addr string, s *peerConns) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.pool[addr] != s
@@ -168,7 +168,7 @@ func (n *Node) dial(ctx context.Context, addr, purpose string) (*secureConn, err
 func (n *Node) dialVia(ctx context.Context, addr, via, purpose string) (*secureConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	stop := context.AfterFunc(n.life, cancel) //nolint:contextcheck // canceled by either the caller or the node
+	stop := context.AfterFunc(n.ctx, cancel) //nolint:contextcheck // canceled by either the caller or the node
 	defer stop()
 	var nc net.Conn
 	var err error

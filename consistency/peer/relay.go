@@ -19,7 +19,7 @@ import (
 const streamRelay = "peer.relay"
 
 // routeTable records the peers that are reached through a relay.
-type routes struct {
+type routeTable struct {
 	mu      sync.Mutex                      // guards the following fields
 	via     map[string]string               // relay address, by target address
 	tunnels map[string]map[*tunnel]struct{} // open tunnels, by target address
@@ -29,7 +29,7 @@ type routes struct {
 type tunnel struct {
 	*secureConn
 
-	routes *routes
+	routes *routeTable
 	target string
 }
 
@@ -90,7 +90,7 @@ func (n *Node) setRoute(addr, via string) {
 	calls := n.pool[addr]
 	delete(n.pool, addr)
 	n.mu.Unlock()
-	n.forward.t.CloseIdleConnections()
+	n.forwarder.transport.CloseIdleConnections()
 	closeOld := func() {
 		if calls != nil {
 			calls.close(ErrInterrupted)
@@ -99,10 +99,10 @@ func (n *Node) setRoute(addr, via string) {
 			_ = t.Close()
 		}
 	}
-	if !n.start(func() {
+	if !n.spawn(func() {
 		select {
 		case <-time.After(DefaultTimeout):
-		case <-n.life.Done():
+		case <-n.ctx.Done():
 		}
 		closeOld()
 	}) {
@@ -145,7 +145,7 @@ func (n *Node) relay(from *secureConn) {
 		return
 	}
 	_ = from.SetDeadline(time.Time{})
-	ctx, cancel := context.WithTimeout(n.life, dialTimeout)
+	ctx, cancel := context.WithTimeout(n.ctx, dialTimeout)
 	to, err := n.opt.Transport.Dial(ctx, string(target))
 	cancel()
 	if err != nil {
@@ -156,7 +156,7 @@ func (n *Node) relay(from *secureConn) {
 		_ = to.Close()
 		_ = from.Close()
 	}
-	defer context.AfterFunc(n.life, abort)()
+	defer context.AfterFunc(n.ctx, abort)()
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		_, _ = io.Copy(from, to)

@@ -21,7 +21,7 @@ func From(ctx context.Context) (Ident, bool) {
 	return id, ok
 }
 
-func (n *Node) accept(l net.Listener) error {
+func (n *Node) acceptLoop(l net.Listener) error {
 	for {
 		nc, err := l.Accept()
 		if err != nil {
@@ -36,7 +36,7 @@ func (n *Node) accept(l net.Listener) error {
 			_ = nc.Close()
 			continue
 		}
-		if !n.track(nc) || !n.start(func() { n.admit(nc) }) {
+		if !n.track(nc) || !n.spawn(func() { n.serveConn(nc) }) {
 			<-n.handshakes
 			n.untrack(nc)
 			_ = nc.Close()
@@ -46,10 +46,10 @@ func (n *Node) accept(l net.Listener) error {
 
 // serveConn authenticates an accepted connection and dispatches it by purpose. If authentication
 // fails, it closes the connection without sending a reason.
-func (n *Node) admit(nc net.Conn) {
-	ctx, cancel := context.WithTimeout(n.life, handshakeTimeout)
+func (n *Node) serveConn(nc net.Conn) {
+	ctx, cancel := context.WithTimeout(n.ctx, handshakeTimeout)
 	_ = nc.SetDeadline(time.Now().Add(handshakeTimeout))
-	sc, err := serverHandshake(ctx, nc, n.opt.Credentials, n.opt.Self, n.refuse)
+	sc, err := serverHandshake(ctx, nc, n.opt.Credentials, n.opt.Self, n.checkPurpose)
 	cancel()
 	<-n.handshakes
 	if err != nil {
@@ -71,7 +71,7 @@ func (n *Node) admit(nc net.Conn) {
 	n.untrack(nc)
 }
 
-func (n *Node) refuse(purpose string) *Error {
+func (n *Node) checkPurpose(purpose string) *Error {
 	if purpose != purposeCalls && n.streams[purpose] == nil && (purpose != streamRelay || n.mayRelay == nil) {
 		return Errorf(NoHandler, "peer does not support stream %q", purpose)
 	}
@@ -79,18 +79,18 @@ func (n *Node) refuse(purpose string) *Error {
 }
 
 // serverConn is an accepted connection that carries calls.
-type session struct {
+type serverConn struct {
 	n   *Node
 	ctx context.Context
-	out *writer
+	out *frameWriter
 
-	mu      sync.Mutex // guards the following field
-	serving map[uint64]context.CancelFunc
+	mu       sync.Mutex // guards the following field
+	inFlight map[uint64]context.CancelFunc
 }
 
 func (n *Node) serveCalls(sc *secureConn) {
-	ctx, cancel := context.WithCancel(context.WithValue(n.life, identKey{}, sc.remote))
-	s := &session{n: n, ctx: ctx, out: newWriter(sc), serving: map[uint64]context.CancelFunc{}}
+	ctx, cancel := context.WithCancel(context.WithValue(n.ctx, identKey{}, sc.remote))
+	s := &serverConn{n: n, ctx: ctx, out: newFrameWriter(sc), inFlight: map[uint64]context.CancelFunc{}}
 	var wg sync.WaitGroup
 	wg.Go(s.out.run)
 	r := bufio.NewReaderSize(sc, 64<<10)
@@ -104,7 +104,7 @@ func (n *Node) serveCalls(sc *secureConn) {
 		case frameTrace:
 			parent = string(f.payload)
 		case frameRequest:
-			s.request(f, parent, &wg)
+			s.startRequest(f, parent, &wg)
 			parent = ""
 		case frameCancel:
 			s.cancel(f.id)
@@ -117,9 +117,9 @@ func (n *Node) serveCalls(sc *secureConn) {
 	wg.Wait()
 }
 
-func (s *session) cancel(id uint64) {
+func (s *serverConn) cancel(id uint64) {
 	s.mu.Lock()
-	c := s.serving[id]
+	c := s.inFlight[id]
 	s.mu.Unlock()
 	if c != nil {
 		c()
@@ -128,7 +128,7 @@ func (s *session) cancel(id uint64) {
 
 // startRequest runs a request's handler in a new goroutine. Under overload, it rejects the request
 // instead of waiting, because the read loop must keep receiving cancellations.
-func (s *session) request(f frame, parent string, wg *sync.WaitGroup) {
+func (s *serverConn) startRequest(f frame, parent string, wg *sync.WaitGroup) {
 	timeout, kind, body, err := decodeRequest(f.payload)
 	if err != nil {
 		s.out.send(s.ctx, encodeFrame(frameError, f.id, encodeError(Errorf(BadRequest, "malformed request"))))
@@ -142,32 +142,32 @@ func (s *session) request(f frame, parent string, wg *sync.WaitGroup) {
 	size := int64(len(f.payload))
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	s.mu.Lock()
-	busy := s.n.served.Add(size) > maxServedBytes || len(s.serving) >= maxServing
+	busy := s.n.inFlightBytes.Add(size) > maxInFlightBytes || len(s.inFlight) >= maxInFlightRequests
 	if !busy {
-		s.serving[f.id] = cancel
+		s.inFlight[f.id] = cancel
 	}
 	s.mu.Unlock()
 	if busy {
 		cancel()
-		s.n.served.Add(-size)
+		s.n.inFlightBytes.Add(-size)
 		s.out.send(s.ctx, encodeFrame(frameError, f.id, encodeError(ErrBusy)))
 		return
 	}
 	wg.Go(func() {
 		defer cancel()
-		out := s.answer(ctx, f.id, s.n.traced(kind, parent, h), body)
-		s.n.served.Add(-size)
+		out := s.runHandler(ctx, f.id, s.n.withSpan(kind, parent, h), body)
+		s.n.inFlightBytes.Add(-size)
 		s.mu.Lock()
-		delete(s.serving, f.id)
+		delete(s.inFlight, f.id)
 		s.mu.Unlock()
 		s.out.send(s.ctx, out) //nolint:contextcheck // the response is sent even if the request's context is done
 	})
 }
 
 // runHandler calls h and returns the encoded response or error frame.
-func (s *session) answer(ctx context.Context, id uint64, h Handler, body []byte) []byte {
+func (s *serverConn) runHandler(ctx context.Context, id uint64, h Handler, body []byte) []byte {
 	out, err := h(ctx, body)
-	if err == nil && frameHeader+len(out) > s.n.opt.MaxFrame {
+	if err == nil && frameHeaderBytes+len(out) > s.n.opt.MaxFrame {
 		err = Errorf(TooLarge, "response is too large (%d bytes)", len(out))
 	}
 	if err != nil {
@@ -176,5 +176,5 @@ func (s *session) answer(ctx context.Context, id uint64, h Handler, body []byte)
 		}
 		return encodeFrame(frameError, id, encodeError(err))
 	}
-	return encodeFrame(frameAnswer, id, out)
+	return encodeFrame(frameResponse, id, out)
 }

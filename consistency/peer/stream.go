@@ -31,7 +31,7 @@ func (n *Node) Stream(name string) *Stream {
 
 // Dial connects to the stream of the same name on the peer at addr.
 func (s *Stream) Dial(addr string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(s.n.life, timeout)
+	ctx, cancel := context.WithTimeout(s.n.ctx, timeout)
 	defer cancel()
 	return s.DialContext(ctx, addr)
 }

@@ -20,8 +20,8 @@ func TestStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
 		var sa, sb *Stream
-		newNode(t, nw, "a:1", shared(t, secret), func(n *Node) { sa = n.Stream("raft"); n.Stream("only here") })
-		newNode(t, nw, "b:1", shared(t, secret), func(n *Node) { sb = n.Stream("raft") })
+		newNode(t, nw, "a:1", secretCredentials(t, secret), func(n *Node) { sa = n.Stream("raft"); n.Stream("only here") })
+		newNode(t, nw, "b:1", secretCredentials(t, secret), func(n *Node) { sb = n.Stream("raft") })
 		go func() {
 			c, err := sb.Accept()
 			if err != nil {
@@ -56,8 +56,8 @@ func TestStream(t *testing.T) {
 func TestHTTP(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := peertest.NewNetwork()
-		a := newNode(t, nw, "a:1", shared(t, secret), nil)
-		newNode(t, nw, "b:1", shared(t, secret), func(n *Node) {
+		a := newNode(t, nw, "a:1", secretCredentials(t, secret), nil)
+		newNode(t, nw, "b:1", secretCredentials(t, secret), func(n *Node) {
 			n.HandleHTTP(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				f, ok := ForwardedFrom(r.Context())
 				body, _ := io.ReadAll(r.Body)
@@ -109,7 +109,7 @@ func TestHTTP(t *testing.T) {
 // Calls also work over real TCP sockets.
 func TestOverTCP(t *testing.T) {
 	start := func(setup func(*Node)) (*Node, string) {
-		n, err := New(Options{Self: Ident{ID: "x"}, Listen: "127.0.0.1:0", Credentials: shared(t, secret), Logger: slog.New(slog.DiscardHandler)})
+		n, err := New(Options{Self: Ident{ID: "x"}, Listen: "127.0.0.1:0", Credentials: secretCredentials(t, secret), Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -130,7 +130,7 @@ func TestOverTCP(t *testing.T) {
 		return n, addr.String()
 	}
 	a, _ := start(func(*Node) {})
-	b, addr := start(echo)
+	b, addr := start(registerTestHandlers)
 	if p, err := Call[point, point](t.Context(), a, addr, "swap", point{1, 2}); err != nil || p != (point{2, 1}) {
 		t.Fatal(p, err)
 	}

@@ -23,7 +23,7 @@ func (n *Node) OnBehalf(ctx, request context.Context) context.Context {
 }
 
 // withSpan wraps h in a server span if tracing is enabled on both nodes.
-func (n *Node) traced(kind, parent string, h Handler) Handler {
+func (n *Node) withSpan(kind, parent string, h Handler) Handler {
 	if n.opt.Tracer == nil || parent == "" {
 		return h
 	}

@@ -10,19 +10,19 @@ import (
 
 // frameWriter writes queued frames to a connection in order, and coalesces them to save system
 // calls.
-type writer struct {
+type frameWriter struct {
 	nc    net.Conn
 	queue chan []byte
 	done  chan struct{}
 	once  sync.Once
 }
 
-func newWriter(nc net.Conn) *writer {
-	return &writer{nc: nc, queue: make(chan []byte, 256), done: make(chan struct{})}
+func newFrameWriter(nc net.Conn) *frameWriter {
+	return &frameWriter{nc: nc, queue: make(chan []byte, 256), done: make(chan struct{})}
 }
 
 // send queues a frame. It returns false if the writer is closed or ctx is canceled first.
-func (w *writer) send(ctx context.Context, b []byte) bool {
+func (w *frameWriter) send(ctx context.Context, b []byte) bool {
 	select {
 	case <-w.done: // Check first, because the select below chooses randomly among ready cases.
 		return false
@@ -38,11 +38,11 @@ func (w *writer) send(ctx context.Context, b []byte) bool {
 	}
 }
 
-func (w *writer) close() { w.once.Do(func() { close(w.done) }) }
+func (w *frameWriter) close() { w.once.Do(func() { close(w.done) }) }
 
 // run writes frames until the writer is closed or a write fails. After a failure, it closes the
 // connection so that the read loop exits too.
-func (w *writer) run() {
+func (w *frameWriter) run() {
 	defer w.close()
 	b := bufio.NewWriterSize(w.nc, 64<<10)
 	for {
@@ -61,7 +61,7 @@ func (w *writer) run() {
 }
 
 // drain writes f and all queued frames, and then flushes.
-func (w *writer) drain(b *bufio.Writer, f []byte) error {
+func (w *frameWriter) drain(b *bufio.Writer, f []byte) error {
 	for {
 		if _, err := b.Write(f); err != nil {
 			return err

@@ -112,14 +112,14 @@ func (n *Network) Delay(from, to string, d time.Duration) {
 // Reset resets all connections between two hosts, like a firewall that has lost its state.
 func (n *Network) Reset(a, b string) {
 	n.mu.Lock()
-	var hit []*memConn
+	var matched []*memConn
 	for c := range n.conns {
 		if c.local == a && c.remote == b || c.local == b && c.remote == a {
-			hit = append(hit, c)
+			matched = append(matched, c)
 		}
 	}
 	n.mu.Unlock()
-	for _, c := range hit {
+	for _, c := range matched {
 		c.in.fail(syscall.ECONNRESET)
 		c.out.fail(syscall.ECONNRESET)
 	}
@@ -149,13 +149,13 @@ func (h Host) Listen(_ context.Context, addr string) (net.Listener, error) {
 // Dial connects to addr. Like a TCP handshake, it needs a round trip.
 func (h Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	for _, l := range []*link{h.n.link(h.addr, addr), h.n.link(addr, h.addr)} {
-		if err := l.pass(ctx); err != nil {
+		if err := l.traverse(ctx); err != nil {
 			return nil, fmt.Errorf("dial %s: %w", addr, err)
 		}
 	}
-	there, back := newHalf(h.n.link(h.addr, addr)), newHalf(h.n.link(addr, h.addr))
-	here := newMemConn(h.n, h.addr, addr, back, there)
-	far := newMemConn(h.n, addr, h.addr, there, back)
+	outbound, inbound := newPipe(h.n.link(h.addr, addr)), newPipe(h.n.link(addr, h.addr))
+	client := newMemConn(h.n, h.addr, addr, inbound, outbound)
+	server := newMemConn(h.n, addr, h.addr, outbound, inbound)
 	h.n.mu.Lock()
 	defer h.n.mu.Unlock()
 	l := h.n.listeners[addr]
@@ -163,16 +163,16 @@ func (h Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, fmt.Errorf("dial %s: %w", addr, syscall.ECONNREFUSED)
 	}
 	select {
-	case l.queue <- far:
+	case l.queue <- server:
 	default:
 		return nil, fmt.Errorf("dial %s: %w", addr, syscall.ECONNREFUSED)
 	}
-	h.n.conns[here], h.n.conns[far] = struct{}{}, struct{}{}
-	return here, nil
+	h.n.conns[client], h.n.conns[server] = struct{}{}, struct{}{}
+	return client, nil
 }
 
 // traverse blocks until a packet would have crossed the link.
-func (l *link) pass(ctx context.Context) error {
+func (l *link) traverse(ctx context.Context) error {
 	for {
 		cut, delay, changed := l.state()
 		if !cut && delay == 0 {
@@ -212,12 +212,12 @@ func (l *memListener) Accept() (net.Conn, error) {
 // Close implements net.Listener.
 func (l *memListener) Close() error {
 	l.n.mu.Lock()
-	mine := l.n.listeners[l.addr] == l
-	if mine {
+	registered := l.n.listeners[l.addr] == l
+	if registered {
 		delete(l.n.listeners, l.addr)
 	}
 	l.n.mu.Unlock()
-	if !mine {
+	if !registered {
 		return nil
 	}
 	close(l.done)
