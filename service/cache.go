@@ -1,7 +1,8 @@
 package service
 
-// Cache is the type for a field that holds an *otter.Cache. Go compiles the methods of a generic
-// type again in every package that can reach it through fields, and otter has hundreds.
+// Cache is the type to use for a field that holds an *otter.Cache. The interface saves build time:
+// Go recompiles the methods of a generic type in every package that can reach it through fields,
+// and otter has hundreds of methods.
 type Cache[K comparable, V any] interface {
 	GetIfPresent(key K) (V, bool)
 	Set(key K, value V) (V, bool)

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// WriteCSV writes rows for a spreadsheet. A cell that it would run as a formula gets a leading
-// apostrophe, in rows too.
+// WriteCSV writes rows as CSV. It prefixes an apostrophe to each cell that a spreadsheet would
+// evaluate as a formula, and modifies rows in place to do so.
 func WriteCSV(w io.Writer, rows [][]string) error {
 	for _, row := range rows {
 		for i, cell := range row {

@@ -1,61 +1,61 @@
-// Package service has the errors and helpers that all services and adapters share. Its errors
+// Package service defines the errors and helpers that all services and adapters share. Its errors
 // describe failures independently of HTTP and gRPC.
 //
-// The packages below it form the groups of this map. A package may import its own group and those
-// that the group stands on; test/layout holds the imports to that. Beside each package is what a
-// user calls it.
+// The following map assigns each subpackage to a group and describes it in the user's terms. A
+// package may import its own group and the groups listed after its group's colon. The tests in
+// test/layout parse this map and enforce the rule.
 //
 //	base:
 //	  auth         users, roles, permissions, tokens and logins
-//	  audit        the audit log, and who makes a change
+//	  audit        the audit log, and the author of each change
 //	  namespace    namespaces and their protection
-//	  doctable     records: the table under cards, intentions, drafts and the like
-//	  textfile     reading the files that people write
-//	  egress       what the server may dial
-//	  peers        asking all nodes
+//	  doctable     records: the shared table for catalog entries, intentions, change requests and more
+//	  textfile     parsing of hand-edited files
+//	  egress       limits on outbound connections
+//	  peers        requests to all nodes
 //	  lock         distributed locks
-//	  preference   a user's settings of the console
-//	  slowlog      the log of slow requests
-//	  stray        stray files, and .pharosignore
-//	  tracing      traces
+//	  preference   per-user console preferences
+//	  slowlog      the slow request log
+//	  stray        detection of stray files, and .pharosignore
+//	  tracing      request tracing
 //
 //	naming: base
 //	  naming       services and instances
-//	  push         notifying subscribers
+//	  push         notifications to subscribers
 //	  health       health checks
-//	  causes       why an instance is unhealthy
-//	  cmdb         labels of addresses
+//	  causes       reasons why an instance is unhealthy
+//	  cmdb         labels for IP addresses
 //
 //	config: base
-//	  config       configs, gray releases, history and change sets
-//	  listeners    who listens to a config
-//	  keypaths     the formats of configs: their keys and their faults
+//	  config       configs, config rollouts, history and change sets
+//	  listeners    the listeners of each config
+//	  keypaths     config formats: key paths and syntax errors
 //	  internal     merge: the three-way merge of config content
-//	  mask         hiding secrets
-//	  review       drafts and approvals
-//	  shared       several servers on one database
+//	  mask         secret masking
+//	  review       change requests and approvals
+//	  shared       cache updates for servers that share a database
 //
 //	dns: base naming
-//	  resolve      the names of services
+//	  resolve      DNS names for services
 //	  zones        managed zones
-//	  upstream     forwarding
+//	  upstream     forwarding to upstream DNS servers
 //
 //	cluster: base naming config
-//	  ops          members, and what an operator asks of them
-//	  nodes        the state of each node
-//	  agreement    whether the nodes have the same data
+//	  ops          cluster members and administrative operations
+//	  nodes        node status
+//	  agreement    consistency checks between nodes
 //
 //	governance: base naming config cluster
-//	  card         service cards, the console's Catalogue
-//	  usage        dependencies: who calls whom
-//	  rules        traffic rules of Sentinel, Dubbo and gateways
-//	  rollout      splits and traffic plans
-//	  intention    who may call a service
-//	  callers      who calls a service, and who of them is denied
-//	  sla          availability, objectives, and the state of a service
-//	  alarm        conditions and alarms
-//	  notify       messages to receivers
-//	  team         teams: a role with its users, rights and receivers
+//	  card         catalog entries
+//	  usage        dependencies between services
+//	  rules        traffic rules for Sentinel, Dubbo and gateways
+//	  rollout      service rollouts and rollout plans
+//	  intention    policies that allow or deny the callers of a service
+//	  callers      the callers of a service, including denied ones
+//	  sla          availability, objectives and service status
+//	  alarm        alarms and their conditions
+//	  notify       notifications to receivers
+//	  team         teams: a role with its users, permissions and receivers
 //	  servicedoc   deprecated: see doctable
 //
 //	operations: base naming config dns cluster governance
@@ -64,16 +64,16 @@
 //	  drain        pharos drain
 //	  bundle       the support bundle
 //	  backup       backups
-//	  timemachine  restoring a namespace
-//	  transfer     what servers exchange
+//	  timemachine  point-in-time restore of a namespace
+//	  transfer     the data that servers exchange
 //	  link         pharos migrate and pharos replicate
 //
 //	views: base naming config dns cluster governance operations
-//	  live         the overview, search and the live feed
-//	  catalog      the queries of the console's tables
+//	  live         the overview, search and live updates
+//	  catalog      queries for the console's tables
 //	  fleet        clients, by application and address
-//	  timeline     changes, and undoing them
-//	  bulk         acts on many things at once
+//	  timeline     change history and undo
+//	  bulk         bulk operations
 //	  bykey        find and replace, and copying keys between namespaces
 //	  fuzzy        fuzzy watches
 //	  console      deprecated: see live

@@ -5,90 +5,92 @@ import (
 	"fmt"
 )
 
-// Code is the kind of a failure. Adapters map it to statuses and
-// to the numbers of their API version, in one table each.
+// Code classifies a failure. Each adapter has one table that maps codes to the statuses and error
+// numbers of its API version.
 type Code int
 
-// The codes. Their numbers are internal: only names are used.
+// Error codes. Their numeric values are internal, so always refer to them by name.
 const (
-	// Internal is a failure of the server; its Msg is safe to show.
+	// Internal means that the server failed. The error's Msg is still safe to show.
 	Internal Code = iota
-	// ParamMissing is a missing parameter that is required.
+	// ParamMissing means that a required parameter is missing.
 	ParamMissing
-	// BadParam is an invalid parameter.
+	// BadParam means that a parameter is invalid.
 	BadParam
-	// BadMedia is a body of the wrong type.
+	// BadMedia means that the request body has the wrong media type.
 	BadMedia
-	// NotFound is a resource that does not exist.
+	// NotFound means that the resource does not exist.
 	NotFound
-	// Conflict is a write whose precondition does not hold.
+	// Conflict means that the precondition of a write failed.
 	Conflict
-	// Unauthorized is an unauthenticated caller.
+	// Unauthorized means that the caller is not authenticated.
 	Unauthorized
-	// Forbidden is an authenticated caller without the permission.
+	// Forbidden means that the caller is authenticated but lacks permission.
 	Forbidden
-	// Unavailable is a dependency that does not answer now; trying again may help.
+	// Unavailable means that a dependency is not responding. A retry may succeed.
 	Unavailable
-	// Unsupported is a feature that this server does not have.
+	// Unsupported means that this server lacks the requested feature.
 	Unsupported
-	// TooLarge is a request over a limit.
+	// TooLarge means that the request exceeds a limit.
 	TooLarge
-	// TooMany is a caller over a rate or a quota.
+	// TooMany means that the caller has exceeded a rate limit or a quota.
 	TooMany
 
-	// BadWeight is an instance weight out of range.
+	// BadWeight means that an instance weight is out of range.
 	BadWeight
-	// BadMetadata is metadata that does not parse.
+	// BadMetadata means that metadata cannot be parsed.
 	BadMetadata
-	// BadInstance is an instance whose fields contradict each other.
+	// BadInstance means that the fields of an instance contradict each other.
 	BadInstance
-	// BadSelector is a selector that does not parse.
+	// BadSelector means that a selector cannot be parsed.
 	BadSelector
-	// ServiceExists is the creation of an existing service.
+	// ServiceExists means that the service to create already exists.
 	ServiceExists
-	// ServiceMissing is an operation on a service that does not exist.
+	// ServiceMissing means that the service does not exist.
 	ServiceMissing
-	// ServiceNotEmpty is a service that still has instances.
+	// ServiceNotEmpty means that the service still has instances.
 	ServiceNotEmpty
-	// WrongKind is an ephemeral write to a persistent service or client, or the reverse.
+	// WrongKind means that an ephemeral write targets a persistent service or client, or vice
+	// versa.
 	WrongKind
-	// HealthChecked is a manual change of a health that a check decides.
+	// HealthChecked means that an instance's health cannot be set manually, because a health check
+	// controls it.
 	HealthChecked
-	// NamespaceMissing is an operation on a namespace that does not exist.
+	// NamespaceMissing means that the namespace does not exist.
 	NamespaceMissing
-	// NamespaceInvalid is a namespace that cannot be created as asked.
+	// NamespaceInvalid means that the namespace cannot be created as requested.
 	NamespaceInvalid
-	// BadState is an unknown name of a node state.
+	// BadState means that the name of a node state is unknown.
 	BadState
 
-	// Stale is a compare-and-set with a digest that does not match.
+	// Stale means that a compare-and-set failed because the digest did not match.
 	Stale
-	// GrayFull is one gray copy too many of one config.
+	// GrayFull means that the config already has the maximum number of rollouts (gray releases).
 	GrayFull
-	// BadValue is a value that the database cannot hold.
+	// BadValue means that the database cannot store a value.
 	BadValue
-	// OverCluster, OverGroup, OverTenant and OverSize are the quotas that a
-	// config can exceed.
+	// OverCluster, OverGroup, OverTenant and OverSize mean that a config exceeds the cluster,
+	// group, namespace or size quota.
 	OverCluster
 	OverGroup
 	OverTenant
 	OverSize
 )
 
-// Error is a failure with a text for the caller and, apart from it, a cause for
-// the log. The cause is never sent to a client.
+// Error is a failure with a message for the caller (Msg) and a separate cause for the log (Err).
+// The cause is never sent to a client.
 type Error struct {
 	Code Code
 	Msg  string
 	Err  error
 
-	// Key and Params let the console explain the failure in the user's language. Without
-	// a Key it explains the Code.
+	// Key and Params let the console explain the failure in the user's language. If Key is empty,
+	// the console explains Code instead.
 	Key    string
 	Params map[string]string
 }
 
-// Error returns the text for the caller, followed by the cause if there is one.
+// Error returns the message, followed by the cause if there is one.
 func (e *Error) Error() string {
 	if e.Err == nil {
 		return e.Msg
@@ -99,17 +101,17 @@ func (e *Error) Error() string {
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Errorf returns an Error of the code with a formatted text for the caller.
+// Errorf returns an Error with the given code and a formatted message for the caller.
 func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Msg: fmt.Sprintf(format, args...)}
 }
 
-// Wrap returns an Error that shows msg to the caller and keeps err for the log.
+// Wrap returns an Error that shows msg to the caller and retains err for the log.
 func Wrap(code Code, err error, msg string) *Error {
 	return &Error{Code: code, Msg: msg, Err: err}
 }
 
-// Keyed sets the Key of e, and its Params to pairs of a name and a value. It returns e.
+// Keyed sets e.Key, and sets e.Params from alternating names and values. It returns e.
 func (e *Error) Keyed(key string, pairs ...string) *Error {
 	e.Key, e.Params = key, map[string]string{}
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -118,8 +120,8 @@ func (e *Error) Keyed(key string, pairs ...string) *Error {
 	return e
 }
 
-// Text returns what a caller may read of err: the text of an Error, else only that there
-// was one.
+// Text returns a message for err that is safe to show to a caller: the Msg of an Error, or
+// "internal error" for any other error.
 func Text(err error) string {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Msg
@@ -127,7 +129,7 @@ func Text(err error) string {
 	return "internal error"
 }
 
-// CodeOf returns the Code of err, Internal if it has none.
+// CodeOf returns the Code of err, or Internal if err does not wrap an Error.
 func CodeOf(err error) Code {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Code
@@ -135,8 +137,8 @@ func CodeOf(err error) Code {
 	return Internal
 }
 
-// Is reports whether err is a failure of the code.
+// Is reports whether err is non-nil and has the given code.
 func Is(err error, code Code) bool { return err != nil && CodeOf(err) == code }
 
-// ErrUnconfirmed is among the causes of an error if the write may still take effect.
+// ErrUnconfirmed is wrapped by the error of a write that may still take effect.
 var ErrUnconfirmed = errors.New("the write was not confirmed and may still take effect")

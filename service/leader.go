@@ -7,20 +7,21 @@ import (
 	"time"
 )
 
-// LeaderLoop repeats work that only the leader of a cluster does. The work must tolerate two
-// leaders for a moment.
+// LeaderLoop runs a periodic task on the cluster's leader only. The task must tolerate a brief
+// period in which two nodes consider themselves the leader.
 type LeaderLoop struct {
-	Name    string                 // of the work, for the log
-	Leads   func() bool            // whether this node leads
-	Elected func() <-chan struct{} // returns a channel that is closed when Leads may have changed, nil if it never does; may be nil
+	Name    string                 // identifies the task in the log
+	Leads   func() bool            // reports whether this node is the leader
+	Elected func() <-chan struct{} // optional; returns a channel that closes when Leads may have changed, or nil if it never changes
 	Every   time.Duration
-	Late    bool            // no round comes before the loop has run for Every
-	Wake    <-chan struct{} // starts a round at once
+	Late    bool            // delays the first run until the loop has existed for Every
+	Wake    <-chan struct{} // triggers a run immediately
 	Log     *slog.Logger
 }
 
-// Run calls work while this node leads, until ctx ends. The context of work ends with the
-// leadership. A round that fails is logged, unless the one before it has failed too.
+// Run calls work periodically while this node is the leader, until ctx is canceled. The context
+// passed to work is canceled when the node loses leadership. Of consecutive failures, only the
+// first is logged.
 func (l LeaderLoop) Run(ctx context.Context, work func(context.Context) error) error {
 	began := time.Now()
 	for l.await(ctx, true) {
@@ -30,13 +31,13 @@ func (l LeaderLoop) Run(ctx context.Context, work func(context.Context) error) e
 			l.await(term, false)
 			end()
 		})
-		l.repeat(term, !l.Late || time.Since(began) >= l.Every, work) // or frequent elections would put it off for good
+		l.repeat(term, !l.Late || time.Since(began) >= l.Every, work) // counts from startup, so that frequent elections cannot postpone work forever
 		watch.Wait()
 	}
 	return nil
 }
 
-// await waits until Leads says want. It reports false if ctx ends first.
+// awaitLeadership blocks until Leads returns want. It returns false if ctx is canceled first.
 func (l LeaderLoop) await(ctx context.Context, want bool) bool {
 	for ctx.Err() == nil {
 		var changed <-chan struct{}
@@ -44,7 +45,7 @@ func (l LeaderLoop) await(ctx context.Context, want bool) bool {
 		if l.Elected != nil {
 			changed = l.Elected()
 		}
-		if l.Elected == nil || changed != nil { // Raft may announce a change a moment before it is made
+		if l.Elected == nil || changed != nil { // also poll, because Raft may announce a change just before it takes effect
 			poll = time.After(time.Second)
 		}
 		if l.Leads() == want {
@@ -78,10 +79,10 @@ func (l LeaderLoop) repeat(ctx context.Context, due bool, work func(context.Cont
 	}
 }
 
-// Signal wakes one goroutine. Make it with room for one.
+// Signal wakes one goroutine. Create it with a capacity of one.
 type Signal chan struct{}
 
-// Notify never blocks: calls before the goroutine wakes count as one.
+// Notify wakes the goroutine without blocking. Calls made before it wakes are coalesced.
 func (s Signal) Notify() {
 	select {
 	case s <- struct{}{}:

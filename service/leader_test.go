@@ -17,7 +17,7 @@ func TestWorkEndsWithTheLeadership(t *testing.T) {
 		var began, ended atomic.Int32
 		elections := make(chan struct{})
 		loop := service.LeaderLoop{Leads: leads.Load, Elected: func() <-chan struct{} { return elections }, Every: time.Hour, Log: slog.New(slog.DiscardHandler)}
-		go func() { // ends with the test
+		go func() { // exits when the test ends
 			_ = loop.Run(t.Context(), func(ctx context.Context) error {
 				began.Add(1)
 				<-ctx.Done()
@@ -45,7 +45,7 @@ func TestElectionsDoNotPutOffLateWork(t *testing.T) {
 		var rounds atomic.Int32
 		everyOtherMinute := func() bool { return time.Since(began)/time.Minute%2 == 0 }
 		loop := service.LeaderLoop{Leads: everyOtherMinute, Every: 10 * time.Minute, Late: true, Log: slog.New(slog.DiscardHandler)}
-		go func() { // ends with the test
+		go func() { // exits when the test ends
 			_ = loop.Run(t.Context(), func(context.Context) error {
 				rounds.Add(1)
 				return nil

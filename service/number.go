@@ -6,13 +6,13 @@ import (
 	"strings"
 )
 
-// Double is a number that clients read as a Java double: 1 is written as 1.0.
+// Double is a float64 that is encoded like a Java double, so 1 becomes 1.0.
 type Double float64
 
 // MarshalJSON implements json.Marshaler.
 func (d Double) MarshalJSON() ([]byte, error) { return AppendDouble(nil, float64(d)), nil }
 
-// Float is a number that clients read as a Java float.
+// Float is a float32 that is encoded like a Java float.
 type Float float32
 
 // MarshalJSON implements json.Marshaler.
@@ -21,8 +21,8 @@ func (x Float) MarshalJSON() ([]byte, error) {
 	return AppendDouble(nil, n), err
 }
 
-// AppendDouble appends f as Java's Double.toString does: always with a fraction, and with
-// an exponent below 1e-3 and from 1e7 on.
+// AppendDouble appends f in the format of Java's Double.toString. The result always has a
+// fractional part, and has an exponent if the magnitude is less than 1e-3 or at least 1e7.
 func AppendDouble(b []byte, f float64) []byte {
 	if a := math.Abs(f); f != 0 && (a < 1e-3 || a >= 1e7) {
 		s := strconv.FormatFloat(f, 'E', -1, 64)

@@ -2,10 +2,9 @@ package service
 
 import "slices"
 
-// Window moves the rows that would be rows[from:to] after sorting by compare to that
-// place, and returns them. The others have no order, which makes it cheap: finding one
-// page of a hundred thousand rows does not need all of them sorted. compare should
-// distinguish all rows; the order of equal ones is random.
+// Window partially sorts rows and returns rows[from:to], which then holds the same rows as after a
+// full sort. The other rows are left in an unspecified order, so selecting one page of a large list
+// is cheap. compare should define a total order, because the order of equal rows is unspecified.
 func Window[T any](rows []T, from, to int, compare func(a, b T) int) []T {
 	from, to = max(from, 0), min(to, len(rows))
 	if from >= to {
@@ -17,15 +16,15 @@ func Window[T any](rows []T, from, to int, compare func(a, b T) int) []T {
 	return rows[from:to]
 }
 
-// Limits of part: how few rows are sorted at once, how many are examined to choose a
-// pivot, and how often a bad split is tolerated before all rows are sorted.
+// Tuning for quickselect: the length up to which a slice is simply sorted, the number of rows
+// sampled to choose a pivot, and the number of partitioning passes before it falls back to sorting.
 const (
 	fewRows = 128
 	sampled = 31
 	splits  = 24
 )
 
-// part moves rows until none of the first n belongs behind one of the others.
+// quickselect reorders rows so that none of the first n rows sorts after any of the remaining rows.
 func part[T any](rows []T, n int, compare func(a, b T) int) {
 	for range splits {
 		if n <= 0 || n >= len(rows) {
@@ -47,7 +46,7 @@ func part[T any](rows []T, n int, compare func(a, b T) int) {
 	slices.SortFunc(rows, compare)
 }
 
-// near returns a row that probably belongs a little behind place n.
+// choosePivot samples rows and returns one that probably sorts just after index n.
 func near[T any](rows []T, n int, compare func(a, b T) int) T {
 	some := make([]T, sampled)
 	for i := range some {
@@ -57,8 +56,8 @@ func near[T any](rows []T, n int, compare func(a, b T) int) T {
 	return some[min(n*sampled/len(rows)+1, sampled-1)]
 }
 
-// split moves the rows that belong before pivot to the front of rows and those that
-// belong behind it to the end; rows[low:high] are its equals.
+// partition moves the rows less than pivot to the front and the rows greater than pivot to the end.
+// Afterward, rows[low:high] are equal to pivot.
 func split[T any](rows []T, pivot T, compare func(a, b T) int) (low, high int) {
 	high = len(rows)
 	for i := 0; i < high; {

@@ -59,7 +59,7 @@ func TestWindowKeepsAllRows(t *testing.T) {
 	}
 }
 
-// A page of 100,000 names, against sorting them all.
+// BenchmarkWindow compares selecting one page of 100,000 names with sorting all of them.
 func BenchmarkWindow(b *testing.B) {
 	r := rand.New(rand.NewPCG(5, 6))
 	names := make([]string, 100_000)

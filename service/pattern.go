@@ -5,19 +5,19 @@ import (
 	"unsafe"
 )
 
-// Pattern is a text in which "*" stands for any text, and every other character for itself. The
-// zero value matches nothing.
+// Pattern is a wildcard pattern in which "*" matches any string and every other character matches
+// itself. The zero value matches nothing.
 type Pattern struct {
-	pieces []string // between the wildcards
+	pieces []string // the literal parts between the wildcards
 	all    bool
 }
 
-// NewPattern returns the Pattern for a text.
+// NewPattern compiles text into a Pattern.
 func NewPattern(text string) Pattern {
 	return Pattern{strings.Split(text, "*"), text != "" && strings.Trim(text, "*") == ""}
 }
 
-// MatchesAll reports whether the pattern has nothing but wildcards.
+// MatchesAll reports whether the pattern consists only of wildcards.
 func (p Pattern) MatchesAll() bool { return p.all }
 
 // Match reports whether the pattern matches all of s.
@@ -43,7 +43,7 @@ func (p Pattern) Match(s string) bool {
 	return true
 }
 
-// MatchBytes is Match without a copy of b.
+// MatchBytes is like Match for a byte slice, which it does not copy.
 func (p Pattern) MatchBytes(b []byte) bool {
-	return p.Match(unsafe.String(unsafe.SliceData(b), len(b))) //nolint:gosec // Match keeps nothing of it
+	return p.Match(unsafe.String(unsafe.SliceData(b), len(b))) //nolint:gosec // Match does not retain the string
 }

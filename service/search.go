@@ -2,14 +2,14 @@ package service
 
 import "strings"
 
-// Search is a text that names are searched for. It is case-insensitive, and matches
-// anywhere in a name; with a "*", which stands for any text, it matches the whole name.
+// Search is a case-insensitive query for names. A query without "*" matches any substring of a
+// name. A query with "*" is a wildcard pattern that must match the whole name.
 type Search struct {
-	pattern Pattern // in lower case
+	pattern Pattern // lowercased
 	given   bool
 }
 
-// SearchFor returns the Search for a text.
+// SearchFor returns the Search for the query text.
 func SearchFor(text string) Search {
 	text = strings.ToLower(strings.TrimSpace(text))
 	if strings.Contains(text, "*") {
@@ -18,13 +18,13 @@ func SearchFor(text string) Search {
 	return Search{NewPattern("*" + text + "*"), text != ""}
 }
 
-// Blank reports whether it matches every name, as the zero value does.
+// Blank reports whether the query is empty and so matches every name. The zero value is blank.
 func (s Search) Blank() bool { return !s.given }
 
-// Match reports whether it matches a name.
+// Match reports whether name matches the query.
 func (s Search) Match(name string) bool { return !s.given || s.pattern.Match(strings.ToLower(name)) }
 
-// Items returns the items of a list that is separated by commas, nil if it is blank.
+// Items splits a comma-separated list, ignoring trailing commas. It returns nil for a blank list.
 func Items(list string) []string {
 	if strings.TrimSpace(list) == "" {
 		return nil

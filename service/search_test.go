@@ -21,7 +21,7 @@ func TestSearch(t *testing.T) {
 		{"*order", "my-order", true},
 		{"a*b*c", "a-b-c", true},
 		{"a*b*c", "a-c-b", false},
-		{"aba*aba", "aba", false}, // the two parts do not overlap
+		{"aba*aba", "aba", false}, // the prefix and suffix must not overlap
 		{"*", "", true},
 	} {
 		if got := SearchFor(c.text).Match(c.name); got != c.want {

@@ -7,8 +7,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Stored translates an error of the database for the caller. It returns nil and an
-// Error as they are.
+// Stored converts a database error to an Error for the caller. If err is nil or already wraps an
+// Error, Stored returns it unchanged.
 func Stored(err error) error {
 	if _, ok := errors.AsType[*Error](err); err == nil || ok {
 		return err

@@ -1,10 +1,10 @@
 package service
 
-// PublicNamespace is the id of the public namespace in those APIs where it has one.
-// Elsewhere its id is blank.
+// PublicNamespace is the ID of the default namespace in the APIs that name it. The other APIs use
+// an empty ID.
 const PublicNamespace = "public"
 
-// NamespaceID returns the id of a namespace as the console and v3 show it.
+// NamespaceID returns the namespace ID for a tenant, as the console and the v3 API show it.
 func NamespaceID(tenant string) string {
 	if tenant == "" {
 		return PublicNamespace
@@ -12,8 +12,8 @@ func NamespaceID(tenant string) string {
 	return tenant
 }
 
-// Subject is what a problem, a difference or a search result is about, as the console
-// links to it.
+// Subject identifies the object that a problem, a difference or a search result refers to, so that
+// the console can link to it.
 type Subject struct {
 	Kind      string `json:"kind"` // such as "config", "service" or "node"
 	Namespace string `json:"namespaceId,omitempty"`

@@ -7,13 +7,13 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// DecodeText returns a text file as UTF-8 with \n for line ends. It accepts UTF-8, and UTF-16
-// with a byte order mark. Its error names the line of the first byte that is neither.
+// DecodeText converts a text file to UTF-8 with \n line endings. It accepts UTF-8, and UTF-16 with
+// a byte order mark. Its error reports the line of the first invalid byte.
 func DecodeText(file []byte) (string, error) {
 	text, err := textfile.Text("", file)
 	f, _ := errors.AsType[textfile.Fault](err)
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
-	if at := strings.IndexAny(text, "\x00\ufffd"); at >= 0 { // U+FFFD is what an earlier wrong decoding has left
+	if at := strings.IndexAny(text, "\x00\ufffd"); at >= 0 { // U+FFFD is left by an earlier incorrect decoding
 		f.Line = 1 + strings.Count(text[:at], "\n")
 	} else if err == nil {
 		return text, nil

@@ -1,7 +1,9 @@
-// Package doctable is the one table of records: small replicated JSON documents such as service
-// cards, intentions and drafts. A feature declares a Kind, and with that its records have
-// revisions, authors, a history and limits; they are reloaded after a snapshot, shown live, and
-// removed with their owner. Backups and the copy in the external database take all kinds alike.
+// Package doctable stores records, which are small replicated JSON documents such as catalog
+// entries, intentions and change requests.
+//
+// A feature declares a Kind, and its records then get revisions, authors, history and limits. They
+// are reloaded after a snapshot, pushed to the console as live updates, and removed with their
+// owner. Backups and the recovery copy in the external database handle all kinds in the same way.
 package doctable
 
 import (
@@ -13,51 +15,58 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Owner is what a record belongs to, and so what its Key has.
+// Owner is the type of object that a record belongs to. It determines which fields of a Key are
+// set.
 type Owner uint8
 
-// The owners.
+// The owner types.
 const (
-	OfServer    Owner = iota // Name
-	OfNamespace              // Namespace, and Name if it may have several
-	OfService                // Namespace, Group, and the service as Name
+	OfServer    Owner = iota // the key has only Name
+	OfNamespace              // the key has Namespace, and Name if a namespace can have several records
+	OfService                // the key has Namespace, Group, and the service name as Name
 )
 
-// Kind declares a kind of records.
+// Kind declares a type of record.
 type Kind struct {
-	Name   string // in the database and in the API; it never changes
-	Plural string // for messages
+	Name   string // used in the database and the API, so it must never change
+	Plural string // the plural noun for error messages
 	Of     Owner
 
-	Limit   int   // records of one namespace; 0 is Total. Those above a new limit stay.
-	Total   int64 // records of the server
-	History int64 // earlier revisions that are kept
+	Limit   int   // maximum records per namespace; 0 means only Total applies; lowering it deletes nothing
+	Total   int64 // maximum records per server
+	History int64 // number of earlier revisions to retain
 
-	// Portable is set if an earlier or a foreign revision may be written as it is. Then the time
-	// machine restores the records, a link carries them, and a change can be undone.
+	// Portable means that an earlier revision, or one from another server, may be written back
+	// unchanged. Point-in-time restore and replication then include the records, and their changes
+	// can be undone.
 	Portable bool
-	// OwnCluster is set if a link leaves the records out although they are portable.
+	// OwnCluster excludes the records from replication to other clusters, even if they are
+	// portable.
 	OwnCluster bool
-	// Secret is set if a record may hold credentials. Only its own routes show it.
+	// Secret means that a record may contain credentials. Only the kind's own endpoints return its
+	// value.
 	Secret bool
-	// EndsWithService is set if a record is removed when an operator deletes its service.
+	// EndsWithService means that a record is removed when an operator deletes its service.
 	EndsWithService bool
-	// Keeps refuses the deletion of a namespace that has such a record, and ends the sentence "changes
-	// in the namespace N …". With "" the record goes with its namespace.
+	// Keeps, if not empty, prevents the deletion of a namespace that has such a record. It
+	// completes the error message "changes in namespace N …". If Keeps is empty, the record is
+	// deleted with its namespace.
 	Keeps string
-	// Resource is the permission that its changes are shown with; "" is that of its owner.
+	// Resource is the permission required to see the record in the change history. If it is empty,
+	// the permission for the record's owner applies.
 	Resource string
-	// Topic is what the console's live feed announces for a change, besides the record's service.
+	// Topic is the live update topic on which the console learns of a change, in addition to the
+	// topic of the record's service.
 	Topic string
 }
 
-// Key names a record. Namespace is an id, so "public" for the default one.
+// Key identifies a record. Namespace is a namespace ID, so the default namespace is "public".
 type Key struct{ Namespace, Group, Name string }
 
-// maxKey limits a key, in characters.
+// maxKeyLength is the maximum length of a key, in characters.
 const maxKey = 1024
 
-// Parse returns the key of a stored document.
+// Parse converts a key from its stored form.
 func (k *Kind) Parse(stored string) (key Key) {
 	switch k.Of {
 	case OfService:
@@ -90,8 +99,8 @@ func (k *Kind) checkKey(key Key) error {
 	return nil
 }
 
-// Put returns the op that replaces a revision of a record, 0 if there is none. A blank body
-// removes it.
+// Put returns the op that replaces the given revision of a record. Revision 0 creates the record,
+// and an empty body removes it.
 func (k *Kind) Put(key Key, revision int64, author, body string) persistence.PutDocument {
 	return persistence.PutDocument{History: k.History, Rows: k.Total, Document: persistence.Document{
 		Kind: k.Name, Key: k.stored(key), Revision: revision, Modified: time.Now().UnixMilli(), Author: author, Body: body,

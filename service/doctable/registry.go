@@ -9,32 +9,33 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Registry has the tables of a server, for those who treat all kinds alike. All tables are
-// declared before the server runs. A nil Registry has none.
+// Registry lists the tables of a server, for code that handles all kinds in the same way. All
+// tables must be declared before the server runs. A nil Registry has no tables.
 type Registry struct {
 	tables    []Any
 	observers []func(*Kind, Key)
 }
 
-// Text is a record with its value as JSON.
+// Text is a record whose value is raw JSON.
 type Text = Record[json.RawMessage]
 
-// Any is a table of whichever type.
+// Any is a Table of any value type.
 type Any interface {
 	Kind() *Kind
 	Reload(context.Context) error
-	// Keys yields the keys with their revisions. Each has the namespace that its record is about.
+	// Keys yields each key with its revision. The key's Namespace is the namespace that the record
+	// refers to.
 	Keys(yield func(Key, int64) bool)
 	Read(Key) Text
-	// Namespace returns the one that a value is about.
+	// Namespace returns the namespace that a value refers to.
 	Namespace(k Key, value []byte) string
 	History(context.Context, Key) ([]Text, error)
-	// Checked reports whether Write refuses invalid values, so that users may call it.
+	// Checked reports whether Write validates values, and is therefore safe to expose to users.
 	Checked() bool
-	// Write replaces a record, and returns its revision. No value removes it.
+	// Write replaces a record and returns its new revision. An empty value removes the record.
 	Write(ctx context.Context, ref Ref, value []byte) (int64, error)
 
-	// removeAll removes the records that match, as their owner is gone.
+	// removeAll removes the matching records after their owner has been deleted.
 	removeAll(context.Context, func(Key) bool) error
 }
 
@@ -48,7 +49,7 @@ func (r *Registry) add(t Any) {
 	r.tables = append(r.tables, t)
 }
 
-// Tables returns all tables, in the order of their declaration.
+// Tables returns all tables in declaration order.
 func (r *Registry) Tables() []Any {
 	if r == nil {
 		return nil
@@ -56,7 +57,7 @@ func (r *Registry) Tables() []Any {
 	return r.tables
 }
 
-// Find returns the table of a kind, nil if there is none.
+// Find returns the table for a kind, or nil if the kind is unknown.
 func (r *Registry) Find(kind string) Any {
 	for _, t := range r.Tables() {
 		if t.Kind().Name == kind {
@@ -66,8 +67,8 @@ func (r *Registry) Find(kind string) Any {
 	return nil
 }
 
-// Observe has fn told of each change, by whichever node. The key has the namespace that the record
-// is about. fn must not block.
+// Observe registers fn to be called for each change, whichever node made it. The key's Namespace is
+// the namespace that the record refers to. fn must not block.
 func (r *Registry) Observe(fn func(*Kind, Key)) { r.observers = append(r.observers, fn) }
 
 func (r *Registry) announce(kind *Kind, k Key) {
@@ -88,8 +89,8 @@ func (r *Registry) Reload(ctx context.Context) error {
 	return nil
 }
 
-// RemoveNamespace removes the records of a namespace. It removes none if one of them keeps the
-// namespace. The caller has waited for the writes of other nodes.
+// RemoveNamespace removes the records of a namespace. It fails without removing any if a record
+// prevents the deletion (see Kind.Keeps). The caller must first wait for the writes of other nodes.
 func (r *Registry) RemoveNamespace(ctx context.Context, id string) error {
 	for _, t := range r.Tables() {
 		for k := range t.Keys {
@@ -106,7 +107,7 @@ func (r *Registry) RemoveNamespace(ctx context.Context, id string) error {
 	return nil
 }
 
-// RemoveService removes the records that end with a service.
+// RemoveService removes a service's records of the kinds that set EndsWithService.
 func (r *Registry) RemoveService(ctx context.Context, of Key) error {
 	for _, t := range r.Tables() {
 		if t.Kind().EndsWithService && t.Read(of).Value != nil {
@@ -125,13 +126,14 @@ func (u untyped[T]) Reload(ctx context.Context) error { return u.t.Reload(ctx) }
 func (u untyped[T]) Checked() bool                    { return u.t.hooks.Check != nil }
 func (u untyped[T]) Read(k Key) Text                  { return textOf(u.t.Read(u.own(k))) }
 
-// own returns a key of Keys as the table has it.
+// tableKey converts a key yielded by Keys, which may have an added namespace, to the key under
+// which the table stores the record.
 func (u untyped[T]) own(k Key) Key { return u.t.kind.Parse(u.t.kind.stored(k)) }
 
 func textOf[T any](r Record[T]) Text {
 	text := Text{Revision: r.Revision, Modified: r.Modified, Author: r.Author}
 	if r.Value != nil {
-		b, _ := json.Marshal(r.Value) // it was decoded from JSON
+		b, _ := json.Marshal(r.Value) // cannot fail: the value was decoded from JSON
 		text.Value = new(json.RawMessage(b))
 	}
 	return text

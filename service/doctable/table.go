@@ -17,59 +17,61 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Store is where records are kept.
+// Store gives tables access to the database.
 type Store struct {
-	DB       *persistence.DB // the embedded one
+	DB       *persistence.DB // the embedded database
 	Write    func(context.Context, persistence.Op) (persistence.Result, error)
-	Current  func(context.Context) error // waits for the writes of other nodes; nil: there are none
+	Current  func(context.Context) error // waits until other nodes' writes are applied locally; nil if there are no other nodes
 	Log      *slog.Logger
 	Registry *Registry // may be nil
 }
 
-// Record is a revision of a record. It never changes.
+// Record is one immutable revision of a record.
 type Record[T any] struct {
-	Value    *T     `json:"value"`              // nil: there is none, or this revision removed it
-	Revision int64  `json:"revision"`           // 0 if there is none
-	Modified int64  `json:"modified,omitempty"` // unix ms
+	Value    *T     `json:"value"`              // nil if the record does not exist, or if this revision removed it
+	Revision int64  `json:"revision"`           // 0 if the record does not exist
+	Modified int64  `json:"modified,omitempty"` // Unix milliseconds
 	Author   string `json:"author,omitempty"`
 }
 
-// Hooks are what a kind may add to its table. Each may be nil.
+// Hooks customizes the table of a kind. Any hook may be nil.
 type Hooks[T any] struct {
-	// Check refuses an invalid value. With it, the routes of all records may write this kind.
+	// Check rejects an invalid value. The generic record endpoints can write only the kinds that
+	// set it.
 	Check func(*T) error
-	// Namespace returns the one that a record of the server is about, "" if there is none.
+	// Namespace returns the namespace that an OfServer record refers to, or "" if there is none.
 	Namespace func(*T) string
-	// Changed is told of each change, by whichever node, and must not block. A removal has no value.
+	// Changed is called for each change, whichever node made it, and must not block. The value is
+	// nil for a removal.
 	Changed func(Key, *T)
 	// Removing runs before a record is removed with its owner.
 	Removing func(context.Context, Key) error
 }
 
-// Table has the records of one kind in memory. Reads take no lock, and need neither the database
-// nor a leader. Its values are to be read only.
+// Table holds the records of one kind in memory. Reads are lock-free and need neither the database
+// nor a leader. Callers must not modify the values that it returns.
 type Table[T any] struct {
 	store Store
 	kind  Kind
 	hooks Hooks[T]
-	turns [16]chan struct{} // semaphores that serialize the writers of a record, by a hash of its key
+	turns [16]chan struct{} // striped lock that serializes the writers of a record, by a hash of its key
 	seed  maphash.Seed
 
-	rows atomic.Pointer[sync.Map] // of Key and *Record[T]
+	rows atomic.Pointer[sync.Map] // maps Key to *Record[T]
 	size atomic.Int64
 
 	mu     sync.Mutex     // guards the following fields, and writes to rows
-	counts map[string]int // by namespace
-	adding map[string]int // records that are being written, by namespace
+	counts map[string]int // number of records per namespace
+	adding map[string]int // number of in-flight creations per namespace
 }
 
-// Open declares a kind and reads its records. Call it before the first write to the database.
+// Open declares a kind and loads its records. Call it before the first write to the database.
 func Open[T any](ctx context.Context, store Store, kind Kind, hooks Hooks[T]) (*Table[T], error) {
 	t := Declare(store, kind, hooks)
 	return t, t.Reload(ctx)
 }
 
-// Declare is Open without the Reload.
+// Declare is like Open, but does not load the records.
 func Declare[T any](store Store, kind Kind, hooks Hooks[T]) *Table[T] {
 	t := &Table[T]{store: store, kind: kind, hooks: hooks, seed: maphash.MakeSeed(), counts: map[string]int{}, adding: map[string]int{}}
 	for i := range t.turns {
@@ -86,7 +88,7 @@ func Declare[T any](store Store, kind Kind, hooks Hooks[T]) *Table[T] {
 	return t
 }
 
-// New declares a kind of the server, without history.
+// New declares an OfServer kind that retains no history.
 //
 // Deprecated: Use Open.
 func New[T any](store Store, kind string, limit int64) *Table[T] {
@@ -148,8 +150,8 @@ func (t *Table[T]) announce(k Key, old, next *T) {
 	t.store.Registry.announce(&t.kind, k)
 }
 
-// Reload reads all records, at the start and after a snapshot has replaced the database. Nothing
-// may be written meanwhile.
+// Reload loads all records, at startup and after a snapshot has replaced the database. It must not
+// run concurrently with writes.
 func (t *Table[T]) Reload(ctx context.Context) error {
 	all, err := t.store.DB.Documents(ctx, t.kind.Name)
 	if err != nil {
@@ -176,7 +178,7 @@ func (t *Table[T]) Reload(ctx context.Context) error {
 // Len returns the number of records.
 func (t *Table[T]) Len() int { return int(t.size.Load()) }
 
-// Read returns a record as this node has it.
+// Read returns this node's copy of a record, which may lag behind the leader's.
 func (t *Table[T]) Read(k Key) Record[T] {
 	if r, ok := t.rows.Load().Load(k); ok {
 		return *r.(*Record[T])
@@ -184,15 +186,16 @@ func (t *Table[T]) Read(k Key) Record[T] {
 	return Record[T]{}
 }
 
-// Records yields all records, in no order.
+// Records yields all records in unspecified order.
 func (t *Table[T]) Records(yield func(Key, Record[T]) bool) {
 	t.rows.Load().Range(func(k, r any) bool { return yield(k.(Key), *r.(*Record[T])) })
 }
 
-// Get returns the value of a record that has only a name, or only a namespace; nil if there is none.
+// Get returns the value of a record whose key is only a name or only a namespace. It returns nil if
+// the record does not exist.
 func (t *Table[T]) Get(key string) *T { return t.Read(t.kind.Parse(key)).Value }
 
-// All returns the values in the order of their keys.
+// All returns all values, sorted by key.
 func (t *Table[T]) All() []*T {
 	rows := make(map[string]*T, t.Len())
 	for k, r := range t.Records {
@@ -205,7 +208,7 @@ func (t *Table[T]) All() []*T {
 	return all
 }
 
-// History returns the revisions of a record, the last one first.
+// History returns the retained revisions of a record, newest first.
 func (t *Table[T]) History(ctx context.Context, k Key) ([]Record[T], error) {
 	rows, err := t.store.DB.DocumentHistory(ctx, t.kind.Name, t.kind.stored(k))
 	all := make([]Record[T], len(rows))

@@ -10,17 +10,18 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// attempts limits the repetitions of a change that other nodes overtake.
+// maxAttempts limits how often Change tries a write that conflicts with writes from other nodes.
 const attempts = 32
 
-// Ref names the record of a change, and who makes it.
+// Ref identifies the record to change and the author of the change.
 type Ref struct {
 	Key      Key
-	Revision *int64 // the change is refused with Conflict if the record has another one; nil is any
+	Revision *int64 // the expected revision; a mismatch fails with Conflict, and nil accepts any
 	Author   string
 }
 
-// Latest returns the record to base a change on, with all that other nodes have written.
+// Latest waits for the writes of other nodes and returns the record, as the basis for a change. It
+// fails if the record does not have ref.Revision.
 func (t *Table[T]) Latest(ctx context.Context, ref Ref) (Record[T], error) {
 	if err := t.kind.checkKey(ref.Key); err != nil {
 		return Record[T]{}, err
@@ -40,8 +41,9 @@ func (t *Table[T]) expected(ref Ref) (r Record[T], err error) {
 	return r, err
 }
 
-// Change replaces a record by what edit returns, and returns its revision. nil removes it, and the
-// old value leaves it as it is. edit may run again.
+// Change replaces a record with the value that edit returns, and returns the resulting revision. If
+// edit returns nil, the record is removed; if it returns old.Value, nothing is written. edit may be
+// called more than once.
 func (t *Table[T]) Change(ctx context.Context, ref Ref, edit func(old Record[T]) (*T, error)) (revision int64, err error) {
 	for range attempts {
 		if _, err = t.Latest(ctx, ref); err == nil {
@@ -73,8 +75,9 @@ func (t *Table[T]) attempt(ctx context.Context, ref Ref, edit func(Record[T]) (*
 	return t.Put(ctx, ref.Key, old.Revision, ref.Author, next)
 }
 
-// Put replaces one revision, 0 if there is none, and returns the new one; nil removes the record.
-// If another write came first, the error wraps persistence.ErrConflict.
+// Put replaces the given revision of a record and returns the new revision. Revision 0 creates the
+// record, and a nil value removes it. If another write came first, the error wraps
+// persistence.ErrConflict.
 func (t *Table[T]) Put(ctx context.Context, k Key, revision int64, author string, v *T) (_ int64, err error) {
 	var body []byte
 	if v != nil {
@@ -107,8 +110,8 @@ func (t *Table[T]) encode(v *T) ([]byte, error) {
 	return json.Marshal(v)
 }
 
-// reserve counts a record that is being added, so that parallel writers respect the limit. It
-// returns how many the namespace then has.
+// reserve adds n to a namespace's in-flight creations, so that concurrent writers respect the
+// limit. It returns the namespace's record count including those creations.
 func (t *Table[T]) reserve(namespace string, n int) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -116,7 +119,7 @@ func (t *Table[T]) reserve(namespace string, n int) int {
 	return t.counts[namespace] + t.adding[namespace]
 }
 
-// Room returns the refusal that one more record of a namespace would get from its limit.
+// Room returns an error if the namespace has reached its record limit.
 func (t *Table[T]) Room(namespace string) error {
 	if t.kind.Limit > 0 && t.reserve(namespace, 0) >= t.kind.Limit {
 		return t.full()
@@ -128,7 +131,7 @@ func (t *Table[T]) full() error {
 	return service.Errorf(service.TooLarge, "each namespace is limited to %d %s; delete one first", t.kind.Limit, t.kind.Plural)
 }
 
-// Delete removes a record. It returns NotFound if there is none.
+// Delete removes a record. It fails with NotFound if the record does not exist.
 func (t *Table[T]) Delete(ctx context.Context, ref Ref) error {
 	_, err := t.Change(ctx, ref, func(old Record[T]) (_ *T, err error) {
 		if old.Value == nil {
@@ -139,13 +142,13 @@ func (t *Table[T]) Delete(ctx context.Context, ref Ref) error {
 	return err
 }
 
-// Update is Change for a record that Get names, whatever its revision is.
+// Update is like Change, but takes a key as Get does and accepts any revision.
 func (t *Table[T]) Update(ctx context.Context, key string, edit func(old *T) (*T, error)) error {
 	_, err := t.Change(ctx, Ref{Key: t.kind.Parse(key)}, func(old Record[T]) (*T, error) { return edit(old.Value) })
 	return err
 }
 
-// Remove is Delete for a record that Get names.
+// Remove is like Delete, but takes a key as Get does.
 func (t *Table[T]) Remove(ctx context.Context, key string) error {
 	return t.Delete(ctx, Ref{Key: t.kind.Parse(key)})
 }

@@ -26,7 +26,7 @@ func affectedNamespaces(e *Event) []string {
 // includes the namespace that a role such as shop/readers is named after, because a new team
 // gets its members before its permissions.
 func (s *Service) namespacesOfRole(role string) (ids []string) {
-	if role == "" { // Permissions would list all roles
+	if role == "" { // Permissions would return the grants of all roles
 		return nil
 	}
 	if id, _, named := strings.Cut(role, "/"); named && id != "" {

@@ -8,8 +8,9 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// predates reports whether e belongs to a deleted namespace whose ID has been reused, and the viewer
-// may not see its history. The config service filters the changes of configs itself.
+// predatesNamespace reports whether e belongs to a deleted namespace whose ID has been reused, and
+// the viewer may not see that namespace's history. The config service filters config changes
+// itself.
 func (s *Service) predates(who auth.Viewer, e *Event, namespace string) bool {
 	start := s.o.Namespaces.VisibleHistory(who, namespace).Time
 	return start != 0 && e.At <= start && e.Release == ""

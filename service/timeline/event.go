@@ -1,10 +1,11 @@
-// Package timeline has the changes that people and jobs make, each as one event: who, when, what,
-// before and after, and whether it can be undone.
+// Package timeline implements the change history. Each change that a user or a job makes is an
+// event, which records the author, the time, the subject, the state before and after, and whether
+// the change can be undone.
 //
-// A change of a config is its row of history, which is written with it, also by a Nacos on the same
-// database. All other events are in a file on each node. A change that goes through the Raft log is
-// recorded by every node that applies it, and any other change by the node that made it. The nodes
-// fetch the events that they lack from each other.
+// The event for a config change is its row in the config history. That row is written together with
+// the config, even by a Nacos server that shares the database. All other events are stored in a
+// file on each node. Every node records the changes that it applies from the Raft log, and any
+// other change is recorded by the node that made it. Nodes fetch missing events from each other.
 package timeline
 
 import (
@@ -18,18 +19,18 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// What an event has done to its subject.
+// The values of Event.Action.
 const (
 	created = "create"
 	updated = "update"
 	deleted = "delete"
-	called  = "call" // it changed nothing that is stored: a login, a drain, a backup
+	called  = "call" // a request that changed no stored state, such as a login, drain or backup
 )
 
-// The kinds of subjects, besides those of records.
+// Subject kinds. The name of a record kind is also a valid subject kind.
 const (
 	ofConfig     = "config"
-	ofLabels     = "description" // and tags of a config, for which the history has no row
+	ofLabels     = "description" // a config's description and tags, whose edits have no config history row
 	ofSet        = "change set"
 	ofInstance   = "instance"
 	ofHealth     = "health"
@@ -47,14 +48,14 @@ const (
 	ofServer     = "server"
 )
 
-// Subject is what an event is about.
+// Subject identifies the object that an event changed.
 type Subject struct {
 	service.Subject
 
-	Part string `json:"part,omitempty"` // a gray release, a cluster, or an instance as cluster/ip:port
+	Part string `json:"part,omitempty"` // a config rollout, a cluster name, or an instance as cluster/ip:port
 }
 
-// String returns the subject for people.
+// String returns the subject in human-readable form.
 func (s Subject) String() string {
 	return s.Kind + " " + strings.Join(slices.DeleteFunc([]string{s.Namespace, s.Group, s.Name, s.Part}, func(x string) bool { return x == "" }), "/")
 }
@@ -71,32 +72,33 @@ func (s *Subject) config() config.Key {
 	return config.Key{Tenant: config.Namespace(s.Namespace), Group: s.Group, DataID: s.Name}
 }
 
-// Event is a change. It has no content of a config and no secret: it refers to the history.
+// Event is one entry in the change history. It never contains secrets or config content; for
+// content, it refers to the config history.
 type Event struct {
 	ID      string  `json:"id"`
-	At      int64   `json:"at"` // unix ms
+	At      int64   `json:"at"` // Unix milliseconds
 	Subject Subject `json:"subject"`
 	Action  string  `json:"action"`
 
 	User    string            `json:"user,omitempty"`
 	Address string            `json:"address,omitempty"`
-	Job     string            `json:"job,omitempty"`  // which made it for the user
-	Call    string            `json:"call,omitempty"` // or the route by which they did
+	Job     string            `json:"job,omitempty"`  // the job that made the change on the user's behalf
+	Call    string            `json:"call,omitempty"` // the endpoint that the user called, if no job made the change
 	Params  map[string]string `json:"params,omitempty"`
 	Note    string            `json:"note,omitempty"`
 	Node    string            `json:"node,omitempty"`
-	Act     string            `json:"act,omitempty"` // the same for the events of one call or job
+	Act     string            `json:"act,omitempty"` // shared by all events of one request or job
 
-	Before json.RawMessage `json:"before,omitempty"` // none: the subject did not exist
+	Before json.RawMessage `json:"before,omitempty"` // nil if the subject did not exist
 	After  json.RawMessage `json:"after,omitempty"`
 
-	Release  string        `json:"nid,omitempty"` // the row of history of a config
+	Release  string        `json:"nid,omitempty"` // the ID of the config history row
 	Approver string        `json:"approver,omitempty"`
-	Configs  []config.Made `json:"configs,omitempty"` // of a change set
-	Count    int           `json:"count,omitempty"`   // of these, which a list shortens
+	Configs  []config.Made `json:"configs,omitempty"` // the writes of a change set
+	Count    int           `json:"count,omitempty"`   // the number of writes; Configs may be truncated
 
 	Undoable  bool `json:"undoable"`
-	Promoted  bool `json:"promoted,omitempty"`  // it removed a config rollout whose content had become the main version
+	Promoted  bool `json:"promoted,omitempty"`  // the event removed a config rollout whose content had become the stable version
 	TimedStep bool `json:"timedStep,omitempty"` // a scheduled step of a rollout or plan
 
 	// RoleNamespaces are the namespaces that a role had access to when its members changed.
@@ -107,14 +109,16 @@ type Event struct {
 	// events that its node has recorded, and is never returned to callers.
 	Seq string `json:"seq,omitempty"`
 
-	size int // of its JSON
+	size int // bytes of JSON
 }
 
-// position returns the run of the node that recorded this copy of an event, and its number in that run.
+// position returns the run (one process lifetime of a node) that recorded this copy of the event,
+// and the copy's sequence number in that run.
 func (e *Event) position() (run string, n uint64) { return numberOf(cmp.Or(e.Seq, e.ID)) }
 
-// preferred orders the copies of one event, the preferred one first. Copies can differ in state that
-// is not in the log, such as an ephemeral instance. The copy of the node that received the request wins.
+// compareCopies orders the copies of one event, the preferred copy first. Copies can differ in
+// state that is not in the Raft log, such as an ephemeral instance. The copy from the node that
+// received the request wins.
 func preferred(a, b *Event) int {
 	rank := func(e *Event) string {
 		if run, _ := e.position(); strings.HasPrefix(e.ID, run+"-") {
@@ -135,5 +139,5 @@ func actionOf(before, after json.RawMessage) string {
 	return updated
 }
 
-// newer orders events, the last one first.
+// newestFirst orders events by descending time, and then by descending ID.
 func newer(a, b *Event) int { return cmp.Or(cmp.Compare(b.At, a.At), strings.Compare(b.ID, a.ID)) }

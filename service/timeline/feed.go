@@ -31,14 +31,14 @@ const (
 	feedGapAge  = 5 * time.Minute
 )
 
-// feedPosition says which changes have been read. Config history is tracked by row ID, because its
-// timestamps may have whole seconds and come from the clock of a Nacos server. Other events have no
-// order that all nodes share, so they are tracked by their IDs.
+// feedPosition tracks which changes have been read. Config history is tracked by row ID, because
+// its timestamps may be rounded to seconds and may come from the clock of a Nacos server. Other
+// events have no order that all nodes share, so they are tracked by their IDs.
 type feedPosition struct {
 	Row  int64      `json:"row"`            // rows up to this ID have been read, except for Gaps
 	Gaps []rowRange `json:"gaps,omitempty"` // newest first
 
-	Time int64            `json:"time"`           // events up to this time count as read, in unix ms
+	Time int64            `json:"time"`           // events up to this time count as read, in Unix milliseconds
 	Seen map[string]int64 `json:"seen,omitempty"` // the later events that have been read, with their times
 }
 
@@ -46,7 +46,7 @@ type feedPosition struct {
 type rowRange struct {
 	After  int64 `json:"after"`
 	Before int64 `json:"before"`
-	Missed int64 `json:"missed,omitempty"` // when a read first found the range empty, in unix ms; 0 if it is unread
+	Missed int64 `json:"missed,omitempty"` // when a read first found the range empty, in Unix milliseconds; 0 if it is unread
 }
 
 // feed implements alarm.ChangeSource.
@@ -62,7 +62,7 @@ func (s *Service) Feed(history *persistence.DB) alarm.ChangeSource { return &fee
 func (f *feed) End(ctx context.Context) (json.RawMessage, error) {
 	row, err := f.history.LastHistory(ctx)
 	p := feedPosition{Row: row, Time: time.Now().UnixMilli() - 1}
-	f.readEvents(&p) // those of the current millisecond
+	f.readEvents(&p) // marks the events of the current millisecond as read
 	return encode(&p), service.Stored(err)
 }
 

@@ -17,8 +17,9 @@ import (
 // timeRounding is how far an external database may round the time of a row, in milliseconds.
 const timeRounding = 1000
 
-// changeKind returns the one of alarm.ChangeKinds that an event belongs to, or "" if the event is never
-// reported. That applies to logins, to calls that store nothing, and to the timed steps of a rollout.
+// changeKind returns the entry of alarm.ChangeKinds that an event belongs to, or "" if the event is
+// never reported. Logins, requests that store nothing, and the timed steps of a rollout are never
+// reported.
 func changeKind(e *Event) string {
 	if e.Action == called || e.TimedStep {
 		return ""
@@ -46,8 +47,8 @@ func changeKind(e *Event) string {
 	return ""
 }
 
-// wants reports whether a receiver subscribes to an event. The receiver of a team gets only the events
-// that the team has permission to read.
+// isSubscribed reports whether a receiver subscribes to an event. A team's receiver gets only the
+// events that the team has permission to read.
 func (f *feed) wants(r *alarm.Receiver, e *Event) bool {
 	if e.Subject.Kind == "draft" { // only the decisions of users, not the progress of applying the request
 		if action, _ := describe(e); action == e.Action {
@@ -61,7 +62,7 @@ func (f *feed) wants(r *alarm.Receiver, e *Event) bool {
 		(len(r.Teams) == 0 || slices.ContainsFunc(r.Teams, reads))
 }
 
-// operation is the events that one request or job caused, of one kind and in one namespace.
+// operation groups the events that one request or job caused, of one kind and in one namespace.
 type operation struct {
 	events []*Event
 	set    *Event // the change set that wrote the events, if any

@@ -15,24 +15,25 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
-// kind says how subjects are read and written, and who may.
+// subjectKind defines how to read and write the subjects of one kind, and which permission guards
+// them.
 type kind struct {
 	resource func(*Subject) auth.Resource
-	read     func(context.Context, *Subject) (json.RawMessage, error) // nil if it does not exist
+	read     func(context.Context, *Subject) (json.RawMessage, error) // returns nil if the subject does not exist
 	write    func(ctx context.Context, x *Subject, state json.RawMessage) error
-	refuses  func(*Event) bool // whether write could not undo it; may be nil
+	refuses  func(*Event) bool // optional; reports whether write cannot undo the event
 }
 
 func (k kind) undoes(e *Event) bool { return k.write != nil && (k.refuses == nil || !k.refuses(e)) }
 
-// undoable reports whether an event can be undone. Earlier releases marked some events as undoable
-// that their kind cannot write back.
+// isUndoable reports whether an event can be undone. It does not rely on e.Undoable alone, because
+// earlier releases set that flag on some events that their kind cannot write back.
 func (s *Service) undoable(e *Event) bool {
 	refuses := s.kinds[e.Subject.Kind].refuses
 	return e.Undoable && (refuses == nil || !refuses(e))
 }
 
-// typed returns a kind whose states are values of T.
+// typedKind returns a subjectKind whose states are values of T, encoded as JSON.
 func typed[T any](resource func(*Subject) auth.Resource, read func(context.Context, *Subject) (*T, error), write func(context.Context, *Subject, *T) error) kind {
 	return kind{
 		resource: resource,
@@ -73,9 +74,9 @@ func (s *Service) declare() map[string]kind {
 	cluster := typed(serviceResource, s.readCluster, s.writeCluster)
 	cluster.refuses = func(e *Event) bool { return e.Before == nil || bytes.Contains(e.Before, []byte(mask.Token)) }
 	switches := typed(fixedResource("naming/switches"), s.readSwitch, s.writeSwitch)
-	switches.refuses = func(e *Event) bool { return e.Before == nil || e.After == nil } // one of the values is a list
+	switches.refuses = func(e *Event) bool { return e.Before == nil || e.After == nil } // the old or new value is a list
 	role := typed(fixedResource("console/roles"), s.readRole, s.writeRole)
-	role.refuses = func(e *Event) bool { return e.Subject.Name == auth.AdminRole } // AddRole cannot grant it
+	role.refuses = func(e *Event) bool { return e.Subject.Name == auth.AdminRole } // AddRole cannot grant the admin role
 	return map[string]kind{
 		ofConfig:     {resource: configResource},
 		ofLabels:     typed(configResource, s.readLabels, s.writeLabels),
@@ -92,8 +93,8 @@ func (s *Service) declare() map[string]kind {
 	}
 }
 
-// resource returns what a caller must be able to read to see events of a subject, and to write
-// to undo them.
+// resource returns the resource that guards a subject. A caller needs read permission on it to see
+// the subject's events, and write permission to undo them.
 func (s *Service) resource(x *Subject) auth.Resource {
 	if k, ok := s.kinds[x.Kind]; ok {
 		return k.resource(x)
@@ -103,7 +104,7 @@ func (s *Service) resource(x *Subject) auth.Resource {
 		return auth.Resource{Fixed: t.Kind().Resource}
 	case t != nil && t.Kind().Of == doctable.OfService:
 		return serviceResource(x)
-	case x.Namespace != "" && (t == nil || !t.Kind().Secret): // all its configs, as a draft names them
+	case x.Namespace != "" && (t == nil || !t.Kind().Secret): // requires access to all configs of the namespace, because a change request names configs
 		return config.Resource(config.Key{Tenant: config.Namespace(x.Namespace)})
 	}
 	return auth.Resource{Fixed: "console/audit"}

@@ -31,7 +31,7 @@ func (s *Service) find(x *Subject) *naming.Instance {
 	return in
 }
 
-// instance is one as its callers see it.
+// instanceState is the state of an instance as its callers see it.
 type instance struct {
 	Weight   float64           `json:"weight"`
 	Enabled  bool              `json:"enabled"`
@@ -45,7 +45,8 @@ func (s *Service) readInstance(_ context.Context, x *Subject) (v *instance, _ er
 	return v, nil
 }
 
-// writeInstance creates and removes only persistent instances, as only they have such events.
+// writeInstance restores the state of an instance. It registers and deregisters only persistent
+// instances, because ephemeral instances have no create or delete events.
 func (s *Service) writeInstance(ctx context.Context, x *Subject, v *instance) error {
 	at, now := placeOf(x.Part), s.find(x)
 	r := naming.Registration{Key: x.service(), IP: at.IP, Port: at.Port, Cluster: at.Cluster, Healthy: true, ShowID: true}
@@ -61,7 +62,7 @@ func (s *Service) writeInstance(ctx context.Context, x *Subject, v *instance) er
 		return s.o.Naming.Register(ctx, &r)
 	}
 	p := naming.Patch{Key: r.Key, IP: at.IP, Port: at.Port, Cluster: at.Cluster}
-	if v.Weight != now.Weight { // what is not patched goes on following the client
+	if v.Weight != now.Weight { // unpatched fields continue to follow the client's registration
 		p.Weight = &v.Weight
 	}
 	if v.Enabled != now.Enabled {
@@ -109,7 +110,7 @@ func (s *Service) readService(ctx context.Context, x *Subject) (v *serviceSettin
 }
 
 func (s *Service) writeService(ctx context.Context, x *Subject, v *serviceSettings) error {
-	if v == nil && len(s.o.Naming.View(x.service()).Instances) > 0 { // the defaults; its clusters keep their settings
+	if v == nil && len(s.o.Naming.View(x.service()).Instances) > 0 { // reset a service that has instances to the defaults; its clusters keep their settings
 		v = &serviceSettings{Ephemeral: s.o.Naming.View(x.service()).Ephemeral, Metadata: "{}"}
 	}
 	if v == nil {
@@ -128,7 +129,7 @@ type clusterSettings struct {
 	Metadata        string         `json:"metadata"`
 }
 
-// readCluster hides what a check may log in with.
+// readCluster returns a cluster's settings, with the health check's credentials masked.
 func (s *Service) readCluster(ctx context.Context, x *Subject) (v *clusterSettings, _ error) {
 	r, err := s.o.DB.ClusterRow(ctx, x.row(), x.Part)
 	if r == nil {
@@ -154,7 +155,8 @@ type setting struct {
 	Value string `json:"value"`
 }
 
-// switchOf returns a switch that is one value and is shown under the name that sets it, else nil.
+// lookupSwitch returns the value of the naming switch x. It returns nil if no switch is listed
+// under that name, or if the value is not a scalar.
 func (s *Service) switchOf(x *Subject) *setting {
 	var all map[string]json.RawMessage
 	if json.Unmarshal(encode(s.o.Naming.Switches()), &all) != nil || len(all[x.Name]) == 0 || strings.ContainsAny(string(all[x.Name][:1]), "[{") {
@@ -171,9 +173,9 @@ func (s *Service) writeSwitch(ctx context.Context, x *Subject, v *setting) error
 	return s.o.Naming.SetSwitch(ctx, cmp.Or(switchEntries[x.Name], x.Name), v.Value, false)
 }
 
-// switchEntries has the switches that are set under another name than they are listed.
+// switchEntries maps the listed name of a switch to the name that sets it, where the two differ.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var switchEntries = map[string]string{
 	"healthCheckEnabled": "check", "distroEnabled": "distro", "defaultPushCacheMillis": "pushCacheMillis", "checkTimes": "healthCheckTimes",
 }

@@ -16,31 +16,32 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Query chooses events. A zero field chooses all.
+// Query selects events. A field with its zero value does not restrict the result.
 type Query struct {
 	From, To  time.Time
 	Namespace string
-	Kinds     []string // of subjects
-	Without   []string // kinds that are left out
+	Kinds     []string // subject kinds to include
+	Without   []string // subject kinds to exclude
 	Group     string
-	Name      string // of a config or a service, with all that belongs to it
+	Name      string // a config or service name; also matches its parts, such as instances
 	User      string
-	Cursor    string // the Next of the page before
+	Cursor    string // Next from the previous page
 	Limit     int
 }
 
-// Page is a part of the timeline, the last event first.
+// Page is one page of the change history, newest event first.
 type Page struct {
 	Items []*Event       `json:"items"`
-	Next  string         `json:"next"`              // "" at the end
-	Nodes []peers.Answer `json:"nodes"`             // events of a node that did not answer may be missing
-	Lacks string         `json:"lacking,omitempty"` // why the changes of configs are missing
+	Next  string         `json:"next"`              // empty on the last page
+	Nodes []peers.Answer `json:"nodes"`             // events from an unreachable node may be missing
+	Lacks string         `json:"lacking,omitempty"` // the reason why config changes are missing, if they are
 }
 
-// configPrefix and a row of history are the id of a change of a config.
+// configPrefix, followed by a config history row ID, forms the event ID of a config change.
 const configPrefix = "config-"
 
-// cursor is the last event that a page had from the log, and from the history.
+// cursor marks where the previous page ended in the event log (at and id) and in the config history
+// (nid).
 type cursor struct {
 	at  int64
 	id  string
@@ -69,7 +70,8 @@ func (q *Query) wants(e *Event) bool {
 	return named && inNamespace && is(q.User, e.User) && q.takes(x.Kind) && !at.Before(q.From) && (q.To.IsZero() || !at.After(q.To))
 }
 
-// sees reports whether a user may see an event. Of a change set they must see every config.
+// canView reports whether a user may see an event. For a change set, the user must be able to read
+// every config in it.
 func (s *Service) sees(who auth.Viewer, e *Event) bool {
 	if s.predates(who, e, e.Subject.Namespace) {
 		return false
@@ -91,7 +93,8 @@ func (s *Service) sees(who auth.Viewer, e *Event) bool {
 	}
 }
 
-// List returns the events that a user may see, with all that the other nodes have recorded.
+// List returns a page of the events that a user may see. It first fetches missing events from the
+// other nodes.
 func (s *Service) List(ctx context.Context, q *Query, who auth.Viewer) (Page, error) {
 	from, err := q.cursor()
 	if err != nil {
@@ -124,7 +127,8 @@ func (s *Service) List(ctx context.Context, q *Query, who auth.Viewer) (Page, er
 	return p, nil
 }
 
-// brief returns an event as it is listed for a user.
+// listEntry returns a copy of e for a user's list, with a truncated config list and without
+// internal fields.
 func (s *Service) brief(e *Event, who auth.Viewer) *Event {
 	const named = 20
 	short := *e
@@ -134,14 +138,14 @@ func (s *Service) brief(e *Event, who auth.Viewer) *Event {
 	return &short
 }
 
-// walked is what one look at the history has found.
+// historyScan is the result of one scan of the config history.
 type walked struct {
 	events []*Event
-	rest   int64 // the row before which it goes on; 0 at its end
-	at     int64 // the time of that row
+	rest   int64 // the next scan continues before this row ID; 0 if the history is exhausted
+	at     int64 // the time of the last row scanned
 }
 
-// next returns the time that the next event of the history has at most.
+// nextTime returns an upper bound for the time of the next config history event.
 func (w *walked) next() int64 {
 	switch {
 	case len(w.events) > 0:
@@ -177,7 +181,8 @@ func (s *Service) releases(ctx context.Context, q *Query, before int64, who auth
 	return w, cmp.Or(err, failure)
 }
 
-// eventOf returns a release as an event. The history has no digest of what an update published.
+// eventOf converts a config release to an event. The config history does not store the digest of
+// the content that an update published.
 func eventOf(r *config.Release, operation string) *Event {
 	type version struct {
 		MD5 string `json:"md5,omitempty"`

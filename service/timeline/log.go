@@ -19,8 +19,9 @@ import (
 )
 
 const (
-	// maxBytes limits the events in memory and in the file. Beyond it the namespace with the most
-	// loses its oldest, so that one team cannot displace the events of another.
+	// maxBytes limits the size of the events in memory and in the file. Above the limit, the
+	// largest bucket loses its oldest events, so that one namespace cannot evict the events of
+	// another.
 	maxBytes = 16 << 20
 
 	fetchEvery = 3 * time.Second
@@ -28,13 +29,14 @@ const (
 	askEvents  = "timeline"
 )
 
-// log is a set of events that only grows, but for its bound. The position of an event is the random
-// name of a run of a node and a counter, so a node can describe what it has by a version vector.
+// eventLog is a grow-only set of events, except that it evicts old events at its size limit. An
+// event's position consists of a random run ID, which changes when the node restarts, and a
+// sequence number. A node can therefore describe the events it has with a version vector.
 type log struct {
 	limit int
 	run   string
 
-	saving sync.Mutex // guards file; taken before mu
+	saving sync.Mutex // guards file; acquired before mu
 	file   *notes.File
 
 	mu      sync.Mutex // guards the following fields
@@ -42,25 +44,26 @@ type log struct {
 	buckets map[string]*bucket
 	size    int
 	latest  map[sum]*Event
-	unsaved map[string]*Event // nil: removed
+	unsaved map[string]*Event // changes since the last save, by event ID; nil marks a removal
 }
 
-// vector has the last number of each run.
+// versionVector maps each run ID to the highest sequence number seen from that run.
 type vector map[string]uint64
 
 type bucket struct {
-	events []*Event // the oldest first
+	events []*Event // oldest first
 	size   int
 }
 
-// sum names the events of which only the last one is kept.
+// mergeKey identifies the events that one request or job caused on one subject. The log retains
+// only the newest event for each key.
 type sum struct {
 	act     string
 	subject Subject
 }
 
 func sumOf(e *Event) sum {
-	if e.Subject.Kind == ofSet { // one act can apply several sets
+	if e.Subject.Kind == ofSet { // one request or job can apply several change sets
 		return sum{e.ID, e.Subject}
 	}
 	return sum{e.Act, e.Subject}
@@ -73,7 +76,8 @@ func newLog(path string, limit int) *log {
 	}
 }
 
-// numberOf splits an id. Its number is padded, so that ids of one run sort.
+// parseID splits an event ID into its run ID and sequence number. The number is zero-padded, so
+// that the IDs of one run sort as strings.
 func numberOf(id string) (run string, n uint64) {
 	run, number, _ := strings.Cut(id, "-")
 	n, _ = strconv.ParseUint(number, 10, 64)
@@ -81,7 +85,7 @@ func numberOf(id string) (run string, n uint64) {
 }
 
 func bucketOf(e *Event) string {
-	switch { // any user can make many of the first two
+	switch { // any user can generate many logins and calls, so these get their own buckets
 	case e.Subject.Kind == ofLogin:
 		return "\n"
 	case e.Action == called:
@@ -90,7 +94,7 @@ func bucketOf(e *Event) string {
 	return e.Subject.Namespace
 }
 
-// reserve returns an ID for the events of a log entry.
+// reserveID allocates an ID for the events of a Raft log entry.
 func (l *log) reserve() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,8 +106,8 @@ func (l *log) next() string {
 	return fmt.Sprintf("%s-%07d", l.run, l.have[l.run])
 }
 
-// add records an event, gives it an ID if it has none, and reports whether the log has changed.
-// An earlier event of the same act and subject is merged into it.
+// add records an event, assigns it an ID if it has none, and reports whether the log changed. An
+// earlier event with the same mergeKey is merged into e.
 func (l *log) add(e *Event) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -118,7 +122,9 @@ func (l *log) add(e *Event) bool {
 	return l.insert(e)
 }
 
-// insert reports false if the log has a later event of the same act and subject, or a preferred copy of e.
+// insert stores e and evicts events above the size limit. It returns false if the log already has a
+// newer event with the same mergeKey, or a preferred copy of e. The caller must hold l.mu once the
+// log is shared.
 func (l *log) insert(e *Event) bool {
 	run, n := e.position()
 	l.have[run] = max(l.have[run], n)
@@ -128,7 +134,7 @@ func (l *log) insert(e *Event) bool {
 		l.remove(old)
 	}
 	l.latest[sumOf(e)] = e
-	text, _ := json.Marshal(e) // plain data
+	text, _ := json.Marshal(e) // an Event always encodes
 	e.size = len(text)
 	b := l.buckets[bucketOf(e)]
 	if b == nil {
@@ -167,7 +173,7 @@ func (l *log) remove(e *Event) {
 	}
 }
 
-// find returns the events that match, in no order. They never change.
+// find returns the matching events in unspecified order. The events are immutable.
 func (l *log) find(match func(*Event) bool) (found []*Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -181,10 +187,10 @@ func (l *log) find(match func(*Event) bool) (found []*Event) {
 	return found
 }
 
-// news are events that another node lacks, in the order of their positions.
+// eventBatch holds events that another node lacks, ordered by position.
 type news struct {
 	Events []*Event
-	Have   vector // of the sender, unless it has more
+	Have   vector // the sender's versions; nil if more events remain to be fetched
 }
 
 func (l *log) vector() vector {
@@ -217,7 +223,7 @@ func (l *log) since(theirs vector) news {
 	return news{all, ours}
 }
 
-// take adds what is new, and returns that.
+// mergeBatch adds the events that the log does not have yet, and returns them.
 func (l *log) take(n news) (added []*Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -250,8 +256,8 @@ func (l *log) load(path string) error {
 	return err
 }
 
-// save appends what is new to the file. The first time, and when the file is mostly outdated, it
-// writes all of it.
+// save appends the unsaved changes to the file. It rewrites the whole file on the first save, and
+// when most of the file is obsolete.
 func (l *log) save() error {
 	l.saving.Lock()
 	defer l.saving.Unlock()

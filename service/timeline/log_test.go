@@ -12,7 +12,8 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// TestLogsConverge has three nodes record and fetch in random orders, with restarts and a lost file.
+// TestLogsConverge has three nodes record and fetch events in random order, with restarts and a
+// lost file.
 func TestLogsConverge(t *testing.T) {
 	for seed := range uint64(20) {
 		r, dir := rand.New(rand.NewPCG(seed, 0)), t.TempDir()

@@ -45,7 +45,7 @@ func (o *origin) attribute(e *Event) {
 	*x = subject(x.Kind, strings.Clone(x.Namespace), strings.Clone(x.Group), strings.Clone(x.Name), strings.Clone(x.Part))
 }
 
-// hooks returns the hooks that record the events of an annotated log entry on this node.
+// entryHooks returns the hooks that record the events of an annotated log entry on this node.
 func (s *Service) hooks(op persistence.Op, annotation []byte) (h persistence.Hooks) {
 	var from origin
 	if err := json.Unmarshal(annotation, &from); err != nil {

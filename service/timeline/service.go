@@ -26,18 +26,18 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
-	File    string // keeps the events over restarts
+	File    string // persists the events across restarts
 	Peers   *peers.Nodes
 	Audit   *audit.Log
-	Changed func(*Event) // is told of each new event, from whichever node; it must not block
+	Changed func(*Event) // called for each new event from any node; must not block
 	Log     *slog.Logger
 	Masker  *mask.Masker // masks secrets in undo conflicts; nil if masking is disabled
 
-	// What is read for the states of subjects, and written to undo a change.
-	DB         *persistence.DB // the embedded one
-	Write      config.Writer   // to it
+	// The following fields are used to read the state of subjects, and to write it back in an undo.
+	DB         *persistence.DB // the embedded database
+	Write      config.Writer   // writes to the embedded database
 	Current    func(context.Context) error
 	Records    *doctable.Registry
 	Config     *config.Service
@@ -57,8 +57,8 @@ type Service struct {
 	saves sync.WaitGroup
 }
 
-// New reads the events of earlier runs. Call it before the node serves, and pass all writes
-// through Watch.
+// New returns a Service with the events stored in o.File. Call it before the node serves requests,
+// and pass all writes through Watch.
 func New(o Options) *Service {
 	s := &Service{o: o, log: newLog(o.File, maxBytes)}
 	s.kinds = s.declare()
@@ -73,7 +73,7 @@ func New(o Options) *Service {
 	return s
 }
 
-// Run fetches the events of the other nodes until ctx ends.
+// Run periodically fetches events from the other nodes until ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	tick := time.NewTicker(fetchEvery)
 	defer tick.Stop()
@@ -87,7 +87,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// Close writes the file to the disk.
+// Close waits for pending saves and flushes the file to disk.
 func (s *Service) Close() error {
 	s.saves.Wait()
 	s.log.saving.Lock()
@@ -109,16 +109,17 @@ func (s *Service) fetch(ctx context.Context) (asked []peers.Answer) {
 	return asked
 }
 
-// save only logs a failure: the change has been made, and the server must go on although the disk is full.
+// save writes new events to the file. It only logs a failure, because the change has already been
+// made and the server must keep running when the disk is full.
 func (s *Service) save() {
 	if err := s.log.save(); err != nil {
 		s.o.Log.Error("failed to save change history", "file", s.o.File, "error", err)
 	}
 }
 
-// record adds events of an act that are in no entry of the Raft log.
+// record adds events that are not part of any Raft log entry.
 func (s *Service) record(act *audit.Act, events ...*Event) {
-	if len(events) == 0 { // as of each publish, which is spared a goroutine, a timer and the lock of the file
+	if len(events) == 0 { // true for every publish, which thus avoids a goroutine, a timer and the file lock
 		return
 	}
 	s.report(act, events)
@@ -129,8 +130,8 @@ func (s *Service) record(act *audit.Act, events ...*Event) {
 	s.saveSoon()
 }
 
-// report attributes events to an act, and passes them to the audit log. That log has each event
-// of a job, but a call only as a whole.
+// attributeAndAudit attributes events to a request or job, and passes them to the audit log. The
+// audit log has one record for each event of a job, but only one for a whole request.
 func (s *Service) report(act *audit.Act, events []*Event) {
 	from := s.originOf(act)
 	for _, e := range events {
@@ -141,7 +142,8 @@ func (s *Service) report(act *audit.Act, events []*Event) {
 	}
 }
 
-// saveSoon waits for an append to the file, but not for a rewrite or a slow disk.
+// saveSoon starts a save and waits briefly for it: long enough for an append, but not for a rewrite
+// or a slow disk.
 func (s *Service) saveSoon() {
 	const patience = 20 * time.Millisecond
 	saved := make(chan struct{})
@@ -169,13 +171,13 @@ func (s *Service) audit(e *Event) {
 	}
 }
 
-// called records a change that is in no database.
+// recordCall records an audited request that wrote to no database.
 func (s *Service) called(r *audit.Record, act *audit.Act) {
 	e := &Event{Action: called, User: r.User, Params: r.Params, Subject: subject(ofServer, "", "", s.o.Peers.Self(), "")}
 	ns := service.NamespaceID(cmp.Or(r.Params["namespaceId"], r.Params["tenant"]))
 	group := cmp.Or(r.Params["groupName"], r.Params["group"], naming.DefaultGroup)
 	switch name := r.Params["serviceName"]; {
-	case r.Resource == "": // the one public route that writes nothing
+	case r.Resource == "": // login is the only public endpoint that writes nothing
 		e.User = cmp.Or(r.User, r.Params["username"])
 		e.Subject, e.Params = subject(ofLogin, "", "", e.User, ""), nil
 	case r.Resource == auth.Naming && name != "" && !strings.Contains(name, "@@"):
@@ -186,11 +188,11 @@ func (s *Service) called(r *audit.Record, act *audit.Act) {
 	s.record(act, e)
 }
 
-// maxUndone limits the configs of a change set that can be undone as a whole.
+// maxUndoConfigs is the number of configs in the largest change set that can be undone as a whole.
 const maxUndone = 1000
 
-// applied records a change set that was applied without the journal. Any other set is recorded by
-// the write that removes it from the journal, which succeeds on only one node.
+// recordChangeSet records a change set that was applied without the journal. Any other set is
+// recorded by the write that removes it from the journal, which succeeds on only one node.
 func (s *Service) applied(ctx context.Context, c *config.Set) {
 	if config.CompletedSet(ctx) != nil {
 		return
@@ -203,7 +205,7 @@ func (s *Service) applied(ctx context.Context, c *config.Set) {
 // eventOfSet returns the event of a change set, or nil if the config history describes it fully.
 func eventOfSet(c *config.Set) *Event {
 	e := &Event{Action: updated, Approver: c.By.Approver, Subject: subject(ofSet, service.NamespaceID(c.Tenant), "", c.Name, c.By.Draft)}
-	inHistory := true // a metadata edit is not; it has an event of its own, which can be undone
+	inHistory := true // false if the set edits metadata; such an edit has its own undoable event
 	for _, w := range c.Writes {
 		if w.Err == nil {
 			_, metadata := w.Op.(persistence.UpdateMetadata)
@@ -220,7 +222,8 @@ func eventOfSet(c *config.Set) *Event {
 	return nil
 }
 
-// operated returns what operators have changed of the instances of a service at this node.
+// operatorEvents returns the changes that operators made to a service's instances through this
+// node, as instance events, oldest first.
 func (s *Service) operated(k naming.Key) (all []naming.Happening) {
 	self := s.o.Peers.Self()
 	found := s.log.find(func(e *Event) bool {

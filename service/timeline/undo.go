@@ -16,21 +16,22 @@ import (
 	"github.com/pharos-registry/pharos/service/zones"
 )
 
-// MaxUndo limits the events of one undo.
+// MaxUndo is the maximum number of events in one undo.
 const MaxUndo = 200
 
-// Undoing names the events to undo, and who does.
+// Undoing is an undo request. It identifies the events to undo and the caller.
 type Undoing struct {
 	IDs    []string
 	By     config.Author
 	Viewer auth.Viewer
-	// May refuses a write to a resource, and one that the policy of its namespace does not allow.
+	// May returns an error if the caller lacks write permission on a resource, or if the
+	// namespace's protection policy denies the write.
 	May func(auth.Resource) error
 }
 
-// Undo takes events back, the last one first. It writes nothing if the caller may not undo one of
-// them, if a config has a conflicting later change, or if another subject has changed since. The
-// changes of configs are one change set, and so can be proposed.
+// Undo reverts events, newest first. It writes nothing if the caller may not undo one of them, if a
+// config has a conflicting later change, or if any other subject has changed since its event. The
+// config changes form one change set, so they can be submitted as a change request.
 func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error) {
 	if len(u.IDs) == 0 || len(u.IDs) > MaxUndo {
 		return nil, service.Errorf(service.BadParam, "specify 1 to %d events to undo", MaxUndo)
@@ -65,7 +66,8 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 	return out, err
 }
 
-// chosen returns the events of an undo, the last one first. Each of configs has them in Configs.
+// selectEvents returns the events that u names, newest first. Each event in configs lists its
+// config changes in its Configs field.
 func (s *Service) chosen(ctx context.Context, u *Undoing) (configs, others []*Event, _ error) {
 	ids := slices.Compact(slices.Sorted(slices.Values(u.IDs)))
 	found := s.log.find(func(e *Event) bool { return slices.Contains(ids, e.ID) })
@@ -77,7 +79,7 @@ func (s *Service) chosen(ctx context.Context, u *Undoing) (configs, others []*Ev
 		}
 		switch r, m, err := s.o.Config.MadeBy(ctx, nid); {
 		case err == nil:
-			id = fmt.Sprintf("%020d", nid) // which orders those of one second
+			id = fmt.Sprintf("%020d", nid) // the padded row ID orders changes made in the same second
 			found = append(found, &Event{ID: id, At: r.At, Release: r.NID, Subject: subject(ofSet, r.Namespace, "", "", ""), Configs: []config.Made{m}, Undoable: true})
 		case !service.Is(err, service.NotFound):
 			return nil, nil, err
@@ -104,11 +106,12 @@ func changedSince(what fmt.Stringer) error {
 	return service.Errorf(service.Conflict, "%s was modified again after this change, so nothing was written; include the later change in the undo", what).Keyed("changed_since", "subject", what.String())
 }
 
-// unchanged checks rights and states before anything is written.
+// checkUndo verifies, before anything is written, that the caller may undo each event and that no
+// subject has changed since.
 func (s *Service) unchanged(ctx context.Context, u *Undoing, events []*Event) error {
-	expected := map[Subject]*Event{} // the later event that is undone first
+	expected := map[Subject]*Event{} // for each subject, the next later event, which is undone first
 	for _, e := range events {
-		if kind := e.Subject.Kind; u.Viewer.User == nil && (kind == ofRole || kind == ofPermission) { // their own routes may need a login
+		if kind := e.Subject.Kind; u.Viewer.User == nil && (kind == ofRole || kind == ofPermission) { // the role and permission endpoints may require authentication
 			return service.Errorf(service.Forbidden, "only a logged-in administrator can undo changes to roles or permissions")
 		}
 		if err := u.May(s.resource(&e.Subject)); err != nil {
@@ -125,11 +128,12 @@ func (s *Service) unchanged(ctx context.Context, u *Undoing, events []*Event) er
 	return nil
 }
 
-// stands reports whether a subject is as an event has left it, once a later one has been undone.
+// isUnchanged reports whether a subject is in the state that e left it in. If later is not nil, it
+// considers the state after later has been undone.
 func (s *Service) stands(ctx context.Context, e, later *Event) (bool, error) {
 	x := &e.Subject
 	switch t := s.o.Records.Find(x.Kind); {
-	case x.Kind == ofZone: // events have only parts of it
+	case x.Kind == ofZone: // a zone event holds only an excerpt of the zone
 		before, after, err := excerpts(e)
 		now, _ := s.o.Zones.Get(x.Name)
 		return later != nil || now.Has(before, after), err
@@ -151,7 +155,8 @@ func excerpts(e *Event) (before, after *zones.Excerpt, err error) {
 	return before, after, err
 }
 
-// intentions are the one kind of record that has configs to it.
+// kindIntentions is the only record kind that has generated configs, which an undo must also
+// restore.
 const intentions = "intentions"
 
 func (s *Service) revert(ctx context.Context, u *Undoing, e *Event) error {
@@ -165,7 +170,7 @@ func (s *Service) revert(ctx context.Context, u *Undoing, e *Event) error {
 		return s.o.Zones.Revert(ctx, x.Name, before, after)
 	case x.Kind == intentions:
 		permit := func(k config.Key) error {
-			if !u.Viewer.Sees(config.Resource(k)) { // a refusal tells something of what a rule holds
+			if !u.Viewer.Sees(config.Resource(k)) { // a rejected write would reveal part of the rule's content
 				return service.Errorf(service.Forbidden, "you do not have permission to read config %s, which contains rules generated from these intentions", k.DataID)
 			}
 			return u.May(config.Resource(k))

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// ofRollout is the record kind of service rollouts.
+// kindRollout is the record kind of service rollouts.
 const ofRollout = "split"
 
 // previewReverts adds the effects of undoing events, which are not config changes, to the dry run

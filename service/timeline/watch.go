@@ -15,12 +15,13 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// maxState limits what an event has of its subject before and after. A larger change is recorded
-// without them, and cannot be undone from the timeline.
+// maxStateBytes limits the combined size of an event's Before and After. A larger change is
+// recorded without its states, and cannot be undone from the change history.
 const maxState = 32 << 10
 
-// Watch makes a write, and records what it changes if its context has an act. If the write goes
-// through the Raft log, each node records it when it applies the entry; see hooks.
+// Watch performs a write and, if ctx carries an audit.Act, records the resulting events. If the
+// write goes through the Raft log, each node records the events when it applies the entry; see
+// entryHooks.
 func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Writer) (persistence.Result, error) {
 	act := audit.ActOf(ctx)
 	if act == nil {
@@ -45,7 +46,7 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 		annotation.Data, writing = encode(from), persistence.WithAnnotation(ctx, &annotation)
 	}
 	r, err := write(writing, op)
-	if err != nil { // if the entry is committed all the same, the nodes record it when they apply it
+	if err != nil { // if the entry commits despite the error, the nodes record it when they apply it
 		return r, err
 	}
 	act.Wrote("", "")
@@ -58,7 +59,8 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 	return r, nil
 }
 
-// prepareWrite is prepare with the events completed for the log. It returns nil for an op that has no events.
+// prepareWrite is like prepare, but also sets each event's action and drops oversized states. It
+// returns nil for an op that has no events.
 func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *origin) outcome {
 	if from.Set != nil {
 		return fixed(from.Set)
@@ -88,10 +90,10 @@ func inConfigHistory(op persistence.Op) bool {
 	return false
 }
 
-// outcome returns the events of a write that has been made.
+// eventsFunc is called after a successful write and returns its events.
 type outcome func(context.Context, persistence.Result) []*Event
 
-// exists is the state of a subject of which nothing more is told.
+// opaqueState returns the state of a subject that exists but whose details are not recorded.
 func exists() json.RawMessage { return json.RawMessage("{}") }
 
 func hidden(state json.RawMessage) json.RawMessage {
@@ -112,8 +114,8 @@ func encode[T any](v *T) json.RawMessage {
 	return b
 }
 
-// prepare reads what an op is about to change. It returns nil for an op that it does not know; the
-// call that makes it is then the event.
+// prepare reads the state that an op is about to change. It returns nil for an unknown op, in which
+// case the request itself is recorded as the event.
 func (s *Service) prepare(ctx context.Context, op persistence.Op) outcome {
 	if inConfigHistory(op) {
 		return fixed()
@@ -148,7 +150,8 @@ func fixed(events ...*Event) outcome {
 	return func(context.Context, persistence.Result) []*Event { return events }
 }
 
-// compare reads subjects before and after a write.
+// trackChanges reads subjects before a write. The returned function reads them again and returns an
+// event for each subject that changed.
 func (s *Service) compare(ctx context.Context, subjects ...Subject) outcome {
 	events := make([]*Event, len(subjects))
 	for i, x := range subjects {
@@ -159,7 +162,7 @@ func (s *Service) compare(ctx context.Context, subjects ...Subject) outcome {
 		return slices.DeleteFunc(events, func(e *Event) bool {
 			var err error
 			e.After, err = s.kinds[e.Subject.Kind].read(ctx, &e.Subject)
-			if err != nil || !e.Undoable { // a state that is not known must not pass for an absence
+			if err != nil || !e.Undoable { // an unreadable state must not look like a missing subject
 				e.Before, e.After, e.Undoable = exists(), exists(), false
 				return false
 			}
@@ -171,7 +174,7 @@ func (s *Service) compare(ctx context.Context, subjects ...Subject) outcome {
 
 func (s *Service) prepareRecord(o *persistence.PutDocument) outcome {
 	t := s.o.Records.Find(o.Kind)
-	if t == nil { // a journal, or the contents of a draft
+	if t == nil { // a journal entry or the content of a change request
 		return nil
 	}
 	k := t.Kind().Parse(o.Key)
@@ -217,7 +220,7 @@ func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) outcome 
 	case persistence.PutService:
 		return s.compare(ctx, of(ofService, o.ServiceKey, ""))
 	case persistence.RemoveService:
-		if row, err := s.o.DB.ServiceRow(ctx, o.ServiceKey); row == nil && err == nil { // it had no settings
+		if row, err := s.o.DB.ServiceRow(ctx, o.ServiceKey); row == nil && err == nil { // the service had no stored settings
 			return fixed(&Event{Subject: of(ofService, o.ServiceKey, ""), Before: exists()})
 		}
 		return s.compare(ctx, of(ofService, o.ServiceKey, ""))
@@ -231,7 +234,8 @@ func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) outcome 
 	return nil
 }
 
-// prepareAccess needs no read: these ops are refused, or touch no row, if they change nothing.
+// prepareAccess handles ops on users, roles and permissions. It need not read the previous state,
+// because an op that would change nothing either fails or affects no rows.
 func (s *Service) prepareAccess(op persistence.Op) outcome {
 	removed := func(e *Event) outcome {
 		return func(_ context.Context, r persistence.Result) []*Event {
