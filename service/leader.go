@@ -23,22 +23,22 @@ type LeaderLoop struct {
 // passed to work is canceled when the node loses leadership. Of consecutive failures, only the
 // first is logged.
 func (l LeaderLoop) Run(ctx context.Context, work func(context.Context) error) error {
-	began := time.Now()
-	for l.await(ctx, true) {
-		term, end := context.WithCancel(ctx)
+	started := time.Now()
+	for l.awaitLeadership(ctx, true) {
+		term, cancel := context.WithCancel(ctx)
 		var watch sync.WaitGroup
 		watch.Go(func() {
-			l.await(term, false)
-			end()
+			l.awaitLeadership(term, false)
+			cancel()
 		})
-		l.repeat(term, !l.Late || time.Since(began) >= l.Every, work) // counts from startup, so that frequent elections cannot postpone work forever
+		l.runTerm(term, !l.Late || time.Since(started) >= l.Every, work) // counts from startup, so that frequent elections cannot postpone work forever
 		watch.Wait()
 	}
 	return nil
 }
 
 // awaitLeadership blocks until Leads returns want. It returns false if ctx is canceled first.
-func (l LeaderLoop) await(ctx context.Context, want bool) bool {
+func (l LeaderLoop) awaitLeadership(ctx context.Context, want bool) bool {
 	for ctx.Err() == nil {
 		var changed <-chan struct{}
 		var poll <-chan time.Time
@@ -60,7 +60,7 @@ func (l LeaderLoop) await(ctx context.Context, want bool) bool {
 	return false
 }
 
-func (l LeaderLoop) repeat(ctx context.Context, due bool, work func(context.Context) error) {
+func (l LeaderLoop) runTerm(ctx context.Context, due bool, work func(context.Context) error) {
 	tick := time.NewTicker(l.Every)
 	defer tick.Stop()
 	for failing := false; ctx.Err() == nil; due = true {

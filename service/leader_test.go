@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-func TestWorkEndsWithTheLeadership(t *testing.T) {
+func TestLeaderLoopCancelsWorkOnLostLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var leads atomic.Bool
 		var began, ended atomic.Int32
@@ -39,7 +39,7 @@ func TestWorkEndsWithTheLeadership(t *testing.T) {
 	})
 }
 
-func TestElectionsDoNotPutOffLateWork(t *testing.T) {
+func TestElectionsDoNotPostponeLateWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		var rounds atomic.Int32

@@ -10,8 +10,8 @@ func Window[T any](rows []T, from, to int, compare func(a, b T) int) []T {
 	if from >= to {
 		return nil
 	}
-	part(rows, to, compare)
-	part(rows[:to], from, compare)
+	quickselect(rows, to, compare)
+	quickselect(rows[:to], from, compare)
 	slices.SortFunc(rows[from:to], compare)
 	return rows[from:to]
 }
@@ -19,21 +19,21 @@ func Window[T any](rows []T, from, to int, compare func(a, b T) int) []T {
 // Tuning for quickselect: the length up to which a slice is simply sorted, the number of rows
 // sampled to choose a pivot, and the number of partitioning passes before it falls back to sorting.
 const (
-	fewRows = 128
-	sampled = 31
-	splits  = 24
+	maxSortRows   = 128
+	pivotSamples  = 31
+	maxPartitions = 24
 )
 
 // quickselect reorders rows so that none of the first n rows sorts after any of the remaining rows.
-func part[T any](rows []T, n int, compare func(a, b T) int) {
-	for range splits {
+func quickselect[T any](rows []T, n int, compare func(a, b T) int) {
+	for range maxPartitions {
 		if n <= 0 || n >= len(rows) {
 			return
 		}
-		if len(rows) <= fewRows {
+		if len(rows) <= maxSortRows {
 			break
 		}
-		low, high := split(rows, near(rows, n, compare), compare)
+		low, high := partition(rows, choosePivot(rows, n, compare), compare)
 		switch {
 		case n < low:
 			rows = rows[:low]
@@ -47,18 +47,18 @@ func part[T any](rows []T, n int, compare func(a, b T) int) {
 }
 
 // choosePivot samples rows and returns one that probably sorts just after index n.
-func near[T any](rows []T, n int, compare func(a, b T) int) T {
-	some := make([]T, sampled)
-	for i := range some {
-		some[i] = rows[i*(len(rows)-1)/(sampled-1)]
+func choosePivot[T any](rows []T, n int, compare func(a, b T) int) T {
+	samples := make([]T, pivotSamples)
+	for i := range samples {
+		samples[i] = rows[i*(len(rows)-1)/(pivotSamples-1)]
 	}
-	slices.SortFunc(some, compare)
-	return some[min(n*sampled/len(rows)+1, sampled-1)]
+	slices.SortFunc(samples, compare)
+	return samples[min(n*pivotSamples/len(rows)+1, pivotSamples-1)]
 }
 
 // partition moves the rows less than pivot to the front and the rows greater than pivot to the end.
 // Afterward, rows[low:high] are equal to pivot.
-func split[T any](rows []T, pivot T, compare func(a, b T) int) (low, high int) {
+func partition[T any](rows []T, pivot T, compare func(a, b T) int) (low, high int) {
 	high = len(rows)
 	for i := 0; i < high; {
 		switch c := compare(rows[i], pivot); {

@@ -12,24 +12,24 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-func numbers(n, kinds int, r *rand.Rand) []int {
+func randomInts(n, distinct int, r *rand.Rand) []int {
 	rows := make([]int, n)
 	for i := range rows {
-		rows[i] = r.IntN(kinds)
+		rows[i] = r.IntN(distinct)
 	}
 	return rows
 }
 
 func compareInts(a, b int) int { return a - b }
 
-func TestWindowIsWhatSortingGives(t *testing.T) {
+func TestWindowMatchesFullSort(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, n := range []int{0, 1, 5, 128, 129, 1000, 5000} {
-		for _, kinds := range []int{1, 2, 50, 1 << 30} {
+		for _, distinct := range []int{1, 2, 50, 1 << 30} {
 			for range 20 {
 				from := r.IntN(n + 2)
 				to := from + r.IntN(n/3+2)
-				rows := numbers(n, kinds, r)
+				rows := randomInts(n, distinct, r)
 				switch r.IntN(3) {
 				case 0:
 					slices.Sort(rows)
@@ -41,7 +41,7 @@ func TestWindowIsWhatSortingGives(t *testing.T) {
 				want = want[min(from, n):min(to, n)]
 				got := service.Window(rows, from, to, compareInts)
 				if len(want)+len(got) > 0 && !slices.Equal(want, got) {
-					t.Fatalf("%d rows of %d kinds from %d to %d: %s", n, kinds, from, to, cmp.Diff(want, got))
+					t.Fatalf("%d rows of %d kinds from %d to %d: %s", n, distinct, from, to, cmp.Diff(want, got))
 				}
 			}
 		}
@@ -50,7 +50,7 @@ func TestWindowIsWhatSortingGives(t *testing.T) {
 
 func TestWindowKeepsAllRows(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	rows := numbers(3000, 1<<20, r)
+	rows := randomInts(3000, 1<<20, r)
 	want := slices.Sorted(slices.Values(rows))
 	service.Window(rows, 700, 900, compareInts)
 	slices.Sort(rows)

@@ -8,8 +8,8 @@ import (
 // Pattern is a wildcard pattern in which "*" matches any string and every other character matches
 // itself. The zero value matches nothing.
 type Pattern struct {
-	pieces []string // the literal parts between the wildcards
-	all    bool
+	literals   []string // the literal parts between the wildcards
+	matchesAll bool
 }
 
 // NewPattern compiles text into a Pattern.
@@ -18,22 +18,22 @@ func NewPattern(text string) Pattern {
 }
 
 // MatchesAll reports whether the pattern consists only of wildcards.
-func (p Pattern) MatchesAll() bool { return p.all }
+func (p Pattern) MatchesAll() bool { return p.matchesAll }
 
 // Match reports whether the pattern matches all of s.
 func (p Pattern) Match(s string) bool {
-	if p.all || len(p.pieces) == 0 {
-		return p.all
+	if p.matchesAll || len(p.literals) == 0 {
+		return p.matchesAll
 	}
-	first, last := p.pieces[0], p.pieces[len(p.pieces)-1]
-	if len(p.pieces) == 1 {
+	first, last := p.literals[0], p.literals[len(p.literals)-1]
+	if len(p.literals) == 1 {
 		return s == first
 	}
 	if len(s) < len(first)+len(last) || !strings.HasPrefix(s, first) || !strings.HasSuffix(s, last) {
 		return false
 	}
 	s = s[len(first) : len(s)-len(last)]
-	for _, piece := range p.pieces[1 : len(p.pieces)-1] { // the leftmost match is always sufficient
+	for _, piece := range p.literals[1 : len(p.literals)-1] { // the leftmost match is always sufficient
 		i := strings.Index(s, piece)
 		if i < 0 {
 			return false

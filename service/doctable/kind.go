@@ -64,7 +64,7 @@ type Kind struct {
 type Key struct{ Namespace, Group, Name string }
 
 // maxKeyLength is the maximum length of a key, in characters.
-const maxKey = 1024
+const maxKeyLength = 1024
 
 // Parse converts a key from its stored form.
 func (k *Kind) Parse(stored string) (key Key) {
@@ -80,7 +80,7 @@ func (k *Kind) Parse(stored string) (key Key) {
 	return key
 }
 
-func (k *Kind) stored(key Key) string {
+func (k *Kind) storedKey(key Key) string {
 	switch k.Of {
 	case OfService:
 		return key.Namespace + "\n" + key.Group + "\n" + key.Name
@@ -93,8 +93,8 @@ func (k *Kind) stored(key Key) string {
 
 func (k *Kind) checkKey(key Key) error {
 	all := key.Namespace + key.Group + key.Name
-	if utf8.RuneCountInString(all) > maxKey || strings.Contains(all, "\n") || !utf8.ValidString(all) {
-		return service.Errorf(service.BadParam, "the name must be a single line of at most %d characters", maxKey)
+	if utf8.RuneCountInString(all) > maxKeyLength || strings.Contains(all, "\n") || !utf8.ValidString(all) {
+		return service.Errorf(service.BadParam, "the name must be a single line of at most %d characters", maxKeyLength)
 	}
 	return nil
 }
@@ -103,6 +103,6 @@ func (k *Kind) checkKey(key Key) error {
 // and an empty body removes it.
 func (k *Kind) Put(key Key, revision int64, author, body string) persistence.PutDocument {
 	return persistence.PutDocument{History: k.History, Rows: k.Total, Document: persistence.Document{
-		Kind: k.Name, Key: k.stored(key), Revision: revision, Modified: time.Now().UnixMilli(), Author: author, Body: body,
+		Kind: k.Name, Key: k.storedKey(key), Revision: revision, Modified: time.Now().UnixMilli(), Author: author, Body: body,
 	}}
 }

@@ -71,7 +71,7 @@ func (r *Registry) Find(kind string) Any {
 // the namespace that the record refers to. fn must not block.
 func (r *Registry) Observe(fn func(*Kind, Key)) { r.observers = append(r.observers, fn) }
 
-func (r *Registry) announce(kind *Kind, k Key) {
+func (r *Registry) notifyObservers(kind *Kind, k Key) {
 	if r != nil {
 		for _, fn := range r.observers {
 			fn(kind, k)
@@ -94,8 +94,8 @@ func (r *Registry) Reload(ctx context.Context) error {
 func (r *Registry) RemoveNamespace(ctx context.Context, id string) error {
 	for _, t := range r.Tables() {
 		for k := range t.Keys {
-			if why := t.Kind().Keeps; k.Namespace == id && why != "" {
-				return service.Errorf(service.Forbidden, "changes in namespace %s %s", id, why)
+			if reason := t.Kind().Keeps; k.Namespace == id && reason != "" {
+				return service.Errorf(service.Forbidden, "changes in namespace %s %s", id, reason)
 			}
 		}
 	}
@@ -108,10 +108,10 @@ func (r *Registry) RemoveNamespace(ctx context.Context, id string) error {
 }
 
 // RemoveService removes a service's records of the kinds that set EndsWithService.
-func (r *Registry) RemoveService(ctx context.Context, of Key) error {
+func (r *Registry) RemoveService(ctx context.Context, key Key) error {
 	for _, t := range r.Tables() {
-		if t.Kind().EndsWithService && t.Read(of).Value != nil {
-			if err := t.removeAll(ctx, func(k Key) bool { return k == of }); err != nil {
+		if t.Kind().EndsWithService && t.Read(key).Value != nil {
+			if err := t.removeAll(ctx, func(k Key) bool { return k == key }); err != nil {
 				return err
 			}
 		}
@@ -124,11 +124,11 @@ type untyped[T any] struct{ t *Table[T] }
 func (u untyped[T]) Kind() *Kind                      { return &u.t.kind }
 func (u untyped[T]) Reload(ctx context.Context) error { return u.t.Reload(ctx) }
 func (u untyped[T]) Checked() bool                    { return u.t.hooks.Check != nil }
-func (u untyped[T]) Read(k Key) Text                  { return textOf(u.t.Read(u.own(k))) }
+func (u untyped[T]) Read(k Key) Text                  { return textOf(u.t.Read(u.tableKey(k))) }
 
 // tableKey converts a key yielded by Keys, which may have an added namespace, to the key under
 // which the table stores the record.
-func (u untyped[T]) own(k Key) Key { return u.t.kind.Parse(u.t.kind.stored(k)) }
+func (u untyped[T]) tableKey(k Key) Key { return u.t.kind.Parse(u.t.kind.storedKey(k)) }
 
 func textOf[T any](r Record[T]) Text {
 	text := Text{Revision: r.Revision, Modified: r.Modified, Author: r.Author}
@@ -156,7 +156,7 @@ func (u untyped[T]) Namespace(k Key, value []byte) string {
 }
 
 func (u untyped[T]) History(ctx context.Context, k Key) ([]Text, error) {
-	rows, err := u.t.History(ctx, u.own(k))
+	rows, err := u.t.History(ctx, u.tableKey(k))
 	all := make([]Text, len(rows))
 	for i, r := range rows {
 		all[i] = textOf(r)
@@ -172,13 +172,13 @@ func (u untyped[T]) Write(ctx context.Context, ref Ref, value []byte) (int64, er
 			return 0, service.Wrap(service.BadParam, err, "value is not valid JSON for this kind of record; read an existing record to see the expected format")
 		}
 	}
-	ref.Key = u.own(ref.Key)
+	ref.Key = u.tableKey(ref.Key)
 	return u.t.Change(ctx, ref, func(Record[T]) (*T, error) { return next, nil })
 }
 
 func (u untyped[T]) removeAll(ctx context.Context, match func(Key) bool) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(len(u.t.turns))
+	g.SetLimit(len(u.t.writeLocks))
 	for k := range u.Keys {
 		if !match(k) {
 			continue

@@ -51,18 +51,18 @@ type Hooks[T any] struct {
 // Table holds the records of one kind in memory. Reads are lock-free and need neither the database
 // nor a leader. Callers must not modify the values that it returns.
 type Table[T any] struct {
-	store Store
-	kind  Kind
-	hooks Hooks[T]
-	turns [16]chan struct{} // striped lock that serializes the writers of a record, by a hash of its key
-	seed  maphash.Seed
+	store      Store
+	kind       Kind
+	hooks      Hooks[T]
+	writeLocks [16]chan struct{} // striped lock that serializes the writers of a record, by a hash of its key
+	seed       maphash.Seed
 
 	rows atomic.Pointer[sync.Map] // maps Key to *Record[T]
 	size atomic.Int64
 
-	mu     sync.Mutex     // guards the following fields, and writes to rows
-	counts map[string]int // number of records per namespace
-	adding map[string]int // number of in-flight creations per namespace
+	mu       sync.Mutex     // guards the following fields, and writes to rows
+	counts   map[string]int // number of records per namespace
+	creating map[string]int // number of in-flight creations per namespace
 }
 
 // Open declares a kind and loads its records. Call it before the first write to the database.
@@ -73,9 +73,9 @@ func Open[T any](ctx context.Context, store Store, kind Kind, hooks Hooks[T]) (*
 
 // Declare is like Open, but does not load the records.
 func Declare[T any](store Store, kind Kind, hooks Hooks[T]) *Table[T] {
-	t := &Table[T]{store: store, kind: kind, hooks: hooks, seed: maphash.MakeSeed(), counts: map[string]int{}, adding: map[string]int{}}
-	for i := range t.turns {
-		t.turns[i] = make(chan struct{}, 1)
+	t := &Table[T]{store: store, kind: kind, hooks: hooks, seed: maphash.MakeSeed(), counts: map[string]int{}, creating: map[string]int{}}
+	for i := range t.writeLocks {
+		t.writeLocks[i] = make(chan struct{}, 1)
 	}
 	t.rows.Store(new(sync.Map))
 	store.DB.Observe(func(op persistence.Op, r persistence.Result) {
@@ -123,31 +123,31 @@ func (t *Table[T]) apply(d *persistence.Document) {
 	} else {
 		t.rows.Load().Store(k, next)
 	}
-	t.count(k, next.Value, 1)
-	t.count(k, old, -1)
+	t.adjustCount(k, next.Value, 1)
+	t.adjustCount(k, old, -1)
 	t.mu.Unlock()
-	t.announce(k, old, next.Value)
+	t.notifyChange(k, old, next.Value)
 }
 
-func (t *Table[T]) count(k Key, v *T, n int) {
+func (t *Table[T]) adjustCount(k Key, v *T, n int) {
 	if v != nil {
 		t.size.Add(int64(n))
-		tally(t.counts, t.namespace(k, v), n)
+		addCount(t.counts, t.namespace(k, v), n)
 	}
 }
 
-func tally(counts map[string]int, namespace string, n int) {
+func addCount(counts map[string]int, namespace string, n int) {
 	if counts[namespace] += n; counts[namespace] == 0 {
 		delete(counts, namespace)
 	}
 }
 
-func (t *Table[T]) announce(k Key, old, next *T) {
+func (t *Table[T]) notifyChange(k Key, old, next *T) {
 	if t.hooks.Changed != nil {
 		t.hooks.Changed(k, next)
 	}
 	k.Namespace = t.namespace(k, cmp.Or(next, old))
-	t.store.Registry.announce(&t.kind, k)
+	t.store.Registry.notifyObservers(&t.kind, k)
 }
 
 // Reload loads all records, at startup and after a snapshot has replaced the database. It must not
@@ -170,7 +170,7 @@ func (t *Table[T]) Reload(ctx context.Context) error {
 	t.counts = counts
 	t.mu.Unlock()
 	for k, old := range before {
-		t.announce(k, old.Value, t.Read(k).Value)
+		t.notifyChange(k, old.Value, t.Read(k).Value)
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func (t *Table[T]) Get(key string) *T { return t.Read(t.kind.Parse(key)).Value }
 func (t *Table[T]) All() []*T {
 	rows := make(map[string]*T, t.Len())
 	for k, r := range t.Records {
-		rows[t.kind.stored(k)] = r.Value
+		rows[t.kind.storedKey(k)] = r.Value
 	}
 	all := make([]*T, 0, len(rows))
 	for _, key := range slices.Sorted(maps.Keys(rows)) {
@@ -210,7 +210,7 @@ func (t *Table[T]) All() []*T {
 
 // History returns the retained revisions of a record, newest first.
 func (t *Table[T]) History(ctx context.Context, k Key) ([]Record[T], error) {
-	rows, err := t.store.DB.DocumentHistory(ctx, t.kind.Name, t.kind.stored(k))
+	rows, err := t.store.DB.DocumentHistory(ctx, t.kind.Name, t.kind.storedKey(k))
 	all := make([]Record[T], len(rows))
 	for i := range rows {
 		all[i] = *t.decode(&rows[i])

@@ -11,7 +11,7 @@ import (
 )
 
 // maxAttempts limits how often Change tries a write that conflicts with writes from other nodes.
-const attempts = 32
+const maxAttempts = 32
 
 // Ref identifies the record to change and the author of the change.
 type Ref struct {
@@ -31,10 +31,10 @@ func (t *Table[T]) Latest(ctx context.Context, ref Ref) (Record[T], error) {
 			return Record[T]{}, err
 		}
 	}
-	return t.expected(ref)
+	return t.readExpected(ref)
 }
 
-func (t *Table[T]) expected(ref Ref) (r Record[T], err error) {
+func (t *Table[T]) readExpected(ref Ref) (r Record[T], err error) {
 	if r = t.Read(ref.Key); ref.Revision != nil && *ref.Revision != r.Revision {
 		err = service.Errorf(service.Conflict, "the record has been modified since you read it and is now at revision %d; reload it and try again", r.Revision)
 	}
@@ -45,9 +45,9 @@ func (t *Table[T]) expected(ref Ref) (r Record[T], err error) {
 // edit returns nil, the record is removed; if it returns old.Value, nothing is written. edit may be
 // called more than once.
 func (t *Table[T]) Change(ctx context.Context, ref Ref, edit func(old Record[T]) (*T, error)) (revision int64, err error) {
-	for range attempts {
+	for range maxAttempts {
 		if _, err = t.Latest(ctx, ref); err == nil {
-			revision, err = t.attempt(ctx, ref, edit)
+			revision, err = t.tryChange(ctx, ref, edit)
 		}
 		if !errors.Is(err, persistence.ErrConflict) {
 			break
@@ -56,15 +56,15 @@ func (t *Table[T]) Change(ctx context.Context, ref Ref, edit func(old Record[T])
 	return revision, err
 }
 
-func (t *Table[T]) attempt(ctx context.Context, ref Ref, edit func(Record[T]) (*T, error)) (int64, error) {
-	turn := t.turns[maphash.Comparable(t.seed, ref.Key)%uint64(len(t.turns))]
+func (t *Table[T]) tryChange(ctx context.Context, ref Ref, edit func(Record[T]) (*T, error)) (int64, error) {
+	lock := t.writeLocks[maphash.Comparable(t.seed, ref.Key)%uint64(len(t.writeLocks))]
 	select {
-	case turn <- struct{}{}:
-		defer func() { <-turn }()
+	case lock <- struct{}{}:
+		defer func() { <-lock }()
 	case <-ctx.Done():
 		return 0, service.Wrap(service.Unavailable, ctx.Err(), "an earlier write is still in progress: nothing was written, try again")
 	}
-	old, err := t.expected(ref)
+	old, err := t.readExpected(ref)
 	if err != nil {
 		return 0, err
 	}
@@ -88,7 +88,7 @@ func (t *Table[T]) Put(ctx context.Context, k Key, revision int64, author string
 	if namespace := t.namespace(k, v); revision == 0 && v != nil {
 		defer t.reserve(namespace, -1)
 		if t.reserve(namespace, 1) > t.kind.Limit && t.kind.Limit > 0 {
-			return 0, t.full()
+			return 0, t.limitError()
 		}
 	}
 	r, err := t.store.Write(ctx, t.kind.Put(k, revision, author, string(body)))
@@ -115,19 +115,19 @@ func (t *Table[T]) encode(v *T) ([]byte, error) {
 func (t *Table[T]) reserve(namespace string, n int) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	tally(t.adding, namespace, n)
-	return t.counts[namespace] + t.adding[namespace]
+	addCount(t.creating, namespace, n)
+	return t.counts[namespace] + t.creating[namespace]
 }
 
 // Room returns an error if the namespace has reached its record limit.
 func (t *Table[T]) Room(namespace string) error {
 	if t.kind.Limit > 0 && t.reserve(namespace, 0) >= t.kind.Limit {
-		return t.full()
+		return t.limitError()
 	}
 	return nil
 }
 
-func (t *Table[T]) full() error {
+func (t *Table[T]) limitError() error {
 	return service.Errorf(service.TooLarge, "each namespace is limited to %d %s; delete one first", t.kind.Limit, t.kind.Plural)
 }
 

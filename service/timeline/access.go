@@ -8,12 +8,14 @@ import (
 )
 
 // isAccessChange reports whether an event changes a permission or the members of a role.
-func isAccessChange(e *Event) bool { return e.Subject.Kind == ofPermission || e.Subject.Kind == ofRole }
+func isAccessChange(e *Event) bool {
+	return e.Subject.Kind == kindPermission || e.Subject.Kind == kindRole
+}
 
 // affectedNamespaces returns the namespaces to which an event granted or revoked access.
 // The owners of these namespaces can see the event.
 func affectedNamespaces(e *Event) []string {
-	if e.Subject.Kind != ofPermission {
+	if e.Subject.Kind != kindPermission {
 		return e.RoleNamespaces
 	}
 	if id, ok := (auth.Permission{Resource: e.Subject.Name}).Namespace(); ok {
@@ -43,6 +45,6 @@ func (s *Service) namespacesOfRole(role string) (ids []string) {
 
 // probesRole reports whether a query selects a role's event by a namespace that the user does not
 // own. A match would reveal that the role has access to that namespace.
-func (q *Query) probesRole(e *Event, who auth.Viewer) bool {
-	return e.Subject.Kind == ofRole && q.Namespace != "" && !who.Owns(q.Namespace)
+func (q *Query) probesRole(e *Event, viewer auth.Viewer) bool {
+	return e.Subject.Kind == kindRole && q.Namespace != "" && !viewer.Owns(q.Namespace)
 }

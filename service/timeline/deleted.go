@@ -11,14 +11,14 @@ import (
 // predatesNamespace reports whether e belongs to a deleted namespace whose ID has been reused, and
 // the viewer may not see that namespace's history. The config service filters config changes
 // itself.
-func (s *Service) predates(who auth.Viewer, e *Event, namespace string) bool {
-	start := s.o.Namespaces.VisibleHistory(who, namespace).Time
+func (s *Service) predatesNamespace(viewer auth.Viewer, e *Event, namespace string) bool {
+	start := s.o.Namespaces.VisibleHistory(viewer, namespace).Time
 	return start != 0 && e.At <= start && e.Release == ""
 }
 
 // historyContext returns the context in which the viewer reads config history.
-func historyContext(ctx context.Context, who auth.Viewer) context.Context {
-	if who.Admin() {
+func historyContext(ctx context.Context, viewer auth.Viewer) context.Context {
+	if viewer.Admin() {
 		return config.WithFullHistory(ctx)
 	}
 	return ctx
@@ -26,16 +26,16 @@ func historyContext(ctx context.Context, who auth.Viewer) context.Context {
 
 // NamespaceDeleted returns when a namespace was last deleted, or the zero time if this node has no such event.
 func (s *Service) NamespaceDeleted(id string) time.Time {
-	return s.lastDeletion(subject(ofNamespace, id, "", "", ""))
+	return s.lastDeletion(newSubject(kindNamespace, id, "", "", ""))
 }
 
 // UserDeleted returns when a user was last deleted, or the zero time if this node has no such event.
 func (s *Service) UserDeleted(name string) time.Time {
-	return s.lastDeletion(subject(ofUser, "", "", name, ""))
+	return s.lastDeletion(newSubject(kindUser, "", "", name, ""))
 }
 
 func (s *Service) lastDeletion(x Subject) (last time.Time) {
-	for _, e := range s.log.find(func(e *Event) bool { return e.Action == deleted && e.Subject == x }) {
+	for _, e := range s.log.find(func(e *Event) bool { return e.Action == actionDelete && e.Subject == x }) {
 		if at := time.UnixMilli(e.At); at.After(last) {
 			last = at
 		}

@@ -21,31 +21,31 @@ import (
 
 // The values of Event.Action.
 const (
-	created = "create"
-	updated = "update"
-	deleted = "delete"
-	called  = "call" // a request that changed no stored state, such as a login, drain or backup
+	actionCreate = "create"
+	actionUpdate = "update"
+	actionDelete = "delete"
+	actionCall   = "call" // a request that changed no stored state, such as a login, drain or backup
 )
 
 // Subject kinds. The name of a record kind is also a valid subject kind.
 const (
-	ofConfig     = "config"
-	ofLabels     = "description" // a config's description and tags, whose edits have no config history row
-	ofSet        = "change set"
-	ofInstance   = "instance"
-	ofHealth     = "health"
-	ofService    = "service"
-	ofCluster    = "cluster"
-	ofSwitch     = "switch"
-	ofNamespace  = "namespace"
-	ofProtection = "protection"
-	ofZone       = "zone"
-	ofUser       = "user"
-	ofPassword   = "password"
-	ofRole       = "role"
-	ofPermission = "permission"
-	ofLogin      = "login"
-	ofServer     = "server"
+	kindConfig         = "config"
+	kindConfigMetadata = "description" // a config's description and tags, whose edits have no config history row
+	kindChangeSet      = "change set"
+	kindInstance       = "instance"
+	kindHealth         = "health"
+	kindService        = "service"
+	kindCluster        = "cluster"
+	kindSwitch         = "switch"
+	kindNamespace      = "namespace"
+	kindProtection     = "protection"
+	kindZone           = "zone"
+	kindUser           = "user"
+	kindPassword       = "password"
+	kindRole           = "role"
+	kindPermission     = "permission"
+	kindLogin          = "login"
+	kindServer         = "server"
 )
 
 // Subject identifies the object that an event changed.
@@ -60,15 +60,15 @@ func (s Subject) String() string {
 	return s.Kind + " " + strings.Join(slices.DeleteFunc([]string{s.Namespace, s.Group, s.Name, s.Part}, func(x string) bool { return x == "" }), "/")
 }
 
-func subject(kind, namespace, group, name, part string) Subject {
+func newSubject(kind, namespace, group, name, part string) Subject {
 	return Subject{service.Subject{Kind: kind, Namespace: namespace, Group: group, Name: name}, part}
 }
 
-func (s *Subject) service() naming.Key {
+func (s *Subject) serviceKey() naming.Key {
 	return naming.Key{Namespace: s.Namespace, Group: s.Group, Service: s.Name}
 }
 
-func (s *Subject) config() config.Key {
+func (s *Subject) configKey() config.Key {
 	return config.Key{Tenant: config.Namespace(s.Namespace), Group: s.Group, DataID: s.Name}
 }
 
@@ -114,12 +114,12 @@ type Event struct {
 
 // position returns the run (one process lifetime of a node) that recorded this copy of the event,
 // and the copy's sequence number in that run.
-func (e *Event) position() (run string, n uint64) { return numberOf(cmp.Or(e.Seq, e.ID)) }
+func (e *Event) position() (run string, n uint64) { return parseID(cmp.Or(e.Seq, e.ID)) }
 
 // compareCopies orders the copies of one event, the preferred copy first. Copies can differ in
 // state that is not in the Raft log, such as an ephemeral instance. The copy from the node that
 // received the request wins.
-func preferred(a, b *Event) int {
+func compareCopies(a, b *Event) int {
 	rank := func(e *Event) string {
 		if run, _ := e.position(); strings.HasPrefix(e.ID, run+"-") {
 			return ""
@@ -132,12 +132,14 @@ func preferred(a, b *Event) int {
 func actionOf(before, after json.RawMessage) string {
 	switch {
 	case before == nil:
-		return created
+		return actionCreate
 	case after == nil:
-		return deleted
+		return actionDelete
 	}
-	return updated
+	return actionUpdate
 }
 
 // newestFirst orders events by descending time, and then by descending ID.
-func newer(a, b *Event) int { return cmp.Or(cmp.Compare(b.At, a.At), strings.Compare(b.ID, a.ID)) }
+func newestFirst(a, b *Event) int {
+	return cmp.Or(cmp.Compare(b.At, a.At), strings.Compare(b.ID, a.ID))
+}

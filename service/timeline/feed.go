@@ -98,7 +98,7 @@ func (f *feed) Read(ctx context.Context, r *alarm.Receiver, position json.RawMes
 func (f *feed) readEvents(p *feedPosition) []*Event {
 	oldest := max(p.Time, time.Now().Add(-feedMaxAge).UnixMilli())
 	events := f.s.log.find(func(e *Event) bool { return e.At > oldest && p.Seen[e.ID] == 0 && changeKind(e) != "" })
-	slices.SortFunc(events, func(a, b *Event) int { return newer(b, a) })
+	slices.SortFunc(events, func(a, b *Event) int { return newestFirst(b, a) })
 	if p.Seen == nil {
 		p.Seen = map[string]int64{}
 	}

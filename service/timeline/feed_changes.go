@@ -21,27 +21,27 @@ const timeRounding = 1000
 // never reported. Logins, requests that store nothing, and the timed steps of a rollout are never
 // reported.
 func changeKind(e *Event) string {
-	if e.Action == called || e.TimedStep {
+	if e.Action == actionCall || e.TimedStep {
 		return ""
 	}
 	switch e.Subject.Kind {
-	case ofConfig, ofLabels, ofSet:
+	case kindConfig, kindConfigMetadata, kindChangeSet:
 		return "configs"
-	case ofInstance, ofHealth:
+	case kindInstance, kindHealth:
 		return "instances"
-	case ofService, ofCluster, "card", "objective":
+	case kindService, kindCluster, "card", "objective":
 		return "services"
 	case "split", "plans", "intentions":
 		return "traffic"
 	case "draft", "reviewed namespace":
 		return "approvals"
-	case ofZone:
+	case kindZone:
 		return "dns"
-	case ofUser, ofPassword, ofRole, ofPermission, "token", ofNamespace, ofProtection:
+	case kindUser, kindPassword, kindRole, kindPermission, "token", kindNamespace, kindProtection:
 		return "access"
 	case "receiver", "silence":
 		return "alarms"
-	case ofSwitch:
+	case kindSwitch:
 		return "server"
 	}
 	return ""
@@ -49,7 +49,7 @@ func changeKind(e *Event) string {
 
 // isSubscribed reports whether a receiver subscribes to an event. A team's receiver gets only the
 // events that the team has permission to read.
-func (f *feed) wants(r *alarm.Receiver, e *Event) bool {
+func (f *feed) isSubscribed(r *alarm.Receiver, e *Event) bool {
 	if e.Subject.Kind == "draft" { // only the decisions of users, not the progress of applying the request
 		if action, _ := describe(e); action == e.Action {
 			return false
@@ -77,12 +77,12 @@ type operationKey struct {
 	at                   int64
 }
 
-func keyOf(e, set *Event) operationKey {
+func operationKeyOf(e, set *Event) operationKey {
 	k := operationKey{kind: changeKind(e), namespace: e.Subject.Namespace}
 	if e.Release == "" || set != nil {
 		e = cmp.Or(set, e)
 		k.act = cmp.Or(e.Act, e.ID)
-	} else if k.act = e.ID; e.Action == deleted {
+	} else if k.act = e.ID; e.Action == actionDelete {
 		k.act, k.user, k.address, k.note, k.at = "", e.User, e.Address, e.Note, e.At
 	}
 	return k
@@ -93,22 +93,22 @@ func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []
 	sets, byKey, published := setsOfRows(events, rows), map[operationKey]*operation{}, map[config.Key]*operation{}
 	var operations []*operation
 	for _, e := range slices.Concat(rows, events) {
-		if e.Subject.Kind == ofSet || !f.wants(r, e) {
+		if e.Subject.Kind == kindChangeSet || !f.isSubscribed(r, e) {
 			continue
 		}
-		if op := published[e.Subject.config()]; op != nil && f.promotes(ctx, op, e) {
+		if op := published[e.Subject.configKey()]; op != nil && f.promotes(ctx, op, e) {
 			op.action = "rollout-promote"
-			delete(published, e.Subject.config())
+			delete(published, e.Subject.configKey())
 			continue
 		}
-		key := keyOf(e, sets[e])
+		key := operationKeyOf(e, sets[e])
 		if byKey[key] == nil {
 			byKey[key] = &operation{set: sets[e]}
 			operations = append(operations, byKey[key])
 		}
 		op := byKey[key]
-		if op.events = append(op.events, e); e.Release != "" && e.Subject.Part == "" && e.Action != deleted {
-			published[e.Subject.config()] = op
+		if op.events = append(op.events, e); e.Release != "" && e.Subject.Part == "" && e.Action != actionDelete {
+			published[e.Subject.configKey()] = op
 		}
 	}
 	changes := make([]alarm.Change, len(operations))
@@ -122,7 +122,7 @@ func (f *feed) changesOf(ctx context.Context, r *alarm.Receiver, events, rows []
 // promotes reports whether e removes a rollout whose content op has just published to all clients.
 func (f *feed) promotes(ctx context.Context, op *operation, e *Event) bool {
 	publish := op.events[0]
-	if e.Release == "" || e.Subject.Part == "" || e.Action != deleted || len(op.events) > 1 || publish.User != e.User {
+	if e.Release == "" || e.Subject.Part == "" || e.Action != actionDelete || len(op.events) > 1 || publish.User != e.User {
 		return false
 	}
 	nid, _ := strconv.ParseInt(publish.Release, 10, 64)
@@ -148,7 +148,7 @@ func setsOfRows(events, rows []*Event) map[*Event]*Event {
 	for _, set := range slices.Backward(events) {
 		unclaimed := func(row *Event) bool { return sets[row] == nil && row.At <= set.At+timeRounding }
 		for _, m := range set.Configs {
-			candidates := bySubject[subject(ofConfig, set.Subject.Namespace, m.Group, m.DataID, m.Gray)]
+			candidates := bySubject[newSubject(kindConfig, set.Subject.Namespace, m.Group, m.DataID, m.Gray)]
 			if i := slices.IndexFunc(candidates, func(row *Event) bool { return unclaimed(row) && replacedDigest(row) == m.Before }); i >= 0 {
 				sets[candidates[i]] = set
 			}
@@ -179,7 +179,7 @@ func (op *operation) change() alarm.Change {
 		listed[e.Subject] = true
 		c.Subjects = append(c.Subjects, alarm.ChangeSubject{Subject: e.Subject.Subject, Part: e.Subject.Part})
 		if action, _ := describe(e); action != c.Action {
-			c.Action = updated
+			c.Action = actionUpdate
 		}
 	}
 	if c.Count = len(c.Subjects); c.Count > 1 {
@@ -188,12 +188,12 @@ func (op *operation) change() alarm.Change {
 	if op.set != nil && slices.Contains([]string{"import", "clone", "apply", "replace", "copy", "restore", "promote", "undo"}, op.set.Subject.Name) {
 		c.Action = op.set.Subject.Name
 	}
-	c.Action, c.Link = cmp.Or(op.action, c.Action), op.route()
+	c.Action, c.Link = cmp.Or(op.action, c.Action), op.consoleLink()
 	return c
 }
 
-// route returns the console route that shows the operation with its diff expanded.
-func (op *operation) route() string {
+// consoleLink returns the console route that shows the operation with its diff expanded.
+func (op *operation) consoleLink() string {
 	head := cmp.Or(op.set, op.events[len(op.events)-1])
 	q := url.Values{
 		"open": {head.ID},
@@ -219,13 +219,13 @@ func describe(e *Event) (action string, percent *float64) {
 	switch kind := e.Subject.Kind; {
 	case kind == "split":
 		return describeRollout(e)
-	case kind == ofConfig && e.Subject.Part != "":
-		action = map[string]string{created: "rollout-start", updated: "rollout-update", deleted: "rollout-abort"}[e.Action]
-	case kind == ofConfig && e.Action == updated:
+	case kind == kindConfig && e.Subject.Part != "":
+		action = map[string]string{actionCreate: "rollout-start", actionUpdate: "rollout-update", actionDelete: "rollout-abort"}[e.Action]
+	case kind == kindConfig && e.Action == actionUpdate:
 		action = "publish"
-	case kind == ofLabels:
+	case kind == kindConfigMetadata:
 		action = "metadata"
-	case kind == ofInstance && e.Action == updated && before.Enabled != after.Enabled:
+	case kind == kindInstance && e.Action == actionUpdate && before.Enabled != after.Enabled:
 		action = map[bool]string{true: "enable", false: "disable"}[after.Enabled]
 	case kind == "draft":
 		action = map[string]string{"open": "submit", "approved": "approve", "rejected": "reject", "withdrawn": "withdraw"}[after.State]
@@ -245,7 +245,7 @@ func describeRollout(e *Event) (action string, percent *float64) {
 		percent = &after.Rise.Target
 	}
 	switch stopped := after.Stopped != before.Stopped; {
-	case e.Action == deleted:
+	case e.Action == actionDelete:
 		return "rollout-end", nil
 	case stopped && after.Stopped.Act == "back":
 		return "rollout-abort", nil

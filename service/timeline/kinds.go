@@ -17,25 +17,27 @@ import (
 
 // subjectKind defines how to read and write the subjects of one kind, and which permission guards
 // them.
-type kind struct {
-	resource func(*Subject) auth.Resource
-	read     func(context.Context, *Subject) (json.RawMessage, error) // returns nil if the subject does not exist
-	write    func(ctx context.Context, x *Subject, state json.RawMessage) error
-	refuses  func(*Event) bool // optional; reports whether write cannot undo the event
+type subjectKind struct {
+	resource   func(*Subject) auth.Resource
+	read       func(context.Context, *Subject) (json.RawMessage, error) // returns nil if the subject does not exist
+	write      func(ctx context.Context, x *Subject, state json.RawMessage) error
+	cannotUndo func(*Event) bool // optional; reports whether write cannot undo the event
 }
 
-func (k kind) undoes(e *Event) bool { return k.write != nil && (k.refuses == nil || !k.refuses(e)) }
+func (k subjectKind) canUndo(e *Event) bool {
+	return k.write != nil && (k.cannotUndo == nil || !k.cannotUndo(e))
+}
 
 // isUndoable reports whether an event can be undone. It does not rely on e.Undoable alone, because
 // earlier releases set that flag on some events that their kind cannot write back.
-func (s *Service) undoable(e *Event) bool {
-	refuses := s.kinds[e.Subject.Kind].refuses
-	return e.Undoable && (refuses == nil || !refuses(e))
+func (s *Service) isUndoable(e *Event) bool {
+	cannotUndo := s.kinds[e.Subject.Kind].cannotUndo
+	return e.Undoable && (cannotUndo == nil || !cannotUndo(e))
 }
 
 // typedKind returns a subjectKind whose states are values of T, encoded as JSON.
-func typed[T any](resource func(*Subject) auth.Resource, read func(context.Context, *Subject) (*T, error), write func(context.Context, *Subject, *T) error) kind {
-	return kind{
+func typedKind[T any](resource func(*Subject) auth.Resource, read func(context.Context, *Subject) (*T, error), write func(context.Context, *Subject, *T) error) subjectKind {
+	return subjectKind{
 		resource: resource,
 		read: func(ctx context.Context, x *Subject) (json.RawMessage, error) {
 			v, err := read(ctx, x)
@@ -66,30 +68,30 @@ func ownerResource(x *Subject) auth.Resource {
 	return auth.Resource{Namespace: x.Namespace, Kind: auth.Owner}
 }
 
-func serviceResource(x *Subject) auth.Resource { return x.service().Resource() }
-func configResource(x *Subject) auth.Resource  { return config.Resource(x.config()) }
+func serviceResource(x *Subject) auth.Resource { return x.serviceKey().Resource() }
+func configResource(x *Subject) auth.Resource  { return config.Resource(x.configKey()) }
 
-func (s *Service) declare() map[string]kind {
-	spaces := fixedResource("console/namespaces")
-	cluster := typed(serviceResource, s.readCluster, s.writeCluster)
-	cluster.refuses = func(e *Event) bool { return e.Before == nil || bytes.Contains(e.Before, []byte(mask.Token)) }
-	switches := typed(fixedResource("naming/switches"), s.readSwitch, s.writeSwitch)
-	switches.refuses = func(e *Event) bool { return e.Before == nil || e.After == nil } // the old or new value is a list
-	role := typed(fixedResource("console/roles"), s.readRole, s.writeRole)
-	role.refuses = func(e *Event) bool { return e.Subject.Name == auth.AdminRole } // AddRole cannot grant the admin role
-	return map[string]kind{
-		ofConfig:     {resource: configResource},
-		ofLabels:     typed(configResource, s.readLabels, s.writeLabels),
-		ofInstance:   typed(serviceResource, s.readInstance, s.writeInstance),
-		ofHealth:     typed(serviceResource, s.readHealth, s.writeHealth),
-		ofService:    typed(serviceResource, s.readService, s.writeService),
-		ofCluster:    cluster,
-		ofSwitch:     switches,
-		ofNamespace:  typed(spaces, s.readNamespace, s.writeNamespace),
-		ofProtection: typed(ownerResource, s.readProtection, s.writeProtection),
-		ofZone:       {resource: fixedResource("console/dns")},
-		ofRole:       role,
-		ofPermission: typed(fixedResource("console/permissions"), s.readPermission, s.writePermission),
+func (s *Service) subjectKinds() map[string]subjectKind {
+	namespaces := fixedResource("console/namespaces")
+	cluster := typedKind(serviceResource, s.readCluster, s.writeCluster)
+	cluster.cannotUndo = func(e *Event) bool { return e.Before == nil || bytes.Contains(e.Before, []byte(mask.Token)) }
+	switches := typedKind(fixedResource("naming/switches"), s.readSwitch, s.writeSwitch)
+	switches.cannotUndo = func(e *Event) bool { return e.Before == nil || e.After == nil } // the old or new value is a list
+	role := typedKind(fixedResource("console/roles"), s.readRole, s.writeRole)
+	role.cannotUndo = func(e *Event) bool { return e.Subject.Name == auth.AdminRole } // AddRole cannot grant the admin role
+	return map[string]subjectKind{
+		kindConfig:         {resource: configResource},
+		kindConfigMetadata: typedKind(configResource, s.readConfigMetadata, s.writeConfigMetadata),
+		kindInstance:       typedKind(serviceResource, s.readInstance, s.writeInstance),
+		kindHealth:         typedKind(serviceResource, s.readHealth, s.writeHealth),
+		kindService:        typedKind(serviceResource, s.readService, s.writeService),
+		kindCluster:        cluster,
+		kindSwitch:         switches,
+		kindNamespace:      typedKind(namespaces, s.readNamespace, s.writeNamespace),
+		kindProtection:     typedKind(ownerResource, s.readProtection, s.writeProtection),
+		kindZone:           {resource: fixedResource("console/dns")},
+		kindRole:           role,
+		kindPermission:     typedKind(fixedResource("console/permissions"), s.readPermission, s.writePermission),
 	}
 }
 
@@ -110,40 +112,40 @@ func (s *Service) resource(x *Subject) auth.Resource {
 	return auth.Resource{Fixed: "console/audit"}
 }
 
-type labels struct {
+type configMetadata struct {
 	Description string `json:"description"`
 	Tags        string `json:"tags"`
 }
 
-func text(s *string) string { return *cmp.Or(s, new("")) }
+func stringOrEmpty(s *string) string { return *cmp.Or(s, new("")) }
 
-func (s *Service) readLabels(ctx context.Context, x *Subject) (v *labels, _ error) {
-	r, err := s.o.Config.Detail(ctx, x.config())
+func (s *Service) readConfigMetadata(ctx context.Context, x *Subject) (v *configMetadata, _ error) {
+	r, err := s.o.Config.Detail(ctx, x.configKey())
 	if r != nil {
-		v = &labels{text(r.Desc), text(r.Tags)}
+		v = &configMetadata{stringOrEmpty(r.Desc), stringOrEmpty(r.Tags)}
 	}
 	return v, err
 }
 
-func (s *Service) writeLabels(ctx context.Context, x *Subject, v *labels) error {
-	v = cmp.Or(v, &labels{})
-	return s.o.Config.Describe(ctx, x.config(), &v.Description, &v.Tags)
+func (s *Service) writeConfigMetadata(ctx context.Context, x *Subject, v *configMetadata) error {
+	v = cmp.Or(v, &configMetadata{})
+	return s.o.Config.Describe(ctx, x.configKey(), &v.Description, &v.Tags)
 }
 
-type space struct {
+type namespaceState struct {
 	Name        string `json:"name"`
 	Description string `json:"description"`
 }
 
-func (s *Service) readNamespace(ctx context.Context, x *Subject) (v *space, _ error) {
+func (s *Service) readNamespace(ctx context.Context, x *Subject) (v *namespaceState, _ error) {
 	n, err := s.o.Namespaces.Get(ctx, x.Namespace)
 	if service.Is(err, service.NamespaceMissing) {
 		return v, nil
 	}
-	return &space{n.Name, text(n.Desc)}, err
+	return &namespaceState{n.Name, stringOrEmpty(n.Desc)}, err
 }
 
-func (s *Service) writeNamespace(ctx context.Context, x *Subject, v *space) error {
+func (s *Service) writeNamespace(ctx context.Context, x *Subject, v *namespaceState) error {
 	switch now, err := s.readNamespace(ctx, x); {
 	case err != nil:
 		return err
@@ -164,15 +166,15 @@ func (s *Service) writeProtection(ctx context.Context, x *Subject, v *namespace.
 	return s.o.Namespaces.SetPolicy(ctx, config.Namespace(x.Namespace), *v)
 }
 
-func present(yes bool) (v *struct{}, _ error) {
-	if yes {
+func existenceState(exists bool) (v *struct{}, _ error) {
+	if exists {
 		v = &struct{}{}
 	}
 	return v, nil
 }
 
 func (s *Service) readRole(_ context.Context, x *Subject) (*struct{}, error) {
-	return present(slices.Contains(s.o.Auth.RolesOf(x.Part), x.Name))
+	return existenceState(slices.Contains(s.o.Auth.RolesOf(x.Part), x.Name))
 }
 
 func (s *Service) writeRole(ctx context.Context, x *Subject, v *struct{}) error {
@@ -185,10 +187,10 @@ func (s *Service) writeRole(ctx context.Context, x *Subject, v *struct{}) error 
 func (s *Service) readPermission(_ context.Context, x *Subject) (*struct{}, error) {
 	for _, g := range s.o.Auth.Permissions(x.Group, false) { // HasPermission would accept rw for r
 		if g.Resource == x.Name && g.Action == x.Part {
-			return present(true)
+			return existenceState(true)
 		}
 	}
-	return present(false)
+	return existenceState(false)
 }
 
 func (s *Service) writePermission(ctx context.Context, x *Subject, v *struct{}) error {

@@ -14,42 +14,42 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-func partOf(cluster, ip string, port uint16) string {
+func formatInstancePart(cluster, ip string, port uint16) string {
 	return cluster + "/" + net.JoinHostPort(ip, strconv.Itoa(int(port)))
 }
 
-func placeOf(part string) naming.At {
+func parseInstancePart(part string) naming.At {
 	i := strings.LastIndexByte(part, '/')
 	ip, port, _ := net.SplitHostPort(part[i+1:])
 	n, _ := strconv.ParseUint(port, 10, 16)
 	return naming.At{IP: ip, Port: uint16(n), Cluster: part[:max(i, 0)]}
 }
 
-func (s *Service) find(x *Subject) *naming.Instance {
-	at := placeOf(x.Part)
-	in, _ := s.o.Naming.Find(x.service(), at.IP, at.Port, at.Cluster)
+func (s *Service) findInstance(x *Subject) *naming.Instance {
+	at := parseInstancePart(x.Part)
+	in, _ := s.o.Naming.Find(x.serviceKey(), at.IP, at.Port, at.Cluster)
 	return in
 }
 
 // instanceState is the state of an instance as its callers see it.
-type instance struct {
+type instanceState struct {
 	Weight   float64           `json:"weight"`
 	Enabled  bool              `json:"enabled"`
 	Metadata map[string]string `json:"metadata,omitempty"`
 }
 
-func (s *Service) readInstance(_ context.Context, x *Subject) (v *instance, _ error) {
-	if in := s.find(x); in != nil {
-		v = &instance{in.Weight, in.Enabled, in.Metadata.Map()}
+func (s *Service) readInstance(_ context.Context, x *Subject) (v *instanceState, _ error) {
+	if in := s.findInstance(x); in != nil {
+		v = &instanceState{in.Weight, in.Enabled, in.Metadata.Map()}
 	}
 	return v, nil
 }
 
 // writeInstance restores the state of an instance. It registers and deregisters only persistent
 // instances, because ephemeral instances have no create or delete events.
-func (s *Service) writeInstance(ctx context.Context, x *Subject, v *instance) error {
-	at, now := placeOf(x.Part), s.find(x)
-	r := naming.Registration{Key: x.service(), IP: at.IP, Port: at.Port, Cluster: at.Cluster, Healthy: true, ShowID: true}
+func (s *Service) writeInstance(ctx context.Context, x *Subject, v *instanceState) error {
+	at, now := parseInstancePart(x.Part), s.findInstance(x)
+	r := naming.Registration{Key: x.serviceKey(), IP: at.IP, Port: at.Port, Cluster: at.Cluster, Healthy: true, ShowID: true}
 	if v == nil {
 		return s.o.Naming.Deregister(ctx, &r)
 	}
@@ -74,23 +74,23 @@ func (s *Service) writeInstance(ctx context.Context, x *Subject, v *instance) er
 	return s.o.Naming.Patch(ctx, &p)
 }
 
-type health struct {
+type healthState struct {
 	Healthy bool `json:"healthy"`
 }
 
-func (s *Service) readHealth(_ context.Context, x *Subject) (v *health, _ error) {
-	if in := s.find(x); in != nil {
-		v = &health{in.Healthy}
+func (s *Service) readHealth(_ context.Context, x *Subject) (v *healthState, _ error) {
+	if in := s.findInstance(x); in != nil {
+		v = &healthState{in.Healthy}
 	}
 	return v, nil
 }
 
-func (s *Service) writeHealth(ctx context.Context, x *Subject, v *health) error {
-	at := placeOf(x.Part)
-	return s.o.Naming.SetHealth(ctx, x.service(), at.IP, at.Port, v != nil && v.Healthy)
+func (s *Service) writeHealth(ctx context.Context, x *Subject, v *healthState) error {
+	at := parseInstancePart(x.Part)
+	return s.o.Naming.SetHealth(ctx, x.serviceKey(), at.IP, at.Port, v != nil && v.Healthy)
 }
 
-func (s *Subject) row() persistence.ServiceKey {
+func (s *Subject) rowKey() persistence.ServiceKey {
 	return persistence.ServiceKey{Namespace: s.Namespace, Group: s.Group, Name: s.Name}
 }
 
@@ -102,7 +102,7 @@ type serviceSettings struct {
 }
 
 func (s *Service) readService(ctx context.Context, x *Subject) (v *serviceSettings, _ error) {
-	r, err := s.o.DB.ServiceRow(ctx, x.row())
+	r, err := s.o.DB.ServiceRow(ctx, x.rowKey())
 	if r != nil {
 		v = &serviceSettings{r.Ephemeral, r.Threshold, r.Metadata, r.Selector}
 	}
@@ -110,14 +110,14 @@ func (s *Service) readService(ctx context.Context, x *Subject) (v *serviceSettin
 }
 
 func (s *Service) writeService(ctx context.Context, x *Subject, v *serviceSettings) error {
-	if v == nil && len(s.o.Naming.View(x.service()).Instances) > 0 { // reset a service that has instances to the defaults; its clusters keep their settings
-		v = &serviceSettings{Ephemeral: s.o.Naming.View(x.service()).Ephemeral, Metadata: "{}"}
+	if v == nil && len(s.o.Naming.View(x.serviceKey()).Instances) > 0 { // reset a service that has instances to the defaults; its clusters keep their settings
+		v = &serviceSettings{Ephemeral: s.o.Naming.View(x.serviceKey()).Ephemeral, Metadata: "{}"}
 	}
 	if v == nil {
-		return s.o.Naming.DeleteService(ctx, x.service())
+		return s.o.Naming.DeleteService(ctx, x.serviceKey())
 	}
 	_, err := s.o.Write(ctx, persistence.PutService{Service: persistence.Service{
-		ServiceKey: x.row(), Ephemeral: v.Ephemeral, Threshold: v.Threshold, Metadata: v.Metadata, Selector: v.Selector,
+		ServiceKey: x.rowKey(), Ephemeral: v.Ephemeral, Threshold: v.Threshold, Metadata: v.Metadata, Selector: v.Selector,
 	}})
 	return err
 }
@@ -131,7 +131,7 @@ type clusterSettings struct {
 
 // readCluster returns a cluster's settings, with the health check's credentials masked.
 func (s *Service) readCluster(ctx context.Context, x *Subject) (v *clusterSettings, _ error) {
-	r, err := s.o.DB.ClusterRow(ctx, x.row(), x.Part)
+	r, err := s.o.DB.ClusterRow(ctx, x.rowKey(), x.Part)
 	if r == nil {
 		return v, err
 	}
@@ -147,29 +147,29 @@ func (s *Service) readCluster(ctx context.Context, x *Subject) (v *clusterSettin
 
 func (s *Service) writeCluster(ctx context.Context, x *Subject, v *clusterSettings) error {
 	return s.o.Naming.UpdateCluster(ctx, &naming.ClusterSpec{
-		Key: x.service(), Cluster: x.Part, CheckPort: v.CheckPort, UseInstancePort: v.UseInstancePort, Checker: string(encode(&v.Checker)), Metadata: v.Metadata,
+		Key: x.serviceKey(), Cluster: x.Part, CheckPort: v.CheckPort, UseInstancePort: v.UseInstancePort, Checker: string(encode(&v.Checker)), Metadata: v.Metadata,
 	})
 }
 
-type setting struct {
+type switchState struct {
 	Value string `json:"value"`
 }
 
 // lookupSwitch returns the value of the naming switch x. It returns nil if no switch is listed
 // under that name, or if the value is not a scalar.
-func (s *Service) switchOf(x *Subject) *setting {
+func (s *Service) lookupSwitch(x *Subject) *switchState {
 	var all map[string]json.RawMessage
 	if json.Unmarshal(encode(s.o.Naming.Switches()), &all) != nil || len(all[x.Name]) == 0 || strings.ContainsAny(string(all[x.Name][:1]), "[{") {
 		return nil
 	}
-	return &setting{strings.Trim(string(all[x.Name]), `"`)}
+	return &switchState{strings.Trim(string(all[x.Name]), `"`)}
 }
 
-func (s *Service) readSwitch(_ context.Context, x *Subject) (*setting, error) {
-	return s.switchOf(x), nil
+func (s *Service) readSwitch(_ context.Context, x *Subject) (*switchState, error) {
+	return s.lookupSwitch(x), nil
 }
 
-func (s *Service) writeSwitch(ctx context.Context, x *Subject, v *setting) error {
+func (s *Service) writeSwitch(ctx context.Context, x *Subject, v *switchState) error {
 	return s.o.Naming.SetSwitch(ctx, cmp.Or(switchEntries[x.Name], x.Name), v.Value, false)
 }
 
@@ -180,7 +180,7 @@ var switchEntries = map[string]string{
 	"healthCheckEnabled": "check", "distroEnabled": "distro", "defaultPushCacheMillis": "pushCacheMillis", "checkTimes": "healthCheckTimes",
 }
 
-func listedSwitch(entry string) string {
+func listedSwitchName(entry string) string {
 	for name, e := range switchEntries {
 		if e == entry {
 			return name

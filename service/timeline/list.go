@@ -48,7 +48,7 @@ type cursor struct {
 	nid int64
 }
 
-func (q *Query) cursor() (c cursor, err error) {
+func (q *Query) parseCursor() (c cursor, err error) {
 	if q.Cursor == "" {
 		return cursor{at: math.MaxInt64}, nil
 	}
@@ -58,59 +58,59 @@ func (q *Query) cursor() (c cursor, err error) {
 	return c, err
 }
 
-func (q *Query) takes(kind string) bool {
+func (q *Query) includesKind(kind string) bool {
 	return (len(q.Kinds) == 0 || slices.Contains(q.Kinds, kind)) && !slices.Contains(q.Without, kind)
 }
 
-func (q *Query) wants(e *Event) bool {
+func (q *Query) matches(e *Event) bool {
 	is := func(want, have string) bool { return want == "" || want == have }
 	x, at := &e.Subject, time.UnixMilli(e.At)
 	named := is(q.Group, x.Group) && is(q.Name, x.Name)
 	inNamespace := is(q.Namespace, x.Namespace) || slices.Contains(affectedNamespaces(e), q.Namespace)
-	return named && inNamespace && is(q.User, e.User) && q.takes(x.Kind) && !at.Before(q.From) && (q.To.IsZero() || !at.After(q.To))
+	return named && inNamespace && is(q.User, e.User) && q.includesKind(x.Kind) && !at.Before(q.From) && (q.To.IsZero() || !at.After(q.To))
 }
 
 // canView reports whether a user may see an event. For a change set, the user must be able to read
 // every config in it.
-func (s *Service) sees(who auth.Viewer, e *Event) bool {
-	if s.predates(who, e, e.Subject.Namespace) {
+func (s *Service) canView(viewer auth.Viewer, e *Event) bool {
+	if s.predatesNamespace(viewer, e, e.Subject.Namespace) {
 		return false
 	}
 	switch x := e.Subject; x.Kind {
-	case ofSet:
+	case kindChangeSet:
 		return !slices.ContainsFunc(e.Configs, func(m config.Made) bool {
 			x.Group, x.Name = m.Group, m.DataID
-			return !who.Sees(configResource(&x))
+			return !viewer.Sees(configResource(&x))
 		})
-	case ofNamespace, ofProtection:
-		return who.Knows(config.Namespace(x.Namespace))
-	case ofPermission, ofRole:
-		return who.Sees(s.resource(&x)) || slices.ContainsFunc(affectedNamespaces(e), func(id string) bool {
-			return who.Owns(id) && !s.predates(who, e, id)
+	case kindNamespace, kindProtection:
+		return viewer.Knows(config.Namespace(x.Namespace))
+	case kindPermission, kindRole:
+		return viewer.Sees(s.resource(&x)) || slices.ContainsFunc(affectedNamespaces(e), func(id string) bool {
+			return viewer.Owns(id) && !s.predatesNamespace(viewer, e, id)
 		})
 	default:
-		return who.Sees(s.resource(&x))
+		return viewer.Sees(s.resource(&x))
 	}
 }
 
 // List returns a page of the events that a user may see. It first fetches missing events from the
 // other nodes.
-func (s *Service) List(ctx context.Context, q *Query, who auth.Viewer) (Page, error) {
-	from, err := q.cursor()
+func (s *Service) List(ctx context.Context, q *Query, viewer auth.Viewer) (Page, error) {
+	from, err := q.parseCursor()
 	if err != nil {
 		return Page{}, err
 	}
-	p := Page{Items: []*Event{}, Nodes: s.fetch(ctx)}
-	logged := s.log.find(func(e *Event) bool { return newer(&Event{At: from.at, ID: from.id}, e) < 0 && q.wants(e) })
-	logged = slices.DeleteFunc(logged, func(e *Event) bool { return !s.sees(who, e) || q.probesRole(e, who) })
-	slices.SortFunc(logged, newer)
-	h, err := s.releases(ctx, q, from.nid, who)
+	p := Page{Items: []*Event{}, Nodes: s.fetchFromPeers(ctx)}
+	logged := s.log.find(func(e *Event) bool { return newestFirst(&Event{At: from.at, ID: from.id}, e) < 0 && q.matches(e) })
+	logged = slices.DeleteFunc(logged, func(e *Event) bool { return !s.canView(viewer, e) || q.probesRole(e, viewer) })
+	slices.SortFunc(logged, newestFirst)
+	h, err := s.scanConfigHistory(ctx, q, from.nid, viewer)
 	if err != nil {
 		p.Lacks = service.Text(err)
 	}
 	for len(p.Items) < q.Limit {
-		if len(logged) > 0 && logged[0].At >= h.next() {
-			p.Items, from.at, from.id, logged = append(p.Items, s.brief(logged[0], who)), logged[0].At, logged[0].ID, logged[1:]
+		if len(logged) > 0 && logged[0].At >= h.nextTime() {
+			p.Items, from.at, from.id, logged = append(p.Items, s.listEntry(logged[0], viewer)), logged[0].At, logged[0].ID, logged[1:]
 		} else if len(h.events) > 0 {
 			from.nid, _ = strconv.ParseInt(h.events[0].Release, 10, 64)
 			p.Items, h.events = append(p.Items, h.events[0]), h.events[1:]
@@ -118,10 +118,10 @@ func (s *Service) List(ctx context.Context, q *Query, who auth.Viewer) (Page, er
 			break
 		}
 	}
-	if len(h.events) == 0 && h.rest != 0 {
-		from.nid = h.rest
+	if len(h.events) == 0 && h.resumeBefore != 0 {
+		from.nid = h.resumeBefore
 	}
-	if len(logged)+len(h.events) > 0 || h.rest != 0 {
+	if len(logged)+len(h.events) > 0 || h.resumeBefore != 0 {
 		p.Next = fmt.Sprintf("%d.%d.%s", from.nid, from.at, cmp.Or(from.id, "-"))
 	}
 	return p, nil
@@ -129,35 +129,35 @@ func (s *Service) List(ctx context.Context, q *Query, who auth.Viewer) (Page, er
 
 // listEntry returns a copy of e for a user's list, with a truncated config list and without
 // internal fields.
-func (s *Service) brief(e *Event, who auth.Viewer) *Event {
-	const named = 20
+func (s *Service) listEntry(e *Event, viewer auth.Viewer) *Event {
+	const maxListed = 20
 	short := *e
-	short.Configs = e.Configs[:min(len(e.Configs), named)]
+	short.Configs = e.Configs[:min(len(e.Configs), maxListed)]
 	short.RoleNamespaces, short.Seq = nil, ""
-	short.Undoable = s.undoable(e) && (!isAccessChange(e) || who.Admin())
+	short.Undoable = s.isUndoable(e) && (!isAccessChange(e) || viewer.Admin())
 	return &short
 }
 
 // historyScan is the result of one scan of the config history.
-type walked struct {
-	events []*Event
-	rest   int64 // the next scan continues before this row ID; 0 if the history is exhausted
-	at     int64 // the time of the last row scanned
+type historyScan struct {
+	events       []*Event
+	resumeBefore int64 // the next scan continues before this row ID; 0 if the history is exhausted
+	lastTime     int64 // the time of the last row scanned
 }
 
 // nextTime returns an upper bound for the time of the next config history event.
-func (w *walked) next() int64 {
+func (w *historyScan) nextTime() int64 {
 	switch {
 	case len(w.events) > 0:
 		return w.events[0].At
-	case w.rest != 0:
-		return w.at
+	case w.resumeBefore != 0:
+		return w.lastTime
 	}
 	return math.MinInt64
 }
 
-func (s *Service) releases(ctx context.Context, q *Query, before int64, who auth.Viewer) (w walked, _ error) {
-	if !q.takes(ofConfig) {
+func (s *Service) scanConfigHistory(ctx context.Context, q *Query, before int64, viewer auth.Viewer) (w historyScan, _ error) {
+	if !q.includesKind(kindConfig) {
 		return w, nil
 	}
 	f := config.HistoryFilter{Before: before, From: q.From, To: q.To}
@@ -165,11 +165,11 @@ func (s *Service) releases(ctx context.Context, q *Query, before int64, who auth
 		f.Tenant = new(config.Namespace(q.Namespace))
 	}
 	var failure error
-	page, err := s.o.Config.FindReleases(historyContext(ctx, who), f, q.Limit, func(h *config.HistoryRow) bool {
+	page, err := s.o.Config.FindReleases(historyContext(ctx, viewer), f, q.Limit, func(h *config.HistoryRow) bool {
 		e := eventOf(new(config.ReleaseOf(h)), strings.TrimSpace(h.Op))
 		e.Undoable = config.Revertible(h)
-		wanted := q.wants(e) && s.sees(who, e)
-		if w.at = e.At; wanted {
+		wanted := q.matches(e) && s.canView(viewer, e)
+		if w.lastTime = e.At; wanted {
 			if failure == nil {
 				e.Promoted, failure = s.o.Config.Promoted(ctx, h)
 			}
@@ -177,7 +177,7 @@ func (s *Service) releases(ctx context.Context, q *Query, before int64, who auth
 		}
 		return wanted
 	})
-	w.rest, _ = strconv.ParseInt(cmp.Or(page.Next, "0"), 10, 64)
+	w.resumeBefore, _ = strconv.ParseInt(cmp.Or(page.Next, "0"), 10, 64)
 	return w, cmp.Or(err, failure)
 }
 
@@ -188,7 +188,7 @@ func eventOf(r *config.Release, operation string) *Event {
 		MD5 string `json:"md5,omitempty"`
 	}
 	e := &Event{
-		ID: configPrefix + r.NID, At: r.At, Subject: subject(ofConfig, r.Namespace, r.Group, r.DataID, r.Gray),
+		ID: configPrefix + r.NID, At: r.At, Subject: newSubject(kindConfig, r.Namespace, r.Group, r.DataID, r.Gray),
 		User: r.User, Address: r.Address, Note: r.Note, Release: r.NID, Approver: r.Approver,
 	}
 	if operation != "I" {

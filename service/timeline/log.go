@@ -24,31 +24,31 @@ const (
 	// another.
 	maxBytes = 16 << 20
 
-	fetchEvery = 3 * time.Second
-	fetchBytes = 1 << 20
-	askEvents  = "timeline"
+	fetchInterval  = 3 * time.Second
+	maxFetchBytes  = 1 << 20
+	rpcFetchEvents = "timeline"
 )
 
 // eventLog is a grow-only set of events, except that it evicts old events at its size limit. An
 // event's position consists of a random run ID, which changes when the node restarts, and a
 // sequence number. A node can therefore describe the events it has with a version vector.
-type log struct {
+type eventLog struct {
 	limit int
-	run   string
+	runID string
 
-	saving sync.Mutex // guards file; acquired before mu
+	saveMu sync.Mutex // guards file; acquired before mu
 	file   *notes.File
 
-	mu      sync.Mutex // guards the following fields
-	have    vector
-	buckets map[string]*bucket
-	size    int
-	latest  map[sum]*Event
-	unsaved map[string]*Event // changes since the last save, by event ID; nil marks a removal
+	mu       sync.Mutex // guards the following fields
+	versions versionVector
+	buckets  map[string]*bucket
+	size     int
+	latest   map[mergeKey]*Event
+	unsaved  map[string]*Event // changes since the last save, by event ID; nil marks a removal
 }
 
 // versionVector maps each run ID to the highest sequence number seen from that run.
-type vector map[string]uint64
+type versionVector map[string]uint64
 
 type bucket struct {
 	events []*Event // oldest first
@@ -57,28 +57,28 @@ type bucket struct {
 
 // mergeKey identifies the events that one request or job caused on one subject. The log retains
 // only the newest event for each key.
-type sum struct {
+type mergeKey struct {
 	act     string
 	subject Subject
 }
 
-func sumOf(e *Event) sum {
-	if e.Subject.Kind == ofSet { // one request or job can apply several change sets
-		return sum{e.ID, e.Subject}
+func mergeKeyOf(e *Event) mergeKey {
+	if e.Subject.Kind == kindChangeSet { // one request or job can apply several change sets
+		return mergeKey{e.ID, e.Subject}
 	}
-	return sum{e.Act, e.Subject}
+	return mergeKey{e.Act, e.Subject}
 }
 
-func newLog(path string, limit int) *log {
-	return &log{
-		limit: limit, run: strings.ToLower(rand.Text()[:10]), file: notes.New(path),
-		have: vector{}, buckets: map[string]*bucket{}, latest: map[sum]*Event{}, unsaved: map[string]*Event{},
+func newEventLog(path string, limit int) *eventLog {
+	return &eventLog{
+		limit: limit, runID: strings.ToLower(rand.Text()[:10]), file: notes.New(path),
+		versions: versionVector{}, buckets: map[string]*bucket{}, latest: map[mergeKey]*Event{}, unsaved: map[string]*Event{},
 	}
 }
 
 // parseID splits an event ID into its run ID and sequence number. The number is zero-padded, so
 // that the IDs of one run sort as strings.
-func numberOf(id string) (run string, n uint64) {
+func parseID(id string) (run string, n uint64) {
 	run, number, _ := strings.Cut(id, "-")
 	n, _ = strconv.ParseUint(number, 10, 64)
 	return run, n
@@ -86,38 +86,38 @@ func numberOf(id string) (run string, n uint64) {
 
 func bucketOf(e *Event) string {
 	switch { // any user can generate many logins and calls, so these get their own buckets
-	case e.Subject.Kind == ofLogin:
+	case e.Subject.Kind == kindLogin:
 		return "\n"
-	case e.Action == called:
-		return "\n" + called
+	case e.Action == actionCall:
+		return "\n" + actionCall
 	}
 	return e.Subject.Namespace
 }
 
 // reserveID allocates an ID for the events of a Raft log entry.
-func (l *log) reserve() string {
+func (l *eventLog) reserveID() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.next()
+	return l.nextID()
 }
 
-func (l *log) next() string {
-	l.have[l.run]++
-	return fmt.Sprintf("%s-%07d", l.run, l.have[l.run])
+func (l *eventLog) nextID() string {
+	l.versions[l.runID]++
+	return fmt.Sprintf("%s-%07d", l.runID, l.versions[l.runID])
 }
 
 // add records an event, assigns it an ID if it has none, and reports whether the log changed. An
 // earlier event with the same mergeKey is merged into e.
-func (l *log) add(e *Event) bool {
+func (l *eventLog) add(e *Event) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if old := l.latest[sumOf(e)]; old != nil && e.Action != called && e.Subject.Kind != ofSet {
+	if old := l.latest[mergeKeyOf(e)]; old != nil && e.Action != actionCall && e.Subject.Kind != kindChangeSet {
 		e.Before, e.Action, e.Undoable = old.Before, actionOf(old.Before, e.After), e.Undoable && old.Undoable
 	}
 	if e.ID == "" {
-		e.ID = l.next()
+		e.ID = l.nextID()
 	} else {
-		e.Seq = l.next()
+		e.Seq = l.nextID()
 	}
 	return l.insert(e)
 }
@@ -125,15 +125,15 @@ func (l *log) add(e *Event) bool {
 // insert stores e and evicts events above the size limit. It returns false if the log already has a
 // newer event with the same mergeKey, or a preferred copy of e. The caller must hold l.mu once the
 // log is shared.
-func (l *log) insert(e *Event) bool {
+func (l *eventLog) insert(e *Event) bool {
 	run, n := e.position()
-	l.have[run] = max(l.have[run], n)
-	if old := l.latest[sumOf(e)]; old != nil && cmp.Or(newer(old, e), preferred(old, e)) <= 0 {
+	l.versions[run] = max(l.versions[run], n)
+	if old := l.latest[mergeKeyOf(e)]; old != nil && cmp.Or(newestFirst(old, e), compareCopies(old, e)) <= 0 {
 		return false
 	} else if old != nil {
 		l.remove(old)
 	}
-	l.latest[sumOf(e)] = e
+	l.latest[mergeKeyOf(e)] = e
 	text, _ := json.Marshal(e) // an Event always encodes
 	e.size = len(text)
 	b := l.buckets[bucketOf(e)]
@@ -141,7 +141,7 @@ func (l *log) insert(e *Event) bool {
 		b = &bucket{}
 		l.buckets[bucketOf(e)] = b
 	}
-	b.events = slices.Insert(b.events, b.place(e), e)
+	b.events = slices.Insert(b.events, b.search(e), e)
 	b.size, l.size, l.unsaved[e.ID] = b.size+e.size, l.size+e.size, e
 	for l.size > l.limit {
 		for _, other := range l.buckets {
@@ -154,27 +154,27 @@ func (l *log) insert(e *Event) bool {
 	return true
 }
 
-func (b *bucket) place(e *Event) int {
-	i, _ := slices.BinarySearchFunc(b.events, e, func(x, e *Event) int { return newer(e, x) })
+func (b *bucket) search(e *Event) int {
+	i, _ := slices.BinarySearchFunc(b.events, e, func(x, e *Event) int { return newestFirst(e, x) })
 	return i
 }
 
-func (l *log) remove(e *Event) {
+func (l *eventLog) remove(e *Event) {
 	b := l.buckets[bucketOf(e)]
-	if i := b.place(e); i == 0 {
+	if i := b.search(e); i == 0 {
 		b.events[0], b.events = nil, b.events[1:]
 	} else {
 		b.events = slices.Delete(b.events, i, i+1)
 	}
 	b.size, l.size, l.unsaved[e.ID] = b.size-e.size, l.size-e.size, nil
-	delete(l.latest, sumOf(e))
+	delete(l.latest, mergeKeyOf(e))
 	if len(b.events) == 0 {
 		delete(l.buckets, bucketOf(e))
 	}
 }
 
 // find returns the matching events in unspecified order. The events are immutable.
-func (l *log) find(match func(*Event) bool) (found []*Event) {
+func (l *eventLog) find(match func(*Event) bool) (found []*Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, b := range l.buckets {
@@ -188,26 +188,26 @@ func (l *log) find(match func(*Event) bool) (found []*Event) {
 }
 
 // eventBatch holds events that another node lacks, ordered by position.
-type news struct {
+type eventBatch struct {
 	Events []*Event
-	Have   vector // the sender's versions; nil if more events remain to be fetched
+	Have   versionVector // the sender's versions; nil if more events remain to be fetched
 }
 
-func (l *log) vector() vector {
+func (l *eventLog) cloneVersions() versionVector {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return maps.Clone(l.have)
+	return maps.Clone(l.versions)
 }
 
-func (l *log) since(theirs vector) news {
-	ours := l.vector()
-	maps.DeleteFunc(ours, func(run string, n uint64) bool { return n <= theirs[run] })
-	if len(ours) == 0 {
-		return news{}
+func (l *eventLog) eventsSince(remote versionVector) eventBatch {
+	local := l.cloneVersions()
+	maps.DeleteFunc(local, func(run string, n uint64) bool { return n <= remote[run] })
+	if len(local) == 0 {
+		return eventBatch{}
 	}
 	all := l.find(func(e *Event) bool {
 		run, n := e.position()
-		return n > theirs[run] && n <= ours[run]
+		return n > remote[run] && n <= local[run]
 	})
 	slices.SortFunc(all, func(a, b *Event) int {
 		runA, numberA := a.position()
@@ -216,29 +216,29 @@ func (l *log) since(theirs vector) news {
 	})
 	size := 0
 	for i, e := range all {
-		if size += e.size; size > fetchBytes && i > 0 {
-			return news{Events: all[:i]}
+		if size += e.size; size > maxFetchBytes && i > 0 {
+			return eventBatch{Events: all[:i]}
 		}
 	}
-	return news{all, ours}
+	return eventBatch{all, local}
 }
 
 // mergeBatch adds the events that the log does not have yet, and returns them.
-func (l *log) take(n news) (added []*Event) {
+func (l *eventLog) mergeBatch(n eventBatch) (added []*Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range n.Events {
-		if run, number := e.position(); number > l.have[run] && l.insert(e) {
+		if run, number := e.position(); number > l.versions[run] && l.insert(e) {
 			added = append(added, e)
 		}
 	}
 	for run, number := range n.Have {
-		l.have[run] = max(l.have[run], number)
+		l.versions[run] = max(l.versions[run], number)
 	}
 	return added
 }
 
-func (l *log) load(path string) error {
+func (l *eventLog) load(path string) error {
 	file, err := notes.Read(path)
 	var all []*Event
 	for _, b := range file.All {
@@ -246,7 +246,7 @@ func (l *log) load(path string) error {
 			all = append(all, e)
 		}
 	}
-	slices.SortFunc(all, func(a, b *Event) int { return newer(b, a) })
+	slices.SortFunc(all, func(a, b *Event) int { return newestFirst(b, a) })
 	for _, e := range all {
 		l.insert(e)
 	}
@@ -258,9 +258,9 @@ func (l *log) load(path string) error {
 
 // save appends the unsaved changes to the file. It rewrites the whole file on the first save, and
 // when most of the file is obsolete.
-func (l *log) save() error {
-	l.saving.Lock()
-	defer l.saving.Unlock()
+func (l *eventLog) save() error {
+	l.saveMu.Lock()
+	defer l.saveMu.Unlock()
 	l.mu.Lock()
 	changed := l.unsaved
 	l.unsaved = map[string]*Event{}

@@ -42,11 +42,11 @@ func (o *origin) attribute(e *Event) {
 	e.At, e.Node, e.Act, e.TimedStep = o.At, o.Node, o.Act, o.Timed
 	e.User, e.Address, e.Job, e.Call, e.Note = cmp.Or(e.User, o.User), o.Address, o.Job, o.Call, o.Note
 	x := &e.Subject
-	*x = subject(x.Kind, strings.Clone(x.Namespace), strings.Clone(x.Group), strings.Clone(x.Name), strings.Clone(x.Part))
+	*x = newSubject(x.Kind, strings.Clone(x.Namespace), strings.Clone(x.Group), strings.Clone(x.Name), strings.Clone(x.Part))
 }
 
 // entryHooks returns the hooks that record the events of an annotated log entry on this node.
-func (s *Service) hooks(op persistence.Op, annotation []byte) (h persistence.Hooks) {
+func (s *Service) entryHooks(op persistence.Op, annotation []byte) (h persistence.Hooks) {
 	var from origin
 	if err := json.Unmarshal(annotation, &from); err != nil {
 		s.o.Log.Error("invalid annotation in a log entry; the change is missing from the change history", "error", err)

@@ -52,37 +52,37 @@ type Options struct {
 // Service records, lists and undoes changes.
 type Service struct {
 	o     Options
-	log   *log
-	kinds map[string]kind
+	log   *eventLog
+	kinds map[string]subjectKind
 	saves sync.WaitGroup
 }
 
 // New returns a Service with the events stored in o.File. Call it before the node serves requests,
 // and pass all writes through Watch.
 func New(o Options) *Service {
-	s := &Service{o: o, log: newLog(o.File, maxBytes)}
-	s.kinds = s.declare()
+	s := &Service{o: o, log: newEventLog(o.File, maxBytes)}
+	s.kinds = s.subjectKinds()
 	if err := s.log.load(o.File); err != nil {
 		o.Log.Warn("failed to load change history; missing events will be fetched from other nodes, if any", "file", o.File, "error", err)
 	}
-	peers.Handle(o.Peers, askEvents, s.log.since)
-	o.DB.ObserveAnnotated(s.hooks)
-	o.Audit.OnCall(s.called)
-	o.Config.OnApplied(s.applied)
-	o.Naming.KeptBy(s.operated)
+	peers.Handle(o.Peers, rpcFetchEvents, s.log.eventsSince)
+	o.DB.ObserveAnnotated(s.entryHooks)
+	o.Audit.OnCall(s.recordCall)
+	o.Config.OnApplied(s.recordChangeSet)
+	o.Naming.KeptBy(s.operatorEvents)
 	return s
 }
 
 // Run periodically fetches events from the other nodes until ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
-	tick := time.NewTicker(fetchEvery)
+	tick := time.NewTicker(fetchInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-			s.fetch(ctx)
+			s.fetchFromPeers(ctx)
 		}
 	}
 }
@@ -90,23 +90,23 @@ func (s *Service) Run(ctx context.Context) error {
 // Close waits for pending saves and flushes the file to disk.
 func (s *Service) Close() error {
 	s.saves.Wait()
-	s.log.saving.Lock()
-	defer s.log.saving.Unlock()
+	s.log.saveMu.Lock()
+	defer s.log.saveMu.Unlock()
 	return s.log.file.Close()
 }
 
-func (s *Service) fetch(ctx context.Context) (asked []peers.Answer) {
+func (s *Service) fetchFromPeers(ctx context.Context) (responses []peers.Answer) {
 	for more := true; more; {
 		more = false
-		asked = peers.Ask(ctx, s.o.Peers, askEvents, s.log.vector(), func(n news) {
-			for _, e := range s.log.take(n) {
+		responses = peers.Ask(ctx, s.o.Peers, rpcFetchEvents, s.log.cloneVersions(), func(n eventBatch) {
+			for _, e := range s.log.mergeBatch(n) {
 				s.o.Changed(e)
 			}
 			more = more || len(n.Events) > 0 && n.Have == nil
 		})
 	}
 	s.save()
-	return asked
+	return responses
 }
 
 // save writes new events to the file. It only logs a failure, because the change has already been
@@ -122,7 +122,7 @@ func (s *Service) record(act *audit.Act, events ...*Event) {
 	if len(events) == 0 { // true for every publish, which thus avoids a goroutine, a timer and the file lock
 		return
 	}
-	s.report(act, events)
+	s.attributeAndAudit(act, events)
 	for _, e := range events {
 		s.log.add(e)
 		s.o.Changed(e)
@@ -132,11 +132,11 @@ func (s *Service) record(act *audit.Act, events ...*Event) {
 
 // attributeAndAudit attributes events to a request or job, and passes them to the audit log. The
 // audit log has one record for each event of a job, but only one for a whole request.
-func (s *Service) report(act *audit.Act, events []*Event) {
+func (s *Service) attributeAndAudit(act *audit.Act, events []*Event) {
 	from := s.originOf(act)
 	for _, e := range events {
 		if from.attribute(e); act.Job != "" {
-			s.audit(e)
+			s.auditJobEvent(e)
 		}
 		act.Wrote(string(e.Before), string(e.After))
 	}
@@ -145,7 +145,7 @@ func (s *Service) report(act *audit.Act, events []*Event) {
 // saveSoon starts a save and waits briefly for it: long enough for an append, but not for a rewrite
 // or a slow disk.
 func (s *Service) saveSoon() {
-	const patience = 20 * time.Millisecond
+	const saveTimeout = 20 * time.Millisecond
 	saved := make(chan struct{})
 	s.saves.Go(func() {
 		s.save()
@@ -153,17 +153,17 @@ func (s *Service) saveSoon() {
 	})
 	select {
 	case <-saved:
-	case <-time.After(patience):
+	case <-time.After(saveTimeout):
 	}
 }
 
-func (s *Service) audit(e *Event) {
-	const named = 20
+func (s *Service) auditJobEvent(e *Event) {
+	const maxListed = 20
 	r := audit.Record{
 		Time: time.UnixMilli(e.At), User: e.User, Address: e.Address, Method: "JOB", Path: e.Job, Outcome: audit.Done,
 		Params: map[string]string{"subject": e.Subject.String()}, Before: string(e.Before), After: string(e.After),
 	}
-	for _, m := range e.Configs[:min(len(e.Configs), named)] {
+	for _, m := range e.Configs[:min(len(e.Configs), maxListed)] {
 		r.Params[strings.TrimSpace(m.Group+"/"+m.DataID+" "+m.Gray)] = m.Before + " to " + m.After
 	}
 	if err := s.o.Audit.Append(r); err != nil {
@@ -172,28 +172,28 @@ func (s *Service) audit(e *Event) {
 }
 
 // recordCall records an audited request that wrote to no database.
-func (s *Service) called(r *audit.Record, act *audit.Act) {
-	e := &Event{Action: called, User: r.User, Params: r.Params, Subject: subject(ofServer, "", "", s.o.Peers.Self(), "")}
+func (s *Service) recordCall(r *audit.Record, act *audit.Act) {
+	e := &Event{Action: actionCall, User: r.User, Params: r.Params, Subject: newSubject(kindServer, "", "", s.o.Peers.Self(), "")}
 	ns := service.NamespaceID(cmp.Or(r.Params["namespaceId"], r.Params["tenant"]))
 	group := cmp.Or(r.Params["groupName"], r.Params["group"], naming.DefaultGroup)
 	switch name := r.Params["serviceName"]; {
 	case r.Resource == "": // login is the only public endpoint that writes nothing
 		e.User = cmp.Or(r.User, r.Params["username"])
-		e.Subject, e.Params = subject(ofLogin, "", "", e.User, ""), nil
+		e.Subject, e.Params = newSubject(kindLogin, "", "", e.User, ""), nil
 	case r.Resource == auth.Naming && name != "" && !strings.Contains(name, "@@"):
-		e.Subject = subject(ofService, ns, group, name, "")
+		e.Subject = newSubject(kindService, ns, group, name, "")
 	case r.Resource == auth.Config && r.Params["dataId"] != "":
-		e.Subject = subject(ofConfig, ns, group, r.Params["dataId"], "")
+		e.Subject = newSubject(kindConfig, ns, group, r.Params["dataId"], "")
 	}
 	s.record(act, e)
 }
 
 // maxUndoConfigs is the number of configs in the largest change set that can be undone as a whole.
-const maxUndone = 1000
+const maxUndoConfigs = 1000
 
 // recordChangeSet records a change set that was applied without the journal. Any other set is
 // recorded by the write that removes it from the journal, which succeeds on only one node.
-func (s *Service) applied(ctx context.Context, c *config.Set) {
+func (s *Service) recordChangeSet(ctx context.Context, c *config.Set) {
 	if config.CompletedSet(ctx) != nil {
 		return
 	}
@@ -204,7 +204,7 @@ func (s *Service) applied(ctx context.Context, c *config.Set) {
 
 // eventOfSet returns the event of a change set, or nil if the config history describes it fully.
 func eventOfSet(c *config.Set) *Event {
-	e := &Event{Action: updated, Approver: c.By.Approver, Subject: subject(ofSet, service.NamespaceID(c.Tenant), "", c.Name, c.By.Draft)}
+	e := &Event{Action: actionUpdate, Approver: c.By.Approver, Subject: newSubject(kindChangeSet, service.NamespaceID(c.Tenant), "", c.Name, c.By.Draft)}
 	inHistory := true // false if the set edits metadata; such an edit has its own undoable event
 	for _, w := range c.Writes {
 		if w.Err == nil {
@@ -216,7 +216,7 @@ func eventOfSet(c *config.Set) *Event {
 		}
 	}
 	if e.Count = len(e.Configs); e.Count > 1 || e.Count == 1 && c.By.Draft != "" {
-		e.Configs, e.Undoable = e.Configs[:min(e.Count, maxUndone)], inHistory && e.Count <= maxUndone
+		e.Configs, e.Undoable = e.Configs[:min(e.Count, maxUndoConfigs)], inHistory && e.Count <= maxUndoConfigs
 		return e
 	}
 	return nil
@@ -224,22 +224,22 @@ func eventOfSet(c *config.Set) *Event {
 
 // operatorEvents returns the changes that operators made to a service's instances through this
 // node, as instance events, oldest first.
-func (s *Service) operated(k naming.Key) (all []naming.Happening) {
+func (s *Service) operatorEvents(k naming.Key) (all []naming.Happening) {
 	self := s.o.Peers.Self()
 	found := s.log.find(func(e *Event) bool {
-		return e.Subject.Kind == ofInstance && e.Action == updated && e.Node == self && e.Subject.service() == k
+		return e.Subject.Kind == kindInstance && e.Action == actionUpdate && e.Node == self && e.Subject.serviceKey() == k
 	})
-	slices.SortFunc(found, newer)
+	slices.SortFunc(found, newestFirst)
 	for _, e := range slices.Backward(found) {
-		var was, now instance
-		if json.Unmarshal(e.Before, &was) != nil || json.Unmarshal(e.After, &now) != nil {
+		var previous, now instanceState
+		if json.Unmarshal(e.Before, &previous) != nil || json.Unmarshal(e.After, &now) != nil {
 			continue
 		}
-		set, at := naming.Operator{Metadata: !maps.Equal(was.Metadata, now.Metadata)}, placeOf(e.Subject.Part)
-		if was.Weight != now.Weight {
+		set, at := naming.Operator{Metadata: !maps.Equal(previous.Metadata, now.Metadata)}, parseInstancePart(e.Subject.Part)
+		if previous.Weight != now.Weight {
 			set.Weight = &now.Weight
 		}
-		if was.Enabled != now.Enabled {
+		if previous.Enabled != now.Enabled {
 			set.Enabled = &now.Enabled
 		}
 		all = append(all, naming.Happening{At: e.At, Kind: naming.Operated, Key: k, IP: at.IP, Port: at.Port, Cluster: at.Cluster, By: e.User, Set: &set})

@@ -37,19 +37,19 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 		return nil, service.Errorf(service.BadParam, "specify 1 to %d events to undo", MaxUndo)
 	}
 	ctx = historyContext(ctx, u.Viewer)
-	s.fetch(ctx)
+	s.fetchFromPeers(ctx)
 	if err := s.o.Current(ctx); err != nil {
 		return nil, err
 	}
-	configs, others, err := s.chosen(ctx, u)
+	configs, others, err := s.selectEvents(ctx, u)
 	if err != nil {
 		return nil, err
 	}
 	preview := service.DryRunOf(ctx)
-	if config.IsDryRun(ctx) && preview == nil && len(others) > 0 && (len(others)+len(configs) > 1 || others[0].Subject.Kind != intentions) {
+	if config.IsDryRun(ctx) && preview == nil && len(others) > 0 && (len(others)+len(configs) > 1 || others[0].Subject.Kind != kindIntentions) {
 		return nil, service.Errorf(service.BadParam, "only config changes require approval; undo the change to %s separately", others[0].Subject)
 	}
-	if err := s.unchanged(ctx, u, others); err != nil {
+	if err := s.checkUndo(ctx, u, others); err != nil {
 		return nil, err
 	}
 	out, err := s.revertConfigs(ctx, u, configs)
@@ -57,10 +57,10 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 		return out, s.previewReverts(ctx, u, others, out.Done > 0)
 	}
 	for i := 0; i < len(others) && err == nil; i++ {
-		if refused := s.revert(ctx, u, others[i]); refused == nil {
+		if revertErr := s.revert(ctx, u, others[i]); revertErr == nil {
 			out.Done++
-		} else if out.Skipped = append(out.Skipped, others[i].Subject.String()+": "+service.Text(refused)); out.Done == 0 {
-			err = refused
+		} else if out.Skipped = append(out.Skipped, others[i].Subject.String()+": "+service.Text(revertErr)); out.Done == 0 {
+			err = revertErr
 		}
 	}
 	return out, err
@@ -68,7 +68,7 @@ func (s *Service) Undo(ctx context.Context, u *Undoing) (*config.Applied, error)
 
 // selectEvents returns the events that u names, newest first. Each event in configs lists its
 // config changes in its Configs field.
-func (s *Service) chosen(ctx context.Context, u *Undoing) (configs, others []*Event, _ error) {
+func (s *Service) selectEvents(ctx context.Context, u *Undoing) (configs, others []*Event, _ error) {
 	ids := slices.Compact(slices.Sorted(slices.Values(u.IDs)))
 	found := s.log.find(func(e *Event) bool { return slices.Contains(ids, e.ID) })
 	for _, id := range ids {
@@ -80,20 +80,20 @@ func (s *Service) chosen(ctx context.Context, u *Undoing) (configs, others []*Ev
 		switch r, m, err := s.o.Config.MadeBy(ctx, nid); {
 		case err == nil:
 			id = fmt.Sprintf("%020d", nid) // the padded row ID orders changes made in the same second
-			found = append(found, &Event{ID: id, At: r.At, Release: r.NID, Subject: subject(ofSet, r.Namespace, "", "", ""), Configs: []config.Made{m}, Undoable: true})
+			found = append(found, &Event{ID: id, At: r.At, Release: r.NID, Subject: newSubject(kindChangeSet, r.Namespace, "", "", ""), Configs: []config.Made{m}, Undoable: true})
 		case !service.Is(err, service.NotFound):
 			return nil, nil, err
 		}
 	}
-	if len(found) < len(ids) || slices.ContainsFunc(found, func(e *Event) bool { return !s.sees(u.Viewer, e) }) {
+	if len(found) < len(ids) || slices.ContainsFunc(found, func(e *Event) bool { return !s.canView(u.Viewer, e) }) {
 		return nil, nil, service.Errorf(service.NotFound, "event not found in the change history, or you do not have permission to view it")
 	}
-	slices.SortFunc(found, newer)
+	slices.SortFunc(found, newestFirst)
 	for _, e := range found {
 		switch {
-		case !s.undoable(e):
+		case !s.isUndoable(e):
 			return nil, nil, service.Errorf(service.BadParam, "the change to %s cannot be undone from the change history", e.Subject).Keyed("not_undoable")
-		case e.Subject.Kind == ofSet:
+		case e.Subject.Kind == kindChangeSet:
 			configs = append(configs, e)
 		default:
 			others = append(others, e)
@@ -102,26 +102,26 @@ func (s *Service) chosen(ctx context.Context, u *Undoing) (configs, others []*Ev
 	return configs, others, nil
 }
 
-func changedSince(what fmt.Stringer) error {
-	return service.Errorf(service.Conflict, "%s was modified again after this change, so nothing was written; include the later change in the undo", what).Keyed("changed_since", "subject", what.String())
+func changedSinceError(subject fmt.Stringer) error {
+	return service.Errorf(service.Conflict, "%s was modified again after this change, so nothing was written; include the later change in the undo", subject).Keyed("changed_since", "subject", subject.String())
 }
 
 // checkUndo verifies, before anything is written, that the caller may undo each event and that no
 // subject has changed since.
-func (s *Service) unchanged(ctx context.Context, u *Undoing, events []*Event) error {
+func (s *Service) checkUndo(ctx context.Context, u *Undoing, events []*Event) error {
 	expected := map[Subject]*Event{} // for each subject, the next later event, which is undone first
 	for _, e := range events {
-		if kind := e.Subject.Kind; u.Viewer.User == nil && (kind == ofRole || kind == ofPermission) { // the role and permission endpoints may require authentication
+		if kind := e.Subject.Kind; u.Viewer.User == nil && (kind == kindRole || kind == kindPermission) { // the role and permission endpoints may require authentication
 			return service.Errorf(service.Forbidden, "only a logged-in administrator can undo changes to roles or permissions")
 		}
 		if err := u.May(s.resource(&e.Subject)); err != nil {
 			return err
 		}
-		same, err := s.stands(ctx, e, expected[e.Subject])
+		same, err := s.isUnchanged(ctx, e, expected[e.Subject])
 		if err != nil {
 			return err
 		} else if !same {
-			return changedSince(e.Subject)
+			return changedSinceError(e.Subject)
 		}
 		expected[e.Subject] = e
 	}
@@ -130,17 +130,17 @@ func (s *Service) unchanged(ctx context.Context, u *Undoing, events []*Event) er
 
 // isUnchanged reports whether a subject is in the state that e left it in. If later is not nil, it
 // considers the state after later has been undone.
-func (s *Service) stands(ctx context.Context, e, later *Event) (bool, error) {
+func (s *Service) isUnchanged(ctx context.Context, e, later *Event) (bool, error) {
 	x := &e.Subject
 	switch t := s.o.Records.Find(x.Kind); {
-	case x.Kind == ofZone: // a zone event holds only an excerpt of the zone
-		before, after, err := excerpts(e)
+	case x.Kind == kindZone: // a zone event holds only an excerpt of the zone
+		before, after, err := zoneExcerpts(e)
 		now, _ := s.o.Zones.Get(x.Name)
 		return later != nil || now.Has(before, after), err
 	case later != nil:
 		return bytes.Equal(later.Before, e.After), nil
 	case t != nil:
-		return bytes.Equal(encode(t.Read(x.service().Record()).Value), e.After), nil
+		return bytes.Equal(encode(t.Read(x.serviceKey().Record()).Value), e.After), nil
 	case s.kinds[x.Kind].read == nil:
 		return false, service.Errorf(service.Unsupported, "this version of Pharos cannot undo changes of kind %s; upgrade the server", x.Kind)
 	}
@@ -148,7 +148,7 @@ func (s *Service) stands(ctx context.Context, e, later *Event) (bool, error) {
 	return bytes.Equal(now, e.After), err
 }
 
-func excerpts(e *Event) (before, after *zones.Excerpt, err error) {
+func zoneExcerpts(e *Event) (before, after *zones.Excerpt, err error) {
 	if before, err = decode[zones.Excerpt](e.Before); err == nil {
 		after, err = decode[zones.Excerpt](e.After)
 	}
@@ -157,27 +157,27 @@ func excerpts(e *Event) (before, after *zones.Excerpt, err error) {
 
 // kindIntentions is the only record kind that has generated configs, which an undo must also
 // restore.
-const intentions = "intentions"
+const kindIntentions = "intentions"
 
 func (s *Service) revert(ctx context.Context, u *Undoing, e *Event) error {
 	x := &e.Subject
 	switch t := s.o.Records.Find(x.Kind); {
-	case x.Kind == ofZone:
-		before, after, err := excerpts(e)
+	case x.Kind == kindZone:
+		before, after, err := zoneExcerpts(e)
 		if err != nil {
 			return err
 		}
 		return s.o.Zones.Revert(ctx, x.Name, before, after)
-	case x.Kind == intentions:
+	case x.Kind == kindIntentions:
 		permit := func(k config.Key) error {
 			if !u.Viewer.Sees(config.Resource(k)) { // a rejected write would reveal part of the rule's content
 				return service.Errorf(service.Forbidden, "you do not have permission to read config %s, which contains rules generated from these intentions", k.DataID)
 			}
 			return u.May(config.Resource(k))
 		}
-		return s.o.Intentions.Restore(ctx, intention.Ref{Key: x.service(), By: u.By, Permit: permit}, e.Before)
+		return s.o.Intentions.Restore(ctx, intention.Ref{Key: x.serviceKey(), By: u.By, Permit: permit}, e.Before)
 	case t != nil:
-		_, err := t.Write(ctx, doctable.Ref{Key: x.service().Record()}, e.Before)
+		_, err := t.Write(ctx, doctable.Ref{Key: x.serviceKey().Record()}, e.Before)
 		return err
 	}
 	return s.kinds[x.Kind].write(ctx, x, e.Before)

@@ -37,12 +37,12 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 	}
 	set := s.o.Config.NewSet("undo", config.Namespace(events[0].Subject.Namespace), u.By)
 	for _, c := range changes {
-		err := s.o.Config.Revert(set.Plan(ctx), c.subject.config().Tenant, c.made, u.By)
+		err := s.o.Config.Revert(set.Plan(ctx), c.subject.configKey().Tenant, c.made, u.By)
 		if conflict, ok := errors.AsType[*merge.ConflictError](err); ok {
 			return nil, s.conflictError(c.subject, conflict)
 		}
 		if config.Overtook(err) {
-			return nil, changedSince(c.subject)
+			return nil, changedSinceError(c.subject)
 		}
 		if err != nil {
 			return nil, err
@@ -54,20 +54,20 @@ func (s *Service) revertConfigs(ctx context.Context, u *Undoing, events []*Event
 // configChanges checks the caller's permissions, and returns the changes of events, newest first. A
 // change that was selected both by itself and with its change set appears once.
 func (s *Service) configChanges(ctx context.Context, u *Undoing, events []*Event) (all []configChange, err error) {
-	edits := s.log.find(func(e *Event) bool { return e.Subject.Kind == ofLabels })
-	slices.SortFunc(edits, newer)
+	edits := s.log.find(func(e *Event) bool { return e.Subject.Kind == kindConfigMetadata })
+	slices.SortFunc(edits, newestFirst)
 	for _, e := range events {
 		for _, m := range slices.Backward(e.Configs) {
-			x := subject(ofConfig, e.Subject.Namespace, m.Group, m.DataID, m.Gray)
+			x := newSubject(kindConfig, e.Subject.Namespace, m.Group, m.DataID, m.Gray)
 			if err := u.May(configResource(&x)); err != nil {
 				return nil, err
 			}
 			if m.NID == 0 {
-				if m.NID, err = s.o.Config.Locate(ctx, x.config().Tenant, m, e.At); err != nil {
+				if m.NID, err = s.o.Config.Locate(ctx, x.configKey().Tenant, m, e.At); err != nil {
 					return nil, err
 				}
 			}
-			m.KeepDesc, m.KeepTags = editedSince(edits, subject(ofLabels, x.Namespace, x.Group, x.Name, ""), e.At)
+			m.KeepDesc, m.KeepTags = editedSince(edits, newSubject(kindConfigMetadata, x.Namespace, x.Group, x.Name, ""), e.At)
 			all = append(all, configChange{x, m})
 		}
 	}
@@ -87,8 +87,8 @@ func editedSince(edits []*Event, x Subject, at int64) (desc, tags bool) {
 	if first == nil {
 		return false, false
 	}
-	before, _ := decode[labels](first.Before)
-	after, _ := decode[labels](last.After)
+	before, _ := decode[configMetadata](first.Before)
+	after, _ := decode[configMetadata](last.After)
 	if before == nil || after == nil {
 		return true, true
 	}

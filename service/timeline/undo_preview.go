@@ -11,7 +11,7 @@ import (
 )
 
 // kindRollout is the record kind of service rollouts.
-const ofRollout = "split"
+const kindRollout = "split"
 
 // previewReverts adds the effects of undoing events, which are not config changes, to the dry run
 // of ctx. As in a real undo, a rejected event is an error only if nothing was undone before it.
@@ -19,7 +19,7 @@ func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Even
 	preview := service.DryRunOf(ctx)
 	for i, e := range events {
 		// The events of a zone each hold a part of it. For other subjects, the oldest event decides the result.
-		same := func(other *Event) bool { return other.Subject == e.Subject && e.Subject.Kind != ofZone }
+		same := func(other *Event) bool { return other.Subject == e.Subject && e.Subject.Kind != kindZone }
 		if slices.ContainsFunc(events[:i], same) {
 			continue
 		}
@@ -43,7 +43,7 @@ func (s *Service) previewReverts(ctx context.Context, u *Undoing, events []*Even
 			})
 		}
 		started = true
-		if !slices.ContainsFunc(preview.Effects(), func(x service.Effect) bool { return x.Subject == effect.Subject && x.Kind == intentions }) {
+		if !slices.ContainsFunc(preview.Effects(), func(x service.Effect) bool { return x.Subject == effect.Subject && x.Kind == kindIntentions }) {
 			preview.Add(effect)
 		}
 	}
@@ -56,14 +56,14 @@ func (s *Service) effectOf(ctx context.Context, u *Undoing, e *Event) (service.E
 	effect := service.Effect{
 		Subject: x.Subject, Part: x.Part, Action: actionOf(e.After, e.Before), Type: "json", Before: indented(e.After), After: indented(e.Before),
 	}
-	if x.Kind == ofRollout && s.o.Rollouts != nil {
-		traffic, err := s.o.Rollouts.PreviewRecord(ctx, x.service(), e.Before)
+	if x.Kind == kindRollout && s.o.Rollouts != nil {
+		traffic, err := s.o.Rollouts.PreviewRecord(ctx, x.serviceKey(), e.Before)
 		if err != nil {
 			return effect, err
 		}
 		effect = traffic
 	}
-	if x.Kind == ofInstance || x.Kind == ofHealth { // these can change in memory, where the writer cannot stop them
+	if x.Kind == kindInstance || x.Kind == kindHealth { // these can change in memory, where the writer cannot stop them
 		return effect, nil
 	}
 	// The write runs its own checks, up to the point where the shared writer rejects it.

@@ -17,7 +17,7 @@ import (
 
 // maxStateBytes limits the combined size of an event's Before and After. A larger change is
 // recorded without its states, and cannot be undone from the change history.
-const maxState = 32 << 10
+const maxStateBytes = 32 << 10
 
 // Watch performs a write and, if ctx carries an audit.Act, records the resulting events. If the
 // write goes through the Raft log, each node records the events when it applies the entry; see
@@ -42,7 +42,7 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 	var annotation persistence.Annotation
 	writing := ctx
 	if !inConfigHistory(op) {
-		from.ID = s.log.reserve()
+		from.ID = s.log.reserveID()
 		annotation.Data, writing = encode(from), persistence.WithAnnotation(ctx, &annotation)
 	}
 	r, err := write(writing, op)
@@ -53,7 +53,7 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 	if events := after(context.WithoutCancel(ctx), r); !annotation.Logged {
 		s.record(act, events...)
 	} else if len(events) > 0 {
-		s.report(act, events)
+		s.attributeAndAudit(act, events)
 		s.saveSoon()
 	}
 	return r, nil
@@ -61,9 +61,9 @@ func (s *Service) Watch(ctx context.Context, op persistence.Op, write config.Wri
 
 // prepareWrite is like prepare, but also sets each event's action and drops oversized states. It
 // returns nil for an op that has no events.
-func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *origin) outcome {
+func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *origin) eventsFunc {
 	if from.Set != nil {
-		return fixed(from.Set)
+		return fixedEvents(from.Set)
 	}
 	after := s.prepare(ctx, op)
 	if after == nil {
@@ -73,8 +73,8 @@ func (s *Service) prepareWrite(ctx context.Context, op persistence.Op, from *ori
 		events := after(ctx, r)
 		for _, e := range events {
 			e.Action = cmp.Or(e.Action, actionOf(e.Before, e.After))
-			if e.Undoable = e.Undoable && !from.NoUndo; len(e.Before)+len(e.After) > maxState {
-				e.Before, e.After, e.Undoable = hidden(e.Before), hidden(e.After), false
+			if e.Undoable = e.Undoable && !from.NoUndo; len(e.Before)+len(e.After) > maxStateBytes {
+				e.Before, e.After, e.Undoable = redactState(e.Before), redactState(e.After), false
 			}
 		}
 		return events
@@ -91,16 +91,16 @@ func inConfigHistory(op persistence.Op) bool {
 }
 
 // eventsFunc is called after a successful write and returns its events.
-type outcome func(context.Context, persistence.Result) []*Event
+type eventsFunc func(context.Context, persistence.Result) []*Event
 
 // opaqueState returns the state of a subject that exists but whose details are not recorded.
-func exists() json.RawMessage { return json.RawMessage("{}") }
+func opaqueState() json.RawMessage { return json.RawMessage("{}") }
 
-func hidden(state json.RawMessage) json.RawMessage {
+func redactState(state json.RawMessage) json.RawMessage {
 	if state == nil {
 		return nil
 	}
-	return exists()
+	return opaqueState()
 }
 
 func encode[T any](v *T) json.RawMessage {
@@ -109,35 +109,35 @@ func encode[T any](v *T) json.RawMessage {
 	}
 	b, err := json.Marshal(v)
 	if err != nil {
-		return exists()
+		return opaqueState()
 	}
 	return b
 }
 
 // prepare reads the state that an op is about to change. It returns nil for an unknown op, in which
 // case the request itself is recorded as the event.
-func (s *Service) prepare(ctx context.Context, op persistence.Op) outcome {
+func (s *Service) prepare(ctx context.Context, op persistence.Op) eventsFunc {
 	if inConfigHistory(op) {
-		return fixed()
+		return fixedEvents()
 	}
 	switch o := op.(type) {
 	case persistence.UpdateMetadata:
-		return s.compare(ctx, subject(ofLabels, service.NamespaceID(o.Tenant), o.Group, o.DataID, ""))
+		return s.trackChanges(ctx, newSubject(kindConfigMetadata, service.NamespaceID(o.Tenant), o.Group, o.DataID, ""))
 	case persistence.CreateTenant:
-		return s.compare(ctx, subject(ofNamespace, o.ID, "", "", ""))
+		return s.trackChanges(ctx, newSubject(kindNamespace, o.ID, "", "", ""))
 	case persistence.UpdateTenant:
-		return s.compare(ctx, subject(ofNamespace, o.ID, "", "", ""))
+		return s.trackChanges(ctx, newSubject(kindNamespace, o.ID, "", "", ""))
 	case persistence.RemoveTenant:
-		return s.compare(ctx, subject(ofNamespace, o.ID, "", "", ""))
+		return s.trackChanges(ctx, newSubject(kindNamespace, o.ID, "", "", ""))
 	case persistence.PutPolicy:
-		return s.compare(ctx, subject(ofProtection, service.NamespaceID(o.Tenant), "", "", ""))
+		return s.trackChanges(ctx, newSubject(kindProtection, service.NamespaceID(o.Tenant), "", "", ""))
 	case persistence.PutDocument:
 		return s.prepareRecord(&o)
 	case persistence.PutZone:
-		was, _ := s.o.Zones.Get(o.Name)
+		previous, _ := s.o.Zones.Get(o.Name)
 		return func(context.Context, persistence.Result) []*Event {
 			now, _ := s.o.Zones.Get(o.Name)
-			return []*Event{{Subject: subject(ofZone, "", "", strings.TrimSuffix(o.Name, "."), ""), Before: encode(was.Beyond(now)), After: encode(now.Beyond(was)), Undoable: true}}
+			return []*Event{{Subject: newSubject(kindZone, "", "", strings.TrimSuffix(o.Name, "."), ""), Before: encode(previous.Beyond(now)), After: encode(now.Beyond(previous)), Undoable: true}}
 		}
 	}
 	if after := s.prepareNaming(ctx, op); after != nil {
@@ -146,13 +146,13 @@ func (s *Service) prepare(ctx context.Context, op persistence.Op) outcome {
 	return s.prepareAccess(op)
 }
 
-func fixed(events ...*Event) outcome {
+func fixedEvents(events ...*Event) eventsFunc {
 	return func(context.Context, persistence.Result) []*Event { return events }
 }
 
 // trackChanges reads subjects before a write. The returned function reads them again and returns an
 // event for each subject that changed.
-func (s *Service) compare(ctx context.Context, subjects ...Subject) outcome {
+func (s *Service) trackChanges(ctx context.Context, subjects ...Subject) eventsFunc {
 	events := make([]*Event, len(subjects))
 	for i, x := range subjects {
 		before, err := s.kinds[x.Kind].read(ctx, &x)
@@ -163,72 +163,72 @@ func (s *Service) compare(ctx context.Context, subjects ...Subject) outcome {
 			var err error
 			e.After, err = s.kinds[e.Subject.Kind].read(ctx, &e.Subject)
 			if err != nil || !e.Undoable { // an unreadable state must not look like a missing subject
-				e.Before, e.After, e.Undoable = exists(), exists(), false
+				e.Before, e.After, e.Undoable = opaqueState(), opaqueState(), false
 				return false
 			}
-			e.Undoable = s.kinds[e.Subject.Kind].undoes(e)
+			e.Undoable = s.kinds[e.Subject.Kind].canUndo(e)
 			return bytes.Equal(e.Before, e.After)
 		})
 	}
 }
 
-func (s *Service) prepareRecord(o *persistence.PutDocument) outcome {
+func (s *Service) prepareRecord(o *persistence.PutDocument) eventsFunc {
 	t := s.o.Records.Find(o.Kind)
 	if t == nil { // a journal entry or the content of a change request
 		return nil
 	}
 	k := t.Kind().Parse(o.Key)
-	e := &Event{Subject: subject(o.Kind, t.Namespace(k, []byte(o.Body)), k.Group, k.Name, ""), Undoable: t.Kind().Portable}
+	e := &Event{Subject: newSubject(o.Kind, t.Namespace(k, []byte(o.Body)), k.Group, k.Name, ""), Undoable: t.Kind().Portable}
 	if e.Before = encode(t.Read(k).Value); o.Body != "" {
 		e.After = json.RawMessage(o.Body)
 	}
 	if t.Kind().Secret || e.After != nil && !json.Valid(e.After) {
-		e.Before, e.After, e.Undoable = hidden(e.Before), hidden(e.After), false
+		e.Before, e.After, e.Undoable = redactState(e.Before), redactState(e.After), false
 	}
-	return fixed(e)
+	return fixedEvents(e)
 }
 
-func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) outcome {
+func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) eventsFunc {
 	of := func(kind string, k persistence.ServiceKey, part string) Subject {
-		return subject(kind, k.Namespace, k.Group, k.Name, part)
+		return newSubject(kind, k.Namespace, k.Group, k.Name, part)
 	}
 	overlaid := func(k persistence.ServiceKey, rows []persistence.Overlay) (all []Subject) {
 		for _, r := range rows {
-			all = append(all, of(ofInstance, k, partOf(r.Cluster, r.IP, r.Port)))
+			all = append(all, of(kindInstance, k, formatInstancePart(r.Cluster, r.IP, r.Port)))
 		}
 		return all
 	}
 	at := func(kind string, k persistence.ServiceKey, ip string, port uint16) (all []Subject) {
 		for _, in := range s.o.Naming.View(naming.Key{Namespace: k.Namespace, Group: k.Group, Service: k.Name}).Instances {
 			if in.IP == ip && in.Port == port {
-				all = append(all, of(kind, k, partOf(in.Cluster, ip, port)))
+				all = append(all, of(kind, k, formatInstancePart(in.Cluster, ip, port)))
 			}
 		}
 		return all
 	}
 	switch o := op.(type) {
 	case persistence.PutOverlays:
-		return s.compare(ctx, overlaid(o.ServiceKey, o.Overlays)...)
+		return s.trackChanges(ctx, overlaid(o.ServiceKey, o.Overlays)...)
 	case persistence.RemoveOverlays:
-		return s.compare(ctx, overlaid(o.ServiceKey, o.Overlays)...)
+		return s.trackChanges(ctx, overlaid(o.ServiceKey, o.Overlays)...)
 	case persistence.PutInstance:
-		return s.compare(ctx, of(ofInstance, o.ServiceKey, partOf(o.Cluster, o.IP, o.Port)))
+		return s.trackChanges(ctx, of(kindInstance, o.ServiceKey, formatInstancePart(o.Cluster, o.IP, o.Port)))
 	case persistence.RemoveInstance:
-		return s.compare(ctx, at(ofInstance, o.ServiceKey, o.IP, o.Port)...)
+		return s.trackChanges(ctx, at(kindInstance, o.ServiceKey, o.IP, o.Port)...)
 	case persistence.SetHealth:
-		return s.compare(ctx, at(ofHealth, o.ServiceKey, o.IP, o.Port)...)
+		return s.trackChanges(ctx, at(kindHealth, o.ServiceKey, o.IP, o.Port)...)
 	case persistence.PutService:
-		return s.compare(ctx, of(ofService, o.ServiceKey, ""))
+		return s.trackChanges(ctx, of(kindService, o.ServiceKey, ""))
 	case persistence.RemoveService:
 		if row, err := s.o.DB.ServiceRow(ctx, o.ServiceKey); row == nil && err == nil { // the service had no stored settings
-			return fixed(&Event{Subject: of(ofService, o.ServiceKey, ""), Before: exists()})
+			return fixedEvents(&Event{Subject: of(kindService, o.ServiceKey, ""), Before: opaqueState()})
 		}
-		return s.compare(ctx, of(ofService, o.ServiceKey, ""))
+		return s.trackChanges(ctx, of(kindService, o.ServiceKey, ""))
 	case persistence.PutCluster:
-		return s.compare(ctx, of(ofCluster, o.ServiceKey, o.Cluster.Cluster))
+		return s.trackChanges(ctx, of(kindCluster, o.ServiceKey, o.Cluster.Cluster))
 	case persistence.SetSwitch:
-		if x := subject(ofSwitch, "", "", listedSwitch(o.Entry), ""); s.switchOf(&x) != nil {
-			return s.compare(ctx, x)
+		if x := newSubject(kindSwitch, "", "", listedSwitchName(o.Entry), ""); s.lookupSwitch(&x) != nil {
+			return s.trackChanges(ctx, x)
 		}
 	}
 	return nil
@@ -236,10 +236,10 @@ func (s *Service) prepareNaming(ctx context.Context, op persistence.Op) outcome 
 
 // prepareAccess handles ops on users, roles and permissions. It need not read the previous state,
 // because an op that would change nothing either fails or affects no rows.
-func (s *Service) prepareAccess(op persistence.Op) outcome {
-	removed := func(e *Event) outcome {
+func (s *Service) prepareAccess(op persistence.Op) eventsFunc {
+	removed := func(e *Event) eventsFunc {
 		return func(_ context.Context, r persistence.Result) []*Event {
-			if e.Before = exists(); r.N == 0 {
+			if e.Before = opaqueState(); r.N == 0 {
 				return nil
 			}
 			return []*Event{e}
@@ -247,19 +247,19 @@ func (s *Service) prepareAccess(op persistence.Op) outcome {
 	}
 	switch o := op.(type) {
 	case persistence.CreateUser:
-		return fixed(&Event{Subject: subject(ofUser, "", "", o.Name, ""), After: exists()})
+		return fixedEvents(&Event{Subject: newSubject(kindUser, "", "", o.Name, ""), After: opaqueState()})
 	case persistence.RemoveUser:
-		return fixed(&Event{Subject: subject(ofUser, "", "", o.Name, ""), Before: exists()})
+		return fixedEvents(&Event{Subject: newSubject(kindUser, "", "", o.Name, ""), Before: opaqueState()})
 	case persistence.UpdatePassword:
-		return fixed(&Event{Subject: subject(ofPassword, "", "", o.Name, ""), Before: exists(), After: exists()})
+		return fixedEvents(&Event{Subject: newSubject(kindPassword, "", "", o.Name, ""), Before: opaqueState(), After: opaqueState()})
 	case persistence.AddRole:
-		return fixed(&Event{Subject: subject(ofRole, "", "", o.Role, o.User), After: exists(), Undoable: true, RoleNamespaces: s.namespacesOfRole(o.Role)})
+		return fixedEvents(&Event{Subject: newSubject(kindRole, "", "", o.Role, o.User), After: opaqueState(), Undoable: true, RoleNamespaces: s.namespacesOfRole(o.Role)})
 	case persistence.RemoveRole:
-		return removed(&Event{Subject: subject(ofRole, "", "", o.Role, o.User), Undoable: o.User != "", RoleNamespaces: s.namespacesOfRole(o.Role)})
+		return removed(&Event{Subject: newSubject(kindRole, "", "", o.Role, o.User), Undoable: o.User != "", RoleNamespaces: s.namespacesOfRole(o.Role)})
 	case persistence.AddPermission:
-		return fixed(&Event{Subject: subject(ofPermission, "", o.Role, o.Resource, o.Action), After: exists(), Undoable: true})
+		return fixedEvents(&Event{Subject: newSubject(kindPermission, "", o.Role, o.Resource, o.Action), After: opaqueState(), Undoable: true})
 	case persistence.RemovePermission:
-		return removed(&Event{Subject: subject(ofPermission, "", o.Role, o.Resource, o.Action), Undoable: true})
+		return removed(&Event{Subject: newSubject(kindPermission, "", o.Role, o.Resource, o.Action), Undoable: true})
 	}
 	return nil
 }
