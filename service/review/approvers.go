@@ -12,8 +12,8 @@ import (
 const (
 	// teamPrefix marks an approver that stands for the members of a team.
 	teamPrefix = "team:"
-	// deletedSuffix marks an approver whose user was deleted. The entry stays in the policy, because
-	// a policy without approvers lets everybody with write permission approve.
+	// deletedSuffix marks an approver whose user was deleted. The entry stays in the policy,
+	// because a policy without approvers lets any user with write permission approve.
 	deletedSuffix = " (deleted)"
 )
 
@@ -21,7 +21,7 @@ const (
 func (a Actor) isApprover(entries []string) bool {
 	return slices.ContainsFunc(entries, func(entry string) bool {
 		team, isTeam := strings.CutPrefix(entry, teamPrefix)
-		isUser := entry == auth.Person(entry) && a.Viewer.SamePerson(entry) // also under an earlier name
+		isUser := entry == auth.Person(entry) && a.Viewer.SamePerson(entry) // also matches the user's earlier names
 		return !strings.HasSuffix(entry, deletedSuffix) && (isUser || a.Viewer.InGroup(entry) || isTeam && a.Viewer.HasRole(team))
 	})
 }

@@ -14,17 +14,17 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// Target is a config of a draft's namespace, or one of its gray copies.
+// Target identifies a config in a change request's namespace, or one of that config's rollouts.
 type Target struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
 	Gray   string `json:"grayName,omitempty"`
 }
 
-// String returns GROUP/NAME, and the name of a gray copy behind it.
+// String returns GROUP/NAME, followed by a space and the rollout name if t is a rollout.
 func (t Target) String() string { return strings.TrimSpace(t.Group + "/" + t.DataID + " " + t.Gray) }
 
-// Attributes are all that a write can set beside the content.
+// Attributes holds everything that a config write can set besides the content.
 type Attributes struct {
 	Type    string `json:"type,omitempty"`
 	App     string `json:"appName,omitempty"`
@@ -37,18 +37,19 @@ type Attributes struct {
 	DataKey string `json:"encryptedDataKey,omitempty"`
 }
 
-// Version is a state of a Target. The zero value is its absence.
+// Version is the state of a Target at one time. The zero value means that the target does not
+// exist.
 type Version struct {
 	Content    string     `json:"content"`
 	MD5        string     `json:"md5"`
-	Modified   int64      `json:"modified,omitempty"` // tells a version from a later one with the same content
+	Modified   int64      `json:"modified,omitempty"` // distinguishes this version from a later one with the same content
 	Attributes Attributes `json:"attributes"`
 }
 
 func (v *Version) exists() bool { return *v != Version{} }
 
-// is reports whether v is still the version that was read earlier. A move to an external database in between
-// has cut its time to the second.
+// sameAs reports whether v is still the version that was read earlier. It allows for a migration to
+// an external database in between, which truncates the modification time to seconds.
 func (v *Version) is(earlier Version) bool {
 	if v.Modified == time.UnixMilli(earlier.Modified).Truncate(time.Second).UnixMilli() {
 		earlier.Modified = v.Modified
@@ -56,14 +57,14 @@ func (v *Version) is(earlier Version) bool {
 	return *v == earlier
 }
 
-// Change replaces one version by another.
+// Change replaces one version of a Target with another.
 type Change struct {
 	Target
 
 	Before Version `json:"before,omitzero"`
 	After  Version `json:"after,omitzero"`
 
-	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // in a View: masked values change
+	SecretsDiffer bool `json:"secretsDiffer,omitempty"` // set only in a View; a masked value changes
 
 	// Stable is the stable version at the time that a rollout change was submitted, for the preview of
 	// a closed change request. It is stored only if there is room, and a View never includes it.
@@ -90,7 +91,7 @@ func read(ctx context.Context, configs *config.Service, k config.Key, gray strin
 	}}, err
 }
 
-// write makes the change as a compare-and-set.
+// write applies the change with a compare-and-set against c.Before.
 func (c *Change) write(ctx context.Context, configs *config.Service, k config.Key, by config.Author) error {
 	if !c.After.exists() {
 		if c.Gray != "" {
@@ -121,7 +122,7 @@ func changed(was, now string) *string {
 	return &now
 }
 
-// recorder turns the writes of a proposal into changes.
+// recorder collects the planned writes of a new change request as Changes.
 type recorder struct {
 	configs *config.Service
 	tenant  string
@@ -131,7 +132,7 @@ type recorder struct {
 	stableSize int // bytes of content in Change.Stable
 }
 
-// after returns what an op makes of a version.
+// versionAfter returns the version that results from applying op to v.
 func after(op persistence.Op, v Version) Version {
 	switch o := op.(type) {
 	case persistence.PublishConfig:
@@ -220,8 +221,8 @@ func tooLarge() error {
 	return service.Errorf(service.TooLarge, "a change request is limited to %d configs and %d MiB of old and new content combined; split it into several change requests", maxChanges, maxBytes>>20)
 }
 
-// draft returns what was recorded. A config comes before its gray copies, so that a promotion
-// publishes before it removes.
+// newDraft returns a change request for the recorded changes. A config sorts before its rollouts,
+// so that a promotion publishes the stable version before it removes the rollout.
 func (r *recorder) draft(who Actor, note string) (*Draft, []Change) {
 	const idLength = 10
 	changes := slices.SortedFunc(maps.Values(r.changes), func(a, b Change) int { return cmp.Compare(a.String(), b.String()) })

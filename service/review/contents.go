@@ -17,7 +17,8 @@ import (
 
 const contentKind = "draft content"
 
-// contents stores the changes of each draft as a document, encrypted if configs are.
+// contentStore stores the changes of each change request as one document, which is encrypted if
+// configs are.
 type contents struct {
 	store doctable.Store
 	keys  *seal.Keyring
@@ -25,8 +26,9 @@ type contents struct {
 
 func sealName(id string) []byte { return []byte(contentKind + " " + id) }
 
-// body is what a draft does. Without extras it is stored as a list of changes, as 66254ba reads it.
-// With them that release finds it unreadable, and so applies no half of it.
+// draftBody is the content of a change request. Without extras it is stored as a plain list of
+// changes, which release 66254ba can read. With extras it is stored as an object, which that
+// release cannot read and therefore cannot apply partially.
 type body struct {
 	Changes []Change
 	Extras  []config.Extra
@@ -53,7 +55,7 @@ func (c contents) put(ctx context.Context, id string, replaces int64, text strin
 	return service.Stored(err)
 }
 
-// document has no body if there is none.
+// document returns the stored document of a change request. Its Body is empty if there is none.
 func (c contents) document(ctx context.Context, id string) (persistence.Document, error) {
 	all, err := c.store.DB.DocumentHistory(ctx, contentKind, id)
 	if err != nil || len(all) == 0 {
@@ -89,7 +91,8 @@ func (c contents) remove(ctx context.Context, id string) error {
 	return c.put(ctx, id, d.Revision, "")
 }
 
-// reseal stores contents with the current key. Those that no key opens stay as they are.
+// reseal re-encrypts a change request's content with the current key. Content that no key can
+// decrypt is left unchanged.
 func (c contents) reseal(ctx context.Context, id string) error {
 	d, err := c.document(ctx, id)
 	if d.Body == "" {

@@ -12,18 +12,18 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 )
 
-// State is where a draft stands. A draft never returns to an earlier one.
+// State is the status of a change request. A request never returns to an earlier state.
 type State string
 
-// The states.
+// The states of a change request.
 const (
-	saving    State = "saving" // its changes are not stored yet; nobody sees it
+	saving    State = "saving" // its changes are not stored yet, so it is hidden from all users
 	Open      State = "open"
-	Approved  State = "approved" // waits for the leader
+	Approved  State = "approved" // waiting for the leader to apply it
 	Applying  State = "applying"
 	Applied   State = "applied"
-	Failed    State = "failed"   // a write was refused; the others may have been made
-	Outdated  State = "outdated" // a config has changed since the draft; nothing was written
+	Failed    State = "failed"   // a write was rejected; the other writes may have been applied
+	Outdated  State = "outdated" // a config changed after the submission; nothing was written
 	Rejected  State = "rejected"
 	Withdrawn State = "withdrawn"
 )
@@ -33,8 +33,8 @@ func (s State) running() bool { return s == Approved || s == Applying }
 // Closed reports whether the state is final.
 func (s State) Closed() bool { return s != saving && s != Open && !s.running() }
 
-// Draft is a proposal. Its changes are immutable and its id is random, so an approval of the id
-// is one of the content that was reviewed.
+// Draft is a change request. Its changes are immutable and its ID is random, so approving an ID
+// approves exactly the content that was reviewed.
 type Draft struct {
 	ID        string   `json:"draftId"`
 	Namespace string   `json:"namespaceId"`
@@ -43,7 +43,7 @@ type Draft struct {
 	Author    string   `json:"author"`
 	Address   string   `json:"address"`
 	Note      string   `json:"note"`
-	Created   int64    `json:"created"` // unix ms, as Decided
+	Created   int64    `json:"created"` // Unix milliseconds, like Decided
 	Reviewer  string   `json:"reviewer,omitempty"`
 	Comment   string   `json:"comment,omitempty"`
 	Decided   int64    `json:"decided,omitempty"`
@@ -54,16 +54,17 @@ func (d *Draft) key(t Target) config.Key {
 	return config.Key{Tenant: config.Namespace(d.Namespace), Group: t.Group, DataID: t.DataID}
 }
 
-// Actor is a caller.
+// Actor is the user who submits, views or decides a change request.
 type Actor struct {
-	Viewer  auth.Viewer // its User is authenticated, unlike the author that a request may claim
+	Viewer  auth.Viewer // Viewer.User is authenticated, unlike an author name that a request claims
 	Secrets mask.Viewer
 	Address string
 }
 
 func (a Actor) name() string { return text(a.Viewer.User) }
 
-// is ignores case and spaces, as a login through LDAP does. A token counts as its maker.
+// isUser reports whether the actor is the named user. Like an LDAP login, it ignores case and extra
+// spaces. A token counts as the user who created it.
 func (a Actor) is(user string) bool {
 	plain := func(name string) string { return strings.Join(strings.Fields(auth.Person(name)), " ") }
 	return strings.EqualFold(plain(a.name()), plain(user)) || a.Viewer.SamePerson(user)
@@ -82,7 +83,8 @@ func (a Actor) may(d *Draft, action auth.Action) bool {
 
 func (a Actor) sees(d *Draft) bool { return d != nil && d.State != saving && a.may(d, auth.Read) }
 
-// mayReview returns why the actor cannot approve or reject a draft. p may be nil.
+// checkReview returns an error if the actor may not approve or reject a change request. p may be
+// nil.
 func (a Actor) mayReview(d *Draft, p *Policy) *service.Error {
 	switch {
 	case a.is(d.Author), a.Viewer.WasUser(d.Author, time.UnixMilli(d.Created)):
@@ -97,9 +99,9 @@ func (a Actor) mayReview(d *Draft, p *Policy) *service.Error {
 	return nil
 }
 
-// hide masks the secrets of a change as those of its config.
+// maskChange masks the secrets in a change, under the same rules as for its config.
 func (a Actor) hide(k config.Key, c *Change) {
-	if !a.Secrets.Hides(k) { // Show records the look
+	if !a.Secrets.Hides(k) { // Show records in the audit log that the actor saw the secrets
 		c.Before.Content, c.After.Content = a.Secrets.Show(k, c.Before.Content), a.Secrets.Show(k, c.After.Content)
 		return
 	}

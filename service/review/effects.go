@@ -29,7 +29,7 @@ type configChange struct {
 	itemBefore, itemAfter *config.Item
 	clients               *service.AffectedClients // Affected is not set
 	moves                 map[move]int             // number of listeners
-	addresses             map[string][]string      // of the listeners that receive each copy afterward
+	addresses             map[string][]string      // listener addresses, by the copy that they receive afterward
 }
 
 // move names the copy that a listener receives before a change, and the copy that it receives afterward.

@@ -1,5 +1,6 @@
-// Package review makes changes of configs wait for a second person's approval. The Gate refuses
-// direct writes to the namespaces that ask for it; the Service keeps drafts and applies them.
+// Package review implements change requests, which hold config changes until a second user approves
+// them. A Gate denies direct writes to the namespaces that require approval. A Service stores
+// change requests (Drafts), applies the approved ones, and computes previews of config writes.
 package review
 
 import (
@@ -18,16 +19,16 @@ import (
 const (
 	policyKind = "reviewed namespace"
 	keeps      = "require approval; remove the approval requirement before deleting the namespace"
-	maxEntries = 50  // of each list in a policy
+	maxEntries = 50  // per list in a policy
 	maxEntry   = 400 // bytes
 	dubbo      = "dubbo"
 )
 
-// Policy says that the configs of a namespace change only through approved drafts.
+// Policy requires approval for the config changes in a namespace.
 type Policy struct {
 	Namespace string   `json:"namespaceId"`
-	Approvers []string `json:"approvers,omitempty"` // users, GROUP_name or team:name; none: all who may write the configs
-	Exempt    []string `json:"exempt,omitempty"`    // patterns GROUP/NAME, or "dubbo"
+	Approvers []string `json:"approvers,omitempty"` // users, GROUP_name or team:name; if empty, any user who may write the configs
+	Exempt    []string `json:"exempt,omitempty"`    // configs that need no approval, as GROUP/NAME patterns or "dubbo"
 }
 
 func (p *Policy) check() error {
@@ -49,24 +50,25 @@ func (p *Policy) exempts(k config.Key) bool {
 	})
 }
 
-// isDubboMetadata recognizes what Dubbo publishes at each start: the applications of an
-// interface, an application's metadata under its revision, and service definitions. These share
-// their group with routing rules, which are not metadata.
+// isDubboMetadata reports whether k is a config that Dubbo publishes at every startup: the mapping
+// from an interface to its applications, an application's metadata under its revision, or a service
+// definition. Service definitions share their group with routing rules, which are not metadata.
 func isDubboMetadata(k config.Key) bool {
-	const revision, side = 32, 3 // hex digits; interface:version:group:side:application
+	const revision, side = 32, 3 // hex digits in a revision; index in interface:version:group:side:application
 	parts := strings.Split(k.DataID, ":")
 	return k.Group == "mapping" ||
 		len(k.Group) == revision && strings.Trim(k.Group, "0123456789abcdef") == "" ||
 		len(parts) > side && (parts[side] == "provider" || parts[side] == "consumer")
 }
 
-// Gate has the policies in memory.
+// Gate enforces the approval policies, which it holds in memory.
 type Gate struct {
 	policies *doctable.Table[Policy]
 	foldCase bool
 }
 
-// NewGate reads the policies. foldCase is for a database whose collation may take PROD for prod.
+// NewGate loads the policies. Set foldCase if the database may compare namespace IDs
+// case-insensitively, so that PROD and prod are the same namespace.
 func NewGate(ctx context.Context, store doctable.Store, foldCase bool) (*Gate, error) {
 	policies, err := doctable.Open(ctx, store, doctable.Kind{
 		Name: policyKind, Plural: "approval policies", Of: doctable.OfNamespace, Total: 1000, History: 20,
@@ -91,7 +93,7 @@ func (g *Gate) policy(tenant string) *Policy {
 // Policies returns all policies.
 func (g *Gate) Policies() []*Policy { return g.policies.All() }
 
-// Require sets the policy of a namespace.
+// Require sets the approval policy of a namespace.
 func (g *Gate) Require(ctx context.Context, who Actor, p Policy) error {
 	if err := cmp.Or(who.known(), p.check()); err != nil {
 		return err
@@ -100,12 +102,12 @@ func (g *Gate) Require(ctx context.Context, who Actor, p Policy) error {
 	return g.policies.Update(ctx, p.Namespace, func(*Policy) (*Policy, error) { return &p, nil })
 }
 
-// Lift allows direct writes to a namespace again.
+// Lift removes the approval policy of a namespace, which allows direct writes again.
 func (g *Gate) Lift(ctx context.Context, id string) error {
 	return g.policies.Remove(ctx, id)
 }
 
-// Admit refuses a direct write of a config that needs a review.
+// Admit returns an error if a write to the config requires approval.
 func (g *Gate) Admit(k config.Key) error {
 	p := g.policy(k.Tenant)
 	if p == nil || p.exempts(k) {
@@ -116,9 +118,9 @@ func (g *Gate) Admit(k config.Key) error {
 		Keyed("review_required", "namespaceId", p.Namespace)
 }
 
-// KeepNamespaces returns write, which now refuses to remove a namespace with a policy.
+// KeepNamespaces wraps write so that it denies the deletion of a namespace that has a policy.
 //
-// Deprecated: doctable.Registry.RemoveNamespace refuses that.
+// Deprecated: doctable.Registry.RemoveNamespace performs this check.
 func (g *Gate) KeepNamespaces(write namespace.Writer) namespace.Writer {
 	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		if x, ok := op.(persistence.RemoveTenant); ok && g.policy(x.ID) != nil {

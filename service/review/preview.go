@@ -113,7 +113,7 @@ func (p *plannedWrites) record(ctx context.Context, w *config.Write) error {
 	return nil
 }
 
-// omitContent replaces the content by its digest, which still tells versions apart.
+// omitContent replaces the content with its digest, which still distinguishes versions.
 func (v *Version) omitContent() {
 	if v.exists() {
 		v.MD5 = v.digest()
@@ -159,7 +159,7 @@ func (s *Service) loadSubmitted(ctx context.Context, all []*configChange) (err e
 	return nil
 }
 
-// loadCurrent adds the present versions and listeners of each config.
+// loadCurrent adds the current versions and listeners of each config.
 func (s *Service) loadCurrent(ctx context.Context, all []*configChange) (err error) {
 	size := 0
 	for _, c := range all {

@@ -39,7 +39,7 @@ type Resubmission struct {
 	Consent func(tenant string) error
 }
 
-// mayResubmit returns why the actor cannot resubmit a change request, or nil.
+// checkResubmit returns an error if the actor cannot resubmit a change request.
 func (a Actor) mayResubmit(d *Draft, all body) error {
 	switch {
 	case !d.State.Closed() || d.State == Applied:
@@ -52,7 +52,7 @@ func (a Actor) mayResubmit(d *Draft, all body) error {
 	return a.known()
 }
 
-// rebased is a change from the current version to the merged one.
+// mergedChange is a change from the current version to the merged version.
 type rebased struct {
 	Change
 
@@ -92,7 +92,8 @@ func (s *Service) rebase(ctx context.Context, who Actor, id string) (*Draft, []r
 	return d, out, nil
 }
 
-// mergeVersion applies a change to the version now. An attribute that both have changed gets the proposed value.
+// mergeVersion merges a change onto the current version. If both sides changed an attribute, the
+// proposed value wins.
 func mergeVersion(c *Change, now *Version, kind string) (_ Version, conflict bool) {
 	switch {
 	case !c.After.exists():

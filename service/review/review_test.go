@@ -22,7 +22,8 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// lab has a reviewed namespace prod with the configs a and b, and two users who may write them.
+// fixture has a namespace prod that requires approval, with configs a and b, and two users who may
+// write them.
 type lab struct {
 	*review.Service
 
@@ -31,8 +32,8 @@ type lab struct {
 	o        review.Options
 	ann, bob review.Actor
 	stop     func()
-	writes   atomic.Int64 // until the node dies, after the commit of the last one
-	full     atomic.Bool  // b cannot be stored
+	writes   atomic.Int64 // writes left until a simulated crash, which follows the last write's commit
+	full     atomic.Bool  // makes writes to config b fail
 
 	planning atomic.Pointer[func()] // runs once, when a change of b is about to be checked
 }
@@ -73,7 +74,7 @@ func (l *lab) write(ctx context.Context, op persistence.Op) (res persistence.Res
 
 func (l *lab) restart() {
 	l.stop()
-	synctest.Wait() // a write that its caller has left may still run, and observers are added before writes
+	synctest.Wait() // an abandoned write may still be running, and observers must be added before any write
 	l.writes.Store(1 << 30)
 	ctx, cancel := context.WithCancel(l.t.Context())
 	s, err := review.New(ctx, l.o)
@@ -118,7 +119,8 @@ func (l *lab) get(who review.Actor, id string) review.View {
 	return v
 }
 
-// outcome returns the state of a draft, and of a and b the content and the number of versions.
+// outcome returns the state of a change request, and the content and version count of configs a and
+// b.
 func (l *lab) outcome(id string) string {
 	return string(l.get(l.bob, id).State) + ": " + st.Join([]string{"a", "b"}, func(name string) string {
 		row, err := l.o.Configs.Detail(l.t.Context(), st.Config("prod", name))
@@ -201,7 +203,7 @@ func TestBoundToItsVersions(t *testing.T) {
 func TestAppliedOnceAfterACrashAtEachWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
-		for n := int64(1); n <= 5; n++ { // approved, applying, a, b, applied
+		for n := int64(1); n <= 5; n++ { // the five writes: approved, applying, a, b, applied
 			id := l.propose(fmt.Sprint("v", n), "a", "b")
 			l.writes.Store(n)
 			_ = l.decide(l.bob, id, review.Approved)
@@ -212,7 +214,8 @@ func TestAppliedOnceAfterACrashAtEachWrite(t *testing.T) {
 	})
 }
 
-// After a crash the journal completes the set of a draft, while the leader plans that draft again.
+// After a crash, the journal completes a request's change set while the leader plans the same
+// request again.
 func TestNotRefusedOverItsOwnWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t)
@@ -226,7 +229,7 @@ func TestNotRefusedOverItsOwnWrites(t *testing.T) {
 			l.writes.Store(1 << 30)
 		}
 		id := l.propose("new", "b")
-		l.writes.Store(3) // approved, in the journal, applying
+		l.writes.Store(3) // the three writes: approved, journal entry, applying
 		_ = l.decide(l.bob, id, review.Approved)
 		l.planning.Store(new(func() { resume(1) }))
 		l.restart()

@@ -16,11 +16,12 @@ import (
 
 const (
 	lookEvery = 2 * time.Second
-	keepFor   = 30 * 24 * time.Hour // after the submission, or the decision
+	keepFor   = 30 * 24 * time.Hour // counted from the decision, or from the submission if there is none
 )
 
-// Run applies approved drafts and removes old ones, until ctx ends. Only the leader does so, one
-// draft at a time: of two that change the same version, the second writes nothing.
+// Run applies approved change requests and removes expired ones until ctx is canceled. Only the
+// leader does this, one request at a time, so if two requests change the same version, the second
+// writes nothing.
 func (s *Service) Run(ctx context.Context) error {
 	reseal := s.o.Keys != nil
 	loop := service.LeaderLoop{Name: "drafts", Leads: s.o.Leads, Elected: s.o.Elected, Every: lookEvery, Wake: s.wake, Log: s.o.Store.Log}
@@ -46,8 +47,8 @@ func (s *Service) sweep(ctx context.Context, reseal bool) (err error) {
 	return nil
 }
 
-// applyAll goes in the order of the approvals. A draft that cannot be completed now holds back
-// the later ones of its namespace.
+// applyAll applies change requests in the order of their approval, and returns the first error. A
+// request that cannot be completed yet blocks the later requests in its namespace.
 func (s *Service) applyAll(ctx context.Context) (first error) {
 	due := slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool { return !d.State.running() })
 	slices.SortStableFunc(due, func(a, b *Draft) int { return cmp.Compare(a.Decided, b.Decided) })
@@ -61,10 +62,10 @@ func (s *Service) applyAll(ctx context.Context) (first error) {
 	return first
 }
 
-// apply hands a draft to the journal, from wherever an earlier attempt has left it. Its change set
-// moves it to the final state.
+// apply submits a change request to the journal as a change set, resuming any earlier attempt. The
+// change set moves the request to its final state.
 func (s *Service) apply(ctx context.Context, id string) error {
-	err := s.o.Store.Current(ctx) // a new leader may not have seen its end yet
+	err := s.o.Store.Current(ctx) // a new leader may not have seen the request finish yet
 	d := s.drafts.Get(id)
 	if err != nil || d == nil || !d.State.running() {
 		return err
@@ -76,7 +77,8 @@ func (s *Service) apply(ctx context.Context, id string) error {
 	if err == nil || config.Transient(err) || errors.Is(err, config.ErrBusy) {
 		return err
 	}
-	// The plan may have met the writes of an earlier attempt, which the journal is completing. Then that one decides.
+	// Planning may have conflicted with the writes of an earlier attempt that the journal is still
+	// completing. In that case, the earlier attempt determines the outcome.
 	if busy := s.o.Configs.Unlocked(ctx, config.Namespace(d.Namespace), lockOf(d)); busy != nil {
 		return busy
 	}
@@ -85,7 +87,8 @@ func (s *Service) apply(ctx context.Context, id string) error {
 
 func lockOf(d *Draft) string { return draftKind + " " + d.ID }
 
-// plan returns the change set of a draft, and the state that the draft gets if that is refused.
+// buildChangeSet returns the change set for a change request, and the state to give the request if
+// building or applying the set fails.
 func (s *Service) plan(ctx context.Context, d *Draft) (*config.Set, State, error) {
 	all, err := s.contents.read(ctx, d.ID)
 	if err != nil {
@@ -104,7 +107,7 @@ func (s *Service) plan(ctx context.Context, d *Draft) (*config.Set, State, error
 			}
 		case d.State == Approved:
 			return nil, Outdated, service.Errorf(service.Conflict, "%s has changed since the change request was submitted, so nothing was written; submit a new change request", c.String())
-		case now.Content != c.After.Content: // else an earlier attempt has made it
+		case now.Content != c.After.Content: // if the content matches, an earlier attempt has already written it
 			run.Overtaken = append(run.Overtaken, c.String()+": "+service.Text(&config.OvertakenError{}))
 		}
 	}
@@ -113,7 +116,8 @@ func (s *Service) plan(ctx context.Context, d *Draft) (*config.Set, State, error
 	return set, Outdated, err
 }
 
-// progress names the draft of a change set, and what could not be planned.
+// draftExtra is stored with a change set. It identifies the change request, and lists the changes
+// that were skipped because their configs had changed.
 type progress struct {
 	ID        string
 	Overtaken []string
@@ -153,7 +157,7 @@ func (s *Service) ended(ctx context.Context, data []byte, out *config.Applied) e
 		strings.Join(out.Skipped[:min(len(out.Skipped), named)], "; "), out.Done, out.Done+len(out.Skipped)))
 }
 
-// close gives a draft its final state, unless it has one.
+// finalize moves an approved change request to a final state, unless it already has one.
 func (s *Service) close(ctx context.Context, id string, state State, problem string) error {
 	return s.drafts.Update(ctx, id, func(d *Draft) (*Draft, error) {
 		if d == nil || !d.State.running() {
@@ -165,7 +169,7 @@ func (s *Service) close(ctx context.Context, id string, state State, problem str
 	})
 }
 
-// stale names the targets that are no longer the versions that the draft was made from.
+// staleTargets returns the names of the targets that have changed since the request was submitted.
 func (s *Service) stale(ctx context.Context, d *Draft, changes []Change) (names []string, _ error) {
 	for i := range changes {
 		c := &changes[i]

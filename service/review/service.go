@@ -18,43 +18,44 @@ import (
 
 const (
 	draftKind = "draft"
-	topic     = "drafts" // of the console's live feed
+	topic     = "drafts" // for live updates in the console
 
-	maxDrafts  = 500 // of one namespace
+	maxDrafts  = 500 // per namespace
 	allDrafts  = 10 * maxDrafts
-	maxOpen    = 50 // of one author
+	maxOpen    = 50 // per author
 	maxChanges = 200
 	maxBytes   = 8 << 20
 	maxNote    = 500 // characters
 
-	awaitFor   = 20 * time.Second // below the timeout of clients
+	awaitFor   = 20 * time.Second // shorter than the clients' request timeout
 	awaitEvery = 20 * time.Millisecond
 )
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
 	Store   doctable.Store
 	Gate    *Gate
 	Configs *config.Service
-	Keys    *seal.Keyring // encrypts contents at rest; may be nil
+	Keys    *seal.Keyring // encrypts the content of change requests at rest; may be nil
 	Leads   func() bool
-	Elected func() <-chan struct{} // as in service.LeaderLoop
+	Elected func() <-chan struct{} // see service.LeaderLoop
 
 	// Listeners finds the clients that a preview reports. If it is nil, previews omit them.
 	Listeners *listeners.Service
 }
 
-// Service keeps drafts. Their contents are read from the database when they are needed.
+// Service manages change requests. Their metadata is held in memory, and their content is read from
+// the database on demand.
 type Service struct {
 	o        Options
 	drafts   *doctable.Table[Draft]
 	contents contents
-	wake     service.Signal // for Run
+	wake     service.Signal // wakes Run
 
 	contentWarnings func(config.Key, string) []service.Warning // may be nil
 }
 
-// New reads the drafts. Run has to be called.
+// New loads the change requests. The caller must also call Run, which applies the approved ones.
 func New(ctx context.Context, o Options) (s *Service, err error) {
 	if o.Store.Current == nil {
 		o.Store.Current = func(context.Context) error { return nil }
@@ -71,7 +72,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	return s, err
 }
 
-// Concerns reports whether an op changes a draft or a policy.
+// Concerns reports whether an op modifies a change request or an approval policy.
 //
 // Deprecated: Use doctable.Registry.Observe.
 func Concerns(op persistence.Op) bool {
@@ -79,13 +80,13 @@ func Concerns(op persistence.Op) bool {
 	return ok && (put.Kind == draftKind || put.Kind == policyKind)
 }
 
-// Reload reads drafts and policies again.
+// Reload reloads the change requests and approval policies from the database.
 func (s *Service) Reload(ctx context.Context) error {
 	return errors.Join(s.drafts.Reload(ctx), s.o.Gate.policies.Reload(ctx))
 }
 
-// Propose calls write as a dry run, and saves its changes of configs as a draft. write checks
-// the author's permissions, as it does for a real write.
+// Propose runs write as a dry run, and saves its config changes as a change request. As in a real
+// request, write must check the author's permissions.
 func (s *Service) Propose(ctx context.Context, who Actor, note string, write func(context.Context) error) (*Draft, error) {
 	if err := cmp.Or(who.known(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
 		return nil, err
@@ -103,7 +104,7 @@ func (s *Service) Propose(ctx context.Context, who Actor, note string, write fun
 	if err == nil {
 		err = s.makeRoom(ctx, who, d.Namespace)
 	}
-	if err == nil { // the draft comes first, so that no contents are ever without an owner that expires
+	if err == nil { // store the request first, so that its content always has an owner that expires
 		err = s.drafts.Update(ctx, d.ID, func(*Draft) (*Draft, error) { return d, nil })
 	}
 	if err == nil {
@@ -115,7 +116,9 @@ func (s *Service) Propose(ctx context.Context, who Actor, note string, write fun
 	return s.advance(ctx, d, func(d *Draft) { d.State = Open })
 }
 
-// makeRoom removes the oldest closed draft of a full namespace, or else of a full server.
+// makeRoom checks the limits for a new change request. If the namespace is full, it removes the
+// namespace's oldest closed request; if only the server is full, it removes the oldest closed
+// request of any namespace.
 func (s *Service) makeRoom(ctx context.Context, who Actor, namespace string) error {
 	full, open := s.drafts.Room(namespace), 0
 	var oldest *Draft
@@ -143,13 +146,14 @@ func (s *Service) remove(ctx context.Context, id string) error {
 	if err == nil {
 		err = s.drafts.Remove(ctx, id)
 	}
-	if service.Is(err, service.NotFound) { // another node was first
+	if service.Is(err, service.NotFound) { // another node has already removed it
 		return nil
 	}
 	return err
 }
 
-// advance changes a draft that is still in the state of d. Of several callers one succeeds.
+// transition edits a change request if its state is still d.State. If concurrent callers change the
+// state, only one succeeds.
 func (s *Service) advance(ctx context.Context, d *Draft, edit func(*Draft)) (*Draft, error) {
 	var next Draft
 	err := s.drafts.Update(ctx, d.ID, func(old *Draft) (*Draft, error) {
@@ -177,7 +181,8 @@ func decided(d *Draft) error {
 	return service.Errorf(service.Conflict, "the change request is no longer open (state: %s)", d.State).Keyed("review_decided")
 }
 
-// List returns the drafts of a namespace, or with "" of all, that the actor may see, the newest first.
+// List returns the change requests in a namespace that the actor may see, newest first. An empty
+// namespace selects all namespaces.
 func (s *Service) List(who Actor, namespace string, closedToo bool) []*Draft {
 	all := slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool {
 		return namespace != "" && d.Namespace != namespace || d.State.Closed() && !closedToo || !who.sees(d)
@@ -186,20 +191,20 @@ func (s *Service) List(who Actor, namespace string, closedToo bool) []*Draft {
 	return all
 }
 
-// Waiting returns the open drafts of all namespaces.
+// Waiting returns the open change requests of all namespaces.
 func (s *Service) Waiting() []*Draft {
 	return slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool { return d.State != Open })
 }
 
-// View is a draft as one actor sees it.
+// View is a change request as one actor sees it.
 type View struct {
 	*Draft
 
 	Changes []Change `json:"changes"`
-	Also    []string `json:"also,omitempty"`    // what it changes besides configs
-	Stale   []string `json:"stale,omitempty"`   // of an open draft: the configs that have changed since
-	Gray    []string `json:"gray,omitempty"`    // of an open draft: the running gray copies of its configs that it does not name
-	Refusal string   `json:"refusal,omitempty"` // the key of the error that an approval would get
+	Also    []string `json:"also,omitempty"`    // descriptions of changes to anything other than configs
+	Stale   []string `json:"stale,omitempty"`   // open requests only: the configs that have changed since the submission
+	Gray    []string `json:"gray,omitempty"`    // open requests only: active rollouts of its configs that it does not change
+	Refusal string   `json:"refusal,omitempty"` // the error key that an approval by this actor would fail with
 
 	// Preview shows Changes as clients would see them.
 	Preview *service.Preview `json:"preview,omitempty"`
@@ -217,7 +222,7 @@ func (s *Service) find(ctx context.Context, who Actor, id string) (*Draft, error
 	return nil, missing()
 }
 
-// Get returns a draft with its changes.
+// Get returns a change request with its changes.
 func (s *Service) Get(ctx context.Context, who Actor, id string) (v View, err error) {
 	if v.Draft, err = s.find(ctx, who, id); err != nil {
 		return v, err
@@ -244,7 +249,8 @@ func (s *Service) Get(ctx context.Context, who Actor, id string) (v View, err er
 	return v, err
 }
 
-// running names the gray copies whose clients do not get what a draft publishes.
+// unaffectedRollouts returns the names of the active rollouts whose clients will not receive the
+// content that a change request publishes.
 func (s *Service) running(d *Draft) (names []string) {
 	for _, t := range d.Targets {
 		if t.Gray != "" {
@@ -259,15 +265,16 @@ func (s *Service) running(d *Draft) (names []string) {
 	return names
 }
 
-// Decide moves an open draft to Approved, Rejected or Withdrawn. After an approval it waits a
-// while for the outcome; the leader applies the draft whether or not anybody waits.
+// Decide moves an open change request to Approved, Rejected or Withdrawn. After an approval, it
+// waits a limited time for the outcome. The leader applies the request even if no caller is
+// waiting.
 func (s *Service) Decide(ctx context.Context, who Actor, id string, to State, comment string) (*Draft, error) {
 	d, err := s.find(ctx, who, id)
 	if err = cmp.Or(who.known(), checkNote(comment), err); err != nil {
 		return nil, err
 	}
 	switch refusal := who.mayReview(d, s.o.Gate.policy(d.Namespace)); {
-	case to == Withdrawn && (!who.is(d.Author) || auth.Person(who.name()) != who.name() && who.name() != d.Author): // a token only its own
+	case to == Withdrawn && (!who.is(d.Author) || auth.Person(who.name()) != who.name() && who.name() != d.Author): // a token may withdraw only the requests that it submitted itself
 		return nil, service.Errorf(service.Forbidden, "only the author can withdraw a change request; reject it instead")
 	case to != Withdrawn && refusal != nil:
 		return nil, refusal

@@ -13,12 +13,12 @@ import (
 // in Split.Baseline, and lets every other version serve beside the winning side. Each node decides
 // that from the record and the instance alone, so an unreachable node cannot affect the decision.
 
-// finished reports whether the rollout is promoted or rolled back.
+// isFinished reports whether the rollout is promoted or rolled back.
 func (x *Split) finished() bool {
 	return x.sided() && x.Rise == nil && (x.Share == 0 || x.Share == everything)
 }
 
-// rolledBack returns the selector of the instances that were rolled back.
+// rolledBackSelector returns the selector of the instances that were rolled back. x may be nil.
 func (x *Split) rolledBack() string {
 	switch {
 	case x == nil:
@@ -30,8 +30,8 @@ func (x *Split) rolledBack() string {
 	}
 }
 
-// labelKeys returns the labels that tell versions apart for a selector. An address says nothing
-// about a version, so an address term stands for the version label.
+// labelKeys returns the label keys that distinguish versions for a selector. An address does not
+// identify a version, so an address term stands for the version label.
 func labelKeys(selector string) (keys []string) {
 	for _, term := range termsOf(selector) {
 		key, _, labeled := strings.Cut(term, "=")
@@ -55,7 +55,7 @@ func baselineTerm(key string, in *naming.Instance) string {
 	return key + "=" + url.QueryEscape(value)
 }
 
-// baselineWith returns the baseline of x, extended by the instances in v that are not chosen. It
+// baselineWith returns the baseline of x, extended by the instances in v that are not canaries. It
 // returns "", which admits no later release, if the first observation would come from an incomplete
 // list or if the baseline would be too long.
 func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
@@ -82,7 +82,8 @@ func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
 	return ""
 }
 
-// laterRelease returns the test for instances of a version that appeared after x finished.
+// laterReleaseMatcher returns a predicate for instances of a version that appeared after x
+// finished.
 func (x *Split) laterRelease() func(*naming.Instance) bool {
 	// An instance that was rolled back by its address could be mistaken for a later release after a restart.
 	byAddress := slices.ContainsFunc(termsOf(x.Instances), func(term string) bool { return !strings.Contains(term, "=") })

@@ -15,20 +15,22 @@ const (
 	maxCallers = 100
 )
 
-// Callers are the subscribers of a service, by application. Those that poll or use DNS are not among them.
+// Callers lists the subscribers of a service, grouped by application. It omits callers that poll or
+// use DNS.
 type Callers struct {
 	Groups      []Caller `json:"groups"`
 	SilentNodes int      `json:"silentNodes,omitempty"`
 }
 
-// Caller is the subscribers of one application. The balancer runs in the caller and does not
-// report to the server, so Weights is inferred from what the caller and the service register.
+// Caller summarizes the subscribers of one application. The load balancer runs in the caller and
+// does not report to the server, so Weights is inferred from the instances that the caller and the
+// service register.
 type Caller struct {
 	App       string   `json:"app"`
 	Framework string   `json:"framework,omitempty"` // dubbo or spring-cloud
-	Weights   string   `json:"weights"`             // ignored, optional (a setting decides) or unknown
+	Weights   string   `json:"weights"`             // whether it honors weights: ignored, optional (depends on a setting) or unknown
 	Count     int      `json:"count"`
-	Addresses []string `json:"addresses"` // of some of them
+	Addresses []string `json:"addresses"` // a sample
 }
 
 func (c *Callers) add(more Caller) {
@@ -62,7 +64,7 @@ func (s *Service) callersHere(k naming.Key) Callers {
 	all, ofDubbo := Callers{Groups: []Caller{}}, slices.ContainsFunc(s.o.Naming.View(k).Instances, isDubbo)
 	for id, by := range followers {
 		c := Caller{App: by.App, Weights: "unknown", Count: 1, Addresses: []string{by.Address}}
-		own, _ := s.o.Naming.Published(id) // it may have gone since
+		own, _ := s.o.Naming.Published(id) // the client may have disconnected since
 		if (c.App == "" || c.App == "unknown" || c.App == "-") && len(own) == 1 && own[0].Key.Namespace == k.Namespace {
 			c.App = own[0].Key.Service
 		}

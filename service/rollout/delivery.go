@@ -14,12 +14,12 @@ const (
 	maxAddresses = 10
 )
 
-// Delivery says who has not acknowledged the last weights of a plan.
+// Delivery reports which subscribers have not yet acknowledged a plan's final weights.
 type Delivery struct {
 	Subscribers int      `json:"subscribers"`
 	Pending     int      `json:"pending"`
-	Addresses   []string `json:"addresses,omitempty"`   // of some of these
-	SilentNodes int      `json:"silentNodes,omitempty"` // are up, but have not reported on their subscribers
+	Addresses   []string `json:"addresses,omitempty"`   // a sample of the pending subscribers
+	SilentNodes int      `json:"silentNodes,omitempty"` // nodes that are up but have not reported their subscribers
 }
 
 type question struct {
@@ -27,8 +27,9 @@ type question struct {
 	Revision int64
 }
 
-// delivery asks once for all plans that wait. The subscribers of a node that is down get the
-// present list from the next one that they connect to.
+// queryDelivery queries all nodes once on behalf of all plans that await acknowledgments. It
+// ignores the subscribers of a node that is down, because they receive the current instance list
+// when they reconnect to another node.
 func (s *Service) delivery(ctx context.Context, k naming.Key, plans []Plan) (d Delivery) {
 	q := question{Key: k}
 	for _, p := range plans {
@@ -53,7 +54,7 @@ func (s *Service) delivery(ctx context.Context, k naming.Key, plans []Plan) (d D
 }
 
 func (s *Service) deliveryHere(q question) (d Delivery) {
-	if s.plans.Read(q.Key.Record()).Revision < q.Revision { // the weights precede it in the log
+	if s.plans.Read(q.Key.Record()).Revision < q.Revision { // the weights precede this revision in the Raft log
 		return Delivery{SilentNodes: 1}
 	}
 	has := s.o.Hub.Receipts(push.Topic(q.Key), q.Revision)

@@ -14,7 +14,7 @@ import (
 
 // The values of service.Effect.Action that this package uses.
 const (
-	actionUpdate        = "update" // a plan
+	actionUpdate        = "update" // used for plans
 	actionStart         = "rollout-start"
 	actionUpdateRollout = "rollout-update"
 	actionPause         = "rollout-pause"
@@ -23,13 +23,15 @@ const (
 	actionEnd           = "rollout-end"
 )
 
-// change is a service now and after a write has taken full effect. All previews derive from it.
+// trafficChange holds the state of a service now, and after a write has taken full effect. All
+// previews derive from it.
 type change struct {
 	old, next     *Split // nil if there is no record
 	before, after *naming.View
 }
 
-// splitChange returns the result of replacing old by next. A gradual increase is at its target.
+// splitChange returns the result of replacing old with next. It treats a gradual increase as having
+// reached its target.
 func (s *Service) splitChange(k naming.Key, old, next *Split) change {
 	before := s.o.Naming.View(k)
 	if next != nil && next.Rise != nil {
@@ -162,7 +164,7 @@ func splitAction(old, next *Split) string {
 	}
 }
 
-// target returns the percentage of the chosen side after any gradual increase.
+// targetShare returns the canary's percentage after any gradual increase.
 func (x *Split) target() float64 {
 	if x.Rise != nil {
 		return x.Rise.Target

@@ -19,23 +19,25 @@ import (
 
 const (
 	splitTick = time.Second
-	sickFor   = 10 * time.Second // that the chosen side has to be unhealthy before the guard acts
+	sickFor   = 10 * time.Second // how long the canary must be unhealthy before the guard acts
 )
 
-// Alarm is one that fires for a service.
+// Alarm is an alarm that is firing for a service.
 type Alarm struct {
 	Key       naming.Key
 	Condition string
-	Fired     int64 // unix ms
+	Fired     int64 // Unix milliseconds
 }
 
-// guarded reports whether the guard watches. It does not at 100 %, when the old version is shut down.
+// isGuarded reports whether the guard is active. It is inactive at 100%, because the old version is
+// then shut down.
 func (x *Split) guarded() bool {
 	return x.Guard != "" && x.Share > 0 && x.Share < everything && (x.Stopped == nil || x.Stopped.Reason == "")
 }
 
-// decided returns when somebody last wrote the split, steps aside. An alarm that fired before
-// that was known, and the rollout may well be its cure.
+// lastDecisionTime returns when the split was last written, ignoring automatic steps, in Unix
+// milliseconds. The guard ignores alarms that fired earlier, because the user knew of them and the
+// rollout may be their fix.
 func decided(d doctable.Record[Split]) int64 {
 	if d.Value.Stepped == d.Revision {
 		return d.Value.Decided
@@ -43,7 +45,8 @@ func decided(d doctable.Record[Split]) int64 {
 	return d.Modified
 }
 
-// sick reports whether the chosen side has no instance that serves, or more unhealthy than healthy ones.
+// isCanaryUnhealthy reports whether the canary has no serving instance, or more unhealthy instances
+// than healthy ones.
 func (x *Split) sick(v *naming.View) bool {
 	chosen, healthy, unhealthy := matcher(x.Instances), 0, 0
 	for _, in := range v.Instances {
@@ -58,7 +61,7 @@ func (x *Split) sick(v *naming.View) bool {
 	return healthy == 0 || unhealthy > healthy
 }
 
-// watch is what a leader remembers from round to round.
+// splitMonitor holds the state that the leader carries from one pass over the splits to the next.
 type watch struct {
 	*Service
 
@@ -66,10 +69,11 @@ type watch struct {
 	last      time.Time
 }
 
-// round takes the steps of rises that are due, and stops the splits whose guards have a reason.
+// checkSplits performs the due steps of gradual increases, and stops the splits whose guards have
+// triggered.
 func (w *watch) round(ctx context.Context) error {
 	before := w.sickSince
-	if time.Since(w.last) > sickFor { // another node has led meanwhile
+	if time.Since(w.last) > sickFor { // another node has been the leader in the meantime
 		before = nil
 	}
 	w.sickSince, w.last = map[naming.Key]time.Time{}, time.Now()
@@ -101,7 +105,8 @@ func (w *watch) round(ctx context.Context) error {
 	return nil
 }
 
-// next returns what is to become of a split now, nil if nothing, and the job that does it.
+// nextSplit returns the value to store for a split now, and the job to attribute the write to. It
+// returns nil if no change is due.
 func (w *watch) next(k naming.Key, d doctable.Record[Split], alarms func() []Alarm) (*Split, *audit.Act) {
 	x, since := d.Value, decided(d)
 	sickSince, sick := w.sickSince[k]
@@ -116,7 +121,8 @@ func (w *watch) next(k naming.Key, d doctable.Record[Split], alarms func() []Ala
 			return x.stopped(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since)}
 		}
 	}
-	// A rise waits for its instances, which would otherwise come back to a share that they never had.
+	// A gradual increase waits for unhealthy canaries. Otherwise they would recover to a percentage
+	// that they have never handled.
 	if x.Rise == nil || sick || (time.Since(time.UnixMilli(d.Modified))+splitTick/2).Seconds() < x.Rise.Every {
 		return nil, nil
 	}

@@ -33,7 +33,7 @@ func (l *lab) subscribe() {
 	st.Must(l.t, l.Nodes[0].Naming.Follow("web", naming.Subscriber{Key: orders(), By: naming.Caller{Address: "10.1.0.1", App: "web"}}))
 }
 
-// previews runs a write as a dry run and then for real. It checks the effect, that the dry run
+// checkDryRun runs a write as a dry run and then for real. It checks the effect, that the dry run
 // changes nothing, and that the write leads to the previewed percentage of version 2.
 func (l *lab) previews(want string, write func(context.Context) error) {
 	l.t.Helper()

@@ -1,11 +1,13 @@
-// Package rollout moves traffic between the instances of a service, by standing splits and by plans
-// that can be undone.
+// Package rollout shifts traffic between the instances of a service. It has two mechanisms.
 //
-// A split is a record that each node turns into weights; the leader raises its share and guards it.
+// A Split is a service rollout: a record that gives a percentage of the traffic to selected
+// instances, the canary. Each node converts it to instance weights. The leader increases the
+// percentage over time, and pauses or rolls back the rollout when its guard triggers.
 //
-// A plan is a replicated document, and the leader carries it out. The overlays of a step are a
-// function of the document alone, and are written before the step is recorded: so the next leader
-// at worst repeats one.
+// A Plan is a timed ramp, drain, swap or zone change that can be undone. It is a replicated record
+// that the leader executes by writing instance overrides (naming.Overlay). The overrides of a step
+// depend only on the record, and are written before the step is recorded, so a new leader at worst
+// repeats one step.
 package rollout
 
 import (
@@ -17,31 +19,31 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The kinds of plans, by what happens to the chosen instances.
+// The kinds of plans.
 const (
-	Ramp  = "ramp"  // their weights rise
-	Drain = "drain" // their weights fall to 0, then they are disabled
-	Swap  = "swap"  // they ramp while all others drain
-	Zone  = "zone"  // all others drain
+	Ramp  = "ramp"  // increases the weights of the selected instances
+	Drain = "drain" // reduces the selected instances' weights to 0, then disables them
+	Swap  = "swap"  // ramps up the selected instances while draining all others
+	Zone  = "zone"  // drains all instances except the selected ones
 )
 
-// The states of a plan, in their order.
+// The states of a plan, in the order in which they occur.
 const (
 	Shifting   = "shifting"   // weights change step by step
-	Confirming = "confirming" // subscribers have to acknowledge the weight 0
-	Settling   = "settling"   // the grace period, for callers that poll or cache
+	Confirming = "confirming" // waiting for subscribers to acknowledge the weight of 0
+	Settling   = "settling"   // waiting out the grace period for callers that poll or cache
 	Done       = "done"
 	Undoing    = "undoing"
 	Undone     = "undone"
 )
 
-// Why a plan does not go on.
+// The reasons why a plan is paused, as reported in Plan.Held.
 const (
-	HeldUnhealthy = "unhealthy" // an instance that is to get traffic is not healthy, or all of them are gone
-	HeldLast      = "last"      // no instance would serve
+	HeldUnhealthy = "unhealthy" // an instance that should receive traffic is unhealthy, or none is left
+	HeldLast      = "last"      // the next step would leave no serving instance
 )
 
-// Plan is a Request with its progress.
+// Plan is a rollout plan: a Request together with its progress.
 type Plan struct {
 	ID    int64  `json:"id"`
 	State string `json:"state"`
@@ -55,13 +57,13 @@ type Plan struct {
 	Delivery Delivery `json:"delivery"`
 	Author   string   `json:"author,omitempty"`
 	UndoneBy string   `json:"undoneBy,omitempty"`
-	Started  int64    `json:"started"`           // unix ms
-	Due      int64    `json:"due,omitempty"`     // unix ms of the next step, or of the end of a wait
-	Shifted  int64    `json:"shifted,omitempty"` // the revision of the document that recorded the last weights
-	Keeps    string   `json:"keeps,omitempty"`   // the terms that it adds to the split, so that they outlive restarts
-	Found    *Split   `json:"found,omitempty"`   // the split before a swap, for its undo
+	Started  int64    `json:"started"`           // Unix milliseconds
+	Due      int64    `json:"due,omitempty"`     // when the next step is due or the current wait ends, in Unix milliseconds
+	Shifted  int64    `json:"shifted,omitempty"` // the record revision that recorded the final weights
+	Keeps    string   `json:"keeps,omitempty"`   // selector terms that it adds to the split, so that its effect survives instance restarts
+	Found    *Split   `json:"found,omitempty"`   // the split before a swap, which an undo restores
 
-	Baseline string            `json:"baseline,omitempty"` // the Baseline of the split that a swap leaves
+	Baseline string            `json:"baseline,omitempty"` // the Baseline of the split that a swap creates
 	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
@@ -71,7 +73,7 @@ func (p Plan) has(up bool) bool {
 	return slices.ContainsFunc(p.Targets, func(t Target) bool { return t.Up == up })
 }
 
-// targets returns the instances that the plan still steers.
+// activeTargets returns the instances that the plan still controls.
 func (p Plan) targets() map[naming.At]*Target {
 	all := make(map[naming.At]*Target, len(p.Targets))
 	for i, t := range p.Targets {
@@ -87,7 +89,8 @@ func (p Plan) overlaps(other Plan) bool {
 	return slices.ContainsFunc(other.Targets, func(t Target) bool { return !t.Released && own[t.at()] != nil })
 }
 
-// Setting is what an operator has set for an instance; nil follows its client.
+// Setting is an operator's override of an instance. A nil field uses the value that the client
+// registered.
 type Setting struct {
 	Weight  *float64 `json:"weight,omitempty"`
 	Enabled *bool    `json:"enabled,omitempty"`
@@ -103,12 +106,12 @@ type Target struct {
 	Port     uint16  `json:"port"`
 	Cluster  string  `json:"clusterName"`
 	Up       bool    `json:"up"`
-	Was      float64 `json:"was"`  // the weight before the plan, and after its undo; 0 if it got no traffic
-	From     float64 `json:"from"` // the weights that the steps go between
+	Was      float64 `json:"was"`  // the weight before the plan and after its undo; 0 if the instance got no traffic
+	From     float64 `json:"from"` // the steps interpolate the weight from From to To
 	To       float64 `json:"to"`
 	Before   Setting `json:"before"`
 	After    Setting `json:"after"`
-	Released bool    `json:"released,omitempty"` // changed by somebody else or registered anew, and left alone since
+	Released bool    `json:"released,omitempty"` // no longer controlled, because it was re-registered or changed outside the plan
 }
 
 func (t *Target) at() naming.At { return naming.At{IP: t.IP, Port: t.Port, Cluster: t.Cluster} }
@@ -117,7 +120,7 @@ func addressOf(in *naming.Instance) naming.At {
 	return naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}
 }
 
-// setting returns the overlay after a step.
+// settingAt returns the target's override after a step. Step 0 is the state before the plan.
 func (t *Target) setting(step, steps int) Setting {
 	const precision = 1e4
 	weight := math.Round((t.From+(t.To-t.From)*float64(step)/float64(steps))*precision) / precision
@@ -135,15 +138,15 @@ func (t *Target) setting(step, steps int) Setting {
 	}
 }
 
-// owns reports whether an overlay is that of the recorded step, or of the next, which a leader
-// may have written before it died.
+// ownsOverride reports whether o is the override of the recorded step or of the next step, which a
+// leader may have written just before it crashed.
 func (p Plan) owns(t *Target, o *naming.Overlay) bool {
 	return !t.Released && (t.setting(p.Step, p.Steps).is(o) || t.setting(p.Step+1, p.Steps).is(o))
 }
 
 func serves(in *naming.Instance) bool { return in.Healthy && in.Enabled && in.Weight > 0 }
 
-// draining returns the instances that running plans take traffic from.
+// drainingInstances returns the instances that running plans are moving traffic away from.
 func draining(plans []Plan) map[naming.At]bool {
 	all := map[naming.At]bool{}
 	for _, p := range plans {
@@ -156,14 +159,15 @@ func draining(plans []Plan) map[naming.At]bool {
 	return all
 }
 
-// obstacle returns why the next step is not safe, or "". plans are those of the service, with p.
+// holdReason returns the reason why the next step is unsafe, or "" if it is safe. plans lists all
+// plans of the service, including p.
 func (p Plan) obstacle(v *naming.View, plans []Plan) string {
 	own, leaving, named := p.targets(), draining(plans), matcher(p.Instances)
 	var healthy, unhealthy, serving bool
 	for _, in := range v.Instances {
 		t := own[addressOf(in)]
 		rises := t != nil && t.Up && (p.Step == 0 || in.Enabled && in.Weight > 0)
-		// It may have come back at another address.
+		// A target may have restarted at another address.
 		rises = rises || t == nil && p.Step > 0 && p.has(true) && named(in) && serves(in) && !leaving[addressOf(in)]
 		healthy, unhealthy = healthy || rises && in.Healthy, unhealthy || rises && !in.Healthy
 		serving = serving || serves(in) && !leaving[addressOf(in)]

@@ -13,24 +13,24 @@ const (
 	maxSteps    = 20
 	maxSeconds  = 86_400
 	maxSelector = 4096 // bytes
-	minWeight   = 0.01 // as Nacos has it
+	minWeight   = 0.01 // the same as in Nacos
 )
 
-// Request says what a plan is to do.
+// Request specifies a rollout plan.
 type Request struct {
 	Kind      string  `json:"kind"`
-	Instances string  `json:"instances"`        // ip:port, cluster=NAME or KEY=VALUE of metadata, separated by commas
-	Weight    float64 `json:"weight,omitempty"` // to rise to; 0 is that of each instance
-	Seconds   int     `json:"seconds"`          // over which weights change
-	Timeout   int     `json:"timeout"`          // seconds to wait for subscribers; 0 is no limit
-	Grace     int     `json:"grace"`            // seconds from then until instances are disabled
-	Force     bool    `json:"force,omitempty"`  // go on even if no healthy instance is left
+	Instances string  `json:"instances"`        // selector: comma-separated ip:port, cluster=NAME or metadata KEY=VALUE terms
+	Weight    float64 `json:"weight,omitempty"` // the target weight; 0 uses each instance's own weight
+	Seconds   int     `json:"seconds"`          // the duration of the weight change
+	Timeout   int     `json:"timeout"`          // seconds to wait for subscribers to acknowledge; 0 means no limit
+	Grace     int     `json:"grace"`            // seconds between the end of that wait and disabling the instances
+	Force     bool    `json:"force,omitempty"`  // continue even if no healthy instance would remain
 
 	// AutoGrace extends Grace if a subscriber may cache the instance list.
 	AutoGrace bool `json:"autoGrace,omitempty"`
 }
 
-// Defaults returns the usual request of a kind.
+// Defaults returns the default request for a kind of plan.
 func Defaults(kind string) Request {
 	r := Request{Kind: kind, Timeout: 60, Grace: 10}
 	if kind == Ramp {
@@ -65,8 +65,8 @@ func matches(term string, in *naming.Instance) bool {
 	return ok && value == want
 }
 
-// choose returns for each instance whether the request names it. Every term has to match: in a
-// swap, a typing error would drain what was meant to stay.
+// selectInstances reports for each instance whether the request selects it. Every term must match
+// an instance, because in a swap a typo would drain instances that were meant to stay.
 func (r *Request) choose(v *naming.View) (map[naming.At]bool, error) {
 	chosen := map[naming.At]bool{}
 	for _, term := range service.Items(r.Instances) {
@@ -86,10 +86,11 @@ func (r *Request) targets(n *naming.Service, v *naming.View) (all []Target, err 
 	chosen, err := r.choose(v)
 	for i, in := range v.Instances {
 		named, first := chosen[addressOf(in)]
-		delete(chosen, addressOf(in)) // two connections may publish one address
+		delete(chosen, addressOf(in)) // two connections may register the same address
 		up := named && (r.Kind == Ramp || r.Kind == Swap)
 		down := in.Enabled && r.Kind != Ramp && named == (r.Kind == Drain)
-		// A mirror follows its original, which a plan of its own data centre steers.
+		// Skip mirrored instances. They follow their originals, which are controlled by plans in
+		// their own data center.
 		if _, mirror := in.Metadata.Get(naming.MetaOrigin); mirror || !first || !up && !down {
 			continue
 		}
@@ -112,7 +113,7 @@ func (r *Request) target(d naming.Detail, up, listed bool) Target {
 	if r.Kind != Ramp {
 		t.From = t.Was
 	}
-	if !up { // once disabled it gets its weight back, for whoever enables it again
+	if !up { // restore the weight once disabled, so that re-enabling the instance works
 		t.After = Setting{t.Before.Weight, new(false)}
 		return t
 	}

@@ -23,7 +23,8 @@ import (
 
 func orders() naming.Key { return st.Service("public", "orders") }
 
-// lab is two nodes with the instances blue, in the cluster east, and green, which is disabled.
+// fixture is a two-node cluster with two instances: blue, in cluster east, and green, which is
+// disabled.
 type lab struct {
 	*st.Cluster
 
@@ -31,7 +32,7 @@ type lab struct {
 	plans   []*rollout.Service
 	leader  atomic.Int32
 	changed atomic.Pointer[chan struct{}] // closed by the next election
-	crashes atomic.Bool                   // the leader dies between writing a step and recording it
+	crashes atomic.Bool                   // makes the leader crash between writing a step and recording it
 	alarms  atomic.Pointer[[]rollout.Alarm]
 	pushes  inbox
 }
@@ -108,7 +109,7 @@ func (l *lab) undo(id int64, force bool) error {
 	return l.plans[1].Undo(l.t.Context(), orders(), id, force, "bob")
 }
 
-// after expects the state of the last plan and all weights after some seconds.
+// expectPlan waits for some seconds, then checks the newest plan's state and all instance weights.
 func (l *lab) after(seconds int, want string) {
 	l.t.Helper()
 	<-time.After(time.Duration(seconds) * time.Second)
@@ -163,7 +164,7 @@ func TestDrainWaitsForSubscribersOfOtherNodes(t *testing.T) {
 
 		l.start(rollout.Request{Kind: rollout.Zone, Instances: "cluster=east", Timeout: 3})
 		l.after(1, "confirming: blue 1, green 0")
-		pushed.Acked("web") // of the earlier weights
+		pushed.Acked("web") // acknowledges only the earlier weights
 		l.after(1, "confirming: blue 1, green 0")
 		l.after(2, "done: blue 1, green 1 off")
 		st.Equal(t, "delivery", l.plans[0].List(orders())[0].Delivery, rollout.Delivery{Subscribers: 1, Pending: 1, Addresses: []string{"10.1.0.1"}})
@@ -213,7 +214,7 @@ func TestRefusalsAndBounds(t *testing.T) {
 		st.Refused(t, "draining the other one too", l.try(rollout.Request{Kind: rollout.Drain, Instances: "green:80"}), service.BadParam)
 		st.Refused(t, "a second plan", l.try(rollout.Request{Kind: rollout.Ramp, Instances: "blue:80"}), service.Conflict)
 		for range 20 {
-			l.register("green") // in place of a heartbeat
+			l.register("green") // acts as a heartbeat
 			l.start(rollout.Request{Kind: rollout.Ramp, Instances: "green:80"})
 			l.after(1, "done: blue 0.95, green 1")
 		}
@@ -228,7 +229,7 @@ func TestMirrorsAreLeftAlone(t *testing.T) {
 		t.Helper()
 		l.register("green")
 		l.register("west", func(r *naming.Registration) { r.Metadata = naming.MetaOrigin + "=west" })
-		hidden := `{"pharos.origin":null}` // an edit does not make it an original
+		hidden := `{"pharos.origin":null}` // removing the label by an override does not make the instance an original
 		st.Must(t, l.Nodes[1].Naming.Patch(t.Context(), &naming.Patch{Key: orders(), IP: "west", Port: 80, Cluster: naming.DefaultCluster, Metadata: &hidden}))
 		st.Refused(t, "a drain of a mirror", l.try(rollout.Request{Kind: rollout.Drain, Instances: "west:80"}), service.BadParam)
 		l.start(rollout.Request{Kind: rollout.Zone, Instances: "cluster=east"})

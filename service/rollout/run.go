@@ -20,12 +20,13 @@ import (
 
 const (
 	tick      = 250 * time.Millisecond
-	stepTime  = 10 * time.Second // also keeps a leader that was frozen from writing an old step
+	stepTime  = 10 * time.Second // also prevents a leader that was suspended from writing an outdated step
 	workers   = 8
-	retention = 7 * 24 * time.Hour // of the plans of a service, after the last has ended
+	retention = 7 * 24 * time.Hour // how long a service's plans are retained after the last one ends
 )
 
-// Run carries out plans, and raises and guards splits, while this node leads, until ctx ends.
+// Run executes plans, and advances and guards splits, while this node is the leader. It returns
+// when ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	var g errgroup.Group
 	g.Go(func() error { return s.runPlans(ctx) })
@@ -49,7 +50,8 @@ func (s *Service) runPlans(ctx context.Context) error {
 	})
 }
 
-// round does what is due, and reports whether any plan runs.
+// runDuePlans performs the due plan steps and removes expired plans. It reports whether any plan is
+// running.
 func (s *Service) round(ctx context.Context) (busy bool) {
 	var g errgroup.Group
 	g.SetLimit(workers)
@@ -111,7 +113,8 @@ func (s *Service) advanceAll(ctx context.Context, k naming.Key) error {
 
 func after(seconds float64) int64 { return time.Now().UnixMilli() + int64(seconds*1000) }
 
-// stepped counts from now, so that a plan that was held up does not jump to catch up.
+// recordStep advances the plan by one step. It schedules the next step relative to now, so that a
+// delayed plan does not rush to catch up.
 func (p *Plan) stepped(revision int64) {
 	switch p.Step++; {
 	case p.Step < p.Steps:
@@ -131,7 +134,8 @@ func (s *Service) confirm(ctx context.Context, k naming.Key, p *Plan, d Delivery
 	}
 }
 
-// steer writes the overlays and the split of a step, and releases the targets that others have changed.
+// applyStep writes the overrides and the split for a step. It releases the targets that were
+// changed outside the plan.
 func (s *Service) steer(ctx context.Context, k naming.Key, p *Plan, step int, by string) error {
 	p.Targets = slices.Clone(p.Targets)
 	at := make([]naming.At, len(p.Targets))

@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// termsOf returns the terms of selectors, each once.
+// termsOf returns the distinct terms of the selectors.
 func termsOf(selectors ...string) (terms []string) {
 	for _, term := range service.Items(strings.Join(selectors, ",")) {
 		if term = strings.TrimSpace(term); term != "" && !slices.Contains(terms, term) {
@@ -18,7 +18,8 @@ func termsOf(selectors ...string) (terms []string) {
 	return terms
 }
 
-// joined returns the union of selectors. If that is too long, the first terms make room.
+// joinSelectors returns the union of the selectors. If the result is too long, it drops terms from
+// the front.
 func joined(selectors ...string) string {
 	all := strings.Join(termsOf(selectors...), ",")
 	for len(all) > maxSelector {
@@ -27,18 +28,18 @@ func joined(selectors ...string) string {
 	return all
 }
 
-// without returns a selector without the terms of another.
+// subtractSelector returns selector without the terms of other.
 func without(selector, other string) string {
 	drop := termsOf(other)
 	return strings.Join(slices.DeleteFunc(termsOf(selector), func(term string) bool { return slices.Contains(drop, term) }), ",")
 }
 
-// either returns a test that passes if a or b does.
+// matchEither returns a predicate that matches if a or b does.
 func either(a, b func(*naming.Instance) bool) func(*naming.Instance) bool {
 	return func(in *naming.Instance) bool { return a(in) || b(in) }
 }
 
-// matcher returns the test for the instances that any of the selectors names.
+// matcher returns a predicate for the instances that match any of the selectors.
 func matcher(selectors ...string) func(*naming.Instance) bool {
 	var labels []string
 	addresses := map[string]bool{}

@@ -15,33 +15,35 @@ import (
 	"github.com/pharos-registry/pharos/service/servicedoc"
 )
 
-// Limits of the plans of one service together. Finished plans make room.
+// Limits on all plans of one service combined. Finished plans are dropped to stay within them.
 const (
 	maxPlans   = 20
 	maxTargets = 1000
 )
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
 	Store   servicedoc.Store
 	Naming  *naming.Service
 	Hub     *push.Hub
 	Peers   *peers.Nodes
 	Leads   func() bool
-	Elected func() <-chan struct{} // as in service.LeaderLoop
-	Alarms  func() []Alarm         // that fire, for the guards of splits; may be nil
+	Elected func() <-chan struct{} // see service.LeaderLoop
+	Alarms  func() []Alarm         // returns the firing alarms, for rollout guards; may be nil
 }
 
-// Service has the plans and splits of all services.
+// Service manages the plans and splits of all services.
 type Service struct {
 	o      Options
-	plans  *doctable.Table[[]Plan] // the newest first
+	plans  *doctable.Table[[]Plan] // each service's plans, newest first
 	splits *doctable.Table[Split]
 	wake   service.Signal
 }
 
-// New loads the plans and splits. Call it before the node serves. Plans are not portable, as a restored one
-// would run again; and their record is itself a history.
+// New loads the plans and splits. Call it before the node serves requests.
+//
+// Plan records are not portable, because a restored plan would run again. They retain no earlier
+// revisions, because each record already lists past plans.
 func New(ctx context.Context, o Options) (s *Service, err error) {
 	if o.Alarms == nil {
 		o.Alarms = func() []Alarm { return nil }
@@ -51,7 +53,7 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	peers.Handle(o.Peers, askDelivery, s.deliveryHere)
 	s.splits, err = doctable.Open(ctx, doctable.Store(o.Store), doctable.Kind{
 		Name: "split", Plural: "service rollouts", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
-		OwnCluster: true, // the leaders at both ends of a link would raise and guard it, each by its own instances
+		OwnCluster: true, // if replicated, each cluster's leader would advance and guard it based on its own instances
 	}, doctable.Hooks[Split]{Check: (*Split).check, Changed: func(k doctable.Key, x *Split) { o.Naming.SetSplit(naming.KeyOf(k), x.compile()) }})
 	if err != nil {
 		return nil, err
@@ -62,15 +64,16 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	return s, err
 }
 
-// Reload reads the plans and splits again.
+// Reload reloads the plans and splits from the database.
 func (s *Service) Reload(ctx context.Context) error {
 	return errors.Join(s.splits.Reload(ctx), s.plans.Reload(ctx))
 }
 
-// plansOf returns a copy that shares only the Targets.
+// plansOf returns a shallow copy of a record's plans. The copies share their Targets with the
+// record.
 func plansOf(d doctable.Record[[]Plan]) []Plan { return slices.Clone(*cmp.Or(d.Value, &[]Plan{})) }
 
-// List returns the plans of a service, the newest first, to be read only.
+// List returns the plans of a service, newest first. The caller must not modify them.
 func (s *Service) List(k naming.Key) []Plan { return plansOf(s.plans.Read(k.Record())) }
 
 // Get returns a plan, even if another node has only just started it.
@@ -106,7 +109,7 @@ func (s *Service) PreviewContext(ctx context.Context, k naming.Key, r Request) (
 	return plans[0], nil
 }
 
-// Start stores a plan for the leader to carry out.
+// Start stores a new plan for the leader to execute.
 func (s *Service) Start(ctx context.Context, k naming.Key, r Request, by string) (p Plan, err error) {
 	callers := s.callers(ctx, k)
 	err = s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
@@ -149,7 +152,7 @@ func (s *Service) add(k naming.Key, plans []Plan, r Request, callers Callers) (_
 	}
 	p.allowForCache(s.callerCache(callers))
 	plans = slices.Insert(plans, 0, p)
-	if p.has(false) && p.obstacle(v, plans) != "" { // a ramp may wait for its instance to become healthy
+	if p.has(false) && p.obstacle(v, plans) != "" { // only drains are rejected; a ramp can wait for its instances to become healthy
 		return nil, unsafeError()
 	}
 	return trimmed(plans)
@@ -176,7 +179,8 @@ func trimmed(plans []Plan) ([]Plan, error) {
 	return plans, nil
 }
 
-// Undo stops a plan, or takes back a finished one: the leader restores its instances in one write.
+// Undo cancels a running plan or reverts a finished one. The leader then restores the plan's
+// instances in one write.
 func (s *Service) Undo(ctx context.Context, k naming.Key, id int64, force bool, by string) error {
 	return s.undo(ctx, k, id, force, by, actionUpdate)
 }
@@ -208,15 +212,16 @@ func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, 
 	return err
 }
 
-// undoStrands reports whether undoing p takes away the last instances that serve, as after a
-// swap whose old instances were shut down.
+// undoCausesOutage reports whether undoing p would remove the last serving instances, as it would
+// after a swap whose old instances were shut down.
 func (s *Service) undoStrands(k naming.Key, p *Plan, plans []Plan) bool {
 	c, leaving := s.planChange(k, *p, 0), draining(plans)
 	return slices.ContainsFunc(c.before.Instances, serves) &&
 		!slices.ContainsFunc(c.after.Instances, func(in *naming.Instance) bool { return serves(in) && !leaving[addressOf(in)] })
 }
 
-// change stores what edit makes of the latest plans, unless that is nil. A dry run only calls edit.
+// updatePlans calls edit with the latest plans and stores the result, unless it is nil. In a dry
+// run, it stores nothing.
 func (s *Service) change(ctx context.Context, k naming.Key, edit func([]Plan) ([]Plan, error)) error {
 	_, err := s.plans.Change(ctx, doctable.Ref{Key: k.Record()}, func(old doctable.Record[[]Plan]) (*[]Plan, error) {
 		plans, err := edit(plansOf(old))
@@ -234,7 +239,7 @@ func (s *Service) change(ctx context.Context, k naming.Key, edit func([]Plan) ([
 	return err
 }
 
-// Held yields the plans that wait because their next step would not be safe.
+// Held yields the plans that are paused because their next step would be unsafe.
 func (s *Service) Held(yield func(naming.Key, Plan) bool) {
 	for k, r := range s.plans.Records {
 		for _, p := range *r.Value {

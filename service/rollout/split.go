@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The ways to stop a split, which are also what its guard can do.
+// The ways to stop a split: pause it, or roll it back. These are also the values of Split.Guard.
 const (
 	stopHold = "hold"
 	stopBack = "back"
@@ -23,40 +23,42 @@ const (
 	minShare   = 0.1
 )
 
-// Split is the standing division of the traffic of a service. Each node turns it into weights.
+// Split is a service rollout. It divides the service's traffic between the canary instances and the
+// others until it is removed. Each node converts it to instance weights.
 type Split struct {
-	Instances string  `json:"instances,omitempty"` // the chosen side, as in a Request; "" if it only enables
-	Others    string  `json:"others,omitempty"`    // the other side; "" is all others
-	Out       string  `json:"out,omitempty"`       // what was rolled back before, and is not among the others
-	Share     float64 `json:"share"`               // of the chosen side now, in percent
+	Instances string  `json:"instances,omitempty"` // the canary's selector, as in Request; empty if the split only enables instances
+	Others    string  `json:"others,omitempty"`    // the stable side's selector; empty means all other instances
+	Out       string  `json:"out,omitempty"`       // instances rolled back earlier, which are excluded from the stable side
+	Share     float64 `json:"share"`               // the canary's current percentage
 	Rise      *Rise   `json:"rise,omitempty"`
-	Guard     string  `json:"guard,omitempty"` // hold or back
+	Guard     string  `json:"guard,omitempty"` // the guard's action, hold or back; empty if there is no guard
 	Stopped   *Stop   `json:"stopped,omitempty"`
-	Enables   string  `json:"enables,omitempty"` // instances that plans have enabled, and that stay so after a restart
-	Plan      int64   `json:"plan,omitempty"`    // the swap that has left the sides
+	Enables   string  `json:"enables,omitempty"` // instances that plans have enabled, and that stay enabled after a restart
+	Plan      int64   `json:"plan,omitempty"`    // the ID of the swap that created the split, or 0
 
-	// Baseline identifies the versions that the chosen side competed with, such as "version=1". When
-	// the rollout is finished, an instance of any other version is a later release and gets traffic.
-	// If Baseline is empty, as in the splits that 0.3.0 stored, no instance counts as a later release.
+	// Baseline identifies the versions that the canary competed with, such as "version=1". When the
+	// rollout is finished, an instance of any other version is a later release and gets traffic. If
+	// Baseline is empty, as in the splits that 0.3.0 stored, no instance counts as a later release.
 	Baseline string `json:"baseline,omitempty"`
 
-	// A step of a rise does not count as a decision. It notes its own revision, and when the last decision was.
+	// An automatic step of a gradual increase does not count as a user's decision. Each step stores
+	// its own revision in Stepped, and the time of the last decision in Decided.
 	Stepped int64 `json:"stepped,omitempty"`
-	Decided int64 `json:"decided,omitempty"` // unix ms
+	Decided int64 `json:"decided,omitempty"` // Unix milliseconds
 }
 
-// Rise moves a share to its target.
+// Rise is a gradual increase of the canary's percentage, by Step at a time until it reaches Target.
 type Rise struct {
 	Target float64 `json:"target"`
 	Step   float64 `json:"step"`
-	Every  float64 `json:"every"` // seconds
+	Every  float64 `json:"every"` // seconds between steps
 }
 
-// Stop says how a split was stopped.
+// Stop records how a split was paused or rolled back.
 type Stop struct {
 	Act    string  `json:"act"`              // hold or back
-	From   float64 `json:"from"`             // the share that it had
-	Reason string  `json:"reason,omitempty"` // of the guard: unhealthy, or the condition of an alarm
+	From   float64 `json:"from"`             // the canary's percentage before the stop
+	Reason string  `json:"reason,omitempty"` // set only by the guard: "unhealthy", or an alarm's condition
 }
 
 func validShare(share float64) bool { return share == 0 || share >= minShare && share <= everything }
@@ -108,16 +110,16 @@ func (x *Split) stopped(act, reason string) *Split {
 	return &next
 }
 
-// SplitRequest changes a split. What is nil stays as it is.
+// SplitRequest is a change to a split. Nil fields are left unchanged.
 type SplitRequest struct {
 	Instances, Others, Guard *string
 	Share                    *float64
-	Seconds                  int  // over which the share rises; 0 is at once
+	Seconds                  int  // the duration of the increase; 0 applies it immediately
 	Force                    bool // accept a selector that matches no instance yet
 }
 
-// over returns the split that the request makes of old, which may be nil. incomplete says that v
-// may lack instances.
+// applyTo returns the split that results from applying the request to old, which may be nil.
+// incomplete means that v may lack instances.
 func (r *SplitRequest) over(old *Split, v *naming.View, incomplete bool) (*Split, error) {
 	old = cmp.Or(old, &Split{})
 	next := Split{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Guard: *cmp.Or(r.Guard, &old.Guard), Enables: old.Enables, Baseline: old.Baseline}
@@ -148,7 +150,8 @@ func (r *SplitRequest) over(old *Split, v *naming.View, incomplete bool) (*Split
 	return &next, next.check()
 }
 
-// choose sets the sides of x. later selects the releases that have taken over since x finished.
+// setSelectors sets the canary and stable selectors of x. later selects the releases that have
+// taken over since x finished.
 func (r *SplitRequest) choose(x *Split, v *naming.View, later string) error {
 	instances, others := *cmp.Or(r.Instances, &x.Instances), *cmp.Or(r.Others, &x.Others)
 	if max(len(instances), len(others)) > maxSelector || len(termsOf(instances)) == 0 {
@@ -164,13 +167,13 @@ func (r *SplitRequest) choose(x *Split, v *naming.View, later string) error {
 	if instances != x.Instances {
 		switch former := without(x.Instances, instances); {
 		case r.Others != nil:
-		case x.Share == everything: // the next version takes its share from the one that has all, and those before it stay out
+		case x.Share == everything: // the promoted version becomes the stable side, and older versions stay excluded
 			others = without(joined(former, later), instances)
 		case x.Share == 0:
 			if x.Out = without(joined(x.Out, former), instances); others != "" {
 				others = without(joined(others, later), instances)
 			}
-		default: // it goes on among the others
+		default: // the previous canary joins the stable side
 			if x.Enables = joined(x.Enables, former); others != "" {
 				others = joined(others, former)
 			}
@@ -181,10 +184,10 @@ func (r *SplitRequest) choose(x *Split, v *naming.View, later string) error {
 	return nil
 }
 
-// SplitRef names the split of a change, and who makes it.
+// SplitRef identifies the split to change and the author of the change.
 type SplitRef struct {
 	Key      naming.Key
-	Revision *int64 // the change is refused if the split has another one; nil is any
+	Revision *int64 // the expected revision; a mismatch is rejected, and nil accepts any
 	By       string
 }
 
@@ -192,7 +195,8 @@ func (r SplitRef) record() doctable.Ref {
 	return doctable.Ref{Key: r.Key.Record(), Revision: r.Revision, Author: r.By}
 }
 
-// PreviewSplit returns who would have which share at the target of a request, or its refusal.
+// PreviewSplit returns the traffic distribution once a request has reached its target, or the error
+// that rejects the request.
 func (s *Service) PreviewSplit(k naming.Key, r SplitRequest) (Traffic, error) {
 	d := s.splits.Read(k.Record())
 	next, err := r.over(d.Value, s.o.Naming.View(k), s.o.Naming.Incomplete())
@@ -239,7 +243,7 @@ func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (i
 	})
 }
 
-// HoldSplit stops a rise where it is.
+// HoldSplit pauses a gradual increase at its current percentage.
 func (s *Service) HoldSplit(ctx context.Context, ref SplitRef) (int64, error) {
 	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		switch {
@@ -252,8 +256,8 @@ func (s *Service) HoldSplit(ctx context.Context, ref SplitRef) (int64, error) {
 	})
 }
 
-// RollBackSplit gives the chosen side 0 %. If a swap has left the split, it undoes that, which also
-// enables the instances that it has drained.
+// RollBackSplit sets the canary's percentage to 0. If a swap created the split, it undoes the swap
+// instead, which also re-enables the drained instances.
 func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error) {
 	d, err := s.splits.Latest(ctx, ref.record())
 	if err != nil {

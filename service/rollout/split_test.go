@@ -22,7 +22,7 @@ func version(n string) func(*naming.Registration) {
 	}
 }
 
-// versions runs a test with blue as version 1 and green, which is disabled, as version 2.
+// runWithVersions runs a test with blue as version 1 and green, which is disabled, as version 2.
 func versions(t *testing.T, test func(*lab)) {
 	t.Helper()
 	run(t, func(t *testing.T, l *lab) {
@@ -45,7 +45,8 @@ func (l *lab) stop(host string) {
 	}
 }
 
-// gets expects the state of the split and the list of a caller after some seconds.
+// expectSplit waits for some seconds, then checks the split's state and the instance list that a
+// caller receives.
 func (l *lab) gets(seconds int, want string) {
 	l.t.Helper()
 	<-time.After(time.Duration(seconds) * time.Second)
@@ -172,7 +173,7 @@ func TestWhatIsOutOfASplitStaysOut(t *testing.T) {
 		l.split(rollout.SplitRequest{Instances: new("version=3"), Share: new(10.0)})
 		l.gets(0, "steady: blue 9, red 1")
 
-		l.register("red", st.Disabled, version("3")) // as before a shutdown
+		l.register("red", st.Disabled, version("3")) // as an application does before it shuts down
 		l.gets(0, "steady: blue 1")
 		l.stop("blue")
 		l.stop("green")

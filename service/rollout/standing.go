@@ -11,10 +11,10 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Overlays end with their instances. So what a ramp or a swap has decided also goes into the
-// split of the service, where it outlives restarts.
+// Overrides are removed with their instances. A ramp or a swap therefore also records its result in
+// the service's split, where it survives instance restarts.
 
-// inherit notes in a new plan what it will add to the split that it finds, which may be nil.
+// prepareSplitUpdate records in a new plan how it will change the current split, which may be nil.
 func (p *Plan) inherit(found *Split) error {
 	x := cmp.Or(found, &Split{})
 	if p.Kind == Swap {
@@ -32,11 +32,11 @@ func (p *Plan) inherit(found *Split) error {
 	return nil
 }
 
-// standing returns x as it is to be after a step of p; step 0 is its undo.
+// applyToSplit returns x as it should be after a step of p. Step 0 is the undo.
 func (p Plan) standing(x Split, step int) Split {
-	swaps := p.Kind == Swap && (!x.sided() || x.Plan != 0) // an operator's sides are left alone
+	swaps := p.Kind == Swap && (!x.sided() || x.Plan != 0) // never replace a rollout that an operator started
 	switch {
-	case step == 0 && swaps && x.Plan != 0 && x.Plan != p.ID: // another swap has left it
+	case step == 0 && swaps && x.Plan != 0 && x.Plan != p.ID: // another swap created this split
 	case step == 0 && swaps:
 		return *cmp.Or(p.Found, &Split{})
 	case step == 0:
@@ -46,7 +46,7 @@ func (p Plan) standing(x Split, step int) Split {
 	case swaps && (step > p.Steps || step == p.Steps && !p.has(false)):
 		return Split{Instances: joined(p.Instances), Share: everything, Plan: p.ID, Baseline: p.Baseline}
 	case step > 1:
-	case swaps: // the sides of an earlier swap make way for the weights of this one
+	case swaps: // drop an earlier swap's percentages, so that this swap's weights take effect
 		return Split{Enables: joined(x.Enables, x.Instances, p.Keeps)}
 	case x.Plan != 0:
 		x.Instances = joined(x.Instances, p.Keeps)
@@ -73,7 +73,8 @@ func (p Plan) splitAfter(old *Split, step int) *Split {
 	}
 }
 
-// stand writes the split of a step. It follows the overlays, so that there is no moment without an instance.
+// writeSplit stores the split for a step. It must run after the overrides are written, so that the
+// service is never left without an instance.
 func (s *Service) stand(ctx context.Context, k naming.Key, p *Plan, step int, by string) error {
 	if !p.changesSplit() {
 		return nil

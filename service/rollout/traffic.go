@@ -19,7 +19,8 @@ const (
 	maxMembers   = 1000
 )
 
-// Traffic says who has which share of a service now, and what decides that.
+// Traffic describes how a service's traffic is currently distributed, and the split and plans that
+// control it.
 type Traffic struct {
 	Namespace string `json:"namespaceId"`
 	Group     string `json:"groupName"`
@@ -28,28 +29,28 @@ type Traffic struct {
 	Split    *Split `json:"split"`
 	State    string `json:"state"` // none, rising, steady, held, all or back
 	Revision int64  `json:"revision"`
-	Modified int64  `json:"modified,omitempty"` // unix ms
+	Modified int64  `json:"modified,omitempty"` // Unix milliseconds
 	Author   string `json:"author,omitempty"`
 
 	Chosen    Part     `json:"chosen"`
-	Others    Part     `json:"others"`   // all that are not chosen
-	Versions  []Part   `json:"versions"` // by the label version
-	Plans     []Plan   `json:"plans"`    // that run, without their targets
+	Others    Part     `json:"others"`   // all instances outside the canary, which is Chosen
+	Versions  []Part   `json:"versions"` // grouped by the version label
+	Plans     []Plan   `json:"plans"`    // the running plans, without their targets
 	Instances []Member `json:"instances,omitempty"`
 	Callers   *Callers `json:"callers,omitempty"`
 
 	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
-// Part is some instances of a service.
+// Part summarizes a subset of a service's instances.
 type Part struct {
 	Name      string  `json:"name"`
 	Instances int     `json:"instances"`
-	Serving   int     `json:"serving"` // healthy, enabled and with a weight of their own
-	Share     float64 `json:"share"`   // in percent, of callers that obey weights
+	Serving   int     `json:"serving"` // instances that are healthy and enabled, and whose own weight is positive
+	Share     float64 `json:"share"`   // percentage of the traffic from callers that honor weights
 }
 
-// Member is an instance with its share.
+// Member is an instance with its percentage of the traffic.
 type Member struct {
 	IP        string  `json:"ip"`
 	Port      uint16  `json:"port"`
@@ -85,7 +86,7 @@ func (x *Split) state() string {
 	}
 }
 
-// sharesOf returns the percentage of each instance.
+// sharesOf returns each instance's percentage of the traffic.
 func sharesOf(all []*naming.Instance) []float64 {
 	shares, sum := make([]float64, len(all)), 0.0
 	for i, in := range all {
@@ -140,7 +141,8 @@ func listedWeight(in *naming.Instance) float64 {
 	return in.Weight
 }
 
-// Traffic returns the shares of a service, with or without a split. It asks all nodes for the callers.
+// Traffic returns the traffic distribution of a service, whether or not it has a split. It queries
+// all nodes for the service's callers.
 func (s *Service) Traffic(ctx context.Context, k naming.Key) Traffic {
 	callers := s.callers(ctx, k)
 	t := s.traffic(s.splits.Read(k.Record()), s.o.Naming.View(k), true)
@@ -148,8 +150,8 @@ func (s *Service) Traffic(ctx context.Context, k naming.Key) Traffic {
 	return t
 }
 
-// Rollouts returns the services with a split or a running plan that a user may see, the last
-// changed first. The namespace "" is all.
+// Rollouts returns the services that have a split or a running plan and that the user may see, most
+// recently changed first. An empty namespace selects all namespaces.
 func (s *Service) Rollouts(namespace string, who auth.Viewer) []Traffic {
 	changed := map[naming.Key]int64{}
 	for key, d := range s.splits.Records {

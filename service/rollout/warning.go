@@ -45,7 +45,7 @@ func instanceCount(n int) string {
 	return strconv.Itoa(n) + " instances"
 }
 
-// present returns the warnings that are not nil.
+// nonNilWarnings returns the warnings that are not nil.
 func present(warnings ...*service.Warning) (all []service.Warning) {
 	for _, w := range warnings {
 		if w != nil {
@@ -55,9 +55,9 @@ func present(warnings ...*service.Warning) (all []service.Warning) {
 	return all
 }
 
-// callerCache returns a warning if a subscriber may use Spring Cloud LoadBalancer. A Spring Cloud
-// application is recognized only by an instance that it registers on the same connection. A pure
-// consumer or a 1.x SDK looks like any other client, so only Dubbo consumers are ruled out.
+// callerCacheWarning returns a warning if a subscriber may use Spring Cloud LoadBalancer. A Spring
+// Cloud application is recognized only by an instance that it registers on the same connection. A
+// pure consumer or a 1.x SDK looks like any other client, so only Dubbo consumers are ruled out.
 func (s *Service) callerCache(callers Callers) *service.Warning {
 	var apps []string
 	for _, g := range callers.Groups {
@@ -79,13 +79,13 @@ func (s *Service) callerCache(callers Callers) *service.Warning {
 	}
 }
 
-// partial reports whether callers may lack subscribers.
+// isIncomplete reports whether callers may be missing some subscribers.
 func (s *Service) partial(callers Callers) bool {
 	return callers.SilentNodes > 0 || len(callers.Groups) >= maxCallers || s.o.Naming.Incomplete()
 }
 
 // allowForCache extends the grace period of a draining plan, unless the user has set it, and
-// records the warning from callerCache, which may be nil.
+// records the warning from callerCacheWarning, which may be nil.
 func (p *Plan) allowForCache(cache *service.Warning) {
 	if cache == nil || !p.has(false) {
 		return
@@ -147,8 +147,8 @@ func (x *Split) exclusionWarning(v *naming.View) *service.Warning {
 	}
 }
 
-// clusterWarning reports the clusters in which a caller that uses only its own cluster gives the
-// chosen side another percentage than other callers do.
+// clusterWarning reports the clusters in which a caller that uses only its own cluster sends the
+// canary a different percentage than other callers do.
 func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 	const tolerance = 0.5 // percentage points, for rounded weights
 	compiled, served := x.compile(), v.Served().Instances
@@ -169,7 +169,7 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 		}
 		clusters[in.Cluster] = c
 	}
-	// In a cluster that gets nothing, a lookup by cluster name ignores the rollout.
+	// In a cluster that gets no traffic, a lookup by cluster name ignores the rollout.
 	maps.DeleteFunc(clusters, func(_ string, c sum) bool {
 		return c.all > 0 && math.Abs(everything*c.chosen/c.all-overall) <= tolerance
 	})
