@@ -50,7 +50,7 @@ func (v *Version) exists() bool { return *v != Version{} }
 
 // sameAs reports whether v is still the version that was read earlier. It allows for a migration to
 // an external database in between, which truncates the modification time to seconds.
-func (v *Version) is(earlier Version) bool {
+func (v *Version) sameAs(earlier Version) bool {
 	if v.Modified == time.UnixMilli(earlier.Modified).Truncate(time.Second).UnixMilli() {
 		earlier.Modified = v.Modified
 	}
@@ -71,9 +71,9 @@ type Change struct {
 	Stable *Version `json:"stable,omitempty"`
 }
 
-func text(s *string) string { return *cmp.Or(s, new("")) }
+func stringOrEmpty(s *string) string { return *cmp.Or(s, new("")) }
 
-func read(ctx context.Context, configs *config.Service, k config.Key, gray string) (Version, error) {
+func readVersion(ctx context.Context, configs *config.Service, k config.Key, gray string) (Version, error) {
 	if gray != "" {
 		g, err := configs.Gray(ctx, k, gray)
 		if g == nil {
@@ -86,24 +86,24 @@ func read(ctx context.Context, configs *config.Service, k config.Key, gray strin
 		return Version{}, err
 	}
 	return Version{r.Content, r.MD5, r.Modified.UnixMilli(), Attributes{
-		Type: text(r.Type), App: r.AppName, Tags: text(r.Tags), Desc: text(r.Desc), Use: text(r.Use), Effect: text(r.Effect), Schema: text(r.Schema),
+		Type: stringOrEmpty(r.Type), App: r.AppName, Tags: stringOrEmpty(r.Tags), Desc: stringOrEmpty(r.Desc), Use: stringOrEmpty(r.Use), Effect: stringOrEmpty(r.Effect), Schema: stringOrEmpty(r.Schema),
 		DataKey: r.EncryptedDataKey,
 	}}, err
 }
 
 // write applies the change with a compare-and-set against c.Before.
-func (c *Change) write(ctx context.Context, configs *config.Service, k config.Key, by config.Author) error {
+func (c *Change) write(ctx context.Context, configs *config.Service, k config.Key, author config.Author) error {
 	if !c.After.exists() {
 		if c.Gray != "" {
-			return configs.RemoveGray(ctx, k, c.Gray, c.Before.MD5, by)
+			return configs.RemoveGray(ctx, k, c.Gray, c.Before.MD5, author)
 		}
-		return configs.RemoveExactly(ctx, k, c.Before.MD5, by)
+		return configs.RemoveExactly(ctx, k, c.Before.MD5, author)
 	}
-	was, a := &c.Before.Attributes, &c.After.Attributes
+	old, a := &c.Before.Attributes, &c.After.Attributes
 	p := config.Publish{
-		Key: k, Content: c.After.Content, EncryptedKey: a.DataKey, By: by, CASMD5: c.Before.MD5, Present: c.Before.exists(), Absent: !c.Before.exists(),
-		Type: changed(was.Type, a.Type), AppName: changed(was.App, a.App), Tags: changed(was.Tags, a.Tags), Desc: changed(was.Desc, a.Desc),
-		Use: changed(was.Use, a.Use), Effect: changed(was.Effect, a.Effect), Schema: changed(was.Schema, a.Schema),
+		Key: k, Content: c.After.Content, EncryptedKey: a.DataKey, By: author, CASMD5: c.Before.MD5, Present: c.Before.exists(), Absent: !c.Before.exists(),
+		Type: ifChanged(old.Type, a.Type), AppName: ifChanged(old.App, a.App), Tags: ifChanged(old.Tags, a.Tags), Desc: ifChanged(old.Desc, a.Desc),
+		Use: ifChanged(old.Use, a.Use), Effect: ifChanged(old.Effect, a.Effect), Schema: ifChanged(old.Schema, a.Schema),
 	}
 	if c.Gray == "" {
 		return configs.Publish(ctx, p)
@@ -115,11 +115,11 @@ func (c *Change) write(ctx context.Context, configs *config.Service, k config.Ke
 	return configs.PublishGray(ctx, p, c.Gray, rule)
 }
 
-func changed(was, now string) *string {
-	if was == now {
+func ifChanged(old, current string) *string {
+	if old == current {
 		return nil
 	}
-	return &now
+	return &current
 }
 
 // recorder collects the planned writes of a new change request as Changes.
@@ -133,10 +133,10 @@ type recorder struct {
 }
 
 // versionAfter returns the version that results from applying op to v.
-func after(op persistence.Op, v Version) Version {
+func versionAfter(op persistence.Op, v Version) Version {
 	switch o := op.(type) {
 	case persistence.PublishConfig:
-		return published(&o, &v)
+		return publishedVersion(&o, &v)
 	case persistence.PublishGray:
 		return Version{Content: o.Content, MD5: o.MD5, Attributes: Attributes{App: o.AppName, Rule: o.Rule.String(), DataKey: o.EncryptedDataKey}}
 	case persistence.UpdateMetadata:
@@ -146,7 +146,7 @@ func after(op persistence.Op, v Version) Version {
 	return Version{}
 }
 
-func published(o *persistence.PublishConfig, before *Version) Version {
+func publishedVersion(o *persistence.PublishConfig, before *Version) Version {
 	a := before.Attributes
 	if !o.Keep || !before.exists() {
 		a = Attributes{Type: o.NewType, App: a.App, Tags: a.Tags}
@@ -164,7 +164,7 @@ func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, e
 		c = new(*earlier)
 	} else {
 		c = &Change{Target: Target{w.Key.Group, w.Key.DataID, w.Gray}}
-		if c.Before, err = read(ctx, configs, w.Key, w.Gray); err != nil {
+		if c.Before, err = readVersion(ctx, configs, w.Key, w.Gray); err != nil {
 			return nil, err
 		}
 		if c.Before.exists() && c.Before.MD5 != w.Before && w.Before != config.ExpectAny {
@@ -172,11 +172,11 @@ func applyWrite(ctx context.Context, configs *config.Service, w *config.Write, e
 		}
 		c.After = c.Before
 	}
-	c.After = after(w.Op, c.After)
+	c.After = versionAfter(w.Op, c.After)
 	return c, nil
 }
 
-func (c *Change) unchanged() bool {
+func (c *Change) isNoop() bool {
 	return c.After.Content == c.Before.Content && c.After.Attributes == c.Before.Attributes
 }
 
@@ -189,13 +189,13 @@ func (r *recorder) record(ctx context.Context, w *config.Write) error {
 	if err != nil {
 		return err
 	}
-	if c.unchanged() {
+	if c.isNoop() {
 		delete(r.changes, c.Target)
 		return nil
 	}
 	if c.Gray != "" && c.Stable == nil {
 		const maxStableBytes = maxBytes / 16 // in total, so that they rarely push a request over its limit
-		stable, err := read(ctx, r.configs, w.Key, "")
+		stable, err := readVersion(ctx, r.configs, w.Key, "")
 		if err != nil {
 			return err
 		}
@@ -211,24 +211,24 @@ func (r *recorder) add(tenant string, c *Change) error {
 		return service.Errorf(service.BadParam, "a change request cannot span namespaces; submit a separate change request for each namespace")
 	}
 	if r.size += len(c.Before.Content) + len(c.After.Content); r.size > maxBytes || len(r.changes) == maxChanges {
-		return tooLarge()
+		return tooLargeError()
 	}
 	r.tenant, r.changes[c.Target] = tenant, *c
 	return nil
 }
 
-func tooLarge() error {
+func tooLargeError() error {
 	return service.Errorf(service.TooLarge, "a change request is limited to %d configs and %d MiB of old and new content combined; split it into several change requests", maxChanges, maxBytes>>20)
 }
 
 // newDraft returns a change request for the recorded changes. A config sorts before its rollouts,
 // so that a promotion publishes the stable version before it removes the rollout.
-func (r *recorder) draft(who Actor, note string) (*Draft, []Change) {
+func (r *recorder) newDraft(actor Actor, note string) (*Draft, []Change) {
 	const idLength = 10
 	changes := slices.SortedFunc(maps.Values(r.changes), func(a, b Change) int { return cmp.Compare(a.String(), b.String()) })
 	d := &Draft{
 		ID: strings.ToLower(rand.Text()[:idLength]), Namespace: service.NamespaceID(r.tenant), State: saving,
-		Author: who.name(), Address: who.Address, Note: note, Created: time.Now().UnixMilli(),
+		Author: actor.name(), Address: actor.Address, Note: note, Created: time.Now().UnixMilli(),
 	}
 	for i := range changes {
 		d.Targets = append(d.Targets, changes[i].Target)

@@ -19,7 +19,7 @@ const contentKind = "draft content"
 
 // contentStore stores the changes of each change request as one document, which is encrypted if
 // configs are.
-type contents struct {
+type contentStore struct {
 	store doctable.Store
 	keys  *seal.Keyring
 }
@@ -29,34 +29,34 @@ func sealName(id string) []byte { return []byte(contentKind + " " + id) }
 // draftBody is the content of a change request. Without extras it is stored as a plain list of
 // changes, which release 66254ba can read. With extras it is stored as an object, which that
 // release cannot read and therefore cannot apply partially.
-type body struct {
+type draftBody struct {
 	Changes []Change
 	Extras  []config.Extra
 }
 
-func (c contents) encode(id string, all body) (string, error) {
+func (c contentStore) encode(id string, all draftBody) (string, error) {
 	b, err := json.Marshal(all.Changes)
 	if len(all.Extras) > 0 {
 		b, err = json.Marshal(all)
 	}
 	switch {
 	case len(b) > maxBytes:
-		return "", tooLarge()
+		return "", tooLargeError()
 	case err != nil || !c.keys.Seals():
 		return string(b), err
 	}
 	return c.keys.Seal(sealName(id), b)
 }
 
-func (c contents) put(ctx context.Context, id string, replaces int64, text string) error {
-	_, err := c.store.Write(ctx, persistence.PutDocument{Rows: 2 * allDrafts, Document: persistence.Document{
+func (c contentStore) put(ctx context.Context, id string, replaces int64, text string) error {
+	_, err := c.store.Write(ctx, persistence.PutDocument{Rows: 2 * maxTotalDrafts, Document: persistence.Document{
 		Kind: contentKind, Key: id, Revision: replaces, Modified: time.Now().UnixMilli(), Body: text,
 	}})
 	return service.Stored(err)
 }
 
 // document returns the stored document of a change request. Its Body is empty if there is none.
-func (c contents) document(ctx context.Context, id string) (persistence.Document, error) {
+func (c contentStore) document(ctx context.Context, id string) (persistence.Document, error) {
 	all, err := c.store.DB.DocumentHistory(ctx, contentKind, id)
 	if err != nil || len(all) == 0 {
 		return persistence.Document{}, service.Stored(err)
@@ -64,7 +64,7 @@ func (c contents) document(ctx context.Context, id string) (persistence.Document
 	return all[0], nil
 }
 
-func (c contents) read(ctx context.Context, id string) (all body, err error) {
+func (c contentStore) read(ctx context.Context, id string) (all draftBody, err error) {
 	d, err := c.document(ctx, id)
 	if err != nil {
 		return all, err
@@ -83,7 +83,7 @@ func (c contents) read(ctx context.Context, id string) (all body, err error) {
 	return all, nil
 }
 
-func (c contents) remove(ctx context.Context, id string) error {
+func (c contentStore) remove(ctx context.Context, id string) error {
 	d, err := c.document(ctx, id)
 	if d.Body == "" {
 		return err
@@ -93,7 +93,7 @@ func (c contents) remove(ctx context.Context, id string) error {
 
 // reseal re-encrypts a change request's content with the current key. Content that no key can
 // decrypt is left unchanged.
-func (c contents) reseal(ctx context.Context, id string) error {
+func (c contentStore) reseal(ctx context.Context, id string) error {
 	d, err := c.document(ctx, id)
 	if d.Body == "" {
 		return err

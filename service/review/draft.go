@@ -28,10 +28,10 @@ const (
 	Withdrawn State = "withdrawn"
 )
 
-func (s State) running() bool { return s == Approved || s == Applying }
+func (s State) isInProgress() bool { return s == Approved || s == Applying }
 
 // Closed reports whether the state is final.
-func (s State) Closed() bool { return s != saving && s != Open && !s.running() }
+func (s State) Closed() bool { return s != saving && s != Open && !s.isInProgress() }
 
 // Draft is a change request. Its changes are immutable and its ID is random, so approving an ID
 // approves exactly the content that was reviewed.
@@ -50,7 +50,7 @@ type Draft struct {
 	Problem   string   `json:"problem,omitempty"`
 }
 
-func (d *Draft) key(t Target) config.Key {
+func (d *Draft) configKey(t Target) config.Key {
 	return config.Key{Tenant: config.Namespace(d.Namespace), Group: t.Group, DataID: t.DataID}
 }
 
@@ -61,37 +61,39 @@ type Actor struct {
 	Address string
 }
 
-func (a Actor) name() string { return text(a.Viewer.User) }
+func (a Actor) name() string { return stringOrEmpty(a.Viewer.User) }
 
 // isUser reports whether the actor is the named user. Like an LDAP login, it ignores case and extra
 // spaces. A token counts as the user who created it.
-func (a Actor) is(user string) bool {
+func (a Actor) isUser(user string) bool {
 	plain := func(name string) string { return strings.Join(strings.Fields(auth.Person(name)), " ") }
 	return strings.EqualFold(plain(a.name()), plain(user)) || a.Viewer.SamePerson(user)
 }
 
-func (a Actor) known() error {
+func (a Actor) requireLogin() error {
 	if a.name() == "" {
 		return service.Errorf(service.BadParam, "change requests require logged-in users; create the administrator first").Keyed("review_anonymous")
 	}
 	return nil
 }
 
-func (a Actor) may(d *Draft, action auth.Action) bool {
-	return !slices.ContainsFunc(d.Targets, func(t Target) bool { return !a.Viewer.Allows(config.Resource(d.key(t)), action) })
+func (a Actor) hasPermission(d *Draft, action auth.Action) bool {
+	return !slices.ContainsFunc(d.Targets, func(t Target) bool { return !a.Viewer.Allows(config.Resource(d.configKey(t)), action) })
 }
 
-func (a Actor) sees(d *Draft) bool { return d != nil && d.State != saving && a.may(d, auth.Read) }
+func (a Actor) canView(d *Draft) bool {
+	return d != nil && d.State != saving && a.hasPermission(d, auth.Read)
+}
 
 // checkReview returns an error if the actor may not approve or reject a change request. p may be
 // nil.
-func (a Actor) mayReview(d *Draft, p *Policy) *service.Error {
+func (a Actor) checkReview(d *Draft, p *Policy) *service.Error {
 	switch {
-	case a.is(d.Author), a.Viewer.WasUser(d.Author, time.UnixMilli(d.Created)):
+	case a.isUser(d.Author), a.Viewer.WasUser(d.Author, time.UnixMilli(d.Created)):
 		return service.Errorf(service.Forbidden, "you cannot approve or reject your own change request; another user must do so").Keyed("review_own")
 	case auth.Person(a.name()) != a.name():
 		return service.Errorf(service.Forbidden, "a named token cannot approve or reject a change request; log in as a user").Keyed("review_permission")
-	case !a.may(d, auth.Write):
+	case !a.hasPermission(d, auth.Write):
 		return service.Errorf(service.Forbidden, "approving or rejecting a change request requires write permission on all of its configs").Keyed("review_permission")
 	case p != nil && len(p.Approvers) > 0 && !a.isApprover(p.Approvers):
 		return service.Errorf(service.Forbidden, "you are not an approver for this namespace; contact %s", strings.Join(p.Approvers, " or ")).Keyed("review_approver")
@@ -100,7 +102,7 @@ func (a Actor) mayReview(d *Draft, p *Policy) *service.Error {
 }
 
 // maskChange masks the secrets in a change, under the same rules as for its config.
-func (a Actor) hide(k config.Key, c *Change) {
+func (a Actor) maskChange(k config.Key, c *Change) {
 	if !a.Secrets.Hides(k) { // Show records in the audit log that the actor saw the secrets
 		c.Before.Content, c.After.Content = a.Secrets.Show(k, c.Before.Content), a.Secrets.Show(k, c.After.Content)
 		return
@@ -111,8 +113,8 @@ func (a Actor) hide(k config.Key, c *Change) {
 }
 
 func checkNote(note string) error {
-	if !utf8.ValidString(note) || utf8.RuneCountInString(note) > maxNote {
-		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNote)
+	if !utf8.ValidString(note) || utf8.RuneCountInString(note) > maxNoteLength {
+		return service.Errorf(service.BadParam, "note must be valid UTF-8 and is limited to %d characters", maxNoteLength)
 	}
 	return nil
 }

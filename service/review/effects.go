@@ -263,13 +263,13 @@ func (c *configChange) exclusionWarnings(stable *Change) (all []service.Warning)
 		if len(unique) > maxNamed {
 			addresses += ", …"
 		}
-		who := "none is listening now"
+		actor := "none is listening now"
 		if count > 0 {
-			who = countClients(count) + ": " + addresses
+			actor = countClients(count) + ": " + addresses
 		}
 		all = append(all, service.Warning{
 			Key: "rollout_excluded", Params: map[string]string{"rollout": g.Name, "count": strconv.Itoa(count), "addresses": addresses},
-			Message: fmt.Sprintf("clients of rollout %s (%s) stay on the rollout's content and do not receive this change", g.Name, who),
+			Message: fmt.Sprintf("clients of rollout %s (%s) stay on the rollout's content and do not receive this change", g.Name, actor),
 		})
 	}
 	return all

@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	policyKind = "reviewed namespace"
-	keeps      = "require approval; remove the approval requirement before deleting the namespace"
-	maxEntries = 50  // per list in a policy
-	maxEntry   = 400 // bytes
-	dubbo      = "dubbo"
+	policyKind            = "reviewed namespace"
+	deletionBlockedReason = "require approval; remove the approval requirement before deleting the namespace"
+	maxEntries            = 50  // per list in a policy
+	maxEntryBytes         = 400 // bytes
+	exemptDubbo           = "dubbo"
 )
 
 // Policy requires approval for the config changes in a namespace.
@@ -31,13 +31,13 @@ type Policy struct {
 	Exempt    []string `json:"exempt,omitempty"`    // configs that need no approval, as GROUP/NAME patterns or "dubbo"
 }
 
-func (p *Policy) check() error {
-	long := func(s string) bool { return len(s) > maxEntry }
+func (p *Policy) validate() error {
+	long := func(s string) bool { return len(s) > maxEntryBytes }
 	if max(len(p.Approvers), len(p.Exempt)) > maxEntries || slices.ContainsFunc(slices.Concat(p.Approvers, p.Exempt), long) {
-		return service.Errorf(service.BadParam, "approvers and exempt are each limited to %d entries of at most %d bytes", maxEntries, maxEntry)
+		return service.Errorf(service.BadParam, "approvers and exempt are each limited to %d entries of at most %d bytes", maxEntries, maxEntryBytes)
 	}
 	for _, pattern := range p.Exempt {
-		if pattern != dubbo && strings.Count(pattern, "/") != 1 {
+		if pattern != exemptDubbo && strings.Count(pattern, "/") != 1 {
 			return service.Errorf(service.BadParam, "invalid exempt entry %q; use GROUP/NAME (with * as a wildcard) or the keyword dubbo", pattern)
 		}
 	}
@@ -46,7 +46,7 @@ func (p *Policy) check() error {
 
 func (p *Policy) exempts(k config.Key) bool {
 	return slices.ContainsFunc(p.Exempt, func(pattern string) bool {
-		return service.NewPattern(pattern).Match(k.Group+"/"+k.DataID) || pattern == dubbo && isDubboMetadata(k)
+		return service.NewPattern(pattern).Match(k.Group+"/"+k.DataID) || pattern == exemptDubbo && isDubboMetadata(k)
 	})
 }
 
@@ -54,11 +54,11 @@ func (p *Policy) exempts(k config.Key) bool {
 // from an interface to its applications, an application's metadata under its revision, or a service
 // definition. Service definitions share their group with routing rules, which are not metadata.
 func isDubboMetadata(k config.Key) bool {
-	const revision, side = 32, 3 // hex digits in a revision; index in interface:version:group:side:application
+	const revisionLength, sideIndex = 32, 3 // hex digits in a revision; index in interface:version:group:side:application
 	parts := strings.Split(k.DataID, ":")
 	return k.Group == "mapping" ||
-		len(k.Group) == revision && strings.Trim(k.Group, "0123456789abcdef") == "" ||
-		len(parts) > side && (parts[side] == "provider" || parts[side] == "consumer")
+		len(k.Group) == revisionLength && strings.Trim(k.Group, "0123456789abcdef") == "" ||
+		len(parts) > sideIndex && (parts[sideIndex] == "provider" || parts[sideIndex] == "consumer")
 }
 
 // Gate enforces the approval policies, which it holds in memory.
@@ -72,7 +72,7 @@ type Gate struct {
 func NewGate(ctx context.Context, store doctable.Store, foldCase bool) (*Gate, error) {
 	policies, err := doctable.Open(ctx, store, doctable.Kind{
 		Name: policyKind, Plural: "approval policies", Of: doctable.OfNamespace, Total: 1000, History: 20,
-		Keeps: keeps, Topic: topic,
+		Keeps: deletionBlockedReason, Topic: liveTopic,
 	}, doctable.Hooks[Policy]{})
 	return &Gate{policies, foldCase}, err
 }
@@ -94,11 +94,11 @@ func (g *Gate) policy(tenant string) *Policy {
 func (g *Gate) Policies() []*Policy { return g.policies.All() }
 
 // Require sets the approval policy of a namespace.
-func (g *Gate) Require(ctx context.Context, who Actor, p Policy) error {
-	if err := cmp.Or(who.known(), p.check()); err != nil {
+func (g *Gate) Require(ctx context.Context, actor Actor, p Policy) error {
+	if err := cmp.Or(actor.requireLogin(), p.validate()); err != nil {
 		return err
 	}
-	p.Approvers = who.qualifyTeams(p.Approvers)
+	p.Approvers = actor.qualifyTeams(p.Approvers)
 	return g.policies.Update(ctx, p.Namespace, func(*Policy) (*Policy, error) { return &p, nil })
 }
 
@@ -124,7 +124,7 @@ func (g *Gate) Admit(k config.Key) error {
 func (g *Gate) KeepNamespaces(write namespace.Writer) namespace.Writer {
 	return func(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 		if x, ok := op.(persistence.RemoveTenant); ok && g.policy(x.ID) != nil {
-			return persistence.Result{}, service.Errorf(service.Forbidden, "changes in namespace %s %s", x.ID, keeps)
+			return persistence.Result{}, service.Errorf(service.Forbidden, "changes in namespace %s %s", x.ID, deletionBlockedReason)
 		}
 		return write(ctx, op)
 	}

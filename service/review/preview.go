@@ -31,7 +31,7 @@ const (
 // Preview runs write as a dry run and describes what it would do. As in a real request, write checks
 // the caller's permissions and input. Action names the operation, and namespace is the ID to report
 // if the write has no effect.
-func (s *Service) Preview(ctx context.Context, who Actor, action, namespace string, write func(context.Context) error) (*service.Preview, error) {
+func (s *Service) Preview(ctx context.Context, actor Actor, action, namespace string, write func(context.Context) error) (*service.Preview, error) {
 	if err := s.o.Configs.CatchUp(ctx); err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (s *Service) Preview(ctx context.Context, who Actor, action, namespace stri
 	if err := s.loadCurrent(ctx, all); err != nil {
 		return nil, err
 	}
-	p := s.describe(who, action, namespace, all, run.Secrets())
+	p := s.describe(actor, action, namespace, all, run.Secrets())
 	if action == "restore" && len(all) == 1 && len(p.Effects) > 0 {
 		p.Effects[0].Warnings = append(p.Effects[0].Warnings, s.rollbackWarnings(ctx, all[0])...)
 	}
@@ -63,10 +63,10 @@ func (s *Service) WarnAboutContent(warnings func(k config.Key, content string) [
 
 // previewOf describes the changes of a change request. An open request is compared with what clients
 // receive now. Any other request is compared with the content at its submission.
-func (s *Service) previewOf(ctx context.Context, who Actor, d *Draft, changes []Change) (*service.Preview, error) {
+func (s *Service) previewOf(ctx context.Context, actor Actor, d *Draft, changes []Change) (*service.Preview, error) {
 	planned := &plannedWrites{changes: map[copyID]*Change{}}
 	for _, c := range changes {
-		planned.changes[copyID{d.key(c.Target), c.Gray}] = &c
+		planned.changes[copyID{d.configKey(c.Target), c.Gray}] = &c
 	}
 	all := planned.byConfig()
 	load := s.loadSubmitted
@@ -76,7 +76,7 @@ func (s *Service) previewOf(ctx context.Context, who Actor, d *Draft, changes []
 	if err := load(ctx, all); err != nil {
 		return nil, err
 	}
-	return s.describe(who, "approve", d.Namespace, all, nil), nil
+	return s.describe(actor, "approve", d.Namespace, all, nil), nil
 }
 
 // copyID identifies the stable version of a config, or one of its rollouts.
@@ -100,7 +100,7 @@ func (p *plannedWrites) record(ctx context.Context, w *config.Write) error {
 	if err != nil {
 		return err
 	}
-	if c.unchanged() {
+	if c.isNoop() {
 		delete(p.changes, id)
 		return nil
 	}
@@ -151,7 +151,7 @@ func (s *Service) loadSubmitted(ctx context.Context, all []*configChange) (err e
 		case first.Stable != nil:
 			c.before[""] = *first.Stable
 		default: // the request did not store it
-			if c.before[""], err = read(ctx, s.o.Configs, c.key, ""); err != nil {
+			if c.before[""], err = readVersion(ctx, s.o.Configs, c.key, ""); err != nil {
 				return err
 			}
 		}
@@ -176,7 +176,7 @@ func (s *Service) loadCurrent(ctx context.Context, all []*configChange) (err err
 			if _, known := c.before[name]; known {
 				continue
 			}
-			v, err := read(ctx, s.o.Configs, c.key, name)
+			v, err := readVersion(ctx, s.o.Configs, c.key, name)
 			if err != nil {
 				return err
 			}
@@ -251,19 +251,19 @@ func copyName(c *config.Copy) string {
 	return c.Gray
 }
 
-func (s *Service) describe(who Actor, action, namespace string, all []*configChange, secrets []string) *service.Preview {
+func (s *Service) describe(actor Actor, action, namespace string, all []*configChange, secrets []string) *service.Preview {
 	p := &service.Preview{Action: action, Namespace: namespace, Effects: []service.Effect{}}
 	for _, c := range all {
 		p.RequiresApproval = p.RequiresApproval || s.o.Gate.Admit(c.key) != nil && !c.onlyAborts()
 		for _, e := range c.effects(action) {
-			if c.omitted || !who.Viewer.Allows(config.Resource(c.key), auth.Read) {
+			if c.omitted || !actor.Viewer.Allows(config.Resource(c.key), auth.Read) {
 				e.Before, e.After, e.Attributes, e.Truncated = nil, nil, nil, true
 				p.Effects = append(p.Effects, e)
 				continue
 			}
 			// A warning can quote the content, so it is computed only if the content has no masked secrets.
-			after := text(e.After)
-			if who.maskEffect(c.key, &e, secrets); s.contentWarnings != nil && after != "" && after == *e.After {
+			after := stringOrEmpty(e.After)
+			if actor.maskEffect(c.key, &e, secrets); s.contentWarnings != nil && after != "" && after == *e.After {
 				e.Warnings = append(e.Warnings, s.contentWarnings(c.key, after)...)
 			}
 			p.Effects = append(p.Effects, e)
@@ -279,7 +279,7 @@ func (a Actor) maskEffect(k config.Key, e *service.Effect, secrets []string) {
 		e.Before, e.After = a.Secrets.ShowAny(k, e.Before), a.Secrets.ShowAny(k, e.After)
 		return
 	}
-	before, after := a.Secrets.Text(text(e.Before)), a.Secrets.Text(text(e.After))
+	before, after := a.Secrets.Text(stringOrEmpty(e.Before)), a.Secrets.Text(stringOrEmpty(e.After))
 	e.SecretsDiffer = !slices.EqualFunc(before.Places, after.Places, func(x, y mask.Place) bool { return x.Value == y.Value })
 	if e.Before != nil {
 		after.Shown = markChangedSecrets(before, after)

@@ -40,24 +40,24 @@ type Resubmission struct {
 }
 
 // checkResubmit returns an error if the actor cannot resubmit a change request.
-func (a Actor) mayResubmit(d *Draft, all body) error {
+func (a Actor) checkResubmit(d *Draft, all draftBody) error {
 	switch {
 	case !d.State.Closed() || d.State == Applied:
 		return service.Errorf(service.Conflict, "only a rejected, outdated, withdrawn or failed change request can be resubmitted (state: %s)", d.State)
 	case len(all.Extras) > 0:
 		return service.Errorf(service.BadParam, "this change request cannot be resubmitted because it changes more than configs; repeat the original operation instead")
-	case !a.may(d, auth.Write):
+	case !a.hasPermission(d, auth.Write):
 		return service.Errorf(service.Forbidden, "resubmitting a change request requires write permission on all of its configs")
 	}
-	return a.known()
+	return a.requireLogin()
 }
 
 // mergedChange is a change from the current version to the merged version.
-type rebased struct {
+type mergedChange struct {
 	Change
 
 	proposed Version
-	kind     string
+	format   string
 	conflict bool // the content of After is not merged
 }
 
@@ -66,43 +66,43 @@ func (v *Version) content() merge.Content {
 }
 
 // rebase merges the changes of a closed request onto the current versions.
-func (s *Service) rebase(ctx context.Context, who Actor, id string) (*Draft, []rebased, error) {
-	d, err := s.find(ctx, who, id)
+func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Draft, []mergedChange, error) {
+	d, err := s.find(ctx, actor, id)
 	if err != nil {
 		return nil, nil, err
 	}
 	all, err := s.contents.read(ctx, id)
-	if err = cmp.Or(err, who.mayResubmit(d, all)); err != nil {
+	if err = cmp.Or(err, actor.checkResubmit(d, all)); err != nil {
 		return nil, nil, err
 	}
-	out := make([]rebased, len(all.Changes))
+	out := make([]mergedChange, len(all.Changes))
 	for i := range all.Changes {
-		c, k := &all.Changes[i], d.key(all.Changes[i].Target)
-		now, err := read(ctx, s.o.Configs, k, c.Gray)
+		c, k := &all.Changes[i], d.configKey(all.Changes[i].Target)
+		current, err := readVersion(ctx, s.o.Configs, k, c.Gray)
 		if err != nil {
 			return nil, nil, err
 		}
-		kind := cmp.Or(c.After.Attributes.Type, now.Attributes.Type)
+		kind := cmp.Or(c.After.Attributes.Type, current.Attributes.Type)
 		if main := s.o.Configs.Copy(k, ""); main != nil {
 			kind = cmp.Or(kind, main.Type)
 		}
-		out[i] = rebased{Change: Change{Target: c.Target, Before: now}, proposed: c.After, kind: kind}
-		out[i].After, out[i].conflict = mergeVersion(c, &now, kind)
+		out[i] = mergedChange{Change: Change{Target: c.Target, Before: current}, proposed: c.After, format: kind}
+		out[i].After, out[i].conflict = mergeVersion(c, &current, kind)
 	}
 	return d, out, nil
 }
 
 // mergeVersion merges a change onto the current version. If both sides changed an attribute, the
 // proposed value wins.
-func mergeVersion(c *Change, now *Version, kind string) (_ Version, conflict bool) {
+func mergeVersion(c *Change, current *Version, kind string) (_ Version, conflict bool) {
 	switch {
 	case !c.After.exists():
-		return Version{}, now.exists() && now.content() != c.Before.content()
-	case !now.exists():
+		return Version{}, current.exists() && current.content() != c.Before.content()
+	case !current.exists():
 		return c.After, c.Before.exists()
 	}
-	b, n, a := &c.Before.Attributes, &now.Attributes, &c.After.Attributes
-	content, failure := merge.Config(kind, c.DataID, c.Before.content(), now.content(), c.After.content())
+	b, n, a := &c.Before.Attributes, &current.Attributes, &c.After.Attributes
+	content, failure := merge.Config(kind, c.DataID, c.Before.content(), current.content(), c.After.content())
 	return Version{Content: content.Text, MD5: config.Digest(content.Text), Attributes: Attributes{
 		Type: merge.Value(b.Type, n.Type, a.Type), App: merge.Value(b.App, n.App, a.App), Tags: merge.Value(b.Tags, n.Tags, a.Tags),
 		Desc: merge.Value(b.Desc, n.Desc, a.Desc), Use: merge.Value(b.Use, n.Use, a.Use), Effect: merge.Value(b.Effect, n.Effect, a.Effect),
@@ -111,8 +111,8 @@ func mergeVersion(c *Change, now *Version, kind string) (_ Version, conflict boo
 }
 
 // Rebase returns what Resubmit would submit without edits. Secrets are masked as in Get.
-func (s *Service) Rebase(ctx context.Context, who Actor, id string) (*Rebased, error) {
-	d, changes, err := s.rebase(ctx, who, id)
+func (s *Service) Rebase(ctx context.Context, actor Actor, id string) (*Rebased, error) {
+	d, changes, err := s.rebase(ctx, actor, id)
 	if err != nil {
 		return nil, err
 	}
@@ -123,9 +123,9 @@ func (s *Service) Rebase(ctx context.Context, who Actor, id string) (*Rebased, e
 			if !v.exists() {
 				return nil
 			}
-			return new(who.Secrets.Show(d.key(c.Target), v.Content))
+			return new(actor.Secrets.Show(d.configKey(c.Target), v.Content))
 		}
-		out.Changes[i] = RebasedChange{Target: c.Target, Type: c.kind, Current: show(&c.Before), CurrentMD5: c.Before.MD5, Proposed: show(&c.proposed), Conflict: c.conflict}
+		out.Changes[i] = RebasedChange{Target: c.Target, Type: c.format, Current: show(&c.Before), CurrentMD5: c.Before.MD5, Proposed: show(&c.proposed), Conflict: c.conflict}
 		if !c.conflict {
 			out.Changes[i].Merged = show(&c.After)
 		}
@@ -134,8 +134,8 @@ func (s *Service) Rebase(ctx context.Context, who Actor, id string) (*Rebased, e
 }
 
 // Resubmit creates a change request from a closed one. The actor is its author.
-func (s *Service) Resubmit(ctx context.Context, who Actor, r Resubmission) (*Draft, error) {
-	d, changes, err := s.rebase(ctx, who, r.ID)
+func (s *Service) Resubmit(ctx context.Context, actor Actor, r Resubmission) (*Draft, error) {
+	d, changes, err := s.rebase(ctx, actor, r.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -152,13 +152,13 @@ func (s *Service) Resubmit(ctx context.Context, who Actor, r Resubmission) (*Dra
 	if err := r.Consent(config.Namespace(d.Namespace)); err != nil {
 		return nil, err
 	}
-	return s.Propose(ctx, who, cmp.Or(r.Note, d.Note), func(ctx context.Context) error {
+	return s.Propose(ctx, actor, cmp.Or(r.Note, d.Note), func(ctx context.Context) error {
 		for i := range changes {
 			c := &changes[i]
-			if c.unchanged() {
+			if c.isNoop() {
 				continue
 			}
-			if err := c.write(ctx, s.o.Configs, d.key(c.Target), config.Author{User: who.name(), IP: who.Address}); err != nil {
+			if err := c.write(ctx, s.o.Configs, d.configKey(c.Target), config.Author{User: actor.name(), IP: actor.Address}); err != nil {
 				return err
 			}
 		}
@@ -167,7 +167,7 @@ func (s *Service) Resubmit(ctx context.Context, who Actor, r Resubmission) (*Dra
 }
 
 // resolve applies the edited content of a change, which a conflict requires.
-func (c *rebased) resolve(contents map[string]string) error {
+func (c *mergedChange) resolve(contents map[string]string) error {
 	name := c.String()
 	edited, ok := contents[name]
 	switch {

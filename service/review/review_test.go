@@ -108,13 +108,13 @@ func (l *lab) propose(content string, names ...string) string {
 	return d.ID
 }
 
-func (l *lab) decide(who review.Actor, id string, to review.State) error {
-	_, err := l.Decide(l.t.Context(), who, id, to, "")
+func (l *lab) decide(actor review.Actor, id string, to review.State) error {
+	_, err := l.Decide(l.t.Context(), actor, id, to, "")
 	return err
 }
 
-func (l *lab) get(who review.Actor, id string) review.View {
-	v, err := l.Get(l.t.Context(), who, id)
+func (l *lab) get(actor review.Actor, id string) review.View {
+	v, err := l.Get(l.t.Context(), actor, id)
 	st.Must(l.t, err)
 	return v
 }

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	lookEvery = 2 * time.Second
-	keepFor   = 30 * 24 * time.Hour // counted from the decision, or from the submission if there is none
+	pollInterval = 2 * time.Second
+	draftTTL     = 30 * 24 * time.Hour // counted from the decision, or from the submission if there is none
 )
 
 // Run applies approved change requests and removes expired ones until ctx is canceled. Only the
@@ -24,7 +24,7 @@ const (
 // writes nothing.
 func (s *Service) Run(ctx context.Context) error {
 	reseal := s.o.Keys != nil
-	loop := service.LeaderLoop{Name: "drafts", Leads: s.o.Leads, Elected: s.o.Elected, Every: lookEvery, Wake: s.wake, Log: s.o.Store.Log}
+	loop := service.LeaderLoop{Name: "drafts", Leads: s.o.Leads, Elected: s.o.Elected, Every: pollInterval, Wake: s.wake, Log: s.o.Store.Log}
 	return loop.Run(ctx, func(ctx context.Context) error {
 		err := errors.Join(s.applyAll(ctx), s.sweep(ctx, reseal))
 		reseal = reseal && err != nil
@@ -35,7 +35,7 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) sweep(ctx context.Context, reseal bool) (err error) {
 	for _, d := range s.drafts.All() {
 		age := time.Since(time.UnixMilli(max(d.Created, d.Decided)))
-		if age > keepFor && !d.State.running() || age > time.Hour && d.State == saving {
+		if age > draftTTL && !d.State.isInProgress() || age > time.Hour && d.State == saving {
 			err = s.remove(ctx, d.ID)
 		} else if reseal {
 			err = s.contents.reseal(ctx, d.ID)
@@ -49,17 +49,17 @@ func (s *Service) sweep(ctx context.Context, reseal bool) (err error) {
 
 // applyAll applies change requests in the order of their approval, and returns the first error. A
 // request that cannot be completed yet blocks the later requests in its namespace.
-func (s *Service) applyAll(ctx context.Context) (first error) {
-	due := slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool { return !d.State.running() })
+func (s *Service) applyAll(ctx context.Context) (firstErr error) {
+	due := slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool { return !d.State.isInProgress() })
 	slices.SortStableFunc(due, func(a, b *Draft) int { return cmp.Compare(a.Decided, b.Decided) })
-	held := map[string]error{}
+	blocked := map[string]error{}
 	for _, d := range due {
-		if held[d.Namespace] == nil {
-			held[d.Namespace] = s.apply(ctx, d.ID)
+		if blocked[d.Namespace] == nil {
+			blocked[d.Namespace] = s.apply(ctx, d.ID)
 		}
-		first = cmp.Or(first, held[d.Namespace])
+		firstErr = cmp.Or(firstErr, blocked[d.Namespace])
 	}
-	return first
+	return firstErr
 }
 
 // apply submits a change request to the journal as a change set, resuming any earlier attempt. The
@@ -67,10 +67,10 @@ func (s *Service) applyAll(ctx context.Context) (first error) {
 func (s *Service) apply(ctx context.Context, id string) error {
 	err := s.o.Store.Current(ctx) // a new leader may not have seen the request finish yet
 	d := s.drafts.Get(id)
-	if err != nil || d == nil || !d.State.running() {
+	if err != nil || d == nil || !d.State.isInProgress() {
 		return err
 	}
-	set, state, err := s.plan(config.Approved(ctx), d)
+	set, state, err := s.buildChangeSet(config.Approved(ctx), d)
 	if err == nil {
 		_, err = set.Apply(ctx)
 	}
@@ -82,32 +82,32 @@ func (s *Service) apply(ctx context.Context, id string) error {
 	if busy := s.o.Configs.Unlocked(ctx, config.Namespace(d.Namespace), lockOf(d)); busy != nil {
 		return busy
 	}
-	return s.close(ctx, id, state, service.Text(err))
+	return s.finalize(ctx, id, state, service.Text(err))
 }
 
 func lockOf(d *Draft) string { return draftKind + " " + d.ID }
 
 // buildChangeSet returns the change set for a change request, and the state to give the request if
 // building or applying the set fails.
-func (s *Service) plan(ctx context.Context, d *Draft) (*config.Set, State, error) {
+func (s *Service) buildChangeSet(ctx context.Context, d *Draft) (*config.Set, State, error) {
 	all, err := s.contents.read(ctx, d.ID)
 	if err != nil {
 		return nil, Failed, err
 	}
-	by := config.Author{User: d.Author, IP: d.Address, Note: d.Note, Draft: d.ID, Approver: d.Reviewer}
-	set, run := s.o.Configs.NewSet("draft", config.Namespace(d.Namespace), by), progress{ID: d.ID}
+	author := config.Author{User: d.Author, IP: d.Address, Note: d.Note, Draft: d.ID, Approver: d.Reviewer}
+	set, run := s.o.Configs.NewSet("draft", config.Namespace(d.Namespace), author), draftExtra{ID: d.ID}
 	for i := range all.Changes {
-		c, k := &all.Changes[i], d.key(all.Changes[i].Target)
-		switch now, err := read(ctx, s.o.Configs, k, c.Gray); {
+		c, k := &all.Changes[i], d.configKey(all.Changes[i].Target)
+		switch current, err := readVersion(ctx, s.o.Configs, k, c.Gray); {
 		case err != nil:
 			return nil, Failed, err
-		case now.is(c.Before):
-			if err := c.write(set.Plan(ctx), s.o.Configs, k, by); err != nil {
+		case current.sameAs(c.Before):
+			if err := c.write(set.Plan(ctx), s.o.Configs, k, author); err != nil {
 				return nil, Failed, service.Wrap(service.CodeOf(err), err, c.String()+": "+service.Text(err))
 			}
 		case d.State == Approved:
 			return nil, Outdated, service.Errorf(service.Conflict, "%s has changed since the change request was submitted, so nothing was written; submit a new change request", c.String())
-		case now.Content != c.After.Content: // if the content matches, an earlier attempt has already written it
+		case current.Content != c.After.Content: // if the content matches, an earlier attempt has already written it
 			run.Overtaken = append(run.Overtaken, c.String()+": "+service.Text(&config.OvertakenError{}))
 		}
 	}
@@ -118,13 +118,13 @@ func (s *Service) plan(ctx context.Context, d *Draft) (*config.Set, State, error
 
 // draftExtra is stored with a change set. It identifies the change request, and lists the changes
 // that were skipped because their configs had changed.
-type progress struct {
+type draftExtra struct {
 	ID        string
 	Overtaken []string
 }
 
-func (s *Service) started(ctx context.Context, data []byte, out *config.Applied) error {
-	var run progress
+func (s *Service) beforeApply(ctx context.Context, data []byte, out *config.Applied) error {
+	var run draftExtra
 	if err := json.Unmarshal(data, &run); err != nil {
 		return err
 	}
@@ -132,11 +132,11 @@ func (s *Service) started(ctx context.Context, data []byte, out *config.Applied)
 	return s.drafts.Update(ctx, run.ID, func(d *Draft) (*Draft, error) {
 		switch {
 		case d == nil:
-			return nil, missing()
+			return nil, notFoundError()
 		case d.State == Applying:
 			return d, nil
 		case d.State != Approved:
-			return nil, decided(d)
+			return nil, notOpenError(d)
 		}
 		next := *d
 		next.State = Applying
@@ -144,23 +144,23 @@ func (s *Service) started(ctx context.Context, data []byte, out *config.Applied)
 	})
 }
 
-func (s *Service) ended(ctx context.Context, data []byte, out *config.Applied) error {
-	var run progress
+func (s *Service) afterApply(ctx context.Context, data []byte, out *config.Applied) error {
+	var run draftExtra
 	if err := json.Unmarshal(data, &run); err != nil {
 		return err
 	}
 	if len(out.Skipped) == 0 {
-		return s.close(ctx, run.ID, Applied, "")
+		return s.finalize(ctx, run.ID, Applied, "")
 	}
-	const named = 10
-	return s.close(ctx, run.ID, Failed, fmt.Sprintf("%s; %d of %d changes were applied",
-		strings.Join(out.Skipped[:min(len(out.Skipped), named)], "; "), out.Done, out.Done+len(out.Skipped)))
+	const maxListed = 10
+	return s.finalize(ctx, run.ID, Failed, fmt.Sprintf("%s; %d of %d changes were applied",
+		strings.Join(out.Skipped[:min(len(out.Skipped), maxListed)], "; "), out.Done, out.Done+len(out.Skipped)))
 }
 
 // finalize moves an approved change request to a final state, unless it already has one.
-func (s *Service) close(ctx context.Context, id string, state State, problem string) error {
+func (s *Service) finalize(ctx context.Context, id string, state State, problem string) error {
 	return s.drafts.Update(ctx, id, func(d *Draft) (*Draft, error) {
-		if d == nil || !d.State.running() {
+		if d == nil || !d.State.isInProgress() {
 			return d, nil
 		}
 		next := *d
@@ -170,14 +170,14 @@ func (s *Service) close(ctx context.Context, id string, state State, problem str
 }
 
 // staleTargets returns the names of the targets that have changed since the request was submitted.
-func (s *Service) stale(ctx context.Context, d *Draft, changes []Change) (names []string, _ error) {
+func (s *Service) staleTargets(ctx context.Context, d *Draft, changes []Change) (names []string, _ error) {
 	for i := range changes {
 		c := &changes[i]
-		now, err := read(ctx, s.o.Configs, d.key(c.Target), c.Gray)
+		current, err := readVersion(ctx, s.o.Configs, d.configKey(c.Target), c.Gray)
 		if err != nil {
 			return nil, err
 		}
-		if !now.is(c.Before) {
+		if !current.sameAs(c.Before) {
 			names = append(names, c.String())
 		}
 	}

@@ -18,17 +18,17 @@ import (
 
 const (
 	draftKind = "draft"
-	topic     = "drafts" // for live updates in the console
+	liveTopic = "drafts" // for live updates in the console
 
-	maxDrafts  = 500 // per namespace
-	allDrafts  = 10 * maxDrafts
-	maxOpen    = 50 // per author
-	maxChanges = 200
-	maxBytes   = 8 << 20
-	maxNote    = 500 // characters
+	maxDrafts      = 500 // per namespace
+	maxTotalDrafts = 10 * maxDrafts
+	maxOpenDrafts  = 50 // per author
+	maxChanges     = 200
+	maxBytes       = 8 << 20
+	maxNoteLength  = 500 // characters
 
-	awaitFor   = 20 * time.Second // shorter than the clients' request timeout
-	awaitEvery = 20 * time.Millisecond
+	outcomeTimeout      = 20 * time.Second // shorter than the clients' request timeout
+	outcomePollInterval = 20 * time.Millisecond
 )
 
 // Options configures a Service.
@@ -49,7 +49,7 @@ type Options struct {
 type Service struct {
 	o        Options
 	drafts   *doctable.Table[Draft]
-	contents contents
+	contents contentStore
 	wake     service.Signal // wakes Run
 
 	contentWarnings func(config.Key, string) []service.Warning // may be nil
@@ -60,10 +60,10 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 	if o.Store.Current == nil {
 		o.Store.Current = func(context.Context) error { return nil }
 	}
-	s = &Service{o: o, contents: contents{o.Store, o.Keys}, wake: make(service.Signal, 1)}
-	o.Configs.Finish(draftKind, config.Finisher{Before: s.started, After: s.ended})
+	s = &Service{o: o, contents: contentStore{o.Store, o.Keys}, wake: make(service.Signal, 1)}
+	o.Configs.Finish(draftKind, config.Finisher{Before: s.beforeApply, After: s.afterApply})
 	s.drafts, err = doctable.Open(ctx, o.Store, doctable.Kind{
-		Name: draftKind, Plural: "open change requests", Limit: maxDrafts, Total: allDrafts, Topic: topic,
+		Name: draftKind, Plural: "open change requests", Limit: maxDrafts, Total: maxTotalDrafts, Topic: liveTopic,
 	}, doctable.Hooks[Draft]{
 		Namespace: func(d *Draft) string { return d.Namespace },
 		Changed:   func(doctable.Key, *Draft) { s.wake.Notify() },
@@ -87,8 +87,8 @@ func (s *Service) Reload(ctx context.Context) error {
 
 // Propose runs write as a dry run, and saves its config changes as a change request. As in a real
 // request, write must check the author's permissions.
-func (s *Service) Propose(ctx context.Context, who Actor, note string, write func(context.Context) error) (*Draft, error) {
-	if err := cmp.Or(who.known(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
+func (s *Service) Propose(ctx context.Context, actor Actor, note string, write func(context.Context) error) (*Draft, error) {
+	if err := cmp.Or(actor.requireLogin(), checkNote(note), s.o.Store.Current(ctx)); err != nil {
 		return nil, err
 	}
 	r := &recorder{configs: s.o.Configs, changes: map[Target]Change{}}
@@ -96,13 +96,13 @@ func (s *Service) Propose(ctx context.Context, who Actor, note string, write fun
 	if err := write(dry); err != nil {
 		return nil, err
 	}
-	d, changes := r.draft(who, note)
+	d, changes := r.newDraft(actor, note)
 	if len(changes) == 0 {
 		return nil, service.Errorf(service.BadParam, "the request does not change any config, so there is nothing to approve").Keyed("review_empty")
 	}
-	text, err := s.contents.encode(d.ID, body{changes, set.Extras})
+	text, err := s.contents.encode(d.ID, draftBody{changes, set.Extras})
 	if err == nil {
-		err = s.makeRoom(ctx, who, d.Namespace)
+		err = s.makeRoom(ctx, actor, d.Namespace)
 	}
 	if err == nil { // store the request first, so that its content always has an owner that expires
 		err = s.drafts.Update(ctx, d.ID, func(*Draft) (*Draft, error) { return d, nil })
@@ -113,17 +113,17 @@ func (s *Service) Propose(ctx context.Context, who Actor, note string, write fun
 	if err != nil {
 		return nil, err
 	}
-	return s.advance(ctx, d, func(d *Draft) { d.State = Open })
+	return s.transition(ctx, d, func(d *Draft) { d.State = Open })
 }
 
 // makeRoom checks the limits for a new change request. If the namespace is full, it removes the
 // namespace's oldest closed request; if only the server is full, it removes the oldest closed
 // request of any namespace.
-func (s *Service) makeRoom(ctx context.Context, who Actor, namespace string) error {
+func (s *Service) makeRoom(ctx context.Context, actor Actor, namespace string) error {
 	full, open := s.drafts.Room(namespace), 0
 	var oldest *Draft
 	for _, d := range s.drafts.All() {
-		if d.State == Open && who.is(d.Author) {
+		if d.State == Open && actor.isUser(d.Author) {
 			open++
 		}
 		if d.State.Closed() && (full == nil || d.Namespace == namespace) && (oldest == nil || d.Decided < oldest.Decided) {
@@ -131,9 +131,9 @@ func (s *Service) makeRoom(ctx context.Context, who Actor, namespace string) err
 		}
 	}
 	switch {
-	case open >= maxOpen:
+	case open >= maxOpenDrafts:
 		return service.Errorf(service.TooLarge, "you have reached the limit of %d open change requests; withdraw one or wait until one is approved or rejected", open)
-	case full == nil && s.drafts.Len() < allDrafts:
+	case full == nil && s.drafts.Len() < maxTotalDrafts:
 		return nil
 	case oldest == nil:
 		return service.Errorf(service.TooLarge, "too many open change requests; approve, reject or withdraw some first")
@@ -154,14 +154,14 @@ func (s *Service) remove(ctx context.Context, id string) error {
 
 // transition edits a change request if its state is still d.State. If concurrent callers change the
 // state, only one succeeds.
-func (s *Service) advance(ctx context.Context, d *Draft, edit func(*Draft)) (*Draft, error) {
+func (s *Service) transition(ctx context.Context, d *Draft, edit func(*Draft)) (*Draft, error) {
 	var next Draft
 	err := s.drafts.Update(ctx, d.ID, func(old *Draft) (*Draft, error) {
 		switch {
 		case old == nil:
-			return nil, missing()
+			return nil, notFoundError()
 		case old.State != d.State:
-			return nil, decided(old)
+			return nil, notOpenError(old)
 		}
 		next = *old
 		edit(&next)
@@ -173,19 +173,19 @@ func (s *Service) advance(ctx context.Context, d *Draft, edit func(*Draft)) (*Dr
 	return &next, nil
 }
 
-func missing() error {
+func notFoundError() error {
 	return service.Errorf(service.NotFound, "change request not found, or you do not have permission to read all of its configs")
 }
 
-func decided(d *Draft) error {
+func notOpenError(d *Draft) error {
 	return service.Errorf(service.Conflict, "the change request is no longer open (state: %s)", d.State).Keyed("review_decided")
 }
 
 // List returns the change requests in a namespace that the actor may see, newest first. An empty
 // namespace selects all namespaces.
-func (s *Service) List(who Actor, namespace string, closedToo bool) []*Draft {
+func (s *Service) List(actor Actor, namespace string, includeClosed bool) []*Draft {
 	all := slices.DeleteFunc(s.drafts.All(), func(d *Draft) bool {
-		return namespace != "" && d.Namespace != namespace || d.State.Closed() && !closedToo || !who.sees(d)
+		return namespace != "" && d.Namespace != namespace || d.State.Closed() && !includeClosed || !actor.canView(d)
 	})
 	slices.SortStableFunc(all, func(a, b *Draft) int { return cmp.Compare(b.Created, a.Created) })
 	return all
@@ -212,51 +212,51 @@ type View struct {
 	CanResubmit bool `json:"canResubmit"`
 }
 
-func (s *Service) find(ctx context.Context, who Actor, id string) (*Draft, error) {
+func (s *Service) find(ctx context.Context, actor Actor, id string) (*Draft, error) {
 	if err := s.o.Store.Current(ctx); err != nil {
 		return nil, err
 	}
-	if d := s.drafts.Get(id); who.sees(d) {
+	if d := s.drafts.Get(id); actor.canView(d) {
 		return d, nil
 	}
-	return nil, missing()
+	return nil, notFoundError()
 }
 
 // Get returns a change request with its changes.
-func (s *Service) Get(ctx context.Context, who Actor, id string) (v View, err error) {
-	if v.Draft, err = s.find(ctx, who, id); err != nil {
+func (s *Service) Get(ctx context.Context, actor Actor, id string) (v View, err error) {
+	if v.Draft, err = s.find(ctx, actor, id); err != nil {
 		return v, err
 	}
 	all, err := s.contents.read(ctx, id)
-	v.CanResubmit = err == nil && who.mayResubmit(v.Draft, all) == nil
+	v.CanResubmit = err == nil && actor.checkResubmit(v.Draft, all) == nil
 	for _, x := range all.Extras {
 		v.Also = append(v.Also, x.Says...)
 	}
 	if v.Changes = all.Changes; err == nil && v.State == Open {
-		v.Stale, err = s.stale(ctx, v.Draft, v.Changes)
-		v.Gray = s.running(v.Draft)
+		v.Stale, err = s.staleTargets(ctx, v.Draft, v.Changes)
+		v.Gray = s.unaffectedRollouts(v.Draft)
 	}
 	if err == nil {
-		v.Preview, err = s.previewOf(ctx, who, v.Draft, v.Changes)
+		v.Preview, err = s.previewOf(ctx, actor, v.Draft, v.Changes)
 	}
-	if e := who.mayReview(v.Draft, s.o.Gate.policy(v.Namespace)); e != nil {
+	if e := actor.checkReview(v.Draft, s.o.Gate.policy(v.Namespace)); e != nil {
 		v.Refusal = e.Key
 	}
 	for i := range v.Changes {
 		v.Changes[i].Stable = nil
-		who.hide(v.key(v.Changes[i].Target), &v.Changes[i])
+		actor.maskChange(v.configKey(v.Changes[i].Target), &v.Changes[i])
 	}
 	return v, err
 }
 
 // unaffectedRollouts returns the names of the active rollouts whose clients will not receive the
 // content that a change request publishes.
-func (s *Service) running(d *Draft) (names []string) {
+func (s *Service) unaffectedRollouts(d *Draft) (names []string) {
 	for _, t := range d.Targets {
 		if t.Gray != "" {
 			continue
 		}
-		for _, g := range s.o.Configs.Cache().Get(d.key(t)).Grays() {
+		for _, g := range s.o.Configs.Cache().Get(d.configKey(t)).Grays() {
 			if copied := (Target{t.Group, t.DataID, g.Name}); !slices.Contains(d.Targets, copied) {
 				names = append(names, copied.String())
 			}
@@ -268,29 +268,29 @@ func (s *Service) running(d *Draft) (names []string) {
 // Decide moves an open change request to Approved, Rejected or Withdrawn. After an approval, it
 // waits a limited time for the outcome. The leader applies the request even if no caller is
 // waiting.
-func (s *Service) Decide(ctx context.Context, who Actor, id string, to State, comment string) (*Draft, error) {
-	d, err := s.find(ctx, who, id)
-	if err = cmp.Or(who.known(), checkNote(comment), err); err != nil {
+func (s *Service) Decide(ctx context.Context, actor Actor, id string, to State, comment string) (*Draft, error) {
+	d, err := s.find(ctx, actor, id)
+	if err = cmp.Or(actor.requireLogin(), checkNote(comment), err); err != nil {
 		return nil, err
 	}
-	switch refusal := who.mayReview(d, s.o.Gate.policy(d.Namespace)); {
-	case to == Withdrawn && (!who.is(d.Author) || auth.Person(who.name()) != who.name() && who.name() != d.Author): // a token may withdraw only the requests that it submitted itself
+	switch denial := actor.checkReview(d, s.o.Gate.policy(d.Namespace)); {
+	case to == Withdrawn && (!actor.isUser(d.Author) || auth.Person(actor.name()) != actor.name() && actor.name() != d.Author): // a token may withdraw only the requests that it submitted itself
 		return nil, service.Errorf(service.Forbidden, "only the author can withdraw a change request; reject it instead")
-	case to != Withdrawn && refusal != nil:
-		return nil, refusal
+	case to != Withdrawn && denial != nil:
+		return nil, denial
 	case d.State != Open:
-		return nil, decided(d)
+		return nil, notOpenError(d)
 	}
-	d, err = s.advance(ctx, d, func(d *Draft) {
-		d.State, d.Reviewer, d.Comment, d.Decided = to, who.name(), comment, time.Now().UnixMilli()
+	d, err = s.transition(ctx, d, func(d *Draft) {
+		d.State, d.Reviewer, d.Comment, d.Decided = to, actor.name(), comment, time.Now().UnixMilli()
 	})
 	if err != nil {
 		return nil, err
 	}
-	if d = s.await(ctx, d); d.Problem != "" {
+	if d = s.awaitOutcome(ctx, d); d.Problem != "" {
 		return d, service.Errorf(service.Conflict, "%s", d.Problem).Keyed("review_" + string(d.State))
 	}
-	if d.State.running() {
+	if d.State.isInProgress() {
 		if err := s.o.Configs.Unlocked(ctx, config.Namespace(d.Namespace), lockOf(d)); persistence.IsSealed(err) {
 			return d, service.Wrap(service.Unavailable, err, "the change request is approved and will be applied later, but "+service.Text(err))
 		}
@@ -298,10 +298,10 @@ func (s *Service) Decide(ctx context.Context, who Actor, id string, to State, co
 	return d, nil
 }
 
-func (s *Service) await(ctx context.Context, d *Draft) *Draft {
-	ctx, cancel := context.WithTimeout(ctx, awaitFor)
+func (s *Service) awaitOutcome(ctx context.Context, d *Draft) *Draft {
+	ctx, cancel := context.WithTimeout(ctx, outcomeTimeout)
 	defer cancel()
-	for tick := time.Tick(awaitEvery); d.State.running() && ctx.Err() == nil; {
+	for tick := time.Tick(outcomePollInterval); d.State.isInProgress() && ctx.Err() == nil; {
 		<-tick
 		d = cmp.Or(s.drafts.Get(d.ID), d)
 	}

@@ -14,17 +14,17 @@ import (
 // that from the record and the instance alone, so an unreachable node cannot affect the decision.
 
 // isFinished reports whether the rollout is promoted or rolled back.
-func (x *Split) finished() bool {
-	return x.sided() && x.Rise == nil && (x.Share == 0 || x.Share == everything)
+func (x *Split) isFinished() bool {
+	return x.hasCanary() && x.Rise == nil && (x.Share == 0 || x.Share == fullShare)
 }
 
 // rolledBackSelector returns the selector of the instances that were rolled back. x may be nil.
-func (x *Split) rolledBack() string {
+func (x *Split) rolledBackSelector() string {
 	switch {
 	case x == nil:
 		return ""
-	case x.finished() && x.Share == 0:
-		return joined(x.Out, x.Instances)
+	case x.isFinished() && x.Share == 0:
+		return joinSelectors(x.Out, x.Instances)
 	default:
 		return x.Out
 	}
@@ -84,10 +84,10 @@ func (x *Split) baselineWith(v *naming.View, incomplete bool) string {
 
 // laterReleaseMatcher returns a predicate for instances of a version that appeared after x
 // finished.
-func (x *Split) laterRelease() func(*naming.Instance) bool {
+func (x *Split) laterReleaseMatcher() func(*naming.Instance) bool {
 	// An instance that was rolled back by its address could be mistaken for a later release after a restart.
 	byAddress := slices.ContainsFunc(termsOf(x.Instances), func(term string) bool { return !strings.Contains(term, "=") })
-	if !x.finished() || x.Baseline == "" || x.Share == 0 && byAddress {
+	if !x.isFinished() || x.Baseline == "" || x.Share == 0 && byAddress {
 		return func(*naming.Instance) bool { return false }
 	}
 	named, keys, baseline := matcher(x.Instances, x.Others, x.Out), labelKeys(x.Baseline), termsOf(x.Baseline)
@@ -99,16 +99,16 @@ func (x *Split) laterRelease() func(*naming.Instance) bool {
 // laterTerms returns a selector for the enabled instances in v that belong to a later release.
 func (x *Split) laterTerms(v *naming.View) string {
 	var terms []string
-	later, keys := x.laterRelease(), labelKeys(x.Baseline)
+	later, keys := x.laterReleaseMatcher(), labelKeys(x.Baseline)
 	for _, in := range v.Instances {
 		if !in.Enabled || !later(in) {
 			continue
 		}
 		term := baselineTerm(keys[0], in)
-		if !matches(term, in) { // the label is missing or had to be escaped
+		if !matchesTerm(term, in) { // the label is missing or had to be escaped
 			term = naming.Address(in.IP, in.Port)
 		}
 		terms = append(terms, term)
 	}
-	return joined(terms...)
+	return joinSelectors(terms...)
 }

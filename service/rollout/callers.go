@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	askCallers = "split callers"
+	rpcCallers = "split callers"
 	maxCallers = 100
 )
 
@@ -38,15 +38,15 @@ func (c *Callers) add(more Caller) {
 	switch {
 	case i >= 0:
 		g := &c.Groups[i]
-		g.Count, g.Addresses = g.Count+more.Count, some(append(g.Addresses, more.Addresses...))
+		g.Count, g.Addresses = g.Count+more.Count, sampleAddresses(append(g.Addresses, more.Addresses...))
 	case len(c.Groups) < maxCallers:
 		c.Groups = append(c.Groups, more)
 	}
 }
 
-func (s *Service) callers(ctx context.Context, k naming.Key) Callers {
-	all := s.callersHere(k)
-	for _, a := range peers.Each[naming.Key, Callers](ctx, s.o.Peers, askCallers, k) {
+func (s *Service) queryCallers(ctx context.Context, k naming.Key) Callers {
+	all := s.localCallers(k)
+	for _, a := range peers.Each[naming.Key, Callers](ctx, s.o.Peers, rpcCallers, k) {
 		if a.Err != nil {
 			all.SilentNodes++
 		}
@@ -58,12 +58,12 @@ func (s *Service) callers(ctx context.Context, k naming.Key) Callers {
 	return all
 }
 
-func (s *Service) callersHere(k naming.Key) Callers {
+func (s *Service) localCallers(k naming.Key) Callers {
 	followers := map[string]naming.Caller{}
 	s.o.Naming.Followers(k, func(f naming.Follower) { followers[f.ClientID] = f.By })
 	all, ofDubbo := Callers{Groups: []Caller{}}, slices.ContainsFunc(s.o.Naming.View(k).Instances, isDubbo)
-	for id, by := range followers {
-		c := Caller{App: by.App, Weights: "unknown", Count: 1, Addresses: []string{by.Address}}
+	for id, caller := range followers {
+		c := Caller{App: caller.App, Weights: "unknown", Count: 1, Addresses: []string{caller.Address}}
 		own, _ := s.o.Naming.Published(id) // the client may have disconnected since
 		if (c.App == "" || c.App == "unknown" || c.App == "-") && len(own) == 1 && own[0].Key.Namespace == k.Namespace {
 			c.App = own[0].Key.Service

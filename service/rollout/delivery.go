@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	askDelivery  = "delivery"
+	rpcDelivery  = "delivery"
 	maxAddresses = 10
 )
 
@@ -22,7 +22,7 @@ type Delivery struct {
 	SilentNodes int      `json:"silentNodes,omitempty"` // nodes that are up but have not reported their subscribers
 }
 
-type question struct {
+type deliveryRequest struct {
 	Key      naming.Key
 	Revision int64
 }
@@ -30,8 +30,8 @@ type question struct {
 // queryDelivery queries all nodes once on behalf of all plans that await acknowledgments. It
 // ignores the subscribers of a node that is down, because they receive the current instance list
 // when they reconnect to another node.
-func (s *Service) delivery(ctx context.Context, k naming.Key, plans []Plan) (d Delivery) {
-	q := question{Key: k}
+func (s *Service) queryDelivery(ctx context.Context, k naming.Key, plans []Plan) (d Delivery) {
+	q := deliveryRequest{Key: k}
 	for _, p := range plans {
 		if p.State == Confirming {
 			q.Revision = max(q.Revision, p.Shifted)
@@ -40,20 +40,20 @@ func (s *Service) delivery(ctx context.Context, k naming.Key, plans []Plan) (d D
 	if q.Revision == 0 {
 		return d
 	}
-	d = s.deliveryHere(q)
-	for _, a := range peers.Each[question, Delivery](ctx, s.o.Peers, askDelivery, q) {
+	d = s.localDelivery(q)
+	for _, a := range peers.Each[deliveryRequest, Delivery](ctx, s.o.Peers, rpcDelivery, q) {
 		if a.Err != nil {
 			a.Value.SilentNodes = 1
 		}
 		d.Subscribers += a.Value.Subscribers
 		d.Pending += a.Value.Pending
 		d.SilentNodes += a.Value.SilentNodes
-		d.Addresses = some(append(d.Addresses, a.Value.Addresses...))
+		d.Addresses = sampleAddresses(append(d.Addresses, a.Value.Addresses...))
 	}
 	return d
 }
 
-func (s *Service) deliveryHere(q question) (d Delivery) {
+func (s *Service) localDelivery(q deliveryRequest) (d Delivery) {
 	if s.plans.Read(q.Key.Record()).Revision < q.Revision { // the weights precede this revision in the Raft log
 		return Delivery{SilentNodes: 1}
 	}
@@ -63,11 +63,11 @@ func (s *Service) deliveryHere(q question) (d Delivery) {
 			d.Pending, d.Addresses = d.Pending+1, append(d.Addresses, f.By.Address)
 		}
 	})
-	d.Addresses = some(d.Addresses)
+	d.Addresses = sampleAddresses(d.Addresses)
 	return d
 }
 
-func some(addresses []string) []string {
+func sampleAddresses(addresses []string) []string {
 	slices.Sort(addresses)
 	addresses = slices.Compact(addresses)
 	return addresses[:min(len(addresses), maxAddresses)]

@@ -25,54 +25,54 @@ const (
 
 // trafficChange holds the state of a service now, and after a write has taken full effect. All
 // previews derive from it.
-type change struct {
+type trafficChange struct {
 	old, next     *Split // nil if there is no record
 	before, after *naming.View
 }
 
 // splitChange returns the result of replacing old with next. It treats a gradual increase as having
 // reached its target.
-func (s *Service) splitChange(k naming.Key, old, next *Split) change {
+func (s *Service) splitChange(k naming.Key, old, next *Split) trafficChange {
 	before := s.o.Naming.View(k)
 	if next != nil && next.Rise != nil {
 		risen := *next
 		risen.Share, risen.Rise = next.Rise.Target, nil
 		next = &risen
 	}
-	return change{old, next, before, s.o.Naming.ViewWith(k, next.compile())}
+	return trafficChange{old, next, before, s.o.Naming.ViewWith(k, next.compile())}
 }
 
 // planChange returns the result of running steps of p in order. Step 0 is the undo.
-func (s *Service) planChange(k naming.Key, p Plan, steps ...int) change {
-	c, targets := change{old: s.splits.Read(k.Record()).Value, before: s.o.Naming.View(k)}, p.targets()
+func (s *Service) planChange(k naming.Key, p Plan, steps ...int) trafficChange {
+	c, targets := trafficChange{old: s.splits.Read(k.Record()).Value, before: s.o.Naming.View(k)}, p.activeTargets()
 	c.next = c.old
 	for _, step := range steps {
 		c.next = p.splitAfter(c.next, step)
 	}
 	c.after = s.o.Naming.ViewWithOverlays(k, c.next.compile(), func(at naming.At, o *naming.Overlay) {
-		if t := targets[at]; t != nil && p.owns(t, o) {
-			last := t.setting(steps[len(steps)-1], p.Steps)
+		if t := targets[at]; t != nil && p.ownsOverride(t, o) {
+			last := t.settingAt(steps[len(steps)-1], p.Steps)
 			o.Weight, o.Enabled = last.Weight, last.Enabled
 		}
 	})
 	return c
 }
 
-func (c change) warnings() []service.Warning {
-	return append(present(c.rolledBackWarning()), c.next.warnings(c.after)...)
+func (c trafficChange) warnings() []service.Warning {
+	return append(nonNilWarnings(c.rolledBackWarning()), c.next.warnings(c.after)...)
 }
 
 // removesInstance reports whether an instance that gets traffic now would get none.
-func (c change) removesInstance() bool {
+func (c trafficChange) removesInstance() bool {
 	serving := map[naming.At]bool{}
 	for _, in := range c.after.Served().Instances {
-		serving[addressOf(in)] = serves(in)
+		serving[addressOf(in)] = isServing(in)
 	}
-	return slices.ContainsFunc(c.before.Served().Instances, func(in *naming.Instance) bool { return serves(in) && !serving[addressOf(in)] })
+	return slices.ContainsFunc(c.before.Served().Instances, func(in *naming.Instance) bool { return isServing(in) && !serving[addressOf(in)] })
 }
 
 // traffic returns the percentages of the instances that selector matches, and of all others.
-func (c change) traffic(selector string, canary bool) []service.TrafficChange {
+func (c trafficChange) traffic(selector string, canary bool) []service.TrafficChange {
 	selected := matcher(selector)
 	shares := func(v *naming.View) (own, others float64) {
 		for i, share := range sharesOf(v.Served().Instances) {
@@ -82,7 +82,7 @@ func (c change) traffic(selector string, canary bool) []service.TrafficChange {
 				others += share
 			}
 		}
-		return rounded(own), rounded(others)
+		return roundShare(own), roundShare(others)
 	}
 	own, others := service.TrafficChange{Name: selector, Canary: canary}, service.TrafficChange{Name: "others"}
 	own.Before, others.Before = shares(c.before)
@@ -91,7 +91,7 @@ func (c change) traffic(selector string, canary bool) []service.TrafficChange {
 }
 
 // effect returns the parts of an effect that splits and plans have in common.
-func (s *Service) effect(c change, action string, callers Callers) service.Effect {
+func (s *Service) effect(c trafficChange, action string, callers Callers) service.Effect {
 	k, subscribers := c.before.Key, 0
 	for _, g := range callers.Groups {
 		subscribers += g.Count
@@ -99,16 +99,16 @@ func (s *Service) effect(c change, action string, callers Callers) service.Effec
 	return service.Effect{
 		Subject:  service.Subject{Kind: "service", Namespace: k.Namespace, Group: k.Group, Name: k.Service},
 		Action:   action,
-		Clients:  &service.AffectedClients{Affected: subscribers, Total: subscribers, Incomplete: s.partial(callers)},
+		Clients:  &service.AffectedClients{Affected: subscribers, Total: subscribers, Incomplete: s.isIncomplete(callers)},
 		Warnings: c.warnings(),
 	}
 }
 
 // immediateEffect is effect for a write that removes instances without a grace period.
-func (s *Service) immediateEffect(c change, action string, callers Callers) service.Effect {
+func (s *Service) immediateEffect(c trafficChange, action string, callers Callers) service.Effect {
 	e := s.effect(c, action, callers)
 	if c.removesInstance() {
-		e.Warnings = append(e.Warnings, present(s.callerCache(callers))...)
+		e.Warnings = append(e.Warnings, nonNilWarnings(s.callerCacheWarning(callers))...)
 	}
 	return e
 }
@@ -123,7 +123,7 @@ func (s *Service) PreviewRecord(ctx context.Context, key naming.Key, split json.
 		}
 	}
 	if next != nil {
-		if err := next.check(); err != nil {
+		if err := next.validate(); err != nil {
 			return service.Effect{}, err
 		}
 	}
@@ -132,30 +132,30 @@ func (s *Service) PreviewRecord(ctx context.Context, key naming.Key, split json.
 
 func (s *Service) splitEffect(ctx context.Context, k naming.Key, old, next *Split) service.Effect {
 	c := s.splitChange(k, old, next)
-	was, will := cmp.Or(old, &Split{}), cmp.Or(next, &Split{})
-	e := s.immediateEffect(c, splitAction(was, will), s.callers(ctx, k))
-	if selector := cmp.Or(will.Instances, was.Instances, will.Enables, was.Enables); selector != "" {
-		e.Traffic = c.traffic(selector, was.sided() || will.sided())
+	before, updated := cmp.Or(old, &Split{}), cmp.Or(next, &Split{})
+	e := s.immediateEffect(c, splitAction(before, updated), s.queryCallers(ctx, k))
+	if selector := cmp.Or(updated.Instances, before.Instances, updated.Enables, before.Enables); selector != "" {
+		e.Traffic = c.traffic(selector, before.hasCanary() || updated.hasCanary())
 	}
 	e.Attributes = changedAttributes([]service.AttributeChange{
-		{Name: "instances", Before: was.Instances, After: will.Instances},
-		{Name: "others", Before: was.Others, After: will.Others},
-		{Name: "share", Before: was.targetText(), After: will.targetText()},
-		{Name: "seconds", Before: was.remainingText(), After: will.remainingText()},
-		{Name: "guard", Before: was.Guard, After: will.Guard},
+		{Name: "instances", Before: before.Instances, After: updated.Instances},
+		{Name: "others", Before: before.Others, After: updated.Others},
+		{Name: "share", Before: before.targetText(), After: updated.targetText()},
+		{Name: "seconds", Before: before.remainingText(), After: updated.remainingText()},
+		{Name: "guard", Before: before.Guard, After: updated.Guard},
 	})
 	return e
 }
 
 func splitAction(old, next *Split) string {
 	switch {
-	case !next.sided():
+	case !next.hasCanary():
 		return actionEnd
 	case next.Instances != old.Instances:
 		return actionStart
-	case next.target() == 0 && old.target() > 0:
+	case next.targetShare() == 0 && old.targetShare() > 0:
 		return actionAbort
-	case next.target() == everything && old.Share < everything:
+	case next.targetShare() == fullShare && old.Share < fullShare:
 		return actionPromote
 	case old.Rise != nil && next.Rise == nil && next.Share == old.Share:
 		return actionPause
@@ -165,7 +165,7 @@ func splitAction(old, next *Split) string {
 }
 
 // targetShare returns the canary's percentage after any gradual increase.
-func (x *Split) target() float64 {
+func (x *Split) targetShare() float64 {
 	if x.Rise != nil {
 		return x.Rise.Target
 	}
@@ -173,10 +173,10 @@ func (x *Split) target() float64 {
 }
 
 func (x *Split) targetText() string {
-	if !x.sided() {
+	if !x.hasCanary() {
 		return ""
 	}
-	return formatShare(x.target())
+	return formatShare(x.targetShare())
 }
 
 // remainingText returns the seconds that a gradual increase still needs, or "" if there is none.
@@ -193,12 +193,12 @@ func changedAttributes(all []service.AttributeChange) []service.AttributeChange 
 
 func (s *Service) startEffect(k naming.Key, p Plan, callers Callers) service.Effect {
 	last, grace := p.Steps, ""
-	if p.has(false) {
+	if p.hasTarget(false) {
 		last, grace = p.Steps+1, strconv.Itoa(p.Grace)
 	}
 	c := s.planChange(k, p, 1, last) // the steps in between do not change the split
 	e := s.effect(c, actionUpdate, callers)
-	e.Traffic, e.Warnings = c.traffic(p.Instances, p.has(true)), append(e.Warnings, p.Warnings...)
+	e.Traffic, e.Warnings = c.traffic(p.Instances, p.hasTarget(true)), append(e.Warnings, p.Warnings...)
 	e.Attributes = changedAttributes([]service.AttributeChange{
 		{Name: "plan", After: p.Kind},
 		{Name: "instances", After: p.Instances},
@@ -211,7 +211,7 @@ func (s *Service) startEffect(k naming.Key, p Plan, callers Callers) service.Eff
 func (s *Service) undoEffect(k naming.Key, p Plan, action string, callers Callers) service.Effect {
 	c := s.planChange(k, p, 0)
 	e := s.immediateEffect(c, action, callers)
-	e.Traffic = c.traffic(p.Instances, p.has(true))
+	e.Traffic = c.traffic(p.Instances, p.hasTarget(true))
 	e.Attributes = []service.AttributeChange{{Name: "plan", Before: p.Kind}, {Name: "instances", Before: p.Instances}}
 	return e
 }

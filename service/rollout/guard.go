@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	splitTick = time.Second
-	sickFor   = 10 * time.Second // how long the canary must be unhealthy before the guard acts
+	splitCheckInterval = time.Second
+	unhealthyWindow    = 10 * time.Second // how long the canary must be unhealthy before the guard acts
 )
 
 // Alarm is an alarm that is firing for a service.
@@ -31,14 +31,14 @@ type Alarm struct {
 
 // isGuarded reports whether the guard is active. It is inactive at 100%, because the old version is
 // then shut down.
-func (x *Split) guarded() bool {
-	return x.Guard != "" && x.Share > 0 && x.Share < everything && (x.Stopped == nil || x.Stopped.Reason == "")
+func (x *Split) isGuarded() bool {
+	return x.Guard != "" && x.Share > 0 && x.Share < fullShare && (x.Stopped == nil || x.Stopped.Reason == "")
 }
 
 // lastDecisionTime returns when the split was last written, ignoring automatic steps, in Unix
 // milliseconds. The guard ignores alarms that fired earlier, because the user knew of them and the
 // rollout may be their fix.
-func decided(d doctable.Record[Split]) int64 {
+func lastDecisionTime(d doctable.Record[Split]) int64 {
 	if d.Value.Stepped == d.Revision {
 		return d.Value.Decided
 	}
@@ -47,7 +47,7 @@ func decided(d doctable.Record[Split]) int64 {
 
 // isCanaryUnhealthy reports whether the canary has no serving instance, or more unhealthy instances
 // than healthy ones.
-func (x *Split) sick(v *naming.View) bool {
+func (x *Split) isCanaryUnhealthy(v *naming.View) bool {
 	chosen, healthy, unhealthy := matcher(x.Instances), 0, 0
 	for _, in := range v.Instances {
 		switch {
@@ -62,37 +62,37 @@ func (x *Split) sick(v *naming.View) bool {
 }
 
 // splitMonitor holds the state that the leader carries from one pass over the splits to the next.
-type watch struct {
+type splitMonitor struct {
 	*Service
 
-	sickSince map[naming.Key]time.Time
-	last      time.Time
+	unhealthySince map[naming.Key]time.Time
+	lastCheck      time.Time
 }
 
 // checkSplits performs the due steps of gradual increases, and stops the splits whose guards have
 // triggered.
-func (w *watch) round(ctx context.Context) error {
-	before := w.sickSince
-	if time.Since(w.last) > sickFor { // another node has been the leader in the meantime
+func (w *splitMonitor) checkSplits(ctx context.Context) error {
+	before := w.unhealthySince
+	if time.Since(w.lastCheck) > unhealthyWindow { // another node has been the leader in the meantime
 		before = nil
 	}
-	w.sickSince, w.last = map[naming.Key]time.Time{}, time.Now()
+	w.unhealthySince, w.lastCheck = map[naming.Key]time.Time{}, time.Now()
 	alarms := sync.OnceValue(w.o.Alarms)
 	var g errgroup.Group
-	g.SetLimit(workers)
+	g.SetLimit(maxWorkers)
 	for key, d := range w.splits.Records {
 		k, x := naming.KeyOf(key), d.Value
-		if x.Rise == nil && !x.guarded() || w.o.Naming.Incomplete() {
+		if x.Rise == nil && !x.isGuarded() || w.o.Naming.Incomplete() {
 			continue
 		}
-		if x.sick(w.o.Naming.View(k)) {
-			if w.sickSince[k] = before[k]; before[k].IsZero() {
-				w.sickSince[k] = time.Now()
+		if x.isCanaryUnhealthy(w.o.Naming.View(k)) {
+			if w.unhealthySince[k] = before[k]; before[k].IsZero() {
+				w.unhealthySince[k] = time.Now()
 			}
 		}
-		if next, act := w.next(k, d, alarms); next != nil {
+		if next, act := w.nextSplit(k, d, alarms); next != nil {
 			g.Go(func() error {
-				ctx, cancel := context.WithTimeout(audit.With(ctx, act), stepTime)
+				ctx, cancel := context.WithTimeout(audit.With(ctx, act), stepTimeout)
 				defer cancel()
 				_, err := w.splits.Put(ctx, key, d.Revision, act.User, next)
 				return err
@@ -107,23 +107,23 @@ func (w *watch) round(ctx context.Context) error {
 
 // nextSplit returns the value to store for a split now, and the job to attribute the write to. It
 // returns nil if no change is due.
-func (w *watch) next(k naming.Key, d doctable.Record[Split], alarms func() []Alarm) (*Split, *audit.Act) {
-	x, since := d.Value, decided(d)
-	sickSince, sick := w.sickSince[k]
-	if x.guarded() {
+func (w *splitMonitor) nextSplit(k naming.Key, d doctable.Record[Split], alarms func() []Alarm) (*Split, *audit.Act) {
+	x, since := d.Value, lastDecisionTime(d)
+	unhealthySince, unhealthy := w.unhealthySince[k]
+	if x.isGuarded() {
 		reason := ""
 		if i := slices.IndexFunc(alarms(), func(a Alarm) bool { return a.Key == k && a.Fired > since }); i >= 0 {
 			reason = alarms()[i].Condition
-		} else if sick && min(time.Since(sickSince), time.Since(time.UnixMilli(since))) >= sickFor {
+		} else if unhealthy && min(time.Since(unhealthySince), time.Since(time.UnixMilli(since))) >= unhealthyWindow {
 			reason = HeldUnhealthy
 		}
 		if reason != "" {
-			return x.stopped(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since)}
+			return x.withStop(x.Guard, reason), &audit.Act{Job: "split guard", Note: reason, ID: fmt.Sprint("split guard ", k, since)}
 		}
 	}
 	// A gradual increase waits for unhealthy canaries. Otherwise they would recover to a percentage
 	// that they have never handled.
-	if x.Rise == nil || sick || (time.Since(time.UnixMilli(d.Modified))+splitTick/2).Seconds() < x.Rise.Every {
+	if x.Rise == nil || unhealthy || (time.Since(time.UnixMilli(d.Modified))+splitCheckInterval/2).Seconds() < x.Rise.Every {
 		return nil, nil
 	}
 	next := *x

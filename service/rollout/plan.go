@@ -67,26 +67,26 @@ type Plan struct {
 	Warnings []service.Warning `json:"warnings,omitempty"`
 }
 
-func (p Plan) running() bool { return p.State != Done && p.State != Undone }
+func (p Plan) isRunning() bool { return p.State != Done && p.State != Undone }
 
-func (p Plan) has(up bool) bool {
+func (p Plan) hasTarget(up bool) bool {
 	return slices.ContainsFunc(p.Targets, func(t Target) bool { return t.Up == up })
 }
 
 // activeTargets returns the instances that the plan still controls.
-func (p Plan) targets() map[naming.At]*Target {
+func (p Plan) activeTargets() map[naming.At]*Target {
 	all := make(map[naming.At]*Target, len(p.Targets))
 	for i, t := range p.Targets {
 		if !t.Released {
-			all[t.at()] = &p.Targets[i]
+			all[t.address()] = &p.Targets[i]
 		}
 	}
 	return all
 }
 
 func (p Plan) overlaps(other Plan) bool {
-	own := p.targets()
-	return slices.ContainsFunc(other.Targets, func(t Target) bool { return !t.Released && own[t.at()] != nil })
+	own := p.activeTargets()
+	return slices.ContainsFunc(other.Targets, func(t Target) bool { return !t.Released && own[t.address()] != nil })
 }
 
 // Setting is an operator's override of an instance. A nil field uses the value that the client
@@ -96,7 +96,7 @@ type Setting struct {
 	Enabled *bool    `json:"enabled,omitempty"`
 }
 
-func (s Setting) is(o *naming.Overlay) bool {
+func (s Setting) matches(o *naming.Overlay) bool {
 	return reflect.DeepEqual(s, Setting{o.Weight, o.Enabled})
 }
 
@@ -114,14 +114,14 @@ type Target struct {
 	Released bool    `json:"released,omitempty"` // no longer controlled, because it was re-registered or changed outside the plan
 }
 
-func (t *Target) at() naming.At { return naming.At{IP: t.IP, Port: t.Port, Cluster: t.Cluster} }
+func (t *Target) address() naming.At { return naming.At{IP: t.IP, Port: t.Port, Cluster: t.Cluster} }
 
 func addressOf(in *naming.Instance) naming.At {
 	return naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster}
 }
 
 // settingAt returns the target's override after a step. Step 0 is the state before the plan.
-func (t *Target) setting(step, steps int) Setting {
+func (t *Target) settingAt(step, steps int) Setting {
 	const precision = 1e4
 	weight := math.Round((t.From+(t.To-t.From)*float64(step)/float64(steps))*precision) / precision
 	switch {
@@ -140,19 +140,19 @@ func (t *Target) setting(step, steps int) Setting {
 
 // ownsOverride reports whether o is the override of the recorded step or of the next step, which a
 // leader may have written just before it crashed.
-func (p Plan) owns(t *Target, o *naming.Overlay) bool {
-	return !t.Released && (t.setting(p.Step, p.Steps).is(o) || t.setting(p.Step+1, p.Steps).is(o))
+func (p Plan) ownsOverride(t *Target, o *naming.Overlay) bool {
+	return !t.Released && (t.settingAt(p.Step, p.Steps).matches(o) || t.settingAt(p.Step+1, p.Steps).matches(o))
 }
 
-func serves(in *naming.Instance) bool { return in.Healthy && in.Enabled && in.Weight > 0 }
+func isServing(in *naming.Instance) bool { return in.Healthy && in.Enabled && in.Weight > 0 }
 
 // drainingInstances returns the instances that running plans are moving traffic away from.
-func draining(plans []Plan) map[naming.At]bool {
+func drainingInstances(plans []Plan) map[naming.At]bool {
 	all := map[naming.At]bool{}
 	for _, p := range plans {
 		for _, t := range p.Targets {
-			if p.running() && p.State != Undoing && !t.Up && !t.Released {
-				all[t.at()] = true
+			if p.isRunning() && p.State != Undoing && !t.Up && !t.Released {
+				all[t.address()] = true
 			}
 		}
 	}
@@ -161,22 +161,22 @@ func draining(plans []Plan) map[naming.At]bool {
 
 // holdReason returns the reason why the next step is unsafe, or "" if it is safe. plans lists all
 // plans of the service, including p.
-func (p Plan) obstacle(v *naming.View, plans []Plan) string {
-	own, leaving, named := p.targets(), draining(plans), matcher(p.Instances)
+func (p Plan) holdReason(v *naming.View, plans []Plan) string {
+	own, leaving, named := p.activeTargets(), drainingInstances(plans), matcher(p.Instances)
 	var healthy, unhealthy, serving bool
 	for _, in := range v.Instances {
 		t := own[addressOf(in)]
 		rises := t != nil && t.Up && (p.Step == 0 || in.Enabled && in.Weight > 0)
 		// A target may have restarted at another address.
-		rises = rises || t == nil && p.Step > 0 && p.has(true) && named(in) && serves(in) && !leaving[addressOf(in)]
+		rises = rises || t == nil && p.Step > 0 && p.hasTarget(true) && named(in) && isServing(in) && !leaving[addressOf(in)]
 		healthy, unhealthy = healthy || rises && in.Healthy, unhealthy || rises && !in.Healthy
-		serving = serving || serves(in) && !leaving[addressOf(in)]
+		serving = serving || isServing(in) && !leaving[addressOf(in)]
 	}
 	switch {
 	case p.Force:
-	case unhealthy, !healthy && p.has(true) && p.has(false):
+	case unhealthy, !healthy && p.hasTarget(true) && p.hasTarget(false):
 		return HeldUnhealthy
-	case !healthy && !serving && p.has(false):
+	case !healthy && !serving && p.hasTarget(false):
 		return HeldLast
 	}
 	return ""

@@ -39,7 +39,7 @@ func Defaults(kind string) Request {
 	return r
 }
 
-func (r *Request) check() error {
+func (r *Request) validate() error {
 	switch {
 	case !slices.Contains([]string{Ramp, Drain, Swap, Zone}, r.Kind):
 		return service.Errorf(service.BadParam, "kind must be ramp, drain, swap or zone")
@@ -53,9 +53,9 @@ func (r *Request) check() error {
 	return nil
 }
 
-func matches(term string, in *naming.Instance) bool {
-	key, want, labelled := strings.Cut(term, "=")
-	if !labelled {
+func matchesTerm(term string, in *naming.Instance) bool {
+	key, want, labeled := strings.Cut(term, "=")
+	if !labeled {
 		return term == naming.Address(in.IP, in.Port)
 	}
 	if key == "cluster" {
@@ -67,12 +67,12 @@ func matches(term string, in *naming.Instance) bool {
 
 // selectInstances reports for each instance whether the request selects it. Every term must match
 // an instance, because in a swap a typo would drain instances that were meant to stay.
-func (r *Request) choose(v *naming.View) (map[naming.At]bool, error) {
+func (r *Request) selectInstances(v *naming.View) (map[naming.At]bool, error) {
 	chosen := map[naming.At]bool{}
 	for _, term := range service.Items(r.Instances) {
 		found := false
 		for _, in := range v.Instances {
-			at, match := addressOf(in), matches(strings.TrimSpace(term), in)
+			at, match := addressOf(in), matchesTerm(strings.TrimSpace(term), in)
 			chosen[at], found = chosen[at] || match, found || match
 		}
 		if !found {
@@ -82,8 +82,8 @@ func (r *Request) choose(v *naming.View) (map[naming.At]bool, error) {
 	return chosen, nil
 }
 
-func (r *Request) targets(n *naming.Service, v *naming.View) (all []Target, err error) {
-	chosen, err := r.choose(v)
+func (r *Request) buildTargets(n *naming.Service, v *naming.View) (all []Target, err error) {
+	chosen, err := r.selectInstances(v)
 	for i, in := range v.Instances {
 		named, first := chosen[addressOf(in)]
 		delete(chosen, addressOf(in)) // two connections may register the same address
@@ -95,13 +95,13 @@ func (r *Request) targets(n *naming.Service, v *naming.View) (all []Target, err 
 			continue
 		}
 		if d, ok := n.DetailOf(v.Key, addressOf(in)); ok {
-			all = append(all, r.target(d, up, v.Served().Instances[i].Enabled))
+			all = append(all, r.newTarget(d, up, v.Served().Instances[i].Enabled))
 		}
 	}
 	return all, err
 }
 
-func (r *Request) target(d naming.Detail, up, listed bool) Target {
+func (r *Request) newTarget(d naming.Detail, up, listed bool) Target {
 	in := d.Shown
 	t := Target{IP: in.IP, Port: in.Port, Cluster: in.Cluster, Up: up}
 	if d.Set != nil {

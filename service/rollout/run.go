@@ -19,10 +19,10 @@ import (
 )
 
 const (
-	tick      = 250 * time.Millisecond
-	stepTime  = 10 * time.Second // also prevents a leader that was suspended from writing an outdated step
-	workers   = 8
-	retention = 7 * 24 * time.Hour // how long a service's plans are retained after the last one ends
+	planPollInterval = 250 * time.Millisecond
+	stepTimeout      = 10 * time.Second // also prevents a leader that was suspended from writing an outdated step
+	maxWorkers       = 8
+	planTTL          = 7 * 24 * time.Hour // how long a service's plans are retained after the last one ends
 )
 
 // Run executes plans, and advances and guards splits, while this node is the leader. It returns
@@ -31,8 +31,8 @@ func (s *Service) Run(ctx context.Context) error {
 	var g errgroup.Group
 	g.Go(func() error { return s.runPlans(ctx) })
 	g.Go(func() error {
-		loop := service.LeaderLoop{Name: "advance rollouts", Leads: s.o.Leads, Elected: s.o.Elected, Every: splitTick, Log: s.o.Store.Log}
-		return loop.Run(ctx, (&watch{Service: s}).round)
+		loop := service.LeaderLoop{Name: "advance rollouts", Leads: s.o.Leads, Elected: s.o.Elected, Every: splitCheckInterval, Log: s.o.Store.Log}
+		return loop.Run(ctx, (&splitMonitor{Service: s}).checkSplits)
 	})
 	return g.Wait()
 }
@@ -40,10 +40,10 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) runPlans(ctx context.Context) error {
 	loop := service.LeaderLoop{Name: "run rollout plans", Leads: s.o.Leads, Elected: s.o.Elected, Every: time.Hour, Wake: s.wake, Log: s.o.Store.Log}
 	return loop.Run(ctx, func(ctx context.Context) error {
-		for ctx.Err() == nil && s.round(ctx) {
+		for ctx.Err() == nil && s.runDuePlans(ctx) {
 			select {
 			case <-ctx.Done():
-			case <-time.After(tick):
+			case <-time.After(planPollInterval):
 			}
 		}
 		return nil
@@ -52,17 +52,17 @@ func (s *Service) runPlans(ctx context.Context) error {
 
 // runDuePlans performs the due plan steps and removes expired plans. It reports whether any plan is
 // running.
-func (s *Service) round(ctx context.Context) (busy bool) {
+func (s *Service) runDuePlans(ctx context.Context) (busy bool) {
 	var g errgroup.Group
-	g.SetLimit(workers)
+	g.SetLimit(maxWorkers)
 	for key, d := range s.plans.Records {
-		k, running := naming.KeyOf(key), slices.ContainsFunc(*d.Value, Plan.running)
+		k, running := naming.KeyOf(key), slices.ContainsFunc(*d.Value, Plan.isRunning)
 		busy = busy || running
 		switch {
 		case !s.o.Naming.Ready() || s.o.Naming.Known(k) != nil:
-		case slices.ContainsFunc(*d.Value, Plan.due):
+		case slices.ContainsFunc(*d.Value, Plan.isDue):
 			g.Go(func() error { return s.advanceAll(ctx, k) })
-		case !running && time.Since(time.UnixMilli(d.Modified)) > retention:
+		case !running && time.Since(time.UnixMilli(d.Modified)) > planTTL:
 			g.Go(func() error {
 				_, err := s.plans.Put(ctx, key, d.Revision, "", nil)
 				return err
@@ -75,30 +75,30 @@ func (s *Service) round(ctx context.Context) (busy bool) {
 	return busy
 }
 
-func (p Plan) due() bool {
-	return p.State == Confirming || p.running() && time.Now().UnixMilli() >= p.Due
+func (p Plan) isDue() bool {
+	return p.State == Confirming || p.isRunning() && time.Now().UnixMilli() >= p.Due
 }
 
 func (s *Service) advanceAll(ctx context.Context, k naming.Key) error {
-	ctx, cancel := context.WithTimeout(ctx, stepTime)
+	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	d, err := s.plans.Latest(ctx, doctable.Ref{Key: k.Record()})
 	if err != nil {
 		return err
 	}
 	plans := plansOf(d)
-	delivery := s.delivery(ctx, k, plans)
+	delivery := s.queryDelivery(ctx, k, plans)
 	for i := range plans {
 		switch p := &plans[i]; {
-		case !p.due():
+		case !p.isDue():
 		case p.State == Confirming:
-			s.confirm(ctx, k, p, delivery)
+			s.checkAcks(ctx, k, p, delivery)
 		case p.State == Undoing:
-			p.State, err = Undone, s.steer(ctx, k, p, 0, p.UndoneBy)
+			p.State, err = Undone, s.applyStep(ctx, k, p, 0, p.UndoneBy)
 		default:
-			if p.Held = p.obstacle(s.o.Naming.View(k), plans); p.Held == "" {
-				err = s.steer(ctx, k, p, p.Step+1, p.Author)
-				p.stepped(d.Revision + 1)
+			if p.Held = p.holdReason(s.o.Naming.View(k), plans); p.Held == "" {
+				err = s.applyStep(ctx, k, p, p.Step+1, p.Author)
+				p.recordStep(d.Revision + 1)
 			}
 		}
 		if err != nil {
@@ -111,50 +111,50 @@ func (s *Service) advanceAll(ctx context.Context, k naming.Key) error {
 	return err
 }
 
-func after(seconds float64) int64 { return time.Now().UnixMilli() + int64(seconds*1000) }
+func unixMilliAfter(seconds float64) int64 { return time.Now().UnixMilli() + int64(seconds*1000) }
 
 // recordStep advances the plan by one step. It schedules the next step relative to now, so that a
 // delayed plan does not rush to catch up.
-func (p *Plan) stepped(revision int64) {
+func (p *Plan) recordStep(revision int64) {
 	switch p.Step++; {
 	case p.Step < p.Steps:
-		p.Due = after(float64(p.Seconds) / float64(p.Steps-1))
-	case p.Step == p.Steps && p.has(false):
-		p.State, p.Shifted, p.Due = Confirming, revision, after(float64(p.Timeout))
+		p.Due = unixMilliAfter(float64(p.Seconds) / float64(p.Steps-1))
+	case p.Step == p.Steps && p.hasTarget(false):
+		p.State, p.Shifted, p.Due = Confirming, revision, unixMilliAfter(float64(p.Timeout))
 	default:
 		p.State, p.Due = Done, 0
 	}
 }
 
-// confirm starts the grace period when all subscribers have acknowledged or the timeout has passed.
-func (s *Service) confirm(ctx context.Context, k naming.Key, p *Plan, d Delivery) {
+// checkAcks starts the grace period when all subscribers have acknowledged or the timeout has passed.
+func (s *Service) checkAcks(ctx context.Context, k naming.Key, p *Plan, d Delivery) {
 	if p.Delivery = d; d.Pending+d.SilentNodes == 0 || p.Timeout > 0 && time.Now().UnixMilli() >= p.Due {
-		p.allowForCache(s.callerCache(s.callers(ctx, k))) // callers may have subscribed since the plan started
-		p.State, p.Due = Settling, after(float64(p.Grace))
+		p.allowForCache(s.callerCacheWarning(s.queryCallers(ctx, k))) // callers may have subscribed since the plan started
+		p.State, p.Due = Settling, unixMilliAfter(float64(p.Grace))
 	}
 }
 
 // applyStep writes the overrides and the split for a step. It releases the targets that were
 // changed outside the plan.
-func (s *Service) steer(ctx context.Context, k naming.Key, p *Plan, step int, by string) error {
+func (s *Service) applyStep(ctx context.Context, k naming.Key, p *Plan, step int, author string) error {
 	p.Targets = slices.Clone(p.Targets)
 	at := make([]naming.At, len(p.Targets))
 	for i, t := range p.Targets {
-		at[i] = t.at()
+		at[i] = t.address()
 	}
-	ctx = audit.With(ctx, &audit.Act{User: by, Job: "plan " + strconv.FormatInt(p.ID, 10), ID: fmt.Sprint("plan ", p.Started, step == 0), NoUndo: true, TimedStep: true})
-	err := s.o.Naming.Steer(ctx, k, at, by, func(i int, o *naming.Overlay) bool {
+	ctx = audit.With(ctx, &audit.Act{User: author, Job: "plan " + strconv.FormatInt(p.ID, 10), ID: fmt.Sprint("plan ", p.Started, step == 0), NoUndo: true, TimedStep: true})
+	err := s.o.Naming.Steer(ctx, k, at, author, func(i int, o *naming.Overlay) bool {
 		t := &p.Targets[i]
-		next := t.setting(step, p.Steps)
-		if next.is(o) {
+		next := t.settingAt(step, p.Steps)
+		if next.matches(o) {
 			return false
 		}
-		t.Released = !p.owns(t, o)
+		t.Released = !p.ownsOverride(t, o)
 		o.Weight, o.Enabled = next.Weight, next.Enabled
 		return !t.Released
 	})
 	if err != nil {
 		return err
 	}
-	return s.stand(ctx, k, p, step, by)
+	return s.writeSplit(ctx, k, p, step, author)
 }

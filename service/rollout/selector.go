@@ -20,7 +20,7 @@ func termsOf(selectors ...string) (terms []string) {
 
 // joinSelectors returns the union of the selectors. If the result is too long, it drops terms from
 // the front.
-func joined(selectors ...string) string {
+func joinSelectors(selectors ...string) string {
 	all := strings.Join(termsOf(selectors...), ",")
 	for len(all) > maxSelector {
 		_, all, _ = strings.Cut(all, ",")
@@ -29,13 +29,13 @@ func joined(selectors ...string) string {
 }
 
 // subtractSelector returns selector without the terms of other.
-func without(selector, other string) string {
+func subtractSelector(selector, other string) string {
 	drop := termsOf(other)
 	return strings.Join(slices.DeleteFunc(termsOf(selector), func(term string) bool { return slices.Contains(drop, term) }), ",")
 }
 
 // matchEither returns a predicate that matches if a or b does.
-func either(a, b func(*naming.Instance) bool) func(*naming.Instance) bool {
+func matchEither(a, b func(*naming.Instance) bool) func(*naming.Instance) bool {
 	return func(in *naming.Instance) bool { return a(in) || b(in) }
 }
 
@@ -52,6 +52,6 @@ func matcher(selectors ...string) func(*naming.Instance) bool {
 	}
 	return func(in *naming.Instance) bool {
 		return len(addresses) > 0 && addresses[naming.Address(in.IP, in.Port)] ||
-			slices.ContainsFunc(labels, func(term string) bool { return matches(term, in) })
+			slices.ContainsFunc(labels, func(term string) bool { return matchesTerm(term, in) })
 	}
 }

@@ -49,12 +49,12 @@ func New(ctx context.Context, o Options) (s *Service, err error) {
 		o.Alarms = func() []Alarm { return nil }
 	}
 	s = &Service{o: o, wake: make(service.Signal, 1)}
-	peers.Handle(o.Peers, askCallers, s.callersHere)
-	peers.Handle(o.Peers, askDelivery, s.deliveryHere)
+	peers.Handle(o.Peers, rpcCallers, s.localCallers)
+	peers.Handle(o.Peers, rpcDelivery, s.localDelivery)
 	s.splits, err = doctable.Open(ctx, doctable.Store(o.Store), doctable.Kind{
 		Name: "split", Plural: "service rollouts", Of: doctable.OfService, Limit: 2000, Total: 20_000, History: 2 * maxSteps, Portable: true, EndsWithService: true,
 		OwnCluster: true, // if replicated, each cluster's leader would advance and guard it based on its own instances
-	}, doctable.Hooks[Split]{Check: (*Split).check, Changed: func(k doctable.Key, x *Split) { o.Naming.SetSplit(naming.KeyOf(k), x.compile()) }})
+	}, doctable.Hooks[Split]{Check: (*Split).validate, Changed: func(k doctable.Key, x *Split) { o.Naming.SetSplit(naming.KeyOf(k), x.compile()) }})
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +78,8 @@ func (s *Service) List(k naming.Key) []Plan { return plansOf(s.plans.Read(k.Reco
 
 // Get returns a plan, even if another node has only just started it.
 func (s *Service) Get(ctx context.Context, k naming.Key, id int64) (p Plan, err error) {
-	err = s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
-		i, err := find(plans, id)
+	err = s.updatePlans(ctx, k, func(plans []Plan) ([]Plan, error) {
+		i, err := findPlan(plans, id)
 		if err == nil {
 			p = plans[i]
 		}
@@ -88,7 +88,7 @@ func (s *Service) Get(ctx context.Context, k naming.Key, id int64) (p Plan, err 
 	return p, err
 }
 
-func find(plans []Plan, id int64) (i int, err error) {
+func findPlan(plans []Plan, id int64) (i int, err error) {
 	if i = slices.IndexFunc(plans, func(p Plan) bool { return p.ID == id }); i < 0 {
 		err = service.Errorf(service.NotFound, "rollout plan %d not found for this service; GET /v3/admin/governance/plan/list returns the retained plans", id)
 	}
@@ -102,7 +102,7 @@ func (s *Service) Preview(k naming.Key, r Request) (Plan, error) {
 
 // PreviewContext returns the plan that Start would create, or the error that Start would return.
 func (s *Service) PreviewContext(ctx context.Context, k naming.Key, r Request) (Plan, error) {
-	plans, err := s.add(k, s.List(k), r, s.callers(ctx, k))
+	plans, err := s.addPlan(k, s.List(k), r, s.queryCallers(ctx, k))
 	if err != nil {
 		return Plan{}, err
 	}
@@ -110,12 +110,12 @@ func (s *Service) PreviewContext(ctx context.Context, k naming.Key, r Request) (
 }
 
 // Start stores a new plan for the leader to execute.
-func (s *Service) Start(ctx context.Context, k naming.Key, r Request, by string) (p Plan, err error) {
-	callers := s.callers(ctx, k)
-	err = s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
-		plans, err := s.add(k, plans, r, callers)
+func (s *Service) Start(ctx context.Context, k naming.Key, r Request, author string) (p Plan, err error) {
+	callers := s.queryCallers(ctx, k)
+	err = s.updatePlans(ctx, k, func(plans []Plan) ([]Plan, error) {
+		plans, err := s.addPlan(k, plans, r, callers)
 		if err == nil {
-			plans[0].Author = by
+			plans[0].Author = author
 			p = plans[0]
 		}
 		return plans, err
@@ -126,43 +126,43 @@ func (s *Service) Start(ctx context.Context, k naming.Key, r Request, by string)
 	return p, err
 }
 
-func (s *Service) add(k naming.Key, plans []Plan, r Request, callers Callers) (_ []Plan, err error) {
-	if err = r.check(); err != nil {
+func (s *Service) addPlan(k naming.Key, plans []Plan, r Request, callers Callers) (_ []Plan, err error) {
+	if err = r.validate(); err != nil {
 		return nil, err
 	}
 	v := s.o.Naming.View(k)
 	p := Plan{ID: 1, State: Shifting, Steps: min(r.Seconds+1, maxSteps), Request: r, Started: time.Now().UnixMilli()}
-	if p.Targets, err = r.targets(s.o.Naming, v); err != nil {
+	if p.Targets, err = r.buildTargets(s.o.Naming, v); err != nil {
 		return nil, err
 	}
 	if len(p.Targets) == 0 {
 		return nil, service.Errorf(service.BadParam, "nothing to do: no enabled instance would be drained (instances mirrored from another data center are never changed)").Keyed("plan_empty")
 	}
 	for _, other := range plans {
-		if p.ID = max(p.ID, other.ID+1); other.running() && p.overlaps(other) {
+		if p.ID = max(p.ID, other.ID+1); other.isRunning() && p.overlaps(other) {
 			return nil, service.Errorf(service.Conflict, "rollout plan %d is already changing some of these instances; wait for it to finish, or undo it", other.ID).Keyed("plan_running")
 		}
 	}
-	if err = p.inherit(s.splits.Read(k.Record()).Value); err != nil {
+	if err = p.prepareSplitUpdate(s.splits.Read(k.Record()).Value); err != nil {
 		return nil, err
 	}
 	if p.Kind == Swap {
 		swapped := Split{Instances: p.Instances, Baseline: cmp.Or(p.Found, &Split{}).Baseline}
 		p.Baseline = swapped.baselineWith(v, s.o.Naming.Incomplete())
 	}
-	p.allowForCache(s.callerCache(callers))
+	p.allowForCache(s.callerCacheWarning(callers))
 	plans = slices.Insert(plans, 0, p)
-	if p.has(false) && p.obstacle(v, plans) != "" { // only drains are rejected; a ramp can wait for its instances to become healthy
+	if p.hasTarget(false) && p.holdReason(v, plans) != "" { // only drains are rejected; a ramp can wait for its instances to become healthy
 		return nil, unsafeError()
 	}
-	return trimmed(plans)
+	return trimPlans(plans)
 }
 
 func unsafeError() error {
 	return service.Errorf(service.BadParam, "the instances that would receive the traffic are missing or unhealthy; fix them, or set force=true").Keyed("plan_unsafe")
 }
 
-func trimmed(plans []Plan) ([]Plan, error) {
+func trimPlans(plans []Plan) ([]Plan, error) {
 	targets := 0
 	for _, p := range plans {
 		targets += len(p.Targets)
@@ -171,7 +171,7 @@ func trimmed(plans []Plan) ([]Plan, error) {
 		if i < 0 {
 			return nil, service.Errorf(service.TooLarge, "a service is limited to %d running rollout plans and %d instances across those plans; select fewer instances, or wait for a plan to finish", maxPlans, maxTargets)
 		}
-		if !plans[i].running() {
+		if !plans[i].isRunning() {
 			targets -= len(plans[i].Targets)
 			plans = slices.Delete(plans, i, i+1)
 		}
@@ -181,15 +181,15 @@ func trimmed(plans []Plan) ([]Plan, error) {
 
 // Undo cancels a running plan or reverts a finished one. The leader then restores the plan's
 // instances in one write.
-func (s *Service) Undo(ctx context.Context, k naming.Key, id int64, force bool, by string) error {
-	return s.undo(ctx, k, id, force, by, actionUpdate)
+func (s *Service) Undo(ctx context.Context, k naming.Key, id int64, force bool, author string) error {
+	return s.undo(ctx, k, id, force, author, actionUpdate)
 }
 
 // undo implements Undo. action names the effect in a dry run.
-func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, by, action string) error {
+func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, author, action string) error {
 	var undone *Plan
-	err := s.change(ctx, k, func(plans []Plan) ([]Plan, error) {
-		i, err := find(plans, id)
+	err := s.updatePlans(ctx, k, func(plans []Plan) ([]Plan, error) {
+		i, err := findPlan(plans, id)
 		if err != nil || plans[i].State == Undoing || plans[i].State == Undone {
 			return nil, err
 		}
@@ -199,30 +199,30 @@ func (s *Service) undo(ctx context.Context, k naming.Key, id int64, force bool, 
 				return nil, service.Errorf(service.Conflict, "a later rollout plan (%d) changed the same instances; undo that plan first", later.ID).Keyed("plan_superseded")
 			}
 		}
-		p.State, p.Held, p.Due, p.UndoneBy = Undoing, "", 0, by
-		if !force && s.undoStrands(k, p, plans) {
+		p.State, p.Held, p.Due, p.UndoneBy = Undoing, "", 0, author
+		if !force && s.undoCausesOutage(k, p, plans) {
 			return nil, unsafeError()
 		}
 		undone = p
 		return plans, nil
 	})
 	if dry := service.DryRunOf(ctx); dry != nil && err == nil && undone != nil {
-		dry.Add(s.undoEffect(k, *undone, action, s.callers(ctx, k)))
+		dry.Add(s.undoEffect(k, *undone, action, s.queryCallers(ctx, k)))
 	}
 	return err
 }
 
 // undoCausesOutage reports whether undoing p would remove the last serving instances, as it would
 // after a swap whose old instances were shut down.
-func (s *Service) undoStrands(k naming.Key, p *Plan, plans []Plan) bool {
-	c, leaving := s.planChange(k, *p, 0), draining(plans)
-	return slices.ContainsFunc(c.before.Instances, serves) &&
-		!slices.ContainsFunc(c.after.Instances, func(in *naming.Instance) bool { return serves(in) && !leaving[addressOf(in)] })
+func (s *Service) undoCausesOutage(k naming.Key, p *Plan, plans []Plan) bool {
+	c, leaving := s.planChange(k, *p, 0), drainingInstances(plans)
+	return slices.ContainsFunc(c.before.Instances, isServing) &&
+		!slices.ContainsFunc(c.after.Instances, func(in *naming.Instance) bool { return isServing(in) && !leaving[addressOf(in)] })
 }
 
 // updatePlans calls edit with the latest plans and stores the result, unless it is nil. In a dry
 // run, it stores nothing.
-func (s *Service) change(ctx context.Context, k naming.Key, edit func([]Plan) ([]Plan, error)) error {
+func (s *Service) updatePlans(ctx context.Context, k naming.Key, edit func([]Plan) ([]Plan, error)) error {
 	_, err := s.plans.Change(ctx, doctable.Ref{Key: k.Record()}, func(old doctable.Record[[]Plan]) (*[]Plan, error) {
 		plans, err := edit(plansOf(old))
 		switch {
@@ -243,7 +243,7 @@ func (s *Service) change(ctx context.Context, k naming.Key, edit func([]Plan) ([
 func (s *Service) Held(yield func(naming.Key, Plan) bool) {
 	for k, r := range s.plans.Records {
 		for _, p := range *r.Value {
-			if p.Held != "" && p.running() && !yield(naming.KeyOf(k), p) {
+			if p.Held != "" && p.isRunning() && !yield(naming.KeyOf(k), p) {
 				return
 			}
 		}

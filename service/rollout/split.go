@@ -19,8 +19,8 @@ const (
 )
 
 const (
-	everything = 100.0 // percent
-	minShare   = 0.1
+	fullShare = 100.0 // percent
+	minShare  = 0.1
 )
 
 // Split is a service rollout. It divides the service's traffic between the canary instances and the
@@ -61,9 +61,9 @@ type Stop struct {
 	Reason string  `json:"reason,omitempty"` // set only by the guard: "unhealthy", or an alarm's condition
 }
 
-func validShare(share float64) bool { return share == 0 || share >= minShare && share <= everything }
+func validShare(share float64) bool { return share == 0 || share >= minShare && share <= fullShare }
 
-func (x *Split) check() error {
+func (x *Split) validate() error {
 	switch r := x.Rise; {
 	case len(termsOf(x.Instances, x.Enables)) == 0 || max(len(x.Instances), len(x.Others), len(x.Out), len(x.Enables), len(x.Baseline)) > maxSelector:
 		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelector)
@@ -77,14 +77,14 @@ func (x *Split) check() error {
 	return nil
 }
 
-func (x *Split) sided() bool { return x != nil && x.Instances != "" }
+func (x *Split) hasCanary() bool { return x != nil && x.Instances != "" }
 
 func (x *Split) compile() *naming.Split {
-	if x == nil || x.check() != nil {
+	if x == nil || x.validate() != nil {
 		return nil
 	}
 	c := &naming.Split{Share: x.Share, Enables: matcher(x.Instances, x.Others, x.Enables)}
-	if x.sided() {
+	if x.hasCanary() {
 		c.Chosen = matcher(x.Instances)
 	}
 	if x.Others != "" {
@@ -93,15 +93,15 @@ func (x *Split) compile() *naming.Split {
 		out := matcher(x.Out)
 		c.Others = func(in *naming.Instance) bool { return !out(in) }
 	}
-	if later := x.laterRelease(); x.Share == everything && x.sided() {
-		c.Chosen = either(c.Chosen, later)
+	if later := x.laterReleaseMatcher(); x.Share == fullShare && x.hasCanary() {
+		c.Chosen = matchEither(c.Chosen, later)
 	} else if c.Others != nil {
-		c.Others = either(c.Others, later)
+		c.Others = matchEither(c.Others, later)
 	}
 	return c
 }
 
-func (x *Split) stopped(act, reason string) *Split {
+func (x *Split) withStop(act, reason string) *Split {
 	next := *x
 	next.Rise, next.Stepped, next.Decided, next.Stopped = nil, 0, 0, &Stop{act, x.Share, reason}
 	if act == stopBack {
@@ -120,13 +120,13 @@ type SplitRequest struct {
 
 // applyTo returns the split that results from applying the request to old, which may be nil.
 // incomplete means that v may lack instances.
-func (r *SplitRequest) over(old *Split, v *naming.View, incomplete bool) (*Split, error) {
+func (r *SplitRequest) applyTo(old *Split, v *naming.View, incomplete bool) (*Split, error) {
 	old = cmp.Or(old, &Split{})
 	next := Split{Instances: old.Instances, Others: old.Others, Out: old.Out, Share: old.Share, Guard: *cmp.Or(r.Guard, &old.Guard), Enables: old.Enables, Baseline: old.Baseline}
 	if next.Guard == "none" {
 		next.Guard = ""
 	}
-	if err := r.choose(&next, v, old.laterTerms(v)); err != nil {
+	if err := r.setSelectors(&next, v, old.laterTerms(v)); err != nil {
 		return nil, err
 	}
 	switch {
@@ -137,45 +137,45 @@ func (r *SplitRequest) over(old *Split, v *naming.View, incomplete bool) (*Split
 	case r.Share == nil:
 		next.Rise, next.Stopped = old.Rise, old.Stopped
 	case r.Seconds > 0 && *r.Share > next.Share:
-		way := *r.Share - next.Share
-		steps := max(1, min(float64(r.Seconds), maxSteps, math.Floor(way/minShare)))
-		next.Rise = &Rise{*r.Share, max(way/steps, minShare), float64(r.Seconds) / steps}
+		increase := *r.Share - next.Share
+		steps := max(1, min(float64(r.Seconds), maxSteps, math.Floor(increase/minShare)))
+		next.Rise = &Rise{*r.Share, max(increase/steps, minShare), float64(r.Seconds) / steps}
 	default:
 		next.Share = *r.Share
 	}
 	// Repeating a promotion or a rollback must not turn a later release into an old version.
-	if repeated := old.finished() && next.finished() && next.Instances == old.Instances && next.Share <= old.Share; !repeated || old.Baseline == "" {
+	if repeated := old.isFinished() && next.isFinished() && next.Instances == old.Instances && next.Share <= old.Share; !repeated || old.Baseline == "" {
 		next.Baseline = next.baselineWith(v, incomplete)
 	}
-	return &next, next.check()
+	return &next, next.validate()
 }
 
 // setSelectors sets the canary and stable selectors of x. later selects the releases that have
 // taken over since x finished.
-func (r *SplitRequest) choose(x *Split, v *naming.View, later string) error {
+func (r *SplitRequest) setSelectors(x *Split, v *naming.View, later string) error {
 	instances, others := *cmp.Or(r.Instances, &x.Instances), *cmp.Or(r.Others, &x.Others)
 	if max(len(instances), len(others)) > maxSelector || len(termsOf(instances)) == 0 {
 		return service.Errorf(service.BadParam, "instances must be a selector of at most %d bytes, such as version=2, cluster=east or 10.0.0.7:80", maxSelector)
 	}
-	instances, others = joined(instances), joined(others)
+	instances, others = joinSelectors(instances), joinSelectors(others)
 	if !r.Force {
-		fresh := Request{Instances: without(instances+","+others, x.Instances+","+x.Others)}
-		if _, err := fresh.choose(v); err != nil {
+		fresh := Request{Instances: subtractSelector(instances+","+others, x.Instances+","+x.Others)}
+		if _, err := fresh.selectInstances(v); err != nil {
 			return err
 		}
 	}
 	if instances != x.Instances {
-		switch former := without(x.Instances, instances); {
+		switch former := subtractSelector(x.Instances, instances); {
 		case r.Others != nil:
-		case x.Share == everything: // the promoted version becomes the stable side, and older versions stay excluded
-			others = without(joined(former, later), instances)
+		case x.Share == fullShare: // the promoted version becomes the stable side, and older versions stay excluded
+			others = subtractSelector(joinSelectors(former, later), instances)
 		case x.Share == 0:
-			if x.Out = without(joined(x.Out, former), instances); others != "" {
-				others = without(joined(others, later), instances)
+			if x.Out = subtractSelector(joinSelectors(x.Out, former), instances); others != "" {
+				others = subtractSelector(joinSelectors(others, later), instances)
 			}
 		default: // the previous canary joins the stable side
-			if x.Enables = joined(x.Enables, former); others != "" {
-				others = joined(others, former)
+			if x.Enables = joinSelectors(x.Enables, former); others != "" {
+				others = joinSelectors(others, former)
 			}
 		}
 		x.Share = 0
@@ -191,7 +191,7 @@ type SplitRef struct {
 	By       string
 }
 
-func (r SplitRef) record() doctable.Ref {
+func (r SplitRef) recordRef() doctable.Ref {
 	return doctable.Ref{Key: r.Key.Record(), Revision: r.Revision, Author: r.By}
 }
 
@@ -199,7 +199,7 @@ func (r SplitRef) record() doctable.Ref {
 // that rejects the request.
 func (s *Service) PreviewSplit(k naming.Key, r SplitRequest) (Traffic, error) {
 	d := s.splits.Read(k.Record())
-	next, err := r.over(d.Value, s.o.Naming.View(k), s.o.Naming.Incomplete())
+	next, err := r.applyTo(d.Value, s.o.Naming.View(k), s.o.Naming.Incomplete())
 	if err != nil {
 		return Traffic{}, err
 	}
@@ -215,9 +215,9 @@ func (s *Service) PreviewSplit(k naming.Key, r SplitRequest) (Traffic, error) {
 func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old doctable.Record[Split]) (*Split, error)) (int64, error) {
 	dry := service.DryRunOf(ctx)
 	if dry == nil {
-		return s.splits.Change(ctx, ref.record(), edit)
+		return s.splits.Change(ctx, ref.recordRef(), edit)
 	}
-	old, err := s.splits.Latest(ctx, ref.record())
+	old, err := s.splits.Latest(ctx, ref.recordRef())
 	if err != nil {
 		return 0, err
 	}
@@ -235,11 +235,11 @@ func (s *Service) changeSplit(ctx context.Context, ref SplitRef, edit func(old d
 func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (int64, error) {
 	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		for _, p := range s.List(ref.Key) {
-			if p.Kind == Swap && p.running() {
+			if p.Kind == Swap && p.isRunning() {
 				return nil, service.Errorf(service.Conflict, "rollout plan %d is swapping the instances of this service; wait for it to finish, or undo it", p.ID).Keyed("plan_running")
 			}
 		}
-		return r.over(old.Value, s.o.Naming.View(ref.Key), s.o.Naming.Incomplete())
+		return r.applyTo(old.Value, s.o.Naming.View(ref.Key), s.o.Naming.Incomplete())
 	})
 }
 
@@ -247,33 +247,33 @@ func (s *Service) SetSplit(ctx context.Context, ref SplitRef, r SplitRequest) (i
 func (s *Service) HoldSplit(ctx context.Context, ref SplitRef) (int64, error) {
 	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		switch {
-		case !old.Value.sided():
+		case !old.Value.hasCanary():
 			return nil, noSplitError()
 		case old.Value.Rise == nil:
 			return old.Value, nil
 		}
-		return old.Value.stopped(stopHold, ""), nil
+		return old.Value.withStop(stopHold, ""), nil
 	})
 }
 
 // RollBackSplit sets the canary's percentage to 0. If a swap created the split, it undoes the swap
 // instead, which also re-enables the drained instances.
 func (s *Service) RollBackSplit(ctx context.Context, ref SplitRef) (int64, error) {
-	d, err := s.splits.Latest(ctx, ref.record())
+	d, err := s.splits.Latest(ctx, ref.recordRef())
 	if err != nil {
 		return 0, err
 	}
-	if d.Value.sided() && slices.ContainsFunc(s.List(ref.Key), func(p Plan) bool { return p.ID == d.Value.Plan && p.Kind == Swap && p.State != Undone }) {
+	if d.Value.hasCanary() && slices.ContainsFunc(s.List(ref.Key), func(p Plan) bool { return p.ID == d.Value.Plan && p.Kind == Swap && p.State != Undone }) {
 		return d.Revision, s.undo(ctx, ref.Key, d.Value.Plan, false, ref.By, actionAbort)
 	}
 	return s.changeSplit(ctx, ref, func(old doctable.Record[Split]) (*Split, error) {
 		switch {
-		case !old.Value.sided():
+		case !old.Value.hasCanary():
 			return nil, noSplitError()
 		case old.Value.Share == 0 && old.Value.Rise == nil:
 			return old.Value, nil
 		}
-		return old.Value.stopped(stopBack, ""), nil
+		return old.Value.withStop(stopBack, ""), nil
 	})
 }
 
@@ -293,7 +293,7 @@ func (s *Service) endSplit(ctx context.Context, ref SplitRef, force, safe bool) 
 		switch {
 		case old.Value == nil:
 			err = noSplitError()
-		case !force && slices.ContainsFunc(s.o.Naming.View(ref.Key).Served().Instances, serves) && !slices.ContainsFunc(s.o.Naming.ViewWith(ref.Key, nil).Instances, serves):
+		case !force && slices.ContainsFunc(s.o.Naming.View(ref.Key).Served().Instances, isServing) && !slices.ContainsFunc(s.o.Naming.ViewWith(ref.Key, nil).Instances, isServing):
 			err = service.Errorf(service.BadParam, "ending the rollout would leave no serving instance, because only the rollout enables them; register them as enabled first, or set force=true").Keyed("split_needed")
 		case safe:
 			err = s.checkRolledBack(ref.Key, old.Value)
@@ -309,7 +309,7 @@ func (s *Service) checkRolledBack(k naming.Key, x *Split) error {
 		return service.Errorf(service.BadParam, "cannot end the rollout: %s; stop those instances first, or set force=true", w.Message).
 			Keyed(w.Key, "instances", w.Params["instances"], "share", w.Params["share"])
 	}
-	if x.rolledBack() != "" && s.o.Naming.Incomplete() {
+	if x.rolledBackSelector() != "" && s.o.Naming.Incomplete() {
 		return service.Errorf(service.Unavailable, "cannot check for rolled-back instances, because a node is starting or unreachable; try again later, or set force=true")
 	}
 	return nil

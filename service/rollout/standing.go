@@ -15,43 +15,43 @@ import (
 // the service's split, where it survives instance restarts.
 
 // prepareSplitUpdate records in a new plan how it will change the current split, which may be nil.
-func (p *Plan) inherit(found *Split) error {
+func (p *Plan) prepareSplitUpdate(found *Split) error {
 	x := cmp.Or(found, &Split{})
 	if p.Kind == Swap {
-		if x.sided() && x.Plan == 0 {
+		if x.hasCanary() && x.Plan == 0 {
 			return service.Errorf(service.Conflict, "cannot swap instances while a rollout controls the traffic of this service; promote the rollout to 100%% instead, or end it first").Keyed("split_stands")
 		}
 		p.Found = found
 	}
 	switch {
 	case p.Kind == Ramp && x.Plan != 0:
-		p.Keeps = without(p.Instances, x.Instances)
+		p.Keeps = subtractSelector(p.Instances, x.Instances)
 	case slices.ContainsFunc(p.Targets, func(t Target) bool { return t.Up && t.After.Enabled != nil }):
-		p.Keeps = without(p.Instances, x.Enables)
+		p.Keeps = subtractSelector(p.Instances, x.Enables)
 	}
 	return nil
 }
 
 // applyToSplit returns x as it should be after a step of p. Step 0 is the undo.
-func (p Plan) standing(x Split, step int) Split {
-	swaps := p.Kind == Swap && (!x.sided() || x.Plan != 0) // never replace a rollout that an operator started
+func (p Plan) applyToSplit(x Split, step int) Split {
+	swaps := p.Kind == Swap && (!x.hasCanary() || x.Plan != 0) // never replace a rollout that an operator started
 	switch {
 	case step == 0 && swaps && x.Plan != 0 && x.Plan != p.ID: // another swap created this split
 	case step == 0 && swaps:
 		return *cmp.Or(p.Found, &Split{})
 	case step == 0:
-		if x.Enables = without(x.Enables, p.Keeps); x.Plan != 0 {
-			x.Instances = without(x.Instances, p.Keeps)
+		if x.Enables = subtractSelector(x.Enables, p.Keeps); x.Plan != 0 {
+			x.Instances = subtractSelector(x.Instances, p.Keeps)
 		}
-	case swaps && (step > p.Steps || step == p.Steps && !p.has(false)):
-		return Split{Instances: joined(p.Instances), Share: everything, Plan: p.ID, Baseline: p.Baseline}
+	case swaps && (step > p.Steps || step == p.Steps && !p.hasTarget(false)):
+		return Split{Instances: joinSelectors(p.Instances), Share: fullShare, Plan: p.ID, Baseline: p.Baseline}
 	case step > 1:
 	case swaps: // drop an earlier swap's percentages, so that this swap's weights take effect
-		return Split{Enables: joined(x.Enables, x.Instances, p.Keeps)}
+		return Split{Enables: joinSelectors(x.Enables, x.Instances, p.Keeps)}
 	case x.Plan != 0:
-		x.Instances = joined(x.Instances, p.Keeps)
+		x.Instances = joinSelectors(x.Instances, p.Keeps)
 	default:
-		x.Enables = joined(x.Enables, p.Keeps)
+		x.Enables = joinSelectors(x.Enables, p.Keeps)
 	}
 	return x
 }
@@ -62,9 +62,9 @@ func (p Plan) changesSplit() bool { return p.Kind == Swap || p.Keeps != "" }
 // splitAfter returns the split record after a step of p. It returns old if the step does not
 // change the record, and nil if there is no record afterward.
 func (p Plan) splitAfter(old *Split, step int) *Split {
-	was := *cmp.Or(old, &Split{})
-	switch next := p.standing(was, step); {
-	case !p.changesSplit() || reflect.DeepEqual(next, was):
+	previous := *cmp.Or(old, &Split{})
+	switch next := p.applyToSplit(previous, step); {
+	case !p.changesSplit() || reflect.DeepEqual(next, previous):
 		return old
 	case next.Instances == "" && next.Enables == "":
 		return nil
@@ -75,11 +75,11 @@ func (p Plan) splitAfter(old *Split, step int) *Split {
 
 // writeSplit stores the split for a step. It must run after the overrides are written, so that the
 // service is never left without an instance.
-func (s *Service) stand(ctx context.Context, k naming.Key, p *Plan, step int, by string) error {
+func (s *Service) writeSplit(ctx context.Context, k naming.Key, p *Plan, step int, author string) error {
 	if !p.changesSplit() {
 		return nil
 	}
-	_, err := s.splits.Change(ctx, doctable.Ref{Key: k.Record(), Author: by}, func(old doctable.Record[Split]) (*Split, error) {
+	_, err := s.splits.Change(ctx, doctable.Ref{Key: k.Record(), Author: author}, func(old doctable.Record[Split]) (*Split, error) {
 		return p.splitAfter(old.Value, step), nil
 	})
 	return err

@@ -61,17 +61,17 @@ type Member struct {
 	Share     float64 `json:"share"`
 }
 
-func rounded(share float64) float64 { return math.Round(share*100) / 100 }
+func roundShare(share float64) float64 { return math.Round(share*100) / 100 }
 
 func (p *Part) add(in *naming.Instance, share float64) {
-	if p.Instances, p.Share = p.Instances+1, p.Share+share; serves(in) {
+	if p.Instances, p.Share = p.Instances+1, p.Share+share; isServing(in) {
 		p.Serving++
 	}
 }
 
 func (x *Split) state() string {
 	switch {
-	case !x.sided():
+	case !x.hasCanary():
 		return "none"
 	case x.Rise != nil:
 		return "rising"
@@ -79,7 +79,7 @@ func (x *Split) state() string {
 		return "back"
 	case x.Stopped != nil:
 		return "held"
-	case x.Share == everything:
+	case x.Share == fullShare:
 		return "all"
 	default:
 		return "steady"
@@ -90,13 +90,13 @@ func (x *Split) state() string {
 func sharesOf(all []*naming.Instance) []float64 {
 	shares, sum := make([]float64, len(all)), 0.0
 	for i, in := range all {
-		if serves(in) {
+		if isServing(in) {
 			shares[i] = min(in.Weight, naming.MaxWeight)
 			sum += shares[i]
 		}
 	}
 	for i := range shares {
-		shares[i] = shares[i] / cmp.Or(sum, 1) * everything
+		shares[i] = shares[i] / cmp.Or(sum, 1) * fullShare
 	}
 	return shares
 }
@@ -118,16 +118,16 @@ func (s *Service) traffic(d doctable.Record[Split], v *naming.View, members bool
 		versions[version] = cmp.Or(versions[version], &Part{Name: version})
 		versions[version].add(in, share)
 		if members && i < maxMembers {
-			t.Instances = append(t.Instances, Member{in.IP, in.Port, in.Cluster, side == &t.Chosen, in.Weight, listedWeight(served[i]), rounded(share)})
+			t.Instances = append(t.Instances, Member{in.IP, in.Port, in.Cluster, side == &t.Chosen, in.Weight, listedWeight(served[i]), roundShare(share)})
 		}
 	}
-	t.Chosen.Share, t.Others.Share = rounded(t.Chosen.Share), rounded(t.Others.Share)
+	t.Chosen.Share, t.Others.Share = roundShare(t.Chosen.Share), roundShare(t.Others.Share)
 	for _, name := range slices.Sorted(maps.Keys(versions))[:min(len(versions), maxVersions)] {
-		versions[name].Share = rounded(versions[name].Share)
+		versions[name].Share = roundShare(versions[name].Share)
 		t.Versions = append(t.Versions, *versions[name])
 	}
 	for _, p := range s.List(k) {
-		if p.Targets = []Target{}; p.running() {
+		if p.Targets = []Target{}; p.isRunning() {
 			t.Plans = append(t.Plans, p)
 		}
 	}
@@ -144,7 +144,7 @@ func listedWeight(in *naming.Instance) float64 {
 // Traffic returns the traffic distribution of a service, whether or not it has a split. It queries
 // all nodes for the service's callers.
 func (s *Service) Traffic(ctx context.Context, k naming.Key) Traffic {
-	callers := s.callers(ctx, k)
+	callers := s.queryCallers(ctx, k)
 	t := s.traffic(s.splits.Read(k.Record()), s.o.Naming.View(k), true)
 	t.Callers = &callers
 	return t
@@ -152,20 +152,20 @@ func (s *Service) Traffic(ctx context.Context, k naming.Key) Traffic {
 
 // Rollouts returns the services that have a split or a running plan and that the user may see, most
 // recently changed first. An empty namespace selects all namespaces.
-func (s *Service) Rollouts(namespace string, who auth.Viewer) []Traffic {
+func (s *Service) Rollouts(namespace string, viewer auth.Viewer) []Traffic {
 	changed := map[naming.Key]int64{}
 	for key, d := range s.splits.Records {
-		if d.Value.sided() {
-			changed[naming.KeyOf(key)] = decided(d)
+		if d.Value.hasCanary() {
+			changed[naming.KeyOf(key)] = lastDecisionTime(d)
 		}
 	}
 	for key, d := range s.plans.Records {
-		if i := slices.IndexFunc(*d.Value, Plan.running); i >= 0 {
+		if i := slices.IndexFunc(*d.Value, Plan.isRunning); i >= 0 {
 			changed[naming.KeyOf(key)] = (*d.Value)[i].Started
 		}
 	}
 	maps.DeleteFunc(changed, func(k naming.Key, _ int64) bool {
-		return namespace != "" && k.Namespace != namespace || !who.Sees(k.Resource())
+		return namespace != "" && k.Namespace != namespace || !viewer.Sees(k.Resource())
 	})
 	all := make([]Traffic, 0, len(changed))
 	for _, k := range slices.SortedFunc(maps.Keys(changed), func(a, b naming.Key) int {

@@ -36,7 +36,7 @@ func nameList(names []string) string {
 	return strings.Join(shown, ", ")
 }
 
-func formatShare(share float64) string { return strconv.FormatFloat(rounded(share), 'f', -1, 64) }
+func formatShare(share float64) string { return strconv.FormatFloat(roundShare(share), 'f', -1, 64) }
 
 func instanceCount(n int) string {
 	if n == 1 {
@@ -46,7 +46,7 @@ func instanceCount(n int) string {
 }
 
 // nonNilWarnings returns the warnings that are not nil.
-func present(warnings ...*service.Warning) (all []service.Warning) {
+func nonNilWarnings(warnings ...*service.Warning) (all []service.Warning) {
 	for _, w := range warnings {
 		if w != nil {
 			all = append(all, *w)
@@ -58,14 +58,14 @@ func present(warnings ...*service.Warning) (all []service.Warning) {
 // callerCacheWarning returns a warning if a subscriber may use Spring Cloud LoadBalancer. A Spring
 // Cloud application is recognized only by an instance that it registers on the same connection. A
 // pure consumer or a 1.x SDK looks like any other client, so only Dubbo consumers are ruled out.
-func (s *Service) callerCache(callers Callers) *service.Warning {
+func (s *Service) callerCacheWarning(callers Callers) *service.Warning {
 	var apps []string
 	for _, g := range callers.Groups {
 		if g.Framework != "dubbo" {
 			apps = append(apps, g.App)
 		}
 	}
-	if len(apps) == 0 && !s.partial(callers) {
+	if len(apps) == 0 && !s.isIncomplete(callers) {
 		return nil
 	}
 	names, who := nameList(slices.DeleteFunc(apps, func(app string) bool { return app == "" })), "callers"
@@ -80,14 +80,14 @@ func (s *Service) callerCache(callers Callers) *service.Warning {
 }
 
 // isIncomplete reports whether callers may be missing some subscribers.
-func (s *Service) partial(callers Callers) bool {
+func (s *Service) isIncomplete(callers Callers) bool {
 	return callers.SilentNodes > 0 || len(callers.Groups) >= maxCallers || s.o.Naming.Incomplete()
 }
 
 // allowForCache extends the grace period of a draining plan, unless the user has set it, and
 // records the warning from callerCacheWarning, which may be nil.
 func (p *Plan) allowForCache(cache *service.Warning) {
-	if cache == nil || !p.has(false) {
+	if cache == nil || !p.hasTarget(false) {
 		return
 	}
 	if p.AutoGrace {
@@ -104,10 +104,10 @@ func (p *Plan) allowForCache(cache *service.Warning) {
 
 // warnings returns the warnings about the state v that x produces. x may be nil.
 func (x *Split) warnings(v *naming.View) []service.Warning {
-	if !x.sided() {
+	if !x.hasCanary() {
 		return nil
 	}
-	return present(x.exclusionWarning(v), x.clusterWarning(v))
+	return nonNilWarnings(x.exclusionWarning(v), x.clusterWarning(v))
 }
 
 // countExcluded returns the number of instances that get traffic, and the number that could serve but
@@ -115,9 +115,9 @@ func (x *Split) warnings(v *naming.View) []service.Warning {
 func (x *Split) countExcluded(v *naming.View) (serving, excluded int) {
 	intended := matcher(x.Instances, x.Out)
 	for i, served := range v.Served().Instances {
-		if in := v.Instances[i]; serves(served) {
+		if in := v.Instances[i]; isServing(served) {
 			serving++
-		} else if serves(in) && !intended(in) {
+		} else if isServing(in) && !intended(in) {
 			excluded++
 		}
 	}
@@ -127,7 +127,7 @@ func (x *Split) countExcluded(v *naming.View) (serving, excluded int) {
 // Withholding calls report for each promoted rollout that keeps most instances of its service idle.
 func (s *Service) Withholding(report func(k naming.Key, serving, idle int)) {
 	for key, r := range s.splits.Records {
-		if x, k := r.Value, naming.KeyOf(key); x.finished() && x.Share == everything {
+		if x, k := r.Value, naming.KeyOf(key); x.isFinished() && x.Share == fullShare {
 			if serving, idle := x.countExcluded(s.o.Naming.View(k)); idle > serving {
 				report(k, serving, idle)
 			}
@@ -160,7 +160,7 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 	clusters := map[string]sum{}
 	for i, share := range sharesOf(served) {
 		in := v.Instances[i]
-		if !serves(in) && share == 0 {
+		if !isServing(in) && share == 0 {
 			continue
 		}
 		c := clusters[in.Cluster]
@@ -171,7 +171,7 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 	}
 	// In a cluster that gets no traffic, a lookup by cluster name ignores the rollout.
 	maps.DeleteFunc(clusters, func(_ string, c sum) bool {
-		return c.all > 0 && math.Abs(everything*c.chosen/c.all-overall) <= tolerance
+		return c.all > 0 && math.Abs(fullShare*c.chosen/c.all-overall) <= tolerance
 	})
 	if len(clusters) == 0 {
 		return nil
@@ -186,9 +186,9 @@ func (x *Split) clusterWarning(v *naming.View) *service.Warning {
 
 // rolledBackWarning reports rolled-back instances that c returns to callers. It includes unhealthy
 // ones, which get traffic as soon as they recover.
-func (c change) rolledBackWarning() *service.Warning {
-	selector := c.old.rolledBack()
-	if c.old.sided() && c.next.sided() && c.old.Stopped == nil && c.old.Instances == c.next.Instances {
+func (c trafficChange) rolledBackWarning() *service.Warning {
+	selector := c.old.rolledBackSelector()
+	if c.old.hasCanary() && c.next.hasCanary() && c.old.Stopped == nil && c.old.Instances == c.next.Instances {
 		selector = c.old.Out // a rollout that starts at 0% is not rolled back
 	}
 	rolledBack, listed := matcher(selector), map[naming.At]bool{}
