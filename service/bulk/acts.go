@@ -15,21 +15,21 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// Act is one act of a plan. It keeps nothing of the request that planned it.
+// Act is one action in a bulk plan. It retains no reference to the request that planned it.
 type Act interface {
-	// allowed asks for all permissions that the act needs: when it is planned, and again
-	// when it is done.
+	// authorize checks every permission that the action needs. It runs when the action is planned,
+	// and again when it is executed.
 	allowed(ctx context.Context, s *Acts, who *Actor, ask ask) error
-	// plan describes the effect of the act, and remembers the present state.
+	// plan describes the action's effect and saves the target's current state.
 	plan(p *planning) Item
-	// do carries out the act if the state is still the same, and returns the act that
-	// undoes it, nil if there is none. It returns service.Stale if the state has changed.
+	// execute performs the action and returns its inverse, or nil if it cannot be undone. It fails
+	// with service.Stale if the target has changed since planning.
 	do(ctx context.Context, s *Acts, who *Actor) (Act, error)
-	// about returns what the audit log records of it.
+	// auditRecord returns the action's record for the audit log.
 	about() Record
 }
 
-// All kinds of acts.
+// The implementations of Act.
 var (
 	_ Act = (*removal)(nil)
 	_ Act = (*putBack)(nil)
@@ -40,29 +40,29 @@ var (
 	_ Act = (*refounding)(nil)
 )
 
-// ask returns the refusal of an action, nil if it is allowed.
+// permissionFunc returns an error if an action on a resource is denied.
 type ask func(auth.Resource, auth.Action) error
 
-// Actor is the user who plans and does acts.
+// Actor is the user who plans and executes bulk actions.
 type Actor struct {
-	User    string        // "" if no login is needed
-	By      config.Author // of writes to configs
+	User    string        // empty if authentication is not required
+	By      config.Author // the author of config writes
 	Viewer  auth.Viewer
 	Secrets mask.Viewer
-	// May returns the refusal of an action as a service.Error, and counts it.
+	// May returns a service.Error if an action is denied, and counts the denial.
 	May func(auth.Resource, auth.Action) error
 }
 
-// Record is what the audit log records of an act.
+// Record describes an action for the audit log.
 type Record struct {
 	Resource      string            // auth.Config or auth.Naming
-	Names         map[string]string // of the target, and further values
-	Before, After string            // digests of configs
+	Names         map[string]string // the target's identifiers, and other parameters
+	Before, After string            // config digests
 }
 
-// Acts plans and does acts on configs, instances and services.
+// Acts plans and executes bulk actions on configs, instances and services.
 type Acts struct {
-	config    *config.Service // nil: switched off, as the next two
+	config    *config.Service // nil if disabled, like the next two fields
 	listeners *listeners.Service
 	naming    *naming.Service
 	owns      func(ip string, port uint16) bool
@@ -72,13 +72,13 @@ type Acts struct {
 	Subscribers func(context.Context, []naming.Key) (map[naming.Key]int, []peers.Answer)
 }
 
-// NewActs returns Acts without plans. Services that are nil are switched off. owns reports
-// whether this node owns the client at an address.
+// NewActs returns an Acts with no plans. Pass nil for a service that is disabled. owns reports
+// whether this node is the owner of the client at an address.
 func NewActs(c *config.Service, l *listeners.Service, n *naming.Service, owns func(ip string, port uint16) bool) *Acts {
 	return &Acts{config: c, listeners: l, naming: n, owns: owns, plans: New[Act]()}
 }
 
-// planning is what acts are planned with.
+// planner holds the state that the actions of one plan share during planning.
 type planning struct {
 	*Acts
 	who         *Actor
@@ -94,21 +94,21 @@ func warning(key string, pairs ...string) Warning {
 	return w
 }
 
-// errStale returns the error for a target that is not as it was when the plan was made.
+// errStale returns the error for a target that has changed since the plan was created.
 func errStale() error {
 	return service.Errorf(service.Stale, "modified or deleted by another request")
 }
 
-// errNotAllowed is returned while planning, when refusals are not counted.
+// errNotAllowed returns the error for a denial during planning, which is not counted.
 func errNotAllowed() error { return service.Errorf(service.Forbidden, "authorization failed!") }
 
-// Plan plans acts of a user, and keeps the plan. undoes is the id of the plan that they
-// undo, "" if there is none.
+// Plan creates and stores a plan for a user's actions. undoes is the ID of the plan that they
+// revert, or empty.
 func (s *Acts) Plan(ctx context.Context, who *Actor, action, undoes string, acts []Act) (View, error) {
 	p := planning{Acts: s, who: who, subscribers: s.countSubscribers(ctx, acts)}
 	if s.listeners != nil {
 		p.listening = s.listeners.CountsHere()
-		if keys := configsOf(acts); len(keys) > 0 { // without keys it would count all
+		if keys := configsOf(acts); len(keys) > 0 { // with no keys, AddOthers would count all configs
 			s.listeners.AddOthers(ctx, p.listening, keys[0].Tenant, keys)
 		}
 	}
@@ -133,7 +133,7 @@ func (s *Acts) Plan(ctx context.Context, who *Actor, action, undoes string, acts
 	return made.View(), nil
 }
 
-// Get returns a plan of a user.
+// Get returns one of the user's plans.
 func (s *Acts) Get(user, id string) (*Plan[Act], error) {
 	p, err := s.plans.Get(user, id)
 	if err != nil {
@@ -142,8 +142,8 @@ func (s *Acts) Get(user, id string) (*Plan[Act], error) {
 	return p, nil
 }
 
-// Apply does the acts of a plan, and calls record after each. It returns ErrExpired if the
-// plan is too old.
+// Apply executes the actions of a plan, and calls record after each. It returns ErrExpired if the
+// plan has expired.
 func (s *Acts) Apply(ctx context.Context, who *Actor, p *Plan[Act], record func(r Record, how Outcome, msg string)) error {
 	pending := p.Pending()
 	var done []attempt
@@ -165,7 +165,7 @@ func (s *Acts) Apply(ctx context.Context, who *Actor, p *Plan[Act], record func(
 	})
 }
 
-// attempt is what came of an act.
+// actionResult is the result of executing one action.
 type attempt struct {
 	undo Act
 	err  error
@@ -178,7 +178,8 @@ func (s *Acts) do(ctx context.Context, who *Actor, act Act) (x attempt) {
 	return x
 }
 
-// doSome does the first act, and with it as many acts on configs as fit into one change set.
+// executeBatch executes the first action. If that is a config action, it also executes as many of
+// the following config actions as fit in the same change set.
 func (s *Acts) doSome(ctx context.Context, who *Actor, acts []Act) (done []attempt) {
 	first := configsOf(acts[:1])
 	if len(first) == 0 {
@@ -201,7 +202,7 @@ func (s *Acts) doSome(ctx context.Context, who *Actor, acts []Act) (done []attem
 	return done
 }
 
-// outcomeOf returns the outcome of an act that returned err.
+// outcomeOf returns the outcome of an action that returned err.
 func outcomeOf(err error) Outcome {
 	if err == nil {
 		return Done
@@ -216,7 +217,7 @@ func outcomeOf(err error) Outcome {
 	}
 }
 
-// configsOf returns the configs that acts change.
+// configsOf returns the keys of the configs that the actions change.
 func configsOf(acts []Act) (keys []config.Key) {
 	for _, act := range acts {
 		switch x := act.(type) {
@@ -233,8 +234,9 @@ func configsOf(acts []Act) (keys []config.Key) {
 	return keys
 }
 
-// Concerned returns the namespaces in which acts remove or change something that their
-// policy protects, and those in which configs change. To set instances is only a switch.
+// Concerned returns the namespaces whose protection policies apply to the actions. confirm lists
+// those in which a config changes, a service is deleted or an instance is deregistered. noted lists
+// those in which a config changes. Overriding an instance's values is not protected.
 func Concerned(acts []Act) (confirm, noted []string) {
 	for _, k := range configsOf(acts) {
 		confirm, noted = append(confirm, k.Tenant), append(noted, k.Tenant)

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// configTarget is a config that an act is about.
+// configTarget identifies the config that an action changes.
 type configTarget struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespaceId"`
@@ -22,14 +22,15 @@ func configTargetOf(k config.Key) configTarget {
 	return configTarget{"config", service.NamespaceID(k.Tenant), k.Group, k.DataID}
 }
 
-// configState is a config as a plan shows it.
+// configState is the state of a config as a plan displays it.
 type configState struct {
 	MD5  string `json:"md5"`
 	Type string `json:"type"`
 	Size int    `json:"size"`
 }
 
-// configState returns a config as the user may see it, nil if there is none or they may not.
+// configState returns the state of a config, or nil if it does not exist or the user may not read
+// it.
 func (p *planning) configState(k config.Key) any {
 	c := p.config.Copy(k, "")
 	if c == nil || !p.who.Viewer.Sees(config.Resource(k)) {
@@ -38,7 +39,7 @@ func (p *planning) configState(k config.Key) any {
 	return configState{c.MD5, c.Type, c.Size}
 }
 
-// inUse returns warnings if clients listen to a config, or it has gray copies.
+// usageWarnings returns warnings if a config has listeners or rollouts.
 func (p *planning) inUse(k config.Key) (out []Warning) {
 	if n := p.listening.All[k]; n > 0 {
 		out = append(out, warning("listened", "n", strconv.Itoa(n)))
@@ -53,13 +54,14 @@ func namesOf(k config.Key) map[string]string {
 	return map[string]string{"namespaceId": service.NamespaceID(k.Tenant), "groupName": k.Group, "dataId": k.DataID}
 }
 
-// removal removes a config that still has the digest of the plan.
+// deleteConfig deletes a config if it still has the digest that was seen during planning.
 type removal struct {
 	key config.Key
 	md5 string
 }
 
-// RemoveConfig returns the act that removes a config with this digest, "" is any.
+// RemoveConfig returns an action that deletes the config with the given digest. An empty digest
+// matches any version.
 func RemoveConfig(k config.Key, md5 string) Act { return &removal{k, md5} }
 
 func (r *removal) about() Record {
@@ -101,12 +103,12 @@ func (r *removal) do(ctx context.Context, s *Acts, who *Actor) (Act, error) {
 	return putBackOf(was, ""), nil
 }
 
-// putBack publishes a config again as it was before it was removed or replaced, with its
-// description. The content is in the history.
+// restoreConfig republishes a config, including its metadata, as it was before it was deleted or
+// replaced. It reads the content from the config history.
 type putBack struct {
 	was    config.Row // without its content
 	size   int
-	expect string // the present digest; "": there is no such config
+	expect string // the expected current digest; empty if the config must not exist
 }
 
 func putBackOf(was *config.Row, expect string) *putBack {
@@ -133,14 +135,14 @@ func (b *putBack) plan(p *planning) Item {
 		it.After = configState{b.was.MD5, deref(b.was.Type), b.size}
 	}
 	if p.config.MD5(k, "") != b.expect {
-		it.Warnings = append(it.Warnings, warning("changed")) // it will be a conflict: later changes are not overwritten
+		it.Warnings = append(it.Warnings, warning("changed")) // it will fail with a conflict, because later changes are never overwritten
 	}
 	return it
 }
 
-// content reads the content that the config had from its history.
+// loadContent reads the config's previous content and encrypted data key from the config history.
 func (b *putBack) content(ctx context.Context, s *Acts) (content, key string, err error) {
-	const look = 50 // versions; it is one of the last
+	const look = 50 // the version is among the most recent ones
 	page, err := s.config.History(ctx, b.was.ConfigKey, 1, look)
 	if err != nil {
 		return "", "", err
@@ -171,8 +173,8 @@ func (b *putBack) do(ctx context.Context, s *Acts, who *Actor) (Act, error) {
 	return s.replace(ctx, p, b.expect)
 }
 
-// replace publishes in the place of the config with the digest expect, "" is none, and
-// returns the act that undoes it.
+// replaceConfig publishes p if the config has the digest expect, and returns the inverse action. An
+// empty expect means that the config must not exist.
 func (s *Acts) replace(ctx context.Context, p config.Publish, expect string) (Act, error) {
 	was, err := s.config.Detail(ctx, p.Key)
 	switch {
@@ -192,16 +194,16 @@ func (s *Acts) replace(ctx context.Context, p config.Publish, expect string) (Ac
 	return putBackOf(was, now), nil
 }
 
-// duplicate copies a config with its description.
+// copyConfig copies a config, including its metadata.
 type duplicate struct {
 	from, to  config.Key
-	md5       string // of the original
-	expect    string // of the config that is replaced; "": there is none
+	md5       string // the source's digest
+	expect    string // the destination's digest; empty if it does not exist
 	overwrite bool
 }
 
-// CopyConfig returns the act that copies a config. It replaces another one only with
-// overwrite.
+// CopyConfig returns an action that copies a config. It replaces an existing config only if
+// overwrite is set.
 func CopyConfig(from, to config.Key, overwrite bool) Act {
 	return &duplicate{from: from, to: to, overwrite: overwrite}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// labels are the description of a config.
+// labels is the editable metadata of a config.
 type labels struct {
 	Type string   `json:"type"`
 	App  string   `json:"appName"`
@@ -22,24 +22,25 @@ func labelsOf(kind, app, desc, tags string) labels {
 	return labels{kind, app, desc, append([]string{}, service.Items(tags)...)}
 }
 
-// same ignores the order of the tags, as the database does not keep it.
+// equal reports whether l and m are equal. It ignores the order of tags, which the database does
+// not preserve.
 func (l labels) same(m labels) bool {
 	return l.Type == m.Type && l.App == m.App && l.Desc == m.Desc && slices.Equal(slices.Sorted(slices.Values(l.Tags)), slices.Sorted(slices.Values(m.Tags)))
 }
 
-// Relabel is a change of the descriptions of configs. What is nil stays as it is.
+// Relabel is a change to config metadata. Nil fields are left unchanged.
 type Relabel struct {
 	Type, App, Desc *string
-	Tags            []string // replace the present ones
+	Tags            []string // replaces the current tags
 	Add, Remove     []string
 }
 
-// Blank reports whether it changes nothing.
+// Blank reports whether r changes nothing.
 func (r *Relabel) Blank() bool {
 	return r.Type == nil && r.App == nil && r.Desc == nil && r.Tags == nil && len(r.Add)+len(r.Remove) == 0
 }
 
-// of returns l with the change.
+// applyTo returns l with the change applied.
 func (r *Relabel) of(l labels) labels {
 	for p, v := range map[*string]*string{&l.Type: r.Type, &l.App: r.App, &l.Desc: r.Desc} {
 		if v != nil {
@@ -59,18 +60,18 @@ func (r *Relabel) of(l labels) labels {
 	return l
 }
 
-// labelling changes the description of a config. Its content stays as it is, so listeners
-// are not notified.
+// relabelConfig changes the metadata of a config. The content is unchanged, so listeners are not
+// notified.
 type labelling struct {
 	key      config.Key
 	how      Relabel
-	md5      string // of the content, which stays; "": any, until it is planned
-	was, now labels // of the plan
-	back     bool   // now is the former description, and is restored as it is
+	md5      string // the content's digest; empty matches any version, until planning sets it
+	was, now labels // set during planning
+	back     bool   // after holds the earlier metadata, which is restored as is
 }
 
-// LabelConfig returns the act that changes the description of a config with this digest, ""
-// is any.
+// LabelConfig returns an action that changes the metadata of the config with the given digest. An
+// empty digest matches any version.
 func LabelConfig(k config.Key, how Relabel, md5 string) Act {
 	return &labelling{key: k, how: how, md5: md5}
 }
@@ -95,7 +96,7 @@ func (l *labelling) plan(p *planning) Item {
 	case !l.back:
 		l.was, l.now = seen, l.how.of(seen)
 	case !l.was.same(seen) || l.md5 != x.Formal.MD5:
-		it.Warnings = append(it.Warnings, warning("changed")) // it will be a conflict
+		it.Warnings = append(it.Warnings, warning("changed")) // it will fail with a conflict
 	}
 	if !l.back {
 		if l.md5 != "" && l.md5 != x.Formal.MD5 {

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Instance names an instance in a namespace.
+// Instance identifies an instance within a namespace.
 type Instance struct {
 	Group     string `json:"groupName"`
 	Service   string `json:"serviceName"`
@@ -21,17 +21,17 @@ type Instance struct {
 
 func (in *Instance) at() naming.At { return naming.At{IP: in.IP, Port: in.Port, Cluster: in.Cluster} }
 
-// InstanceChange is what an operator sets for an instance, or its removal. What is nil
-// stays as it is.
+// InstanceChange is an operator's override of an instance, or its deregistration. Nil fields are
+// left unchanged.
 type InstanceChange struct {
 	Enabled    *bool
 	Weight     *float64
 	Metadata   *string
-	Reset      bool // all values become those of the client again
+	Reset      bool // removes the override, so that the client's values apply again
 	Deregister bool
 }
 
-// Change changes an instance at once, without a plan.
+// Change changes an instance immediately, without a plan.
 func (s *Acts) Change(ctx context.Context, who *Actor, k naming.Key, in Instance, c InstanceChange) error {
 	if err := who.May(k.Resource(), auth.Write); err != nil {
 		return err
@@ -52,14 +52,14 @@ func (s *Acts) change(ctx context.Context, user string, k naming.Key, in Instanc
 	}
 }
 
-// instanceTarget is an instance that an act is about.
+// instanceTarget identifies the instance that an action changes.
 type instanceTarget struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespaceId"`
 	Instance
 }
 
-// instanceState is an instance as a plan shows it.
+// instanceState is the state of an instance as a plan displays it.
 type instanceState struct {
 	Enabled bool           `json:"enabled"`
 	Weight  service.Double `json:"weight"`
@@ -70,19 +70,19 @@ func instanceStateOf(in *naming.Instance) instanceState {
 	return instanceState{in.Enabled, service.Double(in.Weight), in.Healthy}
 }
 
-// setting changes one instance.
+// updateInstance overrides or deregisters one instance.
 type setting struct {
 	key    naming.Key
 	in     Instance
 	change InstanceChange
 
-	back bool            // restore set, whatever is set now
-	set  *naming.Overlay // nil: nothing
+	back bool            // restore override instead of applying change
+	set  *naming.Overlay // the override to restore; nil means none
 
-	seen, next instanceState // of the plan: as it is, and as it will be
+	seen, next instanceState // the state during planning, and the state that will result
 }
 
-// SetInstance returns the act that changes an instance.
+// SetInstance returns an action that changes an instance.
 func SetInstance(k naming.Key, in Instance, c InstanceChange) Act {
 	return &setting{key: k, in: in, change: c}
 }
@@ -133,7 +133,7 @@ func (s *setting) plan(p *planning) Item {
 	return it
 }
 
-// after returns the instance as it will be.
+// stateAfter returns the instance's state after the action.
 func (s *setting) after(d *naming.Detail) instanceState {
 	out := s.seen
 	o := &naming.Overlay{Enabled: s.change.Enabled, Weight: s.change.Weight}
@@ -150,8 +150,8 @@ func (s *setting) after(d *naming.Detail) instanceState {
 	return out
 }
 
-// warnLast marks the acts of a plan that together take a service out of traffic: its last
-// instances, or its last healthy ones.
+// warnLastInstances adds a warning to the actions that together take a service out of traffic, by
+// disabling or removing its last instances or its last healthy ones.
 func (s *Acts) warnLast(acts []Act, items []Item) {
 	type loss struct {
 		at      []int
@@ -184,7 +184,8 @@ func (s *Acts) warnLast(acts []Act, items []Item) {
 	}
 }
 
-// asSeen returns the instance if its values are those of the plan. Its health may differ.
+// checkUnchanged returns the instance, or an error if it has changed since planning. A change in
+// health is ignored.
 func (s *setting) asSeen(n *naming.Service) (naming.Detail, error) {
 	d, ok := n.DetailOf(s.key, s.in.at())
 	if !ok {
@@ -213,7 +214,7 @@ func (s *setting) do(ctx context.Context, acts *Acts, who *Actor) (Act, error) {
 	return undo, nil
 }
 
-// serviceTarget is a service that an act is about.
+// serviceTarget identifies the service that an action changes.
 type serviceTarget struct {
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespaceId"`
@@ -225,7 +226,7 @@ func serviceTargetOf(k naming.Key) serviceTarget {
 	return serviceTarget{"service", k.Namespace, k.Group, k.Service}
 }
 
-// serviceState is a service as a plan shows it.
+// serviceState is the state of a service as a plan displays it.
 type serviceState struct {
 	Ephemeral   bool          `json:"ephemeral"`
 	Instances   int           `json:"instances"`
@@ -233,10 +234,10 @@ type serviceState struct {
 	Threshold   service.Float `json:"protectThreshold"`
 }
 
-// emptying deletes a service without instances.
+// deleteService deletes a service that has no instances.
 type emptying struct{ key naming.Key }
 
-// DeleteService returns the act that deletes a service if it has no instances.
+// DeleteService returns an action that deletes a service if it has no instances.
 func DeleteService(k naming.Key) Act { return &emptying{k} }
 
 func (e *emptying) about() Record {
@@ -247,7 +248,7 @@ func (e *emptying) allowed(_ context.Context, _ *Acts, _ *Actor, ask ask) error 
 	return ask(e.key.Resource(), auth.Write)
 }
 
-// countSubscribers counts the subscribers of the services that acts delete.
+// countSubscribers counts the subscribers of the services that the actions delete.
 func (s *Acts) countSubscribers(ctx context.Context, acts []Act) map[naming.Key]int {
 	var keys []naming.Key
 	counts := map[naming.Key]int{}
@@ -300,8 +301,8 @@ func (e *emptying) do(ctx context.Context, s *Acts, _ *Actor) (Act, error) {
 	return undo, s.naming.DeleteService(ctx, e.key)
 }
 
-// refounding creates a deleted service again, with its threshold, metadata and selector.
-// What was set for its clusters is lost.
+// restoreService recreates a deleted service with its protection threshold, metadata and selector.
+// Its cluster settings are not restored.
 type refounding struct{ spec naming.Spec }
 
 func (r *refounding) about() Record {

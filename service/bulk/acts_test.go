@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// operator plans and applies acts as one user.
+// operator plans and applies actions as one user.
 type operator struct {
 	t    *testing.T
 	acts *bulk.Acts
@@ -32,7 +32,7 @@ func newOperator(t *testing.T, c *servicetest.Cluster, who auth.Viewer) operator
 	return operator{t, bulk.NewActs(n.Config, n.Listeners, n.Naming, owns), &bulk.Actor{Viewer: who, Secrets: c.Masker.Viewer(who.Allows, false), May: may}}
 }
 
-// plan plans acts, and checks the effect and the warnings of each.
+// plan plans actions, and checks the effect and warnings of each.
 func (o operator) plan(want string, acts ...bulk.Act) *bulk.Plan[bulk.Act] {
 	o.t.Helper()
 	v, err := o.acts.Plan(o.t.Context(), o.who, "test", "", acts)
@@ -52,7 +52,7 @@ func (o operator) plan(want string, acts ...bulk.Act) *bulk.Plan[bulk.Act] {
 	return p
 }
 
-// apply applies a plan, checks the recorded outcomes, and returns the acts that undo it.
+// apply applies a plan, checks the recorded outcomes, and returns the actions that undo it.
 func (o operator) apply(p *bulk.Plan[bulk.Act], want ...bulk.Outcome) []bulk.Act {
 	o.t.Helper()
 	var got []bulk.Outcome

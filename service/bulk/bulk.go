@@ -1,6 +1,6 @@
-// Package bulk keeps plans of many acts: the effect of each is shown before any is done,
-// and the result of each can be read while the rest is being done. A plan exists only in
-// the memory of the node that made it, and only for a short time.
+// Package bulk implements bulk operations. A plan is a list of actions (Acts). The user sees the
+// effect of every action before any is executed, and can read the results while the plan runs. A
+// plan exists only in the memory of the node that created it, and expires after a short time.
 package bulk
 
 import (
@@ -12,15 +12,15 @@ import (
 	"time"
 )
 
-// Limits of plans.
+// Limits on plans.
 const (
-	MaxItems = 1000             // of one plan
-	Lifetime = 10 * time.Minute // until it is applied, and after it was
-	perUser  = 20               // plans; the oldest is dropped
-	maxPlans = 200              // of all users
+	MaxItems = 1000             // per plan
+	Lifetime = 10 * time.Minute // counted from a plan's creation, and again from its completion
+	perUser  = 20               // the oldest plan is dropped first
+	maxPlans = 200              // for all users combined
 )
 
-// Errors of plans that do not exist or cannot be applied.
+// Errors for plans that do not exist or cannot be created, applied or undone.
 var (
 	ErrUnknown = errors.New("plan not found")
 	ErrExpired = errors.New("the plan has expired")
@@ -31,7 +31,7 @@ var (
 // State is the progress of a plan.
 type State string
 
-// The states.
+// The states of a plan.
 const (
 	Planned  State = "planned"
 	Applying State = "applying"
@@ -41,20 +41,20 @@ const (
 // Outcome is the result of one item.
 type Outcome string
 
-// The outcomes.
+// The outcomes of an item.
 const (
 	Waiting  Outcome = "waiting"
 	Done     Outcome = "done"
 	Skipped  Outcome = "skipped"  // there was nothing to do
-	Conflict Outcome = "conflict" // the target has changed since the plan was made
+	Conflict Outcome = "conflict" // the target has changed since the plan was created
 	Denied   Outcome = "denied"
 	Failed   Outcome = "failed"
 )
 
-// Effect is what an act would do to its target.
+// Effect is the change that an action would make to its target.
 type Effect string
 
-// The effects.
+// The effects of an action.
 const (
 	Create Effect = "create"
 	Update Effect = "update"
@@ -62,17 +62,17 @@ const (
 	None   Effect = "none"
 )
 
-// Warning is something that a user should know before an item is done.
+// Warning is a consequence of an item that the user should consider before applying the plan.
 type Warning struct {
 	Key    string            `json:"key"`
 	Params map[string]string `json:"params"`
 }
 
-// Item is one act of a plan as its user sees it.
+// Item is one action of a plan, as its user sees it.
 type Item struct {
 	Target   any       `json:"target"`
 	Effect   Effect    `json:"effect"`
-	Before   any       `json:"before"` // nil if there is nothing, or if the user may not see it
+	Before   any       `json:"before"` // nil if the target does not exist or the user may not read it
 	After    any       `json:"after"`
 	Warnings []Warning `json:"warnings"`
 	Allowed  bool      `json:"allowed"`
@@ -80,14 +80,14 @@ type Item struct {
 	Error    string    `json:"error,omitempty"`
 }
 
-// Result is the result of an act.
+// Result is the result of executing an action.
 type Result[T any] struct {
 	Outcome Outcome
-	Error   string // for the user; "" is none
-	Undo    *T     // the act that restores the state before; nil if there is none
+	Error   string // the message for the user; empty if there was no error
+	Undo    *T     // the action that restores the previous state; nil if there is none
 }
 
-// Plan is a list of acts. Its methods may be called at any time.
+// Plan is a list of actions of type T. It is safe for concurrent use.
 type Plan[T any] struct {
 	id, user, action, undoes string
 
@@ -101,24 +101,24 @@ type Plan[T any] struct {
 	undos   []T
 }
 
-// View is a plan at one moment.
+// View is a snapshot of a plan.
 type View struct {
 	ID       string          `json:"planId"`
 	Action   string          `json:"action"`
 	Undoes   string          `json:"undoes,omitempty"` // the plan that this one undoes
 	State    State           `json:"state"`
-	Made     int64           `json:"made"`    // unix ms
-	Expires  int64           `json:"expires"` // unix ms
+	Made     int64           `json:"made"`    // creation time, in Unix milliseconds
+	Expires  int64           `json:"expires"` // Unix milliseconds
 	Done     int             `json:"done"`
 	Of       int             `json:"of"`
-	Undoable int             `json:"undoable"` // acts that can be undone
+	Undoable int             `json:"undoable"` // the number of actions that can be undone
 	Effects  map[Effect]int  `json:"effects"`
 	Outcomes map[Outcome]int `json:"outcomes"`
-	Refused  int             `json:"refused"` // items that the user may not do
+	Refused  int             `json:"refused"` // the number of items that the user lacks permission for
 	Items    []Item          `json:"items"`
 }
 
-// View returns the plan as it is now.
+// View returns a snapshot of the plan.
 func (p *Plan[T]) View() View {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -136,7 +136,7 @@ func (p *Plan[T]) View() View {
 	return v
 }
 
-// Pending returns the acts that Apply would do.
+// Pending returns the actions that Apply would execute.
 func (p *Plan[T]) Pending() (out []T) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -151,9 +151,8 @@ func (p *Plan[T]) Pending() (out []T) {
 	return out
 }
 
-// Apply does the acts of the plan by do, one after the other, and only once: it does
-// nothing for a plan that is being applied or was applied. It returns ErrExpired if the
-// plan is too old.
+// Apply calls do for each action that has an effect, in order. A plan runs only once, so Apply does
+// nothing if the plan is running or has finished. It returns ErrExpired if the plan has expired.
 func (p *Plan[T]) Apply(do func(act T) Result[T]) error {
 	p.mu.Lock()
 	switch {
@@ -170,7 +169,7 @@ func (p *Plan[T]) Apply(do func(act T) Result[T]) error {
 	defer p.end()
 	for i := range acts {
 		r := Result[T]{Outcome: Skipped}
-		if p.items[i].Effect != None { // Effect never changes
+		if p.items[i].Effect != None { // Effect never changes, so it can be read without the lock
 			r = do(acts[i])
 		}
 		p.note(i, r)
@@ -178,7 +177,7 @@ func (p *Plan[T]) Apply(do func(act T) Result[T]) error {
 	return nil
 }
 
-// end marks the plan as applied, even after an act that panics.
+// finish marks the plan as applied. Apply defers it, so that it also runs if an action panics.
 func (p *Plan[T]) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -195,8 +194,8 @@ func (p *Plan[T]) note(i int, r Result[T]) {
 	}
 }
 
-// Undo returns the acts that undo the plan, in reverse order. It returns ErrWaiting if
-// the plan is not completely applied.
+// Undo returns the actions that revert the plan, in reverse order. It returns ErrWaiting if the
+// plan has not finished.
 func (p *Plan[T]) Undo() ([]T, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -208,11 +207,11 @@ func (p *Plan[T]) Undo() ([]T, error) {
 	return undos, nil
 }
 
-// gone reports whether the plan may be dropped.
+// isEvictable reports whether the plan has been expired for long enough to be dropped.
 func (p *Plan[T]) gone(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.state != Applying && now.After(p.expires.Add(Lifetime)) // until then callers get ErrExpired
+	return p.state != Applying && now.After(p.expires.Add(Lifetime)) // until then, callers get ErrExpired rather than ErrUnknown
 }
 
 func (p *Plan[T]) busy() bool {
@@ -221,17 +220,17 @@ func (p *Plan[T]) busy() bool {
 	return p.state == Applying
 }
 
-// Plans has the plans of one node.
+// Plans stores the plans of one node.
 type Plans[T any] struct {
-	mu    sync.Mutex // guards all; locked before that of a plan
-	plans []*Plan[T] // the oldest first
+	mu    sync.Mutex // guards plans; acquired before a Plan's mu
+	plans []*Plan[T] // oldest first
 }
 
 // New returns an empty set of plans.
 func New[T any]() *Plans[T] { return &Plans[T]{} }
 
-// Add makes a plan of a user. There are at most MaxItems items, with one act each. The
-// oldest plans are dropped if there are too many, except those that are being applied.
+// Add creates a plan for a user. The caller must pass one action for each item, and at most
+// MaxItems. If there are too many plans, Add drops the oldest ones that are not being applied.
 func (s *Plans[T]) Add(user, action, undoes string, items []Item, acts []T) (*Plan[T], error) {
 	now := time.Now()
 	p := &Plan[T]{id: newID(), user: user, action: action, undoes: undoes, made: now, expires: now.Add(Lifetime), state: Planned, items: items, acts: acts}
@@ -253,7 +252,8 @@ func (s *Plans[T]) Add(user, action, undoes string, items []Item, acts []T) (*Pl
 	return p, nil
 }
 
-// room drops the oldest of the plans that count until one more fits below most.
+// makeRoom drops the oldest matching plans until fewer than limit remain. It returns false if it
+// would have to drop a plan that is being applied. The caller must hold s.mu.
 func (s *Plans[T]) room(most int, counts func(*Plan[T]) bool) bool {
 	n := 0
 	for _, p := range s.plans {
@@ -271,7 +271,7 @@ func (s *Plans[T]) room(most int, counts func(*Plan[T]) bool) bool {
 	return true
 }
 
-// Get returns a plan of a user. Plans of other users count as unknown.
+// Get returns one of the user's plans. It returns ErrUnknown for another user's plan.
 func (s *Plans[T]) Get(user, id string) (*Plan[T], error) {
 	now := time.Now()
 	s.mu.Lock()
@@ -284,7 +284,7 @@ func (s *Plans[T]) Get(user, id string) (*Plan[T], error) {
 	return nil, ErrUnknown
 }
 
-// newID returns an id that cannot be guessed.
+// newID returns an unguessable plan ID.
 func newID() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // never fails

@@ -57,7 +57,7 @@ func TestApply(t *testing.T) {
 			0: {Outcome: bulk.Done, Undo: &undo}, 2: {Outcome: bulk.Denied, Error: "no"}, 3: {Outcome: bulk.Conflict}, 4: {Outcome: bulk.Done, Undo: &undo},
 		}[act]
 	}
-	for range 2 { // once
+	for range 2 { // the second call must do nothing
 		if err := p.Apply(do); err != nil {
 			t.Fatal(err)
 		}
@@ -73,7 +73,7 @@ func TestApply(t *testing.T) {
 	}
 }
 
-// TestAppliedOnce: only one of many concurrent calls applies it.
+// Of many concurrent Apply calls, only one runs the plan.
 func TestAppliedOnce(t *testing.T) {
 	t.Parallel()
 	p := add(t, bulk.New[int](), "li", 50)
@@ -140,8 +140,8 @@ func TestOthersPlans(t *testing.T) {
 	}
 }
 
-// TestRoom: the oldest plans make room, those of the same user first, and never one
-// that is being applied.
+// Eviction drops the oldest plans, starting with the same user's, and never drops a plan that is
+// being applied.
 func TestRoom(t *testing.T) {
 	t.Parallel()
 	s := bulk.New[int]()

@@ -6,8 +6,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// DryRun does acts on configs in a context of config.DryRun, up to the first error. Their plan
-// stays as it is.
+// DryRun executes config actions in a context from config.DryRun, and stops at the first error. It
+// does not change the plan that they belong to.
 func (s *Acts) DryRun(ctx context.Context, who *Actor, acts []Act) error {
 	if len(configsOf(acts)) != len(acts) {
 		return service.Errorf(service.BadParam, "a change request or dry run of a bulk plan can contain only config changes")

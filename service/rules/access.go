@@ -10,28 +10,33 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// Access is an allow list or a deny list of applications. Without Callers it is no rule.
+// Access is an allow list or a deny list of applications. If Callers is empty, it generates no
+// rule.
 type Access struct {
 	Allow     bool
 	Callers   []string
-	Resources []string // of Sentinel
+	Resources []string // the Sentinel resources that the list applies to
 }
 
-// SentinelAccess returns the config with the authority rules of an application.
+// SentinelAccess returns the key of the config that holds an application's Sentinel authority
+// rules.
 func SentinelAccess(tenant, app string) config.Key {
 	return config.Key{Tenant: tenant, Group: "SENTINEL_GROUP", DataID: app + "-authority-rules"}
 }
 
-// DubboAccess returns the config with the conditions of an application or of interface:version:group.
+// DubboAccess returns the key of the config that holds the Dubbo condition rule for target, which
+// is an application or interface:version:group.
 func DubboAccess(tenant, target string) config.Key {
 	return config.Key{Tenant: tenant, Group: "dubbo", DataID: target + ".condition-router"}
 }
 
-// Commit publishes a prepared change, unless its config has changed since.
+// Commit publishes a prepared change. It fails if the config has changed since the change was
+// prepared.
 type Commit func(context.Context, config.Author) error
 
-// PrepareAccess checks the replacement of one Access by another in one of these configs, whose
-// other rules stay. The Commit is nil if the config needs no change.
+// PrepareAccess validates replacing one Access with another in the config k, which comes from
+// SentinelAccess or DubboAccess. The config's other rules are preserved. The returned Commit is nil
+// if the config needs no change.
 func (s *Service) PrepareAccess(ctx context.Context, k config.Key, was, next Access) (commit Commit, err error) {
 	r, err := s.Get(ctx, Ref{Key: k})
 	if err != nil {
@@ -51,7 +56,7 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, was, next Acc
 		err = service.Errorf(service.BadParam, "rule %s is disabled; enable or delete it first", k.DataID)
 	default:
 		before, after = items(rule["conditions"]), blockers(rule, r.kind.target(k.DataID), was, next)
-		if rule["conditions"] = after; len(after) == 0 && len(before) > 0 { // Dubbo ignores an empty list
+		if rule["conditions"] = after; len(after) == 0 && len(before) > 0 { // delete the config, because Dubbo ignores an empty list
 			return func(ctx context.Context, by config.Author) error { return s.Remove(ctx, c.Ref, c.Expect, by) }, nil
 		}
 	}
@@ -59,7 +64,7 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, was, next Acc
 		return nil, err
 	}
 	// A config that already has the rule is rewritten if it has problems, such as a comment that
-	// keeps clients from loading it.
+	// prevents clients from loading it.
 	unchanged := reflect.DeepEqual(before, after)
 	if unchanged && (len(r.Problems) == 0 || len(next.Callers) == 0) {
 		return nil, nil
@@ -67,7 +72,8 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, was, next Acc
 	return s.prepareCommit(ctx, c, unchanged)
 }
 
-// prepareCommit checks a change. An optional change is skipped if the rule would still have problems.
+// prepareCommit validates a change. An optional change is skipped if the rule would still have
+// problems.
 func (s *Service) prepareCommit(ctx context.Context, c Change, optional bool) (Commit, error) {
 	dropZeroWeights(c.Value)
 	switch d, err := s.Preview(ctx, c); {
@@ -87,7 +93,9 @@ func (a Access) covers(resource string) bool {
 	return len(a.Callers) > 0 && slices.Contains(a.Resources, resource)
 }
 
-// authorities edits Sentinel's rules. A resource has only one, and that of another author is not replaced.
+// updateAuthorityRules replaces the Sentinel authority rules generated from old with those for
+// next. A resource can have only one rule, so it fails rather than replace a rule that old did not
+// generate.
 func authorities(all []any, k config.Key, was, next Access) ([]any, error) {
 	strategy, callers := 1.0, strings.Join(next.Callers, ",")
 	if next.Allow {
@@ -110,7 +118,8 @@ func authorities(all []any, k config.Key, was, next Access) ([]any, error) {
 	return all, nil
 }
 
-// blockers edits Dubbo's conditions.
+// updateBlockConditions returns the conditions of a Dubbo rule, with the condition generated from
+// old replaced by the one for next.
 func blockers(rule record, target string, was, next Access) []any {
 	old, added := was.blocker(rule, target), next.blocker(rule, target)
 	all := slices.DeleteFunc(slices.Clone(items(rule["conditions"])), func(c any) bool { return reflect.DeepEqual(c, old) && !reflect.DeepEqual(c, added) })
@@ -120,8 +129,9 @@ func blockers(rule record, target string, was, next Access) []any {
 	return all
 }
 
-// blocker returns the condition that leaves denied consumers without providers, or nil. An
-// application also applies its rule to the calls that it makes, so it is never among them.
+// blockCondition returns the Dubbo condition that leaves denied consumers without providers, or nil
+// if none is needed. An application also applies its rule to its own outgoing calls, so the target
+// itself is never denied.
 func (a Access) blocker(rule record, target string) any {
 	callers, operator := slices.DeleteFunc(slices.Clone(a.Callers), func(name string) bool { return name == target }), "="
 	if a.Allow && len(a.Callers) > 0 {
@@ -140,7 +150,8 @@ func (a Access) blocker(rule record, target string) any {
 	}
 }
 
-// LimitingCallers returns the rules of a List that reject or cap the calls of some callers.
+// LimitingCallers filters the result of List to the rules that reject or rate-limit specific
+// callers.
 func (s *Service) LimitingCallers(ctx context.Context, all []Summary) ([]Summary, error) {
 	var found []config.Found
 	kinds, limiting := map[config.Key]*Kind{}, map[config.Key]bool{}
@@ -157,13 +168,13 @@ func (s *Service) LimitingCallers(ctx context.Context, all []Summary) ([]Summary
 	return slices.DeleteFunc(all, func(r Summary) bool { return !limiting[*r.found.Key] }), err
 }
 
-// namesCaller reports whether a rule of Sentinel is not for all callers alike.
+// isCallerSpecific reports whether a Sentinel rule applies only to specific callers.
 func namesCaller(rule any) bool {
 	app := word(rule, "limitApp")
 	return app != "" && app != "default"
 }
 
-// blocks reports whether a condition of Dubbo leaves its consumers without providers.
+// isBlockCondition reports whether a Dubbo condition leaves its consumers without providers.
 func blocks(condition any) bool {
 	if text, ok := condition.(string); ok {
 		condition = weightedCondition(text)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// hasPlaceholder reports whether v is a string whose value Spring knows only at run time.
+// hasPlaceholder reports whether v is a string with a placeholder that Spring resolves at run time.
 func hasPlaceholder(v any) bool { return strings.Contains(str(v), "${") }
 
 // bind returns v in the shape of f. Spring's binder also accepts a comma-separated string or a

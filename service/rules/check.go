@@ -10,18 +10,19 @@ import (
 
 const maxProblems = 100
 
-// Problem is a reason for which the client would drop or misread a rule.
+// Problem is a reason why the client would drop or misread a rule.
 type Problem struct {
 	Path    string `json:"path"` // such as /0/count
-	Key     string `json:"key"`  // of its text in the console
+	Key     string `json:"key"`  // the console's translation key
 	Detail  string `json:"detail"`
 	Message string `json:"message"`
 }
 
-// place is where in a rule the validation is.
+// validator is a position within a rule that is being validated. It records problems against that
+// position.
 type place struct {
 	path     string
-	target   string // the data id without the kind's suffix
+	target   string // the data ID without the kind's suffix
 	root     any
 	parser   parser
 	problems *[]Problem
@@ -31,7 +32,8 @@ func (p place) in(name string) place { p.path += "/" + name; return p }
 
 func (p place) item(i int) place { return p.in(strconv.Itoa(i)) }
 
-// fail records a problem. The detail follows the message in every language.
+// fail records a problem. The detail is not translated; it is appended to the message in every
+// language.
 func (p place) fail(key, message string, detail ...string) {
 	d := strings.Join(detail, ", ")
 	p.add(Problem{p.path, key, d, strings.TrimSpace(message + " " + d)})
@@ -81,7 +83,7 @@ func (p place) value(f Field, v any) {
 	}
 }
 
-// fields validates the members of an object.
+// checkFields validates the members of an object.
 func (p place) fields(f Field, v any) {
 	for _, c := range f.active(v) {
 		x, given := members(v)[c.Name]
@@ -118,7 +120,7 @@ func (t Type) holds(v any) bool {
 	}
 }
 
-// instead says what must stand in the place of a value that the type does not hold.
+// mismatchMessage returns the error message for a value that does not have type t.
 func (t Type) instead(v any) string {
 	if t == List && members(v) != nil {
 		return "must be a list, even for a single entry; enclose it in [ and ]"
@@ -146,7 +148,8 @@ func (p place) bounds(f Field, v any) {
 	}
 }
 
-// unique checks a list in which the client keeps one item per value of a field.
+// uniqueBy returns a check that the items of a list have distinct values in the named field. The
+// client would retain only one item for each value.
 func unique(name string) func(place, any) {
 	return func(at place, v any) {
 		seen := map[string]bool{}

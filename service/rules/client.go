@@ -18,7 +18,7 @@ import (
 type parser int
 
 const (
-	_ parser = iota // the inputs of a preset, which no client reads
+	_ parser = iota // for the inputs of a preset, which no client reads
 	// sentinelParser stands for both Sentinel's fastjson and the stricter Jackson of Spring Cloud Alibaba.
 	sentinelParser
 	fastjsonParser // for the settings of a Sentinel cluster, which Spring Cloud Alibaba does not read
@@ -31,7 +31,7 @@ func (f Field) readBy(p parser) Field { f.parser = p; return f }
 // exactType marks a field that Dubbo casts to its Java type, so that a scalar of another type drops the rule.
 func (f Field) exactType() Field { f.cast = true; return f }
 
-// primitive reports whether the Java type of the field cannot hold null.
+// isPrimitive reports whether the Java type of the field cannot hold null.
 func (f Field) primitive() bool {
 	return f.Type == Integer || f.Type == Number || f.Type == Flag || f.Type == Choice
 }
@@ -43,14 +43,15 @@ func (p parser) misreadsNull(f Field) bool {
 	return f.primitive() && !f.Required && (p == springBinder || p == sentinelParser && !defaultIsZero)
 }
 
-// misspelledInteger reports whether v is a string that the parser does not read as that integer.
+// misreadsInteger reports whether v is a string that holds an integer, but that the parser does not
+// read as that integer.
 func (p parser) misspelledInteger(f Field, v any) bool {
 	s, isText := v.(string)
 	if !isText || f.Type != Integer || !f.Type.holds(v) {
 		return false
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
-	isYAML := p == dubboParser || p == springBinder // in which 010 is 8
+	isYAML := p == dubboParser || p == springBinder // YAML reads 010 as 8
 	return p != 0 && (f.cast || err != nil || isYAML && s != strconv.FormatInt(n, 10))
 }
 
@@ -62,7 +63,7 @@ func (f Field) ignoredFields(v any) []Field {
 	})
 }
 
-// convertible reports whether Jackson can convert v to the Java type of the field.
+// isConvertible reports whether Jackson can convert v to the Java type of the field.
 func (f Field) convertible(v any) bool {
 	if v == nil || v == "" && f.primitive() {
 		return true
@@ -124,7 +125,8 @@ func (p parser) normalizeRecord(f Field, v record) record {
 	return out
 }
 
-// lenientJSON returns a problem, and its line, if content has syntax that only fastjson accepts.
+// findLenientJSON returns a problem, and its line, if content has syntax that only fastjson
+// accepts.
 func lenientJSON(content string) (problem Problem, line int) {
 	strict, err := textfile.JSON("", content)
 	if err != nil || string(strict) == content {
@@ -177,7 +179,7 @@ func (p place) quoteStrings(f Field, n *yaml.Node) {
 	}
 }
 
-// nonString reports whether the parser reads a node as a number, boolean or date.
+// isNonString reports whether the parser reads a node as a number, boolean or date.
 func (p parser) nonString(n *yaml.Node) bool {
 	if p != dubboParser {
 		return n.Tag == jsonNumber
@@ -225,7 +227,7 @@ func (p place) quoteMembers(f Field, n *yaml.Node) {
 			p.quoteStrings(f, value)
 		case j >= 0:
 			p.in(name).quoteStrings(fields[j], value)
-		case f.Type == Map && !isFlag: // "accesslog: on" does mean true
+		case f.Type == Map && !isFlag: // in "accesslog: on", the boolean is intended
 			p.in(name).quoteStrings(text(name), value)
 		}
 	}

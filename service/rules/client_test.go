@@ -17,7 +17,7 @@ func TestWritesRepairStoredProblems(t *testing.T) {
 	allow := Access{Allow: true, Callers: []string{"web"}, Resources: []string{"r"}}
 	synctest.Test(t, func(t *testing.T) {
 		s, n := start(t)
-		for _, c := range []struct{ dataID, stored, preset, inputs, removed string }{ // without a preset, an intention writes
+		for _, c := range []struct{ dataID, stored, preset, inputs, removed string }{ // an empty preset means that an intention makes the write
 			{"a-authority-rules", authority, "block-caller", "{'resource':'s','caller':'x'}", "null"},
 			{"a-authority-rules", authority, "", "", "note"},
 			{"a-flow-rules", `[{"resource": "r", "count": 1, "grade": null, "warmUpPeriodSec": "soon"}]`, "limit-caller", "{'resource':'r','caller':'x','qps':1}", "null"},

@@ -8,7 +8,9 @@ import (
 	"strings"
 )
 
-// Lists are required: on an empty one Dubbo 3.3 may keep the rule that it had.
+// dubboKind returns a kind of Dubbo rule. start holds additional fields for a new rule. The lists
+// in these rules are required, because Dubbo 3.3 may keep its previous rule when it receives an
+// empty list.
 
 func dubbo(id, suffix, target string, root Field, start record) *Kind {
 	k := &Kind{ID: "dubbo-" + id, Product: "Dubbo", Group: "dubbo", Suffixes: []string{suffix}, Target: target, Format: formatYAML, Root: root.readBy(dubboParser)}
@@ -35,14 +37,14 @@ func dubboKinds() []*Kind {
 		dubbo("tag", ".tag-router", "application", tagRule(), nil),
 		dubbo("condition", ".condition-router", "applicationOrInterface", conditionRule(), record{"runtime": true}),
 		dubbo("configurator", ".configurators", "applicationOrInterface", configuratorRule(), nil),
-		// A script is code that every consumer runs, so it takes an explicit enabled: true.
+		// A script is code that every consumer runs, so it requires an explicit "enabled: true".
 		dubbo("script", ".script-router", "application", script, record{"enabled": false, "type": "javascript"}),
 		dubbo("mesh", ".MESHAPPRULE", "application", list("rules", meshRule()).required(), nil),
 	}
 }
 
-// scopeOf returns the scope and key that belong to a data id. That names a service
-// interface:version:group, whereas the key has group/interface:version.
+// scopeOf returns the scope and key of the Dubbo rule for a data ID without its suffix. The data ID
+// names a service as interface:version:group, whereas the key uses group/interface:version.
 func scopeOf(target string) (scope, key string) {
 	parts := strings.Split(target, ":")
 	if len(parts) != 3 {
@@ -55,7 +57,7 @@ func configVersion() Field { return text("configVersion").exactType().advanced()
 
 func priority() Field { return integer("priority", math.MinInt32).advanced() }
 
-// labels is a mapping that Dubbo converts to strings.
+// labelsField returns a mapping field whose values Dubbo converts to strings.
 func labels(name string) Field {
 	return field(name, Map).checked(func(at place, v any) {
 		for _, key := range slices.Sorted(maps.Keys(members(v))) {
@@ -90,7 +92,7 @@ func paramMatches(name string) Field {
 
 func addresses(name string) Field { return list(name, text("address").like("10.0.0.1:20880")) }
 
-// checkMatch finds a match that Dubbo would skip.
+// checkMatch reports a match clause that Dubbo would ignore because of the rule's configVersion.
 func checkMatch(at place, v any) {
 	if len(items(v))+len(members(v)) > 0 && !strings.HasPrefix(word(at.root, "configVersion"), "v3.0") {
 		at.fail("version", "is ignored unless configVersion is", "v3.0")
@@ -133,8 +135,8 @@ func conditionRule() Field {
 
 func hasZeroWeight(destination any) bool { return numberOr(destination, "weight", 1) == 0 }
 
-// checkWeights finds destinations that are meant to get no calls. Dubbo replaces a weight of 0
-// with 100 in a condition, and with 1 in a mesh rule.
+// checkWeights reports destinations with a weight of 0, which would still get calls. Dubbo replaces
+// a weight of 0 with 100 in a condition, and with 1 in a mesh rule.
 func checkWeights(at place, v any) {
 	for i, destination := range items(v) {
 		if len(items(v)) > 1 && hasZeroWeight(destination) {
@@ -159,7 +161,7 @@ func dropZeroWeights(rule any) {
 }
 
 func configuratorRule() Field {
-	address := func(name string) Field { return object(name, text("exact"), text("wildcard"), text("cird")) } // Dubbo's spelling
+	address := func(name string) Field { return object(name, text("exact"), text("wildcard"), text("cird")) } // "cird" is Dubbo's spelling
 	anyOf := func(name string) Field { return object(name, list("oneof", stringMatch("condition"))) }
 	override := object("override",
 		oneOf("side", "consumer", "provider").required().or("consumer"), field("parameters", Map).required().checked(checkParameters),
@@ -176,7 +178,8 @@ func configuratorRule() Field {
 	return object("rule", configVersion(), ruleScope().required(), key, flag("enabled", true), list("configs", override).required())
 }
 
-// checkParameters finds what breaks the URL into which Dubbo joins parameters without escaping them.
+// checkParameters reports parameters that would corrupt the URL into which Dubbo joins them without
+// escaping.
 func checkParameters(at place, v any) {
 	for _, name := range slices.Sorted(maps.Keys(members(v))) {
 		if value := word(v, name); value == "" || strings.Contains(name+value, "&") {

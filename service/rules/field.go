@@ -5,51 +5,52 @@ import (
 	"slices"
 )
 
-// Type is the shape of a value.
+// Type is the data type of a Field.
 type Type string
 
-// The types of fields.
+// The field types.
 const (
 	Text    Type = "text"
-	Code    Type = "code" // text of several lines
+	Code    Type = "code" // multiline text
 	Integer Type = "integer"
 	Number  Type = "number"
 	Flag    Type = "flag"
 	Choice  Type = "choice"
 	List    Type = "list"
 	Object  Type = "object"
-	Map     Type = "map" // an object with any keys
+	Map     Type = "map" // an object with arbitrary keys
 )
 
-// Field describes a value for validation and for the console's form.
+// Field is the schema of a value. It drives both validation and the console's form.
 type Field struct {
 	Name     string   `json:"name"`
-	Label    string   `json:"label"` // key of its text in the console
+	Label    string   `json:"label"` // the console's translation key
 	Type     Type     `json:"type"`
 	Required bool     `json:"required,omitempty"`
-	Default  any      `json:"default,omitempty"` // what the client assumes; if Required, what a form starts with
+	Default  any      `json:"default,omitempty"` // the client's default; for a required field, the form's initial value
 	Example  string   `json:"example,omitempty"`
-	Range    []int64  `json:"range,omitempty"` // least and most
+	Range    []int64  `json:"range,omitempty"` // the minimum and maximum
 	Options  []Option `json:"options,omitempty"`
 	When     *When    `json:"when,omitempty"`
 	Advanced bool     `json:"advanced,omitempty"`
-	Fields   []Field  `json:"fields,omitempty"` // of an Object
-	Item     *Field   `json:"item,omitempty"`   // of a List
-	Short    *Field   `json:"short,omitempty"`  // the text that may stand for an Object
+	Fields   []Field  `json:"fields,omitempty"` // the members of an Object
+	Item     *Field   `json:"item,omitempty"`   // the element of a List
+	Short    *Field   `json:"short,omitempty"`  // the string shorthand for an Object, if it has one
 
-	check  func(at place, v any) // what the members above cannot express
+	check  func(at place, v any) // additional validation that the fields above cannot express
 	expand func(string) any      // converts the one-line form of an Object
-	parser parser                // set on the root of a kind
+	parser parser                // set on a kind's root field
 	cast   bool                  // see exactType
 }
 
-// Option is a value of a Choice. Without a label the console shows the value.
+// Option is one allowed value of a Choice. If Label is empty, the console shows the value.
 type Option struct {
 	Value any    `json:"value"`
 	Label string `json:"label,omitempty"`
 }
 
-// When says that the client reads a field only while an earlier sibling has one of some values.
+// When makes a field conditional. The client reads the field only if the earlier sibling named
+// Field has one of the values in In.
 type When struct {
 	Field string   `json:"field"`
 	In    []string `json:"in"`
@@ -82,7 +83,8 @@ func list(name string, item Field) Field {
 	return f
 }
 
-// numbered is a choice of 0, 1, 2 and so on. An empty label skips a number.
+// intEnum returns a Choice of 0, 1, 2 and so on, with a default of 0. An empty label skips its
+// number.
 func numbered(name string, labels ...string) Field {
 	f := field(name, Choice)
 	for i, label := range labels {
@@ -110,7 +112,7 @@ func (f Field) within(least, most int64) Field       { f.Range = []int64{least, 
 func (f Field) when(name string, in ...string) Field { f.When = &When{name, in}; return f }
 func (f Field) checked(fn func(place, any)) Field    { f.check = fn; return f }
 
-// active returns the fields that the client reads of the object v.
+// activeFields returns the fields that the client reads from the object v.
 func (f Field) active(v any) []Field {
 	var out []Field
 	effective := map[string]string{}

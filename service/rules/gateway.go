@@ -28,7 +28,8 @@ func gatewayKinds() []*Kind {
 	}
 }
 
-// factory is a predicate or a filter, expanded or as a shortcut. Any name may exist: applications add their own.
+// factoryField returns the schema of a route predicate or filter, in expanded or shortcut form. It
+// accepts any factory name, because applications can add their own.
 func factory(name, example string, needsArgs bool) Field {
 	short := text(name).required().like(example).checked(func(at place, v any) {
 		called, _, hasArgs := strings.Cut(str(v), "=")
@@ -45,7 +46,8 @@ func checkURI(at place, v any) {
 	if hasPlaceholder(v) {
 		return
 	}
-	// To Java a name with an underscore is no host, and host:port has the scheme "host".
+	// Java does not accept a name with an underscore as a host, and parses host:port as having the
+	// scheme "host".
 	u, err := url.Parse(str(v))
 	if err != nil || u.Scheme == "" || strings.Contains(u.Host, "_") || u.Host+u.Path+strings.Trim(u.Opaque, "0123456789") == "" {
 		at.fail("uri", "must have a scheme and a host name without underscores, such as", "lb://orders", "http://10.0.0.1:8080")

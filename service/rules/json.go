@@ -10,10 +10,10 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// jsonNumber tags a number of JSON, in which 5.0 and 5 mean the same.
+// jsonNumber is the YAML node tag for a JSON number. In JSON, 5.0 and 5 are the same value.
 const jsonNumber = "!number"
 
-// ParseValue returns the value of a caller's JSON.
+// ParseValue parses a caller's JSON into a value for Change.Value.
 func ParseValue(content string) (any, error) {
 	v, err := (&Kind{Format: formatJSON}).read(content)
 	if err != nil {
@@ -22,8 +22,9 @@ func ParseValue(content string) (any, error) {
 	return v, nil
 }
 
-// parseJSON returns the same tree as for YAML, which keeps the order of keys and the spelling of
-// numbers. It skips comments, trailing commas and a byte order mark, which lenientJSON reports.
+// parseJSON parses JSON into a YAML node tree, which preserves the order of keys and the spelling
+// of numbers. It skips comments, trailing commas and a byte order mark, which findLenientJSON
+// reports.
 func parseJSON(content string) (*yaml.Node, error) {
 	text, err := textfile.Text("", []byte(content))
 	if err != nil {

@@ -10,21 +10,21 @@ const (
 	formatYAML = "yaml"
 )
 
-// Kind is a format of rules, and where its client looks for them.
+// Kind describes one rule format and where its client looks for the rules.
 type Kind struct {
 	ID       string   `json:"id"`
 	Product  string   `json:"product"`
-	Group    string   `json:"group"`    // by convention; clients can be told another
-	Suffixes []string `json:"suffixes"` // of the data id; new rules get the first
-	Target   string   `json:"target"`   // what the rest of the data id names: application, or applicationOrInterface
+	Group    string   `json:"group"`    // the conventional group; clients can be configured to use another
+	Suffixes []string `json:"suffixes"` // data ID suffixes; new rules use the first
+	Target   string   `json:"target"`   // the meaning of the rest of the data ID: application or applicationOrInterface
 	Format   string   `json:"format"`
-	Path     string   `json:"path,omitempty"` // the property with the rules, if the config holds more than them
+	Path     string   `json:"path,omitempty"` // the property that holds the rules, if the config also has other settings
 	Root     Field    `json:"root"`
 
-	start func(target string) any // the value of a new rule; nil: empty
+	start func(target string) any // returns the initial value of a new rule; if nil, a new rule is empty
 }
 
-// Catalog has all kinds and presets. It is read-only.
+// Catalog lists all kinds and presets. It is read-only.
 type Catalog struct {
 	Kinds   []*Kind   `json:"kinds"`
 	Presets []*Preset `json:"presets"`
@@ -34,7 +34,7 @@ func newCatalog() *Catalog {
 	return &Catalog{slices.Concat(sentinelKinds(), clusterKinds(), dubboKinds(), gatewayKinds()), presets()}
 }
 
-// byName returns the kind with the longest suffix of a data id, or nil.
+// byName returns the kind with the longest suffix that matches dataID, or nil.
 func (c *Catalog) byName(dataID string) (found *Kind) {
 	shortest := dataID
 	for _, k := range c.Kinds {
@@ -45,7 +45,7 @@ func (c *Catalog) byName(dataID string) (found *Kind) {
 	return found
 }
 
-// byContent returns the kind whose property a config has, or nil.
+// byContent returns the first kind whose Path is defined in content, or nil.
 func (c *Catalog) byContent(content string) *Kind {
 	if len(content) > MaxBytes || !strings.Contains(content, "routes") {
 		return nil
@@ -54,7 +54,7 @@ func (c *Catalog) byContent(content string) *Kind {
 		if k.Path == "" {
 			continue
 		}
-		if p, _ := findProperty(content, k.Path); p.missing == "" { // reading the rule reports the error
+		if p, _ := findProperty(content, k.Path); p.missing == "" { // any error is reported when the rule is read
 			return k
 		}
 	}

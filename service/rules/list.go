@@ -9,10 +9,11 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// maxScanned bounds the digests that are remembered, so that a list need not read every YAML config again.
+// maxScanned limits the cache of scanned digests, which saves List from rereading every YAML
+// config.
 const maxScanned = 50_000
 
-// Summary is a rule in a list.
+// Summary describes one rule config in the result of List.
 type Summary struct {
 	Kind     string `json:"kind"`
 	Group    string `json:"groupName"`
@@ -26,7 +27,8 @@ type Summary struct {
 	found config.Found
 }
 
-// List returns the rules among the configs of a namespace that match, by name. Inspect completes them.
+// List returns the rules among a namespace's matching configs, sorted by data ID. It leaves
+// Disabled and Problems unset; call Inspect to fill them in.
 func (s *Service) List(ctx context.Context, tenant string, match func(config.Key) bool) ([]Summary, error) {
 	c, out := s.catalog(), []Summary{}
 	add := func(x config.Found, k *Kind) {
@@ -59,7 +61,8 @@ func (s *Service) List(ctx context.Context, tenant string, match func(config.Key
 	return out, err
 }
 
-// Inspect reads the rules of one page of a List, and sets Disabled and Problems.
+// Inspect reads the rules in one page of List's result, and sets their Disabled and Problems
+// fields.
 func (s *Service) Inspect(ctx context.Context, page []Summary) error {
 	found, rows := make([]config.Found, len(page)), map[config.Key]*Summary{}
 	for i := range page {

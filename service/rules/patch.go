@@ -10,8 +10,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// patch returns a tree for v that shares what is unchanged with old, and so its comments, order
-// and spelling. old may be nil. New keys come in the order of f.
+// patch returns a node tree for v that reuses the unchanged nodes of old, which preserves their
+// comments, order and spelling. old may be nil. New keys are added in the order of f's fields.
 func patch(old *yaml.Node, v any, f Field) *yaml.Node {
 	switch {
 	case old == nil:
@@ -63,7 +63,8 @@ func patchRecord(old *yaml.Node, v record, f Field) *yaml.Node {
 	return n
 }
 
-// entry puts the comment of a line where the encoder needs it: on the key of a block, else on the value.
+// mappingEntry returns the nodes of a mapping entry. It moves the line comment to where the encoder
+// expects it: to the key if the value is a block, and otherwise to the value.
 func entry(key, value yaml.Node) []*yaml.Node {
 	comment := strings.TrimSpace(key.LineComment + " " + value.LineComment)
 	key.LineComment, value.LineComment = "", comment
@@ -88,8 +89,8 @@ func patchList(old *yaml.Node, v []any, f Field) *yaml.Node {
 	return n
 }
 
-// origins returns the old item that each new one stems from, or nil: an equal one, else one of
-// the same name, else the one in its place.
+// matchOldItems returns, for each new list item, the old node that it derives from, or nil. It
+// prefers an equal item, then an item with the same name, then the item at the same index.
 func origins(old []*yaml.Node, v []any) []*yaml.Node {
 	out, taken := make([]*yaml.Node, len(v)), map[*yaml.Node]bool{}
 	for _, identity := range []func(any) string{
@@ -127,7 +128,7 @@ func scalar(v any) *yaml.Node {
 		n.Tag = "!!bool"
 	case string:
 		n.Tag = "!!str"
-		// Java reads YAML 1.1, in which these are booleans and 10:30 is a number.
+		// Java reads YAML 1.1, in which these words are booleans and 10:30 is a number.
 		if slices.Contains([]string{"yes", "no", "on", "off"}, strings.ToLower(v)) || strings.Trim(v, "0123456789:") == "" || javaNonString.MatchString(v) {
 			n.Style = yaml.DoubleQuotedStyle
 		}

@@ -8,15 +8,15 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Preset is a common change of rules, made from a few inputs. Applied again, it replaces what it
-// made before.
+// Preset is a template for a common rule change, filled in from a few inputs. Applying it again
+// replaces its earlier result.
 type Preset struct {
 	ID     string `json:"id"`
 	Kind   string `json:"kind"`
-	Target string `json:"target"` // as of a Kind, or interface
+	Target string `json:"target"` // as in Kind.Target, or "interface"
 	Inputs Field  `json:"inputs"`
 
-	apply func(rules, in any) (any, error) // may change rules
+	apply func(rules, in any) (any, error) // may modify rules in place
 }
 
 func presets() []*Preset {
@@ -41,7 +41,8 @@ func presets() []*Preset {
 	}
 }
 
-// upsert returns the list and its first record that matches, which is appended if there is none.
+// upsert returns the list and its first matching record. If no record matches, it appends an empty
+// one.
 func upsert(list any, match func(any) bool) ([]any, record) {
 	for _, item := range items(list) {
 		if members(item) != nil && match(item) {
@@ -64,7 +65,8 @@ func allowCallers(rules, in any) (any, error) {
 	return out, nil
 }
 
-// blockCaller changes the rule that a resource has, as Sentinel would ignore a second one.
+// blockCaller edits the resource's existing authority rule, because Sentinel would ignore a second
+// one.
 func blockCaller(rules, in any) (any, error) {
 	out, r := authorityOf(rules, in)
 	who, listed := word(in, "caller"), service.Items(word(r, "limitApp"))
@@ -88,7 +90,7 @@ func limitCaller(rules, in any) (any, error) {
 	return out, nil
 }
 
-// weightedCondition returns a condition of v3.0 in the form of v3.1.
+// weightedCondition converts a Dubbo v3.0 condition to the v3.1 form.
 func weightedCondition(condition string) record {
 	from, to, ok := strings.Cut(strings.NewReplacer("consumer.", "", "provider.", "").Replace(condition), "=>")
 	if !ok {
@@ -104,7 +106,8 @@ func weightedCondition(condition string) record {
 // weightPerPercent is large because Dubbo gives the first destination one extra unit of weight.
 const weightPerPercent = 100
 
-// shift names both versions: to Dubbo a provider without the parameter does not match env!=gray either.
+// shiftTraffic divides calls between a stable and a canary version. It names both versions
+// explicitly, because in Dubbo a provider without the parameter does not match env!=gray either.
 func shift(rules, in any) (any, error) {
 	rule, prefix, percent := members(rules), word(in, "parameter")+"=", numberOr(in, "percent", 0)
 	conditions := items(rule["conditions"])
@@ -148,7 +151,7 @@ func mock(rules, in any) (any, error) {
 	if word(in, "always") == "true" {
 		mode = "force"
 	}
-	configs, c := upsert(rule["configs"], func(c any) bool { // one for all consumers
+	configs, c := upsert(rule["configs"], func(c any) bool { // the override that applies to all consumers
 		return len(members(c)) == 2 && word(c, "side") == "consumer" && members(member(c, "parameters")) != nil
 	})
 	if len(c) == 0 {

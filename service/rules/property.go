@@ -9,14 +9,16 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// property is how far the path of a Spring property leads in an application's YAML.
+// property is the result of following a Spring property path, in full or in part, through an
+// application's YAML.
 type property struct {
-	key, value *yaml.Node // no key: the top level
-	missing    string     // the rest of the path
-	inline     bool       // the key is between braces
+	key, value *yaml.Node // key is nil at the top level
+	missing    string     // the unmatched rest of the path; empty if the property was found
+	inline     bool       // the key is in a flow mapping, between braces
 }
 
-// descend returns p and all that lies on its path below it. A key may have several parts of the path.
+// descend returns p and every node under it that lies on its path. One YAML key may span several
+// path segments, as in "spring.cloud".
 func (p property) descend() []property {
 	out := []property{p}
 	for i := 0; p.missing != "" && p.value.Kind == yaml.MappingNode && i < len(p.value.Content); i += 2 {
@@ -29,8 +31,9 @@ func (p property) descend() []property {
 	return out
 }
 
-// findProperty returns a property, or else its nearest parent in the first document: the others
-// usually belong to profiles.
+// findProperty locates a property in any document of content. If the property is missing, it
+// returns the nearest ancestor in the first document, because later documents usually belong to
+// profiles.
 func findProperty(content, path string) (property, error) {
 	best := property{value: scalar(nil), missing: path}
 	docs, err := parseYAML(content)
@@ -50,13 +53,14 @@ func findProperty(content, path string) (property, error) {
 	return best, err
 }
 
-// setProperty rewrites the lines of one property, and leaves all others as they are.
+// setProperty rewrites the lines of one property, and leaves all other lines unchanged.
 func setProperty(content, path string, v any, f Field) (string, error) {
 	p, err := findProperty(content, path)
 	if err != nil {
 		return "", err
 	}
-	// The parser counts these as line breaks too, so its line numbers would not be ours.
+	// The YAML parser also counts these characters as line breaks, so its line numbers would not
+	// match the lines split here.
 	if p.inline || strings.ContainsAny(strings.ReplaceAll(content, "\r\n", ""), "\r\u0085\u2028\u2029") {
 		return "", errLayout
 	}
@@ -71,7 +75,8 @@ func setProperty(content, path string, v any, f Field) (string, error) {
 	from, to, indent := p.span(lines)
 	var n *yaml.Node
 	if p.missing == "" {
-		// Read again without what follows, whose comments the parser would attach to the last item.
+		// Parse again without the following lines, whose comments the parser would attach to the
+		// last item.
 		if p, err = findProperty(strings.Join(lines[:to], ""), path); err != nil || p.missing != "" {
 			return "", errLayout
 		}
@@ -94,7 +99,8 @@ func setProperty(content, path string, v any, f Field) (string, error) {
 	return strings.Join(slices.Replace(lines, from, to, block...), ""), err
 }
 
-// span returns the lines that the property has, or the place for it, and its indentation.
+// span returns the property's line range and indentation. If the property is missing, the range is
+// empty and marks where to insert it.
 func (p property) span(lines []string) (from, to, indent int) {
 	switch {
 	case p.missing == "":
@@ -109,7 +115,7 @@ func (p property) span(lines []string) (from, to, indent int) {
 	return len(lines), len(lines), 0
 }
 
-// endOf returns the index after the last line of a key's value, without trailing comments.
+// endOf returns the index after the last line of a key's value, excluding trailing comments.
 func endOf(key *yaml.Node, lines []string) int {
 	end := key.Line
 	for i := end; i < len(lines); i++ {
@@ -126,7 +132,7 @@ func endOf(key *yaml.Node, lines []string) int {
 	return end
 }
 
-// otherSettings returns the values of all but one property, in their order.
+// otherSettings returns all scalar values outside the property at path, in document order.
 func otherSettings(content, path string) (values []string) {
 	var skipped *yaml.Node
 	var walk func(n *yaml.Node)
@@ -143,7 +149,7 @@ func otherSettings(content, path string) (values []string) {
 			}
 		}
 	}
-	docs, _ := parseYAML(content) // the caller has read it before
+	docs, _ := parseYAML(content) // the caller has already parsed it successfully
 	for _, doc := range docs {
 		for _, p := range (property{value: doc.Content[0], missing: path}).descend() {
 			if p.missing == "" {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// The limits follow isValidRule of each rule manager of Sentinel 1.8, which drops an invalid
-// rule with no more than a line in its own log.
+// sentinelKind returns a kind of Sentinel rule. The schemas follow isValidRule in each rule manager
+// of Sentinel 1.8, which drops an invalid rule and reports it only in its own log.
 
 func sentinel(id string, root Field, suffixes ...string) *Kind {
 	return &Kind{ID: "sentinel-" + id, Product: "Sentinel", Group: "SENTINEL_GROUP", Suffixes: suffixes, Target: "application", Format: formatJSON, Root: root.readBy(sentinelParser)}
@@ -23,7 +23,8 @@ func sentinelKinds() []*Kind {
 		sentinel("authority", list("rules", authority).checked(unique("resource")), "-authority-rules"),
 		sentinel("system", list("rules", systemRule()), "-system-rules"),
 		sentinel("param", list("rules", paramRule()), "-param-rules", "-param-flow-rules"),
-		// Not -gateway-flow-rules: these are also the plain flow rules of an application api-gateway.
+		// The suffix -gateway-flow-rules would be ambiguous: it also matches the plain flow rules
+		// of an application named api-gateway.
 		sentinel("gateway", list("rules", gatewayRule()), "-gw-flow-rules", "-gateway-rules"),
 		sentinel("api", list("rules", api).checked(unique("apiName")), "-gw-api-group-rules", "-api-rules"),
 	}
@@ -119,7 +120,7 @@ func degradeRule() Field {
 }
 
 func systemRule() Field {
-	limits := []Field{ // -1 is no limit
+	limits := []Field{ // -1 means no limit
 		number("qps", -1).or(-1), long("maxThread", -1).as("threads").or(-1), long("avgRt", -1).or(-1),
 		number("highestCpuUsage", -1).within(-1, 1).or(-1), number("highestSystemLoad", -1).or(-1),
 	}
@@ -158,7 +159,8 @@ func gatewayRule() Field {
 	).checked(checkInterval)
 }
 
-// checkInterval finds the interval of Sentinel's dashboard, in place of which the client takes one second.
+// checkInterval reports a rule that sets its interval only in the Sentinel dashboard's fields,
+// interval and intervalUnit. The client ignores them and uses one second.
 func checkInterval(at place, v any) {
 	unit := map[float64]float64{0: 1, 1: 60, 2: 3600, 3: 86400}[numberOr(v, "intervalUnit", 0)]
 	if seconds := numberOr(v, "interval", 1) * unit; member(v, "intervalSec") == nil && seconds != 1 {

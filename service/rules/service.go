@@ -1,5 +1,5 @@
 // Package rules reads, validates and edits the traffic rules of Sentinel, Dubbo and Spring Cloud
-// Gateway. It stores nothing itself: a rule is the config that its client reads.
+// Gateway. It has no storage of its own: each rule is stored in the config that its client reads.
 package rules
 
 import (
@@ -18,16 +18,16 @@ import (
 	"github.com/pharos-registry/pharos/service/textfile"
 )
 
-// Service gives typed access to the configs that are rules. It is safe for concurrent use.
+// Service provides typed access to the configs that hold rules. It is safe for concurrent use.
 type Service struct {
 	configs *config.Service
 	catalog func() *Catalog
 
 	mu      sync.Mutex       // guards the following field
-	scanned map[string]*Kind // by the digest of a YAML config; nil: it has no rules
+	scanned map[string]*Kind // the kind of each scanned YAML config, by MD5; nil if it has no rules
 }
 
-// New returns the rules among these configs.
+// New returns a Service for the rules stored in configs.
 func New(configs *config.Service) *Service {
 	return &Service{configs: configs, catalog: sync.OnceValue(newCatalog), scanned: map[string]*Kind{}}
 }
@@ -35,27 +35,27 @@ func New(configs *config.Service) *Service {
 // Catalog returns the kinds and presets.
 func (s *Service) Catalog() *Catalog { return s.catalog() }
 
-// Ref names a rule, and how its reader sees secrets.
+// Ref identifies a rule, and determines which secrets its reader may see.
 type Ref struct {
 	Key     config.Key
-	Kind    string // "": known by the config's name or content
+	Kind    string // if empty, it is inferred from the config's name or content
 	Secrets mask.Viewer
 }
 
-// Rule is a config as rules of one kind.
+// Rule is a config, parsed as rules of one kind.
 type Rule struct {
 	Kind       string    `json:"kind"`
 	MD5        string    `json:"md5"` // config.ExpectAbsent if there is no config yet
 	Content    string    `json:"content"`
 	Value      any       `json:"value"`
 	Problems   []Problem `json:"problems"`
-	Unreadable string    `json:"unreadable,omitempty"` // why there is no Value
+	Unreadable string    `json:"unreadable,omitempty"` // the reason why Value is nil, if parsing failed
 
 	kind   *Kind
-	stored string // Content with its secrets
+	stored string // Content without masking
 }
 
-// Get returns a rule, or the start of a new one.
+// Get returns a rule. If its config does not exist, it returns the initial value of a new rule.
 func (s *Service) Get(ctx context.Context, ref Ref) (*Rule, error) {
 	row, err := s.configs.Detail(ctx, ref.Key)
 	if err != nil {
@@ -98,7 +98,7 @@ func (s *Service) kindOf(ref Ref, content string) (*Kind, error) {
 		switch {
 		case k.ID != ref.Kind:
 			known = append(known, k.ID)
-		case k.Product == "Dubbo" && !strings.HasSuffix(id, k.Suffixes[0]): // the other clients are told their data id
+		case k.Product == "Dubbo" && !strings.HasSuffix(id, k.Suffixes[0]): // other clients have a configurable data ID
 			return nil, service.Errorf(service.BadParam, "dataId must end in %s for Dubbo to read this kind of rule", k.Suffixes[0])
 		default:
 			return k, nil
@@ -107,22 +107,22 @@ func (s *Service) kindOf(ref Ref, content string) (*Kind, error) {
 	return nil, service.Errorf(service.BadParam, "kind must be one of %s", strings.Join(known, ", "))
 }
 
-// Change is a new value of a rule, or a preset to apply to it.
+// Change is a new value for a rule, or a preset to apply to it.
 type Change struct {
 	Ref
 	Value  any // from ParseValue: all rules of the config, or the inputs of the preset
 	Preset string
-	Expect string // a digest, config.ExpectAbsent, or config.ExpectAny, which "" means too
+	Expect string // an MD5, config.ExpectAbsent or config.ExpectAny; empty means config.ExpectAny
 }
 
-// Draft is what a change would publish. With problems it has no Content.
+// Draft is the rule that a change would publish. If it has problems, its Content is empty.
 type Draft struct {
 	Rule
 	Before string `json:"before"`
 }
 
-// Preview returns the result of a change. It works on the text that the reader sees, so it cannot
-// reveal a secret.
+// Preview returns the result of a change without publishing it. It operates on the masked content
+// that the reader sees, so it cannot reveal a secret.
 func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 	preset, err := s.presetOf(&c)
 	if err != nil {
@@ -166,7 +166,8 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 	return d, nil
 }
 
-// presetOf returns the preset of a change, if it has one, and gives the change its kind.
+// presetOf returns the change's preset, or nil if it has none. It also sets c.Kind to the preset's
+// kind.
 func (s *Service) presetOf(c *Change) (p *Preset, err error) {
 	all := s.catalog().Presets
 	i := slices.IndexFunc(all, func(p *Preset) bool { return p.ID == c.Preset })
@@ -190,8 +191,8 @@ func onlyAsText(why error) error {
 	return service.Errorf(service.BadParam, "cannot edit this config as rules: %v; edit it as a plain config instead", why)
 }
 
-// Publish applies a change that has no problems. It always compares and sets, as it writes back
-// what it has read.
+// Publish validates and applies a change. It always uses compare-and-set, because it writes back
+// content that it has read.
 func (s *Service) Publish(ctx context.Context, c Change, by config.Author) (*config.Published, error) {
 	d, err := s.Preview(ctx, c)
 	if err != nil {
@@ -212,8 +213,9 @@ func (s *Service) Publish(ctx context.Context, c Change, by config.Author) (*con
 	return s.configs.PublishExpecting(ctx, config.Publish{Key: c.Key, Content: d.Content, NewType: d.kind.Format, By: by}, d.MD5)
 }
 
-// Check returns the problems of a config that holds rules. It keeps the faults of the config's
-// format, but replaces those of Sentinel's JSON with more specific ones.
+// Check returns the problems of a config that holds rules. found lists the config's syntax errors,
+// which Check returns unchanged, except that it replaces those in Sentinel's JSON with more
+// specific ones.
 func (s *Service) Check(k config.Key, content string, found []keypaths.Fault) []keypaths.Fault {
 	return s.checkExcept(k, content, found, func(*Kind, Problem) bool { return false })
 }
@@ -244,10 +246,10 @@ func (s *Service) checkExcept(k config.Key, content string, found []keypaths.Fau
 		if f, ok := errors.AsType[textfile.Fault](err); ok && (len(found) == 0 || !strings.Contains(content, "<<<<<<< ")) {
 			return []keypaths.Fault{{Line: f.Line, Cause: f.Cause}}
 		} else if ok {
-			return found // which names the merge conflict
+			return found // found already reports the merge conflict
 		}
 	}
-	if r.parse(r.kind.target(k.DataID)); r.Unreadable != "" && r.kind.Path == "" { // else the rest of the config may be why
+	if r.parse(r.kind.target(k.DataID)); r.Unreadable != "" && r.kind.Path == "" { // with a Path, the cause may lie outside the rules
 		return []keypaths.Fault{{Cause: "invalid rules: " + r.Unreadable}}
 	}
 	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return ignore(r.kind, p) })
@@ -260,7 +262,8 @@ func (s *Service) checkExcept(k config.Key, content string, found []keypaths.Fau
 // Configs returns the service that stores the rules.
 func (s *Service) Configs() *config.Service { return s.configs }
 
-// Remove removes the config of a rule, unless that is the config of a whole application.
+// Remove deletes the config of a rule. It fails for gateway routes, whose config may hold other
+// application settings.
 func (s *Service) Remove(ctx context.Context, ref Ref, expect string, by config.Author) error {
 	r, err := s.Get(ctx, ref)
 	if err != nil {

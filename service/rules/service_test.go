@@ -28,7 +28,7 @@ func TestPresets(t *testing.T) {
 		s, n := start(t)
 		n.Publish(st.Config("", "a.condition-router"), "key: a\nconditions: [consumer.a=1 =>]")
 		n.Publish(st.Config("", "off.condition-router"), "key: a\nenabled: false")
-		for _, c := range []struct{ dataID, preset, inputs, field, want string }{ // no want: refused
+		for _, c := range []struct{ dataID, preset, inputs, field, want string }{ // an empty want means that the change is rejected
 			{"a-flow-rules", "limit-caller", "{'resource':'r','caller':'x','qps':1}", "", "[{'resource':'r','limitApp':'x','grade':1,'count':1}]"},
 			{"a-flow-rules", "limit-caller", "{'resource':'r','caller':'x','qps':2}", "", "[{'resource':'r','limitApp':'x','grade':1,'count':2}]"},
 			{"a-flow-rules", "limit-caller", "{'resource':'r'}", "", ""},

@@ -45,7 +45,7 @@ func printYAML(docs ...*yaml.Node) (string, error) {
 	return b.String(), err
 }
 
-// tree returns the part of a config that holds the rules, a null if there is none.
+// parseTree returns the node that holds a config's rules, or a null node if there is none.
 func (k *Kind) tree(content string) (*yaml.Node, error) {
 	switch {
 	case len(content) > MaxBytes:
@@ -73,8 +73,8 @@ func (k *Kind) tree(content string) (*yaml.Node, error) {
 	return docs[0], nil
 }
 
-// load returns the tree of the rules, and the problems that only their text shows. Printing the
-// tree gives a text without these problems.
+// load returns the node tree of the rules, and the problems that are visible only in their source
+// text. Printing the tree yields content without these problems.
 func (k *Kind) load(content string) (n *yaml.Node, problems []Problem, err error) {
 	if n, err = k.tree(content); err != nil {
 		return nil, nil, err
@@ -87,7 +87,7 @@ func (k *Kind) load(content string) (n *yaml.Node, problems []Problem, err error
 			problems = append(problems, Problem{Key: "yaml", Message: fmt.Sprintf("line %d: %s", f.Line, f.Cause)})
 		}
 	}
-	if k.Path == "" { // an application's config is edited in place
+	if k.Path == "" { // an application's config is edited in place, so its tree is not repaired
 		at := place{parser: k.Root.parser, problems: &problems}
 		if keys := dropDuplicateKeys(n); len(keys) > 0 && k.Format == formatJSON {
 			at.fail("duplicateKey", "a key has two values, and clients disagree on which one applies; remove one value of", keys[0])
@@ -102,7 +102,8 @@ func (k *Kind) load(content string) (n *yaml.Node, problems []Problem, err error
 	return n, problems, nil
 }
 
-// decode returns the value of the rules, and the problems that only their text shows.
+// decode returns the value of the rules, and the problems that are visible only in their source
+// text.
 func (k *Kind) decode(content string) (any, []Problem, error) {
 	n, problems, err := k.load(content)
 	if err != nil {
@@ -111,7 +112,7 @@ func (k *Kind) decode(content string) (any, []Problem, error) {
 	return k.shape(valueOf(n)), problems, nil
 }
 
-// shape converts the alternative forms that the client accepts to the form of k.Root.
+// canonicalize converts the alternative forms that the client accepts to the form of k.Root.
 func (k *Kind) shape(v any) any {
 	if k.Root.parser == springBinder {
 		return bind(k.Root, v)
@@ -124,13 +125,14 @@ func (k *Kind) read(content string) (any, error) {
 	return v, err
 }
 
-// line returns the line of a problem's path in a content that read has accepted, or 0.
+// lineOf returns the line number of a problem's path in content, or 0 if it is unknown. The content
+// must be readable.
 func (k *Kind) line(content, path string) int {
 	if _, line := lenientJSON(content); k.Format == formatJSON && path == "" && line > 0 {
 		return line
 	}
 	n, err := k.tree(content)
-	if k.Format == formatJSON { // whose tree has no lines
+	if k.Format == formatJSON { // parseJSON does not record line numbers
 		n, err = textfile.Document(context.Background(), "", content)
 	}
 	if err != nil {
@@ -139,8 +141,8 @@ func (k *Kind) line(content, path string) int {
 	return textfile.Line(n, strings.Split(path, "/")[1:]...)
 }
 
-// write returns content with v as its rules. It refuses a result that does not read back as v,
-// or that alters another setting.
+// write returns content with its rules replaced by v. It fails if the result does not read back as
+// v, or if it alters another setting.
 func (k *Kind) write(content string, v any) (string, error) {
 	if was, problems, err := k.decode(content); err != nil || len(problems) == 0 && reflect.DeepEqual(was, v) {
 		return content, err
@@ -153,7 +155,7 @@ func (k *Kind) write(content string, v any) (string, error) {
 	if errors.Is(err, errTooLarge) {
 		return "", err
 	}
-	if len(problems) > 0 { // outside the routes of an application's config
+	if len(problems) > 0 { // the problem lies outside the routes of an application's config
 		return "", errors.New(problems[0].Message)
 	}
 	if err != nil || !reflect.DeepEqual(back, v) || k.Path != "" && !slices.Equal(otherSettings(content, k.Path), otherSettings(out, k.Path)) {

@@ -12,7 +12,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// value parses JSON that has ' for ".
+// parseQuoted parses JSON that is written with single quotes.
 func value(t *testing.T, s string) any {
 	t.Helper()
 	v, err := ParseValue(strings.ReplaceAll(s, "'", `"`))
@@ -27,7 +27,8 @@ func kindFor(t *testing.T, id, dataID, content string) *Kind {
 	return k
 }
 
-// marked returns v with one more field in every record, so that none can be kept as it is.
+// withMarker returns v with an extra field in every record, so that no node can be reused
+// unchanged.
 func marked(t *testing.T, v any) any {
 	t.Helper()
 	b, err := json.Marshal(v)
@@ -37,7 +38,7 @@ func marked(t *testing.T, v any) any {
 	return v
 }
 
-// decoded reads JSON or YAML without the code under test.
+// decodeYAML parses JSON or YAML independently of the code under test.
 func decoded(content string) (docs []any) {
 	for d := yaml.NewDecoder(strings.NewReader(content)); ; {
 		var v any

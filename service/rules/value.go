@@ -9,10 +9,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// A value is a rule as encoding/json decodes it: nil, bool, float64, string, []any or record.
+// record is a JSON object. Rule values use the types of encoding/json: nil, bool, float64, string,
+// []any and record.
 type record = map[string]any
 
-// Limits of a value, with aliases expanded.
+// Limits on a rule value, after YAML aliases are expanded.
 const (
 	MaxBytes = 1 << 20
 	maxNodes = 100_000
@@ -28,7 +29,7 @@ func member(v any, name string) any { return members(v)[name] }
 
 func items(v any) []any { l, _ := v.([]any); return l }
 
-// str returns a scalar as text, and "" for anything else.
+// scalarString formats a scalar as a string. It returns "" for any other value.
 func str(v any) string {
 	switch v := v.(type) {
 	case float64:
@@ -41,7 +42,7 @@ func str(v any) string {
 
 func word(v any, name string) string { return str(member(v, name)) }
 
-// numeric accepts numbers in quotes too, as the clients do.
+// parseNumber returns v as a number. Like the clients, it also accepts a number in a string.
 func numeric(v any) (float64, bool) {
 	n, err := strconv.ParseFloat(str(v), 64)
 	return n, err == nil && !math.IsNaN(n)
@@ -54,7 +55,8 @@ func numberOr(v any, name string, assumed float64) float64 {
 	return assumed
 }
 
-// budget bounds what a tree expands to: aliases may repeat or contain themselves.
+// expansionBudget limits the expanded size of a node tree, because aliases can repeat or contain
+// themselves.
 type budget struct{ nodes, bytes int }
 
 func (b *budget) fits(n *yaml.Node, depth int) bool {
@@ -71,7 +73,7 @@ func (b *budget) fits(n *yaml.Node, depth int) bool {
 	return n.Alias == nil || b.fits(n.Alias, depth+1)
 }
 
-// valueOf returns the value of a tree that fits the budget.
+// valueOf converts a node tree to a value. The tree must fit an expansionBudget.
 func valueOf(n *yaml.Node) any {
 	switch n.Kind {
 	case yaml.DocumentNode:
@@ -110,15 +112,16 @@ func recordOf(n *yaml.Node) record {
 	return out
 }
 
-// javaFlags has the words that, without quotes, are booleans in the YAML 1.1 that Java reads.
+// javaBooleans lists the unquoted words that are booleans in YAML 1.1, which Java reads.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var javaFlags = map[string]bool{
 	"yes": true, "Yes": true, "YES": true, "on": true, "On": true, "ON": true,
 	"no": false, "No": false, "NO": false, "off": false, "Off": false, "OFF": false,
 }
 
-// scalarOf returns numbers that a browser would alter as text: 64-bit ids, and YAML's version 1.10.
+// scalarOf converts a scalar node to a value. A number that a browser would alter, such as a 64-bit
+// ID or the YAML version 1.10, is returned as a string.
 func scalarOf(n *yaml.Node) any {
 	switch n.Tag {
 	case "!!null":
