@@ -19,29 +19,29 @@ import (
 type Act interface {
 	// authorize checks every permission that the action needs. It runs when the action is planned,
 	// and again when it is executed.
-	allowed(ctx context.Context, s *Acts, who *Actor, ask ask) error
+	authorize(ctx context.Context, s *Acts, who *Actor, ask permissionFunc) error
 	// plan describes the action's effect and saves the target's current state.
-	plan(p *planning) Item
+	plan(p *planner) Item
 	// execute performs the action and returns its inverse, or nil if it cannot be undone. It fails
 	// with service.Stale if the target has changed since planning.
-	do(ctx context.Context, s *Acts, who *Actor) (Act, error)
+	execute(ctx context.Context, s *Acts, who *Actor) (Act, error)
 	// auditRecord returns the action's record for the audit log.
-	about() Record
+	auditRecord() Record
 }
 
 // The implementations of Act.
 var (
-	_ Act = (*removal)(nil)
-	_ Act = (*putBack)(nil)
-	_ Act = (*duplicate)(nil)
-	_ Act = (*labelling)(nil)
-	_ Act = (*setting)(nil)
-	_ Act = (*emptying)(nil)
-	_ Act = (*refounding)(nil)
+	_ Act = (*deleteConfig)(nil)
+	_ Act = (*restoreConfig)(nil)
+	_ Act = (*copyConfig)(nil)
+	_ Act = (*relabelConfig)(nil)
+	_ Act = (*updateInstance)(nil)
+	_ Act = (*deleteService)(nil)
+	_ Act = (*restoreService)(nil)
 )
 
 // permissionFunc returns an error if an action on a resource is denied.
-type ask func(auth.Resource, auth.Action) error
+type permissionFunc func(auth.Resource, auth.Action) error
 
 // Actor is the user who plans and executes bulk actions.
 type Actor struct {
@@ -79,11 +79,11 @@ func NewActs(c *config.Service, l *listeners.Service, n *naming.Service, owns fu
 }
 
 // planner holds the state that the actions of one plan share during planning.
-type planning struct {
+type planner struct {
 	*Acts
-	who         *Actor
-	listening   listeners.Counts
-	subscribers map[naming.Key]int
+	actor          *Actor
+	listenerCounts listeners.Counts
+	subscribers    map[naming.Key]int
 }
 
 func warning(key string, pairs ...string) Warning {
@@ -104,16 +104,16 @@ func errNotAllowed() error { return service.Errorf(service.Forbidden, "authoriza
 
 // Plan creates and stores a plan for a user's actions. undoes is the ID of the plan that they
 // revert, or empty.
-func (s *Acts) Plan(ctx context.Context, who *Actor, action, undoes string, acts []Act) (View, error) {
-	p := planning{Acts: s, who: who, subscribers: s.countSubscribers(ctx, acts)}
+func (s *Acts) Plan(ctx context.Context, actor *Actor, action, undoes string, acts []Act) (View, error) {
+	p := planner{Acts: s, actor: actor, subscribers: s.countSubscribers(ctx, acts)}
 	if s.listeners != nil {
-		p.listening = s.listeners.CountsHere()
+		p.listenerCounts = s.listeners.CountsHere()
 		if keys := configsOf(acts); len(keys) > 0 { // with no keys, AddOthers would count all configs
-			s.listeners.AddOthers(ctx, p.listening, keys[0].Tenant, keys)
+			s.listeners.AddOthers(ctx, p.listenerCounts, keys[0].Tenant, keys)
 		}
 	}
-	ask := func(r auth.Resource, do auth.Action) error {
-		if who.Viewer.Allows(r, do) {
+	check := func(r auth.Resource, do auth.Action) error {
+		if actor.Viewer.Allows(r, do) {
 			return nil
 		}
 		return errNotAllowed()
@@ -121,16 +121,16 @@ func (s *Acts) Plan(ctx context.Context, who *Actor, action, undoes string, acts
 	items := make([]Item, len(acts))
 	for i, act := range acts {
 		items[i] = act.plan(&p)
-		items[i].Allowed = act.allowed(ctx, s, who, ask) == nil
+		items[i].Allowed = act.authorize(ctx, s, actor, check) == nil
 	}
 	if s.naming != nil {
-		s.warnLast(acts, items)
+		s.warnLastInstances(acts, items)
 	}
-	made, err := s.plans.Add(strings.Clone(who.User), strings.Clone(action), strings.Clone(undoes), items, acts)
+	plan, err := s.plans.Add(strings.Clone(actor.User), strings.Clone(action), strings.Clone(undoes), items, acts)
 	if err != nil {
 		return View{}, service.Wrap(service.Unavailable, err, "too many bulk operations are in progress; try again later")
 	}
-	return made.View(), nil
+	return plan.View(), nil
 }
 
 // Get returns one of the user's plans.
@@ -144,12 +144,12 @@ func (s *Acts) Get(user, id string) (*Plan[Act], error) {
 
 // Apply executes the actions of a plan, and calls record after each. It returns ErrExpired if the
 // plan has expired.
-func (s *Acts) Apply(ctx context.Context, who *Actor, p *Plan[Act], record func(r Record, how Outcome, msg string)) error {
+func (s *Acts) Apply(ctx context.Context, actor *Actor, p *Plan[Act], record func(r Record, how Outcome, msg string)) error {
 	pending := p.Pending()
-	var done []attempt
+	var done []actionResult
 	return p.Apply(func(act Act) Result[Act] {
 		if len(done) == 0 {
-			done = s.doSome(ctx, who, pending)
+			done = s.executeBatch(ctx, actor, pending)
 		}
 		x := done[0]
 		done, pending = done[1:], pending[1:]
@@ -160,38 +160,38 @@ func (s *Acts) Apply(ctx context.Context, who *Actor, p *Plan[Act], record func(
 		if x.undo != nil && (x.err == nil || errors.Is(x.err, service.ErrUnconfirmed)) {
 			r.Undo = &x.undo
 		}
-		record(act.about(), r.Outcome, r.Error)
+		record(act.auditRecord(), r.Outcome, r.Error)
 		return r
 	})
 }
 
 // actionResult is the result of executing one action.
-type attempt struct {
+type actionResult struct {
 	undo Act
 	err  error
 }
 
-func (s *Acts) do(ctx context.Context, who *Actor, act Act) (x attempt) {
-	if x.err = act.allowed(ctx, s, who, who.May); x.err == nil {
-		x.undo, x.err = act.do(ctx, s, who)
+func (s *Acts) execute(ctx context.Context, actor *Actor, act Act) (x actionResult) {
+	if x.err = act.authorize(ctx, s, actor, actor.May); x.err == nil {
+		x.undo, x.err = act.execute(ctx, s, actor)
 	}
 	return x
 }
 
 // executeBatch executes the first action. If that is a config action, it also executes as many of
 // the following config actions as fit in the same change set.
-func (s *Acts) doSome(ctx context.Context, who *Actor, acts []Act) (done []attempt) {
+func (s *Acts) executeBatch(ctx context.Context, actor *Actor, acts []Act) (done []actionResult) {
 	first := configsOf(acts[:1])
 	if len(first) == 0 {
-		return []attempt{s.do(ctx, who, acts[0])}
+		return []actionResult{s.execute(ctx, actor, acts[0])}
 	}
-	set, writers := s.config.NewSet("bulk", first[0].Tenant, who.By), []int{}
+	set, writers := s.config.NewSet("bulk", first[0].Tenant, actor.By), []int{}
 	set.Anyway = true
 	for i, act := range acts {
 		if k := configsOf(acts[i : i+1]); len(k) == 0 || k[0].Tenant != set.Tenant || set.Full(0) {
 			break
 		}
-		for done = append(done, s.do(set.Plan(ctx), who, act)); len(writers) < len(set.Writes); {
+		for done = append(done, s.execute(set.Plan(ctx), actor, act)); len(writers) < len(set.Writes); {
 			writers = append(writers, i)
 		}
 	}
@@ -221,13 +221,13 @@ func outcomeOf(err error) Outcome {
 func configsOf(acts []Act) (keys []config.Key) {
 	for _, act := range acts {
 		switch x := act.(type) {
-		case *removal:
+		case *deleteConfig:
 			keys = append(keys, x.key)
-		case *putBack:
-			keys = append(keys, x.was.ConfigKey)
-		case *duplicate:
+		case *restoreConfig:
+			keys = append(keys, x.previous.ConfigKey)
+		case *copyConfig:
 			keys = append(keys, x.to)
-		case *labelling:
+		case *relabelConfig:
 			keys = append(keys, x.key)
 		}
 	}
@@ -243,9 +243,9 @@ func Concerned(acts []Act) (confirm, noted []string) {
 	}
 	for _, act := range acts {
 		switch x := act.(type) {
-		case *emptying:
+		case *deleteService:
 			confirm = append(confirm, config.Namespace(x.key.Namespace))
-		case *setting:
+		case *updateInstance:
 			if x.change.Deregister {
 				confirm = append(confirm, config.Namespace(x.key.Namespace))
 			}

@@ -31,17 +31,17 @@ type configState struct {
 
 // configState returns the state of a config, or nil if it does not exist or the user may not read
 // it.
-func (p *planning) configState(k config.Key) any {
+func (p *planner) configState(k config.Key) any {
 	c := p.config.Copy(k, "")
-	if c == nil || !p.who.Viewer.Sees(config.Resource(k)) {
+	if c == nil || !p.actor.Viewer.Sees(config.Resource(k)) {
 		return nil
 	}
 	return configState{c.MD5, c.Type, c.Size}
 }
 
 // usageWarnings returns warnings if a config has listeners or rollouts.
-func (p *planning) inUse(k config.Key) (out []Warning) {
-	if n := p.listening.All[k]; n > 0 {
+func (p *planner) usageWarnings(k config.Key) (out []Warning) {
+	if n := p.listenerCounts.All[k]; n > 0 {
 		out = append(out, warning("listened", "n", strconv.Itoa(n)))
 	}
 	if n := len(p.config.Cache().Get(k).Grays()); n > 0 {
@@ -50,29 +50,29 @@ func (p *planning) inUse(k config.Key) (out []Warning) {
 	return out
 }
 
-func namesOf(k config.Key) map[string]string {
+func configNames(k config.Key) map[string]string {
 	return map[string]string{"namespaceId": service.NamespaceID(k.Tenant), "groupName": k.Group, "dataId": k.DataID}
 }
 
 // deleteConfig deletes a config if it still has the digest that was seen during planning.
-type removal struct {
+type deleteConfig struct {
 	key config.Key
 	md5 string
 }
 
 // RemoveConfig returns an action that deletes the config with the given digest. An empty digest
 // matches any version.
-func RemoveConfig(k config.Key, md5 string) Act { return &removal{k, md5} }
+func RemoveConfig(k config.Key, md5 string) Act { return &deleteConfig{k, md5} }
 
-func (r *removal) about() Record {
-	return Record{Resource: auth.Config, Names: namesOf(r.key), Before: r.md5}
+func (r *deleteConfig) auditRecord() Record {
+	return Record{Resource: auth.Config, Names: configNames(r.key), Before: r.md5}
 }
 
-func (r *removal) allowed(_ context.Context, _ *Acts, _ *Actor, ask ask) error {
-	return ask(config.Resource(r.key), auth.Write)
+func (r *deleteConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(config.Resource(r.key), auth.Write)
 }
 
-func (r *removal) plan(p *planning) Item {
+func (r *deleteConfig) plan(p *planner) Item {
 	now := p.config.MD5(r.key, "")
 	it := Item{Target: configTargetOf(r.key), Effect: Delete, Before: p.configState(r.key)}
 	switch {
@@ -85,54 +85,54 @@ func (r *removal) plan(p *planning) Item {
 		it.Warnings = append(it.Warnings, warning("changed"))
 		r.md5 = now
 	}
-	it.Warnings = append(it.Warnings, p.inUse(r.key)...)
+	it.Warnings = append(it.Warnings, p.usageWarnings(r.key)...)
 	return it
 }
 
-func (r *removal) do(ctx context.Context, s *Acts, who *Actor) (Act, error) {
-	was, err := s.config.Detail(ctx, r.key)
+func (r *deleteConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
+	previous, err := s.config.Detail(ctx, r.key)
 	switch {
 	case err != nil:
 		return nil, err
-	case was == nil || was.MD5 != r.md5:
+	case previous == nil || previous.MD5 != r.md5:
 		return nil, errStale()
 	}
-	if err := s.config.RemoveExactly(ctx, r.key, r.md5, who.By); err != nil {
+	if err := s.config.RemoveExactly(ctx, r.key, r.md5, actor.By); err != nil {
 		return nil, err
 	}
-	return putBackOf(was, ""), nil
+	return newRestoreConfig(previous, ""), nil
 }
 
 // restoreConfig republishes a config, including its metadata, as it was before it was deleted or
 // replaced. It reads the content from the config history.
-type putBack struct {
-	was    config.Row // without its content
-	size   int
-	expect string // the expected current digest; empty if the config must not exist
+type restoreConfig struct {
+	previous config.Row // without its content
+	size     int
+	expect   string // the expected current digest; empty if the config must not exist
 }
 
-func putBackOf(was *config.Row, expect string) *putBack {
-	b := &putBack{was: *was, size: len(was.Content), expect: expect}
-	b.was.Content = ""
+func newRestoreConfig(previous *config.Row, expect string) *restoreConfig {
+	b := &restoreConfig{previous: *previous, size: len(previous.Content), expect: expect}
+	b.previous.Content = ""
 	return b
 }
 
-func (b *putBack) about() Record {
-	return Record{Resource: auth.Config, Names: namesOf(b.was.ConfigKey), Before: b.expect, After: b.was.MD5}
+func (b *restoreConfig) auditRecord() Record {
+	return Record{Resource: auth.Config, Names: configNames(b.previous.ConfigKey), Before: b.expect, After: b.previous.MD5}
 }
 
-func (b *putBack) allowed(_ context.Context, _ *Acts, _ *Actor, ask ask) error {
-	return ask(config.Resource(b.was.ConfigKey), auth.Write)
+func (b *restoreConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(config.Resource(b.previous.ConfigKey), auth.Write)
 }
 
-func (b *putBack) plan(p *planning) Item {
-	k := b.was.ConfigKey
-	it := Item{Target: configTargetOf(k), Effect: Create, Before: p.configState(k), Warnings: p.inUse(k)}
+func (b *restoreConfig) plan(p *planner) Item {
+	k := b.previous.ConfigKey
+	it := Item{Target: configTargetOf(k), Effect: Create, Before: p.configState(k), Warnings: p.usageWarnings(k)}
 	if b.expect != "" {
 		it.Effect = Update
 	}
-	if p.who.Viewer.Sees(config.Resource(k)) {
-		it.After = configState{b.was.MD5, deref(b.was.Type), b.size}
+	if p.actor.Viewer.Sees(config.Resource(k)) {
+		it.After = configState{b.previous.MD5, deref(b.previous.Type), b.size}
 	}
 	if p.config.MD5(k, "") != b.expect {
 		it.Warnings = append(it.Warnings, warning("changed")) // it will fail with a conflict, because later changes are never overwritten
@@ -141,46 +141,46 @@ func (b *putBack) plan(p *planning) Item {
 }
 
 // loadContent reads the config's previous content and encrypted data key from the config history.
-func (b *putBack) content(ctx context.Context, s *Acts) (content, key string, err error) {
-	const look = 50 // the version is among the most recent ones
-	page, err := s.config.History(ctx, b.was.ConfigKey, 1, look)
+func (b *restoreConfig) loadContent(ctx context.Context, s *Acts) (content, key string, err error) {
+	const maxVersions = 50 // the version is among the most recent ones
+	page, err := s.config.History(ctx, b.previous.ConfigKey, 1, maxVersions)
 	if err != nil {
 		return "", "", err
 	}
 	for i := range page.Items {
 		h := &page.Items[i]
-		if op := strings.TrimSpace(h.Op); h.MD5 != b.was.MD5 || h.PublishType == "gray" || op != "D" && op != "U" {
+		if op := strings.TrimSpace(h.Op); h.MD5 != b.previous.MD5 || h.PublishType == "gray" || op != "D" && op != "U" {
 			continue
 		}
-		full, err := s.config.Version(ctx, b.was.ConfigKey, h.NID)
+		full, err := s.config.Version(ctx, b.previous.ConfigKey, h.NID)
 		if err != nil {
 			return "", "", err
 		}
-		if full != nil && full.MD5 == b.was.MD5 {
+		if full != nil && full.MD5 == b.previous.MD5 {
 			return full.Content, full.EncryptedDataKey, nil
 		}
 	}
 	return "", "", service.Errorf(service.NotFound, "the previous content is no longer in the config history")
 }
 
-func (b *putBack) do(ctx context.Context, s *Acts, who *Actor) (Act, error) {
-	content, key, err := b.content(ctx, s)
+func (b *restoreConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
+	content, key, err := b.loadContent(ctx, s)
 	if err != nil {
 		return nil, err
 	}
-	p := config.Copied(&b.was, b.was.ConfigKey, who.By)
+	p := config.Copied(&b.previous, b.previous.ConfigKey, actor.By)
 	p.Content, p.EncryptedKey = content, key
-	return s.replace(ctx, p, b.expect)
+	return s.replaceConfig(ctx, p, b.expect)
 }
 
 // replaceConfig publishes p if the config has the digest expect, and returns the inverse action. An
 // empty expect means that the config must not exist.
-func (s *Acts) replace(ctx context.Context, p config.Publish, expect string) (Act, error) {
-	was, err := s.config.Detail(ctx, p.Key)
+func (s *Acts) replaceConfig(ctx context.Context, p config.Publish, expect string) (Act, error) {
+	previous, err := s.config.Detail(ctx, p.Key)
 	switch {
 	case err != nil:
 		return nil, err
-	case expect == "" && was != nil, expect != "" && (was == nil || was.MD5 != expect):
+	case expect == "" && previous != nil, expect != "" && (previous == nil || previous.MD5 != expect):
 		return nil, errStale()
 	}
 	p.Absent, p.CASMD5, p.Present = expect == "", expect, expect != ""
@@ -188,14 +188,14 @@ func (s *Acts) replace(ctx context.Context, p config.Publish, expect string) (Ac
 		return nil, err
 	}
 	now := config.Digest(p.Content)
-	if was == nil {
-		return &removal{p.Key, now}, nil
+	if previous == nil {
+		return &deleteConfig{p.Key, now}, nil
 	}
-	return putBackOf(was, now), nil
+	return newRestoreConfig(previous, now), nil
 }
 
 // copyConfig copies a config, including its metadata.
-type duplicate struct {
+type copyConfig struct {
 	from, to  config.Key
 	md5       string // the source's digest
 	expect    string // the destination's digest; empty if it does not exist
@@ -205,23 +205,23 @@ type duplicate struct {
 // CopyConfig returns an action that copies a config. It replaces an existing config only if
 // overwrite is set.
 func CopyConfig(from, to config.Key, overwrite bool) Act {
-	return &duplicate{from: from, to: to, overwrite: overwrite}
+	return &copyConfig{from: from, to: to, overwrite: overwrite}
 }
 
-func (d *duplicate) about() Record {
-	names := namesOf(d.to)
+func (d *copyConfig) auditRecord() Record {
+	names := configNames(d.to)
 	names["from"] = config.GroupKey(d.from)
 	return Record{Resource: auth.Config, Names: names, Before: d.expect, After: d.md5}
 }
 
-func (d *duplicate) allowed(ctx context.Context, s *Acts, who *Actor, ask ask) error {
-	if err := who.Secrets.MayCopy(ctx, s.config, d.from, ask); err != nil {
+func (d *copyConfig) authorize(ctx context.Context, s *Acts, actor *Actor, check permissionFunc) error {
+	if err := actor.Secrets.MayCopy(ctx, s.config, d.from, check); err != nil {
 		return err
 	}
-	return ask(config.Resource(d.to), auth.Write)
+	return check(config.Resource(d.to), auth.Write)
 }
 
-func (d *duplicate) plan(p *planning) Item {
+func (d *copyConfig) plan(p *planner) Item {
 	d.md5, d.expect = p.config.MD5(d.from, ""), p.config.MD5(d.to, "")
 	it := Item{Target: configTargetOf(d.to), Effect: Create, Before: p.configState(d.to), After: p.configState(d.from)}
 	switch {
@@ -232,12 +232,12 @@ func (d *duplicate) plan(p *planning) Item {
 	case d.expect != "" && !d.overwrite:
 		it.Effect, it.Warnings = None, []Warning{warning("exists")}
 	case d.expect != "":
-		it.Effect, it.Warnings = Update, p.inUse(d.to)
+		it.Effect, it.Warnings = Update, p.usageWarnings(d.to)
 	}
 	return it
 }
 
-func (d *duplicate) do(ctx context.Context, s *Acts, who *Actor) (Act, error) {
+func (d *copyConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
 	r, err := s.config.Detail(ctx, d.from)
 	switch {
 	case err != nil:
@@ -245,7 +245,7 @@ func (d *duplicate) do(ctx context.Context, s *Acts, who *Actor) (Act, error) {
 	case r == nil || r.MD5 != d.md5:
 		return nil, errStale()
 	}
-	return s.replace(ctx, config.Copied(r, d.to, who.By), d.expect)
+	return s.replaceConfig(ctx, config.Copied(r, d.to, actor.By), d.expect)
 }
 
 func deref(s *string) string {

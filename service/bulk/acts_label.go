@@ -24,7 +24,7 @@ func labelsOf(kind, app, desc, tags string) labels {
 
 // equal reports whether l and m are equal. It ignores the order of tags, which the database does
 // not preserve.
-func (l labels) same(m labels) bool {
+func (l labels) equal(m labels) bool {
 	return l.Type == m.Type && l.App == m.App && l.Desc == m.Desc && slices.Equal(slices.Sorted(slices.Values(l.Tags)), slices.Sorted(slices.Values(m.Tags)))
 }
 
@@ -41,7 +41,7 @@ func (r *Relabel) Blank() bool {
 }
 
 // applyTo returns l with the change applied.
-func (r *Relabel) of(l labels) labels {
+func (r *Relabel) applyTo(l labels) labels {
 	for p, v := range map[*string]*string{&l.Type: r.Type, &l.App: r.App, &l.Desc: r.Desc} {
 		if v != nil {
 			*p = *v
@@ -62,29 +62,29 @@ func (r *Relabel) of(l labels) labels {
 
 // relabelConfig changes the metadata of a config. The content is unchanged, so listeners are not
 // notified.
-type labelling struct {
-	key      config.Key
-	how      Relabel
-	md5      string // the content's digest; empty matches any version, until planning sets it
-	was, now labels // set during planning
-	back     bool   // after holds the earlier metadata, which is restored as is
+type relabelConfig struct {
+	key           config.Key
+	change        Relabel
+	md5           string // the content's digest; empty matches any version, until planning sets it
+	before, after labels // set during planning
+	isUndo        bool   // after holds the earlier metadata, which is restored as is
 }
 
 // LabelConfig returns an action that changes the metadata of the config with the given digest. An
 // empty digest matches any version.
-func LabelConfig(k config.Key, how Relabel, md5 string) Act {
-	return &labelling{key: k, how: how, md5: md5}
+func LabelConfig(k config.Key, change Relabel, md5 string) Act {
+	return &relabelConfig{key: k, change: change, md5: md5}
 }
 
-func (l *labelling) about() Record {
-	return Record{Resource: auth.Config, Names: namesOf(l.key), Before: l.md5, After: l.md5}
+func (l *relabelConfig) auditRecord() Record {
+	return Record{Resource: auth.Config, Names: configNames(l.key), Before: l.md5, After: l.md5}
 }
 
-func (l *labelling) allowed(_ context.Context, _ *Acts, _ *Actor, ask ask) error {
-	return ask(config.Resource(l.key), auth.Write)
+func (l *relabelConfig) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(config.Resource(l.key), auth.Write)
 }
 
-func (l *labelling) plan(p *planning) Item {
+func (l *relabelConfig) plan(p *planner) Item {
 	it := Item{Target: configTargetOf(l.key), Effect: Update}
 	x := p.config.Cache().Get(l.key)
 	if x == nil || x.Formal == nil || x.Formal.About == nil {
@@ -93,42 +93,42 @@ func (l *labelling) plan(p *planning) Item {
 	}
 	seen := labelsOf(x.Formal.Type, x.Formal.About.AppName, x.Formal.About.Desc, x.Formal.About.Tags)
 	switch {
-	case !l.back:
-		l.was, l.now = seen, l.how.of(seen)
-	case !l.was.same(seen) || l.md5 != x.Formal.MD5:
+	case !l.isUndo:
+		l.before, l.after = seen, l.change.applyTo(seen)
+	case !l.before.equal(seen) || l.md5 != x.Formal.MD5:
 		it.Warnings = append(it.Warnings, warning("changed")) // it will fail with a conflict
 	}
-	if !l.back {
+	if !l.isUndo {
 		if l.md5 != "" && l.md5 != x.Formal.MD5 {
 			it.Warnings = append(it.Warnings, warning("changed"))
 		}
 		l.md5 = x.Formal.MD5
 	}
-	joined := strings.Join(l.now.Tags, ",")
+	joined := strings.Join(l.after.Tags, ",")
 	switch {
-	case seen.same(l.now):
+	case seen.equal(l.after):
 		it.Effect, it.Warnings = None, []Warning{warning("same")}
 	case (&config.Publish{Tags: &joined}).CheckAbout() != nil:
 		it.Effect, it.Warnings = None, []Warning{warning("tags_full")}
 	}
-	if p.who.Viewer.Sees(config.Resource(l.key)) {
-		it.Before, it.After = seen, l.now
+	if p.actor.Viewer.Sees(config.Resource(l.key)) {
+		it.Before, it.After = seen, l.after
 	}
 	return it
 }
 
-func (l *labelling) do(ctx context.Context, s *Acts, who *Actor) (Act, error) {
+func (l *relabelConfig) execute(ctx context.Context, s *Acts, actor *Actor) (Act, error) {
 	r, err := s.config.Detail(ctx, l.key)
 	switch {
 	case err != nil:
 		return nil, err
-	case r == nil || r.MD5 != l.md5 || !l.was.same(labelsOf(deref(r.Type), r.AppName, deref(r.Desc), deref(r.Tags))):
+	case r == nil || r.MD5 != l.md5 || !l.before.equal(labelsOf(deref(r.Type), r.AppName, deref(r.Desc), deref(r.Tags))):
 		return nil, errStale()
 	}
-	tags := strings.Join(l.now.Tags, ",")
+	tags := strings.Join(l.after.Tags, ",")
 	err = s.config.Publish(ctx, config.Publish{
-		Key: l.key, Content: r.Content, EncryptedKey: r.EncryptedDataKey, AppName: &l.now.App, Type: &l.now.Type, Desc: &l.now.Desc, Tags: &tags,
-		Use: r.Use, Effect: r.Effect, Schema: r.Schema, CASMD5: l.md5, Present: true, By: who.By,
+		Key: l.key, Content: r.Content, EncryptedKey: r.EncryptedDataKey, AppName: &l.after.App, Type: &l.after.Type, Desc: &l.after.Desc, Tags: &tags,
+		Use: r.Use, Effect: r.Effect, Schema: r.Schema, CASMD5: l.md5, Present: true, By: actor.By,
 	})
-	return &labelling{key: l.key, md5: l.md5, was: l.now, now: l.was, back: true}, err
+	return &relabelConfig{key: l.key, md5: l.md5, before: l.after, after: l.before, isUndo: true}, err
 }

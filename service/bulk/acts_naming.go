@@ -32,14 +32,14 @@ type InstanceChange struct {
 }
 
 // Change changes an instance immediately, without a plan.
-func (s *Acts) Change(ctx context.Context, who *Actor, k naming.Key, in Instance, c InstanceChange) error {
-	if err := who.May(k.Resource(), auth.Write); err != nil {
+func (s *Acts) Change(ctx context.Context, actor *Actor, k naming.Key, in Instance, c InstanceChange) error {
+	if err := actor.May(k.Resource(), auth.Write); err != nil {
 		return err
 	}
-	return s.change(ctx, who.User, k, in, c)
+	return s.changeInstance(ctx, actor.User, k, in, c)
 }
 
-func (s *Acts) change(ctx context.Context, user string, k naming.Key, in Instance, c InstanceChange) error {
+func (s *Acts) changeInstance(ctx context.Context, user string, k naming.Key, in Instance, c InstanceChange) error {
 	switch {
 	case c.Deregister && in.Ephemeral && !s.owns(in.IP, in.Port):
 		return service.Errorf(service.Unavailable, "this ephemeral instance is managed by another node; deregister it individually")
@@ -71,23 +71,23 @@ func instanceStateOf(in *naming.Instance) instanceState {
 }
 
 // updateInstance overrides or deregisters one instance.
-type setting struct {
+type updateInstance struct {
 	key    naming.Key
 	in     Instance
 	change InstanceChange
 
-	back bool            // restore override instead of applying change
-	set  *naming.Overlay // the override to restore; nil means none
+	isUndo   bool            // restore override instead of applying change
+	override *naming.Overlay // the override to restore; nil means none
 
-	seen, next instanceState // the state during planning, and the state that will result
+	before, next instanceState // the state during planning, and the state that will result
 }
 
 // SetInstance returns an action that changes an instance.
 func SetInstance(k naming.Key, in Instance, c InstanceChange) Act {
-	return &setting{key: k, in: in, change: c}
+	return &updateInstance{key: k, in: in, change: c}
 }
 
-func (s *setting) about() Record {
+func (s *updateInstance) auditRecord() Record {
 	names := serviceNames(s.key)
 	names["instance"] = naming.Address(s.in.IP, s.in.Port)
 	names["clusterName"] = s.in.Cluster
@@ -101,19 +101,19 @@ func serviceNames(k naming.Key) map[string]string {
 	return map[string]string{"namespaceId": k.Namespace, "groupName": k.Group, "serviceName": k.Service}
 }
 
-func (s *setting) allowed(_ context.Context, _ *Acts, _ *Actor, ask ask) error {
-	return ask(s.key.Resource(), auth.Write)
+func (s *updateInstance) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(s.key.Resource(), auth.Write)
 }
 
-func (s *setting) plan(p *planning) Item {
+func (s *updateInstance) plan(p *planner) Item {
 	it := Item{Target: instanceTarget{"instance", s.key.Namespace, s.in}, Effect: Update}
 	d, ok := p.naming.DetailOf(s.key, s.in.at())
 	if !ok {
 		it.Effect, it.Warnings = None, []Warning{warning("missing")}
 		return it
 	}
-	s.seen = instanceStateOf(d.Shown)
-	s.next = s.after(&d)
+	s.before = instanceStateOf(d.Shown)
+	s.next = s.stateAfter(&d)
 	switch {
 	case s.change.Deregister:
 		it.Effect = Delete
@@ -121,11 +121,11 @@ func (s *setting) plan(p *planning) Item {
 		if d.Shown.Ephemeral {
 			it.Warnings = append(it.Warnings, warning("comes_back"))
 		}
-	case !s.back && (s.change.Reset && d.Set == nil || !s.change.Reset && s.next == s.seen):
+	case !s.isUndo && (s.change.Reset && d.Set == nil || !s.change.Reset && s.next == s.before):
 		it.Effect, it.Warnings = None, []Warning{warning("same")}
 	}
-	if p.who.Viewer.Sees(s.key.Resource()) {
-		it.Before = s.seen
+	if p.actor.Viewer.Sees(s.key.Resource()) {
+		it.Before = s.before
 		if !s.change.Deregister {
 			it.After = s.next
 		}
@@ -134,12 +134,12 @@ func (s *setting) plan(p *planning) Item {
 }
 
 // stateAfter returns the instance's state after the action.
-func (s *setting) after(d *naming.Detail) instanceState {
-	out := s.seen
+func (s *updateInstance) stateAfter(d *naming.Detail) instanceState {
+	out := s.before
 	o := &naming.Overlay{Enabled: s.change.Enabled, Weight: s.change.Weight}
-	if s.change.Reset || s.back {
-		out, o = instanceStateOf(d.Sent), s.set
-		out.Healthy = s.seen.Healthy
+	if s.change.Reset || s.isUndo {
+		out, o = instanceStateOf(d.Sent), s.override
+		out.Healthy = s.before.Healthy
 	}
 	if o != nil && o.Enabled != nil {
 		out.Enabled = *o.Enabled
@@ -152,15 +152,15 @@ func (s *setting) after(d *naming.Detail) instanceState {
 
 // warnLastInstances adds a warning to the actions that together take a service out of traffic, by
 // disabling or removing its last instances or its last healthy ones.
-func (s *Acts) warnLast(acts []Act, items []Item) {
+func (s *Acts) warnLastInstances(acts []Act, items []Item) {
 	type loss struct {
 		at      []int
 		healthy int
 	}
 	lost := map[naming.Key]*loss{}
 	for i, act := range acts {
-		x, ok := act.(*setting)
-		if !ok || items[i].Effect == None || !x.seen.Enabled || x.next.Enabled && !x.change.Deregister {
+		x, ok := act.(*updateInstance)
+		if !ok || items[i].Effect == None || !x.before.Enabled || x.next.Enabled && !x.change.Deregister {
 			continue
 		}
 		l := lost[x.key]
@@ -169,7 +169,7 @@ func (s *Acts) warnLast(acts []Act, items []Item) {
 			lost[x.key] = l
 		}
 		l.at = append(l.at, i)
-		if x.seen.Healthy {
+		if x.before.Healthy {
 			l.healthy++
 		}
 	}
@@ -186,29 +186,29 @@ func (s *Acts) warnLast(acts []Act, items []Item) {
 
 // checkUnchanged returns the instance, or an error if it has changed since planning. A change in
 // health is ignored.
-func (s *setting) asSeen(n *naming.Service) (naming.Detail, error) {
+func (s *updateInstance) checkUnchanged(n *naming.Service) (naming.Detail, error) {
 	d, ok := n.DetailOf(s.key, s.in.at())
 	if !ok {
 		return d, errStale()
 	}
 	now := instanceStateOf(d.Shown)
-	now.Healthy = s.seen.Healthy
-	if now != s.seen {
+	now.Healthy = s.before.Healthy
+	if now != s.before {
 		return d, errStale()
 	}
 	return d, nil
 }
 
-func (s *setting) do(ctx context.Context, acts *Acts, who *Actor) (Act, error) {
-	d, err := s.asSeen(acts.naming)
+func (s *updateInstance) execute(ctx context.Context, acts *Acts, actor *Actor) (Act, error) {
+	d, err := s.checkUnchanged(acts.naming)
 	if err != nil {
 		return nil, err
 	}
-	undo := &setting{key: s.key, in: s.in, back: true, set: d.Set}
-	if s.back {
-		return undo, acts.naming.PutBack(ctx, s.key, s.in.at(), s.set, who.User)
+	undo := &updateInstance{key: s.key, in: s.in, isUndo: true, override: d.Set}
+	if s.isUndo {
+		return undo, acts.naming.PutBack(ctx, s.key, s.in.at(), s.override, actor.User)
 	}
-	if err := acts.change(ctx, who.User, s.key, s.in, s.change); err != nil || s.change.Deregister {
+	if err := acts.changeInstance(ctx, actor.User, s.key, s.in, s.change); err != nil || s.change.Deregister {
 		return nil, err
 	}
 	return undo, nil
@@ -235,17 +235,17 @@ type serviceState struct {
 }
 
 // deleteService deletes a service that has no instances.
-type emptying struct{ key naming.Key }
+type deleteService struct{ key naming.Key }
 
 // DeleteService returns an action that deletes a service if it has no instances.
-func DeleteService(k naming.Key) Act { return &emptying{k} }
+func DeleteService(k naming.Key) Act { return &deleteService{k} }
 
-func (e *emptying) about() Record {
+func (e *deleteService) auditRecord() Record {
 	return Record{Resource: auth.Naming, Names: serviceNames(e.key)}
 }
 
-func (e *emptying) allowed(_ context.Context, _ *Acts, _ *Actor, ask ask) error {
-	return ask(e.key.Resource(), auth.Write)
+func (e *deleteService) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(e.key.Resource(), auth.Write)
 }
 
 // countSubscribers counts the subscribers of the services that the actions delete.
@@ -253,7 +253,7 @@ func (s *Acts) countSubscribers(ctx context.Context, acts []Act) map[naming.Key]
 	var keys []naming.Key
 	counts := map[naming.Key]int{}
 	for _, act := range acts {
-		if e, ok := act.(*emptying); ok {
+		if e, ok := act.(*deleteService); ok {
 			keys, counts[e.key] = append(keys, e.key), s.naming.SubscriberCount(e.key)
 		}
 	}
@@ -263,11 +263,11 @@ func (s *Acts) countSubscribers(ctx context.Context, acts []Act) map[naming.Key]
 	return counts
 }
 
-func (e *emptying) plan(p *planning) Item {
+func (e *deleteService) plan(p *planner) Item {
 	it := Item{Target: serviceTargetOf(e.key), Effect: Delete}
 	v := p.naming.View(e.key)
 	subscribers := p.subscribers[e.key]
-	if v.Exists && p.who.Viewer.Sees(e.key.Resource()) {
+	if v.Exists && p.actor.Viewer.Sees(e.key.Resource()) {
 		it.Before = serviceState{v.Ephemeral, len(v.Instances), subscribers, service.Float(v.Threshold())}
 	}
 	switch {
@@ -286,7 +286,7 @@ func (e *emptying) plan(p *planning) Item {
 	return it
 }
 
-func (e *emptying) do(ctx context.Context, s *Acts, _ *Actor) (Act, error) {
+func (e *deleteService) execute(ctx context.Context, s *Acts, _ *Actor) (Act, error) {
 	v := s.naming.View(e.key)
 	if !v.Exists {
 		return nil, errStale()
@@ -295,7 +295,7 @@ func (e *emptying) do(ctx context.Context, s *Acts, _ *Actor) (Act, error) {
 	if err != nil {
 		return nil, service.Wrap(service.Internal, err, "failed to encode the service's selector")
 	}
-	undo := &refounding{naming.Spec{
+	undo := &restoreService{naming.Spec{
 		Key: e.key, Ephemeral: v.Ephemeral, Threshold: v.Threshold(), Metadata: string(v.Metadata().AppendJSON(nil)), Selector: string(sel),
 	}}
 	return undo, s.naming.DeleteService(ctx, e.key)
@@ -303,28 +303,28 @@ func (e *emptying) do(ctx context.Context, s *Acts, _ *Actor) (Act, error) {
 
 // restoreService recreates a deleted service with its protection threshold, metadata and selector.
 // Its cluster settings are not restored.
-type refounding struct{ spec naming.Spec }
+type restoreService struct{ spec naming.Spec }
 
-func (r *refounding) about() Record {
+func (r *restoreService) auditRecord() Record {
 	return Record{Resource: auth.Naming, Names: serviceNames(r.spec.Key)}
 }
 
-func (r *refounding) allowed(_ context.Context, _ *Acts, _ *Actor, ask ask) error {
-	return ask(r.spec.Key.Resource(), auth.Write)
+func (r *restoreService) authorize(_ context.Context, _ *Acts, _ *Actor, check permissionFunc) error {
+	return check(r.spec.Key.Resource(), auth.Write)
 }
 
-func (r *refounding) plan(p *planning) Item {
+func (r *restoreService) plan(p *planner) Item {
 	k := r.spec.Key
 	it := Item{Target: serviceTargetOf(k), Effect: Create}
 	if p.naming.View(k).Exists {
 		it.Effect, it.Warnings = None, []Warning{warning("exists")}
 	}
-	if p.who.Viewer.Sees(k.Resource()) {
+	if p.actor.Viewer.Sees(k.Resource()) {
 		it.After = serviceState{Ephemeral: r.spec.Ephemeral, Threshold: service.Float(r.spec.Threshold)}
 	}
 	return it
 }
 
-func (r *refounding) do(ctx context.Context, s *Acts, _ *Actor) (Act, error) {
-	return &emptying{r.spec.Key}, s.naming.CreateService(ctx, &r.spec)
+func (r *restoreService) execute(ctx context.Context, s *Acts, _ *Actor) (Act, error) {
+	return &deleteService{r.spec.Key}, s.naming.CreateService(ctx, &r.spec)
 }

@@ -19,17 +19,17 @@ type operator struct {
 	who  *bulk.Actor
 }
 
-func newOperator(t *testing.T, c *servicetest.Cluster, who auth.Viewer) operator {
+func newOperator(t *testing.T, c *servicetest.Cluster, actor auth.Viewer) operator {
 	t.Helper()
 	n := c.Nodes[0]
 	may := func(r auth.Resource, do auth.Action) error {
-		if who.User == nil {
+		if actor.User == nil {
 			return nil
 		}
-		return c.Auth.Authorize(*who.User, r, do)
+		return c.Auth.Authorize(*actor.User, r, do)
 	}
 	owns := func(ip string, _ uint16) bool { return ip != "remote" }
-	return operator{t, bulk.NewActs(n.Config, n.Listeners, n.Naming, owns), &bulk.Actor{Viewer: who, Secrets: c.Masker.Viewer(who.Allows, false), May: may}}
+	return operator{t, bulk.NewActs(n.Config, n.Listeners, n.Naming, owns), &bulk.Actor{Viewer: actor, Secrets: c.Masker.Viewer(actor.Allows, false), May: may}}
 }
 
 // plan plans actions, and checks the effect and warnings of each.

@@ -14,10 +14,10 @@ import (
 
 // Limits on plans.
 const (
-	MaxItems = 1000             // per plan
-	Lifetime = 10 * time.Minute // counted from a plan's creation, and again from its completion
-	perUser  = 20               // the oldest plan is dropped first
-	maxPlans = 200              // for all users combined
+	MaxItems        = 1000             // per plan
+	Lifetime        = 10 * time.Minute // counted from a plan's creation, and again from its completion
+	maxPlansPerUser = 20               // the oldest plan is dropped first
+	maxPlans        = 200              // for all users combined
 )
 
 // Errors for plans that do not exist or cannot be created, applied or undone.
@@ -92,7 +92,7 @@ type Plan[T any] struct {
 	id, user, action, undoes string
 
 	mu      sync.Mutex // guards the following fields
-	made    time.Time
+	created time.Time
 	expires time.Time
 	state   State
 	done    int
@@ -123,7 +123,7 @@ func (p *Plan[T]) View() View {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := View{
-		ID: p.id, Action: p.action, Undoes: p.undoes, State: p.state, Made: p.made.UnixMilli(), Expires: p.expires.UnixMilli(), Done: p.done, Of: len(p.items),
+		ID: p.id, Action: p.action, Undoes: p.undoes, State: p.state, Made: p.created.UnixMilli(), Expires: p.expires.UnixMilli(), Done: p.done, Of: len(p.items),
 		Undoable: len(p.undos), Effects: map[Effect]int{}, Outcomes: map[Outcome]int{}, Items: slices.Clone(p.items),
 	}
 	for i := range p.items {
@@ -166,25 +166,25 @@ func (p *Plan[T]) Apply(do func(act T) Result[T]) error {
 	p.state = Applying
 	acts := p.acts
 	p.mu.Unlock()
-	defer p.end()
+	defer p.finish()
 	for i := range acts {
 		r := Result[T]{Outcome: Skipped}
 		if p.items[i].Effect != None { // Effect never changes, so it can be read without the lock
 			r = do(acts[i])
 		}
-		p.note(i, r)
+		p.recordResult(i, r)
 	}
 	return nil
 }
 
 // finish marks the plan as applied. Apply defers it, so that it also runs if an action panics.
-func (p *Plan[T]) end() {
+func (p *Plan[T]) finish() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.state, p.acts, p.expires = Applied, nil, time.Now().Add(Lifetime)
 }
 
-func (p *Plan[T]) note(i int, r Result[T]) {
+func (p *Plan[T]) recordResult(i int, r Result[T]) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.done++
@@ -208,13 +208,13 @@ func (p *Plan[T]) Undo() ([]T, error) {
 }
 
 // isEvictable reports whether the plan has been expired for long enough to be dropped.
-func (p *Plan[T]) gone(now time.Time) bool {
+func (p *Plan[T]) isEvictable(now time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.state != Applying && now.After(p.expires.Add(Lifetime)) // until then, callers get ErrExpired rather than ErrUnknown
 }
 
-func (p *Plan[T]) busy() bool {
+func (p *Plan[T]) isApplying() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.state == Applying
@@ -233,7 +233,7 @@ func New[T any]() *Plans[T] { return &Plans[T]{} }
 // MaxItems. If there are too many plans, Add drops the oldest ones that are not being applied.
 func (s *Plans[T]) Add(user, action, undoes string, items []Item, acts []T) (*Plan[T], error) {
 	now := time.Now()
-	p := &Plan[T]{id: newID(), user: user, action: action, undoes: undoes, made: now, expires: now.Add(Lifetime), state: Planned, items: items, acts: acts}
+	p := &Plan[T]{id: newID(), user: user, action: action, undoes: undoes, created: now, expires: now.Add(Lifetime), state: Planned, items: items, acts: acts}
 	for i := range p.items {
 		p.items[i].Outcome = Waiting
 		if p.items[i].Warnings == nil {
@@ -242,10 +242,10 @@ func (s *Plans[T]) Add(user, action, undoes string, items []Item, acts []T) (*Pl
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.plans = slices.DeleteFunc(s.plans, func(p *Plan[T]) bool { return p.gone(now) })
+	s.plans = slices.DeleteFunc(s.plans, func(p *Plan[T]) bool { return p.isEvictable(now) })
 	own := func(p *Plan[T]) bool { return p.user == user }
 	all := func(*Plan[T]) bool { return true }
-	if !s.room(perUser, own) || !s.room(maxPlans, all) {
+	if !s.makeRoom(maxPlansPerUser, own) || !s.makeRoom(maxPlans, all) {
 		return nil, ErrFull
 	}
 	s.plans = append(s.plans, p)
@@ -254,15 +254,15 @@ func (s *Plans[T]) Add(user, action, undoes string, items []Item, acts []T) (*Pl
 
 // makeRoom drops the oldest matching plans until fewer than limit remain. It returns false if it
 // would have to drop a plan that is being applied. The caller must hold s.mu.
-func (s *Plans[T]) room(most int, counts func(*Plan[T]) bool) bool {
+func (s *Plans[T]) makeRoom(limit int, match func(*Plan[T]) bool) bool {
 	n := 0
 	for _, p := range s.plans {
-		if counts(p) {
+		if match(p) {
 			n++
 		}
 	}
-	for ; n >= most; n-- {
-		i := slices.IndexFunc(s.plans, func(p *Plan[T]) bool { return counts(p) && !p.busy() })
+	for ; n >= limit; n-- {
+		i := slices.IndexFunc(s.plans, func(p *Plan[T]) bool { return match(p) && !p.isApplying() })
 		if i < 0 {
 			return false
 		}
@@ -277,7 +277,7 @@ func (s *Plans[T]) Get(user, id string) (*Plan[T], error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.plans {
-		if p.id == id && p.user == user && !p.gone(now) {
+		if p.id == id && p.user == user && !p.isEvictable(now) {
 			return p, nil
 		}
 	}

@@ -37,7 +37,7 @@ type Commit func(context.Context, config.Author) error
 // PrepareAccess validates replacing one Access with another in the config k, which comes from
 // SentinelAccess or DubboAccess. The config's other rules are preserved. The returned Commit is nil
 // if the config needs no change.
-func (s *Service) PrepareAccess(ctx context.Context, k config.Key, was, next Access) (commit Commit, err error) {
+func (s *Service) PrepareAccess(ctx context.Context, k config.Key, old, next Access) (commit Commit, err error) {
 	r, err := s.Get(ctx, Ref{Key: k})
 	if err != nil {
 		return nil, err
@@ -50,14 +50,14 @@ func (s *Service) PrepareAccess(ctx context.Context, k config.Key, was, next Acc
 	switch rule := members(r.Value); {
 	case rule == nil:
 		before = items(r.Value)
-		after, err = authorities(before, k, was, next)
+		after, err = updateAuthorityRules(before, k, old, next)
 		c.Value = after
-	case word(rule, "enabled") == "false" && len(next.Callers) > 0:
+	case memberString(rule, "enabled") == "false" && len(next.Callers) > 0:
 		err = service.Errorf(service.BadParam, "rule %s is disabled; enable or delete it first", k.DataID)
 	default:
-		before, after = items(rule["conditions"]), blockers(rule, r.kind.target(k.DataID), was, next)
+		before, after = items(rule["conditions"]), updateBlockConditions(rule, r.kind.target(k.DataID), old, next)
 		if rule["conditions"] = after; len(after) == 0 && len(before) > 0 { // delete the config, because Dubbo ignores an empty list
-			return func(ctx context.Context, by config.Author) error { return s.Remove(ctx, c.Ref, c.Expect, by) }, nil
+			return func(ctx context.Context, author config.Author) error { return s.Remove(ctx, c.Ref, c.Expect, author) }, nil
 		}
 	}
 	if err != nil {
@@ -83,8 +83,8 @@ func (s *Service) prepareCommit(ctx context.Context, c Change, optional bool) (C
 	default: // the cause may quote a secret
 		return nil, service.Wrap(service.BadParam, err, c.Key.DataID+" contains invalid rules; fix it on the console's Rules page first")
 	}
-	return func(ctx context.Context, by config.Author) error {
-		_, err := s.Publish(ctx, c, by)
+	return func(ctx context.Context, author config.Author) error {
+		_, err := s.Publish(ctx, c, author)
 		return err
 	}, nil
 }
@@ -96,20 +96,22 @@ func (a Access) covers(resource string) bool {
 // updateAuthorityRules replaces the Sentinel authority rules generated from old with those for
 // next. A resource can have only one rule, so it fails rather than replace a rule that old did not
 // generate.
-func authorities(all []any, k config.Key, was, next Access) ([]any, error) {
+func updateAuthorityRules(all []any, k config.Key, old, next Access) ([]any, error) {
 	strategy, callers := 1.0, strings.Join(next.Callers, ",")
 	if next.Allow {
 		strategy = 0
 	}
-	all = slices.DeleteFunc(slices.Clone(all), func(r any) bool { return was.covers(word(r, "resource")) && !next.covers(word(r, "resource")) })
+	all = slices.DeleteFunc(slices.Clone(all), func(r any) bool {
+		return old.covers(memberString(r, "resource")) && !next.covers(memberString(r, "resource"))
+	})
 	for _, resource := range next.Resources {
 		rule := record{"resource": resource, "strategy": strategy, "limitApp": callers}
-		switch i := slices.IndexFunc(all, func(r any) bool { return word(r, "resource") == resource }); {
+		switch i := slices.IndexFunc(all, func(r any) bool { return memberString(r, "resource") == resource }); {
 		case callers == "":
 		case i < 0:
 			all = append(all, rule)
-		case word(all[i], "limitApp") == callers && numberOr(all[i], "strategy", 0) == strategy:
-		case was.covers(resource):
+		case memberString(all[i], "limitApp") == callers && numberOr(all[i], "strategy", 0) == strategy:
+		case old.covers(resource):
 			all[i] = rule
 		default:
 			return nil, service.Errorf(service.BadParam, "%s already has a different rule for resource %s; delete that rule first", k.DataID, resource)
@@ -120,9 +122,9 @@ func authorities(all []any, k config.Key, was, next Access) ([]any, error) {
 
 // updateBlockConditions returns the conditions of a Dubbo rule, with the condition generated from
 // old replaced by the one for next.
-func blockers(rule record, target string, was, next Access) []any {
-	old, added := was.blocker(rule, target), next.blocker(rule, target)
-	all := slices.DeleteFunc(slices.Clone(items(rule["conditions"])), func(c any) bool { return reflect.DeepEqual(c, old) && !reflect.DeepEqual(c, added) })
+func updateBlockConditions(rule record, target string, old, next Access) []any {
+	removed, added := old.blockCondition(rule, target), next.blockCondition(rule, target)
+	all := slices.DeleteFunc(slices.Clone(items(rule["conditions"])), func(c any) bool { return reflect.DeepEqual(c, removed) && !reflect.DeepEqual(c, added) })
 	if added != nil && !slices.ContainsFunc(all, func(c any) bool { return reflect.DeepEqual(c, added) }) {
 		all = append(all, added)
 	}
@@ -132,7 +134,7 @@ func blockers(rule record, target string, was, next Access) []any {
 // blockCondition returns the Dubbo condition that leaves denied consumers without providers, or nil
 // if none is needed. An application also applies its rule to its own outgoing calls, so the target
 // itself is never denied.
-func (a Access) blocker(rule record, target string) any {
+func (a Access) blockCondition(rule record, target string) any {
 	callers, operator := slices.DeleteFunc(slices.Clone(a.Callers), func(name string) bool { return name == target }), "="
 	if a.Allow && len(a.Callers) > 0 {
 		operator = "!="
@@ -143,7 +145,7 @@ func (a Access) blocker(rule record, target string) any {
 	switch c := "application" + operator + strings.Join(callers, ",") + " =>"; {
 	case len(callers) == 0:
 		return nil
-	case word(rule, "configVersion") == "v3.1":
+	case memberString(rule, "configVersion") == "v3.1":
 		return weightedCondition(c)
 	default:
 		return c
@@ -163,19 +165,19 @@ func (s *Service) LimitingCallers(ctx context.Context, all []Summary) ([]Summary
 	err := s.configs.EachText(ctx, found, func(x config.Found, content []byte) {
 		r := Rule{Content: string(content), kind: kinds[*x.Key]}
 		r.parse(r.kind.target(x.Key.DataID))
-		limiting[*x.Key] = slices.ContainsFunc(items(r.Value), namesCaller) || slices.ContainsFunc(items(member(r.Value, "conditions")), blocks)
+		limiting[*x.Key] = slices.ContainsFunc(items(r.Value), isCallerSpecific) || slices.ContainsFunc(items(member(r.Value, "conditions")), isBlockCondition)
 	})
 	return slices.DeleteFunc(all, func(r Summary) bool { return !limiting[*r.found.Key] }), err
 }
 
 // isCallerSpecific reports whether a Sentinel rule applies only to specific callers.
-func namesCaller(rule any) bool {
-	app := word(rule, "limitApp")
+func isCallerSpecific(rule any) bool {
+	app := memberString(rule, "limitApp")
 	return app != "" && app != "default"
 }
 
 // isBlockCondition reports whether a Dubbo condition leaves its consumers without providers.
-func blocks(condition any) bool {
+func isBlockCondition(condition any) bool {
 	if text, ok := condition.(string); ok {
 		condition = weightedCondition(text)
 	}

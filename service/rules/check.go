@@ -20,7 +20,7 @@ type Problem struct {
 
 // validator is a position within a rule that is being validated. It records problems against that
 // position.
-type place struct {
+type validator struct {
 	path     string
 	target   string // the data ID without the kind's suffix
 	root     any
@@ -28,18 +28,18 @@ type place struct {
 	problems *[]Problem
 }
 
-func (p place) in(name string) place { p.path += "/" + name; return p }
+func (p validator) child(name string) validator { p.path += "/" + name; return p }
 
-func (p place) item(i int) place { return p.in(strconv.Itoa(i)) }
+func (p validator) item(i int) validator { return p.child(strconv.Itoa(i)) }
 
 // fail records a problem. The detail is not translated; it is appended to the message in every
 // language.
-func (p place) fail(key, message string, detail ...string) {
+func (p validator) fail(key, message string, detail ...string) {
 	d := strings.Join(detail, ", ")
 	p.add(Problem{p.path, key, d, strings.TrimSpace(message + " " + d)})
 }
 
-func (p place) add(problem Problem) {
+func (p validator) add(problem Problem) {
 	if len(*p.problems) < maxProblems {
 		*p.problems = append(*p.problems, problem)
 	}
@@ -47,11 +47,11 @@ func (p place) add(problem Problem) {
 
 func validate(f Field, target string, v any) []Problem {
 	problems := []Problem{}
-	place{target: target, root: v, parser: f.parser, problems: &problems}.value(f, v)
+	validator{target: target, root: v, parser: f.parser, problems: &problems}.checkValue(f, v)
 	return problems
 }
 
-func (p place) value(f Field, v any) {
+func (p validator) checkValue(f Field, v any) {
 	s, isText := v.(string)
 	if v == nil || isText && (f.Type == Text || f.Type == Code) && strings.TrimSpace(s) == "" {
 		if f.Required {
@@ -63,20 +63,20 @@ func (p place) value(f Field, v any) {
 		return
 	}
 	if isText && f.Short != nil {
-		p.value(*f.Short, v)
+		p.checkValue(*f.Short, v)
 		return
 	}
-	if !f.Type.holds(v) {
-		p.add(Problem{p.path, "type", string(f.Type), f.Type.instead(v)})
+	if !f.Type.accepts(v) {
+		p.add(Problem{p.path, "type", string(f.Type), f.Type.mismatchMessage(v)})
 		return
 	}
-	if p.parser.misspelledInteger(f, v) {
+	if p.parser.misreadsInteger(f, v) {
 		p.fail("digits", "must be written as plain digits, without quotes")
 	}
-	p.bounds(f, v)
-	p.fields(f, v)
+	p.checkBounds(f, v)
+	p.checkFields(f, v)
 	for i, item := range items(v) {
-		p.item(i).value(*f.Item, item)
+		p.item(i).checkValue(*f.Item, item)
 	}
 	if f.check != nil {
 		f.check(p, v)
@@ -84,26 +84,26 @@ func (p place) value(f Field, v any) {
 }
 
 // checkFields validates the members of an object.
-func (p place) fields(f Field, v any) {
-	for _, c := range f.active(v) {
+func (p validator) checkFields(f Field, v any) {
+	for _, c := range f.activeFields(v) {
 		x, given := members(v)[c.Name]
 		if given && x == nil && p.parser.misreadsNull(c) {
-			p.in(c.Name).fail("null", "must not be null, which Spring applications reject or read as 0 or false; omit the field to use its default")
+			p.child(c.Name).fail("null", "must not be null, which Spring applications reject or read as 0 or false; omit the field to use its default")
 		}
-		p.in(c.Name).value(c, x)
+		p.child(c.Name).checkValue(c, x)
 	}
 	if p.parser != sentinelParser {
 		return
 	}
 	for _, c := range f.ignoredFields(v) {
-		if !c.convertible(member(v, c.Name)) {
-			p.in(c.Name).fail("unused", "has the wrong type, so clients cannot load the rule; remove the field, which this rule does not use")
+		if !c.isConvertible(member(v, c.Name)) {
+			p.child(c.Name).fail("unused", "has the wrong type, so clients cannot load the rule; remove the field, which this rule does not use")
 		}
 	}
 }
 
-func (t Type) holds(v any) bool {
-	n, isNumber := numeric(v)
+func (t Type) accepts(v any) bool {
+	n, isNumber := parseNumber(v)
 	switch t {
 	case List:
 		return items(v) != nil
@@ -114,14 +114,14 @@ func (t Type) holds(v any) bool {
 	case Number:
 		return isNumber
 	case Flag:
-		return str(v) == "true" || str(v) == "false"
+		return scalarString(v) == "true" || scalarString(v) == "false"
 	default:
 		return items(v) == nil && members(v) == nil
 	}
 }
 
 // mismatchMessage returns the error message for a value that does not have type t.
-func (t Type) instead(v any) string {
+func (t Type) mismatchMessage(v any) string {
 	if t == List && members(v) != nil {
 		return "must be a list, even for a single entry; enclose it in [ and ]"
 	}
@@ -131,13 +131,13 @@ func (t Type) instead(v any) string {
 	}[t], "a single value")
 }
 
-func (p place) bounds(f Field, v any) {
+func (p validator) checkBounds(f Field, v any) {
 	var allowed []string
 	for _, o := range f.Options {
-		allowed = append(allowed, str(o.Value))
+		allowed = append(allowed, scalarString(o.Value))
 	}
-	switch n, _ := numeric(v); {
-	case allowed != nil && !slices.Contains(allowed, str(v)):
+	switch n, _ := parseNumber(v); {
+	case allowed != nil && !slices.Contains(allowed, scalarString(v)):
 		p.fail("choice", "must be one of", allowed...)
 	case f.Range != nil && n < float64(f.Range[0]):
 		p.fail("least", "must be at least", strconv.FormatInt(f.Range[0], 10))
@@ -150,13 +150,13 @@ func (p place) bounds(f Field, v any) {
 
 // uniqueBy returns a check that the items of a list have distinct values in the named field. The
 // client would retain only one item for each value.
-func unique(name string) func(place, any) {
-	return func(at place, v any) {
+func uniqueBy(name string) func(validator, any) {
+	return func(at validator, v any) {
 		seen := map[string]bool{}
 		for i, item := range items(v) {
-			id := word(item, name)
+			id := memberString(item, name)
 			if id != "" && seen[id] {
-				at.item(i).in(name).fail("duplicate", "duplicates an earlier entry; the client would keep only one of them")
+				at.item(i).child(name).fail("duplicate", "duplicates an earlier entry; the client would keep only one of them")
 			}
 			seen[id] = true
 		}

@@ -10,7 +10,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func TestProblems(t *testing.T) {
+func TestValidationProblems(t *testing.T) {
 	for _, c := range [][3]string{
 		{"a-flow-rules", "{}", " type"},
 		{"a-flow-rules", "[null,{'resource':' ','count':'NaN','grade':2}]", "/0 required, /1/resource required, /1/grade choice, /1/count type"},
@@ -37,7 +37,7 @@ func TestProblems(t *testing.T) {
 		{"a.condition-router", "{'key':'a','configVersion':'v3.1','conditions':[{'to':[{'weight':1},{'weight':0}]},{'to':[{'weight':0}]}]}", "/conditions/0/to/1/weight zeroWeight"},
 	} {
 		k := kindFor(t, "", c[0], "spring.cloud.gateway.routes: []")
-		got := validate(k.Root, k.target(c[0]), value(t, c[1]))
+		got := validate(k.Root, k.target(c[0]), parseQuoted(t, c[1]))
 		st.Equal(t, c[1], st.Join(got, func(p Problem) string { return p.Path + " " + p.Key }), c[2])
 	}
 }

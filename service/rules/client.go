@@ -32,22 +32,22 @@ func (f Field) readBy(p parser) Field { f.parser = p; return f }
 func (f Field) exactType() Field { f.cast = true; return f }
 
 // isPrimitive reports whether the Java type of the field cannot hold null.
-func (f Field) primitive() bool {
+func (f Field) isPrimitive() bool {
 	return f.Type == Integer || f.Type == Number || f.Type == Flag || f.Type == Choice
 }
 
 // misreadsNull reports whether null in an optional field does not give the default. Jackson reads
 // it as 0 or false, and Spring's binder fails.
 func (p parser) misreadsNull(f Field) bool {
-	defaultIsZero := str(f.Default) == "0" || str(f.Default) == "false"
-	return f.primitive() && !f.Required && (p == springBinder || p == sentinelParser && !defaultIsZero)
+	defaultIsZero := scalarString(f.Default) == "0" || scalarString(f.Default) == "false"
+	return f.isPrimitive() && !f.Required && (p == springBinder || p == sentinelParser && !defaultIsZero)
 }
 
 // misreadsInteger reports whether v is a string that holds an integer, but that the parser does not
 // read as that integer.
-func (p parser) misspelledInteger(f Field, v any) bool {
+func (p parser) misreadsInteger(f Field, v any) bool {
 	s, isText := v.(string)
-	if !isText || f.Type != Integer || !f.Type.holds(v) {
+	if !isText || f.Type != Integer || !f.Type.accepts(v) {
 		return false
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
@@ -57,25 +57,25 @@ func (p parser) misspelledInteger(f Field, v any) bool {
 
 // ignoredFields returns the fields that have no effect in the object v. Jackson still converts them.
 func (f Field) ignoredFields(v any) []Field {
-	active := f.active(v)
+	active := f.activeFields(v)
 	return slices.DeleteFunc(slices.Clone(f.Fields), func(c Field) bool {
 		return slices.ContainsFunc(active, func(a Field) bool { return a.Name == c.Name })
 	})
 }
 
 // isConvertible reports whether Jackson can convert v to the Java type of the field.
-func (f Field) convertible(v any) bool {
-	if v == nil || v == "" && f.primitive() {
+func (f Field) isConvertible(v any) bool {
+	if v == nil || v == "" && f.isPrimitive() {
 		return true
 	}
 	if f.Type == Choice || f.Type == Integer {
-		n, isNumber := numeric(v)
-		_, err := strconv.ParseInt(str(v), 10, 64)
+		n, isNumber := parseNumber(v)
+		_, err := strconv.ParseInt(scalarString(v), 10, 64)
 		_, isText := v.(string)
 		isLong := f.Range != nil && f.Range[1] > math.MaxInt32
 		return isNumber && (!isText || err == nil) && (isLong || math.Abs(n) <= math.MaxInt32)
 	}
-	return f.Type.holds(v) && !slices.ContainsFunc(f.Fields, func(c Field) bool { return !c.convertible(member(v, c.Name)) })
+	return f.Type.accepts(v) && !slices.ContainsFunc(f.Fields, func(c Field) bool { return !c.isConvertible(member(v, c.Name)) })
 }
 
 // normalize returns a copy of v in the spelling that all clients read as Pharos does. For example,
@@ -94,19 +94,19 @@ func (p parser) normalize(f Field, v any) any {
 		return out
 	case members(v) != nil:
 		return p.normalizeRecord(f, members(v))
-	case p.misspelledInteger(f, v):
-		if n, _ := numeric(v); math.Abs(n) < maxExact {
+	case p.misreadsInteger(f, v):
+		if n, _ := parseNumber(v); math.Abs(n) < maxExactInteger {
 			return n
 		}
 	case f.cast && f.Type != Integer && v != nil:
-		return str(v)
+		return scalarString(v)
 	}
 	return v
 }
 
 func (p parser) normalizeRecord(f Field, v record) record {
 	out, known := maps.Clone(v), map[string]Field{}
-	for _, c := range f.active(v) {
+	for _, c := range f.activeFields(v) {
 		known[c.Name] = c
 	}
 	for name, x := range v {
@@ -117,7 +117,7 @@ func (p parser) normalizeRecord(f Field, v record) record {
 	}
 	if p == sentinelParser {
 		for _, c := range f.ignoredFields(v) {
-			if !c.convertible(out[c.Name]) {
+			if !c.isConvertible(out[c.Name]) {
 				delete(out, c.Name)
 			}
 		}
@@ -127,21 +127,21 @@ func (p parser) normalizeRecord(f Field, v record) record {
 
 // findLenientJSON returns a problem, and its line, if content has syntax that only fastjson
 // accepts.
-func lenientJSON(content string) (problem Problem, line int) {
+func findLenientJSON(content string) (problem Problem, line int) {
 	strict, err := textfile.JSON("", content)
 	if err != nil || string(strict) == content {
 		return Problem{}, 0
 	}
-	at, what := 0, "a byte order mark"
+	at, syntax := 0, "a byte order mark"
 	if !strings.HasPrefix(content, "\ufeff") {
 		for strict[at] == content[at] { // textfile.JSON only overwrites bytes
 			at++
 		}
-		if what = "a comment"; content[at] == ',' {
-			what = "a trailing comma"
+		if syntax = "a comment"; content[at] == ',' {
+			syntax = "a trailing comma"
 		}
 	}
-	message := "the JSON has " + what + ", so Spring Cloud Alibaba loads none of its rules; remove it"
+	message := "the JSON has " + syntax + ", so Spring Cloud Alibaba loads none of its rules; remove it"
 	return Problem{Key: "strictJSON", Message: message}, 1 + strings.Count(content[:at], "\n")
 }
 
@@ -156,7 +156,7 @@ var (
 
 // quoteStrings reports the unquoted scalars under n that the client would reject or alter, such as the
 // version 1.10. It quotes them in the tree, so that the value has them as they were written.
-func (p place) quoteStrings(f Field, n *yaml.Node) {
+func (p validator) quoteStrings(f Field, n *yaml.Node) {
 	switch {
 	case n.Kind == yaml.DocumentNode:
 		p.quoteStrings(f, n.Content[0])
@@ -168,9 +168,9 @@ func (p place) quoteStrings(f Field, n *yaml.Node) {
 		}
 	case n.Kind == yaml.MappingNode:
 		p.quoteMembers(f, n)
-	case f.Type != Text && f.Type != Code, !p.parser.nonString(n):
+	case f.Type != Text && f.Type != Code, !p.parser.isNonString(n):
 	case !f.cast && javaKeepsSpelling.MatchString(n.Value):
-		if str(scalarOf(n)) != n.Value { // to the client, JSON's 5.0 is the string "5.0"
+		if scalarString(scalarOf(n)) != n.Value { // to the client, JSON's 5.0 is the string "5.0"
 			n.Tag = "!!str"
 		}
 	default:
@@ -180,7 +180,7 @@ func (p place) quoteStrings(f Field, n *yaml.Node) {
 }
 
 // isNonString reports whether the parser reads a node as a number, boolean or date.
-func (p parser) nonString(n *yaml.Node) bool {
+func (p parser) isNonString(n *yaml.Node) bool {
 	if p != dubboParser {
 		return n.Tag == jsonNumber
 	}
@@ -217,8 +217,8 @@ func dropDuplicateKeys(n *yaml.Node) (conflicts []string) {
 	return conflicts
 }
 
-func (p place) quoteMembers(f Field, n *yaml.Node) {
-	fields := f.active(valueOf(n))
+func (p validator) quoteMembers(f Field, n *yaml.Node) {
+	fields := f.activeFields(valueOf(n))
 	for i := 0; i < len(n.Content); i += 2 {
 		name, value := n.Content[i].Value, n.Content[i+1]
 		_, isFlag := scalarOf(value).(bool)
@@ -226,9 +226,9 @@ func (p place) quoteMembers(f Field, n *yaml.Node) {
 		case n.Content[i].Tag == "!!merge":
 			p.quoteStrings(f, value)
 		case j >= 0:
-			p.in(name).quoteStrings(fields[j], value)
+			p.child(name).quoteStrings(fields[j], value)
 		case f.Type == Map && !isFlag: // in "accesslog: on", the boolean is intended
-			p.in(name).quoteStrings(text(name), value)
+			p.child(name).quoteStrings(text(name), value)
 		}
 	}
 }

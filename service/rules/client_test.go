@@ -16,7 +16,7 @@ func TestWritesRepairStoredProblems(t *testing.T) {
 	)
 	allow := Access{Allow: true, Callers: []string{"web"}, Resources: []string{"r"}}
 	synctest.Test(t, func(t *testing.T) {
-		s, n := start(t)
+		s, n := newTestService(t)
 		for _, c := range []struct{ dataID, stored, preset, inputs, removed string }{ // an empty preset means that an intention makes the write
 			{"a-authority-rules", authority, "block-caller", "{'resource':'s','caller':'x'}", "null"},
 			{"a-authority-rules", authority, "", "", "note"},
@@ -31,7 +31,7 @@ func TestWritesRepairStoredProblems(t *testing.T) {
 			st.Must(t, err)
 			st.Equal(t, "readable, with problems", r.Value != nil && len(r.Problems) > 0, true)
 			if c.preset != "" {
-				_, err = s.Publish(t.Context(), Change{Ref: ref, Preset: c.preset, Value: value(t, c.inputs)}, config.Author{})
+				_, err = s.Publish(t.Context(), Change{Ref: ref, Preset: c.preset, Value: parseQuoted(t, c.inputs)}, config.Author{})
 				st.Must(t, err)
 			} else {
 				commit, failed := s.PrepareAccess(t.Context(), ref.Key, allow, allow)
@@ -47,7 +47,7 @@ func TestWritesRepairStoredProblems(t *testing.T) {
 	})
 }
 
-func TestGatewayFormsHaveOneValue(t *testing.T) {
+func TestGatewayFormsParseToSameValue(t *testing.T) {
 	const key = "spring.cloud.gateway.routes: "
 	k := kindFor(t, "gateway-classic", "edge", "")
 	for _, routes := range []string{
@@ -58,6 +58,6 @@ func TestGatewayFormsHaveOneValue(t *testing.T) {
 	} {
 		got, err := k.read(key + routes)
 		st.Must(t, err)
-		st.Equal(t, routes, got, value(t, "[{'id':'a','uri':'lb://a','predicates':['Path=/a','Method=GET']}]"))
+		st.Equal(t, routes, got, parseQuoted(t, "[{'id':'a','uri':'lb://a','predicates':['Path=/a','Method=GET']}]"))
 	}
 }

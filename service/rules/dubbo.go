@@ -12,10 +12,10 @@ import (
 // in these rules are required, because Dubbo 3.3 may keep its previous rule when it receives an
 // empty list.
 
-func dubbo(id, suffix, target string, root Field, start record) *Kind {
+func dubboKind(id, suffix, target string, root Field, start record) *Kind {
 	k := &Kind{ID: "dubbo-" + id, Product: "Dubbo", Group: "dubbo", Suffixes: []string{suffix}, Target: target, Format: formatYAML, Root: root.readBy(dubboParser)}
 	if root.Type == Object {
-		k.start = func(name string) any {
+		k.newRule = func(name string) any {
 			scope, key := scopeOf(name)
 			v := record{"configVersion": "v3.0", "key": key, "enabled": true}
 			if target != "application" {
@@ -30,16 +30,16 @@ func dubbo(id, suffix, target string, root Field, start record) *Kind {
 
 func dubboKinds() []*Kind {
 	script := object("rule",
-		configVersion(), ruleKey(), flag("enabled", false).required(), flag("force", false), priority(),
-		text("type").exactType().as("language").or("javascript"), field("script", Code).exactType().required(),
+		configVersionField(), ruleKey(), boolean("enabled", false).required(), boolean("force", false), priorityField(),
+		text("type").exactType().withLabel("language").withDefault("javascript"), field("script", Code).exactType().required(),
 	)
 	return []*Kind{
-		dubbo("tag", ".tag-router", "application", tagRule(), nil),
-		dubbo("condition", ".condition-router", "applicationOrInterface", conditionRule(), record{"runtime": true}),
-		dubbo("configurator", ".configurators", "applicationOrInterface", configuratorRule(), nil),
+		dubboKind("tag", ".tag-router", "application", tagRule(), nil),
+		dubboKind("condition", ".condition-router", "applicationOrInterface", conditionRule(), record{"runtime": true}),
+		dubboKind("configurator", ".configurators", "applicationOrInterface", configuratorRule(), nil),
 		// A script is code that every consumer runs, so it requires an explicit "enabled: true".
-		dubbo("script", ".script-router", "application", script, record{"enabled": false, "type": "javascript"}),
-		dubbo("mesh", ".MESHAPPRULE", "application", list("rules", meshRule()).required(), nil),
+		dubboKind("script", ".script-router", "application", script, record{"enabled": false, "type": "javascript"}),
+		dubboKind("mesh", ".MESHAPPRULE", "application", list("rules", meshRule()).required(), nil),
 	}
 }
 
@@ -53,33 +53,33 @@ func scopeOf(target string) (scope, key string) {
 	return "service", strings.Trim(parts[2]+"/"+parts[0]+":"+parts[1], "/:")
 }
 
-func configVersion() Field { return text("configVersion").exactType().advanced() }
+func configVersionField() Field { return text("configVersion").exactType().advanced() }
 
-func priority() Field { return integer("priority", math.MinInt32).advanced() }
+func priorityField() Field { return integer("priority", math.MinInt32).advanced() }
 
 // labelsField returns a mapping field whose values Dubbo converts to strings.
-func labels(name string) Field {
-	return field(name, Map).checked(func(at place, v any) {
+func labelsField(name string) Field {
+	return field(name, Map).withCheck(func(at validator, v any) {
 		for _, key := range slices.Sorted(maps.Keys(members(v))) {
-			if x := member(v, key); x == nil || !Text.holds(x) {
+			if x := member(v, key); x == nil || !Text.accepts(x) {
 				at.fail("label", "must have a single value for label", key)
 			}
 		}
 	})
 }
 
-func ruleKey() Field { return text("key").as("ruleKey").exactType().required().advanced() }
+func ruleKey() Field { return text("key").withLabel("ruleKey").exactType().required().advanced() }
 
 func ruleScope() Field {
-	return oneOf("scope", "application", "service").advanced().checked(func(at place, v any) {
-		if scope, _ := scopeOf(at.target); scope != str(v) {
+	return oneOf("scope", "application", "service").advanced().withCheck(func(at validator, v any) {
+		if scope, _ := scopeOf(at.target); scope != scalarString(v) {
 			at.fail("scope", "does not match the data ID; Dubbo expects the data ID of a service rule to start with interface:version:group (with both colons)")
 		}
 	})
 }
 
 func stringMatch(name string) Field {
-	return object(name, text("exact"), text("prefix"), text("regex"), text("wildcard")).checked(func(at place, v any) {
+	return object(name, text("exact"), text("prefix"), text("regex"), text("wildcard")).withCheck(func(at validator, v any) {
 		if len(members(v)) == 0 {
 			at.fail("empty", "must have at least one entry")
 		}
@@ -87,26 +87,28 @@ func stringMatch(name string) Field {
 }
 
 func paramMatches(name string) Field {
-	return list(name, object("condition", text("key").as("parameter").required().like("env"), stringMatch("value").required())).as("paramMatches")
+	return list(name, object("condition", text("key").withLabel("parameter").required().withExample("env"), stringMatch("value").required())).withLabel("paramMatches")
 }
 
-func addresses(name string) Field { return list(name, text("address").like("10.0.0.1:20880")) }
+func addressesField(name string) Field {
+	return list(name, text("address").withExample("10.0.0.1:20880"))
+}
 
 // checkMatch reports a match clause that Dubbo would ignore because of the rule's configVersion.
-func checkMatch(at place, v any) {
-	if len(items(v))+len(members(v)) > 0 && !strings.HasPrefix(word(at.root, "configVersion"), "v3.0") {
+func checkMatch(at validator, v any) {
+	if len(items(v))+len(members(v)) > 0 && !strings.HasPrefix(memberString(at.root, "configVersion"), "v3.0") {
 		at.fail("version", "is ignored unless configVersion is", "v3.0")
 	}
 }
 
 func tagRule() Field {
-	tag := object("tag", text("name").exactType().required().like("gray"), paramMatches("match").checked(checkMatch), addresses("addresses")).checked(func(at place, v any) {
+	tag := object("tag", text("name").exactType().required().withExample("gray"), paramMatches("match").withCheck(checkMatch), addressesField("addresses")).withCheck(func(at validator, v any) {
 		if (len(items(member(v, "match"))) == 0) == (len(items(member(v, "addresses"))) == 0) {
 			at.fail("either", "must have either match or addresses, but not both")
 		}
 	})
-	return object("rule", configVersion(), ruleKey(), flag("enabled", true), flag("force", false), priority(),
-		list("tags", tag).required().checked(unique("name")))
+	return object("rule", configVersionField(), ruleKey(), boolean("enabled", true), boolean("force", false), priorityField(),
+		list("tags", tag).required().withCheck(uniqueBy("name")))
 }
 
 func conditionRule() Field {
@@ -115,8 +117,8 @@ func conditionRule() Field {
 	grammar := regexp.MustCompile(`^\s*(|true|false|` + term + `(&` + term + `)*)\s*$`)
 	expression := func(name, example string) Field {
 		sides := strings.Count(example, "=>") + 1
-		return text(name).as("condition").like(example).checked(func(at place, v any) {
-			parts := strings.Split(str(v), "=>")
+		return text(name).withLabel("condition").withExample(example).withCheck(func(at validator, v any) {
+			parts := strings.Split(scalarString(v), "=>")
 			if len(parts) > sides || slices.ContainsFunc(parts, func(s string) bool { return !grammar.MatchString(s) }) {
 				at.fail("syntax", "must look like", example)
 			}
@@ -124,12 +126,12 @@ func conditionRule() Field {
 	}
 	weighted := object("route",
 		object("from", expression("match", "method=get,list & zone=a")),
-		list("to", object("destination", expression("match", "env=gray"), integer("weight", 0).or(100))).checked(checkWeights),
+		list("to", object("destination", expression("match", "env=gray"), integer("weight", 0).withDefault(100))).withCheck(checkWeights),
 	)
 	return object("rule",
-		oneOf("configVersion", "v2.7", "v3.0", "v3.1").or("v2.7"), ruleScope(), ruleKey(), flag("enabled", true), flag("force", false), priority(), flag("runtime", true).advanced(),
+		oneOf("configVersion", "v2.7", "v3.0", "v3.1").withDefault("v2.7"), ruleScope(), ruleKey(), boolean("enabled", true), boolean("force", false), priorityField(), boolean("runtime", true).advanced(),
 		list("conditions", expression("condition", "method=get,list & zone=a => env!=gray")).required().when("configVersion", "v2.7", "v3.0"),
-		list("conditions", weighted).as("routes").required().when("configVersion", "v3.1"),
+		list("conditions", weighted).withLabel("routes").required().when("configVersion", "v3.1"),
 	)
 }
 
@@ -137,10 +139,10 @@ func hasZeroWeight(destination any) bool { return numberOr(destination, "weight"
 
 // checkWeights reports destinations with a weight of 0, which would still get calls. Dubbo replaces
 // a weight of 0 with 100 in a condition, and with 1 in a mesh rule.
-func checkWeights(at place, v any) {
+func checkWeights(at validator, v any) {
 	for i, destination := range items(v) {
 		if len(items(v)) > 1 && hasZeroWeight(destination) {
-			at.item(i).in("weight").fail("zeroWeight", "must not be 0, because Dubbo still sends calls to such a destination; remove the destination instead")
+			at.item(i).child("weight").fail("zeroWeight", "must not be 0, because Dubbo still sends calls to such a destination; remove the destination instead")
 		}
 	}
 }
@@ -164,25 +166,25 @@ func configuratorRule() Field {
 	address := func(name string) Field { return object(name, text("exact"), text("wildcard"), text("cird")) } // "cird" is Dubbo's spelling
 	anyOf := func(name string) Field { return object(name, list("oneof", stringMatch("condition"))) }
 	override := object("override",
-		oneOf("side", "consumer", "provider").required().or("consumer"), field("parameters", Map).required().checked(checkParameters),
-		object("match", address("address"), address("providerAddress"), anyOf("service").as("interface"), anyOf("app").as("application"), paramMatches("param")).
-			advanced().checked(checkMatch),
-		addresses("addresses").advanced(), addresses("providerAddresses").advanced(),
+		oneOf("side", "consumer", "provider").required().withDefault("consumer"), field("parameters", Map).required().withCheck(checkParameters),
+		object("match", address("address"), address("providerAddress"), anyOf("service").withLabel("interface"), anyOf("app").withLabel("application"), paramMatches("param")).
+			advanced().withCheck(checkMatch),
+		addressesField("addresses").advanced(), addressesField("providerAddresses").advanced(),
 		list("applications", text("application")).advanced(), list("services", text("interface")).advanced(),
 	)
-	key := ruleKey().checked(func(at place, v any) {
-		if _, want := scopeOf(at.target); str(v) != want {
+	key := ruleKey().withCheck(func(at validator, v any) {
+		if _, want := scopeOf(at.target); scalarString(v) != want {
 			at.fail("key", "must match the data ID; expected", want)
 		}
 	})
-	return object("rule", configVersion(), ruleScope().required(), key, flag("enabled", true), list("configs", override).required())
+	return object("rule", configVersionField(), ruleScope().required(), key, boolean("enabled", true), list("configs", override).required())
 }
 
 // checkParameters reports parameters that would corrupt the URL into which Dubbo joins them without
 // escaping.
-func checkParameters(at place, v any) {
+func checkParameters(at validator, v any) {
 	for _, name := range slices.Sorted(maps.Keys(members(v))) {
-		if value := word(v, name); value == "" || strings.Contains(name+value, "&") {
+		if value := memberString(v, name); value == "" || strings.Contains(name+value, "&") {
 			at.fail("parameter", "must have a non-empty scalar value without & for parameter", name)
 		}
 	}
@@ -191,16 +193,16 @@ func checkParameters(at place, v any) {
 func meshRule() Field {
 	const version = "service.dubbo.apache.org/v1alpha1"
 	detail := object("route", text("name"),
-		list("match", object("condition", labels("sourceLabels"), object("method", stringMatch("name_match").as("name")))),
-		list("route", object("destination", object("destination", text("host"), text("subset").required()).required(), integer("weight", 0).exactType())).as("to").required().checked(checkWeights),
+		list("match", object("condition", labelsField("sourceLabels"), object("method", stringMatch("name_match").withLabel("name")))),
+		list("route", object("destination", object("destination", text("host"), text("subset").required()).required(), integer("weight", 0).exactType())).withLabel("to").required().withCheck(checkWeights),
 	)
 	return object("rule",
-		text("apiVersion").as("configVersion").required().or(version).advanced(),
-		oneOf("kind", "DestinationRule", "VirtualService").required().or("DestinationRule"), field("metadata", Map).advanced(),
-		object("spec", text("host"), list("subsets", object("subset", text("name").required(), labels("labels"))).required().checked(unique("name"))).
-			as("instances").required().when("kind", "DestinationRule"),
+		text("apiVersion").withLabel("configVersion").required().withDefault(version).advanced(),
+		oneOf("kind", "DestinationRule", "VirtualService").required().withDefault("DestinationRule"), field("metadata", Map).advanced(),
+		object("spec", text("host"), list("subsets", object("subset", text("name").required(), labelsField("labels"))).required().withCheck(uniqueBy("name"))).
+			withLabel("instances").required().when("kind", "DestinationRule"),
 		object("spec", list("hosts", text("host")), list("dubbo", object("rule",
-			text("name"), list("services", stringMatch("interface")), list("routedetail", detail).as("routes").required(),
-		)).as("rules").required()).as("routing").required().when("kind", "VirtualService"),
+			text("name"), list("services", stringMatch("interface")), list("routedetail", detail).withLabel("routes").required(),
+		)).withLabel("rules").required()).withLabel("routing").required().when("kind", "VirtualService"),
 	)
 }

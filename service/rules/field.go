@@ -37,10 +37,10 @@ type Field struct {
 	Item     *Field   `json:"item,omitempty"`   // the element of a List
 	Short    *Field   `json:"short,omitempty"`  // the string shorthand for an Object, if it has one
 
-	check  func(at place, v any) // additional validation that the fields above cannot express
-	expand func(string) any      // converts the one-line form of an Object
-	parser parser                // set on a kind's root field
-	cast   bool                  // see exactType
+	check  func(at validator, v any) // additional validation that the fields above cannot express
+	expand func(string) any          // converts the one-line form of an Object
+	parser parser                    // set on a kind's root field
+	cast   bool                      // see exactType
 }
 
 // Option is one allowed value of a Choice. If Label is empty, the console shows the value.
@@ -60,15 +60,21 @@ func field(name string, t Type) Field { return Field{Name: name, Label: name, Ty
 
 func text(name string) Field { return field(name, Text) }
 
-func flag(name string, assumed bool) Field { return field(name, Flag).or(assumed) }
-
-func integer(name string, least int64) Field {
-	return field(name, Integer).within(least, math.MaxInt32)
+func boolean(name string, defaultValue bool) Field {
+	return field(name, Flag).withDefault(defaultValue)
 }
 
-func long(name string, least int64) Field { return field(name, Integer).within(least, math.MaxInt64) }
+func integer(name string, minimum int64) Field {
+	return field(name, Integer).withRange(minimum, math.MaxInt32)
+}
 
-func number(name string, least int64) Field { return field(name, Number).within(least, math.MaxInt64) }
+func long(name string, minimum int64) Field {
+	return field(name, Integer).withRange(minimum, math.MaxInt64)
+}
+
+func number(name string, minimum int64) Field {
+	return field(name, Number).withRange(minimum, math.MaxInt64)
+}
 
 func object(name string, fields ...Field) Field {
 	f := field(name, Object)
@@ -85,14 +91,14 @@ func list(name string, item Field) Field {
 
 // intEnum returns a Choice of 0, 1, 2 and so on, with a default of 0. An empty label skips its
 // number.
-func numbered(name string, labels ...string) Field {
+func intEnum(name string, labels ...string) Field {
 	f := field(name, Choice)
 	for i, label := range labels {
 		if label != "" {
 			f.Options = append(f.Options, Option{i, label})
 		}
 	}
-	return f.or(0)
+	return f.withDefault(0)
 }
 
 func oneOf(name string, values ...string) Field {
@@ -103,17 +109,17 @@ func oneOf(name string, values ...string) Field {
 	return f
 }
 
-func (f Field) required() Field                      { f.Required = true; return f }
-func (f Field) advanced() Field                      { f.Advanced = true; return f }
-func (f Field) or(v any) Field                       { f.Default = v; return f }
-func (f Field) as(label string) Field                { f.Label = label; return f }
-func (f Field) like(example string) Field            { f.Example = example; return f }
-func (f Field) within(least, most int64) Field       { f.Range = []int64{least, most}; return f }
-func (f Field) when(name string, in ...string) Field { f.When = &When{name, in}; return f }
-func (f Field) checked(fn func(place, any)) Field    { f.check = fn; return f }
+func (f Field) required() Field                         { f.Required = true; return f }
+func (f Field) advanced() Field                         { f.Advanced = true; return f }
+func (f Field) withDefault(v any) Field                 { f.Default = v; return f }
+func (f Field) withLabel(label string) Field            { f.Label = label; return f }
+func (f Field) withExample(example string) Field        { f.Example = example; return f }
+func (f Field) withRange(minimum, maximum int64) Field  { f.Range = []int64{minimum, maximum}; return f }
+func (f Field) when(name string, in ...string) Field    { f.When = &When{name, in}; return f }
+func (f Field) withCheck(fn func(validator, any)) Field { f.check = fn; return f }
 
 // activeFields returns the fields that the client reads from the object v.
-func (f Field) active(v any) []Field {
+func (f Field) activeFields(v any) []Field {
 	var out []Field
 	effective := map[string]string{}
 	for _, c := range f.Fields {
@@ -121,9 +127,9 @@ func (f Field) active(v any) []Field {
 			continue
 		}
 		out = append(out, c)
-		effective[c.Name] = str(c.Default)
+		effective[c.Name] = scalarString(c.Default)
 		if given := member(v, c.Name); given != nil {
-			effective[c.Name] = str(given)
+			effective[c.Name] = scalarString(given)
 		}
 	}
 	return out

@@ -9,7 +9,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func TestRulesAreReadAsTheirClientsDo(t *testing.T) {
+func TestRulesAreParsedLikeTheirClients(t *testing.T) {
 	const flow, tag = `[{"resource": "//a/*", "count": 5, "grade": 0}]`, "key: a\nenabled: false\ntags: [{name: 'on', addresses: [a]}]\n"
 	for _, c := range [][3]string{
 		{"a-flow-rules", flow, "\ufeff" + flow},
@@ -26,7 +26,7 @@ func TestRulesAreReadAsTheirClientsDo(t *testing.T) {
 	}
 }
 
-func TestFaultsOfRulesHaveTheirLines(t *testing.T) {
+func TestCheckReportsLineNumbers(t *testing.T) {
 	const mesh = "apiVersion: a\nkind: DestinationRule\nspec: {subsets: [{name: a}]}\n---\napiVersion: a\nkind: Other\n"
 	for _, c := range [][3]string{
 		{"a-flow-rules", "[{\n\"resource\": \"a\", // b: c\n\"count\": -1}]", "{3 invalid rules: /0/count must be at least 0"},

@@ -8,9 +8,9 @@ import (
 
 func gatewayKinds() []*Kind {
 	route := object("route",
-		text("id").like("orders"), text("uri").required().like("lb://orders").checked(checkURI), integer("order", math.MinInt32).or(0),
-		list("predicates", factory("predicate", "Path=/orders/**", true)).required(),
-		list("filters", factory("filter", "StripPrefix=1", false)), field("metadata", Map).advanced(),
+		text("id").withExample("orders"), text("uri").required().withExample("lb://orders").withCheck(checkURI), integer("order", math.MinInt32).withDefault(0),
+		list("predicates", factoryField("predicate", "Path=/orders/**", true)).required(),
+		list("filters", factoryField("filter", "StripPrefix=1", false)), field("metadata", Map).advanced(),
 	)
 	route.expand = expandRoute
 	routes := list("routes", route).readBy(springBinder)
@@ -30,25 +30,25 @@ func gatewayKinds() []*Kind {
 
 // factoryField returns the schema of a route predicate or filter, in expanded or shortcut form. It
 // accepts any factory name, because applications can add their own.
-func factory(name, example string, needsArgs bool) Field {
-	short := text(name).required().like(example).checked(func(at place, v any) {
-		called, _, hasArgs := strings.Cut(str(v), "=")
+func factoryField(name, example string, needsArgs bool) Field {
+	short := text(name).required().withExample(example).withCheck(func(at validator, v any) {
+		called, _, hasArgs := strings.Cut(scalarString(v), "=")
 		if !strings.HasPrefix(called, "${") && (called == "" || javaNonString.MatchString(called) || strings.ContainsAny(called, " /:,") || needsArgs && !hasArgs) {
 			at.fail("syntax", "must look like", example)
 		}
 	})
-	f := object(name, text("name").required(), field("args", Map).as("parameters"))
+	f := object(name, text("name").required(), field("args", Map).withLabel("parameters"))
 	f.Short = &short
 	return f
 }
 
-func checkURI(at place, v any) {
+func checkURI(at validator, v any) {
 	if hasPlaceholder(v) {
 		return
 	}
 	// Java does not accept a name with an underscore as a host, and parses host:port as having the
 	// scheme "host".
-	u, err := url.Parse(str(v))
+	u, err := url.Parse(scalarString(v))
 	if err != nil || u.Scheme == "" || strings.Contains(u.Host, "_") || u.Host+u.Path+strings.Trim(u.Opaque, "0123456789") == "" {
 		at.fail("uri", "must have a scheme and a host name without underscores, such as", "lb://orders", "http://10.0.0.1:8080")
 	}

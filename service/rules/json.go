@@ -62,7 +62,7 @@ func nextJSON(d *json.Decoder) (*yaml.Node, error) {
 		_, err = d.Token()
 		return n, err
 	}
-	return scalar(token), nil
+	return scalarNode(token), nil
 }
 
 func printJSON(n *yaml.Node) (string, error) {

@@ -21,7 +21,7 @@ type Kind struct {
 	Path     string   `json:"path,omitempty"` // the property that holds the rules, if the config also has other settings
 	Root     Field    `json:"root"`
 
-	start func(target string) any // returns the initial value of a new rule; if nil, a new rule is empty
+	newRule func(target string) any // returns the initial value of a new rule; if nil, a new rule is empty
 }
 
 // Catalog lists all kinds and presets. It is read-only.
@@ -70,10 +70,10 @@ func (k *Kind) target(dataID string) string {
 	return dataID
 }
 
-func (k *Kind) blank(target string) any {
+func (k *Kind) initialValue(target string) any {
 	switch {
-	case k.start != nil:
-		return k.start(target)
+	case k.newRule != nil:
+		return k.newRule(target)
 	case k.Root.Type == List:
 		return []any{}
 	}

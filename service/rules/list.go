@@ -45,7 +45,7 @@ func (s *Service) List(ctx context.Context, tenant string, match func(config.Key
 		}
 		k, known := c.byName(x.Key.DataID), true
 		if k == nil && isYAML(x) {
-			k, known = s.recall(x.Item.Formal.MD5)
+			k, known = s.cachedKind(x.Item.Formal.MD5)
 		}
 		if !known {
 			unread = append(unread, x)
@@ -54,7 +54,7 @@ func (s *Service) List(ctx context.Context, tenant string, match func(config.Key
 	}
 	err := s.configs.EachText(ctx, unread, func(x config.Found, content []byte) {
 		k := c.byContent(string(content))
-		s.remember(x.Item.Formal.MD5, k)
+		s.cacheKind(x.Item.Formal.MD5, k)
 		add(x, k)
 	})
 	slices.SortFunc(out, func(a, b Summary) int { return cmp.Or(cmp.Compare(a.DataID, b.DataID), cmp.Compare(a.Group, b.Group)) })
@@ -72,7 +72,7 @@ func (s *Service) Inspect(ctx context.Context, page []Summary) error {
 		row := rows[*x.Key]
 		r := Rule{Content: string(content), kind: row.kind}
 		r.parse(row.kind.target(row.DataID))
-		row.Disabled, row.Problems = word(r.Value, "enabled") == "false", len(r.Problems)
+		row.Disabled, row.Problems = memberString(r.Value, "enabled") == "false", len(r.Problems)
 		if r.Unreadable != "" {
 			row.Problems = 1
 		}
@@ -83,14 +83,14 @@ func isYAML(x config.Found) bool {
 	return x.Item.Formal.Type == formatYAML || strings.HasSuffix(x.Key.DataID, ".yaml") || strings.HasSuffix(x.Key.DataID, ".yml")
 }
 
-func (s *Service) recall(md5 string) (*Kind, bool) {
+func (s *Service) cachedKind(md5 string) (*Kind, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k, ok := s.scanned[md5]
 	return k, ok
 }
 
-func (s *Service) remember(md5 string, k *Kind) {
+func (s *Service) cacheKind(md5 string, k *Kind) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.scanned) >= maxScanned {

@@ -28,7 +28,7 @@ func patch(old *yaml.Node, v any, f Field) *yaml.Node {
 	case items(v) != nil:
 		n = patchList(old, items(v), f)
 	default:
-		n = scalar(v)
+		n = scalarNode(v)
 	}
 	if len(old.Content) > 0 && old.Kind == n.Kind {
 		n.Style = old.Style
@@ -38,34 +38,34 @@ func patch(old *yaml.Node, v any, f Field) *yaml.Node {
 }
 
 func patchRecord(old *yaml.Node, v record, f Field) *yaml.Node {
-	n, left, fields := &yaml.Node{Kind: yaml.MappingNode}, maps.Clone(v), f.active(v)
-	add := func(key, was *yaml.Node) {
-		value, ok := left[key.Value]
+	n, remaining, fields := &yaml.Node{Kind: yaml.MappingNode}, maps.Clone(v), f.activeFields(v)
+	add := func(key, oldValue *yaml.Node) {
+		value, ok := remaining[key.Value]
 		if !ok {
 			return
 		}
-		delete(left, key.Value)
-		var of Field
+		delete(remaining, key.Value)
+		var schema Field
 		if i := slices.IndexFunc(fields, func(c Field) bool { return c.Name == key.Value }); i >= 0 {
-			of = fields[i]
+			schema = fields[i]
 		}
-		n.Content = append(n.Content, entry(*key, *patch(was, value, of))...)
+		n.Content = append(n.Content, mappingEntry(*key, *patch(oldValue, value, schema))...)
 	}
 	for i := 0; old.Kind == yaml.MappingNode && i < len(old.Content); i += 2 {
 		add(old.Content[i], old.Content[i+1])
 	}
 	for _, c := range fields {
-		add(scalar(c.Name), nil)
+		add(scalarNode(c.Name), nil)
 	}
-	for _, name := range slices.Sorted(maps.Keys(left)) {
-		add(scalar(name), nil)
+	for _, name := range slices.Sorted(maps.Keys(remaining)) {
+		add(scalarNode(name), nil)
 	}
 	return n
 }
 
 // mappingEntry returns the nodes of a mapping entry. It moves the line comment to where the encoder
 // expects it: to the key if the value is a block, and otherwise to the value.
-func entry(key, value yaml.Node) []*yaml.Node {
+func mappingEntry(key, value yaml.Node) []*yaml.Node {
 	comment := strings.TrimSpace(key.LineComment + " " + value.LineComment)
 	key.LineComment, value.LineComment = "", comment
 	if len(value.Content) > 0 && value.Style&yaml.FlowStyle == 0 {
@@ -81,21 +81,23 @@ func patchList(old *yaml.Node, v []any, f Field) *yaml.Node {
 	}
 	n := &yaml.Node{Kind: yaml.SequenceNode, Content: make([]*yaml.Node, len(v))}
 	if old.Kind == yaml.SequenceNode {
-		n.Content = origins(old.Content, v)
+		n.Content = matchOldItems(old.Content, v)
 	}
-	for i, was := range n.Content {
-		n.Content[i] = patch(was, v[i], item)
+	for i, oldItem := range n.Content {
+		n.Content[i] = patch(oldItem, v[i], item)
 	}
 	return n
 }
 
 // matchOldItems returns, for each new list item, the old node that it derives from, or nil. It
 // prefers an equal item, then an item with the same name, then the item at the same index.
-func origins(old []*yaml.Node, v []any) []*yaml.Node {
+func matchOldItems(old []*yaml.Node, v []any) []*yaml.Node {
 	out, taken := make([]*yaml.Node, len(v)), map[*yaml.Node]bool{}
 	for _, identity := range []func(any) string{
 		func(x any) string { b, _ := json.Marshal(x); return string(b) },
-		func(x any) string { return word(x, "id") + word(x, "name") + word(x, "resource") },
+		func(x any) string {
+			return memberString(x, "id") + memberString(x, "name") + memberString(x, "resource")
+		},
 	} {
 		free := map[string][]*yaml.Node{}
 		for _, n := range old {
@@ -119,8 +121,8 @@ func origins(old []*yaml.Node, v []any) []*yaml.Node {
 	return out
 }
 
-func scalar(v any) *yaml.Node {
-	n := &yaml.Node{Kind: yaml.ScalarNode, Value: str(v)}
+func scalarNode(v any) *yaml.Node {
+	n := &yaml.Node{Kind: yaml.ScalarNode, Value: scalarString(v)}
 	switch v := v.(type) {
 	case nil:
 		n.Tag, n.Value = "!!null", "null"

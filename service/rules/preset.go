@@ -22,22 +22,22 @@ type Preset struct {
 func presets() []*Preset {
 	inputs := func(fields ...Field) Field { return object("rule", fields...).required() }
 	token := func(name, example string) Field {
-		return text(name).required().like(example).checked(func(at place, v any) {
-			if strings.ContainsAny(str(v), "&!=, \t\n") {
+		return text(name).required().withExample(example).withCheck(func(at validator, v any) {
+			if strings.ContainsAny(scalarString(v), "&!=, \t\n") {
 				at.fail("syntax", "must look like", example)
 			}
 		})
 	}
-	who := caller("caller").required().like("billing")
+	callerInput := callerField("caller").required().withExample("billing")
 	return []*Preset{
-		{"allow-callers", "sentinel-authority", "application", inputs(resource(), callers("callers")), allowCallers},
-		{"block-caller", "sentinel-authority", "application", inputs(resource(), who), blockCaller},
-		{"limit-caller", "sentinel-flow", "application", inputs(resource(), who, number("qps", 0).required()), limitCaller},
+		{"allow-callers", "sentinel-authority", "application", inputs(resourceField(), callersField("callers")), allowCallers},
+		{"block-caller", "sentinel-authority", "application", inputs(resourceField(), callerInput), blockCaller},
+		{"limit-caller", "sentinel-flow", "application", inputs(resourceField(), callerInput, number("qps", 0).required()), limitCaller},
 		{"shift", "dubbo-condition", "applicationOrInterface", inputs(
-			token("parameter", "env"), token("stable", "prod"), token("canary", "gray"), integer("percent", 0).within(0, 100).required().or(10),
-		), shift},
-		{"keep-zone", "dubbo-condition", "applicationOrInterface", inputs(token("parameter", "zone").or("zone")), keepZone},
-		{"mock", "dubbo-configurator", "interface", inputs(text("result").required().or("null"), flag("always", false)), mock},
+			token("parameter", "env"), token("stable", "prod"), token("canary", "gray"), integer("percent", 0).withRange(0, 100).required().withDefault(10),
+		), shiftTraffic},
+		{"keep-zone", "dubbo-condition", "applicationOrInterface", inputs(token("parameter", "zone").withDefault("zone")), keepZone},
+		{"mock", "dubbo-configurator", "interface", inputs(text("result").required().withDefault("null"), boolean("always", false)), mockResult},
 	}
 }
 
@@ -54,14 +54,14 @@ func upsert(list any, match func(any) bool) ([]any, record) {
 }
 
 func authorityOf(rules, in any) ([]any, record) {
-	out, r := upsert(rules, func(r any) bool { return word(r, "resource") == word(in, "resource") })
-	r["resource"] = word(in, "resource")
+	out, r := upsert(rules, func(r any) bool { return memberString(r, "resource") == memberString(in, "resource") })
+	r["resource"] = memberString(in, "resource")
 	return out, r
 }
 
 func allowCallers(rules, in any) (any, error) {
 	out, r := authorityOf(rules, in)
-	r["strategy"], r["limitApp"] = 0.0, word(in, "callers")
+	r["strategy"], r["limitApp"] = 0.0, memberString(in, "callers")
 	return out, nil
 }
 
@@ -69,11 +69,11 @@ func allowCallers(rules, in any) (any, error) {
 // one.
 func blockCaller(rules, in any) (any, error) {
 	out, r := authorityOf(rules, in)
-	who, listed := word(in, "caller"), service.Items(word(r, "limitApp"))
+	callerName, listed := memberString(in, "caller"), service.Items(memberString(r, "limitApp"))
 	if len(listed) > 0 && numberOr(r, "strategy", 0) == 0 {
-		listed = slices.DeleteFunc(listed, func(name string) bool { return name == who })
-	} else if r["strategy"] = 1.0; !slices.Contains(listed, who) {
-		listed = append(listed, who)
+		listed = slices.DeleteFunc(listed, func(name string) bool { return name == callerName })
+	} else if r["strategy"] = 1.0; !slices.Contains(listed, callerName) {
+		listed = append(listed, callerName)
 	}
 	if len(listed) == 0 {
 		return nil, service.Errorf(service.BadParam, "cannot block the only allowed caller, because an empty allow list allows all callers; allow another caller first").Keyed("last_caller")
@@ -84,9 +84,9 @@ func blockCaller(rules, in any) (any, error) {
 
 func limitCaller(rules, in any) (any, error) {
 	out, r := upsert(rules, func(r any) bool {
-		return word(r, "resource") == word(in, "resource") && word(r, "limitApp") == word(in, "caller") && numberOr(r, "grade", 1) == 1 && numberOr(r, "strategy", 0) == 0
+		return memberString(r, "resource") == memberString(in, "resource") && memberString(r, "limitApp") == memberString(in, "caller") && numberOr(r, "grade", 1) == 1 && numberOr(r, "strategy", 0) == 0
 	})
-	r["resource"], r["limitApp"], r["grade"], r["count"] = word(in, "resource"), word(in, "caller"), 1.0, numberOr(in, "qps", 0)
+	r["resource"], r["limitApp"], r["grade"], r["count"] = memberString(in, "resource"), memberString(in, "caller"), 1.0, numberOr(in, "qps", 0)
 	return out, nil
 }
 
@@ -108,8 +108,8 @@ const weightPerPercent = 100
 
 // shiftTraffic divides calls between a stable and a canary version. It names both versions
 // explicitly, because in Dubbo a provider without the parameter does not match env!=gray either.
-func shift(rules, in any) (any, error) {
-	rule, prefix, percent := members(rules), word(in, "parameter")+"=", numberOr(in, "percent", 0)
+func shiftTraffic(rules, in any) (any, error) {
+	rule, prefix, percent := members(rules), memberString(in, "parameter")+"=", numberOr(in, "percent", 0)
 	conditions := items(rule["conditions"])
 	for i, c := range conditions {
 		if s, ok := c.(string); ok {
@@ -119,12 +119,12 @@ func shift(rules, in any) (any, error) {
 	conditions, c := upsert(conditions, func(c any) bool {
 		to := items(member(c, "to"))
 		shifted := len(to) == 2 || len(to) == 1 && numberOr(to[0], "weight", 0) == 100*weightPerPercent
-		return shifted && word(member(c, "from"), "match") == "" &&
-			!slices.ContainsFunc(to, func(d any) bool { return !strings.HasPrefix(word(d, "match"), prefix) })
+		return shifted && memberString(member(c, "from"), "match") == "" &&
+			!slices.ContainsFunc(to, func(d any) bool { return !strings.HasPrefix(memberString(d, "match"), prefix) })
 	})
 	to := slices.DeleteFunc([]any{
-		record{"match": prefix + word(in, "stable"), "weight": weightPerPercent * (100 - percent)},
-		record{"match": prefix + word(in, "canary"), "weight": weightPerPercent * percent},
+		record{"match": prefix + memberString(in, "stable"), "weight": weightPerPercent * (100 - percent)},
+		record{"match": prefix + memberString(in, "canary"), "weight": weightPerPercent * percent},
 	}, hasZeroWeight)
 	c["from"], c["to"] = record{"match": ""}, to
 	rule["configVersion"], rule["conditions"] = "v3.1", conditions
@@ -132,10 +132,10 @@ func shift(rules, in any) (any, error) {
 }
 
 func keepZone(rules, in any) (any, error) {
-	rule, name := members(rules), word(in, "parameter")
+	rule, name := members(rules), memberString(in, "parameter")
 	var c any = "=> " + name + "=$" + name
-	if word(rule, "configVersion") == "v3.1" {
-		c = weightedCondition(str(c))
+	if memberString(rule, "configVersion") == "v3.1" {
+		c = weightedCondition(scalarString(c))
 	}
 	if all := items(rule["conditions"]); !slices.ContainsFunc(all, func(other any) bool { return reflect.DeepEqual(c, other) }) {
 		rule["conditions"] = append(all, c)
@@ -143,21 +143,21 @@ func keepZone(rules, in any) (any, error) {
 	return rule, nil
 }
 
-func mock(rules, in any) (any, error) {
+func mockResult(rules, in any) (any, error) {
 	rule, mode := members(rules), "fail"
-	if word(rule, "scope") != "service" {
+	if memberString(rule, "scope") != "service" {
 		return nil, service.Errorf(service.BadParam, "the mock preset applies to a single service, so dataId must have the form interface:version:group.configurators")
 	}
-	if word(in, "always") == "true" {
+	if memberString(in, "always") == "true" {
 		mode = "force"
 	}
 	configs, c := upsert(rule["configs"], func(c any) bool { // the override that applies to all consumers
-		return len(members(c)) == 2 && word(c, "side") == "consumer" && members(member(c, "parameters")) != nil
+		return len(members(c)) == 2 && memberString(c, "side") == "consumer" && members(member(c, "parameters")) != nil
 	})
 	if len(c) == 0 {
 		c["side"], c["parameters"] = "consumer", record{}
 	}
-	members(c["parameters"])["mock"] = mode + ":return " + word(in, "result")
+	members(c["parameters"])["mock"] = mode + ":return " + memberString(in, "result")
 	rule["configs"] = configs
 	return rule, nil
 }

@@ -35,7 +35,7 @@ func (p property) descend() []property {
 // returns the nearest ancestor in the first document, because later documents usually belong to
 // profiles.
 func findProperty(content, path string) (property, error) {
-	best := property{value: scalar(nil), missing: path}
+	best := property{value: scalarNode(nil), missing: path}
 	docs, err := parseYAML(content)
 	for i, doc := range docs {
 		if doc.Content[0].Kind != yaml.MappingNode {
@@ -81,11 +81,11 @@ func setProperty(content, path string, v any, f Field) (string, error) {
 			return "", errLayout
 		}
 		p.key.HeadComment = ""
-		n = &yaml.Node{Kind: yaml.MappingNode, Content: entry(*p.key, *patch(p.value, v, f))}
+		n = &yaml.Node{Kind: yaml.MappingNode, Content: mappingEntry(*p.key, *patch(p.value, v, f))}
 	} else {
 		n = patch(nil, v, f)
 		for _, name := range slices.Backward(strings.Split(p.missing, ".")) {
-			n = &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalar(name), n}}
+			n = &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{scalarNode(name), n}}
 		}
 	}
 	printed, err := printYAML(n)

@@ -78,9 +78,9 @@ func (r *Rule) parse(target string) {
 	case err != nil:
 		r.Unreadable = err.Error()
 	case v == nil:
-		r.Value, r.Problems = r.kind.blank(target), append(r.Problems, problems...)
-	case !r.kind.Root.Type.holds(v):
-		r.Unreadable = "the content " + r.kind.Root.Type.instead(v)
+		r.Value, r.Problems = r.kind.initialValue(target), append(r.Problems, problems...)
+	case !r.kind.Root.Type.accepts(v):
+		r.Unreadable = "the content " + r.kind.Root.Type.mismatchMessage(v)
 	default:
 		r.Value, r.Problems = v, slices.Insert(validate(r.kind.Root, target, v), 0, problems...)
 	}
@@ -135,7 +135,7 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 	case c.Expect != "" && c.Expect != config.ExpectAny && c.Expect != r.MD5:
 		return nil, &config.OvertakenError{}
 	case r.Unreadable != "":
-		return nil, onlyAsText(errors.New(r.Unreadable))
+		return nil, notEditableError(errors.New(r.Unreadable))
 	case c.Value == nil:
 		return nil, service.Errorf(service.BadParam, "content must be a JSON array or object")
 	}
@@ -145,7 +145,7 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 		if d.Problems = validate(preset.Inputs, "", c.Value); len(d.Problems) > 0 {
 			return d, nil
 		}
-		if word(r.Value, "enabled") == "false" {
+		if memberString(r.Value, "enabled") == "false" {
 			return nil, service.Errorf(service.BadParam, "the rule is disabled, so the preset would have no effect; enable or delete the rule first").Keyed("rule_disabled")
 		}
 		if d.Value, err = preset.apply(r.Value, c.Value); err != nil {
@@ -153,7 +153,7 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 		}
 		dropZeroWeights(d.Value)
 	}
-	d.Value = r.kind.Root.parser.normalize(r.kind.Root, r.kind.shape(d.Value))
+	d.Value = r.kind.Root.parser.normalize(r.kind.Root, r.kind.canonicalize(d.Value))
 	if mask.Holds(fmt.Sprint(d.Value)) {
 		return nil, service.Errorf(service.BadParam, "the rule still contains the placeholder %s for masked secrets; replace each placeholder with the real value", mask.Token).Keyed("masked")
 	}
@@ -161,7 +161,7 @@ func (s *Service) Preview(ctx context.Context, c Change) (*Draft, error) {
 		return d, nil
 	}
 	if d.Content, err = r.kind.write(d.Before, d.Value); err != nil {
-		return nil, onlyAsText(err)
+		return nil, notEditableError(err)
 	}
 	return d, nil
 }
@@ -187,13 +187,13 @@ func (s *Service) presetOf(c *Change) (p *Preset, err error) {
 	return p, nil
 }
 
-func onlyAsText(why error) error {
-	return service.Errorf(service.BadParam, "cannot edit this config as rules: %v; edit it as a plain config instead", why)
+func notEditableError(cause error) error {
+	return service.Errorf(service.BadParam, "cannot edit this config as rules: %v; edit it as a plain config instead", cause)
 }
 
 // Publish validates and applies a change. It always uses compare-and-set, because it writes back
 // content that it has read.
-func (s *Service) Publish(ctx context.Context, c Change, by config.Author) (*config.Published, error) {
+func (s *Service) Publish(ctx context.Context, c Change, author config.Author) (*config.Published, error) {
 	d, err := s.Preview(ctx, c)
 	if err != nil {
 		return nil, err
@@ -207,10 +207,10 @@ func (s *Service) Publish(ctx context.Context, c Change, by config.Author) (*con
 	}
 	if d.stored != d.Before {
 		if d.Content, err = d.kind.write(d.stored, d.Value); err != nil {
-			return nil, onlyAsText(errLayout) // the parser's error may quote a secret
+			return nil, notEditableError(errLayout) // the parser's error may quote a secret
 		}
 	}
-	return s.configs.PublishExpecting(ctx, config.Publish{Key: c.Key, Content: d.Content, NewType: d.kind.Format, By: by}, d.MD5)
+	return s.configs.PublishExpecting(ctx, config.Publish{Key: c.Key, Content: d.Content, NewType: d.kind.Format, By: author}, d.MD5)
 }
 
 // Check returns the problems of a config that holds rules. found lists the config's syntax errors,
@@ -254,7 +254,7 @@ func (s *Service) checkExcept(k config.Key, content string, found []keypaths.Fau
 	}
 	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return ignore(r.kind, p) })
 	for _, p := range r.Problems[:min(len(r.Problems), 3)] {
-		faults = append(faults, keypaths.Fault{Line: r.kind.line(content, p.Path), Cause: "invalid rules: " + strings.TrimSpace(p.Path+" "+p.Message)})
+		faults = append(faults, keypaths.Fault{Line: r.kind.lineOf(content, p.Path), Cause: "invalid rules: " + strings.TrimSpace(p.Path+" "+p.Message)})
 	}
 	return faults
 }
@@ -264,7 +264,7 @@ func (s *Service) Configs() *config.Service { return s.configs }
 
 // Remove deletes the config of a rule. It fails for gateway routes, whose config may hold other
 // application settings.
-func (s *Service) Remove(ctx context.Context, ref Ref, expect string, by config.Author) error {
+func (s *Service) Remove(ctx context.Context, ref Ref, expect string, author config.Author) error {
 	r, err := s.Get(ctx, ref)
 	if err != nil {
 		return err
@@ -272,5 +272,5 @@ func (s *Service) Remove(ctx context.Context, ref Ref, expect string, by config.
 	if r.kind.Path != "" {
 		return service.Errorf(service.BadParam, "cannot delete gateway routes by deleting their config, which may hold other application settings; publish an empty route list instead")
 	}
-	return s.configs.RemoveExpecting(ctx, ref.Key, expect, by)
+	return s.configs.RemoveExpecting(ctx, ref.Key, expect, author)
 }

@@ -13,7 +13,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func start(t *testing.T) (*Service, *st.Node) {
+func newTestService(t *testing.T) (*Service, *st.Node) {
 	t.Helper()
 	c := st.New(t, 1)
 	c.Start()
@@ -25,7 +25,7 @@ func TestPresets(t *testing.T) {
 	const shifted = "[" + block + "," + zone + ",{'from':{'match':''},'to':[{'match':'e=%s','weight':%d},{'match':'e=%s','weight':%d}]}]"
 	const only = "[" + block + "," + zone + ",{'from':{'match':''},'to':[{'match':'e=%s','weight':10000}]}]"
 	synctest.Test(t, func(t *testing.T) {
-		s, n := start(t)
+		s, n := newTestService(t)
 		n.Publish(st.Config("", "a.condition-router"), "key: a\nconditions: [consumer.a=1 =>]")
 		n.Publish(st.Config("", "off.condition-router"), "key: a\nenabled: false")
 		for _, c := range []struct{ dataID, preset, inputs, field, want string }{ // an empty want means that the change is rejected
@@ -51,7 +51,7 @@ func TestPresets(t *testing.T) {
 			{"a.configurators", "mock", "{'result':'null'}", "", ""},
 		} {
 			ref, what := Ref{Key: st.Config("", c.dataID)}, c.preset+c.inputs
-			_, err := s.Publish(t.Context(), Change{Ref: ref, Preset: c.preset, Value: value(t, c.inputs)}, config.Author{})
+			_, err := s.Publish(t.Context(), Change{Ref: ref, Preset: c.preset, Value: parseQuoted(t, c.inputs)}, config.Author{})
 			if c.want == "" {
 				st.Refused(t, what, err, service.BadParam)
 				continue
@@ -63,19 +63,19 @@ func TestPresets(t *testing.T) {
 			if c.field != "" {
 				r.Value = member(r.Value, c.field)
 			}
-			st.Equal(t, what, r.Value, value(t, c.want))
+			st.Equal(t, what, r.Value, parseQuoted(t, c.want))
 		}
 	})
 }
 
 func TestSecretsStayHiddenAndStored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, n := start(t)
+		s, n := newTestService(t)
 		m, err := mask.New(mask.DefaultKeys())
 		st.Must(t, err)
 		ref := Ref{Key: st.Config("", "edge.yaml"), Secrets: m.Viewer(func(auth.Resource, auth.Action) bool { return false }, false)}
 		n.Publish(ref.Key, "password: hunter2\nspring.cloud.gateway.routes: []\n")
-		c := Change{Ref: ref, Expect: n.Config.MD5(ref.Key, ""), Value: value(t, "[{'uri':'lb://a','predicates':['Path=/'],'metadata':{'secret':'s3'}}]")}
+		c := Change{Ref: ref, Expect: n.Config.MD5(ref.Key, ""), Value: parseQuoted(t, "[{'uri':'lb://a','predicates':['Path=/'],'metadata':{'secret':'s3'}}]")}
 		d, err := s.Preview(t.Context(), c)
 		st.Must(t, err)
 		st.Equal(t, "secret in the preview", strings.Contains(d.Before+d.Content, "hunter2"), false)
@@ -95,7 +95,7 @@ func TestSecretsStayHiddenAndStored(t *testing.T) {
 
 func TestList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, n := start(t)
+		s, n := newTestService(t)
 		for id, content := range map[string]string{"a-flow-rules": "[{}]", "b-flow-rules": "[", "c.tag-router": "enabled: false", "d.yaml": "routes: 1", "hidden-flow-rules": "[]"} {
 			n.Publish(st.Config("", id), content)
 		}

@@ -46,25 +46,25 @@ func printYAML(docs ...*yaml.Node) (string, error) {
 }
 
 // parseTree returns the node that holds a config's rules, or a null node if there is none.
-func (k *Kind) tree(content string) (*yaml.Node, error) {
+func (k *Kind) parseTree(content string) (*yaml.Node, error) {
 	switch {
 	case len(content) > MaxBytes:
 		return nil, errTooLarge
 	case content == "":
-		return scalar(nil), nil
+		return scalarNode(nil), nil
 	case k.Format == formatJSON:
 		return parseJSON(content)
 	case k.Path != "":
 		p, err := findProperty(content, k.Path)
 		if err != nil || p.missing != "" {
-			return scalar(nil), err
+			return scalarNode(nil), err
 		}
 		return p.value, nil
 	}
 	docs, err := parseYAML(content)
 	switch {
 	case err != nil || len(docs) == 0:
-		return scalar(nil), err
+		return scalarNode(nil), err
 	case k.Root.Type == List:
 		return &yaml.Node{Kind: yaml.SequenceNode, Content: docs}, nil
 	case len(docs) > 1:
@@ -76,10 +76,10 @@ func (k *Kind) tree(content string) (*yaml.Node, error) {
 // load returns the node tree of the rules, and the problems that are visible only in their source
 // text. Printing the tree yields content without these problems.
 func (k *Kind) load(content string) (n *yaml.Node, problems []Problem, err error) {
-	if n, err = k.tree(content); err != nil {
+	if n, err = k.parseTree(content); err != nil {
 		return nil, nil, err
 	}
-	if !new(budget).fits(n, 0) {
+	if !new(expansionBudget).fits(n, 0) {
 		return nil, nil, errTooLarge
 	}
 	if k.Format == formatYAML {
@@ -88,14 +88,14 @@ func (k *Kind) load(content string) (n *yaml.Node, problems []Problem, err error
 		}
 	}
 	if k.Path == "" { // an application's config is edited in place, so its tree is not repaired
-		at := place{parser: k.Root.parser, problems: &problems}
+		at := validator{parser: k.Root.parser, problems: &problems}
 		if keys := dropDuplicateKeys(n); len(keys) > 0 && k.Format == formatJSON {
 			at.fail("duplicateKey", "a key has two values, and clients disagree on which one applies; remove one value of", keys[0])
 		}
 		at.quoteStrings(k.Root, n)
 	}
 	if k.Root.parser == sentinelParser {
-		if problem, line := lenientJSON(content); line > 0 {
+		if problem, line := findLenientJSON(content); line > 0 {
 			problems = append(problems, problem)
 		}
 	}
@@ -109,11 +109,11 @@ func (k *Kind) decode(content string) (any, []Problem, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	return k.shape(valueOf(n)), problems, nil
+	return k.canonicalize(valueOf(n)), problems, nil
 }
 
 // canonicalize converts the alternative forms that the client accepts to the form of k.Root.
-func (k *Kind) shape(v any) any {
+func (k *Kind) canonicalize(v any) any {
 	if k.Root.parser == springBinder {
 		return bind(k.Root, v)
 	}
@@ -127,11 +127,11 @@ func (k *Kind) read(content string) (any, error) {
 
 // lineOf returns the line number of a problem's path in content, or 0 if it is unknown. The content
 // must be readable.
-func (k *Kind) line(content, path string) int {
-	if _, line := lenientJSON(content); k.Format == formatJSON && path == "" && line > 0 {
+func (k *Kind) lineOf(content, path string) int {
+	if _, line := findLenientJSON(content); k.Format == formatJSON && path == "" && line > 0 {
 		return line
 	}
-	n, err := k.tree(content)
+	n, err := k.parseTree(content)
 	if k.Format == formatJSON { // parseJSON does not record line numbers
 		n, err = textfile.Document(context.Background(), "", content)
 	}
@@ -144,21 +144,21 @@ func (k *Kind) line(content, path string) int {
 // write returns content with its rules replaced by v. It fails if the result does not read back as
 // v, or if it alters another setting.
 func (k *Kind) write(content string, v any) (string, error) {
-	if was, problems, err := k.decode(content); err != nil || len(problems) == 0 && reflect.DeepEqual(was, v) {
+	if current, problems, err := k.decode(content); err != nil || len(problems) == 0 && reflect.DeepEqual(current, v) {
 		return content, err
 	}
 	out, err := k.render(content, v)
 	if err != nil {
 		return "", err
 	}
-	back, problems, err := k.decode(out)
+	reread, problems, err := k.decode(out)
 	if errors.Is(err, errTooLarge) {
 		return "", err
 	}
 	if len(problems) > 0 { // the problem lies outside the routes of an application's config
 		return "", errors.New(problems[0].Message)
 	}
-	if err != nil || !reflect.DeepEqual(back, v) || k.Path != "" && !slices.Equal(otherSettings(content, k.Path), otherSettings(out, k.Path)) {
+	if err != nil || !reflect.DeepEqual(reread, v) || k.Path != "" && !slices.Equal(otherSettings(content, k.Path), otherSettings(out, k.Path)) {
 		return "", errLayout
 	}
 	return out, nil

@@ -13,7 +13,7 @@ import (
 )
 
 // parseQuoted parses JSON that is written with single quotes.
-func value(t *testing.T, s string) any {
+func parseQuoted(t *testing.T, s string) any {
 	t.Helper()
 	v, err := ParseValue(strings.ReplaceAll(s, "'", `"`))
 	st.Must(t, err)
@@ -29,7 +29,7 @@ func kindFor(t *testing.T, id, dataID, content string) *Kind {
 
 // withMarker returns v with an extra field in every record, so that no node can be reused
 // unchanged.
-func marked(t *testing.T, v any) any {
+func withMarker(t *testing.T, v any) any {
 	t.Helper()
 	b, err := json.Marshal(v)
 	st.Must(t, err)
@@ -39,7 +39,7 @@ func marked(t *testing.T, v any) any {
 }
 
 // decodeYAML parses JSON or YAML independently of the code under test.
-func decoded(content string) (docs []any) {
+func decodeYAML(content string) (docs []any) {
 	for d := yaml.NewDecoder(strings.NewReader(content)); ; {
 		var v any
 		if d.Decode(&v) != nil {
@@ -54,11 +54,11 @@ func roundTrip(t *testing.T, k *Kind, dataID, content string) {
 	v, err := k.read(content)
 	st.Must(t, err)
 	st.Equal(t, "problems", validate(k.Root, k.target(dataID), v), []Problem{})
-	changed, err := k.write(content, marked(t, v))
+	changed, err := k.write(content, withMarker(t, v))
 	st.Must(t, err)
 	back, err := k.write(changed, v)
 	st.Must(t, err)
-	if want := decoded(content); want == nil || !reflect.DeepEqual(decoded(back), want) || strings.Count(back, "#") != strings.Count(content, "#") {
+	if want := decodeYAML(content); want == nil || !reflect.DeepEqual(decodeYAML(back), want) || strings.Count(back, "#") != strings.Count(content, "#") {
 		t.Errorf("after a change and its undoing:\n%s\nwant\n%s", back, content)
 	}
 }
@@ -104,7 +104,7 @@ func TestOnlyRoutesChange(t *testing.T) {
 		"refused: endless alias":         {key + " &r [*r, *r]\n", a, ""},
 		"refused: other line breaks":     {"a: 1\rb: 1\r" + key + " []\r", a, ""},
 	} {
-		got, err := k.write(c.before, value(t, c.routes))
+		got, err := k.write(c.before, parseQuoted(t, c.routes))
 		if (err != nil) != (c.after == "") || err == nil && got != c.after {
 			t.Errorf("%s: %v\n%s\nwant\n%s", name, err, got, c.after)
 		}

@@ -15,10 +15,10 @@ type record = map[string]any
 
 // Limits on a rule value, after YAML aliases are expanded.
 const (
-	MaxBytes = 1 << 20
-	maxNodes = 100_000
-	maxDepth = 40
-	maxExact = 1 << 53 // larger integers do not fit a float64
+	MaxBytes        = 1 << 20
+	maxNodes        = 100_000
+	maxDepth        = 40
+	maxExactInteger = 1 << 53 // larger integers do not fit a float64
 )
 
 var errTooLarge = errors.New("the content exceeds the limit of 1 MiB, 100,000 values or 40 nesting levels")
@@ -30,7 +30,7 @@ func member(v any, name string) any { return members(v)[name] }
 func items(v any) []any { l, _ := v.([]any); return l }
 
 // scalarString formats a scalar as a string. It returns "" for any other value.
-func str(v any) string {
+func scalarString(v any) string {
 	switch v := v.(type) {
 	case float64:
 		return strconv.FormatFloat(v, 'f', -1, 64)
@@ -40,26 +40,26 @@ func str(v any) string {
 	return ""
 }
 
-func word(v any, name string) string { return str(member(v, name)) }
+func memberString(v any, name string) string { return scalarString(member(v, name)) }
 
 // parseNumber returns v as a number. Like the clients, it also accepts a number in a string.
-func numeric(v any) (float64, bool) {
-	n, err := strconv.ParseFloat(str(v), 64)
+func parseNumber(v any) (float64, bool) {
+	n, err := strconv.ParseFloat(scalarString(v), 64)
 	return n, err == nil && !math.IsNaN(n)
 }
 
-func numberOr(v any, name string, assumed float64) float64 {
-	if n, ok := numeric(member(v, name)); ok {
+func numberOr(v any, name string, defaultValue float64) float64 {
+	if n, ok := parseNumber(member(v, name)); ok {
 		return n
 	}
-	return assumed
+	return defaultValue
 }
 
 // expansionBudget limits the expanded size of a node tree, because aliases can repeat or contain
 // themselves.
-type budget struct{ nodes, bytes int }
+type expansionBudget struct{ nodes, bytes int }
 
-func (b *budget) fits(n *yaml.Node, depth int) bool {
+func (b *expansionBudget) fits(n *yaml.Node, depth int) bool {
 	b.nodes++
 	b.bytes += len(n.Value)
 	if b.nodes > maxNodes || b.bytes > MaxBytes || depth > maxDepth {
@@ -115,7 +115,7 @@ func recordOf(n *yaml.Node) record {
 // javaBooleans lists the unquoted words that are booleans in YAML 1.1, which Java reads.
 //
 //nolint:gochecknoglobals // read-only table
-var javaFlags = map[string]bool{
+var javaBooleans = map[string]bool{
 	"yes": true, "Yes": true, "YES": true, "on": true, "On": true, "ON": true,
 	"no": false, "No": false, "NO": false, "off": false, "Off": false, "OFF": false,
 }
@@ -130,11 +130,11 @@ func scalarOf(n *yaml.Node) any {
 		b, _ := strconv.ParseBool(n.Value)
 		return b
 	case "!!str":
-		if b, ok := javaFlags[n.Value]; ok && n.Style == 0 {
+		if b, ok := javaBooleans[n.Value]; ok && n.Style == 0 {
 			return b
 		}
 	case "!!int", "!!float", jsonNumber:
-		if f, ok := numeric(n.Value); ok && math.Abs(f) < maxExact && (n.Tag == jsonNumber || str(f) == n.Value) {
+		if f, ok := parseNumber(n.Value); ok && math.Abs(f) < maxExactInteger && (n.Tag == jsonNumber || scalarString(f) == n.Value) {
 			return f
 		}
 	}
