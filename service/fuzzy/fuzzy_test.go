@@ -30,7 +30,7 @@ func TestPatterns(t *testing.T) {
 
 const pattern = "public>>G>>a*"
 
-// lab is a hub with one client.
+// fixture is a Hub with one client.
 type lab struct {
 	*servicetest.Cluster
 	*fuzzy.Hub
@@ -43,7 +43,7 @@ type lab struct {
 	fail  error
 }
 
-// both runs a test on configs and on services.
+// forEachSource runs a test once on configs and once on services.
 func both(t *testing.T, matches int, test func(*lab)) {
 	t.Helper()
 	for name, open := range map[string]func(*lab, fuzzy.Limits){"configs": (*lab).configs, "services": (*lab).services} {
@@ -86,7 +86,7 @@ func (l *lab) services(limits fuzzy.Limits) {
 	}
 }
 
-// do makes changes such as "+a1 -a2", one after another.
+// apply creates and deletes names in order, as in "+a1 -a2".
 func (l *lab) do(changes string) {
 	for c := range strings.FieldsSeq(changes) {
 		l.set(c[1:], c[0] == '+')
@@ -120,7 +120,7 @@ func (l *lab) send(m fuzzy.Message) error {
 	return l.fail
 }
 
-// deaf makes changes while the client acknowledges nothing.
+// applyUnacked applies changes while the client acknowledges no messages.
 func (l *lab) deaf(changes string) {
 	l.mu.Lock()
 	l.fail = errors.New("no acknowledgement")
@@ -164,10 +164,10 @@ func TestSlowClient(t *testing.T) {
 		l.hears("+a1, -a1, +a3")
 
 		l.deaf("+a4 -a4")
-		l.watch(fuzzy.Request{Pattern: pattern}, nil, "a3") // crosses +a4
+		l.watch(fuzzy.Request{Pattern: pattern}, nil, "a3") // races with the message for +a4
 		l.hears("+a4, diff 1/1 -a4")
 
-		var many []string // more than a watch notes one by one
+		var many []string // more names than a watch tracks individually
 		for i := range 70 {
 			many = append(many, fmt.Sprintf("+a0%02d", i))
 		}
@@ -202,7 +202,7 @@ func TestLimits(t *testing.T) {
 	})
 }
 
-// Neither a message, nor the limit, nor the answer to a reported name reveals a hidden one.
+// No message, limit error or response to a reported name may reveal a hidden name.
 func TestHiddenNames(t *testing.T) {
 	both(t, 2, func(l *lab) {
 		l.do("+a1 +a2 +a3")

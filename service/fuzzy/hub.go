@@ -1,6 +1,8 @@
-// Package fuzzy notifies clients of the configs or services that appear and disappear under
-// a pattern. It queues no events: each watch has the names that its client knows, and sends
-// the difference from those that exist, so a slow client takes no more memory than a fast one.
+// Package fuzzy implements Nacos fuzzy watches, which notify clients when configs or services that
+// match a pattern appear or disappear.
+//
+// It queues no events. Each watch tracks the names that its client has, and sends the difference
+// from the names that exist, so a slow client uses no more memory than a fast one.
 package fuzzy
 
 import (
@@ -17,43 +19,44 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// The limits that Watch reports, in the words of Nacos.
+// The errors that Watch returns when a limit is exceeded. Their messages match those of Nacos.
 var (
-	// ErrPatterns is for one pattern too many. It is not watched.
+	// ErrPatterns means that the node already watches the maximum number of patterns. The new
+	// pattern is not watched.
 	ErrPatterns = errors.New("fuzzy watch pattern over limit")
-	// ErrMatches is for a pattern with too many names. It is watched, and the client gets
-	// as many as the limit allows.
+	// ErrMatches means that the pattern matches too many names. The pattern is still watched, and
+	// the client receives as many names as the limit allows.
 	ErrMatches = errors.New("fuzzy watch pattern matched count over limit")
 )
 
-// maxText bounds the bytes of a pattern, and of a name that a client reports.
+// maxTextBytes limits the length of a pattern, and of a name that a client reports.
 const maxText = 1024
 
-// Limits bound a Hub.
+// Limits configures the limits of a Hub.
 type Limits struct {
-	Patterns int // different ones on this node
-	Matches  int // names that one client gets for one pattern
-	Batch    int // names in one message
+	Patterns int // distinct patterns on this node
+	Matches  int // names per client and pattern
+	Batch    int // names per message
 }
 
-// names is a set. All patterns and watches share one copy of each name.
+// nameSet is a set of interned names, so all patterns and watches share one copy of each name.
 type names map[unique.Handle[Name]]bool
 
-// Hub has the watches of one node, on either configs or services.
+// Hub manages one node's fuzzy watches on either configs or services.
 //
-// Lock order: mu, the locks of the source, inbox.
+// The lock order is mu, then the source's locks, then pendingMu.
 type Hub struct {
 	source source
-	kind   string // of resources
+	kind   string // the auth resource kind of the names
 	limits Limits
 
-	watched atomic.Pointer[[]*topic] // the values of topics; nil if there are none
+	watched atomic.Pointer[[]*topic] // lock-free snapshot of topics; nil if there are none
 	wake    chan struct{}
 
 	inbox   sync.Mutex // guards the following field
 	touched map[Name]bool
 
-	mu     sync.Mutex // guards the following field, and those of every topic and watch
+	mu     sync.Mutex // guards the following field, and every topic and watch
 	topics map[string]*topic
 }
 
@@ -62,15 +65,16 @@ type topic struct {
 	Pattern
 
 	text    string
-	names   names             // that exist
-	watches map[string]*watch // by client
+	names   names             // the existing names that match
+	watches map[string]*watch // by client ID
 }
 
 func newHub(s source, kind string, l Limits) *Hub {
 	return &Hub{source: s, kind: kind, limits: l, wake: make(chan struct{}, 1), topics: map[string]*topic{}}
 }
 
-// changed is on the path of every write: without a pattern it costs one atomic load.
+// onChange queues n for Run if a watched pattern matches it. It runs on every write, and costs only
+// one atomic load when no pattern is watched.
 func (h *Hub) changed(n Name) {
 	all := h.watched.Load()
 	if all == nil || !slices.ContainsFunc(*all, func(t *topic) bool { return t.Match(n) }) {
@@ -88,7 +92,7 @@ func (h *Hub) changed(n Name) {
 	}
 }
 
-// Run follows the source until ctx ends.
+// Run processes changes from the source until ctx is canceled.
 func (h *Hub) Run(ctx context.Context) error {
 	for {
 		select {
@@ -126,22 +130,22 @@ func (h *Hub) update(n Name) {
 	}
 }
 
-// Request begins a watch, or brings one up to date.
+// Request starts a watch, or resynchronizes an existing one.
 type Request struct {
 	Client  string
 	Pattern string
-	Viewer  auth.Viewer           // names that it does not see do not exist for the client
-	Hidden  func(naming.Key) bool // nor do these services; may be nil
-	Known   []Name                // what the client has, perhaps from another node
-	Initial bool                  // the client waits for Finished
+	Viewer  auth.Viewer           // the client is never sent names that Viewer may not read
+	Hidden  func(naming.Key) bool // reports services to hide from the client; may be nil
+	Known   []Name                // the names that the client already has, possibly from another node
+	Initial bool                  // the client is waiting for a Finished message
 
-	// Send returns nil once the client has acknowledged a message. After an error it is
-	// called again, until the watch ends.
+	// Send returns nil once the client has acknowledged a message. After an error, it is retried
+	// until the watch ends.
 	Send func(Message) error
 }
 
-// Watch sends the difference from what the client knows, and from then on each change, until
-// Cancel or Disconnect.
+// Watch sends the client the difference between r.Known and the existing names, and then each
+// change, until Cancel or Disconnect is called.
 func (h *Hub) Watch(r Request) error {
 	if len(r.Pattern) > maxText {
 		return service.Errorf(service.BadParam, "fuzzy watch pattern is limited to %d bytes", maxText)
@@ -186,8 +190,8 @@ func (h *Hub) Reauthorize() {
 	}
 }
 
-// reported returns the names of a request that belong to its pattern. Of those that are gone
-// it keeps a bounded number; the client reports the rest again.
+// reportedNames returns the names in r.Known that match the pattern. It retains only a limited
+// number of names that no longer exist; the client reports the rest again later.
 func (h *Hub) reported(r Request) (names, error) {
 	p, known, gone := Parse(r.Pattern), names{}, 0
 	for _, n := range r.Known {
@@ -208,18 +212,18 @@ func (h *Hub) reported(r Request) (names, error) {
 	return known, nil
 }
 
-// open adds a topic. h.mu is held.
+// addTopic starts tracking a pattern. The caller must hold h.mu.
 func (h *Hub) open(text string) *topic {
 	t := &topic{Pattern: Parse(text), text: text, names: names{}, watches: map[string]*watch{}}
 	h.topics[text] = t
-	h.publish() // before the list is read, so that no change falls between the two
+	h.publish() // before listing the names, so that no change is missed in between
 	for _, n := range h.source.list(t.Pattern) {
 		t.names[unique.Make(n)] = true
 	}
 	return t
 }
 
-// publish shows the topics to changed. h.mu is held.
+// publishTopics updates the snapshot that onChange reads. The caller must hold h.mu.
 func (h *Hub) publish() {
 	if len(h.topics) == 0 {
 		h.watched.Store(nil)
@@ -228,7 +232,7 @@ func (h *Hub) publish() {
 	h.watched.Store(new(slices.Collect(maps.Values(h.topics))))
 }
 
-// Cancel ends a watch, if there is one.
+// Cancel stops a client's watch on a pattern, if it has one.
 func (h *Hub) Cancel(client, pattern string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -237,7 +241,7 @@ func (h *Hub) Cancel(client, pattern string) {
 	}
 }
 
-// Disconnect ends all watches of a client.
+// Disconnect stops all watches of a client.
 func (h *Hub) Disconnect(client string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -246,7 +250,8 @@ func (h *Hub) Disconnect(client string) {
 	}
 }
 
-// leave ends a watch, and with the last one its topic. h.mu is held.
+// removeWatch stops a client's watch, and removes the topic if no watches remain. The caller must
+// hold h.mu.
 func (h *Hub) leave(t *topic, client string) {
 	if w := t.watches[client]; w != nil {
 		close(w.ended)

@@ -6,23 +6,24 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Name names a config or a service. The default namespace is "public" for both.
+// Name identifies a config or a service. The default namespace is "public" for both.
 type Name struct{ Namespace, Group, Name string }
 
-// Resource returns n as permissions name it; kind is a kind of package auth.
+// Resource returns the permission resource for n. kind is a resource kind from package auth.
 func (n Name) Resource(kind string) auth.Resource {
 	return auth.Resource{Namespace: n.Namespace, Group: n.Group, Kind: kind, Name: n.Name}
 }
 
-// Pattern matches names of one namespace. SDKs match notifications against their patterns
-// once more, so the rules are exactly those of Nacos.
+// Pattern matches names in one namespace. SDKs match each notification against their own patterns
+// again, so the matching rules must be exactly the same as in Nacos.
 type Pattern struct {
-	Parts Name // as they were written
+	Parts Name // the three parts as written, with their wildcards
 
 	group, name glob
 }
 
-// Parse reads "namespace>>group>>name". Any other text is a pattern that matches nothing.
+// Parse parses a pattern of the form "namespace>>group>>name". Any other string yields a pattern
+// that matches nothing.
 func Parse(text string) Pattern {
 	p := strings.SplitN(text, ">>", 4)
 	if len(p) < 3 {
@@ -31,12 +32,12 @@ func Parse(text string) Pattern {
 	return Pattern{Name{p[0], p[1], p[2]}, newGlob(p[1]), newGlob(p[2])}
 }
 
-// Match reports whether n is one of the pattern's names.
+// Match reports whether n matches the pattern.
 func (p Pattern) Match(n Name) bool {
 	return n.Namespace == p.Parts.Namespace && p.group.match(n.Group) && p.name.match(n.Name)
 }
 
-// glob is a text that may have "*" at either end. The zero value matches nothing.
+// glob is a pattern that may have a "*" wildcard at either end. The zero value matches nothing.
 type glob struct {
 	text string
 	test func(s, text string) bool

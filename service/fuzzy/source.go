@@ -8,27 +8,28 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// source is what owns the names. It has the changes of all nodes.
+// source provides the names that exist. It reflects the changes made on all nodes.
 type source interface {
 	has(n Name) bool
 	list(p Pattern) []Name
-	// certain returns an error while n may exist although has denies it.
+	// checkComplete returns an error if the source's data is incomplete, so that n may exist even
+	// though exists reports false.
 	certain(n Name) error
 }
 
-// Configs returns the Hub of configs. Call it before any config changes.
+// Configs returns a Hub for configs. Call it before any config changes.
 func Configs(c *config.Cache, l Limits) *Hub {
 	h := newHub(configs{c}, auth.Config, l)
 	c.OnChange(func(k config.Key) { h.changed(OfConfig(k)) })
 	return h
 }
 
-// OfConfig returns the name of a config.
+// OfConfig returns the Name of a config.
 func OfConfig(k config.Key) Name {
 	return Name{cmp.Or(k.Tenant, naming.DefaultNamespace), k.Group, k.DataID}
 }
 
-// configs are those with a formal copy.
+// configSource provides the configs that have a stable version.
 type configs struct{ cache *config.Cache }
 
 func (s configs) has(n Name) bool {
@@ -45,7 +46,7 @@ func (s configs) list(p Pattern) (all []Name) {
 
 func (configs) certain(Name) error { return nil }
 
-// Services returns the Hub of services. Call it before s runs.
+// Services returns a Hub for services. Call it before s runs.
 func Services(s *naming.Service, l Limits) *Hub {
 	h := newHub(services{s}, auth.Discovery, l)
 	s.Observe(func(_ string, keys []naming.Key) {
@@ -62,7 +63,7 @@ func (n Name) service() naming.Key {
 	return naming.Key{Namespace: n.Namespace, Group: n.Group, Service: n.Name}
 }
 
-// services are those with an instance, healthy or not.
+// serviceSource provides the services that have at least one instance, healthy or not.
 type services struct{ naming *naming.Service }
 
 func (s services) has(n Name) bool { return len(s.naming.View(n.service()).Instances) > 0 }

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	maxDirty   = 64 // changed names that a watch notes; beyond them it compares all
+	maxDirty   = 64 // changed names that a watch tracks individually; at this limit it compares all names
 	firstRetry = time.Second
 	lastRetry  = 30 * time.Second
 )
@@ -19,33 +19,34 @@ const (
 // Kind is the purpose of a Message.
 type Kind uint8
 
-// The kinds.
+// The kinds of messages.
 const (
-	// Changed has one name that has appeared or disappeared.
+	// Changed carries one name that has appeared or disappeared.
 	Changed Kind = iota
-	// Initial is a batch of the answer to an initial Request.
+	// Initial is one batch of the response to an initial Request.
 	Initial
-	// Finished follows the last Initial, and has no names.
+	// Finished follows the last Initial message, and carries no names.
 	Finished
-	// Difference is a batch of the answer to any other Request.
+	// Difference is one batch of the response to any other Request.
 	Difference
 )
 
-// Change is news about a name.
+// Change reports that a name has appeared or, if Gone is set, disappeared.
 type Change struct {
 	Name Name
 	Gone bool
 }
 
-// Message is what a client is sent for one pattern.
+// Message is a notification to a client about one pattern.
 type Message struct {
 	Kind           Kind
 	Pattern        string
 	Changes        []Change
-	Batch, Batches int // of Initial and Difference, from 1
+	Batch, Batches int // 1-based batch number and batch count, for Initial and Difference
 }
 
-// watch is one pattern of one client. A goroutine runs only while it has something to send.
+// watch is one client's subscription to one pattern. Its goroutine runs only while there are
+// messages to send.
 type watch struct {
 	hub   *Hub
 	topic *topic
@@ -54,16 +55,17 @@ type watch struct {
 
 	viewer   auth.Viewer
 	hidden   func(naming.Key) bool
-	known    names // what the client has once the messages under way have arrived
-	reported names // of a Request that is not answered yet; nil if there is none
-	initial  bool  // of that Request
-	dirty    names // changed since the last comparison; with maxDirty of them, any may have
-	withheld bool  // a name, because of the limit
+	known    names // the names that the client will have once in-flight messages arrive
+	reported names // the names in a Request that awaits its response; nil if there is none
+	initial  bool  // that Request's Initial flag
+	dirty    names // names changed since the last comparison; incomplete at maxDirty
+	withheld bool  // a name was withheld because of Limits.Matches
 	stale    bool  // permissions have changed, so all names must be compared
 	running  bool
 }
 
-// touch notes a change. hub.mu is held, as in all methods but run, deliver and next.
+// markDirty records that a name has changed. The caller must hold hub.mu, as for all watch methods
+// except run, deliver and nextMessages.
 func (w *watch) touch(id unique.Handle[Name]) {
 	if w.dirty == nil {
 		w.dirty = names{}
@@ -77,11 +79,11 @@ func (w *watch) touch(id unique.Handle[Name]) {
 func (w *watch) start() {
 	if !w.running {
 		w.running = true
-		go w.run() // ends when nothing is left, or with the watch
+		go w.run() // exits when there is nothing left to send, or when the watch stops
 	}
 }
 
-// run sends one message at a time, so that a repeated one never overtakes a newer one.
+// run sends one message at a time, so that a retried message never arrives after a newer one.
 func (w *watch) run() {
 	for all := w.next(); len(all) > 0; all = w.next() {
 		for _, m := range all {
@@ -93,7 +95,8 @@ func (w *watch) run() {
 	}
 }
 
-// deliver reports false if the watch has ended before m was acknowledged.
+// deliver sends m, and retries with backoff until it is acknowledged. It returns false if the watch
+// stops first.
 func (w *watch) deliver(m Message) bool {
 	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
 		select {
@@ -111,7 +114,7 @@ func (w *watch) deliver(m Message) bool {
 	}
 }
 
-// next returns the messages that bring the client up to date.
+// nextMessages returns the messages that bring the client up to date.
 func (w *watch) next() (all []Message) {
 	w.hub.mu.Lock()
 	defer w.hub.mu.Unlock()
@@ -126,10 +129,11 @@ func (w *watch) next() (all []Message) {
 	return all
 }
 
-// answer returns the messages for a Request.
+// buildResponse returns the messages that respond to a Request.
 func (w *watch) answer() (all []Message) {
-	// The report may have crossed a message. Where it disagrees with what was sent, assume
-	// that the client is wrong about the name: being told twice does no harm.
+	// The client's report may have raced with an in-flight message. Where the report disagrees with
+	// the messages sent, assume that the client is out of date, because a duplicate notification is
+	// harmless.
 	for id := range w.known {
 		if !w.reported[id] && w.shows(id) {
 			delete(w.known, id)
@@ -154,14 +158,16 @@ func (w *watch) answer() (all []Message) {
 	return all
 }
 
-// compare updates known for the dirty names or for all, and returns how.
+// reconcile brings w.known up to date and returns the resulting changes. It compares only the dirty
+// names unless all is set.
 func (w *watch) compare(all bool) (changes []Change) {
 	old, fresh, limit := w.dirty, w.dirty, w.hub.limits.Matches
 	if all {
 		old = w.known
 	}
 	for id := range old {
-		// A client that has lost the permission learns nothing more about a name unless it asks.
+		// A client that has lost the permission learns nothing more about a name unless it reports
+		// the name in a Request.
 		if w.known[id] && !w.shows(id) && (w.reported != nil || w.viewer.Sees(id.Value().Resource(w.hub.kind))) {
 			delete(w.known, id)
 			changes = append(changes, Change{Name: id.Value(), Gone: true})
@@ -187,12 +193,12 @@ func (w *watch) compare(all bool) (changes []Change) {
 	return changes
 }
 
-// shows reports whether a name exists for the client.
+// isVisible reports whether a name exists and the client may see it.
 func (w *watch) shows(id unique.Handle[Name]) bool {
 	return w.topic.names[id] && w.viewer.Sees(id.Value().Resource(w.hub.kind)) && (w.hidden == nil || !w.hidden(id.Value().service()))
 }
 
-// overflows reports whether more names exist for the client than it may get.
+// exceedsLimit reports whether the client can see more names than Limits.Matches allows.
 func (w *watch) overflows() bool {
 	room := w.hub.limits.Matches
 	for id := range w.topic.names {

@@ -15,34 +15,37 @@ import (
 	"github.com/pharos-registry/pharos/service/servicedoc"
 )
 
-// maxDenials limits the callers that are remembered, and reported, for one service.
+// maxDenials limits the denied callers that are recorded and reported for one service.
 const maxDenials = 100
 
-// Denial is a caller that a policy denies, or would deny.
+// Denial describes a caller that a policy denies, or would deny if it were enforced.
 type Denial struct {
 	naming.Caller
 
 	Lookups    int64 `json:"lookups"`
 	Subscribed bool  `json:"subscribed"`
-	Last       int64 `json:"lastSeen"` // unix ms
+	Last       int64 `json:"lastSeen"` // Unix milliseconds
 }
 
-// Gate applies the policies for all protocols. A nil Gate admits everybody.
+// Gate enforces the intention policies for all protocols. A nil Gate admits every caller.
 type Gate struct {
 	policies *doctable.Table[Policy]
 
 	mu       sync.Mutex // guards the following fields
 	denied   map[naming.Key]*denials
-	enforced map[naming.Key][]string // the services of each group whose policies hide; nil after a change
+	enforced map[naming.Key][]string // services with enforced policies, by namespace and group; reset to nil on each change
 }
 
 type denials struct {
-	callers []Denial // the most recent last
-	lossy   bool     // some were evicted
+	callers []Denial // most recent last
+	lossy   bool     // some callers were evicted
 }
 
-// NewGate loads the policies. changed is told of a service whose subscribers may see something
-// else now, and must not block. A policy outlives its service, which could else return unguarded.
+// NewGate loads the policies. It calls changed for each service whose visibility to subscribers may
+// have changed; changed must not block.
+//
+// A policy outlives its service, because a deleted service could otherwise reappear without
+// protection.
 func NewGate(ctx context.Context, store servicedoc.Store, changed func(naming.Key)) (g *Gate, err error) {
 	g = &Gate{denied: map[naming.Key]*denials{}}
 	g.policies, err = doctable.Open(ctx, doctable.Store(store), doctable.Kind{
@@ -57,7 +60,7 @@ func NewGate(ctx context.Context, store servicedoc.Store, changed func(naming.Ke
 	return g, err
 }
 
-// Reload reads the policies again.
+// Reload reloads the policies from the database.
 func (g *Gate) Reload(ctx context.Context) error { return g.policies.Reload(ctx) }
 
 func (g *Gate) policy(k naming.Key) *Policy {
@@ -67,26 +70,28 @@ func (g *Gate) policy(k naming.Key) *Policy {
 	return g.policies.Read(k.Record()).Value
 }
 
-// Any reports whether any service has a policy. If not, a hot path need not name its service.
+// Any reports whether any service has a policy. If none has, a hot path can skip building the
+// service key.
 func (g *Gate) Any() bool { return g != nil && g.policies.Len() > 0 }
 
-// Covers reports whether a service has a policy. If not, a hot path need not identify its caller.
+// Covers reports whether a service has a policy. If it has none, a hot path can skip identifying
+// the caller.
 func (g *Gate) Covers(k naming.Key) bool { return g.policy(k) != nil }
 
-// Hides reports whether a service is left out of the lists and pushes for a caller.
+// Hides reports whether a service must be omitted from the lists and pushes sent to a caller.
 func (g *Gate) Hides(k naming.Key, c naming.Caller) bool {
 	p := g.policy(k)
 	return p != nil && p.Mode == Enforce && p.denies(c)
 }
 
-// Visible removes the hidden services from the names of a group.
+// Visible filters the service names of a group, in place, to the services that the caller may see.
 func (g *Gate) Visible(namespace, group string, names []string, c naming.Caller) []string {
 	return slices.DeleteFunc(names, func(name string) bool {
 		return g.Hides(naming.Key{Namespace: namespace, Group: group, Service: name}, c)
 	})
 }
 
-// Hidden returns the names of the services of a group that are hidden from a caller.
+// Hidden returns the names of the services in a group that are hidden from a caller.
 func (g *Gate) Hidden(namespace, group string, c naming.Caller) map[string]bool {
 	if !g.Any() {
 		return nil
@@ -114,7 +119,8 @@ func (g *Gate) enforcedIn(namespace, group string) []string {
 	return g.enforced[naming.Key{Namespace: namespace, Group: group}]
 }
 
-// Admit decides about a lookup, and records it if it is denied or would be.
+// Admit returns an error if an enforced policy denies a lookup. It records the denial, even if the
+// policy is in observe mode.
 func (g *Gate) Admit(k naming.Key, c naming.Caller) error {
 	p := g.policy(k)
 	if p == nil || !p.denies(c) {
@@ -128,7 +134,8 @@ func (g *Gate) Admit(k naming.Key, c naming.Caller) error {
 		k.Grouped(), cmp.Or(c.App, "-"), cmp.Or(c.User, "-"), c.Address)
 }
 
-// HidesFrom decides for DNS, which knows only an address. A lookup is recorded as by Admit.
+// HidesFrom reports whether a service is hidden from a DNS client, which is identified only by its
+// address. If lookup is set, it records a denial as Admit does.
 func (g *Gate) HidesFrom(k naming.Key, client netip.Addr, lookup bool) bool {
 	if !g.Covers(k) {
 		return false
@@ -140,7 +147,7 @@ func (g *Gate) HidesFrom(k naming.Key, client netip.Addr, lookup bool) bool {
 	return g.Hides(k, c)
 }
 
-// reported bounds the name that a caller gives itself.
+// truncateAppName limits the length of the application name, which the caller supplies.
 func reported(c naming.Caller) naming.Caller {
 	c.App = strings.ToValidUTF8(c.App[:min(len(c.App), maxName)], "")
 	return c
@@ -150,14 +157,14 @@ func (g *Gate) record(k naming.Key, c naming.Caller) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	all := g.denied[k]
-	if all == nil { // the policy was removed meanwhile
+	if all == nil { // the policy was removed in the meantime
 		return
 	}
 	var d Denial
 	if i := slices.IndexFunc(all.callers, func(d Denial) bool { return d.Caller == c }); i >= 0 {
 		d = all.callers[i]
 		all.callers = slices.Delete(all.callers, i, i+1)
-	} else { // its texts share the memory of a request
+	} else { // clone the strings, which share memory with the request
 		d.Caller = naming.Caller{Address: strings.Clone(c.Address), User: strings.Clone(c.User), App: strings.Clone(c.App)}
 	}
 	if len(all.callers) == maxDenials {
@@ -203,13 +210,13 @@ func (g *Gate) Limited(namespace string) (all []naming.Key) {
 	return all
 }
 
-// Denies reports whether the policy of a service denies a caller, or would if it were enforced.
+// Denies reports whether a service's policy denies a caller, or would deny it if it were enforced.
 func (g *Gate) Denies(k naming.Key, c naming.Caller) bool {
 	p := g.policy(k)
 	return p != nil && p.denies(c)
 }
 
-// Mode returns the mode of a service's policy, "" if it has none.
+// Mode returns the mode of a service's policy, or "" if it has none.
 func (g *Gate) Mode(k naming.Key) string {
 	if p := g.policy(k); p != nil {
 		return p.Mode
@@ -217,7 +224,8 @@ func (g *Gate) Mode(k naming.Key) string {
 	return ""
 }
 
-// Lookups returns the callers whose lookups this node has denied, or would have.
+// Lookups returns the callers whose lookups this node has denied, or would have denied if the
+// policy were enforced.
 func (g *Gate) Lookups(k naming.Key) Report {
 	if !g.Covers(k) {
 		return Report{}

@@ -17,7 +17,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// lab is two nodes. The second has no configs.
+// fixture is a two-node cluster. Config management is disabled on the second node.
 type lab struct {
 	*st.Cluster
 

@@ -1,5 +1,5 @@
-// Package intention decides who may discover a service, and writes the same decision into the
-// rules by which Sentinel and Dubbo reject calls.
+// Package intention controls which callers may discover a service. It can also write the same
+// policy into Sentinel and Dubbo rules, so that those clients reject the calls.
 package intention
 
 import (
@@ -19,9 +19,9 @@ import (
 	"github.com/pharos-registry/pharos/service/rules"
 )
 
-// The modes of a policy, and its defaults.
+// The values of Policy.Mode and Policy.Default.
 const (
-	Observe = "observe" // only records who would be denied
+	Observe = "observe" // only records the callers that would be denied
 	Enforce = "enforce"
 
 	Allow = "allow"
@@ -34,33 +34,34 @@ const (
 	maxName    = 200 // bytes
 )
 
-// Policy has the intentions of a service. Deny takes precedence over Allow, and both over Default.
+// Policy holds the intentions of a service. Deny takes precedence over Allow, and both take
+// precedence over Default.
 type Policy struct {
 	Mode    string  `json:"mode"`
 	Default string  `json:"default"`
 	Allow   Sources `json:"allow"`
 	Deny    Sources `json:"deny"`
 
-	// Where an enforced policy is written for clients.
+	// The following fields select the client rules that are generated from an enforced policy.
 	SentinelApp       string   `json:"sentinelApp,omitempty"`
 	SentinelResources []string `json:"sentinelResources,omitempty"`
 	Dubbo             []string `json:"dubbo,omitempty"` // applications, or interface:version:group
 }
 
 func (p *Policy) denies(c naming.Caller) bool {
-	address, _ := netip.ParseAddr(c.Address) // an invalid one is in no network
+	address, _ := netip.ParseAddr(c.Address) // an invalid address matches no network
 	address = address.Unmap().WithZone("")
 	return p.Deny.match(c, address) || p.Default == Deny && !p.Allow.match(c, address)
 }
 
-// Sources is a list of callers, each written app:NAME, user:NAME or address:NETWORK.
+// Sources is a list of callers, each written as app:NAME, user:NAME or address:NETWORK.
 type Sources struct {
 	texts, apps, users []string
 	networks           egress.Networks
 }
 
 func (s *Sources) match(c naming.Caller, address netip.Addr) bool {
-	user := slices.Contains(s.users, c.User) || slices.Contains(s.users, auth.Person(c.User)) // a token is also its maker
+	user := slices.Contains(s.users, c.User) || slices.Contains(s.users, auth.Person(c.User)) // a token also matches the user who created it
 	return user || slices.Contains(s.apps, c.App) || s.networks.Contains(address)
 }
 
@@ -85,17 +86,17 @@ func parseSources(texts []string) (s Sources, err error) {
 	return s, nil
 }
 
-// isName reports whether a name is valid in a data ID, and is no expression to Dubbo.
+// isValidName reports whether name is valid in a data ID and contains no Dubbo expression syntax.
 func isName(name string) bool {
 	return name != "" && len(name) <= maxName && !strings.ContainsFunc(name, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_.:", r)
 	})
 }
 
-// MarshalJSON writes a list of texts.
+// MarshalJSON encodes the sources as an array of strings.
 func (s Sources) MarshalJSON() ([]byte, error) { return json.Marshal(append([]string{}, s.texts...)) }
 
-// UnmarshalJSON reads a list of texts.
+// UnmarshalJSON decodes and validates an array of strings.
 func (s *Sources) UnmarshalJSON(b []byte) (err error) {
 	var texts []string
 	if err = json.Unmarshal(b, &texts); err == nil {
@@ -104,15 +105,16 @@ func (s *Sources) UnmarshalJSON(b []byte) (err error) {
 	return err
 }
 
-// Change has new values for some of the Fields of a policy; lists are separated by commas.
+// Change maps some of the names in Fields to new values for a policy. Lists are comma-separated.
 type Change map[string]string
 
-// Fields returns the names that a Change may have.
+// Fields returns the valid keys of a Change.
 func Fields() []string {
 	return []string{"mode", "default", "allow", "deny", "sentinelApp", "sentinelResources", "dubbo"}
 }
 
-// over returns the changed policy. A new one observes, and would deny everybody.
+// applyTo returns a copy of old with the change applied. If old is nil, it starts from a policy in
+// observe mode that denies every caller.
 func (c Change) over(old *Policy) (*Policy, error) {
 	p := *cmp.Or(old, &Policy{Mode: Observe, Default: Deny})
 	p.Mode, p.Default = cmp.Or(c["mode"], p.Mode), cmp.Or(c["default"], p.Default)
@@ -170,7 +172,8 @@ func (p *Policy) check() error {
 	return service.Errorf(service.BadParam, "%s", problem)
 }
 
-// access returns the part of a policy that clients can enforce.
+// clientAccess returns the part of a policy that Sentinel and Dubbo clients can enforce, which
+// covers only application names.
 func (p *Policy) access() rules.Access {
 	a := rules.Access{Allow: p.Default == Deny, Callers: p.Deny.apps, Resources: p.SentinelResources}
 	if a.Allow {
@@ -179,7 +182,7 @@ func (p *Policy) access() rules.Access {
 	return a
 }
 
-// configs returns what a policy, which may be nil, writes into which config.
+// generatedRules returns the access list that a policy writes to each rule config. p may be nil.
 func (p *Policy) configs(tenant string) map[config.Key]rules.Access {
 	all := map[config.Key]rules.Access{}
 	if p == nil || p.Mode != Enforce {

@@ -13,14 +13,15 @@ import (
 
 const askDenied = "denied"
 
-// Report has the callers that the present policy of a service denies, or would deny.
+// Report lists the callers that a service's current policy denies, or would deny if it were
+// enforced.
 type Report struct {
 	Callers  []Denial       `json:"callers"`
-	Lossy    bool           `json:"lossy"` // there are more
+	Lossy    bool           `json:"lossy"` // the list is incomplete
 	Answered []peers.Answer `json:"answered"`
 }
 
-// Denied returns the report of all nodes.
+// Denied returns the merged report from all nodes.
 func (s *Service) Denied(ctx context.Context, k naming.Key) Report {
 	r := s.deniedHere(k)
 	answered := peers.Ask(ctx, s.peers, askDenied, k, func(other Report) {
@@ -30,7 +31,8 @@ func (s *Service) Denied(ctx context.Context, k naming.Key) Report {
 	return r.merged()
 }
 
-// deniedHere includes subscribers: those that came before the policy may never ask again.
+// localDenials returns this node's report. It includes denied subscribers, because a client that
+// subscribed before the policy existed may never make another lookup.
 func (s *Service) deniedHere(k naming.Key) Report {
 	r, p, now := s.gate.recorded(k), s.gate.policy(k), time.Now().UnixMilli()
 	s.naming.Followers(k, func(f naming.Follower) {

@@ -29,7 +29,8 @@ type Service struct {
 	peers  *peers.Nodes
 }
 
-// New returns a Service; r is nil on a server without configs. Call it before the node serves.
+// New returns a Service. r is nil if config management is disabled. Call New before the node serves
+// requests.
 func New(g *Gate, n *naming.Service, r *rules.Service, others *peers.Nodes) *Service {
 	s := &Service{g, n, r, others}
 	peers.Handle(others, askDenied, s.deniedHere)
@@ -51,11 +52,11 @@ type Entry struct {
 	Rules    []ClientRule `json:"rules,omitempty"`
 }
 
-// ClientRule is a config that a policy is written into.
+// ClientRule identifies a config that holds rules generated from a policy.
 type ClientRule struct {
 	Group  string `json:"groupName"`
 	DataID string `json:"dataId"`
-	InSync bool   `json:"inSync"` // else saving the policy writes it again
+	InSync bool   `json:"inSync"` // if false, saving the policy rewrites the config
 }
 
 func (s *Service) entry(k naming.Key) Entry {
@@ -94,12 +95,12 @@ func sortedKeys(m map[config.Key]rules.Access) []config.Key {
 	return slices.SortedFunc(maps.Keys(m), func(a, b config.Key) int { return cmp.Compare(a.DataID, b.DataID) })
 }
 
-// Ref names the policy of a change, and who makes it.
+// Ref identifies the policy to change and the author of the change.
 type Ref struct {
 	Key      naming.Key
-	Revision *int64 // the change is refused with Conflict if the policy has another one
+	Revision *int64 // the expected revision; a mismatch fails with Conflict, and nil accepts any
 	By       config.Author
-	Permit   config.Permit // for each config that the policy is or was written into
+	Permit   config.Permit // authorizes each rule config of the old and the new policy
 }
 
 // Save changes a policy and returns its revision. The service need not exist.
@@ -107,7 +108,7 @@ func (s *Service) Save(ctx context.Context, ref Ref, c Change) (int64, error) {
 	return s.replace(ctx, ref, c.over)
 }
 
-// Remove removes a policy, and what it has written into rules.
+// Remove deletes a policy and the rules that were generated from it.
 func (s *Service) Remove(ctx context.Context, ref Ref) error {
 	_, err := s.replace(ctx, ref, func(old *Policy) (_ *Policy, err error) {
 		if old == nil {
@@ -118,7 +119,8 @@ func (s *Service) Remove(ctx context.Context, ref Ref) error {
 	return err
 }
 
-// replace changes a policy. If its rules change too, both are one change set.
+// replace changes a policy. If its generated rules also change, the policy and the rules are
+// written as one change set.
 func (s *Service) replace(ctx context.Context, ref Ref, edit func(*Policy) (*Policy, error)) (int64, error) {
 	var set *config.Set
 	revision, err := s.gate.policies.Change(ctx, doctable.Ref{Key: ref.Key.Record(), Revision: ref.Revision, Author: ref.By.User}, func(old doctable.Record[Policy]) (*Policy, error) {
@@ -170,7 +172,7 @@ func previewPolicy(run *service.DryRun, k naming.Key, old, next *Policy) {
 	run.Add(e)
 }
 
-// pending is a policy that is stored after its rules.
+// pendingPolicy is the part of a change set that stores a policy after its rules have been written.
 type pending struct {
 	Key      doctable.Key
 	Revision int64
@@ -178,11 +180,11 @@ type pending struct {
 	Policy   *Policy
 }
 
-// plan returns the change set of a new policy, nil if no rule changes.
+// buildChangeSet returns the change set for a new policy, or nil if no rule changes.
 func (s *Service) plan(ctx context.Context, ref Ref, old doctable.Record[Policy], next *Policy) (set *config.Set, _ error) {
 	commits, err := s.prepare(ctx, ref, old.Value, next)
 	lock := config.RecordLock(extraKind, ref.Key.Group, ref.Key.Service)
-	if err == nil && s.rules != nil { // an interrupted set has written rules that the stored policy does not know
+	if err == nil && s.rules != nil { // an interrupted set may have written rules that the stored policy does not reflect
 		err = s.rules.Configs().Unlocked(ctx, tenantOf(ref.Key), lock)
 	}
 	if err == nil && old.Value == nil {
@@ -205,16 +207,18 @@ func (s *Service) plan(ctx context.Context, ref Ref, old doctable.Record[Policy]
 	return set, set.Add(extraKind, pending{ref.Key.Record(), old.Revision, ref.By.User, next}, says)
 }
 
-// locks returns the lock of a pending policy. Its set holds the lock until the policy is stored.
+// policyLocks returns the lock of a pendingPolicy. Its change set holds the lock until the policy
+// is stored.
 func locks(data []byte) []string {
 	var p pending
-	if json.Unmarshal(data, &p) != nil { // unchanged then rejects the set before it writes
+	if json.Unmarshal(data, &p) != nil { // checkUnchanged then rejects the set before it writes
 		return nil
 	}
 	return []string{config.RecordLock(extraKind, p.Key.Group, p.Key.Name)}
 }
 
-// unchanged keeps the rules from being written if the policy has changed since they were planned.
+// checkUnchanged runs before a change set writes its rules. It fails if the policy has changed
+// since the set was planned.
 func (s *Service) unchanged(ctx context.Context, data []byte, _ *config.Applied) error {
 	var p pending
 	if err := json.Unmarshal(data, &p); err != nil {
@@ -233,7 +237,8 @@ func (p *pending) is(other *Policy) bool {
 	return bytes.Equal(a, b)
 }
 
-// store comes last. The old policy says which rules are ours, so a call that has failed can be repeated.
+// storePolicy runs after a change set has written its rules. The policy is stored last because the
+// old policy identifies the generated rules, so a failed change can be retried.
 func (s *Service) store(ctx context.Context, data []byte, out *config.Applied) error {
 	var p pending
 	if err := json.Unmarshal(data, &p); err != nil || len(out.Skipped) > 0 {
@@ -246,7 +251,8 @@ func (s *Service) store(ctx context.Context, data []byte, out *config.Applied) e
 	return err
 }
 
-// Restore gives a service an earlier policy as JSON, or none, together with its rules.
+// Restore replaces a service's policy and its generated rules with an earlier policy, given as
+// JSON. Empty text removes the policy.
 func (s *Service) Restore(ctx context.Context, ref Ref, text []byte) error {
 	_, err := s.replace(ctx, ref, func(*Policy) (p *Policy, err error) {
 		if len(text) > 0 {

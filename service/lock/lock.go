@@ -1,6 +1,6 @@
-// Package lock has distributed locks with an owner, a lease and a fencing token. A lock is a
-// durable row, and only the op that writes it decides who gets it. What a node keeps in
-// memory is whom to notify of a free lock.
+// Package lock implements distributed locks with an owner, a lease and a fencing token. A lock is a
+// durable database row, and only the op that writes the row decides who acquires it. Each node
+// holds only its waiters in memory, to notify them when a lock becomes free.
 package lock
 
 import (
@@ -19,7 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// The kinds of locks. Each has names of its own, as in Nacos.
+// The kinds of locks. As in Nacos, each kind has a separate set of lock names.
 const (
 	Simple       = "NACOS_LOCK"
 	Reentrant    = "REENTRANT"
@@ -27,34 +27,34 @@ const (
 )
 
 const (
-	maxText    = 512 // bytes of a name or an owner
-	maxTries   = 3   // of a write whose outcome is unknown
+	maxText    = 512 // for a lock name or an owner
+	maxTries   = 3   // for a write whose outcome is unknown
 	purgeEvery = time.Minute
 )
 
-// ErrUnknown is in the error of a call that may have taken effect. Repeating the call could
-// take or release a reentrant lock twice.
+// ErrUnknown is wrapped by the error of a call that may have taken effect. Retrying such a call
+// could acquire or release a reentrant lock twice.
 var ErrUnknown = raftlog.ErrUnknown
 
-// Key names a lock.
+// Key identifies a lock.
 type Key = persistence.LockKey
 
-// Resource returns a lock as permissions name it. Locks have no namespace or group.
+// Resource returns the permission resource for a lock. Locks have no namespace or group.
 func Resource(name string) auth.Resource { return auth.Resource{Kind: auth.Lock, Name: name} }
 
-// Options are what a Service needs.
+// Options configures a Service.
 type Options struct {
-	DB      *persistence.DB // the embedded one
+	DB      *persistence.DB // the embedded database
 	Write   func(context.Context, persistence.Op) (persistence.Result, error)
 	Leads   func() bool
-	Elected func() <-chan struct{} // as in service.LeaderLoop
+	Elected func() <-chan struct{} // see service.LeaderLoop
 	Log     *slog.Logger
 
-	Lease, MaxLease time.Duration // the default one and the longest
-	Max             int           // locks in the cluster, and waiters on this node
+	Lease, MaxLease time.Duration // the default and the maximum lease
+	Max             int           // limits both the locks in the cluster and the waiters on this node
 }
 
-// Service hands out locks.
+// Service grants, renews and releases locks.
 type Service struct {
 	o       Options
 	waiters *waiters
@@ -69,25 +69,25 @@ func New(o Options) *Service {
 	return s
 }
 
-// Request is a call about one lock.
+// Request is a request to acquire, renew or release one lock.
 type Request struct {
 	Key
 
-	User  string        // the caller, "" if no login is needed; owners of two users never are the same
+	User  string        // empty if authentication is not required; owners are scoped to their user
 	Owner string        // chosen by the caller
-	Lease time.Duration // negative: the default one
+	Lease time.Duration // a negative value selects the default lease
 
-	Client string        // the caller's connection
-	Wait   time.Duration // for how long Notify is called if Acquire does not get the lock
-	Notify func()        // says that the lock is free, perhaps more than once; must not block
+	Client string        // the ID of the caller's connection
+	Wait   time.Duration // how long to send notifications if Acquire does not get the lock
+	Notify func()        // called when the lock is free, possibly more than once; must not block
 }
 
-// Outcome is the answer to a Request.
+// Outcome is the result of a Request.
 type Outcome struct {
 	Done  bool
-	Holds int64 // how often the owner holds the lock now
-	Token int64 // above that of every earlier holder
-	Place int   // among the waiters on this node, from 1; 0 if the caller does not wait
+	Holds int64 // the owner's current hold count
+	Token int64 // the fencing token, greater than every earlier holder's
+	Place int   // 1-based position among this node's waiters; 0 if the caller is not waiting
 }
 
 func (r *Request) check(leased bool) error {
@@ -115,8 +115,8 @@ func (s *Service) lease(asked time.Duration) time.Duration {
 	return min(asked, s.o.MaxLease)
 }
 
-// Acquire takes a lock if it is free, or reentrant and the owner's. It does not wait: a
-// caller that is notified asks again.
+// Acquire acquires a lock if it is free, or if it is reentrant and the owner already holds it.
+// Acquire does not block; a waiting caller must call it again when notified.
 func (s *Service) Acquire(ctx context.Context, r Request) (Outcome, error) {
 	if err := r.check(true); err != nil {
 		return Outcome{}, err
@@ -143,7 +143,7 @@ func (s *Service) Renew(ctx context.Context, r Request) (Outcome, error) {
 	return s.write(ctx, persistence.RenewLock{LockClaim: c, Expires: c.Now.Add(s.lease(r.Lease))})
 }
 
-// Release undoes one Acquire of the owner.
+// Release releases one of the owner's holds on a lock.
 func (s *Service) Release(ctx context.Context, r Request) (Outcome, error) {
 	if err := r.check(false); err != nil {
 		return Outcome{}, err
@@ -151,17 +151,17 @@ func (s *Service) Release(ctx context.Context, r Request) (Outcome, error) {
 	return s.write(ctx, persistence.ReleaseLock{LockClaim: s.claim(r)})
 }
 
-// CancelWait ends the notifications that Acquire has begun.
+// CancelWait stops the notifications that Acquire started.
 func (s *Service) CancelWait(r Request) { s.waiters.cancel(r) }
 
-// Disconnect ends the waits of a client. Its locks stay until their leases end: it may still
-// be at work, and connect again.
+// Disconnect cancels a client's waits. Its locks remain held until their leases expire, because the
+// client may still be working and may reconnect.
 func (s *Service) Disconnect(client string) {
 	s.waiters.removeAll(func(w waiter) bool { return w.client == client })
 }
 
-// write commits op. Ops on locks are idempotent, so one that was in flight during a change
-// of leader is sent again.
+// write commits op. Lock ops are idempotent, so write retries an op that was in flight during a
+// leader change.
 func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error) {
 	var unknown error
 	for range maxTries {
@@ -171,7 +171,7 @@ func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error)
 			return Outcome{Done: true, Holds: res.N, Token: res.ID}, nil
 		case errors.Is(err, persistence.ErrConflict), errors.Is(err, persistence.ErrNotFound):
 			_, release := op.(persistence.ReleaseLock)
-			return Outcome{Done: release && unknown != nil}, nil // the try before has freed it
+			return Outcome{Done: release && unknown != nil}, nil // an earlier attempt has already released the lock
 		case errors.Is(err, persistence.ErrTooMany):
 			return Outcome{}, service.Errorf(service.TooMany, "too many locks are held (limit %d)", s.o.Max)
 		case errors.Is(err, ErrUnknown):
@@ -183,14 +183,14 @@ func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error)
 	return Outcome{}, service.Stored(unknown)
 }
 
-// Run notifies waiters and purges expired locks until ctx ends.
+// Run notifies waiters and purges expired locks until ctx is canceled.
 func (s *Service) Run(ctx context.Context) error {
 	var purge sync.WaitGroup
 	defer purge.Wait()
 	purge.Go(func() {
 		_ = service.LeaderLoop{Name: "purge expired locks", Leads: s.o.Leads, Elected: s.o.Elected, Every: purgeEvery, Late: true, Log: s.o.Log}.Run(ctx, s.purge)
 	})
-	var remind <-chan time.Time // nil while nobody waits
+	var remind <-chan time.Time // nil while there are no waiters
 	for {
 		var err error
 		select {
@@ -209,8 +209,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// purge writes only if a lease has ended, so that the log of a cluster that uses no locks has
-// no op that an earlier version lacks.
+// purge deletes expired locks. It writes only if a lease has expired, so that a cluster that uses
+// no locks never logs an op that an earlier version does not support.
 func (s *Service) purge(ctx context.Context) error {
 	leases, err := s.o.DB.Leases(ctx)
 	if err != nil {

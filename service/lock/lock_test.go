@@ -22,8 +22,8 @@ type lab struct {
 
 	t      *testing.T
 	db     *persistence.DB
-	lose   int            // answers of writes
-	lost   persistence.Op // the last of those
+	lose   int            // the number of write responses to drop
+	lost   persistence.Op // the last op whose response was dropped
 	called chan string
 }
 
@@ -63,9 +63,12 @@ func (l *lab) must(out lock.Outcome, err error) lock.Outcome {
 	return out
 }
 
-// step does a word of a script. "a+", "a~" and "a-" acquire, renew and release as a, and are
-// followed by the holds afterwards, or by "!" for a refusal; "a?" waits, at the place that
-// follows; "=ab" are those notified since the last "=".
+// step runs one word of a script and returns the word that describes its result.
+//
+//   - "a+", "a~" and "a-" acquire, renew and release as owner a. They are followed by the resulting
+//     hold count, or by "!" for a rejection.
+//   - "a?" waits, and is followed by the position in the queue.
+//   - "=ab" lists the waiters notified since the last "=".
 func (l *lab) step(kind, word string) (got string) {
 	if d, err := time.ParseDuration(word); err == nil {
 		faketime.Pass(d)

@@ -10,24 +10,25 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// remindEvery is how often the waiters of a free lock are notified. No op announces the end
-// of a lease, and the Java SDK drops a notification that overtakes the answer to its request.
+// renotifyInterval is how often the waiters of a free lock are notified again. Repeating is
+// necessary because no op marks the expiry of a lease, and because the Java SDK drops a
+// notification that arrives before the response to its request.
 const remindEvery = 250 * time.Millisecond
 
-// waiters are the callers on this node that wait for locks.
+// waiters tracks the callers on this node that are waiting for locks.
 type waiters struct {
 	max   int
 	added chan struct{}
 
-	mu     sync.Mutex // guards the following fields, and those of every queue
+	mu     sync.Mutex // guards the following fields and every queue
 	queues map[Key]*queue
 	count  int
 }
 
-// queue has the waiters of one lock, the earliest first. It is never empty.
+// queue holds the waiters of one lock in arrival order. It is never empty.
 type queue struct {
 	all    []waiter
-	called int // how many were notified since the lock was last taken
+	called int // the number of waiters notified since the lock was last acquired or released
 }
 
 type waiter struct {
@@ -48,7 +49,8 @@ func (ws *waiters) any() bool {
 	return ws.count > 0
 }
 
-// add returns the place of the caller, which keeps the one that it has.
+// add enqueues the caller and returns its 1-based position. A caller that is already waiting keeps
+// its position.
 func (ws *waiters) add(r Request) (place int, err error) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
@@ -86,7 +88,7 @@ func (ws *waiters) removeAll(gone func(waiter) bool) {
 	}
 }
 
-// remove removes waiters of one lock. ws.mu is held.
+// remove removes the matching waiters of one lock. The caller must hold ws.mu.
 func (ws *waiters) remove(k Key, gone func(waiter) bool) {
 	q := ws.queues[k]
 	if q == nil {
@@ -100,14 +102,16 @@ func (ws *waiters) remove(k Key, gone func(waiter) bool) {
 	}
 }
 
-// call appends the waiters to notify of a free lock: one more each time, so that not all ask
-// at once, and one that never asks does not hold up the others.
+// appendToNotify appends the waiters to notify that the lock is free. Each call includes one more
+// waiter than the last, which avoids a thundering herd and prevents an unresponsive waiter from
+// blocking the others.
 func (q *queue) call(into []waiter) []waiter {
 	q.called = min(q.called+1, len(q.all))
 	return append(into, q.all[:q.called]...)
 }
 
-// committed follows the ops of all nodes.
+// onCommit observes the committed ops of all nodes, and notifies the first waiter when a lock is
+// released.
 func (ws *waiters) committed(op persistence.Op, res persistence.Result) {
 	var k Key
 	switch op := op.(type) {
@@ -131,7 +135,7 @@ func (ws *waiters) committed(op persistence.Op, res persistence.Result) {
 	}
 }
 
-// remind drops the waiters whose time is up, and notifies those of free locks.
+// renotify drops the waiters that have timed out, and notifies the waiters of free locks.
 func (ws *waiters) remind(ctx context.Context, db *persistence.DB) error {
 	now := time.Now()
 	ws.removeAll(func(w waiter) bool { return now.After(w.until) })

@@ -1,6 +1,6 @@
-// Package servicetest assembles real services for tests: several nodes on one database and
-// a network in memory, in fake time. Ephemeral instances are not replicated; tests of whole
-// servers use cmd/nodetest.
+// Package servicetest assembles real services for tests. Its nodes share one database and an
+// in-memory network, and run in fake time. Ephemeral instances are not replicated between them; to
+// test whole servers, use cmd/nodetest.
 package servicetest
 
 import (
@@ -32,7 +32,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// Cluster is a set of nodes with what they share.
+// Cluster is a set of nodes and the services that they share.
 type Cluster struct {
 	Nodes      []*Node
 	DB         *persistence.DB
@@ -44,7 +44,7 @@ type Cluster struct {
 	users int
 }
 
-// Node has the services of one node.
+// Node holds the services of one node.
 type Node struct {
 	Address   string
 	Peer      *peer.Node
@@ -55,7 +55,7 @@ type Node struct {
 	Naming    *naming.Service
 	Listeners *listeners.Service
 
-	// Stop ends a node that was started.
+	// Stop stops the node. It is set by Cluster.Start.
 	Stop func()
 
 	t *testing.T
@@ -110,8 +110,8 @@ func (c *Cluster) node(ip string, network *peertest.Network, list cluster.Static
 	return n
 }
 
-// Start runs the nodes until the test ends, and returns when they have met. Create further
-// services that answer other nodes before it.
+// Start runs the nodes until the test ends, and returns once they have discovered each other.
+// Create any additional services that handle peer requests before calling it.
 func (c *Cluster) Start() {
 	var members []*cluster.Membership
 	for _, n := range c.Nodes {
@@ -128,12 +128,12 @@ func (c *Cluster) Start() {
 	faketime.Meet(c.t, members...)
 }
 
-// User creates a user who may do an action (r, w or rw) to resources such as "dev:*:*".
+// User creates a user with permission for an action (r, w or rw) on resources such as "dev:*:*".
 func (c *Cluster) User(action string, resources ...string) auth.Viewer {
 	c.t.Helper()
 	c.users++
 	name, ctx := "user"+strconv.Itoa(c.users), c.t.Context()
-	_, err := c.DB.Apply(ctx, persistence.CreateUser{Name: name, Password: "none"}) // a hash would take most of a test's time
+	_, err := c.DB.Apply(ctx, persistence.CreateUser{Name: name, Password: "none"}) // hashing a password would dominate the test's run time
 	Must(c.t, err)
 	Must(c.t, c.Auth.Reload(ctx))
 	Must(c.t, c.Auth.AddRole(ctx, name, name))
@@ -157,8 +157,8 @@ func (n *Node) Publish(k config.Key, content string) {
 	Must(n.t, n.Config.Publish(n.t.Context(), config.Publish{Key: k, Content: content}))
 }
 
-// Register registers an ephemeral instance on port 80. It is healthy and enabled, unless a
-// change says otherwise.
+// Register registers an ephemeral instance on port 80. The instance is healthy and enabled, unless
+// one of changes modifies it.
 func (n *Node) Register(k naming.Key, ip string, changes ...func(*naming.Registration)) {
 	n.t.Helper()
 	r := &naming.Registration{Key: k, IP: ip, Port: 80, Cluster: naming.DefaultCluster, Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
@@ -168,10 +168,10 @@ func (n *Node) Register(k naming.Key, ip string, changes ...func(*naming.Registr
 	Must(n.t, n.Naming.Register(n.t.Context(), r))
 }
 
-// Unhealthy is a change for Register.
+// Unhealthy is an option for Register that marks the instance as unhealthy.
 func Unhealthy(r *naming.Registration) { r.Healthy = false }
 
-// Disabled is a change for Register.
+// Disabled is an option for Register that disables the instance.
 func Disabled(r *naming.Registration) { r.Enabled = false }
 
 // Listener is a client that listens to a config and never fetches it.
@@ -197,7 +197,7 @@ func (l *Listener) Viewer() config.Viewer { return config.Viewer{IP: l.client.IP
 // Client implements config.Follower.
 func (l *Listener) Client() *config.Client { return &l.client }
 
-// RunFor runs a loop for some fake time, including its last moment.
+// RunFor runs loop for the duration d of fake time, including work that is due exactly at d.
 func RunFor(t *testing.T, d time.Duration, loop func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), d+time.Millisecond)
@@ -205,7 +205,7 @@ func RunFor(t *testing.T, d time.Duration, loop func(context.Context) error) {
 	Must(t, loop(ctx))
 }
 
-// Go runs a loop until the test ends, or until the function that it returns is called.
+// Go runs loop in a goroutine until the test ends or stop is called.
 func Go(t *testing.T, loop func(context.Context) error) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -220,7 +220,7 @@ func Go(t *testing.T, loop func(context.Context) error) (stop func()) {
 	return stop
 }
 
-// Must ends the test if there is an error.
+// Must fails the test immediately if err is not nil.
 func Must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -236,7 +236,7 @@ func Equal[T any](t *testing.T, what string, got, want T) {
 	}
 }
 
-// Refused fails the test unless err has the code.
+// Refused fails the test unless err has the given code.
 func Refused(t *testing.T, what string, err error, code service.Code) {
 	t.Helper()
 	if !service.Is(err, code) {
@@ -244,7 +244,7 @@ func Refused(t *testing.T, what string, err error, code service.Code) {
 	}
 }
 
-// Join returns the texts of rows, separated by commas.
+// Join formats each row with text, and joins the results with commas.
 func Join[T any](rows []T, text func(T) string) string {
 	texts := make([]string, len(rows))
 	for i, row := range rows {

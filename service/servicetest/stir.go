@@ -9,9 +9,10 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Stir makes random changes to a registry, in the namespaces a, b and c: clients of all kinds come,
-// change and go, and share addresses. With stored, operators act too, which needs a database.
-// Some changes are refused, as a service has one kind of instances.
+// Stir makes random changes to a registry in the namespaces a, b and c. Clients of all kinds
+// register, change, deregister and share addresses. If stored is set, Stir also makes operator
+// changes, which require a database. Some changes are rejected, because a service cannot mix
+// ephemeral and persistent instances.
 func Stir(ctx context.Context, n *naming.Service, r *rand.Rand, changes int, stored bool) {
 	for range changes {
 		in := someInstance(r)
@@ -49,9 +50,9 @@ func someInstance(r *rand.Rand) *naming.Registration {
 }
 
 func stirConnection(n *naming.Service, r *rand.Rand, in *naming.Registration) {
-	id := fmt.Sprintf("c%d-%p", r.IntN(12), n) // no two nodes have one connection
+	id := fmt.Sprintf("c%d-%p", r.IntN(12), n) // connection IDs must be unique across nodes
 	if all := n.View(in.Key).Instances; len(all) > 0 && r.IntN(2) == 0 {
-		in.IP, in.Port, in.Cluster = all[0].IP, all[0].Port, all[0].Cluster // it speaks for another client
+		in.IP, in.Port, in.Cluster = all[0].IP, all[0].Port, all[0].Cluster // register the same address as another client
 	}
 	if _, err := n.Client(id); err != nil {
 		n.Connect(id, in.IP)
@@ -90,7 +91,8 @@ func operate(ctx context.Context, n *naming.Service, r *rand.Rand, in *naming.Re
 	}
 }
 
-// Viewers returns users for a registry that was stirred, by what they see of it.
+// Viewers returns users with different permissions on a registry filled by Stir, keyed by a
+// description of their access.
 func (c *Cluster) Viewers() map[string]auth.Viewer {
 	return map[string]auth.Viewer{
 		"all": {}, "a namespace": c.User("r", "a:*:*"), "two namespaces": c.User("r", "a:*:naming/*", "b:*:*"), "a group": c.User("r", "a:G-2:*", "c:*:*"),

@@ -6,20 +6,21 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// maxNoted is how many configs are remembered one by one. If there are more, all configs
-// are compared.
+// maxBufferedKeys limits the configs that a changeBuffer tracks individually. Above the limit, all
+// configs are compared with the database.
 const maxNoted = 10_000
 
-// changes has the changes that nodes report to each other. Fields are only ever added.
+// changeReport lists the changes that one node reports to another. For compatibility between
+// versions, fields may only be added.
 type changes struct {
 	Configs []config.Key `json:"configs,omitempty"`
-	Users   bool         `json:"users,omitempty"` // users, roles, permissions or cut-offs
-	All     bool         `json:"all,omitempty"`   // more changes than can be listed
+	Users   bool         `json:"users,omitempty"` // users, roles, permissions or token revocations changed
+	All     bool         `json:"all,omitempty"`   // there were too many changes to list
 }
 
 func (c *changes) empty() bool { return len(c.Configs) == 0 && !c.Users && !c.All }
 
-// note collects changes until they are taken. Its zero value is ready to use.
+// changeBuffer accumulates changes until they are drained. Its zero value is ready to use.
 type note struct {
 	mu    sync.Mutex // guards the following fields
 	keys  map[config.Key]bool

@@ -1,7 +1,8 @@
-// Package shared keeps a node's memory in step with a database that other programs write
-// to: the other nodes of a cluster with one external database, or a Nacos beside this server. A node
-// reports to the others which rows it has changed, they read these again, and polls find
-// what was lost.
+// Package shared keeps a node's caches consistent with an external database that other servers also
+// write to. These are the other nodes of the cluster, or a Nacos server that runs alongside.
+//
+// Each node reports the rows that it has changed to its peers, which reload them. Polling finds the
+// changes that were not reported.
 package shared
 
 import (
@@ -19,38 +20,39 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// Options are what New needs.
+// Options configures a Follower.
 type Options struct {
-	DB     *persistence.DB // that other programs write to
+	DB     *persistence.DB // the shared database
 	Config *config.Service
 	Auth   *auth.Service
 	Log    *slog.Logger
 
 	Peer  *peer.Node      // nil on a standalone server
-	Peers func() []string // peer addresses of the other members that answer
+	Peers func() []string // returns the peer addresses of the other reachable members
 
-	Poll time.Duration // between two reads of the history; 0 is two seconds
-	Scan time.Duration // between two reads of the times of all configs; 0 is thirty seconds, as in Nacos
-	Full time.Duration // between two comparisons of everything; 0 is ten minutes
+	Poll time.Duration // interval for reading the config history; 0 means 2 seconds
+	Scan time.Duration // interval for scanning config modification times; 0 means 30 seconds, as in Nacos
+	Full time.Duration // interval for comparing all configs; 0 means 10 minutes
 }
 
-// Follower follows the writes of other programs.
+// Follower applies other servers' database writes to this node's caches. It is unrelated to a Raft
+// follower.
 type Follower struct {
 	o Options
 
-	note note          // of this node's writes, for the peers
-	kick chan struct{} // note has changes; room for one
+	note note          // this node's writes, to be reported to peers
+	kick chan struct{} // signals that outgoing has changes; capacity 1
 
-	heard note          // of the changes that peers have reported
-	ring  chan struct{} // heard has changes; room for one
+	heard note          // the changes that peers have reported
+	ring  chan struct{} // signals that incoming has changes; capacity 1
 
-	moved atomic.Bool // o.DB may be another database now, with another history
+	moved atomic.Bool // o.DB was restored, so its config history may have been replaced
 
 	stats stats
 }
 
-// New returns a follower of o.DB. From now on it takes calls of peers and observes the
-// writes of this node.
+// New returns a Follower for o.DB. It immediately starts to accept reports from peers and to
+// observe this node's writes.
 func New(o Options) *Follower {
 	if o.Poll == 0 {
 		o.Poll = 2 * time.Second
@@ -70,7 +72,7 @@ func New(o Options) *Follower {
 	return f
 }
 
-// Run follows until ctx ends.
+// Run exchanges reports with peers and polls the database until ctx is canceled.
 func (f *Follower) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { f.listen(ctx); return nil })
@@ -81,7 +83,7 @@ func (f *Follower) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// committed records the writes of this node.
+// onCommit queues a write of this node to be reported to its peers.
 func (f *Follower) committed(op persistence.Op, res persistence.Result) {
 	var c changes
 	switch o := op.(type) {
@@ -110,11 +112,11 @@ func (f *Follower) committed(op persistence.Op, res persistence.Result) {
 func wake(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
-	default: // it has been woken already
+	default: // a wakeup is already pending
 	}
 }
 
-// listen reads again what peers have reported as changed, until ctx ends.
+// applyReports reloads the data that peers report as changed, until ctx is canceled.
 func (f *Follower) listen(ctx context.Context) {
 	for {
 		select {
@@ -141,9 +143,10 @@ func (f *Follower) listen(ctx context.Context) {
 	}
 }
 
-// failed logs that changes could not be read. Nothing is lost: the next poll finds them.
+// logFailure logs a failure to read changes. The changes are not lost, because the next poll finds
+// them.
 func (f *Follower) failed(ctx context.Context, err error) {
-	if ctx.Err() != nil || errors.Is(err, persistence.ErrUnavailable) { // an unavailable database was logged already
+	if ctx.Err() != nil || errors.Is(err, persistence.ErrUnavailable) { // a database outage has already been logged
 		return
 	}
 	f.o.Log.Warn("failed to read changes that other servers made to the database; will retry", "error", err)

@@ -10,7 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/test/database"
 )
 
-// A gray copy needs no formal one, but what a Nacos leaves behind when it removes a config is not served.
+// A config rollout is served without a stable version, but one that Nacos leaves behind when it
+// deletes a config is not.
 func testGrayCopiesAlone(t *testing.T, s database.Server) {
 	t.Helper()
 	const chosen = "192.0.2.7"

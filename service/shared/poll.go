@@ -10,33 +10,33 @@ import (
 )
 
 const (
-	// lookMost is how many rows of history one look reads, and scanMost how many configs
-	// one scan reads. If there are more, everything is compared.
+	// maxHistoryRows limits the config history rows in one poll, and maxScanRows limits the configs
+	// in one scan. If a limit is reached, all configs are compared instead.
 	lookMost = 20_000
 	scanMost = 5000
-	// settle is how long rows of history may still appear below existing ones, as
-	// transactions do not end in the order in which they began.
+	// commitWindow is how long a history row may still appear with a lower ID than existing rows,
+	// because transactions do not commit in the order in which they began.
 	settle = 10 * time.Second
-	// lookBack is how far the clocks of writers may be behind this node's for a scan of
-	// times. What is further behind is found when everything is compared.
+	// maxClockSkew is how far a writer's clock may lag behind this node's for a scan to find its
+	// writes. Writes with a larger lag are found by the next full comparison.
 	lookBack = time.Minute
 )
 
-// Stats are counts since the start.
+// Stats holds a Follower's counters since startup.
 type Stats struct {
 	Told  int64 // configs that peers have reported as changed
-	Found int64 // configs that polls have found changed, because no peer has reported them in time
-	Lost  int64 // calls to peers that failed
+	Found int64 // changed configs that polling found before any peer reported them
+	Lost  int64 // reports to peers that failed
 }
 
 type stats struct{ told, found, lost atomic.Int64 }
 
-// Stats returns the counts.
+// Stats returns the current counters.
 func (f *Follower) Stats() Stats {
 	return Stats{Told: f.stats.told.Load(), Found: f.stats.found.Load(), Lost: f.stats.lost.Load()}
 }
 
-// poll looks for writes of other programs, until ctx ends.
+// poll checks the database for other servers' writes until ctx is canceled.
 func (f *Follower) poll(ctx context.Context) {
 	look, scan, full := time.NewTicker(f.o.Poll), time.NewTicker(f.o.Scan), time.NewTicker(f.o.Full)
 	defer look.Stop()
@@ -54,7 +54,7 @@ func (f *Follower) poll(ctx context.Context) {
 				t.begun = false
 			}
 			if err = f.look(ctx, &t, now); err != nil {
-				t.begun = false // the rows that were seen may not have been read
+				t.begun = false // start over, because the rows marked as seen may not have been applied
 			}
 		case now := <-scan.C:
 			if err = f.scan(ctx, since.Add(-lookBack)); err == nil {
@@ -69,7 +69,7 @@ func (f *Follower) poll(ctx context.Context) {
 	}
 }
 
-// look reads the changes that the history shows.
+// pollHistory reloads the configs that have new rows in the config history.
 func (f *Follower) look(ctx context.Context, t *tail, now time.Time) error {
 	keys, all, err := t.look(ctx, now)
 	switch {
@@ -97,8 +97,8 @@ func (f *Follower) compareAll(ctx context.Context) error {
 	return err
 }
 
-// scan finds changes without history: gray copies of an older Nacos, and rows that were
-// written by hand.
+// scanModified uses modification times to find changes that have no history row: gray releases by
+// an older Nacos server, and rows that were edited by hand.
 func (f *Follower) scan(ctx context.Context, since time.Time) error {
 	changed, err := f.o.DB.ConfigsSince(ctx, since, scanMost)
 	if err != nil {
@@ -125,25 +125,25 @@ func (f *Follower) scan(ctx context.Context, since time.Time) error {
 	return f.compare(ctx, list)
 }
 
-// tail is the end of the history. It does not use clocks: a row is new if it did not
-// exist before.
+// historyTail follows the end of the config history. It does not rely on timestamps: a row is new
+// if its ID has not been seen before.
 type tail struct {
 	db    *persistence.DB
 	begun bool
-	from  int64          // no new rows can appear up to here
-	seen  map[int64]bool // rows above that were read
-	marks []mark         // the highest rows so far, oldest first
+	from  int64          // no new row can appear at or below this ID
+	seen  map[int64]bool // IDs greater than from that have been read
+	marks []mark         // the highest ID at each recent poll, oldest first
 }
 
-// mark is the highest row at a time.
+// watermark is the highest history row ID at a point in time.
 type mark struct {
 	at  time.Time
 	nid int64
 }
 
-// look returns the configs with new rows, each once. all is set if everything has to be
-// compared: there are too many rows, or this is the first look, as something may have
-// been written between the load and it.
+// readNew returns the distinct configs that have new history rows. It sets all if every config must
+// be compared instead. That happens if there are too many rows, and on the first call, because a
+// write may have occurred since the cache was loaded.
 func (t *tail) look(ctx context.Context, now time.Time) (keys []config.Key, all bool, err error) {
 	if !t.begun {
 		if t.from, err = t.db.LastHistory(ctx); err != nil {
@@ -157,7 +157,7 @@ func (t *tail) look(ctx context.Context, now time.Time) (keys []config.Key, all 
 		return nil, false, err
 	}
 	if len(rows) == lookMost {
-		t.begun = false // and then from its new end on
+		t.begun = false // the next call restarts at the new end of the history
 		return nil, true, nil
 	}
 	fresh := map[config.Key]bool{}
@@ -177,7 +177,7 @@ func (t *tail) look(ctx context.Context, now time.Time) (keys []config.Key, all 
 	return keys, false, nil
 }
 
-// settle advances the start of the next look.
+// advance moves t.from past the rows that were seen at least commitWindow ago.
 func (t *tail) settle(now time.Time) {
 	for len(t.marks) > 0 && now.Sub(t.marks[0].at) >= settle {
 		t.from, t.marks = t.marks[0].nid, t.marks[1:]

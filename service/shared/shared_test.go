@@ -23,10 +23,10 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// never is longer than a test.
+// never is an interval longer than any test.
 const never = time.Hour
 
-// node is what one server has to do with the database.
+// node holds one server's services that use the shared database.
 type node struct {
 	t      *testing.T
 	config *config.Service
@@ -53,7 +53,7 @@ func testOneDatabase(t *testing.T, s database.Server) {
 	}
 }
 
-// several starts nodes on one database, each with a way to the others.
+// startNodes starts n connected nodes that share one database.
 func several(t *testing.T, s database.Server, n int, set func(*shared.Options)) (nodes []*node, net *peertest.Network, raw *sql.DB) {
 	t.Helper()
 	name := s.Create("nacos")
@@ -85,7 +85,7 @@ func start(t *testing.T, s database.Server, name string, net *peertest.Network, 
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.Listen(t.Context()); err != nil { // here and not in Run: calls before it listens would be lost
+	if _, err := p.Listen(t.Context()); err != nil { // listen before Run, because earlier calls would be lost
 		t.Fatal(err)
 	}
 	signer, err := auth.NewSigner("MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", time.Hour)
@@ -143,7 +143,7 @@ func (x *node) publish(k config.Key, content string) {
 	}
 }
 
-// content is what a node answers, "" where there is nothing.
+// content returns the content that the node serves to a client at ip, or "" if there is none.
 func (x *node) content(k config.Key, ip string) string {
 	c, err := x.config.Read(x.t.Context(), k, ip, "", "")
 	if c == nil || err != nil {
@@ -152,7 +152,7 @@ func (x *node) content(k config.Key, ip string) string {
 	return string(c.Content)
 }
 
-// ear is a listener for changes.
+// listener is a config listener that signals each change on a channel.
 type ear struct {
 	v    config.Viewer
 	told chan struct{}
@@ -167,7 +167,8 @@ func (e *ear) Changed(*config.Key) {
 
 func (e *ear) Viewer() config.Viewer { return e.v }
 
-// comes waits until a node answers want, woken by the change of it alone.
+// awaitContent waits until the node serves want. It rechecks only when the config's listeners are
+// notified.
 func (x *node) comes(k config.Key, ip, want string) {
 	x.t.Helper()
 	e := &ear{config.Viewer{IP: ip}, make(chan struct{}, 1)}
@@ -186,7 +187,7 @@ func (x *node) comes(k config.Key, ip, want string) {
 
 var app = config.Key{Tenant: "dev", Group: "G", DataID: "app"}
 
-// The other nodes show a write at once, and wake the clients that wait for it.
+// The other nodes serve a write immediately, and notify their listeners.
 func testPeersAreTold(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, _, _ := several(t, s, 3, func(*shared.Options) {})
@@ -220,7 +221,7 @@ func testPeersAreTold(t *testing.T, s database.Server) {
 	}
 }
 
-// The switches are a config like any other, and count on every node.
+// The switches are stored in an ordinary config, and take effect on every node.
 func testSwitchesOfOthers(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, _, _ := several(t, s, 2, func(*shared.Options) {})
@@ -239,8 +240,8 @@ func testSwitchesOfOthers(t *testing.T, s database.Server) {
 	}
 }
 
-// A user that was created on one node can log in at another at once, and when their
-// password is changed there, their tokens are void here.
+// A user created on one node can immediately log in on another. Changing the password on the second
+// node invalidates the user's tokens on the first.
 func testUsersOfOthers(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, _, _ := several(t, s, 2, func(*shared.Options) {})
@@ -264,7 +265,7 @@ func testUsersOfOthers(t *testing.T, s database.Server) {
 	})
 }
 
-// If no peer can be reached, the history shows the changes.
+// If no peer is reachable, polling the config history finds the changes.
 func testPollFindsWhatWasNotTold(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, net, _ := several(t, s, 2, func(o *shared.Options) { o.Poll = 50 * time.Millisecond })
@@ -286,7 +287,7 @@ func testPollFindsWhatWasNotTold(t *testing.T, s database.Server) {
 	}
 }
 
-// A Nacos that writes to the same database sends no notification.
+// A Nacos server that writes to the same database sends no notification.
 func testWritesOfANacos(t *testing.T, s database.Server) {
 	t.Helper()
 	for name, set := range map[string]func(*shared.Options){
@@ -296,7 +297,7 @@ func testWritesOfANacos(t *testing.T, s database.Server) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			nodes, _, raw := several(t, s, 1, func(o *shared.Options) {
-				o.Peer, o.Peers = nil, nil // it stands alone
+				o.Peer, o.Peers = nil, nil // a standalone server
 				set(o)
 			})
 			x := nodes[0]
@@ -322,7 +323,7 @@ func testWritesOfANacos(t *testing.T, s database.Server) {
 				do("INSERT INTO his_config_info (id, data_id, group_id, tenant_id, content, md5, op_type) VALUES (0, 'other', 'G', '', 'x', 'x', 'I')")
 			}
 			x.comes(other, "", "new")
-			if name == "by the times" { // what is gone has none
+			if name == "by the times" { // a deleted row has no modification time
 				return
 			}
 			do("DELETE FROM config_info WHERE data_id = 'app'")
@@ -332,8 +333,7 @@ func testWritesOfANacos(t *testing.T, s database.Server) {
 	}
 }
 
-// Two nodes that write one config at once end up with the same version, whichever was
-// last.
+// Two nodes that write one config concurrently converge on the last version.
 func testWritersAtOnce(t *testing.T, s database.Server) {
 	t.Helper()
 	nodes, _, _ := several(t, s, 2, func(*shared.Options) {})
@@ -350,7 +350,7 @@ func testWritersAtOnce(t *testing.T, s database.Server) {
 	group.Wait()
 	nodes[0].publish(config.Key{Group: "G", DataID: "end"}, "end of a")
 	nodes[1].publish(config.Key{Group: "G", DataID: "end-of-b"}, "end of b")
-	// What a node says last it has said after all the rest.
+	// Each node reports its end marker after all of its other writes.
 	nodes[1].comes(config.Key{Group: "G", DataID: "end"}, "", "end of a")
 	nodes[0].comes(config.Key{Group: "G", DataID: "end-of-b"}, "", "end of b")
 	wait.Eventually(t, func() error {

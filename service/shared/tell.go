@@ -9,28 +9,28 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// callChanged is the call by which a node reports its writes to another one.
+// rpcChanged is the peer call with which a node reports its writes.
 const callChanged = "shared.changed"
 
-// tellTime limits one call. A peer that takes longer finds the change when it polls.
+// reportTimeout limits one report. A peer that takes longer finds the change by polling.
 const tellTime = 3 * time.Second
 
-// changed receives the changes of a peer. listen reads them, so that the peer does not
-// wait for that.
+// handleReport queues a peer's report for applyReports, so that the peer does not wait for the
+// reload.
 func (f *Follower) changed(_ context.Context, c changes) (struct{}, error) {
 	f.heard.add(&c)
 	wake(f.ring)
 	return struct{}{}, nil
 }
 
-// link has the changes that are to be reported to one peer.
+// peerQueue holds the changes that have yet to be reported to one peer.
 type link struct {
 	note note
 	kick chan struct{}
 	stop context.CancelFunc
 }
 
-// tell reports the writes of this node to all peers, until ctx ends.
+// broadcast reports this node's writes to all peers until ctx is canceled.
 func (f *Follower) tell(ctx context.Context) {
 	t := teller{f: f, links: map[string]*link{}}
 	defer t.group.Wait()
@@ -52,15 +52,15 @@ func (f *Follower) tell(ctx context.Context) {
 	}
 }
 
-// teller has the links to the peers. One goroutine uses it.
+// broadcaster holds a queue for each peer. It is used by a single goroutine.
 type teller struct {
 	f     *Follower
 	links map[string]*link
-	group sync.WaitGroup // of the goroutines of links
+	group sync.WaitGroup // tracks the queues' goroutines
 }
 
-// reach returns the links to the present peers. Each has a goroutine, so that a peer that
-// does not answer does not delay the others.
+// syncPeers returns a queue for each current peer. Each queue has its own goroutine, so that an
+// unresponsive peer does not delay the others.
 func (t *teller) reach(ctx context.Context) map[string]*link {
 	peers := t.f.o.Peers()
 	t.hangUp(peers)
@@ -76,7 +76,7 @@ func (t *teller) reach(ctx context.Context) map[string]*link {
 	return t.links
 }
 
-// hangUp ends all links except those to some peers.
+// stopExcept stops the queues of all peers that are not in keep.
 func (t *teller) hangUp(but []string) {
 	for addr, l := range t.links {
 		if !slices.Contains(but, addr) {
@@ -86,7 +86,8 @@ func (t *teller) hangUp(but []string) {
 	}
 }
 
-// serve reports the changes to one peer, all that have been collected in one call.
+// sendReports sends queued changes to one peer until ctx is canceled. Each call carries all changes
+// that have accumulated.
 func (f *Follower) serve(ctx context.Context, addr string, l *link) {
 	for {
 		select {
