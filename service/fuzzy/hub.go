@@ -30,7 +30,7 @@ var (
 )
 
 // maxTextBytes limits the length of a pattern, and of a name that a client reports.
-const maxText = 1024
+const maxTextBytes = 1024
 
 // Limits configures the limits of a Hub.
 type Limits struct {
@@ -40,7 +40,7 @@ type Limits struct {
 }
 
 // nameSet is a set of interned names, so all patterns and watches share one copy of each name.
-type names map[unique.Handle[Name]]bool
+type nameSet map[unique.Handle[Name]]bool
 
 // Hub manages one node's fuzzy watches on either configs or services.
 //
@@ -53,8 +53,8 @@ type Hub struct {
 	watched atomic.Pointer[[]*topic] // lock-free snapshot of topics; nil if there are none
 	wake    chan struct{}
 
-	inbox   sync.Mutex // guards the following field
-	touched map[Name]bool
+	pendingMu sync.Mutex // guards the following field
+	pending   map[Name]bool
 
 	mu     sync.Mutex // guards the following field, and every topic and watch
 	topics map[string]*topic
@@ -65,7 +65,7 @@ type topic struct {
 	Pattern
 
 	text    string
-	names   names             // the existing names that match
+	names   nameSet           // the existing names that match
 	watches map[string]*watch // by client ID
 }
 
@@ -75,17 +75,17 @@ func newHub(s source, kind string, l Limits) *Hub {
 
 // onChange queues n for Run if a watched pattern matches it. It runs on every write, and costs only
 // one atomic load when no pattern is watched.
-func (h *Hub) changed(n Name) {
+func (h *Hub) onChange(n Name) {
 	all := h.watched.Load()
 	if all == nil || !slices.ContainsFunc(*all, func(t *topic) bool { return t.Match(n) }) {
 		return
 	}
-	h.inbox.Lock()
-	if h.touched == nil {
-		h.touched = map[Name]bool{}
+	h.pendingMu.Lock()
+	if h.pending == nil {
+		h.pending = map[Name]bool{}
 	}
-	h.touched[n] = true
-	h.inbox.Unlock()
+	h.pending[n] = true
+	h.pendingMu.Unlock()
 	select {
 	case h.wake <- struct{}{}:
 	default:
@@ -100,11 +100,11 @@ func (h *Hub) Run(ctx context.Context) error {
 			return nil
 		case <-h.wake:
 		}
-		h.inbox.Lock()
-		touched := h.touched
-		h.touched = nil
-		h.inbox.Unlock()
-		for n := range touched {
+		h.pendingMu.Lock()
+		pending := h.pending
+		h.pending = nil
+		h.pendingMu.Unlock()
+		for n := range pending {
 			h.update(n)
 		}
 	}
@@ -114,7 +114,7 @@ func (h *Hub) Run(ctx context.Context) error {
 func (h *Hub) update(n Name) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	id, exists := unique.Make(n), h.source.has(n)
+	id, exists := unique.Make(n), h.source.exists(n)
 	for _, t := range h.topics {
 		if !t.Match(n) || t.names[id] == exists {
 			continue
@@ -125,7 +125,7 @@ func (h *Hub) update(n Name) {
 			delete(t.names, id)
 		}
 		for _, w := range t.watches {
-			w.touch(id)
+			w.markDirty(id)
 		}
 	}
 }
@@ -147,10 +147,10 @@ type Request struct {
 // Watch sends the client the difference between r.Known and the existing names, and then each
 // change, until Cancel or Disconnect is called.
 func (h *Hub) Watch(r Request) error {
-	if len(r.Pattern) > maxText {
-		return service.Errorf(service.BadParam, "fuzzy watch pattern is limited to %d bytes", maxText)
+	if len(r.Pattern) > maxTextBytes {
+		return service.Errorf(service.BadParam, "fuzzy watch pattern is limited to %d bytes", maxTextBytes)
 	}
-	known, err := h.reported(r)
+	known, err := h.reportedNames(r)
 	if err != nil {
 		return err
 	}
@@ -161,17 +161,17 @@ func (h *Hub) Watch(r Request) error {
 		if len(h.topics) >= h.limits.Patterns {
 			return ErrPatterns
 		}
-		t = h.open(r.Pattern)
+		t = h.addTopic(r.Pattern)
 	}
 	w := t.watches[r.Client]
 	if w == nil {
-		w = &watch{hub: h, topic: t, send: r.Send, ended: make(chan struct{}), known: maps.Clone(known)}
+		w = &watch{hub: h, topic: t, send: r.Send, stopped: make(chan struct{}), known: maps.Clone(known)}
 		t.watches[r.Client] = w
 	}
 	w.hidden = r.Hidden
 	w.viewer, w.reported, w.initial = r.Viewer, known, w.initial || r.Initial
 	w.start()
-	if w.overflows() {
+	if w.exceedsLimit() {
 		return ErrMatches
 	}
 	return nil
@@ -192,18 +192,18 @@ func (h *Hub) Reauthorize() {
 
 // reportedNames returns the names in r.Known that match the pattern. It retains only a limited
 // number of names that no longer exist; the client reports the rest again later.
-func (h *Hub) reported(r Request) (names, error) {
-	p, known, gone := Parse(r.Pattern), names{}, 0
+func (h *Hub) reportedNames(r Request) (nameSet, error) {
+	p, known, gone := Parse(r.Pattern), nameSet{}, 0
 	for _, n := range r.Known {
 		if !p.Match(n) {
 			continue
 		}
-		sees := r.Viewer.Sees(n.Resource(h.kind)) && (r.Hidden == nil || !r.Hidden(n.service()))
-		if err := h.source.certain(n); sees && err != nil {
+		sees := r.Viewer.Sees(n.Resource(h.kind)) && (r.Hidden == nil || !r.Hidden(n.serviceKey()))
+		if err := h.source.checkComplete(n); sees && err != nil {
 			return nil, err
 		}
-		if !sees || !h.source.has(n) {
-			if gone++; gone > h.limits.Matches || len(n.Group)+len(n.Name) > maxText {
+		if !sees || !h.source.exists(n) {
+			if gone++; gone > h.limits.Matches || len(n.Group)+len(n.Name) > maxTextBytes {
 				continue
 			}
 		}
@@ -213,10 +213,10 @@ func (h *Hub) reported(r Request) (names, error) {
 }
 
 // addTopic starts tracking a pattern. The caller must hold h.mu.
-func (h *Hub) open(text string) *topic {
-	t := &topic{Pattern: Parse(text), text: text, names: names{}, watches: map[string]*watch{}}
+func (h *Hub) addTopic(text string) *topic {
+	t := &topic{Pattern: Parse(text), text: text, names: nameSet{}, watches: map[string]*watch{}}
 	h.topics[text] = t
-	h.publish() // before listing the names, so that no change is missed in between
+	h.publishTopics() // before listing the names, so that no change is missed in between
 	for _, n := range h.source.list(t.Pattern) {
 		t.names[unique.Make(n)] = true
 	}
@@ -224,7 +224,7 @@ func (h *Hub) open(text string) *topic {
 }
 
 // publishTopics updates the snapshot that onChange reads. The caller must hold h.mu.
-func (h *Hub) publish() {
+func (h *Hub) publishTopics() {
 	if len(h.topics) == 0 {
 		h.watched.Store(nil)
 		return
@@ -237,7 +237,7 @@ func (h *Hub) Cancel(client, pattern string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if t := h.topics[pattern]; t != nil {
-		h.leave(t, client)
+		h.removeWatch(t, client)
 	}
 }
 
@@ -246,19 +246,19 @@ func (h *Hub) Disconnect(client string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, t := range h.topics {
-		h.leave(t, client)
+		h.removeWatch(t, client)
 	}
 }
 
 // removeWatch stops a client's watch, and removes the topic if no watches remain. The caller must
 // hold h.mu.
-func (h *Hub) leave(t *topic, client string) {
+func (h *Hub) removeWatch(t *topic, client string) {
 	if w := t.watches[client]; w != nil {
-		close(w.ended)
+		close(w.stopped)
 		delete(t.watches, client)
 	}
 	if len(t.watches) == 0 {
 		delete(h.topics, t.text)
-		h.publish()
+		h.publishTopics()
 	}
 }

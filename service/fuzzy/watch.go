@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	maxDirty   = 64 // changed names that a watch tracks individually; at this limit it compares all names
-	firstRetry = time.Second
-	lastRetry  = 30 * time.Second
+	maxDirty      = 64 // changed names that a watch tracks individually; at this limit it compares all names
+	minRetryDelay = time.Second
+	maxRetryDelay = 30 * time.Second
 )
 
 // Kind is the purpose of a Message.
@@ -48,27 +48,27 @@ type Message struct {
 // watch is one client's subscription to one pattern. Its goroutine runs only while there are
 // messages to send.
 type watch struct {
-	hub   *Hub
-	topic *topic
-	send  func(Message) error
-	ended chan struct{}
+	hub     *Hub
+	topic   *topic
+	send    func(Message) error
+	stopped chan struct{}
 
 	viewer   auth.Viewer
 	hidden   func(naming.Key) bool
-	known    names // the names that the client will have once in-flight messages arrive
-	reported names // the names in a Request that awaits its response; nil if there is none
-	initial  bool  // that Request's Initial flag
-	dirty    names // names changed since the last comparison; incomplete at maxDirty
-	withheld bool  // a name was withheld because of Limits.Matches
-	stale    bool  // permissions have changed, so all names must be compared
+	known    nameSet // the names that the client will have once in-flight messages arrive
+	reported nameSet // the names in a Request that awaits its response; nil if there is none
+	initial  bool    // that Request's Initial flag
+	dirty    nameSet // names changed since the last comparison; incomplete at maxDirty
+	withheld bool    // a name was withheld because of Limits.Matches
+	stale    bool    // permissions have changed, so all names must be compared
 	running  bool
 }
 
 // markDirty records that a name has changed. The caller must hold hub.mu, as for all watch methods
 // except run, deliver and nextMessages.
-func (w *watch) touch(id unique.Handle[Name]) {
+func (w *watch) markDirty(id unique.Handle[Name]) {
 	if w.dirty == nil {
-		w.dirty = names{}
+		w.dirty = nameSet{}
 	}
 	if len(w.dirty) < maxDirty {
 		w.dirty[id] = true
@@ -85,7 +85,7 @@ func (w *watch) start() {
 
 // run sends one message at a time, so that a retried message never arrives after a newer one.
 func (w *watch) run() {
-	for all := w.next(); len(all) > 0; all = w.next() {
+	for all := w.nextMessages(); len(all) > 0; all = w.nextMessages() {
 		for _, m := range all {
 			m.Pattern = w.topic.text
 			if !w.deliver(m) {
@@ -98,9 +98,9 @@ func (w *watch) run() {
 // deliver sends m, and retries with backoff until it is acknowledged. It returns false if the watch
 // stops first.
 func (w *watch) deliver(m Message) bool {
-	for pause := firstRetry; ; pause = min(2*pause, lastRetry) {
+	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {
 		select {
-		case <-w.ended:
+		case <-w.stopped:
 			return false
 		default:
 		}
@@ -108,20 +108,20 @@ func (w *watch) deliver(m Message) bool {
 			return true
 		}
 		select {
-		case <-w.ended:
+		case <-w.stopped:
 		case <-time.After(pause):
 		}
 	}
 }
 
 // nextMessages returns the messages that bring the client up to date.
-func (w *watch) next() (all []Message) {
+func (w *watch) nextMessages() (all []Message) {
 	w.hub.mu.Lock()
 	defer w.hub.mu.Unlock()
 	if w.reported != nil {
-		all = w.answer()
+		all = w.buildResponse()
 	} else {
-		for c := range slices.Chunk(w.compare(w.stale || len(w.dirty) >= maxDirty), 1) {
+		for c := range slices.Chunk(w.reconcile(w.stale || len(w.dirty) >= maxDirty), 1) {
 			all = append(all, Message{Kind: Changed, Changes: c})
 		}
 	}
@@ -130,17 +130,17 @@ func (w *watch) next() (all []Message) {
 }
 
 // buildResponse returns the messages that respond to a Request.
-func (w *watch) answer() (all []Message) {
+func (w *watch) buildResponse() (all []Message) {
 	// The client's report may have raced with an in-flight message. Where the report disagrees with
 	// the messages sent, assume that the client is out of date, because a duplicate notification is
 	// harmless.
 	for id := range w.known {
-		if !w.reported[id] && w.shows(id) {
+		if !w.reported[id] && w.isVisible(id) {
 			delete(w.known, id)
 		}
 	}
 	for id := range w.reported {
-		if !w.shows(id) {
+		if !w.isVisible(id) {
 			w.known[id] = true
 		}
 	}
@@ -148,7 +148,7 @@ func (w *watch) answer() (all []Message) {
 	if w.initial {
 		kind = Initial
 	}
-	batches := slices.Collect(slices.Chunk(w.compare(true), w.hub.limits.Batch))
+	batches := slices.Collect(slices.Chunk(w.reconcile(true), w.hub.limits.Batch))
 	for i, b := range batches {
 		all = append(all, Message{Kind: kind, Changes: b, Batch: i + 1, Batches: len(batches)})
 	}
@@ -160,7 +160,7 @@ func (w *watch) answer() (all []Message) {
 
 // reconcile brings w.known up to date and returns the resulting changes. It compares only the dirty
 // names unless all is set.
-func (w *watch) compare(all bool) (changes []Change) {
+func (w *watch) reconcile(all bool) (changes []Change) {
 	old, fresh, limit := w.dirty, w.dirty, w.hub.limits.Matches
 	if all {
 		old = w.known
@@ -168,7 +168,7 @@ func (w *watch) compare(all bool) (changes []Change) {
 	for id := range old {
 		// A client that has lost the permission learns nothing more about a name unless it reports
 		// the name in a Request.
-		if w.known[id] && !w.shows(id) && (w.reported != nil || w.viewer.Sees(id.Value().Resource(w.hub.kind))) {
+		if w.known[id] && !w.isVisible(id) && (w.reported != nil || w.viewer.Sees(id.Value().Resource(w.hub.kind))) {
 			delete(w.known, id)
 			changes = append(changes, Change{Name: id.Value(), Gone: true})
 		}
@@ -177,7 +177,7 @@ func (w *watch) compare(all bool) (changes []Change) {
 		fresh, w.withheld = w.topic.names, false
 	}
 	for id := range fresh {
-		if w.known[id] || !w.shows(id) {
+		if w.known[id] || !w.isVisible(id) {
 			continue
 		}
 		if len(w.known) >= limit {
@@ -194,16 +194,16 @@ func (w *watch) compare(all bool) (changes []Change) {
 }
 
 // isVisible reports whether a name exists and the client may see it.
-func (w *watch) shows(id unique.Handle[Name]) bool {
-	return w.topic.names[id] && w.viewer.Sees(id.Value().Resource(w.hub.kind)) && (w.hidden == nil || !w.hidden(id.Value().service()))
+func (w *watch) isVisible(id unique.Handle[Name]) bool {
+	return w.topic.names[id] && w.viewer.Sees(id.Value().Resource(w.hub.kind)) && (w.hidden == nil || !w.hidden(id.Value().serviceKey()))
 }
 
 // exceedsLimit reports whether the client can see more names than Limits.Matches allows.
-func (w *watch) overflows() bool {
-	room := w.hub.limits.Matches
+func (w *watch) exceedsLimit() bool {
+	remaining := w.hub.limits.Matches
 	for id := range w.topic.names {
-		if w.shows(id) {
-			if room--; room < 0 {
+		if w.isVisible(id) {
+			if remaining--; remaining < 0 {
 				return true
 			}
 		}

@@ -37,8 +37,8 @@ type Gate struct {
 }
 
 type denials struct {
-	callers []Denial // most recent last
-	lossy   bool     // some callers were evicted
+	callers   []Denial // most recent last
+	truncated bool     // some callers were evicted
 }
 
 // NewGate loads the policies. It calls changed for each service whose visibility to subscribers may
@@ -97,7 +97,7 @@ func (g *Gate) Hidden(namespace, group string, c naming.Caller) map[string]bool 
 		return nil
 	}
 	names := map[string]bool{}
-	for _, name := range g.enforcedIn(namespace, group) {
+	for _, name := range g.enforcedServices(namespace, group) {
 		if g.Hides(naming.Key{Namespace: namespace, Group: group, Service: name}, c) {
 			names[name] = true
 		}
@@ -105,7 +105,7 @@ func (g *Gate) Hidden(namespace, group string, c naming.Caller) map[string]bool 
 	return names
 }
 
-func (g *Gate) enforcedIn(namespace, group string) []string {
+func (g *Gate) enforcedServices(namespace, group string) []string {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.enforced == nil {
@@ -126,8 +126,8 @@ func (g *Gate) Admit(k naming.Key, c naming.Caller) error {
 	if p == nil || !p.denies(c) {
 		return nil
 	}
-	c = reported(c)
-	if g.record(k, c); p.Mode != Enforce {
+	c = truncateAppName(c)
+	if g.recordDenial(k, c); p.Mode != Enforce {
 		return nil
 	}
 	return service.Errorf(service.Forbidden, "the intentions of service %s deny this caller (app %s, user %s, address %s); ask the service owner for access",
@@ -148,12 +148,12 @@ func (g *Gate) HidesFrom(k naming.Key, client netip.Addr, lookup bool) bool {
 }
 
 // truncateAppName limits the length of the application name, which the caller supplies.
-func reported(c naming.Caller) naming.Caller {
-	c.App = strings.ToValidUTF8(c.App[:min(len(c.App), maxName)], "")
+func truncateAppName(c naming.Caller) naming.Caller {
+	c.App = strings.ToValidUTF8(c.App[:min(len(c.App), maxNameBytes)], "")
 	return c
 }
 
-func (g *Gate) record(k naming.Key, c naming.Caller) {
+func (g *Gate) recordDenial(k naming.Key, c naming.Caller) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	all := g.denied[k]
@@ -168,7 +168,7 @@ func (g *Gate) record(k naming.Key, c naming.Caller) {
 		d.Caller = naming.Caller{Address: strings.Clone(c.Address), User: strings.Clone(c.User), App: strings.Clone(c.App)}
 	}
 	if len(all.callers) == maxDenials {
-		all.callers, all.lossy = slices.Delete(all.callers, 0, 1), true
+		all.callers, all.truncated = slices.Delete(all.callers, 0, 1), true
 	}
 	d.Lookups, d.Last = d.Lookups+1, time.Now().UnixMilli()
 	all.callers = append(all.callers, d)
@@ -184,15 +184,15 @@ func (g *Gate) forgetAllowed(k naming.Key, p *Policy) {
 		g.denied[k] = &denials{}
 	default:
 		all.callers = slices.DeleteFunc(all.callers, func(d Denial) bool { return !p.denies(d.Caller) })
-		all.lossy = all.lossy && len(all.callers) > 0
+		all.truncated = all.truncated && len(all.callers) > 0
 	}
 }
 
-func (g *Gate) recorded(k naming.Key) (r Report) {
+func (g *Gate) recordedDenials(k naming.Key) (r Report) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if all := g.denied[k]; all != nil {
-		r.Callers, r.Lossy = slices.Clone(all.callers), all.lossy
+		r.Callers, r.Lossy = slices.Clone(all.callers), all.truncated
 	}
 	return r
 }
@@ -230,5 +230,5 @@ func (g *Gate) Lookups(k naming.Key) Report {
 	if !g.Covers(k) {
 		return Report{}
 	}
-	return g.recorded(k)
+	return g.recordedDenials(k)
 }

@@ -29,9 +29,9 @@ const (
 )
 
 const (
-	maxSources = 100
-	maxTargets = 20
-	maxName    = 200 // bytes
+	maxSources   = 100
+	maxTargets   = 20
+	maxNameBytes = 200 // bytes
 )
 
 // Policy holds the intentions of a service. Deny takes precedence over Allow, and both take
@@ -56,8 +56,8 @@ func (p *Policy) denies(c naming.Caller) bool {
 
 // Sources is a list of callers, each written as app:NAME, user:NAME or address:NETWORK.
 type Sources struct {
-	texts, apps, users []string
-	networks           egress.Networks
+	entries, apps, users []string
+	networks             egress.Networks
 }
 
 func (s *Sources) match(c naming.Caller, address netip.Addr) bool {
@@ -69,7 +69,7 @@ func parseSources(texts []string) (s Sources, err error) {
 	var networks []string
 	for _, text := range texts {
 		switch kind, name, _ := strings.Cut(text, ":"); {
-		case kind == "app" && isName(name):
+		case kind == "app" && isValidName(name):
 			s.apps = append(s.apps, name)
 		case kind == "user" && name != "" && name == strings.TrimSpace(name):
 			s.users = append(s.users, name)
@@ -82,19 +82,19 @@ func parseSources(texts []string) (s Sources, err error) {
 	if s.networks, err = egress.Parse(networks); err != nil {
 		return s, service.Errorf(service.BadParam, "%v; use an address such as 10.0.0.7 or a network such as 10.0.0.0/8", err)
 	}
-	s.texts = texts
+	s.entries = texts
 	return s, nil
 }
 
 // isValidName reports whether name is valid in a data ID and contains no Dubbo expression syntax.
-func isName(name string) bool {
-	return name != "" && len(name) <= maxName && !strings.ContainsFunc(name, func(r rune) bool {
+func isValidName(name string) bool {
+	return name != "" && len(name) <= maxNameBytes && !strings.ContainsFunc(name, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_.:", r)
 	})
 }
 
 // MarshalJSON encodes the sources as an array of strings.
-func (s Sources) MarshalJSON() ([]byte, error) { return json.Marshal(append([]string{}, s.texts...)) }
+func (s Sources) MarshalJSON() ([]byte, error) { return json.Marshal(append([]string{}, s.entries...)) }
 
 // UnmarshalJSON decodes and validates an array of strings.
 func (s *Sources) UnmarshalJSON(b []byte) (err error) {
@@ -115,24 +115,24 @@ func Fields() []string {
 
 // applyTo returns a copy of old with the change applied. If old is nil, it starts from a policy in
 // observe mode that denies every caller.
-func (c Change) over(old *Policy) (*Policy, error) {
+func (c Change) applyTo(old *Policy) (*Policy, error) {
 	p := *cmp.Or(old, &Policy{Mode: Observe, Default: Deny})
 	p.Mode, p.Default = cmp.Or(c["mode"], p.Mode), cmp.Or(c["default"], p.Default)
 	if app, ok := c["sentinelApp"]; ok {
 		p.SentinelApp = strings.TrimSpace(app)
 	}
-	return &p, cmp.Or(c.sources("allow", &p.Allow), c.sources("deny", &p.Deny),
-		c.list("sentinelResources", maxTargets, &p.SentinelResources), c.list("dubbo", maxTargets, &p.Dubbo), p.check())
+	return &p, cmp.Or(c.parseSourcesField("allow", &p.Allow), c.parseSourcesField("deny", &p.Deny),
+		c.parseListField("sentinelResources", maxTargets, &p.SentinelResources), c.parseListField("dubbo", maxTargets, &p.Dubbo), p.validate())
 }
 
-func (c Change) sources(field string, s *Sources) (err error) {
-	if err = c.list(field, maxSources, &s.texts); err == nil {
-		*s, err = parseSources(s.texts)
+func (c Change) parseSourcesField(field string, s *Sources) (err error) {
+	if err = c.parseListField(field, maxSources, &s.entries); err == nil {
+		*s, err = parseSources(s.entries)
 	}
 	return err
 }
 
-func (c Change) list(field string, most int, into *[]string) error {
+func (c Change) parseListField(field string, limit int, into *[]string) error {
 	text, ok := c[field]
 	if !ok {
 		return nil
@@ -144,27 +144,27 @@ func (c Change) list(field string, most int, into *[]string) error {
 		}
 	}
 	all = slices.Compact(slices.Sorted(slices.Values(all)))
-	if len(all) > most || slices.ContainsFunc(all, func(s string) bool {
-		return len(s) > maxName || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl)
+	if len(all) > limit || slices.ContainsFunc(all, func(s string) bool {
+		return len(s) > maxNameBytes || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl)
 	}) {
-		return service.Errorf(service.BadParam, "%s is limited to %d entries, and each entry must be a single line of at most %d bytes", field, most, maxName)
+		return service.Errorf(service.BadParam, "%s is limited to %d entries, and each entry must be a single line of at most %d bytes", field, limit, maxNameBytes)
 	}
 	*into = all
 	return nil
 }
 
-func (p *Policy) check() error {
+func (p *Policy) validate() error {
 	var problem string
 	switch {
 	case p.Mode != Observe && p.Mode != Enforce:
 		problem = "mode must be observe or enforce"
 	case p.Default != Allow && p.Default != Deny:
 		problem = "default must be allow or deny"
-	case (p.SentinelApp != "" || len(p.SentinelResources) > 0) && (!isName(p.SentinelApp) || len(p.SentinelResources) == 0):
+	case (p.SentinelApp != "" || len(p.SentinelResources) > 0) && (!isValidName(p.SentinelApp) || len(p.SentinelResources) == 0):
 		problem = "sentinelApp and sentinelResources must be set together, and sentinelApp must be a valid application name"
-	case slices.ContainsFunc(p.Dubbo, func(s string) bool { return !isName(s) || strings.Contains(s, ":") && strings.Count(s, ":") != 2 }):
+	case slices.ContainsFunc(p.Dubbo, func(s string) bool { return !isValidName(s) || strings.Contains(s, ":") && strings.Count(s, ":") != 2 }):
 		problem = "each dubbo entry must be an application name or interface:version:group (with both colons)"
-	case p.Default == Deny && len(p.access().Callers) == 0 && len(p.configs("")) > 0:
+	case p.Default == Deny && len(p.clientAccess().Callers) == 0 && len(p.generatedRules("")) > 0:
 		problem = "allow must include at least one application (app:NAME): Sentinel and Dubbo identify callers only by application, and treat an empty allow list as allowing all callers"
 	default:
 		return nil
@@ -174,7 +174,7 @@ func (p *Policy) check() error {
 
 // clientAccess returns the part of a policy that Sentinel and Dubbo clients can enforce, which
 // covers only application names.
-func (p *Policy) access() rules.Access {
+func (p *Policy) clientAccess() rules.Access {
 	a := rules.Access{Allow: p.Default == Deny, Callers: p.Deny.apps, Resources: p.SentinelResources}
 	if a.Allow {
 		a.Callers = slices.DeleteFunc(slices.Clone(p.Allow.apps), func(app string) bool { return slices.Contains(p.Deny.apps, app) })
@@ -183,16 +183,16 @@ func (p *Policy) access() rules.Access {
 }
 
 // generatedRules returns the access list that a policy writes to each rule config. p may be nil.
-func (p *Policy) configs(tenant string) map[config.Key]rules.Access {
+func (p *Policy) generatedRules(tenant string) map[config.Key]rules.Access {
 	all := map[config.Key]rules.Access{}
 	if p == nil || p.Mode != Enforce {
 		return all
 	}
 	if p.SentinelApp != "" {
-		all[rules.SentinelAccess(tenant, p.SentinelApp)] = p.access()
+		all[rules.SentinelAccess(tenant, p.SentinelApp)] = p.clientAccess()
 	}
 	for _, target := range p.Dubbo {
-		all[rules.DubboAccess(tenant, target)] = p.access()
+		all[rules.DubboAccess(tenant, target)] = p.clientAccess()
 	}
 	return all
 }

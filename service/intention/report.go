@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-const askDenied = "denied"
+const rpcDenied = "denied"
 
 // Report lists the callers that a service's current policy denies, or would deny if it were
 // enforced.
@@ -23,21 +23,21 @@ type Report struct {
 
 // Denied returns the merged report from all nodes.
 func (s *Service) Denied(ctx context.Context, k naming.Key) Report {
-	r := s.deniedHere(k)
-	answered := peers.Ask(ctx, s.peers, askDenied, k, func(other Report) {
+	r := s.localDenials(k)
+	responses := peers.Ask(ctx, s.peers, rpcDenied, k, func(other Report) {
 		r.Callers, r.Lossy = append(r.Callers, other.Callers...), r.Lossy || other.Lossy
 	})
-	r.Answered = answered
+	r.Answered = responses
 	return r.merged()
 }
 
 // localDenials returns this node's report. It includes denied subscribers, because a client that
 // subscribed before the policy existed may never make another lookup.
-func (s *Service) deniedHere(k naming.Key) Report {
-	r, p, now := s.gate.recorded(k), s.gate.policy(k), time.Now().UnixMilli()
+func (s *Service) localDenials(k naming.Key) Report {
+	r, p, now := s.gate.recordedDenials(k), s.gate.policy(k), time.Now().UnixMilli()
 	s.naming.Followers(k, func(f naming.Follower) {
 		if p != nil && p.denies(f.By) {
-			r.Callers = append(r.Callers, Denial{Caller: reported(f.By), Subscribed: true, Last: now})
+			r.Callers = append(r.Callers, Denial{Caller: truncateAppName(f.By), Subscribed: true, Last: now})
 		}
 	})
 	return r.merged()

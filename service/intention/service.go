@@ -33,9 +33,9 @@ type Service struct {
 // requests.
 func New(g *Gate, n *naming.Service, r *rules.Service, others *peers.Nodes) *Service {
 	s := &Service{g, n, r, others}
-	peers.Handle(others, askDenied, s.deniedHere)
+	peers.Handle(others, rpcDenied, s.localDenials)
 	if r != nil {
-		r.Configs().Finish(extraKind, config.Finisher{Before: s.unchanged, After: s.store, Locks: locks})
+		r.Configs().Finish(extraKind, config.Finisher{Before: s.checkUnchanged, After: s.storePolicy, Locks: policyLocks})
 	}
 	return s
 }
@@ -79,7 +79,7 @@ func (s *Service) List(namespace string, viewer auth.Viewer) []Entry {
 // Get returns the policy of a service.
 func (s *Service) Get(ctx context.Context, k naming.Key, viewer auth.Viewer) Entry {
 	e := s.entry(k)
-	written := e.configs(tenantOf(k))
+	written := e.generatedRules(tenantOf(k))
 	for _, c := range sortedKeys(written) {
 		if s.rules != nil && viewer.Sees(config.Resource(c)) {
 			commit, err := s.rules.PrepareAccess(ctx, c, written[c], written[c])
@@ -105,7 +105,7 @@ type Ref struct {
 
 // Save changes a policy and returns its revision. The service need not exist.
 func (s *Service) Save(ctx context.Context, ref Ref, c Change) (int64, error) {
-	return s.replace(ctx, ref, c.over)
+	return s.replace(ctx, ref, c.applyTo)
 }
 
 // Remove deletes a policy and the rules that were generated from it.
@@ -126,7 +126,7 @@ func (s *Service) replace(ctx context.Context, ref Ref, edit func(*Policy) (*Pol
 	revision, err := s.gate.policies.Change(ctx, doctable.Ref{Key: ref.Key.Record(), Revision: ref.Revision, Author: ref.By.User}, func(old doctable.Record[Policy]) (*Policy, error) {
 		next, err := edit(old.Value)
 		if err == nil {
-			set, err = s.plan(ctx, ref, old, next)
+			set, err = s.buildChangeSet(ctx, ref, old, next)
 		}
 		if run := service.DryRunOf(ctx); run != nil && err == nil {
 			previewPolicy(run, ref.Key, old.Value, next)
@@ -173,7 +173,7 @@ func previewPolicy(run *service.DryRun, k naming.Key, old, next *Policy) {
 }
 
 // pendingPolicy is the part of a change set that stores a policy after its rules have been written.
-type pending struct {
+type pendingPolicy struct {
 	Key      doctable.Key
 	Revision int64
 	Author   string
@@ -181,8 +181,8 @@ type pending struct {
 }
 
 // buildChangeSet returns the change set for a new policy, or nil if no rule changes.
-func (s *Service) plan(ctx context.Context, ref Ref, old doctable.Record[Policy], next *Policy) (set *config.Set, _ error) {
-	commits, err := s.prepare(ctx, ref, old.Value, next)
+func (s *Service) buildChangeSet(ctx context.Context, ref Ref, old doctable.Record[Policy], next *Policy) (set *config.Set, _ error) {
+	commits, err := s.prepareRuleCommits(ctx, ref, old.Value, next)
 	lock := config.RecordLock(extraKind, ref.Key.Group, ref.Key.Service)
 	if err == nil && s.rules != nil { // an interrupted set may have written rules that the stored policy does not reflect
 		err = s.rules.Configs().Unlocked(ctx, tenantOf(ref.Key), lock)
@@ -200,17 +200,17 @@ func (s *Service) plan(ctx context.Context, ref Ref, old doctable.Record[Policy]
 			return nil, err
 		}
 	}
-	says := "remove the intentions of " + ref.Key.Grouped()
+	description := "remove the intentions of " + ref.Key.Grouped()
 	if text, _ := json.Marshal(next); next != nil {
-		says = fmt.Sprintf("set the intentions of %s to %s", ref.Key.Grouped(), text)
+		description = fmt.Sprintf("set the intentions of %s to %s", ref.Key.Grouped(), text)
 	}
-	return set, set.Add(extraKind, pending{ref.Key.Record(), old.Revision, ref.By.User, next}, says)
+	return set, set.Add(extraKind, pendingPolicy{ref.Key.Record(), old.Revision, ref.By.User, next}, description)
 }
 
 // policyLocks returns the lock of a pendingPolicy. Its change set holds the lock until the policy
 // is stored.
-func locks(data []byte) []string {
-	var p pending
+func policyLocks(data []byte) []string {
+	var p pendingPolicy
 	if json.Unmarshal(data, &p) != nil { // checkUnchanged then rejects the set before it writes
 		return nil
 	}
@@ -219,19 +219,19 @@ func locks(data []byte) []string {
 
 // checkUnchanged runs before a change set writes its rules. It fails if the policy has changed
 // since the set was planned.
-func (s *Service) unchanged(ctx context.Context, data []byte, _ *config.Applied) error {
-	var p pending
+func (s *Service) checkUnchanged(ctx context.Context, data []byte, _ *config.Applied) error {
+	var p pendingPolicy
 	if err := json.Unmarshal(data, &p); err != nil {
 		return err
 	}
 	now, err := s.gate.policies.Latest(ctx, doctable.Ref{Key: p.Key})
-	if err == nil && now.Revision != p.Revision && !p.is(now.Value) {
+	if err == nil && now.Revision != p.Revision && !p.matches(now.Value) {
 		err = service.Errorf(service.Conflict, "the intentions of %s were modified concurrently, so this change was not saved; reload them and try again", naming.KeyOf(p.Key).Grouped())
 	}
 	return err
 }
 
-func (p *pending) is(other *Policy) bool {
+func (p *pendingPolicy) matches(other *Policy) bool {
 	a, _ := json.Marshal(p.Policy)
 	b, _ := json.Marshal(other)
 	return bytes.Equal(a, b)
@@ -239,13 +239,13 @@ func (p *pending) is(other *Policy) bool {
 
 // storePolicy runs after a change set has written its rules. The policy is stored last because the
 // old policy identifies the generated rules, so a failed change can be retried.
-func (s *Service) store(ctx context.Context, data []byte, out *config.Applied) error {
-	var p pending
+func (s *Service) storePolicy(ctx context.Context, data []byte, out *config.Applied) error {
+	var p pendingPolicy
 	if err := json.Unmarshal(data, &p); err != nil || len(out.Skipped) > 0 {
 		return err
 	}
 	_, err := s.gate.policies.Put(ctx, p.Key, p.Revision, p.Author, p.Policy)
-	if errors.Is(err, persistence.ErrConflict) && p.is(s.gate.policies.Read(p.Key).Value) {
+	if errors.Is(err, persistence.ErrConflict) && p.matches(s.gate.policies.Read(p.Key).Value) {
 		return nil
 	}
 	return err
@@ -263,21 +263,21 @@ func (s *Service) Restore(ctx context.Context, ref Ref, text []byte) error {
 	return err
 }
 
-func (s *Service) prepare(ctx context.Context, ref Ref, old, next *Policy) (commits []rules.Commit, err error) {
-	was, now := old.configs(tenantOf(ref.Key)), next.configs(tenantOf(ref.Key))
+func (s *Service) prepareRuleCommits(ctx context.Context, ref Ref, old, next *Policy) (commits []rules.Commit, err error) {
+	oldRules, newRules := old.generatedRules(tenantOf(ref.Key)), next.generatedRules(tenantOf(ref.Key))
 	if s.rules == nil {
-		if len(now) > 0 {
+		if len(newRules) > 0 {
 			err = service.Errorf(service.BadParam, "config management is disabled on this server, so sentinelApp, sentinelResources and dubbo must be empty")
 		}
 		return nil, err
 	}
-	both := maps.Clone(was)
-	maps.Copy(both, now)
+	both := maps.Clone(oldRules)
+	maps.Copy(both, newRules)
 	for _, k := range sortedKeys(both) {
 		if err := ref.Permit(k); err != nil {
 			return nil, err
 		}
-		switch commit, err := s.rules.PrepareAccess(ctx, k, was[k], now[k]); {
+		switch commit, err := s.rules.PrepareAccess(ctx, k, oldRules[k], newRules[k]); {
 		case err != nil:
 			return nil, err
 		case commit != nil:

@@ -27,9 +27,9 @@ const (
 )
 
 const (
-	maxText    = 512 // for a lock name or an owner
-	maxTries   = 3   // for a write whose outcome is unknown
-	purgeEvery = time.Minute
+	maxTextBytes  = 512 // for a lock name or an owner
+	maxAttempts   = 3   // for a write whose outcome is unknown
+	purgeInterval = time.Minute
 )
 
 // ErrUnknown is wrapped by the error of a call that may have taken effect. Retrying such a call
@@ -65,7 +65,7 @@ type Service struct {
 // New returns a Service. Call it before the first write to the database.
 func New(o Options) *Service {
 	s := &Service{o: o, waiters: newWaiters(o.Max), origin: rand.Text()}
-	o.DB.Observe(s.waiters.committed)
+	o.DB.Observe(s.waiters.onCommit)
 	return s
 }
 
@@ -90,40 +90,40 @@ type Outcome struct {
 	Place int   // 1-based position among this node's waiters; 0 if the caller is not waiting
 }
 
-func (r *Request) check(leased bool) error {
+func (r *Request) validate(needsLease bool) error {
 	switch {
 	case r.Kind != Simple && r.Kind != Reentrant && r.Kind != NonReentrant:
 		return service.Errorf(service.BadParam, "lock type must be %s, %s or %s", Simple, Reentrant, NonReentrant)
-	case r.Name == "" || len(r.Name) > maxText:
-		return service.Errorf(service.BadParam, "lock key must be 1 to %d bytes long", maxText)
-	case r.Owner == "" || len(r.Owner) > maxText:
-		return service.Errorf(service.BadParam, "lock owner must be 1 to %d bytes long", maxText)
-	case leased && r.Lease == 0:
+	case r.Name == "" || len(r.Name) > maxTextBytes:
+		return service.Errorf(service.BadParam, "lock key must be 1 to %d bytes long", maxTextBytes)
+	case r.Owner == "" || len(r.Owner) > maxTextBytes:
+		return service.Errorf(service.BadParam, "lock owner must be 1 to %d bytes long", maxTextBytes)
+	case needsLease && r.Lease == 0:
 		return service.Errorf(service.BadParam, "lock lease must not be 0")
 	}
 	return nil
 }
 
-func (s *Service) claim(r Request) persistence.LockClaim {
+func (s *Service) newClaim(r Request) persistence.LockClaim {
 	return persistence.LockClaim{LockKey: r.Key, Owner: strconv.Quote(r.User) + r.Owner, Now: time.Now(), Origin: s.origin, Serial: s.serial.Add(1)}
 }
 
-func (s *Service) lease(asked time.Duration) time.Duration {
-	if asked < 0 {
-		asked = s.o.Lease
+func (s *Service) effectiveLease(requested time.Duration) time.Duration {
+	if requested < 0 {
+		requested = s.o.Lease
 	}
-	return min(asked, s.o.MaxLease)
+	return min(requested, s.o.MaxLease)
 }
 
 // Acquire acquires a lock if it is free, or if it is reentrant and the owner already holds it.
 // Acquire does not block; a waiting caller must call it again when notified.
 func (s *Service) Acquire(ctx context.Context, r Request) (Outcome, error) {
-	if err := r.check(true); err != nil {
+	if err := r.validate(true); err != nil {
 		return Outcome{}, err
 	}
-	c := s.claim(r)
+	c := s.newClaim(r)
 	out, err := s.write(ctx, persistence.AcquireLock{
-		LockClaim: c, Expires: c.Now.Add(s.lease(r.Lease)), Reentrant: r.Kind == Reentrant, Rows: int64(s.o.Max),
+		LockClaim: c, Expires: c.Now.Add(s.effectiveLease(r.Lease)), Reentrant: r.Kind == Reentrant, Rows: int64(s.o.Max),
 	})
 	switch {
 	case out.Done:
@@ -136,19 +136,19 @@ func (s *Service) Acquire(ctx context.Context, r Request) (Outcome, error) {
 
 // Renew extends the lease of a lock that the owner holds.
 func (s *Service) Renew(ctx context.Context, r Request) (Outcome, error) {
-	if err := r.check(true); err != nil {
+	if err := r.validate(true); err != nil {
 		return Outcome{}, err
 	}
-	c := s.claim(r)
-	return s.write(ctx, persistence.RenewLock{LockClaim: c, Expires: c.Now.Add(s.lease(r.Lease))})
+	c := s.newClaim(r)
+	return s.write(ctx, persistence.RenewLock{LockClaim: c, Expires: c.Now.Add(s.effectiveLease(r.Lease))})
 }
 
 // Release releases one of the owner's holds on a lock.
 func (s *Service) Release(ctx context.Context, r Request) (Outcome, error) {
-	if err := r.check(false); err != nil {
+	if err := r.validate(false); err != nil {
 		return Outcome{}, err
 	}
-	return s.write(ctx, persistence.ReleaseLock{LockClaim: s.claim(r)})
+	return s.write(ctx, persistence.ReleaseLock{LockClaim: s.newClaim(r)})
 }
 
 // CancelWait stops the notifications that Acquire started.
@@ -164,7 +164,7 @@ func (s *Service) Disconnect(client string) {
 // leader change.
 func (s *Service) write(ctx context.Context, op persistence.Op) (Outcome, error) {
 	var unknown error
-	for range maxTries {
+	for range maxAttempts {
 		res, err := s.o.Write(ctx, op)
 		switch {
 		case err == nil:
@@ -188,7 +188,7 @@ func (s *Service) Run(ctx context.Context) error {
 	var purge sync.WaitGroup
 	defer purge.Wait()
 	purge.Go(func() {
-		_ = service.LeaderLoop{Name: "purge expired locks", Leads: s.o.Leads, Elected: s.o.Elected, Every: purgeEvery, Late: true, Log: s.o.Log}.Run(ctx, s.purge)
+		_ = service.LeaderLoop{Name: "purge expired locks", Leads: s.o.Leads, Elected: s.o.Elected, Every: purgeInterval, Late: true, Log: s.o.Log}.Run(ctx, s.purge)
 	})
 	var remind <-chan time.Time // nil while there are no waiters
 	for {
@@ -198,13 +198,13 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case <-s.waiters.added:
 		case <-remind:
-			remind, err = nil, s.waiters.remind(ctx, s.o.DB)
+			remind, err = nil, s.waiters.renotify(ctx, s.o.DB)
 		}
 		if err != nil {
 			s.o.Log.Debug("failed to check for expired locks; will retry", "error", err)
 		}
-		if remind == nil && s.waiters.any() {
-			remind = time.After(remindEvery)
+		if remind == nil && s.waiters.hasWaiters() {
+			remind = time.After(renotifyInterval)
 		}
 	}
 }

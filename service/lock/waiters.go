@@ -13,7 +13,7 @@ import (
 // renotifyInterval is how often the waiters of a free lock are notified again. Repeating is
 // necessary because no op marks the expiry of a lease, and because the Java SDK drops a
 // notification that arrives before the response to its request.
-const remindEvery = 250 * time.Millisecond
+const renotifyInterval = 250 * time.Millisecond
 
 // waiters tracks the callers on this node that are waiting for locks.
 type waiters struct {
@@ -27,23 +27,23 @@ type waiters struct {
 
 // queue holds the waiters of one lock in arrival order. It is never empty.
 type queue struct {
-	all    []waiter
-	called int // the number of waiters notified since the lock was last acquired or released
+	waiters  []waiter
+	notified int // the number of waiters notified since the lock was last acquired or released
 }
 
 type waiter struct {
 	client, owner string
-	until         time.Time
+	deadline      time.Time
 	notify        func()
 }
 
-func (r *Request) is(w waiter) bool { return w.client == r.Client && w.owner == r.Owner }
+func (r *Request) matchesWaiter(w waiter) bool { return w.client == r.Client && w.owner == r.Owner }
 
-func newWaiters(most int) *waiters {
-	return &waiters{max: most, added: make(chan struct{}, 1), queues: map[Key]*queue{}}
+func newWaiters(limit int) *waiters {
+	return &waiters{max: limit, added: make(chan struct{}, 1), queues: map[Key]*queue{}}
 }
 
-func (ws *waiters) any() bool {
+func (ws *waiters) hasWaiters() bool {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	return ws.count > 0
@@ -58,46 +58,46 @@ func (ws *waiters) add(r Request) (place int, err error) {
 	if q == nil {
 		q = &queue{}
 	}
-	if i := slices.IndexFunc(q.all, r.is); i >= 0 {
-		q.all[i] = w
+	if i := slices.IndexFunc(q.waiters, r.matchesWaiter); i >= 0 {
+		q.waiters[i] = w
 		return i + 1, nil
 	}
 	if ws.count >= ws.max {
 		return 0, service.Errorf(service.TooMany, "too many clients are waiting for locks on this server (limit %d)", ws.max)
 	}
-	ws.queues[r.Key], q.all = q, append(q.all, w)
+	ws.queues[r.Key], q.waiters = q, append(q.waiters, w)
 	ws.count++
 	select {
 	case ws.added <- struct{}{}:
 	default:
 	}
-	return len(q.all), nil
+	return len(q.waiters), nil
 }
 
 func (ws *waiters) cancel(r Request) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
-	ws.remove(r.Key, r.is)
+	ws.remove(r.Key, r.matchesWaiter)
 }
 
-func (ws *waiters) removeAll(gone func(waiter) bool) {
+func (ws *waiters) removeAll(match func(waiter) bool) {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	for k := range ws.queues {
-		ws.remove(k, gone)
+		ws.remove(k, match)
 	}
 }
 
 // remove removes the matching waiters of one lock. The caller must hold ws.mu.
-func (ws *waiters) remove(k Key, gone func(waiter) bool) {
+func (ws *waiters) remove(k Key, match func(waiter) bool) {
 	q := ws.queues[k]
 	if q == nil {
 		return
 	}
-	before := len(q.all)
-	q.all = slices.DeleteFunc(q.all, gone)
-	ws.count -= before - len(q.all)
-	if len(q.all) == 0 {
+	before := len(q.waiters)
+	q.waiters = slices.DeleteFunc(q.waiters, match)
+	ws.count -= before - len(q.waiters)
+	if len(q.waiters) == 0 {
 		delete(ws.queues, k)
 	}
 }
@@ -105,14 +105,14 @@ func (ws *waiters) remove(k Key, gone func(waiter) bool) {
 // appendToNotify appends the waiters to notify that the lock is free. Each call includes one more
 // waiter than the last, which avoids a thundering herd and prevents an unresponsive waiter from
 // blocking the others.
-func (q *queue) call(into []waiter) []waiter {
-	q.called = min(q.called+1, len(q.all))
-	return append(into, q.all[:q.called]...)
+func (q *queue) appendToNotify(into []waiter) []waiter {
+	q.notified = min(q.notified+1, len(q.waiters))
+	return append(into, q.waiters[:q.notified]...)
 }
 
 // onCommit observes the committed ops of all nodes, and notifies the first waiter when a lock is
 // released.
-func (ws *waiters) committed(op persistence.Op, res persistence.Result) {
+func (ws *waiters) onCommit(op persistence.Op, res persistence.Result) {
 	var k Key
 	switch op := op.(type) {
 	case persistence.AcquireLock:
@@ -122,36 +122,36 @@ func (ws *waiters) committed(op persistence.Op, res persistence.Result) {
 	default:
 		return
 	}
-	var called []waiter
+	var toNotify []waiter
 	ws.mu.Lock()
 	if q := ws.queues[k]; q != nil {
-		if q.called = 0; res.N == 0 {
-			called = q.call(nil)
+		if q.notified = 0; res.N == 0 {
+			toNotify = q.appendToNotify(nil)
 		}
 	}
 	ws.mu.Unlock()
-	for _, w := range called {
+	for _, w := range toNotify {
 		w.notify()
 	}
 }
 
 // renotify drops the waiters that have timed out, and notifies the waiters of free locks.
-func (ws *waiters) remind(ctx context.Context, db *persistence.DB) error {
+func (ws *waiters) renotify(ctx context.Context, db *persistence.DB) error {
 	now := time.Now()
-	ws.removeAll(func(w waiter) bool { return now.After(w.until) })
+	ws.removeAll(func(w waiter) bool { return now.After(w.deadline) })
 	leases, err := db.Leases(ctx)
 	if err != nil {
 		return err
 	}
-	var called []waiter
+	var toNotify []waiter
 	ws.mu.Lock()
 	for k, q := range ws.queues {
 		if !leases[k].After(now) {
-			called = q.call(called)
+			toNotify = q.appendToNotify(toNotify)
 		}
 	}
 	ws.mu.Unlock()
-	for _, w := range called {
+	for _, w := range toNotify {
 		w.notify()
 	}
 	return nil

@@ -81,12 +81,12 @@ func New(t *testing.T, size int) *Cluster {
 		list = append(list, fmt.Sprintf("10.0.0.%d:8848", i))
 	}
 	for i := range size {
-		c.Nodes = append(c.Nodes, c.node(fmt.Sprintf("10.0.0.%d", i), network, list))
+		c.Nodes = append(c.Nodes, c.newNode(fmt.Sprintf("10.0.0.%d", i), network, list))
 	}
 	return c
 }
 
-func (c *Cluster) node(ip string, network *peertest.Network, list cluster.Static) *Node {
+func (c *Cluster) newNode(ip string, network *peertest.Network, list cluster.Static) *Node {
 	t, log := c.t, slog.New(slog.DiscardHandler)
 	n := &Node{Address: ip + ":8848", t: t}
 	secret, err := peer.SharedSecret("a secret of the test")

@@ -15,28 +15,28 @@ import (
 // ephemeral and persistent instances.
 func Stir(ctx context.Context, n *naming.Service, r *rand.Rand, changes int, stored bool) {
 	for range changes {
-		in := someInstance(r)
-		switch dice := r.IntN(100); {
-		case dice < 55:
+		in := randomInstance(r)
+		switch roll := r.IntN(100); {
+		case roll < 55:
 			_ = n.Register(ctx, in)
-		case dice < 65:
+		case roll < 65:
 			if all := n.View(in.Key).Instances; len(all) > 0 && (stored || all[0].Ephemeral) {
 				in.IP, in.Port, in.Cluster, in.Ephemeral = all[0].IP, all[0].Port, all[0].Cluster, all[0].Ephemeral
 				_ = n.Deregister(ctx, in)
 			}
-		case dice < 70:
+		case roll < 70:
 			n.Subscribe(naming.Subscriber{Key: in.Key, IP: in.IP, Port: in.Port, App: pick(r, "", "shop"), Agent: "Nacos-Java-Client:v1.4.0"})
-		case dice < 90:
-			stirConnection(n, r, in)
+		case roll < 90:
+			randomConnectionChange(n, r, in)
 		case stored:
-			operate(ctx, n, r, in)
+			randomOperatorChange(ctx, n, r, in)
 		}
 	}
 }
 
 func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-func someInstance(r *rand.Rand) *naming.Registration {
+func randomInstance(r *rand.Rand) *naming.Registration {
 	host := r.IntN(400)
 	namespace := []string{"a", "a", "a", "b", "c"}[host%5]
 	if r.IntN(20) == 0 {
@@ -49,7 +49,7 @@ func someInstance(r *rand.Rand) *naming.Registration {
 	}
 }
 
-func stirConnection(n *naming.Service, r *rand.Rand, in *naming.Registration) {
+func randomConnectionChange(n *naming.Service, r *rand.Rand, in *naming.Registration) {
 	id := fmt.Sprintf("c%d-%p", r.IntN(12), n) // connection IDs must be unique across nodes
 	if all := n.View(in.Key).Instances; len(all) > 0 && r.IntN(2) == 0 {
 		in.IP, in.Port, in.Cluster = all[0].IP, all[0].Port, all[0].Cluster // register the same address as another client
@@ -67,12 +67,12 @@ func stirConnection(n *naming.Service, r *rand.Rand, in *naming.Registration) {
 			_ = n.Unfollow(id, all[0].Key)
 		}
 	default:
-		other := someInstance(r)
+		other := randomInstance(r)
 		_ = n.Publish(id, in.Key, []naming.Registration{*in, *other, *in}[:r.IntN(4)])
 	}
 }
 
-func operate(ctx context.Context, n *naming.Service, r *rand.Rand, in *naming.Registration) {
+func randomOperatorChange(ctx context.Context, n *naming.Service, r *rand.Rand, in *naming.Registration) {
 	spec := &naming.Spec{Key: in.Key, Threshold: pick[float32](r, 0, 0.5, 1)}
 	switch all := n.View(in.Key).Instances; r.IntN(5) {
 	case 0:

@@ -8,27 +8,27 @@ import (
 
 // maxBufferedKeys limits the configs that a changeBuffer tracks individually. Above the limit, all
 // configs are compared with the database.
-const maxNoted = 10_000
+const maxBufferedKeys = 10_000
 
 // changeReport lists the changes that one node reports to another. For compatibility between
 // versions, fields may only be added.
-type changes struct {
+type changeReport struct {
 	Configs []config.Key `json:"configs,omitempty"`
 	Users   bool         `json:"users,omitempty"` // users, roles, permissions or token revocations changed
 	All     bool         `json:"all,omitempty"`   // there were too many changes to list
 }
 
-func (c *changes) empty() bool { return len(c.Configs) == 0 && !c.Users && !c.All }
+func (c *changeReport) isEmpty() bool { return len(c.Configs) == 0 && !c.Users && !c.All }
 
 // changeBuffer accumulates changes until they are drained. Its zero value is ready to use.
-type note struct {
+type changeBuffer struct {
 	mu    sync.Mutex // guards the following fields
 	keys  map[config.Key]bool
 	users bool
 	all   bool
 }
 
-func (n *note) add(c *changes) {
+func (n *changeBuffer) add(c *changeReport) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.users = n.users || c.Users
@@ -39,7 +39,7 @@ func (n *note) add(c *changes) {
 	for _, k := range c.Configs {
 		n.keys[k] = true
 	}
-	if len(n.keys) > maxNoted {
+	if len(n.keys) > maxBufferedKeys {
 		n.all = true
 	}
 	if n.all {
@@ -47,10 +47,10 @@ func (n *note) add(c *changes) {
 	}
 }
 
-func (n *note) take() changes {
+func (n *changeBuffer) drain() changeReport {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	c := changes{Users: n.users, All: n.all}
+	c := changeReport{Users: n.users, All: n.all}
 	for k := range n.keys {
 		c.Configs = append(c.Configs, k)
 	}

@@ -40,13 +40,13 @@ type Options struct {
 type Follower struct {
 	o Options
 
-	note note          // this node's writes, to be reported to peers
-	kick chan struct{} // signals that outgoing has changes; capacity 1
+	outgoing      changeBuffer  // this node's writes, to be reported to peers
+	outgoingReady chan struct{} // signals that outgoing has changes; capacity 1
 
-	heard note          // the changes that peers have reported
-	ring  chan struct{} // signals that incoming has changes; capacity 1
+	incoming      changeBuffer  // the changes that peers have reported
+	incomingReady chan struct{} // signals that incoming has changes; capacity 1
 
-	moved atomic.Bool // o.DB was restored, so its config history may have been replaced
+	restored atomic.Bool // o.DB was restored, so its config history may have been replaced
 
 	stats stats
 }
@@ -63,11 +63,11 @@ func New(o Options) *Follower {
 	if o.Full == 0 {
 		o.Full = 10 * time.Minute
 	}
-	f := &Follower{o: o, kick: make(chan struct{}, 1), ring: make(chan struct{}, 1)}
-	o.DB.ObserveRestore(func() { f.moved.Store(true) })
+	f := &Follower{o: o, outgoingReady: make(chan struct{}, 1), incomingReady: make(chan struct{}, 1)}
+	o.DB.ObserveRestore(func() { f.restored.Store(true) })
 	if o.Peer != nil {
-		o.DB.Observe(f.committed)
-		peer.Handle(o.Peer, callChanged, f.changed)
+		o.DB.Observe(f.onCommit)
+		peer.Handle(o.Peer, rpcChanged, f.handleReport)
 	}
 	return f
 }
@@ -75,17 +75,17 @@ func New(o Options) *Follower {
 // Run exchanges reports with peers and polls the database until ctx is canceled.
 func (f *Follower) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { f.listen(ctx); return nil })
+	g.Go(func() error { f.applyReports(ctx); return nil })
 	g.Go(func() error { f.poll(ctx); return nil })
 	if f.o.Peer != nil {
-		g.Go(func() error { f.tell(ctx); return nil })
+		g.Go(func() error { f.broadcast(ctx); return nil })
 	}
 	return g.Wait()
 }
 
 // onCommit queues a write of this node to be reported to its peers.
-func (f *Follower) committed(op persistence.Op, res persistence.Result) {
-	var c changes
+func (f *Follower) onCommit(op persistence.Op, res persistence.Result) {
+	var c changeReport
 	switch o := op.(type) {
 	case persistence.PublishConfig:
 		c.Configs = []config.Key{o.ConfigKey}
@@ -105,8 +105,8 @@ func (f *Follower) committed(op persistence.Op, res persistence.Result) {
 	default:
 		return
 	}
-	f.note.add(&c)
-	wake(f.kick)
+	f.outgoing.add(&c)
+	wake(f.outgoingReady)
 }
 
 func wake(c chan struct{}) {
@@ -117,27 +117,27 @@ func wake(c chan struct{}) {
 }
 
 // applyReports reloads the data that peers report as changed, until ctx is canceled.
-func (f *Follower) listen(ctx context.Context) {
+func (f *Follower) applyReports(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-f.ring:
+		case <-f.incomingReady:
 		}
-		c := f.heard.take()
+		c := f.incoming.drain()
 		if c.Users {
 			f.o.Auth.Stale()
 		}
 		if c.All {
 			if _, err := f.o.Config.CompareAll(ctx); err != nil {
-				f.failed(ctx, err)
+				f.logFailure(ctx, err)
 			}
 			continue
 		}
 		for _, k := range c.Configs {
-			f.stats.told.Add(1)
+			f.stats.reported.Add(1)
 			if err := f.o.Config.Refresh(ctx, k); err != nil {
-				f.failed(ctx, err)
+				f.logFailure(ctx, err)
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func (f *Follower) listen(ctx context.Context) {
 
 // logFailure logs a failure to read changes. The changes are not lost, because the next poll finds
 // them.
-func (f *Follower) failed(ctx context.Context, err error) {
+func (f *Follower) logFailure(ctx context.Context, err error) {
 	if ctx.Err() != nil || errors.Is(err, persistence.ErrUnavailable) { // a database outage has already been logged
 		return
 	}

@@ -12,14 +12,14 @@ import (
 const (
 	// maxHistoryRows limits the config history rows in one poll, and maxScanRows limits the configs
 	// in one scan. If a limit is reached, all configs are compared instead.
-	lookMost = 20_000
-	scanMost = 5000
+	maxHistoryRows = 20_000
+	maxScanRows    = 5000
 	// commitWindow is how long a history row may still appear with a lower ID than existing rows,
 	// because transactions do not commit in the order in which they began.
-	settle = 10 * time.Second
+	commitWindow = 10 * time.Second
 	// maxClockSkew is how far a writer's clock may lag behind this node's for a scan to find its
 	// writes. Writes with a larger lag are found by the next full comparison.
-	lookBack = time.Minute
+	maxClockSkew = time.Minute
 )
 
 // Stats holds a Follower's counters since startup.
@@ -29,49 +29,49 @@ type Stats struct {
 	Lost  int64 // reports to peers that failed
 }
 
-type stats struct{ told, found, lost atomic.Int64 }
+type stats struct{ reported, found, failedReports atomic.Int64 }
 
 // Stats returns the current counters.
 func (f *Follower) Stats() Stats {
-	return Stats{Told: f.stats.told.Load(), Found: f.stats.found.Load(), Lost: f.stats.lost.Load()}
+	return Stats{Told: f.stats.reported.Load(), Found: f.stats.found.Load(), Lost: f.stats.failedReports.Load()}
 }
 
 // poll checks the database for other servers' writes until ctx is canceled.
 func (f *Follower) poll(ctx context.Context) {
-	look, scan, full := time.NewTicker(f.o.Poll), time.NewTicker(f.o.Scan), time.NewTicker(f.o.Full)
-	defer look.Stop()
+	history, scan, full := time.NewTicker(f.o.Poll), time.NewTicker(f.o.Scan), time.NewTicker(f.o.Full)
+	defer history.Stop()
 	defer scan.Stop()
 	defer full.Stop()
-	t := tail{db: f.o.DB}
+	t := historyTail{db: f.o.DB}
 	since := time.Now()
 	for {
 		var err error
 		select {
 		case <-ctx.Done():
 			return
-		case now := <-look.C:
-			if f.moved.Swap(false) {
-				t.begun = false
+		case now := <-history.C:
+			if f.restored.Swap(false) {
+				t.started = false
 			}
-			if err = f.look(ctx, &t, now); err != nil {
-				t.begun = false // start over, because the rows marked as seen may not have been applied
+			if err = f.pollHistory(ctx, &t, now); err != nil {
+				t.started = false // start over, because the rows marked as seen may not have been applied
 			}
 		case now := <-scan.C:
-			if err = f.scan(ctx, since.Add(-lookBack)); err == nil {
+			if err = f.scanModified(ctx, since.Add(-maxClockSkew)); err == nil {
 				since = now
 			}
 		case <-full.C:
 			err = f.compareAll(ctx)
 		}
 		if err != nil {
-			f.failed(ctx, err)
+			f.logFailure(ctx, err)
 		}
 	}
 }
 
 // pollHistory reloads the configs that have new rows in the config history.
-func (f *Follower) look(ctx context.Context, t *tail, now time.Time) error {
-	keys, all, err := t.look(ctx, now)
+func (f *Follower) pollHistory(ctx context.Context, t *historyTail, now time.Time) error {
+	keys, all, err := t.readNew(ctx, now)
 	switch {
 	case err != nil:
 		return err
@@ -99,16 +99,16 @@ func (f *Follower) compareAll(ctx context.Context) error {
 
 // scanModified uses modification times to find changes that have no history row: gray releases by
 // an older Nacos server, and rows that were edited by hand.
-func (f *Follower) scan(ctx context.Context, since time.Time) error {
-	changed, err := f.o.DB.ConfigsSince(ctx, since, scanMost)
+func (f *Follower) scanModified(ctx context.Context, since time.Time) error {
+	changed, err := f.o.DB.ConfigsSince(ctx, since, maxScanRows)
 	if err != nil {
 		return err
 	}
-	grays, err := f.o.DB.GraysSince(ctx, since, scanMost)
+	grays, err := f.o.DB.GraysSince(ctx, since, maxScanRows)
 	if err != nil {
 		return err
 	}
-	if len(changed) == scanMost || len(grays) == scanMost {
+	if len(changed) == maxScanRows || len(grays) == maxScanRows {
 		return f.compareAll(ctx)
 	}
 	keys := map[config.Key]bool{}
@@ -127,16 +127,16 @@ func (f *Follower) scan(ctx context.Context, since time.Time) error {
 
 // historyTail follows the end of the config history. It does not rely on timestamps: a row is new
 // if its ID has not been seen before.
-type tail struct {
-	db    *persistence.DB
-	begun bool
-	from  int64          // no new row can appear at or below this ID
-	seen  map[int64]bool // IDs greater than from that have been read
-	marks []mark         // the highest ID at each recent poll, oldest first
+type historyTail struct {
+	db         *persistence.DB
+	started    bool
+	from       int64          // no new row can appear at or below this ID
+	seen       map[int64]bool // IDs greater than from that have been read
+	watermarks []watermark    // the highest ID at each recent poll, oldest first
 }
 
 // watermark is the highest history row ID at a point in time.
-type mark struct {
+type watermark struct {
 	at  time.Time
 	nid int64
 }
@@ -144,20 +144,20 @@ type mark struct {
 // readNew returns the distinct configs that have new history rows. It sets all if every config must
 // be compared instead. That happens if there are too many rows, and on the first call, because a
 // write may have occurred since the cache was loaded.
-func (t *tail) look(ctx context.Context, now time.Time) (keys []config.Key, all bool, err error) {
-	if !t.begun {
+func (t *historyTail) readNew(ctx context.Context, now time.Time) (keys []config.Key, all bool, err error) {
+	if !t.started {
 		if t.from, err = t.db.LastHistory(ctx); err != nil {
 			return nil, false, err
 		}
-		t.begun, t.seen, t.marks = true, map[int64]bool{}, nil
+		t.started, t.seen, t.watermarks = true, map[int64]bool{}, nil
 		return nil, true, nil
 	}
-	rows, err := t.db.HistorySince(ctx, t.from, lookMost)
+	rows, err := t.db.HistorySince(ctx, t.from, maxHistoryRows)
 	if err != nil {
 		return nil, false, err
 	}
-	if len(rows) == lookMost {
-		t.begun = false // the next call restarts at the new end of the history
+	if len(rows) == maxHistoryRows {
+		t.started = false // the next call restarts at the new end of the history
 		return nil, true, nil
 	}
 	fresh := map[config.Key]bool{}
@@ -169,8 +169,8 @@ func (t *tail) look(ctx context.Context, now time.Time) (keys []config.Key, all 
 			fresh[r.ConfigKey] = true
 		}
 	}
-	t.marks = append(t.marks, mark{now, last})
-	t.settle(now)
+	t.watermarks = append(t.watermarks, watermark{now, last})
+	t.advance(now)
 	for k := range fresh {
 		keys = append(keys, k)
 	}
@@ -178,9 +178,9 @@ func (t *tail) look(ctx context.Context, now time.Time) (keys []config.Key, all 
 }
 
 // advance moves t.from past the rows that were seen at least commitWindow ago.
-func (t *tail) settle(now time.Time) {
-	for len(t.marks) > 0 && now.Sub(t.marks[0].at) >= settle {
-		t.from, t.marks = t.marks[0].nid, t.marks[1:]
+func (t *historyTail) advance(now time.Time) {
+	for len(t.watermarks) > 0 && now.Sub(t.watermarks[0].at) >= commitWindow {
+		t.from, t.watermarks = t.watermarks[0].nid, t.watermarks[1:]
 	}
 	for nid := range t.seen {
 		if nid <= t.from {
