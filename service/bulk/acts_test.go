@@ -63,7 +63,7 @@ func (o operator) apply(p *bulk.Plan[bulk.Act], want ...bulk.Outcome) []bulk.Act
 	return undo
 }
 
-func TestActsOnConfigs(t *testing.T) {
+func TestConfigActions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 1)
@@ -112,7 +112,7 @@ func instanceAt(ip string) bulk.Instance {
 	return bulk.Instance{IP: ip, Port: 80, Cluster: naming.DefaultCluster, Ephemeral: true}
 }
 
-func TestActsOnServices(t *testing.T) {
+func TestServiceActions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 1)
@@ -145,7 +145,7 @@ func TestActsOnServices(t *testing.T) {
 	})
 }
 
-func TestActsNeedPermissions(t *testing.T) {
+func TestActionsRequirePermissions(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := servicetest.New(t, 1)

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/bulk"
 )
 
-func items(n int) (all []bulk.Item, acts []int) {
+func newItems(n int) (all []bulk.Item, acts []int) {
 	for i := range n {
 		all = append(all, bulk.Item{Target: i, Effect: bulk.Update, Allowed: true})
 		acts = append(acts, i)
@@ -21,9 +21,9 @@ func items(n int) (all []bulk.Item, acts []int) {
 	return all, acts
 }
 
-func add(t *testing.T, s *bulk.Plans[int], user string, n int) *bulk.Plan[int] {
+func addPlan(t *testing.T, s *bulk.Plans[int], user string, n int) *bulk.Plan[int] {
 	t.Helper()
-	all, acts := items(n)
+	all, acts := newItems(n)
 	p, err := s.Add(user, "test", "", all, acts)
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +34,7 @@ func add(t *testing.T, s *bulk.Plans[int], user string, n int) *bulk.Plan[int] {
 func TestApply(t *testing.T) {
 	t.Parallel()
 	s := bulk.New[int]()
-	all, acts := items(5)
+	all, acts := newItems(5)
 	all[1].Effect, all[2].Allowed = bulk.None, false
 	p, err := s.Add("li", "test", "", all, acts)
 	if err != nil {
@@ -76,7 +76,7 @@ func TestApply(t *testing.T) {
 // Of many concurrent Apply calls, only one runs the plan.
 func TestAppliedOnce(t *testing.T) {
 	t.Parallel()
-	p := add(t, bulk.New[int](), "li", 50)
+	p := addPlan(t, bulk.New[int](), "li", 50)
 	var mu sync.Mutex
 	ran := map[int]int{}
 	var all sync.WaitGroup
@@ -103,7 +103,7 @@ func TestLifetime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := bulk.New[int]()
-		p, kept := add(t, s, "li", 1), add(t, s, "li", 1)
+		p, kept := addPlan(t, s, "li", 1), addPlan(t, s, "li", 1)
 		time.Sleep(bulk.Lifetime - time.Second)
 		done := func(int) bulk.Result[int] { return bulk.Result[int]{Outcome: bulk.Done} }
 		if err := kept.Apply(done); err != nil {
@@ -126,10 +126,10 @@ func TestLifetime(t *testing.T) {
 	})
 }
 
-func TestOthersPlans(t *testing.T) {
+func TestPlansOfOtherUsersAreHidden(t *testing.T) {
 	t.Parallel()
 	s := bulk.New[int]()
-	id := add(t, s, "li", 1).View().ID
+	id := addPlan(t, s, "li", 1).View().ID
 	for _, c := range []struct {
 		user, id string
 		want     error
@@ -142,14 +142,14 @@ func TestOthersPlans(t *testing.T) {
 
 // Eviction drops the oldest plans, starting with the same user's, and never drops a plan that is
 // being applied.
-func TestRoom(t *testing.T) {
+func TestOldestPlansAreEvicted(t *testing.T) {
 	t.Parallel()
 	s := bulk.New[int]()
-	other := add(t, s, "wang", 1).View().ID
-	busy, first := add(t, s, "li", 1), add(t, s, "li", 1).View().ID
+	other := addPlan(t, s, "wang", 1).View().ID
+	busy, first := addPlan(t, s, "li", 1), addPlan(t, s, "li", 1).View().ID
 	err := busy.Apply(func(int) bulk.Result[int] {
 		for range 19 {
-			add(t, s, "li", 1)
+			addPlan(t, s, "li", 1)
 		}
 		return bulk.Result[int]{Outcome: bulk.Done}
 	})
@@ -165,7 +165,7 @@ func TestRoom(t *testing.T) {
 		}
 	}
 	for i := range 250 {
-		add(t, s, "user "+strconv.Itoa(i), 1)
+		addPlan(t, s, "user "+strconv.Itoa(i), 1)
 	}
 	if _, err := s.Get("wang", other); !errors.Is(err, bulk.ErrUnknown) {
 		t.Errorf("there is room for any number: %v", err)

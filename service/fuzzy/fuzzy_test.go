@@ -31,25 +31,25 @@ func TestPatterns(t *testing.T) {
 const pattern = "public>>G>>a*"
 
 // fixture is a Hub with one client.
-type lab struct {
+type fixture struct {
 	*servicetest.Cluster
 	*fuzzy.Hub
 
 	t   *testing.T
 	set func(name string, exists bool)
 
-	mu    sync.Mutex // guards the following fields
-	heard []string
-	fail  error
+	mu       sync.Mutex // guards the following fields
+	received []string
+	fail     error
 }
 
 // forEachSource runs a test once on configs and once on services.
-func both(t *testing.T, matches int, test func(*lab)) {
+func forEachSource(t *testing.T, matches int, test func(*fixture)) {
 	t.Helper()
-	for name, open := range map[string]func(*lab, fuzzy.Limits){"configs": (*lab).configs, "services": (*lab).services} {
+	for name, open := range map[string]func(*fixture, fuzzy.Limits){"configs": (*fixture).watchConfigs, "services": (*fixture).watchServices} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := &lab{Cluster: servicetest.New(t, 1), t: t}
+				l := &fixture{Cluster: servicetest.New(t, 1), t: t}
 				open(l, fuzzy.Limits{Patterns: 2, Matches: matches, Batch: 2})
 				go func() { _ = l.Run(t.Context()) }()
 				defer l.Disconnect("")
@@ -59,7 +59,7 @@ func both(t *testing.T, matches int, test func(*lab)) {
 	}
 }
 
-func (l *lab) configs(limits fuzzy.Limits) {
+func (l *fixture) watchConfigs(limits fuzzy.Limits) {
 	n, version := l.Nodes[0], 0
 	l.Hub = fuzzy.Configs(n.Config.Cache(), limits)
 	l.set = func(name string, exists bool) {
@@ -72,7 +72,7 @@ func (l *lab) configs(limits fuzzy.Limits) {
 	}
 }
 
-func (l *lab) services(limits fuzzy.Limits) {
+func (l *fixture) watchServices(limits fuzzy.Limits) {
 	n, weight := l.Nodes[0], 0.0
 	l.Hub = fuzzy.Services(n.Naming, limits)
 	l.set = func(name string, exists bool) {
@@ -87,14 +87,14 @@ func (l *lab) services(limits fuzzy.Limits) {
 }
 
 // apply creates and deletes names in order, as in "+a1 -a2".
-func (l *lab) do(changes string) {
+func (l *fixture) apply(changes string) {
 	for c := range strings.FieldsSeq(changes) {
 		l.set(c[1:], c[0] == '+')
 		synctest.Wait()
 	}
 }
 
-func (l *lab) watch(r fuzzy.Request, want error, known ...string) {
+func (l *fixture) watch(r fuzzy.Request, want error, known ...string) {
 	l.t.Helper()
 	for _, name := range known {
 		r.Known = append(r.Known, fuzzy.Name{Namespace: "public", Group: "G", Name: name})
@@ -106,7 +106,7 @@ func (l *lab) watch(r fuzzy.Request, want error, known ...string) {
 	synctest.Wait()
 }
 
-func (l *lab) send(m fuzzy.Message) error {
+func (l *fixture) send(m fuzzy.Message) error {
 	of := fmt.Sprintf("%d/%d", m.Batch, m.Batches)
 	words := map[fuzzy.Kind][]string{fuzzy.Initial: {"init", of}, fuzzy.Difference: {"diff", of}, fuzzy.Finished: {"finished"}}[m.Kind]
 	for _, c := range m.Changes {
@@ -115,82 +115,82 @@ func (l *lab) send(m fuzzy.Message) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fail == nil {
-		l.heard = append(l.heard, strings.Join(words, " "))
+		l.received = append(l.received, strings.Join(words, " "))
 	}
 	return l.fail
 }
 
 // applyUnacked applies changes while the client acknowledges no messages.
-func (l *lab) deaf(changes string) {
+func (l *fixture) applyUnacked(changes string) {
 	l.mu.Lock()
 	l.fail = errors.New("no acknowledgement")
 	l.mu.Unlock()
-	l.do(changes)
+	l.apply(changes)
 	l.mu.Lock()
 	l.fail = nil
 	l.mu.Unlock()
 }
 
-func (l *lab) hears(want string) {
+func (l *fixture) expectMessages(want string) {
 	l.t.Helper()
 	faketime.Pass(2 * time.Second)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	servicetest.Equal(l.t, "messages", strings.Join(l.heard, ", "), want)
-	l.heard = nil
+	servicetest.Equal(l.t, "messages", strings.Join(l.received, ", "), want)
+	l.received = nil
 }
 
 func TestWatch(t *testing.T) {
-	both(t, 10, func(l *lab) {
-		l.do("+a1 +a2 +a3 +b1 +a0 -a0")
+	forEachSource(t, 10, func(l *fixture) {
+		l.apply("+a1 +a2 +a3 +b1 +a0 -a0")
 		l.watch(fuzzy.Request{Pattern: pattern, Initial: true}, nil)
-		l.hears("init 1/2 +a1 +a2, init 2/2 +a3, finished")
-		l.do("+a4 +a4 +b2 -a1 -b1")
-		l.hears("+a4, -a1")
+		l.expectMessages("init 1/2 +a1 +a2, init 2/2 +a3, finished")
+		l.apply("+a4 +a4 +b2 -a1 -b1")
+		l.expectMessages("+a4, -a1")
 		l.watch(fuzzy.Request{Pattern: pattern}, nil, "a2", "a3", "a4")
-		l.hears("")
+		l.expectMessages("")
 		l.Cancel("", pattern)
-		l.do("-a2 +a5")
-		l.hears("")
+		l.apply("-a2 +a5")
+		l.expectMessages("")
 		l.watch(fuzzy.Request{Pattern: pattern}, nil, "a2", "a3", "a4", "b1")
-		l.hears("diff 1/1 -a2 +a5")
+		l.expectMessages("diff 1/1 -a2 +a5")
 	})
 }
 
 func TestSlowClient(t *testing.T) {
-	both(t, 100, func(l *lab) {
+	forEachSource(t, 100, func(l *fixture) {
 		l.watch(fuzzy.Request{Pattern: pattern}, nil)
-		l.deaf("+a1 +a2 -a1 -a2 +a3")
-		l.hears("+a1, -a1, +a3")
+		l.applyUnacked("+a1 +a2 -a1 -a2 +a3")
+		l.expectMessages("+a1, -a1, +a3")
 
-		l.deaf("+a4 -a4")
+		l.applyUnacked("+a4 -a4")
 		l.watch(fuzzy.Request{Pattern: pattern}, nil, "a3") // races with the message for +a4
-		l.hears("+a4, diff 1/1 -a4")
+		l.expectMessages("+a4, diff 1/1 -a4")
 
 		var many []string // more names than a watch tracks individually
 		for i := range 70 {
 			many = append(many, fmt.Sprintf("+a0%02d", i))
 		}
 		many = append(many, "-a3")
-		l.deaf(strings.Join(many, " "))
-		l.hears(strings.Join(many, ", "))
+		l.applyUnacked(strings.Join(many, " "))
+		l.expectMessages(strings.Join(many, ", "))
 
-		l.deaf("+a5")
+		l.applyUnacked("+a5")
 		l.Disconnect("")
-		l.hears("")
+		l.expectMessages("")
 	})
 }
 
 func TestLimits(t *testing.T) {
-	both(t, 2, func(l *lab) {
+	forEachSource(t, 2, func(l *fixture) {
 		l.watch(fuzzy.Request{Pattern: pattern}, nil)
-		l.do("+a1 +a2 +a3")
-		l.hears("+a1, +a2")
+		l.apply("+a1 +a2 +a3")
+		l.expectMessages("+a1, +a2")
 		l.watch(fuzzy.Request{Pattern: pattern}, fuzzy.ErrMatches, "a1", "a2")
-		l.do("-a1")
-		l.hears("-a1, +a3")
+		l.apply("-a1")
+		l.expectMessages("-a1, +a3")
 		l.watch(fuzzy.Request{Pattern: pattern}, nil, "a7", "a8", "a9", "a2", "a3")
-		l.hears("diff 1/1 -a7 -a8")
+		l.expectMessages("diff 1/1 -a7 -a8")
 
 		l.watch(fuzzy.Request{Client: "x", Pattern: "second"}, nil)
 		l.watch(fuzzy.Request{Client: "y", Pattern: "second"}, nil)
@@ -204,11 +204,11 @@ func TestLimits(t *testing.T) {
 
 // No message, limit error or response to a reported name may reveal a hidden name.
 func TestHiddenNames(t *testing.T) {
-	both(t, 2, func(l *lab) {
-		l.do("+a1 +a2 +a3")
+	forEachSource(t, 2, func(l *fixture) {
+		l.apply("+a1 +a2 +a3")
 		l.watch(fuzzy.Request{Pattern: pattern, Viewer: l.User("r", ":G:config/a1*", ":G:naming/a1*")}, nil, "a2", "a9")
-		l.hears("diff 1/2 +a1 -a2, diff 2/2 -a9")
-		l.do("+a4 -a3 +a11")
-		l.hears("+a11")
+		l.expectMessages("diff 1/2 +a1 -a2, diff 2/2 -a9")
+		l.apply("+a4 -a3 +a11")
+		l.expectMessages("+a11")
 	})
 }

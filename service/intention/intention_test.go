@@ -18,7 +18,7 @@ import (
 )
 
 // fixture is a two-node cluster. Config management is disabled on the second node.
-type lab struct {
+type fixture struct {
 	*st.Cluster
 
 	gates    []*intention.Gate
@@ -27,9 +27,9 @@ type lab struct {
 	save     func(intention.Change) error
 }
 
-func newLab(t *testing.T) *lab {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	l := &lab{Cluster: st.New(t, 2), ref: intention.Ref{Key: st.Service("public", "orders"), Permit: func(config.Key) error { return nil }}}
+	l := &fixture{Cluster: st.New(t, 2), ref: intention.Ref{Key: st.Service("public", "orders"), Permit: func(config.Key) error { return nil }}}
 	for i, r := range []*rules.Service{rules.New(l.Nodes[0].Config), nil} {
 		g, err := intention.NewGate(t.Context(), servicedoc.Store{DB: l.DB, Write: l.DB.Apply, Log: slog.New(slog.DiscardHandler)}, func(naming.Key) {})
 		st.Must(t, err)
@@ -45,7 +45,7 @@ func newLab(t *testing.T) *lab {
 
 func TestObserveThenEnforce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		k, gate := l.ref.Key, l.gates[1]
 		denied := func() string {
 			return st.Join(l.services[0].Denied(t.Context(), k).Callers, func(d intention.Denial) string { return fmt.Sprint(d.App, " ", d.Lookups, d.Subscribed) })
@@ -79,9 +79,9 @@ func TestObserveThenEnforce(t *testing.T) {
 	})
 }
 
-func TestRulesOfClients(t *testing.T) {
+func TestGeneratedClientRules(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		sentinel, app, iface := rules.SentinelAccess("", "orders"), rules.DubboAccess("", "orders"), rules.DubboAccess("", "a.Orders::")
 		expect := func(k config.Key, want string) {
 			t.Helper()
@@ -122,9 +122,9 @@ func TestRulesOfClients(t *testing.T) {
 	})
 }
 
-func TestRefusals(t *testing.T) {
+func TestInvalidChangesAreRejected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		for field, texts := range map[string][]string{
 			"mode": {"on"}, "default": {"no"}, "sentinelApp": {"orders"}, "sentinelResources": {"/pay"}, "dubbo": {"a.Orders:1.0", "a b"},
 			"deny": {"web", "app:", "app:w*", "app:a=>b", "user:", "user:a\nb", "address:10.0.0.0/33", "user:" + strings.Repeat("a", 200)},

@@ -17,21 +17,21 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-type lab struct {
+type fixture struct {
 	*lock.Service
 
-	t      *testing.T
-	db     *persistence.DB
-	lose   int            // the number of write responses to drop
-	lost   persistence.Op // the last op whose response was dropped
-	called chan string
+	t             *testing.T
+	db            *persistence.DB
+	dropResponses int            // the number of write responses to drop
+	droppedOp     persistence.Op // the last op whose response was dropped
+	notified      chan string
 }
 
-func open(t *testing.T) *lab {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "p.db"))
 	servicetest.Must(t, err)
-	l := &lab{t: t, db: db, called: make(chan string, 1000)}
+	l := &fixture{t: t, db: db, notified: make(chan string, 1000)}
 	l.Service = lock.New(lock.Options{
 		DB: db, Write: l.write, Leads: func() bool { return true }, Log: slog.New(slog.DiscardHandler), Lease: 10 * time.Second, MaxLease: 20 * time.Second, Max: 2,
 	})
@@ -44,10 +44,10 @@ func open(t *testing.T) *lab {
 	return l
 }
 
-func (l *lab) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+func (l *fixture) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 	res, err := l.db.Apply(ctx, op)
-	if l.lose > 0 {
-		l.lose, l.lost = l.lose-1, op
+	if l.dropResponses > 0 {
+		l.dropResponses, l.droppedOp = l.dropResponses-1, op
 		return persistence.Result{}, lock.ErrUnknown
 	}
 	return res, err
@@ -57,7 +57,7 @@ func request(kind, name, owner string) lock.Request {
 	return lock.Request{Key: lock.Key{Kind: kind, Name: name}, Owner: owner, Client: owner, Lease: -1}
 }
 
-func (l *lab) must(out lock.Outcome, err error) lock.Outcome {
+func (l *fixture) must(out lock.Outcome, err error) lock.Outcome {
 	l.t.Helper()
 	servicetest.Must(l.t, err)
 	return out
@@ -69,7 +69,7 @@ func (l *lab) must(out lock.Outcome, err error) lock.Outcome {
 //     hold count, or by "!" for a rejection.
 //   - "a?" waits, and is followed by the position in the queue.
 //   - "=ab" lists the waiters notified since the last "=".
-func (l *lab) step(kind, word string) (got string) {
+func (l *fixture) step(kind, word string) (got string) {
 	if d, err := time.ParseDuration(word); err == nil {
 		faketime.Pass(d)
 		return word
@@ -77,13 +77,13 @@ func (l *lab) step(kind, word string) (got string) {
 	ctx, r := l.t.Context(), request(kind, "k", word[:1])
 	switch {
 	case word == "lose":
-		l.lose++
+		l.dropResponses++
 	case word == "again":
-		_, _ = l.db.Apply(ctx, l.lost)
+		_, _ = l.db.Apply(ctx, l.droppedOp)
 	case word[0] == '=':
 		all := []string{"="}
-		for len(l.called) > 0 {
-			all = append(all, <-l.called)
+		for len(l.notified) > 0 {
+			all = append(all, <-l.notified)
 		}
 		return strings.Join(all, "")
 	case word[1:] == ".cancel":
@@ -91,7 +91,7 @@ func (l *lab) step(kind, word string) (got string) {
 	case word[1:] == ".leave":
 		l.Disconnect(r.Client)
 	case word[1] == '?':
-		r.Wait, r.Notify = 5*time.Second, func() { l.called <- r.Owner }
+		r.Wait, r.Notify = 5*time.Second, func() { l.notified <- r.Owner }
 		return fmt.Sprint(word[:2], l.must(l.Acquire(ctx, r)).Place)
 	default:
 		do := map[byte]func(context.Context, lock.Request) (lock.Outcome, error){'+': l.Acquire, '~': l.Renew, '-': l.Release}[word[1]]
@@ -121,7 +121,7 @@ func TestScripts(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				l := open(t)
+				l := newFixture(t)
 				for i, word := range strings.Fields(c.script) {
 					servicetest.Equal(t, fmt.Sprint("step ", i+1), l.step(c.kind, word), word)
 				}
@@ -130,9 +130,9 @@ func TestScripts(t *testing.T) {
 	}
 }
 
-func TestBounds(t *testing.T) {
+func TestLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, ctx, long := open(t), t.Context(), strings.Repeat("x", 513)
+		l, ctx, long := newFixture(t), t.Context(), strings.Repeat("x", 513)
 		for what, r := range map[string]lock.Request{
 			"unknown kind": request("X", "k", "a"), "no key": request(lock.Simple, "", "a"), "long key": request(lock.Simple, long, "a"),
 			"long owner": request(lock.Simple, "k", long), "no lease": {Key: lock.Key{Kind: lock.Simple, Name: "k"}, Owner: "a"},
@@ -164,9 +164,9 @@ func TestBounds(t *testing.T) {
 	})
 }
 
-func TestTokens(t *testing.T) {
+func TestFencingTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, ctx, r := open(t), t.Context(), request(lock.Reentrant, "k", "a")
+		l, ctx, r := newFixture(t), t.Context(), request(lock.Reentrant, "k", "a")
 		first := l.must(l.Acquire(ctx, r)).Token
 		servicetest.Equal(t, "on reentry", l.must(l.Acquire(ctx, r)).Token, first)
 		faketime.Pass(2 * time.Minute)
@@ -174,6 +174,6 @@ func TestTokens(t *testing.T) {
 		res, err := l.db.Apply(ctx, persistence.AcquireLock{LockClaim: persistence.LockClaim{LockKey: r.Key, Now: early}, Expires: early, Rows: 1})
 		servicetest.Must(t, err)
 		servicetest.Equal(t, "after a purge, by a clock that is behind", res.ID, first+1)
-		servicetest.Equal(t, "greater in an empty database", l.must(open(t).Acquire(ctx, r)).Token > res.ID, true)
+		servicetest.Equal(t, "greater in an empty database", l.must(newFixture(t).Acquire(ctx, r)).Token > res.ID, true)
 	})
 }

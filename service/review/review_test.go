@@ -24,23 +24,23 @@ import (
 
 // fixture has a namespace prod that requires approval, with configs a and b, and two users who may
 // write them.
-type lab struct {
+type fixture struct {
 	*review.Service
 
-	t        *testing.T
-	c        *st.Cluster
-	o        review.Options
-	ann, bob review.Actor
-	stop     func()
-	writes   atomic.Int64 // writes left until a simulated crash, which follows the last write's commit
-	full     atomic.Bool  // makes writes to config b fail
+	t          *testing.T
+	c          *st.Cluster
+	o          review.Options
+	ann, bob   review.Actor
+	stop       func()
+	writesLeft atomic.Int64 // writes left until a simulated crash, which follows the last write's commit
+	failWrites atomic.Bool  // makes writes to config b fail
 
 	planning atomic.Pointer[func()] // runs once, when a change of b is about to be checked
 }
 
-func newLab(t *testing.T) *lab {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	l, log := &lab{t: t, c: st.New(t, 0), stop: func() {}}, slog.New(slog.DiscardHandler)
+	l, log := &fixture{t: t, c: st.New(t, 0), stop: func() {}}, slog.New(slog.DiscardHandler)
 	store := doctable.Store{DB: l.c.DB, Write: l.write, Log: log}
 	gate, err := review.NewGate(t.Context(), store, false)
 	st.Must(t, err)
@@ -58,24 +58,24 @@ func newLab(t *testing.T) *lab {
 	return l
 }
 
-func (l *lab) write(ctx context.Context, op persistence.Op) (res persistence.Result, err error) {
-	if p, ok := op.(persistence.PublishConfig); ok && p.DataID == "b" && l.full.Load() {
+func (l *fixture) write(ctx context.Context, op persistence.Op) (res persistence.Result, err error) {
+	if p, ok := op.(persistence.PublishConfig); ok && p.DataID == "b" && l.failWrites.Load() {
 		return res, persistence.ErrValue
 	}
-	left := l.writes.Add(-1)
-	if left >= 0 {
+	remaining := l.writesLeft.Add(-1)
+	if remaining >= 0 {
 		res, err = l.c.DB.Apply(ctx, op)
 	}
-	if left <= 0 {
+	if remaining <= 0 {
 		err = persistence.ErrUnavailable
 	}
 	return res, err
 }
 
-func (l *lab) restart() {
+func (l *fixture) restart() {
 	l.stop()
 	synctest.Wait() // an abandoned write may still be running, and observers must be added before any write
-	l.writes.Store(1 << 30)
+	l.writesLeft.Store(1 << 30)
 	ctx, cancel := context.WithCancel(l.t.Context())
 	s, err := review.New(ctx, l.o)
 	st.Must(l.t, err)
@@ -86,34 +86,34 @@ func (l *lab) restart() {
 	time.Sleep(time.Second)
 }
 
-func (l *lab) user(action string, resources ...string) review.Actor {
+func (l *fixture) user(action string, resources ...string) review.Actor {
 	v := l.c.User(action, resources...)
 	return review.Actor{Viewer: v, Secrets: l.c.Masker.Viewer(v.Allows, false)}
 }
 
-func (l *lab) publish(ctx context.Context, content string, names ...string) (err error) {
+func (l *fixture) publish(ctx context.Context, content string, names ...string) (err error) {
 	for _, name := range names {
 		err = errors.Join(err, l.o.Configs.Publish(ctx, config.Publish{Key: st.Config("prod", name), Content: content}))
 	}
 	return err
 }
 
-func (l *lab) try(content string, names ...string) (*review.Draft, error) {
+func (l *fixture) tryPropose(content string, names ...string) (*review.Draft, error) {
 	return l.Propose(l.t.Context(), l.ann, "", func(ctx context.Context) error { return l.publish(ctx, content, names...) })
 }
 
-func (l *lab) propose(content string, names ...string) string {
-	d, err := l.try(content, names...)
+func (l *fixture) propose(content string, names ...string) string {
+	d, err := l.tryPropose(content, names...)
 	st.Must(l.t, err)
 	return d.ID
 }
 
-func (l *lab) decide(actor review.Actor, id string, to review.State) error {
+func (l *fixture) decide(actor review.Actor, id string, to review.State) error {
 	_, err := l.Decide(l.t.Context(), actor, id, to, "")
 	return err
 }
 
-func (l *lab) get(actor review.Actor, id string) review.View {
+func (l *fixture) get(actor review.Actor, id string) review.View {
 	v, err := l.Get(l.t.Context(), actor, id)
 	st.Must(l.t, err)
 	return v
@@ -121,7 +121,7 @@ func (l *lab) get(actor review.Actor, id string) review.View {
 
 // outcome returns the state of a change request, and the content and version count of configs a and
 // b.
-func (l *lab) outcome(id string) string {
+func (l *fixture) outcome(id string) string {
 	return string(l.get(l.bob, id).State) + ": " + st.Join([]string{"a", "b"}, func(name string) string {
 		row, err := l.o.Configs.Detail(l.t.Context(), st.Config("prod", name))
 		st.Must(l.t, err)
@@ -131,9 +131,9 @@ func (l *lab) outcome(id string) string {
 	})
 }
 
-func TestReviewerSeesGrayReleases(t *testing.T) {
+func TestReviewerSeesActiveRollouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		st.Must(t, l.o.Configs.Publish(config.Approved(t.Context()), config.Publish{Key: st.Config("prod", "a"), Content: "trial", Tag: "blue"}))
 		id := l.propose("new", "a", "b")
 		st.Equal(t, "running", l.get(l.bob, id).Gray, []string{"G/a tag_blue"})
@@ -146,9 +146,9 @@ func TestReviewerSeesGrayReleases(t *testing.T) {
 	})
 }
 
-func TestWhoDecides(t *testing.T) {
+func TestDecisionPermissions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		id, partial := l.propose("new", "a", "b"), l.user("rw", "prod:G:config/a")
 		st.Refused(t, "the author", l.decide(l.ann, id, review.Approved), service.Forbidden)
 		st.Refused(t, "nobody", l.decide(review.Actor{}, id, review.Approved), service.BadParam)
@@ -167,7 +167,7 @@ func TestWhoDecides(t *testing.T) {
 
 func TestOneOfManyApprovalsWins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		ids, won := []string{l.propose("new", "a", "b"), l.propose("new", "a", "b")}, make(chan string, 6)
 		var all sync.WaitGroup
 		for i := range cap(won) {
@@ -183,9 +183,9 @@ func TestOneOfManyApprovalsWins(t *testing.T) {
 	})
 }
 
-func TestBoundToItsVersions(t *testing.T) {
+func TestRequestIsBoundToSubmittedVersions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		id := l.propose("new", "a", "b")
 		st.Must(t, l.decide(l.bob, l.propose("other", "b"), review.Approved))
 		st.Must(t, l.decide(l.bob, l.propose("old", "b"), review.Approved))
@@ -194,7 +194,7 @@ func TestBoundToItsVersions(t *testing.T) {
 		st.Equal(t, "outcome", l.outcome(id), "outdated: old 1, old 3")
 
 		id = l.propose("new", "a", "b")
-		l.full.Store(true)
+		l.failWrites.Store(true)
 		st.Refused(t, "refused midway", l.decide(l.bob, id, review.Approved), service.Conflict)
 		st.Equal(t, "outcome", l.outcome(id), "failed: new 2, old 3")
 	})
@@ -202,10 +202,10 @@ func TestBoundToItsVersions(t *testing.T) {
 
 func TestAppliedOnceAfterACrashAtEachWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		for n := int64(1); n <= 5; n++ { // the five writes: approved, applying, a, b, applied
 			id := l.propose(fmt.Sprint("v", n), "a", "b")
-			l.writes.Store(n)
+			l.writesLeft.Store(n)
 			_ = l.decide(l.bob, id, review.Approved)
 			st.Equal(t, "closed at the crash", l.get(l.bob, id).State.Closed(), n == 5)
 			l.restart()
@@ -216,20 +216,20 @@ func TestAppliedOnceAfterACrashAtEachWrite(t *testing.T) {
 
 // After a crash, the journal completes a request's change set while the leader plans the same
 // request again.
-func TestNotRefusedOverItsOwnWrites(t *testing.T) {
+func TestRequestDoesNotConflictWithItsOwnWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		synctest.Wait()
 		journal := config.NewApplier(l.o.Configs, config.Journal{DB: l.c.DB, Write: l.write})
 		resume := func(writes int64) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
 			defer cancel()
-			l.writes.Store(writes)
+			l.writesLeft.Store(writes)
 			_ = journal.Run(ctx)
-			l.writes.Store(1 << 30)
+			l.writesLeft.Store(1 << 30)
 		}
 		id := l.propose("new", "b")
-		l.writes.Store(3) // the three writes: approved, journal entry, applying
+		l.writesLeft.Store(3) // the three writes: approved, journal entry, applying
 		_ = l.decide(l.bob, id, review.Approved)
 		l.planning.Store(new(func() { resume(1) }))
 		l.restart()
@@ -239,9 +239,9 @@ func TestNotRefusedOverItsOwnWrites(t *testing.T) {
 	})
 }
 
-func TestSecrets(t *testing.T) {
+func TestSecretsAreEncryptedAndMasked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		use := func(secrets ...byte) {
 			var keys []seal.Key
 			for _, b := range secrets {
@@ -270,15 +270,15 @@ func TestSecrets(t *testing.T) {
 
 func TestLimitsAndExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
-		_, err := l.try("old", "a")
+		l := newFixture(t)
+		_, err := l.tryPropose("old", "a")
 		st.Refused(t, "no change", err, service.BadParam)
-		_, err = l.try(strings.Repeat("x", 8<<20), "a")
+		_, err = l.tryPropose(strings.Repeat("x", 8<<20), "a")
 		st.Refused(t, "too large", err, service.TooLarge)
 		for range 50 {
 			l.propose("new", "a")
 		}
-		_, err = l.try("new", "a")
+		_, err = l.tryPropose("new", "a")
 		st.Refused(t, "too many", err, service.TooLarge)
 		old := *l.List(l.ann, "prod", true)[0]
 		old.Created = time.Now().AddDate(0, 0, -31).UnixMilli()
@@ -294,7 +294,7 @@ func TestLimitsAndExpiry(t *testing.T) {
 
 func TestExemptions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t)
+		l := newFixture(t)
 		st.Must(t, l.o.Gate.Require(t.Context(), l.ann, review.Policy{Namespace: "public", Exempt: []string{"dubbo", "JOBS/state-*"}}))
 		_, err := config.GatedWriter(l.o.Configs)(t.Context(), persistence.RemoveConfig{ConfigKey: st.Config("prod", "a")})
 		st.Refused(t, "an op of another service", err, service.Forbidden)

@@ -16,18 +16,18 @@ func warningKeys(all []service.Warning) string {
 	return st.Join(all, func(w service.Warning) string { return w.Key })
 }
 
-func (l *lab) warns(want string) {
+func (l *fixture) expectWarnings(want string) {
 	l.t.Helper()
-	st.Equal(l.t, "warnings", warningKeys(l.plans[1].Traffic(l.t.Context(), orders()).Warnings), want)
+	st.Equal(l.t, "warnings", warningKeys(l.services[1].Traffic(l.t.Context(), orders()).Warnings), want)
 }
 
-func (l *lab) rollBack() {
+func (l *fixture) rollBack() {
 	l.t.Helper()
-	_, err := l.plans[0].RollBackSplit(l.t.Context(), ref())
+	_, err := l.services[0].RollBackSplit(l.t.Context(), ref())
 	st.Must(l.t, err)
 }
 
-func (l *lab) subscribe() {
+func (l *fixture) subscribe() {
 	l.t.Helper()
 	l.Nodes[0].Naming.Connect("web", "10.1.0.1")
 	st.Must(l.t, l.Nodes[0].Naming.Follow("web", naming.Subscriber{Key: orders(), By: naming.Caller{Address: "10.1.0.1", App: "web"}}))
@@ -35,11 +35,11 @@ func (l *lab) subscribe() {
 
 // checkDryRun runs a write as a dry run and then for real. It checks the effect, that the dry run
 // changes nothing, and that the write leads to the previewed percentage of version 2.
-func (l *lab) previews(want string, write func(context.Context) error) {
+func (l *fixture) checkDryRun(want string, write func(context.Context) error) {
 	l.t.Helper()
 	state := func() string {
-		traffic := l.plans[1].Traffic(l.t.Context(), orders())
-		return fmt.Sprint(traffic.Revision, traffic.Instances, len(l.plans[1].List(orders())), len(traffic.Plans))
+		traffic := l.services[1].Traffic(l.t.Context(), orders())
+		return fmt.Sprint(traffic.Revision, traffic.Instances, len(l.services[1].List(orders())), len(traffic.Plans))
 	}
 	before := state()
 	ctx, dry := service.WithDryRun(l.t.Context())
@@ -52,14 +52,14 @@ func (l *lab) previews(want string, write func(context.Context) error) {
 
 	st.Must(l.t, write(l.t.Context()))
 	<-time.After(10 * time.Second)
-	st.Equal(l.t, "percentage after the write", l.plans[1].Traffic(l.t.Context(), orders()).Versions[1].Share, e.Traffic[0].After)
+	st.Equal(l.t, "percentage after the write", l.services[1].Traffic(l.t.Context(), orders()).Versions[1].Share, e.Traffic[0].After)
 }
 
 func TestDryRunsMatchTheWrites(t *testing.T) {
-	versions(t, func(l *lab) {
-		l.stop("green")
+	runWithVersions(t, func(l *fixture) {
+		l.deregister("green")
 		l.register("green", east, version("2"))
-		s := l.plans[1]
+		s := l.services[1]
 		set := func(r rollout.SplitRequest) func(context.Context) error {
 			return func(ctx context.Context) error { _, err := s.SetSplit(ctx, ref(), r); return err }
 		}
@@ -70,60 +70,60 @@ func TestDryRunsMatchTheWrites(t *testing.T) {
 			}
 		}
 		back := func(ctx context.Context) error { _, err := s.RollBackSplit(ctx, ref()); return err }
-		l.previews("update 50 to 0 []", start(rollout.Drain))
-		l.previews("update 0 to 50 []", func(ctx context.Context) error { return s.Undo(ctx, orders(), 1, false, "ann") })
-		l.previews("update 50 to 100 []", start(rollout.Swap))
-		l.previews("rollout-abort 100 to 50 []", back)
-		l.previews("rollout-start 50 to 10 []", set(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)}))
-		l.previews("rollout-update 10 to 30 []", set(rollout.SplitRequest{Share: new(30.0), Seconds: 3}))
-		l.previews("rollout-promote 30 to 100 [rollout_excludes_instances]", set(rollout.SplitRequest{Share: new(100.0)}))
+		l.checkDryRun("update 50 to 0 []", start(rollout.Drain))
+		l.checkDryRun("update 0 to 50 []", func(ctx context.Context) error { return s.Undo(ctx, orders(), 1, false, "ann") })
+		l.checkDryRun("update 50 to 100 []", start(rollout.Swap))
+		l.checkDryRun("rollout-abort 100 to 50 []", back)
+		l.checkDryRun("rollout-start 50 to 10 []", set(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)}))
+		l.checkDryRun("rollout-update 10 to 30 []", set(rollout.SplitRequest{Share: new(30.0), Seconds: 3}))
+		l.checkDryRun("rollout-promote 30 to 100 [rollout_excludes_instances]", set(rollout.SplitRequest{Share: new(100.0)}))
 		l.subscribe()
-		l.previews("rollout-abort 100 to 0 [caller_cache]", back)
+		l.checkDryRun("rollout-abort 100 to 0 [caller_cache]", back)
 
 		e, err := s.PreviewRecord(l.t.Context(), orders(), nil)
 		st.Must(l.t, err)
 		st.Equal(l.t, "warnings of removing the record", warningKeys(e.Warnings), "rolled_back_gets_traffic")
 		st.Equal(l.t, "subscribers on both nodes", *e.Clients, service.AffectedClients{Affected: 1, Total: 1})
-		l.previews("rollout-end 0 to 50 [rolled_back_gets_traffic]", func(ctx context.Context) error { return s.EndSplit(ctx, ref(), false) })
+		l.checkDryRun("rollout-end 0 to 50 [rolled_back_gets_traffic]", func(ctx context.Context) error { return s.EndSplit(ctx, ref(), false) })
 	})
 }
 
 func TestSafeEndIsRejectedWhileRolledBackInstancesAreRegistered(t *testing.T) {
-	versions(t, func(l *lab) {
+	runWithVersions(t, func(l *fixture) {
 		l.register("green", version("2"), st.Unhealthy)
-		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
+		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
 		l.rollBack()
-		st.Refused(l.t, "ending before the instance is stopped", l.plans[0].EndSplitSafely(l.t.Context(), ref()), service.BadParam)
-		l.stop("green")
-		st.Must(l.t, l.plans[0].EndSplitSafely(l.t.Context(), ref()))
+		st.Refused(l.t, "ending before the instance is stopped", l.services[0].EndSplitSafely(l.t.Context(), ref()), service.BadParam)
+		l.deregister("green")
+		st.Must(l.t, l.services[0].EndSplitSafely(l.t.Context(), ref()))
 	})
 }
 
 func TestFinishedRolloutAdmitsOnlyLaterReleases(t *testing.T) {
-	versions(t, func(l *lab) {
-		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
-		l.split(rollout.SplitRequest{Share: new(100.0)})
+	runWithVersions(t, func(l *fixture) {
+		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
+		l.setSplit(rollout.SplitRequest{Share: new(100.0)})
 		l.register("red", version("3"))
 		l.register("teal", version("1")) // the old version restarts at another address
-		l.gets(0, "all: green 1, red 1")
-		l.warns("rollout_excludes_instances, cluster_affinity")
-		l.split(rollout.SplitRequest{Share: new(100.0)})
-		l.gets(0, "all: green 1, red 1")
+		l.expectSplit(0, "all: green 1, red 1")
+		l.expectWarnings("rollout_excludes_instances, cluster_affinity")
+		l.setSplit(rollout.SplitRequest{Share: new(100.0)})
+		l.expectSplit(0, "all: green 1, red 1")
 
-		l.stop("green") // version 3 has replaced version 2, and is the stable side of the next rollout
+		l.deregister("green") // version 3 has replaced version 2, and is the stable side of the next rollout
 		l.register("white", version("4"))
-		l.split(rollout.SplitRequest{Instances: new("version=4"), Share: new(10.0)})
-		l.gets(0, "steady: red 9, white 1")
+		l.setSplit(rollout.SplitRequest{Instances: new("version=4"), Share: new(10.0)})
+		l.expectSplit(0, "steady: red 9, white 1")
 		l.rollBack()
 		l.register("yellow", version("5"))
-		l.gets(0, "back: red 1, yellow 1")
+		l.expectSplit(0, "back: red 1, yellow 1")
 	})
 }
 
 func TestSplitWithoutBaselineWarnsAboutExcludedInstances(t *testing.T) {
-	versions(t, func(l *lab) {
+	runWithVersions(t, func(l *fixture) {
 		l.register("red", version("3"))
-		e, err := l.plans[0].PreviewRecord(l.t.Context(), orders(), []byte(`{"instances":"version=2","share":100}`)) // as 0.3.0 stores it
+		e, err := l.services[0].PreviewRecord(l.t.Context(), orders(), []byte(`{"instances":"version=2","share":100}`)) // as 0.3.0 stores it
 		st.Must(l.t, err)
 		st.Equal(l.t, "percentage", e.Traffic[0].After, 100.0)
 		st.Equal(l.t, "excluded instances", e.Warnings[0].Params["count"], "2")
@@ -131,32 +131,32 @@ func TestSplitWithoutBaselineWarnsAboutExcludedInstances(t *testing.T) {
 }
 
 func TestStatusWarnsUntilEveryClusterHasBothVersions(t *testing.T) {
-	versions(t, func(l *lab) {
-		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
-		l.warns("cluster_affinity")
+	runWithVersions(t, func(l *fixture) {
+		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
+		l.expectWarnings("cluster_affinity")
 		l.register("lime", east, version("2"))
 		l.register("navy", version("1"))
 		l.register("teal", version("1"))
-		l.warns("")
+		l.expectWarnings("")
 	})
 }
 
 func TestDrainAllowsForTheCacheOfSubscribers(t *testing.T) {
-	versions(t, func(l *lab) {
+	runWithVersions(t, func(l *fixture) {
 		l.register("green", version("2"))
 		drain := rollout.Request{Kind: rollout.Drain, Instances: "version=1", Seconds: 2, Timeout: 1, Grace: 10, AutoGrace: true}
 		preview := func(r rollout.Request) string {
-			p, err := l.plans[1].Preview(orders(), r)
+			p, err := l.services[1].Preview(orders(), r)
 			st.Must(l.t, err)
 			return fmt.Sprintf("%d [%s]", p.Grace, warningKeys(p.Warnings))
 		}
 		st.Equal(l.t, "without subscribers", preview(drain), "10 []")
 		l.start(drain)
 		l.subscribe()
-		l.after(45, "settling: blue 0, green 1")
-		l.after(5, "done: blue 1 off, green 1")
+		l.expectPlan(45, "settling: blue 0, green 1")
+		l.expectPlan(5, "done: blue 1 off, green 1")
 		st.Must(l.t, l.undo(1, false))
-		l.after(1, "undone: blue 1, green 1")
+		l.expectPlan(1, "undone: blue 1, green 1")
 		st.Equal(l.t, "with a subscriber", preview(drain), "45 [caller_cache]")
 		drain.AutoGrace = false
 		st.Equal(l.t, "with an explicit grace period", preview(drain), "10 [caller_cache]")

@@ -25,16 +25,16 @@ func orders() naming.Key { return st.Service("public", "orders") }
 
 // fixture is a two-node cluster with two instances: blue, in cluster east, and green, which is
 // disabled.
-type lab struct {
+type fixture struct {
 	*st.Cluster
 
-	t       *testing.T
-	plans   []*rollout.Service
-	leader  atomic.Int32
-	changed atomic.Pointer[chan struct{}] // closed by the next election
-	crashes atomic.Bool                   // makes the leader crash between writing a step and recording it
-	alarms  atomic.Pointer[[]rollout.Alarm]
-	pushes  inbox
+	t        *testing.T
+	services []*rollout.Service
+	leader   atomic.Int32
+	changed  atomic.Pointer[chan struct{}] // closed by the next election
+	crashes  atomic.Bool                   // makes the leader crash between writing a step and recording it
+	alarms   atomic.Pointer[[]rollout.Alarm]
+	pushes   inbox
 }
 
 type inbox chan push.Message
@@ -42,10 +42,10 @@ type inbox chan push.Message
 func (in inbox) Send(m push.Message) error { in <- m; return nil }
 func (inbox) Close()                       {}
 
-func run(t *testing.T, test func(*testing.T, *lab)) {
+func runWithFixture(t *testing.T, test func(*testing.T, *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := &lab{Cluster: st.New(t, 2), t: t, pushes: make(inbox, 100)}
+		l := &fixture{Cluster: st.New(t, 2), t: t, pushes: make(inbox, 100)}
 		l.changed.Store(new(make(chan struct{})))
 		l.alarms.Store(new([]rollout.Alarm))
 		var loops sync.WaitGroup
@@ -65,7 +65,7 @@ func run(t *testing.T, test func(*testing.T, *lab)) {
 				Alarms:  func() []rollout.Alarm { return *l.alarms.Load() },
 			})
 			st.Must(t, err)
-			l.plans = append(l.plans, s)
+			l.services = append(l.services, s)
 			loops.Go(func() { _ = s.Run(t.Context()) })
 			loops.Go(func() { _ = hub.Run(t.Context()) })
 		}
@@ -76,14 +76,14 @@ func run(t *testing.T, test func(*testing.T, *lab)) {
 	})
 }
 
-func (l *lab) elect(node int32) {
+func (l *fixture) elect(node int32) {
 	l.leader.Store(node)
 	close(*l.changed.Swap(new(make(chan struct{}))))
 }
 
 func east(r *naming.Registration) { r.Cluster, r.Metadata = "east", "version=1" }
 
-func (l *lab) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
+func (l *fixture) write(ctx context.Context, op persistence.Op) (persistence.Result, error) {
 	if l.crashes.Swap(false) {
 		l.elect(-1)
 		return persistence.Result{}, errors.New("crashed")
@@ -91,30 +91,30 @@ func (l *lab) write(ctx context.Context, op persistence.Op) (persistence.Result,
 	return l.DB.Apply(ctx, op)
 }
 
-func (l *lab) register(host string, changes ...func(*naming.Registration)) {
+func (l *fixture) register(host string, changes ...func(*naming.Registration)) {
 	for _, n := range l.Nodes {
 		n.Register(orders(), host, changes...)
 	}
 }
 
-func (l *lab) try(r rollout.Request) error {
-	_, err := l.plans[1].Start(l.t.Context(), orders(), r, "ann")
+func (l *fixture) tryStart(r rollout.Request) error {
+	_, err := l.services[1].Start(l.t.Context(), orders(), r, "ann")
 	synctest.Wait()
 	return err
 }
 
-func (l *lab) start(r rollout.Request) { l.t.Helper(); st.Must(l.t, l.try(r)) }
+func (l *fixture) start(r rollout.Request) { l.t.Helper(); st.Must(l.t, l.tryStart(r)) }
 
-func (l *lab) undo(id int64, force bool) error {
-	return l.plans[1].Undo(l.t.Context(), orders(), id, force, "bob")
+func (l *fixture) undo(id int64, force bool) error {
+	return l.services[1].Undo(l.t.Context(), orders(), id, force, "bob")
 }
 
 // expectPlan waits for some seconds, then checks the newest plan's state and all instance weights.
-func (l *lab) after(seconds int, want string) {
+func (l *fixture) expectPlan(seconds int, want string) {
 	l.t.Helper()
 	<-time.After(time.Duration(seconds) * time.Second)
 	synctest.Wait()
-	p := l.plans[1].List(orders())[0]
+	p := l.services[1].List(orders())[0]
 	if p.Held != "" {
 		p.State = "held " + p.Held
 	}
@@ -124,79 +124,79 @@ func (l *lab) after(seconds int, want string) {
 }
 
 func TestRampWaitsForHealthAndYieldsToOperators(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	runWithFixture(t, func(t *testing.T, l *fixture) {
 		t.Helper()
 		l.start(rollout.Request{Kind: rollout.Ramp, Instances: "green:80", Weight: 8, Seconds: 3})
-		l.after(0, "shifting: blue 1, green 2")
+		l.expectPlan(0, "shifting: blue 1, green 2")
 		l.register("green", st.Disabled, st.Unhealthy)
-		l.after(5, "held unhealthy: blue 1, green 2")
+		l.expectPlan(5, "held unhealthy: blue 1, green 2")
 		l.register("green", st.Disabled)
-		l.after(1, "shifting: blue 1, green 4")
-		l.after(2, "done: blue 1, green 8")
+		l.expectPlan(1, "shifting: blue 1, green 4")
+		l.expectPlan(2, "done: blue 1, green 8")
 		st.Must(t, l.undo(1, false))
-		l.after(1, "undone: blue 1, green 1 off")
+		l.expectPlan(1, "undone: blue 1, green 1 off")
 
 		l.start(rollout.Request{Kind: rollout.Ramp, Instances: "green:80", Seconds: 3})
 		st.Must(t, l.Nodes[0].Naming.Patch(t.Context(), &naming.Patch{Key: orders(), IP: "green", Port: 80, Cluster: "DEFAULT", Weight: new(7.0)}))
-		l.after(4, "done: blue 1, green 7")
+		l.expectPlan(4, "done: blue 1, green 7")
 		st.Must(t, l.undo(2, false))
-		l.after(1, "undone: blue 1, green 7")
+		l.expectPlan(1, "undone: blue 1, green 7")
 	})
 }
 
 func TestDrainWaitsForSubscribersOfOtherNodes(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	runWithFixture(t, func(t *testing.T, l *fixture) {
 		t.Helper()
 		l.register("green")
 		l.Nodes[1].Naming.Connect("web", "10.1.0.1")
 		st.Must(t, l.Nodes[1].Naming.Follow("web", naming.Subscriber{Key: orders(), By: naming.Caller{Address: "10.1.0.1"}}))
 		l.start(rollout.Request{Kind: rollout.Drain, Instances: "version=1", Grace: 2})
-		l.after(3, "confirming: blue 0, green 1")
+		l.expectPlan(3, "confirming: blue 0, green 1")
 		pushed := <-l.pushes
 		pushed.Acked("web")
-		l.after(1, "settling: blue 0, green 1")
+		l.expectPlan(1, "settling: blue 0, green 1")
 		l.register("green", st.Unhealthy)
-		l.after(2, "held last: blue 0, green 1")
+		l.expectPlan(2, "held last: blue 0, green 1")
 		l.register("green")
-		l.after(1, "done: blue 1 off, green 1")
+		l.expectPlan(1, "done: blue 1 off, green 1")
 		st.Must(t, l.undo(1, false))
-		l.after(1, "undone: blue 1, green 1")
+		l.expectPlan(1, "undone: blue 1, green 1")
 
 		l.start(rollout.Request{Kind: rollout.Zone, Instances: "cluster=east", Timeout: 3})
-		l.after(1, "confirming: blue 1, green 0")
+		l.expectPlan(1, "confirming: blue 1, green 0")
 		pushed.Acked("web") // acknowledges only the earlier weights
-		l.after(1, "confirming: blue 1, green 0")
-		l.after(2, "done: blue 1, green 1 off")
-		st.Equal(t, "delivery", l.plans[0].List(orders())[0].Delivery, rollout.Delivery{Subscribers: 1, Pending: 1, Addresses: []string{"10.1.0.1"}})
+		l.expectPlan(1, "confirming: blue 1, green 0")
+		l.expectPlan(2, "done: blue 1, green 1 off")
+		st.Equal(t, "delivery", l.services[0].List(orders())[0].Delivery, rollout.Delivery{Subscribers: 1, Pending: 1, Addresses: []string{"10.1.0.1"}})
 	})
 }
 
 func TestNextLeaderFinishesOrUndoesAnUnrecordedStep(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+	runWithFixture(t, func(t *testing.T, l *fixture) {
 		t.Helper()
 		crash := func() {
 			l.elect(0)
 			l.start(rollout.Request{Kind: rollout.Swap, Instances: "green:80", Seconds: 3})
 			l.crashes.Store(true)
-			l.after(3, "shifting: blue 0.5, green 0.5")
+			l.expectPlan(3, "shifting: blue 0.5, green 0.5")
 		}
 		crash()
 		st.Must(t, l.undo(1, false))
 		l.elect(1)
-		l.after(1, "undone: blue 1, green 1 off")
+		l.expectPlan(1, "undone: blue 1, green 1 off")
 		crash()
 		l.elect(1)
-		l.after(4, "done: blue 1 off, green 1")
+		l.expectPlan(4, "done: blue 1 off, green 1")
 
 		l.register("blue", east, st.Unhealthy)
 		st.Refused(t, "going back to a dead instance", l.undo(2, false), service.BadParam)
 		st.Must(t, l.undo(2, true))
-		l.after(1, "undone: blue 1, green 1 off")
+		l.expectPlan(1, "undone: blue 1, green 1 off")
 	})
 }
 
-func TestRefusalsAndBounds(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+func TestPlanValidationAndLimits(t *testing.T) {
+	runWithFixture(t, func(t *testing.T, l *fixture) {
 		t.Helper()
 		for what, r := range map[string]rollout.Request{
 			"an unknown kind":   {Kind: "x", Instances: "blue:80"},
@@ -207,16 +207,16 @@ func TestRefusalsAndBounds(t *testing.T) {
 			"the last instance": {Kind: rollout.Drain, Instances: "blue:80"},
 			"nothing to do":     {Kind: rollout.Drain, Instances: "green:80"},
 		} {
-			st.Refused(t, what, l.try(r), service.BadParam)
+			st.Refused(t, what, l.tryStart(r), service.BadParam)
 		}
 		l.register("green")
 		l.start(rollout.Request{Kind: rollout.Drain, Instances: "blue:80", Seconds: 1000})
-		st.Refused(t, "draining the other one too", l.try(rollout.Request{Kind: rollout.Drain, Instances: "green:80"}), service.BadParam)
-		st.Refused(t, "a second plan", l.try(rollout.Request{Kind: rollout.Ramp, Instances: "blue:80"}), service.Conflict)
+		st.Refused(t, "draining the other one too", l.tryStart(rollout.Request{Kind: rollout.Drain, Instances: "green:80"}), service.BadParam)
+		st.Refused(t, "a second plan", l.tryStart(rollout.Request{Kind: rollout.Ramp, Instances: "blue:80"}), service.Conflict)
 		for range 20 {
 			l.register("green") // acts as a heartbeat
 			l.start(rollout.Request{Kind: rollout.Ramp, Instances: "green:80"})
-			l.after(1, "done: blue 0.95, green 1")
+			l.expectPlan(1, "done: blue 0.95, green 1")
 		}
 		st.Refused(t, "a plan that has made room", l.undo(2, false), service.NotFound)
 		st.Refused(t, "a superseded plan", l.undo(3, false), service.Conflict)
@@ -224,15 +224,15 @@ func TestRefusalsAndBounds(t *testing.T) {
 	})
 }
 
-func TestMirrorsAreLeftAlone(t *testing.T) {
-	run(t, func(t *testing.T, l *lab) {
+func TestPlansSkipMirroredInstances(t *testing.T) {
+	runWithFixture(t, func(t *testing.T, l *fixture) {
 		t.Helper()
 		l.register("green")
 		l.register("west", func(r *naming.Registration) { r.Metadata = naming.MetaOrigin + "=west" })
 		hidden := `{"pharos.origin":null}` // removing the label by an override does not make the instance an original
 		st.Must(t, l.Nodes[1].Naming.Patch(t.Context(), &naming.Patch{Key: orders(), IP: "west", Port: 80, Cluster: naming.DefaultCluster, Metadata: &hidden}))
-		st.Refused(t, "a drain of a mirror", l.try(rollout.Request{Kind: rollout.Drain, Instances: "west:80"}), service.BadParam)
+		st.Refused(t, "a drain of a mirror", l.tryStart(rollout.Request{Kind: rollout.Drain, Instances: "west:80"}), service.BadParam)
 		l.start(rollout.Request{Kind: rollout.Zone, Instances: "cluster=east"})
-		l.after(2, "done: blue 1, green 1 off, west 1")
+		l.expectPlan(2, "done: blue 1, green 1 off, west 1")
 	})
 }

@@ -23,9 +23,9 @@ func version(n string) func(*naming.Registration) {
 }
 
 // runWithVersions runs a test with blue as version 1 and green, which is disabled, as version 2.
-func versions(t *testing.T, test func(*lab)) {
+func runWithVersions(t *testing.T, test func(*fixture)) {
 	t.Helper()
-	run(t, func(t *testing.T, l *lab) {
+	runWithFixture(t, func(t *testing.T, l *fixture) {
 		t.Helper()
 		l.register("blue", east, version("1"))
 		l.register("green", st.Disabled, version("2"))
@@ -33,13 +33,13 @@ func versions(t *testing.T, test func(*lab)) {
 	})
 }
 
-func (l *lab) split(r rollout.SplitRequest) {
+func (l *fixture) setSplit(r rollout.SplitRequest) {
 	l.t.Helper()
-	_, err := l.plans[1].SetSplit(l.t.Context(), ref(), r)
+	_, err := l.services[1].SetSplit(l.t.Context(), ref(), r)
 	st.Must(l.t, err)
 }
 
-func (l *lab) stop(host string) {
+func (l *fixture) deregister(host string) {
 	for _, n := range l.Nodes {
 		st.Must(l.t, n.Naming.Deregister(l.t.Context(), &naming.Registration{Key: orders(), IP: host, Port: 80, Cluster: naming.DefaultCluster, Ephemeral: true}))
 	}
@@ -47,11 +47,11 @@ func (l *lab) stop(host string) {
 
 // expectSplit waits for some seconds, then checks the split's state and the instance list that a
 // caller receives.
-func (l *lab) gets(seconds int, want string) {
+func (l *fixture) expectSplit(seconds int, want string) {
 	l.t.Helper()
 	<-time.After(time.Duration(seconds) * time.Second)
 	synctest.Wait()
-	traffic := l.plans[1].Traffic(l.t.Context(), orders())
+	traffic := l.services[1].Traffic(l.t.Context(), orders())
 	if x := traffic.Split; x != nil && x.Stopped != nil {
 		traffic.State = strings.TrimSpace(traffic.State + " " + x.Stopped.Reason)
 	}
@@ -60,62 +60,62 @@ func (l *lab) gets(seconds int, want string) {
 }
 
 func TestSplitFollowsInstancesAndOperators(t *testing.T) {
-	versions(t, func(l *lab) {
+	runWithVersions(t, func(l *fixture) {
 		t := l.t
-		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
-		l.gets(0, "steady: blue 9, green 1")
+		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
+		l.expectSplit(0, "steady: blue 9, green 1")
 		l.register("lime", st.Disabled, version("2"))
-		l.gets(0, "steady: blue 18, green 1, lime 1")
+		l.expectSplit(0, "steady: blue 18, green 1, lime 1")
 		st.Must(t, l.Nodes[0].Naming.Patch(t.Context(), &naming.Patch{Key: orders(), IP: "lime", Port: 80, Cluster: naming.DefaultCluster, Enabled: new(false)}))
-		l.gets(0, "steady: blue 9, green 1")
+		l.expectSplit(0, "steady: blue 9, green 1")
 		st.Equal(t, "own weight", l.Nodes[1].Naming.View(orders()).Instances[0].Weight, 1.0)
 
-		l.split(rollout.SplitRequest{Share: new(100.0)})
-		l.gets(0, "all: green 1")
+		l.setSplit(rollout.SplitRequest{Share: new(100.0)})
+		l.expectSplit(0, "all: green 1")
 		pinned, _ := l.Nodes[1].Naming.View(orders()).Select("east", true, "", nil)
 		st.Equal(t, "instances for a caller of the cluster east", len(pinned), 1)
 		l.register("red", version("3"))
-		l.split(rollout.SplitRequest{Instances: new("version=3"), Share: new(50.0)})
-		l.gets(0, "steady: green 1, red 1")
-		_, err := l.plans[0].RollBackSplit(t.Context(), ref())
+		l.setSplit(rollout.SplitRequest{Instances: new("version=3"), Share: new(50.0)})
+		l.expectSplit(0, "steady: green 1, red 1")
+		_, err := l.services[0].RollBackSplit(t.Context(), ref())
 		st.Must(t, err)
-		l.gets(0, "back: green 1")
+		l.expectSplit(0, "back: green 1")
 
-		l.stop("red")
+		l.deregister("red")
 		l.register("blue", east, version("1"), st.Unhealthy)
-		st.Refused(t, "ending the split that enables the last instance", l.plans[0].EndSplit(t.Context(), ref(), false), service.BadParam)
+		st.Refused(t, "ending the split that enables the last instance", l.services[0].EndSplit(t.Context(), ref(), false), service.BadParam)
 		l.register("blue", east, version("1"))
-		st.Must(t, l.plans[0].EndSplit(t.Context(), ref(), false))
-		l.gets(0, "none: blue 1")
+		st.Must(t, l.services[0].EndSplit(t.Context(), ref(), false))
+		l.expectSplit(0, "none: blue 1")
 	})
 }
 
-func TestSplitRisesHoldsAndIsGuarded(t *testing.T) {
-	versions(t, func(l *lab) {
+func TestSplitIncreasePauseAndGuard(t *testing.T) {
+	runWithVersions(t, func(l *fixture) {
 		l.alarms.Store(&[]rollout.Alarm{{Key: orders(), Condition: "known", Fired: time.Now().UnixMilli() - 1}})
-		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(50.0), Seconds: 5, Guard: new("back")})
-		l.gets(1, "rising: blue 9, green 1")
+		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(50.0), Seconds: 5, Guard: new("back")})
+		l.expectSplit(1, "rising: blue 9, green 1")
 		l.elect(1)
-		l.gets(1, "rising: blue 4, green 1")
-		_, err := l.plans[0].HoldSplit(l.t.Context(), ref())
+		l.expectSplit(1, "rising: blue 4, green 1")
+		_, err := l.services[0].HoldSplit(l.t.Context(), ref())
 		st.Must(l.t, err)
-		l.gets(5, "held: blue 4, green 1")
+		l.expectSplit(5, "held: blue 4, green 1")
 		l.alarms.Store(&[]rollout.Alarm{{Key: orders(), Condition: "service_shrunk", Fired: time.Now().UnixMilli()}})
-		l.gets(2, "back service_shrunk: blue 1")
+		l.expectSplit(2, "back service_shrunk: blue 1")
 
-		l.split(rollout.SplitRequest{Share: new(50.0), Seconds: 5, Guard: new("hold")})
-		l.gets(1, "rising: blue 9, green 1")
-		l.stop("green")
-		l.gets(5, "rising: blue 1")
-		l.gets(7, "held unhealthy: blue 1")
+		l.setSplit(rollout.SplitRequest{Share: new(50.0), Seconds: 5, Guard: new("hold")})
+		l.expectSplit(1, "rising: blue 9, green 1")
+		l.deregister("green")
+		l.expectSplit(5, "rising: blue 1")
+		l.expectSplit(7, "held unhealthy: blue 1")
 		l.register("green", st.Disabled, version("2"))
-		l.split(rollout.SplitRequest{Share: new(100.0), Seconds: 3})
-		l.gets(4, "all: green 1")
+		l.setSplit(rollout.SplitRequest{Share: new(100.0), Seconds: 3})
+		l.expectSplit(4, "all: green 1")
 	})
 }
 
-func TestSplitRefusals(t *testing.T) {
-	versions(t, func(l *lab) {
+func TestInvalidSplitsAreRejected(t *testing.T) {
+	runWithVersions(t, func(l *fixture) {
 		for what, r := range map[string]rollout.SplitRequest{
 			"no instances":    {Share: new(10.0)},
 			"no share":        {Instances: new("version=2")},
@@ -125,60 +125,60 @@ func TestSplitRefusals(t *testing.T) {
 			"a negative time": {Instances: new("version=2"), Share: new(10.0), Seconds: -1},
 			"a strange guard": {Instances: new("version=2"), Share: new(10.0), Guard: new("x")},
 		} {
-			_, err := l.plans[0].SetSplit(l.t.Context(), ref(), r)
+			_, err := l.services[0].SetSplit(l.t.Context(), ref(), r)
 			st.Refused(l.t, what, err, service.BadParam)
 		}
-		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
-		st.Refused(l.t, "a swap under a split", l.try(rollout.Request{Kind: rollout.Swap, Instances: "version=2"}), service.Conflict)
-		_, err := l.plans[0].HoldSplit(l.t.Context(), rollout.SplitRef{Key: orders(), Revision: new(int64(0))})
+		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(10.0)})
+		st.Refused(l.t, "a swap under a split", l.tryStart(rollout.Request{Kind: rollout.Swap, Instances: "version=2"}), service.Conflict)
+		_, err := l.services[0].HoldSplit(l.t.Context(), rollout.SplitRef{Key: orders(), Revision: new(int64(0))})
 		st.Refused(l.t, "an old revision", err, service.Conflict)
 	})
 }
 
-func TestPlansOutliveRestarts(t *testing.T) {
-	versions(t, func(l *lab) {
+func TestPlansSurviveInstanceRestarts(t *testing.T) {
+	runWithVersions(t, func(l *fixture) {
 		restart := func(from, to string) {
-			l.stop(from)
+			l.deregister(from)
 			<-time.After(3 * time.Second)
 			l.register(to, st.Disabled, version("2"))
 		}
 		l.start(rollout.Request{Kind: rollout.Ramp, Instances: "version=2"})
 		restart("green", "green")
-		l.gets(1, "none: blue 1, green 1")
+		l.expectSplit(1, "none: blue 1, green 1")
 		st.Must(l.t, l.undo(1, false))
-		l.gets(1, "none: blue 1")
+		l.expectSplit(1, "none: blue 1")
 
 		l.start(rollout.Request{Kind: rollout.Swap, Instances: "version=2", Seconds: 3})
 		restart("green", "lime")
-		l.gets(6, "all: lime 1")
+		l.expectSplit(6, "all: lime 1")
 		restart("lime", "lime")
 		l.register("navy", version("1"))
-		l.gets(1, "all: lime 1")
+		l.expectSplit(1, "all: lime 1")
 
 		l.start(rollout.Request{Kind: rollout.Swap, Instances: "version=1"})
-		l.gets(2, "all: blue 1, navy 1")
+		l.expectSplit(2, "all: blue 1, navy 1")
 		st.Must(l.t, l.undo(3, false))
-		l.gets(1, "all: lime 1")
-		_, err := l.plans[0].RollBackSplit(l.t.Context(), ref())
+		l.expectSplit(1, "all: lime 1")
+		_, err := l.services[0].RollBackSplit(l.t.Context(), ref())
 		st.Must(l.t, err)
-		l.gets(1, "none: blue 1, navy 1")
+		l.expectSplit(1, "none: blue 1, navy 1")
 	})
 }
 
-func TestWhatIsOutOfASplitStaysOut(t *testing.T) {
-	versions(t, func(l *lab) {
+func TestExcludedInstancesStayExcluded(t *testing.T) {
+	runWithVersions(t, func(l *fixture) {
 		l.register("green", version("2"))
 		l.register("red", version("3"))
-		l.split(rollout.SplitRequest{Instances: new("version=2"), Share: new(0.0)})
-		l.split(rollout.SplitRequest{Instances: new("version=3"), Share: new(10.0)})
-		l.gets(0, "steady: blue 9, red 1")
+		l.setSplit(rollout.SplitRequest{Instances: new("version=2"), Share: new(0.0)})
+		l.setSplit(rollout.SplitRequest{Instances: new("version=3"), Share: new(10.0)})
+		l.expectSplit(0, "steady: blue 9, red 1")
 
 		l.register("red", st.Disabled, version("3")) // as an application does before it shuts down
-		l.gets(0, "steady: blue 1")
-		l.stop("blue")
-		l.stop("green")
-		l.gets(0, "steady: red 1")
+		l.expectSplit(0, "steady: blue 1")
+		l.deregister("blue")
+		l.deregister("green")
+		l.expectSplit(0, "steady: red 1")
 		st.Must(l.t, l.Nodes[0].Naming.Patch(l.t.Context(), &naming.Patch{Key: orders(), IP: "red", Port: 80, Cluster: naming.DefaultCluster, Enabled: new(false)}))
-		l.gets(0, "steady: ")
+		l.expectSplit(0, "steady: ")
 	})
 }

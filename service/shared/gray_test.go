@@ -12,10 +12,10 @@ import (
 
 // A config rollout is served without a stable version, but one that Nacos leaves behind when it
 // deletes a config is not.
-func testGrayCopiesAlone(t *testing.T, s database.Server) {
+func testRolloutsWithoutStableVersion(t *testing.T, s database.Server) {
 	t.Helper()
 	const chosen = "192.0.2.7"
-	nodes, net, raw := several(t, s, 2, func(*shared.Options) {})
+	nodes, net, raw := startNodes(t, s, 2, func(*shared.Options) {})
 	a, b := nodes[0], nodes[1]
 	beta := func(k config.Key, content string) {
 		t.Helper()
@@ -29,12 +29,12 @@ func testGrayCopiesAlone(t *testing.T, s database.Server) {
 	}
 	for _, content := range []string{"one", "two"} {
 		beta(app, content)
-		b.comes(app, chosen, content)
+		b.awaitContent(app, chosen, content)
 	}
 	st.Must(t, a.config.Refresh(t.Context(), app))
 	st.Equal(t, "read again", []string{a.content(app, chosen), a.content(app, "192.0.2.8")}, []string{"two", ""})
 	st.Must(t, a.config.RemoveBeta(t.Context(), app, config.Author{}))
-	b.comes(app, chosen, "")
+	b.awaitContent(app, chosen, "")
 
 	net.Part(host(0), host(1))
 	untold, removed := config.Key{Group: "G", DataID: "untold"}, config.Key{Group: "G", DataID: "removed"}

@@ -28,10 +28,10 @@ const never = time.Hour
 
 // node holds one server's services that use the shared database.
 type node struct {
-	t      *testing.T
-	config *config.Service
-	auth   *auth.Service
-	follow *shared.Follower
+	t        *testing.T
+	config   *config.Service
+	auth     *auth.Service
+	follower *shared.Follower
 }
 
 func TestOneDatabase(t *testing.T) {
@@ -41,32 +41,32 @@ func TestOneDatabase(t *testing.T) {
 func testOneDatabase(t *testing.T, s database.Server) {
 	t.Helper()
 	for name, fn := range map[string]func(*testing.T, database.Server){
-		"peers are told":               testPeersAreTold,
-		"switches of others":           testSwitchesOfOthers,
-		"users of others":              testUsersOfOthers,
-		"poll finds what was not told": testPollFindsWhatWasNotTold,
-		"writes of a nacos":            testWritesOfANacos,
-		"gray copies alone":            testGrayCopiesAlone,
-		"writers at once":              testWritersAtOnce,
+		"peers are told":               testPeersAreNotified,
+		"switches of others":           testSwitchesPropagate,
+		"users of others":              testUsersPropagate,
+		"poll finds what was not told": testPollFindsUnreportedChanges,
+		"writes of a nacos":            testNacosWrites,
+		"gray copies alone":            testRolloutsWithoutStableVersion,
+		"writers at once":              testConcurrentWriters,
 	} {
 		t.Run(name, func(t *testing.T) { fn(t, s) })
 	}
 }
 
 // startNodes starts n connected nodes that share one database.
-func several(t *testing.T, s database.Server, n int, set func(*shared.Options)) (nodes []*node, net *peertest.Network, raw *sql.DB) {
+func startNodes(t *testing.T, s database.Server, n int, set func(*shared.Options)) (nodes []*node, net *peertest.Network, raw *sql.DB) {
 	t.Helper()
 	name := s.Create("nacos")
 	net = peertest.NewNetwork()
 	for i := range n {
-		nodes = append(nodes, start(t, s, name, net, i, n, set))
+		nodes = append(nodes, startNode(t, s, name, net, i, n, set))
 	}
 	return nodes, net, s.DB(name)
 }
 
 func host(i int) string { return "10.0.0." + strconv.Itoa(i) + ":7848" }
 
-func start(t *testing.T, s database.Server, name string, net *peertest.Network, i, n int, set func(*shared.Options)) *node {
+func startNode(t *testing.T, s database.Server, name string, net *peertest.Network, i, n int, set func(*shared.Options)) *node {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	keys := s.Settings(name)
@@ -113,13 +113,13 @@ func start(t *testing.T, s database.Server, name string, net *peertest.Network, 
 		Poll: never, Scan: never, Full: never,
 	}
 	set(&o)
-	x.follow = shared.New(o)
+	x.follower = shared.New(o)
 	if err := x.config.Load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	ctx, stop := context.WithCancel(context.WithoutCancel(t.Context()))
 	var group sync.WaitGroup
-	for _, run := range []func(context.Context) error{p.Run, x.follow.Run, x.auth.Run} {
+	for _, run := range []func(context.Context) error{p.Run, x.follower.Run, x.auth.Run} {
 		group.Go(func() {
 			if err := run(ctx); err != nil {
 				t.Error(err)
@@ -153,32 +153,32 @@ func (x *node) content(k config.Key, ip string) string {
 }
 
 // listener is a config listener that signals each change on a channel.
-type ear struct {
-	v    config.Viewer
-	told chan struct{}
+type listener struct {
+	v        config.Viewer
+	notified chan struct{}
 }
 
-func (e *ear) Changed(*config.Key) {
+func (e *listener) Changed(*config.Key) {
 	select {
-	case e.told <- struct{}{}:
+	case e.notified <- struct{}{}:
 	default:
 	}
 }
 
-func (e *ear) Viewer() config.Viewer { return e.v }
+func (e *listener) Viewer() config.Viewer { return e.v }
 
 // awaitContent waits until the node serves want. It rechecks only when the config's listeners are
 // notified.
-func (x *node) comes(k config.Key, ip, want string) {
+func (x *node) awaitContent(k config.Key, ip, want string) {
 	x.t.Helper()
-	e := &ear{config.Viewer{IP: ip}, make(chan struct{}, 1)}
+	e := &listener{config.Viewer{IP: ip}, make(chan struct{}, 1)}
 	var w config.Waiter
 	x.config.Cache().WatchAny(&w, k, e)
 	defer w.Cancel()
 	end := time.After(wait.Limit)
 	for x.content(k, ip) != want {
 		select {
-		case <-e.told:
+		case <-e.notified:
 		case <-end:
 			x.t.Fatalf("%v is %q, want %q", k, x.content(k, ip), want)
 		}
@@ -188,53 +188,53 @@ func (x *node) comes(k config.Key, ip, want string) {
 var app = config.Key{Tenant: "dev", Group: "G", DataID: "app"}
 
 // The other nodes serve a write immediately, and notify their listeners.
-func testPeersAreTold(t *testing.T, s database.Server) {
+func testPeersAreNotified(t *testing.T, s database.Server) {
 	t.Helper()
-	nodes, _, _ := several(t, s, 3, func(*shared.Options) {})
+	nodes, _, _ := startNodes(t, s, 3, func(*shared.Options) {})
 	a, b, c := nodes[0], nodes[1], nodes[2]
 	for i := range 5 {
 		v := fmt.Sprint("v", i)
 		nodes[i%3].publish(app, v)
 		for _, x := range nodes {
-			x.comes(app, "192.0.2.1", v)
+			x.awaitContent(app, "192.0.2.1", v)
 		}
 	}
 	if err := a.config.Publish(t.Context(), config.Publish{Key: app, Content: "beta", BetaIPs: "192.0.2.7"}); err != nil {
 		t.Fatal(err)
 	}
-	b.comes(app, "192.0.2.7", "beta")
-	c.comes(app, "192.0.2.7", "beta")
+	b.awaitContent(app, "192.0.2.7", "beta")
+	c.awaitContent(app, "192.0.2.7", "beta")
 	if got := b.content(app, "192.0.2.8"); got != "v4" {
 		t.Errorf("another address reads %q", got)
 	}
 	if err := b.config.RemoveBeta(t.Context(), app, config.Author{}); err != nil {
 		t.Fatal(err)
 	}
-	a.comes(app, "192.0.2.7", "v4")
+	a.awaitContent(app, "192.0.2.7", "v4")
 	if err := c.config.Remove(t.Context(), app, "", config.Author{}); err != nil {
 		t.Fatal(err)
 	}
-	a.comes(app, "", "")
-	b.comes(app, "", "")
-	if n := b.follow.Stats(); n.Found != 0 || n.Told == 0 {
+	a.awaitContent(app, "", "")
+	b.awaitContent(app, "", "")
+	if n := b.follower.Stats(); n.Found != 0 || n.Told == 0 {
 		t.Errorf("b was notified of %d configs and found %d", n.Told, n.Found)
 	}
 }
 
 // The switches are stored in an ordinary config, and take effect on every node.
-func testSwitchesOfOthers(t *testing.T, s database.Server) {
+func testSwitchesPropagate(t *testing.T, s database.Server) {
 	t.Helper()
-	nodes, _, _ := several(t, s, 2, func(*shared.Options) {})
+	nodes, _, _ := startNodes(t, s, 2, func(*shared.Options) {})
 	k := config.Key{Group: "G", DataID: "com.alibaba.nacos.meta.switch"}
 	nodes[0].publish(k, "isFixedPolling=true")
-	nodes[1].comes(k, "", "isFixedPolling=true")
+	nodes[1].awaitContent(k, "", "isFixedPolling=true")
 	if !nodes[1].config.Switches().Fixed {
 		t.Error("the switch does not count on the other node")
 	}
 	if err := nodes[0].config.Remove(t.Context(), k, "", config.Author{}); err != nil {
 		t.Fatal(err)
 	}
-	nodes[1].comes(k, "", "")
+	nodes[1].awaitContent(k, "", "")
 	if nodes[1].config.Switches().Fixed {
 		t.Error("the switch stays when its config is gone")
 	}
@@ -242,9 +242,9 @@ func testSwitchesOfOthers(t *testing.T, s database.Server) {
 
 // A user created on one node can immediately log in on another. Changing the password on the second
 // node invalidates the user's tokens on the first.
-func testUsersOfOthers(t *testing.T, s database.Server) {
+func testUsersPropagate(t *testing.T, s database.Server) {
 	t.Helper()
-	nodes, _, _ := several(t, s, 2, func(*shared.Options) {})
+	nodes, _, _ := startNodes(t, s, 2, func(*shared.Options) {})
 	a, b := nodes[0].auth, nodes[1].auth
 	if err := a.CreateUser(t.Context(), "ann", "secret"); err != nil {
 		t.Fatal(err)
@@ -266,29 +266,29 @@ func testUsersOfOthers(t *testing.T, s database.Server) {
 }
 
 // If no peer is reachable, polling the config history finds the changes.
-func testPollFindsWhatWasNotTold(t *testing.T, s database.Server) {
+func testPollFindsUnreportedChanges(t *testing.T, s database.Server) {
 	t.Helper()
-	nodes, net, _ := several(t, s, 2, func(o *shared.Options) { o.Poll = 50 * time.Millisecond })
+	nodes, net, _ := startNodes(t, s, 2, func(o *shared.Options) { o.Poll = 50 * time.Millisecond })
 	a, b := nodes[0], nodes[1]
 	a.publish(app, "first")
-	b.comes(app, "", "first")
+	b.awaitContent(app, "", "first")
 	net.Part(host(0), host(1))
 	for i := range 5 {
 		v := fmt.Sprint("v", i)
 		nodes[i%2].publish(app, v)
-		nodes[1-i%2].comes(app, "", v)
+		nodes[1-i%2].awaitContent(app, "", v)
 	}
 	if err := b.config.Remove(t.Context(), app, "", config.Author{}); err != nil {
 		t.Fatal(err)
 	}
-	a.comes(app, "", "")
-	if n := a.follow.Stats().Found; n == 0 {
+	a.awaitContent(app, "", "")
+	if n := a.follower.Stats().Found; n == 0 {
 		t.Error("nothing was found by polling")
 	}
 }
 
 // A Nacos server that writes to the same database sends no notification.
-func testWritesOfANacos(t *testing.T, s database.Server) {
+func testNacosWrites(t *testing.T, s database.Server) {
 	t.Helper()
 	for name, set := range map[string]func(*shared.Options){
 		"by its history":          func(o *shared.Options) { o.Poll = 50 * time.Millisecond },
@@ -296,7 +296,7 @@ func testWritesOfANacos(t *testing.T, s database.Server) {
 		"by comparing everything": func(o *shared.Options) { o.Full = 50 * time.Millisecond },
 	} {
 		t.Run(name, func(t *testing.T) {
-			nodes, _, raw := several(t, s, 1, func(o *shared.Options) {
+			nodes, _, raw := startNodes(t, s, 1, func(o *shared.Options) {
 				o.Peer, o.Peers = nil, nil // a standalone server
 				set(o)
 			})
@@ -316,27 +316,27 @@ func testWritesOfANacos(t *testing.T, s database.Server) {
 			}
 			do("UPDATE config_info SET content = 'theirs', md5 = MD5('theirs'), gmt_modified = " + now() + " WHERE data_id = 'app'")
 			history("U")
-			x.comes(app, "", "theirs")
+			x.awaitContent(app, "", "theirs")
 			other := config.Key{Group: "G", DataID: "other"}
 			do("INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_modified) VALUES ('other', 'G', '', 'new', MD5('new'), " + now() + ")")
 			if name == "by its history" {
 				do("INSERT INTO his_config_info (id, data_id, group_id, tenant_id, content, md5, op_type) VALUES (0, 'other', 'G', '', 'x', 'x', 'I')")
 			}
-			x.comes(other, "", "new")
+			x.awaitContent(other, "", "new")
 			if name == "by the times" { // a deleted row has no modification time
 				return
 			}
 			do("DELETE FROM config_info WHERE data_id = 'app'")
 			history("D")
-			x.comes(app, "", "")
+			x.awaitContent(app, "", "")
 		})
 	}
 }
 
 // Two nodes that write one config concurrently converge on the last version.
-func testWritersAtOnce(t *testing.T, s database.Server) {
+func testConcurrentWriters(t *testing.T, s database.Server) {
 	t.Helper()
-	nodes, _, _ := several(t, s, 2, func(*shared.Options) {})
+	nodes, _, _ := startNodes(t, s, 2, func(*shared.Options) {})
 	var group sync.WaitGroup
 	for i, x := range nodes {
 		group.Go(func() {
@@ -351,8 +351,8 @@ func testWritersAtOnce(t *testing.T, s database.Server) {
 	nodes[0].publish(config.Key{Group: "G", DataID: "end"}, "end of a")
 	nodes[1].publish(config.Key{Group: "G", DataID: "end-of-b"}, "end of b")
 	// Each node reports its end marker after all of its other writes.
-	nodes[1].comes(config.Key{Group: "G", DataID: "end"}, "", "end of a")
-	nodes[0].comes(config.Key{Group: "G", DataID: "end-of-b"}, "", "end of b")
+	nodes[1].awaitContent(config.Key{Group: "G", DataID: "end"}, "", "end of a")
+	nodes[0].awaitContent(config.Key{Group: "G", DataID: "end-of-b"}, "", "end of b")
 	wait.Eventually(t, func() error {
 		if a, b := nodes[0].content(app, ""), nodes[1].content(app, ""); a != b {
 			return fmt.Errorf("one node has %q and the other %q", a, b)
