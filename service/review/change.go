@@ -115,11 +115,11 @@ func (c *Change) write(ctx context.Context, configs *config.Service, k config.Ke
 	return configs.PublishGray(ctx, p, c.Gray, rule)
 }
 
-func ifChanged(old, current string) *string {
-	if old == current {
+func ifChanged(old, next string) *string {
+	if old == next {
 		return nil
 	}
-	return &current
+	return &next
 }
 
 // recorder collects the planned writes of a new change request as Changes.

@@ -82,19 +82,19 @@ func (s *Service) rebase(ctx context.Context, actor Actor, id string) (*Draft, [
 		if err != nil {
 			return nil, nil, err
 		}
-		kind := cmp.Or(c.After.Attributes.Type, current.Attributes.Type)
+		format := cmp.Or(c.After.Attributes.Type, current.Attributes.Type)
 		if main := s.o.Configs.Copy(k, ""); main != nil {
-			kind = cmp.Or(kind, main.Type)
+			format = cmp.Or(format, main.Type)
 		}
-		out[i] = mergedChange{Change: Change{Target: c.Target, Before: current}, proposed: c.After, format: kind}
-		out[i].After, out[i].conflict = mergeVersion(c, &current, kind)
+		out[i] = mergedChange{Change: Change{Target: c.Target, Before: current}, proposed: c.After, format: format}
+		out[i].After, out[i].conflict = mergeVersion(c, &current, format)
 	}
 	return d, out, nil
 }
 
 // mergeVersion merges a change onto the current version. If both sides changed an attribute, the
 // proposed value wins.
-func mergeVersion(c *Change, current *Version, kind string) (_ Version, conflict bool) {
+func mergeVersion(c *Change, current *Version, format string) (_ Version, conflict bool) {
 	switch {
 	case !c.After.exists():
 		return Version{}, current.exists() && current.content() != c.Before.content()
@@ -102,7 +102,7 @@ func mergeVersion(c *Change, current *Version, kind string) (_ Version, conflict
 		return c.After, c.Before.exists()
 	}
 	b, n, a := &c.Before.Attributes, &current.Attributes, &c.After.Attributes
-	content, failure := merge.Config(kind, c.DataID, c.Before.content(), current.content(), c.After.content())
+	content, failure := merge.Config(format, c.DataID, c.Before.content(), current.content(), c.After.content())
 	return Version{Content: content.Text, MD5: config.Digest(content.Text), Attributes: Attributes{
 		Type: merge.Value(b.Type, n.Type, a.Type), App: merge.Value(b.App, n.App, a.App), Tags: merge.Value(b.Tags, n.Tags, a.Tags),
 		Desc: merge.Value(b.Desc, n.Desc, a.Desc), Use: merge.Value(b.Use, n.Use, a.Use), Effect: merge.Value(b.Effect, n.Effect, a.Effect),
