@@ -18,24 +18,25 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 )
 
-// Limits of the access log's memory, in bytes, and of how old a line may get before it is
-// written.
+// Buffer limits and the flush interval of the access log.
 const (
-	accessLine  = 2 << 10
-	accessFlush = 64 << 10
-	accessMost  = 1 << 20
+	accessLine  = 2 << 10  // longer request lines are truncated
+	accessFlush = 64 << 10 // a fuller buffer is flushed early
+	accessMost  = 1 << 20  // further lines are dropped
 	accessDelay = time.Second
 )
 
-// AccessLog writes a line for each request, in the order and form that Nacos's default
-// pattern gives Tomcat: %h %l %u %t "%r" %s %b %D %{User-Agent}i %{Request-Source}i.
-// Requests never wait for the disk: Run writes the collected lines. If the disk is too
-// slow, lines are left out, and a line says how many.
+// AccessLog writes one line per request, in the default Tomcat format of Nacos:
+//
+//	%h %l %u %t "%r" %s %b %D %{User-Agent}i %{Request-Source}i
+//
+// Requests never wait for the disk: lines are buffered, and Run writes them. If the buffer
+// overflows, lines are dropped, and a later line reports how many.
 type AccessLog struct {
-	out  io.Writer // written by one goroutine at a time
+	out  io.Writer // guarded by writeMu
 	kick chan struct{}
 
-	writing sync.Mutex // held while out is written, before mu
+	writing sync.Mutex // held while writing to out; acquired before mu
 	mu      sync.Mutex // guards the following fields; never held during I/O
 	buf     []byte
 	spare   []byte
@@ -47,8 +48,8 @@ func NewAccessLog(out io.Writer) *AccessLog {
 	return &AccessLog{out: out, kick: make(chan struct{}, 1)}
 }
 
-// Run writes the collected lines, at least once a second, until ctx ends. Flush writes
-// later ones.
+// Run flushes the buffer at least once per second until ctx is canceled. Call Flush afterward to
+// write the remaining lines.
 func (a *AccessLog) Run(ctx context.Context) error {
 	tick := time.NewTicker(accessDelay)
 	defer tick.Stop()
@@ -63,8 +64,8 @@ func (a *AccessLog) Run(ctx context.Context) error {
 	}
 }
 
-// Flush writes the collected lines. After an error of the file, the next line that counts
-// the missing ones reports it.
+// Flush writes the buffered lines. If the write fails, the lines are discarded, and the next
+// successful flush reports them as dropped.
 func (a *AccessLog) Flush() {
 	a.writing.Lock()
 	defer a.writing.Unlock()
@@ -89,7 +90,7 @@ func (a *AccessLog) Flush() {
 	a.mu.Unlock()
 }
 
-// add collects a line.
+// add buffers a line, or drops it if the buffer is full.
 func (a *AccessLog) add(line []byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -101,20 +102,21 @@ func (a *AccessLog) add(line []byte) {
 	if len(a.buf) > accessFlush {
 		select {
 		case a.kick <- struct{}{}:
-		default: // requested already
+		default: // A flush is already pending.
 		}
 	}
 }
 
-// Wrap logs the requests that h serves. It logs only the values of the parameters that are safe
-// on every route.
+// Wrap returns a handler that logs the requests to h. It redacts all query values, except those
+// that are safe on every route.
 func (a *AccessLog) Wrap(h http.Handler) http.Handler { return a.WrapRoutes(h, SafeParamsOf("", nil)) }
 
-// WrapRoutes logs the requests that h serves, with the values of the safe query parameters.
+// WrapRoutes returns a handler that logs the requests to h. It redacts the values of the query
+// parameters that safe does not list.
 func (a *AccessLog) WrapRoutes(h http.Handler, safe SafeParams) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began := time.Now()
-		// Handlers may change the URL; the log has the original one.
+		// Format the request line first, because handlers may modify the URL.
 		asked := [accessLine]byte{}
 		request := appendRequest(asked[:0], r.Method, r.URL, r.Proto, safe(r.Method, r.URL.Path))
 		rec := &recorder{ResponseWriter: w}
@@ -124,11 +126,11 @@ func (a *AccessLog) WrapRoutes(h http.Handler, safe SafeParams) http.Handler {
 	})
 }
 
-// recorder remembers the answer.
+// responseRecorder captures the status and size of a response.
 type recorder struct {
 	http.ResponseWriter
 
-	status int // 0 if nothing was written, or the connection was taken over
+	status int // 0 until a final status or a body has been written
 	bytes  int64
 	taken  bool
 }
@@ -158,7 +160,7 @@ func (r *recorder) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Hijack implements http.Hijacker: a parked long poll writes its own answer.
+// Hijack implements http.Hijacker. Long polls hijack the connection and write their own response.
 func (r *recorder) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	h, ok := r.ResponseWriter.(http.Hijacker)
 	if !ok {
@@ -175,10 +177,10 @@ func (r *recorder) Flush() {
 	}
 }
 
-// Unwrap serves http.ResponseController.
+// Unwrap returns the underlying writer, for http.ResponseController.
 func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
-// appendLine completes the line of a request.
+// appendLine appends the log line for q. request is its formatted request line.
 func (r *recorder) appendLine(b []byte, q *http.Request, request []byte, began time.Time) []byte {
 	host := hostOf(q.RemoteAddr)
 	b = append(b, host...)
@@ -190,7 +192,7 @@ func (r *recorder) appendLine(b []byte, q *http.Request, request []byte, began t
 	switch {
 	case r.taken:
 		b = append(b, '-')
-	case r.status == 0: // the answer of net/http when a handler writes nothing
+	case r.status == 0: // net/http sends 200 if the handler writes nothing.
 		b = strconv.AppendInt(b, http.StatusOK, 10)
 	default:
 		b = strconv.AppendInt(b, int64(r.status), 10)
@@ -216,7 +218,8 @@ func appendHeader(b []byte, v string) []byte {
 	return appendEscaped(append(b, ' '), v[:min(len(v), most)])
 }
 
-// appendRequest writes the request line with only the values of the safe parameters.
+// appendRequest appends the HTTP request line. It redacts parameters that are not in safe, and
+// truncates a long query.
 func appendRequest(b []byte, method string, u *url.URL, proto string, safe []string) []byte {
 	b = appendEscaped(b, method)
 	b = append(b, ' ')
@@ -239,7 +242,8 @@ func appendRequest(b []byte, method string, u *url.URL, proto string, safe []str
 	return append(b, proto...)
 }
 
-// redactParam returns an encoded name=value pair as it may be logged.
+// redactParam redacts the value of a URL-encoded name=value pair, unless the name is in safe. If
+// the pair does not look like a parameter, it redacts the name too.
 func redactParam(pair string, safe []string) string {
 	name, value, _ := strings.Cut(pair, "=")
 	switch {
@@ -252,7 +256,8 @@ func redactParam(pair string, safe []string) string {
 	}
 }
 
-// appendEscaped escapes quotes and line breaks in the text of a caller.
+// appendEscaped appends client-supplied text. It escapes quotes, backslashes and all bytes that are
+// not printable ASCII, to prevent log injection.
 func appendEscaped(b []byte, s string) []byte {
 	const hex = "0123456789abcdef"
 	for i := range len(s) {

@@ -78,7 +78,7 @@ func TestAccessLogLine(t *testing.T) {
 func TestAccessLogOfATakenConnection(t *testing.T) {
 	var out bytes.Buffer
 	log := middleware.NewAccessLog(&out)
-	logged := make(chan struct{}) // the server does not wait for a request whose connection was taken over
+	logged := make(chan struct{}) // The server does not wait for hijacked requests.
 	h := log.Wrap(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		conn, _, err := http.NewResponseController(w).Hijack()
 		if err != nil {
@@ -105,7 +105,7 @@ func TestAccessLogOfATakenConnection(t *testing.T) {
 	}
 }
 
-// lines forwards what is written.
+// chanWriter sends each write to a channel.
 type lines chan string
 
 func (l lines) Write(p []byte) (int, error) {
@@ -113,7 +113,7 @@ func (l lines) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// stuck is a disk that accepts nothing until it is released.
+// fullDisk is a writer that fails while full is set.
 type stuck struct {
 	bytes.Buffer
 
@@ -135,7 +135,7 @@ func TestAccessLogIsWrittenInASecond(t *testing.T) {
 		done := make(chan error)
 		go func() { done <- log.Run(ctx) }()
 		began := time.Now()
-		// It would wait here for ever if the request wrote the line itself.
+		// The request would block forever if it wrote the line itself.
 		log.Wrap(http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/x", http.NoBody))
 		if line := <-out; !strings.Contains(line, "GET /x") || time.Since(began) > time.Second {
 			t.Errorf("after %v the log is %q", time.Since(began), line)
@@ -155,7 +155,7 @@ func TestAccessLogIsBounded(t *testing.T) {
 	for range 2000 {
 		h.ServeHTTP(httptest.NewRecorder(), r)
 	}
-	log.Flush() // fails
+	log.Flush() // This write fails.
 	out.full = false
 	log.Flush()
 	if got := out.String(); got != "# 2000 requests were dropped from this log\n" {

@@ -9,28 +9,31 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Call is a call that is not an HTTP request, as a Guard needs it.
+// Call describes a non-HTTP request, such as a gRPC request, for authorization by a Guard.
 //
-// Requests are not turned into Calls: their credentials may also be in parameters, cookies
-// and Basic, they may be about several resources, and a Call for each costs allocations.
+// HTTP requests are not converted to Calls. They can also carry credentials in parameters, cookies
+// and Basic authentication, they can name several resources, and the conversion would cost
+// allocations.
 type Call struct {
-	Name     string                   // of the call, for the log
-	Access   *Access                  // the declared permission
-	Resource auth.Resource            // that it is about
-	Header   func(name string) string // returns a header by its case-insensitive name, "" if there is none
-	Remote   string                   // the address of the socket, with its port
+	Name     string                   // the request type, for logs
+	Access   *Access                  // the required permission
+	Resource auth.Resource            // the resource being accessed
+	Header   func(name string) string // case-insensitive header lookup; "" if absent
+	Remote   string                   // the socket's remote host:port
 
-	// Filtered is set if the handler leaves out what the caller may not read. A permission to
-	// read any part of the namespace is enough then.
+	// Filtered indicates that the handler omits resources that the caller cannot read. Permission
+	// to read any part of the namespace is then sufficient.
 	Filtered bool
 
-	// Named is set by Admit to the named token without which the call would have been refused. What
-	// the call begins has to end once Holds is false for it.
+	// Named is set by Admit to the named token that authenticated the call, if authorization is
+	// enforced. Anything that the call starts must be ended once Guard.Holds is false for this
+	// token.
 	Named string
 }
 
-// Admit decides about a call as Authorize does about a request. It returns the caller, ""
-// if no login is needed, or the refusal.
+// Admit authenticates and authorizes a call; it is the counterpart of Authorize for non-HTTP
+// requests. It returns the user, which is empty if no authentication was required, and an error if
+// the call is denied.
 func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 	mode := g.mode(c.Access)
 	if c.Access.Class == Public || mode == Off || g.fromServer(c.Header) {
@@ -51,7 +54,7 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 		}
 		return user, nil
 	}
-	var account string // a name that failed authentication may be a misplaced password
+	var account string // Omit a name that failed authentication; it may be a misplaced password.
 	if service.Is(err, service.Forbidden) {
 		account = user
 	}
@@ -64,8 +67,8 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 	return user, err
 }
 
-// Viewer returns a caller that Admit has let in, for services that leave out what it may not
-// see.
+// Viewer returns the auth.Viewer for a user that Admit returned. Services use it to filter their
+// results by the user's permissions.
 func (g *Guard) Viewer(a *Access, user string) auth.Viewer {
 	if user == "" || g.mode(a) != Enforce {
 		return auth.Viewer{}
@@ -73,7 +76,7 @@ func (g *Guard) Viewer(a *Access, user string) auth.Viewer {
 	return g.o.Auth.Viewer(&user)
 }
 
-// identifyCall returns the user whose credentials the headers of a call have.
+// authenticateCall returns the user identified by the credentials in c's headers.
 func (g *Guard) identifyCall(ctx context.Context, mode Mode, c *Call) (string, error) {
 	token, ok := strings.CutPrefix(c.Header("Authorization"), "Bearer ")
 	if !ok || token == "" {
@@ -95,7 +98,7 @@ func (g *Guard) identifyCall(ctx context.Context, mode Mode, c *Call) (string, e
 	return user, err
 }
 
-// Holds reports whether a named token is still valid, and counts as a use of it.
+// Holds reports whether a named token is still valid. The check counts as a use of the token.
 func (g *Guard) Holds(token string) bool {
 	_, err := g.o.Auth.Token(token)
 	return err == nil
@@ -104,11 +107,11 @@ func (g *Guard) Holds(token string) bool {
 // EnforcesClients reports whether SDK calls without permission are denied.
 func (g *Guard) EnforcesClients() bool { return g.o.Client == Enforce }
 
-// UserExists reports whether the user or named token that Admit has returned still exists.
+// UserExists reports whether a user or named token that Admit returned still exists.
 func (g *Guard) UserExists(user string) bool { return g.o.Auth.Exists(user) }
 
-// MayFollow reports whether a user whose subscription or listener was admitted may still receive
-// the changes of r. An empty user was admitted without a login.
+// MayFollow reports whether the user of an existing subscription or listener may still receive
+// changes to r. An empty user, which was admitted without authentication, always may.
 func (g *Guard) MayFollow(user string, r auth.Resource) bool {
 	if user == "" || !g.EnforcesClients() {
 		return true

@@ -13,12 +13,12 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// maxAudited limits the recorded value of one parameter, in bytes.
+// maxAuditValueBytes limits each client-supplied string in an audit record.
 const maxAudited = 256
 
-// Audit records the changes that people and jobs make by any route, logins to the console,
-// looks at secrets, and calls that were denied. It goes around Authorize. If a record cannot be
-// written, that is logged: the server must go on although the disk is full.
+// Audit returns a middleware that writes audit records for administrative changes, console logins,
+// revealed secrets and denied requests. It must wrap Authorize. A failure to write a record is only
+// logged, so that the server keeps serving when its disk is full.
 func Audit(l *audit.Log, log *slog.Logger) Middleware {
 	write := func(r audit.Record) {
 		if err := l.Append(r); err != nil {
@@ -45,15 +45,16 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 	}
 }
 
-// acts reports whether calls of a route may be changes by a person or a job. Registrations and
-// beats, which have a Tag, are not.
+// isAttributable reports whether r can make changes that are attributed to a user or a job.
+// Instance registrations and heartbeats, whose routes have a Tag, are excluded.
 func acts(r *Route) bool {
 	a := &r.Access
 	return !r.DryRun && (r.Audited && a.Action != Read || a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil))
 }
 
-// Acting gives the writes of an authorized call its caller, for the timeline. It goes inside
-// Audit and Authorize, and inside Forward: the node that makes a change records it.
+// Acting returns a middleware that adds an audit.Act to the request context, so that the change
+// history can attribute the request's writes to the caller. It must run inside Audit and Authorize,
+// and inside Forward, because the node that makes a change records it.
 func (g *Guard) Acting() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if !acts(r) {
@@ -73,7 +74,8 @@ func (g *Guard) Acting() Middleware {
 	}
 }
 
-// describe completes a record by what its call has written, or reports a change that wrote nothing.
+// completeRecord fills in rec's before and after states from the request's writes. A successful
+// management request without recorded writes is reported through l.Called instead.
 func describe(l *audit.Log, q *Request, rec *audit.Record) {
 	if q.act == nil {
 		return
@@ -87,7 +89,7 @@ func describe(l *audit.Log, q *Request, rec *audit.Record) {
 	}
 }
 
-// audited reports whether a call gets a record.
+// shouldAudit reports whether a request gets an audit record.
 func audited(r *Route, q *Request, refused bool) bool {
 	a := q.access
 	if a == nil {
@@ -97,15 +99,15 @@ func audited(r *Route, q *Request, refused bool) bool {
 	return !q.anonymous && (refused || r.Audited || writes && !r.Login && !r.DryRun)
 }
 
-// Verdict is an answer that is a value but means a refusal, in an envelope that HTTP does
-// not see.
+// Verdict is implemented by response values that can report a failure in their body rather than in
+// the HTTP status. Audit uses it to record the real outcome.
 type Verdict interface {
-	// Verdict returns the HTTP status that matches the envelope, and its text.
+	// Verdict returns the equivalent HTTP status, and the message.
 	Verdict() (status int, msg string)
 }
 
-// saidNo returns the error of an answer, or the refusal that its value is; nil if there
-// is none.
+// responseError returns err or, if v is a Verdict that reports a failure, that failure. It returns
+// nil for a successful response.
 func saidNo(v any, err error) error {
 	w, ok := v.(Verdict)
 	if err != nil || !ok {
@@ -117,7 +119,7 @@ func saidNo(v any, err error) error {
 	return nil
 }
 
-// errorText returns the text of an error for the caller.
+// errorText returns the client-facing message of err.
 func errorText(err error) string {
 	if p, ok := errors.AsType[*PageError](err); ok {
 		return p.Msg
@@ -128,7 +130,7 @@ func errorText(err error) string {
 	return "internal error"
 }
 
-// denial reports whether an error means that the caller has no permission.
+// isDenial reports whether err is an authentication or authorization failure.
 func denial(err error) bool {
 	if p, ok := errors.AsType[*PageError](err); ok {
 		return p.Status == http.StatusForbidden || p.Status == http.StatusUnauthorized
@@ -136,7 +138,8 @@ func denial(err error) bool {
 	return service.Is(err, service.Unauthorized) || service.Is(err, service.Forbidden)
 }
 
-// bounded returns as much of a caller's text as is recorded.
+// truncate returns a copy of s that is cut off after maxAuditValueBytes. The copy does not retain
+// the request body.
 func bounded(s string) string {
 	if len(s) > maxAudited {
 		return s[:maxAudited] + "…"
@@ -168,10 +171,10 @@ func record(q *Request, err error, refused bool) audit.Record {
 	return r
 }
 
-// maxAuditedParams limits how many parameters are recorded.
+// maxAuditParams limits the number of parameters in an audit record.
 const maxAuditedParams = 50
 
-// Secret reports whether the name of a parameter suggests a secret.
+// Secret reports whether a parameter's name suggests that its value is secret.
 //
 // Deprecated: a name does not show whether a value is secret. Use [Route.Safe].
 func Secret(name string) bool {

@@ -18,42 +18,42 @@ import (
 	"github.com/pharos-registry/pharos/service/fleet"
 )
 
-// Mode decides what happens to a call that is not allowed.
+// Mode is an authorization mode. It determines how a request without permission is handled.
 type Mode uint8
 
-// The modes.
+// Authorization modes, from least to most strict.
 const (
-	// Off lets everything pass.
+	// Off allows all requests without checking them.
 	Off Mode = iota
-	// Observe lets everything pass, and logs and counts what Enforce would deny.
+	// Observe allows requests, but logs and counts those that Enforce would deny.
 	Observe
-	// Enforce denies.
+	// Enforce denies requests without permission.
 	Enforce
 )
 
-// GuardOptions are what a Guard needs.
+// GuardOptions configures a Guard.
 type GuardOptions struct {
 	Auth       *auth.Service
-	Client     Mode  // of routes for SDKs
-	Management Mode  // of the admin API; Observe is Enforce from the first administrator on
-	Console    *Mode // the same for the console's API; nil: as Management
+	Client     Mode  // for SDK routes
+	Management Mode  // for the admin API; Observe becomes Enforce once an administrator exists
+	Console    *Mode // like Management, for the console API; nil means the same mode
 
-	IdentityKey   string // a header that servers of a Nacos set-up send; "" for none
+	IdentityKey   string // name of the Nacos server identity header; empty disables it
 	IdentityValue string
 
 	Log *slog.Logger
 	Reg prometheus.Registerer
 }
 
-// Guard decides who may call a route.
+// Guard authenticates callers and checks their permissions.
 type Guard struct {
 	o        GuardOptions
 	denials  *fleet.Denials // nil unless client authorization is enforced
 	counters [Management + 1][Enforce + 1]prometheus.Counter
 
-	reported   atomic.Int64 // unix ns of the last refused call that was logged at warn
-	unreported atomic.Int64 // refused calls since
-	hostWarned atomic.Int64 // unix ns of the last warning about a rewritten Host header
+	reported   atomic.Int64 // when a denial was last logged as a warning, in Unix ns
+	unreported atomic.Int64 // denials since that warning
+	hostWarned atomic.Int64 // when a Host mismatch was last logged, in Unix ns
 }
 
 // NewGuard returns a Guard and registers its counters.
@@ -85,8 +85,8 @@ var (
 	}
 )
 
-// Authorize returns the middleware. It runs after routing, and decides by the matched
-// route, never by the path.
+// Authorize returns the middleware that authenticates and authorizes requests. It decides by the
+// matched route, never by the request path.
 func (g *Guard) Authorize() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if r.Access.Class == Public {
@@ -120,8 +120,9 @@ func (g *Guard) Authorize() Middleware {
 	}
 }
 
-// decide returns the result of check. If that is a refusal which a change on another
-// node could have reversed, it calls check again with the latest users and permissions.
+// checkWithRefresh returns the result of check. If check fails in a way that a recent change on
+// another node could have fixed, it refreshes the users and permissions and, if they changed, calls
+// check again.
 func (g *Guard) decide(ctx context.Context, mode Mode, check func() error) error {
 	version := g.o.Auth.Version()
 	err := check()
@@ -131,8 +132,8 @@ func (g *Guard) decide(ctx context.Context, mode Mode, check func() error) error
 	return err
 }
 
-// fromServer reports whether the headers of a call have the identity that the operator
-// has set for the servers of a Nacos set-up. A User-Agent proves nothing.
+// hasServerIdentity reports whether a request has the configured Nacos server identity header. A
+// User-Agent is never accepted as proof.
 func (g *Guard) fromServer(header func(name string) string) bool {
 	if g.o.IdentityKey == "" || g.o.IdentityValue == "" {
 		return false
@@ -151,12 +152,12 @@ func (g *Guard) check(q *Request) error {
 	q.User = user
 	a := q.access
 	if a.Each || a.Self || a.Owners && g.o.Auth.OwnsSome(user) {
-		return nil // the handler asks about each resource
+		return nil // The handler checks the permissions itself.
 	}
 	return eachResource(q, a, func(r auth.Resource) error { return g.permit(user, a, r) })
 }
 
-// permit returns nil if user has the access to r.
+// checkPermission returns nil if user may perform a's action on r.
 func (g *Guard) permit(user string, a *Access, r auth.Resource) error {
 	err := g.o.Auth.Authorize(user, a.narrowed(r), action(a.Action))
 	if err == nil && a.Discovery && a.Action == Write {
@@ -172,7 +173,8 @@ func action(a Action) auth.Action {
 	return auth.Read
 }
 
-// denied returns the caller's error for a refusal, nil if refusals are only counted.
+// denyRequest handles an HTTP request that failed authorization. It returns the error for the
+// client, or nil in Observe mode.
 func (g *Guard) denied(q *Request, err error) error {
 	if q.Route.WhoAmI && q.mute() && q.Cookie(SessionCookie) == "" {
 		q.anonymous = true
@@ -186,10 +188,11 @@ func (g *Guard) denied(q *Request, err error) error {
 	})
 }
 
-// refuse counts and logs the refusal of a call that who describes, and returns the
-// caller's error, nil if refusals are only counted.
+// deny counts and logs a denial, and returns the error for the client, or nil in Observe mode.
+// Errors that are not denials are returned unchanged. attrs returns the log attributes that
+// describe the request.
 func (g *Guard) refuse(ctx context.Context, class Class, mode Mode, err error, now time.Time, who func() []any) error {
-	e, ok := err.(*service.Error) //nolint:errorlint // ours, not wrapped
+	e, ok := err.(*service.Error) //nolint:errorlint // the auth service does not wrap its errors
 	if !ok || mode != Observe && e.Code != service.Unauthorized && e.Code != service.Forbidden {
 		return err
 	}
@@ -201,11 +204,11 @@ func (g *Guard) refuse(ctx context.Context, class Class, mode Mode, err error, n
 	return &PageError{Status: http.StatusForbidden, Msg: e.Msg, Code: e.Code}
 }
 
-// reportEvery is how often one refused call is logged on behalf of all.
+// warnInterval is the minimum time between warnings of the same kind.
 const reportEvery = time.Minute
 
-// report logs a refused call: each one at debug, and one per minute at warn with the
-// number of calls that it represents.
+// logDenial logs a denial at debug level. Once per warnInterval, it logs a warning instead, with
+// the number of denials since the previous warning.
 func (g *Guard) report(ctx context.Context, mode Mode, reason string, now time.Time, who func() []any) {
 	n := g.unreported.Add(1)
 	level := slog.LevelDebug
@@ -220,19 +223,20 @@ func (g *Guard) report(ctx context.Context, mode Mode, reason string, now time.T
 	if mode == Observe {
 		msg = "calls would be denied if auth were enforced"
 	}
-	g.o.Log.Log(ctx, level, msg, append([]any{"calls", n, "reason", reason}, who()...)...) //nolint:sloglint // one of two constant texts
+	g.o.Log.Log(ctx, level, msg, append([]any{"calls", n, "reason", reason}, who()...)...) //nolint:sloglint // msg is one of two constants
 }
 
-// Sees reports whether the caller may read r, for handlers that leave the rest out of a
-// list. Nothing is counted or logged.
+// Sees reports whether the caller may read r. Handlers use it to filter lists. Unlike May, it
+// neither counts nor logs a denial.
 func (q *Request) Sees(r auth.Resource) bool { return q.Allows(r, auth.Read) }
 
-// Allows is Sees for any action.
+// Allows is like Sees, but for any action.
 func (q *Request) Allows(r auth.Resource, action auth.Action) bool {
 	return q.guard == nil || q.mode == Observe || q.guard.o.Auth.Authorize(q.User, q.access.narrowed(r), action) == nil
 }
 
-// Rights returns the rights of a caller who may read r, as the console shows them.
+// Rights returns the caller's permission on r, as shown in the console: auth.ReadWrite or
+// auth.ReadOnly. It assumes that the caller may read r.
 func (q *Request) Rights(r auth.Resource) string {
 	if q.Allows(r, auth.Write) {
 		return auth.ReadWrite
@@ -240,40 +244,41 @@ func (q *Request) Rights(r auth.Resource) string {
 	return auth.ReadOnly
 }
 
-// Viewer returns the caller for services that leave out of their answers what the caller
-// may not see.
+// Viewer returns the caller as an auth.Viewer, which services use to filter their results by the
+// caller's permissions.
 func (q *Request) Viewer() auth.Viewer {
 	if !q.Guarded() {
 		return auth.Viewer{}
 	}
-	user := strings.Clone(q.User) // the viewer may outlive the request
+	user := strings.Clone(q.User) // The viewer may outlive the request.
 	return q.guard.o.Auth.Viewer(&user)
 }
 
-// StillIn authenticates the caller of a long request again, and returns an error if the
-// request would be refused now.
+// StillIn reauthenticates the caller of a long-running request. It returns an error if the
+// credentials are no longer valid, or if authentication has since become required.
 func (q *Request) StillIn() error {
 	if q.guard == nil || q.guard.modeBy(q.switched, q.access) != Enforce {
 		return nil
 	}
-	if q.mode != Enforce { // it began before there was an administrator, and is not filtered
+	if q.mode != Enforce { // The request began before an administrator existed, so it is unfiltered.
 		return auth.ErrAnonymous
 	}
 	_, err := q.guard.identify(q)
 	return err
 }
 
-// Asked reports whether May checks anything.
+// Asked reports whether permissions are checked for this request, in either Observe or Enforce
+// mode. If not, May always succeeds.
 func (q *Request) Asked() bool { return q.guard != nil }
 
-// Guarded reports whether the caller had to authenticate.
+// Guarded reports whether authorization is enforced for this request.
 func (q *Request) Guarded() bool { return q.guard != nil && q.mode == Enforce }
 
 // Address returns the IP address of the socket that the request came from. It ignores
 // headers, which any client can set.
 func (q *Request) Address() string { return hostOf(q.Gin.Request.RemoteAddr) }
 
-// hostOf returns an address without its port, if it has one.
+// hostOf strips the port, if any, from address.
 func hostOf(address string) string {
 	if host, _, err := net.SplitHostPort(address); err == nil {
 		return host

@@ -9,17 +9,18 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// SessionCookie is the cookie of a console session.
+// SessionCookie is the name of the console's session cookie.
 const SessionCookie = "nc_session"
 
-// consoleHeader is the header that the console adds to every call, with the value 1. A
-// page of another origin would need a permission to send it, which none has.
+// consoleHeader is a CSRF defense: the console sets it to 1 on every request. A cross-origin page
+// would need CORS permission to send it, which no origin has.
 const consoleHeader = "X-Console"
 
-// FromConsole reports whether the console of Pharos made the request.
+// FromConsole reports whether q is for a console-only route or has the console's header.
 func FromConsole(q *Request) bool { return q.Route.Ours || q.Header(consoleHeader) == "1" }
 
-// session returns the console session that may authenticate a request, "" for none.
+// sessionCookie returns the session cookie if the route accepts it for this request, and ""
+// otherwise.
 func (q *Request) session() string {
 	switch q.Route.Session {
 	case Alone:
@@ -33,7 +34,7 @@ func (q *Request) session() string {
 	return q.Cookie(SessionCookie)
 }
 
-// Cookie returns the value of a cookie, "" if there is none.
+// Cookie returns the value of the named cookie, or "" if it is absent.
 func (q *Request) Cookie(name string) string {
 	c, err := q.HTTP().Cookie(name)
 	if err != nil {
@@ -42,8 +43,8 @@ func (q *Request) Cookie(name string) string {
 	return c.Value
 }
 
-// tokened reports whether a request has a token, which takes precedence over the
-// browser's cookie.
+// hasToken reports whether the request has a token in a header or a parameter. A token takes
+// precedence over the session cookie.
 func (q *Request) tokened() bool {
 	return BearerToken(q) != "" || fromEither(q, "accessToken", "Accesstoken") != ""
 }
@@ -53,8 +54,8 @@ func changes(q *Request) bool {
 	return m != http.MethodGet && m != http.MethodHead
 }
 
-// foreign reports whether a page of another origin made the browser send the request.
-// Proxies change the Host, so the browser's own headers about that are checked first.
+// isCrossOrigin reports whether a browser sent r for a page of another origin. It prefers
+// Sec-Fetch-Site to comparing Origin with Host, because proxies can rewrite Host.
 func foreign(r *http.Request) bool {
 	switch r.Header.Get("Sec-Fetch-Site") {
 	case "same-origin", "none":
@@ -88,21 +89,21 @@ func matchesHost(origin *url.URL, host string) bool {
 	return false
 }
 
-// hostMismatch reports whether a request looks like a console request, except that its Origin
-// does not match its Host. The usual cause is a proxy that rewrites the Host header.
+// isHostMismatch reports whether r looks like a console request, except that its Origin does not
+// match its Host. The usual cause is a proxy that rewrites the Host header.
 func hostMismatch(r *http.Request) bool {
 	return r.Header.Get(consoleHeader) == "1" && r.Header.Get("Sec-Fetch-Site") == "" && r.Header.Get("Origin") != "null" && foreign(r)
 }
 
-// ErrForged refuses a write that a page of another origin may have made a browser send.
+// ErrForged rejects a write that may be a cross-site request forgery.
 var ErrForged = &service.Error{Code: service.Forbidden, Key: "csrf", Msg: "request rejected by CSRF protection: the \"X-Console: 1\" header is missing, or the request came from another origin"}
 
 const forwardHostHint = "configure the reverse proxy to forward the original Host header, including the port (nginx: proxy_set_header Host $http_host;)"
 
 var errHostMismatch = service.Wrap(service.Forbidden, ErrForged, "the Origin header does not match the Host header; "+forwardHostHint).Keyed("csrf", "header", "Host")
 
-// Console refuses writes to the console's own routes that a page of another origin could
-// have sent, even if no login is needed. It goes before Authorize.
+// Console returns a middleware that protects writes to console-only routes against cross-site
+// request forgery, even if authentication is off. It must run before Authorize.
 func Console() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if !r.Ours || r.Method == http.MethodGet {
@@ -149,27 +150,28 @@ func (g *Guard) WarnHostMismatch(q *Request, origin string) {
 	}
 }
 
-// headed reports whether a header has a token, which no page can make a browser send to
-// another origin.
+// hasTokenHeader reports whether the request has a token in a header. Such a request cannot be
+// forged, because a page cannot make a browser send these headers to another origin.
 func (q *Request) headed() bool {
 	return strings.HasPrefix(q.Header("Authorization"), "Bearer ") || q.Header("Accesstoken") != ""
 }
 
-// Asks returns the resource that the request needs a permission for, as permissions name
-// it; "" before Authorize has run.
+// Asks returns the resource for which the request requires permission, in the syntax of
+// permissions. It returns "" before Authorize has run.
 func (q *Request) Asks() string {
 	if q.access == nil {
 		return ""
 	}
 	name := ""
-	_ = eachResource(q, q.access, func(r auth.Resource) error { // any one of several readings will do
+	_ = eachResource(q, q.access, func(r auth.Resource) error { // If the parameters are ambiguous, any candidate will do.
 		name = r.String()
 		return nil
 	})
 	return name
 }
 
-// Wants returns the action that the request needs a permission for, r or w.
+// Wants returns the action for which the request requires permission, "r" or "w". It returns ""
+// before Authorize has run.
 func (q *Request) Wants() string {
 	if q.access == nil {
 		return ""

@@ -10,14 +10,14 @@ import (
 	"github.com/pharos-registry/pharos/service/fleet"
 )
 
-// These response headers carry details that the response bodies of Nacos have no field for.
+// These response headers carry details for which Nacos response bodies have no field.
 const (
 	deniedHeader  = "Pharos-Denied"
 	warningHeader = "Pharos-Warning"
 )
 
-// May returns nil if the caller may perform action on r. Handlers call it if the route cannot
-// tell which resources a request is about. A denial names r only if the caller can read it.
+// May returns nil if the caller may perform action on r. Handlers call it when the route cannot
+// declare which resources a request accesses. A denial names r only if the caller can read it.
 func (q *Request) May(r auth.Resource, action auth.Action) error { return q.may(r, action, false) }
 
 // MayRequested is like May for a resource whose namespace, group and name all come from the
@@ -48,8 +48,8 @@ func (q *Request) may(r auth.Resource, action auth.Action, requested bool) error
 	return err
 }
 
-// describeRouteDenial adds the missing permission to err, the route's denial of a request. It
-// repeats the permission check, so that allowed requests do not pay for the description.
+// describeRouteDenial adds the missing permission to err, a denial by Authorize. It repeats the
+// permission check, so that allowed requests do not pay for the description.
 func (g *Guard) describeRouteDenial(q *Request, err error) error {
 	page, ok := errors.AsType[*PageError](err)
 	if !ok || page.Code != service.Forbidden || q.User == "" {
@@ -73,14 +73,15 @@ func (g *Guard) describeRouteDenial(q *Request, err error) error {
 // Denials returns the recently denied client requests, or nil if client authorization is not enforced.
 func (g *Guard) Denials() *fleet.Denials { return g.denials }
 
-// records reports whether err denies a client's access to a config, a service or a lock.
+// shouldRecordDenial reports whether err belongs in g.denials: it must deny a client access to a
+// config, a service or a lock.
 func (g *Guard) records(a *Access, err error) bool {
 	_, denied := errors.AsType[*PageError](err)
 	return denied && g.denials != nil && a.Class == Client && (a.Resource == ConfigResource || a.Resource == NamingResource || a.Resource == auth.Lock)
 }
 
-// mayHaveDenied reports whether an allowed request from a socket address may have a denial to
-// clear. It neither locks nor allocates.
+// mayHaveDenied reports whether a denial may be recorded for the socket address remote. It neither
+// locks nor allocates, so every allowed request can call it.
 func (g *Guard) mayHaveDenied(remote string) bool {
 	return g.denials.Any() && g.denials.MayHave(hostOf(remote))
 }

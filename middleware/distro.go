@@ -20,35 +20,35 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Limits of a request that is forwarded to its owner.
+// Limits and protocol details for forwarding a request to its owner.
 const (
-	// ownerTime is how long an owner may take to answer, as in Nacos.
+	// ownerTimeout limits one attempt to forward a request, as in Nacos.
 	ownerTime = 2 * time.Second
-	// forwardTime is how long forwarding may take in total, including the wait for
-	// another owner if the first one is gone. SDKs wait at least three seconds.
+	// forwardTimeout limits forwarding as a whole, including the wait for a new owner if the first
+	// one has failed. It is just under three seconds, the shortest SDK timeout.
 	forwardTime = 2900 * time.Millisecond
-	// maxAnswer limits an owner's answer, in bytes; answers to writes are short.
+	// maxResponseBytes limits the owner's response. Responses to writes are short.
 	maxAnswer = 1 << 20
-	// notMine is the status of an owner that is leaving and has not served the request.
+	// statusOwnerLeaving means that the owner is shutting down and did not serve the request.
 	notMine = http.StatusMisdirectedRequest
-	// headerRevision has the latest revision that a node knows, in base 36, with a
-	// request and with its answer: the client's next write has a later one, on whichever
-	// node.
+	// headerRevision carries the sender's latest Distro revision, in base 36, in both the forwarded
+	// request and its response. It ensures that the client's next write gets a higher revision on
+	// either node.
 	headerRevision = "Pharos-Revision"
 )
 
-// DistroOptions are what a Distro needs.
+// DistroOptions configures a Distro.
 type DistroOptions struct {
 	Members *cluster.Membership
 	Peer    *peer.Node
-	Clock   *distro.Clock // of the revisions of records
-	On      func() bool   // the switch distroEnabled; if false, every node serves all requests itself
-	Leaving func() bool   // whether this node is handing over its records because it ends
-	Skipped func() bool   // whether this node stood still a short while ago: see conn.Pulse
+	Clock   *distro.Clock // issues the record revisions
+	On      func() bool   // the distroEnabled switch; if false, nothing is forwarded
+	Leaving func() bool   // reports whether this node is shutting down
+	Skipped func() bool   // reports whether the process was recently paused; see conn.Pulse
 	Reg     prometheus.Registerer
 }
 
-// Distro forwards writes of ephemeral data to their owner.
+// Distro forwards writes of ephemeral data to the node that owns the data.
 type Distro struct {
 	o      DistroOptions
 	sent   prometheus.Counter
@@ -71,8 +71,9 @@ func NewDistro(o DistroOptions) *Distro {
 	}
 }
 
-// Arrive marks requests that another node has forwarded, with their caller and its
-// address. Only routes that have a Tag are served to other nodes.
+// Arrive returns the middleware for the receiving side of forwarding. It marks a request from a
+// peer, and restores the original caller and client address. Peers may call only routes that have a
+// Tag.
 func (d *Distro) Arrive() Middleware {
 	return func(r *Route, next Handler) Handler {
 		return func(q *Request) (any, error) {
@@ -98,16 +99,16 @@ func (d *Distro) Arrive() Middleware {
 
 func (d *Distro) revision() string { return strconv.FormatUint(d.o.Clock.Last(), 36) }
 
-// see records the latest revision of the node that sent h. Earlier versions send none.
+// observeRevision advances the clock to the revision in h. Earlier versions send no revision.
 func (d *Distro) see(h http.Header) {
 	if rev, err := strconv.ParseUint(h.Get(headerRevision), 36, 64); err == nil {
 		d.o.Clock.See(rev)
 	}
 }
 
-// Forward forwards a request that another node owns, once, and relays the answer. It
-// comes after authorization and the checks of the parameters. A request from another node
-// is always served here: if the two disagree about the owner, either may serve it.
+// Forward returns the middleware that forwards a request to its owner and relays the response. It
+// must run after authorization and parameter validation. A request from a peer is never forwarded
+// again: if two nodes disagree about the owner, either may serve it.
 func (d *Distro) Forward() Middleware {
 	return func(r *Route, next Handler) Handler {
 		if r.Tag == nil {
@@ -133,8 +134,8 @@ func (d *Distro) Forward() Middleware {
 	}
 }
 
-// Outdated refuses a write whose caller does not wait any more. It may have sent the
-// opposite to another node since, successfully.
+// Outdated returns an error if the caller of a write is no longer waiting for it. Executing the
+// write could undo a later one that the caller has since sent to another node.
 func (d *Distro) Outdated(ctx context.Context) error {
 	if f, ok := peer.ForwardedFrom(ctx); ok {
 		if f.Late() {
@@ -148,9 +149,9 @@ func (d *Distro) Outdated(ctx context.Context) error {
 	return nil
 }
 
-// forward sends a request to the owner of tag. If the owner does not answer, it is asked
-// once more, over a new connection, and then the node that becomes the owner in its
-// place. These requests are idempotent, so repeating them is safe.
+// forward sends a request to the owner of tag. If the connection breaks, it retries once. If the
+// owner is unreachable or leaving, it waits for a new owner, which may be this node. A timeout is
+// not retried. Forwarded requests are idempotent, so retrying is safe.
 func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) (any, error) {
 	d.sent.Inc()
 	ctx, cancel := context.WithTimeout(q.Context(), forwardTime)
@@ -188,7 +189,8 @@ func (d *Distro) gaveUp(err error) (any, error) {
 	return nil, service.Wrap(service.Unavailable, err, "the node that owns this instance is not responding; try again")
 }
 
-// ask sends q to owner. late is true if that did not answer in time.
+// sendToOwner forwards q once and returns the response. timedOut reports whether the owner failed
+// to respond in time.
 func (d *Distro) ask(ctx context.Context, q *Request, v *cluster.View, owner string) (raw Raw, late bool, err error) {
 	m, ok := v.Member(owner)
 	if !ok {
@@ -201,7 +203,7 @@ func (d *Distro) ask(ctx context.Context, q *Request, v *cluster.View, owner str
 	if err != nil {
 		return raw, false, err
 	}
-	r.Header[headerRevision] = []string{d.revision()} // replaces whatever the client has sent
+	r.Header[headerRevision] = []string{d.revision()} // Overwrite any value from the client.
 	resp, err := d.o.Peer.HTTP().RoundTrip(r)
 	if err != nil {
 		return raw, ctx.Err() != nil, err
@@ -224,14 +226,14 @@ func (d *Distro) ask(ctx context.Context, q *Request, v *cluster.View, owner str
 	return raw, false, nil
 }
 
-// copyTo returns the request for another node: with the same method, path, parameters and
-// headers, except the credentials, as the caller is authenticated already.
+// cloneForPeer builds the request to forward to addr. It has the same method, path, parameters and
+// headers, but no credential headers, because the caller is already authenticated.
 func (q *Request) copyTo(ctx context.Context, addr string) (*http.Request, error) {
 	from := q.Gin.Request
 	u := url.URL{Scheme: "http", Host: addr, Path: from.URL.Path, RawPath: from.URL.RawPath, RawQuery: from.URL.RawQuery}
 	body, form := q.Params.Body, true
 	if body == nil && strings.HasPrefix(q.Header("Content-Type"), "multipart/form-data") {
-		body, u.RawQuery = []byte(q.Params.Encode()), "" // the parameters of the query and the body
+		body, u.RawQuery = []byte(q.Params.Encode()), "" // Send the query and body parameters as one form.
 	} else if body == nil {
 		form = false
 	}
@@ -248,20 +250,20 @@ func (q *Request) copyTo(ctx context.Context, addr string) (*http.Request, error
 	if form {
 		r.Header["Content-Type"] = []string{"application/x-www-form-urlencoded"}
 		if ct := q.Header("Content-Type"); isForm(ct) {
-			r.Header["Content-Type"] = []string{ct} // with its charset
+			r.Header["Content-Type"] = []string{ct} // Preserve the charset.
 		}
 	}
 	return r, nil
 }
 
-// ownHeaders has the headers that belong to a single connection or message.
-var ownHeaders = headerSet( //nolint:gochecknoglobals // a table
+// hopByHopHeaders are specific to one connection or message, and are not copied when forwarding.
+var ownHeaders = headerSet( //nolint:gochecknoglobals // read-only table
 	"Content-Length", "Content-Type", "Date", "Connection", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Expect",
 	headerRevision,
 )
 
-// hopHeaders has the headers with credentials.
-var hopHeaders = headerSet("Authorization", "Accesstoken", "Username", "Password", "Cookie") //nolint:gochecknoglobals // a table
+// credentialHeaders are removed from forwarded requests.
+var hopHeaders = headerSet("Authorization", "Accesstoken", "Username", "Password", "Cookie") //nolint:gochecknoglobals // read-only table
 
 func headerSet(names ...string) map[string]bool {
 	set := make(map[string]bool, len(names))

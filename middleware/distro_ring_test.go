@@ -23,8 +23,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// ring has some nodes with one route each, which returns the answering node and what it
-// received.
+// testCluster is a set of nodes whose routes record each request and respond with the node's
+// number.
 type ring struct {
 	tb    testing.TB
 	net   *peertest.Network
@@ -42,14 +42,14 @@ type member struct {
 
 	mu   sync.Mutex // guards the following fields
 	seen []sight
-	hold chan struct{} // closed to let requests go on; nil: they are not held
+	hold chan struct{} // if not nil, handlers block until it is closed
 	copy bool
 	on   bool
 
 	leaving, skipped bool
 }
 
-// sight is a request as its handler saw it.
+// seenRequest is a request as a handler received it.
 type sight struct {
 	FromPeer                                         bool
 	User, Remote, Method, Path, Body, Agent, Secrets string
@@ -183,7 +183,7 @@ func (n *member) answer(q *middleware.Request) (any, error) {
 	}, nil
 }
 
-// bare is a dialect of tests.
+// testDialect writes a Raw response, or any error with status 503.
 func bare(q *middleware.Request, v any, err error) {
 	w := q.Gin.Writer
 	if err != nil {
@@ -200,7 +200,7 @@ func bare(q *middleware.Request, v any, err error) {
 	_, _ = w.Write(raw.Body)
 }
 
-// post sends a form to node i, as a client does.
+// post sends a client's form to node i.
 func (r *ring) post(i int, path, body string, change ...func(*http.Request)) *httptest.ResponseRecorder {
 	req := httptest.NewRequestWithContext(r.tb.Context(), http.MethodPost, path, strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -214,7 +214,7 @@ func (r *ring) post(i int, path, body string, change ...func(*http.Request)) *ht
 	return w
 }
 
-// tagOf returns a tag that node i owns while all are alive.
+// tagOwnedBy returns a tag that node i currently owns.
 func (r *ring) tagOf(i int) string {
 	for k := range 10_000 {
 		tag := fmt.Sprintf("1.1.1.%d:80", k)
@@ -226,7 +226,7 @@ func (r *ring) tagOf(i int) string {
 	return ""
 }
 
-// only returns what node i saw since it was asked last.
+// drainSeen returns and clears the requests that node i has handled.
 func (r *ring) only(i int) []sight {
 	n := r.nodes[i]
 	n.mu.Lock()

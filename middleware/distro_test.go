@@ -74,8 +74,8 @@ func TestForwardOnlyWhatBelongsElsewhere(t *testing.T) {
 	})
 }
 
-// What a client does next comes after what it did, wherever either is done and
-// whatever the nodes' clocks say: each learns the other's latest revision.
+// Both nodes learn each other's latest revision, so a client's writes stay ordered despite clock
+// skew.
 func TestForwardRevisions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRing(t, 2)
@@ -102,15 +102,15 @@ func TestForwardRevisions(t *testing.T) {
 	})
 }
 
-// Each node thinks that the other is the owner, as may be for a moment after a
-// change of membership: it is answered after one hop.
+// After membership changes, when nodes can disagree about the owner, a request is still handled
+// exactly once.
 func TestForwardOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRing(t, 3)
 		tag := r.tagOf(2)
 		r.net.Part(peerAddr(1), peerAddr(2))
 		r.net.Part(peerAddr(0), peerAddr(1))
-		faketime.Pass(10 * time.Second) // 1 is alone, and owns all
+		faketime.Pass(10 * time.Second) // Node 1 is isolated and owns every tag.
 		r.net.Join(peerAddr(0), peerAddr(1))
 		r.nodes[2].stop()
 		faketime.Pass(10 * time.Second)
@@ -148,7 +148,7 @@ func TestForwardMultipart(t *testing.T) {
 	})
 }
 
-// What is too large is refused where it comes in.
+// An oversized request is rejected by the node that receives it.
 func TestForwardNothingTooLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRing(t, 2)
@@ -161,8 +161,7 @@ func TestForwardNothingTooLarge(t *testing.T) {
 	})
 }
 
-// An owner whose process has ended is replaced within the time that a client waits: the
-// request goes to the next owner.
+// If the owner has exited, the request reaches the new owner within the client's timeout.
 func TestForwardToTheNextOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRing(t, 3)
@@ -179,7 +178,7 @@ func TestForwardToTheNextOwner(t *testing.T) {
 	})
 }
 
-// An owner that is about to end does not take anything on.
+// An owner that is shutting down serves no forwarded requests.
 func TestForwardToALeavingOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRing(t, 3)
@@ -201,7 +200,7 @@ func TestForwardToALeavingOwner(t *testing.T) {
 	})
 }
 
-// One that hangs, or cannot be reached, is waited for as long as a client waits.
+// If the owner hangs or is partitioned, the request fails within the client's timeout.
 func TestForwardToASlowOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRing(t, 3)
@@ -230,14 +229,14 @@ func TestForwardToASlowOwner(t *testing.T) {
 		if got := append(r.only(0), r.only(2)...); len(got) != 0 {
 			t.Errorf("others saw %+v", got)
 		}
-		faketime.Pass(10 * time.Second) // by now it is down
+		faketime.Pass(10 * time.Second) // The owner is now marked as down.
 		if w := r.post(0, "/do/x?tag="+tag, ""); w.Code != http.StatusAccepted {
 			t.Errorf("answered %d %q", w.Code, w.Body)
 		}
 	})
 }
 
-// Another node may ask for what is sent on, and for nothing else.
+// Peers can call only routes that have a Tag.
 func TestPeersGetTaggedRowsOnly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRing(t, 2)

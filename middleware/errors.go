@@ -5,16 +5,16 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// PageError is an error that every dialect writes as the error page of a servlet
-// container: a refusal by a filter, before the handler.
+// PageError is a rejection before the handler runs, like one by a servlet filter in Nacos. Every
+// Dialect renders it as a servlet container's error page.
 type PageError struct {
 	Status int
 	Msg    string
-	Code   service.Code // the reason, Internal if unknown
+	Code   service.Code // the reason; Internal if unknown
 	Denial auth.Denial  // the missing permission, if known; never part of a Nacos response body
 }
 
-// Detail returns Msg followed by the missing permission, for the API of Pharos.
+// Detail returns Msg followed by the missing permission, for the Pharos API.
 func (e *PageError) Detail() string {
 	if e.Denial.Message == "" {
 		return e.Msg
@@ -22,15 +22,15 @@ func (e *PageError) Detail() string {
 	return e.Msg + " " + e.Denial.Message
 }
 
-// Error returns the text of the page.
+// Error returns Msg.
 func (e *PageError) Error() string { return e.Msg }
 
-// BareError is an error that every dialect writes as a status and a text without a
-// Content-Type: a refusal by the check of parameters.
+// BareError is a rejection by parameter validation. Every Dialect writes it as a status and a plain
+// message without a Content-Type.
 type BareError struct {
 	Status int
 	Msg    string
 }
 
-// Error returns the text.
+// Error returns Msg.
 func (e *BareError) Error() string { return e.Msg }

@@ -16,9 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// TestGone makes callers hang up before a node that stood still reads their requests.
-// Such a request is neither served nor forwarded. It is if the caller still waits, or if
-// the node did not stand still.
+// A request is dropped if its client disconnected while the node was paused. It is served if the
+// client is still connected, or if the node was not paused.
 func TestGone(t *testing.T) {
 	for _, kind := range []string{"plain", "limited", "TLS"} {
 		t.Run(kind, func(t *testing.T) {

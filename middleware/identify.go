@@ -7,9 +7,9 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// identify returns the user whose credentials the request has: a session, a token, or a
-// name and a password. The names of headers and parameters are case-insensitive, and a
-// parameter takes precedence over the header.
+// authenticate returns the user identified by the request's session, token, or user name and
+// password. Header and parameter names are case-insensitive, and a parameter takes precedence over
+// the corresponding header.
 func (g *Guard) identify(q *Request) (string, error) {
 	if c := q.session(); c != "" && !q.tokened() {
 		s, err := g.o.Auth.Session(c)
@@ -19,7 +19,7 @@ func (g *Guard) identify(q *Request) (string, error) {
 		return s.User, err
 	}
 	if q.mute() {
-		return "", auth.ErrAnonymous // as most calls while refusals are only counted
+		return "", auth.ErrAnonymous // This is the common case in Observe mode.
 	}
 	if t := BearerToken(q); t != "" {
 		return g.o.Auth.Token(t)
@@ -34,11 +34,12 @@ func (g *Guard) identify(q *Request) (string, error) {
 	return g.password(q.Context(), q.mode, by)
 }
 
-// login is a name and a password that a call has in place of a token, and who sends them.
+// passwordLogin holds the user name and password of a request, and the client's address and user
+// agent.
 type login struct{ user, password, address, agent string }
 
-// password returns the user of a login, whose password may be a named token. Callers that are let
-// in anyway are not delayed after wrong passwords.
+// checkPassword verifies a login, whose password may be a named token, and returns the user. In
+// Observe mode, wrong passwords cause no delay, because the request is allowed anyway.
 func (g *Guard) password(ctx context.Context, mode Mode, by login) (string, error) {
 	check := g.o.Auth.Password
 	switch {
@@ -54,14 +55,14 @@ func (g *Guard) password(ctx context.Context, mode Mode, by login) (string, erro
 	return user, err
 }
 
-// mute reports whether a request has no credentials except, possibly, a session.
+// lacksCredentials reports whether the request has no credentials, ignoring any session cookie.
 func (q *Request) mute() bool {
 	h := q.Gin.Request.Header
 	return !q.Params.mayIdentify() && len(h["Authorization"]) == 0 && len(h["Accesstoken"]) == 0 && len(h["Username"]) == 0
 }
 
-// BearerToken returns the token of the Authorization parameter or header, of which the
-// parameter takes precedence; "" if it has another scheme.
+// BearerToken returns the bearer token from the Authorization parameter or, if that is absent, the
+// Authorization header. It returns "" for any other scheme.
 func BearerToken(q *Request) string {
 	t, ok := strings.CutPrefix(fromEither(q, "Authorization", "Authorization"), "Bearer ")
 	if !ok {

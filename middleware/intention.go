@@ -7,11 +7,12 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Lookup returns the service that a request asks for. It reports false if the request names
-// none, which its handler then refuses.
+// Lookup returns the service that a request looks up. It returns false if the request names no
+// service, in which case the handler rejects the request.
 type Lookup func(*Request) (naming.Key, bool)
 
-// Intend refuses the lookups that the intentions of a service deny.
+// Intend returns a middleware that enforces intentions: it denies a service lookup if the service's
+// intentions do not allow the caller.
 func Intend(gate *intention.Gate) Middleware {
 	return func(r *Route, next Handler) Handler {
 		if r.Lookup == nil {
@@ -31,8 +32,8 @@ func Intend(gate *intention.Gate) Middleware {
 	}
 }
 
-// Caller returns who asks, for intentions. It takes the address of the socket: a caller can put
-// any in a header or a parameter.
+// Caller returns the identity that intentions are evaluated against. It uses the socket address,
+// because a client can claim any address in a header or a parameter.
 func (q *Request) Caller() naming.Caller {
 	return naming.Caller{Address: q.Address(), User: q.User, App: cmp.Or(q.Params.Get("app"), q.Header("App"), q.Header("Client-Appname"))}
 }

@@ -7,15 +7,16 @@ import (
 	"strings"
 )
 
-// Local reports whether the request was made on this machine, for this machine, and
-// without a proxy in between. The server's own requests count as proxied: see egress.Client.
+// Local reports whether the request came from the loopback interface, was addressed to a loopback
+// host, and did not pass through a proxy. The server's own outbound requests count as proxied; see
+// egress.Client.
 func (q *Request) Local() bool {
 	r := q.HTTP()
 	return isLoopback(q.Address()) && !forwarded(r) && addressedHere(r)
 }
 
-// forwarded reports whether a request came through a proxy, which shows in a header, or
-// in HTTP/1.0, as some proxies send no header.
+// isProxied reports whether r appears to have passed through a proxy. HTTP/1.0 counts as proxied,
+// because some proxies use it and add no header.
 func forwarded(r *http.Request) bool {
 	if !r.ProtoAtLeast(1, 1) {
 		return true
@@ -33,9 +34,9 @@ func forwarded(r *http.Request) bool {
 	return false
 }
 
-// addressedHere reports whether a request addresses this machine by a name that cannot be
-// made to resolve to it from outside. A page that a browser on this machine shows can
-// send requests here, but only with its own origin, or under its own host name.
+// isAddressedToLocalhost reports whether r is addressed to localhost or a loopback IP, and is not
+// cross-origin. This blocks a web page in a local browser, whose requests carry either its own
+// origin or, with DNS rebinding, its own host name.
 func addressedHere(r *http.Request) bool {
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {

@@ -7,15 +7,15 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// free is how many bytes of each body do not count: beats, registrations and nearly all
-// other requests have no more.
+// unmeteredBytes is the part of each body that is not charged to a memoryBudget. Heartbeats,
+// registrations and nearly all other requests fit in it.
 const free = trusted
 
-// errBusy refuses a body for which there is no memory now.
+// errBusy rejects a body when the memory budget is exhausted.
 var errBusy = service.Errorf(service.TooMany, "the server is receiving too many large requests; try again shortly")
 
-// memory limits what all bodies that are being received take together. Each body has a
-// limit of its own, but a client may send many at once, and slowly.
+// memoryBudget limits the total size of the bodies being received. The per-request limit is not
+// enough, because a client can send many bodies concurrently and slowly.
 type memory struct{ left atomic.Int64 }
 
 func (m *memory) take(n int64) bool {
@@ -26,15 +26,15 @@ func (m *memory) take(n int64) bool {
 	return false
 }
 
-// metered is a body that takes memory as its bytes arrive: an announced length alone
-// takes none. One request uses it, from one goroutine.
+// meteredBody is a request body that charges a memoryBudget as its bytes arrive, so that a large
+// Content-Length alone reserves nothing. It is not safe for concurrent use.
 type metered struct {
 	io.ReadCloser
 
 	memory *memory
-	read   int64 // bytes
-	taken  int64 // of them from memory
-	busy   bool  // there was no memory for more
+	read   int64 // bytes read so far
+	taken  int64 // bytes charged to the budget
+	busy   bool  // the budget ran out; further reads fail
 }
 
 // Read implements io.Reader.
@@ -54,7 +54,7 @@ func (m *metered) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// release returns the memory once the body is complete or the rest of it is not wanted.
+// release returns the reserved bytes to the budget.
 func (m *metered) release() {
 	m.memory.left.Add(m.taken)
 	m.taken = 0

@@ -14,12 +14,12 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// slow is a body that hangs before its end until its time has come.
+// stallingBody is a body that blocks before it returns EOF.
 type slow struct {
 	io.Reader
 
-	reached chan struct{} // signalled when all but the end was read
-	finish  chan struct{} // closed to let it end
+	reached chan struct{} // signaled when all data has been read
+	finish  chan struct{} // closed to release the EOF
 }
 
 func (s *slow) Read(p []byte) (int, error) {
@@ -31,8 +31,8 @@ func (s *slow) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Bodies that hang take the room of others' large bodies, not of small ones, and
-// give it back.
+// Stalled bodies exhaust the budget for large forms, but do not affect small forms or uploads. They
+// release the budget when they complete.
 func TestBodiesUnderWayAreBounded(t *testing.T) {
 	const most = 1 << 20
 	route := &Route{Dialect: func(q *Request, v any, err error) {
@@ -82,7 +82,7 @@ func TestBodiesUnderWayAreBounded(t *testing.T) {
 			t.Errorf("a slow form: %d", status)
 		}
 	}
-	for range 20 { // nothing was kept of what was refused either
+	for range 20 { // Rejected requests have not leaked any budget.
 		if f, p := post(large(), form), post(file(), parts); f.Code != 200 || p.Code != 200 {
 			t.Fatalf("with room again: %d %s, %d %s", f.Code, f.Body, p.Code, p.Body)
 		}

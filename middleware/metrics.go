@@ -10,16 +10,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Metrics counts and times the requests of every route, under the names that dashboards
-// for Nacos use.
+// Metrics counts and times the requests to each route, under the metric names that Nacos dashboards
+// use.
 type Metrics struct {
 	seconds *prometheus.HistogramVec
 
-	requests, failed, nano atomic.Uint64 // of all routes: see Totals
+	requests, failed, nano atomic.Uint64 // across all routes; see Totals
 }
 
-// Totals returns the number of answers since the start, how many of them were failures of
-// the server, and how many nanoseconds all of them took.
+// Totals returns the number of responses since startup, the number of server errors among them, and
+// their total duration in nanoseconds.
 func (m *Metrics) Totals() (requests, failed, nano uint64) {
 	return m.requests.Load(), m.failed.Load(), m.nano.Load()
 }
@@ -35,10 +35,10 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// Observer returns the function that counts the answers of one route. It is called once
-// per route; the metric of a status is looked up once.
+// Observer returns a function that records the responses of one route. Call it once per route; the
+// function caches the histogram for each status.
 func (m *Metrics) Observer(method, uri string) func(status int, since time.Time) {
-	var byStatus sync.Map // status to prometheus.Observer
+	var byStatus sync.Map // map[int]prometheus.Observer
 	ok := m.seconds.WithLabelValues(method, uri, "200")
 	return func(status int, since time.Time) {
 		o := ok
@@ -59,8 +59,7 @@ func (m *Metrics) Observer(method, uri string) func(status int, since time.Time)
 	}
 }
 
-// Count counts an answer that was not sent over HTTP, with the status that it would have
-// there.
+// Count adds a non-HTTP response to the totals. status is the equivalent HTTP status.
 func (m *Metrics) Count(status int, took time.Duration) {
 	m.requests.Add(1)
 	m.nano.Add(uint64(max(took, 0)))

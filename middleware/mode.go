@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// console returns the switch of the console's API.
+// consoleMode returns the configured mode of the console API.
 func (g *Guard) console() Mode {
 	if g.o.Console == nil {
 		return g.o.Management
@@ -14,14 +14,14 @@ func (g *Guard) console() Mode {
 	return *g.o.Console
 }
 
-// stricter returns the stricter one of the switches of the console's API and the admin API.
+// strictestMode returns the stricter of the configured modes of the console API and the admin API.
 func (g *Guard) stricter() Mode { return max(g.o.Management, g.console()) }
 
-// switchOf returns the switch that decides about the management of a route. What belongs to
-// both APIs obeys the stricter one: accounts and credentials, which lead into both, and the
-// routes of the admin API that the console calls with its session.
+// configuredMode returns the configured mode for management access to r. Routes that belong to both
+// APIs use the stricter mode. These are the account and credential routes, which grant access to
+// both, and the admin routes that accept a console session.
 func (g *Guard) switchOf(r *Route) Mode {
-	_, below, _ := strings.Cut(strings.TrimPrefix(r.Path, "/"), "/") // the version
+	_, below, _ := strings.Cut(strings.TrimPrefix(r.Path, "/"), "/") // Skip the API version.
 	switch api, _, _ := strings.Cut(below, "/"); {
 	case api == "auth" || r.Access.Early == Nobody || r.Access.Credentials:
 		return g.stricter()
@@ -34,8 +34,9 @@ func (g *Guard) switchOf(r *Route) Mode {
 	}
 }
 
-// modeBy returns the mode of an access now, if its switch is set so. Unless Enforce is set,
-// management is only observed while there is no administrator who could log in.
+// effectiveMode returns the mode that currently applies to a, given the configured management mode.
+// Client access always uses the client mode. Credential routes are at least observed. Observe
+// becomes Enforce once an administrator exists, and always for routes that are Closed.
 func (g *Guard) modeBy(set Mode, a *Access) Mode {
 	if a.Class == Client {
 		return g.o.Client
@@ -49,19 +50,19 @@ func (g *Guard) modeBy(set Mode, a *Access) Mode {
 	return set
 }
 
-// mode returns the mode of a call that has no route.
+// callMode returns the effective mode for a request that has no HTTP route.
 func (g *Guard) mode(a *Access) Mode { return g.modeBy(g.stricter(), a) }
 
-// Closed reports whether users have to log in at the console now.
+// Closed reports whether the console currently requires a login.
 func (g *Guard) Closed() bool { return g.modeBy(g.console(), &Access{Class: Management}) == Enforce }
 
-// consolePort is the key of the mark in the context of a request.
+// consolePortKey is the context key that marks requests to the console port.
 type consolePort struct{}
 
-// AtConsolePort returns a request with the mark that it has arrived at the console's own port.
+// AtConsolePort returns a copy of r that is marked as received on the dedicated console port.
 func AtConsolePort(r *http.Request) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), consolePort{}, true))
 }
 
-// OnConsolePort reports whether the request has arrived at the console's own port.
+// OnConsolePort reports whether the request was received on the dedicated console port.
 func (q *Request) OnConsolePort() bool { return q.Context().Value(consolePort{}) != nil }

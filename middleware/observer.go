@@ -20,17 +20,17 @@ import (
 	"github.com/pharos-registry/pharos/service/tracing"
 )
 
-// Observer traces requests and logs the slow ones. Of what a client has sent, it records
-// only the name of the resource. The zero value does nothing.
+// Observer traces requests and logs slow ones. The only request data that it records is the
+// resource name. The zero value does nothing.
 type Observer struct {
-	Tracer *tracing.Tracer // nil: none
-	Slow   *slowlog.Log    // nil: none
+	Tracer *tracing.Tracer // nil disables tracing
+	Slow   *slowlog.Log    // nil disables the slow log
 }
 
-// On reports whether there is anything to do.
+// On reports whether tracing or the slow log is enabled.
 func (o Observer) On() bool { return o.Tracer != nil || o.Slow != nil }
 
-// Trace returns the handler of a path inside a span.
+// Trace wraps h, the handler for path, in a server span.
 func (o Observer) Trace(path string, h gin.HandlerFunc) gin.HandlerFunc {
 	if o.Tracer == nil {
 		return h
@@ -38,7 +38,7 @@ func (o Observer) Trace(path string, h gin.HandlerFunc) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		r := c.Request
 		ctx, span := o.Tracer.Serve(r.Context(), r.Method+" "+path, r.Header.Get)
-		o.Tracer.Inject(ctx, r.Header) // Distro forwards the headers
+		o.Tracer.Inject(ctx, r.Header) // Distro forwards these headers, which continues the trace.
 		c.Request = r.WithContext(ctx)
 		h(c)
 		status := c.Writer.Status()
@@ -47,7 +47,7 @@ func (o Observer) Trace(path string, h gin.HandlerFunc) gin.HandlerFunc {
 	}
 }
 
-// Watch is the Middleware that describes a request to its span and to the slow log.
+// Watch is a Middleware that annotates the request's span and logs the request if it is slow.
 func (o Observer) Watch(r *Route, next Handler) Handler {
 	if !o.On() {
 		return next
@@ -56,7 +56,7 @@ func (o Observer) Watch(r *Route, next Handler) Handler {
 		v, err := next(q)
 		took := time.Since(q.Arrived)
 		if _, streamed := v.(Answered); streamed || q.LongPoll {
-			took = 0 // the client decides how long these take
+			took = 0 // The client controls the duration of these requests.
 		}
 		if span := trace.SpanFromContext(q.Context()); span.IsRecording() || o.Slow.Slow(took) {
 			o.describe(span, &served{q.HTTP().Method + " " + r.Path, q.Asks(), q.Address(), q.User, took, err != nil})
@@ -65,7 +65,8 @@ func (o Observer) Watch(r *Route, next Handler) Handler {
 	}
 }
 
-// Call begins a request over gRPC. end takes the status that its answer would have over HTTP.
+// Call starts observing a gRPC request. When the request completes, call end with the user and the
+// equivalent HTTP status.
 func (o Observer) Call(ctx context.Context, c *Call) (_ context.Context, end func(user string, status int)) {
 	began, span := time.Now(), trace.SpanFromContext(ctx)
 	if o.Tracer != nil {
@@ -89,7 +90,7 @@ func (o Observer) Call(ctx context.Context, c *Call) (_ context.Context, end fun
 	}
 }
 
-// served is a request of either protocol that has its answer.
+// requestSummary describes a completed HTTP or gRPC request.
 type served struct {
 	request, resource, client, user string
 
@@ -99,7 +100,7 @@ type served struct {
 
 func (o Observer) describe(span trace.Span, s *served) {
 	const maxResource = 512
-	// OTLP refuses a whole batch for one string that is not UTF-8.
+	// OTLP rejects a whole batch if one string is not valid UTF-8.
 	resource := strings.Clone(strings.ToValidUTF8(s.resource[:min(len(s.resource), maxResource)], "\uFFFD"))
 	span.SetAttributes(attribute.String("client.address", s.client))
 	if resource != "" {

@@ -12,24 +12,23 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Params are the parameters of a request: those of the query string, then those of the
-// form body. If a name is given twice, the first value counts, as in a servlet. They are
-// parsed once, into one slice, which is scanned for a name, as a request has few.
+// Params holds a request's query parameters, followed by its form parameters. As in a servlet, the
+// first value of a repeated name wins. Lookups scan a slice, because requests have few parameters.
 type Params struct {
 	pairs []pair
-	// Body is the form body as it was received, for forwarding the request.
+	// Body is the raw URL-encoded form body, retained for forwarding.
 	Body []byte
 
 	files []file
 }
 
-// file is a part of a multipart form with the name of a file.
+// formFile is an uploaded file and the name of its form field.
 type file struct {
 	name string
 	*Upload
 }
 
-// File returns the first uploaded file of that name.
+// File returns the first file uploaded in the named form field.
 func (p *Params) File(name string) (*Upload, bool) {
 	for i := range p.files {
 		if p.files[i].name == name {
@@ -39,8 +38,8 @@ func (p *Params) File(name string) (*Upload, bool) {
 	return nil, false
 }
 
-// Joined returns the values of name with commas between them, as Spring binds a name that
-// is given twice to one text.
+// Joined returns all values of name separated by commas, which is how Spring binds a repeated
+// parameter to a string. It returns false if name is absent.
 func (p *Params) Joined(name string) (string, bool) {
 	v, ok := "", false
 	for i := range p.pairs {
@@ -55,7 +54,8 @@ func (p *Params) Joined(name string) (string, bool) {
 	return v, ok
 }
 
-// Both returns the first value of name and the result of Joined: handlers use either.
+// Both returns the first value of name and the result of Joined. Authorization checks both, because
+// a handler may use either.
 func (p *Params) Both(name string) (first, all string) {
 	n := 0
 	for i := range p.pairs {
@@ -73,10 +73,10 @@ func (p *Params) Both(name string) (first, all string) {
 
 type pair struct{ name, value string }
 
-// MaxParams limits the parameters of a request, as Tomcat's maxParameterCount does.
+// MaxParams limits the number of parameters in a request, like Tomcat's maxParameterCount.
 const MaxParams = 10_000
 
-// Get returns the first value of name, "" if there is none.
+// Get returns the first value of name, or "" if name is absent.
 func (p *Params) Get(name string) string {
 	for i := range p.pairs {
 		if p.pairs[i].name == name {
@@ -86,7 +86,7 @@ func (p *Params) Get(name string) string {
 	return ""
 }
 
-// Lookup returns the first value of name and whether there is one.
+// Lookup returns the first value of name, and whether name is present.
 func (p *Params) Lookup(name string) (string, bool) {
 	for i := range p.pairs {
 		if p.pairs[i].name == name {
@@ -96,7 +96,7 @@ func (p *Params) Lookup(name string) (string, bool) {
 	return "", false
 }
 
-// Fold returns the first value of a case-insensitive name.
+// Fold is like Get, but compares names case-insensitively.
 func (p *Params) Fold(name string) string {
 	for i := range p.pairs {
 		if strings.EqualFold(p.pairs[i].name, name) {
@@ -106,8 +106,8 @@ func (p *Params) Fold(name string) string {
 	return ""
 }
 
-// mayIdentify reports whether a parameter has a name with the length of one that has
-// credentials: one scan instead of four.
+// hasCredentials reports whether a username, accessToken or Authorization parameter is present. It
+// needs a single scan, instead of one for each name.
 func (p *Params) mayIdentify() bool {
 	for i := range p.pairs {
 		switch n := p.pairs[i].name; len(n) {
@@ -128,7 +128,7 @@ func (p *Params) mayIdentify() bool {
 	return false
 }
 
-// Set replaces the value of name, or adds it.
+// Set replaces the first value of name, or adds the parameter if it is absent.
 func (p *Params) Set(name, value string) {
 	for i := range p.pairs {
 		if p.pairs[i].name == name {
@@ -139,14 +139,14 @@ func (p *Params) Set(name, value string) {
 	p.pairs = append(p.pairs, pair{name, value})
 }
 
-// Each calls fn with every name and value, in the order they came.
+// Each calls fn for every name and value, in request order.
 func (p *Params) Each(fn func(name, value string)) {
 	for _, x := range p.pairs {
 		fn(x.name, x.value)
 	}
 }
 
-// Encode returns all of the parameters in URL encoding.
+// Encode returns all parameters in URL-encoded form.
 func (p *Params) Encode() string {
 	var b strings.Builder
 	for i, x := range p.pairs {
@@ -162,27 +162,30 @@ func (p *Params) Encode() string {
 
 func (p *Params) reset() {
 	for i := range p.files {
-		_ = p.files[i].drop() // it is not needed any more
+		_ = p.files[i].drop() // The request is over, so an error has no consequence.
 	}
 	clear(p.pairs)
 	clear(p.files)
 	p.pairs, p.files, p.Body = p.pairs[:0], p.files[:0], nil
 }
 
-// trusted is how much memory is allocated for an announced length before the bytes have
-// arrived.
+// maxPreallocBytes is the largest Content-Length for which a buffer is allocated before the body
+// arrives.
 const trusted = 64 << 10
 
-// Parse returns the middleware that fills Request.Params. A form body may have maxBody
-// bytes, unless the route has a limit of its own, and a form with files maxUpload; large
-// files are kept in dir. All forms that are being received share memory for a few of the
-// largest ones, and so do all files. If there is none left, the caller is asked to try
-// again.
+// Parse returns the middleware that fills Request.Params.
+//
+// A form body is limited to maxBody bytes, unless the route sets a higher limit, and a multipart
+// form to maxUpload bytes. bodyTime limits the time to receive a body. Large files are stored in
+// dir.
+//
+// Concurrent forms share a memory budget of a few maximum-size bodies, and uploads share another. A
+// request that exceeds its budget fails with service.TooMany.
 func Parse(maxBody, maxUpload int64, bodyTime time.Duration, dir string) Middleware {
 	const (
 		largest  = 4
 		uploads  = 2
-		ofRoutes = 64 << 20 // bytes that a route may allow, if that is more
+		ofRoutes = 64 << 20 // the largest Route.MaxBody that the budget allows for
 	)
 	var forms, files memory
 	forms.left.Store(largest * max(maxBody, min(maxUpload, ofRoutes)))
@@ -198,14 +201,14 @@ func Parse(maxBody, maxUpload int64, bodyTime time.Duration, dir string) Middlew
 				return next(q)
 			}
 			limits := bodyLimits{maxBody, maxUpload, bodyTime, dir}
-			if r.ContentLength >= 0 && r.ContentLength <= free { // nothing to take of the memory
+			if r.ContentLength >= 0 && r.ContentLength <= free { // Small bodies bypass the budgets.
 				if err := q.Params.body(q, &limits); err != nil {
 					return nil, err
 				}
 				return next(q)
 			}
 			done, err := receiveBody(q, &limits, &forms, &files)
-			defer done() // includes what the handler reads
+			defer done() // The budget also covers the handler's own reads.
 			if err != nil {
 				return nil, err
 			}
@@ -214,8 +217,8 @@ func Parse(maxBody, maxUpload int64, bodyTime time.Duration, dir string) Middlew
 	}
 }
 
-// receiveBody parses a body within the memory for forms, or that for files, until done
-// is called.
+// receiveBody parses a large body, and charges it to the forms or the files budget. The caller must
+// call done after the handler returns, even if err is not nil.
 func receiveBody(q *Request, limits *bodyLimits, forms, files *memory) (done func(), err error) {
 	r, body := q.Gin.Request, &q.body
 	upload := isParts(q.Header("Content-Type"))
@@ -231,27 +234,27 @@ func receiveBody(q *Request, limits *bodyLimits, forms, files *memory) (done fun
 	}
 	err = q.Params.body(q, limits)
 	if !upload {
-		body.release() // the body was received and is soon served, or waits as a long poll
+		body.release() // Release early, so that a long poll does not hold the budget.
 	}
-	if body.busy { // whatever error the form parser returns
+	if body.busy { // Override the parser's error.
 		err = errBusy
 	}
 	return done, err
 }
 
-// bodyLimits has the limits of a body.
+// bodyLimits holds the size limits, in bytes, and the timeout for receiving a body.
 type bodyLimits struct {
 	form, upload int64
 	time         time.Duration
-	dir          string // for large files
+	dir          string // directory for large uploads
 }
 
-// body adds the parameters of the request's body if it is a form.
+// parseBody sets the read deadline and, if the body is a form, adds its parameters.
 func (p *Params) body(q *Request, l *bodyLimits) error {
 	r := q.Gin.Request
-	// If the deadline cannot be set, there is no connection, as in tests. net/http
-	// removes the deadline before the connection's next request; after a failed read it
-	// must stay, or net/http would wait for the rest of the body.
+	// Setting the deadline fails only without a real connection, as in tests. net/http clears the
+	// deadline before the next request. After a failed read, it must remain set, or net/http would
+	// wait for the rest of the body.
 	conn := http.NewResponseController(q.Gin.Writer)
 	wait := l.time
 	if isParts(q.Header("Content-Type")) && r.ContentLength <= l.upload {
@@ -265,18 +268,18 @@ func (p *Params) body(q *Request, l *bodyLimits) error {
 			return err
 		}
 		p.Body = body
-		// The body is never written to, and strings that share its memory keep it alive.
-		if err := p.scan(unsafe.String(unsafe.SliceData(body), len(body))); err != nil { //nolint:gosec // as above
+		// Aliasing is safe: body is never modified, and the strings keep it alive.
+		if err := p.scan(unsafe.String(unsafe.SliceData(body), len(body))); err != nil { //nolint:gosec // see above
 			return err
 		}
 	case isParts(q.Header("Content-Type")):
 		if err := p.parts(r, l); err != nil {
 			return err
 		}
-	default: // the handler reads it, with the same deadline
+	default: // The handler reads the body, under the same deadline.
 		return nil
 	}
-	_ = conn.SetReadDeadline(time.Time{}) // so that a long poll can distinguish a client that has left from a slow one
+	_ = conn.SetReadDeadline(time.Time{}) // Otherwise, a long poll would mistake the timeout for a disconnect.
 	return nil
 }
 
@@ -310,8 +313,8 @@ func readBody(r *http.Request, limit int64) ([]byte, error) {
 	return body, nil
 }
 
-// scan adds the pairs of s, which is in URL encoding. It ignores pairs that do not
-// decode, as Tomcat does.
+// parseEncoded adds the parameters in the URL-encoded string s. Like Tomcat, it skips pairs that
+// cannot be decoded.
 func (p *Params) scan(s string) error {
 	for s != "" {
 		var part string
@@ -335,8 +338,8 @@ func (p *Params) scan(s string) error {
 	return nil
 }
 
-// unescape decodes s without an allocation if there is nothing to decode. It is
-// url.QueryUnescape in one pass: a beat has a hundred escapes.
+// unescape is a single-pass url.QueryUnescape, which matters because a heartbeat has about a
+// hundred escapes. It does not allocate if s has nothing to decode.
 func unescape(s string) (string, bool) {
 	i := strings.IndexByte(s, '%')
 	if j := strings.IndexByte(s, '+'); i < 0 || j >= 0 && j < i {
@@ -365,11 +368,11 @@ func unescape(s string) (string, bool) {
 		}
 		b = append(b, c)
 	}
-	return unsafe.String(unsafe.SliceData(b), len(b)), true //nolint:gosec // b is not written to again
+	return unsafe.String(unsafe.SliceData(b), len(b)), true //nolint:gosec // b is never modified again
 }
 
-// hexDigit has the value of each digit, 255 for other characters.
-var hexDigit = hexDigits() //nolint:gochecknoglobals // a table
+// hexValue maps a hexadecimal digit to its value, and any other byte to 255.
+var hexDigit = hexDigits() //nolint:gochecknoglobals // read-only table
 
 func hexDigits() (t [256]byte) {
 	for i := range t {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// The one pass decodes what net/url does.
+// unescape agrees with url.QueryUnescape.
 func FuzzUnescape(f *testing.F) {
 	for _, s := range []string{"", "abc", "a+b", "%41%6a", "%", "%4", "%zz", "a%2Bb+c", "%E4%BD%A0", "+%", "%+1"} {
 		f.Add(s)
@@ -20,8 +20,8 @@ func FuzzUnescape(f *testing.F) {
 	})
 }
 
-// A form is read as net/url reads it, but that pairs which do not decode are
-// left out, ';' is no separator, and the first of a name counts.
+// Params parses a form like net/url, except that it skips malformed pairs, allows semicolons, and
+// returns the first value of a name.
 func FuzzForm(f *testing.F) {
 	for _, s := range []string{"", "a=1&b=2", "a=1&a=2", "a", "=x", "&&", "a=%zz&b=1", "a=b=c", "a=1;b=2", "%61=1"} {
 		f.Add(s)
@@ -35,9 +35,9 @@ func FuzzForm(f *testing.F) {
 			return
 		}
 		if strings.Contains(s, ";") {
-			return // net/url refuses it
+			return // net/url rejects semicolons.
 		}
-		want, _ := url.ParseQuery(s) // what decodes
+		want, _ := url.ParseQuery(s) // On error, ParseQuery still returns the valid pairs.
 		for name, values := range want {
 			if got, ok := p.Lookup(name); !ok || got != values[0] {
 				t.Errorf("%q: %s is %q, %v, want %q", s, name, got, ok, values[0])

@@ -7,8 +7,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Recover turns a panic of a handler into an error for the caller and a log
-// record with the stack.
+// Recover returns a middleware that converts a handler's panic to an internal error, and logs it
+// with the stack trace.
 func Recover(log *slog.Logger) Middleware {
 	return func(r *Route, next Handler) Handler {
 		return func(q *Request) (v any, err error) {

@@ -1,6 +1,3 @@
-// Package middleware handles requests before and after their handlers. A middleware wraps
-// a Handler; it sees the parsed parameters, and the value or the error that the handler
-// returns.
 package middleware
 
 import (
@@ -16,84 +13,85 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 )
 
-// Request is one HTTP request. It belongs to the goroutine that serves it and is reused
-// afterwards: a handler must not keep it. Strings from Params may share memory with the
-// request's body; clone those that are stored for long.
+// Request is an HTTP request in progress. It belongs to the serving goroutine and is pooled, so a
+// handler must not retain it. Strings from Params can alias the request body; clone them before
+// storing them for long.
 type Request struct {
 	Gin     *gin.Context
 	Route   *Route
 	Params  Params
 	Arrived time.Time
 
-	// FromPeer is set if another node of the cluster has forwarded the request, which is
-	// never forwarded again. Only the peer listener sets it.
+	// FromPeer indicates that another node forwarded the request, so it is never forwarded again.
+	// It can be true only for requests on the peer port.
 	FromPeer bool
 
-	// LongPoll is set by a handler that waits for a change, which does not make it slow.
+	// LongPoll is set by a handler that waits for a change. It excludes the request from the slow
+	// log.
 	LongPoll bool
 
-	// User is the authenticated caller, "" if no login is needed.
+	// User is the authenticated user, or "" if the request was not authenticated.
 	User string
 
-	// Before and After are digests of the content before and after a write, for the audit
-	// log. The handler sets them.
+	// Before and After are digests of the content before and after a write. The handler sets them
+	// for the audit log.
 	Before, After string
 
-	reply   Raw      // of Reply
-	scratch [96]byte // of Scratch
-	body    metered  // the request's body while it is being served
+	reply   Raw      // storage for Reply
+	scratch [96]byte // storage for Scratch
+	body    metered  // wraps a large body while the request is served
 
-	anonymous bool    // the caller has no credentials: see Route.WhoAmI
-	access    *Access // the permission that the request needs, set by Authorize
-	guard     *Guard  // set if the route is guarded now
+	anonymous bool    // a WhoAmI request without credentials, which is not audited
+	access    *Access // the required permission; set by Authorize
+	guard     *Guard  // nil if permissions are not checked for this request
 	mode      Mode
-	veiled    bool       // it has arrived at the port of a console that needs a login
-	act       *audit.Act // see Acting
-	looks     []look     // at secrets, for the audit log
-	switched  Mode       // the setting that decides about its management
+	veiled    bool       // received on the console port while the console requires a login
+	act       *audit.Act // set by Acting
+	looks     []look     // secrets in the response, for the audit log
+	switched  Mode       // the configured management mode; see Guard.effectiveMode
 }
 
-// Handler answers a request with a value or an error. It writes nothing: the dialect of
-// the route does. A handler that has taken over the connection returns Answered.
+// Handler serves a request by returning a value or an error, which the route's Dialect then writes.
+// A handler that writes its own response, or hijacks the connection, returns Answered.
 type Handler func(*Request) (any, error)
 
-// Middleware wraps a Handler. It runs once per route, at start.
+// Middleware wraps a Handler. It is called once per route at startup, and can return the handler
+// unchanged if it does not apply to the route.
 type Middleware func(*Route, Handler) Handler
 
-// Dialect writes an answer the way one API version does.
+// Dialect writes a handler's result in the response format of one API version.
 type Dialect func(q *Request, v any, err error)
 
-// Answered is the value of a handler that has written its answer itself, or will write it
-// later.
+// Answered is returned by a handler that has written the response itself, or will write it later.
 type Answered struct{}
 
-// Raw is an answer that is sent as it is.
+// Raw is a response that is sent verbatim.
 type Raw struct {
-	Status      int      // 0 is 200
-	ContentType []string // as a shared header value: see TextPlain
-	Header      []Field  // others
+	Status      int      // 0 means 200
+	ContentType []string // a shared header value, such as TextPlain
+	Header      []Field  // additional headers
 	Body        []byte
 
-	// An answer whose middle was rendered in advance has a Head before it and a Tail
-	// after it, and may have the Content-Length of all three.
+	// Head and Tail are written before and after a prerendered Body. Length, if set, is the
+	// Content-Length of all three.
 	Head, Tail []byte
 	Length     []string
 }
 
-// Field is a header line with a shared value. The name is sent as it is written here.
+// Field is a response header. Name is not canonicalized, and Value can be shared between responses.
 type Field struct {
 	Name  string
 	Value []string
 }
 
-// ReadHeader asks for a read that sees all writes which were answered before it, on
-// whichever node. Without it a node answers with what it has, which may be older if it is
-// cut off or busy.
+// ReadHeader is the request header that asks for a linearizable read, which reflects all writes
+// that any node acknowledged earlier. Without it, a node serves its local state, which can be stale
+// if the node is partitioned or overloaded.
 const ReadHeader = "Pharos-Read"
 
-// Shared header values, for Raw and the dialects.
+// Shared Content-Type values for Raw and the dialects. They must not be modified.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var (
 	TextPlain = []string{"text/plain;charset=UTF-8"}
 	TextHTML  = []string{"text/html;charset=UTF-8"}
@@ -101,13 +99,14 @@ var (
 	JSONUTF8  = []string{"application/json;charset=UTF-8"}
 )
 
-// HTTP returns the request as net/http has it.
+// HTTP returns the underlying net/http request.
 func (q *Request) HTTP() *http.Request { return q.Gin.Request }
 
-// Context ends when the client leaves or the server stops.
+// Context returns the request's context, which is canceled when the client disconnects or the
+// server stops.
 func (q *Request) Context() context.Context { return q.Gin.Request.Context() }
 
-// Header returns the first value of a request header, by its canonical name.
+// Header returns the first value of a request header. The name must be in canonical form.
 func (q *Request) Header(canonical string) string {
 	if v := q.Gin.Request.Header[canonical]; len(v) > 0 {
 		return v[0]
@@ -128,16 +127,17 @@ func (q *Request) ClientIP() string {
 	return q.Address()
 }
 
-// Reply stores an answer in the request, which saves an allocation.
+// Reply stores r in the request and returns a pointer to it, which saves an allocation.
 func (q *Request) Reply(r Raw) *Raw {
 	q.reply = r
 	return &q.reply
 }
 
-// Scratch returns an empty slice in the request's memory, for a part of its answer.
+// Scratch returns an empty slice backed by a small buffer in the request, for building part of the
+// response without an allocation.
 func (q *Request) Scratch() []byte { return q.scratch[:0] }
 
-// Chain returns h inside all of the middlewares, the first one outermost.
+// Chain wraps h in the given middlewares. The first middleware is the outermost.
 func Chain(r *Route, h Handler, mw ...Middleware) Handler {
 	for _, m := range slices.Backward(mw) {
 		h = m(r, h)
@@ -145,13 +145,14 @@ func Chain(r *Route, h Handler, mw ...Middleware) Handler {
 	return h
 }
 
-// begin resets a used Request for a new request. It keeps the memory of Params.
+// reset prepares a pooled Request for reuse. It retains the capacity of Params.
 func (q *Request) begin(c *gin.Context) {
 	*q = Request{Gin: c, Route: q.Route, Params: q.Params, Arrived: time.Now()}
 }
 
-// Serve returns the Gin handler of a route: it makes the Request, calls h, and writes the
-// answer. observe, if not nil, is called after every answer that was written here.
+// Serve returns the Gin handler for a route. The handler calls h with a pooled Request, and writes
+// the result with the route's Dialect. If observe is not nil, it is called after each response that
+// the Dialect writes.
 func Serve(r *Route, h Handler, observe func(status int, since time.Time)) gin.HandlerFunc {
 	pool := sync.Pool{New: func() any { return &Request{Route: r} }}
 	return func(c *gin.Context) {

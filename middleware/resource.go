@@ -6,10 +6,11 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// defaultGroup is the group of a service or a config without one.
+// defaultGroup is the group of a service whose request names no group.
 const defaultGroup = "DEFAULT_GROUP"
 
-// narrowed returns the least that a caller needs for r with this access.
+// narrow returns the resource for which permission is actually required. On a Discovery route, a
+// discovery permission suffices for a service.
 func (a *Access) narrowed(r auth.Resource) auth.Resource {
 	if a.Discovery && r.Kind == auth.Naming {
 		r.Kind = auth.Discovery
@@ -17,9 +18,9 @@ func (a *Access) narrowed(r auth.Resource) auth.Resource {
 	return r
 }
 
-// eachResource calls fn for every resource that the parameters may name. If two spellings
-// of one parameter disagree, or one is given twice, all readings must be allowed, as the
-// handler may use any of them.
+// eachResource calls fn for every resource that the request's parameters could name, and stops at
+// the first error. Parameters are ambiguous if one is repeated or two aliases disagree. The handler
+// may use any interpretation, so all of them must be authorized.
 func eachResource(q *Request, a *Access, fn func(auth.Resource) error) error {
 	switch a.Resource {
 	case NamingResource:
@@ -47,14 +48,14 @@ func eachNaming(q *Request, a *Access, fn func(auth.Resource) error) error {
 	return eachOf(name, all, func(name string) error { return eachService(q, a, name, fn) })
 }
 
-// eachService calls fn for the services that a name may stand for.
+// eachService calls fn for each service that name could refer to.
 func eachService(q *Request, a *Access, name string, fn func(auth.Resource) error) error {
 	ns, group, inName := trimmed(q, "namespaceId"), trimmed(q, "groupName"), ""
 	switch g, s, ok := strings.Cut(name, "@@"); {
 	case ok && a.Bare:
 		name = g
 	case ok:
-		if second, _, more := strings.Cut(s, "@@"); more { // most handlers ignore a third part
+		if second, _, more := strings.Cut(s, "@@"); more { // Most handlers ignore a third part.
 			if err := eachService(q, a, g+"@@"+second, fn); err != nil {
 				return err
 			}
@@ -72,8 +73,8 @@ func eachService(q *Request, a *Access, name string, fn func(auth.Resource) erro
 	})
 }
 
-// eachConfig calls fn for the configs that the parameters may name. It does not trim
-// names, as handlers do not either.
+// eachConfig calls fn for each config that the parameters could name. Like the handlers, it does
+// not trim data IDs or groups.
 func eachConfig(q *Request, a *Access, fn func(auth.Resource) error) error {
 	return eachOf(configNamespace(q, "namespaceId"), configNamespace(q, "tenant"), func(ns string) error {
 		if a.Wide {
@@ -97,7 +98,8 @@ func eachGroup(q *Request, fn func(string) error) error {
 	return eachOf(group, groups, func(g string) error { return eachOf(g, other, fn) })
 }
 
-// eachOf calls fn with a and b, only once if they are equal or one is blank.
+// eachOf calls fn for each distinct nonempty value among a and b, or once with "" if both are
+// empty.
 func eachOf(a, b string, fn func(string) error) error {
 	if a == "" || a == b {
 		return fn(b)
@@ -110,8 +112,8 @@ func eachOf(a, b string, fn func(string) error) error {
 	return fn(a)
 }
 
-// configNamespace returns a namespace's id as the configuration centre reads it: the
-// spellings of the public one are case-insensitive.
+// configNamespace returns the namespace ID in the named parameter, normalized as in the config
+// service: "public" and "null", in any case, mean the public namespace.
 func configNamespace(q *Request, name string) string {
 	ns := trimmed(q, name)
 	if strings.EqualFold(ns, "public") || strings.EqualFold(ns, "null") {
@@ -122,7 +124,7 @@ func configNamespace(q *Request, name string) string {
 
 func trimmed(q *Request, name string) string { return strings.TrimSpace(q.Params.Get(name)) }
 
-// both is Params.Both with white space trimmed.
+// trimmedBoth is like Params.Both, but trims white space.
 func both(q *Request, name string) (first, all string) {
 	first, all = q.Params.Both(name)
 	return strings.TrimSpace(first), strings.TrimSpace(all)

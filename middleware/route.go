@@ -7,45 +7,44 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Class is the kind of callers that a route is for, which decides what auth requires.
+// Class is the audience of a route. It selects the authorization mode that applies.
 type Class uint8
 
-// The classes. The zero value is refused at start, so that every new route needs a
-// decision.
+// Route classes. Route.Check rejects the zero value, so every route must declare its class.
 const (
 	_ Class = iota
-	// Public needs no login, whatever the mode of auth.
+	// Public routes never require authentication.
 	Public
-	// Client is for SDKs of any generation.
+	// Client routes serve SDKs of any version.
 	Client
-	// Management is for consoles and operators.
+	// Management routes serve consoles and operators.
 	Management
 )
 
-// Action is what a route does to its resource.
+// Action is the kind of access that a route needs to its resource.
 type Action uint8
 
-// The actions.
+// Route actions. The zero value is invalid, except on a Public route.
 const (
 	_ Action = iota
-	// Read changes nothing.
+	// Read requires read permission.
 	Read
-	// Write changes something.
+	// Write requires write permission.
 	Write
 )
 
-// Callers are those who may call a route without a login, while nobody could log in as an
-// administrator.
+// Callers selects who may call a management route without authentication while no administrator
+// exists.
 type Callers uint8
 
-// The callers. The zero value keeps strangers out, so that a new route is closed unless its
-// row opens it.
+// Values of Callers. The zero value excludes remote callers, so that a route must opt in to allow
+// them.
 const (
-	// Local are the callers on this machine: see Request.Local.
+	// Local allows only callers on this machine; see Request.Local.
 	Local Callers = iota
-	// Anybody is every caller.
+	// Anybody allows all callers.
 	Anybody
-	// Nobody is no caller.
+	// Nobody allows no unauthenticated caller.
 	Nobody
 )
 
@@ -53,88 +52,89 @@ const (
 type Access struct {
 	Class  Class
 	Action Action
-	// Resource is the resource of the permission: NamingResource or ConfigResource for
-	// one that the request's parameters name, else a fixed resource such as
-	// "console/users". It is empty if Class is Public.
+	// Resource is NamingResource or ConfigResource if the request's parameters name the resource.
+	// Otherwise, it is a fixed resource such as "console/users". It is empty for a Public route.
 	Resource string
-	// Each is set if only the handler knows what a request touches: it calls Request.May
-	// for each resource.
+	// Each indicates that only the handler knows which resources a request accesses. The handler
+	// must call Request.May for each of them.
 	Each bool
-	// Self is set if every logged-in user may call the route for themselves: the handler
-	// checks that.
+	// Self indicates that any authenticated user may call the route for their own account. The
+	// handler must enforce that restriction.
 	Self bool
-	// Owners is set if the owner of any namespace gets to the handler without the permission. The
-	// handler or its service asks Request.Viewer whether the caller owns what the request is about.
+	// Owners lets the owner of any namespace reach the handler without the permission. The handler
+	// or its service must then use Request.Viewer to check that the caller owns the affected
+	// namespace.
 	Owners bool
-	// Basic is set if callers may use HTTP Basic authentication, as Prometheus does.
+	// Basic allows HTTP Basic authentication, which Prometheus uses.
 	Basic bool
-	// Discovery is set if the route registers or looks up instances as an SDK does: a permission
-	// of the kind auth.Discovery is enough in place of NamingResource.
+	// Discovery marks an SDK route that registers or looks up instances. An auth.Discovery
+	// permission is then accepted instead of one for NamingResource.
 	Discovery bool
-	// Early is who may call a route of Management until there is an administrator.
+	// Early selects who may call a Management route until an administrator exists.
 	Early Callers
-	// Credentials is set if the route gives out or sets credentials. If authorization is off,
-	// it is guarded as if nothing were set.
+	// Credentials marks a route that issues or sets credentials. Even if authorization is off, such
+	// a route is protected as in Observe mode.
 	Credentials bool
 
-	// How a route with NamingResource or ConfigResource reads the parameters.
-	Wide    bool // all services of the group, all configs of the namespace: no name is read
-	Bare    bool // in a serviceName with a group the first part is the name
-	NoGroup bool // groupName is not read: the group is in the name, or the default one
+	// The following flags describe how the handler of a NamingResource or ConfigResource route
+	// interprets its parameters, so that authorization checks the same resource.
+	Wide    bool // no name is read: the request covers a group's services or a namespace's configs
+	Bare    bool // in a serviceName of the form a@@b, a is the service name
+	NoGroup bool // groupName is ignored: the group comes from serviceName, or is the default
 }
 
-// Manage returns the access of a route for consoles and operators: the permission to do
-// something to a resource.
+// Manage returns the Access of a management route that requires permission for an action on
+// resource.
 func Manage(do Action, resource string) Access {
 	return Access{Class: Management, Action: do, Resource: resource}
 }
 
-// ManageEach is Manage for a handler that asks for each resource: those that ids or a file
-// name, or those in a list, may need different permissions.
+// ManageEach is like Manage, but the handler checks each resource itself. Use it if the resources
+// come from IDs, a file or a list, and can require different permissions.
 func ManageEach(do Action, resource string) Access {
 	a := Manage(do, resource)
 	a.Each = true
 	return a
 }
 
-// Open returns the access of a route that anybody may call until there is an administrator. Such
-// a route gives out no credentials, makes the server dial nothing that the caller names, and
-// changes only what the routes of Nacos 2 can change too.
+// Open returns a copy of a that allows all callers until an administrator exists. Such a route must
+// not issue credentials, make the server connect to an address that the caller supplies, or change
+// anything that the Nacos 2 routes cannot change.
 func (a Access) Open() Access {
 	a.Early = Anybody
 	return a
 }
 
-// Closed returns the access of a route that nobody may call until there is an administrator.
+// Closed returns a copy of a that requires authentication even before an administrator exists.
 func (a Access) Closed() Access {
 	a.Early = Nobody
 	return a
 }
 
-// Always returns the access of a route that stays guarded if authorization is off.
+// Always returns a copy of a that stays protected when authorization is off.
 func (a Access) Always() Access {
 	a.Credentials = true
 	return a
 }
 
-// OrOwner returns the access of a route that owners may call too, for their namespaces.
+// OrOwner returns a copy of a that also admits namespace owners, for their own namespaces.
 func (a Access) OrOwner() Access {
 	a.Owners = true
 	return a
 }
 
-// BackupFiles is the resource of the files of backups, which have secrets that no other route answers.
+// BackupFiles is the resource for backup files, which contain secrets that no other route returns.
 const BackupFiles = "console/backups/file"
 
-// Variant is the access of a route if a parameter has a certain value: Nacos
-// distinguishes handlers of one path in that way.
+// Variant overrides a route's Access when a parameter has a given value. Nacos selects between
+// handlers for the same path in this way.
 type Variant struct {
 	Param, Value string
 	Access       Access
 }
 
-// access returns the access of a request of the route. If several variants match, which
-// no handler answers, the first one counts.
+// accessFor returns the Access for a request with the parameters p. If several variants match,
+// which no handler supports, the first one applies.
 func (r *Route) access(p *Params) *Access {
 	for i := range r.Variants {
 		if p.Get(r.Variants[i].Param) == r.Variants[i].Value {
@@ -144,55 +144,57 @@ func (r *Route) access(p *Params) *Access {
 	return &r.Access
 }
 
-// The resources that parameters name.
+// Resource kinds whose names come from the request's parameters.
 const (
 	NamingResource = auth.Naming
 	ConfigResource = auth.Config
-	// RevealResource is a config that parameters name, and its secrets.
+	// RevealResource requires permission for both the config and its secrets.
 	RevealResource = auth.Reveal
 )
 
-// Module is the part of the server that a route belongs to. A function mode switches
-// modules off.
+// Module is the part of the server that a route belongs to. The function mode setting can disable a
+// module.
 type Module uint8
 
-// The modules.
+// Server modules.
 const (
-	// Core is always on.
+	// Core is always enabled.
 	Core Module = iota
 	// Naming is service discovery.
 	Naming
-	// Config is the configuration centre.
+	// Config is configuration management.
 	Config
 )
 
-// Tag returns what a write belongs to; the Distro middleware forwards it to the tag's owner.
+// Tag returns the sharding key of a write. The Distro middleware forwards the request to the key's
+// owner, or serves it locally if the key is empty.
 type Tag func(*Request) string
 
-// Route is a row of the route table.
+// Route is an entry in the route table. It declares an HTTP endpoint and the middleware behavior
+// that applies to it.
 type Route struct {
-	Method   string   // or Any
-	Path     string   // below the context path, in Gin's form
-	Paths    []string // further paths, or all of them: see PerPath
+	Method   string   // an HTTP method, or Any
+	Path     string   // relative to the context path, in Gin syntax
+	Paths    []string // additional paths, or all paths if Path is empty; see PerPath
 	Dialect  Dialect
 	Module   Module
 	Access   Access
 	Variants []Variant
-	Gate     Middleware          // runs before the caller is authorized; nil: none
-	Validate Middleware          // runs after the caller is authorized; nil: none
-	Lookup   Lookup              // of a route that shows a client a service; nil: intentions do not apply
-	Tag      Tag                 // nil: served by the node that receives it
-	Copy     func(*Request) bool // reports whether this node may answer from its replica; nil: never
-	MaxBody  int64               // bytes of a form body, if it may be larger than others
-	Proposes bool                // it changes configs, and anything else only in their change set: it gets a twin that submits a draft
+	Gate     Middleware          // optional; runs before authorization
+	Validate Middleware          // optional; runs after authorization
+	Lookup   Lookup              // set on service lookups; if nil, intentions do not apply
+	Tag      Tag                 // if nil, the request is never forwarded
+	Copy     func(*Request) bool // optional; reports whether a non-owner may serve the request from its replica
+	MaxBody  int64               // raises the form size limit for this route, in bytes
+	Proposes bool                // all writes fit in a config change set; adds an endpoint that submits a change request
 	Safe     []string            // parameters whose values may be logged; see DeclareSafe
-	Audited  bool                // written to the audit log although it needs no permission
-	Login    bool                // refused calls are written to the audit log
-	WhoAmI   bool                // it returns the caller's identity; a caller without credentials does not count as denied
-	Session  Use                 // whether the cookie of a console session authenticates the caller
-	Ours     bool                // only the console of Pharos calls it: writes need its header
-	Unmasked bool                // programs read configs by it, so secrets are hidden only on the console's port
-	Stays    bool                // if its module is switched off it says so; other routes are unknown then
+	Audited  bool                // always audited, even if it is public or read-only
+	Login    bool                // a login route, whose denied requests are audited
+	WhoAmI   bool                // returns the caller's identity; missing credentials do not count as a denial
+	Session  Use                 // whether the console's session cookie is accepted
+	Ours     bool                // console-only route; writes require the X-Console header
+	Unmasked bool                // applications read configs here, so secrets are masked only on the console port
+	Stays    bool                // reports that its module is disabled, instead of becoming an unknown route
 	Do       Handler
 
 	// Action names the operation in previews, such as "publish". A route that has an Action gets a
@@ -205,8 +207,8 @@ type Route struct {
 	DryRun bool
 }
 
-// PerPath returns a copy of the row for each of its paths, with that one as Path. Middlewares,
-// handlers and metrics see only these copies.
+// PerPath expands the route into one copy per path, each with only Path set. Middlewares, handlers
+// and metrics see only these copies.
 func (r *Route) PerPath() []Route {
 	paths := r.Paths
 	if r.Path != "" || len(paths) == 0 {
@@ -220,7 +222,7 @@ func (r *Route) PerPath() []Route {
 	return rows
 }
 
-// Below returns a function that makes the Paths of a row: the same ending below each base.
+// Below returns a function that builds Route.Paths by appending a suffix to each base path.
 func Below(bases ...string) func(ending string) []string {
 	return func(ending string) []string {
 		paths := make([]string, len(bases))
@@ -231,29 +233,29 @@ func Below(bases ...string) func(ending string) []string {
 	}
 }
 
-// Use is how far the cookie of a console session authenticates calls of a route.
+// Use is a route's policy for accepting the console's session cookie.
 type Use uint8
 
-// The uses. A browser sends the cookie with every request that any page causes, so by
-// itself it is accepted only where nothing changes and such a page could not read the
-// answer.
+// Session cookie policies. A browser attaches the cookie to requests from any page, so the cookie
+// alone is accepted only on routes that change nothing and whose response a cross-origin page
+// cannot read.
 const (
-	// Ignored does not accept the cookie.
+	// Ignored never accepts the cookie.
 	Ignored Use = iota
-	// WithHeader accepts the cookie together with the console's header, which no page of
-	// another origin can send.
+	// WithHeader accepts the cookie together with the X-Console header, which a cross-origin page
+	// cannot send.
 	WithHeader
-	// Alone accepts the cookie by itself, for calls in which a browser cannot send a header.
+	// Alone accepts the cookie by itself, for requests to which a browser cannot add a header.
 	Alone
 )
 
-// Any is the Method of a route that answers every verb.
+// Any is the Method of a route that accepts every HTTP method.
 const Any = "ANY"
 
-// ErrNoAccess is returned for a route without a declared access.
+// ErrNoAccess means that a route's Access is missing or incomplete.
 var ErrNoAccess = errors.New("no access declared")
 
-// Check returns an error for an invalid row.
+// Check returns an error if the route lacks a valid Access, a handler or a dialect.
 func (r *Route) Check() error {
 	if !r.Access.declared() {
 		return fmt.Errorf("%s %s: %w", r.Method, r.Path, ErrNoAccess)

@@ -5,20 +5,20 @@ import (
 	"strings"
 )
 
-// commonSafeParams are the parameters that mean the same on every route and hold no secret:
-// the names of resources and users, paging, and the options of a change.
+// commonSafeParams are the parameters that have the same meaning on every route and never hold a
+// secret: resource and user names, paging, and change options.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only table
 var commonSafeParams = strings.Fields(`
 	namespaceId namespace tenant groupName group dataId serviceName username srcUser src_user
 	pageNo pageSize cursor limit sort order language note confirm masked`)
 
-// DeclareSafe declares that the values of the named parameters may be logged for each row, and
-// returns rows. The names are separated by white space. Resource names, user names and paging
-// parameters are always included.
+// DeclareSafe sets the Safe field of each route in rows, and returns rows. names is a
+// space-separated list of the parameters whose values may be logged. Resource names, user names and
+// paging parameters are always included.
 //
-// Do not declare a parameter that can carry a credential, config content, or text to search for
-// in config content.
+// Do not declare a parameter that can carry a credential, config content, or text to search for in
+// config content.
 func DeclareSafe(names string, rows []Route) []Route {
 	safe := slices.Concat(commonSafeParams, strings.Fields(names))
 	for i := range rows {
@@ -30,8 +30,8 @@ func DeclareSafe(names string, rows []Route) []Route {
 // SafeParams returns the parameters whose values may be logged for a request.
 type SafeParams func(method, path string) []string
 
-// SafeParamsOf returns the declarations of rows that are served under contextPath. A request that
-// matches no row gets only the parameters that are common to all routes.
+// SafeParamsOf returns a SafeParams for the routes in rows, which are served under contextPath. For
+// a request that matches no route, only the parameters that are common to all routes are safe.
 func SafeParamsOf(contextPath string, rows []*Route) SafeParams {
 	type endpoint struct{ method, path string }
 	exact := map[endpoint][]string{}

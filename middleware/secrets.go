@@ -9,8 +9,9 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Reveals is Allows for secrets. On the port of a console that needs a login, the routes for
-// clients, which may need none, show them only to a user with the permission.
+// Reveals is like Allows, but decides whether secrets are shown unmasked. On the console port, if
+// the console requires a login, it demands an authenticated user with the permission, even on
+// client routes that otherwise need no authentication.
 func (q *Request) Reveals(r auth.Resource, action auth.Action) bool {
 	if q.veiled {
 		return q.guard != nil && q.User != "" && q.guard.o.Auth.Authorize(q.User, r, action) == nil
@@ -18,14 +19,15 @@ func (q *Request) Reveals(r auth.Resource, action auth.Action) bool {
 	return q.Allows(r, action)
 }
 
-// look is the secrets of one config that an answer has.
+// secretAccess lists the secrets of one config that a response reveals.
 type look struct {
 	at    auth.Resource
 	paths []string
 }
 
-// Shows notes for the audit log that the answer has the secrets of a config at these paths.
-// Versions of one config that follow each other are one look.
+// Shows records, for the audit log, that the response reveals the secrets at the given paths in
+// config r. Consecutive calls for the same config, such as for several versions, share one audit
+// record.
 func (q *Request) Shows(r auth.Resource, paths []string) {
 	if n := len(q.looks); n == 0 || q.looks[n-1].at != r {
 		q.looks = append(q.looks, look{at: r})
@@ -34,7 +36,8 @@ func (q *Request) Shows(r auth.Resource, paths []string) {
 	last.paths = append(last.paths, paths...)
 }
 
-// record returns the record of a look, which has the keys but no value.
+// auditRecord returns the audit record for the access. It contains the secrets' paths, but not
+// their values.
 func (l look) record(q *Request) audit.Record {
 	slices.Sort(l.paths)
 	return audit.Record{

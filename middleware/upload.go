@@ -13,23 +13,24 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// heldUpload is up to which size an uploaded file is kept in memory; larger ones are
-// stored on the disk.
+// maxInMemoryUpload is the size above which an uploaded file is stored on disk instead of in
+// memory.
 const heldUpload = 1 << 20
 
-// Upload is an uploaded file of a form. It exists as long as the request.
+// Upload is a file from a multipart form. It is valid only until the request completes.
 type Upload struct {
 	io.ReaderAt
 
 	size int64
-	disk *os.File // nil if it is in memory
+	disk *os.File // nil if the file is in memory
 }
 
-// Size returns its length in bytes.
+// Size returns the file's size in bytes.
 func (u *Upload) Size() int64 { return u.size }
 
-// receive stores a file, a large one in dir. Nothing of it is left there after this
-// process ends, however that happens.
+// receiveUpload reads a file into memory or, if it is large, into a temporary file in dir. It
+// unlinks the temporary file immediately where the OS allows that, so that even a crash leaves
+// nothing behind.
 func receive(r io.Reader, dir string) (*Upload, error) {
 	head, err := io.ReadAll(io.LimitReader(r, heldUpload+1))
 	if err != nil || len(head) <= heldUpload {
@@ -40,7 +41,7 @@ func receive(r io.Reader, dir string) (*Upload, error) {
 		return nil, err
 	}
 	u := &Upload{ReaderAt: f, disk: f}
-	_ = os.Remove(f.Name()) // if an open file cannot be removed, drop removes it
+	_ = os.Remove(f.Name()) // If an open file cannot be removed, discard removes it later.
 	u.size, err = io.Copy(f, io.MultiReader(bytes.NewReader(head), r))
 	if err != nil {
 		return nil, errors.Join(err, u.drop())
@@ -48,24 +49,24 @@ func receive(r io.Reader, dir string) (*Upload, error) {
 	return u, nil
 }
 
-// drop removes the file from the disk.
+// discard closes and removes the temporary file, if any.
 func (u *Upload) drop() error {
 	if u.disk == nil {
 		return nil
 	}
 	err := u.disk.Close()
-	_ = os.Remove(u.disk.Name()) // usually removed already
+	_ = os.Remove(u.disk.Name()) // The file is usually unlinked already.
 	return err
 }
 
-// slowUpload is how many bytes of a file have to arrive per second, in addition to the
-// time that every body has.
+// minUploadRate is the slowest accepted upload, in bytes per second. It extends the read deadline
+// in proportion to the upload's size.
 const slowUpload = 512 << 10
 
 func isParts(contentType string) bool { return strings.HasPrefix(contentType, "multipart/form-data") }
 
-// parts adds the parts of a multipart form. The limit is for the whole form; parts that
-// are not files have the limit of other forms in addition.
+// parseMultipart adds the fields and files of a multipart form. l.upload limits the whole body, and
+// l.form limits the total size of the non-file fields.
 func (p *Params) parts(r *http.Request, l *bodyLimits) error {
 	tooLarge := func() error {
 		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes; raise pharos.limits.upload to allow larger uploads", l.upload)
@@ -107,7 +108,8 @@ func (p *Params) parts(r *http.Request, l *bodyLimits) error {
 	}
 }
 
-// part adds one part, and returns how many bytes of a form it has.
+// addPart adds one field or file, and returns the bytes that count toward the form limit, which is
+// 0 for a file. remaining is the unused part of that limit.
 func (p *Params) part(part *multipart.Part, room int64, dir string) (int64, error) {
 	if part.FileName() != "" {
 		u, err := receive(part, dir)

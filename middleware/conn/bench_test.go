@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
-// BenchmarkRequest measures the processor time of a request over a kept connection, its
-// client included, with net/http's own connection and with the one of a Budget.
+// BenchmarkRequest measures the CPU time of a keep-alive request, including the client's, with and
+// without a Budget's connection wrapper.
 func BenchmarkRequest(b *testing.B) {
 	for _, limited := range []bool{false, true} {
 		name := map[bool]string{false: "plain", true: "limited"}[limited]

@@ -1,6 +1,8 @@
-// Package conn is what a server does with its connections around the HTTP requests: it
-// limits how many there are, saves work while a request is handled, and notices callers
-// who have hung up.
+// Package conn manages a server's connections below the HTTP layer.
+//
+// A [Budget] limits the number of open connections across listeners. The connections that it
+// accepts also avoid most of the system calls that net/http makes around each request. [Pulse] and
+// [HungUp] together detect requests whose clients gave up while the process was paused.
 package conn
 
 import (
@@ -11,34 +13,35 @@ import (
 	"time"
 )
 
-// TooMany is sent to an HTTP connection over the limit, before any request is read.
+// TooMany is the HTTP response for a connection over the limit. It is sent without reading a
+// request.
 const TooMany = "HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain;charset=UTF-8\r\nConnection: close\r\nContent-Length: 47\r\n\r\ntoo many connections: try another server, later"
 
-// refusalTime limits the sending of a refusal.
+// rejectTimeout limits the write of a rejection message.
 const refusalTime = 100 * time.Millisecond
 
-// keptShare is the part of a budget that is kept for each listener, as 1/keptShare:
-// clients that fill one port leave the other ports reachable.
+// reserveDivisor reserves a tenth of a budget for each listener, so that clients that fill one port
+// leave the other ports reachable.
 const keptShare = 10
 
-// Budget limits how many connections may be open at once, in all listeners that share it.
-// It is safe for concurrent use.
+// Budget limits the total number of open connections across several listeners. It is safe for
+// concurrent use.
 type Budget struct {
 	limit int
-	kept  int // for each listener
+	kept  int // connections reserved for each listener
 
-	mu  sync.Mutex // guards the following field, and open of every listener
+	mu  sync.Mutex // guards listeners, and each listener's open count
 	all []*limited
 }
 
-// NewBudget returns a budget of limit connections.
+// NewBudget returns a Budget that allows limit connections.
 func NewBudget(limit int) *Budget {
 	return &Budget{limit: limit, kept: limit / keptShare}
 }
 
-// Limit returns l with no more connections open at once than the budget has for it. A
-// further one is sent refusal and closed, so that the others are served as before. open
-// returns how many connections of l are open.
+// Limit wraps l so that its connections count against the budget. A connection over the limit is
+// sent the string rejection and closed; existing connections are unaffected. open returns the
+// listener's number of open connections.
 func (b *Budget) Limit(l net.Listener, refusal string) (_ net.Listener, open func() int64) {
 	x := &limited{Listener: l, budget: b, refusal: refusal}
 	b.mu.Lock()
@@ -47,7 +50,7 @@ func (b *Budget) Limit(l net.Listener, refusal string) (_ net.Listener, open fun
 	return x, x.count
 }
 
-// Open counts the open connections of all listeners.
+// Open returns the number of open connections across all listeners.
 func (b *Budget) Open() (n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -57,9 +60,8 @@ func (b *Budget) Open() (n int) {
 	return n
 }
 
-// take counts one more connection of l, unless that is one too many. Each other
-// listener takes from the budget what it has open, or what is kept for it if that is
-// more.
+// acquire counts a new connection for l, or returns false if the budget is exhausted. Every other
+// listener is charged for its open connections or its reserve, whichever is larger.
 func (b *Budget) take(l *limited) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -108,7 +110,7 @@ func (l *limited) Accept() (net.Conn, error) {
 			x.init(c)
 			return x, nil
 		}
-		// So few bytes fit into the socket's buffer at once: no goroutine is needed.
+		// The message fits in the socket buffer, so writing it does not stall the accept loop.
 		if l.refusal != "" {
 			_ = c.SetDeadline(time.Now().Add(refusalTime))
 			_, _ = c.Write([]byte(l.refusal))
@@ -124,10 +126,11 @@ type counted struct {
 	once sync.Once
 }
 
-// Socket returns the connection without what serves net/http. Only Close of c frees its place.
+// Socket returns the underlying connection, without the optimizations for net/http. The caller must
+// still close c to release its slot in the budget.
 func (c *counted) Socket() net.Conn { return c.Conn }
 
-// SyscallConn implements syscall.Conn if the connection does.
+// SyscallConn implements syscall.Conn. It fails if the underlying connection does not.
 func (c *counted) SyscallConn() (syscall.RawConn, error) {
 	if s, ok := c.Conn.(syscall.Conn); ok {
 		return s.SyscallConn()

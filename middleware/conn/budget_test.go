@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
-// port is a listener with a budget, and what it has accepted.
+// testPort is a listener with a budget, and its accepted connections.
 type port struct {
 	t    *testing.T
 	l    net.Listener
@@ -54,8 +54,7 @@ func (p *port) dial() net.Conn {
 	return c
 }
 
-// takes opens n connections, which have to be served, and returns the server's
-// ends.
+// mustAccept opens n connections that must be accepted, and returns their server ends.
 func (p *port) takes(n int) []net.Conn {
 	p.t.Helper()
 	var out []net.Conn
@@ -68,21 +67,20 @@ func (p *port) takes(n int) []net.Conn {
 	return out
 }
 
-// refuses opens a connection that is to be refused, and returns the answer.
+// mustReject opens a connection that must be rejected, and returns the rejection message.
 func (p *port) refuses() string {
 	p.t.Helper()
-	b, err := io.ReadAll(p.dial()) // ends when the server closes
+	b, err := io.ReadAll(p.dial()) // ReadAll returns when the server closes the connection.
 	if err != nil && !strings.Contains(err.Error(), "reset") {
 		p.t.Fatal(err)
 	}
 	return string(b)
 }
 
-// TestBudgetIsShared: two ports have no more connections than the budget, and
-// neither takes from the other what is kept for it.
+// Two listeners share one budget, and neither can use the other's reserve.
 func TestBudgetIsShared(t *testing.T) {
 	t.Parallel()
-	b := conn.NewBudget(20) // 2 of which are kept for each
+	b := conn.NewBudget(20) // Each listener has a reserve of 2.
 	web, calls := listenWith(t, b, conn.TooMany), listenWith(t, b, "")
 	many := calls.takes(18)
 	if said := calls.refuses(); said != "" {
@@ -95,7 +93,7 @@ func TestBudgetIsShared(t *testing.T) {
 	if web.open() != 2 || calls.open() != 18 {
 		t.Errorf("%d and %d connections are open, want 2 and 18", web.open(), calls.open())
 	}
-	for _, c := range many[:5] { // a slot that one port frees is free for all
+	for _, c := range many[:5] { // A slot that one listener frees is available to both.
 		_ = c.Close()
 		_ = c.Close()
 	}

@@ -9,14 +9,14 @@ import (
 
 type contextKey struct{}
 
-// WithConn keeps the connection of requests in their context: it is the
-// ConnContext of a http.Server.
+// WithConn stores c in the context for HungUp. Use it as http.Server.ConnContext.
 func WithConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, contextKey{}, c)
 }
 
-// HungUp reports whether the caller of a request has closed its connection, as
-// the kernel knows at once. It is false where the connection cannot be asked.
+// HungUp reports whether ctx is canceled or the request's client has closed its connection. It
+// queries the kernel, which learns of a close before net/http does. If the socket cannot be
+// queried, the client is assumed to be connected.
 func HungUp(ctx context.Context) bool {
 	if ctx.Err() != nil {
 		return true

@@ -7,14 +7,14 @@ import (
 	"syscall"
 )
 
-// closed reports whether the other end of a connection has closed it. It only peeks, so
-// a goroutine may read from the connection at the same time.
+// isPeerClosed reports whether the remote end has closed the connection. It only peeks, so it is
+// safe to call during a concurrent read.
 func closed(raw syscall.RawConn) (is bool) {
 	err := raw.Control(func(fd uintptr) {
 		var b [1]byte
 		n, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 		if err == nil {
-			is = n == 0 // bytes are a next request
+			is = n == 0 // Any data belongs to the next request.
 		} else {
 			is = !errors.Is(err, syscall.EAGAIN) && !errors.Is(err, syscall.EINTR)
 		}

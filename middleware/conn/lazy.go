@@ -9,50 +9,52 @@ import (
 )
 
 const (
-	// patience is how long a watch of the connection waits before it reads: few
-	// requests take as long.
+	// watchDelay is how long a background read waits before it reads from the socket. Most requests
+	// finish sooner.
 	patience = 100 * time.Millisecond
-	// lateness is by how much a far deadline may be late, so that one that moves
-	// on with each request is not set for each.
+	// deadlineSlack is how late a distant read deadline may fire. It lets a deadline that advances
+	// with each request be set only occasionally.
 	lateness = time.Second
-	// far is how distant a deadline is that may be late.
+	// slackThreshold is the distance beyond which a deadline gets deadlineSlack.
 	far = 10 * lateness
 )
 
-// lazy is a connection that does what net/http wants around every request only when it
-// is needed. While a handler works, net/http reads a single byte in another goroutine, to
-// notice a client that leaves, and ends that read by a deadline in the past: a failing
-// read from the socket, and a goroutine to wake. It also sets half a dozen deadlines per
-// request. So a read of one byte waits for that deadline here first, and goes to the
-// socket only if none comes for a while: a client that leaves is noticed up to two times
-// patience later. And a deadline is kept here until a read depends on it.
+// lazyConn avoids most of the socket operations that net/http performs around each request.
 //
-// That saves a tenth of the processor time of a small request over a kept connection,
-// its client included: see BenchmarkRequest.
+// While a handler runs, net/http reads one byte in a background goroutine to detect a disconnect,
+// and then aborts that read with a past deadline. This costs a failed system call and a goroutine
+// wakeup. lazyConn parks such a read, called a watch, and passes it to the socket only if it is not
+// aborted soon. A disconnect is therefore noticed up to twice watchDelay later.
+//
+// net/http also sets about six deadlines per request. lazyConn applies a read deadline to the
+// socket only when a read depends on it.
+//
+// Together, these save about 10% of the CPU time of a small keep-alive request, including the
+// client's; see BenchmarkRequest.
 type lazy struct {
 	net.Conn
 
-	reading atomic.Int32 // reads from Conn that are under way; added to under mu
+	reading atomic.Int32 // reads in progress on Conn; incremented with mu held
 
 	mu    sync.Mutex // guards the following fields
-	cond  sync.Cond  // of watch
-	want  time.Time  // the read deadline that was asked for
-	set   time.Time  // the one that Conn has
+	cond  sync.Cond  // signaled when a parked watch is resolved
+	want  time.Time  // the read deadline that the caller set
+	set   time.Time  // the read deadline that is set on Conn
 	watch watchState
-	turn  uint32 // counts the watches
-	seen  uint32 // turn when the timer was set
-	armed bool   // the timer runs
+	turn  uint32 // number of watches so far
+	seen  uint32 // watchSeq when the timer was started
+	armed bool   // the timer is running
 	timer *time.Timer
 }
 
-// watchState is where a read of one byte stands that has not gone to the socket.
+// watchState is the state of a one-byte read that has not reached the socket.
 type watchState uint8
 
 const (
 	noWatch watchState = iota
-	waiting            // for its deadline, or for its patience to end
-	ended              // by its deadline
-	going              // to the socket
+	waiting            // waiting for a deadline or for watchDelay
+	ended              // its deadline has passed
+	going              // about to read from the socket
 )
 
 func (c *lazy) init(conn net.Conn) {
@@ -77,8 +79,8 @@ func (c *lazy) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
-// await waits until a read of one byte has to go to the socket; false says that
-// its deadline has come. The caller holds mu.
+// parkWatch blocks a one-byte read. It returns true if the read must proceed to the socket, and
+// false if its deadline has passed. The caller must hold c.mu.
 func (c *lazy) await() bool {
 	if c.late() {
 		return false
@@ -96,7 +98,7 @@ func (c *lazy) await() bool {
 	return ok
 }
 
-// late reports whether the deadline that was asked for has come.
+// isPastDeadline reports whether the requested read deadline has passed.
 func (c *lazy) late() bool { return !c.want.IsZero() && !c.want.After(time.Now()) }
 
 func (c *lazy) arm() {
@@ -108,9 +110,9 @@ func (c *lazy) arm() {
 	}
 }
 
-// tick sends a watch to the socket that was there when the timer was set. The
-// timer goes on by itself on a busy connection: setting it for each request
-// would cost more than what is saved.
+// onTimer releases a watch that has been parked since the timer started. For a newer watch, it
+// restarts the timer instead, because resetting the timer on every request would cost more than
+// lazyConn saves.
 func (c *lazy) tick() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,8 +132,8 @@ func (c *lazy) resolve(to watchState) {
 	c.cond.Signal()
 }
 
-// settle gives the connection the deadline that was asked for, or one that is
-// later by up to slack. The caller holds mu.
+// applyDeadline sets the requested read deadline on the socket, or one up to slack later. The
+// caller must hold c.mu.
 func (c *lazy) settle(slack time.Duration) error {
 	if c.want.Equal(c.set) {
 		return nil
@@ -182,7 +184,7 @@ func (c *lazy) Close() error {
 	}
 	err := c.Conn.Close()
 	if c.watch == waiting {
-		c.resolve(going) // where the read fails, as the connection is closed
+		c.resolve(going) // The read then fails on the closed socket.
 	}
 	c.mu.Unlock()
 	return err

@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// piped is a listener that accepts one end of a pipe, once.
+// pipeListener is a listener whose Accept returns a fixed connection.
 type piped struct {
 	net.Listener
 	conn net.Conn
@@ -23,7 +23,7 @@ type piped struct {
 
 func (p *piped) Accept() (net.Conn, error) { return p.conn, nil }
 
-// seen is a connection that counts what comes through to it.
+// countingConn counts the reads and read deadlines that reach it.
 type seen struct {
 	net.Conn
 	reads, deadlines atomic.Int32
@@ -39,8 +39,8 @@ func (s *seen) SetReadDeadline(t time.Time) error {
 	return s.Conn.SetReadDeadline(t)
 }
 
-// accepted is a connection as the server gets it, what it stands on, and the
-// client's end.
+// acceptPipe returns a server connection from a Budget, its underlying connection, and the client's
+// end.
 func accepted(t *testing.T) (c net.Conn, under *seen, client net.Conn) {
 	t.Helper()
 	client, server := net.Pipe()
@@ -57,7 +57,7 @@ func accepted(t *testing.T) (c net.Conn, under *seen, client net.Conn) {
 	return c, under, client
 }
 
-// watch reads one byte as net/http does while a handler works.
+// startWatch reads one byte in the background, as net/http does while a handler runs.
 func watch(c net.Conn) chan error {
 	done := make(chan error, 1)
 	go func() {
@@ -67,7 +67,7 @@ func watch(c net.Conn) chan error {
 	return done
 }
 
-var longAgo = time.Unix(1, 0) // what net/http ends its watch with
+var longAgo = time.Unix(1, 0) // the deadline with which net/http aborts its background read
 
 func TestWatchThatEndsSoonDoesNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -81,7 +81,7 @@ func TestWatchThatEndsSoonDoesNotRead(t *testing.T) {
 			}
 			set(t, c, time.Time{})
 		}
-		set(t, c, longAgo) // before the goroutine that reads is there
+		set(t, c, longAgo) // Abort before the read has started.
 		if err := <-watch(c); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("%v, want a deadline", err)
 		}
@@ -103,7 +103,7 @@ func TestWatchThatLastsReads(t *testing.T) {
 		{"a deadline comes", func(c, _ net.Conn) { _ = c.SetReadDeadline(time.Now().Add(time.Second)) }, os.ErrDeadlineExceeded},
 		{"the server closes", func(c, _ net.Conn) { _ = c.Close() }, io.ErrClosedPipe},
 	} {
-		for _, after := range []time.Duration{0, time.Minute} { // while it waits, and while it reads
+		for _, after := range []time.Duration{0, time.Minute} { // while the watch is parked, and after it has reached the socket
 			t.Run(test.name+" after "+after.String(), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					c, _, client := accepted(t)
@@ -158,7 +158,7 @@ func TestFarDeadlinesAreSetSeldom(t *testing.T) {
 				_, _ = client.Write([]byte("xy"))
 			}
 		}()
-		for range 1000 { // in ten seconds
+		for range 1000 { // ten seconds in total
 			set(t, c, time.Now().Add(time.Minute))
 			if _, err := io.ReadFull(c, make([]byte, 2)); err != nil {
 				t.Fatal(err)
@@ -169,7 +169,7 @@ func TestFarDeadlinesAreSetSeldom(t *testing.T) {
 		if n := under.deadlines.Load(); n > 12 {
 			t.Errorf("%d deadlines", n)
 		}
-		set(t, c, time.Now().Add(2*time.Second)) // a nearer one counts at once
+		set(t, c, time.Now().Add(2*time.Second)) // An earlier deadline applies immediately.
 		began := time.Now()
 		if _, err := c.Read(make([]byte, 2)); !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(began) != 2*time.Second {
 			t.Errorf("%v after %v", err, time.Since(began))
@@ -177,7 +177,7 @@ func TestFarDeadlinesAreSetSeldom(t *testing.T) {
 	})
 }
 
-// A handler that takes long learns that its client has left.
+// A long-running handler's context is canceled when its client disconnects.
 func TestHandlerLearnsThatTheClientLeft(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

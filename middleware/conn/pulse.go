@@ -7,29 +7,29 @@ import (
 )
 
 const (
-	// pulseEvery is how often a Pulse beats.
+	// tickInterval is how often a Pulse records that the process is running.
 	pulseEvery = 250 * time.Millisecond
-	// skipped is how late a beat has to be to show that the process stood still. It
-	// is the least time after which clients give up.
+	// pauseThreshold is the gap between ticks that indicates a pause. It equals the shortest client
+	// timeout.
 	skipped = time.Second
-	// wary is for how long afterwards requests may be read that arrived before.
+	// staleRequestWindow is how long after a pause the server may still be reading requests that
+	// arrived during it.
 	wary = 10 * time.Second
 )
 
-// Pulse notices that the process stood still a short while ago: because of SIGSTOP, of a
-// virtual machine that was moved, or of an overloaded one. Requests that arrived
-// meanwhile are read when it goes on, even if their callers have long turned to another
-// server.
+// Pulse is a pause detector. It notices that the process was recently paused, for example by
+// SIGSTOP, a virtual machine migration or overload. Requests that arrive during a pause are read
+// afterward, although their clients may have failed over to another server long before.
 type Pulse struct {
 	began time.Time
-	last  atomic.Int64 // ns since began; 0: it does not run
-	until atomic.Int64 // ns since began
+	last  atomic.Int64 // last tick, in ns since start; 0 while Run is not running
+	until atomic.Int64 // end of staleRequestWindow, in ns since start
 }
 
-// NewPulse returns a Pulse. It notices nothing before Run.
+// NewPulse returns a Pulse, which detects pauses only while Run is running.
 func NewPulse() *Pulse { return &Pulse{began: time.Now()} }
 
-// Run beats until ctx ends.
+// Run watches for pauses until ctx is canceled.
 func (p *Pulse) Run(ctx context.Context) error {
 	tick := time.NewTicker(pulseEvery)
 	defer tick.Stop()
@@ -56,8 +56,8 @@ func (p *Pulse) late(now time.Duration) bool {
 	return last > 0 && now-last > skipped
 }
 
-// Skipped reports whether the process stood still a short while ago. It is right even
-// before the first beat after a stop.
+// Skipped reports whether the process was paused within the last ten seconds. It is accurate even
+// before the first tick after a pause.
 func (p *Pulse) Skipped() bool {
 	now := time.Since(p.began)
 	return int64(now) < p.until.Load() || p.late(now)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestPulse has beats come late, as after a stop.
+// A late tick is detected as a pause.
 func TestPulse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPulse()
@@ -23,16 +23,16 @@ func TestPulse(t *testing.T) {
 			}
 		}
 		step(0, false, false)
-		step(5*time.Second, true, false) // it did not run yet
+		step(5*time.Second, true, false) // There was no earlier tick.
 		step(pulseEvery, true, false)
 		step(skipped, true, false)
-		step(skipped+time.Millisecond, false, true) // before the late beat
+		step(skipped+time.Millisecond, false, true) // Skipped is true even before the late tick.
 		step(0, true, true)
 		step(wary-time.Millisecond, false, true)
 	})
 }
 
-// TestPulseRuns has nothing stop it, for hours.
+// A running Pulse reports no false pauses over several hours.
 func TestPulseRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPulse()
