@@ -20,10 +20,10 @@ import (
 
 // Buffer limits and the flush interval of the access log.
 const (
-	accessLine  = 2 << 10  // longer request lines are truncated
-	accessFlush = 64 << 10 // a fuller buffer is flushed early
-	accessMost  = 1 << 20  // further lines are dropped
-	accessDelay = time.Second
+	maxRequestLineBytes    = 2 << 10  // longer request lines are truncated
+	accessLogFlushBytes    = 64 << 10 // a fuller buffer is flushed early
+	maxAccessLogBytes      = 1 << 20  // further lines are dropped
+	accessLogFlushInterval = time.Second
 )
 
 // AccessLog writes one line per request, in the default Tomcat format of Nacos:
@@ -33,10 +33,10 @@ const (
 // Requests never wait for the disk: lines are buffered, and Run writes them. If the buffer
 // overflows, lines are dropped, and a later line reports how many.
 type AccessLog struct {
-	out  io.Writer // guarded by writeMu
-	kick chan struct{}
+	out      io.Writer // guarded by writeMu
+	flushNow chan struct{}
 
-	writing sync.Mutex // held while writing to out; acquired before mu
+	writeMu sync.Mutex // held while writing to out; acquired before mu
 	mu      sync.Mutex // guards the following fields; never held during I/O
 	buf     []byte
 	spare   []byte
@@ -45,20 +45,20 @@ type AccessLog struct {
 
 // NewAccessLog returns an access log that writes to out.
 func NewAccessLog(out io.Writer) *AccessLog {
-	return &AccessLog{out: out, kick: make(chan struct{}, 1)}
+	return &AccessLog{out: out, flushNow: make(chan struct{}, 1)}
 }
 
 // Run flushes the buffer at least once per second until ctx is canceled. Call Flush afterward to
 // write the remaining lines.
 func (a *AccessLog) Run(ctx context.Context) error {
-	tick := time.NewTicker(accessDelay)
+	tick := time.NewTicker(accessLogFlushInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-		case <-a.kick:
+		case <-a.flushNow:
 		}
 		a.Flush()
 	}
@@ -67,8 +67,8 @@ func (a *AccessLog) Run(ctx context.Context) error {
 // Flush writes the buffered lines. If the write fails, the lines are discarded, and the next
 // successful flush reports them as dropped.
 func (a *AccessLog) Flush() {
-	a.writing.Lock()
-	defer a.writing.Unlock()
+	a.writeMu.Lock()
+	defer a.writeMu.Unlock()
 	a.mu.Lock()
 	lines, dropped := a.buf, a.dropped
 	a.buf, a.spare, a.dropped = a.spare[:0], nil, 0
@@ -94,14 +94,14 @@ func (a *AccessLog) Flush() {
 func (a *AccessLog) add(line []byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if len(a.buf)+len(line) > accessMost {
+	if len(a.buf)+len(line) > maxAccessLogBytes {
 		a.dropped++
 		return
 	}
 	a.buf = append(a.buf, line...)
-	if len(a.buf) > accessFlush {
+	if len(a.buf) > accessLogFlushBytes {
 		select {
-		case a.kick <- struct{}{}:
+		case a.flushNow <- struct{}{}:
 		default: // A flush is already pending.
 		}
 	}
@@ -117,33 +117,33 @@ func (a *AccessLog) WrapRoutes(h http.Handler, safe SafeParams) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		began := time.Now()
 		// Format the request line first, because handlers may modify the URL.
-		asked := [accessLine]byte{}
-		request := appendRequest(asked[:0], r.Method, r.URL, r.Proto, safe(r.Method, r.URL.Path))
-		rec := &recorder{ResponseWriter: w}
+		requestBuf := [maxRequestLineBytes]byte{}
+		request := appendRequest(requestBuf[:0], r.Method, r.URL, r.Proto, safe(r.Method, r.URL.Path))
+		rec := &responseRecorder{ResponseWriter: w}
 		h.ServeHTTP(rec, r)
-		line := [2 * accessLine]byte{}
+		line := [2 * maxRequestLineBytes]byte{}
 		a.add(rec.appendLine(line[:0], r, request, began))
 	})
 }
 
 // responseRecorder captures the status and size of a response.
-type recorder struct {
+type responseRecorder struct {
 	http.ResponseWriter
 
-	status int // 0 until a final status or a body has been written
-	bytes  int64
-	taken  bool
+	status   int // 0 until a final status or a body has been written
+	bytes    int64
+	hijacked bool
 }
 
 var (
-	_ http.Hijacker = (*recorder)(nil)
-	_ http.Flusher  = (*recorder)(nil)
+	_ http.Hijacker = (*responseRecorder)(nil)
+	_ http.Flusher  = (*responseRecorder)(nil)
 
 	errNoHijack = errors.New("the connection does not support hijacking")
 )
 
 // WriteHeader implements http.ResponseWriter.
-func (r *recorder) WriteHeader(status int) {
+func (r *responseRecorder) WriteHeader(status int) {
 	if r.status == 0 && status >= http.StatusOK {
 		r.status = status
 	}
@@ -151,7 +151,7 @@ func (r *recorder) WriteHeader(status int) {
 }
 
 // Write implements http.ResponseWriter.
-func (r *recorder) Write(p []byte) (int, error) {
+func (r *responseRecorder) Write(p []byte) (int, error) {
 	if r.status == 0 {
 		r.status = http.StatusOK
 	}
@@ -161,27 +161,27 @@ func (r *recorder) Write(p []byte) (int, error) {
 }
 
 // Hijack implements http.Hijacker. Long polls hijack the connection and write their own response.
-func (r *recorder) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+func (r *responseRecorder) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	h, ok := r.ResponseWriter.(http.Hijacker)
 	if !ok {
 		return nil, nil, errNoHijack
 	}
-	r.taken = true
+	r.hijacked = true
 	return h.Hijack()
 }
 
 // Flush implements http.Flusher.
-func (r *recorder) Flush() {
+func (r *responseRecorder) Flush() {
 	if f, ok := r.ResponseWriter.(http.Flusher); ok {
 		f.Flush()
 	}
 }
 
 // Unwrap returns the underlying writer, for http.ResponseController.
-func (r *recorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
+func (r *responseRecorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }
 
 // appendLine appends the log line for q. request is its formatted request line.
-func (r *recorder) appendLine(b []byte, q *http.Request, request []byte, began time.Time) []byte {
+func (r *responseRecorder) appendLine(b []byte, q *http.Request, request []byte, began time.Time) []byte {
 	host := hostOf(q.RemoteAddr)
 	b = append(b, host...)
 	b = append(b, " - - ["...)
@@ -190,7 +190,7 @@ func (r *recorder) appendLine(b []byte, q *http.Request, request []byte, began t
 	b = append(b, request...)
 	b = append(b, `" `...)
 	switch {
-	case r.taken:
+	case r.hijacked:
 		b = append(b, '-')
 	case r.status == 0: // net/http sends 200 if the handler writes nothing.
 		b = strconv.AppendInt(b, http.StatusOK, 10)
@@ -211,11 +211,11 @@ func (r *recorder) appendLine(b []byte, q *http.Request, request []byte, began t
 }
 
 func appendHeader(b []byte, v string) []byte {
-	const most = 256
+	const maxHeaderBytes = 256
 	if v == "" {
 		v = "-"
 	}
-	return appendEscaped(append(b, ' '), v[:min(len(v), most)])
+	return appendEscaped(append(b, ' '), v[:min(len(v), maxHeaderBytes)])
 }
 
 // appendRequest appends the HTTP request line. It redacts parameters that are not in safe, and
@@ -232,9 +232,9 @@ func appendRequest(b []byte, method string, u *url.URL, proto string, safe []str
 		b = append(b, sep)
 		sep = '&'
 		part = redactParam(part, safe)
-		b = appendEscaped(b, part[:min(len(part), accessLine)])
-		if len(b) > accessLine-64 {
-			b = append(b[:accessLine-64], "..."...)
+		b = appendEscaped(b, part[:min(len(part), maxRequestLineBytes)])
+		if len(b) > maxRequestLineBytes-64 {
+			b = append(b[:maxRequestLineBytes-64], "..."...)
 			break
 		}
 	}

@@ -75,7 +75,7 @@ func TestAccessLogLine(t *testing.T) {
 	}
 }
 
-func TestAccessLogOfATakenConnection(t *testing.T) {
+func TestAccessLogHijackedConnection(t *testing.T) {
 	var out bytes.Buffer
 	log := middleware.NewAccessLog(&out)
 	logged := make(chan struct{}) // The server does not wait for hijacked requests.
@@ -106,30 +106,30 @@ func TestAccessLogOfATakenConnection(t *testing.T) {
 }
 
 // chanWriter sends each write to a channel.
-type lines chan string
+type chanWriter chan string
 
-func (l lines) Write(p []byte) (int, error) {
+func (l chanWriter) Write(p []byte) (int, error) {
 	l <- string(p)
 	return len(p), nil
 }
 
 // fullDisk is a writer that fails while full is set.
-type stuck struct {
+type fullDisk struct {
 	bytes.Buffer
 
 	full bool
 }
 
-func (s *stuck) Write(p []byte) (int, error) {
+func (s *fullDisk) Write(p []byte) (int, error) {
 	if s.full {
 		return 0, errors.New("no space left")
 	}
 	return s.Buffer.Write(p)
 }
 
-func TestAccessLogIsWrittenInASecond(t *testing.T) {
+func TestAccessLogFlushInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		out := make(lines)
+		out := make(chanWriter)
 		log := middleware.NewAccessLog(out)
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
@@ -148,7 +148,7 @@ func TestAccessLogIsWrittenInASecond(t *testing.T) {
 }
 
 func TestAccessLogIsBounded(t *testing.T) {
-	out := &stuck{full: true}
+	out := &fullDisk{full: true}
 	log := middleware.NewAccessLog(out)
 	h := log.Wrap(http.NotFoundHandler())
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/x?"+strings.Repeat("a", 1000), http.NoBody)

@@ -35,22 +35,22 @@ type Call struct {
 // requests. It returns the user, which is empty if no authentication was required, and an error if
 // the call is denied.
 func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
-	mode := g.mode(c.Access)
-	if c.Access.Class == Public || mode == Off || g.fromServer(c.Header) {
+	mode := g.callMode(c.Access)
+	if c.Access.Class == Public || mode == Off || g.hasServerIdentity(c.Header) {
 		return "", nil
 	}
-	err = g.decide(ctx, mode, func() (err error) {
-		if user, err = g.identifyCall(ctx, mode, c); err != nil || c.Access.Self {
+	err = g.checkWithRefresh(ctx, mode, func() (err error) {
+		if user, err = g.authenticateCall(ctx, mode, c); err != nil || c.Access.Self {
 			return err
 		}
 		if ns := c.Resource.Namespace; c.Filtered && (g.o.Auth.Reach(user, ns).Reads || c.Access.Discovery && g.o.Auth.Discovers(user, ns)) {
 			return nil
 		}
-		return g.permit(user, c.Access, c.Resource)
+		return g.checkPermission(user, c.Access, c.Resource)
 	})
 	if err == nil {
 		if g.mayHaveDenied(c.Remote) {
-			g.denials.Clear(c.attempt())
+			g.denials.Clear(c.newAttempt())
 		}
 		return user, nil
 	}
@@ -58,11 +58,11 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 	if service.Is(err, service.Forbidden) {
 		account = user
 	}
-	err = g.refuse(ctx, c.Access.Class, mode, err, time.Now(), func() []any {
+	err = g.deny(ctx, c.Access.Class, mode, err, time.Now(), func() []any {
 		return []any{"call", c.Name, "user", user, "address", c.Remote}
 	})
-	if g.records(c.Access, err) {
-		g.denials.Record(c.attempt(), account)
+	if g.shouldRecordDenial(c.Access, err) {
+		g.denials.Record(c.newAttempt(), account)
 	}
 	return user, err
 }
@@ -70,14 +70,14 @@ func (g *Guard) Admit(ctx context.Context, c *Call) (user string, err error) {
 // Viewer returns the auth.Viewer for a user that Admit returned. Services use it to filter their
 // results by the user's permissions.
 func (g *Guard) Viewer(a *Access, user string) auth.Viewer {
-	if user == "" || g.mode(a) != Enforce {
+	if user == "" || g.callMode(a) != Enforce {
 		return auth.Viewer{}
 	}
 	return g.o.Auth.Viewer(&user)
 }
 
 // authenticateCall returns the user identified by the credentials in c's headers.
-func (g *Guard) identifyCall(ctx context.Context, mode Mode, c *Call) (string, error) {
+func (g *Guard) authenticateCall(ctx context.Context, mode Mode, c *Call) (string, error) {
 	token, ok := strings.CutPrefix(c.Header("Authorization"), "Bearer ")
 	if !ok || token == "" {
 		token = c.Header("accessToken")
@@ -88,7 +88,7 @@ func (g *Guard) identifyCall(ctx context.Context, mode Mode, c *Call) (string, e
 			return "", auth.ErrAnonymous
 		}
 		if token = c.Header("password"); !auth.IsNamed(token) {
-			return g.password(ctx, mode, login{name, token, hostOf(c.Remote), "a gRPC client"})
+			return g.checkPassword(ctx, mode, passwordLogin{name, token, hostOf(c.Remote), "a gRPC client"})
 		}
 	}
 	user, err := g.o.Auth.Token(token)
@@ -117,5 +117,5 @@ func (g *Guard) MayFollow(user string, r auth.Resource) bool {
 		return true
 	}
 	sdk := Access{Discovery: true}
-	return g.o.Auth.Authorize(user, sdk.narrowed(r), auth.Read) == nil
+	return g.o.Auth.Authorize(user, sdk.narrow(r), auth.Read) == nil
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // maxAuditValueBytes limits each client-supplied string in an audit record.
-const maxAudited = 256
+const maxAuditValueBytes = 256
 
 // Audit returns a middleware that writes audit records for administrative changes, console logins,
 // revealed secrets and denied requests. It must wrap Authorize. A failure to write a record is only
@@ -31,13 +31,13 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 		}
 		return func(q *Request) (any, error) {
 			v, err := next(q)
-			for _, seen := range q.looks {
-				write(seen.record(q))
+			for _, access := range q.secretAccesses {
+				write(access.auditRecord(q))
 			}
-			cause := saidNo(v, err)
-			if refused := denial(cause); audited(r, q, refused) {
-				rec := record(q, cause, refused)
-				describe(l, q, &rec)
+			cause := responseError(v, err)
+			if denied := isDenial(cause); shouldAudit(r, q, denied) {
+				rec := newAuditRecord(q, cause, denied)
+				completeRecord(l, q, &rec)
 				write(rec)
 			}
 			return v, err
@@ -47,7 +47,7 @@ func Audit(l *audit.Log, log *slog.Logger) Middleware {
 
 // isAttributable reports whether r can make changes that are attributed to a user or a job.
 // Instance registrations and heartbeats, whose routes have a Tag, are excluded.
-func acts(r *Route) bool {
+func isAttributable(r *Route) bool {
 	a := &r.Access
 	return !r.DryRun && (r.Audited && a.Action != Read || a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil))
 }
@@ -57,16 +57,16 @@ func acts(r *Route) bool {
 // and inside Forward, because the node that makes a change records it.
 func (g *Guard) Acting() Middleware {
 	return func(r *Route, next Handler) Handler {
-		if !acts(r) {
+		if !isAttributable(r) {
 			return next
 		}
 		return func(q *Request) (any, error) {
 			original := q.Gin.Request
 			defer func() { q.Gin.Request = original }()
 			q.act = &audit.Act{
-				User: bounded(q.User), Address: bounded(q.Address()), Note: bounded(q.Params.Get("note")), ID: rand.Text(),
-				Call:     bounded(original.Method + " " + original.URL.Path),
-				Stranger: r.Access.Class == Client && q.User == "" && g.mode(&Access{Class: Management}) == Enforce,
+				User: truncate(q.User), Address: truncate(q.Address()), Note: truncate(q.Params.Get("note")), ID: rand.Text(),
+				Call:     truncate(original.Method + " " + original.URL.Path),
+				Stranger: r.Access.Class == Client && q.User == "" && g.callMode(&Access{Class: Management}) == Enforce,
 			}
 			q.Gin.Request = original.WithContext(audit.With(original.Context(), q.act))
 			return next(q)
@@ -76,13 +76,13 @@ func (g *Guard) Acting() Middleware {
 
 // completeRecord fills in rec's before and after states from the request's writes. A successful
 // management request without recorded writes is reported through l.Called instead.
-func describe(l *audit.Log, q *Request, rec *audit.Record) {
+func completeRecord(l *audit.Log, q *Request, rec *audit.Record) {
 	if q.act == nil {
 		return
 	}
 	before, after, wrote := q.act.Written()
 	if rec.Before+rec.After == "" {
-		rec.Before, rec.After = bounded(before), bounded(after)
+		rec.Before, rec.After = truncate(before), truncate(after)
 	}
 	if !wrote && rec.Outcome == audit.Done && q.Route.Access.Class != Client && !q.Route.Unrecorded {
 		l.Called(rec, q.act)
@@ -90,13 +90,13 @@ func describe(l *audit.Log, q *Request, rec *audit.Record) {
 }
 
 // shouldAudit reports whether a request gets an audit record.
-func audited(r *Route, q *Request, refused bool) bool {
+func shouldAudit(r *Route, q *Request, denied bool) bool {
 	a := q.access
 	if a == nil {
 		a = &r.Access
 	}
 	writes := a.Action == Write && (a.Class == Management || r.Module == Config || r.Tag == nil)
-	return !q.anonymous && (refused || r.Audited || writes && !r.Login && !r.DryRun)
+	return !q.anonymous && (denied || r.Audited || writes && !r.Login && !r.DryRun)
 }
 
 // Verdict is implemented by response values that can report a failure in their body rather than in
@@ -108,7 +108,7 @@ type Verdict interface {
 
 // responseError returns err or, if v is a Verdict that reports a failure, that failure. It returns
 // nil for a successful response.
-func saidNo(v any, err error) error {
+func responseError(v any, err error) error {
 	w, ok := v.(Verdict)
 	if err != nil || !ok {
 		return err
@@ -131,7 +131,7 @@ func errorText(err error) string {
 }
 
 // isDenial reports whether err is an authentication or authorization failure.
-func denial(err error) bool {
+func isDenial(err error) bool {
 	if p, ok := errors.AsType[*PageError](err); ok {
 		return p.Status == http.StatusForbidden || p.Status == http.StatusUnauthorized
 	}
@@ -140,31 +140,31 @@ func denial(err error) bool {
 
 // truncate returns a copy of s that is cut off after maxAuditValueBytes. The copy does not retain
 // the request body.
-func bounded(s string) string {
-	if len(s) > maxAudited {
-		return s[:maxAudited] + "…"
+func truncate(s string) string {
+	if len(s) > maxAuditValueBytes {
+		return s[:maxAuditValueBytes] + "…"
 	}
 	return strings.Clone(s)
 }
 
-func record(q *Request, err error, refused bool) audit.Record {
+func newAuditRecord(q *Request, err error, denied bool) audit.Record {
 	r := audit.Record{
-		Time: q.Arrived, User: bounded(q.User), Address: q.Address(), Outcome: audit.Done,
-		Method: bounded(q.Gin.Request.Method), Path: bounded(q.Gin.Request.URL.Path), Resource: resourceOf(q),
+		Time: q.Arrived, User: truncate(q.User), Address: q.Address(), Outcome: audit.Done,
+		Method: truncate(q.Gin.Request.Method), Path: truncate(q.Gin.Request.URL.Path), Resource: resourceOf(q),
 		Params: map[string]string{}, Before: q.Before, After: q.After,
 	}
 	switch {
-	case refused:
-		r.Outcome, r.Error = audit.Denied, bounded(errorText(err))
+	case denied:
+		r.Outcome, r.Error = audit.Denied, truncate(errorText(err))
 	case err != nil:
-		r.Outcome, r.Error = audit.Failed, bounded(errorText(err))
+		r.Outcome, r.Error = audit.Failed, truncate(errorText(err))
 	}
 	q.Params.Each(func(name, value string) {
 		if name == "content" {
 			value = "md5 " + config.Digest(value) + ", " + strconv.Itoa(len(value)) + " bytes"
 		}
-		if len(r.Params) < maxAuditedParams {
-			r.Params[bounded(name)] = bounded(value)
+		if len(r.Params) < maxAuditParams {
+			r.Params[truncate(name)] = truncate(value)
 		}
 	})
 	r.Redact(q.Route.Safe)
@@ -172,7 +172,7 @@ func record(q *Request, err error, refused bool) audit.Record {
 }
 
 // maxAuditParams limits the number of parameters in an audit record.
-const maxAuditedParams = 50
+const maxAuditParams = 50
 
 // Secret reports whether a parameter's name suggests that its value is secret.
 //

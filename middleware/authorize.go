@@ -51,9 +51,9 @@ type Guard struct {
 	denials  *fleet.Denials // nil unless client authorization is enforced
 	counters [Management + 1][Enforce + 1]prometheus.Counter
 
-	reported   atomic.Int64 // when a denial was last logged as a warning, in Unix ns
-	unreported atomic.Int64 // denials since that warning
-	hostWarned atomic.Int64 // when a Host mismatch was last logged, in Unix ns
+	lastDenialWarning   atomic.Int64 // when a denial was last logged as a warning, in Unix ns
+	denialsSinceWarning atomic.Int64 // denials since that warning
+	lastHostWarning     atomic.Int64 // when a Host mismatch was last logged, in Unix ns
 }
 
 // NewGuard returns a Guard and registers its counters.
@@ -79,7 +79,7 @@ var (
 		Code: service.Forbidden,
 		Msg:  "until an administrator exists, this operation is allowed only from the server's own machine; create the first administrator and log in",
 	}
-	errCredentials = &service.Error{
+	errLoginRequired = &service.Error{
 		Code: service.Unauthorized,
 		Msg:  "this operation handles credentials, so it requires a login even when authorization is off; log in, or create the first administrator if none exists",
 	}
@@ -92,23 +92,23 @@ func (g *Guard) Authorize() Middleware {
 		if r.Access.Class == Public {
 			return next
 		}
-		own := g.switchOf(r)
+		configured := g.configuredMode(r)
 		return func(q *Request) (any, error) {
-			q.access, q.switched = r.access(&q.Params), own
+			q.access, q.configuredMode = r.accessFor(&q.Params), configured
 			if q.OnConsolePort() {
-				q.switched, q.veiled = max(own, g.console()), g.Closed()
+				q.configuredMode, q.onGuardedConsole = max(configured, g.consoleMode()), g.Closed()
 			}
-			mode := g.modeBy(q.switched, q.access)
-			if mode == Off || q.FromPeer || g.fromServer(q.HTTP().Header.Get) {
+			mode := g.effectiveMode(q.configuredMode, q.access)
+			if mode == Off || q.FromPeer || g.hasServerIdentity(q.HTTP().Header.Get) {
 				return next(q)
 			}
 			q.guard, q.mode = g, mode
 			if mode == Observe && q.access.Class == Management && q.access.Early == Local && !q.Local() {
 				q.mode = Enforce
-				return nil, g.denied(q, errNotLocal)
+				return nil, g.denyRequest(q, errNotLocal)
 			}
-			if err := g.decide(q.Context(), mode, func() error { return g.check(q) }); err != nil {
-				if err = g.denied(q, err); err != nil {
+			if err := g.checkWithRefresh(q.Context(), mode, func() error { return g.checkRequest(q) }); err != nil {
+				if err = g.denyRequest(q, err); err != nil {
 					g.recordRouteDenial(q, err)
 					return nil, q.setDeniedHeader(g.describeRouteDenial(q, err))
 				}
@@ -123,7 +123,7 @@ func (g *Guard) Authorize() Middleware {
 // checkWithRefresh returns the result of check. If check fails in a way that a recent change on
 // another node could have fixed, it refreshes the users and permissions and, if they changed, calls
 // check again.
-func (g *Guard) decide(ctx context.Context, mode Mode, check func() error) error {
+func (g *Guard) checkWithRefresh(ctx context.Context, mode Mode, check func() error) error {
 	version := g.o.Auth.Version()
 	err := check()
 	if err != nil && mode == Enforce && (service.Is(err, service.Forbidden) || errors.Is(err, auth.ErrExpired)) && g.o.Auth.Fresh(ctx, version) {
@@ -134,7 +134,7 @@ func (g *Guard) decide(ctx context.Context, mode Mode, check func() error) error
 
 // hasServerIdentity reports whether a request has the configured Nacos server identity header. A
 // User-Agent is never accepted as proof.
-func (g *Guard) fromServer(header func(name string) string) bool {
+func (g *Guard) hasServerIdentity(header func(name string) string) bool {
 	if g.o.IdentityKey == "" || g.o.IdentityValue == "" {
 		return false
 	}
@@ -142,10 +142,10 @@ func (g *Guard) fromServer(header func(name string) string) bool {
 	return v != "" && subtle.ConstantTimeCompare([]byte(v), []byte(g.o.IdentityValue)) == 1
 }
 
-func (g *Guard) check(q *Request) error {
-	user, err := g.identify(q)
-	if q.access.Credentials && q.switched == Off && errors.Is(err, auth.ErrAnonymous) {
-		return errCredentials
+func (g *Guard) checkRequest(q *Request) error {
+	user, err := g.authenticate(q)
+	if q.access.Credentials && q.configuredMode == Off && errors.Is(err, auth.ErrAnonymous) {
+		return errLoginRequired
 	} else if err != nil {
 		return err
 	}
@@ -154,19 +154,19 @@ func (g *Guard) check(q *Request) error {
 	if a.Each || a.Self || a.Owners && g.o.Auth.OwnsSome(user) {
 		return nil // The handler checks the permissions itself.
 	}
-	return eachResource(q, a, func(r auth.Resource) error { return g.permit(user, a, r) })
+	return eachResource(q, a, func(r auth.Resource) error { return g.checkPermission(user, a, r) })
 }
 
 // checkPermission returns nil if user may perform a's action on r.
-func (g *Guard) permit(user string, a *Access, r auth.Resource) error {
-	err := g.o.Auth.Authorize(user, a.narrowed(r), action(a.Action))
+func (g *Guard) checkPermission(user string, a *Access, r auth.Resource) error {
+	err := g.o.Auth.Authorize(user, a.narrow(r), authAction(a.Action))
 	if err == nil && a.Discovery && a.Action == Write {
 		g.o.Auth.Registers(user, r)
 	}
 	return err
 }
 
-func action(a Action) auth.Action {
+func authAction(a Action) auth.Action {
 	if a == Write {
 		return auth.Write
 	}
@@ -175,15 +175,15 @@ func action(a Action) auth.Action {
 
 // denyRequest handles an HTTP request that failed authorization. It returns the error for the
 // client, or nil in Observe mode.
-func (g *Guard) denied(q *Request, err error) error {
-	if q.Route.WhoAmI && q.mute() && q.Cookie(SessionCookie) == "" {
+func (g *Guard) denyRequest(q *Request, err error) error {
+	if q.Route.WhoAmI && q.lacksCredentials() && q.Cookie(SessionCookie) == "" {
 		q.anonymous = true
 		if q.mode == Observe {
 			return nil
 		}
 		return &PageError{Status: http.StatusForbidden, Msg: auth.ErrAnonymous.Msg, Code: auth.ErrAnonymous.Code}
 	}
-	return g.refuse(q.Context(), q.access.Class, q.mode, err, q.Arrived, func() []any {
+	return g.deny(q.Context(), q.access.Class, q.mode, err, q.Arrived, func() []any {
 		return []any{"method", q.Gin.Request.Method, "path", q.Gin.Request.URL.Path, "user", q.User, "address", q.Address()}
 	})
 }
@@ -191,13 +191,13 @@ func (g *Guard) denied(q *Request, err error) error {
 // deny counts and logs a denial, and returns the error for the client, or nil in Observe mode.
 // Errors that are not denials are returned unchanged. attrs returns the log attributes that
 // describe the request.
-func (g *Guard) refuse(ctx context.Context, class Class, mode Mode, err error, now time.Time, who func() []any) error {
+func (g *Guard) deny(ctx context.Context, class Class, mode Mode, err error, now time.Time, attrs func() []any) error {
 	e, ok := err.(*service.Error) //nolint:errorlint // the auth service does not wrap its errors
 	if !ok || mode != Observe && e.Code != service.Unauthorized && e.Code != service.Forbidden {
 		return err
 	}
 	g.counters[class][mode].Inc()
-	g.report(ctx, mode, e.Msg, now, who)
+	g.logDenial(ctx, mode, e.Msg, now, attrs)
 	if mode == Observe {
 		return nil
 	}
@@ -205,15 +205,15 @@ func (g *Guard) refuse(ctx context.Context, class Class, mode Mode, err error, n
 }
 
 // warnInterval is the minimum time between warnings of the same kind.
-const reportEvery = time.Minute
+const warnInterval = time.Minute
 
 // logDenial logs a denial at debug level. Once per warnInterval, it logs a warning instead, with
 // the number of denials since the previous warning.
-func (g *Guard) report(ctx context.Context, mode Mode, reason string, now time.Time, who func() []any) {
-	n := g.unreported.Add(1)
+func (g *Guard) logDenial(ctx context.Context, mode Mode, reason string, now time.Time, attrs func() []any) {
+	n := g.denialsSinceWarning.Add(1)
 	level := slog.LevelDebug
-	if last := g.reported.Load(); now.UnixNano()-last >= int64(reportEvery) && g.reported.CompareAndSwap(last, now.UnixNano()) {
-		g.unreported.Add(-n)
+	if last := g.lastDenialWarning.Load(); now.UnixNano()-last >= int64(warnInterval) && g.lastDenialWarning.CompareAndSwap(last, now.UnixNano()) {
+		g.denialsSinceWarning.Add(-n)
 		level = slog.LevelWarn
 	}
 	if !g.o.Log.Enabled(ctx, level) {
@@ -223,7 +223,7 @@ func (g *Guard) report(ctx context.Context, mode Mode, reason string, now time.T
 	if mode == Observe {
 		msg = "calls would be denied if auth were enforced"
 	}
-	g.o.Log.Log(ctx, level, msg, append([]any{"calls", n, "reason", reason}, who()...)...) //nolint:sloglint // msg is one of two constants
+	g.o.Log.Log(ctx, level, msg, append([]any{"calls", n, "reason", reason}, attrs()...)...) //nolint:sloglint // msg is one of two constants
 }
 
 // Sees reports whether the caller may read r. Handlers use it to filter lists. Unlike May, it
@@ -232,7 +232,7 @@ func (q *Request) Sees(r auth.Resource) bool { return q.Allows(r, auth.Read) }
 
 // Allows is like Sees, but for any action.
 func (q *Request) Allows(r auth.Resource, action auth.Action) bool {
-	return q.guard == nil || q.mode == Observe || q.guard.o.Auth.Authorize(q.User, q.access.narrowed(r), action) == nil
+	return q.guard == nil || q.mode == Observe || q.guard.o.Auth.Authorize(q.User, q.access.narrow(r), action) == nil
 }
 
 // Rights returns the caller's permission on r, as shown in the console: auth.ReadWrite or
@@ -257,13 +257,13 @@ func (q *Request) Viewer() auth.Viewer {
 // StillIn reauthenticates the caller of a long-running request. It returns an error if the
 // credentials are no longer valid, or if authentication has since become required.
 func (q *Request) StillIn() error {
-	if q.guard == nil || q.guard.modeBy(q.switched, q.access) != Enforce {
+	if q.guard == nil || q.guard.effectiveMode(q.configuredMode, q.access) != Enforce {
 		return nil
 	}
 	if q.mode != Enforce { // The request began before an administrator existed, so it is unfiltered.
 		return auth.ErrAnonymous
 	}
-	_, err := q.guard.identify(q)
+	_, err := q.guard.authenticate(q)
 	return err
 }
 

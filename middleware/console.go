@@ -21,11 +21,11 @@ func FromConsole(q *Request) bool { return q.Route.Ours || q.Header(consoleHeade
 
 // sessionCookie returns the session cookie if the route accepts it for this request, and ""
 // otherwise.
-func (q *Request) session() string {
+func (q *Request) sessionCookie() string {
 	switch q.Route.Session {
 	case Alone:
 	case WithHeader:
-		if q.Header(consoleHeader) != "1" || changes(q) && foreign(q.HTTP()) {
+		if q.Header(consoleHeader) != "1" || isWriteMethod(q) && isCrossOrigin(q.HTTP()) {
 			return ""
 		}
 	default:
@@ -45,18 +45,18 @@ func (q *Request) Cookie(name string) string {
 
 // hasToken reports whether the request has a token in a header or a parameter. A token takes
 // precedence over the session cookie.
-func (q *Request) tokened() bool {
-	return BearerToken(q) != "" || fromEither(q, "accessToken", "Accesstoken") != ""
+func (q *Request) hasToken() bool {
+	return BearerToken(q) != "" || paramOrHeader(q, "accessToken", "Accesstoken") != ""
 }
 
-func changes(q *Request) bool {
+func isWriteMethod(q *Request) bool {
 	m := q.HTTP().Method
 	return m != http.MethodGet && m != http.MethodHead
 }
 
 // isCrossOrigin reports whether a browser sent r for a page of another origin. It prefers
 // Sec-Fetch-Site to comparing Origin with Host, because proxies can rewrite Host.
-func foreign(r *http.Request) bool {
+func isCrossOrigin(r *http.Request) bool {
 	switch r.Header.Get("Sec-Fetch-Site") {
 	case "same-origin", "none":
 		return false
@@ -91,8 +91,8 @@ func matchesHost(origin *url.URL, host string) bool {
 
 // isHostMismatch reports whether r looks like a console request, except that its Origin does not
 // match its Host. The usual cause is a proxy that rewrites the Host header.
-func hostMismatch(r *http.Request) bool {
-	return r.Header.Get(consoleHeader) == "1" && r.Header.Get("Sec-Fetch-Site") == "" && r.Header.Get("Origin") != "null" && foreign(r)
+func isHostMismatch(r *http.Request) bool {
+	return r.Header.Get(consoleHeader) == "1" && r.Header.Get("Sec-Fetch-Site") == "" && r.Header.Get("Origin") != "null" && isCrossOrigin(r)
 }
 
 // ErrForged rejects a write that may be a cross-site request forgery.
@@ -111,10 +111,10 @@ func Console() Middleware {
 		}
 		return func(q *Request) (any, error) {
 			switch {
-			case q.headed():
-			case hostMismatch(q.HTTP()):
+			case q.hasTokenHeader():
+			case isHostMismatch(q.HTTP()):
 				return nil, errHostMismatch
-			case q.Header(consoleHeader) != "1" || foreign(q.HTTP()):
+			case q.Header(consoleHeader) != "1" || isCrossOrigin(q.HTTP()):
 				return nil, ErrForged
 			}
 			return next(q)
@@ -132,7 +132,7 @@ func (g *Guard) LogHostMismatch() Middleware {
 		}
 		return func(q *Request) (any, error) {
 			v, err := next(q)
-			if err != nil && denial(err) && !q.headed() && hostMismatch(q.HTTP()) {
+			if err != nil && isDenial(err) && !q.hasTokenHeader() && isHostMismatch(q.HTTP()) {
 				g.WarnHostMismatch(q, q.Header("Origin"))
 			}
 			return v, err
@@ -144,15 +144,15 @@ func (g *Guard) LogHostMismatch() Middleware {
 // fix the proxy. It logs at most once per minute, because any caller can cause the warning.
 func (g *Guard) WarnHostMismatch(q *Request, origin string) {
 	now := q.Arrived.UnixNano()
-	if last := g.hostWarned.Load(); now-last >= int64(reportEvery) && g.hostWarned.CompareAndSwap(last, now) {
-		g.o.Log.Warn("console request has a Host header that does not match the browser's origin", "origin", bounded(origin),
-			"host", bounded(q.HTTP().Host), "address", q.Address(), "fix", forwardHostHint)
+	if last := g.lastHostWarning.Load(); now-last >= int64(warnInterval) && g.lastHostWarning.CompareAndSwap(last, now) {
+		g.o.Log.Warn("console request has a Host header that does not match the browser's origin", "origin", truncate(origin),
+			"host", truncate(q.HTTP().Host), "address", q.Address(), "fix", forwardHostHint)
 	}
 }
 
 // hasTokenHeader reports whether the request has a token in a header. Such a request cannot be
 // forged, because a page cannot make a browser send these headers to another origin.
-func (q *Request) headed() bool {
+func (q *Request) hasTokenHeader() bool {
 	return strings.HasPrefix(q.Header("Authorization"), "Bearer ") || q.Header("Accesstoken") != ""
 }
 
@@ -176,5 +176,5 @@ func (q *Request) Wants() string {
 	if q.access == nil {
 		return ""
 	}
-	return string(action(q.access.Action))
+	return string(authAction(q.access.Action))
 }

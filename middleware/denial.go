@@ -18,32 +18,34 @@ const (
 
 // May returns nil if the caller may perform action on r. Handlers call it when the route cannot
 // declare which resources a request accesses. A denial names r only if the caller can read it.
-func (q *Request) May(r auth.Resource, action auth.Action) error { return q.may(r, action, false) }
+func (q *Request) May(r auth.Resource, action auth.Action) error {
+	return q.checkPermission(r, action, false)
+}
 
 // MayRequested is like May for a resource whose namespace, group and name all come from the
 // request. A denial always names r.
 func (q *Request) MayRequested(r auth.Resource, action auth.Action) error {
-	return q.may(r, action, true)
+	return q.checkPermission(r, action, true)
 }
 
-func (q *Request) may(r auth.Resource, action auth.Action, requested bool) error {
+func (q *Request) checkPermission(r auth.Resource, action auth.Action, requested bool) error {
 	if q.guard == nil {
 		return nil
 	}
-	r = q.access.narrowed(r)
+	r = q.access.narrow(r)
 	err := q.guard.o.Auth.Authorize(q.User, r, action)
 	if err == nil {
 		if q.access.Class == Client && q.guard.mayHaveDenied(q.HTTP().RemoteAddr) {
-			q.guard.denials.Clear(q.attempt(r, action))
+			q.guard.denials.Clear(q.newAttempt(r, action))
 		}
 		return nil
 	}
-	err = q.guard.denied(q, err)
+	err = q.guard.denyRequest(q, err)
 	if page, ok := errors.AsType[*PageError](err); ok {
 		page.Denial = q.guard.o.Auth.DescribeDenial(q.User, r, action, requested)
 	}
-	if q.guard.records(q.access, err) {
-		q.guard.denials.Record(q.attempt(r, action), q.User)
+	if q.guard.shouldRecordDenial(q.access, err) {
+		q.guard.denials.Record(q.newAttempt(r, action), q.User)
 	}
 	return err
 }
@@ -55,9 +57,9 @@ func (g *Guard) describeRouteDenial(q *Request, err error) error {
 	if !ok || page.Code != service.Forbidden || q.User == "" {
 		return err
 	}
-	do := action(q.access.Action)
+	do := authAction(q.access.Action)
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource
-		r = q.access.narrowed(r)
+		r = q.access.narrow(r)
 		denied := g.o.Auth.Authorize(q.User, r, do)
 		if denied != nil {
 			page.Denial = g.o.Auth.DescribeDenial(q.User, r, do, true)
@@ -75,7 +77,7 @@ func (g *Guard) Denials() *fleet.Denials { return g.denials }
 
 // shouldRecordDenial reports whether err belongs in g.denials: it must deny a client access to a
 // config, a service or a lock.
-func (g *Guard) records(a *Access, err error) bool {
+func (g *Guard) shouldRecordDenial(a *Access, err error) bool {
 	_, denied := errors.AsType[*PageError](err)
 	return denied && g.denials != nil && a.Class == Client && (a.Resource == ConfigResource || a.Resource == NamingResource || a.Resource == auth.Lock)
 }
@@ -86,21 +88,21 @@ func (g *Guard) mayHaveDenied(remote string) bool {
 	return g.denials.Any() && g.denials.MayHave(hostOf(remote))
 }
 
-func (q *Request) attempt(r auth.Resource, do auth.Action) *fleet.Attempt {
-	return &fleet.Attempt{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Resource: q.access.narrowed(r), Action: do}
+func (q *Request) newAttempt(r auth.Resource, do auth.Action) *fleet.Attempt {
+	return &fleet.Attempt{Host: q.Address(), IP: q.ClientIP(), App: q.Caller().App, Resource: q.access.narrow(r), Action: do}
 }
 
-func (c *Call) attempt() *fleet.Attempt {
-	return &fleet.Attempt{Host: hostOf(c.Remote), Connection: c.Remote, Resource: c.Access.narrowed(c.Resource), Action: action(c.Access.Action)}
+func (c *Call) newAttempt() *fleet.Attempt {
+	return &fleet.Attempt{Host: hostOf(c.Remote), Connection: c.Remote, Resource: c.Access.narrow(c.Resource), Action: authAction(c.Access.Action)}
 }
 
 // recordRouteDenial records the first resource of a denied request that the caller cannot access.
 func (g *Guard) recordRouteDenial(q *Request, err error) {
-	if !g.records(q.access, err) {
+	if !g.shouldRecordDenial(q.access, err) {
 		return
 	}
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // stops at the first denied resource
-		a := q.attempt(r, action(q.access.Action))
+		a := q.newAttempt(r, authAction(q.access.Action))
 		if q.User != "" && g.o.Auth.Authorize(q.User, a.Resource, a.Action) == nil {
 			return nil
 		}
@@ -115,7 +117,7 @@ func (g *Guard) clearRouteDenial(q *Request) {
 		return
 	}
 	_ = eachResource(q, q.access, func(r auth.Resource) error { // never fails
-		g.denials.Clear(q.attempt(r, action(q.access.Action)))
+		g.denials.Clear(q.newAttempt(r, authAction(q.access.Action)))
 		return nil
 	})
 }

@@ -23,14 +23,14 @@ import (
 // Limits and protocol details for forwarding a request to its owner.
 const (
 	// ownerTimeout limits one attempt to forward a request, as in Nacos.
-	ownerTime = 2 * time.Second
+	ownerTimeout = 2 * time.Second
 	// forwardTimeout limits forwarding as a whole, including the wait for a new owner if the first
 	// one has failed. It is just under three seconds, the shortest SDK timeout.
-	forwardTime = 2900 * time.Millisecond
+	forwardTimeout = 2900 * time.Millisecond
 	// maxResponseBytes limits the owner's response. Responses to writes are short.
-	maxAnswer = 1 << 20
+	maxResponseBytes = 1 << 20
 	// statusOwnerLeaving means that the owner is shutting down and did not serve the request.
-	notMine = http.StatusMisdirectedRequest
+	statusOwnerLeaving = http.StatusMisdirectedRequest
 	// headerRevision carries the sender's latest Distro revision, in base 36, in both the forwarded
 	// request and its response. It ensures that the client's next write gets a higher revision on
 	// either node.
@@ -85,22 +85,22 @@ func (d *Distro) Arrive() Middleware {
 				return nil, service.Errorf(service.Forbidden, "this endpoint does not accept requests forwarded by other nodes")
 			}
 			if d.o.Leaving() {
-				return Raw{Status: notMine, ContentType: TextPlain}, nil
+				return Raw{Status: statusOwnerLeaving, ContentType: TextPlain}, nil
 			}
 			d.served.Inc()
-			d.see(q.Gin.Request.Header)
+			d.observeRevision(q.Gin.Request.Header)
 			q.FromPeer, q.User, q.Gin.Request.RemoteAddr = true, string(f.Caller), f.Remote
 			out, err := next(q)
-			q.Gin.Writer.Header()[headerRevision] = []string{d.revision()}
+			q.Gin.Writer.Header()[headerRevision] = []string{d.lastRevision()}
 			return out, err
 		}
 	}
 }
 
-func (d *Distro) revision() string { return strconv.FormatUint(d.o.Clock.Last(), 36) }
+func (d *Distro) lastRevision() string { return strconv.FormatUint(d.o.Clock.Last(), 36) }
 
 // observeRevision advances the clock to the revision in h. Earlier versions send no revision.
-func (d *Distro) see(h http.Header) {
+func (d *Distro) observeRevision(h http.Header) {
 	if rev, err := strconv.ParseUint(h.Get(headerRevision), 36, 64); err == nil {
 		d.o.Clock.See(rev)
 	}
@@ -154,28 +154,28 @@ func (d *Distro) Outdated(ctx context.Context) error {
 // not retried. Forwarded requests are idempotent, so retrying is safe.
 func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) (any, error) {
 	d.sent.Inc()
-	ctx, cancel := context.WithTimeout(q.Context(), forwardTime)
+	ctx, cancel := context.WithTimeout(q.Context(), forwardTimeout)
 	defer cancel()
 	owner := distro.Owner(v, tag)
-	for again := false; ; {
+	for retried := false; ; {
 		if err := d.Outdated(q.Context()); err != nil {
 			return nil, err
 		}
-		raw, late, err := d.ask(ctx, q, v, owner)
+		raw, timedOut, err := d.sendToOwner(ctx, q, v, owner)
 		if err == nil {
 			return raw, nil
 		}
-		if late || ctx.Err() != nil {
-			return d.gaveUp(err)
+		if timedOut || ctx.Err() != nil {
+			return d.failForward(err)
 		}
-		if !again && !peer.NotSent(err) {
-			again = true
+		if !retried && !peer.NotSent(err) {
+			retried = true
 			continue
 		}
 		if v, err = d.o.Members.Wait(ctx, func(v *cluster.View) bool { return distro.Owner(v, tag) != owner }); err != nil {
-			return d.gaveUp(err)
+			return d.failForward(err)
 		}
-		if owner, again = distro.Owner(v, tag), true; owner == v.Self {
+		if owner, retried = distro.Owner(v, tag), true; owner == v.Self {
 			if err := d.Outdated(q.Context()); err != nil {
 				return nil, err
 			}
@@ -184,42 +184,42 @@ func (d *Distro) forward(q *Request, next Handler, tag string, v *cluster.View) 
 	}
 }
 
-func (d *Distro) gaveUp(err error) (any, error) {
+func (d *Distro) failForward(err error) (any, error) {
 	d.failed.Inc()
 	return nil, service.Wrap(service.Unavailable, err, "the node that owns this instance is not responding; try again")
 }
 
 // sendToOwner forwards q once and returns the response. timedOut reports whether the owner failed
 // to respond in time.
-func (d *Distro) ask(ctx context.Context, q *Request, v *cluster.View, owner string) (raw Raw, late bool, err error) {
+func (d *Distro) sendToOwner(ctx context.Context, q *Request, v *cluster.View, owner string) (raw Raw, timedOut bool, err error) {
 	m, ok := v.Member(owner)
 	if !ok {
 		return raw, false, peer.ErrUnreachable
 	}
-	ctx, cancel := context.WithTimeout(ctx, ownerTime)
+	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
 	defer cancel()
 	ctx = peer.WithForwarded(ctx, peer.Forwarded{Caller: []byte(q.User), Remote: q.Gin.Request.RemoteAddr})
-	r, err := q.copyTo(ctx, m.PeerAddr())
+	r, err := q.cloneForPeer(ctx, m.PeerAddr())
 	if err != nil {
 		return raw, false, err
 	}
-	r.Header[headerRevision] = []string{d.revision()} // Overwrite any value from the client.
+	r.Header[headerRevision] = []string{d.lastRevision()} // Overwrite any value from the client.
 	resp, err := d.o.Peer.HTTP().RoundTrip(r)
 	if err != nil {
 		return raw, ctx.Err() != nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	d.see(resp.Header)
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	d.observeRevision(resp.Header)
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
 	if err != nil {
 		return raw, ctx.Err() != nil, err
 	}
-	if resp.StatusCode == notMine {
+	if resp.StatusCode == statusOwnerLeaving {
 		return raw, false, peer.ErrBusy
 	}
 	raw = Raw{Status: resp.StatusCode, ContentType: resp.Header["Content-Type"], Body: body}
 	for name, value := range resp.Header {
-		if !ownHeaders[name] {
+		if !hopByHopHeaders[name] {
 			raw.Header = append(raw.Header, Field{name, value})
 		}
 	}
@@ -228,7 +228,7 @@ func (d *Distro) ask(ctx context.Context, q *Request, v *cluster.View, owner str
 
 // cloneForPeer builds the request to forward to addr. It has the same method, path, parameters and
 // headers, but no credential headers, because the caller is already authenticated.
-func (q *Request) copyTo(ctx context.Context, addr string) (*http.Request, error) {
+func (q *Request) cloneForPeer(ctx context.Context, addr string) (*http.Request, error) {
 	from := q.Gin.Request
 	u := url.URL{Scheme: "http", Host: addr, Path: from.URL.Path, RawPath: from.URL.RawPath, RawQuery: from.URL.RawQuery}
 	body, form := q.Params.Body, true
@@ -243,7 +243,7 @@ func (q *Request) copyTo(ctx context.Context, addr string) (*http.Request, error
 	}
 	r.Host = from.Host
 	for name, value := range from.Header {
-		if !ownHeaders[name] && !hopHeaders[name] {
+		if !hopByHopHeaders[name] && !credentialHeaders[name] {
 			r.Header[name] = value
 		}
 	}
@@ -257,13 +257,13 @@ func (q *Request) copyTo(ctx context.Context, addr string) (*http.Request, error
 }
 
 // hopByHopHeaders are specific to one connection or message, and are not copied when forwarding.
-var ownHeaders = headerSet( //nolint:gochecknoglobals // read-only table
+var hopByHopHeaders = headerSet( //nolint:gochecknoglobals // read-only table
 	"Content-Length", "Content-Type", "Date", "Connection", "Keep-Alive", "Proxy-Connection", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Expect",
 	headerRevision,
 )
 
 // credentialHeaders are removed from forwarded requests.
-var hopHeaders = headerSet("Authorization", "Accesstoken", "Username", "Password", "Cookie") //nolint:gochecknoglobals // read-only table
+var credentialHeaders = headerSet("Authorization", "Accesstoken", "Username", "Password", "Cookie") //nolint:gochecknoglobals // read-only table
 
 func headerSet(names ...string) map[string]bool {
 	set := make(map[string]bool, len(names))

@@ -25,7 +25,7 @@ import (
 
 // testCluster is a set of nodes whose routes record each request and respond with the node's
 // number.
-type ring struct {
+type testCluster struct {
 	tb    testing.TB
 	net   *peertest.Network
 	nodes []*member
@@ -40,17 +40,17 @@ type member struct {
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 
-	mu   sync.Mutex // guards the following fields
-	seen []sight
-	hold chan struct{} // if not nil, handlers block until it is closed
-	copy bool
-	on   bool
+	mu         sync.Mutex // guards the following fields
+	seen       []seenRequest
+	hold       chan struct{} // if not nil, handlers block until it is closed
+	useReplica bool
+	on         bool
 
 	leaving, skipped bool
 }
 
 // seenRequest is a request as a handler received it.
-type sight struct {
+type seenRequest struct {
 	FromPeer                                         bool
 	User, Remote, Method, Path, Body, Agent, Secrets string
 }
@@ -58,10 +58,10 @@ type sight struct {
 func mainAddr(i int) string { return fmt.Sprintf("10.0.0.%d:8848", i) }
 func peerAddr(i int) string { return fmt.Sprintf("10.0.0.%d:7848", i) }
 
-func newRing(tb testing.TB, size int) *ring {
+func newTestCluster(tb testing.TB, size int) *testCluster {
 	tb.Helper()
 	gin.SetMode(gin.ReleaseMode)
-	r := &ring{tb: tb, net: peertest.NewNetwork()}
+	r := &testCluster{tb: tb, net: peertest.NewNetwork()}
 	cred, err := peer.SharedSecret("middleware test")
 	if err != nil {
 		tb.Fatal(err)
@@ -86,7 +86,7 @@ func newRing(tb testing.TB, size int) *ring {
 	return r
 }
 
-func (r *ring) start(i int, list cluster.Static, cred peer.Credentials) *member {
+func (r *testCluster) start(i int, list cluster.Static, cred peer.Credentials) *member {
 	r.tb.Helper()
 	log := slog.New(slog.DiscardHandler)
 	n := &member{i: i, on: true, engine: gin.New()}
@@ -120,11 +120,11 @@ func (r *ring) start(i int, list cluster.Static, cred peer.Credentials) *member 
 	copied := func(*middleware.Request) bool {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		return n.copy
+		return n.useReplica
 	}
 	for _, row := range []*middleware.Route{
-		{Method: http.MethodPost, Path: "/do/*rest", Tag: tag, Copy: copied, Do: n.answer, Dialect: bare},
-		{Method: http.MethodGet, Path: "/own", Do: n.answer, Dialect: bare},
+		{Method: http.MethodPost, Path: "/do/*rest", Tag: tag, Copy: copied, Do: n.handle, Dialect: testDialect},
+		{Method: http.MethodGet, Path: "/own", Do: n.handle, Dialect: testDialect},
 	} {
 		login := func(_ *middleware.Route, next middleware.Handler) middleware.Handler {
 			return func(q *middleware.Request) (any, error) {
@@ -157,7 +157,7 @@ func (n *member) stop() {
 	n.wg.Wait()
 }
 
-func (n *member) answer(q *middleware.Request) (any, error) {
+func (n *member) handle(q *middleware.Request) (any, error) {
 	n.mu.Lock()
 	hold := n.hold
 	n.mu.Unlock()
@@ -169,7 +169,7 @@ func (n *member) answer(q *middleware.Request) (any, error) {
 		}
 	}
 	h := q.HTTP()
-	s := sight{
+	s := seenRequest{
 		FromPeer: q.FromPeer, User: q.User, Remote: h.RemoteAddr, Method: h.Method, Path: h.URL.RequestURI(), Agent: h.UserAgent(),
 		Secrets: h.Header.Get("Authorization") + h.Header.Get("Accesstoken"),
 	}
@@ -184,7 +184,7 @@ func (n *member) answer(q *middleware.Request) (any, error) {
 }
 
 // testDialect writes a Raw response, or any error with status 503.
-func bare(q *middleware.Request, v any, err error) {
+func testDialect(q *middleware.Request, v any, err error) {
 	w := q.Gin.Writer
 	if err != nil {
 		w.WriteHeader(http.StatusServiceUnavailable)
@@ -201,7 +201,7 @@ func bare(q *middleware.Request, v any, err error) {
 }
 
 // post sends a client's form to node i.
-func (r *ring) post(i int, path, body string, change ...func(*http.Request)) *httptest.ResponseRecorder {
+func (r *testCluster) post(i int, path, body string, change ...func(*http.Request)) *httptest.ResponseRecorder {
 	req := httptest.NewRequestWithContext(r.tb.Context(), http.MethodPost, path, strings.NewReader(body))
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	req.Header.Set("User-Agent", "Nacos-Java-Client:v1.4.6")
@@ -215,7 +215,7 @@ func (r *ring) post(i int, path, body string, change ...func(*http.Request)) *ht
 }
 
 // tagOwnedBy returns a tag that node i currently owns.
-func (r *ring) tagOf(i int) string {
+func (r *testCluster) tagOwnedBy(i int) string {
 	for k := range 10_000 {
 		tag := fmt.Sprintf("1.1.1.%d:80", k)
 		if distro.Owner(r.nodes[0].members.View(), tag) == mainAddr(i) {
@@ -227,7 +227,7 @@ func (r *ring) tagOf(i int) string {
 }
 
 // drainSeen returns and clears the requests that node i has handled.
-func (r *ring) only(i int) []sight {
+func (r *testCluster) drainSeen(i int) []seenRequest {
 	n := r.nodes[i]
 	n.mu.Lock()
 	defer n.mu.Unlock()

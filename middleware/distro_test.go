@@ -18,8 +18,8 @@ import (
 
 func TestForward(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 3)
-		tag := r.tagOf(1)
+		r := newTestCluster(t, 3)
+		tag := r.tagOwnedBy(1)
 		w := r.post(0, "/do/a%2Fb?x=1&tag="+tag, "y=2&z=%26", func(q *http.Request) {
 			q.Header.Set("Authorization", "Bearer of.a.token")
 			q.Header.Set("Pharos-Forwarded-Caller", "bWFsbG9yeQ==")
@@ -28,33 +28,33 @@ func TestForward(t *testing.T) {
 		if w.Code != http.StatusAccepted || w.Body.String() != "node 1" || w.Header().Get("Content-Type") != "text/x-test" || len(w.Header()["X-Kept"]) != 2 {
 			t.Errorf("answered %d %q %v", w.Code, w.Body, w.Header())
 		}
-		want := sight{
+		want := seenRequest{
 			FromPeer: true, User: "wendy", Remote: "192.0.2.7:4711", Method: http.MethodPost, Path: "/do/a%2Fb?x=1&tag=" + tag,
 			Body: "x=1;tag=" + tag + ";y=2;z=&;", Agent: "Nacos-Java-Client:v1.4.6",
 		}
-		if got := r.only(1); len(got) != 1 || got[0] != want {
+		if got := r.drainSeen(1); len(got) != 1 || got[0] != want {
 			t.Errorf("the owner saw %+v", got)
 		}
-		if got := append(r.only(0), r.only(2)...); len(got) != 0 {
+		if got := append(r.drainSeen(0), r.drainSeen(2)...); len(got) != 0 {
 			t.Errorf("others saw %+v", got)
 		}
 	})
 }
 
-func TestForwardOnlyWhatBelongsElsewhere(t *testing.T) {
+func TestForwardOnlyRequestsOwnedElsewhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 3)
-		elsewhere := "/do/x?tag=" + r.tagOf(1)
+		r := newTestCluster(t, 3)
+		elsewhere := "/do/x?tag=" + r.tagOwnedBy(1)
 		for _, c := range []struct {
 			name, path string
 			set        func(*member)
 			at         int
 		}{
-			{"of this node", "/do/x?tag=" + r.tagOf(0), nil, 0},
+			{"of this node", "/do/x?tag=" + r.tagOwnedBy(0), nil, 0},
 			{"of nobody", "/do/x", nil, 0},
 			{"of another", elsewhere, nil, 1},
-			{"with a copy", elsewhere, func(n *member) { n.copy = true }, 0},
-			{"switched off", elsewhere, func(n *member) { n.copy, n.on = false, false }, 0},
+			{"with a copy", elsewhere, func(n *member) { n.useReplica = true }, 0},
+			{"switched off", elsewhere, func(n *member) { n.useReplica, n.on = false, false }, 0},
 		} {
 			if c.set != nil {
 				n := r.nodes[0]
@@ -65,7 +65,7 @@ func TestForwardOnlyWhatBelongsElsewhere(t *testing.T) {
 			if w := r.post(0, c.path, ""); w.Body.String() != fmt.Sprint("node ", c.at) {
 				t.Errorf("%s: answered %q", c.name, w.Body)
 			}
-			for _, s := range r.only(c.at) {
+			for _, s := range r.drainSeen(c.at) {
 				if s.FromPeer != (c.at != 0) || s.User != "wendy" {
 					t.Errorf("%s: %+v", c.name, s)
 				}
@@ -78,22 +78,22 @@ func TestForwardOnlyWhatBelongsElsewhere(t *testing.T) {
 // skew.
 func TestForwardRevisions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 2)
-		here, there := &r.nodes[0].clock, &r.nodes[1].clock
-		tag := r.tagOf(1)
-		ahead := there.Next(0) + 1<<40
-		there.See(ahead)
-		if r.post(0, "/do/x?tag="+tag, ""); here.Next(0) <= ahead {
+		r := newTestCluster(t, 2)
+		local, remote := &r.nodes[0].clock, &r.nodes[1].clock
+		tag := r.tagOwnedBy(1)
+		ahead := remote.Next(0) + 1<<40
+		remote.See(ahead)
+		if r.post(0, "/do/x?tag="+tag, ""); local.Next(0) <= ahead {
 			t.Error("the answer of a node whose clock is ahead did not tell of it")
 		}
-		ahead = here.Last() + 1<<40
-		here.See(ahead)
-		if r.post(0, "/do/x?tag="+tag, ""); there.Next(0) <= ahead {
+		ahead = local.Last() + 1<<40
+		local.See(ahead)
+		if r.post(0, "/do/x?tag="+tag, ""); remote.Next(0) <= ahead {
 			t.Error("the request of a node whose clock is ahead did not tell of it")
 		}
-		was := there.Last()
+		before := remote.Last()
 		w := r.post(0, "/do/x?tag="+tag, "", func(q *http.Request) { q.Header.Set("Pharos-Revision", "zzzzzzzzzzzz") })
-		if there.Last() != was || here.Last() != was {
+		if remote.Last() != before || local.Last() != before {
 			t.Error("a client was believed")
 		}
 		if w.Header().Get("Pharos-Revision") != "" {
@@ -106,8 +106,8 @@ func TestForwardRevisions(t *testing.T) {
 // exactly once.
 func TestForwardOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 3)
-		tag := r.tagOf(2)
+		r := newTestCluster(t, 3)
+		tag := r.tagOwnedBy(2)
 		r.net.Part(peerAddr(1), peerAddr(2))
 		r.net.Part(peerAddr(0), peerAddr(1))
 		faketime.Pass(10 * time.Second) // Node 1 is isolated and owns every tag.
@@ -120,7 +120,7 @@ func TestForwardOnce(t *testing.T) {
 		if !strings.HasPrefix(w.Body.String(), "node ") {
 			t.Errorf("owner %s: answered %d %q", at.Addr, w.Code, w.Body)
 		}
-		if got := len(r.only(0)) + len(r.only(1)); got != 1 {
+		if got := len(r.drainSeen(0)) + len(r.drainSeen(1)); got != 1 {
 			t.Errorf("%d handlers ran", got)
 		}
 	})
@@ -128,7 +128,7 @@ func TestForwardOnce(t *testing.T) {
 
 func TestForwardMultipart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 2)
+		r := newTestCluster(t, 2)
 		var body bytes.Buffer
 		m := multipart.NewWriter(&body)
 		if err := m.WriteField("y", "a&b"); err != nil {
@@ -137,25 +137,25 @@ func TestForwardMultipart(t *testing.T) {
 		if err := m.Close(); err != nil {
 			t.Fatal(err)
 		}
-		tag := r.tagOf(1)
+		tag := r.tagOwnedBy(1)
 		w := r.post(0, "/do/x?tag="+tag, body.String(), func(q *http.Request) { q.Header.Set("Content-Type", m.FormDataContentType()) })
 		if w.Body.String() != "node 1" {
 			t.Fatalf("answered %q", w.Body)
 		}
-		if got := r.only(1); len(got) != 1 || got[0].Body != "tag="+tag+";y=a&b;" {
+		if got := r.drainSeen(1); len(got) != 1 || got[0].Body != "tag="+tag+";y=a&b;" {
 			t.Errorf("the owner saw %+v", got)
 		}
 	})
 }
 
 // An oversized request is rejected by the node that receives it.
-func TestForwardNothingTooLarge(t *testing.T) {
+func TestOversizedRequestIsNotForwarded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 2)
-		if w := r.post(0, "/do/x?tag="+r.tagOf(1), strings.Repeat("x", 1001)); w.Code == http.StatusAccepted {
+		r := newTestCluster(t, 2)
+		if w := r.post(0, "/do/x?tag="+r.tagOwnedBy(1), strings.Repeat("x", 1001)); w.Code == http.StatusAccepted {
 			t.Errorf("answered %d", w.Code)
 		}
-		if got := r.only(1); len(got) != 0 {
+		if got := r.drainSeen(1); len(got) != 0 {
 			t.Errorf("the owner saw %+v", got)
 		}
 	})
@@ -164,8 +164,8 @@ func TestForwardNothingTooLarge(t *testing.T) {
 // If the owner has exited, the request reaches the new owner within the client's timeout.
 func TestForwardToTheNextOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 3)
-		tag := r.tagOf(1)
+		r := newTestCluster(t, 3)
+		tag := r.tagOwnedBy(1)
 		r.nodes[1].stop()
 		began := time.Now()
 		w := r.post(0, "/do/x?tag="+tag, "")
@@ -181,8 +181,8 @@ func TestForwardToTheNextOwner(t *testing.T) {
 // An owner that is shutting down serves no forwarded requests.
 func TestForwardToALeavingOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 3)
-		tag := r.tagOf(1)
+		r := newTestCluster(t, 3)
+		tag := r.tagOwnedBy(1)
 		n := r.nodes[1]
 		n.mu.Lock()
 		n.leaving = true
@@ -194,7 +194,7 @@ func TestForwardToALeavingOwner(t *testing.T) {
 		if w := r.post(0, "/do/x?tag="+tag, ""); w.Code != http.StatusAccepted || w.Body.String() == "node 1" {
 			t.Errorf("answered %d %q", w.Code, w.Body)
 		}
-		if got := r.only(1); len(got) != 0 {
+		if got := r.drainSeen(1); len(got) != 0 {
 			t.Errorf("it saw %+v", got)
 		}
 	})
@@ -203,8 +203,8 @@ func TestForwardToALeavingOwner(t *testing.T) {
 // If the owner hangs or is partitioned, the request fails within the client's timeout.
 func TestForwardToASlowOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 3)
-		tag := r.tagOf(1)
+		r := newTestCluster(t, 3)
+		tag := r.tagOwnedBy(1)
 		n := r.nodes[1]
 		n.mu.Lock()
 		n.hold = make(chan struct{})
@@ -223,10 +223,10 @@ func TestForwardToASlowOwner(t *testing.T) {
 		slow("held")
 		close(n.hold)
 		synctest.Wait()
-		r.only(1)
+		r.drainSeen(1)
 		r.net.Part(peerAddr(0), peerAddr(1))
 		slow("parted")
-		if got := append(r.only(0), r.only(2)...); len(got) != 0 {
+		if got := append(r.drainSeen(0), r.drainSeen(2)...); len(got) != 0 {
 			t.Errorf("others saw %+v", got)
 		}
 		faketime.Pass(10 * time.Second) // The owner is now marked as down.
@@ -237,9 +237,9 @@ func TestForwardToASlowOwner(t *testing.T) {
 }
 
 // Peers can call only routes that have a Tag.
-func TestPeersGetTaggedRowsOnly(t *testing.T) {
+func TestPeersCanCallOnlyTaggedRoutes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRing(t, 2)
+		r := newTestCluster(t, 2)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+peerAddr(1)+"/own", nil)
@@ -252,7 +252,7 @@ func TestPeersGetTaggedRowsOnly(t *testing.T) {
 		}
 		defer func() { _ = resp.Body.Close() }()
 		body, err := io.ReadAll(resp.Body)
-		if err != nil || resp.StatusCode == http.StatusAccepted || len(r.only(1)) != 0 {
+		if err != nil || resp.StatusCode == http.StatusAccepted || len(r.drainSeen(1)) != 0 {
 			t.Errorf("answered %d %q %v", resp.StatusCode, body, err)
 		}
 	})

@@ -18,10 +18,10 @@ import (
 
 // A request is dropped if its client disconnected while the node was paused. It is served if the
 // client is still connected, or if the node was not paused.
-func TestGone(t *testing.T) {
+func TestDisconnectDuringPause(t *testing.T) {
 	for _, kind := range []string{"plain", "limited", "TLS"} {
 		t.Run(kind, func(t *testing.T) {
-			r := newRing(t, 2)
+			r := newTestCluster(t, 2)
 			n := r.nodes[0]
 			at := make(chan context.Context, 1)
 			goOn := make(chan struct{})
@@ -63,7 +63,7 @@ func TestGone(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if _, err := io.WriteString(caller, "POST /do/x?tag="+r.tagOf(c.owner)+" HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n"); err != nil {
+				if _, err := io.WriteString(caller, "POST /do/x?tag="+r.tagOwnedBy(c.owner)+" HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n"); err != nil {
 					t.Fatal(err)
 				}
 				request := <-at
@@ -81,7 +81,7 @@ func TestGone(t *testing.T) {
 					_ = resp.Body.Close()
 					_ = caller.Close()
 				}
-				if got := len(r.only(0)) + len(r.only(1)); (got == 1) != c.served {
+				if got := len(r.drainSeen(0)) + len(r.drainSeen(1)); (got == 1) != c.served {
 					t.Errorf("%s: served %d times", c.name, got)
 				}
 			}

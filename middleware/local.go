@@ -12,12 +12,12 @@ import (
 // egress.Client.
 func (q *Request) Local() bool {
 	r := q.HTTP()
-	return isLoopback(q.Address()) && !forwarded(r) && addressedHere(r)
+	return isLoopback(q.Address()) && !isProxied(r) && isAddressedToLocalhost(r)
 }
 
 // isProxied reports whether r appears to have passed through a proxy. HTTP/1.0 counts as proxied,
 // because some proxies use it and add no header.
-func forwarded(r *http.Request) bool {
+func isProxied(r *http.Request) bool {
 	if !r.ProtoAtLeast(1, 1) {
 		return true
 	}
@@ -37,7 +37,7 @@ func forwarded(r *http.Request) bool {
 // isAddressedToLocalhost reports whether r is addressed to localhost or a loopback IP, and is not
 // cross-origin. This blocks a web page in a local browser, whose requests carry either its own
 // origin or, with DNS rebinding, its own host name.
-func addressedHere(r *http.Request) bool {
+func isAddressedToLocalhost(r *http.Request) bool {
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h

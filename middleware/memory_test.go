@@ -15,14 +15,14 @@ import (
 )
 
 // stallingBody is a body that blocks before it returns EOF.
-type slow struct {
+type stallingBody struct {
 	io.Reader
 
 	reached chan struct{} // signaled when all data has been read
 	finish  chan struct{} // closed to release the EOF
 }
 
-func (s *slow) Read(p []byte) (int, error) {
+func (s *stallingBody) Read(p []byte) (int, error) {
 	n, err := s.Reader.Read(p)
 	if err == io.EOF {
 		s.reached <- struct{}{}
@@ -33,8 +33,8 @@ func (s *slow) Read(p []byte) (int, error) {
 
 // Stalled bodies exhaust the budget for large forms, but do not affect small forms or uploads. They
 // release the budget when they complete.
-func TestBodiesUnderWayAreBounded(t *testing.T) {
-	const most = 1 << 20
+func TestBodyMemoryBudget(t *testing.T) {
+	const maxBody = 1 << 20
 	route := &Route{Dialect: func(q *Request, v any, err error) {
 		status, text := 200, v
 		if err != nil {
@@ -48,7 +48,7 @@ func TestBodiesUnderWayAreBounded(t *testing.T) {
 	do := func(q *Request) (any, error) { return len(q.Params.Get("a")), nil }
 	gin.SetMode(gin.ReleaseMode)
 	e := gin.New()
-	e.POST("/", Serve(route, Chain(route, do, Recover(slog.New(slog.DiscardHandler)), Parse(most, most, time.Minute, "")), nil))
+	e.POST("/", Serve(route, Chain(route, do, Recover(slog.New(slog.DiscardHandler)), Parse(maxBody, maxBody, time.Minute, "")), nil))
 	post := func(body io.Reader, contentType string) *httptest.ResponseRecorder {
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", body)
 		r.Header.Set("Content-Type", contentType)
@@ -57,14 +57,14 @@ func TestBodiesUnderWayAreBounded(t *testing.T) {
 		return w
 	}
 	const form, parts = "application/x-www-form-urlencoded", "multipart/form-data; boundary=b"
-	large := func() io.Reader { return strings.NewReader("a=" + strings.Repeat("x", most-100)) }
+	large := func() io.Reader { return strings.NewReader("a=" + strings.Repeat("x", maxBody-100)) }
 	file := func() io.Reader {
-		return strings.NewReader("--b\r\nContent-Disposition: form-data; name=\"f\"; filename=\"f\"\r\n\r\n" + strings.Repeat("x", most/2) + "\r\n--b--\r\n")
+		return strings.NewReader("--b\r\nContent-Disposition: form-data; name=\"f\"; filename=\"f\"\r\n\r\n" + strings.Repeat("x", maxBody/2) + "\r\n--b--\r\n")
 	}
 
 	reached, finish, done := make(chan struct{}), make(chan struct{}), make(chan int)
 	for range 4 {
-		go func() { done <- post(&slow{large(), reached, finish}, form).Code }()
+		go func() { done <- post(&stallingBody{large(), reached, finish}, form).Code }()
 		<-reached
 	}
 	if w := post(large(), form); w.Code != 429 || !strings.Contains(w.Body.String(), "try again") {

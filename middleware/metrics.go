@@ -15,13 +15,13 @@ import (
 type Metrics struct {
 	seconds *prometheus.HistogramVec
 
-	requests, failed, nano atomic.Uint64 // across all routes; see Totals
+	requests, failed, totalNanos atomic.Uint64 // across all routes; see Totals
 }
 
 // Totals returns the number of responses since startup, the number of server errors among them, and
 // their total duration in nanoseconds.
 func (m *Metrics) Totals() (requests, failed, nano uint64) {
-	return m.requests.Load(), m.failed.Load(), m.nano.Load()
+	return m.requests.Load(), m.failed.Load(), m.totalNanos.Load()
 }
 
 // NewMetrics registers the request metrics.
@@ -52,7 +52,7 @@ func (m *Metrics) Observer(method, uri string) func(status int, since time.Time)
 		took := time.Since(since)
 		o.Observe(took.Seconds())
 		m.requests.Add(1)
-		m.nano.Add(uint64(max(took, 0)))
+		m.totalNanos.Add(uint64(max(took, 0)))
 		if status >= http.StatusInternalServerError {
 			m.failed.Add(1)
 		}
@@ -62,7 +62,7 @@ func (m *Metrics) Observer(method, uri string) func(status int, since time.Time)
 // Count adds a non-HTTP response to the totals. status is the equivalent HTTP status.
 func (m *Metrics) Count(status int, took time.Duration) {
 	m.requests.Add(1)
-	m.nano.Add(uint64(max(took, 0)))
+	m.totalNanos.Add(uint64(max(took, 0)))
 	if status >= http.StatusInternalServerError {
 		m.failed.Add(1)
 	}

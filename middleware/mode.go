@@ -7,7 +7,7 @@ import (
 )
 
 // consoleMode returns the configured mode of the console API.
-func (g *Guard) console() Mode {
+func (g *Guard) consoleMode() Mode {
 	if g.o.Console == nil {
 		return g.o.Management
 	}
@@ -15,20 +15,20 @@ func (g *Guard) console() Mode {
 }
 
 // strictestMode returns the stricter of the configured modes of the console API and the admin API.
-func (g *Guard) stricter() Mode { return max(g.o.Management, g.console()) }
+func (g *Guard) strictestMode() Mode { return max(g.o.Management, g.consoleMode()) }
 
 // configuredMode returns the configured mode for management access to r. Routes that belong to both
 // APIs use the stricter mode. These are the account and credential routes, which grant access to
 // both, and the admin routes that accept a console session.
-func (g *Guard) switchOf(r *Route) Mode {
-	_, below, _ := strings.Cut(strings.TrimPrefix(r.Path, "/"), "/") // Skip the API version.
-	switch api, _, _ := strings.Cut(below, "/"); {
+func (g *Guard) configuredMode(r *Route) Mode {
+	_, rest, _ := strings.Cut(strings.TrimPrefix(r.Path, "/"), "/") // Skip the API version.
+	switch api, _, _ := strings.Cut(rest, "/"); {
 	case api == "auth" || r.Access.Early == Nobody || r.Access.Credentials:
-		return g.stricter()
+		return g.strictestMode()
 	case api == "console":
-		return g.console()
+		return g.consoleMode()
 	case r.Session != Ignored:
-		return g.stricter()
+		return g.strictestMode()
 	default:
 		return g.o.Management
 	}
@@ -37,32 +37,34 @@ func (g *Guard) switchOf(r *Route) Mode {
 // effectiveMode returns the mode that currently applies to a, given the configured management mode.
 // Client access always uses the client mode. Credential routes are at least observed. Observe
 // becomes Enforce once an administrator exists, and always for routes that are Closed.
-func (g *Guard) modeBy(set Mode, a *Access) Mode {
+func (g *Guard) effectiveMode(configured Mode, a *Access) Mode {
 	if a.Class == Client {
 		return g.o.Client
 	}
 	if a.Credentials {
-		set = max(set, Observe)
+		configured = max(configured, Observe)
 	}
-	if set == Observe && (a.Early == Nobody || g.o.Auth.Settled()) {
+	if configured == Observe && (a.Early == Nobody || g.o.Auth.Settled()) {
 		return Enforce
 	}
-	return set
+	return configured
 }
 
 // callMode returns the effective mode for a request that has no HTTP route.
-func (g *Guard) mode(a *Access) Mode { return g.modeBy(g.stricter(), a) }
+func (g *Guard) callMode(a *Access) Mode { return g.effectiveMode(g.strictestMode(), a) }
 
 // Closed reports whether the console currently requires a login.
-func (g *Guard) Closed() bool { return g.modeBy(g.console(), &Access{Class: Management}) == Enforce }
+func (g *Guard) Closed() bool {
+	return g.effectiveMode(g.consoleMode(), &Access{Class: Management}) == Enforce
+}
 
 // consolePortKey is the context key that marks requests to the console port.
-type consolePort struct{}
+type consolePortKey struct{}
 
 // AtConsolePort returns a copy of r that is marked as received on the dedicated console port.
 func AtConsolePort(r *http.Request) *http.Request {
-	return r.WithContext(context.WithValue(r.Context(), consolePort{}, true))
+	return r.WithContext(context.WithValue(r.Context(), consolePortKey{}, true))
 }
 
 // OnConsolePort reports whether the request was received on the dedicated console port.
-func (q *Request) OnConsolePort() bool { return q.Context().Value(consolePort{}) != nil }
+func (q *Request) OnConsolePort() bool { return q.Context().Value(consolePortKey{}) != nil }

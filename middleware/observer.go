@@ -59,7 +59,7 @@ func (o Observer) Watch(r *Route, next Handler) Handler {
 			took = 0 // The client controls the duration of these requests.
 		}
 		if span := trace.SpanFromContext(q.Context()); span.IsRecording() || o.Slow.Slow(took) {
-			o.describe(span, &served{q.HTTP().Method + " " + r.Path, q.Asks(), q.Address(), q.User, took, err != nil})
+			o.record(span, &requestSummary{q.HTTP().Method + " " + r.Path, q.Asks(), q.Address(), q.User, took, err != nil})
 		}
 		return v, err
 	}
@@ -79,26 +79,26 @@ func (o Observer) Call(ctx context.Context, c *Call) (_ context.Context, end fun
 		if !span.IsRecording() && !o.Slow.Slow(took) {
 			return
 		}
-		s := &served{request: c.Name, user: user, took: took, failed: status != http.StatusOK}
+		s := &requestSummary{request: c.Name, user: user, duration: took, failed: status != http.StatusOK}
 		s.client, _, _ = net.SplitHostPort(c.Remote)
 		if c.Resource != (auth.Resource{}) {
 			s.resource = c.Resource.String()
 		}
-		o.describe(span, s)
+		o.record(span, s)
 		span.SetAttributes(attribute.String("rpc.system.name", "grpc"), attribute.String("rpc.method", c.Name), attribute.Int("pharos.status", status))
 		endSpan(span, status)
 	}
 }
 
 // requestSummary describes a completed HTTP or gRPC request.
-type served struct {
+type requestSummary struct {
 	request, resource, client, user string
 
-	took   time.Duration
-	failed bool
+	duration time.Duration
+	failed   bool
 }
 
-func (o Observer) describe(span trace.Span, s *served) {
+func (o Observer) record(span trace.Span, s *requestSummary) {
 	const maxResource = 512
 	// OTLP rejects a whole batch if one string is not valid UTF-8.
 	resource := strings.Clone(strings.ToValidUTF8(s.resource[:min(len(s.resource), maxResource)], "\uFFFD"))
@@ -106,10 +106,10 @@ func (o Observer) describe(span trace.Span, s *served) {
 	if resource != "" {
 		span.SetAttributes(attribute.String("pharos.resource", resource))
 	}
-	if !o.Slow.Slow(s.took) {
+	if !o.Slow.Slow(s.duration) {
 		return
 	}
-	args := []any{"request", s.request, "ms", s.took.Milliseconds(), "resource", resource, "client", s.client, "user", s.user, "failed", s.failed}
+	args := []any{"request", s.request, "ms", s.duration.Milliseconds(), "resource", resource, "client", s.client, "user", s.user, "failed", s.failed}
 	if id := span.SpanContext(); id.IsSampled() {
 		args = append(args, "trace_id", id.TraceID().String())
 	}

@@ -15,15 +15,15 @@ import (
 // Params holds a request's query parameters, followed by its form parameters. As in a servlet, the
 // first value of a repeated name wins. Lookups scan a slice, because requests have few parameters.
 type Params struct {
-	pairs []pair
+	pairs []param
 	// Body is the raw URL-encoded form body, retained for forwarding.
 	Body []byte
 
-	files []file
+	files []formFile
 }
 
 // formFile is an uploaded file and the name of its form field.
-type file struct {
+type formFile struct {
 	name string
 	*Upload
 }
@@ -71,7 +71,7 @@ func (p *Params) Both(name string) (first, all string) {
 	return first, first
 }
 
-type pair struct{ name, value string }
+type param struct{ name, value string }
 
 // MaxParams limits the number of parameters in a request, like Tomcat's maxParameterCount.
 const MaxParams = 10_000
@@ -108,7 +108,7 @@ func (p *Params) Fold(name string) string {
 
 // hasCredentials reports whether a username, accessToken or Authorization parameter is present. It
 // needs a single scan, instead of one for each name.
-func (p *Params) mayIdentify() bool {
+func (p *Params) hasCredentials() bool {
 	for i := range p.pairs {
 		switch n := p.pairs[i].name; len(n) {
 		case len("username"):
@@ -136,7 +136,7 @@ func (p *Params) Set(name, value string) {
 			return
 		}
 	}
-	p.pairs = append(p.pairs, pair{name, value})
+	p.pairs = append(p.pairs, param{name, value})
 }
 
 // Each calls fn for every name and value, in request order.
@@ -162,7 +162,7 @@ func (p *Params) Encode() string {
 
 func (p *Params) reset() {
 	for i := range p.files {
-		_ = p.files[i].drop() // The request is over, so an error has no consequence.
+		_ = p.files[i].discard() // The request is over, so an error has no consequence.
 	}
 	clear(p.pairs)
 	clear(p.files)
@@ -171,7 +171,7 @@ func (p *Params) reset() {
 
 // maxPreallocBytes is the largest Content-Length for which a buffer is allocated before the body
 // arrives.
-const trusted = 64 << 10
+const maxPreallocBytes = 64 << 10
 
 // Parse returns the middleware that fills Request.Params.
 //
@@ -183,26 +183,26 @@ const trusted = 64 << 10
 // request that exceeds its budget fails with service.TooMany.
 func Parse(maxBody, maxUpload int64, bodyTime time.Duration, dir string) Middleware {
 	const (
-		largest  = 4
-		uploads  = 2
-		ofRoutes = 64 << 20 // the largest Route.MaxBody that the budget allows for
+		maxLargeForms     = 4
+		maxLargeUploads   = 2
+		maxRouteBodyBytes = 64 << 20 // the largest Route.MaxBody that the budget allows for
 	)
-	var forms, files memory
-	forms.left.Store(largest * max(maxBody, min(maxUpload, ofRoutes)))
-	files.left.Store(uploads * maxUpload)
+	var forms, files memoryBudget
+	forms.available.Store(maxLargeForms * max(maxBody, min(maxUpload, maxRouteBodyBytes)))
+	files.available.Store(maxLargeUploads * maxUpload)
 	return func(route *Route, next Handler) Handler {
 		maxBody := max(maxBody, route.MaxBody)
 		return func(q *Request) (any, error) {
 			r := q.Gin.Request
-			if err := q.Params.scan(r.URL.RawQuery); err != nil {
+			if err := q.Params.parseEncoded(r.URL.RawQuery); err != nil {
 				return nil, err
 			}
 			if r.Body == nil || r.Body == http.NoBody {
 				return next(q)
 			}
 			limits := bodyLimits{maxBody, maxUpload, bodyTime, dir}
-			if r.ContentLength >= 0 && r.ContentLength <= free { // Small bodies bypass the budgets.
-				if err := q.Params.body(q, &limits); err != nil {
+			if r.ContentLength >= 0 && r.ContentLength <= unmeteredBytes { // Small bodies bypass the budgets.
+				if err := q.Params.parseBody(q, &limits); err != nil {
 					return nil, err
 				}
 				return next(q)
@@ -219,24 +219,24 @@ func Parse(maxBody, maxUpload int64, bodyTime time.Duration, dir string) Middlew
 
 // receiveBody parses a large body, and charges it to the forms or the files budget. The caller must
 // call done after the handler returns, even if err is not nil.
-func receiveBody(q *Request, limits *bodyLimits, forms, files *memory) (done func(), err error) {
+func receiveBody(q *Request, limits *bodyLimits, forms, files *memoryBudget) (done func(), err error) {
 	r, body := q.Gin.Request, &q.body
-	upload := isParts(q.Header("Content-Type"))
-	*body = metered{ReadCloser: r.Body, memory: forms}
+	upload := isMultipart(q.Header("Content-Type"))
+	*body = meteredBody{ReadCloser: r.Body, budget: forms}
 	if upload {
-		body.memory = files
+		body.budget = files
 	}
 	r.Body = body
 	done = func() {
 		body.release()
 		r.Body = body.ReadCloser
-		*body = metered{}
+		*body = meteredBody{}
 	}
-	err = q.Params.body(q, limits)
+	err = q.Params.parseBody(q, limits)
 	if !upload {
 		body.release() // Release early, so that a long poll does not hold the budget.
 	}
-	if body.busy { // Override the parser's error.
+	if body.exhausted { // Override the parser's error.
 		err = errBusy
 	}
 	return done, err
@@ -245,20 +245,20 @@ func receiveBody(q *Request, limits *bodyLimits, forms, files *memory) (done fun
 // bodyLimits holds the size limits, in bytes, and the timeout for receiving a body.
 type bodyLimits struct {
 	form, upload int64
-	time         time.Duration
+	timeout      time.Duration
 	dir          string // directory for large uploads
 }
 
 // parseBody sets the read deadline and, if the body is a form, adds its parameters.
-func (p *Params) body(q *Request, l *bodyLimits) error {
+func (p *Params) parseBody(q *Request, l *bodyLimits) error {
 	r := q.Gin.Request
 	// Setting the deadline fails only without a real connection, as in tests. net/http clears the
 	// deadline before the next request. After a failed read, it must remain set, or net/http would
 	// wait for the rest of the body.
 	conn := http.NewResponseController(q.Gin.Writer)
-	wait := l.time
-	if isParts(q.Header("Content-Type")) && r.ContentLength <= l.upload {
-		wait += time.Duration(max(r.ContentLength, 0)/slowUpload) * time.Second
+	wait := l.timeout
+	if isMultipart(q.Header("Content-Type")) && r.ContentLength <= l.upload {
+		wait += time.Duration(max(r.ContentLength, 0)/minUploadRate) * time.Second
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(wait))
 	switch {
@@ -269,11 +269,11 @@ func (p *Params) body(q *Request, l *bodyLimits) error {
 		}
 		p.Body = body
 		// Aliasing is safe: body is never modified, and the strings keep it alive.
-		if err := p.scan(unsafe.String(unsafe.SliceData(body), len(body))); err != nil { //nolint:gosec // see above
+		if err := p.parseEncoded(unsafe.String(unsafe.SliceData(body), len(body))); err != nil { //nolint:gosec // see above
 			return err
 		}
-	case isParts(q.Header("Content-Type")):
-		if err := p.parts(r, l); err != nil {
+	case isMultipart(q.Header("Content-Type")):
+		if err := p.parseMultipart(r, l); err != nil {
 			return err
 		}
 	default: // The handler reads the body, under the same deadline.
@@ -301,7 +301,7 @@ func readBody(r *http.Request, limit int64) ([]byte, error) {
 	}
 	var body []byte
 	var err error
-	if n := r.ContentLength; n >= 0 && n <= trusted {
+	if n := r.ContentLength; n >= 0 && n <= maxPreallocBytes {
 		body = make([]byte, n)
 		_, err = io.ReadFull(r.Body, body)
 	} else if body, err = io.ReadAll(io.LimitReader(r.Body, limit+1)); err == nil && int64(len(body)) > limit {
@@ -315,7 +315,7 @@ func readBody(r *http.Request, limit int64) ([]byte, error) {
 
 // parseEncoded adds the parameters in the URL-encoded string s. Like Tomcat, it skips pairs that
 // cannot be decoded.
-func (p *Params) scan(s string) error {
+func (p *Params) parseEncoded(s string) error {
 	for s != "" {
 		var part string
 		part, s, _ = strings.Cut(s, "&")
@@ -333,7 +333,7 @@ func (p *Params) scan(s string) error {
 		if len(p.pairs) == MaxParams {
 			return service.Errorf(service.BadParam, "a request is limited to %d parameters", MaxParams)
 		}
-		p.pairs = append(p.pairs, pair{name, value})
+		p.pairs = append(p.pairs, param{name, value})
 	}
 	return nil
 }
@@ -359,7 +359,7 @@ func unescape(s string) (string, bool) {
 			if i+2 >= len(s) {
 				return "", false
 			}
-			hi, lo := hexDigit[s[i+1]], hexDigit[s[i+2]]
+			hi, lo := hexValue[s[i+1]], hexValue[s[i+2]]
 			if hi|lo > 15 {
 				return "", false
 			}
@@ -372,9 +372,9 @@ func unescape(s string) (string, bool) {
 }
 
 // hexValue maps a hexadecimal digit to its value, and any other byte to 255.
-var hexDigit = hexDigits() //nolint:gochecknoglobals // read-only table
+var hexValue = newHexTable() //nolint:gochecknoglobals // read-only table
 
-func hexDigits() (t [256]byte) {
+func newHexTable() (t [256]byte) {
 	for i := range t {
 		t[i] = 255
 	}

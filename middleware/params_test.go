@@ -28,7 +28,7 @@ func FuzzForm(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, s string) {
 		var p Params
-		if err := p.scan(s); err != nil {
+		if err := p.parseEncoded(s); err != nil {
 			if strings.Count(s, "&") < MaxParams {
 				t.Errorf("%q: %v", s, err)
 			}

@@ -37,18 +37,18 @@ type Request struct {
 	// for the audit log.
 	Before, After string
 
-	reply   Raw      // storage for Reply
-	scratch [96]byte // storage for Scratch
-	body    metered  // wraps a large body while the request is served
+	reply   Raw         // storage for Reply
+	scratch [96]byte    // storage for Scratch
+	body    meteredBody // wraps a large body while the request is served
 
-	anonymous bool    // a WhoAmI request without credentials, which is not audited
-	access    *Access // the required permission; set by Authorize
-	guard     *Guard  // nil if permissions are not checked for this request
-	mode      Mode
-	veiled    bool       // received on the console port while the console requires a login
-	act       *audit.Act // set by Acting
-	looks     []look     // secrets in the response, for the audit log
-	switched  Mode       // the configured management mode; see Guard.effectiveMode
+	anonymous        bool    // a WhoAmI request without credentials, which is not audited
+	access           *Access // the required permission; set by Authorize
+	guard            *Guard  // nil if permissions are not checked for this request
+	mode             Mode
+	onGuardedConsole bool           // received on the console port while the console requires a login
+	act              *audit.Act     // set by Acting
+	secretAccesses   []secretAccess // secrets in the response, for the audit log
+	configuredMode   Mode           // the configured management mode; see Guard.effectiveMode
 }
 
 // Handler serves a request by returning a value or an error, which the route's Dialect then writes.
@@ -146,7 +146,7 @@ func Chain(r *Route, h Handler, mw ...Middleware) Handler {
 }
 
 // reset prepares a pooled Request for reuse. It retains the capacity of Params.
-func (q *Request) begin(c *gin.Context) {
+func (q *Request) reset(c *gin.Context) {
 	*q = Request{Gin: c, Route: q.Route, Params: q.Params, Arrived: time.Now()}
 }
 
@@ -157,7 +157,7 @@ func Serve(r *Route, h Handler, observe func(status int, since time.Time)) gin.H
 	pool := sync.Pool{New: func() any { return &Request{Route: r} }}
 	return func(c *gin.Context) {
 		q, _ := pool.Get().(*Request)
-		q.begin(c)
+		q.reset(c)
 		v, err := h(q)
 		if _, ok := v.(Answered); !ok || err != nil {
 			r.Dialect(q, v, err)

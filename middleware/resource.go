@@ -11,7 +11,7 @@ const defaultGroup = "DEFAULT_GROUP"
 
 // narrow returns the resource for which permission is actually required. On a Discovery route, a
 // discovery permission suffices for a service.
-func (a *Access) narrowed(r auth.Resource) auth.Resource {
+func (a *Access) narrow(r auth.Resource) auth.Resource {
 	if a.Discovery && r.Kind == auth.Naming {
 		r.Kind = auth.Discovery
 	}
@@ -41,7 +41,7 @@ func eachResource(q *Request, a *Access, fn func(auth.Resource) error) error {
 }
 
 func eachNaming(q *Request, a *Access, fn func(auth.Resource) error) error {
-	name, all := both(q, "serviceName")
+	name, all := trimmedBoth(q, "serviceName")
 	if a.Wide {
 		name, all = "", ""
 	}
@@ -50,7 +50,7 @@ func eachNaming(q *Request, a *Access, fn func(auth.Resource) error) error {
 
 // eachService calls fn for each service that name could refer to.
 func eachService(q *Request, a *Access, name string, fn func(auth.Resource) error) error {
-	ns, group, inName := trimmed(q, "namespaceId"), trimmed(q, "groupName"), ""
+	ns, group, inName := trimmedParam(q, "namespaceId"), trimmedParam(q, "groupName"), ""
 	switch g, s, ok := strings.Cut(name, "@@"); {
 	case ok && a.Bare:
 		name = g
@@ -115,17 +115,17 @@ func eachOf(a, b string, fn func(string) error) error {
 // configNamespace returns the namespace ID in the named parameter, normalized as in the config
 // service: "public" and "null", in any case, mean the public namespace.
 func configNamespace(q *Request, name string) string {
-	ns := trimmed(q, name)
+	ns := trimmedParam(q, name)
 	if strings.EqualFold(ns, "public") || strings.EqualFold(ns, "null") {
 		return "public"
 	}
 	return ns
 }
 
-func trimmed(q *Request, name string) string { return strings.TrimSpace(q.Params.Get(name)) }
+func trimmedParam(q *Request, name string) string { return strings.TrimSpace(q.Params.Get(name)) }
 
 // trimmedBoth is like Params.Both, but trims white space.
-func both(q *Request, name string) (first, all string) {
+func trimmedBoth(q *Request, name string) (first, all string) {
 	first, all = q.Params.Both(name)
 	return strings.TrimSpace(first), strings.TrimSpace(all)
 }

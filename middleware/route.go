@@ -135,7 +135,7 @@ type Variant struct {
 
 // accessFor returns the Access for a request with the parameters p. If several variants match,
 // which no handler supports, the first one applies.
-func (r *Route) access(p *Params) *Access {
+func (r *Route) accessFor(p *Params) *Access {
 	for i := range r.Variants {
 		if p.Get(r.Variants[i].Param) == r.Variants[i].Value {
 			return &r.Variants[i].Access
@@ -223,11 +223,11 @@ func (r *Route) PerPath() []Route {
 }
 
 // Below returns a function that builds Route.Paths by appending a suffix to each base path.
-func Below(bases ...string) func(ending string) []string {
-	return func(ending string) []string {
+func Below(bases ...string) func(suffix string) []string {
+	return func(suffix string) []string {
 		paths := make([]string, len(bases))
 		for i, base := range bases {
-			paths[i] = base + ending
+			paths[i] = base + suffix
 		}
 		return paths
 	}
@@ -257,11 +257,11 @@ var ErrNoAccess = errors.New("no access declared")
 
 // Check returns an error if the route lacks a valid Access, a handler or a dialect.
 func (r *Route) Check() error {
-	if !r.Access.declared() {
+	if !r.Access.isDeclared() {
 		return fmt.Errorf("%s %s: %w", r.Method, r.Path, ErrNoAccess)
 	}
 	for _, v := range r.Variants {
-		if !v.Access.declared() || r.Access.Class == Public {
+		if !v.Access.isDeclared() || r.Access.Class == Public {
 			return fmt.Errorf("%s %s with %s=%s: %w", r.Method, r.Path, v.Param, v.Value, ErrNoAccess)
 		}
 	}
@@ -271,6 +271,6 @@ func (r *Route) Check() error {
 	return nil
 }
 
-func (a Access) declared() bool {
+func (a Access) isDeclared() bool {
 	return a.Class == Public || a.Class != 0 && a.Action != 0 && a.Resource != ""
 }

@@ -15,14 +15,14 @@ import (
 
 // maxInMemoryUpload is the size above which an uploaded file is stored on disk instead of in
 // memory.
-const heldUpload = 1 << 20
+const maxInMemoryUpload = 1 << 20
 
 // Upload is a file from a multipart form. It is valid only until the request completes.
 type Upload struct {
 	io.ReaderAt
 
-	size int64
-	disk *os.File // nil if the file is in memory
+	size     int64
+	tempFile *os.File // nil if the file is in memory
 }
 
 // Size returns the file's size in bytes.
@@ -31,43 +31,45 @@ func (u *Upload) Size() int64 { return u.size }
 // receiveUpload reads a file into memory or, if it is large, into a temporary file in dir. It
 // unlinks the temporary file immediately where the OS allows that, so that even a crash leaves
 // nothing behind.
-func receive(r io.Reader, dir string) (*Upload, error) {
-	head, err := io.ReadAll(io.LimitReader(r, heldUpload+1))
-	if err != nil || len(head) <= heldUpload {
+func receiveUpload(r io.Reader, dir string) (*Upload, error) {
+	head, err := io.ReadAll(io.LimitReader(r, maxInMemoryUpload+1))
+	if err != nil || len(head) <= maxInMemoryUpload {
 		return &Upload{ReaderAt: bytes.NewReader(head), size: int64(len(head))}, err
 	}
 	f, err := os.CreateTemp(dir, "upload-*")
 	if err != nil {
 		return nil, err
 	}
-	u := &Upload{ReaderAt: f, disk: f}
+	u := &Upload{ReaderAt: f, tempFile: f}
 	_ = os.Remove(f.Name()) // If an open file cannot be removed, discard removes it later.
 	u.size, err = io.Copy(f, io.MultiReader(bytes.NewReader(head), r))
 	if err != nil {
-		return nil, errors.Join(err, u.drop())
+		return nil, errors.Join(err, u.discard())
 	}
 	return u, nil
 }
 
 // discard closes and removes the temporary file, if any.
-func (u *Upload) drop() error {
-	if u.disk == nil {
+func (u *Upload) discard() error {
+	if u.tempFile == nil {
 		return nil
 	}
-	err := u.disk.Close()
-	_ = os.Remove(u.disk.Name()) // The file is usually unlinked already.
+	err := u.tempFile.Close()
+	_ = os.Remove(u.tempFile.Name()) // The file is usually unlinked already.
 	return err
 }
 
 // minUploadRate is the slowest accepted upload, in bytes per second. It extends the read deadline
 // in proportion to the upload's size.
-const slowUpload = 512 << 10
+const minUploadRate = 512 << 10
 
-func isParts(contentType string) bool { return strings.HasPrefix(contentType, "multipart/form-data") }
+func isMultipart(contentType string) bool {
+	return strings.HasPrefix(contentType, "multipart/form-data")
+}
 
 // parseMultipart adds the fields and files of a multipart form. l.upload limits the whole body, and
 // l.form limits the total size of the non-file fields.
-func (p *Params) parts(r *http.Request, l *bodyLimits) error {
+func (p *Params) parseMultipart(r *http.Request, l *bodyLimits) error {
 	tooLarge := func() error {
 		return service.Errorf(service.TooLarge, "the request body is larger than %d bytes; raise pharos.limits.upload to allow larger uploads", l.upload)
 	}
@@ -79,7 +81,7 @@ func (p *Params) parts(r *http.Request, l *bodyLimits) error {
 	if err != nil {
 		return service.Wrap(service.BadParam, err, "failed to read the multipart form")
 	}
-	for text := l.form; ; {
+	for remaining := l.form; ; {
 		part, err := m.NextPart()
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -89,8 +91,8 @@ func (p *Params) parts(r *http.Request, l *bodyLimits) error {
 		}
 		if err == nil {
 			var n int64
-			n, err = p.part(part, text, l.dir)
-			text -= n
+			n, err = p.addPart(part, remaining, l.dir)
+			remaining -= n
 		}
 		_, over := errors.AsType[*http.MaxBytesError](err)
 		_, known := errors.AsType[*service.Error](err)
@@ -110,18 +112,18 @@ func (p *Params) parts(r *http.Request, l *bodyLimits) error {
 
 // addPart adds one field or file, and returns the bytes that count toward the form limit, which is
 // 0 for a file. remaining is the unused part of that limit.
-func (p *Params) part(part *multipart.Part, room int64, dir string) (int64, error) {
+func (p *Params) addPart(part *multipart.Part, remaining int64, dir string) (int64, error) {
 	if part.FileName() != "" {
-		u, err := receive(part, dir)
+		u, err := receiveUpload(part, dir)
 		if err == nil {
-			p.files = append(p.files, file{part.FormName(), u})
+			p.files = append(p.files, formFile{part.FormName(), u})
 		}
 		return 0, err
 	}
-	data, err := io.ReadAll(io.LimitReader(part, room+1))
-	if err == nil && int64(len(data)) > room {
+	data, err := io.ReadAll(io.LimitReader(part, remaining+1))
+	if err == nil && int64(len(data)) > remaining {
 		err = service.Errorf(service.TooLarge, "the form fields of the request exceed the size limit; see pharos.limits.body")
 	}
-	p.pairs = append(p.pairs, pair{part.FormName(), string(data)})
+	p.pairs = append(p.pairs, param{part.FormName(), string(data)})
 	return int64(len(data)), err
 }

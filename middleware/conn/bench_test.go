@@ -37,24 +37,24 @@ func BenchmarkRequest(b *testing.B) {
 				b.Fatal(err)
 			}
 			defer func() { _ = c.Close() }()
-			request, answer := []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), make([]byte, 4096)
-			before := processorTime(b)
+			request, response := []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), make([]byte, 4096)
+			before := cpuTime(b)
 			n := 0
 			for b.Loop() {
 				if _, err := c.Write(request); err != nil {
 					b.Fatal(err)
 				}
-				if _, err := c.Read(answer); err != nil {
+				if _, err := c.Read(response); err != nil {
 					b.Fatal(err)
 				}
 				n++
 			}
-			b.ReportMetric(float64(processorTime(b)-before)/float64(n), "cpu-ns/op")
+			b.ReportMetric(float64(cpuTime(b)-before)/float64(n), "cpu-ns/op")
 		})
 	}
 }
 
-func processorTime(b *testing.B) time.Duration {
+func cpuTime(b *testing.B) time.Duration {
 	b.Helper()
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {

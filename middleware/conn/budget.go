@@ -18,43 +18,43 @@ import (
 const TooMany = "HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain;charset=UTF-8\r\nConnection: close\r\nContent-Length: 47\r\n\r\ntoo many connections: try another server, later"
 
 // rejectTimeout limits the write of a rejection message.
-const refusalTime = 100 * time.Millisecond
+const rejectTimeout = 100 * time.Millisecond
 
 // reserveDivisor reserves a tenth of a budget for each listener, so that clients that fill one port
 // leave the other ports reachable.
-const keptShare = 10
+const reserveDivisor = 10
 
 // Budget limits the total number of open connections across several listeners. It is safe for
 // concurrent use.
 type Budget struct {
-	limit int
-	kept  int // connections reserved for each listener
+	limit   int
+	reserve int // connections reserved for each listener
 
-	mu  sync.Mutex // guards listeners, and each listener's open count
-	all []*limited
+	mu        sync.Mutex // guards listeners, and each listener's open count
+	listeners []*limitedListener
 }
 
 // NewBudget returns a Budget that allows limit connections.
 func NewBudget(limit int) *Budget {
-	return &Budget{limit: limit, kept: limit / keptShare}
+	return &Budget{limit: limit, reserve: limit / reserveDivisor}
 }
 
 // Limit wraps l so that its connections count against the budget. A connection over the limit is
 // sent the string rejection and closed; existing connections are unaffected. open returns the
 // listener's number of open connections.
-func (b *Budget) Limit(l net.Listener, refusal string) (_ net.Listener, open func() int64) {
-	x := &limited{Listener: l, budget: b, refusal: refusal}
+func (b *Budget) Limit(l net.Listener, rejection string) (_ net.Listener, open func() int64) {
+	x := &limitedListener{Listener: l, budget: b, rejection: rejection}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.all = append(b.all, x)
-	return x, x.count
+	b.listeners = append(b.listeners, x)
+	return x, x.openCount
 }
 
 // Open returns the number of open connections across all listeners.
 func (b *Budget) Open() (n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, l := range b.all {
+	for _, l := range b.listeners {
 		n += l.open
 	}
 	return n
@@ -62,76 +62,76 @@ func (b *Budget) Open() (n int) {
 
 // acquire counts a new connection for l, or returns false if the budget is exhausted. Every other
 // listener is charged for its open connections or its reserve, whichever is larger.
-func (b *Budget) take(l *limited) bool {
+func (b *Budget) acquire(l *limitedListener) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	left := b.limit
-	for _, x := range b.all {
+	available := b.limit
+	for _, x := range b.listeners {
 		if x != l {
-			left -= max(x.open, b.kept)
+			available -= max(x.open, b.reserve)
 		}
 	}
-	if l.open >= left {
+	if l.open >= available {
 		return false
 	}
 	l.open++
 	return true
 }
 
-func (b *Budget) give(l *limited) {
+func (b *Budget) release(l *limitedListener) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	l.open--
 }
 
-type limited struct {
+type limitedListener struct {
 	net.Listener
 
-	budget  *Budget
-	refusal string
-	open    int // guarded by budget.mu
+	budget    *Budget
+	rejection string
+	open      int // guarded by budget.mu
 }
 
-func (l *limited) count() int64 {
+func (l *limitedListener) openCount() int64 {
 	l.budget.mu.Lock()
 	defer l.budget.mu.Unlock()
 	return int64(l.open)
 }
 
 // Accept implements net.Listener.
-func (l *limited) Accept() (net.Conn, error) {
+func (l *limitedListener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		if l.budget.take(l) {
-			x := &counted{of: l}
+		if l.budget.acquire(l) {
+			x := &countedConn{listener: l}
 			x.init(c)
 			return x, nil
 		}
 		// The message fits in the socket buffer, so writing it does not stall the accept loop.
-		if l.refusal != "" {
-			_ = c.SetDeadline(time.Now().Add(refusalTime))
-			_, _ = c.Write([]byte(l.refusal))
+		if l.rejection != "" {
+			_ = c.SetDeadline(time.Now().Add(rejectTimeout))
+			_, _ = c.Write([]byte(l.rejection))
 		}
 		_ = c.Close()
 	}
 }
 
-type counted struct {
-	lazy
+type countedConn struct {
+	lazyConn
 
-	of   *limited
-	once sync.Once
+	listener *limitedListener
+	once     sync.Once
 }
 
 // Socket returns the underlying connection, without the optimizations for net/http. The caller must
 // still close c to release its slot in the budget.
-func (c *counted) Socket() net.Conn { return c.Conn }
+func (c *countedConn) Socket() net.Conn { return c.Conn }
 
 // SyscallConn implements syscall.Conn. It fails if the underlying connection does not.
-func (c *counted) SyscallConn() (syscall.RawConn, error) {
+func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
 	if s, ok := c.Conn.(syscall.Conn); ok {
 		return s.SyscallConn()
 	}
@@ -139,7 +139,7 @@ func (c *counted) SyscallConn() (syscall.RawConn, error) {
 }
 
 // Close implements net.Conn.
-func (c *counted) Close() error {
-	c.once.Do(func() { c.of.budget.give(c.of) })
-	return c.lazy.Close()
+func (c *countedConn) Close() error {
+	c.once.Do(func() { c.listener.budget.release(c.listener) })
+	return c.lazyConn.Close()
 }

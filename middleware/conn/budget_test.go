@@ -10,41 +10,41 @@ import (
 )
 
 // testPort is a listener with a budget, and its accepted connections.
-type port struct {
-	t    *testing.T
-	l    net.Listener
-	open func() int64
-	got  chan net.Conn
+type testPort struct {
+	t        *testing.T
+	l        net.Listener
+	open     func() int64
+	accepted chan net.Conn
 }
 
-func listenWith(t *testing.T, b *conn.Budget, refusal string) *port {
+func listenWith(t *testing.T, b *conn.Budget, rejection string) *testPort {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &port{t: t, got: make(chan net.Conn)}
-	p.l, p.open = b.Limit(l, refusal)
+	p := &testPort{t: t, accepted: make(chan net.Conn)}
+	p.l, p.open = b.Limit(l, rejection)
 	go func() {
-		defer close(p.got)
+		defer close(p.accepted)
 		for {
 			c, err := p.l.Accept()
 			if err != nil {
 				return
 			}
-			p.got <- c
+			p.accepted <- c
 		}
 	}()
 	t.Cleanup(func() {
 		_ = p.l.Close()
-		for c := range p.got {
+		for c := range p.accepted {
 			_ = c.Close()
 		}
 	})
 	return p
 }
 
-func (p *port) dial() net.Conn {
+func (p *testPort) dial() net.Conn {
 	p.t.Helper()
 	c, err := net.Dial("tcp", p.l.Addr().String())
 	if err != nil {
@@ -55,12 +55,12 @@ func (p *port) dial() net.Conn {
 }
 
 // mustAccept opens n connections that must be accepted, and returns their server ends.
-func (p *port) takes(n int) []net.Conn {
+func (p *testPort) mustAccept(n int) []net.Conn {
 	p.t.Helper()
 	var out []net.Conn
 	for range n {
 		p.dial()
-		c := <-p.got
+		c := <-p.accepted
 		p.t.Cleanup(func() { _ = c.Close() })
 		out = append(out, c)
 	}
@@ -68,7 +68,7 @@ func (p *port) takes(n int) []net.Conn {
 }
 
 // mustReject opens a connection that must be rejected, and returns the rejection message.
-func (p *port) refuses() string {
+func (p *testPort) mustReject() string {
 	p.t.Helper()
 	b, err := io.ReadAll(p.dial()) // ReadAll returns when the server closes the connection.
 	if err != nil && !strings.Contains(err.Error(), "reset") {
@@ -82,13 +82,13 @@ func TestBudgetIsShared(t *testing.T) {
 	t.Parallel()
 	b := conn.NewBudget(20) // Each listener has a reserve of 2.
 	web, calls := listenWith(t, b, conn.TooMany), listenWith(t, b, "")
-	many := calls.takes(18)
-	if said := calls.refuses(); said != "" {
-		t.Errorf("a client of gRPC receives %q", said)
+	many := calls.mustAccept(18)
+	if message := calls.mustReject(); message != "" {
+		t.Errorf("a client of gRPC receives %q", message)
 	}
-	web.takes(2)
-	if said := web.refuses(); !strings.HasPrefix(said, "HTTP/1.1 429 ") || !strings.HasSuffix(said, "later") {
-		t.Errorf("a client of HTTP receives %q", said)
+	web.mustAccept(2)
+	if message := web.mustReject(); !strings.HasPrefix(message, "HTTP/1.1 429 ") || !strings.HasSuffix(message, "later") {
+		t.Errorf("a client of HTTP receives %q", message)
 	}
 	if web.open() != 2 || calls.open() != 18 {
 		t.Errorf("%d and %d connections are open, want 2 and 18", web.open(), calls.open())
@@ -97,9 +97,9 @@ func TestBudgetIsShared(t *testing.T) {
 		_ = c.Close()
 		_ = c.Close()
 	}
-	web.takes(5)
-	web.refuses()
-	calls.refuses()
+	web.mustAccept(5)
+	web.mustReject()
+	calls.mustReject()
 	if web.open() != 7 || calls.open() != 13 {
 		t.Errorf("%d and %d connections are open, want 7 and 13", web.open(), calls.open())
 	}

@@ -25,7 +25,7 @@ func HungUp(ctx context.Context) bool {
 	for c != nil {
 		if s, ok := c.(syscall.Conn); ok {
 			raw, err := s.SyscallConn()
-			return err == nil && closed(raw)
+			return err == nil && isPeerClosed(raw)
 		}
 		inner, ok := c.(interface{ NetConn() net.Conn })
 		if !ok {

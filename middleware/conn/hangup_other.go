@@ -4,4 +4,5 @@ package conn
 
 import "syscall"
 
-func closed(syscall.RawConn) bool { return false }
+// isPeerClosed always returns false on systems other than Unix.
+func isPeerClosed(syscall.RawConn) bool { return false }

@@ -9,15 +9,15 @@ import (
 
 // isPeerClosed reports whether the remote end has closed the connection. It only peeks, so it is
 // safe to call during a concurrent read.
-func closed(raw syscall.RawConn) (is bool) {
+func isPeerClosed(raw syscall.RawConn) (closed bool) {
 	err := raw.Control(func(fd uintptr) {
 		var b [1]byte
 		n, _, err := syscall.Recvfrom(int(fd), b[:], syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
 		if err == nil {
-			is = n == 0 // Any data belongs to the next request.
+			closed = n == 0 // Any data belongs to the next request.
 		} else {
-			is = !errors.Is(err, syscall.EAGAIN) && !errors.Is(err, syscall.EINTR)
+			closed = !errors.Is(err, syscall.EAGAIN) && !errors.Is(err, syscall.EINTR)
 		}
 	})
-	return is || err != nil
+	return closed || err != nil
 }

@@ -11,12 +11,12 @@ import (
 const (
 	// watchDelay is how long a background read waits before it reads from the socket. Most requests
 	// finish sooner.
-	patience = 100 * time.Millisecond
+	watchDelay = 100 * time.Millisecond
 	// deadlineSlack is how late a distant read deadline may fire. It lets a deadline that advances
 	// with each request be set only occasionally.
-	lateness = time.Second
+	deadlineSlack = time.Second
 	// slackThreshold is the distance beyond which a deadline gets deadlineSlack.
-	far = 10 * lateness
+	slackThreshold = 10 * deadlineSlack
 )
 
 // lazyConn avoids most of the socket operations that net/http performs around each request.
@@ -31,48 +31,48 @@ const (
 //
 // Together, these save about 10% of the CPU time of a small keep-alive request, including the
 // client's; see BenchmarkRequest.
-type lazy struct {
+type lazyConn struct {
 	net.Conn
 
-	reading atomic.Int32 // reads in progress on Conn; incremented with mu held
+	activeReads atomic.Int32 // reads in progress on Conn; incremented with mu held
 
-	mu    sync.Mutex // guards the following fields
-	cond  sync.Cond  // signaled when a parked watch is resolved
-	want  time.Time  // the read deadline that the caller set
-	set   time.Time  // the read deadline that is set on Conn
-	watch watchState
-	turn  uint32 // number of watches so far
-	seen  uint32 // watchSeq when the timer was started
-	armed bool   // the timer is running
-	timer *time.Timer
+	mu           sync.Mutex // guards the following fields
+	cond         sync.Cond  // signaled when a parked watch is resolved
+	wantDeadline time.Time  // the read deadline that the caller set
+	connDeadline time.Time  // the read deadline that is set on Conn
+	watch        watchState
+	watchSeq     uint32 // number of watches so far
+	timerSeq     uint32 // watchSeq when the timer was started
+	armed        bool   // the timer is running
+	timer        *time.Timer
 }
 
 // watchState is the state of a one-byte read that has not reached the socket.
 type watchState uint8
 
 const (
-	noWatch watchState = iota
-	waiting            // waiting for a deadline or for watchDelay
-	ended              // its deadline has passed
-	going              // about to read from the socket
+	noWatch       watchState = iota
+	watchParked              // waiting for a deadline or for watchDelay
+	watchAborted             // its deadline has passed
+	watchReleased            // about to read from the socket
 )
 
-func (c *lazy) init(conn net.Conn) {
+func (c *lazyConn) init(conn net.Conn) {
 	c.Conn = conn
 	c.cond.L = &c.mu
 }
 
 // Read implements net.Conn.
-func (c *lazy) Read(p []byte) (int, error) {
+func (c *lazyConn) Read(p []byte) (int, error) {
 	c.mu.Lock()
-	if len(p) == 1 && c.watch == noWatch && !c.await() {
+	if len(p) == 1 && c.watch == noWatch && !c.parkWatch() {
 		c.mu.Unlock()
 		return 0, os.ErrDeadlineExceeded
 	}
-	err := c.settle(lateness)
-	c.reading.Add(1)
+	err := c.applyDeadline(deadlineSlack)
+	c.activeReads.Add(1)
 	c.mu.Unlock()
-	defer c.reading.Add(-1)
+	defer c.activeReads.Add(-1)
 	if err != nil {
 		return 0, err
 	}
@@ -81,95 +81,97 @@ func (c *lazy) Read(p []byte) (int, error) {
 
 // parkWatch blocks a one-byte read. It returns true if the read must proceed to the socket, and
 // false if its deadline has passed. The caller must hold c.mu.
-func (c *lazy) await() bool {
-	if c.late() {
+func (c *lazyConn) parkWatch() bool {
+	if c.isPastDeadline() {
 		return false
 	}
-	c.turn++
+	c.watchSeq++
 	if !c.armed {
-		c.arm()
+		c.startTimer()
 	}
-	c.watch = waiting
-	for c.watch == waiting {
+	c.watch = watchParked
+	for c.watch == watchParked {
 		c.cond.Wait()
 	}
-	ok := c.watch == going
+	ok := c.watch == watchReleased
 	c.watch = noWatch
 	return ok
 }
 
 // isPastDeadline reports whether the requested read deadline has passed.
-func (c *lazy) late() bool { return !c.want.IsZero() && !c.want.After(time.Now()) }
+func (c *lazyConn) isPastDeadline() bool {
+	return !c.wantDeadline.IsZero() && !c.wantDeadline.After(time.Now())
+}
 
-func (c *lazy) arm() {
-	c.armed, c.seen = true, c.turn
+func (c *lazyConn) startTimer() {
+	c.armed, c.timerSeq = true, c.watchSeq
 	if c.timer == nil {
-		c.timer = time.AfterFunc(patience, c.tick)
+		c.timer = time.AfterFunc(watchDelay, c.onTimer)
 	} else {
-		c.timer.Reset(patience)
+		c.timer.Reset(watchDelay)
 	}
 }
 
 // onTimer releases a watch that has been parked since the timer started. For a newer watch, it
 // restarts the timer instead, because resetting the timer on every request would cost more than
 // lazyConn saves.
-func (c *lazy) tick() {
+func (c *lazyConn) onTimer() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.armed = false
-	if c.watch != waiting {
+	if c.watch != watchParked {
 		return
 	}
-	if c.seen != c.turn {
-		c.arm()
+	if c.timerSeq != c.watchSeq {
+		c.startTimer()
 		return
 	}
-	c.resolve(going)
+	c.resolveWatch(watchReleased)
 }
 
-func (c *lazy) resolve(to watchState) {
+func (c *lazyConn) resolveWatch(to watchState) {
 	c.watch = to
 	c.cond.Signal()
 }
 
 // applyDeadline sets the requested read deadline on the socket, or one up to slack later. The
 // caller must hold c.mu.
-func (c *lazy) settle(slack time.Duration) error {
-	if c.want.Equal(c.set) {
+func (c *lazyConn) applyDeadline(slack time.Duration) error {
+	if c.wantDeadline.Equal(c.connDeadline) {
 		return nil
 	}
-	at := c.want
+	at := c.wantDeadline
 	if !at.IsZero() {
-		if d := c.set.Sub(at); d >= 0 && d <= slack && !c.set.IsZero() {
+		if d := c.connDeadline.Sub(at); d >= 0 && d <= slack && !c.connDeadline.IsZero() {
 			return nil
 		}
-		if time.Until(at) > far {
+		if time.Until(at) > slackThreshold {
 			at = at.Add(slack)
 		}
 	}
-	c.set = at
+	c.connDeadline = at
 	return c.Conn.SetReadDeadline(at)
 }
 
 // SetReadDeadline implements net.Conn.
-func (c *lazy) SetReadDeadline(t time.Time) error {
+func (c *lazyConn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.want = t
+	c.wantDeadline = t
 	switch {
-	case c.watch == waiting && c.late():
-		c.resolve(ended)
-	case c.watch == waiting && !t.IsZero():
-		c.resolve(going)
+	case c.watch == watchParked && c.isPastDeadline():
+		c.resolveWatch(watchAborted)
+	case c.watch == watchParked && !t.IsZero():
+		c.resolveWatch(watchReleased)
 	}
-	if c.reading.Load() > 0 {
-		return c.settle(0)
+	if c.activeReads.Load() > 0 {
+		return c.applyDeadline(0)
 	}
 	return nil
 }
 
 // SetDeadline implements net.Conn.
-func (c *lazy) SetDeadline(t time.Time) error {
+func (c *lazyConn) SetDeadline(t time.Time) error {
 	if err := c.SetWriteDeadline(t); err != nil {
 		return err
 	}
@@ -177,14 +179,14 @@ func (c *lazy) SetDeadline(t time.Time) error {
 }
 
 // Close implements net.Conn.
-func (c *lazy) Close() error {
+func (c *lazyConn) Close() error {
 	c.mu.Lock()
 	if c.timer != nil {
 		c.timer.Stop()
 	}
 	err := c.Conn.Close()
-	if c.watch == waiting {
-		c.resolve(going) // The read then fails on the closed socket.
+	if c.watch == watchParked {
+		c.resolveWatch(watchReleased) // The read then fails on the closed socket.
 	}
 	c.mu.Unlock()
 	return err

@@ -16,36 +16,36 @@ import (
 )
 
 // pipeListener is a listener whose Accept returns a fixed connection.
-type piped struct {
+type pipeListener struct {
 	net.Listener
 	conn net.Conn
 }
 
-func (p *piped) Accept() (net.Conn, error) { return p.conn, nil }
+func (p *pipeListener) Accept() (net.Conn, error) { return p.conn, nil }
 
 // countingConn counts the reads and read deadlines that reach it.
-type seen struct {
+type countingConn struct {
 	net.Conn
 	reads, deadlines atomic.Int32
 }
 
-func (s *seen) Read(p []byte) (int, error) {
+func (s *countingConn) Read(p []byte) (int, error) {
 	s.reads.Add(1)
 	return s.Conn.Read(p)
 }
 
-func (s *seen) SetReadDeadline(t time.Time) error {
+func (s *countingConn) SetReadDeadline(t time.Time) error {
 	s.deadlines.Add(1)
 	return s.Conn.SetReadDeadline(t)
 }
 
 // acceptPipe returns a server connection from a Budget, its underlying connection, and the client's
 // end.
-func accepted(t *testing.T) (c net.Conn, under *seen, client net.Conn) {
+func acceptPipe(t *testing.T) (c net.Conn, under *countingConn, client net.Conn) {
 	t.Helper()
 	client, server := net.Pipe()
-	under = &seen{Conn: server}
-	l, _ := conn.NewBudget(1).Limit(&piped{conn: under}, "")
+	under = &countingConn{Conn: server}
+	l, _ := conn.NewBudget(1).Limit(&pipeListener{conn: under}, "")
 	c, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func accepted(t *testing.T) (c net.Conn, under *seen, client net.Conn) {
 }
 
 // startWatch reads one byte in the background, as net/http does while a handler runs.
-func watch(c net.Conn) chan error {
+func startWatch(c net.Conn) chan error {
 	done := make(chan error, 1)
 	go func() {
 		_, err := c.Read(make([]byte, 1))
@@ -69,20 +69,20 @@ func watch(c net.Conn) chan error {
 
 var longAgo = time.Unix(1, 0) // the deadline with which net/http aborts its background read
 
-func TestWatchThatEndsSoonDoesNotRead(t *testing.T) {
+func TestAbortedWatchSkipsSocket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, under, _ := accepted(t)
+		c, under, _ := acceptPipe(t)
 		for range 3 {
-			done := watch(c)
+			done := startWatch(c)
 			synctest.Wait()
-			set(t, c, longAgo)
+			setReadDeadline(t, c, longAgo)
 			if err := <-done; !errors.Is(err, os.ErrDeadlineExceeded) {
 				t.Errorf("%v, want a deadline", err)
 			}
-			set(t, c, time.Time{})
+			setReadDeadline(t, c, time.Time{})
 		}
-		set(t, c, longAgo) // Abort before the read has started.
-		if err := <-watch(c); !errors.Is(err, os.ErrDeadlineExceeded) {
+		setReadDeadline(t, c, longAgo) // Abort before the read has started.
+		if err := <-startWatch(c); !errors.Is(err, os.ErrDeadlineExceeded) {
 			t.Errorf("%v, want a deadline", err)
 		}
 		if r, d := under.reads.Load(), under.deadlines.Load(); r+d != 0 {
@@ -91,7 +91,7 @@ func TestWatchThatEndsSoonDoesNotRead(t *testing.T) {
 	})
 }
 
-func TestWatchThatLastsReads(t *testing.T) {
+func TestLongWatchReadsSocket(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		event func(c, client net.Conn)
@@ -106,8 +106,8 @@ func TestWatchThatLastsReads(t *testing.T) {
 		for _, after := range []time.Duration{0, time.Minute} { // while the watch is parked, and after it has reached the socket
 			t.Run(test.name+" after "+after.String(), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					c, _, client := accepted(t)
-					done := watch(c)
+					c, _, client := acceptPipe(t)
+					done := startWatch(c)
 					time.Sleep(after)
 					synctest.Wait()
 					began := time.Now()
@@ -124,7 +124,7 @@ func TestWatchThatLastsReads(t *testing.T) {
 	}
 }
 
-func TestDeadlinesOfReads(t *testing.T) {
+func TestReadDeadlines(t *testing.T) {
 	for _, test := range []struct {
 		name        string
 		in          time.Duration
@@ -136,9 +136,9 @@ func TestDeadlinesOfReads(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, _, _ := accepted(t)
+				c, _, _ := acceptPipe(t)
 				began := time.Now()
-				set(t, c, began.Add(test.in))
+				setReadDeadline(t, c, began.Add(test.in))
 				if _, err := c.Read(make([]byte, 2)); !errors.Is(err, os.ErrDeadlineExceeded) {
 					t.Errorf("%v, want a deadline", err)
 				}
@@ -150,26 +150,26 @@ func TestDeadlinesOfReads(t *testing.T) {
 	}
 }
 
-func TestFarDeadlinesAreSetSeldom(t *testing.T) {
+func TestDistantDeadlinesAreCoalesced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, under, client := accepted(t)
+		c, under, client := acceptPipe(t)
 		go func() {
 			for range 1000 {
 				_, _ = client.Write([]byte("xy"))
 			}
 		}()
 		for range 1000 { // ten seconds in total
-			set(t, c, time.Now().Add(time.Minute))
+			setReadDeadline(t, c, time.Now().Add(time.Minute))
 			if _, err := io.ReadFull(c, make([]byte, 2)); err != nil {
 				t.Fatal(err)
 			}
-			set(t, c, time.Time{})
+			setReadDeadline(t, c, time.Time{})
 			time.Sleep(10 * time.Millisecond)
 		}
 		if n := under.deadlines.Load(); n > 12 {
 			t.Errorf("%d deadlines", n)
 		}
-		set(t, c, time.Now().Add(2*time.Second)) // An earlier deadline applies immediately.
+		setReadDeadline(t, c, time.Now().Add(2*time.Second)) // An earlier deadline applies immediately.
 		began := time.Now()
 		if _, err := c.Read(make([]byte, 2)); !errors.Is(err, os.ErrDeadlineExceeded) || time.Since(began) != 2*time.Second {
 			t.Errorf("%v after %v", err, time.Since(began))
@@ -178,7 +178,7 @@ func TestFarDeadlinesAreSetSeldom(t *testing.T) {
 }
 
 // A long-running handler's context is canceled when its client disconnects.
-func TestHandlerLearnsThatTheClientLeft(t *testing.T) {
+func TestDisconnectCancelsHandler(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -204,7 +204,7 @@ func TestHandlerLearnsThatTheClientLeft(t *testing.T) {
 	wait.Receive(t, "the handler's notice", left)
 }
 
-func set(t *testing.T, c net.Conn, at time.Time) {
+func setReadDeadline(t *testing.T, c net.Conn, at time.Time) {
 	t.Helper()
 	if err := c.SetReadDeadline(at); err != nil {
 		t.Fatal(err)

@@ -19,21 +19,21 @@ func TestPulse(t *testing.T) {
 				t.Errorf("at %v: %v", at, got)
 			}
 			if beat {
-				p.beat(time.Since(p.began))
+				p.recordTick(time.Since(p.start))
 			}
 		}
 		step(0, false, false)
 		step(5*time.Second, true, false) // There was no earlier tick.
-		step(pulseEvery, true, false)
-		step(skipped, true, false)
-		step(skipped+time.Millisecond, false, true) // Skipped is true even before the late tick.
+		step(tickInterval, true, false)
+		step(pauseThreshold, true, false)
+		step(pauseThreshold+time.Millisecond, false, true) // Skipped is true even before the late tick.
 		step(0, true, true)
-		step(wary-time.Millisecond, false, true)
+		step(staleRequestWindow-time.Millisecond, false, true)
 	})
 }
 
 // A running Pulse reports no false pauses over several hours.
-func TestPulseRuns(t *testing.T) {
+func TestPulseReportsNoFalsePauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPulse()
 		done := make(chan error, 1)
