@@ -19,7 +19,7 @@
 //   - An unauthenticated host receives nothing beyond the TLS handshake, and its hello is not
 //     parsed.
 //   - An error for which [NotSent] is true guarantees that the peer did not execute the request.
-//     The package itself retries only requests that were certainly not executed.
+//     [Node.Call] retries only a request that never left this node.
 //   - An abandoned request should not be executed later. Closing a dialed connection discards its
 //     undelivered data, and a forwarded HTTP request carries a deadline in the receiver's clock.
 //   - Handlers and streams are registered before [Node.Run], and are then read without a lock.

@@ -10,9 +10,9 @@ import (
 	"github.com/pharos-registry/pharos/consistency/raftlog"
 )
 
-// TestFailoverLatency measures the time from the loss of the leader until a write through a
+// TestFailoverIsQuick measures the time from the loss of the leader until a write through a
 // follower succeeds. SDKs time out after three seconds.
-func TestFailoverLatency(t *testing.T) {
+func TestFailoverIsQuick(t *testing.T) {
 	t.Parallel()
 	const rounds = 25
 	for _, c := range []struct {
