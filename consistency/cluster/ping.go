@@ -347,7 +347,7 @@ func (m *Membership) requestJoin(ctx context.Context, addr string) error {
 		if len(m.opt.Join) > 0 && m.roster[m.opt.Self].Left {
 			m.roster.set(m.opt.Self, false, m.opt.ID)
 		}
-		for _, x := range a.Members { // Add the members that the responder knows only from its source.
+		for _, x := range a.Members { // Add the members that only the responder's source lists.
 			if _, known := m.roster[x]; !known && x != m.opt.Self && m.members[x] == nil {
 				m.roster.merge(roster{x: {Stamp: 1}})
 			}

@@ -144,7 +144,7 @@ func (d *disk) rollBack(pick func(int) int) {
 
 var errDisk = errors.New("no space left on device")
 
-// encode keeps the value out of the JSON, where megabytes are slow under the race detector.
+// encode appends Value after the JSON, because encoding megabytes is slow under the race detector.
 func (o *op) encode() ([]byte, error) {
 	head := *o
 	head.Value = ""

@@ -199,7 +199,7 @@ func (n *Node) RemoveServer(ctx context.Context, addr string) error {
 	return n.runOnLeader(ctx, adminRequest{Op: adminRemove, Addr: addr})
 }
 
-// TakeSnapshot takes a snapshot on this node now.
+// TakeSnapshot creates a snapshot on this node immediately.
 func (n *Node) TakeSnapshot(ctx context.Context) error {
 	if err := n.waitStarted(ctx); err != nil {
 		return err
