@@ -34,51 +34,51 @@ type packet struct {
 
 func newPipe(l *link) *pipe { return &pipe{link: l, changed: make(chan struct{})} }
 
-func (h *pipe) signal() {
-	close(h.changed)
-	h.changed = make(chan struct{})
+func (p *pipe) signal() {
+	close(p.changed)
+	p.changed = make(chan struct{})
 }
 
 // closeWrite stops writes. The reader receives the data in flight, and then err.
-func (h *pipe) closeWrite(err error) {
-	h.mu.Lock()
-	if h.err == nil {
-		h.err = err
-		h.signal()
+func (p *pipe) closeWrite(err error) {
+	p.mu.Lock()
+	if p.err == nil {
+		p.err = err
+		p.signal()
 	}
-	h.mu.Unlock()
+	p.mu.Unlock()
 }
 
 // fail discards the data in flight, and makes reads and writes fail with err immediately.
-func (h *pipe) fail(err error) {
-	h.mu.Lock()
-	h.err, h.broken = err, true
-	h.packets, h.size = nil, 0
-	h.signal()
-	h.mu.Unlock()
+func (p *pipe) fail(err error) {
+	p.mu.Lock()
+	p.err, p.broken = err, true
+	p.packets, p.size = nil, 0
+	p.signal()
+	p.mu.Unlock()
 }
 
 // abort stops writes and discards the data in flight. The reader sees ECONNRESET once the link is
 // not cut.
-func (h *pipe) abort() {
-	h.mu.Lock()
-	h.err, h.packets, h.size = syscall.ECONNRESET, nil, 0
-	h.signal()
-	h.mu.Unlock()
+func (p *pipe) abort() {
+	p.mu.Lock()
+	p.err, p.packets, p.size = syscall.ECONNRESET, nil, 0
+	p.signal()
+	p.mu.Unlock()
 }
 
 // closeRead records that the reader has closed its end.
-func (h *pipe) closeRead() {
-	h.mu.Lock()
-	h.readerClosed = true
-	h.signal()
-	h.mu.Unlock()
+func (p *pipe) closeRead() {
+	p.mu.Lock()
+	p.readerClosed = true
+	p.signal()
+	p.mu.Unlock()
 }
 
-func (h *pipe) write(b []byte, d *deadline) (n int, err error) {
+func (p *pipe) write(b []byte, d *deadline) (n int, err error) {
 	for len(b) > 0 {
-		cut, delay, linkChanged := h.link.state()
-		k, changed, err := h.tryWrite(b, delay, cut)
+		cut, delay, linkChanged := p.link.state()
+		k, changed, err := p.tryWrite(b, delay, cut)
 		if err != nil {
 			return n, err
 		}
@@ -96,28 +96,28 @@ func (h *pipe) write(b []byte, d *deadline) (n int, err error) {
 }
 
 // tryWrite queues as much of b as fits. If nothing fits, it returns a channel to wait on.
-func (h *pipe) tryWrite(b []byte, delay time.Duration, cut bool) (n int, changed <-chan struct{}, err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
+func (p *pipe) tryWrite(b []byte, delay time.Duration, cut bool) (n int, changed <-chan struct{}, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	switch {
-	case errors.Is(h.err, io.EOF): // The local end was closed.
+	case errors.Is(p.err, io.EOF): // The local end was closed.
 		return 0, nil, net.ErrClosed
-	case h.err != nil:
-		return 0, nil, h.err
-	case h.readerClosed && !cut:
+	case p.err != nil:
+		return 0, nil, p.err
+	case p.readerClosed && !cut:
 		return 0, nil, syscall.EPIPE
 	}
-	n = min(maxInFlight-h.size, len(b))
+	n = min(maxInFlight-p.size, len(b))
 	if n == 0 {
-		return 0, h.changed, nil
+		return 0, p.changed, nil
 	}
-	h.packets = append(h.packets, packet{data: append([]byte(nil), b[:n]...), arrival: time.Now().Add(delay)})
-	h.size += n
-	h.signal()
+	p.packets = append(p.packets, packet{data: append([]byte(nil), b[:n]...), arrival: time.Now().Add(delay)})
+	p.size += n
+	p.signal()
 	return n, nil, nil
 }
 
-func (h *pipe) read(b []byte, d *deadline) (int, error) {
+func (p *pipe) read(b []byte, d *deadline) (int, error) {
 	for {
 		expired := d.expired()
 		select {
@@ -125,8 +125,8 @@ func (h *pipe) read(b []byte, d *deadline) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		default:
 		}
-		cut, _, linkChanged := h.link.state()
-		n, wait, changed, err := h.tryRead(b, cut)
+		cut, _, linkChanged := p.link.state()
+		n, wait, changed, err := p.tryRead(b, cut)
 		if n > 0 || err != nil {
 			return n, err
 		}
@@ -145,32 +145,32 @@ func (h *pipe) read(b []byte, d *deadline) (int, error) {
 
 // tryRead copies data that has arrived into b. If there is none, it returns a channel to wait on,
 // and the time until the next packet arrives, if any.
-func (h *pipe) tryRead(b []byte, cut bool) (n int, wait time.Duration, changed <-chan struct{}, err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.broken {
-		return 0, 0, nil, h.err
+func (p *pipe) tryRead(b []byte, cut bool) (n int, wait time.Duration, changed <-chan struct{}, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.broken {
+		return 0, 0, nil, p.err
 	}
-	if h.readerClosed {
+	if p.readerClosed {
 		return 0, 0, nil, net.ErrClosed
 	}
 	if cut {
-		return 0, 0, h.changed, nil
+		return 0, 0, p.changed, nil
 	}
-	if len(h.packets) == 0 {
-		return 0, 0, h.changed, h.err
+	if len(p.packets) == 0 {
+		return 0, 0, p.changed, p.err
 	}
-	p := &h.packets[0]
-	if wait = time.Until(p.arrival); wait > 0 {
-		return 0, wait, h.changed, nil
+	pkt := &p.packets[0]
+	if wait = time.Until(pkt.arrival); wait > 0 {
+		return 0, wait, p.changed, nil
 	}
-	n = copy(b, p.data)
-	p.data = p.data[n:]
-	h.size -= n
-	if len(p.data) == 0 {
-		h.packets = h.packets[1:]
+	n = copy(b, pkt.data)
+	pkt.data = pkt.data[n:]
+	p.size -= n
+	if len(pkt.data) == 0 {
+		p.packets = p.packets[1:]
 	}
-	h.signal()
+	p.signal()
 	return n, 0, nil, nil
 }
 
