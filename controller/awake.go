@@ -7,11 +7,12 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// linearizable is the only value of middleware.ReadHeader.
+// linearizable is the only valid value of middleware.ReadHeader.
 const linearizable = "linearizable"
 
-// awake precedes the routes for clients. A node that is not ready knows less than the
-// others, so it answers 503, after which SDKs ask the next one.
+// requireReady returns the middleware that makes client routes respond with 503 until this node is
+// ready. Its data may be incomplete until then, and SDKs retry on the next node. The middleware
+// also handles requests for a linearizable read.
 func (a *API) awake() middleware.Middleware {
 	return func(r *middleware.Route, next middleware.Handler) middleware.Handler {
 		if r.Module == middleware.Core || r.Access.Class != middleware.Client || a.o.Ready == nil {
@@ -31,7 +32,7 @@ func (a *API) awake() middleware.Middleware {
 	}
 }
 
-// current waits until this node has what a read of that kind must see.
+// awaitConsistency blocks until this node can serve a read at the requested consistency level.
 func (a *API) current(ctx context.Context, how string) error {
 	switch {
 	case how != linearizable:

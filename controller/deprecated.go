@@ -7,52 +7,52 @@ import (
 	"github.com/pharos-registry/pharos/service/nodes"
 )
 
-// About has moved.
+// About is an alias for [console.About].
 //
 // Deprecated: use [console.About].
 type About = console.About
 
-// DistroPeer has moved.
+// DistroPeer is an alias for [nodes.Queue].
 //
 // Deprecated: use [nodes.Queue].
 type DistroPeer = nodes.Queue
 
-// DistroState has moved.
+// DistroState is an alias for [nodes.Distro].
 //
 // Deprecated: use [nodes.Distro].
 type DistroState = nodes.Distro
 
-// Leadership has moved.
+// Leadership is an alias for [live.Leadership].
 //
 // Deprecated: use [live.Leadership].
 type Leadership = live.Leadership
 
-// NodeLoad has moved.
+// NodeLoad is an alias for [nodes.Load].
 //
 // Deprecated: use [nodes.Load].
 type NodeLoad = nodes.Load
 
-// NodeState has moved.
+// NodeState is an alias for [nodes.State].
 //
 // Deprecated: use [nodes.State].
 type NodeState = nodes.State
 
-// RaftState has moved.
+// RaftState is an alias for [nodes.Raft].
 //
 // Deprecated: use [nodes.Raft].
 type RaftState = nodes.Raft
 
-// Setting has moved.
+// Setting is an alias for [system.Setting].
 //
 // Deprecated: use [system.Setting].
 type Setting = system.Setting
 
-// SettingsSection has moved.
+// SettingsSection is an alias for [system.SettingsSection].
 //
 // Deprecated: use [system.SettingsSection].
 type SettingsSection = system.SettingsSection
 
-// SettingsView has moved.
+// SettingsView is an alias for [system.Settings].
 //
 // Deprecated: use [system.Settings].
 type SettingsView = system.Settings

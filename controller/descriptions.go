@@ -8,6 +8,6 @@ import (
 //go:embed api.txt */api*.txt */*/api*.txt
 var descriptions embed.FS
 
-// Descriptions returns the api*.txt files, which describe the endpoints of the package that they
-// are in. The file api.txt at the root explains their syntax.
+// Descriptions returns the api*.txt files, each of which documents the endpoints of its package.
+// The top-level api.txt explains their syntax.
 func Descriptions() fs.FS { return descriptions }

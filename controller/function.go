@@ -5,13 +5,13 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// off reports whether the function mode leaves a module out. Its routes of v1 and v2 are
-// then not there at all; those of v3 say why, as Nacos has it.
+// isDisabled reports whether the function mode disables module m. As in Nacos, the module's v1 and
+// v2 routes then do not exist, and its v3 routes return an explanatory error.
 func (a *API) off(m middleware.Module) bool {
 	return m != middleware.Core && m == a.o.Off
 }
 
-// disabled answers a v3 route of a module that is off.
+// disabledHandler returns the handler for the v3 routes of a disabled module.
 func disabled(m middleware.Module) middleware.Handler {
 	off, on := "naming", "config"
 	if m == middleware.Config {

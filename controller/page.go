@@ -5,17 +5,17 @@ import (
 	"strings"
 )
 
-// Site is the files of a front-end.
+// Site serves the static files of the web console.
 type Site interface {
-	// Serve answers with the file of that name, "" is the page. It reports false, having done
-	// nothing, if there is none.
+	// Serve writes the named file, or the index page if name is "". If the file does not exist, it
+	// writes nothing and returns false.
 	Serve(w http.ResponseWriter, r *http.Request, name string) bool
-	// Build names the version of the files, "" if they may change at any time.
+	// Build returns the version of the files, or "" if they may change at any time.
 	Build() string
 }
 
-// page serves the console's page or a redirect to it, and reports whether it did. Redirects
-// are relative: a proxy may have removed a prefix.
+// serveIndex serves the console's index page or a redirect to it, and reports whether it did.
+// Redirects are relative because a proxy may have stripped a path prefix.
 func (a *API) page(w http.ResponseWriter, r *http.Request) bool {
 	if a.o.Site == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return false
@@ -25,12 +25,12 @@ func (a *API) page(w http.ResponseWriter, r *http.Request) bool {
 	switch {
 	case below && rest == "/":
 		return a.o.Site.Serve(w, r, "")
-	case below && rest == "": // "./" would be the folder above
+	case below && rest == "": // "./" would resolve to the parent directory
 		asked, _, _ := strings.Cut(r.RequestURI, "?")
 		lead(w, asked[strings.LastIndexByte(asked, '/')+1:]+"/")
 	case p == "/":
 		lead(w, strings.TrimPrefix(ctx, "/")+"/")
-	case below && (rest == "/next" || rest == "/legacy"): // where Nacos 3.2 has its two consoles
+	case below && (rest == "/next" || rest == "/legacy"): // the two console paths of Nacos 3.2
 		lead(w, "./")
 	case below && (rest == "/next/" || rest == "/legacy/"):
 		lead(w, "../")
@@ -46,7 +46,7 @@ func lead(w http.ResponseWriter, to string) {
 	w.WriteHeader(http.StatusFound)
 }
 
-// asset answers with a file of the front-end, if the path is one.
+// serveAsset serves a static console file, and reports whether the path named one.
 func (a *API) asset(w http.ResponseWriter, r *http.Request) bool {
 	if a.o.Site == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return false

@@ -1,5 +1,5 @@
-// Package controller serves the HTTP API: it matches requests to the routes of the packages
-// below it, and runs what all routes have in common.
+// Package controller serves the HTTP API. It dispatches requests to the routes that its subpackages
+// define, and runs the middleware that all routes share.
 package controller
 
 import (
@@ -18,47 +18,48 @@ import (
 	"github.com/pharos-registry/pharos/service/intention"
 )
 
-// Options are what the API needs apart from its routes.
+// Options configures an API.
 type Options struct {
 	ContextPath string            // "/nacos", or "" for the root
-	MaxBody     int64             // bytes of a form body
-	MaxUpload   int64             // bytes of a form with files
-	Uploads     string            // the directory for large files while they are read
-	BodyTime    time.Duration     // for a client to send a body, however slowly its bytes arrive
-	Off         middleware.Module // what the function mode switches off; Core is nothing
-	HSTS        bool              // browsers must use TLS
+	MaxBody     int64             // limit on a form body, in bytes
+	MaxUpload   int64             // limit on a multipart form, in bytes
+	Uploads     string            // temporary directory for large uploads
+	BodyTime    time.Duration     // total time that a client has to send a body
+	Off         middleware.Module // the module that the function mode disables; Core disables nothing
+	HSTS        bool              // send Strict-Transport-Security
 
-	// Ready returns why clients should not use a module of this node yet; nil: they always
-	// may.
+	// Ready returns an error while a module of this node cannot serve clients yet. If it is nil,
+	// all modules are always ready.
 	Ready func(middleware.Module) error
-	// Current waits until this node has all writes that were answered before; nil: it always
-	// has.
+	// Current blocks until this node has applied all writes that were acknowledged before the call.
+	// If it is nil, the node is always up to date.
 	Current func(context.Context) error
-	// Closed reports whether a request below /v1/ns must not pass, and its answer then.
+	// Closed reports whether an unmatched request under /v1/ns is blocked, and returns the response
+	// if so.
 	Closed func(*middleware.Request) (middleware.Raw, bool)
 
 	Guard      *middleware.Guard
-	Intentions *intention.Gate    // nil: every caller may look up every service
-	Distro     *middleware.Distro // forwards writes to their owners; nil: this node is alone
+	Intentions *intention.Gate    // if nil, every caller may look up every service
+	Distro     *middleware.Distro // forwards writes to their owners; nil for a single node
 	Audit      *audit.Log
-	Requests   *middleware.Metrics // nil: none
-	Site       Site                // the front-end; nil: none
+	Requests   *middleware.Metrics // may be nil
+	Site       Site                // the web console; may be nil
 	Observer   middleware.Observer
 	Log        *slog.Logger
 }
 
-// API is the HTTP interface of one node.
+// API is the HTTP handler of one node.
 type API struct {
 	o      Options
 	engine *gin.Engine
 	rows   []*middleware.Route
 	safe   middleware.SafeParams
-	verbs  map[string]bool // paths without variables that some verb has
+	verbs  map[string]bool // paths that are registered for at least one method
 
-	refused http.Handler // answers a path that is not matched at all
+	refused http.Handler // rejects ambiguous paths before routing
 }
 
-// New returns the API with these routes. It fails if one of them is not complete.
+// New returns an API that serves routes. It returns an error if a route is incomplete.
 func New(o Options, routes ...[]middleware.Route) (*API, error) {
 	gin.SetMode(gin.ReleaseMode)
 	a := &API{o: o, engine: gin.New(), verbs: map[string]bool{}, refused: refuser()}
@@ -80,7 +81,7 @@ func New(o Options, routes ...[]middleware.Route) (*API, error) {
 	return a, nil
 }
 
-// around returns the middlewares of all routes, the outermost first.
+// middlewares returns the middleware chain shared by all routes, outermost first.
 func (a *API) around() []middleware.Middleware {
 	o := &a.o
 	column := func(of func(*middleware.Route) middleware.Middleware) middleware.Middleware {
@@ -112,14 +113,14 @@ func (a *API) around() []middleware.Middleware {
 	return append(mw, o.Guard.Acting())
 }
 
-// add adds a route.
+// addRoute validates r and registers it, wrapped in chain.
 func (a *API) add(r *middleware.Route, around []middleware.Middleware) error {
 	if err := r.Check(); err != nil {
 		return fmt.Errorf("route table: %w", err)
 	}
 	if a.off(r.Module) {
 		if !r.Stays {
-			return nil // as if it did not exist
+			return nil // leave the route unregistered
 		}
 		r.Do = disabled(r.Module)
 	}
@@ -137,14 +138,14 @@ func (a *API) add(r *middleware.Route, around []middleware.Middleware) error {
 	return nil
 }
 
-// Routes returns the rows of the route table, one for each path.
+// Routes returns the registered routes, with one entry per path.
 func (a *API) Routes() []*middleware.Route { return a.rows }
 
 // SafeParams returns the parameters whose values may be logged for a request.
 func (a *API) SafeParams(method, path string) []string { return a.safe(method, path) }
 
-// methods returns the verbs that a row answers. GET includes HEAD, which load balancers use:
-// net/http omits the body.
+// expandMethod returns the HTTP methods to register for a route's method. GET includes HEAD, which
+// load balancers use; net/http omits the body.
 func methods(m string) []string {
 	switch m {
 	case middleware.Any:
@@ -156,9 +157,8 @@ func methods(m string) []string {
 	}
 }
 
-// ServeHTTP implements http.Handler. A path with a trailing slash is the same route, as in
-// the reference; the slash is removed here, so that authorization sees one path. A path that
-// can be read in two ways is refused before anything is matched.
+// ServeHTTP implements http.Handler. It rejects ambiguous paths before routing. Where Nacos ignores
+// a trailing slash, ServeHTTP removes it so that authorization sees one canonical path.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if a.o.HSTS {
 		w.Header()["Strict-Transport-Security"] = hsts
@@ -177,5 +177,5 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.engine.ServeHTTP(w, r)
 }
 
-// hsts makes a browser use only TLS for a year.
-var hsts = []string{"max-age=31536000"} //nolint:gochecknoglobals // a header value made once
+// hsts tells browsers to use only TLS for one year.
+var hsts = []string{"max-age=31536000"} //nolint:gochecknoglobals // read-only, allocated once

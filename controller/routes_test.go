@@ -12,8 +12,8 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// TestRows: each path of a row is a route of its own, and of a module that is switched off
-// only the routes of v3 stay.
+// TestRouteRegistration checks that each path becomes its own route, and that a disabled module
+// keeps only its v3 routes.
 func TestRows(t *testing.T) {
 	row := func(m middleware.Module, paths ...string) []middleware.Route {
 		return []middleware.Route{{

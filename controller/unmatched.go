@@ -12,11 +12,12 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// v1Naming is where service discovery of v1 answers unknown paths, too.
+// v1NamingPrefix is the path prefix under which the v1 naming API also handles unknown paths.
 const v1Naming = "/v1/ns/"
 
-// unmatched answers what is in no row: a file of the front-end, else 501 below /v1/ns, as the reference's
-// Distro filter does, 500 (405 in v3) for a path that other verbs answer, else 404.
+// unmatchedHandler returns the handler for requests that match no route. It serves a console file
+// if there is one. Otherwise it responds like Nacos: 501 under /v1/ns, 500 for an unsupported
+// method (405 in the v3 client and admin APIs), or 404.
 func (a *API) unmatched() gin.HandlerFunc {
 	serve := func(d middleware.Dialect) gin.HandlerFunc {
 		r := &middleware.Route{Dialect: d, Do: a.nowhere}
@@ -61,14 +62,14 @@ func (a *API) nowhere(q *middleware.Request) (any, error) {
 	}
 }
 
-// strict reports whether a path is of the client or the admin API, which match paths as
-// Spring 6 does: without a trailing slash, and with 405 for a wrong verb.
+// isStrictPath reports whether path belongs to the v3 client or admin API. Like Spring 6, these
+// APIs reject a trailing slash and return 405 for an unsupported method.
 func strict(path string) bool {
 	return strings.HasPrefix(path, "/v3/admin/") || strings.HasPrefix(path, "/v3/client/")
 }
 
-// preflight answers a CORS preflight. The request that follows is answered without CORS
-// headers, so that a page that a user happens to visit cannot read configs.
+// preflightResponse returns the response to a CORS preflight. The actual request gets no CORS
+// headers, so a web page that a user visits cannot read configs.
 func preflight(q *middleware.Request, path string) middleware.Raw {
 	r := middleware.Raw{Status: http.StatusOK, ContentType: middleware.JSON}
 	if strings.HasPrefix(path, "/v1/cs") {
@@ -85,12 +86,12 @@ func preflight(q *middleware.Request, path string) middleware.Raw {
 	return r
 }
 
-// outside is the page for a path that is not below the context path: no API can be there,
-// so the caller is a person.
+// notFoundPage is the response for a path outside the context path. It is HTML because no API lives
+// there, so the caller is probably a person.
 const outside = "<!doctype html><html lang=\"en\"><head><title>404 Not Found</title></head><body><h1>404 Not Found</h1></body></html>"
 
-// ambiguity returns what makes a path readable in two ways, "" if nothing does: such paths
-// have been used to get around authorization elsewhere.
+// ambiguousSequence returns the character sequence that makes u's path ambiguous, or "" if there is
+// none. Such paths have been used to bypass authorization in other servers.
 func ambiguity(u *url.URL) string {
 	for _, s := range []string{"//", ";", "\\", "/../", "/./", "\x00"} {
 		if strings.Contains(u.Path, s) {
@@ -100,7 +101,7 @@ func ambiguity(u *url.URL) string {
 	if strings.HasSuffix(u.Path, "/..") || strings.HasSuffix(u.Path, "/.") {
 		return "."
 	}
-	if u.RawPath == "" { // only canonical escapes
+	if u.RawPath == "" { // the path uses only canonical escapes
 		return ""
 	}
 	raw := strings.ToLower(u.RawPath)
@@ -112,11 +113,12 @@ func ambiguity(u *url.URL) string {
 	return ""
 }
 
-// refuser answers a path with two readings, as the reference's firewall does.
+// newRejectHandler returns a handler that rejects an ambiguous path with the same response as the
+// Nacos HTTP firewall.
 func refuser() http.Handler {
 	e := gin.New()
 	r := &middleware.Route{Dialect: dialect.V1, Do: func(q *middleware.Request) (any, error) {
-		if strings.Contains(strings.ToLower(q.HTTP().URL.RawPath), "%2f") { // Tomcat's own refusal
+		if strings.Contains(strings.ToLower(q.HTTP().URL.RawPath), "%2f") { // Tomcat rejects this before Nacos sees it
 			return middleware.Raw{Status: http.StatusBadRequest, ContentType: middleware.TextHTML, Body: []byte(badRequest)}, nil
 		}
 		return nil, &middleware.PageError{

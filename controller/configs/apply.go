@@ -14,15 +14,15 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// changeSets applies several changes together.
+// changeSetAPI handles requests that apply several config changes together.
 type changeSets struct {
 	Deps
 
 	applier *config.Applier
 }
 
-// ApplyRoutes returns the routes of change sets. The dry run has a path of its own, as an older
-// server would ignore a parameter and publish.
+// ApplyRoutes returns the change set routes. The dry run has its own path because an older server
+// would ignore a dry-run parameter and publish.
 func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
 	const encoded = 3*config.MaxChangeSetLen + 16384 // each byte may be percent-encoded
 	a := &changeSets{d, applier}
@@ -32,11 +32,12 @@ func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
 	}))
 }
 
-// read reads the steps from the parameter content, of which the audit log keeps only the digest.
+// parseChangeSet parses the steps in the "content" parameter. The audit log records only the digest
+// of that parameter.
 func (a *changeSets) read(q *middleware.Request) (*config.ChangeSet, error) {
 	f := form.Of(q)
 	set, content := &config.ChangeSet{Tenant: form.Tenant(q), By: form.Signed(q), Unchecked: f.Flag("skipCheck", false)}, f.FullText("content")
-	var steps [config.MaxSteps + 1]*config.Step // an array bounds what is decoded
+	var steps [config.MaxSteps + 1]*config.Step // an array limits how many steps are decoded
 	if len(content) > config.MaxChangeSetLen {
 		f.Fail(service.TooLarge, "a change set is limited to %d MiB; apply one group at a time", config.MaxChangeSetLen>>20)
 	} else if json.Unmarshal([]byte(content), &steps) != nil {
@@ -57,7 +58,8 @@ func (a *changeSets) read(q *middleware.Request) (*config.ChangeSet, error) {
 	return set, f.Err
 }
 
-// check needs only the permission to read, which is all that the job of a pull request has.
+// check performs a dry run. It requires only read permission, which is all that a pull request's CI
+// job has.
 func (a *changeSets) check(q *middleware.Request) (any, error) {
 	set, err := a.read(q)
 	if err != nil {

@@ -17,10 +17,10 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// archives exports, imports and clones configs.
+// archiveAPI handles config export, import and cloning.
 type archives struct{ Deps }
 
-// export exports an archive.
+// export returns the export handler. v2 selects the newer archive format.
 func (a *archives) export(v2 bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
@@ -37,7 +37,7 @@ func (a *archives) export(v2 bool) middleware.Handler {
 	}
 }
 
-// archiveOf returns an archive as a download.
+// downloadArchive responds with a ZIP archive of the configs that e selects.
 func (a *archives) archiveOf(q *middleware.Request, e config.Export, v2 bool) (any, error) {
 	x, err := a.Config.Export(q.Context(), e, form.Permit(q, auth.Read))
 	if err != nil {
@@ -48,7 +48,8 @@ func (a *archives) archiveOf(q *middleware.Request, e config.Export, v2 bool) (a
 	})
 }
 
-// exportFound is exportV3, and with query an archive of all that GET configs would find.
+// exportFiltered is like exportV3, but with query=true it exports every config that matches the
+// console's list filter.
 func (a *archives) exportFound(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	if !f.Bool("query", false) {
@@ -66,13 +67,13 @@ func (a *archives) exportFound(q *middleware.Request) (any, error) {
 	for _, x := range found {
 		e.IDs = append(e.IDs, x.About().ID)
 	}
-	if len(e.IDs) == 0 { // none named would be all
+	if len(e.IDs) == 0 { // an empty list would export everything
 		return nil, service.Errorf(service.NotFound, "no configs match the filter")
 	}
 	return a.archiveOf(q, e, true)
 }
 
-// importFile publishes the configs of an uploaded archive.
+// importFile publishes the configs in an uploaded archive.
 func (a *archives) importFile(q *middleware.Request) (any, error) {
 	if a.masksPrograms(q) {
 		return a.importLooking(q, whole)
@@ -80,7 +81,8 @@ func (a *archives) importFile(q *middleware.Request) (any, error) {
 	return a.importLooking(q, nil)
 }
 
-// importLooking is importFile that calls look, if not nil, for each content.
+// importValidated implements importFile. If validate is not nil, it is called with the content of
+// each config.
 func (a *archives) importLooking(q *middleware.Request, look func(content string) error) (any, error) {
 	f := form.Of(q)
 	policy := policyOf(q, &f)
@@ -113,7 +115,7 @@ func (a *archives) clone(q *middleware.Request) (any, error) {
 		return nil, err
 	}
 	by := form.Author(q, "src_user")
-	if middleware.FromConsole(q) { // our own: a compared namespace is copied into another one
+	if middleware.FromConsole(q) { // the Pharos console must satisfy the namespace's write policy
 		by.Note, err = form.Signed(q).Note, a.consent(q, config.Namespace(tenant))
 	}
 	if err != nil {
@@ -125,20 +127,20 @@ func (a *archives) clone(q *middleware.Request) (any, error) {
 	return importResult(out, err, "Clone Completed Successfully")
 }
 
-// Bounds of what one clone may name.
+// Limits on one clone request: its body in bytes, and its number of configs.
 const (
 	maxCloneBody = 4 << 20
 	maxCloned    = 10_000
 )
 
-// chosenConfigs reads the body of a clone. An id may be a number or a text.
+// parseCloneBody parses the list of configs to clone. An ID may be a JSON number or string.
 func chosenConfigs(body io.Reader) ([]config.Chosen, error) {
 	var in []struct {
 		ID     json.Number `json:"cfgId"`
 		DataID string      `json:"dataId"`
 		Group  string      `json:"group"`
 
-		// The same in the admin API.
+		// The admin API uses different names for the same fields.
 		AdminID     json.Number `json:"configId"`
 		AdminDataID string      `json:"targetDataId"`
 		AdminGroup  string      `json:"targetGroupName"`
@@ -167,7 +169,7 @@ func chosenConfigs(body io.Reader) ([]config.Chosen, error) {
 	return out, nil
 }
 
-// policyOf returns what to do with configs that exist.
+// parsePolicy returns the conflict policy for configs that already exist. The default is to abort.
 func policyOf(q *middleware.Request, f *form.Form) config.Policy {
 	v, ok := q.Params.Lookup("policy")
 	if !ok || v == "" {
@@ -181,7 +183,7 @@ func policyOf(q *middleware.Request, f *form.Form) config.Policy {
 	return ""
 }
 
-// The texts of an import that has published nothing. Consoles show them as they are.
+// Messages for an import that published nothing. Consoles display them verbatim.
 const (
 	noNamespace = "目标 namespace 不存在"
 	badMetadata = "导入的元数据非法"
@@ -189,7 +191,8 @@ const (
 	noneChosen  = "没有选择任何配置"
 )
 
-// none is the data of an import that published nothing.
+// none is the response data of an import that published nothing. Its name is published in the
+// OpenAPI document.
 type none struct {
 	Succeeded int `json:"succCount"`
 }
@@ -200,7 +203,7 @@ func importResult(out *config.Imported, err error, done string) (any, error) {
 	case err == nil:
 		return dialect.NewRest(http.StatusOK, done, out), nil
 	case unusable != nil:
-		return importFailed(100004, unusable.Reason, none{}), nil //nolint:nilerr // the answer says it
+		return importFailed(100004, unusable.Reason, none{}), nil //nolint:nilerr // the response body reports the failure
 	case errors.Is(err, config.ErrNoNamespace):
 		return importFailed(100001, noNamespace, none{}), nil
 	case errors.Is(err, config.ErrMetadata):

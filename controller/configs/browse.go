@@ -16,7 +16,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// browser shows configs and their listeners in the console of Pharos.
+// consoleReadAPI handles the Pharos console's read requests for configs and their listeners.
 type browser struct{ Deps }
 
 func (d Deps) catalog() catalog.Configs {
@@ -32,7 +32,7 @@ func orBlank(s *string) string {
 	return *s
 }
 
-// configRow is a config in the console's table.
+// configRow is one row of the console's config list.
 type configRow struct {
 	ID        string   `json:"id"`
 	Namespace string   `json:"namespaceId"`
@@ -66,7 +66,7 @@ func configRowOf(x config.Found, n listeners.Counts) configRow {
 	return row
 }
 
-// configsPage is a page of configs with the values that the others have.
+// configsPage is one page of the config list, with optional facets for filtering.
 type configsPage struct {
 	dialect.Page[configRow]
 	Facets map[string][]catalog.Facet `json:"facets,omitempty"`
@@ -99,7 +99,7 @@ func (a *browser) configs(q *middleware.Request) (any, error) {
 	return configsPage{Page: dialect.NewPage(p.Total, pageNo, size, rows), Facets: p.Facets, Nodes: p.Nodes}, nil
 }
 
-// configOne is all of one config.
+// configOne is the console's detail view of one config.
 type configOne struct {
 	configFull
 	Size      int       `json:"size"`
@@ -111,8 +111,8 @@ type configOne struct {
 	Listeners int       `json:"listeners"`
 	Behind    int       `json:"behind"`
 
-	Masks  []hiddenAt `json:"masks"`  // where secrets are hidden in the content
-	Reveal bool       `json:"reveal"` // the caller may see them
+	Masks  []hiddenAt `json:"masks"`  // positions of the masked secrets in the content
+	Reveal bool       `json:"reveal"` // the caller may reveal the secrets
 
 	Nodes []peers.Answer `json:"nodes"`
 }
@@ -129,7 +129,7 @@ type grayOne struct {
 	config.Base
 }
 
-// grayOf returns a gray copy with its content as the caller may see it.
+// grayView returns the view of a canary version, with its content masked for viewer.
 func (a *browser) grayOf(ctx context.Context, see mask.Viewer, k config.Key, g config.GrayCopy) (grayOne, error) {
 	kind := "labels"
 	switch {
@@ -170,12 +170,12 @@ func (a *browser) config(q *middleware.Request) (any, error) {
 		Listeners: n.All[k], Behind: n.Behind[k], Nodes: nodes,
 	}
 	one.Masks, one.Reveal = []hiddenAt{}, see.MayReveal(k)
-	one.Created = r.Created.UnixMilli() // elsewhere it is that of the last change, as the reference has it
+	one.Created = r.Created.UnixMilli() // the Nacos-compatible views report the modification time instead
 	if see.Hides(k) {
 		t := see.Text(r.Content)
 		one.Content, one.Masks = t.Shown, hiddenIn(t)
 	} else {
-		one.Content = see.Show(k, r.Content) // which records the look
+		one.Content = see.Show(k, r.Content) // records the access to any secrets for the audit log
 	}
 	if one.Version, err = a.Config.NewestRelease(q.Context(), k); err != nil {
 		return nil, err
@@ -190,7 +190,7 @@ func (a *browser) config(q *middleware.Request) (any, error) {
 	return one, nil
 }
 
-// hiddenAt is where a secret is hidden.
+// hiddenAt is the position of a masked secret.
 type hiddenAt struct {
 	Line int    `json:"line"`
 	Path string `json:"path"`

@@ -18,7 +18,7 @@ func (a *browser) listeners(q *middleware.Request) (any, error) {
 	pageNo, size := f.Page()
 	filter := listeners.Filter{Namespace: f.TenantFilter(), IP: f.Text("ip"), State: f.Text("state"), Text: f.Text("q")}
 	f.Search("ip")
-	f.Search("q") // refused if they are too long
+	f.Search("q") // called only to check the length
 	if !slices.Contains([]string{"", listeners.Current, listeners.Gray, listeners.Behind, listeners.Missing, listeners.Trouble}, filter.State) {
 		f.Fail(service.BadParam, "state must be current, gray, behind, missing or trouble")
 	}
@@ -34,10 +34,11 @@ func (a *browser) listeners(q *middleware.Request) (any, error) {
 	return dialect.Gathered[listeners.Row]{Page: dialect.NewPage(all.Total, pageNo, size, a.Listeners.WithNear(page.PageItems, q.Viewer())), Nodes: nodes}, nil
 }
 
-// maxNamed is of how many configs a page of listeners names the versions.
+// maxVersionLookups limits the number of configs whose version names are looked up for one page of
+// listeners.
 const maxNamed = 100
 
-// nameReleases fills in the names of the versions that clients have.
+// fillVersionNames sets the name of the config version that each listener holds.
 func (a *browser) nameReleases(ctx context.Context, lines []listeners.Line) error {
 	names := map[config.Key]map[string]string{}
 	for i := range lines {
@@ -56,7 +57,7 @@ func (a *browser) nameReleases(ctx context.Context, lines []listeners.Line) erro
 	return nil
 }
 
-// convergence has the version of a config that each listener holds.
+// convergence reports which version of a config each listener holds.
 type convergence struct {
 	Target    *targetVersion   `json:"target"`
 	Gray      []grayTarget     `json:"gray"`
@@ -77,7 +78,7 @@ type grayTarget struct {
 	MD5  string `json:"md5"`
 }
 
-// maxListeners bounds the rows of one answer.
+// maxListeners limits the listeners in one response.
 const maxListeners = 1000
 
 func (a *browser) convergence(q *middleware.Request) (any, error) {
@@ -116,22 +117,22 @@ func (a *browser) convergence(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// grayMatch is a client that a rule of a gray copy names.
+// grayMatch is a listener that a canary rule matches.
 type grayMatch struct {
 	listeners.Line
-	Sees bool `json:"sees"` // false: another gray copy goes before this one
+	Sees bool `json:"sees"` // false if another canary version takes precedence
 }
 
-// grayPreview has the listeners that would get a gray copy.
+// grayPreview lists the listeners that a proposed canary version would match.
 type grayPreview struct {
 	Matched   []grayMatch    `json:"matched"`
-	Count     int            `json:"count"` // of those that match, also if not all are listed
-	Total     int            `json:"total"` // of those that listen
+	Count     int            `json:"count"` // all matches, even if Matched is truncated
+	Total     int            `json:"total"` // all listeners of the config
 	Truncated bool           `json:"truncated"`
 	Nodes     []peers.Answer `json:"nodes"`
 }
 
-// previewGray previews which of the current listeners a gray copy would match.
+// previewGray reports which current listeners a proposed canary version would match.
 func (a *browser) previewGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()

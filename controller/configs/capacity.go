@@ -11,10 +11,10 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// capacities answers requests about quotas.
+// capacityAPI handles requests for config quotas.
 type capacities struct{ Deps }
 
-// capacityView is what a group or a namespace may use, and uses.
+// capacityView holds the limits and usage of a group or namespace.
 type capacityView struct {
 	ID           string  `json:"id"`
 	Quota        int64   `json:"quota"`
@@ -22,11 +22,11 @@ type capacityView struct {
 	MaxSize      int64   `json:"maxSize"`
 	MaxAggrCount int64   `json:"maxAggrCount"`
 	MaxAggrSize  int64   `json:"maxAggrSize"`
-	GmtCreate    *string `json:"gmtCreate"`   // never read by the reference
-	GmtModified  *string `json:"gmtModified"` // nor this one
+	GmtCreate    *string `json:"gmtCreate"`   // always null, as in Nacos
+	GmtModified  *string `json:"gmtModified"` // always null, as in Nacos
 }
 
-// Texts of the capacity endpoints.
+// Error messages of the capacity endpoints.
 const (
 	noSubject = "The parameter group and tenant cannot be empty at the same time"
 	noNumber  = "The parameters quota, maxSize, maxAggrCount, maxAggrSize cannot be empty at the same time"
@@ -38,7 +38,7 @@ func refuse(msg string, data any) error {
 	return dialect.RestError(http.StatusBadRequest, r)
 }
 
-// get shows the capacity of a namespace, or else of a group.
+// get returns the capacity of a namespace, or of a group if no namespace is given.
 func (a *capacities) get(q *middleware.Request) (any, error) {
 	group, hasGroup := q.Params.Lookup("group")
 	tenant, hasTenant := q.Params.Lookup("tenant")
@@ -68,7 +68,7 @@ func (a *capacities) get(q *middleware.Request) (any, error) {
 	}{v, group}), nil
 }
 
-// set changes what a namespace, or else a group, may use.
+// set changes the limits of a namespace, or of a group if no namespace is given.
 func (a *capacities) set(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	group, tenant := f.Text("group"), f.TextOrNil("tenant")
@@ -77,8 +77,8 @@ func (a *capacities) set(q *middleware.Request) (any, error) {
 	case f.Err != nil:
 		return nil, f.Err
 	case strings.TrimSpace(group) == "" && (tenant == nil || strings.TrimSpace(*tenant) == ""):
-		// As in the reference, a request without a group or namespace first counts every usage that
-		// was never counted, before it is refused.
+		// As in Nacos, a request without a group or namespace initializes the missing usage counts
+		// before it is rejected.
 		if err := a.Config.InitCapacity(q.Context()); err != nil {
 			return nil, err
 		}
@@ -117,14 +117,14 @@ func capacityChangeOf(f *form.Form) config.CapacityChange {
 
 func (a *capacities) change(q *middleware.Request, of config.CapacityOf, change config.CapacityChange) error {
 	for _, n := range []*int64{change.Quota, change.MaxSize, change.MaxAggrCount, change.MaxAggrSize} {
-		if n != nil && *n < 0 { // the columns are unsigned
+		if n != nil && *n < 0 { // the database columns are unsigned
 			return service.Errorf(service.BadParam, "capacity limits must not be negative")
 		}
 	}
 	return a.Config.SetCapacity(q.Context(), of, change)
 }
 
-// subjectV3 returns the namespace of a request, or else its group.
+// parseSubjectV3 returns the request's namespace, or its group if no namespace is given.
 func subjectV3(f *form.Form) config.CapacityOf {
 	of := config.CapacityOf{Tenant: f.Optional("namespaceId", "") != "", Name: f.Either("namespaceId", "groupName", "")}
 	if of.Name == "" {

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// comparison is a page of what is in two namespaces.
+// comparison is one page of a comparison of the configs in two namespaces.
 type comparison struct {
 	Left      string          `json:"left"`
 	Right     string          `json:"right"`
@@ -28,7 +28,7 @@ type comparison struct {
 	Nodes     []peers.Answer  `json:"nodes"`
 }
 
-// compare compares two namespaces.
+// compare compares the configs of two namespaces.
 func (a *browser) compare(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	c := catalog.Comparing{

@@ -14,13 +14,13 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// configs answers requests about configs.
+// configAPI handles the Nacos-compatible requests that read, write and search configs.
 type configs struct{ Deps }
 
-// absent is the answer for a config that does not exist.
+// msgNotFound is the Nacos message for a missing config.
 const absent = "config data not exist"
 
-//nolint:gochecknoglobals // made once
+//nolint:gochecknoglobals // read-only, allocated once
 var (
 	absentV1 = &middleware.Raw{Status: http.StatusNotFound, ContentType: middleware.JSONUTF8, Body: []byte(absent + "\n")}
 	absentV2 = &middleware.Raw{
@@ -29,7 +29,7 @@ var (
 	}
 )
 
-// get answers a client that reads a config.
+// get serves a config's content to a v1 client.
 func (a *configs) get(q *middleware.Request) (any, error) {
 	c, err := a.copyFor(q)
 	switch {
@@ -41,7 +41,7 @@ func (a *configs) get(q *middleware.Request) (any, error) {
 	return rendered(c), nil
 }
 
-// getV2 is get with the content in an envelope.
+// getV2 is like get, but wraps the content in the v2 envelope.
 func (a *configs) getV2(q *middleware.Request) (any, error) {
 	c, err := a.copyFor(q)
 	switch {
@@ -57,7 +57,7 @@ func (a *configs) getV2(q *middleware.Request) (any, error) {
 	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: rendered(c).Header, Body: body}, nil
 }
 
-// copyFor is read for the parameters of v1 and v2.
+// readFromParams calls readForClient with the parameters of a v1 or v2 request.
 func (a *configs) copyFor(q *middleware.Request) (*config.Text, error) {
 	f := form.Of(q)
 	k, tag := f.ConfigKey(), f.Text("tag")
@@ -67,7 +67,8 @@ func (a *configs) copyFor(q *middleware.Request) (*config.Text, error) {
 	return a.read(q, k, tag)
 }
 
-// read returns the copy of a config that the caller sees, nil if there is none.
+// readForClient returns the stable or canary version of a config that applies to the caller, or nil
+// if there is none.
 func (a *configs) read(q *middleware.Request, k config.Key, tag string) (*config.Text, error) {
 	if err := config.CheckKey(k); err != nil {
 		return nil, err
@@ -91,7 +92,8 @@ func (a *configs) read(q *middleware.Request, k config.Key, tag string) (*config
 	return c, err
 }
 
-// rendered returns a copy as v1 answers it, made when it is first asked for.
+// cachedResponse returns the v1 response for c. It builds the response on first use and caches it
+// in c.
 func rendered(c *config.Text) *middleware.Raw {
 	if r, ok := c.Rendered.Load().(*middleware.Raw); ok {
 		return r
@@ -118,7 +120,7 @@ func rendered(c *config.Text) *middleware.Raw {
 	return r
 }
 
-// publish publishes a config over v1.
+// publish handles a v1 publish request.
 func (a *configs) publish(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := config.Publish{Key: f.ConfigKey(), Content: f.Declared("content", "String")}
@@ -129,7 +131,8 @@ func (a *configs) publish(q *middleware.Request) (any, error) {
 	return a.write(q, &f, p)
 }
 
-// publishV2 publishes a config over v2, whose names differ and whose fields must be filled.
+// publishV2 handles a v2 publish request. Some parameter names differ from v1, and required ones
+// must not be blank.
 func (a *configs) publishV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := config.Publish{
@@ -143,7 +146,7 @@ func (a *configs) publishV2(q *middleware.Request) (any, error) {
 	return a.write(q, &f, p)
 }
 
-// write reads the parameters that all versions share, and writes the config.
+// finishPublish adds the parameters that all API versions share to p, and publishes it.
 func (a *configs) write(q *middleware.Request, f *form.Form, p config.Publish) (any, error) {
 	if a.masksPrograms(q) {
 		if err := whole(p.Content); err != nil {
@@ -163,7 +166,7 @@ func (a *configs) write(q *middleware.Request, f *form.Form, p config.Publish) (
 	return true, nil
 }
 
-// remove removes a config or its copy for a tag, over v1 and v2.
+// remove handles a v1 or v2 request to delete a config, or its canary version for a tag.
 func (a *configs) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, tag := f.ConfigKey(), f.Text("tag")
@@ -188,7 +191,7 @@ func (a *configs) remove(q *middleware.Request) (any, error) {
 	return true, nil
 }
 
-// removeAll removes configs by their ids.
+// removeByIDs deletes several configs by ID.
 func (a *configs) removeAll(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ids := f.IDs("ids")
@@ -203,8 +206,8 @@ func (a *configs) removeAll(q *middleware.Request) (any, error) {
 	return dialect.RestOK(true), nil
 }
 
-// restOf answers an error as some v1 endpoints do: with status 200. An unavailable server
-// keeps its error status.
+// toRestResult converts a service error to a failure body with HTTP status 200, as some v1
+// endpoints require. An Unavailable error keeps its error status.
 func restOf(err error) (any, error) {
 	_, ours := errors.AsType[*service.Error](err)
 	if !ours || service.CodeOf(err) == service.Unavailable {

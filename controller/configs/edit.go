@@ -14,22 +14,22 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// editor changes configs for the console of Pharos. Its writes say which state they are
-// based on.
+// consoleWriteAPI handles the Pharos console's config writes. They use optimistic concurrency: each
+// write names the version that it is based on.
 type editor struct{ Deps }
 
-// expectOf returns what the writer has seen: a digest, absent or any.
+// parseExpect returns the write's precondition: an MD5, "absent" or "any".
 func expectOf(f *form.Form) string { return strings.ToLower(strings.TrimSpace(f.FullText("expect"))) }
 
-// consent returns an error if the policy of a namespace requires more than the caller has
-// given.
+// checkWritePolicy returns an error if the request does not satisfy the namespace's write policy,
+// such as a required confirmation or note.
 func (d Deps) consent(q *middleware.Request, tenant string) error {
 	in := []string{tenant}
 	return d.Namespaces.Check(q.Context(), form.Consent(q), in, in)
 }
 
-// answer returns the result of a write. If others were first, the console gets the present
-// state to merge it.
+// writeResult returns the result of a write. It converts a conflict to a 409 error with the current
+// version, so that the console can merge.
 func (a *editor) answer(q *middleware.Request, k config.Key, v any, err error) (any, error) {
 	late, ok := errors.AsType[*config.OvertakenError](err)
 	if !ok {
@@ -41,7 +41,7 @@ func (a *editor) answer(q *middleware.Request, k config.Key, v any, err error) (
 	return nil, e
 }
 
-// written is answer for a publish, whose digest the audit log records.
+// publishResult is like writeResult, and also records the new MD5 for the audit log.
 func (a *editor) written(q *middleware.Request, k config.Key, p *config.Published, err error) (any, error) {
 	if err == nil {
 		q.After = p.MD5
@@ -49,7 +49,7 @@ func (a *editor) written(q *middleware.Request, k config.Key, p *config.Publishe
 	return a.answer(q, k, p, err)
 }
 
-// publish publishes a config or a gray copy.
+// publish publishes a config or a canary version of it.
 func (a *editor) publish(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
@@ -76,7 +76,7 @@ func (a *editor) publish(q *middleware.Request) (any, error) {
 	return a.written(q, k, out, err)
 }
 
-// remove removes a config.
+// remove deletes a config if it matches the precondition.
 func (a *editor) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
@@ -95,7 +95,7 @@ func (a *editor) remove(q *middleware.Request) (any, error) {
 	return a.answer(q, k, err == nil, err)
 }
 
-// removeGray removes a gray copy.
+// removeGray deletes a canary version, which aborts its rollout.
 func (a *editor) removeGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
@@ -113,7 +113,7 @@ func (a *editor) removeGray(q *middleware.Request) (any, error) {
 	return true, a.Config.RemoveGray(q.Context(), k, name, "", form.Signed(q))
 }
 
-// promote publishes a gray copy as the formal one.
+// promote publishes a canary version to all clients.
 func (a *editor) promote(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
@@ -132,7 +132,7 @@ func (a *editor) promote(q *middleware.Request) (any, error) {
 	return a.written(q, k, out, err)
 }
 
-// restore publishes a former version again.
+// restore republishes an earlier version.
 func (a *editor) restore(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
@@ -151,10 +151,11 @@ func (a *editor) restore(q *middleware.Request) (any, error) {
 	return a.written(q, k, out, err)
 }
 
-// maxRepush limits the connections of one call.
+// maxRepush limits the connections in one repush request.
 const maxRepush = 1000
 
-// connectionsOf returns the addresses of connections.
+// parseConnections returns the addresses in the "connections" parameter, sorted and without
+// duplicates.
 func connectionsOf(f *form.Form) []string {
 	var out []string
 	for c := range strings.SplitSeq(f.FullText("connections"), ",") {
@@ -169,7 +170,7 @@ func connectionsOf(f *form.Form) []string {
 	return slices.Compact(out)
 }
 
-// repush notifies clients of a config again, on whichever node they listen.
+// repush resends a config's change notification to its listeners on any node.
 func (a *editor) repush(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()

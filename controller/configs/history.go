@@ -7,10 +7,10 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// histories answers requests about former versions.
+// historyAPI handles the Nacos-compatible config history requests.
 type histories struct{ Deps }
 
-// list lists the versions of a config.
+// list returns one page of a config's history.
 func (a *histories) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, pageNo, size := f.ConfigKey(), f.DefaultInt("pageNo", 1), f.DefaultInt("pageSize", 100)
@@ -24,7 +24,7 @@ func (a *histories) list(q *middleware.Request) (any, error) {
 	return dialect.PageOf(p.Total, pageNo, min(size, config.MaxHistoryPage), p.Items, historyOf), nil
 }
 
-// get returns one version.
+// get returns one history entry with its content.
 func (a *histories) get(q *middleware.Request) (any, error) {
 	h, err := a.version(q)
 	if err != nil || h == nil {
@@ -46,7 +46,7 @@ func (a *histories) version(q *middleware.Request) (*config.HistoryRow, error) {
 	return h, err
 }
 
-// previous returns the newest version of a config before the one that it has.
+// previous returns the version that preceded a config's current one.
 func (a *histories) previous(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, id := f.ConfigKey(), f.DeclaredInt("id", longKind)
@@ -61,7 +61,7 @@ func (a *histories) previous(q *middleware.Request) (any, error) {
 	return versionOf(h), nil
 }
 
-// detail returns a version beside what it was replaced by.
+// detail returns a history entry with the content before and after the change.
 func (a *histories) detail(q *middleware.Request) (any, error) {
 	h, err := a.version(q)
 	if err != nil || h == nil {
@@ -79,12 +79,12 @@ func (a *histories) detail(q *middleware.Request) (any, error) {
 	return historyDetailOf(h, after), nil
 }
 
-// longKind is what the error for a missing number calls its type; the error for
-// a text in its place has the whole name.
+// longKind is the Java type name in the error for a missing parameter. The error for a malformed
+// value uses the qualified name; see qualifyLongError.
 const longKind = "Long"
 
 func longError(err error) error {
-	if c, ok := err.(*form.ConversionError); ok && c.Kind == longKind { //nolint:errorlint // made here, not wrapped
+	if c, ok := err.(*form.ConversionError); ok && c.Kind == longKind { //nolint:errorlint // the error is never wrapped
 		c.Kind = "java.lang.Long"
 	}
 	return err

@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// importPlan is what an import would do.
+// importPlan is the result of an import dry run.
 type importPlan struct {
 	Namespace    string         `json:"namespaceId"`
 	Exists       bool           `json:"exists"`
@@ -35,13 +35,13 @@ type plannedItem struct {
 	May     bool    `json:"may"`
 }
 
-// What a plan shows of contents, in bytes: of one, and of all together.
+// Limits on the content in an importPlan, in bytes: per config and in total.
 const (
 	maxPlanned    = 64 << 10
 	maxPlannedAll = 4 << 20
 )
 
-// The states of a config of an archive.
+// Values of plannedItem.State, which compare an archived config with the existing one.
 const (
 	planNew       = "new"
 	planSame      = "same"
@@ -81,8 +81,8 @@ func (a *editor) previewImport(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// showBoth shows a config of an archive beside the existing one, if both fit, and returns
-// the room that they took.
+// addDiffContent adds the archived and the current content to item if both fit in budget. It
+// returns the number of bytes added.
 func (a *editor) showBoth(q *middleware.Request, c *config.Planned, item *plannedItem, room int) int {
 	if len(c.Content) > min(room, maxPlanned) {
 		return 0
@@ -95,21 +95,21 @@ func (a *editor) showBoth(q *middleware.Request, c *config.Planned, item *planne
 	return len(c.Content) + len(now.Content)
 }
 
-// How often a long import reports its progress, and the write timeout of one line.
+// The minimum interval between progress lines of an import, and the timeout for writing one.
 const (
 	progressEvery = 100 * time.Millisecond
 	progressWrite = 10 * time.Second
 )
 
-// progress writes lines of how far a call is, before its answer. The answer of
-// one that is done at once has none.
+// progressWriter streams NDJSON progress lines ahead of the response body. A request that finishes
+// quickly gets none.
 type progress struct {
 	q    *middleware.Request
 	last time.Time
 }
 
-// tell writes a line of progress, unless the last one is recent. The import continues if
-// the client has left.
+// report writes a progress line unless the previous one is too recent. It ignores write errors, so
+// the import continues if the client disconnects.
 func (p *progress) tell(done, of int) {
 	if time.Since(p.last) < progressEvery {
 		return
@@ -126,14 +126,14 @@ func (p *progress) tell(done, of int) {
 		return
 	}
 	conn := http.NewResponseController(w)
-	_ = conn.SetWriteDeadline(p.last.Add(progressWrite)) // there is none in tests
+	_ = conn.SetWriteDeadline(p.last.Add(progressWrite)) // test writers do not support deadlines
 	_, _ = w.Write(append(b, '\n'))
 	_ = conn.Flush()
 	_ = conn.SetWriteDeadline(time.Time{})
 }
 
-// importFile imports an archive and reports its progress. The result is the last line,
-// whatever status was sent with the first.
+// importFile imports an archive and streams its progress. The HTTP status is sent with the first
+// line, so clients must read the result from the last line.
 func (a *editor) importFile(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	policy := policyOf(q, &f)
@@ -158,7 +158,8 @@ func (a *editor) importFile(q *middleware.Request) (any, error) {
 	return out, nil
 }
 
-// archiveRefusal returns the error for a file that cannot be imported.
+// convertArchiveError converts the error for an invalid archive to a 400 error. It returns other
+// errors unchanged.
 func archiveRefusal(err error) error {
 	unusable, _ := errors.AsType[*config.ArchiveError](err)
 	switch {

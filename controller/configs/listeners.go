@@ -9,22 +9,22 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// watchers lists the listeners of configs for the consoles of Nacos.
+// listenerAPI handles the Nacos-compatible queries for config listeners.
 type watchers struct{ Deps }
 
-// listenerStatus has the listeners of a config, or the configs of a listener. The second
-// name is misspelled on the wire.
+// listenerStatus maps the listeners of a config, or the configs of a listener, to their MD5s. The
+// misspelled JSON name comes from Nacos.
 type listenerStatus struct {
 	CollectStatus int               `json:"collectStatus"`
 	Listeners     map[string]string `json:"lisentersGroupkeyStatus"`
 }
 
-// watcherStatus is listenerStatus of one node.
+// watcherStatus is the single-node form of listenerStatus.
 type watcherStatus struct {
 	Listeners map[string]string `json:"lisentersGroupkeyStatus"`
 }
 
-// listeners returns which addresses listen to a config.
+// listByConfig returns the addresses that listen to a config.
 func (a *watchers) listeners(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -34,15 +34,16 @@ func (a *watchers) listeners(q *middleware.Request) (any, error) {
 	return listenerStatus{http.StatusOK, a.Listeners.Watchers(q.Context(), k)}, nil
 }
 
-// listenedByIP returns which configs an address listens to: the public ones, or all;
-// besides those whose key has the text of the namespace in it, if one is given.
+// listByIP returns the configs that an address listens to. Unless all=true, it includes only
+// configs in the public namespace and those whose group key contains the requested namespace as a
+// substring.
 func (a *watchers) listenedByIP(q *middleware.Request) (any, error) {
 	return a.listenedBy(q, func(k config.Key, tenant string, all bool) bool {
 		return all || k.Tenant == "" || tenant != "" && strings.Contains(config.GroupKey(k), tenant)
 	})
 }
 
-// listenedBy returns which of the configs that an address listens to are to be shown.
+// listByIPFiltered returns the configs that an address listens to and that include accepts.
 func (a *watchers) listenedBy(q *middleware.Request, shown func(k config.Key, tenant string, all bool) bool) (any, error) {
 	f := form.Of(q)
 	ip := f.Declared("ip", "String")
@@ -59,7 +60,7 @@ func (a *watchers) listenedBy(q *middleware.Request, shown func(k config.Key, te
 	return listenerStatus{http.StatusOK, m}, nil
 }
 
-// listenersHere is listeners for this node.
+// listLocalByConfig is like listByConfig, but covers only this node.
 func (a *watchers) listenersHere(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -69,7 +70,7 @@ func (a *watchers) listenersHere(q *middleware.Request) (any, error) {
 	return watcherStatus{a.Listeners.WatchersHere(k)}, nil
 }
 
-// listenedHere is listenedByIP for this node.
+// listLocalByIP returns all configs that an address listens to on this node.
 func (a *watchers) listenedHere(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ip := f.Declared("ip", "String")

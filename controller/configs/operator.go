@@ -10,11 +10,11 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// operators answers requests about the server of configs.
+// opsAPI handles the Nacos config maintenance endpoints.
 type operators struct{ Deps }
 
-// clientMetrics returns what the clients at an address report of a config. SDKs of 1.x
-// report nothing. group is the parameter with the group.
+// clientMetrics returns the handler for client-side config metrics. It validates the parameters and
+// returns an empty result, as Nacos does for 1.x SDKs. group is the name of the group parameter.
 func clientMetrics(group string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
@@ -35,14 +35,14 @@ func clientMetrics(group string) middleware.Handler {
 	}
 }
 
-// reload reloads the cache from the database.
+// reloadCache reloads the config cache from the database.
 func (a *operators) reload(*middleware.Request) (any, error) {
 	a.Config.Reload()
 	return "200", nil
 }
 
-// log answers as the reference does for an unknown log name: its log files do not exist
-// here.
+// setLogLevel does nothing, because Pharos does not have the Nacos log files. It responds as Nacos
+// does for an unknown log name.
 func (a *operators) log(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.Declared("logName", "String")
@@ -58,14 +58,14 @@ func (a *operators) logV3(q *middleware.Request) (any, error) {
 	return "Log level updated successfully! Module: " + q.Params.Get("logName") + ", Log Level: " + q.Params.Get("logLevel"), err
 }
 
-// noDerby returns the refusal of SQL in v3, that of a Nacos with its defaults. No setting
-// lifts it here.
+// derbyDisabledResult returns the v3 rejection of a SQL request, as sent by Nacos with default
+// settings. No Pharos setting enables these requests.
 func noDerby() dialect.Result {
 	return dialect.Failed("Derby ops is disabled, please set `nacos.config.derby.ops.enabled=true` to enabled this feature.")
 }
 
-// derby refuses SQL, which no storage here takes from outside, with the words
-// of a reference that runs on another database.
+// derbyQuery rejects a SQL query, since Pharos never runs external SQL. It uses the message of a
+// Nacos server that does not run on Derby.
 func (a *operators) derby(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.Declared("sql", "String")
@@ -75,7 +75,7 @@ func (a *operators) derby(q *middleware.Request) (any, error) {
 	return dialect.RestFail(http.StatusInternalServerError, "The current storage mode is not Derby"), nil
 }
 
-// derbyImport refuses a dump of SQL.
+// derbyImport rejects the upload of a SQL dump.
 func (a *operators) derbyImport(q *middleware.Request) (any, error) {
 	if !strings.HasPrefix(q.Header("Content-Type"), "multipart/") {
 		return nil, service.Errorf(service.Internal, "Current request is not a multipart request")
@@ -85,7 +85,7 @@ func (a *operators) derbyImport(q *middleware.Request) (any, error) {
 	return r, nil
 }
 
-// health reports UP while the databases answer.
+// health reports UP while the databases are reachable.
 func (a *operators) health(q *middleware.Request) (any, error) {
 	return a.Config.Health(q.Context()), nil
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// releasesOf lists the releases of a config.
+// listVersions returns one page of a config's versions.
 func (a *browser) releasesOf(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
@@ -27,7 +27,7 @@ func (a *browser) releasesOf(q *middleware.Request) (any, error) {
 	return dialect.NewPage(int(total), pageNo, size, rows), nil
 }
 
-// release returns a release with its content.
+// getVersion returns one version of a config with its content.
 func (a *browser) release(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
@@ -47,10 +47,10 @@ func (a *browser) release(q *middleware.Request) (any, error) {
 	return r, nil
 }
 
-// maxReleases limits the rows of one answer.
+// maxReleases limits the versions in one response.
 const maxReleases = 200
 
-// releases lists the releases of all configs that the caller may see.
+// listReleases returns the published versions of all configs that the caller may read.
 func (a *browser) releases(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := config.HistoryFilter{Tenant: f.TenantFilter(), Before: f.Cursor(), From: f.Moment("from"), To: f.Moment("to")}
@@ -71,7 +71,8 @@ func (a *browser) releases(q *middleware.Request) (any, error) {
 	return page, err
 }
 
-// removed lists the configs that were removed and do not exist now, each once.
+// listDeleted returns the configs that were deleted and have not been recreated, without
+// duplicates.
 func (a *browser) removed(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := config.HistoryFilter{Tenant: f.TenantFilter(), Before: f.Cursor(), Removals: true}

@@ -13,7 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/service/mask"
 )
 
-// whole refuses content that was read with hidden secrets: they would be lost.
+// rejectMasked returns an error if content contains mask placeholders. Publishing it would
+// overwrite the real secrets.
 func whole(content string) error {
 	if mask.Holds(content) {
 		return dialect.Refuse(http.StatusBadRequest, service.BadParam, "masked", "the content contains the placeholder "+mask.Token+" instead of secret values; replace each placeholder with the real value")
@@ -21,15 +22,17 @@ func whole(content string) error {
 	return nil
 }
 
-// masksPrograms reports whether the routes for programs hide secrets from this request.
+// masksAPIRoutes reports whether secrets are masked for q even on the routes meant for
+// applications. That is the case on the console port.
 func (d Deps) masksPrograms(q *middleware.Request) bool { return d.Masker != nil && q.OnConsolePort() }
 
-// shown returns the content of a config as the caller may see it.
+// maskContent returns content with the secrets masked that the caller may not see.
 func (d Deps) shown(q *middleware.Request, k config.Key, content string) string {
 	return form.Secrets(q, d.Masker).Show(k, content)
 }
 
-// mayFind refuses a search in contents to a caller from whom secrets are hidden: it would reveal them.
+// authorizeContentSearch denies a content search if secrets are masked for the caller, because the
+// matches would reveal them.
 func (d Deps) mayFind(q *middleware.Request, s *config.Search) error {
 	all := config.Key{Tenant: s.Tenant}
 	if see := form.Secrets(q, d.Masker); s.Detail == "" || !see.Masks() || see.MayReveal(all) {
@@ -38,21 +41,21 @@ func (d Deps) mayFind(q *middleware.Request, s *config.Search) error {
 	return q.MayRequested(config.Secrets(all), auth.Read)
 }
 
-// revealed is a secret.
+// revealed is the position and value of one secret.
 type revealed struct {
 	Line  int    `json:"line"`
 	Path  string `json:"path"`
 	Value string `json:"value"`
 }
 
-// secrets are the secrets of a config that were asked for.
+// secrets is the response to a reveal request.
 type secrets struct {
 	MD5    string     `json:"md5"`
 	Values []revealed `json:"values"`
 }
 
-// reveal returns secrets of a config: those of a path or a line, or all. The audit log
-// records who asked for which, but not the values.
+// reveal returns a config's secrets, optionally filtered by path or line. The audit log records the
+// user and the paths, but not the values.
 func (a *editor) reveal(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
@@ -88,7 +91,7 @@ func (a *editor) reveal(q *middleware.Request) (any, error) {
 	if len(paths) == 0 {
 		return nil, service.Errorf(service.NotFound, "no matching secret found in the config")
 	}
-	q.Params.Set("shown", strings.Join(paths, ", ")) // for the audit log
+	q.Params.Set("shown", strings.Join(paths, ", ")) // recorded in the audit log
 	q.Before = out.MD5
 	return out, nil
 }

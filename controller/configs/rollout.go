@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-// widen changes who gets the beta copy.
+// updateRollout changes which clients receive the beta version.
 func (a *editor) widen(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
@@ -30,7 +30,7 @@ func (a *editor) widen(q *middleware.Request) (any, error) {
 	return a.written(q, k, out, err)
 }
 
-// rolloutOne has the gray copies of a config, and who has which.
+// rolloutOne lists the active rollouts of one config and the version that each client holds.
 type rolloutOne struct {
 	Rollouts  []listeners.Rollout `json:"rollouts"`
 	Clients   []listeners.Holding `json:"clients"`
@@ -48,7 +48,7 @@ func (a *browser) rollout(q *middleware.Request) (any, error) {
 	return rolloutOne{running, all[:min(len(all), maxListeners)], len(all) > maxListeners, nodes}, nil
 }
 
-// rolloutList has the running gray copies of many configs.
+// rolloutList lists the active rollouts of several configs.
 type rolloutList struct {
 	Rollouts  []listeners.Rollout `json:"rollouts"`
 	Truncated bool                `json:"truncated"`
@@ -56,7 +56,7 @@ type rolloutList struct {
 }
 
 func (a *browser) rollouts(q *middleware.Request) (any, error) {
-	const most = 200 // configs
+	const most = 200
 	f := form.Of(q)
 	tenant := f.TenantFilter()
 	if f.Err != nil {

@@ -1,5 +1,11 @@
-// Package configs is the HTTP interface of the configuration centre, in all versions of the
-// API.
+// Package configs implements the HTTP config endpoints: the Nacos v1, v2 and v3 APIs, and the API
+// of the Pharos console. routes.go maps each endpoint to its handler.
+//
+// The Nacos term "gray" means a canary version of a config. A beta version selects clients by
+// address, and a tag version selects them by tag.
+//
+// The names of the response types are published as OpenAPI schema names, so renaming one changes
+// the API reference.
 package configs
 
 import (
@@ -21,21 +27,21 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// Deps are what the handlers need.
+// Deps holds the dependencies of the handlers.
 type Deps struct {
 	Config     *config.Service
 	Listeners  *listeners.Service
 	Namespaces *namespace.Service
 	Peers      *peers.Nodes
-	Masker     *mask.Masker // hides secrets at the console; nil: they are shown
-	Lot        *park.Lot    // where long polls wait
+	Masker     *mask.Masker // masks secrets in the console; nil disables masking
+	Lot        *park.Lot    // holds the connections of waiting long polls
 	Log        *slog.Logger
 	Queries    *usage.Queries
 
-	NoParamCheck bool // names and lengths are not checked
+	NoParamCheck bool // disables the validation of names and lengths
 }
 
-// safeParams are the parameters of this package's routes whose values may be logged.
+// safeParams lists the parameters of this package's routes whose values may be logged.
 const safeParams = `
 	all appName baseMd5 beta betaIps changeMessage changedAfter clone configTags config_tags connections delType desc effect
 	expect expectBetaIps expectGray export exportV2 facets from grayMatchRuleExp grayName grayPriority grayRuleExp grayType
@@ -43,7 +49,7 @@ const safeParams = `
 	md5 name nid path policy query quota right schema search show skipCheck state tag tags targetNamespaceId to type types
 	use user withStore`
 
-// Routes returns the routes of Nacos's API.
+// Routes returns the Nacos-compatible config routes.
 func Routes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(
 		d.rows(checkNames, unmasked(append(v1Routes(d), v2Routes(d)...))),
@@ -52,7 +58,8 @@ func Routes(d Deps) []middleware.Route {
 	)))
 }
 
-// unmasked marks the rows for programs, which need the values and publish what they have read.
+// markUnmasked disables secret masking on routes for applications, which need the real values and
+// may publish content they have read.
 func unmasked(rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		rows[i].Unmasked = true
@@ -60,8 +67,8 @@ func unmasked(rows []middleware.Route) []middleware.Route {
 	return rows
 }
 
-// rows completes rows: their module, the limit of a body with a content, and the check of
-// names.
+// prepareRoutes sets the module of each route and the body limit of POST routes. If check is not
+// nil and validation is enabled, it runs before each handler.
 func (d Deps) rows(check func(*middleware.Request) error, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		if rows[i].Method == http.MethodPost {
@@ -75,7 +82,7 @@ func (d Deps) rows(check func(*middleware.Request) error, rows []middleware.Rout
 	return rows
 }
 
-// checked returns a handler behind a check of names. A search by patterns is not checked.
+// withValidation returns a handler that runs check before h. It skips check for a wildcard search.
 func checked(check func(*middleware.Request) error, h middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Params.Get("search") != "blur" {
@@ -87,22 +94,22 @@ func checked(check func(*middleware.Request) error, h middleware.Handler) middle
 	}
 }
 
-// checkNames checks the names in the parameters, with the limits of Nacos.
+// checkNames validates the namespace, data ID, group and IP parameters against the Nacos limits.
 func checkNames(q *middleware.Request) error {
 	p := &q.Params
 	ns := cmp.Or(p.Get("namespaceId"), p.Get("tenant"), p.Get("namespace"))
 	return cmp.Or(legal.NamespaceID(ns), legal.DataID(p.Get("dataId")), legal.Group(p.Get("group")), legal.IP(p.Get("ip")))
 }
 
-// checkNamesV3 is checkNames with the name of the group in v3. Its pages send the old one
-// too.
+// checkNamesV3 is like checkNames, and also validates groupName. The v3 console sends both group
+// parameters.
 func checkNamesV3(q *middleware.Request) error {
 	return cmp.Or(checkNames(q), legal.Group(q.Params.Get("groupName")))
 }
 
-// The permissions: those of SDKs, and those of operators.
+// Access rules for the SDK routes and the management routes.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only
 var (
 	clientRead  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.ConfigResource}
 	clientWrite = middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.ConfigResource}
@@ -120,7 +127,7 @@ var (
 	metrics    = middleware.Manage(middleware.Read, "/v1/cs/metrics")
 )
 
-// v1Routes returns the routes below /v1/cs.
+// v1Routes returns the routes under /v1/cs.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	c, h, ar, w, op, caps := &configs{d}, &histories{d}, &archives{d}, &watchers{d}, &operators{d}, &capacities{d}
@@ -180,7 +187,7 @@ func v1Routes(d Deps) []middleware.Route {
 	return rows
 }
 
-// v2Routes returns the routes below /v2/cs.
+// v2Routes returns the routes under /v2/cs.
 func v2Routes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
 	c, h := &configs{d}, &histories{d}
@@ -197,7 +204,7 @@ func v2Routes(d Deps) []middleware.Route {
 	}
 }
 
-// v3Routes returns configs for the console of Nacos 3.
+// v3ConsoleRoutes returns the config routes of the Nacos 3 console API.
 func v3Routes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
 	const cs, hist = "/v3/console/cs/config", "/v3/console/cs/history"
@@ -224,7 +231,7 @@ func v3Routes(d Deps) []middleware.Route {
 	}
 }
 
-// programRoutes returns the routes below /v3/client/cs and /v3/admin/cs.
+// v3APIRoutes returns the routes under /v3/client/cs and /v3/admin/cs.
 func programRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const cs = "/v3/admin/cs/"
@@ -264,7 +271,7 @@ func programRoutes(d Deps) []middleware.Route {
 	}
 }
 
-// ConsoleRoutes returns the routes for the console of Pharos.
+// ConsoleRoutes returns the config routes of the Pharos console.
 func ConsoleRoutes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
 	b, e, ar := &browser{d}, &editor{d}, &archives{d}
@@ -298,14 +305,14 @@ func ConsoleRoutes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, d.rows(nil, dialect.ExtRows(middleware.Config, rows)))
 }
 
-// selector is a parameter that chooses a handler by its value.
+// selector selects the handler do when parameter name has the given value.
 type selector struct {
 	name, value string
 	do          middleware.Handler
 }
 
-// choose returns the handler whose parameter has its value, else def. A request that chooses
-// two handlers is refused.
+// dispatchByParam returns a handler that calls the matching selector's handler, or def if none
+// matches. It rejects a request that matches two selectors.
 func choose(def middleware.Handler, all ...selector) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		var do middleware.Handler

@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// show returns a config with all that describes it, nothing if there is none.
+// getDetail returns a config with its metadata, or an empty response if it does not exist.
 func (a *configs) show(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -30,7 +30,7 @@ func (a *configs) show(q *middleware.Request) (any, error) {
 	return d, nil
 }
 
-// catalog returns what describes a config.
+// getMetadata returns a config's metadata without its content.
 func (a *configs) catalog(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -44,7 +44,7 @@ func (a *configs) catalog(q *middleware.Request) (any, error) {
 	return dialect.RestOK(catalogOf(r)), nil
 }
 
-// showBeta returns the copy for beta addresses.
+// getBeta returns a config's beta version.
 func (a *configs) showBeta(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -66,7 +66,7 @@ func (a *configs) showBeta(q *middleware.Request) (any, error) {
 	return dialect.NewRest(200, msg, betaDetail{item, config.BetaIPs(g)}), nil
 }
 
-// stopBeta removes the copy for beta addresses.
+// stopBeta deletes a config's beta version.
 func (a *configs) stopBeta(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
@@ -81,8 +81,8 @@ func (a *configs) stopBeta(q *middleware.Request) (any, error) {
 	return dialect.NewRest(200, msg, true), nil
 }
 
-// maySearch checks the permission for a search in all groups. The route may have checked one
-// group only, under the name of the parameter that this version of the API ignores.
+// authorizeSearch checks the permission to search all groups if s names no group. The route's own
+// check may have covered only one group, taken from a parameter that this API version ignores.
 func maySearch(q *middleware.Request, s *config.Search) error {
 	if strings.TrimSpace(s.Group) != "" || !q.Guarded() {
 		return nil
@@ -90,7 +90,7 @@ func maySearch(q *middleware.Request, s *config.Search) error {
 	return q.MayRequested(config.Resource(config.Key{Tenant: s.Tenant, DataID: s.DataID}), auth.Read)
 }
 
-// search finds configs by their names.
+// search finds configs by name.
 func (a *configs) search(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := config.Search{DataID: f.Declared("dataId", "String"), Group: f.Declared("group", "String")}
@@ -113,7 +113,7 @@ func (a *configs) search(q *middleware.Request) (any, error) {
 	return dialect.PageOf(p.Total, pageNo, size, p.Items, a.foundBy(q, s)), nil
 }
 
-// searchContent finds configs by their names and their content.
+// searchContent finds configs by name and content.
 func (a *configs) searchContent(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := config.Search{DataID: f.Declared("dataId", "String"), Group: f.Declared("group", "String"), Detail: f.Declared("config_detail", "String")}
@@ -136,7 +136,8 @@ func (a *configs) searchContent(q *middleware.Request) (any, error) {
 	return dialect.PageOf(p.Total, pageNo, size, p.Items, a.foundBy(q, s)), nil
 }
 
-// foundBy leaves out what the reference's search by tags does not read.
+// searchItemView returns the function that converts a search result to its response form. For a
+// search by tags, it clears the fields that Nacos does not load.
 func (d Deps) foundBy(q *middleware.Request, s config.Search) func(*config.Row) configItem {
 	return func(r *config.Row) configItem {
 		it := itemOf(r)
@@ -151,14 +152,15 @@ func (d Deps) foundBy(q *middleware.Request, s config.Search) func(*config.Row) 
 	}
 }
 
-// ofNamespace lists the configs of a namespace.
+// listNamespace returns a handler that lists the configs of a namespace. param names the required
+// namespace parameter.
 func (a *configs) ofNamespace(param string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		if f.Declared(param, "String"); f.Err != nil {
 			return nil, f.Err
 		}
-		rows, err := a.Config.OfNamespace(q.Context(), form.Tenant(q)) // the one that was authorized
+		rows, err := a.Config.OfNamespace(q.Context(), form.Tenant(q)) // the namespace that was authorized
 		if err != nil {
 			return nil, err
 		}

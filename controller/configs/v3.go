@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// configBasic is a config in a list of v3.
+// configBasic is a config in a v3 list response.
 type configBasic struct {
 	ID        string  `json:"id"`
 	Namespace string  `json:"namespaceId"`
@@ -33,7 +33,7 @@ func basicOf(r *config.Row) configBasic {
 	return b
 }
 
-// configFull is a config with all that describes it.
+// configFull is a config with its content and metadata in a v3 response.
 type configFull struct {
 	configBasic
 	Content      string  `json:"content"`
@@ -79,7 +79,7 @@ func (a *configs) publishV3(q *middleware.Request) (any, error) {
 	return a.write(q, &f, p)
 }
 
-// tagsV3Of returns the tags of a publish, which some pages send as a list as well.
+// parseTagsV3 returns the tags of a publish request, from configTags or else config_tags.
 func tagsV3Of(f *form.Form) *string {
 	if v := f.TextOrNil("configTags"); v != nil {
 		return v
@@ -93,7 +93,7 @@ func (a *configs) removeV3(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.Params.Set("dataId", k.DataID) // the names that the handler of v1 reads
+	q.Params.Set("dataId", k.DataID) // the parameter names that the v1 handler reads
 	q.Params.Set("group", k.Group)
 	q.Params.Set("namespaceId", service.NamespaceID(k.Tenant))
 	return a.remove(q)
@@ -153,7 +153,8 @@ func (a *configs) searchContentV3(q *middleware.Request) (any, error) {
 	return dialect.PageOf(p.Total, pageNo, size, p.Items, basicOf), nil
 }
 
-// searchAny takes one of the few places for searches in contents only if it is one.
+// searchAdmin searches by content only if the request has a content filter, because few content
+// searches may run concurrently.
 func (a *configs) searchAny(q *middleware.Request) (any, error) {
 	if q.Params.Get("configDetail") == "" {
 		return a.searchV3(q)
@@ -170,7 +171,7 @@ func (a *configs) describe(q *middleware.Request) (any, error) {
 	return true, a.Config.Describe(q.Context(), k, f.TextOrNil("desc"), tagsV3Of(&f))
 }
 
-// orMissing returns a handler that answers 404 where do answers null.
+// notFoundIfNil returns a handler that responds with 404 and msg if do returns no value.
 func orMissing(do middleware.Handler, msg string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		v, err := do(q)
@@ -181,7 +182,7 @@ func orMissing(do middleware.Handler, msg string) middleware.Handler {
 	}
 }
 
-// queried is a config for a client, in the shape of the answer over gRPC.
+// queried is the v3 client API's config response. It mirrors the gRPC ConfigQueryResponse.
 type queried struct {
 	Result       int     `json:"resultCode"`
 	Error        int     `json:"errorCode"`
@@ -197,7 +198,8 @@ type queried struct {
 	Success      bool    `json:"success"`
 }
 
-// query answers a client that reads a config. A missing one is no error of HTTP.
+// getForClientV3 serves a config to a v3 client. A missing config is reported in the body, with
+// HTTP status 200.
 func (a *configs) query(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKeyV3()

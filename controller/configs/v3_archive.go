@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// exportV3 takes a missing list of ids for an empty one.
+// exportV3 adapts a v3 export request to the v1 handler. A missing ID list counts as empty.
 func (a *archives) exportV3(q *middleware.Request) (any, error) {
 	if _, ok := q.Params.Lookup("ids"); !ok {
 		q.Params.Set("ids", "")
@@ -29,7 +29,8 @@ func (a *archives) importV3(q *middleware.Request) (any, error) {
 	return importedV3(a.importLooking(q, whole))
 }
 
-// importAsAdmin is importV3 with the English texts that only the admin API has.
+// importAdmin is like importV3, but translates the reasons for unrecognized items to English, as
+// the Nacos admin API does.
 func (a *archives) importAsAdmin(q *middleware.Request) (any, error) {
 	v, err := a.importV3(q)
 	if out, ok := v.(*config.Imported); ok {
@@ -59,7 +60,7 @@ func (a *archives) cloneAsAdmin(q *middleware.Request) (any, error) {
 	return a.cloneV3(q)
 }
 
-// importedV3 converts the result of an import from v1 to v3.
+// toImportResultV3 converts a v1 import or clone result to its v3 form.
 func importedV3(v any, err error) (any, error) {
 	r, ok := v.(dialect.RestResult)
 	if !ok {

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// configGray is a gray copy.
+// configGray is a canary version in a v3 response.
 type configGray struct {
 	configFull
 	Name string `json:"grayName"`
@@ -40,13 +40,14 @@ func (a *configs) showGray(q *middleware.Request, f *form.Form, name string) (an
 		ID: itoa(g.ID), Namespace: service.NamespaceID(k.Tenant), Group: k.Group, DataID: k.DataID, MD5: &g.MD5, AppName: g.AppName, Modified: g.Modified.UnixMilli(),
 	}
 	out.Content = form.Secrets(q, a.Masker).Show(k, g.Content)
-	if c := a.Config.Cache().Get(k); c != nil && c.Formal != nil { // a gray copy has no type of its own
+	if c := a.Config.Cache().Get(k); c != nil && c.Formal != nil { // a canary version inherits the config's type
 		out.Type = &c.Formal.Type
 	}
 	return out, nil
 }
 
-// untyped drops the type of a gray copy, which the admin API does not show.
+// withoutType returns a handler that clears the type of a canary version, which the admin API
+// omits.
 func untyped(do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		v, err := do(q)
@@ -58,7 +59,8 @@ func untyped(do middleware.Handler) middleware.Handler {
 	}
 }
 
-// publishGray publishes a copy for the clients that a rule selects, by default by their labels.
+// publishGray publishes a canary version for the clients that match a rule. By default the rule
+// matches client labels.
 func (a *configs) publishGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := config.Publish{
@@ -69,7 +71,7 @@ func (a *configs) publishGray(q *middleware.Request) (any, error) {
 	if expr == "" {
 		expr = f.Field("grayRuleExp", "String")
 	}
-	rule := config.GrayRule{ // the rule outlives the request
+	rule := config.GrayRule{ // Expr is cloned because the rule outlives the request
 		Type: f.Optional("grayType", "tagv2"), Version: f.Field("grayVersion", "String"), Expr: strings.Clone(expr), Priority: int64(f.Integer("grayPriority", 0)),
 	}
 	if f.Err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// versionBasic is a version that was, in a list.
+// versionBasic is a history entry in a v3 list response.
 type versionBasic struct {
 	configBasic
 	SrcIP   *string `json:"srcIp"`
@@ -19,7 +19,7 @@ type versionBasic struct {
 	Kind    string  `json:"publishType"`
 }
 
-// versionFull is a version with its content.
+// versionFull is a history entry with its content in a v3 response.
 type versionFull struct {
 	versionBasic
 	Content      string  `json:"content"`
@@ -85,7 +85,7 @@ func (a *histories) shownVersion(q *middleware.Request, h *config.HistoryRow, er
 	case err != nil:
 		return nil, err
 	case h == nil:
-		return nil, service.Errorf(service.BadParam, "Source must not be null") // as Nacos says that there is no such version
+		return nil, service.Errorf(service.BadParam, "Source must not be null") // the Nacos error for a missing version
 	}
 	full := versionFullOf(h)
 	full.Content = form.Secrets(q, a.Masker).Show(h.ConfigKey, full.Content)

@@ -7,7 +7,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// watchingV3 has the listeners of a config, or the configs of a listener.
+// listenerStatusV3 maps the listeners of a config, or the configs of a listener, to their MD5s.
 type watchingV3 struct {
 	Query string            `json:"queryType"`
 	State map[string]string `json:"listenersStatus"`
@@ -22,7 +22,8 @@ func (a *watchers) listenersV3(q *middleware.Request) (any, error) {
 	return watchingV3{"config", a.Listeners.Watchers(q.Context(), k)}, nil
 }
 
-// listenedByIPV3 shows the configs of the namespace alone, if one is given.
+// listByIPV3 returns the configs in the requested namespace that an address listens to. For the
+// public namespace, all=true includes every namespace.
 func (a *watchers) listenedByIPV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("ip") == "" {
 		return nil, service.Errorf(service.ParamMissing, "Required parameter 'ip' type String is not present")

@@ -7,10 +7,9 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// The objects of the configuration centre as v1 and v2 show them: members in the order of
-// the reference, null if it has null.
+// This file holds the v1 and v2 response types. Their field order and null values match Nacos.
 
-// configDetail is a config with all that describes it.
+// configDetail is a config with its content and metadata.
 type configDetail struct {
 	configItem
 	CreateTime int64   `json:"createTime"`
@@ -24,7 +23,7 @@ type configDetail struct {
 	ConfigTags *string `json:"configTags"`
 }
 
-// configItem is a config in a list.
+// configItem is a config in a list response.
 type configItem struct {
 	ID           string  `json:"id"`
 	DataID       string  `json:"dataId"`
@@ -44,8 +43,7 @@ func itemOf(r *config.Row) configItem {
 	}
 }
 
-// detailOf shows the time of the last change as that of the creation too, as
-// the reference does.
+// newConfigDetail converts r. Like Nacos, it reports the modification time as the creation time.
 func detailOf(r *config.Row) configDetail {
 	d := configDetail{
 		configItem: itemOf(r), CreateTime: r.Modified.UnixMilli(), ModifyTime: r.Modified.UnixMilli(),
@@ -55,7 +53,7 @@ func detailOf(r *config.Row) configDetail {
 	return d
 }
 
-// configCatalog is what describes a config, without the config.
+// configCatalog is a config's metadata without its content.
 type configCatalog struct {
 	CreateTime int64   `json:"createTime"`
 	ModifyTime int64   `json:"modifyTime"`
@@ -77,19 +75,19 @@ func catalogOf(r *config.Row) *configCatalog {
 	return &configCatalog{at, at, r.SrcUser, r.SrcIP, r.Desc, r.Use, r.Effect, r.Type, r.Schema, r.Tags}
 }
 
-// betaDetail is the copy for beta addresses.
+// betaDetail is a beta version and the addresses that receive it.
 type betaDetail struct {
 	configItem
 	BetaIPs string `json:"betaIps"`
 }
 
-// namespaceItem is a config in the list of a namespace.
+// namespaceItem is a config in a namespace listing.
 type namespaceItem struct {
 	configItem
 	LastModified int64 `json:"lastModified"`
 }
 
-// stamp is a time as Java's date format of the reference writes it.
+// stamp is a timestamp that is encoded in the Nacos date format, in local time.
 type stamp time.Time
 
 // MarshalJSON implements json.Marshaler.
@@ -97,7 +95,7 @@ func (s stamp) MarshalJSON() ([]byte, error) {
 	return time.Time(s).Local().AppendFormat(nil, `"2006-01-02T15:04:05.000-07:00"`), nil
 }
 
-// historyItem is a version that was.
+// historyItem is a config history entry.
 type historyItem struct {
 	ID               string  `json:"id"`
 	LastID           int     `json:"lastId"`
@@ -118,7 +116,7 @@ type historyItem struct {
 	EncryptedDataKey *string `json:"encryptedDataKey"`
 }
 
-// historyOf returns a version in a list, without its content.
+// newHistoryItem converts h for a list response, without its content.
 func historyOf(h *config.HistoryRow) historyItem {
 	return historyItem{
 		ID: strconv.FormatInt(h.NID, 10), LastID: -1, DataID: h.DataID, Group: h.Group, Tenant: h.Tenant, AppName: h.AppName,
@@ -127,14 +125,14 @@ func historyOf(h *config.HistoryRow) historyItem {
 	}
 }
 
-// versionOf returns a version with its content.
+// newHistoryItemWithContent converts h, including its content.
 func versionOf(h *config.HistoryRow) historyItem {
 	v := historyOf(h)
 	v.MD5, v.Content, v.EncryptedDataKey = &h.MD5, &h.Content, &h.EncryptedDataKey
 	return v
 }
 
-// historyDetail is a version and what it was replaced by.
+// historyDetail is a history entry with the content before and after the change.
 type historyDetail struct {
 	ID                       int64   `json:"id"`
 	LastID                   int     `json:"lastId"`

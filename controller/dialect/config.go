@@ -10,9 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// V1cs is V1 for Nacos's configuration centre: a filter has set the type of the answer to
-// JSON before the handler runs, errors have the text of all their causes, and a missing
-// parameter is a failure of the server.
+// V1cs is the dialect of the Nacos v1 config API. Unlike V1, its default content type is JSON, an
+// error lists all its causes, and a missing parameter is a 500 error.
 func V1cs(q *middleware.Request, v any, err error) {
 	if err != nil {
 		v1csError(q, err)
@@ -65,10 +64,11 @@ func v1csError(q *middleware.Request, err error) {
 	csText(q, w.Status, msg)
 }
 
-// causes returns the text of an error and of its causes, as far as a caller may know them.
+// formatCauses formats the chain of service errors in err. It omits other causes, which callers
+// must not see.
 func causes(err error) string {
 	var b strings.Builder
-	for e, ok := as[*service.Error](err); ok; e, ok = e.Err.(*service.Error) { //nolint:errorlint // the next one, not any one
+	for e, ok := as[*service.Error](err); ok; e, ok = e.Err.(*service.Error) { //nolint:errorlint // follow only the direct cause
 		if e.Msg != "" {
 			b.WriteString("caused: " + e.Msg + ";")
 		}
@@ -79,7 +79,7 @@ func causes(err error) string {
 	return b.String()
 }
 
-// V2cs is V2 for Nacos's configuration centre.
+// V2cs is the dialect of the Nacos v2 config API. Unlike V2, it sends HTML error pages to browsers.
 func V2cs(q *middleware.Request, v any, err error) {
 	if err == nil {
 		V2(q, v, nil)
@@ -97,7 +97,7 @@ func V2cs(q *middleware.Request, v any, err error) {
 	V2(q, v, err)
 }
 
-// V2csBare is V2cs without the envelope around values.
+// V2csBare is like V2cs, but writes a successful value without the envelope.
 func V2csBare(q *middleware.Request, v any, err error) {
 	if err != nil {
 		V2cs(q, v, err)
@@ -115,8 +115,8 @@ func csJSON(q *middleware.Request, status int, v any) {
 	writeRaw(q, &middleware.Raw{Status: status, ContentType: middleware.JSONUTF8, Body: b})
 }
 
-// csText writes a text under the first type that the client accepts, whatever that is. The
-// bytes are the same, except that a browser gets no markup.
+// writeConfigText writes s with a content type derived from the first type in the Accept header.
+// The body is the same for all types, except that it is HTML-escaped for a browser.
 func csText(q *middleware.Request, status int, s string) {
 	ct := middleware.TextPlain
 	first, _, _ := strings.Cut(q.Header("Accept"), ",")

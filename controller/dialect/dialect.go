@@ -15,7 +15,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// V1 writes a string as text, any other value as JSON, and an error as its text.
+// V1 is the default v1 dialect. It writes a string or an error as plain text, and any other value
+// as JSON.
 func V1(q *middleware.Request, v any, err error) {
 	if err == nil {
 		plain(q, v)
@@ -34,8 +35,8 @@ func V1(q *middleware.Request, v any, err error) {
 	text(q, w.Status, msg)
 }
 
-// V1Core is V1 for Nacos's console, core and auth controllers: errors are a chain of
-// causes, and a missing parameter is a failure of the server.
+// V1Core is the dialect of the Nacos v1 console, core and auth APIs. Unlike V1, it writes an error
+// as "caused: ...;", and a missing parameter is a 500 error.
 func V1Core(q *middleware.Request, v any, err error) {
 	if err == nil {
 		plain(q, v)
@@ -59,7 +60,7 @@ func V1Core(q *middleware.Request, v any, err error) {
 	text(q, w.Status, msg)
 }
 
-// V2Bare is V2 for routes whose values have no envelope.
+// V2Bare is the dialect of v2 routes that write a successful value without the envelope.
 func V2Bare(q *middleware.Request, v any, err error) {
 	if err == nil {
 		plain(q, v)
@@ -72,7 +73,7 @@ func V2Bare(q *middleware.Request, v any, err error) {
 	writeJSON(q, http.StatusInternalServerError, Result{http.StatusInternalServerError, html.EscapeString("caused: " + msg + ";"), nil})
 }
 
-// V2 writes the envelope {code, message, data}.
+// V2 is the default v2 dialect. It wraps values and errors in the envelope {code, message, data}.
 func V2(q *middleware.Request, v any, err error) {
 	if err != nil {
 		if filtered(q, err) {
@@ -96,7 +97,8 @@ func V2(q *middleware.Request, v any, err error) {
 	}
 }
 
-// V2Catalog is V2 with the errors of V1: its controller lacks Nacos's marker.
+// V2Catalog writes values like V2 and errors like V1, because the Nacos controller lacks the
+// annotation for v2 error handling.
 func V2Catalog(q *middleware.Request, v any, err error) {
 	if err != nil {
 		V1(q, nil, err)
@@ -105,7 +107,7 @@ func V2Catalog(q *middleware.Request, v any, err error) {
 	V2(q, v, nil)
 }
 
-// plain writes a value without an envelope.
+// writeValue writes v without an envelope.
 func plain(q *middleware.Request, v any) {
 	switch v := v.(type) {
 	case *middleware.Raw:
@@ -119,8 +121,7 @@ func plain(q *middleware.Request, v any) {
 	}
 }
 
-// filtered writes the errors that are the same in every dialect. It reports false, having
-// written nothing, for any other error.
+// writeCommonError writes err if it has the same form in every dialect, and reports whether it did.
 func filtered(q *middleware.Request, err error) bool {
 	if page, ok := as[*middleware.PageError](err); ok {
 		errorPage(q, page.Status, page.Msg)
@@ -129,7 +130,7 @@ func filtered(q *middleware.Request, err error) bool {
 	bare, ok := as[*middleware.BareError](err)
 	if ok {
 		h := q.Gin.Writer.Header()
-		h["Content-Type"] = nil // none, as in the reference
+		h["Content-Type"] = nil // Nacos sends no content type
 		for _, f := range noCache {
 			h[f.Name] = f.Value
 		}
@@ -139,23 +140,22 @@ func filtered(q *middleware.Request, err error) bool {
 	return ok
 }
 
-// noCache are the header lines of answers that must not be kept.
+// noCache holds the headers that disable caching of a response.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only
 var noCache = []middleware.Field{
 	{Name: "Pragma", Value: []string{"no-cache"}},
 	{Name: "Expires", Value: []string{"Thu, 01 Jan 1970 00:00:00 GMT"}},
 	{Name: "Cache-Control", Value: []string{"no-cache,no-store"}},
 }
 
-// NoCache returns the header lines of answers that must not be kept, and room for some
-// more.
+// NoCache returns a new slice of the headers that disable caching, with spare capacity for more
+// headers.
 func NoCache(more int) []middleware.Field {
 	return append(make([]middleware.Field, 0, len(noCache)+more), noCache...)
 }
 
-// WantsHTML reports whether the client prefers a page to a text: browsers list text/html
-// first.
+// WantsHTML reports whether the Accept header lists text/html first, as browsers do.
 func WantsHTML(q *middleware.Request) bool {
 	return strings.HasPrefix(q.Header("Accept"), "text/html")
 }
@@ -184,7 +184,7 @@ func writeRaw(q *middleware.Request, r *middleware.Raw) {
 	}
 	if r.Length != nil {
 		h["Content-Length"] = r.Length
-	} else if n := len(r.Head) + len(r.Body) + len(r.Tail); n > 2048 { // above that net/http would send chunks
+	} else if n := len(r.Head) + len(r.Body) + len(r.Tail); n > 2048 { // net/http would use chunked encoding above this size
 		h["Content-Length"] = []string{strconv.Itoa(n)}
 	}
 	if r.Status != 0 {
@@ -199,15 +199,14 @@ func writeRaw(q *middleware.Request, r *middleware.Raw) {
 	}
 }
 
-// contain keeps a browser from executing what a text may contain: configs and names are
-// whatever a client has sent.
+// setSandboxHeaders prevents a browser from running scripts in the response. Config content and
+// names are untrusted client input.
 func contain(h http.Header) {
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	h.Set("X-Content-Type-Options", "nosniff")
 }
 
-// JSON returns a value as Jackson writes it: nothing is escaped for HTML, and there is no
-// newline.
+// JSON encodes v like Jackson: without HTML escaping or a trailing newline.
 func JSON(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -220,14 +219,14 @@ func JSON(v any) ([]byte, error) {
 
 func writeJSON(q *middleware.Request, status int, v any) {
 	b, err := JSON(v)
-	if err != nil { // a value of ours that is not JSON: NaN is the only one
+	if err != nil { // only NaN can cause this in a handler's value
 		text(q, http.StatusInternalServerError, "internal error")
 		return
 	}
 	writeRaw(q, &middleware.Raw{Status: status, ContentType: middleware.JSON, Body: b})
 }
 
-// page is the error page of the servlet container that clients know.
+// errorBody is the JSON error page of the servlet container that Nacos runs in.
 type page struct {
 	Timestamp string `json:"timestamp"`
 	Status    int    `json:"status"`
@@ -245,7 +244,7 @@ func errorPage(q *middleware.Request, status int, msg string) {
 }
 
 func pageOf(q *middleware.Request, status int, msg string) page {
-	path, _, _ := strings.Cut(q.HTTP().RequestURI, "?") // as the client wrote it
+	path, _, _ := strings.Cut(q.HTTP().RequestURI, "?") // the path as the client sent it
 	return page{
 		Timestamp: time.Now().UTC().Format("2006-01-02T15:04:05.000-07:00"),
 		Status:    status,

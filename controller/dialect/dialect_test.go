@@ -27,7 +27,7 @@ var families = map[string]middleware.Dialect{
 	"V3": dialect.V3, "V3Auth": dialect.V3Auth, "V3Login": dialect.V3Login, "V3Bare": dialect.V3Bare,
 }
 
-// write returns the status and the body that a dialect writes for a value or an error, and
+// render runs dialect d on a value or an error. It returns the status and body as one string, and
 // the headers.
 func write(d middleware.Dialect, header http.Header, v any) (string, http.Header) {
 	gin.SetMode(gin.ReleaseMode)
@@ -47,7 +47,7 @@ func TestFamilies(t *testing.T) {
 	missing := service.Wrap(service.ParamMissing, &form.MissingError{Name: "p", Kind: "int"}, "no p")
 	for _, x := range []struct {
 		v    any
-		want map[string]string // by families; "" is all others
+		want map[string]string // keyed by dialect names; "" covers the rest
 	}{
 		{"<a>", map[string]string{
 			"V1 V1Core V1cs V2Bare V3Login V3Bare": `200 <a>`,
@@ -122,7 +122,7 @@ func TestKeysForTheConsole(t *testing.T) {
 }
 
 func TestGather(t *testing.T) {
-	for page, want := range map[int][]int{0: {}, 1: {1, 2}, 2: {3}, 3: {}} { // of three rows from each node, only three are certain
+	for page, want := range map[int][]int{0: {}, 1: {1, 2}, 2: {3}, 3: {}} { // with three rows per node, only the first three overall are reliable
 		got := dialect.Gather(peers.Rows[int]{Total: 9, Rows: []int{2, 8, 9, 1, 3, 4}}, 3, page, 2, func(a, b int) int { return a - b }, nil)
 		if !reflect.DeepEqual(got.PageItems, want) || got.PagesAvailable != 5 {
 			t.Errorf("page %d: %+v, want %v", page, got, want)

@@ -12,15 +12,15 @@ import (
 )
 
 const (
-	// heldDownload is how much of a download is produced before any of it is sent. Errors
-	// until then are answered as everywhere.
+	// maxBufferedDownload is how many bytes of a download are buffered before sending starts. An
+	// error up to that point gets a normal error response.
 	heldDownload = 1 << 20
-	// downloadWrite is how long a client may take to receive a part of a download.
+	// downloadWriteTimeout is how long a client has to receive each part of a download.
 	downloadWrite = time.Minute
 )
 
-// Download answers with a file of that name, whose content write produces. A large one is
-// sent while it is produced, and never held in memory as a whole.
+// Download responds with a file attachment whose content is produced by write. A large file is
+// streamed rather than held in memory.
 func Download(q *middleware.Request, log *slog.Logger, name string, write func(io.Writer) error) (any, error) {
 	d := &download{q: q, answer: middleware.Raw{
 		ContentType: []string{"application/octet-stream;charset=UTF-8"},
@@ -47,7 +47,7 @@ func Download(q *middleware.Request, log *slog.Logger, name string, write func(i
 	return &d.answer, nil
 }
 
-// download holds what is written to it, or sends it.
+// downloadWriter buffers a download up to maxBufferedDownload, and then streams it.
 type download struct {
 	q      *middleware.Request
 	answer middleware.Raw
@@ -64,7 +64,7 @@ func (d *download) Write(p []byte) (int, error) {
 	w := d.q.Gin.Writer
 	if now := time.Now(); now.Sub(d.last) > time.Second {
 		d.last = now
-		_ = http.NewResponseController(w).SetWriteDeadline(now.Add(downloadWrite)) // there is none in tests
+		_ = http.NewResponseController(w).SetWriteDeadline(now.Add(downloadWrite)) // test writers do not support deadlines
 	}
 	if !d.sent {
 		d.sent = true
@@ -81,7 +81,8 @@ func (d *download) Write(p []byte) (int, error) {
 	return w.Write(p)
 }
 
-// abort ends the connection, so that the client does not take the part for the whole.
+// abort breaks the connection, so that the client does not mistake a partial file for a complete
+// one.
 func (d *download) abort() {
 	_ = http.NewResponseController(d.q.Gin.Writer).SetWriteDeadline(time.Unix(1, 0))
 }

@@ -1,7 +1,7 @@
 package dialect
 
-// AppendEscaped appends s as Java's URLEncoder escapes it: a space becomes a plus, and little
-// punctuation stays.
+// AppendEscaped appends s to b, encoded like Java's URLEncoder. A space becomes "+", and only
+// letters, digits and ".-*_" stay unescaped.
 func AppendEscaped(b []byte, s string) []byte {
 	const digits = "0123456789ABCDEF"
 	for i := range len(s) {

@@ -8,33 +8,35 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// KeyedError is an error with a key that tells the console of Pharos what to do about it.
+// KeyedError is an error with a machine-readable key, which the Pharos console uses to decide how
+// to handle it.
 type KeyedError struct {
 	Wire
 	Key    string
 	Params map[string]string
-	Data   any // in the place of the text; nil: the text
+	Data   any // if not nil, replaces the message in the "data" field
 
 	msg   string
 	cause error
 }
 
-// Error returns the text for the caller.
+// Error returns the message for the caller.
 func (k *KeyedError) Error() string { return k.msg }
 
-// Unwrap returns the service.Error, by which the audit log recognizes a refusal.
+// Unwrap returns the underlying service.Error, which the audit log uses to recognize a rejected
+// request.
 func (k *KeyedError) Unwrap() error { return k.cause }
 
-// Refuse returns an error with a key and its own status.
+// Refuse returns a KeyedError with an explicit HTTP status.
 func Refuse(status int, code service.Code, key, msg string) *KeyedError {
 	w := WireOf(code)
 	w.Status = status
 	return &KeyedError{Wire: w, Key: key, msg: msg, cause: service.Errorf(code, "%s", msg)}
 }
 
-// keys are the keys of errors without their own one.
+// defaultKeys holds the keys for errors that do not set their own.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only
 var keys = map[service.Code]string{
 	service.ParamMissing: "missing", service.BadParam: "invalid", service.BadValue: "invalid", service.BadWeight: "invalid",
 	service.BadMetadata: "invalid", service.BadInstance: "invalid", service.BadSelector: "invalid", service.BadState: "invalid",
@@ -47,27 +49,27 @@ var keys = map[service.Code]string{
 	service.OverCluster: "too_large", service.OverGroup: "too_large", service.OverTenant: "too_large", service.OverSize: "too_large",
 }
 
-// statuses are more precise than those of Nacos, for the console of Pharos.
+// consoleStatuses overrides imprecise Nacos HTTP statuses for the Pharos console.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only
 var statuses = map[service.Code]int{
 	service.Unauthorized: http.StatusUnauthorized, service.Conflict: http.StatusConflict, service.Stale: http.StatusConflict,
 	service.ServiceMissing: http.StatusNotFound, service.BadValue: http.StatusBadRequest,
 }
 
-// reason is why a call failed.
+// errorDetail is the machine-readable cause of a failure.
 type reason struct {
 	Key    string            `json:"key"`
 	Params map[string]string `json:"params"`
 }
 
-// explained is an envelope with the reason.
+// keyedResult is the response envelope with an added errorDetail.
 type explained struct {
 	Result
 	Error reason `json:"error"`
 }
 
-// keyedFailure writes an error for the console of Pharos.
+// writeKeyedError writes err in the format of the Pharos console.
 func keyedFailure(q *middleware.Request, err error) {
 	k := asKeyed(q, err)
 	data := k.Data
@@ -127,11 +129,10 @@ func keyedPage(q *middleware.Request, page *middleware.PageError) *KeyedError {
 	return k
 }
 
-// namespaceExists is Nacos's number of that error.
+// codeNamespaceExists is the Nacos error code for a duplicate namespace.
 const namespaceExists = 22002
 
-// keyOfStatus returns the key of an error of which only the status and the number of the
-// envelope are known.
+// keyForStatus derives an error key from an HTTP status and a Nacos error code.
 func keyOfStatus(status, code int) string {
 	switch {
 	case code == namespaceExists:

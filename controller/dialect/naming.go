@@ -4,7 +4,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// InstanceID returns the instanceId of an instance, nil if it has none.
+// InstanceID returns the instanceId of an instance, or nil if it has none.
 func InstanceID(in *naming.Instance, k naming.Key) *string {
 	if id := in.ID(k.Grouped()); id != "" {
 		return &id
@@ -12,7 +12,7 @@ func InstanceID(in *naming.Instance, k naming.Key) *string {
 	return nil
 }
 
-// Metadata returns m, or empty metadata, which JSON does not write as null.
+// Metadata returns m, or empty metadata if m is nil, so that it is never encoded as null.
 func Metadata(m *naming.Metadata) *naming.Metadata {
 	if m == nil {
 		return &naming.Metadata{}

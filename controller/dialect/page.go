@@ -13,12 +13,12 @@ type Page[T any] struct {
 	PageItems      []T   `json:"pageItems"`
 }
 
-// NewPage returns the page with these items of a list with total ones.
+// NewPage returns the page that holds items. total is the length of the whole list.
 func NewPage[T any](total, pageNo, size int, items []T) Page[T] {
 	return Page[T]{int64(total), pageNo, int64((total + size - 1) / size), items}
 }
 
-// PageOf is NewPage with each row shown by view.
+// PageOf is like NewPage, but converts each row with view.
 func PageOf[R, T any](total int64, pageNo, size int, rows []R, view func(*R) T) Page[T] {
 	items := make([]T, 0, len(rows))
 	for i := range rows {
@@ -27,8 +27,8 @@ func PageOf[R, T any](total int64, pageNo, size int, rows []R, view func(*R) T) 
 	return NewPage(int(total), pageNo, size, items)
 }
 
-// Window returns the limits of a page, as Nacos's console pages lists: page 0 is empty, and
-// so are those beyond the end.
+// Window returns the index range [from, to) of a page. As in the Nacos console, page 0 and pages
+// past the end are empty.
 func Window(total, pageNo, size int) (from, to int) {
 	n := int64(total)
 	start := (int64(pageNo) - 1) * int64(size)
@@ -37,14 +37,15 @@ func Window(total, pageNo, size int) (from, to int) {
 	return int(start), int(max(start, end))
 }
 
-// Gathered is a page of a list of all nodes, with those that have answered.
+// Gathered is one page of a cluster-wide list, with the response status of each node.
 type Gathered[T any] struct {
 	Page[T]
 	Nodes []peers.Answer `json:"nodes"`
 }
 
-// Gather returns a page of the first rows of all nodes. rows is how many each node was asked
-// for, peers.Nodes.Need: the first ones of the whole list are among them.
+// Gather merges the rows from all nodes and returns the requested page. rows is the number
+// requested from each node (see peers.Nodes.Need), so only the first rows entries of the merged
+// list are used.
 func Gather[T any](all peers.Rows[T], rows, pageNo, size int, compare func(a, b T) int, nodes []peers.Answer) Gathered[T] {
 	from, to := Window(min(len(all.Rows), rows), pageNo, size)
 	shown := service.Window(all.Rows, from, to, compare)
@@ -54,7 +55,7 @@ func Gather[T any](all peers.Rows[T], rows, pageNo, size int, compare func(a, b 
 	return Gathered[T]{NewPage(all.Total, pageNo, size, shown), nodes}
 }
 
-// NotNull returns s, or an empty list, which JSON does not write as null.
+// NotNull returns s, or an empty slice if s is nil, so that it is never encoded as null.
 func NotNull(s []string) []string {
 	if s == nil {
 		return []string{}

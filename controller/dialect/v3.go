@@ -6,15 +6,15 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// NoStore keeps browsers and proxies from storing an answer, and from guessing its type.
+// NoStore sets headers that disable caching and content type sniffing.
 func NoStore(q *middleware.Request) {
 	h := q.Gin.Writer.Header()
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Content-Type-Options", "nosniff")
 }
 
-// V3 writes the envelope of the console's API. The console of Pharos gets errors with a
-// key, too.
+// V3 is the default v3 dialect. It writes the v2 envelope, and adds an error key for requests from
+// the Pharos console.
 func V3(q *middleware.Request, v any, err error) {
 	NoStore(q)
 	switch {
@@ -33,7 +33,7 @@ func v3Value(q *middleware.Request, v any) {
 		writeRaw(q, &v)
 	case *middleware.Raw:
 		writeRaw(q, v)
-	case Result: // with another code or text than those of success
+	case Result: // already an envelope, with its own code or message
 		writeJSON(q, http.StatusOK, v)
 	default:
 		writeJSON(q, http.StatusOK, Success(v))
@@ -48,7 +48,8 @@ func v3Error(q *middleware.Request, err error) {
 	V2(q, nil, err)
 }
 
-// V3Auth is V3 for Nacos's controllers of users, whose errors are texts.
+// V3Auth is the dialect of the Nacos v3 auth API. Unlike V3, it writes errors as plain text, except
+// to the Pharos console.
 func V3Auth(q *middleware.Request, v any, err error) {
 	NoStore(q)
 	switch {
@@ -61,8 +62,8 @@ func V3Auth(q *middleware.Request, v any, err error) {
 	}
 }
 
-// V3Login is V3Auth without the envelope around values, as the answer to a login never had
-// one.
+// V3Login is like V3Auth, but writes a successful value without the envelope, which a login
+// response never had.
 func V3Login(q *middleware.Request, v any, err error) {
 	if err != nil {
 		V3Auth(q, v, err)
@@ -72,7 +73,7 @@ func V3Login(q *middleware.Request, v any, err error) {
 	plain(q, v)
 }
 
-// V3Bare is V3 without the envelope around values.
+// V3Bare is like V3, but writes a successful value without the envelope.
 func V3Bare(q *middleware.Request, v any, err error) {
 	if err != nil {
 		V3(q, v, err)
@@ -82,8 +83,9 @@ func V3Bare(q *middleware.Request, v any, err error) {
 	plain(q, v)
 }
 
-// V3Rows completes rows of v3: their module, V3 unless they have a dialect, and sessions
-// with the console's header.
+// V3Rows applies the v3 defaults to routes, in place. It sets the module, defaults the dialect to
+// V3, and accepts console sessions that send the console header. The routes stay registered if the
+// module is disabled.
 func V3Rows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		rows[i].Module, rows[i].Stays = m, true
@@ -97,8 +99,8 @@ func V3Rows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	return rows
 }
 
-// V3Client is V3 for the config that a client reads, whose errors are those of v1: its
-// controller lacks Nacos's marker.
+// V3Client is the dialect of the v3 client config endpoint. It writes errors like V1cs, because the
+// Nacos controller lacks the annotation for v3 error handling.
 func V3Client(q *middleware.Request, v any, err error) {
 	switch {
 	case err == nil:
@@ -108,8 +110,8 @@ func V3Client(q *middleware.Request, v any, err error) {
 	}
 }
 
-// ProgramRows is V3Rows for the client and the admin API. They do not hide secrets, so the
-// session of a console does not open them.
+// ProgramRows is like V3Rows for the client and admin APIs. These do not mask secrets, so they do
+// not accept console sessions.
 func ProgramRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	for i := range V3Rows(m, rows) {
 		rows[i].Session = middleware.Ignored
@@ -117,8 +119,9 @@ func ProgramRows(m middleware.Module, rows []middleware.Route) []middleware.Rout
 	return rows
 }
 
-// NacosRows completes rows that Nacos has too. They are open until there is an administrator,
-// as the tools of an installation without one rely on them, unless a row is closed itself.
+// NacosRows applies the defaults for routes that also exist in Nacos. Unless a route sets a
+// stricter rule, it is open to any caller until an administrator exists, because tools on such
+// installations rely on that.
 func NacosRows(rows []middleware.Route) []middleware.Route {
 	open := func(a *middleware.Access) {
 		if a.Early == middleware.Local {
@@ -134,7 +137,7 @@ func NacosRows(rows []middleware.Route) []middleware.Route {
 	return rows
 }
 
-// Saying returns a handler that answers v whenever do succeeds.
+// Saying returns a handler that runs do and replaces its successful result with v.
 func Saying(v any, do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		_, err := do(q)
@@ -142,10 +145,10 @@ func Saying(v any, do middleware.Handler) middleware.Handler {
 	}
 }
 
-// ExtPath is the path of the API that only the console of Pharos uses.
+// ExtPath is the path prefix of the Pharos extension API, which the Pharos console uses.
 const ExtPath = "/v3/console/ext"
 
-// ExtRows completes rows of the API of the console of Pharos.
+// ExtRows prefixes each route's path with ExtPath and applies V3Rows.
 func ExtRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	var out []middleware.Route
 	for i := range rows {
@@ -157,7 +160,8 @@ func ExtRows(m middleware.Module, rows []middleware.Route) []middleware.Route {
 	return V3Rows(m, out)
 }
 
-// Unwrapped returns a handler of v1 without the RestResult around its value.
+// Unwrapped adapts a v1 handler to a newer dialect by removing the RestResult envelope from its
+// value.
 func Unwrapped(do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		v, err := do(q)

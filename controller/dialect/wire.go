@@ -1,5 +1,5 @@
-// Package dialect writes answers in the form of each API version and family, from the
-// values and errors of the handlers.
+// Package dialect writes handler results as HTTP responses. A dialect is the response format of one
+// Nacos API version and family, such as [V1] or [V3Auth].
 package dialect
 
 import (
@@ -10,16 +10,17 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Wire is how an error is answered: the status, and the number and text of the envelope.
+// Wire is the wire form of an error: the HTTP status, and the code and message in the envelope.
 type Wire struct {
 	Status int
 	Code   int
 	Text   string
 }
 
-// wires is the one table from errors to the wire. The numbers are Nacos's ErrorCode.
+// wireByCode maps each service error code to its wire form. The numbers come from the Nacos
+// ErrorCode enum.
 //
-//nolint:gochecknoglobals // a table
+//nolint:gochecknoglobals // read-only
 var wires = map[service.Code]Wire{
 	service.Internal:         {http.StatusInternalServerError, 30000, "server error"},
 	service.ParamMissing:     {http.StatusBadRequest, 10000, "parameter missing"},
@@ -54,7 +55,7 @@ var wires = map[service.Code]Wire{
 	service.OverSize:         {http.StatusTooManyRequests, 5034, "config content size is over limit"},
 }
 
-// WireOf returns how an error of the code is answered.
+// WireOf returns the wire form of code. An unknown code counts as an internal error.
 func WireOf(code service.Code) Wire {
 	w, ok := wires[code]
 	if !ok {
@@ -63,34 +64,35 @@ func WireOf(code service.Code) Wire {
 	return w
 }
 
-// Failure returns how err is answered, and the text for the caller.
+// Failure returns the wire form of err and the message for the caller.
 func Failure(err error) (Wire, string) { return WireOf(service.CodeOf(err)), service.Text(err) }
 
-// Result is the envelope of v2 and v3.
+// Result is the response envelope of the v2 and v3 APIs.
 type Result struct {
 	Code    int    `json:"code"`
 	Message string `json:"message"`
 	Data    any    `json:"data"`
 }
 
-// Verdict implements middleware.Verdict: every code but 0 is above the statuses of success.
+// Verdict implements middleware.Verdict. Code 0 maps to 200; every other code is above the range of
+// success statuses.
 func (r Result) Verdict() (status int, msg string) { return cmp.Or(r.Code, http.StatusOK), r.Message }
 
-// Success returns the envelope of v2 and v3 around a value.
+// Success wraps v in a successful Result.
 func Success(v any) Result { return Result{0, "success", v} }
 
-// Failed returns the envelope of v3 for a failure that is answered with status 200.
+// Failed returns the Result for a v3 failure that is sent with HTTP status 200.
 func Failed(msg string) Result { return Result{WireOf(service.Internal).Code, msg, nil} }
 
-// RestResult is the envelope that some routes of v1 use.
+// RestResult is the response envelope of some v1 routes.
 type RestResult struct {
 	Code    int     `json:"code"`
 	Message *string `json:"message"`
 	Data    any     `json:"data"`
 }
 
-// Verdict implements middleware.Verdict. The codes of imports, which are above all
-// statuses, are failures too.
+// Verdict implements middleware.Verdict. Import error codes are larger than any HTTP status, so
+// they also count as failures.
 func (r RestResult) Verdict() (status int, msg string) {
 	switch {
 	case r.Message != nil:
@@ -101,19 +103,19 @@ func (r RestResult) Verdict() (status int, msg string) {
 	return r.Code, msg
 }
 
-// NewResult returns the envelope of v2 and v3 with its own code and text.
+// NewResult returns a Result with the given code and message.
 func NewResult(code int, msg string, data any) Result { return Result{code, msg, data} }
 
-// NewRest returns the envelope of v1 with its own code and text.
+// NewRest returns a RestResult with the given code and message.
 func NewRest(code int, msg string, data any) RestResult { return RestResult{code, &msg, data} }
 
-// RestOK returns the envelope of v1 around a value.
+// RestOK wraps v in a successful RestResult.
 func RestOK(v any) RestResult { return RestResult{Code: http.StatusOK, Data: v} }
 
-// RestFail returns the envelope of v1 around a failure, which is answered with status 200.
+// RestFail returns the RestResult for a failure that is sent with HTTP status 200.
 func RestFail(code int, msg string) RestResult { return RestResult{Code: code, Message: &msg} }
 
-// RestError returns a RestResult that is answered with its own status.
+// RestError returns an error that V1cs writes as r with the given HTTP status.
 func RestError(status int, r RestResult) error { return &restError{status, r} }
 
 type restError struct {
@@ -121,27 +123,27 @@ type restError struct {
 	body   RestResult
 }
 
-// Error returns the text of the result.
+// Error returns the result's message.
 func (r *restError) Error() string { return *r.body.Message }
 
-// codedError is an error with a Wire that no service.Code has.
+// codedError is an error whose wire form does not correspond to any service.Code.
 type codedError struct {
 	Wire
 	msg string
 }
 
-// Error returns the text for the caller.
+// Error returns the message for the caller.
 func (c *codedError) Error() string { return c.msg }
 
-// Coded returns an error that v3 answers in a way that no service.Code has.
+// Coded returns an error that V3 writes with the custom wire form w.
 func Coded(w Wire, msg string) error { return &codedError{w, msg} }
 
-// NotFoundV3 returns the error of v3 for a service or a cluster that does not exist.
+// NotFoundV3 returns the v3 error for a missing service or cluster.
 func NotFoundV3(msg string) error {
 	w := WireOf(service.Internal)
 	w.Status = http.StatusNotFound
 	return Coded(w, msg)
 }
 
-// as returns the error of type E in the chain of err.
+// as is shorthand for errors.AsType.
 func as[E error](err error) (E, bool) { return errors.AsType[E](err) }

@@ -10,17 +10,17 @@ import (
 	"time"
 )
 
-// Lengths of cookies in hexadecimal digits (RFC 7873, 4).
+// DNS cookie lengths, in hexadecimal digits (RFC 7873, section 4).
 const clientCookie, leastServerCookie, mostServerCookie = 16, 16, 64
 
-// cookies makes server cookies, which are valid in their hour and the next one. The secret is
-// of this process: a client of another node just gets a new cookie.
+// cookieSigner creates and verifies server cookies, which are valid for the current and the next
+// hour. The secret is per process, so a client that switches nodes simply gets a new cookie.
 type cookies struct{ secret []byte }
 
 func newCookies() *cookies { return &cookies{[]byte(rand.Text())} }
 
-// renew returns the cookie for a reply, and whether the one that was sent is ours. ok is false
-// for one of an impossible length.
+// renew returns the cookie for the response, and whether sent is a valid cookie from this server.
+// ok is false if sent has an invalid length.
 func (c *cookies) renew(sent string, client netip.Addr, now time.Time) (next string, proven, ok bool) {
 	if n := len(sent) - clientCookie; n != 0 && (n < leastServerCookie || n > mostServerCookie) {
 		return "", false, false

@@ -15,40 +15,41 @@ import (
 	"github.com/pharos-registry/pharos/service/upstream"
 )
 
-// Sizes in bytes.
+// Message sizes, in bytes.
 const (
 	headerSize  = 12
 	maxQuery    = 4096
-	leastRecord = 13 // with a compressed name and one byte of data
+	leastRecord = 13 // a compressed name and one byte of data
 )
 
-// pendingTime is how long a question waits for the registry. Stub resolvers wait five seconds.
+// resolveTimeout is how long a query waits for the registry. It is shorter than the five seconds
+// that stub resolvers wait.
 const pendingTime = 3 * time.Second
 
-// exchange is one question on its way: begin reads and answers it, wait adds what other
-// servers know, and finish returns the bytes.
+// exchange holds the state of one query. startExchange parses it and resolves it locally,
+// awaitRemote adds data from other servers, and finishExchange encodes the response.
 type exchange struct {
 	query, reply dns.Msg
 	client       netip.Addr
 	began        time.Time
 	tcp          bool
-	size         int      // bytes that the reply may have
-	opt          *dns.OPT // of the reply; nil without EDNS
-	proven       bool     // its cookie shows that the client has this address
+	size         int      // response size limit, in bytes
+	opt          *dns.OPT // the response's OPT record; nil without EDNS
+	proven       bool     // a valid cookie proves the client's address
 
-	pending <-chan struct{} // the resolver is to be asked again after it
-	foreign string          // the name to forward
-	spare   bool            // the reply is whole, and stands if the upstream servers have no records
+	pending <-chan struct{} // if not nil, resolve again after it is closed
+	foreign string          // the name to query upstream; "" if none
+	spare   bool            // keep the local reply if upstream has no records
 
-	scratch *resolve.Scratch // kept from one question to the next
+	scratch *resolve.Scratch // reused across queries
 }
 
 func (x *exchange) waits() bool { return x.pending != nil || x.foreign != "" }
 
-// begin answers a message as far as that needs no other server. It returns nil for one that
-// gets no reply. It does not keep b.
+// startExchange parses the message b and resolves it as far as possible without other servers. It
+// returns nil if the message gets no response. It does not retain b.
 func (s *Server) begin(b []byte, client netip.Addr, tcp bool) (x *exchange) {
-	if len(b) < headerSize || b[2]&0x80 != 0 { // replying to a reply could go on for ever
+	if len(b) < headerSize || b[2]&0x80 != 0 { // replying to a response could cause a loop
 		s.Metrics.reject(malformed)
 		return nil
 	}
@@ -60,13 +61,13 @@ func (s *Server) begin(b []byte, client netip.Addr, tcp bool) (x *exchange) {
 	rcode := s.read(x, b)
 	switch {
 	case !s.o.Allow.Contains(x.client):
-		x.opt = nil // the reply is no larger than the question
+		x.opt = nil // keep the response no larger than the query
 		s.reject(x, dns.RcodeRefused, notAllowed)
 	case rcode != dns.RcodeSuccess:
 		s.reject(x, rcode, malformed)
 	case !tcp && !x.proven && !s.o.Unlimited.Contains(x.client) && !s.limiter.allow(x.client, x.began):
-		// A real client comes again over TCP; the victim of a forged address gets no more bytes
-		// than were sent.
+		// A real client retries over TCP. The victim of a spoofed address receives no more bytes
+		// than the query had.
 		x.reply.Truncated, x.opt = true, nil
 		s.reject(x, dns.RcodeSuccess, rateLimited)
 	default:
@@ -75,7 +76,7 @@ func (s *Server) begin(b []byte, client netip.Addr, tcp bool) (x *exchange) {
 	return x
 }
 
-// recover keeps one question from ending the process.
+// recoverPanic turns a panic into a SERVFAIL response, so that one query cannot crash the process.
 func (s *Server) recover(x *exchange) {
 	if p := recover(); p != nil {
 		s.o.Log.Error("panic while handling DNS query", "panic", p, "stack", string(debug.Stack()))
@@ -94,15 +95,17 @@ func (s *Server) reject(x *exchange, rcode int, reason string) {
 	x.fail(rcode)
 }
 
-// read parses a message, starts its reply, and returns the code for one that is not answered.
+// parseQuery parses b and initializes the response. It returns RcodeSuccess, or the code with which
+// to reject the query.
 func (s *Server) read(x *exchange, b []byte) int {
 	count := func(section int) uint16 { return binary.BigEndian.Uint16(b[4+2*section:]) }
-	// The counts bound the work of parsing. Two additional records are OPT and a signature.
+	// Checking the section counts limits the parsing work. The two additional records allowed are
+	// OPT and a signature.
 	sound := len(b) <= maxQuery && count(0) == 1 && count(1) <= 1 && count(2) <= 1 && count(3) <= 2 &&
 		plainQuestion(b) && x.query.Unpack(b) == nil
 	if !sound {
 		x.query = dns.Msg{}
-		_ = x.query.Unpack(b[:headerSize]) // a header alone is valid
+		_ = x.query.Unpack(b[:headerSize]) // a bare header always parses
 	}
 	x.reply.SetReply(&x.query)
 	switch {
@@ -123,8 +126,8 @@ func (s *Server) read(x *exchange, b []byte) int {
 	return dns.RcodeSuccess
 }
 
-// plainQuestion reports whether the question is whole and has no compression pointer, for which
-// there is no earlier name. The library accepts both faults.
+// hasValidQuestion reports whether the question section is complete and has no compression pointer,
+// which would have no earlier name to refer to. The DNS library accepts both defects.
 func plainQuestion(b []byte) bool {
 	const typeAndClass, maxLabel = 4, 63
 	for at := headerSize; at < len(b) && b[at] <= maxLabel; at += 1 + int(b[at]) {
@@ -135,9 +138,9 @@ func plainQuestion(b []byte) bool {
 	return false
 }
 
-// readEDNS reads the OPT record (RFC 6891, 6.1).
+// readEDNS processes the query's OPT record (RFC 6891, section 6.1), and returns a response code.
 func (s *Server) readEDNS(x *exchange) int {
-	opt := x.query.IsEdns0() // the last one
+	opt := x.query.IsEdns0() // returns the last OPT record
 	if opt == nil {
 		return dns.RcodeSuccess
 	}
@@ -163,7 +166,8 @@ func (s *Server) readEDNS(x *exchange) int {
 	return dns.RcodeSuccess
 }
 
-// resolve fills the reply with what this server knows.
+// resolve fills in the response from local data, and decides whether the query must wait or be
+// forwarded.
 func (s *Server) resolve(x *exchange) {
 	q, m := x.query.Question[0], &x.reply
 	a := s.o.Resolver.Resolve(resolve.Question{
@@ -191,15 +195,16 @@ func (s *Server) resolve(x *exchange) {
 	}
 }
 
-// explain adds the reason of a failure, which dig shows (RFC 8914).
+// addExtendedError adds an extended DNS error (RFC 8914), which dig displays. It does nothing
+// without EDNS.
 func (x *exchange) explain(code uint16, text string) {
-	const most = 150 // bytes: with the longest question and a cookie it fits 512
+	const most = 150 // fits in 512 bytes with the longest question and a cookie
 	if x.opt != nil {
 		x.opt.Option = append(x.opt.Option, &dns.EDNS0_EDE{InfoCode: code, ExtraText: text[:min(len(text), most)]})
 	}
 }
 
-// wait completes a reply that needs the registry or an upstream server.
+// awaitRemote completes a response that must wait for the registry or an upstream server.
 func (s *Server) wait(ctx context.Context, x *exchange) {
 	defer s.recover(x)
 	for x.pending != nil && time.Since(x.began) < pendingTime {
@@ -235,7 +240,8 @@ func (s *Server) wait(ctx context.Context, x *exchange) {
 	m.Rcode, m.Answer, m.Ns, m.Extra = up.Rcode, slices.Concat(m.Answer, up.Answer), up.Ns, up.Extra
 }
 
-// finish returns the reply, in buf if it fits there, and counts it. x is not valid afterwards.
+// finishExchange encodes the response, into buf if it fits, and records metrics. x must not be used
+// afterward.
 func (s *Server) finish(x *exchange, buf []byte) []byte {
 	defer s.finished.Put(x)
 	b, err := x.pack(buf)
@@ -257,7 +263,7 @@ func (s *Server) finish(x *exchange, buf []byte) []byte {
 	return b
 }
 
-// pack encodes the reply within its size.
+// pack encodes the response, truncating it to the size limit.
 func (x *exchange) pack(buf []byte) ([]byte, error) {
 	m := &x.reply
 	if x.opt != nil {
@@ -270,7 +276,8 @@ func (x *exchange) pack(buf []byte) ([]byte, error) {
 	}
 	needed := len(m.Answer) + len(m.Ns)
 	m.Truncate(x.size)
-	// Additional records are optional (RFC 2181, 9), and there is nothing larger than TCP.
+	// Set TC only if required records were dropped (RFC 2181, section 9), and never over TCP, where
+	// a retry cannot help.
 	m.Truncated = !x.tcp && len(m.Answer)+len(m.Ns) < needed
 	return m.PackBuffer(buf)
 }

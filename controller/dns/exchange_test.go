@@ -19,13 +19,13 @@ import (
 	"github.com/pharos-registry/pharos/service/upstream"
 )
 
-// views is a resolve.Source of services that never change.
+// staticSource is a resolve.Source with a fixed set of services.
 type views map[naming.Key]*naming.View
 
 func (v views) View(k naming.Key) (*naming.View, error) { return v[k], nil }
 func (views) Complete() error                           { return nil }
 
-// newServer returns a server with the services n10, n50 and n5000 of so many instances.
+// newServer returns a server with services n10, n50 and n5000, named after their instance counts.
 func newServer(rate int) *Server {
 	d, source := resolve.NewDirectory(resolve.Scheme{Suffix: "nacos.", Namespace: "p", Group: "g"}), views{}
 	for _, n := range []int{10, 50, 5000} {
@@ -61,7 +61,7 @@ func cookie(text string) func(*dns.Msg) {
 	}
 }
 
-// reply returns the reply to a message and its size; nil if there is none.
+// roundTrip returns the response to message b and its size, or nil if there is no response.
 func reply(t *testing.T, s *Server, b []byte, from netip.Addr, tcp bool) (*dns.Msg, int) {
 	t.Helper()
 	x := s.begin(b, from, tcp)
@@ -121,7 +121,8 @@ func TestMessages(t *testing.T) {
 	st.Equal(t, "all that TCP takes", outcome(reply(t, s, query("n5000.nacos.", dns.TypeA), inside, true)), "NOERROR 4094")
 }
 
-// No message makes the server fail, and a stranger gets no more bytes than they sent.
+// No input may cause SERVFAIL, and a client outside the allow list must not receive more bytes than
+// it sent.
 func FuzzMessage(f *testing.F) {
 	for _, m := range messages() {
 		f.Add(m.bytes)

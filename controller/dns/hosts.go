@@ -17,25 +17,26 @@ import (
 )
 
 const (
-	hostFresh    = 5 * time.Second  // after which a question has a host name looked up again
-	hostStale    = 2 * hostFresh    // after which it also waits for that
-	hostPatience = time.Second      // how long it waits: the other instances are not to fail with one host
-	hostTime     = 10 * time.Second // for a lookup
+	hostFresh    = 5 * time.Second // older entries are refreshed in the background
+	hostStale    = 2 * hostFresh   // for older entries, queries wait for the refresh
+	hostPatience = time.Second     // limits that wait, so one host cannot fail the other instances
+	hostTime     = 10 * time.Second
 	maxHosts     = 10_000
 )
 
-// hosts is the resolve.Hosts of a Server. While lookups fail, a host keeps its addresses.
+// hostCache caches the addresses of instances that are registered by host name. It implements
+// resolve.Hosts. A host keeps its last addresses while lookups fail.
 type hosts struct {
-	lookUp func(ctx context.Context, name string) ([]netip.Addr, error) // no error for a name without addresses
+	lookUp func(ctx context.Context, name string) ([]netip.Addr, error) // returns no error for a name without addresses
 
-	mu  sync.Mutex // guards all, and its values
+	mu  sync.Mutex // guards entries and their fields
 	all map[string]*host
 }
 
 type host struct {
 	addresses []netip.Addr
-	ended     time.Time       // its last lookup
-	running   <-chan struct{} // nil without a lookup; closed at its end, or after hostPatience
+	ended     time.Time       // when the last lookup finished
+	running   <-chan struct{} // nil if idle; closed when the lookup ends or after hostWaitTimeout
 }
 
 // Addresses implements resolve.Hosts.
@@ -64,7 +65,8 @@ func (c *hosts) Addresses(name string) ([]netip.Addr, error) {
 	return h.addresses, nil
 }
 
-// room reports whether another host fits, if need be in the place of unused ones. c.mu is held.
+// makeRoom evicts unused entries if the cache is full, and reports whether another entry fits. The
+// caller must hold c.mu.
 func (c *hosts) room() bool {
 	if len(c.all) >= maxHosts {
 		maps.DeleteFunc(c.all, func(_ string, h *host) bool { return h.running == nil && time.Since(h.ended) > hostStale })
@@ -72,7 +74,8 @@ func (c *hosts) room() bool {
 	return len(c.all) < maxHosts
 }
 
-// refresh starts a lookup, which serves later questions too and so ends with none. c.mu is held.
+// refresh starts a background lookup. It serves later queries too, so it does not use any query's
+// context. The caller must hold c.mu.
 func (c *hosts) refresh(name string, h *host) {
 	patience, release := context.WithTimeout(context.Background(), hostPatience)
 	h.running = patience.Done()
@@ -89,7 +92,8 @@ func (c *hosts) refresh(name string, h *host) {
 	}()
 }
 
-// lookUpHost asks the upstream servers for a name if there are any, else the system.
+// lookUpHost resolves name through the upstream servers if a forwarding rule covers it, and through
+// the system resolver otherwise.
 func (s *Server) lookUpHost(ctx context.Context, name string) (found []netip.Addr, err error) {
 	if !s.forwarder.Covers(name) {
 		return askSystem(ctx, name)
@@ -98,7 +102,7 @@ func (s *Server) lookUpHost(ctx context.Context, name string) (found []netip.Add
 		m, failed := s.forwarder.Ask(ctx, upstream.Question{Name: name, Type: kind})
 		if failed != nil && len(found) == 0 {
 			return nil, failed
-		} else if failed != nil { // some servers never answer AAAA
+		} else if failed != nil { // some servers never respond to AAAA queries
 			break
 		}
 		for _, rr := range m.Answer {
@@ -110,11 +114,11 @@ func (s *Server) lookUpHost(ctx context.Context, name string) (found []netip.Add
 			}
 		}
 	}
-	return found, nil //nolint:nilerr // the addresses of one kind are an answer
+	return found, nil //nolint:nilerr // addresses of one family are enough
 }
 
 func askSystem(ctx context.Context, name string) ([]netip.Addr, error) {
-	if dns.CountLabel(name) == 1 { // as an SDK would ask: by the hosts file and the search list
+	if dns.CountLabel(name) == 1 { // use the hosts file and search list, as an SDK would
 		name = strings.TrimSuffix(name, ".")
 	}
 	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)

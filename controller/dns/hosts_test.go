@@ -14,7 +14,8 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-// A question waits only briefly for a host, which keeps its addresses while lookups fail.
+// A query waits only briefly for a host lookup, and the host keeps its addresses while lookups
+// fail.
 func TestHostsThroughAnOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := make(chan []netip.Addr, 1)

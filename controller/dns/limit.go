@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// The networks that count as one client, in bits: a flood at a victim can vary the rest.
+// Prefix lengths of the networks that are rate limited as one client. An attacker who floods a
+// victim can vary the remaining bits.
 const ipv4Network, ipv6Network = 24, 56
 
-// limiter counts the answers of each second by network, in a table of fixed size: forged
-// addresses cannot make it grow. Networks that collide share their limit.
+// limiter limits responses per second and network. Its table has a fixed size, so spoofed addresses
+// cannot make it grow. Networks whose hashes collide share a limit.
 type limiter struct {
 	most  int64
 	seed  maphash.Seed
-	slots [1 << 14]atomic.Int64 // the second, shifted, and its count
+	slots [1 << 14]atomic.Int64 // Unix second in the high bits, count in the low bits
 }
 
 func newLimiter(perSecond int) *limiter {

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Why a question was not resolved.
+// Values of the "reason" label for rejected queries.
 const (
 	malformed   = "malformed"
 	notAllowed  = "not_allowed"
@@ -15,7 +15,8 @@ const (
 	overloaded  = "overloaded"
 )
 
-// Metrics counts questions: under the names of Nacos 3.3, and what only Pharos has.
+// Metrics holds the DNS metrics: those of Nacos 3.3 under the same names, and some specific to
+// Pharos.
 type Metrics struct {
 	All []prometheus.Collector
 

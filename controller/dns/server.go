@@ -1,5 +1,5 @@
-// Package dns serves DNS over UDP and TCP: messages, EDNS, who may ask and how often. What a
-// name resolves to is the business of service/resolve.
+// Package dns serves DNS over UDP and TCP. It handles message encoding, EDNS, access control and
+// rate limiting. Package service/resolve decides what a name resolves to.
 package dns
 
 import (
@@ -18,25 +18,25 @@ import (
 	"github.com/pharos-registry/pharos/service/upstream"
 )
 
-// Options are what a Server needs.
+// Options configures a Server.
 type Options struct {
 	Resolver *resolve.Resolver
-	Allow    egress.Networks // the clients that get answers
+	Allow    egress.Networks // clients that may send queries
 
-	Forward      upstream.Options // without rules nothing is forwarded
-	ForwardAllow egress.Networks  // the clients for which it is
+	Forward      upstream.Options // nothing is forwarded without rules
+	ForwardAllow egress.Networks  // clients whose queries may be forwarded
 
-	RateLimit int             // UDP answers a second to one network; 0 is no limit
-	Unlimited egress.Networks // the clients without that limit
+	RateLimit int             // UDP responses per second and network; 0 means no limit
+	Unlimited egress.Networks // clients exempt from RateLimit
 
-	LogEvery int // one of so many questions is logged; 0 is none
+	LogEvery int // log every nth query; 0 disables the query log
 	Log      *slog.Logger
 }
 
-// maxWaiting limits the questions over UDP that wait for another server.
+// maxWaiting limits the UDP queries that are waiting for another server.
 const maxWaiting = 1024
 
-// Server answers DNS.
+// Server is a DNS server.
 type Server struct {
 	Metrics *Metrics
 
@@ -46,12 +46,12 @@ type Server struct {
 	limiter   *limiter
 	cookies   *cookies
 	waiting   chan struct{}
-	asked     atomic.Int64 // for the sampling of the log
-	finished  sync.Pool    // of *exchange
+	asked     atomic.Int64 // used to sample the query log
+	finished  sync.Pool    // holds *exchange values
 	work      sync.WaitGroup
 }
 
-// New returns a Server. It opens no socket.
+// New returns a Server. It does not open any sockets.
 func New(o Options) *Server {
 	s := &Server{o: o, Metrics: newMetrics(), limiter: newLimiter(o.RateLimit), cookies: newCookies(), waiting: make(chan struct{}, maxWaiting)}
 	o.Forward.Tried = s.Metrics.tried
@@ -60,13 +60,14 @@ func New(o Options) *Server {
 	return s
 }
 
-// Sockets are the UDP and the TCP socket of one address.
+// Sockets holds the UDP and TCP sockets for one address.
 type Sockets struct {
 	udp *datagrams
 	tcp net.Listener
 }
 
-// Listen opens host:port. An empty or unspecified host is all addresses of both families.
+// Listen opens UDP and TCP sockets on address, a host:port. An empty or unspecified host means all
+// IPv4 and IPv6 addresses.
 func (s *Server) Listen(ctx context.Context, address string) (*Sockets, error) {
 	tcp, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
 	if err != nil {
@@ -83,7 +84,7 @@ func (s *Server) Listen(ctx context.Context, address string) (*Sockets, error) {
 	return &Sockets{udp, tcp}, nil
 }
 
-// ErrLoop is returned for a server that would forward to itself.
+// ErrLoop is returned by Listen if the server would forward queries to itself.
 var ErrLoop = errors.New("is this DNS server's own address; configure a different upstream server")
 
 func (s *Server) refuseLoop(own netip.AddrPort) error {
@@ -101,10 +102,10 @@ func (s *Server) refuseLoop(own netip.AddrPort) error {
 // Addr returns the address of the sockets.
 func (k *Sockets) Addr() netip.AddrPort { return addrPort(k.tcp.Addr()) }
 
-// Close closes sockets that are not served.
+// Close closes the sockets. It is needed only if they are not passed to Serve.
 func (k *Sockets) Close() error { return errors.Join(k.udp.Close(), k.tcp.Close()) }
 
-// Serve answers until ctx ends, and closes the sockets.
+// Serve handles queries until ctx is canceled, and then closes the sockets.
 func (s *Server) Serve(ctx context.Context, k *Sockets) error {
 	for range runtime.GOMAXPROCS(0) {
 		s.work.Go(func() { s.serveUDP(ctx, k.udp) })
@@ -115,7 +116,7 @@ func (s *Server) Serve(ctx context.Context, k *Sockets) error {
 	return k.Close()
 }
 
-// addrPort returns the address of a TCP or UDP socket, not IPv4-mapped.
+// addrPort converts a TCP or UDP address, and unmaps an IPv4-mapped IP.
 func addrPort(a net.Addr) netip.AddrPort {
 	if ip, ok := a.(interface{ AddrPort() netip.AddrPort }); ok {
 		return netip.AddrPortFrom(ip.AddrPort().Addr().Unmap(), ip.AddrPort().Port())

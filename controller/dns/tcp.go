@@ -12,13 +12,13 @@ import (
 )
 
 const (
-	maxConnections = 256              // of all clients: they come from the files that HTTP leaves free
-	maxOfClient    = 64               // so that one client cannot take all
-	idle           = 10 * time.Second // for a whole question to arrive, or an answer to be taken
+	maxConnections = 256              // in total; they use file descriptors that HTTP leaves free
+	maxOfClient    = 64               // prevents one client from using all connections
+	idle           = 10 * time.Second // to read a whole query or write a whole response
 	acceptPause    = 50 * time.Millisecond
 )
 
-// connections counts open connections.
+// connLimiter limits the open TCP connections, in total and per client.
 type connections struct {
 	mu       sync.Mutex // guards the following fields
 	all      int
@@ -52,7 +52,7 @@ func (s *Server) serveTCP(ctx context.Context, l net.Listener) {
 		c, err := l.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
-		} else if err != nil { // out of files
+		} else if err != nil { // typically out of file descriptors
 			<-time.After(acceptPause)
 			continue
 		}
@@ -76,7 +76,7 @@ func (s *Server) serveTCP(ctx context.Context, l net.Listener) {
 	}
 }
 
-// converse answers one question of a connection, and reports whether it may have another.
+// serveTCPQuery handles one query on c, and reports whether the connection can be used for another.
 func (s *Server) converse(ctx context.Context, c net.Conn, client netip.Addr) bool {
 	var length [2]byte
 	_ = c.SetDeadline(time.Now().Add(idle))
@@ -93,7 +93,7 @@ func (s *Server) converse(ctx context.Context, c net.Conn, client netip.Addr) bo
 	}
 	s.wait(ctx, x)
 	out := s.finish(x, nil)
-	binary.BigEndian.PutUint16(length[:], uint16(len(out))) //nolint:gosec // finish cuts it to that
+	binary.BigEndian.PutUint16(length[:], uint16(len(out))) //nolint:gosec // finishExchange truncates to 64 KiB
 	_ = c.SetDeadline(time.Now().Add(idle))
 	_, err := (&net.Buffers{length[:], out}).WriteTo(c)
 	return err == nil

@@ -11,20 +11,21 @@ import (
 	"golang.org/x/net/ipv6"
 )
 
-// receiveBuffer is what the socket asks for to bear bursts, in bytes. The system may grant less.
+// receiveBufferSize is the requested socket buffer size in bytes, which absorbs bursts. The OS may
+// grant less.
 const receiveBuffer = 4 << 20
 
-// datagrams is a UDP socket that answers from the address that was asked.
+// udpSocket is a UDP socket that responds from the address that a query was sent to.
 type datagrams struct {
 	*net.UDPConn
 
-	wildcard bool // it has several addresses
+	wildcard bool // bound to all local addresses
 }
 
-// sender is where a datagram came from.
+// sender is the source of a datagram.
 type sender struct {
 	addr    netip.AddrPort
-	session *dns.SessionUDP // on a socket with several addresses
+	session *dns.SessionUDP // set only for a wildcard socket
 }
 
 func listenUDP(at netip.AddrPort) (*datagrams, error) {
@@ -34,7 +35,7 @@ func listenUDP(at netip.AddrPort) (*datagrams, error) {
 	}
 	_ = c.SetReadBuffer(receiveBuffer)
 	d := &datagrams{c, at.Addr().IsUnspecified()}
-	if d.wildcard { // a family that the system lacks fails, which does not matter
+	if d.wildcard { // errors for an unsupported address family are harmless
 		_ = ipv4.NewPacketConn(c).SetControlMessage(ipv4.FlagDst, true)
 		_ = ipv6.NewPacketConn(c).SetControlMessage(ipv6.FlagDst, true)
 	}
@@ -50,7 +51,8 @@ func (d *datagrams) receive(b []byte) (n int, from sender, err error) {
 	return n, from, err
 }
 
-// send sends an answer, if there is one. A client repeats a question whose answer is lost.
+// send sends the response b unless it is nil. It ignores errors, because clients retry after a lost
+// response.
 func (d *datagrams) send(b []byte, to sender) {
 	switch {
 	case b == nil:
@@ -61,8 +63,8 @@ func (d *datagrams) send(b []byte, to sender) {
 	}
 }
 
-// serveUDP answers datagrams until the socket is closed. Only a question that has to wait for
-// another server gets a goroutine.
+// serveUDP handles datagrams until the socket is closed. It starts a goroutine only for a query
+// that must wait for another server.
 func (s *Server) serveUDP(ctx context.Context, d *datagrams) {
 	in, out := make([]byte, maxQuery+1), make([]byte, dns.MaxMsgSize)
 	for {

@@ -17,11 +17,11 @@ import (
 	"github.com/pharos-registry/pharos/service/namespace"
 )
 
-// ClientIP returns the address that the caller claims to have, or else the one it calls from.
-// It decides which beta copy a client gets, and proves nothing.
+// ClientIP returns the address that the caller reports, or else its remote address. It selects beta
+// versions, and must not be trusted.
 func ClientIP(q *middleware.Request) string { return q.ClientIP() }
 
-// Agent returns the name and version of the client.
+// Agent returns the client's name and version.
 func Agent(q *middleware.Request) string {
 	if a := q.Header("User-Agent"); a != "" {
 		return a
@@ -29,8 +29,8 @@ func Agent(q *middleware.Request) string {
 	return q.Header("Client-Version")
 }
 
-// Author returns the author of a write. user is the parameter that may name them; where logins
-// are enforced, only that of an administrator counts.
+// Author returns the author to record for a write. user is the name of a parameter that may
+// override the author. If authentication is enforced, only an administrator may use it.
 func Author(q *middleware.Request, user string) config.Author {
 	a := config.Author{User: q.Viewer().Author(q.Params.Get(user)), IP: ClientIP(q)}
 	if strings.TrimSpace(a.User) == "" {
@@ -42,7 +42,7 @@ func Author(q *middleware.Request, user string) config.Author {
 	return a
 }
 
-// Signed returns the author of a write at the console, with their note.
+// Signed returns the author of a console write, including the change note.
 func Signed(q *middleware.Request) config.Author {
 	by := Author(q, "srcUser")
 	by.Note = note(q)
@@ -51,13 +51,13 @@ func Signed(q *middleware.Request) config.Author {
 
 func note(q *middleware.Request) string { return strings.TrimSpace(q.Params.Get("note")) }
 
-// Consent returns what the caller has given with a write at the console.
+// Consent returns the confirmations and the note that accompany a console write.
 func Consent(q *middleware.Request) namespace.Consent {
 	return namespace.Consent{Confirmed: strings.Split(q.Params.Get("confirm"), ","), Note: note(q)}
 }
 
-// Permit returns the permission check for the configs that a request names by ids or in a
-// file.
+// Permit returns the permission check for configs that a request selects indirectly, by ID or in an
+// uploaded file.
 func Permit(q *middleware.Request, action auth.Action) config.Permit {
 	return func(k config.Key) error { return q.May(config.Resource(k), action) }
 }
@@ -67,8 +67,8 @@ func PermitRequested(q *middleware.Request, action auth.Action) config.Permit {
 	return func(k config.Key) error { return q.MayRequested(config.Resource(k), action) }
 }
 
-// Secrets returns how the caller sees configs. The audit log records the secrets that it
-// shows. m may be nil: then nothing is hidden.
+// Secrets returns the viewer that masks secrets for the caller. Secrets that it shows are recorded
+// in the audit log. If m is nil, nothing is masked.
 func Secrets(q *middleware.Request, m *mask.Masker) mask.Viewer {
 	if q.Route.Unmasked && !q.OnConsolePort() {
 		m = nil
@@ -76,7 +76,7 @@ func Secrets(q *middleware.Request, m *mask.Masker) mask.Viewer {
 	return m.Viewer(q.Reveals, q.Params.Get("masked") == "true").Telling(q.Shows)
 }
 
-// Actor returns the caller for acts on configs, instances and services.
+// Actor describes the caller for bulk operations on configs, instances and services.
 func Actor(q *middleware.Request, m *mask.Masker) *bulk.Actor {
 	return &bulk.Actor{
 		User: q.User, By: Signed(q), Viewer: q.Viewer(), Secrets: Secrets(q, m),
@@ -90,10 +90,11 @@ func Actor(q *middleware.Request, m *mask.Masker) *bulk.Actor {
 	}
 }
 
-// maxJSON limits a JSON body, in bytes. The routes that take one need little.
+// maxJSONBytes limits a JSON request body. The routes that accept one need only small bodies.
 const maxJSON = 1 << 20
 
-// ReadJSON decodes a JSON body. It ignores unknown fields, as other versions send more.
+// ReadJSON decodes the request body into v. It ignores unknown fields, which other versions may
+// send.
 func ReadJSON(q *middleware.Request, v any) error {
 	b, err := io.ReadAll(http.MaxBytesReader(q.Gin.Writer, q.HTTP().Body, maxJSON))
 	if err != nil {

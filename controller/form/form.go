@@ -1,6 +1,6 @@
-// Package form reads the parameters of requests. Nacos reads them in several ways, which
-// differ in what they accept; a reader here has one of them, and handlers choose it as the
-// reference does:
+// Package form reads request parameters. Nacos parses parameters in several ways that differ in
+// what they accept. Each reader here reproduces one of them, and a handler uses the reader that
+// matches its Nacos counterpart:
 //
 //	reader              missing   empty     blank     ill-formed
 //	Required            error     error     ""        -
@@ -29,10 +29,13 @@
 //	IsTrue              default   default   default   false
 //	Strict              false     false     false     error
 //
-// Texts that are returned "as they are" keep their white space; the others are trimmed.
-// Declared, Text, FullText, TextOrNil, DeclaredInt, Long, Millis, Moment and IDs join the
-// values of a parameter that is given several times by commas, as Spring does; the others
-// take the first one. A test reads this table and holds the readers to it.
+// In the table, "error of Spring" is a [ConversionError], "error of v1" is the v1 number format
+// error, and "failure" is an internal server error. Readers marked "as it is", and FullText,
+// preserve white space; the others trim it.
+//
+// If a parameter is repeated, Declared, Text, FullText, TextOrNil, DeclaredInt, Long, Millis,
+// Moment and IDs join its values with commas, as Spring does. The other readers use the first
+// value. A test checks the readers against this table.
 package form
 
 import (
@@ -42,44 +45,45 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Form reads the parameters of one request: single ones as Values, and what several of them
-// name together. Read all that is needed, then look at Err once.
+// Form reads the parameters of one request. It embeds Values for single parameters, and adds
+// readers that combine several. Read all parameters first, then check Err once.
 type Form struct{ Values }
 
 // Values reads single parameters.
 type Values struct {
-	Err error // the first one
+	Err error // the first error from any reader
 
 	q *middleware.Request
 }
 
-// Of returns the form of a request.
+// Of returns the Form for q.
 func Of(q *middleware.Request) Form { return Form{Values{q: q}} }
 
-// Keep sets Err, unless it is set.
+// Keep records err in Err, unless Err is already set.
 func (f *Values) Keep(err error) {
 	if f.Err == nil {
 		f.Err = err
 	}
 }
 
-// Fail sets Err, unless it is set.
+// Fail records a new service error in Err, unless Err is already set.
 func (f *Values) Fail(code service.Code, format string, args ...any) {
 	if f.Err == nil {
 		f.Err = service.Errorf(code, format, args...)
 	}
 }
 
-// MissingError is returned for a parameter that a handler declares. Each dialect has its own
-// text for it.
+// MissingError reports that a required Spring-bound parameter is missing. Each dialect words it
+// differently.
 type MissingError struct{ Name, Kind string }
 
-// Error returns the text of v2.
+// Error returns the v2 message.
 func (m *MissingError) Error() string {
 	return "Required request parameter '" + m.Name + "' for method parameter type " + m.Kind + " is not present"
 }
 
-// Required is required() of v1.
+// Required returns a trimmed parameter that must not be missing or empty, like required() in the
+// Nacos v1 API.
 func (f *Values) Required(name string) string {
 	v := f.q.Params.Get(name)
 	if v == "" {
@@ -88,7 +92,8 @@ func (f *Values) Required(name string) string {
 	return strings.TrimSpace(v)
 }
 
-// Optional is optional() of v1.
+// Optional returns a trimmed parameter, or def if it is missing or blank, like optional() in the
+// Nacos v1 API.
 func (f *Values) Optional(name, def string) string {
 	if v := strings.TrimSpace(f.q.Params.Get(name)); v != "" {
 		return v
@@ -96,7 +101,7 @@ func (f *Values) Optional(name, def string) string {
 	return def
 }
 
-// Either is Optional for a parameter with two names, of which the first takes precedence.
+// Either is like Optional for a parameter with two names. name takes precedence over other.
 func (f *Values) Either(name, other, def string) string {
 	if v := f.Optional(name, ""); v != "" {
 		return v
@@ -104,7 +109,8 @@ func (f *Values) Either(name, other, def string) string {
 	return f.Optional(other, def)
 }
 
-// Declared is a parameter that Spring binds. kind is the Java type that the error names.
+// Declared returns a required parameter as Spring binds it, which allows an empty value. kind is
+// the Java type name for the error message.
 func (f *Values) Declared(name, kind string) string {
 	v, ok := f.q.Params.Joined(name)
 	if !ok && f.Err == nil {
@@ -114,7 +120,7 @@ func (f *Values) Declared(name, kind string) string {
 	return v
 }
 
-// Present is a field of a v2 form that must not be null.
+// Present returns a v2 form field that is required but may be empty.
 func (f *Values) Present(name string) string {
 	v, ok := f.q.Params.Lookup(name)
 	if !ok {
@@ -123,8 +129,8 @@ func (f *Values) Present(name string) string {
 	return v
 }
 
-// Field is a field of a v2 form that must have a value. kind is the Java type that the
-// error names.
+// Field returns a trimmed v2 form field that must not be blank. kind is the Java type name for the
+// error message.
 func (f *Values) Field(name, kind string) string {
 	v := f.Optional(name, "")
 	if v == "" {
@@ -133,7 +139,7 @@ func (f *Values) Field(name, kind string) string {
 	return v
 }
 
-// OrNil is a field of a v2 form that may be null.
+// OrNil returns an optional v2 form field, or nil if it is missing.
 func (f *Values) OrNil(name string) *string {
 	if v, ok := f.q.Params.Lookup(name); ok {
 		return &v
@@ -141,13 +147,13 @@ func (f *Values) OrNil(name string) *string {
 	return nil
 }
 
-// Text is a text of the configuration centre.
+// Text returns an optional config API parameter without trimming it.
 func (f *Values) Text(name string) string {
 	v, _ := f.q.Params.Joined(name)
 	return v
 }
 
-// FullText is a text of the configuration centre that must have a value.
+// FullText is like Text, but the parameter must not be missing or blank.
 func (f *Values) FullText(name string) string {
 	v := f.Text(name)
 	if strings.TrimSpace(v) == "" {
@@ -156,7 +162,7 @@ func (f *Values) FullText(name string) string {
 	return v
 }
 
-// TextOrNil is a text of the configuration centre that may be missing.
+// TextOrNil is like Text, but returns nil if the parameter is missing.
 func (f *Values) TextOrNil(name string) *string {
 	if v, ok := f.q.Params.Joined(name); ok {
 		return &v

@@ -23,7 +23,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// formOf returns the form of a request with a query.
+// newForm returns the Form for a request with the given query string.
 func formOf(t *testing.T, query string) *form.Form {
 	t.Helper()
 	q := &middleware.Request{Gin: &gin.Context{Request: httptest.NewRequest(http.MethodGet, "/?"+query, nil)}}
@@ -34,13 +34,14 @@ func formOf(t *testing.T, query string) *form.Form {
 	return new(form.Of(q))
 }
 
-// arguments are those of each reader after the name: its default, or a Java type.
+// readerArgs holds each reader's arguments after the parameter name: a default or a Java type.
 var arguments = map[string][]any{
 	"Optional": {"default"}, "Either": {"other", "default"}, "Declared": {"String"}, "Field": {"String"}, "DeclaredInt": {"int"},
 	"Int": {7}, "Integer": {7}, "DefaultInt": {7}, "Double": {7.0}, "Decimal": {7.0}, "Bool": {true}, "Flag": {true}, "IsTrue": {true},
 }
 
-// read calls a reader for the parameter p, and returns the result in the words of the table.
+// callReader calls a reader on parameter p, and describes the result in the terms of the package
+// comment's table.
 func read(t *testing.T, reader, query string) string {
 	t.Helper()
 	f, in := formOf(t, query), []reflect.Value{reflect.ValueOf("p")}
@@ -77,7 +78,7 @@ func read(t *testing.T, reader, query string) string {
 	}
 }
 
-// table returns the cells of the table in the package comment, by reader.
+// parseDocTable returns the cells of the table in the package comment, keyed by reader.
 func table(t *testing.T) map[string][]string {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), "form.go", nil, parser.PackageClauseOnly|parser.ParseComments)
@@ -109,7 +110,7 @@ func TestReadersFollowTheTable(t *testing.T) {
 		}
 	}
 	for m := range reflect.TypeFor[*form.Values]().Methods() {
-		if rows[m.Name] == nil && !slices.Contains([]string{"Keep", "Fail", "Port", "ParsePort"}, m.Name) { // these take no name
+		if rows[m.Name] == nil && !slices.Contains([]string{"Keep", "Fail", "Port", "ParsePort"}, m.Name) { // these take no parameter name
 			t.Errorf("%s is not in the table", m.Name)
 		}
 	}

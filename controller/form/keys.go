@@ -11,11 +11,11 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// ServiceKey returns the service of a v1 request: a serviceName with a group in it, or one
-// beside groupName.
+// ServiceKey returns the service named by a v1 request. The group comes from a serviceName of the
+// form group@@service, or else from groupName.
 func (f *Form) ServiceKey() naming.Key { return f.keyNamed(f.Required("serviceName")) }
 
-// DeclaredServiceKey is ServiceKey for a name that Spring binds.
+// DeclaredServiceKey is like ServiceKey, but reads serviceName with Declared.
 func (f *Form) DeclaredServiceKey() naming.Key {
 	return f.keyNamed(strings.TrimSpace(f.Declared("serviceName", "String")))
 }
@@ -37,15 +37,15 @@ func (f *Form) keyNamed(name string) naming.Key {
 	return k
 }
 
-// ServiceKeyV2 returns the service of a v2 request: the group is a parameter of its own, and
-// of a name with a group in it only the first part counts.
+// ServiceKeyV2 returns the service named by a v2 request. The group always comes from groupName. If
+// serviceName contains "@@", only the part before it is used.
 func (f *Form) ServiceKeyV2() naming.Key {
 	name := f.Field("serviceName", "String")
 	name, _, _ = strings.Cut(name, "@@")
 	return naming.Key{Namespace: f.Namespace(), Group: f.Optional("groupName", naming.DefaultGroup), Service: name}
 }
 
-// BoundServiceKey is ServiceKeyV2 for a name that Spring binds.
+// BoundServiceKey is like ServiceKeyV2, but reports a missing serviceName as Declared does.
 func (f *Form) BoundServiceKey() naming.Key {
 	f.Declared("serviceName", "String")
 	if f.Err != nil {
@@ -54,7 +54,7 @@ func (f *Form) BoundServiceKey() naming.Key {
 	return f.ServiceKeyV2()
 }
 
-// GroupedServiceKey returns the service of the few v2 requests that name it group@@service.
+// GroupedServiceKey returns the service for the few v2 requests that name it as group@@service.
 func (f *Form) GroupedServiceKey() naming.Key {
 	name := f.Declared("serviceName", "String")
 	if f.Err != nil {
@@ -68,11 +68,11 @@ func (f *Form) GroupedServiceKey() naming.Key {
 	return k
 }
 
-// Namespace returns the namespace of a request of service discovery.
+// Namespace returns the namespace of a naming request. It defaults to the public namespace.
 func (f *Form) Namespace() string { return f.Optional("namespaceId", naming.DefaultNamespace) }
 
-// Tenant returns the namespace of a request to the configuration centre, "" for the public
-// one. Authorization reads the same parameters in the same order.
+// Tenant returns the namespace of a config request, or "" for the public namespace. It must read
+// the same parameters, in the same order, as authorization does.
 func Tenant(q *middleware.Request) string {
 	v := q.Params.Get("namespaceId")
 	if strings.TrimSpace(v) == "" {
@@ -81,7 +81,7 @@ func Tenant(q *middleware.Request) string {
 	return config.Namespace(v)
 }
 
-// TenantFilter returns the namespace of a list of configs, nil for all.
+// TenantFilter returns the namespace to filter a config list by, or nil for all namespaces.
 func (f *Form) TenantFilter() *string {
 	if f.Text("namespaceId") == "" {
 		return nil
@@ -90,17 +90,17 @@ func (f *Form) TenantFilter() *string {
 	return &ns
 }
 
-// ConfigKey returns the config of a v1 or v2 request, whose names Spring binds.
+// ConfigKey returns the config named by a v1 or v2 request.
 func (f *Form) ConfigKey() config.Key {
 	return config.Key{Tenant: Tenant(f.q), DataID: f.Declared("dataId", "String"), Group: f.Declared("group", "String")}
 }
 
-// ConfigKeyV3 returns the config of a v3 request.
+// ConfigKeyV3 returns the config named by a v3 request.
 func (f *Form) ConfigKeyV3() config.Key {
 	return config.Key{Tenant: Tenant(f.q), Group: f.FullText("groupName"), DataID: f.FullText("dataId")}
 }
 
-// CheckedConfigKey is ConfigKeyV3 with an error for names that no config can have.
+// CheckedConfigKey is like ConfigKeyV3, but also validates the key. It returns Err if that is set.
 func (f *Form) CheckedConfigKey() (config.Key, error) {
 	k := f.ConfigKeyV3()
 	if f.Err != nil {
@@ -109,7 +109,7 @@ func (f *Form) CheckedConfigKey() (config.Key, error) {
 	return k, config.CheckKey(k)
 }
 
-// ConfigFilter returns the filter of the console's list of configs.
+// ConfigFilter returns the filter for the console's config list.
 func (f *Form) ConfigFilter() catalog.ConfigFilter {
 	c := catalog.ConfigFilter{
 		Any: f.Search("q"), DataID: f.Search("dataId"), Group: f.Search("groupName"), App: f.Search("appName"), Desc: f.Search("desc"), User: f.Search("user"),
@@ -124,7 +124,7 @@ func (f *Form) ConfigFilter() catalog.ConfigFilter {
 	return c
 }
 
-// InstanceFilter returns the filter of the console's list of instances.
+// InstanceFilter returns the filter for the console's instance list.
 func (f *Form) InstanceFilter() catalog.InstanceFilter {
 	c := catalog.InstanceFilter{
 		Namespace: f.Namespace(), Service: f.Text("serviceName"), Group: f.Text("groupName"), Cluster: f.Text("clusterName"),
@@ -140,7 +140,7 @@ func (f *Form) InstanceFilter() catalog.InstanceFilter {
 	return c
 }
 
-// ServiceFilter returns the filter of the console's list of services.
+// ServiceFilter returns the filter for the console's service list.
 func (f *Form) ServiceFilter() catalog.ServiceFilter {
 	c := catalog.ServiceFilter{
 		Namespace: f.Namespace(), All: f.AllNamespaces(), Any: f.Search("q"), Group: f.Search("groupName"), Kind: f.Text("kind"), Metadata: f.Text("metadata"), State: f.Text("state"),

@@ -7,13 +7,14 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The rows of a page in v3: the default, and the most.
+// The default and maximum page size in the v3 API.
 const (
 	DefaultRows = 100
 	MaxRows     = 500
 )
 
-// Page returns the number and the size of a page in v3, from 1 on.
+// Page returns the 1-based page number and the page size of a v3 request. The size is capped at
+// MaxRows.
 func (f *Form) Page() (pageNo, size int) {
 	pageNo, size = f.Integer("pageNo", 1), f.Integer("pageSize", DefaultRows)
 	if pageNo < 1 {
@@ -25,7 +26,7 @@ func (f *Form) Page() (pageNo, size int) {
 	return pageNo, min(size, MaxRows)
 }
 
-// Limit returns how many rows are wanted of a list with a cursor.
+// Limit returns the "limit" parameter of a cursor-paginated list, capped at maxRows.
 func (f *Form) Limit(most int) int {
 	n := f.Integer("limit", min(most, DefaultRows))
 	if n < 1 {
@@ -34,7 +35,7 @@ func (f *Form) Limit(most int) int {
 	return min(n, most)
 }
 
-// Cursor returns the number from which a list continues, 0 from its beginning.
+// Cursor returns the position at which a list continues, or 0 to start at the beginning.
 func (f *Form) Cursor() int64 {
 	if f.Optional("cursor", "") == "" {
 		return 0
@@ -42,10 +43,10 @@ func (f *Form) Cursor() int64 {
 	return f.Long("cursor")
 }
 
-// maxSearch limits a text that is searched for, in bytes.
+// maxSearchBytes limits the length of a search string.
 const maxSearch = 256
 
-// Search is a text that names are searched for.
+// Search returns a matcher for the search string in parameter name.
 func (f *Form) Search(name string) service.Search {
 	v := f.Text(name)
 	if len(v) > maxSearch {
@@ -54,16 +55,16 @@ func (f *Form) Search(name string) service.Search {
 	return service.SearchFor(v)
 }
 
-// AllNamespaces reports whether a list is of all namespaces that the caller may see.
+// AllNamespaces reports whether a list should cover all namespaces that the caller may read.
 func (f *Form) AllNamespaces() bool { return f.Bool("all", false) }
 
-// Order is the column by which rows are sorted.
+// Order is a sort column and direction.
 type Order struct {
 	By   string
 	down bool
 }
 
-// Order returns the order of a list: by one of some columns, the first one by default.
+// Order returns the requested sort order. The column must be in columns, and defaults to the first.
 func (f *Form) Order(columns ...string) Order {
 	o := Order{By: f.Optional("sort", columns[0]), down: f.Text("order") == "desc"}
 	if !slices.Contains(columns, o.By) {
@@ -72,10 +73,10 @@ func (f *Form) Order(columns ...string) Order {
 	return o
 }
 
-// Descending reports whether the order is the reverse one.
+// Descending reports whether the order is descending.
 func (o Order) Descending() bool { return o.down }
 
-// In returns a comparison in an order, of which compare is the ascending one.
+// In adapts the ascending comparison compare to the direction of o.
 func In[T any](o Order, compare func(a, b T) int) func(a, b T) int {
 	if !o.down {
 		return compare

@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The Java types that errors name.
+// Java type names for error messages.
 const (
 	javaInt     = "int"
 	javaInteger = "java.lang.Integer"
@@ -19,13 +19,13 @@ const (
 	javaList    = "java.util.List"
 )
 
-// ConversionError is returned for a value that does not have the declared type.
+// ConversionError reports that a parameter value cannot be converted to its declared type.
 type ConversionError struct {
 	Value string
 	Kind  string // the Java type
 }
 
-// Error returns Spring's text.
+// Error returns the message that Spring produces.
 func (c *ConversionError) Error() string {
 	exception := "java.lang.NumberFormatException: "
 	if c.enum() {
@@ -36,7 +36,7 @@ func (c *ConversionError) Error() string {
 
 func (c *ConversionError) enum() bool { return strings.HasSuffix(c.Kind, "SameConfigPolicy") }
 
-// Cause returns the text of the exception in Java.
+// Cause returns the message of the nested Java exception.
 func (c *ConversionError) Cause() string {
 	if c.enum() {
 		return "No enum constant " + c.Kind + "." + c.Value
@@ -44,10 +44,10 @@ func (c *ConversionError) Cause() string {
 	return `For input string: "` + c.Value + `"`
 }
 
-// notNumber sets the error of v1 for a text that is not a number.
+// failNumber records the v1 error for a string that is not a number.
 func (f *Values) notNumber(s string) { f.Fail(service.BadParam, "For input string: \"%s\"", s) }
 
-// Int is a number of v1.
+// Int returns an optional 32-bit integer, with the v1 error for a malformed value.
 func (f *Values) Int(name string, def int) int {
 	s := f.Optional(name, "")
 	if s == "" {
@@ -60,7 +60,7 @@ func (f *Values) Int(name string, def int) int {
 	return int(n)
 }
 
-// Double is a number of v1 with a fraction.
+// Double returns an optional floating-point number, with the v1 error for a malformed value.
 func (f *Values) Double(name string, def float64) float64 {
 	s := f.Optional(name, "")
 	if s == "" {
@@ -73,7 +73,7 @@ func (f *Values) Double(name string, def float64) float64 {
 	return n
 }
 
-// Integer is a number that Spring converts.
+// Integer returns an optional 32-bit integer, with a ConversionError for a malformed value.
 func (f *Values) Integer(name string, def int) int {
 	s := f.Optional(name, "")
 	if s == "" {
@@ -86,7 +86,7 @@ func (f *Values) Integer(name string, def int) int {
 	return int(n)
 }
 
-// Decimal is a number with a fraction that Spring converts.
+// Decimal returns an optional floating-point number, with a ConversionError for a malformed value.
 func (f *Values) Decimal(name string, def float64) float64 {
 	s := f.Optional(name, "")
 	if s == "" {
@@ -99,7 +99,7 @@ func (f *Values) Decimal(name string, def float64) float64 {
 	return n
 }
 
-// convert returns the number in v as Spring converts it to the Java type kind.
+// parseJavaInt parses v as Spring converts it to the Java type kind.
 func (f *Values) convert(v, kind string) int64 {
 	bits := 32
 	if kind != javaInt {
@@ -112,7 +112,7 @@ func (f *Values) convert(v, kind string) int64 {
 	return n
 }
 
-// DeclaredInt is a number of the Java type kind that Spring binds.
+// DeclaredInt returns a required integer of the Java type kind.
 func (f *Values) DeclaredInt(name, kind string) int64 {
 	v := f.Declared(name, kind)
 	if f.Err != nil {
@@ -121,7 +121,8 @@ func (f *Values) DeclaredInt(name, kind string) int64 {
 	return f.convert(v, kind)
 }
 
-// DefaultInt is a number that Spring binds with a default.
+// DefaultInt returns an integer, or def if the parameter is missing or empty. A blank value is an
+// error.
 func (f *Values) DefaultInt(name string, def int) int {
 	v, ok := f.q.Params.Lookup(name)
 	if !ok || v == "" {
@@ -130,7 +131,7 @@ func (f *Values) DefaultInt(name string, def int) int {
 	return int(f.convert(v, javaInt))
 }
 
-// IntegerOrNil is a number that Spring binds to an object.
+// IntegerOrNil returns an integer, or nil if the parameter is missing or empty.
 func (f *Values) IntegerOrNil(name string) *int64 {
 	v, ok := f.q.Params.Lookup(name)
 	if !ok || v == "" {
@@ -140,8 +141,8 @@ func (f *Values) IntegerOrNil(name string) *int64 {
 	return &n
 }
 
-// PrimitiveInt is a number that Nacos binds to a primitive: if it is missing, that is a
-// failure of the server.
+// PrimitiveInt returns an integer that Nacos binds to a Java primitive. As in Nacos, a missing
+// value is an internal server error.
 func (f *Values) PrimitiveInt(name string) int {
 	v := f.Optional(name, "")
 	if v == "" {
@@ -155,7 +156,7 @@ func (f *Values) PrimitiveInt(name string) int {
 	return int(n)
 }
 
-// Long is a number that a form of v3 must have.
+// Long returns a required 64-bit integer of a v3 form.
 func (f *Values) Long(name string) int64 {
 	v := f.FullText(name)
 	n, err := strconv.ParseInt(strings.TrimSpace(v), 10, 64)
@@ -165,7 +166,7 @@ func (f *Values) Long(name string) int64 {
 	return n
 }
 
-// IDs is a list of numbers that Spring binds, separated by commas. Empty ones are ignored.
+// IDs returns a required comma-separated list of integers. Empty elements are ignored.
 func (f *Values) IDs(name string) []int64 {
 	v := f.Declared(name, "List")
 	var ids []int64
@@ -182,7 +183,7 @@ func (f *Values) IDs(name string) []int64 {
 	return ids
 }
 
-// Bool is ConvertUtils.toBoolean of v1: see Yes.
+// Bool returns an optional boolean, parsed by [Yes] like ConvertUtils.toBoolean in Nacos v1.
 func (f *Values) Bool(name string, def bool) bool {
 	v := f.Optional(name, "")
 	if v == "" {
@@ -191,8 +192,8 @@ func (f *Values) Bool(name string, def bool) bool {
 	return Yes(v)
 }
 
-// Yes reports whether ConvertUtils takes a text for true: y, yes, on, t and true, in any
-// case.
+// Yes reports whether s is y, yes, on, t or true, ignoring case. These are the values that
+// ConvertUtils in Nacos treats as true.
 func Yes(s string) bool {
 	switch len(s) {
 	case 1:
@@ -206,7 +207,8 @@ func Yes(s string) bool {
 	}
 }
 
-// Flag is a boolean that Spring converts.
+// Flag returns an optional boolean as Spring converts it: true, on, yes or 1, or false, off, no or
+// 0.
 func (f *Values) Flag(name string, def bool) bool {
 	switch s := f.Optional(name, ""); strings.ToLower(s) {
 	case "":
@@ -221,7 +223,7 @@ func (f *Values) Flag(name string, def bool) bool {
 	}
 }
 
-// FlagOrNil is a Flag that may be missing.
+// FlagOrNil is like Flag, but returns nil if the parameter is missing or blank.
 func (f *Values) FlagOrNil(name string) *bool {
 	if f.Optional(name, "") == "" {
 		return nil
@@ -230,13 +232,14 @@ func (f *Values) FlagOrNil(name string) *bool {
 	return &v
 }
 
-// IsTrue is Java's parseBoolean: only true, in any case, is true.
+// IsTrue returns an optional boolean, parsed like Java's Boolean.parseBoolean: only "true",
+// ignoring case, is true.
 func (f *Values) IsTrue(name string, def bool) bool {
 	return strings.EqualFold(f.Optional(name, strconv.FormatBool(def)), "true")
 }
 
-// Strict is true or false and nothing else, for protections that must not be switched off by
-// a typing error.
+// Strict returns a boolean that must be exactly "true" or "false" if present. Use it for safeguards
+// that a typo must not disable.
 func (f *Values) Strict(name string) bool {
 	v := f.Optional(name, "false")
 	if v != "true" && v != "false" {
@@ -245,7 +248,7 @@ func (f *Values) Strict(name string) bool {
 	return v == "true"
 }
 
-// Port is the port of an instance, which must be given.
+// Port returns the required "port" parameter.
 func (f *Values) Port() uint16 {
 	s := f.Required("port")
 	if f.Err != nil {
@@ -254,7 +257,7 @@ func (f *Values) Port() uint16 {
 	return f.ParsePort(s)
 }
 
-// ParsePort reads a port.
+// ParsePort parses s as a port number, and records an error if it is invalid.
 func (f *Values) ParsePort(s string) uint16 {
 	n, err := strconv.ParseInt(s, 10, 32)
 	switch {
@@ -266,7 +269,7 @@ func (f *Values) ParsePort(s string) uint16 {
 	return uint16(n) //nolint:gosec // in range, or Err is set
 }
 
-// Number is NumberUtils.toInt: 0 for a text that is not a number.
+// Number parses s like NumberUtils.toInt in Nacos. It returns 0 if s is not a 32-bit integer.
 func Number(s string) int {
 	n, err := strconv.ParseInt(s, 10, 32)
 	if err != nil {
@@ -275,7 +278,7 @@ func Number(s string) int {
 	return int(n)
 }
 
-// Millis is a time in milliseconds since 1970, 0 if it is missing.
+// Millis returns a time in Unix milliseconds, or 0 if the parameter is missing.
 func (f *Values) Millis(name string) int64 {
 	if f.Optional(name, "") == "" {
 		return 0
@@ -283,7 +286,7 @@ func (f *Values) Millis(name string) int64 {
 	return f.Long(name)
 }
 
-// Moment is Millis as a time, zero if it is missing.
+// Moment is like Millis, but returns a time.Time, which is zero if the parameter is missing.
 func (f *Values) Moment(name string) time.Time {
 	if n := f.Millis(name); n > 0 {
 		return time.UnixMilli(n)
@@ -291,10 +294,10 @@ func (f *Values) Moment(name string) time.Time {
 	return time.Time{}
 }
 
-// maxPattern limits a regular expression, in bytes.
+// maxPatternBytes limits the length of a regular expression.
 const maxPattern = 1024
 
-// Pattern is a regular expression that is searched for anywhere in a name.
+// Pattern compiles a parameter as an unanchored regular expression.
 func (f *Values) Pattern(name string) *regexp.Regexp {
 	expr := f.Optional(name, "")
 	if len(expr) > maxPattern {

@@ -1,5 +1,5 @@
-// Package legal checks parameters as Nacos does: the lengths and the characters that names
-// and addresses may have, whatever protocol they come by.
+// Package legal validates the length and characters of names and addresses as Nacos does, for every
+// protocol. Blank values pass, so callers must check required parameters themselves.
 package legal
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// The bounds, in UTF-16 characters.
+// Length limits, in UTF-16 code units.
 const (
 	maxNamespaceID = 64
 	maxServiceName = 512
@@ -23,21 +23,20 @@ const (
 	maxIP          = 128
 )
 
-// Illegal returns the refusal of a parameter by the check, which looks the same in every
-// dialect.
+// Illegal returns the validation error for a parameter. Every dialect writes it the same way.
 func Illegal(name, why string) error {
 	return &middleware.BareError{Status: http.StatusBadRequest, Msg: "Param '" + name + "' is illegal, " + why}
 }
 
-// TooLong returns one of the two reasons that the check knows: more than n characters.
+// TooLong returns the reason, for Illegal, that a value is longer than n characters.
 func TooLong(n int) string {
 	return fmt.Sprintf("the param length should not exceed %d.", n)
 }
 
-// BadChars is the other one.
+// BadChars is the reason, for Illegal, that a value contains invalid characters.
 const BadChars = "illegal characters should not appear in the param."
 
-// NamespaceID checks the id of a namespace.
+// NamespaceID validates a namespace ID.
 func NamespaceID(id string) error {
 	const name = "namespaceId/tenant"
 	switch {
@@ -56,10 +55,10 @@ func NamespaceID(id string) error {
 	return nil
 }
 
-// tooManyChars reports whether s is longer than Java would let it be.
+// exceedsLength reports whether s has more than limit UTF-16 code units.
 func tooManyChars(s string, limit int) bool { return len(s) > limit && Length(s) > limit }
 
-// Length returns how many characters Java counts in s: in UTF-16.
+// Length returns the length of s as Java counts it, in UTF-16 code units.
 func Length(s string) (n int) {
 	for _, r := range s {
 		n += max(utf16.RuneLen(r), 1)
@@ -67,7 +66,8 @@ func Length(s string) (n int) {
 	return n
 }
 
-// Chars allows letters, digits and what is in extra.
+// Chars validates that v has at most limit characters, all of them ASCII letters, digits or in
+// extra. name is the parameter name for the error.
 func Chars(name, v string, limit int, extra string) error {
 	if strings.TrimSpace(v) == "" {
 		return nil
@@ -85,23 +85,23 @@ func Chars(name, v string, limit int, extra string) error {
 	return nil
 }
 
-// Group checks the group of a service or a config.
+// Group validates the group name of a service or config.
 func Group(v string) error { return Chars("group", v, maxGroup, "_:.-") }
 
-// DataID checks the name of a config.
+// DataID validates the data ID of a config.
 func DataID(v string) error { return Chars("dataId", v, maxDataID, "_:.-") }
 
-// Cluster checks the name of a cluster.
+// Cluster validates a cluster name.
 func Cluster(v string) error { return Chars("cluster", v, maxClusterName, "_-") }
 
-// odd reports whether a character is white space or a Chinese one, which names may not
-// have. Unlike Nacos, neither may they have control characters, nor bytes that are not
-// UTF-8.
+// isForbidden reports whether r may not appear in a name. Nacos forbids white space and Chinese
+// characters. Pharos also forbids control characters and invalid UTF-8.
 func odd(r rune) bool {
 	return r <= ' ' || r == 0x7F || r >= 0x4E00 && r <= 0x9FA5 || r == utf8.RuneError
 }
 
-// ordinary reports whether all characters are visible ASCII, as in nearly all names.
+// isVisibleASCII reports whether v consists only of visible ASCII characters, as nearly all names
+// do.
 func ordinary(v string) bool {
 	for i := range len(v) {
 		if v[i] <= ' ' || v[i] >= 0x7F {
@@ -111,7 +111,7 @@ func ordinary(v string) bool {
 	return true
 }
 
-// IP checks the address of an instance, which may be a host name.
+// IP validates an instance address, which may be a host name.
 func IP(v string) error {
 	switch {
 	case len(v) <= maxIP && ordinary(v), strings.TrimSpace(v) == "":
@@ -124,7 +124,8 @@ func IP(v string) error {
 	return nil
 }
 
-// ServiceName allows any first character but @ and a line's end.
+// ServiceName validates a service name, which must not contain "@@". The first character must not
+// be "@", but unlike the others it may be a space, a tab or a Chinese character.
 func ServiceName(v string) error {
 	const name = "serviceName"
 	if len(v) <= maxServiceName && ordinary(v) && strings.IndexByte(v, '@') < 0 {
@@ -148,7 +149,7 @@ func ServiceName(v string) error {
 	return nil
 }
 
-// Port checks the port of an instance, given as text.
+// Port validates an instance port given as a string.
 func Port(v string) error {
 	if strings.TrimSpace(v) == "" {
 		return nil
@@ -159,5 +160,5 @@ func Port(v string) error {
 	return nil
 }
 
-// ErrPort is the refusal of a port.
+// ErrPort is the validation error for an invalid port.
 var ErrPort = Illegal("port", "the value should be between 0 and 65535.")

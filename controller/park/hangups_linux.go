@@ -7,11 +7,10 @@ import (
 	"syscall"
 )
 
-// hangups notices clients that leave while they are parked, and idle ones that send another
-// request, with an epoll set of its own. A goroutine that reads from each connection would
-// do the same for ten times the memory.
+// poller uses its own epoll set to detect parked clients that disconnect, and idle connections that
+// receive a new request. One reading goroutine per connection would use ten times the memory.
 type hangups struct {
-	file  *os.File // the epoll set, itself waited for by Go's poller
+	file  *os.File // the epoll descriptor, registered with Go's network poller
 	raw   syscall.RawConn
 	event func(s *Spot, hangup bool)
 	done  chan struct{}
@@ -19,14 +18,14 @@ type hangups struct {
 	mu      sync.Mutex // guards the following fields
 	spots   map[int32]*Spot
 	gen     int32
-	started bool // the goroutine runs, from the first connection on
+	started bool // run has been started, which happens on the first connection
 	closed  bool
 }
 
-// watch is what a Spot keeps for hangups, guarded by hangups.mu.
+// pollState is the poller's state in a Spot. It is guarded by poller.mu.
 type watch struct {
 	fd  int32
-	gen int32 // 0: not watched; tells the spot from others that had the same fd
+	gen int32 // distinguishes reuses of fd; 0 if not watched
 }
 
 const (
@@ -52,7 +51,7 @@ func newHangups(event func(*Spot, bool)) (*hangups, error) {
 	return &hangups{file: f, raw: raw, event: event, done: make(chan struct{}), spots: map[int32]*Spot{}}, nil
 }
 
-// run waits for events until close.
+// run dispatches events until the poller is closed.
 func (h *hangups) run() {
 	defer close(h.done)
 	events := make([]syscall.EpollEvent, 256)
@@ -61,9 +60,9 @@ func (h *hangups) run() {
 		var fail error
 		err := h.raw.Read(func(fd uintptr) bool {
 			n, fail = syscall.EpollWait(int(fd), events, 0)
-			return n != 0 && !errors.Is(fail, syscall.EINTR) // nothing: have Go's poller wait
+			return n != 0 && !errors.Is(fail, syscall.EINTR) // without events, wait in Go's poller
 		})
-		if err != nil { // closed
+		if err != nil { // the poller was closed
 			return
 		}
 		if fail != nil {
@@ -83,15 +82,15 @@ func (h *hangups) run() {
 	}
 }
 
-// park watches s for a client that leaves.
+// watchParked starts watching s for a client disconnect.
 func (h *hangups) park(s *Spot) error {
 	c, ok := s.conn.(syscall.Conn)
 	if !ok {
-		return nil // not an error: the time will end it
+		return nil // cannot be watched; the timeout will end the wait
 	}
 	raw, err := c.SyscallConn()
 	if err != nil {
-		return nil //nolint:nilerr // as above
+		return nil //nolint:nilerr // the timeout will end the wait
 	}
 	err2 := raw.Control(func(fd uintptr) {
 		h.mu.Lock()
@@ -99,7 +98,7 @@ func (h *hangups) park(s *Spot) error {
 		if h.gen++; h.gen == 0 {
 			h.gen++
 		}
-		s.watch = watch{int32(fd), h.gen} //nolint:gosec // descriptors are small numbers
+		s.watch = watch{int32(fd), h.gen} //nolint:gosec // file descriptors fit in an int32
 		h.spots[s.fd] = s
 		if !h.started && !h.closed {
 			h.started = true
@@ -110,7 +109,7 @@ func (h *hangups) park(s *Spot) error {
 	return errors.Join(err, err2)
 }
 
-// idle watches s, which was parked, for whatever comes next.
+// watchIdle rearms a previously parked s to report incoming data as well as a disconnect.
 func (h *hangups) idle(s *Spot) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -120,7 +119,7 @@ func (h *hangups) idle(s *Spot) error {
 	return h.control(syscall.EPOLL_CTL_MOD, &s.watch, whenSpoken)
 }
 
-// forget stops watching s. Its connection is open still.
+// unwatch stops watching s. It must be called while the connection is still open.
 func (h *hangups) forget(s *Spot) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -4,9 +4,8 @@ package park
 
 import "errors"
 
-// hangups notices nothing on this system: a client that leaves is found out
-// when its answer is written, and answered connections go back to the server at
-// once.
+// poller does nothing on this system. A disconnect is noticed only when the response is written,
+// and connections return to the http.Server immediately after their response.
 type hangups struct{}
 
 type watch struct{}

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// listener gives connections back to an http.Server.
+// listener is an in-memory net.Listener that returns connections to an http.Server.
 type listener struct {
 	conns chan net.Conn
 	done  chan struct{}
@@ -16,7 +16,7 @@ func newListener() *listener {
 	return &listener{conns: make(chan net.Conn, 256), done: make(chan struct{})}
 }
 
-// give gives a connection to the server, or closes it if the listener is closed.
+// put queues c for Accept, or closes c if the listener is closed.
 func (l *listener) give(c net.Conn) {
 	select {
 	case <-l.done:
@@ -40,8 +40,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener. Connections that were given and not taken are
-// closed.
+// Close implements net.Listener. It closes the queued connections that were not accepted.
 func (l *listener) Close() error {
 	l.once.Do(func() {
 		close(l.done)
@@ -57,16 +56,16 @@ func (l *listener) Close() error {
 	return nil
 }
 
-// Addr implements net.Listener. The connections have addresses of their own.
+// Addr implements net.Listener. It returns a placeholder; each connection keeps its real addresses.
 func (l *listener) Addr() net.Addr { return &net.UnixAddr{Name: "parked", Net: "park"} }
 
-// ahead is a connection of which bytes were read before it came back.
+// prefixedConn replays bytes that were buffered before parking, and then reads from Conn.
 type ahead struct {
 	net.Conn
-	head []byte // what is left of them
+	head []byte // buffered bytes not yet replayed
 }
 
-// NetConn returns the connection itself.
+// NetConn returns the underlying connection.
 func (a *ahead) NetConn() net.Conn { return a.Conn }
 
 // Read implements net.Conn.

@@ -1,8 +1,9 @@
-// Package park holds HTTP connections that wait for an answer outside of
-// net/http, where each would cost a goroutine and its buffers: a few hundred
-// bytes instead of twenty thousand. A handler parks its connection and returns;
-// when the answer is there it is written, and the connection goes back to the
-// http.Server through a listener with what was read ahead of it.
+// Package park holds long-poll HTTP connections outside net/http. A parked connection costs a few
+// hundred bytes, instead of about 20 KB for a goroutine and its buffers.
+//
+// A handler parks its connection with [Lot.Reserve] and [Spot.Wait], and returns. When the request
+// is woken or times out, the Lot writes the response. It then returns the connection, with any
+// bytes already read, to the http.Server through a listener.
 package park
 
 import (
@@ -16,9 +17,9 @@ import (
 	"time"
 )
 
-// Errors of Park. The caller answers the request itself.
+// Errors returned by Reserve. The caller must then respond to the request itself.
 var (
-	// ErrUnable is returned for a connection that cannot leave net/http: TLS,
+	// ErrUnable is returned for a connection that cannot be hijacked for parking, such as TLS,
 	// HTTP/1.0 and HTTP/2.
 	ErrUnable = errors.New("the connection cannot be parked")
 	// ErrFull is returned when Options.Max connections are parked.
@@ -27,21 +28,21 @@ var (
 	ErrClosed = errors.New("the parking lot is closed")
 )
 
-// Options are what a Lot needs to know.
+// Options configures a Lot.
 type Options struct {
 	Log *slog.Logger
-	// Max bounds the connections that are parked at once; 0 is 100,000.
+	// Max limits the number of parked connections. The default is 100,000.
 	Max int
-	// Idle is how long an answered connection may stay without another request,
-	// http.Server's IdleTimeout for connections that are here; 0 is two minutes.
+	// Idle is how long the Lot keeps a connection open after its response, like
+	// http.Server.IdleTimeout. The default is two minutes.
 	Idle time.Duration
-	// Closed is called for each connection that the Lot closes; those that it gives back are
-	// closed by http.Server.
+	// Closed is called for each connection that the Lot closes. It is not called for connections
+	// that return to the http.Server.
 	Closed func(net.Conn)
 }
 
-// Lot is where connections wait. Its goroutines run from New to Close: the
-// writers, and one that notices clients that leave.
+// Lot is a set of parked connections. Until Close, it runs a pool of response writers and a
+// goroutine that detects disconnects.
 type Lot struct {
 	o       Options
 	hangups *hangups
@@ -49,30 +50,29 @@ type Lot struct {
 
 	mu     sync.Mutex // guards the following fields
 	backs  map[*http.Server]*listener
-	cond   *sync.Cond // signalled when work arrives, and at the end
-	first  *Spot      // all spots, parked or idle
-	count  int        // spots that are parked
-	work   []*Spot    // whose answer can be written
+	cond   *sync.Cond // signaled when ready grows and when the Lot closes
+	first  *Spot      // head of the linked list of all spots, parked or idle
+	count  int        // number of parked spots
+	work   []*Spot    // spots whose response can be written
 	closed bool
-	taken  int         // spots since the last tidying
-	tidy   *time.Timer // runs, or nil
+	taken  int         // spots reserved since memory was last freed
+	tidy   *time.Timer // the pending freeMemory call, or nil
 
 	group sync.WaitGroup
 }
 
-// What net/http held for a connection is garbage as soon as it is parked, and
-// as nothing allocates while all wait, nothing would collect it: after so many
-// connections, and so long after the first of them, it is given back to the
-// system. A collection takes milliseconds.
+// Parking turns a connection's net/http buffers into garbage, but no collection runs while all
+// requests wait and nothing allocates. The Lot therefore returns memory to the OS freeMemoryDelay
+// after every freeMemoryThreshold parked connections. This takes milliseconds.
 const (
 	tidyAfter = 1000
 	tidyPause = 3 * time.Second
 )
 
-// longWrite is how long a client may take to accept an answer.
+// writeTimeout is how long a client has to receive a large response.
 const longWrite = 5 * time.Second
 
-// New returns an open Lot.
+// New returns a Lot and starts its writers.
 func New(o Options) (*Lot, error) {
 	if o.Max == 0 {
 		o.Max = 100_000
@@ -95,8 +95,8 @@ func New(o Options) (*Lot, error) {
 	return l, nil
 }
 
-// Listener gives the connections of srv back once they are answered: have srv
-// serve it too. Connections of a server without one cannot be parked.
+// Listener returns the listener through which srv gets its connections back. The caller must pass
+// it to srv.Serve. A server's connections can be parked only after this call.
 func (l *Lot) Listener(srv *http.Server) net.Listener {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,19 +108,19 @@ func (l *Lot) Listener(srv *http.Server) net.Listener {
 	return b
 }
 
-// Parked returns the number of connections that wait for an answer.
+// Parked returns the number of connections that are waiting for a response.
 func (l *Lot) Parked() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.count
 }
 
-// Closing is closed when the Lot closes; requests that wait without being
-// parked should be answered then.
+// Closing returns a channel that is closed when the Lot closes. Requests that wait without being
+// parked should respond then.
 func (l *Lot) Closing() <-chan struct{} { return l.done }
 
-// Release answers all requests that wait and closes their connections, so that the clients
-// connect again. The Lot stays open.
+// Release responds to all parked requests and closes their connections, so that the clients
+// reconnect. The Lot stays open.
 func (l *Lot) Release() {
 	l.mu.Lock()
 	var all []*Spot
@@ -133,8 +133,8 @@ func (l *Lot) Release() {
 	}
 }
 
-// Close answers all that wait, closes their connections and ends the Lot's
-// goroutines. Close it before the http.Server is shut down.
+// Close responds to all parked requests, closes their connections and stops the Lot's goroutines.
+// Call it before shutting down the http.Server.
 func (l *Lot) Close() error {
 	l.mu.Lock()
 	if l.closed {
@@ -165,7 +165,7 @@ func (l *Lot) Close() error {
 	return errors.Join(err, l.hangups.close())
 }
 
-// enter registers a spot of srv.
+// addSpot links s into the Lot and counts it as parked. srv is the server that owns the connection.
 func (l *Lot) enter(s *Spot, srv *http.Server) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -190,7 +190,7 @@ func (l *Lot) enter(s *Spot, srv *http.Server) error {
 	return nil
 }
 
-// tidyUp gives memory back that parking has set free.
+// freeMemory returns the memory freed by parking to the OS.
 func (l *Lot) tidyUp() {
 	l.mu.Lock()
 	l.taken, l.tidy = 0, nil
@@ -201,7 +201,7 @@ func (l *Lot) tidyUp() {
 	}
 }
 
-// leave forgets a spot.
+// removeSpot unlinks s from the Lot.
 func (l *Lot) leave(s *Spot) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -216,7 +216,7 @@ func (l *Lot) leave(s *Spot) {
 	s.next, s.prev = nil, nil
 }
 
-// release undoes enter for a spot that needs no answer.
+// decrementParked stops counting a spot that will get no response.
 func (l *Lot) release() {
 	l.mu.Lock()
 	l.count--
@@ -224,7 +224,7 @@ func (l *Lot) release() {
 	l.mu.Unlock()
 }
 
-// push hands a spot to the writers.
+// enqueue stops counting s as parked and queues it for the writers.
 func (l *Lot) push(s *Spot) {
 	l.mu.Lock()
 	l.count--
@@ -233,12 +233,11 @@ func (l *Lot) push(s *Spot) {
 	l.mu.Unlock()
 }
 
-// batch is how many spots a writer takes at once.
+// writeBatchSize is how many spots a writer dequeues at a time.
 const batch = 32
 
-// write writes answers until the Lot is closed and empty. Answered connections are settled
-// only when no answer is pending: if thousands are woken at once, the last one is answered
-// sooner.
+// runWriter writes responses until the Lot is closed and empty. It postpones per-connection cleanup
+// until no response is pending, which lowers latency when thousands of requests wake together.
 func (l *Lot) write() {
 	var mine []*Spot
 	var answered []*Spot
@@ -261,12 +260,12 @@ func (l *Lot) write() {
 		for _, s := range answered {
 			s.settle()
 		}
-		answered = nil // let a burst's memory go
+		answered = nil // release the memory after a burst
 	}
 }
 
-// take moves pending spots to mine. If there are none it blocks, if allowed, until there
-// are some or no more can come.
+// dequeue appends up to writeBatchSize ready spots to batch. If wait is true, it blocks until a
+// spot is ready or the Lot is closed and empty.
 func (l *Lot) take(mine []*Spot, wait bool) []*Spot {
 	clear(mine[:cap(mine)])
 	l.mu.Lock()
@@ -278,7 +277,7 @@ func (l *Lot) take(mine []*Spot, wait bool) []*Spot {
 	mine = append(mine, l.work[:n]...)
 	clear(l.work[:n])
 	if l.work = l.work[n:]; len(l.work) == 0 {
-		l.work = nil // let a burst's memory go
+		l.work = nil // release the memory after a burst
 	}
 	if len(l.work) > 0 || l.closed {
 		l.cond.Signal()
@@ -286,7 +285,7 @@ func (l *Lot) take(mine []*Spot, wait bool) []*Spot {
 	return mine
 }
 
-// takeable reports whether the connection of a request can leave net/http.
+// canPark reports whether r uses plaintext HTTP/1.1, the only protocol that can be parked.
 func takeable(r *http.Request) bool {
 	return r.TLS == nil && r.ProtoMajor == 1 && r.ProtoMinor == 1
 }

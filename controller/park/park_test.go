@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// guest is a parked request of the tests.
+// guest is a park.Guest that responds with the string passed to Wake.
 type guest struct {
 	spot park.Spot
 	gone chan struct{}
@@ -30,14 +30,14 @@ func (g *guest) Answer(b []byte, cause any) (head, body []byte) {
 
 func (g *guest) Gone() { close(g.gone) }
 
-// house is a server with a lot: GET /wait parks for the time that it is given,
-// anything else answers at once.
+// testServer is an HTTP server with a Lot. GET /wait parks for the given duration, and other paths
+// respond immediately.
 type house struct {
 	t      *testing.T
 	lot    *park.Lot
 	addr   string
 	guests chan *guest
-	early  string // if not "", woken before Wait
+	early  string // if not empty, passed to Wake before Wait
 }
 
 func newHouse(t *testing.T, o park.Options) *house {
@@ -90,7 +90,7 @@ func (h *house) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.guests <- g
 }
 
-// client is one connection.
+// client is a raw HTTP connection.
 type client struct {
 	t *testing.T
 	c net.Conn
@@ -119,8 +119,8 @@ func (c *client) send(paths ...string) {
 	}
 }
 
-// want reads an answer and returns its header; closes reports whether the server will close
-// the connection.
+// expectBody reads a 200 response with the given body. It returns the headers, and whether the
+// server will close the connection.
 func (c *client) want(body string) (h http.Header, closes bool) {
 	c.t.Helper()
 	res, err := http.ReadResponse(c.r, nil)
@@ -135,7 +135,7 @@ func (c *client) want(body string) (h http.Header, closes bool) {
 	return res.Header, res.Close
 }
 
-// refused reads an answer that must be a 503.
+// expectUnavailable reads a response that must have status 503.
 func (c *client) refused() {
 	c.t.Helper()
 	res, err := http.ReadResponse(c.r, nil)
@@ -223,7 +223,7 @@ func TestSentWhileParked(t *testing.T) {
 
 func TestClientLeaves(t *testing.T) {
 	h := newHouse(t, park.Options{})
-	for range 3 { // the file descriptor comes again
+	for range 3 { // reuses the file descriptor
 		c := h.dial()
 		c.send("/wait?for=1h")
 		g := h.guest()

@@ -9,57 +9,55 @@ import (
 	"time"
 )
 
-// Guest is what a parked request waits for.
+// Guest is the handler's side of a parked request. It produces the response.
 type Guest interface {
-	// Answer appends the header lines, each with its line end, and returns them
-	// and the body. cause is what Wake was given, nil if the time ran out or the
-	// server stops. It is called at most once, not after Gone, and many others
-	// wait behind it.
+	// Answer appends the response's CRLF-terminated header lines to b, and returns them with the
+	// body. cause is the argument to Wake, or nil after a timeout or shutdown. Answer is called at
+	// most once and never after Gone. It must be fast, because other responses wait behind it.
 	Answer(b []byte, cause any) (head, body []byte)
-	// Gone is called once: some time after Answer, or when the client has left.
+	// Gone is called exactly once, either after Answer or when the client disconnects.
 	Gone()
 }
 
-// Spot is the place of one connection. Its zero value is ready to use; it
-// belongs to the Guest, which embeds it, and must not be copied or used twice.
+// Spot holds the state of one parked connection. The Guest embeds it. The zero value is ready to
+// use; a Spot must not be copied or reused.
 type Spot struct {
 	lot   *Lot
 	back  *listener
 	guest Guest
 	conn  net.Conn
-	head  []byte // what was read ahead
+	head  []byte // bytes read beyond the current request
 	timer *time.Timer
 
 	mu    sync.Mutex // guards the following fields
 	state state
 	cause any
 
-	last bool // the answer is the connection's last; the writer's own
+	last bool // close after this response; used only by the writer
 
-	watch // what the noticing of hang-ups keeps
+	watch // guarded by poller.mu
 
-	expired    bool // the timer has done its work; if it fired and this is not set, it still will
-	closeAfter bool // the client asked for it, or the lot closes
+	expired    bool // the timer's callback has run; false while it is still pending
+	closeAfter bool // the client asked to close, or the Lot is closing
 
 	next, prev *Spot // guarded by lot.mu
 }
 
 type state uint8
 
-// A spot goes from arriving to parked to answering to idle; a wake-up may come
-// while it is arriving. From each it may go to left.
+// A spot moves from stateReserved through stateParked and stateResponding to stateIdle. Wake may be
+// called before it is parked. stateDone is final.
 const (
 	arriving state = iota
-	woken          // arriving, and the cause is there already
+	woken          // Wake was called before Wait
 	parked
 	answering
 	idle
 	left
 )
 
-// Reserve takes the connection of a request over, in the name of g. The handler
-// then subscribes g to whatever it waits for and calls Wait. On an error the
-// request is as it was.
+// Reserve hijacks the request's connection for g. The handler must then subscribe g to its events
+// and call s.Wait. If Reserve fails, the request is unaffected.
 func (l *Lot) Reserve(w http.ResponseWriter, r *http.Request, s *Spot, g Guest) error {
 	h, ok := w.(http.Hijacker)
 	if !ok || !takeable(r) {
@@ -83,8 +81,8 @@ func (l *Lot) Reserve(w http.ResponseWriter, r *http.Request, s *Spot, g Guest) 
 	return nil
 }
 
-// unwrap returns the connection itself and a copy of what was read of it and
-// not used: the buffer is a hundred times the size.
+// unwrap returns the underlying connection and a copy of its unread buffered bytes. Copying lets
+// the much larger buffer be freed.
 func unwrap(c net.Conn, r *bufio.Reader) (net.Conn, []byte) {
 	var head []byte
 	if n := r.Buffered(); n > 0 {
@@ -97,11 +95,11 @@ func unwrap(c net.Conn, r *bufio.Reader) (net.Conn, []byte) {
 	return c, head
 }
 
-// Wait leaves the request to Wake and the timeout; the handler may return. The guest must
-// have subscribed to all that may wake it.
+// Wait parks the request until Wake is called or timeout passes. It does not block, and the handler
+// may then return. The guest must already be subscribed to its events.
 func (s *Spot) Wait(timeout time.Duration) {
 	s.mu.Lock()
-	if s.state != arriving { // woken, or gone with the lot
+	if s.state != arriving { // already woken, possibly by the Lot closing
 		s.state = answering
 		s.mu.Unlock()
 		s.lot.push(s)
@@ -116,8 +114,7 @@ func (s *Spot) Wait(timeout time.Duration) {
 	}
 }
 
-// Wake has the request answered. It does not block, and only the first call
-// counts.
+// Wake schedules the response. It does not block, and only the first call has an effect.
 func (s *Spot) Wake(cause any) {
 	s.mu.Lock()
 	switch s.state {
@@ -133,13 +130,14 @@ func (s *Spot) Wake(cause any) {
 	}
 }
 
-// expire handles the timeout of a parked request, or of an idle connection.
+// expire handles the timeout of a parked request or an idle connection.
 func (s *Spot) expire() { s.finish(&s.expired) }
 
-// end answers a parked request, if there is one, and closes the connection.
+// shutdown responds to the parked request, if any, and closes the connection.
 func (s *Spot) end() { s.finish(&s.closeAfter) }
 
-// finish sets a flag of s, then closes an idle connection or wakes its request.
+// interrupt sets flag, which is a field of s. It then closes the connection if it is idle, and
+// wakes the request otherwise.
 func (s *Spot) finish(reason *bool) {
 	s.mu.Lock()
 	*reason = true
@@ -153,7 +151,7 @@ func (s *Spot) finish(reason *bool) {
 	s.quit()
 }
 
-// event handles an event from hangups: the client has left, or an idle connection is
+// handleEvent handles a poller event: the client disconnected, or an idle connection became
 // readable.
 func (s *Spot) event(hangup bool) {
 	s.mu.Lock()
@@ -173,8 +171,8 @@ func (s *Spot) event(hangup bool) {
 	}
 }
 
-// answer writes the answer. It returns b for the next one; whether the
-// connection goes on is left to settle.
+// writeResponse writes the response using b as its buffer, and returns b for reuse. afterResponse
+// later decides whether the connection stays open.
 func (s *Spot) answer(b []byte) []byte {
 	s.mu.Lock()
 	cause := s.cause
@@ -191,7 +189,7 @@ func (s *Spot) answer(b []byte) []byte {
 	b = strconv.AppendInt(b, int64(len(body)), 10)
 	b = append(b, "\r\n\r\n"...)
 	b = append(b, body...)
-	large := len(b) > 4<<10 // less fits into any socket's buffer
+	large := len(b) > 4<<10 // a smaller response always fits in the socket buffer
 	if large {
 		_ = s.conn.SetWriteDeadline(time.Now().Add(longWrite))
 	}
@@ -204,9 +202,9 @@ func (s *Spot) answer(b []byte) []byte {
 	return b
 }
 
-// settle ends the stay of an answered spot: its connection is closed, or waits
-// for the next request. It waits here if it can be watched, so that it costs
-// nothing and http.Server's time for headers does not run yet.
+// afterResponse closes the connection or keeps it for the next request. If the poller can watch it,
+// the connection idles in the Lot, where it needs no goroutine and the http.Server's header timeout
+// does not run.
 func (s *Spot) settle() {
 	s.guest.Gone()
 	s.guest = nil
@@ -217,11 +215,11 @@ func (s *Spot) settle() {
 		s.quit()
 		return
 	}
-	timed := s.timer != nil && (s.timer.Stop() || s.expired) // else it still fires, and is not used again
+	timed := s.timer != nil && (s.timer.Stop() || s.expired) // otherwise the callback is pending and the timer cannot be reused
 	s.state = idle
 	if timed && len(s.head) == 0 && s.lot.hangups.idle(s) == nil {
 		s.timer.Reset(s.lot.o.Idle)
-		ended := s.closeAfter // Close came by meanwhile
+		ended := s.closeAfter // shutdown was called during the write
 		s.mu.Unlock()
 		if ended {
 			s.end()
@@ -233,14 +231,14 @@ func (s *Spot) settle() {
 	s.giveBack()
 }
 
-// quit closes the connection of a spot that is left.
+// closeConn closes the connection of a spot in stateDone.
 func (s *Spot) quit() {
 	s.forget()
 	s.lot.o.Closed(s.conn)
 	_ = s.conn.Close()
 }
 
-// giveBack returns the connection to the server.
+// returnToServer hands the connection back to the http.Server.
 func (s *Spot) giveBack() {
 	s.forget()
 	c := s.conn

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// v3 reports whether a client is of 3.x or later, by its version or by what it can do.
+// isV3 reports whether the client is a 3.x or later SDK, based on its version or its abilities.
 func (r *setup) v3() bool {
 	_, version, _ := strings.Cut(string(r.Version), ":v")
 	major, _, _ := strings.Cut(version, ".")
@@ -16,7 +16,8 @@ func (r *setup) v3() bool {
 	return err == nil && n >= 3 || bool(r.Abilities["fuzzyWatch"] || r.Abilities["lock"])
 }
 
-// abilities returns the table for a client: of what its version knows, that which has a row.
+// abilityTable returns the server's ability table for c as JSON. It lists an ability only if the
+// client's version supports it and its request type is registered.
 func (s *Server) abilities(c *Conn) string {
 	var all []string
 	if s.types["PersistentInstanceRequest"] != nil {
@@ -31,8 +32,8 @@ func (s *Server) abilities(c *Conn) string {
 	return "{" + strings.Join(all, ",") + "}"
 }
 
-// unserved returns the error for a type without a row. Each release of Nacos adds types to
-// its AI registry, so they are known by their nouns.
+// noHandlerError returns the error for an unregistered request type. Each Nacos release adds types
+// to its AI registry, so those are recognized by keyword.
 func unserved(kind string) error {
 	for _, noun := range [...]string{"Mcp", "Agent", "Prompt", "Skill"} {
 		if strings.Contains(kind, noun) {
@@ -42,10 +43,11 @@ func unserved(kind string) error {
 	return errNoHandler
 }
 
-// A member near the end of a list of instances, as 2.x and 3.x spell it.
+// The name of a field near the end of an instance list, as Nacos 2.x and 3.x spell it.
 const allIPsV2, allIPsV3 = `"allIPs":`, `"allIps":`
 
-// spell returns an answer that ends with a list of instances, as the client spells it.
+// adaptResponse joins the parts of a response that ends with an instance list. For a 3.x client it
+// renames the allIPs field.
 func (c *Conn) spell(head, list []byte) pieces {
 	if c.v3 {
 		if i := bytes.LastIndex(list, []byte(allIPsV2)); i >= 0 {
@@ -55,7 +57,8 @@ func (c *Conn) spell(head, list []byte) pieces {
 	return pieces{head, list}
 }
 
-// spellPush is spell for a packed push, whose bytes all subscribers go on sharing.
+// adaptPush is like adaptResponse for an encoded push. It does not modify or copy b, which all
+// subscribers share.
 func (c *Conn) spellPush(kind string, b []byte) any {
 	if c.v3 && kind == typeNotify {
 		if i := bytes.LastIndex(b, []byte(allIPsV2)); i >= 0 {

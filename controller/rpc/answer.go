@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The codes of answers, by which SDKs decide whether to retry, reconnect or give up.
+// Nacos response codes. SDKs use them to decide whether to retry, reconnect or give up.
 const (
 	codeOK            = 200
 	codeFail          = 500
@@ -31,26 +31,27 @@ const (
 	codeDisconnected  = -401
 )
 
-// typeError is the type of an answer that is not of the request's own kind.
+// typeError is the generic error response type, which replaces the request's own response type.
 const typeError = "ErrorResponse"
 
-// Done is an answer with a message: SDKs read it nowhere, but Nacos sends it.
+// Done is a success response with a message. SDKs ignore the message, but Nacos sends it.
 type Done struct {
 	Message string
-	Fields  any // as a handler returns them
+	Fields  any // any value that a handler may return
 }
 
-// Raw is JSON of an answer's own members: without braces, and beginning with a
-// comma unless it is empty.
+// Raw holds the type-specific fields of a message as encoded JSON. It has no braces, and starts
+// with a comma unless it is empty.
 type Raw []byte
 
-// pieces are a Raw in parts. Large ones are sent without a copy, so nobody may change them.
+// rawParts is a Raw split into parts. Large parts are sent without copying and must not be
+// modified.
 type pieces [][]byte
 
-// RefusalError is a failure that is answered in the request's own type, which SDKs report
-// to the application without a retry. Fields are the other members of the type.
+// RefusalError is an error that is sent in the request's own response type. SDKs report it to the
+// application without retrying. Fields holds the remaining fields of the response.
 type RefusalError struct {
-	Code   int // the errorCode; 0 is allowed
+	Code   int // the response's errorCode; 0 is allowed
 	Msg    string
 	Fields any
 }
@@ -58,8 +59,8 @@ type RefusalError struct {
 // Error implements error.
 func (r *RefusalError) Error() string { return r.Msg }
 
-// refused converts the failure of a service to a RefusalError. Internal ones stay as they
-// are, for the log.
+// toRefusal converts a service error to a RefusalError. It returns internal errors unchanged so
+// that they are logged.
 func refused(err error, fields any) error {
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code != service.Internal {
 		return &RefusalError{Code: numberOf(e.Code), Msg: e.Msg, Fields: fields}
@@ -67,8 +68,8 @@ func refused(err error, fields any) error {
 	return err
 }
 
-// ThrownError is a failure that is answered as an ErrorResponse, as what a handler of Nacos
-// throws: SDKs retry it up to three times.
+// ThrownError is an error that is sent as an ErrorResponse, like an exception thrown by a Nacos
+// handler. SDKs retry the request up to three times.
 type ThrownError struct {
 	Result, Code int
 	Msg          string
@@ -79,7 +80,7 @@ func (t *ThrownError) Error() string { return t.Msg }
 
 func fault(code int, msg string) *ThrownError { return &ThrownError{codeFail, code, msg} }
 
-// Answers that say nothing else.
+// Errors with a fixed message.
 var (
 	errStarting     = fault(codeStarting, "Server is starting,please try later.")
 	errNoHandler    = fault(codeNoHandler, "RequestHandler Not Found")
@@ -88,7 +89,7 @@ var (
 	errNull         = fault(codeBad, "Invalid request")
 )
 
-// reply returns the answer of a handler of t, as a payload.
+// encodeResponse encodes the result of t's handler as a payload.
 func (t *Type) reply(v any, err error) mem.BufferSlice {
 	if err != nil {
 		return t.failure(err)
@@ -100,8 +101,8 @@ func (t *Type) reply(v any, err error) mem.BufferSlice {
 	return envelope(t.Answer, codeOK, 0, d.Message, d.Fields)
 }
 
-// failure returns the answer for err. An error that is not meant for callers becomes an
-// internal one.
+// encodeError encodes the response for err. An error that is not meant for callers is reported as
+// "internal error".
 func (t *Type) failure(err error) mem.BufferSlice {
 	if r, ok := errors.AsType[*RefusalError](err); ok {
 		return envelope(t.Answer, codeFail, r.Code, r.Msg, r.Fields)
@@ -120,7 +121,7 @@ func (t *Type) failure(err error) mem.BufferSlice {
 	return envelope(typeError, code, code, e.Msg, nil)
 }
 
-// numberOf returns the number that gRPC has for a failure.
+// nacosCode maps a service error code to the response code that Nacos uses over gRPC.
 func numberOf(c service.Code) int {
 	switch c {
 	case service.NotFound, service.ServiceMissing, service.NamespaceMissing:
@@ -140,7 +141,7 @@ func numberOf(c service.Code) int {
 	}
 }
 
-// statusOf returns the HTTP status for the codes of an answer, for the metrics.
+// httpStatus maps a handler's error to an HTTP status, for metrics and logs.
 func statusOf(err error) int {
 	r, refusal := errors.AsType[*RefusalError](err)
 	x, thrown := errors.AsType[*ThrownError](err)
@@ -164,7 +165,7 @@ func statusOf(err error) int {
 		return http.StatusBadRequest
 	case codeForbidden:
 		return http.StatusForbidden
-	case codeNotFound, codeStarting: // of a config, 300 says that there is none
+	case codeNotFound, codeStarting: // for a config query, 300 means not found
 		return http.StatusNotFound
 	case codeConflict, codeUnregistered, codeDisconnected:
 		return http.StatusConflict
@@ -177,7 +178,8 @@ func statusOf(err error) int {
 	}
 }
 
-// envelope packs an answer.
+// encodeEnvelope encodes a response payload of the given type: the common result fields, followed
+// by fields.
 func envelope(kind string, result, code int, msg string, fields any) mem.BufferSlice {
 	more, ok := fields.(pieces)
 	if !ok {
@@ -201,7 +203,7 @@ func envelope(kind string, result, code int, msg string, fields any) mem.BufferS
 	for _, piece := range more {
 		size += len(piece)
 	}
-	const small = 256 // bytes that are cheaper to copy than to refer to
+	const small = 256 // bytes; parts up to this size are cheaper to copy
 	var out mem.BufferSlice
 	b := (&Payload{Type: kind}).AppendHead(make([]byte, 0, min(size+len(kind)+16, small)), size)
 	b = append(b, head...)
@@ -216,7 +218,7 @@ func envelope(kind string, result, code int, msg string, fields any) mem.BufferS
 	return append(out, mem.SliceBuffer(append(b, tail...)))
 }
 
-// members returns the fields of an answer as JSON, beginning with a comma.
+// encodeFields encodes fields in the format of Raw.
 func members(fields any) ([]byte, error) {
 	switch f := fields.(type) {
 	case nil:
@@ -232,12 +234,13 @@ func members(fields any) ([]byte, error) {
 	return b[:len(b)-1], nil
 }
 
-// appendString appends s as JSON, without escapes for HTML.
+// appendString appends s to b as a JSON string. A string of printable ASCII that needs no escaping
+// is copied directly.
 func appendString(b []byte, s string) []byte {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' || c >= 0x7F || c == '"' || c == '\\' {
 			q, err := json.Marshal(s)
-			if err != nil { // a string always is JSON
+			if err != nil { // unreachable: every string can be encoded
 				return append(b, `""`...)
 			}
 			return append(b, q...)

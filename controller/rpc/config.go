@@ -12,15 +12,16 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// codeNoConfig is the errorCode of a query for what is not there; in other
-// answers the number means something else.
+// codeNoConfig is the errorCode of a query for a missing config. In other responses, the same
+// number means codeStarting.
 const codeNoConfig = 300
 
-// maxPacked is the largest content whose answer is kept, so that both fit into the smallest cache.
+// maxCachedContent is the size in bytes of the largest config whose encoded response is cached. The
+// content and the response must both fit in the smallest cache.
 const maxPacked = 128 << 10
 
-// Configs serves the configuration centre over gRPC: a thin adapter, as the one
-// of HTTP. It listens for connections on behalf of their clients.
+// Configs adapts the config service to gRPC. It also tracks which configs each connection listens
+// to.
 type Configs struct {
 	config    *config.Service
 	guard     *middleware.Guard
@@ -28,12 +29,12 @@ type Configs struct {
 	followers followers
 }
 
-// NewConfigs returns the adapter. Its Types go to New, and its Closed to OnClosed.
+// NewConfigs returns a Configs. Pass its Types to [New] and its Closed method to [Server.OnClosed].
 func NewConfigs(c *config.Service, g *middleware.Guard, log *slog.Logger) *Configs {
 	return &Configs{config: c, guard: g, log: log, followers: followers{of: map[*Conn]*follower{}}}
 }
 
-// Types returns the rows of the table of requests.
+// Types returns the config request types.
 func (s *Configs) Types() []Type {
 	may := func(do middleware.Action) middleware.Access {
 		return middleware.Access{Class: middleware.Client, Action: do, Resource: middleware.ConfigResource}
@@ -58,7 +59,7 @@ func (s *Configs) Types() []Type {
 	}
 }
 
-// configID is how requests name a config. Nil is a name that was left out.
+// configID holds the request fields that identify a config. A nil field was omitted by the client.
 type configID struct {
 	Head
 
@@ -90,7 +91,7 @@ func (r *configID) key() config.Key {
 	return config.Key{Tenant: config.Namespace(string(r.Tenant)), Group: textOf(r.Group), DataID: textOf(r.DataID)}
 }
 
-// missing returns which of the names was left out, "" if none was.
+// missingField returns the name of the first omitted required field, or "" if there is none.
 func (r *configID) missing() string {
 	switch {
 	case r.DataID == nil:
@@ -115,7 +116,7 @@ type configQuery struct {
 	Tag Text `json:"tag"`
 }
 
-// found is a config as it is answered. What is nil is left out.
+// configResponse holds the fields of a successful ConfigQueryResponse.
 type found struct {
 	Content      string  `json:"content"`
 	EncryptedKey *string `json:"encryptedDataKey,omitempty"`
@@ -126,15 +127,15 @@ type found struct {
 	Beta         bool    `json:"beta"`
 }
 
-// noConfig is what an answer without a config has beside its error.
+// noConfigResponse holds the fields of a failed ConfigQueryResponse.
 type noConfig struct {
 	Modified int64  `json:"lastModified"`
-	Tag      string `json:"tag,omitempty"` // that was asked for
+	Tag      string `json:"tag,omitempty"` // the requested tag
 	Beta     bool   `json:"beta"`
 }
 
-// query reads the copy that the client sees: by the address that it says it has,
-// or by the tag of the request alone.
+// handleQuery returns the version of a config that applies to the client. The version is selected
+// by the client's self-reported identity, or only by the request's tag if it has one.
 func (s *Configs) query(ctx context.Context, c *Call, r *configQuery) (any, error) {
 	if m := r.missing(); m != "" {
 		return nil, &RefusalError{Code: codeInternal, Msg: m + " is missing", Fields: noConfig{}}
@@ -151,8 +152,8 @@ func (s *Configs) query(ctx context.Context, c *Call, r *configQuery) (any, erro
 	if v.Gray != "" || len(v.Content) > maxPacked {
 		return foundOf(v, c.Conn.v3), nil
 	}
-	return Raw(s.config.Packed(v, func() []byte { // once for each change, as all clients get the same
-		b, _ := members(foundOf(v, false)) // of texts and numbers, always
+	return Raw(s.config.Packed(v, func() []byte { // encoded once per change and shared by all clients
+		b, _ := members(foundOf(v, false)) // strings and numbers always encode
 		return b
 	})), nil
 }
@@ -178,8 +179,8 @@ type configPublish struct {
 	More    map[string]*Text `json:"additionMap"`
 }
 
-// more returns an entry of additionMap, nil if it is missing or empty: SDKs send every
-// name, with an empty text for what is not set.
+// extraOrNil returns an entry of additionMap, or nil if it is missing or empty. SDKs send every
+// key, with an empty string for unset values.
 func (r *configPublish) more(name string) *string {
 	if t := r.More[name]; t != nil && *t != "" {
 		s := string(*t)
@@ -190,7 +191,7 @@ func (r *configPublish) more(name string) *string {
 
 func (r *configPublish) text(name string) string { return textOf(r.More[name]) }
 
-// publish writes a config, or the copy of it for addresses or a tag.
+// handlePublish publishes a config, or a canary version for a list of IP addresses or a tag.
 func (s *Configs) publish(ctx context.Context, c *Call, r *configPublish) (any, error) {
 	if m := r.missing(); m != "" {
 		return nil, &RefusalError{Code: codeParam, Msg: "invalid " + m + " : null"}
@@ -215,7 +216,7 @@ func (s *Configs) publish(ctx context.Context, c *Call, r *configPublish) (any, 
 	return nil, nil
 }
 
-// author returns the author of a write; named is the one in the request.
+// author returns the author to record for a write. named is the user name given in the request.
 func (s *Configs) author(c *Call, named string) config.Author {
 	a := config.Author{User: s.guard.Viewer(&c.Type.Access, c.User).Author(named), IP: c.Conn.ClientIP}
 	if a.User == "" {
@@ -233,9 +234,9 @@ type configRemove struct {
 	Tag Text `json:"tag"`
 }
 
-// remove removes a config, or the copy of it for a tag.
+// handleRemove deletes a config, or its canary version for a tag.
 func (s *Configs) remove(ctx context.Context, c *Call, r *configRemove) (any, error) {
-	const code = 0 // as Nacos has it, whatever went wrong
+	const code = 0 // Nacos uses 0 for every failed delete
 	if m := r.missing(); m != "" {
 		return nil, &RefusalError{Code: code, Msg: "invalid " + m + " : null"}
 	}
@@ -249,8 +250,8 @@ func (s *Configs) remove(ctx context.Context, c *Call, r *configRemove) (any, er
 	return nil, nil
 }
 
-// refusal converts a failure of the configuration centre to the request's own answer type,
-// which SDKs do not retry.
+// toRefusal converts a config service error to a RefusalError, which SDKs do not retry. It logs the
+// underlying cause, if any.
 func (s *Configs) refusal(code int, err error) error {
 	e, ok := errors.AsType[*service.Error](err)
 	if !ok {

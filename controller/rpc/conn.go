@@ -15,65 +15,66 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// Failures of a push.
+// Errors passed to the completion callback of a push.
 var (
 	errClosed  = errors.New("the connection is closed")
 	errNoAck   = errors.New("the client did not acknowledge in time")
 	errCrowded = errors.New("too many unacknowledged messages")
 )
 
-// maxPending bounds the unacknowledged messages of one connection.
+// maxPending limits the number of unacknowledged pushes per connection.
 const maxPending = 20_000
 
-// Conn is a connection whose client has identified itself.
+// Conn is a registered client connection, that is, one whose client has sent its setup request.
 type Conn struct {
-	ID       string // as the client knows it, and other clients see it
-	Remote   string // the address of the socket, with its port
-	ClientIP string // what the client takes for its address
-	Version  string // of the SDK, such as Nacos-Java-Client:v2.5.1
+	ID       string // the connection ID that clients see
+	Remote   string // the socket's remote host:port
+	ClientIP string // the address that the client reports for itself
+	Version  string // the SDK version, such as Nacos-Java-Client:v2.5.1
 	App      string
-	Tenant   string // the namespace, as it was spelled
+	Tenant   string // the namespace, as the client sent it
 	Labels   map[string]string
 	Created  time.Time
 
-	viewer    config.Viewer // decides which gray copies it reads
+	viewer    config.Viewer // selects the canary configs that the client receives
 	server    *Server
 	transport *transport
 	detach    func()
-	v3        bool // the client is answered as by Nacos 3.x, where that differs
+	v3        bool // respond like Nacos 3.x where it differs from 2.x
 
-	active  atomic.Int64 // unix ms of the last sign of life
-	blocked atomic.Int64 // unix ms since when one message is being sent, 0: none
-	reset   atomic.Int64 // unix ms of the last request to reconnect, 0: none
-	asked   atomic.Bool  // for a sign of life, and not answered yet
-	passed  int64        // the value of active that the registry has; only look uses it
+	active  atomic.Int64 // time of the last client activity, in Unix ms
+	blocked atomic.Int64 // start of the send in progress, in Unix ms; 0 if none
+	reset   atomic.Int64 // time of the last reconnect request, in Unix ms; 0 if none
+	asked   atomic.Bool  // a liveness probe is awaiting its response
+	passed  int64        // lastActive as last reported to the registry; used only by checkConn
 
 	tokens credentials.Set // named tokens that the connection has used
-	users  credentials.Set // users who have subscribed or listened on the connection
+	users  credentials.Set // users that have subscribed or listened on the connection
 
-	sending sync.Mutex // held while a message is sent
+	sending sync.Mutex // serializes sends and guards stream
 	stream  grpc.ServerStream
-	end     func() // ends the stream in good order
+	end     func() // ends the stream with status OK
 
 	mu     sync.Mutex // guards the following fields
 	closed bool
 	waits  unacked.Set
 }
 
-// Module returns the part of the server that the connection was made for: naming, config,
-// or any other label of its client.
+// Module returns the connection's "module" label. SDKs set it to "naming" or "config", but a client
+// may send any value.
 func (c *Conn) Module() string { return c.Labels["module"] }
 
-// Active returns when the client last gave a sign of life.
+// Active returns the time of the client's last activity.
 func (c *Conn) Active() time.Time { return time.UnixMilli(c.active.Load()) }
 
-// touch notes a sign of life.
+// touch records client activity.
 func (c *Conn) touch() { c.active.Store(time.Now().UnixMilli()) }
 
-// Push sends a request to the client: fields are its own members as JSON,
-// beginning with a comma, the last of them module. done is called once: with nil
-// when the client acknowledged it, else with why it did not, or not within wait.
-// It must not block. Push itself blocks while the connection takes no bytes.
+// Push sends a request of type kind to the client. The last field in fields must be "module". Push
+// blocks while the connection is not writable.
+//
+// The done callback is called exactly once and must not block. It receives nil if the client
+// acknowledges the push within timeout, and an error otherwise.
 func (c *Conn) Push(kind string, fields Raw, wait time.Duration, done func(error)) {
 	m := push.Message{Content: c.server.o.Hub.Content(kind, fields)}
 	c.send(m, wait, done)
@@ -91,7 +92,7 @@ func (c *Conn) Send(m push.Message) error {
 		case errors.Is(err, errNoAck), errors.Is(err, errRefused):
 			s.o.Stats.Failed()
 			s.o.Hub.Again(c.ID, m)
-		case errors.Is(err, errStale), errors.Is(err, errClosed): // a newer list is on its way, or the client has left
+		case errors.Is(err, errStale), errors.Is(err, errClosed): // superseded, or the client disconnected
 		default:
 			s.o.Stats.Failed()
 		}
@@ -102,7 +103,7 @@ func (c *Conn) Send(m push.Message) error {
 // Close implements push.Conn.
 func (c *Conn) Close() { c.server.unregister(c) }
 
-// send puts m on the stream and waits for its acknowledgement elsewhere.
+// send writes m to the stream. It does not wait for the acknowledgment; done receives the result.
 func (c *Conn) send(m push.Message, wait time.Duration, done func(error)) {
 	id := strconv.FormatInt(m.Seq, 10)
 	if err := c.expect(id, m.Key, wait, done); err != nil {
@@ -114,8 +115,8 @@ func (c *Conn) send(m push.Message, wait time.Duration, done func(error)) {
 	}
 }
 
-// expect notes that a message is on its way, before an acknowledgement can come.
-// An older message of the same key needs none any more.
+// addPending registers a push before it is written, so that its acknowledgment cannot arrive first.
+// An older pending push with the same key completes with errSuperseded.
 func (c *Conn) expect(id string, key any, wait time.Duration, done func(error)) error {
 	p := &unacked.Message{ID: id, Key: key, Due: time.Now().Add(wait), Done: done}
 	c.mu.Lock()
@@ -135,7 +136,8 @@ func (c *Conn) expect(id string, key any, wait time.Duration, done func(error)) 
 	return nil
 }
 
-// settle ends the wait for a message, if it is pending.
+// completePush removes the pending push with the given ID, if there is one, and passes err to its
+// callback.
 func (c *Conn) settle(id string, err error) {
 	c.mu.Lock()
 	p := c.waits.Take(id)
@@ -145,7 +147,7 @@ func (c *Conn) settle(id string, err error) {
 	}
 }
 
-// late returns what was not acknowledged in time, and forgets it.
+// popExpired removes and returns the pushes whose acknowledgment is overdue.
 func (c *Conn) late(now time.Time) (out []*unacked.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -157,7 +159,7 @@ func (c *Conn) late(now time.Time) (out []*unacked.Message) {
 	return out
 }
 
-// write sends one message. A connection that takes no bytes blocks it.
+// write sends one message. It blocks while the connection is not writable.
 func (c *Conn) write(m any) error {
 	c.sending.Lock()
 	defer c.sending.Unlock()
@@ -169,7 +171,7 @@ func (c *Conn) write(m any) error {
 	return c.stream.SendMsg(m)
 }
 
-// leave releases the stream, which ends.
+// detachStream stops using stream for pushes. It is called when the stream ends.
 func (c *Conn) leave(stream grpc.ServerStream) {
 	c.sending.Lock()
 	defer c.sending.Unlock()
@@ -178,7 +180,7 @@ func (c *Conn) leave(stream grpc.ServerStream) {
 	}
 }
 
-// abandon ends all waits; nothing is sent any more.
+// markClosed fails all pending and future pushes with errClosed.
 func (c *Conn) abandon() {
 	c.mu.Lock()
 	c.closed = true

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// bodies are requests of each kind as SDKs write them.
+// sampleBodies holds request bodies of each kind, as SDKs send them.
 var bodies = []string{
 	`{"headers":{},"namespace":"public","serviceName":"s","groupName":"G","type":"registerInstance","instance":{"ip":"10.0.0.1","port":80,` +
 		`"weight":1.0,"healthy":true,"enabled":true,"ephemeral":true,"clusterName":"DEFAULT","metadata":{"version":"1"},"ipDeleteTimeout":30000},"module":"naming"}`,
@@ -21,7 +21,8 @@ var bodies = []string{
 	`{"lockInstance":{"key":"k","expiredTime":-1},"receivedGroupKeys":["a","b"],"initializing":false}`,
 }
 
-// sameAsLibrary compares the decoder of T with encoding/json, and returns whether they took the body.
+// compareWithStdlib returns a function that fails the test if the decoder for T disagrees with
+// encoding/json, and reports whether the body was accepted.
 func sameAsLibrary[T any]() func(*testing.T, []byte) bool {
 	decode := decoder[T]()
 	return func(t *testing.T, body []byte) bool {

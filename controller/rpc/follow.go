@@ -12,17 +12,17 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// The times of a notification, as Nacos has them.
+// Timeouts and retry limits for config change notifications. The timing matches Nacos.
 const (
-	notifyWait = 3 * time.Second // for its acknowledgement
-	notifyStep = 2 * time.Second // by which the wait before a further try grows
-	maxNotify  = 50              // tries, after which the connection is given up
-	maxRemind  = 3               // notifications of one change for a client that acknowledges and does not fetch
+	notifyWait = 3 * time.Second // wait for the acknowledgment
+	notifyStep = 2 * time.Second // each retry waits this much longer
+	maxNotify  = 50              // after this many attempts, the connection is closed
+	maxRemind  = 3               // per change, for a client that acknowledges but does not fetch
 )
 
-// follower is a connection whose client listens to configs.
+// configClient holds the config listeners of one connection, and sends their notifications.
 //
-// Lock order: rounds.mu, then mu, then the locks of config.Cache.
+// The lock order is rounds.mu, then mu, then the locks of config.Cache.
 type follower struct {
 	conn   *Conn
 	cache  *config.Cache
@@ -30,18 +30,18 @@ type follower struct {
 	rounds *pace.Rounds[name]
 	client config.Client
 
-	listens atomic.Int32 // to how many configs
+	listens atomic.Int32 // len(listeners), readable without mu
 
-	mu      sync.Mutex // guards the following fields, and those of every following
+	mu      sync.Mutex // guards the following fields and the state of every configListener
 	closed  bool
 	all     map[name]*following
-	queue   []*following // pending notifications
-	telling bool         // a goroutine does so
+	queue   []*following // listeners waiting to be notified
+	telling bool         // a goroutine is draining queue
 }
 
-// name is a config as a client spells it. A notification does not distinguish a missing
-// tenant from an empty one. The instances of an application listen to the same configs, and share
-// their names.
+// configName is an interned config name, in the form that a client sent it. Interning saves memory
+// because all instances of an application listen to the same configs. A missing tenant and an empty
+// one are the same name, as notifications do not distinguish them.
 type name = unique.Handle[spelling]
 
 type spelling struct{ dataID, group, tenant string }
@@ -54,26 +54,27 @@ func (x *listenContext) name() name {
 	return unique.Make(spelling{string(x.DataID), string(x.Group), textOf(x.Tenant)})
 }
 
-// following is one config that a client listens to.
+// configListener is one client's subscription to one config.
 type following struct {
 	of     *follower
 	waiter config.Waiter
 	name   name
-	held   atomic.Pointer[string] // the digest that the client has reported
+	held   atomic.Pointer[string] // the MD5 that the client last reported
 	seat   pace.Seat
-	// deferred says that it was told "unchanged" while it was stale. An SDK may believe that answer
-	// over the notification that has overtaken it, so it is reminded as Go's is.
+	// deferred records that a listen response reported the config as unchanged although the client
+	// was stale. An SDK may trust that response over a notification that overtook it, so the client
+	// gets reminders, as the Go SDK does.
 	deferred atomic.Bool
 
-	user     unique.Handle[string] // who sent the last listen request
-	denied   bool                  // user has lost the permission, so notifications are suspended
+	user     unique.Handle[string] // the user who sent the last listen request
+	denied   bool                  // user lost read permission, so notifications are suspended
 	gone     bool
 	queued   bool
-	answered bool   // a listen request has named it as changed since its last turn
-	change   uint32 // counts the changes
-	tries    int    // to notify of the last change
+	answered bool   // a listen response has reported a change since the last turn
+	change   uint32 // incremented on each turn, to detect outdated retries
+	tries    int    // notifications sent for the latest change
 	again    *time.Timer
-	landed   func() // tells its round the end of the notification that is queued; may be nil
+	landed   func() // tells the round that the queued notification completed; may be nil
 }
 
 // Changed implements config.Listener.
@@ -88,8 +89,8 @@ func (w *following) Client() *config.Client { return &w.of.client }
 // Held implements config.Holder.
 func (w *following) Held() string { return *w.held.Load() }
 
-// follow records the client's digest of a config and subscribes it to changes. It reports
-// whether it was subscribed before, and ok unless there are too many.
+// addListener subscribes the client to a config, or updates its MD5 if it is already subscribed.
+// existed reports the latter case. ok is false if a listener limit is reached.
 func (f *follower) follow(x *listenContext, user unique.Handle[string]) (known, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -118,13 +119,14 @@ func (f *follower) follow(x *listenContext, user unique.Handle[string]) (known, 
 	return false, true
 }
 
-// authorize checks user's permission for w. The check is made with f.mu held, although the request
-// was admitted, because Reauthorize may have run in between.
+// authorize checks whether user may read w's config. The caller must hold f.mu. The check is
+// repeated after the request was authorized because Reauthorize may have run in between.
 func (f *follower) authorize(w *following, user unique.Handle[string]) {
 	w.user, w.denied = user, !f.conn.server.o.Guard.MayFollow(user.Value(), config.Resource(w.name.Value().key()))
 }
 
-// reauthorize checks all listeners again, and returns those that it has resumed.
+// reauthorize rechecks the permission of every listener, and returns the listeners that regained
+// it.
 func (f *follower) reauthorize() (resumed []*following) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -137,8 +139,9 @@ func (f *follower) reauthorize() (resumed []*following) {
 	return resumed
 }
 
-// defers reports whether a client that is stale again is left to its next notification. SDKs read
-// and listen for as long as they are told of a change, so each is told once for each turn.
+// shouldDefer reports whether a listen response should omit a stale config and leave it to the next
+// notification. SDKs keep fetching and listening while responses report changes, so each config is
+// reported only once per turn.
 func (f *follower) defers(x *listenContext) bool {
 	f.mu.Lock()
 	w := f.all[x.name()]
@@ -154,8 +157,8 @@ func (f *follower) defers(x *listenContext) bool {
 	return true
 }
 
-// notice returns the notification of a change of x, which has no content. A tenant that was
-// spelled "" is left out, as by Nacos.
+// changeNotification returns the fields of a change notification for x, which do not include the
+// content. Like Nacos, it omits an empty tenant.
 func notice(x spelling) Raw {
 	b := appendString(Raw(`,"dataId":`), x.dataID)
 	b = appendString(append(b, `,"group":`...), x.group)
@@ -165,7 +168,7 @@ func notice(x spelling) Raw {
 	return append(b, `,"module":"config"`...)
 }
 
-// forget ends the listening to a config.
+// removeListener unsubscribes the client from a config.
 func (f *follower) forget(x *listenContext) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -176,7 +179,7 @@ func (f *follower) forget(x *listenContext) {
 	}
 }
 
-// end stops what w does. f.mu is held.
+// stopListener cancels w's cache watch and retry timer. The caller must hold f.mu.
 func (f *follower) end(w *following) {
 	w.gone = true
 	w.waiter.Cancel()
@@ -187,7 +190,7 @@ func (f *follower) end(w *following) {
 	}
 }
 
-// close ends all listening.
+// close stops all listeners and ignores new ones.
 func (f *follower) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -198,7 +201,7 @@ func (f *follower) close() {
 	f.all, f.queue = nil, nil
 }
 
-// Turn implements pace.Listener. It resets the retries.
+// Turn implements pace.Listener. It resets the retry state.
 func (w *following) Turn(landed func()) bool {
 	f := w.of
 	f.mu.Lock()
@@ -216,7 +219,8 @@ func (w *following) Turn(landed func()) bool {
 	return true
 }
 
-// enqueue enqueues a notification for w. f.mu is held.
+// enqueue queues a notification for w, and starts a sender if none is running. The caller must hold
+// f.mu.
 func (f *follower) enqueue(w *following) {
 	if !w.queued {
 		w.queued = true
@@ -224,11 +228,12 @@ func (f *follower) enqueue(w *following) {
 	}
 	if !f.telling {
 		f.telling = true
-		f.conn.server.notices.Go(f.notify) // ends when nothing is left, or with the connection
+		f.conn.server.notices.Go(f.notify) // exits when the queue is empty
 	}
 }
 
-// notify sends what is queued. It blocks while the connection takes no bytes.
+// sendQueued sends notifications until the queue is empty. It blocks while the connection is not
+// writable.
 func (f *follower) notify() {
 	for {
 		f.mu.Lock()
@@ -253,11 +258,12 @@ func (f *follower) notify() {
 	}
 }
 
-// notified handles the result of a notification. An unacknowledged one is retried with backoff;
-// after the last try the connection counts as dead.
+// handleNotifyResult retries an unacknowledged notification with backoff, and closes the connection
+// after the last attempt.
 //
-// The Go SDK (2.3.5) acknowledges and then forgets a notification that arrives during its own listen
-// request, and stays stale for five minutes. It is reminded until it reports the present digest.
+// The Go SDK (2.3.5) acknowledges but drops a notification that arrives during its own listen
+// request, and then stays stale for five minutes. It therefore gets reminders, up to maxReminders,
+// until it reports the current MD5.
 func (f *follower) notified(w *following, change uint32, err error) {
 	if err == nil && !strings.HasPrefix(f.conn.Version, "Nacos-Go-Client") && !w.deferred.Load() || errors.Is(err, errClosed) {
 		return
@@ -265,13 +271,13 @@ func (f *follower) notified(w *following, change uint32, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
-	case w.gone || w.change != change: // a newer one is on its way
+	case w.gone || w.change != change: // removed, or superseded by a newer change
 	case err == nil && w.tries >= maxRemind:
 	case w.tries >= maxNotify:
-		go f.conn.Close() // which comes back here
+		go f.conn.Close() // closing leads back to f, which is locked
 	default:
 		w.again = time.AfterFunc(time.Duration(w.tries)*notifyStep, func() {
-			if f.rounds.Waits(&w.seat) { // its turn will do
+			if f.rounds.Waits(&w.seat) { // its pending turn will notify it
 				return
 			}
 			f.mu.Lock()
@@ -283,8 +289,8 @@ func (f *follower) notified(w *following, change uint32, err error) {
 	}
 }
 
-// isClosed reports whether the connection has ended. It is true before the callbacks of
-// OnClosed run.
+// isClosed reports whether the connection has closed. It becomes true before the OnClosed callbacks
+// run.
 func (c *Conn) isClosed() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

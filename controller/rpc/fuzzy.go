@@ -23,13 +23,14 @@ const (
 	codeMatches  = 50311
 )
 
-// Fuzzy serves fuzzy watches. Its Types go to New, and its Closed to OnClosed.
+// Fuzzy serves fuzzy watches, which subscribe to all configs or services that match a pattern. Pass
+// its Types to [New] and its Closed method to [Server.OnClosed].
 type Fuzzy struct {
 	Configs, Services *fuzzy.Hub
 	Guard             *middleware.Guard
 }
 
-// Types returns the rows of the table of requests.
+// Types returns the fuzzy watch request types.
 func (s Fuzzy) Types() []Type {
 	reads := func(kind string) middleware.Access {
 		return middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: kind, Each: true, Discovery: kind == auth.Naming}
@@ -42,7 +43,7 @@ func (s Fuzzy) Types() []Type {
 	}
 }
 
-// Closed ends the watches of a connection that is closed.
+// Closed cancels the watches of a closed connection.
 func (s Fuzzy) Closed(c *Conn) {
 	s.Configs.Disconnect(c.ID)
 	s.Services.Disconnect(c.ID)
@@ -57,12 +58,13 @@ type fuzzyRequest struct {
 	Initial Bool   `json:"initializing"`
 }
 
-// resource leaves the kind to the row.
+// resource returns the resource that the pattern covers. The handler fills in its kind from the
+// request type.
 func (r *fuzzyRequest) resource() auth.Resource {
 	return fuzzy.Parse(textOf(r.Pattern)).Parts.Resource("")
 }
 
-// watcher has what differs between configs and services.
+// fuzzyHandler handles fuzzy watch requests for either configs or services.
 type watcher struct {
 	hub   *fuzzy.Hub
 	guard *middleware.Guard
@@ -83,7 +85,7 @@ func (w watcher) watch(ctx context.Context, c *Call, r *fuzzyRequest) (_ any, er
 		err = w.begin(c, r, w.guard.Viewer(call.Access, c.User))
 	case r.Type == watchCancel:
 		w.hub.Cancel(c.Conn.ID, string(*r.Pattern))
-	case c.Type.Module == middleware.Naming: // for configs Nacos ignores other types
+	case c.Type.Module == middleware.Naming: // for configs, Nacos ignores an unknown watch type
 		err = unsupported(r.Type)
 	}
 	return nil, err
@@ -105,7 +107,7 @@ func (w watcher) begin(call *Call, r *fuzzyRequest, v auth.Viewer) error {
 		}
 	}
 	switch err := w.hub.Watch(q); {
-	case c.isClosed(): // Closed may have run already
+	case c.isClosed(): // Closed may already have run
 		w.hub.Disconnect(c.ID)
 		return errUnregistered
 	case errors.Is(err, fuzzy.ErrPatterns):
@@ -128,10 +130,11 @@ func parseServiceName(key string) (fuzzy.Name, bool) {
 	return fuzzy.Name{Namespace: namespace, Group: group, Name: service}, ok
 }
 
-// object is a push, or a part of one.
+// jsonObject is the body of a fuzzy watch push, or an element of one.
 type object map[string]any
 
-// batchOf returns a message that is not of the kind Changed, without its names.
+// batchHeader returns the fields of a sync push, except for the list of changes. m.Kind must not be
+// fuzzy.Changed.
 func batchOf(m fuzzy.Message, module string) object {
 	kind := [...]string{
 		fuzzy.Initial: "FUZZY_WATCH_INIT_NOTIFY", fuzzy.Finished: "FINISH_FUZZY_WATCH_INIT_NOTIFY", fuzzy.Difference: "FUZZY_WATCH_DIFF_SYNC_NOTIFY",
@@ -174,7 +177,7 @@ func sendServices(c *Conn, m fuzzy.Message) (err error) {
 		err = c.deliver("NamingFuzzyWatchSyncRequest", batch)
 	}
 	for i, x := range contexts {
-		// The Java SDK ignores the removals in a batch, so they follow one by one.
+		// The Java SDK ignores removals in a batch, so each removal is also sent on its own.
 		if err == nil && (m.Kind == fuzzy.Changed || m.Changes[i].Gone) {
 			x["syncType"], x["module"] = "FUZZY_WATCH_RESOURCE_CHANGED", moduleNaming
 			err = c.deliver("NamingFuzzyWatchChangeNotifyRequest", x)
@@ -183,7 +186,7 @@ func sendServices(c *Conn, m fuzzy.Message) (err error) {
 	return err
 }
 
-// deliver is Push that waits for the acknowledgement.
+// pushAndWait is like Push, but blocks until the push is acknowledged or fails.
 func (c *Conn) deliver(kind string, o object) error {
 	fields, err := members(o)
 	if err != nil {

@@ -7,19 +7,19 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// internalTypes returns the rows of what keeps connections going.
+// internalTypes returns the request types that SDKs use to open and check a connection.
 func (*Server) internalTypes() []Type {
 	anybody := middleware.Access{Class: middleware.Public}
 	return []Type{
-		Handle(Type{Name: typeServerCheck, Answer: "ServerCheckResponse", Access: anybody}, // answered before: see call
+		Handle(Type{Name: typeServerCheck, Answer: "ServerCheckResponse", Access: anybody}, // never called; see dispatch
 			func(context.Context, *Call, *Head) (any, error) { return nil, nil }),
 		Handle(Type{Name: "HealthCheckRequest", Answer: "HealthCheckResponse", Access: anybody},
 			func(context.Context, *Call, *Head) (any, error) { return nil, nil }),
 	}
 }
 
-// serverCheck returns the id of a client's connection, and announces that the server's
-// abilities will follow.
+// handleServerCheck returns the connection ID, and announces that the server supports ability
+// negotiation.
 func serverCheck(t *transport) (any, error) {
 	return struct {
 		ID        string `json:"connectionId"`
@@ -27,5 +27,5 @@ func serverCheck(t *transport) (any, error) {
 	}{t.id, true}, nil
 }
 
-// pack returns what Content.Wire needs.
+// encodeContent encodes a push. It is the encoder passed to push.Content.Wire.
 func (s *Server) pack(c *push.Content) []byte { return packed(c.Type, s.o.Self, c.Seq, c.Body) }

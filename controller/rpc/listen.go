@@ -17,19 +17,19 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// Bounds of listening. A client of Java listens to 3,000 configs over one
-// connection and opens another for more.
+// Limits on config listeners. The Java SDK listens to 3,000 configs per connection, and opens
+// another connection for more.
 const (
-	maxContexts = 10_000    // of one request
-	maxListened = 100_000   // of one connection
-	maxFollowed = 4_000_000 // of all connections, at some 150 bytes each
+	maxContexts = 10_000
+	maxListened = 100_000
+	maxFollowed = 4_000_000 // about 150 bytes each
 )
 
-// listenRequest has the configs that a client listens to, with its digest of each.
+// listenRequest lists the configs that a client listens to, each with the MD5 of the client's copy.
 type listenRequest struct {
 	Head
 
-	Listen   *Bool           `json:"listen"` // nil is true
+	Listen   *Bool           `json:"listen"` // false stops listening; nil means true
 	Contexts []listenContext `json:"configListenContexts"`
 }
 
@@ -66,8 +66,8 @@ func (r *listenRequest) resource() auth.Resource {
 	return r.Contexts[0].resource()
 }
 
-// spelled is a config in the words of a client, by which it knows it. No tenant
-// and an empty one are two spellings of the public namespace.
+// changedConfig identifies a changed config exactly as the client named it, so that the client
+// recognizes it. A missing tenant and an empty one both mean the public namespace.
 type spelled struct {
 	Group  string  `json:"group"`
 	DataID string  `json:"dataId"`
@@ -78,7 +78,8 @@ type listenAnswer struct {
 	Changed []spelled `json:"changedConfigs"`
 }
 
-// listen records the configs that a client listens to, and returns the stale ones.
+// handleListen adds or removes config listeners, and returns the configs whose client copy is
+// stale.
 func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, error) {
 	answer := listenAnswer{Changed: []spelled{}}
 	if len(r.Contexts) > maxContexts {
@@ -98,7 +99,7 @@ func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, e
 	for _, x := range contexts {
 		if r.Listen != nil && !*r.Listen {
 			f.forget(x)
-			if lags.Any() { // it will not fetch what it no longer wants
+			if lags.Any() { // the client will not fetch it, so it is no longer outdated
 				lags.Caught(f.client, x.key())
 			}
 			continue
@@ -113,7 +114,7 @@ func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, e
 			if !f.defers(x) {
 				answer.Changed = append(answer.Changed, x.spelled())
 			}
-			if known { // one that starts is behind nothing yet
+			if known { // a new listener does not count as outdated
 				lags.Told(f.client, k, string(x.MD5))
 			}
 		case lags.Any():
@@ -123,9 +124,9 @@ func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, e
 	return answer, nil
 }
 
-// permitted returns the configs of a request that the client may read: SDKs put all that an
-// application listens to into one, and it must be notified of its own whatever else it
-// names. If it may read none, the request is refused.
+// readableConfigs returns the configs in r that the client may read, or an error if it may read
+// none. SDKs batch all of an application's listeners into one request, so one denied config must
+// not block the others.
 func (s *Configs) permitted(ctx context.Context, c *Call, r *listenRequest) ([]*listenContext, error) {
 	if len(r.Contexts) == 0 {
 		return nil, c.admit(ctx, s.guard, r.resource())
@@ -158,7 +159,7 @@ func (x *listenContext) spelled() spelled {
 	return out
 }
 
-// Closed ends the listening of a connection that is closed.
+// Closed removes the config listeners of a closed connection.
 func (s *Configs) Closed(c *Conn) {
 	s.followers.mu.Lock()
 	f := s.followers.of[c]
@@ -185,7 +186,7 @@ func (s *Configs) Reauthorize() {
 	}
 }
 
-// Listening returns how many connections have clients that listen.
+// Listening returns the number of connections that listen to at least one config.
 func (s *Configs) Listening() int {
 	s.followers.mu.Lock()
 	defer s.followers.mu.Unlock()
@@ -198,21 +199,22 @@ func (s *Configs) Listening() int {
 	return n
 }
 
-// followers are the connections whose clients listen.
+// configClients tracks the connections that listen to configs.
 type followers struct {
-	count  atomic.Int64 // of what they listen to
+	count  atomic.Int64 // listeners across all connections
 	rounds pace.Rounds[name]
 
-	mu sync.Mutex // guards the following field
+	mu sync.Mutex // guards byConn
 	of map[*Conn]*follower
 }
 
-// get returns the follower of a connection, nil if that is closed.
+// getOrCreate returns the configClient for c, creating it if necessary. It returns nil if there is
+// none and c is closed.
 func (a *followers) get(c *Conn, cache *config.Cache) *follower {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	f := a.of[c]
-	if f == nil && !c.isClosed() { // what closes it comes here afterwards
+	if f == nil && !c.isClosed() { // if c closes after this check, Closed removes the entry
 		client := config.Client{Address: c.Remote, IP: c.ClientIP, App: c.App, Agent: c.Version, Labels: c.viewer.Labels, Transport: "grpc"}
 		f = &follower{conn: c, cache: cache, count: &a.count, rounds: &a.rounds, client: client, all: map[name]*following{}}
 		a.of[c] = f

@@ -15,15 +15,14 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/internal/socket"
 )
 
-// TLS returns the credentials of a server: the TLS of cfg, and with plain, beside
-// it on the same port, clients that do without, as Nacos serves them.
+// TLS returns server credentials for cfg. If plain is true, the same port also accepts plaintext
+// clients, as Nacos does.
 func TLS(cfg *tls.Config, plain bool) credentials.TransportCredentials {
 	return socket.TLS(cfg, plain, handshake)
 }
 
-// transport is one HTTP/2 connection, from its accept to its end. Its address
-// carries it to the calls that come over it: that they share it is all that
-// makes them one client's.
+// transport is one accepted HTTP/2 connection. Handlers find it through the peer address of a call.
+// Sharing a transport is the only thing that ties calls to one client.
 type transport struct {
 	socket.Conn
 
@@ -32,15 +31,15 @@ type transport struct {
 	server *Server
 	once   sync.Once
 
-	refused atomic.Int64 // unix ms of the first health check before its setup
-	readers atomic.Int32 // of its streams
+	refused atomic.Int64 // time of the first health check before setup, in Unix ms
+	readers atomic.Int32 // number of open bidirectional streams
 
 	mu   sync.Mutex // guards the following fields
-	conn *Conn      // nil: not registered
+	conn *Conn      // nil until the client is registered
 	gone bool
 }
 
-// address is the remote address of a transport.
+// transportAddr is a remote address that links back to its transport.
 type address struct {
 	net.Addr
 
@@ -50,14 +49,15 @@ type address struct {
 // RemoteAddr implements net.Conn.
 func (t *transport) RemoteAddr() net.Addr { return t.remote }
 
-// Close implements net.Conn. It removes the connection's client, whichever side closes.
+// Close implements net.Conn. It unregisters the client, regardless of which side closed the
+// connection.
 func (t *transport) Close() error {
 	err := t.Conn.Close()
 	t.once.Do(func() { t.server.ended(t) })
 	return err
 }
 
-// listener makes transports of connections.
+// listener paces new connections and wraps each in a transport.
 type listener struct {
 	net.Listener
 
@@ -69,7 +69,7 @@ type listener struct {
 func (l *listener) Accept() (net.Conn, error) {
 	l.admission.Await()
 	c, err := l.Listener.Accept()
-	for err == nil && l.server.drained() { // SDKs try their next server
+	for err == nil && l.server.drained() { // SDKs then try their next server
 		_ = c.Close()
 		c, err = l.Listener.Accept()
 	}
@@ -82,12 +82,12 @@ func (l *listener) Accept() (net.Conn, error) {
 	return t, nil
 }
 
-// nextID returns the id of a connection: when it came and from where, as Nacos makes it.
-// The time is advanced if that is needed for ids to differ. That includes those of other nodes,
-// which a proxy may reach from the same port in the same millisecond: each node has its own times.
+// nextID returns a connection ID in the Nacos format, time_host_port. The time is advanced as
+// needed to keep IDs unique across the cluster. A proxy may reach two nodes from the same port in
+// the same millisecond, so each node uses only times that equal its index modulo the node count.
 func (s *Server) nextID(remote string, now time.Time) string {
 	host, port, err := net.SplitHostPort(remote)
-	if err != nil { // a connection in memory has no port
+	if err != nil { // an in-memory connection has no port
 		host, port = strings.NewReplacer("#", "_", "\x00", "_").Replace(remote), "0"
 	}
 	place, nodes := 0, 1

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// Two clients with one id would be one client to the cluster, and one of them would lose its instances.
+// The cluster would treat two clients with the same ID as one, and one of them would lose its
+// instances.
 func TestIDsDifferBetweenNodes(t *testing.T) {
 	const nodes, each = 3, 100
 	ids, now := map[string]bool{}, time.Now()

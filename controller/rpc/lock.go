@@ -20,16 +20,17 @@ const (
 	lockRenew   = "RENEW"
 )
 
-// Locks serves distributed locks. Its Types go to New, and its Closed to OnClosed.
+// Locks serves distributed locks. Pass its Types to [New] and its Closed method to
+// [Server.OnClosed].
 type Locks struct{ Service *lock.Service }
 
-// Types returns the rows of the table of requests.
+// Types returns the lock request type.
 func (s Locks) Types() []Type {
 	writes := middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: auth.Lock}
 	return []Type{Handle(Type{Name: typeLock, Answer: "LockOperationResponse", Access: writes, Failed: lockAnswer{}}, s.operate)}
 }
 
-// Closed ends the waits of a connection that is closed.
+// Closed cancels the pending lock waits of a closed connection.
 func (s Locks) Closed(c *Conn) { s.Service.Disconnect(c.ID) }
 
 type lockRequest struct {
@@ -40,8 +41,8 @@ type lockRequest struct {
 		Key   Text `json:"key"`
 		Kind  Text `json:"lockType"`
 		Lease *Int `json:"expiredTime"`
-		Owner Text `json:"owner"`    // of the 3.3 SDK
-		Wait  *Int `json:"waitTime"` // which that always sends
+		Owner Text `json:"owner"`    // sent by the 3.3 SDK
+		Wait  *Int `json:"waitTime"` // always sent by the 3.3 SDK
 	} `json:"lockInstance"`
 }
 
@@ -55,9 +56,9 @@ type lockAnswer struct {
 type lockDetail struct {
 	Success  bool   `json:"success"`
 	Holds    int64  `json:"reentrantCount"`
-	Position int    `json:"waitPosition"` // from 0; -1: the caller does not wait
+	Position int    `json:"waitPosition"` // zero-based; -1 if the caller is not queued
 	Error    string `json:"errorMessage,omitempty"`
-	Token    int64  `json:"fencingToken,omitempty"` // Nacos has none
+	Token    int64  `json:"fencingToken,omitempty"` // a Pharos extension
 }
 
 func (s Locks) operate(ctx context.Context, c *Call, r *lockRequest) (_ any, err error) {
@@ -67,7 +68,7 @@ func (s Locks) operate(ctx context.Context, c *Call, r *lockRequest) (_ any, err
 	q, out := r.request(c.Conn, c.User), lock.Outcome{Done: true}
 	switch r.Operation {
 	case lockAcquire:
-		if out, err = s.Service.Acquire(ctx, q); c.Conn.isClosed() { // Closed may have run already
+		if out, err = s.Service.Acquire(ctx, q); c.Conn.isClosed() { // Closed may already have run
 			s.Service.CancelWait(q)
 		}
 	case lockRenew:
@@ -82,7 +83,7 @@ func (s Locks) operate(ctx context.Context, c *Call, r *lockRequest) (_ any, err
 		err = errBody
 	}
 	if service.Is(err, service.Unavailable) && (r.Operation == lockRenew || !errors.Is(err, lock.ErrUnknown)) {
-		return nil, err // SDKs retry it, which is safe
+		return nil, err // SDKs retry this error, which is safe here
 	}
 	return r.answer(out), refused(err, lockAnswer{})
 }
@@ -101,7 +102,7 @@ func (r *lockRequest) answer(out lock.Outcome) lockAnswer {
 func (r *lockRequest) request(c *Conn, user string) lock.Request {
 	k, owner := lock.Key{Kind: string(r.Lock.Kind), Name: string(r.Lock.Key)}, string(r.Lock.Owner)
 	unnamed := c.ID
-	if k.Kind == lock.Simple { // its holder has to be able to release it over a later connection
+	if k.Kind == lock.Simple { // the holder must be able to release it after reconnecting
 		unnamed = cmp.Or(c.ClientIP, hostOf(c.Remote))
 	}
 	return lock.Request{
@@ -110,7 +111,8 @@ func (r *lockRequest) request(c *Conn, user string) lock.Request {
 	}
 }
 
-// millis converts without overflow: Java says "for ever" with Long.MAX_VALUE.
+// millisToDuration converts n milliseconds to a duration. It clamps n, because Java clients send
+// Long.MAX_VALUE to mean forever.
 func millis(n *Int) time.Duration {
 	if n == nil {
 		return 0
@@ -118,7 +120,7 @@ func millis(n *Int) time.Duration {
 	return time.Duration(min(max(*n, -1), 1<<40)) * time.Millisecond
 }
 
-// lockIsFree queues the notification of a waiter.
+// notifyLockAvailable queues a push that tells a waiting client that the lock is free.
 func (c *Conn) lockIsFree(k lock.Key, owner string) {
 	b := appendString(Raw(`,"lockKey":`), k.Name)
 	b = appendString(append(b, `,"lockType":`...), k.Kind)

@@ -11,10 +11,10 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Metrics counts and times the requests of every type.
+// Metrics records request counts and durations by request type.
 type Metrics struct{ seconds *prometheus.HistogramVec }
 
-// NewMetrics registers the metrics of gRPC.
+// NewMetrics registers the gRPC metrics with reg.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:    "pharos_grpc_requests_seconds",
@@ -25,7 +25,8 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 	return m
 }
 
-// served returns the series of a type's successes, which is looked up once and not for each request.
+// successObserver returns a function that yields the histogram for successful requests of a type.
+// The label lookup happens once, on first use.
 func (m *Metrics) served(kind string) func() prometheus.Observer {
 	return sync.OnceValue(func() prometheus.Observer { return m.seconds.WithLabelValues(kind, "0") })
 }
@@ -38,7 +39,7 @@ func (m *Metrics) observe(t *Type, err error, took time.Duration) {
 	m.seconds.WithLabelValues(t.Name, strconv.Itoa(errorCode(err))).Observe(took.Seconds())
 }
 
-// errorCode returns the code that a caller receives.
+// errorCode returns the errorCode that the client receives for err.
 func errorCode(err error) int {
 	if r, ok := errors.AsType[*RefusalError](err); ok {
 		return r.Code

@@ -14,23 +14,23 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// Labels of connections, by which Nacos's SDKs say what they are for.
+// Values of the "module" label, with which an SDK declares the purpose of a connection.
 const (
-	moduleNaming = "naming" // their clients publish and subscribe
+	moduleNaming = "naming" // the client registers and subscribes to services
 	moduleConfig = "config"
 )
 
-// The operations of an InstanceRequest and similar requests.
+// Values of the "type" field in instance requests.
 const (
 	registerInstance   = "registerInstance"
 	deregisterInstance = "deregisterInstance"
 	batchRegister      = "batchRegisterInstance"
 )
 
-// Naming answers the requests of service discovery.
+// Naming adapts service discovery to gRPC.
 type Naming struct{ naming *naming.Service }
 
-// Types returns the rows of service discovery.
+// Types returns the service discovery request types.
 func (s *Naming) Types() []Type {
 	row := func(name, answer string, action middleware.Action) Type {
 		return Type{
@@ -48,11 +48,11 @@ func (s *Naming) Types() []Type {
 	}
 }
 
-// typed returns the answer to a registration.
+// instanceResponse returns the response to an instance request, which echoes the operation.
 func typed(kind Text) Raw { return appendString(append(make(Raw, 0, 32), `,"type":`...), string(kind)) }
 
-// instance registers or deregisters an ephemeral instance: the type of the request decides
-// that, not the instance's flag.
+// handleInstance registers or deregisters an ephemeral instance. The request type makes the
+// instance ephemeral; its own ephemeral flag is ignored.
 func (s *Naming) instance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
@@ -72,8 +72,7 @@ func (s *Naming) instance(ctx context.Context, c *Call, r *instanceRequest) (any
 	return typed(r.Type), lost(c, err)
 }
 
-// batch publishes several instances in the place of all that the connection
-// published for the service before.
+// handleBatch replaces all instances that the connection has registered for the service.
 func (s *Naming) batch(ctx context.Context, c *Call, r *batchRequest) (any, error) {
 	k, err := r.named()
 	switch {
@@ -95,7 +94,8 @@ func (s *Naming) batch(ctx context.Context, c *Call, r *batchRequest) (any, erro
 	return typed(batchRegister), lost(c, err)
 }
 
-// persistent registers or deregisters a persistent instance, which outlives the connection.
+// handlePersistentInstance registers or deregisters a persistent instance, which outlives the
+// connection.
 func (s *Naming) persistent(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
 	k, err := r.named()
 	if err != nil {
@@ -113,7 +113,7 @@ func (s *Naming) persistent(ctx context.Context, c *Call, r *instanceRequest) (a
 	return typed(r.Type), err
 }
 
-// unsuitable returns the error for an unknown operation or a missing instance.
+// operationError returns the error for an unknown operation or a missing instance.
 func (r *instanceRequest) unsuitable() error {
 	switch {
 	case r.Type != registerInstance && r.Type != deregisterInstance:
@@ -130,7 +130,8 @@ func unsupported(kind Text) error {
 	return &ThrownError{codeParam, codeParam, "Unsupported request type " + bounded(string(kind))}
 }
 
-// lost converts the error of a connection that is not for naming, or has ended meanwhile.
+// convertDisconnected converts naming.ErrDisconnected to the Nacos error, and returns other errors
+// unchanged. The error occurs if the connection has closed or is not a naming connection.
 func lost(c *Call, err error) error {
 	if !errors.Is(err, naming.ErrDisconnected) {
 		return err
@@ -141,8 +142,8 @@ func lost(c *Call, err error) error {
 	}
 }
 
-// queryService lists instances. Of a service without a name or a group there are none, and
-// the answer omits the names that the request omits.
+// handleServiceQuery returns the instances of a service. If the service name or group is missing or
+// empty, the list is empty.
 func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any, error) {
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
 		return c.Conn.spell(nil, nameless(&r.serviceName, string(r.Cluster))), nil
@@ -156,7 +157,8 @@ func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any,
 	}, false))), nil
 }
 
-// nameless returns the answer about a service that has no full name.
+// emptyServiceInfo returns a response without instances. It omits the names that the request
+// omitted.
 func nameless(r *serviceName, clusters string) Raw {
 	b := Raw(`,"serviceInfo":{`)
 	if r.Service != nil {
@@ -171,7 +173,8 @@ func nameless(r *serviceName, clusters string) Raw {
 	return append(b, `,"checksum":"","allIPs":false,"reachProtectionThreshold":false,"valid":true}`...)
 }
 
-// serviceInfo returns the two parts of an answer with a list of instances.
+// serviceInfo returns a response with an instance list in two parts: a head with the current time,
+// and the shared body of a.
 func serviceInfo(a *naming.Answer) (head, list []byte) {
 	const name = `,"serviceInfo":`
 	head = append(make([]byte, 0, len(name)+len(`{"lastRefTime":1732100000123,`)), name...)
@@ -180,14 +183,15 @@ func serviceInfo(a *naming.Answer) (head, list []byte) {
 
 const typeNotify = "NotifySubscriberRequest"
 
-// Notify returns the notification of a service: the type and the fields for Conn.Push.
+// Notify returns the type and fields of the push that notifies a subscriber of a service change.
+// Pass them to [Conn.Push].
 func Notify(info []byte) (kind string, fields []byte) {
 	const head, tail = `,"serviceInfo":`, `,"module":"naming"`
 	b := make([]byte, 0, len(head)+len(info)+len(tail))
 	return typeNotify, append(append(append(b, head...), info...), tail...)
 }
 
-// names is the answer with a list of services.
+// serviceListResponse holds one page of service names and the total count.
 type names struct {
 	Count int      `json:"count"`
 	Names []string `json:"serviceNames"`
@@ -204,7 +208,7 @@ func (s *Naming) listServices(_ context.Context, c *Call, r *listRequest) (any, 
 	return names{total, first[min(int64(page-1)*int64(size), int64(len(first))):]}, nil
 }
 
-// app returns the application that the client reports.
+// app returns the application name that the client reports, or "unknown".
 func (c *Call) app() string {
 	if app := c.Header("app"); app != "" {
 		return app
@@ -212,12 +216,12 @@ func (c *Call) app() string {
 	return "unknown"
 }
 
-// caller returns the client as intentions know it.
+// caller returns the identity that intentions are evaluated against.
 func (c *Call) caller() naming.Caller {
 	return naming.Caller{Address: hostOf(c.Conn.Remote), User: c.User, App: cmp.Or(c.Header("app"), c.Conn.Labels["AppName"])}
 }
 
-// mayDiscover returns the refusal of a client that the intentions of a service deny.
+// checkIntentions returns an error if the service's intentions deny the caller.
 func (c *Call) mayDiscover(k naming.Key) error {
 	if gate := c.Conn.server.o.Intentions; gate.Covers(k) {
 		if err := gate.Admit(k, c.caller()); err != nil {
@@ -227,7 +231,7 @@ func (c *Call) mayDiscover(k naming.Key) error {
 	return nil
 }
 
-// subscribe subscribes the connection to a service, or unsubscribes it, and returns the
+// handleSubscribe subscribes the connection to a service, or unsubscribes it, and returns the
 // current instances.
 func (s *Naming) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
 	k, err := r.named()

@@ -10,7 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// serviceName names the service of a naming request. A missing name is nil.
+// serviceName holds the request fields that identify a service. A nil field was omitted by the
+// client.
 type serviceName struct {
 	Head
 
@@ -19,7 +20,7 @@ type serviceName struct {
 	Group     *Text `json:"groupName"`
 }
 
-// key returns the service. The default namespace is the public one.
+// key returns the service key. The namespace defaults to the public one.
 func (r *serviceName) key() naming.Key {
 	ns := strings.TrimSpace(string(r.Namespace))
 	if ns == "" {
@@ -28,7 +29,7 @@ func (r *serviceName) key() naming.Key {
 	return naming.Key{Namespace: ns, Group: textOf(r.Group), Service: textOf(r.Service)}
 }
 
-// named is key, with both names required.
+// requiredKey is like key, but returns an error if the service name or group is blank.
 func (r *serviceName) named() (naming.Key, error) {
 	k := r.key()
 	for _, n := range []struct{ name, value string }{{"serviceName", k.Service}, {"groupName", k.Group}} {
@@ -55,7 +56,7 @@ func (r *serviceName) check(*limits) error {
 	return legal.Group(k.Group)
 }
 
-// checkClusters checks a list of clusters.
+// checkClusters validates a comma-separated list of cluster names.
 func checkClusters(csv string) error {
 	for c := range strings.SplitSeq(csv, ",") {
 		if err := legal.Cluster(c); err != nil {
@@ -120,7 +121,7 @@ type listRequest struct {
 	PageSize Int `json:"pageSize"`
 }
 
-// resource returns the group: no service is named.
+// resource returns the whole group, because a list request names no service.
 func (r *listRequest) resource() auth.Resource {
 	k := r.key()
 	return auth.Resource{Namespace: k.Namespace, Group: k.Group, Kind: "naming"}
@@ -141,7 +142,8 @@ func (r *subscribeRequest) check(l *limits) error {
 	return checkClusters(textOf(r.Clusters))
 }
 
-// instance is an instance as clients send it. What they leave out has a default.
+// instance is the wire form of a service instance. SetDefaults supplies the values of omitted
+// fields.
 type instance struct {
 	ID        Text            `json:"instanceId"`
 	IP        Text            `json:"ip"`
@@ -187,7 +189,7 @@ func (i *instance) check(l *limits) error {
 	return nil
 }
 
-// registration returns a user's persistent registration of i for k.
+// registration converts i to a persistent registration for service k, made by user.
 func (i *instance) registration(k naming.Key, by string) naming.Registration {
 	r := naming.Registration{
 		Key: k, IP: string(i.IP), Port: uint16(min(max(i.Port, 0), 65535)), Cluster: textOf(i.Cluster),
@@ -195,16 +197,16 @@ func (i *instance) registration(k naming.Key, by string) naming.Registration {
 		ShowID: true, ID: i.id(k), AnyWeight: true, By: by,
 	}
 	if len(i.Metadata) > 0 {
-		if b, err := json.Marshal(i.Metadata); err == nil { // of texts, always
+		if b, err := json.Marshal(i.Metadata); err == nil { // a map of strings always encodes
 			r.Metadata = string(b)
 		}
 	}
 	return r
 }
 
-// id returns the instanceId that the client has chosen, or that Nacos makes in an odd way:
-// before the cluster has its default, and with the service that the instance names. It is
-// "" for one that is made as for all others.
+// id returns the instanceId if it differs from the standard form, and "" otherwise. It differs if
+// the client chose it, or because of a Nacos quirk: Nacos builds the ID before applying the default
+// cluster name, and uses the service name inside the instance.
 func (i *instance) id(k naming.Key) string {
 	if i.ID != "" {
 		return string(i.ID)

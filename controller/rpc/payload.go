@@ -11,17 +11,17 @@ import (
 
 var errPayload = errors.New("message is not a Payload")
 
-// Payload is the one message of the protocol: a request, an answer or a push.
+// Payload is the protocol's only message. It carries a request, a response or a push.
 type Payload = message.Payload
 
-// ParsePayload reads a message. The body shares b's memory.
+// ParsePayload decodes a Payload from its protobuf encoding. The returned Body aliases b.
 func ParsePayload(b []byte) (Payload, error) { return message.ParsePayload(b) }
 
-// wire is a payload that is packed already.
+// encodedPayload is a Payload that is already in protobuf encoding.
 type wire []byte
 
-// codec puts payloads on the wire. The protocol has this one message, so no
-// generated code and no registry of descriptors is needed for it.
+// codec is the gRPC codec for payloads. The protocol has only one message, so it needs no generated
+// code or descriptor registry.
 type codec struct{}
 
 // Name implements encoding.CodecV2.
@@ -35,7 +35,7 @@ func (codec) Marshal(v any) (mem.BufferSlice, error) {
 	case wire:
 		return mem.BufferSlice{mem.SliceBuffer(v)}, nil
 	case *Payload:
-		const overhead = 64 // of the tags and the type
+		const overhead = 64 // estimated bytes for the tags and the type name
 		return mem.BufferSlice{mem.SliceBuffer(v.Append(make([]byte, 0, len(v.Body)+overhead)))}, nil
 	default:
 		return nil, fmt.Errorf("%w: %T", errPayload, v)
@@ -49,7 +49,7 @@ func (codec) Unmarshal(data mem.BufferSlice, v any) (err error) {
 		return fmt.Errorf("%w: %T", errPayload, v)
 	}
 	if len(data) == 1 {
-		if b, ok := data[0].(mem.SliceBuffer); ok { // not of a pool, so it needs no copy
+		if b, ok := data[0].(mem.SliceBuffer); ok { // not pooled, so it is safe to keep without a copy
 			*p, err = ParsePayload(b)
 			return err
 		}

@@ -30,7 +30,8 @@ func TestPayloadThereAndBack(t *testing.T) {
 	}
 }
 
-// TestPayloadOfOthers reads messages as other implementations may write them.
+// TestParsePayloadEdgeCases parses malformed messages, and valid encodings that other
+// implementations may produce.
 func TestPayloadOfOthers(t *testing.T) {
 	for _, c := range []struct {
 		name, in string
@@ -58,7 +59,7 @@ func TestPayloadOfOthers(t *testing.T) {
 	}
 }
 
-// manyHeaders are n headers of six bytes, each with another two-letter name.
+// manyHeaders returns n encoded headers of six bytes each, with distinct two-character names.
 func manyHeaders(n int) string {
 	var b strings.Builder
 	for i := range n {

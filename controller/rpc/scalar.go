@@ -6,19 +6,20 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc/message"
 )
 
-// Text is a text that may come as a number or a boolean, and as null.
+// Text is a string that also accepts a JSON number, boolean or null.
 type Text = message.Text
 
-// Int is a whole number that may come as a text.
+// Int is an integer that also accepts a JSON string.
 type Int = message.Int
 
-// Float is a number that may come as a text.
+// Float is a floating-point number that also accepts a JSON string.
 type Float = message.Float
 
-// Bool may come as a text.
+// Bool is a boolean that also accepts a JSON string or number.
 type Bool = message.Bool
 
-// decoder returns what reads the body of a request into an empty T.
+// newDecoder returns a function that decodes a request body into a zero T, and reports failures as
+// Nacos errors.
 func decoder[T any]() func(body []byte, v *T) error {
 	decode := message.Decoder[T]()
 	return func(body []byte, v *T) error {

@@ -25,45 +25,49 @@ import (
 	"github.com/pharos-registry/pharos/service/usage"
 )
 
-// Times of the protocol, as Nacos has them.
+// Connection timeouts. Those that belong to the protocol match Nacos.
 const (
-	// idle is the silence after which a client is probed.
+	// idleTimeout is how long a client may be inactive before it is probed.
 	idle = 20 * time.Second
-	// detection is how long it may take to answer.
+	// probeTimeout is how long a client has to respond to a probe.
 	detection = 5 * time.Second
-	// stuck is how long a connection may take no bytes.
+	// writeTimeout is how long a send may block before the client is disconnected.
 	stuck = 5 * time.Minute
-	// resetWait is how long a client may take to acknowledge that it goes.
+	// resetTimeout is how long a client has to acknowledge a request to reconnect.
 	resetWait = 3 * time.Second
-	// lastWords is how long the end of a stream has to arrive before its connection
-	// is closed.
+	// closeGracePeriod is how long a transport stays open after its stream ends, so that the final
+	// frames reach the client.
 	lastWords = 200 * time.Millisecond
-	// watchEvery is how often connections are looked at.
+	// monitorInterval is how often all connections are checked.
 	watchEvery = 500 * time.Millisecond
-	// handshake bounds the beginning of a connection.
+	// handshakeTimeout limits the TLS and HTTP/2 handshakes.
 	handshake = 10 * time.Second
 )
 
-// maxStreams bounds the calls of one connection that are under way at once; a
-// client waits with more. SDKs send some hundreds.
+// maxStreams limits the concurrent calls per connection; a client queues further calls. SDKs make a
+// few hundred.
 const maxStreams = 1024
 
-// Sizes in bytes.
+// Buffer and window sizes, in bytes.
 const (
-	// readBuffer comes from a pool while there are bytes to read.
+	// readBufferSize is the size of a pooled buffer, which is held only while there is data to
+	// read.
 	readBuffer = 4 << 10
-	// tlsBuffer is used instead with TLS, and stays with each connection. Larger frames bypass it.
+	// tlsBufferSize replaces readBufferSize with TLS, where each connection keeps its buffer.
+	// Larger frames bypass it.
 	tlsBuffer = 1 << 10
-	// writeBuffer comes from a pool, but in a fan-out all connections hold one at once.
+	// writeBufferSize is small because, although the buffers are pooled, every connection holds one
+	// during a fan-out.
 	writeBuffer = 4 << 10
-	// flowWindow is fixed, as that of Nacos. To adapt it, gRPC would follow each request by a ping.
+	// flowWindowSize is the flow control window, which is fixed as in Nacos. With a dynamic window,
+	// gRPC would send a ping after each request.
 	flowWindow = 1 << 20
 )
 
-// Options are what a Server needs. All but Off are required unless noted otherwise.
+// Options configures a Server. All fields except Off are required unless noted otherwise.
 type Options struct {
 	Queries *usage.Queries
-	// Intentions say who may see a service.
+	// Intentions decides which callers may look up a service.
 	Intentions *intention.Gate
 
 	Naming *naming.Service
@@ -73,32 +77,32 @@ type Options struct {
 	Guard    *middleware.Guard
 	Audit    *audit.Log
 	Metrics  *Metrics
-	Requests *middleware.Metrics // counts all requests, whatever they came by
+	Requests *middleware.Metrics // request counters shared with the other protocols
 	Observer middleware.Observer
 	Log      *slog.Logger
 
-	Self  string            // the address that others know this server by
-	Ready func() error      // why configs are not served yet; nil: they are
-	Off   middleware.Module // switched off; Core: none
+	Self  string            // this server's advertised address
+	Ready func() error      // returns an error until configs can be served; nil means always ready
+	Off   middleware.Module // the disabled module; Core disables nothing
 
-	Place func() (i, of int) // of this node among the members; nil: it is alone
+	Place func() (i, of int) // this node's index and the node count; nil for a single node
 
-	Drained    *atomic.Bool // while it is set, new connections are closed; nil: never
-	Evacuating *atomic.Bool // has the effect of Drained; it is set by the node itself, not by an operator
+	Drained    *atomic.Bool // while true, new connections are closed; may be nil
+	Evacuating *atomic.Bool // like Drained, but set by the node itself rather than an operator
 
-	MaxMessage       int // bytes
-	MaxMetadata      int // characters of the metadata of one instance
+	MaxMessage       int // limit on a received message, in bytes
+	MaxMetadata      int // limit on one instance's metadata, in characters
 	NoParamCheck     bool
-	AckTimeout       time.Duration // of pushes
-	KeepAliveTime    time.Duration // silence before the server pings
+	AckTimeout       time.Duration // how long a client has to acknowledge a push
+	KeepAliveTime    time.Duration // idle time before the server sends a ping
 	KeepAliveTimeout time.Duration
-	PermitKeepAlive  time.Duration                    // the shortest interval at which clients may ping
-	Credentials      credentials.TransportCredentials // nil: without TLS
-	Leave            time.Duration                    // for clients to go elsewhere when the server stops
+	PermitKeepAlive  time.Duration                    // the minimum interval between client pings
+	Credentials      credentials.TransportCredentials // nil disables TLS
+	Leave            time.Duration                    // how long shutdown waits for clients to move to other nodes
 }
 
-// Server serves SDKs of the gRPC generation. Its connections are bounded by the
-// listener it is given.
+// Server is the gRPC server for Nacos SDKs. It does not limit the number of connections; the
+// listener passed to Serve must do that.
 type Server struct {
 	o      Options
 	types  map[string]*Type
@@ -110,15 +114,16 @@ type Server struct {
 	readAck   func([]byte, *ack) error
 
 	stopping atomic.Bool
-	tasks    sync.WaitGroup // goroutines that clean up after connections
-	notices  push.Pacer     // of changed configs
+	tasks    sync.WaitGroup // goroutines that clean up closed connections
+	notices  push.Pacer     // runs the senders of config change notifications
 	closed   []func(*Conn)
 
 	mu    sync.Mutex // guards conns
 	conns map[string]*Conn
 }
 
-// New returns a Server with its own rows and more. It fails if a row declares no access.
+// New returns a Server that handles the connection and naming request types, plus those in more. It
+// returns an error if a type is incomplete, lacks an access rule or is declared twice.
 func New(o Options, more ...Type) (*Server, error) {
 	s := &Server{o: o, types: map[string]*Type{}, conns: map[string]*Conn{}, limits: limits{metadata: o.MaxMetadata}}
 	s.readSetup, s.readAck = decoder[setup](), decoder[ack]()
@@ -163,7 +168,7 @@ func New(o Options, more ...Type) (*Server, error) {
 	return s, nil
 }
 
-// Types returns the rows, in no order.
+// Types returns the registered request types in no particular order.
 func (s *Server) Types() []*Type {
 	out := make([]*Type, 0, len(s.types))
 	for _, t := range s.types {
@@ -172,15 +177,15 @@ func (s *Server) Types() []*Type {
 	return out
 }
 
-// OnClosed registers fn, which is called after the end of each connection. It must not
-// block. Call it before Serve.
+// OnClosed registers fn to be called after each connection closes. fn must not block. OnClosed must
+// be called before Serve.
 func (s *Server) OnClosed(fn func(*Conn)) { s.closed = append(s.closed, fn) }
 
-// Serve takes connections of l until ctx ends. Then it asks clients to go
-// elsewhere, and closes those that stay.
+// Serve accepts connections on l until ctx is canceled. It then asks clients to reconnect to
+// another node, and closes the connections that remain after Options.Leave.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	failed := make(chan error, 1)
-	go func() { failed <- s.grpc.Serve(&listener{Listener: l, server: s}) }() // ended by Stop
+	go func() { failed <- s.grpc.Serve(&listener{Listener: l, server: s}) }() // exits on Stop
 	err := s.watch(ctx, failed)
 	s.stopping.Store(true)
 	if e := l.Close(); err == nil && e != nil && !errors.Is(e, net.ErrClosed) {
@@ -194,11 +199,12 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	return err
 }
 
-// sendAway asks all clients to go elsewhere and waits until they have.
+// drainClients asks all clients to reconnect to another node, and waits up to Options.Leave for
+// them to disconnect.
 func (s *Server) sendAway(ctx context.Context) {
 	all := s.Connections()
 	for _, c := range all {
-		go c.Reset("") // ends when the connection does, at the latest
+		go c.Reset("") // returns no later than when the connection closes
 	}
 	if len(all) == 0 {
 		return
@@ -216,12 +222,12 @@ func (s *Server) sendAway(ctx context.Context) {
 	}
 }
 
-// drained reports whether clients are being sent to other nodes.
+// isDraining reports whether clients are being sent to other nodes.
 func (s *Server) drained() bool {
 	return s.o.Drained != nil && s.o.Drained.Load() || s.o.Evacuating != nil && s.o.Evacuating.Load()
 }
 
-// starting returns why nothing is served yet.
+// checkStarted returns errStarting if neither naming nor config is ready.
 func (s *Server) starting() error {
 	if s.o.Naming.Ready() || s.o.Ready == nil {
 		return nil
@@ -232,7 +238,7 @@ func (s *Server) starting() error {
 	return nil
 }
 
-// register registers a connection. It reports false if its transport has ended.
+// register adds c to the server. It returns false if c's transport is closed or already has a Conn.
 func (s *Server) register(c *Conn) bool {
 	c.touch()
 	t := c.transport
@@ -252,13 +258,13 @@ func (s *Server) register(c *Conn) bool {
 	return true
 }
 
-// unregister ends a connection in good order: its stream first.
+// disconnect closes c gracefully, by ending its stream before its transport.
 func (s *Server) unregister(c *Conn) {
 	c.end()
 	s.close(c.transport)
 }
 
-// close closes a transport once its last messages have had time to arrive.
+// closeAfterGrace closes t after closeGracePeriod.
 func (s *Server) close(t *transport) {
 	time.AfterFunc(lastWords, func() {
 		if err := t.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
@@ -267,11 +273,12 @@ func (s *Server) close(t *transport) {
 	})
 }
 
-// moveTime is how long after a request to reconnect the end of a connection counts as a move.
+// moveWindow is how long after a reconnect request a disconnect counts as a move to another node
+// rather than a lost client.
 const moveTime = 10 * time.Second
 
-// ended cleans up after a transport. It is called once for each, by the goroutine that
-// closed it, so it works in another one.
+// handleTransportClosed unregisters the client of a closed transport. It is called once per
+// transport by the goroutine that closed it, so the cleanup runs in a new goroutine.
 func (s *Server) ended(t *transport) {
 	t.mu.Lock()
 	c := t.conn
@@ -301,8 +308,7 @@ func (s *Server) ended(t *transport) {
 	})
 }
 
-// Connections returns the connections whose clients have identified themselves, in the
-// order of their ids.
+// Connections returns the registered connections, sorted by ID.
 func (s *Server) Connections() []*Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -319,15 +325,15 @@ func (s *Server) Connections() []*Conn {
 	return out
 }
 
-// Count counts the connections.
+// Count returns the number of registered connections.
 func (s *Server) Count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.conns)
 }
 
-// CountByModule counts the connections by Conn.Module. Clients choose that label, so any
-// but naming and config counts as "unknown".
+// CountByModule returns the number of connections for each [Conn.Module]. Clients choose that
+// label, so any value other than "naming" and "config" counts as "unknown".
 func (s *Server) CountByModule() map[string]int {
 	by := map[string]int{moduleNaming: 0, moduleConfig: 0, "unknown": 0}
 	s.mu.Lock()
@@ -342,7 +348,7 @@ func (s *Server) CountByModule() map[string]int {
 	return by
 }
 
-// Connection returns the connection of an id, nil if there is none.
+// Connection returns the connection with the given ID, or nil if there is none.
 func (s *Server) Connection(id string) *Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -367,6 +373,6 @@ func (s *Server) Has(id string) bool { return s.Connection(id) != nil }
 // Redirect implements nodes.Clients.
 func (s *Server) Redirect(id, to string) {
 	if c := s.Connection(id); c != nil {
-		go c.Reset(to) // ends with the connection, at the latest
+		go c.Reset(to) // returns no later than when the connection closes
 	}
 }

@@ -25,14 +25,14 @@ var (
 	errStale   = errors.New("superseded by a newer message")
 )
 
-// maxLabels bounds what is kept of a connection's labels: their number, and the
-// bytes of each key and value.
+// Limits on the labels stored per connection: their number, and the bytes in each key and value.
+// The excess is dropped.
 const (
 	maxLabels = 64
 	maxLabel  = 1024
 )
 
-// setup is the first payload of a stream.
+// setupRequest is a ConnectionSetupRequest, the first message on a stream.
 type setup struct {
 	Head
 
@@ -42,7 +42,7 @@ type setup struct {
 	Abilities map[string]Bool `json:"abilityTable"`
 }
 
-// ack is a client's acknowledgement of a push.
+// pushAck is a client's acknowledgment of a push.
 type ack struct {
 	ResultCode *Int `json:"resultCode"`
 	ErrorCode  Int  `json:"errorCode"`
@@ -50,8 +50,8 @@ type ack struct {
 	RequestID  Text `json:"requestId"`
 }
 
-// transportOf returns the HTTP/2 connection that a call came over, nil if it came by a
-// listener that is not ours.
+// transportOf returns the transport that a call arrived on, or nil if the call did not come through
+// this package's listener.
 func transportOf(ctx context.Context) *transport {
 	p, ok := peer.FromContext(ctx)
 	if !ok {
@@ -64,37 +64,38 @@ func transportOf(ctx context.Context) *transport {
 	return a.of
 }
 
-// biStream serves the stream of a connection until either side ends it. That
-// ends no connection: it lives as long as its transport.
+// serveStream serves a bidirectional stream until either side ends it. The Conn outlives the stream
+// and closes only with its transport.
 //
-// It never returns, as that would end the stream. It hands the stream to a goroutine whose stack has
-// no frames of gRPC's server, and so takes 4 KB at rest instead of 8.
+// On success serveStream exits its goroutine instead of returning, because returning would end the
+// stream. It hands the stream to a new goroutine without gRPC's server frames, whose idle stack is
+// 4 KB instead of 8 KB.
 func (s *Server) biStream(stream grpc.ServerStream) error {
 	t := transportOf(stream.Context())
 	open, ok := grpc.ServerTransportStreamFromContext(stream.Context()).(ender)
 	if t == nil || !ok {
 		return errClosed
 	}
-	if t.readers.Add(1) > maxStreams { // gRPC counts only handlers
+	if t.readers.Add(1) > maxStreams { // gRPC's own limit counts only running handlers
 		t.readers.Add(-1)
 		return errCrowded
 	}
-	go (&reader{server: s, transport: t, stream: stream, open: open}).run() // ends with the stream
+	go (&reader{server: s, transport: t, stream: stream, open: open}).run() // exits when the stream ends
 	runtime.Goexit()
 	return nil
 }
 
-// ender is the method by which gRPC ends the stream of a handler that has returned.
+// statusWriter is the method that gRPC calls to end a stream after its handler returns.
 type ender interface{ WriteStatus(*status.Status) error }
 
-// client returns the connection that is registered on t.
+// client returns the Conn registered on t, or nil.
 func (t *transport) client() *Conn {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.conn
 }
 
-// reader takes what a client sends on its stream.
+// streamReader receives the setup request and the acknowledgments on a client's stream.
 type reader struct {
 	server    *Server
 	transport *transport
@@ -102,8 +103,8 @@ type reader struct {
 	open      ender
 }
 
-// end ends the stream in good order, and so run. It does not block.
-func (x *reader) end() { _ = x.open.WriteStatus(status.New(codes.OK, "")) } // it fails only if the transport has ended
+// endStream ends the stream with status OK, which makes run return. It does not block.
+func (x *reader) end() { _ = x.open.WriteStatus(status.New(codes.OK, "")) } // fails only if the transport is closed
 
 func (x *reader) run() {
 	x.read()
@@ -117,12 +118,12 @@ func (x *reader) run() {
 func (x *reader) read() {
 	for {
 		var p Payload
-		if err := x.stream.RecvMsg(&p); err != nil { // the client's end, or that of the transport
+		if err := x.stream.RecvMsg(&p); err != nil { // the stream or the transport has closed
 			return
 		}
 		if p.Type == typeSetup {
 			goOn := make(chan bool)
-			go func() { goOn <- x.setUp(&p) }() // it needs a larger stack, which this goroutine would keep
+			go func() { goOn <- x.setUp(&p) }() // avoids growing this long-lived goroutine's stack
 			if !<-goOn {
 				return
 			}
@@ -130,14 +131,15 @@ func (x *reader) read() {
 		}
 		c := x.transport.client()
 		if c == nil {
-			continue // it has to identify itself first
+			continue // ignore messages before the setup request
 		}
 		c.touch()
 		x.acknowledge(c, &p)
 	}
 }
 
-// setUp registers the connection, unless it is; false ends the stream.
+// handleSetup registers the connection if it is not registered yet. It returns false if the stream
+// should end.
 func (x *reader) setUp(p *Payload) bool {
 	s := x.server
 	var r setup
@@ -145,7 +147,8 @@ func (x *reader) setUp(p *Payload) bool {
 		s.o.Log.Debug("failed to decode connection setup request", "address", x.transport.remote.String(), "error", err)
 		return true
 	}
-	// The Go SDK registers and subscribes again only once, right after it has connected.
+	// Reject a naming client until naming is ready. The Go SDK restores its registrations and
+	// subscriptions only once, right after it connects.
 	early := r.Labels["module"] == moduleNaming && s.o.Off != middleware.Naming && !s.o.Naming.Ready()
 	if early || s.starting() != nil || s.stopping.Load() {
 		s.close(x.transport)
@@ -165,8 +168,8 @@ func (x *reader) setUp(p *Payload) bool {
 	return true
 }
 
-// tellAbilities sends what this server can do beyond the first 2.x. Without it an SDK that
-// has asked would give the connection up.
+// sendAbilities sends the server's ability table. An SDK that sent its own table drops the
+// connection if it does not receive one.
 func (x *reader) tellAbilities(c *Conn) {
 	body := `{"headers":{},"abilityTable":` + x.server.abilities(c) + `,"module":"internal"}`
 	ack := &Payload{Type: typeSetupAck, ClientIP: x.server.o.Self, Body: []byte(body)}
@@ -198,8 +201,8 @@ func (x *reader) newConn(p *Payload, r *setup) *Conn {
 
 func bounded(s string) string { return s[:min(len(s), maxLabel)] }
 
-// acknowledge takes the answer to a push. Its type means nothing: SDKs mix them
-// up. What answers no push is ignored.
+// handleAck completes the push that p acknowledges, and ignores any other message. It disregards
+// p.Type because SDKs mix up the response types.
 func (x *reader) acknowledge(c *Conn, p *Payload) {
 	var a ack
 	if err := x.server.readAck(p.Body, &a); err != nil || a.RequestID == "" {

@@ -11,31 +11,31 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Type is a row of the table of requests: what a type is called, what it is
-// answered with, who may send it, and what it does. It is made by Handle.
+// Type describes a request type: its name, response type, access rule and handler. Use [Handle] to
+// create one.
 type Type struct {
-	Name   string            // of the request
-	Answer string            // type of its answers, refusals too
-	Module middleware.Module // a function mode switches it off
-	Access middleware.Access // Public needs no login
-	Failed any               // members that refusals in the own type have, too
+	Name   string            // the request type name
+	Answer string            // the response type name, also used for a RefusalError
+	Module middleware.Module // the type is not served if this module is disabled
+	Access middleware.Access // class Public requires no authentication
+	Failed any               // extra response fields for a rejected request
 
 	parse  func(body []byte) (Request, error)
 	do     func(context.Context, *Call, Request) (any, error)
 	served func() prometheus.Observer
 }
 
-// Request is the body of a request, read.
+// Request is a decoded request body.
 type Request interface {
-	// head returns the members that every request has.
+	// head returns the fields common to all requests.
 	head() *Head
-	// check checks its names and lengths, with the limits of Nacos.
+	// validate checks names and lengths against the Nacos limits.
 	check(l *limits) error
-	// resource returns what the request touches, for the permission of its row.
+	// resource returns the resource that the request accesses, for the permission check.
 	resource() auth.Resource
 }
 
-// Head is what every request has. Requests embed it.
+// Head holds the fields common to all requests. Request structs embed it.
 type Head struct {
 	Headers   map[string]Text `json:"headers"`
 	RequestID Text            `json:"requestId"`
@@ -45,30 +45,30 @@ func (h *Head) head() *Head           { return h }
 func (*Head) check(*limits) error     { return nil }
 func (*Head) resource() auth.Resource { return auth.Resource{} }
 
-// limits are the settings of check.
+// limits holds the configurable limits for Request.validate.
 type limits struct {
-	metadata int // characters of the metadata of one instance
+	metadata int // characters per instance
 }
 
-// Call is one request on its way to its handler.
+// Call holds the state of one request while it is handled.
 type Call struct {
 	Conn *Conn
 	Type *Type
-	User string // the caller, "" if no login is needed
+	User string // the authenticated user; "" if authentication is not required
 
-	// Before and After are digests of what a write replaced and left, for the
-	// audit log. The handler sets them.
+	// Before and After are digests of the content before and after a write. The handler sets them
+	// for the audit log.
 	Before, After string
 
 	payload *Payload
 	request Request
 }
 
-// Header returns a header by its case-insensitive name: one of the payload, or else of the
-// body, where some SDKs put it. It is "" if there is none.
+// Header returns the value of a header, or "" if it is missing. The name is case-insensitive.
+// Header checks the payload metadata first and then the request body, where some SDKs put headers.
 func (c *Call) Header(name string) string {
 	if v, ok := c.payload.Headers[name]; ok {
-		return strings.Clone(v) // or who keeps one would keep all
+		return strings.Clone(v) // all headers share one string, which v would keep alive
 	}
 	for k, v := range c.payload.Headers {
 		if strings.EqualFold(k, name) {
@@ -83,9 +83,9 @@ func (c *Call) Header(name string) string {
 	return ""
 }
 
-// Handle completes a row with its handler. What that returns becomes the
-// answer: nil, a struct, Raw or Done for success; a RefusalError, a ThrownError or any
-// other error for failure.
+// Handle returns t with do as its handler. The handler's result becomes the response. On success it
+// returns nil, a struct, a [Raw] or a [Done]. On failure it returns a [RefusalError], a
+// [ThrownError] or any other error.
 func Handle[R any, P interface {
 	*R
 	Request
@@ -106,7 +106,7 @@ func Handle[R any, P interface {
 	return t
 }
 
-// Check reports what is wrong with a row.
+// Check returns an error if t lacks an access rule, a name, a response type or a handler.
 func (t *Type) Check() error {
 	a := t.Access
 	switch {
@@ -118,9 +118,9 @@ func (t *Type) Check() error {
 	return nil
 }
 
-// peerOnly are the types that servers of Nacos send each other. Nodes of Pharos have their
-// own protocol, so the sender is never a peer.
-var peerOnly = map[string]bool{ //nolint:gochecknoglobals // a table
+// peerOnlyTypes holds the request types that Nacos servers send to each other. Pharos nodes use
+// their own protocol, so these are always rejected.
+var peerOnly = map[string]bool{ //nolint:gochecknoglobals // read-only table
 	"DistroDataRequest":              true,
 	"MemberReportRequest":            true,
 	"ServerReloadRequest":            true,

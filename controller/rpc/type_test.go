@@ -10,8 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware"
 )
 
-// TestEveryTypeDeclaresItsAccess walks the table: what asks for no permission is
-// on this short list.
+// TestEveryTypeDeclaresItsAccess checks that only the listed request types are public.
 func TestEveryTypeDeclaresItsAccess(t *testing.T) {
 	public := []string{"ServerCheckRequest", "HealthCheckRequest"}
 	s, err := rpc.New(rpc.Options{}, rpc.NewConfigs(nil, nil, nil).Types()...)
@@ -38,7 +37,7 @@ func TestEveryTypeDeclaresItsAccess(t *testing.T) {
 	}
 }
 
-// A row that does not say who may send it stops the start.
+// New must reject a type that has no access rule, is incomplete or is a duplicate.
 func TestTypeWithoutAccessIsRefused(t *testing.T) {
 	do := func(context.Context, *rpc.Call, *rpc.Head) (any, error) { return nil, nil }
 	client := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource}

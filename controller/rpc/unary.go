@@ -19,12 +19,12 @@ import (
 
 const typeServerCheck = "ServerCheckRequest"
 
-// noType answers a request of an unknown type.
-var noType = Type{Name: "unknown", Answer: typeError} //nolint:gochecknoglobals // a row
+// unknownType stands in for an unregistered request type.
+var noType = Type{Name: "unknown", Answer: typeError} //nolint:gochecknoglobals // read-only
 
-// unary is the gRPC handler of Request/request. The status is always OK: errors are in the
-// payload.
-func (s *Server) unary(_ any, ctx context.Context, dec func(any) error, _ grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // grpc's order
+// serveUnary is the gRPC handler for Request/request. Once the payload is decoded the gRPC status
+// is always OK, and errors are reported in the response payload.
+func (s *Server) unary(_ any, ctx context.Context, dec func(any) error, _ grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // gRPC dictates the parameter order
 	reserveStack(0)
 	c := &Call{payload: new(Payload)}
 	if err := dec(c.payload); err != nil {
@@ -33,8 +33,8 @@ func (s *Server) unary(_ any, ctx context.Context, dec func(any) error, _ grpc.U
 	return s.answer(ctx, c), nil
 }
 
-// reserveStack gives the new goroutine of a call 8 KB of stack while that has few frames, which are
-// cheap to move. The workers of gRPC cannot be used for it: each open stream would keep one.
+// reserveStack grows a call's new goroutine to 8 KB of stack while the stack is shallow and cheap
+// to copy. gRPC's worker pool would avoid the growth, but each open stream would occupy a worker.
 //
 //go:noinline
 func reserveStack(i int) byte {
@@ -42,7 +42,8 @@ func reserveStack(i int) byte {
 	return frame[i]
 }
 
-// answer answers a request, also if it fails.
+// handleRequest dispatches a request and returns the encoded response. It also recovers from
+// panics, logs failures and records metrics.
 func (s *Server) answer(ctx context.Context, c *Call) (out mem.BufferSlice) {
 	began := time.Now()
 	t := s.types[c.payload.Type]
@@ -71,8 +72,8 @@ func (s *Server) answer(ctx context.Context, c *Call) (out mem.BufferSlice) {
 	return t.reply(v, err)
 }
 
-// call calls the handler of a request after all checks, in the order of Nacos, so that a
-// request with several faults gets the same error as there.
+// dispatch runs the connection checks, decodes the request and calls its handler. The checks follow
+// the Nacos order, so a request with several problems gets the same error as from Nacos.
 func (s *Server) call(ctx context.Context, t *Type, c *Call) (any, error) {
 	p := c.payload
 	if peerOnly[p.Type] {
@@ -89,7 +90,7 @@ func (s *Server) call(ctx context.Context, t *Type, c *Call) (any, error) {
 		return nil, errUnregistered
 	}
 	c.Type, c.Conn = t, tr.client()
-	if t.Name == typeServerCheck { // before there is a connection; its body is not looked at
+	if t.Name == typeServerCheck { // precedes setup, and its body is ignored
 		return serverCheck(tr)
 	}
 	if c.Conn == nil {
@@ -106,7 +107,7 @@ func (s *Server) call(ctx context.Context, t *Type, c *Call) (any, error) {
 	return s.guarded(ctx, c)
 }
 
-// observed is guarded with a span and the slow log.
+// invokeTraced wraps invoke with a trace span and the slow request log.
 func (s *Server) observed(ctx context.Context, c *Call) (any, error) {
 	ctx, end := s.o.Observer.Call(ctx, c.about(c.request.resource()))
 	v, err := s.guarded(ctx, c)
@@ -114,7 +115,7 @@ func (s *Server) observed(ctx context.Context, c *Call) (any, error) {
 	return v, err
 }
 
-// guarded checks the parameters and the caller, runs the handler, and writes the audit log.
+// invoke validates the request, authorizes the caller, runs the handler and writes the audit log.
 func (s *Server) guarded(ctx context.Context, c *Call) (v any, err error) {
 	t := c.Type
 	if !s.o.NoParamCheck {
@@ -136,12 +137,13 @@ func (s *Server) guarded(ctx context.Context, c *Call) (v any, err error) {
 	return t.do(ctx, c, c.request)
 }
 
-// admit asks whether the client may do to r what its request is for.
+// authorize returns an error unless the caller may perform the request's action on r.
 func (c *Call) admit(ctx context.Context, g *middleware.Guard, r auth.Resource) error {
 	return c.admitAs(ctx, g, c.about(r))
 }
 
-// admitAs is admit for a call that about has returned.
+// authorizeCall is like authorize for a call built by guardCall. It sets c.User, and records the
+// named token that was used.
 func (c *Call) admitAs(ctx context.Context, g *middleware.Guard, call *middleware.Call) (err error) {
 	if c.User, err = g.Admit(ctx, call); err == nil {
 		c.Conn.tokens.Add(call.Named)
@@ -149,21 +151,21 @@ func (c *Call) admitAs(ctx context.Context, g *middleware.Guard, call *middlewar
 	return err
 }
 
-// trackUser makes the connection close when the caller's user is deleted, so that a later user of
-// the same name cannot resume its subscriptions.
+// trackUser arranges for the connection to close if the calling user is deleted, so that a new user
+// with the same name cannot resume its subscriptions.
 func (c *Call) trackUser() {
 	if c.Conn.server.o.Guard.EnforcesClients() {
 		c.Conn.users.Add(c.User)
 	}
 }
 
-// about returns c as a Guard needs it.
+// guardCall describes c and the resource r for the middleware.
 func (c *Call) about(r auth.Resource) *middleware.Call {
 	return &middleware.Call{Name: c.Type.Name, Access: &c.Type.Access, Resource: r, Header: c.Header, Remote: c.Conn.Remote}
 }
 
-// forbidden returns the refusal of a caller without permission. It has the request's own
-// type, which makes Java clients log in again.
+// toForbidden converts an authorization error to a RefusalError with code 403. Receiving it in the
+// request's own response type makes Java clients log in again.
 func forbidden(t *Type, err error) error {
 	p, ok := errors.AsType[*middleware.PageError](err)
 	if !ok {
@@ -172,7 +174,7 @@ func forbidden(t *Type, err error) error {
 	return &RefusalError{Code: codeForbidden, Msg: p.Msg, Fields: t.Failed}
 }
 
-// awake returns an error if a module is not ready yet.
+// checkModuleReady returns errStarting if t's module is not ready yet.
 func (s *Server) awake(t *Type) error {
 	switch {
 	case t.Module == middleware.Naming && !s.o.Naming.Ready(),
@@ -183,8 +185,7 @@ func (s *Server) awake(t *Type) error {
 	}
 }
 
-// record writes what happened to the audit log: writes of configs, and calls that
-// were denied.
+// writeAudit records config writes and denied requests in the audit log. It ignores other requests.
 func (s *Server) record(c *Call, err error) {
 	a := c.Type.Access
 	r, ok := errors.AsType[*RefusalError](err)
@@ -212,10 +213,12 @@ func (s *Server) record(c *Call, err error) {
 	}
 }
 
-// unregistered returns the error for a request on a connection that was not set up. The SDKs of
-// Python (2.x) and Go (2.3.5) can miss the end of their stream, and take a health check that fails
-// with 3xx for a success: after a restart they would never connect again. Python's is known by its
-// agent, Go's by asking again.
+// unregisteredError returns the error for a request on a connection without a setup request.
+//
+// The Python (2.x) and Go (2.3.5) SDKs can miss the end of their stream, and treat a 3xx health
+// check response as success, so they would never reconnect after a server restart. They get code
+// 500 instead. The Python SDK is recognized by its user agent, and the Go SDK by repeating the
+// health check.
 func unregistered(ctx context.Context, t *Type, over *transport) error {
 	if t.Name != "HealthCheckRequest" {
 		return errUnregistered

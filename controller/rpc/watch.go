@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// watch watches the connections until ctx ends or the server fails.
+// monitor checks all connections periodically until ctx is canceled or the server fails.
 func (s *Server) watch(ctx context.Context, failed <-chan error) error {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
@@ -25,7 +25,7 @@ func (s *Server) watch(ctx context.Context, failed <-chan error) error {
 	}
 }
 
-// snapshot is Connections in no order.
+// snapshot is like Connections but does not sort.
 func (s *Server) snapshot() []*Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -36,8 +36,8 @@ func (s *Server) snapshot() []*Conn {
 	return out
 }
 
-// look expires unacknowledged messages, probes a silent client, and disconnects one that
-// does not answer or read, or whose named token or user no longer exists.
+// checkConn expires c's overdue pushes and probes the client if it is idle. It disconnects a client
+// that does not respond, has stopped reading, or whose named token or user no longer exists.
 func (s *Server) look(c *Conn, now time.Time) {
 	for _, p := range c.late(now) {
 		p.Done(errNoAck)
@@ -54,23 +54,23 @@ func (s *Server) look(c *Conn, now time.Time) {
 		return
 	}
 	active := c.active.Load()
-	if active != c.passed { // here, so that no request pays for it
+	if active != c.passed { // reported here to keep it off the request path
 		c.passed = active
 		s.o.Naming.Alive(c.ID, active)
 	}
 	silent := time.Duration(ms-active) * time.Millisecond
 	switch {
 	case silent < idle:
-	case silent >= idle+2*detection && c.asked.Load(): // the question itself did not get out
+	case silent >= idle+2*detection && c.asked.Load(): // the probe itself could not be sent
 		s.unregister(c)
 	case c.asked.CompareAndSwap(false, true):
-		go c.Push("ClientDetectionRequest", Raw(`,"module":"internal"`), detection, func(err error) { // ends with the connection, at the latest
+		go c.Push("ClientDetectionRequest", Raw(`,"module":"internal"`), detection, func(err error) { // returns no later than when the connection closes
 			if err == nil {
 				c.touch()
 				c.asked.Store(false)
 				return
 			}
-			if time.Now().UnixMilli()-c.active.Load() < idle.Milliseconds() { // it has spoken meanwhile
+			if time.Now().UnixMilli()-c.active.Load() < idle.Milliseconds() { // the client has been active since the probe
 				c.asked.Store(false)
 				return
 			}
@@ -80,8 +80,8 @@ func (s *Server) look(c *Conn, now time.Time) {
 	}
 }
 
-// Reset asks the client to go to another server: one at that address, ip:port, if
-// it knows it, else any. It blocks while the connection takes no bytes.
+// Reset asks the client to reconnect to another server. The client prefers the ip:port in to if it
+// knows that server, and otherwise picks any. Reset blocks while the connection is not writable.
 func (c *Conn) Reset(to string) {
 	c.reset.Store(time.Now().UnixMilli())
 	fields := Raw(nil)
@@ -91,10 +91,10 @@ func (c *Conn) Reset(to string) {
 		fields = appendString(append(fields, `,"connectionId":`...), c.ID)
 	}
 	fields = append(fields, `,"module":"internal"`...)
-	c.Push("ConnectResetRequest", fields, resetWait, func(error) {}) // one that does not go stays
+	c.Push("ConnectResetRequest", fields, resetWait, func(error) {}) // a client that ignores it stays connected
 }
 
-// packed returns a push as it is sent, with the id that its acknowledgement has.
+// encodePush encodes a push payload. seq becomes the requestId that the acknowledgment echoes.
 func packed(kind, self string, seq int64, fields []byte) []byte {
 	body := make([]byte, 0, len(fields)+64)
 	body = append(body, `{"headers":{},"requestId":"`...)

@@ -14,8 +14,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// TestOverLoopback sends through real sockets, from a hub to many subscribers,
-// and is acknowledged by all.
+// TestOverLoopback pushes from a hub to many subscribers over real sockets, and expects all to
+// acknowledge.
 func TestOverLoopback(t *testing.T) {
 	const subscribers = 300
 	stats := &push.Stats{}
@@ -53,7 +53,7 @@ func TestOverLoopback(t *testing.T) {
 	defer cancel()
 
 	hub.Changed(topic)
-	// What a full socket has dropped is sent again after ten seconds.
+	// A datagram dropped by a full socket buffer is resent after ten seconds.
 	for range subscribers {
 		if p := wait.Receive(t, "a push to each subscriber", got); p.Data != `{"name":"G@@s"}` {
 			t.Fatalf("got %+v", p)
@@ -62,7 +62,8 @@ func TestOverLoopback(t *testing.T) {
 	wait.True(t, "all have acknowledged", func() bool { return stats.Read(false).Acked >= subscribers })
 }
 
-// subscriber is an SDK's socket: it acknowledges and forwards each push.
+// startSubscriber imitates an SDK that acknowledges each push and forwards it to got. It returns
+// the SDK's address.
 func subscriber(tb testing.TB, got chan<- packet) string {
 	tb.Helper()
 	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -86,9 +87,8 @@ func subscriber(tb testing.TB, got chan<- packet) string {
 	return c.LocalAddr().String()
 }
 
-// BenchmarkFanOut is one message to 1,000 subscribers through real sockets, the
-// acknowledgements included; they all listen on one socket, so that the
-// subscribers cost little.
+// BenchmarkFanOut measures sending one message to 1,000 subscribers over real sockets. The
+// subscribers neither read nor acknowledge.
 func BenchmarkFanOut(b *testing.B) {
 	b.ReportAllocs()
 	const subscribers = 1000
@@ -110,7 +110,7 @@ func BenchmarkFanOut(b *testing.B) {
 		defer func() { _ = c.Close() }()
 		peers[i] = s.Peer(c.LocalAddr().String() + "#true")
 	}
-	body := bytes.Repeat([]byte("0123456789"), 440) // ten hosts
+	body := bytes.Repeat([]byte("0123456789"), 440) // about the size of ten instances
 	seq := int64(0)
 	for b.Loop() {
 		seq++

@@ -7,28 +7,28 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// entry is a datagram that was sent and not acknowledged yet.
+// pendingPush is a datagram that was sent but not yet acknowledged.
 type entry struct {
 	peer   *peer
 	seq    int64
 	about  push.Message
 	packet []byte
-	sent   time.Time // the first time
-	due    time.Time // when it is sent again or given up
-	stale  bool      // something newer about the same was sent
+	sent   time.Time // time of the first send
+	due    time.Time // when to resend it or give up
+	stale  bool      // a newer push with the same key was sent
 
-	line       *line // where it waits; nil: nowhere
+	line       *line // the queue that holds it, or nil
 	prev, next *entry
 }
 
-// ackID matches an acknowledgement to its datagram.
+// ackID matches an acknowledgment to its datagram.
 type ackID struct {
 	addr netip.AddrPort
 	seq  int64
 }
 
-// line is a queue of entries that all wait equally long, so the first is due
-// first. Any entry can leave it at any time.
+// timeoutQueue is a linked FIFO of pending pushes. They all have the same timeout, so the first one
+// expires first. Any element can be removed in constant time.
 type line struct {
 	wait        time.Duration
 	first, last *entry
@@ -59,7 +59,7 @@ func (l *line) remove(e *entry) {
 	e.line, e.prev, e.next = nil, nil, nil
 }
 
-// pop takes the first entry out if it is due.
+// popExpired removes and returns the first push if it has expired, and returns nil otherwise.
 func (l *line) pop(now time.Time) *entry {
 	e := l.first
 	if e == nil || e.due.After(now) {

@@ -11,18 +11,18 @@ import (
 )
 
 const (
-	// compressFrom is the length from which a datagram is compressed as a whole.
+	// minCompressSize is the size in bytes at which a datagram is gzipped.
 	compressFrom = 1024
-	// maxDatagram is what UDP over IPv4 can carry; the buffer of the SDKs is 64 KiB.
+	// maxDatagramSize is the largest UDP payload over IPv4. It fits the 64 KiB buffer of the SDKs.
 	maxDatagram = 65_507
-	// maxAck bounds an acknowledgement; real ones have some 70 bytes.
+	// maxAckSize limits an acknowledgment. Real ones are about 70 bytes.
 	maxAck = 1024
 )
 
-// packer makes datagrams. Compressors are kept: each needs 800 KB.
+// encoder encodes datagrams. It pools gzip writers because each needs 800 KB.
 type packer struct{ compressors sync.Pool }
 
-// pack packs c into a datagram for an SDK.
+// encode returns the datagram for c, compressed if it is large.
 func (p *packer) pack(c *push.Content) []byte {
 	b := make([]byte, 0, len(c.Body)+len(c.Body)/8+64)
 	b = append(b, `{"type":"dom","data":"`...)
@@ -44,13 +44,13 @@ func (p *packer) compress(b []byte) []byte {
 		w = gzip.NewWriter(nil)
 	}
 	w.Reset(&out)
-	_, _ = w.Write(b) // a buffer takes everything
+	_, _ = w.Write(b) // writes to a bytes.Buffer cannot fail
 	_ = w.Close()
 	p.compressors.Put(w)
 	return out.Bytes()
 }
 
-// appendEscaped appends JSON as the inside of a JSON string.
+// appendEscaped appends text to b, escaped for use inside a JSON string.
 func appendEscaped(b, text []byte) []byte {
 	const hex = "0123456789abcdef"
 	for _, c := range text {
@@ -66,8 +66,8 @@ func appendEscaped(b, text []byte) []byte {
 	return b
 }
 
-// ParseAck returns the lastRefTime of an acknowledgement, which may be a number
-// or a string, and whether b is one at all.
+// ParseAck parses an acknowledgment and returns its lastRefTime, which may be a JSON number or
+// string. ok is false if b is not an acknowledgment.
 func ParseAck(b []byte) (seq int64, ok bool) {
 	if len(b) > maxAck {
 		return 0, false

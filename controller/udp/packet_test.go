@@ -37,8 +37,8 @@ func TestParseAck(t *testing.T) {
 	}
 }
 
-// FuzzParseAck holds that the parser never panics, and that what it takes is an
-// acknowledgement that encoding/json reads alike.
+// FuzzParseAck checks that the parser never panics, and that accepted input is valid JSON whose
+// sequence number round-trips.
 func FuzzParseAck(f *testing.F) {
 	f.Add([]byte(`{"type": "push-ack", "lastRefTime":"1234567890123456", "data":""}`))
 	f.Add([]byte(`{"type":"push-ack","lastRefTime":77}`))
@@ -59,7 +59,7 @@ func FuzzParseAck(f *testing.F) {
 	})
 }
 
-// packet is a datagram as an SDK reads it.
+// packet is a decoded push datagram.
 type packet struct {
 	Type        string `json:"type"`
 	Data        string `json:"data"`

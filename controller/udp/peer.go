@@ -10,21 +10,21 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// peer is one subscriber. Its fields are guarded by the server's lock.
+// peer is one UDP subscriber. Its mutable fields are guarded by Server.mu.
 type peer struct {
 	server  *Server
 	id      string
 	addr    netip.AddrPort
-	refused bool // this server may not reach it
+	refused bool // the egress rule forbids its address
 
-	notified time.Time // the last message
-	open     []*entry  // not acknowledged, oldest first
+	notified time.Time // time of the last push
+	open     []*entry  // unacknowledged pushes, oldest first
 }
 
 var _ push.Conn = (*peer)(nil)
 
-// Send sends m as one datagram and waits for nothing. What cannot be sent at
-// all is counted as failed; the SDK reads it with its next poll.
+// Send sends m as one datagram without waiting for the acknowledgment. A message that can never be
+// sent counts as failed but returns no error; the SDK gets the change with its next poll.
 func (p *peer) Send(m push.Message) error {
 	s := p.server
 	if p.refused {
@@ -52,13 +52,14 @@ func (p *peer) Send(m push.Message) error {
 	}
 	s.mu.Unlock()
 	if noWay := (*net.AddrError)(nil); errors.As(err, &noWay) {
-		s.stats.Failed() // an address that this socket can never reach
+		s.stats.Failed() // this socket can never reach the address
 		return nil
 	}
 	return err
 }
 
-// expect notes that m is on its way, before an acknowledgement can come.
+// addPending registers m before it is sent, so that its acknowledgment cannot arrive first. dropped
+// reports whether the oldest pending push was evicted to make room.
 func (p *peer) expect(m push.Message, packet []byte) (e *entry, dropped bool) {
 	s := p.server
 	now := time.Now()
@@ -91,5 +92,5 @@ func (p *peer) remove(e *entry) {
 	}
 }
 
-// Close does nothing: a subscriber has no connection of its own.
+// Close does nothing, because a UDP subscriber has no connection.
 func (*peer) Close() {}

@@ -1,5 +1,5 @@
-// Package udp notifies SDKs of the 1.x generation of changes. A datagram that they do not
-// acknowledge is sent once more.
+// Package udp pushes service changes to Nacos 1.x SDKs over UDP. An unacknowledged datagram is
+// resent once.
 package udp
 
 import (
@@ -17,31 +17,28 @@ import (
 	"github.com/pharos-registry/pharos/service/push"
 )
 
-// Times and bounds of the protocol, as Nacos 1.x has them.
+// Timeouts and limits for UDP pushes. The protocol's timing matches Nacos 1.x.
 const (
-	// ackWait is how long an acknowledgement may take, of the first datagram and
-	// then of the second one.
+	// ackTimeout is how long to wait for an acknowledgment after each of the two attempts.
 	ackWait = 10 * time.Second
-	// maxOpen bounds the unacknowledged datagrams of one subscriber; the oldest
-	// one gives way.
+	// maxPending limits the unacknowledged datagrams per subscriber. Beyond it, the oldest is
+	// dropped.
 	maxOpen = 256
-	// idle is how long a subscriber without notifications is kept; the next message creates it
-	// again.
+	// peerIdleTimeout is how long a subscriber is kept without pushes. The next push recreates it.
 	idle = time.Minute
 )
 
-// errNotServing is the failure of a message before Serve has a socket.
+// errNotServing is returned for a push before Serve is called.
 var errNotServing = errors.New("the UDP socket is not open")
 
-// PacketConn is the part of *net.UDPConn that a Server needs.
+// PacketConn is the subset of *net.UDPConn that a Server uses.
 type PacketConn interface {
 	ReadFromUDPAddrPort(b []byte) (n int, addr netip.AddrPort, err error)
 	WriteToUDPAddrPort(b []byte, addr netip.AddrPort) (int, error)
 	Close() error
 }
 
-// Listen opens the socket that pushes are sent from and acknowledgements come
-// back to, on a port that the system chooses.
+// Listen opens a socket on an ephemeral port, for sending pushes and receiving acknowledgments.
 func Listen(ctx context.Context, bind string) (*net.UDPConn, error) {
 	var lc net.ListenConfig
 	c, err := lc.ListenPacket(ctx, "udp", net.JoinHostPort(bind, "0"))
@@ -52,35 +49,34 @@ func Listen(ctx context.Context, bind string) (*net.UDPConn, error) {
 	if !ok {
 		return nil, errors.Join(errors.New("not a UDP socket"), c.Close())
 	}
-	// The acknowledgements of one push come all at once. What the system does not
-	// grant is no reason not to serve.
+	// The acknowledgments of a fan-out arrive in a burst, so request large buffers. Smaller ones
+	// still work.
 	const buffer = 4 << 20
 	_ = u.SetReadBuffer(buffer)
 	_ = u.SetWriteBuffer(buffer)
 	return u, nil
 }
 
-// Server sends datagrams to subscribers, and waits for their acknowledgements.
-// It remembers what is not acknowledged, nothing else.
+// Server sends datagrams to subscribers and tracks them until they are acknowledged.
 type Server struct {
 	stats *push.Stats
 	rule  egress.Rule
 	log   *slog.Logger
 	pack  packer
-	kick  chan struct{} // something waits that did not before
+	kick  chan struct{} // wakes runRetries when firstTry becomes nonempty
 
-	mu     sync.Mutex // guards the following fields, and those of peers and entries
-	conn   PacketConn // nil: not serving
+	mu     sync.Mutex // guards the following fields, and those of peer and pendingPush
+	conn   PacketConn // nil until Serve is called
 	peers  map[string]*peer
 	open   map[ackID]*entry
-	second line // sent once
-	last   line // sent for the last time
+	second line // pushes that were sent once
+	last   line // pushes that were resent
 
-	refused time.Time // when a refused subscriber was last logged
+	refused time.Time // when a denied subscriber was last logged
 }
 
-// New returns a Server that counts in stats, and sends to where the rule allows it:
-// subscribers name their addresses themselves.
+// New returns a Server that records its results in stats. Subscribers choose their own addresses,
+// so it sends only to addresses that rule allows.
 func New(stats *push.Stats, rule egress.Rule, log *slog.Logger) *Server {
 	return &Server{
 		stats:  stats,
@@ -94,7 +90,7 @@ func New(stats *push.Stats, rule egress.Rule, log *slog.Logger) *Server {
 	}
 }
 
-// Serve sends and receives on c until ctx ends, and closes it.
+// Serve sends and receives on c until ctx is canceled, and then closes c.
 func (s *Server) Serve(ctx context.Context, c PacketConn) error {
 	s.mu.Lock()
 	s.conn = c
@@ -108,18 +104,18 @@ func (s *Server) Serve(ctx context.Context, c PacketConn) error {
 	return err
 }
 
-// receive reads acknowledgements until the socket is closed.
+// readAcks reads acknowledgments until the socket is closed.
 func (s *Server) receive(ctx context.Context, c PacketConn) error {
 	buf := make([]byte, maxAck+1)
 	for {
 		n, addr, err := c.ReadFromUDPAddrPort(buf)
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // the socket was closed to stop
+			return nil //nolint:nilerr // the socket was closed for shutdown
 		}
 		if errors.Is(err, net.ErrClosed) {
 			return err
 		}
-		if err != nil { // an ICMP error of one subscriber does not affect the others
+		if err != nil { // one subscriber's ICMP error must not affect the others
 			s.log.Debug("failed to read UDP acknowledgment", "error", err)
 			continue
 		}
@@ -145,7 +141,7 @@ func (s *Server) acked(id ackID) bool {
 	return true
 }
 
-// forget takes e out of everything. Call it with the lock held.
+// removePending stops tracking e. The caller must hold s.mu.
 func (s *Server) forget(e *entry) {
 	delete(s.open, ackID{e.peer.addr, e.seq})
 	e.peer.remove(e)
@@ -154,7 +150,7 @@ func (s *Server) forget(e *entry) {
 	}
 }
 
-// watch sends again and gives up what is due, until ctx ends.
+// runRetries resends or drops expired pushes and removes idle peers, until ctx is canceled.
 func (s *Server) watch(ctx context.Context) {
 	timer := time.NewTimer(idle)
 	defer timer.Stop()
@@ -183,7 +179,7 @@ func (s *Server) watch(ctx context.Context) {
 	}
 }
 
-// due returns what is to be sent again, and how many are given up.
+// expire returns the pushes to resend and the number that were dropped.
 func (s *Server) due(now time.Time) (again []*entry, lost int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -193,7 +189,7 @@ func (s *Server) due(now time.Time) (again []*entry, lost int) {
 	}
 	for e := s.second.pop(now); e != nil; e = s.second.pop(now) {
 		if e.stale {
-			s.forget(e) // stale: a newer one was sent since
+			s.forget(e) // superseded, so do not resend
 			lost++
 			continue
 		}
@@ -203,7 +199,7 @@ func (s *Server) due(now time.Time) (again []*entry, lost int) {
 	return again, lost
 }
 
-// nextDue returns when watch has to look again, at the latest at limit.
+// nextDeadline returns the earliest deadline of a pending push, or limit if that is earlier.
 func (s *Server) nextDue(limit time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -236,8 +232,8 @@ func (s *Server) write(packet []byte, addr netip.AddrPort) error {
 	return err
 }
 
-// Peer returns the subscriber of a client id, ip:port#true, or nil if the id is
-// not of that kind.
+// Peer returns the subscriber for a client ID of the form ip:port#true, creating it if necessary.
+// It returns nil for other IDs.
 func (s *Server) Peer(id string) push.Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -257,8 +253,8 @@ func (s *Server) Peer(id string) push.Conn {
 	return p
 }
 
-// logRefused logs why a subscriber is sent nothing, once a minute at most: any client can
-// name any address. Call it with the lock held.
+// logDenied logs why a subscriber gets no pushes. It logs at most once a minute, because any client
+// can name any address. The caller must hold s.mu.
 func (s *Server) logRefused(p *peer, why error) {
 	if p.notified.Sub(s.refused) < time.Minute {
 		return
@@ -267,7 +263,8 @@ func (s *Server) logRefused(p *peer, why error) {
 	s.log.Warn("cannot send UDP pushes to subscriber; it will get changes by polling", "to", p.addr, "error", why)
 }
 
-// parseID reads ip:port#true. The address of IPv6 may stand without brackets.
+// parseID parses a client ID of the form ip:port#true. Brackets around an IPv6 address are
+// optional.
 func parseID(id string) (netip.AddrPort, bool) {
 	addr, _, ok := strings.Cut(id, "#")
 	colon := strings.LastIndexByte(addr, ':')

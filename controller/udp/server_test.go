@@ -19,8 +19,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// wire is a network under fake time: what is written is kept, what comes in is
-// put there by the test.
+// memConn is an in-memory PacketConn for fake time. It records writes, and the test injects reads.
 type wire struct {
 	in     chan datagram
 	closed chan struct{}
@@ -72,7 +71,7 @@ func (w *wire) ack(addr netip.AddrPort, seq int64) {
 	synctest.Wait()
 }
 
-// onLoopback lets a test connect to this machine alone.
+// loopbackRule returns an egress rule that allows only loopback addresses.
 func onLoopback(tb testing.TB) egress.Rule {
 	tb.Helper()
 	rule, err := egress.New([]string{egress.Loopback}, nil)
@@ -82,7 +81,7 @@ func onLoopback(tb testing.TB) egress.Rule {
 	return rule
 }
 
-// bubble runs fn under fake time with a serving server.
+// withServer runs fn under fake time with a running server.
 func bubble(t *testing.T, fn func(s *udp.Server, w *wire, stats *push.Stats)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -118,13 +117,13 @@ func TestAcknowledged(t *testing.T) {
 			t.Fatalf("sent %v", out)
 		}
 		faketime.Pass(30 * time.Millisecond)
-		w.ack(netip.MustParseAddrPort("127.0.0.1:55021"), 42) // of another subscriber
-		w.ack(addr, 41)                                       // something else
+		w.ack(netip.MustParseAddrPort("127.0.0.1:55021"), 42) // from another subscriber
+		w.ack(addr, 41)                                       // wrong sequence number
 		if c := stats.Read(false); c.Acked != 0 {
 			t.Fatalf("a foreign acknowledgement counted: %+v", c)
 		}
-		w.ack(netip.MustParseAddrPort("[::ffff:127.0.0.1]:55020"), 42) // as a socket of both families shows it
-		w.ack(addr, 42)                                                // twice is once
+		w.ack(netip.MustParseAddrPort("[::ffff:127.0.0.1]:55020"), 42) // as a dual-stack socket reports it
+		w.ack(addr, 42)                                                // a duplicate is not counted
 		if c := stats.Read(false); c.Acked != 1 || c.Cost != 30*time.Millisecond || c.MaxCost != c.Cost {
 			t.Errorf("counted %+v", c)
 		}
@@ -211,7 +210,7 @@ func TestCompressedFrom1024(t *testing.T) {
 
 func TestTooLargeIsCountedNotSent(t *testing.T) {
 	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
-		noise := make([]byte, 100_000) // does not compress below a datagram
+		noise := make([]byte, 100_000) // too large for a datagram even when compressed
 		for i := range noise {
 			noise[i] = ' ' + byte(rand.IntN(90))
 		}
@@ -230,7 +229,7 @@ func TestSendErrors(t *testing.T) {
 		if err := s.Peer(id).Send(message("a", 1, "x")); err != nil || stats.Read(false).Failed != 1 {
 			t.Errorf("an address out of reach: %v, %+v", err, stats.Read(true))
 		}
-		w.refuse = net.ErrWriteToConnected // any other
+		w.refuse = net.ErrWriteToConnected // any error other than AddrError
 		if err := s.Peer(id).Send(message("a", 2, "x")); err == nil {
 			t.Error("a refused datagram is not reported")
 		}
@@ -246,8 +245,7 @@ func TestSendErrors(t *testing.T) {
 	}
 }
 
-// TestRefusedAddress: a subscriber that names an address which this server may not
-// reach is sent nothing.
+// A subscriber whose address the egress rule forbids must receive nothing.
 func TestRefusedAddress(t *testing.T) {
 	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
 		for i, id := range []string{"10.0.0.1:55020#true", "169.254.169.254:80#true", "255.255.255.255:9#true", "::ffff:10.0.0.1:9#true"} {

@@ -11,34 +11,34 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// interest is a config that a client listens to, and the digest of what it has.
+// listenEntry is a config that a client listens to, with the MD5 of the client's copy.
 type interest struct {
 	key    config.Key
 	md5    string
-	tenant string // as the client spells it, if that is not how key has it
+	tenant string // the namespace as the client sent it, if it differs from key
 }
 
-// maxInterests bounds the configs of one listener request, as in the reference.
+// maxEntries limits the configs in one listen request, as in Nacos.
 const maxInterests = 10_000
 
-// The separators of Listening-Configs: a record is data id, group and digest, then the
-// namespace if there is one.
+// Separators in the Listening-Configs parameter. Each record holds a data ID, a group, an MD5 and
+// an optional namespace.
 const (
 	wordEnd = '\x02'
 	lineEnd = '\x01'
 )
 
-// errProbe returns a list of configs that does not follow the grammar.
+// invalidListError returns the error for a malformed Listening-Configs value.
 func errProbe() error { return service.Errorf(service.BadParam, "invalid probeModify") }
 
-// tripped returns what the reference's check of parameters makes of a list that it cannot
-// read: the error page, where errProbe was meant.
+// paramCheckError returns a 500 error page. Nacos sends it instead of invalidListError when its
+// parameter check fails to parse the list.
 func tripped(msg string) error {
 	return &middleware.PageError{Status: http.StatusInternalServerError, Msg: msg}
 }
 
-// parseListening reads Listening-Configs, which was URL encoded twice. What
-// follows the last separator of records is left out.
+// parseListening parses the Listening-Configs parameter. Clients URL-encode it twice, so s is still
+// encoded once. Text after the last record separator is ignored.
 func parseListening(s string) ([]interest, error) {
 	if strings.TrimSpace(s) == "" {
 		return nil, errProbe()
@@ -74,7 +74,7 @@ func parseListening(s string) ([]interest, error) {
 	}
 }
 
-// lastOfEach leaves of a config that is named twice the last mention.
+// dedupe removes duplicate configs in place. The last entry for a config wins.
 func lastOfEach(all []interest) []interest {
 	if len(all) < 2 {
 		return all
@@ -92,9 +92,9 @@ func lastOfEach(all []interest) []interest {
 	return out
 }
 
-// checkListening checks the names of every record.
+// validateListening validates the names in every record.
 func checkListening(s string) error {
-	s = strings.TrimRight(s, string(lineEnd)) // as Java's split: empty records at the end are none
+	s = strings.TrimRight(s, string(lineEnd)) // Java's split also drops trailing empty records
 	for s != "" {
 		var line string
 		line, s, _ = strings.Cut(s, string(lineEnd))
@@ -119,7 +119,7 @@ func checkListening(s string) error {
 	return nil
 }
 
-// javaUnescape unescapes as Java's URLDecoder does, with the same errors.
+// javaUnescape decodes s like Java's URLDecoder, with the same error messages.
 func javaUnescape(s string) (string, error) {
 	if strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '+') < 0 {
 		return s, nil
@@ -151,7 +151,7 @@ func javaUnescape(s string) (string, error) {
 	return strings.ToValidUTF8(b.String(), "\uFFFD"), nil
 }
 
-// unhex returns the value of a hexadecimal digit, 255 of anything else.
+// unhex returns the value of a hexadecimal digit, or 255 if c is not one.
 func unhex(c byte) byte {
 	switch {
 	case c >= '0' && c <= '9':
@@ -163,8 +163,8 @@ func unhex(c byte) byte {
 	}
 }
 
-// changedBody returns the answer to a listener: a record of each key, URL encoded, and a
-// line end.
+// changedBody returns a listen response body: one URL-encoded record per key, followed by a
+// newline.
 func changedBody(s spelling, keys ...config.Key) []byte {
 	var b []byte
 	for _, k := range keys {
@@ -173,11 +173,12 @@ func changedBody(s spelling, keys ...config.Key) []byte {
 	return append(b, '\n')
 }
 
-// spelling is how a client writes the namespace of configs, if that is not how it is
-// written here.
+// tenantAliases maps a config to its namespace as the client sent it, where that differs from the
+// canonical form.
 type spelling map[config.Key]string
 
-// spellingOf returns nil for nearly all clients.
+// newTenantAliases collects the aliases in all. It returns nil if there are none, which is the
+// usual case.
 func spellingOf(all []interest) (s spelling) {
 	for i := range all {
 		if x := &all[i]; x.tenant != "" {
@@ -190,7 +191,7 @@ func spellingOf(all []interest) (s spelling) {
 	return s
 }
 
-// cloneKey clones the strings of k.
+// cloneKey copies k's strings, so that the result does not keep the request in memory.
 func cloneKey(k config.Key) config.Key {
 	return config.Key{Tenant: strings.Clone(k.Tenant), Group: strings.Clone(k.Group), DataID: strings.Clone(k.DataID)}
 }

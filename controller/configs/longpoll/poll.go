@@ -1,4 +1,5 @@
-// Package longpoll answers clients that listen to configs over HTTP.
+// Package longpoll implements the HTTP long poll with which Nacos 1.x clients listen for config
+// changes.
 package longpoll
 
 import (
@@ -19,7 +20,7 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-// New returns the handler of polls, which wait in lot.
+// New returns the long poll handler. Waiting connections are parked in lot.
 func New(configs *config.Service, lot *park.Lot) middleware.Handler {
 	return (&polls{Config: configs, Lot: lot}).listen
 }
@@ -28,22 +29,22 @@ type polls struct {
 	Config *config.Service
 	Lot    *park.Lot
 
-	held atomic.Int64 // configs that all polls together listen to
+	held atomic.Int64 // listeners across all waiting polls
 }
 
-// noCache are the header lines of answers that must not be kept.
+// noCache holds the headers that disable caching of a response.
 //
-//nolint:gochecknoglobals // made once, and read only
+//nolint:gochecknoglobals // read-only, allocated once
 var noCache = dialect.NoCache(0)
 
-// nothingChanged is the answer to a listener whose time is over.
+// nothingChanged is the empty response to a poll that saw no change.
 //
-//nolint:gochecknoglobals // made once
+//nolint:gochecknoglobals // read-only, allocated once
 var nothingChanged = &middleware.Raw{ContentType: middleware.JSONUTF8}
 
-// listen answers clients that wait for configs to change:
-// at once if something has changed already or they do not want to wait,
-// else when it does.
+// listen handles a listen request. It responds immediately if a config has already changed or the
+// client does not want to wait. Otherwise it waits for a change or the timeout. In fixed polling
+// mode it always waits for the timeout.
 func (a *polls) listen(q *middleware.Request) (any, error) {
 	all, err := parseListening(q.Params.Get("Listening-Configs"))
 	if err != nil {
@@ -61,7 +62,7 @@ func (a *polls) listen(q *middleware.Request) (any, error) {
 	hangs := long && !strings.EqualFold(q.Header("Long-Pulling-Timeout-No-Hangup"), "true")
 	w := a.Config.Switches()
 	changed := changedOf(cache, v, all)
-	if hangs { // a client that does not wait is starting: it is not stale, and polls again at once
+	if hangs { // a client that does not wait is starting up, not outdated, and polls again immediately
 		a.follow(c, all, changed)
 	}
 	if fixed := hangs && w.Fixed; !fixed {
@@ -85,9 +86,8 @@ func (a *polls) listen(q *middleware.Request) (any, error) {
 	return a.hang(q, p, all, w.Wait(time.Duration(ms)*time.Millisecond), w.Fixed)
 }
 
-// readable returns the configs that the caller may read. The request is refused only if
-// there is none, so that an application is notified of its own configs whatever else it
-// names.
+// filterReadable returns the configs that the caller may read, or an error if it may read none. One
+// denied config must not block notifications for the others.
 func readable(q *middleware.Request, all []interest) ([]interest, error) {
 	if !q.Asked() {
 		return all, nil
@@ -108,7 +108,7 @@ func readable(q *middleware.Request, all []interest) ([]interest, error) {
 	return out, nil
 }
 
-// changedOf returns the configs of which the client has a stale copy.
+// staleKeys returns the configs whose current MD5 differs from the client's.
 func changedOf(cache *config.Cache, v config.Viewer, all []interest) []config.Key {
 	var changed []config.Key
 	for i := range all {
@@ -119,20 +119,20 @@ func changedOf(cache *config.Cache, v config.Viewer, all []interest) []config.Ke
 	return changed
 }
 
-// clientOf returns the client that polls. Its strings share memory with the request.
+// newClient describes the polling client. The strings in the result share memory with the request.
 func clientOf(q *middleware.Request, v config.Viewer) config.Client {
 	return config.Client{Address: q.HTTP().RemoteAddr, IP: v.IP, App: q.Header("Client-Appname"), Agent: form.Agent(q), Tag: v.Tag}
 }
 
-// cloned clones the strings of a client.
+// cloneClient copies c's strings, so that the result does not keep the request in memory.
 func cloned(c config.Client) *config.Client {
 	return &config.Client{
 		Address: strings.Clone(c.Address), IP: strings.Clone(c.IP), App: strings.Clone(c.App), Agent: strings.Clone(c.Agent), Tag: strings.Clone(c.Tag),
 	}
 }
 
-// follow remembers which of its configs a client does not have as it should, and
-// forgets it of those that it has. changed is in the order of all.
+// trackLag records which configs are outdated on the client, and clears that state for the others.
+// changed must be in the same order as all.
 func (a *polls) follow(c config.Client, all []interest, changed []config.Key) {
 	lags := a.Config.Lags()
 	if len(changed) == 0 && !lags.Any() {
@@ -152,8 +152,8 @@ func changedRaw(s spelling, changed []config.Key) *middleware.Raw {
 	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCache, Body: changedBody(s, changed...)}
 }
 
-// shortPoll answers in headers, the way of SDKs before the long poll. From version 2.0.4 on
-// the reference answers nothing at all, and no SDK uses it.
+// shortPoll returns the changed configs in response headers, for SDKs that predate long polling.
+// For client versions from 2.0.4 on, Nacos returns an empty response, and no SDK uses this path.
 func shortPoll(q *middleware.Request, s spelling, changed []config.Key) *middleware.Raw {
 	r := &middleware.Raw{ContentType: middleware.JSONUTF8, Header: dialect.NoCache(2)}
 	if versionNumber(q.Header("Client-Version")) >= 204 {
@@ -173,8 +173,8 @@ func shortPoll(q *middleware.Request, s spelling, changed []config.Key) *middlew
 	return r
 }
 
-// versionNumber returns the parts of a version as the digits of one number: 2.0.4 is 204.
-// None is 2.0.0.
+// versionNumber concatenates the digits of a version, so 2.0.4 becomes 204. An empty version counts
+// as 2.0.0.
 func versionNumber(v string) int {
 	if v == "" {
 		v = "2.0.0"
@@ -191,20 +191,20 @@ func versionNumber(v string) int {
 	return n
 }
 
-// poll is a client that waits.
+// poll is one waiting listen request.
 type poll struct {
 	spot    park.Spot
 	cache   *config.Cache
 	viewer  config.Viewer
 	waiters []config.Waiter
-	held    *atomic.Int64 // what all polls together listen to
+	held    *atomic.Int64 // points to handler.listenerCount
 	client  *config.Client
 	spelled spelling
-	fixed   []interest        // of a poll that nothing wakes: to be compared at the end
-	wake    chan []config.Key // of a poll that blocks its handler
+	fixed   []interest        // in fixed polling mode, the entries to compare at the timeout
+	wake    chan []config.Key // non-nil if the poll blocks in its handler instead of being parked
 
 	caller     auth.Viewer
-	generation uint64 // of the permissions that admitted the poll
+	generation uint64 // the version of the permissions that authorized the poll
 }
 
 // body returns the response body for changed configs, without those that the caller may no longer
@@ -219,7 +219,7 @@ func (p *poll) body(changed ...config.Key) []byte {
 	return changedBody(p.spelled, changed...)
 }
 
-// response is body for a poll that blocks its handler.
+// response wraps body in a response, for a poll that blocks in its handler.
 func (p *poll) response(changed []config.Key) *middleware.Raw {
 	if body := p.body(changed...); body != nil {
 		return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCache, Body: body}
@@ -235,7 +235,7 @@ func (p *poll) Changed(k *config.Key) {
 	}
 	select {
 	case p.wake <- []config.Key{*k}:
-	default: // woken already
+	default: // already woken
 	}
 }
 
@@ -248,7 +248,7 @@ func (p *poll) Client() *config.Client { return p.client }
 // Answer implements park.Guest.
 func (p *poll) Answer(b []byte, cause any) (head, body []byte) {
 	switch c := cause.(type) {
-	case *config.Key: // only the one that woke it, whatever else has changed
+	case *config.Key: // report only the config that woke the poll
 		body = p.body(*c)
 	case []config.Key:
 		body = p.body(c...)
@@ -276,8 +276,8 @@ func (p *poll) Gone() {
 	p.waiters, p.fixed = nil, nil
 }
 
-// subscribe makes p wait for all of the configs. It returns those that changed
-// since they were compared.
+// subscribe registers p as a listener of every entry. It returns the configs that changed after the
+// initial comparison.
 func (p *poll) subscribe(all []interest, fixed bool) (changed []config.Key) {
 	p.waiters = make([]config.Waiter, len(all))
 	p.held.Add(int64(len(all)))
@@ -297,7 +297,8 @@ func (p *poll) subscribe(all []interest, fixed bool) (changed []config.Key) {
 	return changed
 }
 
-// deaf is a poll that is seen to listen, and does not.
+// passiveListener is used in fixed polling mode. It appears in listener queries but ignores
+// changes.
 type deaf struct {
 	*poll
 	md5 string
@@ -312,11 +313,12 @@ func (deaf) Deferred() {}
 // Held implements config.Holder.
 func (d deaf) Held() string { return d.md5 }
 
-// maxHeld bounds what all polls together listen to, at some 150 bytes each:
-// forty thousand clients with a hundred configs.
+// maxListeners limits the listeners across all polls, at about 150 bytes each. It allows 40,000
+// clients with 100 configs each.
 const maxHeld = 4_000_000
 
-// hang parks the connection of p, or waits in this goroutine if it cannot be parked.
+// wait parks p's connection for up to d, or blocks in this goroutine if the connection cannot be
+// parked.
 func (a *polls) hang(q *middleware.Request, p *poll, all []interest, d time.Duration, fixed bool) (any, error) {
 	if a.held.Load()+int64(len(all)) > maxHeld {
 		return nil, service.Errorf(service.Unavailable, "this node has too many config listeners; try another node")

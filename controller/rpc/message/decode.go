@@ -9,15 +9,15 @@ import (
 	"strings"
 )
 
-// Defaulter is a struct with defaults for what a client leaves out. Its UnmarshalJSON does no more
-// than to set them and read the members.
+// Defaulter is implemented by structs that have defaults for omitted fields. Their UnmarshalJSON
+// must only call SetDefaults and decode the fields, because the fast path bypasses it.
 type Defaulter interface{ SetDefaults() }
 
-// Decoder returns a function that reads the JSON value at the start of body into an empty T. What
-// follows it is ignored, as by Jackson.
+// Decoder returns a function that decodes the JSON value at the start of body into a zero T. Like
+// Jackson, it ignores trailing data.
 //
-// An object as SDKs write it is read in one pass, in half the time that encoding/json takes.
-// Anything else, and every fault, is left to that package, so the result is always the same.
+// A fast path decodes typical SDK objects in one pass, in half the time of encoding/json. Unusual
+// and invalid input falls back to encoding/json, so the result is always the same.
 func Decoder[T any]() func(body []byte, v *T) error {
 	of := shapeOf(reflect.TypeFor[T](), 0)
 	return func(body []byte, v *T) error {
@@ -26,24 +26,24 @@ func Decoder[T any]() func(body []byte, v *T) error {
 		}
 		*v = *new(T)
 		err := json.Unmarshal(body, v)
-		if _, ok := errors.AsType[*json.SyntaxError](err); ok { // a Decoder copies the body, so it is the second choice
+		if _, ok := errors.AsType[*json.SyntaxError](err); ok { // may be trailing data; a Decoder allows that, but copies the body
 			err = json.NewDecoder(bytes.NewReader(body)).Decode(v)
 		}
 		return err
 	}
 }
 
-// Bounds of what is read in one pass.
+// Limits of the fast path.
 const (
 	maxDepth   = 16
-	maxMembers = 64 // of a struct, as each has a bit in a word
+	maxMembers = 64 // per struct; readStruct tracks fields in a uint64
 )
 
-// shape says how values of a type are read.
+// typeInfo describes how the fast path decodes a type.
 type shape struct {
-	kind     reflect.Kind // Interface: by its UnmarshalJSON; Invalid: only by encoding/json
-	of       *shape       // what a pointer, a map or a slice has
-	members  []member     // of a struct
+	kind     reflect.Kind // Interface means use UnmarshalJSON; Invalid means fall back
+	of       *shape       // the element type of a pointer, map or slice
+	members  []member     // set for a struct
 	defaults bool
 }
 
@@ -69,12 +69,13 @@ func shapeOf(t reflect.Type, depth int) *shape {
 	return &shape{}
 }
 
-// membersOf returns the members of a struct, if the tag of each is a name of its own and no more.
+// structFields returns the fields of struct type t. ok is false if the fast path cannot decode t,
+// because a field lacks a unique JSON name without options, or there are too many fields.
 func membersOf(t reflect.Type, depth int) (all []member, ok bool) {
 	for _, f := range reflect.VisibleFields(t) {
 		name := f.Tag.Get("json")
 		switch {
-		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct: // its fields follow
+		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct: // its promoted fields come next
 		case !f.IsExported(), name == "", strings.ContainsAny(name, ",-"), find(all, []byte(name)) >= 0:
 			return nil, false
 		default:
@@ -84,12 +85,13 @@ func membersOf(t reflect.Type, depth int) (all []member, ok bool) {
 	return all, len(all) <= maxMembers
 }
 
-// find returns the index of the member with an ASCII name in any case, or -1.
+// findField returns the index of the field with the given ASCII name, ignoring case, or -1.
 func find(all []member, name []byte) int {
 	return slices.IndexFunc(all, func(m member) bool { return len(m.name) == len(name) && bytes.EqualFold(m.name, name) })
 }
 
-// read reads the next value into v, which is empty.
+// read decodes the next value into v, which must be zero. It returns false if the caller must fall
+// back to encoding/json.
 func (s *scanner) read(of *shape, v reflect.Value) bool {
 	if of.kind == reflect.Interface {
 		u, ok := reflect.TypeAssert[json.Unmarshaler](v.Addr())
@@ -133,7 +135,7 @@ func (s *scanner) readStruct(members []member, v reflect.Value) bool {
 			return false
 		case i < 0:
 			return s.value(0) != nil
-		case seen&(1<<i) != 0: // encoding/json merges the two
+		case seen&(1<<i) != 0: // duplicate key; encoding/json merges the values
 			return false
 		}
 		seen |= 1 << i

@@ -1,5 +1,5 @@
-// Package message reads and writes what SDKs exchange over gRPC: the one protobuf message, and
-// the loosely typed scalars of the JSON in it.
+// Package message encodes and decodes the messages of the Nacos gRPC protocol: the protobuf
+// Payload, and the loosely typed JSON inside it.
 package message
 
 import (
@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// The fields of Payload, Metadata and google.protobuf.Any, as Nacos numbers
-// them.
+// Protobuf field numbers of the Nacos Payload and Metadata messages, map entries and
+// google.protobuf.Any.
 const (
 	payloadMetadata = 2
 	payloadBody     = 3
@@ -25,7 +25,7 @@ const (
 	anyValue = 2
 )
 
-// maxHeaders bounds the headers of a payload. SDKs send fewer than twenty.
+// maxHeaders limits the headers per payload. SDKs send fewer than twenty.
 const maxHeaders = 1000
 
 var (
@@ -33,15 +33,15 @@ var (
 	errHeaders = errors.New("too many headers in a payload")
 )
 
-// Payload is the one message of the protocol: a request, an answer or a push.
+// Payload is the protocol's only message. It carries a request, a response or a push.
 type Payload struct {
-	Type     string // simple name of a Java class
-	ClientIP string // what the sender takes for its address
+	Type     string // the unqualified Java class name of the body
+	ClientIP string // the address that the sender reports for itself
 	Headers  map[string]string
 	Body     []byte // JSON
 }
 
-// ParsePayload reads a message. The body shares b's memory.
+// ParsePayload decodes a Payload from its protobuf encoding. The returned Body aliases b.
 func ParsePayload(b []byte) (p Payload, err error) {
 	err = eachField(b, func(num int, v []byte) error {
 		switch num {
@@ -62,7 +62,7 @@ func ParsePayload(b []byte) (p Payload, err error) {
 }
 
 func (p *Payload) parseMetadata(b []byte) error {
-	var all string // the headers share one copy of b, in place of two allocations for each
+	var all string // headers are substrings of one copy of b, which saves two allocations each
 	part := func(v []byte) string {
 		if all == "" {
 			all = string(b)
@@ -116,8 +116,8 @@ func text(b []byte) (string, error) {
 	return string(b), nil
 }
 
-// eachField calls fn with every field of a message that is a text or a message
-// itself. Others are skipped: there are none that we know.
+// eachField calls fn for every length-delimited field in b. It skips other wire types, which the
+// protocol does not use.
 func eachField(b []byte, fn func(num int, v []byte) error) error {
 	for len(b) > 0 {
 		num, kind, n := protowire.ConsumeTag(b)
@@ -144,24 +144,24 @@ func eachField(b []byte, fn func(num int, v []byte) error) error {
 	return nil
 }
 
-// Append appends p as it is sent.
+// Append appends the protobuf encoding of p to b.
 func (p *Payload) Append(b []byte) []byte { return append(p.AppendHead(b, len(p.Body)), p.Body...) }
 
-// AppendHead appends all that is sent before a body of that size.
+// AppendHead appends the part of p's encoding that precedes a body of the given size.
 func (p *Payload) AppendHead(b []byte, size int) []byte {
 	b = protowire.AppendTag(b, payloadMetadata, protowire.BytesType)
-	b = protowire.AppendVarint(b, uint64(p.metadataSize())) //nolint:gosec // a length
+	b = protowire.AppendVarint(b, uint64(p.metadataSize())) //nolint:gosec // a length is never negative
 	b = appendText(b, metadataType, p.Type)
 	for k, v := range p.Headers {
 		b = protowire.AppendTag(b, metadataHeaders, protowire.BytesType)
-		b = protowire.AppendVarint(b, uint64(textSize(mapKey, k)+textSize(mapValue, v))) //nolint:gosec // a length
+		b = protowire.AppendVarint(b, uint64(textSize(mapKey, k)+textSize(mapValue, v))) //nolint:gosec // a length is never negative
 		b = appendText(appendText(b, mapKey, k), mapValue, v)
 	}
 	b = appendText(b, metadataClientIP, p.ClientIP)
 	b = protowire.AppendTag(b, payloadBody, protowire.BytesType)
-	b = protowire.AppendVarint(b, uint64(protowire.SizeTag(anyValue)+protowire.SizeBytes(size))) //nolint:gosec // a length
+	b = protowire.AppendVarint(b, uint64(protowire.SizeTag(anyValue)+protowire.SizeBytes(size))) //nolint:gosec // a length is never negative
 	b = protowire.AppendTag(b, anyValue, protowire.BytesType)
-	return protowire.AppendVarint(b, uint64(size)) //nolint:gosec // a length
+	return protowire.AppendVarint(b, uint64(size)) //nolint:gosec // a length is never negative
 }
 
 func (p *Payload) metadataSize() int {
@@ -172,7 +172,7 @@ func (p *Payload) metadataSize() int {
 	return n
 }
 
-// appendText leaves out what is empty, as proto3 does.
+// appendStringField appends a string field. As in proto3, an empty string is omitted.
 func appendText(b []byte, num protowire.Number, s string) []byte {
 	if s == "" {
 		return b

@@ -9,19 +9,19 @@ import (
 	"unicode/utf8"
 )
 
-// SDKs of all languages send what Jackson takes: a number as a text, a text as a
-// number, null for anything. These types read it so.
+// SDKs rely on Jackson's lenient decoding: they send numbers as strings, strings as numbers, and
+// null for any type. The types in this file accept the same input.
 
-// Text is a text that may come as a number or a boolean, and as null.
+// Text is a string that also accepts a JSON number, boolean or null.
 type Text string
 
-// Int is a whole number that may come as a text.
+// Int is an integer that also accepts a JSON string.
 type Int int64
 
-// Float is a number that may come as a text.
+// Float is a floating-point number that also accepts a JSON string.
 type Float float64
 
-// Bool may come as a text.
+// Bool is a boolean that also accepts a JSON string or number.
 type Bool bool
 
 var (
@@ -33,13 +33,13 @@ var (
 func (t *Text) UnmarshalJSON(b []byte) error {
 	switch b[0] {
 	case '"':
-		if !utf8.Valid(b) { // otherwise characters would be replaced silently
+		if !utf8.Valid(b) { // encoding/json would silently replace invalid bytes
 			return errEncoding
 		}
 		if len(b) < 2 || bytes.IndexByte(b, '\\') >= 0 {
 			return json.Unmarshal(b, (*string)(t))
 		}
-		*t = Text(b[1 : len(b)-1]) // the decoder has checked it
+		*t = Text(b[1 : len(b)-1]) // the decoder has already validated the string
 	case 'n':
 	case '{', '[':
 		return errScalar
@@ -49,7 +49,7 @@ func (t *Text) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// scalar returns the text of a number or a boolean, "" for null.
+// scalarString returns a JSON scalar as a trimmed string, or "" for null.
 func scalar(b []byte) (string, error) {
 	switch b[0] {
 	case '"':
@@ -73,7 +73,7 @@ func (i *Int) UnmarshalJSON(b []byte) error {
 		return err
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
-	if err != nil { // Jackson cuts fractions off
+	if err != nil { // Jackson truncates fractions
 		f, ferr := strconv.ParseFloat(s, 64)
 		if ferr != nil || f < -1<<53 || f > 1<<53 {
 			return errScalar
@@ -92,7 +92,7 @@ func (f *Float) UnmarshalJSON(b []byte) error {
 		return err
 	}
 	n, err := strconv.ParseFloat(s, 64)
-	if err != nil || n != n || n > 1e300 || n < -1e300 { // JSON has no infinity to answer with
+	if err != nil || n != n || n > 1e300 || n < -1e300 { // a JSON response cannot represent NaN or infinity
 		return errScalar
 	}
 	*f = Float(n)

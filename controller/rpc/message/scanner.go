@@ -5,10 +5,11 @@ import (
 	"unicode/utf8"
 )
 
-// scanner walks through JSON. Its methods fail at what is not valid, and at some rare forms that are.
+// scanner is the JSON tokenizer of the fast path. Its methods fail on invalid JSON and on some rare
+// valid forms.
 type scanner struct{ rest []byte }
 
-// peek skips white space, and returns the next byte, 0 at the end.
+// peek skips white space and returns the next byte, or 0 at the end of the input.
 func (s *scanner) peek() byte {
 	for i, c := range s.rest {
 		if c != ' ' && c != '\n' && c != '\t' && c != '\r' {
@@ -19,7 +20,7 @@ func (s *scanner) peek() byte {
 	return 0
 }
 
-// take passes c, if that is next.
+// accept consumes the next byte if it is c, and reports whether it did.
 func (s *scanner) take(c byte) bool {
 	if s.peek() != c {
 		return false
@@ -28,13 +29,14 @@ func (s *scanner) take(c byte) bool {
 	return true
 }
 
-// cut passes n bytes and returns them.
+// advance consumes and returns n bytes.
 func (s *scanner) cut(n int) (text []byte) {
 	text, s.rest = s.rest[:n], s.rest[n:]
 	return text
 }
 
-// list passes an object or an array, in which item has to pass each item.
+// scanList consumes an object or array delimited by first and last. It calls item to consume each
+// element.
 func (s *scanner) list(first, last byte, item func() bool) bool {
 	if !s.take(first) {
 		return false
@@ -50,7 +52,7 @@ func (s *scanner) list(first, last byte, item func() bool) bool {
 	return false
 }
 
-// name passes the name of a member and its colon. It takes only ASCII without escapes.
+// scanKey consumes an object key and its colon. It accepts only ASCII keys without escapes.
 func (s *scanner) name() (name []byte, ok bool) {
 	if !s.take('"') {
 		return nil, false
@@ -66,7 +68,7 @@ func (s *scanner) name() (name []byte, ok bool) {
 	return nil, false
 }
 
-// value passes a value of any kind and returns its text, nil if it fails.
+// scanValue consumes any value and returns its raw bytes, or nil on failure.
 func (s *scanner) value(depth int) []byte {
 	first, from, ok := s.peek(), s.rest, false
 	switch {
@@ -89,7 +91,7 @@ func (s *scanner) value(depth int) []byte {
 	return from[:len(from)-len(s.rest)]
 }
 
-// text passes a string.
+// scanString consumes a string and returns it with its quotes, or nil on failure.
 func (s *scanner) text() []byte {
 	escapes := false
 	for i, b := 1, s.rest; i < len(b) && b[i] >= ' '; i++ {
@@ -107,7 +109,7 @@ func (s *scanner) text() []byte {
 	return nil
 }
 
-// word passes a number, a boolean or null.
+// scanLiteral consumes and returns a number, boolean or null. It returns nil on failure.
 func (s *scanner) word() []byte {
 	digits := true
 	for i, c := range s.rest {

@@ -1,5 +1,5 @@
-// Package probe checks the health of instances that speak gRPC. It is not part of
-// service/health, because services do not import gRPC.
+// Package probe checks the health of gRPC instances. It is separate from service/health because
+// services must not import gRPC.
 package probe
 
 import (
@@ -20,21 +20,22 @@ import (
 	"github.com/pharos-registry/pharos/service/health"
 )
 
-// Limits of a health check: as the HTTP check's.
+// These limits match the HTTP health check.
 const (
 	probeConnect = 500 * time.Millisecond
 	probeLimit   = time.Second
-	probeReply   = 4 << 10 // bytes
+	probeReply   = 4 << 10
 )
 
-// errNotServing is the answer of a service that reports itself unhealthy.
+// errNotServing means that the service reported itself as unhealthy.
 var errNotServing = errors.New("the service did not report SERVING")
 
-// New returns the health check of type GRPC: grpc.health.v1, without TLS,
-// for the service named by the target's Cmd ("" asks for the whole server).
-// SERVING passes. A server that has no answer in time or is unavailable fails
-// softly; one that says no, does not know the service, or refuses the connection
-// fails hard. It connects to what the rule allows.
+// New returns the health check of type GRPC. It calls grpc.health.v1 without TLS for the service
+// named by the target's Cmd, or for the whole server if Cmd is empty. It connects only to addresses
+// that rule allows.
+//
+// SERVING passes. A timeout or an unavailable server is a soft failure. Any other serving status,
+// an unknown service or a refused connection is a hard failure.
 func New(rule egress.Rule) health.Probe {
 	d := rule.Dialer(probeConnect)
 	return func(ctx context.Context, t *health.Target) health.Result { return probeHealth(ctx, d, t) }
@@ -43,7 +44,7 @@ func New(rule egress.Rule) health.Probe {
 func probeHealth(ctx context.Context, d *net.Dialer, t *health.Target) health.Result {
 	ctx, cancel := context.WithTimeout(ctx, probeLimit)
 	defer cancel()
-	var unconnected atomic.Pointer[error] // why
+	var unconnected atomic.Pointer[error]
 	dial := func(ctx context.Context, _ string) (net.Conn, error) {
 		c, err := d.DialContext(ctx, "tcp", t.Address)
 		if err != nil {

@@ -69,12 +69,13 @@ func TestHealthProbe(t *testing.T) {
 		{healthy, "well", health.Pass},
 		{healthy, "ill", health.Hard},
 		{healthy, "unknown", health.Hard},
-		{without, "", health.Hard}, // does not have the service at all
+		{without, "", health.Hard}, // the server has no health service
 		{silent.Addr().String(), "", health.Soft},
 		{gone.Addr().String(), "", health.Hard},
 	} {
 		var r health.Result
-		// A check has a second of its own, after which a busy machine looks like a silent server.
+		// A check times out after one second, so a busy machine can look like an unresponsive
+		// server. Retry soft failures.
 		wait.True(t, "an answer of "+c.address, func() bool {
 			ctx, cancel := context.WithTimeout(t.Context(), wait.Limit)
 			defer cancel()

@@ -1,4 +1,4 @@
-// Package credentials remembers the named tokens or user names that a gRPC connection depends on.
+// Package credentials tracks the named tokens or user names that a gRPC connection depends on.
 package credentials
 
 import (
@@ -7,14 +7,14 @@ import (
 	"sync/atomic"
 )
 
-// limit is the number of credentials that one Set may have; an SDK uses one. A connection that
-// exceeds the limit is closed, and its client sets up again what it still needs.
+// maxCredentials limits the size of a Set; an SDK uses one credential. A connection that exceeds
+// the limit is closed, and its client then restores the state it still needs.
 const limit = 16
 
 // Set is a small set of credentials. The zero value is empty, and a Set is safe for concurrent use.
 type Set struct{ all atomic.Pointer[[]string] }
 
-// Add adds a credential unless it is empty. Adding a known credential costs only a comparison.
+// Add adds a credential unless it is empty. Adding an existing credential does not allocate.
 func (s *Set) Add(credential string) {
 	for credential != "" {
 		old := s.all.Load()

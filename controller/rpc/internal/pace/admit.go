@@ -5,36 +5,36 @@ import (
 	"time"
 )
 
-// After a network break all clients connect at once, and each brings several requests. They wait
-// in the system's backlog while the server is behind, so that connected clients are not queued
-// behind thousands of them.
+// After a network outage all clients reconnect together, and each sends several requests. While the
+// server is busy, new connections are left in the kernel's accept backlog so that they do not delay
+// connected clients.
 const (
-	// admitStride is how many connections are accepted between two looks at the server's queue.
+	// acceptBatchSize is the number of connections accepted between two load checks.
 	admitStride = 16
-	// strideTime is the least time for them, on one processor. Their requests come a moment after
-	// them, so the queue would look short until all had been accepted.
+	// minBatchInterval is the minimum time per batch on one CPU. Requests arrive shortly after
+	// their connections, so without a pause the load would look low until all were accepted.
 	strideTime = 64 * time.Millisecond
-	// shortQueue is the wait for a processor up to which the server is not behind.
+	// maxSchedulerDelay is the scheduling delay above which the server counts as busy.
 	shortQueue = 2 * time.Millisecond
-	// longestHold limits the wait for that, so that a busy server still takes new clients.
+	// maxAcceptDelay limits the wait per batch, so that a busy server still accepts new clients.
 	longestHold = 100 * time.Millisecond
 )
 
-// Admission paces the goroutine that accepts connections. The zero value is ready for use.
+// Admission throttles the goroutine that accepts connections. The zero value is ready for use.
 type Admission struct {
 	count int
-	began time.Time // the present stride
+	began time.Time // start of the current batch
 }
 
-// Await returns when the next connection may be accepted.
+// Await blocks until the next connection may be accepted.
 func (a *Admission) Await() { a.await(queueUp) }
 
-// await is Await with what waits once for a processor, and returns how long that took.
+// await implements Await. measure yields the CPU once and returns the scheduling delay.
 func (a *Admission) await(queue func() time.Duration) {
 	if a.count++; a.count%admitStride != 0 {
 		return
 	}
-	time.Sleep(strideTime/time.Duration(runtime.GOMAXPROCS(0)) - time.Since(a.began)) //nolint:forbidigo // a pace, not a wait
+	time.Sleep(strideTime/time.Duration(runtime.GOMAXPROCS(0)) - time.Since(a.began)) //nolint:forbidigo // rate limiting, not polling
 	defer func() { a.began = time.Now() }()
 	for held := time.Duration(0); held < longestHold; {
 		waited := queue()
@@ -45,7 +45,7 @@ func (a *Admission) await(queue func() time.Duration) {
 	}
 }
 
-// queueUp lets all that is waiting for a processor go first.
+// measureSchedulerDelay yields to other runnable goroutines and returns how long that took.
 func queueUp() time.Duration {
 	began := time.Now()
 	runtime.Gosched()

@@ -8,7 +8,7 @@ import (
 func TestAdmission(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		waits []time.Duration // for a processor; the last one repeats
+		waits []time.Duration // scheduling delays; the last one repeats
 		looks int
 	}{
 		{"an idle server", []time.Duration{0}, 1},

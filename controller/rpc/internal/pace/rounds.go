@@ -1,5 +1,5 @@
-// Package pace spreads out the work that thousands of clients bring at once, so that other clients
-// and the other nodes never queue behind all of it.
+// Package pace throttles bursts of work from thousands of clients, so that other clients and nodes
+// do not queue behind the whole burst.
 package pace
 
 import (
@@ -7,61 +7,64 @@ import (
 	"time"
 )
 
-// Each notification of a config comes back as three requests. So the listeners of a config are
-// notified in rounds, as fast as they acknowledge. A listener is notified once in a round, of all
-// changes until its turn.
+// Each config notification causes three requests from the client. Listeners are therefore notified
+// in rounds, at the rate at which they acknowledge. A listener gets one turn per round, which
+// covers all changes up to that turn.
 const (
-	// few listeners are notified at once, and have no rest between their rounds.
+	// smallRoundSize is the initial in-flight limit. Until a round has notified more listeners than
+	// this, a listener may get another turn without waiting for the next round.
 	few = 128
-	// Of more, so many may lack their acknowledgement: the number is halved while the server is
-	// behind, and grows while it is not, as for clients that are far away.
+	// The range of a round's in-flight limit. The limit is halved while the server is busy.
+	// Otherwise it grows when it is reached, which helps clients with high latency.
 	leastFlight, mostFlight = 16, 1024
-	// patience with few acknowledgements shows that the clients in flight are far away or dead.
+	// checkInterval is how often a round is checked. Few acknowledgments in one interval mean that
+	// the notified clients are slow or dead.
 	patience = 50 * time.Millisecond
-	// longestRest limits the rest after a round, which is as long as the round took.
+	// maxRoundDelay limits the pause after a round, which otherwise lasts as long as the round did.
 	longestRest = time.Second
 )
 
-// Rounds has the present round of each config that has one. The zero value is ready for use.
+// Rounds schedules notifications, with at most one active round per config. The zero value is ready
+// for use.
 type Rounds[K comparable] struct {
 	mu   sync.Mutex // guards the following fields, every round and every Seat
 	of   map[K]*round
-	last uint32 // id of a round
+	last uint32 // ID of the most recent round
 }
 
 // round is one pass over the listeners of a config.
 type round struct {
 	id        uint32
-	now, next []*Seat // that wait for their turn in this round, and in the next one
-	told      int     // different listeners
-	limit     int     // of its flight
+	now, next []*Seat // listeners queued for this round and for the next
+	told      int     // distinct listeners notified so far
+	limit     int     // maximum number of notifications in flight
 	began     time.Time
-	flight    *flight // nil: it has not begun
-	heard     int     // acknowledgements since the last check
+	flight    *flight // nil until the round starts
+	heard     int     // notifications completed since the last check
 }
 
-// flight counts the unacknowledged notifications that a round waits for.
+// inFlight counts the unacknowledged notifications that a round is waiting for.
 type flight struct {
 	count  int
 	landed func()
 }
 
-// Listener is a client's interest in one config.
+// Listener is a client's subscription to one config.
 type Listener interface {
-	// Turn notifies the client, and must not block. It reports whether that takes a further
-	// notification, at whose end it calls landed.
+	// Turn notifies the client and must not block. It reports whether it started a new
+	// notification, in which case it must call done when that completes.
 	Turn(landed func()) bool
 }
 
-// Seat is what rounds know of a listener.
+// Seat is the scheduling state of one listener.
 type Seat struct {
 	Of Listener
 
-	round uint32 // of its last turn
+	round uint32 // ID of the round in which it last had a turn
 	waits bool
 }
 
-// Add gives a listener of a config a turn, unless it waits for one.
+// Add queues a turn for listener w of config n, unless w is already queued.
 func (a *Rounds[K]) Add(n K, w *Seat) {
 	a.mu.Lock()
 	r := a.of[n]
@@ -80,14 +83,14 @@ func (a *Rounds[K]) Add(n K, w *Seat) {
 	a.serve(r)
 }
 
-// Waits reports whether w is yet to have its turn.
+// Waits reports whether w is queued for a turn.
 func (a *Rounds[K]) Waits(w *Seat) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return w.waits
 }
 
-// open makes a round the present one of a config. a.mu is held.
+// newRound creates a round and makes it the active one for config n. The caller must hold a.mu.
 func (a *Rounds[K]) open(n K, waiting []*Seat) *round {
 	if a.of == nil {
 		a.of = map[K]*round{}
@@ -98,7 +101,7 @@ func (a *Rounds[K]) open(n K, waiting []*Seat) *round {
 	return r
 }
 
-// begin lets a round be served. a.mu is held.
+// startRound allows r to dispatch turns, and schedules its first check. The caller must hold a.mu.
 func (a *Rounds[K]) begin(n K, r *round) {
 	r.began, r.flight = time.Now(), a.newFlight(r)
 	time.AfterFunc(patience, func() { a.check(n, r) })
@@ -115,7 +118,8 @@ func (a *Rounds[K]) newFlight(r *round) *flight {
 	return f
 }
 
-// serve gives turns while the flight has room. It is called with a.mu held, and unlocks it.
+// dispatchAndUnlock gives turns to queued listeners up to the in-flight limit. The caller must hold
+// a.mu, which it releases.
 func (a *Rounds[K]) serve(r *round) {
 	defer a.mu.Unlock()
 	for len(r.now) > 0 && r.flight != nil && r.flight.count < r.limit {
@@ -131,7 +135,8 @@ func (a *Rounds[K]) serve(r *round) {
 	}
 }
 
-// check ends a round that is over, and writes off a flight of which little is heard.
+// checkRound adjusts the in-flight limit, and stops waiting for notifications if few were
+// acknowledged. If r is finished, it schedules the next round or removes r.
 func (a *Rounds[K]) check(n K, r *round) {
 	behind := queueUp() > shortQueue
 	a.mu.Lock()

@@ -11,7 +11,8 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// reader has the arguments and results of the one read under way, so that none allocates.
+// readyReader stores the arguments and results of the current read in its fields, so that reads do
+// not allocate.
 type reader struct {
 	raw  syscall.RawConn
 	try  func(fd uintptr) (done bool)
@@ -22,7 +23,8 @@ type reader struct {
 	err  error
 }
 
-// whenReady returns ReadOnReady of a TCP socket, nil for any other connection.
+// readOnReadyFunc returns the ReadOnReady implementation for a TCP connection, or nil for any other
+// connection.
 func whenReady(c net.Conn) func(int, mem.BufferPool) (*[]byte, int, error) {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
@@ -56,7 +58,7 @@ func (r *reader) read(size int, pool mem.BufferPool) (*[]byte, int, error) {
 
 func (r *reader) once(fd uintptr) (done bool) {
 	b := r.pool.Get(r.size)
-	r.n, r.err = syscall.Read(int(fd), *b) // it never waits, so no signal interrupts it
+	r.n, r.err = syscall.Read(int(fd), *b) // nonblocking, so it cannot fail with EINTR
 	if r.n > 0 {
 		r.b = b
 		return true

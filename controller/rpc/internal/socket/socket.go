@@ -1,4 +1,5 @@
-// Package socket is what lies between the network and the gRPC server: reading, and TLS.
+// Package socket adapts network connections for the gRPC server. It provides reads that hold no
+// buffer while idle, and optional TLS.
 package socket
 
 import (
@@ -7,16 +8,17 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-// Conn is a connection that gRPC reads as it does a bare one: it takes a buffer only when there are
-// bytes, so a connection at rest holds none.
+// Conn is a connection that lets gRPC read it as efficiently as an unwrapped socket. It acquires a
+// buffer only when data is available, so an idle connection holds none.
 type Conn struct {
-	net.Conn // beneath the wrapper, if there is one
+	net.Conn // the connection inside wrapper, or wrapper itself
 
 	outer net.Conn
-	ready func(size int, pool mem.BufferPool) (*[]byte, int, error) // nil: not a socket
+	ready func(size int, pool mem.BufferPool) (*[]byte, int, error) // nil if Conn is not a TCP socket
 }
 
-// Of returns c as a Conn. Of a wrapper with the method Socket, only Close is used.
+// Of returns c as a Conn. If c is a wrapper with a Socket method, I/O uses the inner socket and
+// only Close goes through c.
 func Of(c net.Conn) Conn {
 	inner := c
 	if w, ok := c.(interface{ Socket() net.Conn }); ok {
@@ -28,7 +30,7 @@ func Of(c net.Conn) Conn {
 // Close implements net.Conn.
 func (c *Conn) Close() error { return c.outer.Close() }
 
-// ReadOnReady waits for bytes, and returns n of them in a buffer of the pool.
+// ReadOnReady waits for data, and returns n bytes in a buffer from pool.
 func (c *Conn) ReadOnReady(size int, pool mem.BufferPool) (b *[]byte, n int, err error) {
 	if c.ready != nil {
 		return c.ready(size, pool)

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/middleware/conn"
 )
 
-// pool counts the buffers that are out, and tells when one has come back.
+// countingPool counts outstanding buffers, and calls onPut when one is returned.
 type pool struct {
 	out  int
 	back func()
@@ -38,7 +38,7 @@ func TestWaitHoldsNoBuffer(t *testing.T) {
 	}
 	c := socket.Of(accepted)
 
-	// The client acts only when the reader has given its buffer back.
+	// The client acts only after the reader has returned its buffer.
 	p := &pool{back: func() { _, _ = client.Write([]byte("a")) }}
 	if b, n, err := c.ReadOnReady(1, p); err != nil || string((*b)[:n]) != "a" || p.out != 1 {
 		t.Fatalf("read %d bytes with %d buffers: %v", n, p.out, err)

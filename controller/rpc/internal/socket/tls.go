@@ -14,8 +14,8 @@ import (
 // errClientSide is returned if a client uses these credentials.
 var errClientSide = errors.New("server credentials cannot be used for a client handshake")
 
-// TLS returns the credentials of a server whose handshakes have a limit. With plain it also takes
-// clients without TLS, which the first byte of a connection tells.
+// TLS returns server credentials with a handshake timeout. If plain is true they also accept
+// plaintext clients, which are recognized by their first byte.
 func TLS(cfg *tls.Config, plain bool, limit time.Duration) credentials.TransportCredentials {
 	cfg = cfg.Clone()
 	cfg.NextProtos = []string{"h2"}
@@ -29,13 +29,13 @@ type serverTLS struct {
 }
 
 const (
-	// recordHandshake is the first byte of a TLS connection: RFC 8446 §5.1.
+	// recordHandshake is the first byte of a TLS connection (RFC 8446, section 5.1).
 	recordHandshake = 0x16
-	// recordHeader is how long the header of a record is, ibid.
+	// recordHeaderLen is the length of a TLS record header, in bytes.
 	recordHeader = 5
 )
 
-// info is what calls see of a connection's security.
+// authInfo reports a connection's security level to gRPC.
 type info struct{ credentials.CommonAuthInfo }
 
 // AuthType implements credentials.AuthInfo.
@@ -85,7 +85,7 @@ func (s *serverTLS) Clone() credentials.TransportCredentials {
 // OverrideServerName implements credentials.TransportCredentials.
 func (*serverTLS) OverrideServerName(string) error { return errClientSide }
 
-// unread is a connection of which the first bytes were read ahead.
+// prefixedConn replays bytes that were already read before it reads from Conn.
 type unread struct {
 	net.Conn
 

@@ -1,24 +1,25 @@
-// Package unacked tracks the pushes of a gRPC connection that its client has not acknowledged yet.
+// Package unacked tracks the unacknowledged pushes of a gRPC connection.
 package unacked
 
 import "time"
 
-// Message is a message that is not acknowledged yet.
+// Message is a push that awaits its acknowledgment.
 type Message struct {
 	ID   string
-	Key  any // a later message with the same key replaces this one; nil: none does
+	Key  any // a later message with the same non-nil key replaces this one
 	Due  time.Time
 	Done func(error)
 }
 
-// Set has the pending messages of a connection, at most one for each key.
+// Set holds the pending messages of a connection, at most one per key. The zero value is empty. A
+// Set is not safe for concurrent use.
 type Set struct {
-	only   *Message // most often there is one, which then needs no maps
+	only   *Message // avoids the maps in the common case of one message
 	byID   map[string]*Message
-	latest map[any]string // the id for each key
+	latest map[any]string // maps each key to its message ID
 }
 
-// Add adds p, and returns the message whose place it takes, if there is one.
+// Add adds p, and returns the message that it replaces, or nil.
 func (w *Set) Add(p *Message) (old *Message) {
 	if first := w.only; first != nil {
 		*w = Set{byID: map[string]*Message{}, latest: map[any]string{}}
@@ -38,7 +39,7 @@ func (w *Set) Add(p *Message) (old *Message) {
 	return old
 }
 
-// Take removes a message and returns it, nil if it is not pending.
+// Take removes and returns the message with the given ID, or nil if it is not pending.
 func (w *Set) Take(id string) *Message {
 	p := w.byID[id]
 	if w.only != nil && w.only.ID == id {
@@ -52,12 +53,12 @@ func (w *Set) Take(id string) *Message {
 		delete(w.latest, p.Key)
 	}
 	if len(w.byID) == 0 {
-		*w = Set{} // an idle connection holds none
+		*w = Set{} // release the maps of an idle connection
 	}
 	return p
 }
 
-// All yields each message, which may be taken meanwhile.
+// All yields each message. The caller may call Take during the iteration.
 func (w *Set) All(yield func(*Message) bool) {
 	if w.only != nil && !yield(w.only) {
 		return

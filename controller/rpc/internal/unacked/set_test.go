@@ -25,7 +25,7 @@ func TestSetAgreesWithAList(t *testing.T) {
 			got, want = w.Add(p), remove(func(o *Message) bool { return p.Key != nil && o.Key == p.Key })
 			list = append(list, p)
 		} else {
-			id := strconv.Itoa(step - 1) // which may not be pending
+			id := strconv.Itoa(step - 1) // may no longer be pending
 			if i := random.IntN(len(list) + 1); i < len(list) {
 				id = list[i].ID
 			}
