@@ -13,7 +13,7 @@ const linearizable = "linearizable"
 // requireReady returns the middleware that makes client routes respond with 503 until this node is
 // ready. Its data may be incomplete until then, and SDKs retry on the next node. The middleware
 // also handles requests for a linearizable read.
-func (a *API) awake() middleware.Middleware {
+func (a *API) requireReady() middleware.Middleware {
 	return func(r *middleware.Route, next middleware.Handler) middleware.Handler {
 		if r.Module == middleware.Core || r.Access.Class != middleware.Client || a.o.Ready == nil {
 			return next
@@ -22,8 +22,8 @@ func (a *API) awake() middleware.Middleware {
 			if err := a.o.Ready(r.Module); err != nil && !q.FromPeer {
 				return nil, service.Wrap(service.Unavailable, err, "server is STARTING now, please try again later!")
 			}
-			if how := q.Header(middleware.ReadHeader); how != "" {
-				if err := a.current(q.Context(), how); err != nil {
+			if level := q.Header(middleware.ReadHeader); level != "" {
+				if err := a.awaitConsistency(q.Context(), level); err != nil {
 					return nil, err
 				}
 			}
@@ -33,9 +33,9 @@ func (a *API) awake() middleware.Middleware {
 }
 
 // awaitConsistency blocks until this node can serve a read at the requested consistency level.
-func (a *API) current(ctx context.Context, how string) error {
+func (a *API) awaitConsistency(ctx context.Context, level string) error {
 	switch {
-	case how != linearizable:
+	case level != linearizable:
 		return service.Errorf(service.BadParam, "%s must be %s", middleware.ReadHeader, linearizable)
 	case a.o.Current == nil:
 		return nil

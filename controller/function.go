@@ -7,12 +7,12 @@ import (
 
 // isDisabled reports whether the function mode disables module m. As in Nacos, the module's v1 and
 // v2 routes then do not exist, and its v3 routes return an explanatory error.
-func (a *API) off(m middleware.Module) bool {
+func (a *API) isDisabled(m middleware.Module) bool {
 	return m != middleware.Core && m == a.o.Off
 }
 
 // disabledHandler returns the handler for the v3 routes of a disabled module.
-func disabled(m middleware.Module) middleware.Handler {
+func disabledHandler(m middleware.Module) middleware.Handler {
 	off, on := "naming", "config"
 	if m == middleware.Config {
 		off, on = on, off

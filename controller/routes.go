@@ -50,41 +50,41 @@ type Options struct {
 
 // API is the HTTP handler of one node.
 type API struct {
-	o      Options
-	engine *gin.Engine
-	rows   []*middleware.Route
-	safe   middleware.SafeParams
-	verbs  map[string]bool // paths that are registered for at least one method
+	o          Options
+	engine     *gin.Engine
+	routes     []*middleware.Route
+	safeParams middleware.SafeParams
+	knownPaths map[string]bool // paths that are registered for at least one method
 
-	refused http.Handler // rejects ambiguous paths before routing
+	rejectHandler http.Handler // rejects ambiguous paths before routing
 }
 
 // New returns an API that serves routes. It returns an error if a route is incomplete.
 func New(o Options, routes ...[]middleware.Route) (*API, error) {
 	gin.SetMode(gin.ReleaseMode)
-	a := &API{o: o, engine: gin.New(), verbs: map[string]bool{}, refused: refuser()}
+	a := &API{o: o, engine: gin.New(), knownPaths: map[string]bool{}, rejectHandler: newRejectHandler()}
 	a.engine.RedirectTrailingSlash = false
 	a.engine.HandleMethodNotAllowed = false
 	if err := a.engine.SetTrustedProxies(nil); err != nil {
 		return nil, err
 	}
-	around := a.around()
+	chain := a.middlewares()
 	for _, row := range slices.Concat(routes...) {
 		for _, r := range row.PerPath() {
-			if err := a.add(&r, around); err != nil {
+			if err := a.addRoute(&r, chain); err != nil {
 				return nil, err
 			}
 		}
 	}
-	a.safe = middleware.SafeParamsOf(o.ContextPath, a.rows)
-	a.engine.NoRoute(a.unmatched())
+	a.safeParams = middleware.SafeParamsOf(o.ContextPath, a.routes)
+	a.engine.NoRoute(a.unmatchedHandler())
 	return a, nil
 }
 
 // middlewares returns the middleware chain shared by all routes, outermost first.
-func (a *API) around() []middleware.Middleware {
+func (a *API) middlewares() []middleware.Middleware {
 	o := &a.o
-	column := func(of func(*middleware.Route) middleware.Middleware) middleware.Middleware {
+	perRoute := func(of func(*middleware.Route) middleware.Middleware) middleware.Middleware {
 		return func(r *middleware.Route, next middleware.Handler) middleware.Handler {
 			if m := of(r); m != nil {
 				return m(r, next)
@@ -97,14 +97,14 @@ func (a *API) around() []middleware.Middleware {
 		mw = append(mw, o.Distro.Arrive())
 	}
 	mw = append(mw,
-		a.awake(),
+		a.requireReady(),
 		middleware.Parse(o.MaxBody, o.MaxUpload, o.BodyTime, o.Uploads),
-		column(func(r *middleware.Route) middleware.Middleware { return r.Gate }),
+		perRoute(func(r *middleware.Route) middleware.Middleware { return r.Gate }),
 		middleware.Audit(o.Audit, o.Log),
 		o.Guard.LogHostMismatch(),
 		middleware.Console(),
 		o.Guard.Authorize(),
-		column(func(r *middleware.Route) middleware.Middleware { return r.Validate }),
+		perRoute(func(r *middleware.Route) middleware.Middleware { return r.Validate }),
 		middleware.Intend(o.Intentions),
 	)
 	if o.Distro != nil {
@@ -114,39 +114,39 @@ func (a *API) around() []middleware.Middleware {
 }
 
 // addRoute validates r and registers it, wrapped in chain.
-func (a *API) add(r *middleware.Route, around []middleware.Middleware) error {
+func (a *API) addRoute(r *middleware.Route, chain []middleware.Middleware) error {
 	if err := r.Check(); err != nil {
 		return fmt.Errorf("route table: %w", err)
 	}
-	if a.off(r.Module) {
+	if a.isDisabled(r.Module) {
 		if !r.Stays {
 			return nil // leave the route unregistered
 		}
-		r.Do = disabled(r.Module)
+		r.Do = disabledHandler(r.Module)
 	}
 	path := a.o.ContextPath + r.Path
 	var observe func(int, time.Time)
 	if a.o.Requests != nil {
 		observe = a.o.Requests.Observer(r.Method, path)
 	}
-	h := a.o.Observer.Trace(path, middleware.Serve(r, middleware.Chain(r, r.Do, around...), observe))
-	for _, m := range methods(r.Method) {
+	h := a.o.Observer.Trace(path, middleware.Serve(r, middleware.Chain(r, r.Do, chain...), observe))
+	for _, m := range expandMethod(r.Method) {
 		a.engine.Handle(m, path, h)
 	}
-	a.rows = append(a.rows, r)
-	a.verbs[path] = true
+	a.routes = append(a.routes, r)
+	a.knownPaths[path] = true
 	return nil
 }
 
 // Routes returns the registered routes, with one entry per path.
-func (a *API) Routes() []*middleware.Route { return a.rows }
+func (a *API) Routes() []*middleware.Route { return a.routes }
 
 // SafeParams returns the parameters whose values may be logged for a request.
-func (a *API) SafeParams(method, path string) []string { return a.safe(method, path) }
+func (a *API) SafeParams(method, path string) []string { return a.safeParams(method, path) }
 
 // expandMethod returns the HTTP methods to register for a route's method. GET includes HEAD, which
 // load balancers use; net/http omits the body.
-func methods(m string) []string {
+func expandMethod(m string) []string {
 	switch m {
 	case middleware.Any:
 		return []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodDelete, http.MethodPatch}
@@ -164,14 +164,14 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header()["Strict-Transport-Security"] = hsts
 	}
 	p := r.URL.Path
-	if bad := ambiguity(r.URL); bad != "" {
-		a.refused.ServeHTTP(w, r)
+	if bad := ambiguousSequence(r.URL); bad != "" {
+		a.rejectHandler.ServeHTTP(w, r)
 		return
 	}
-	if a.page(w, r) {
+	if a.serveIndex(w, r) {
 		return
 	}
-	if len(p) > 1 && p[len(p)-1] == '/' && !strict(strings.TrimPrefix(p, a.o.ContextPath)) {
+	if len(p) > 1 && p[len(p)-1] == '/' && !isStrictPath(strings.TrimPrefix(p, a.o.ContextPath)) {
 		r.URL.Path = strings.TrimRight(p, "/")
 	}
 	a.engine.ServeHTTP(w, r)

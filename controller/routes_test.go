@@ -14,7 +14,7 @@ import (
 
 // TestRouteRegistration checks that each path becomes its own route, and that a disabled module
 // keeps only its v3 routes.
-func TestRows(t *testing.T) {
+func TestRouteRegistration(t *testing.T) {
 	row := func(m middleware.Module, paths ...string) []middleware.Route {
 		return []middleware.Route{{
 			Method: http.MethodGet, Paths: paths, Module: m, Dialect: dialect.V2, Access: middleware.Access{Class: middleware.Public},

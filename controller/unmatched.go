@@ -13,19 +13,19 @@ import (
 )
 
 // v1NamingPrefix is the path prefix under which the v1 naming API also handles unknown paths.
-const v1Naming = "/v1/ns/"
+const v1NamingPrefix = "/v1/ns/"
 
 // unmatchedHandler returns the handler for requests that match no route. It serves a console file
 // if there is one. Otherwise it responds like Nacos: 501 under /v1/ns, 500 for an unsupported
 // method (405 in the v3 client and admin APIs), or 404.
-func (a *API) unmatched() gin.HandlerFunc {
+func (a *API) unmatchedHandler() gin.HandlerFunc {
 	serve := func(d middleware.Dialect) gin.HandlerFunc {
-		r := &middleware.Route{Dialect: d, Do: a.nowhere}
+		r := &middleware.Route{Dialect: d, Do: a.handleUnmatched}
 		return middleware.Serve(r, r.Do, nil)
 	}
 	asText, asJSON := serve(dialect.V1Core), serve(dialect.V2Bare)
 	return func(c *gin.Context) {
-		if a.asset(c.Writer, c.Request) {
+		if a.serveAsset(c.Writer, c.Request) {
 			return
 		}
 		if strings.Contains(c.Request.URL.Path, "/v2") {
@@ -36,25 +36,25 @@ func (a *API) unmatched() gin.HandlerFunc {
 	}
 }
 
-func (a *API) nowhere(q *middleware.Request) (any, error) {
+func (a *API) handleUnmatched(q *middleware.Request) (any, error) {
 	path, method := q.HTTP().URL.Path, q.HTTP().Method
-	rest, below := strings.CutPrefix(path, a.o.ContextPath)
-	if below && strings.HasPrefix(rest, v1Naming) {
+	rest, inContext := strings.CutPrefix(path, a.o.ContextPath)
+	if inContext && strings.HasPrefix(rest, v1NamingPrefix) {
 		if raw, closed := a.o.Closed(q); closed {
 			return raw, nil
 		}
 	}
 	switch {
-	case below && strings.HasPrefix(rest, v1Naming) && !a.off(middleware.Naming):
+	case inContext && strings.HasPrefix(rest, v1NamingPrefix) && !a.isDisabled(middleware.Naming):
 		return nil, &middleware.PageError{Status: http.StatusNotImplemented, Msg: "no such api:" + method + ":" + path}
-	case a.verbs[path] && method == http.MethodOptions:
-		return preflight(q, rest), nil
-	case a.verbs[path] && strict(rest):
+	case a.knownPaths[path] && method == http.MethodOptions:
+		return preflightResponse(q, rest), nil
+	case a.knownPaths[path] && isStrictPath(rest):
 		return nil, &middleware.PageError{Status: http.StatusMethodNotAllowed, Msg: "Method '" + method + "' is not supported."}
-	case a.verbs[path]:
+	case a.knownPaths[path]:
 		return nil, service.Errorf(service.Internal, "Request method '%s' not supported", method)
-	case !below:
-		return middleware.Raw{Status: http.StatusNotFound, ContentType: middleware.TextHTML, Body: []byte(outside)}, nil
+	case !inContext:
+		return middleware.Raw{Status: http.StatusNotFound, ContentType: middleware.TextHTML, Body: []byte(notFoundPage)}, nil
 	case strings.HasPrefix(rest, "/v3/"):
 		return nil, &middleware.PageError{Status: http.StatusNotFound, Msg: "No endpoint " + method + " " + path + "."}
 	default:
@@ -64,13 +64,13 @@ func (a *API) nowhere(q *middleware.Request) (any, error) {
 
 // isStrictPath reports whether path belongs to the v3 client or admin API. Like Spring 6, these
 // APIs reject a trailing slash and return 405 for an unsupported method.
-func strict(path string) bool {
+func isStrictPath(path string) bool {
 	return strings.HasPrefix(path, "/v3/admin/") || strings.HasPrefix(path, "/v3/client/")
 }
 
 // preflightResponse returns the response to a CORS preflight. The actual request gets no CORS
 // headers, so a web page that a user visits cannot read configs.
-func preflight(q *middleware.Request, path string) middleware.Raw {
+func preflightResponse(q *middleware.Request, path string) middleware.Raw {
 	r := middleware.Raw{Status: http.StatusOK, ContentType: middleware.JSON}
 	if strings.HasPrefix(path, "/v1/cs") {
 		r.ContentType = middleware.JSONUTF8
@@ -88,11 +88,11 @@ func preflight(q *middleware.Request, path string) middleware.Raw {
 
 // notFoundPage is the response for a path outside the context path. It is HTML because no API lives
 // there, so the caller is probably a person.
-const outside = "<!doctype html><html lang=\"en\"><head><title>404 Not Found</title></head><body><h1>404 Not Found</h1></body></html>"
+const notFoundPage = "<!doctype html><html lang=\"en\"><head><title>404 Not Found</title></head><body><h1>404 Not Found</h1></body></html>"
 
 // ambiguousSequence returns the character sequence that makes u's path ambiguous, or "" if there is
 // none. Such paths have been used to bypass authorization in other servers.
-func ambiguity(u *url.URL) string {
+func ambiguousSequence(u *url.URL) string {
 	for _, s := range []string{"//", ";", "\\", "/../", "/./", "\x00"} {
 		if strings.Contains(u.Path, s) {
 			return s
@@ -115,19 +115,19 @@ func ambiguity(u *url.URL) string {
 
 // newRejectHandler returns a handler that rejects an ambiguous path with the same response as the
 // Nacos HTTP firewall.
-func refuser() http.Handler {
+func newRejectHandler() http.Handler {
 	e := gin.New()
 	r := &middleware.Route{Dialect: dialect.V1, Do: func(q *middleware.Request) (any, error) {
 		if strings.Contains(strings.ToLower(q.HTTP().URL.RawPath), "%2f") { // Tomcat rejects this before Nacos sees it
-			return middleware.Raw{Status: http.StatusBadRequest, ContentType: middleware.TextHTML, Body: []byte(badRequest)}, nil
+			return middleware.Raw{Status: http.StatusBadRequest, ContentType: middleware.TextHTML, Body: []byte(badRequestPage)}, nil
 		}
 		return nil, &middleware.PageError{
 			Status: http.StatusInternalServerError,
-			Msg:    "The request was rejected because the URL contained a potentially malicious String \"" + ambiguity(q.HTTP().URL) + "\"",
+			Msg:    "The request was rejected because the URL contained a potentially malicious String \"" + ambiguousSequence(q.HTTP().URL) + "\"",
 		}
 	}}
 	e.NoRoute(middleware.Serve(r, r.Do, nil))
 	return e
 }
 
-const badRequest = "<!doctype html><html lang=\"en\"><head><title>400 Bad Request</title></head><body><h1>400 Bad Request</h1></body></html>"
+const badRequestPage = "<!doctype html><html lang=\"en\"><head><title>400 Bad Request</title></head><body><h1>400 Bad Request</h1></body></html>"

@@ -15,7 +15,7 @@ import (
 )
 
 // changeSetAPI handles requests that apply several config changes together.
-type changeSets struct {
+type changeSetAPI struct {
 	Deps
 
 	applier *config.Applier
@@ -25,7 +25,7 @@ type changeSets struct {
 // would ignore a dry-run parameter and publish.
 func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
 	const encoded = 3*config.MaxChangeSetLen + 16384 // each byte may be percent-encoded
-	a := &changeSets{d, applier}
+	a := &changeSetAPI{d, applier}
 	return middleware.DeclareSafe(safeParams, dialect.ExtRows(middleware.Config, []middleware.Route{
 		{Method: http.MethodPost, Path: "/config/apply", Access: writeEach.Open(), MaxBody: encoded, Proposes: true, Action: "apply", Do: a.apply},
 		{Method: http.MethodPost, Path: "/config/apply/check", Access: readEach.Open(), MaxBody: encoded, Do: a.check},
@@ -34,7 +34,7 @@ func ApplyRoutes(d Deps, applier *config.Applier) []middleware.Route {
 
 // parseChangeSet parses the steps in the "content" parameter. The audit log records only the digest
 // of that parameter.
-func (a *changeSets) read(q *middleware.Request) (*config.ChangeSet, error) {
+func (a *changeSetAPI) parseChangeSet(q *middleware.Request) (*config.ChangeSet, error) {
 	f := form.Of(q)
 	set, content := &config.ChangeSet{Tenant: form.Tenant(q), By: form.Signed(q), Unchecked: f.Flag("skipCheck", false)}, f.FullText("content")
 	var steps [config.MaxSteps + 1]*config.Step // an array limits how many steps are decoded
@@ -51,7 +51,7 @@ func (a *changeSets) read(q *middleware.Request) (*config.ChangeSet, error) {
 			continue
 		}
 		set.Steps = append(set.Steps, *s)
-		if f.Keep(whole(s.Content)); !a.NoParamCheck && cmp.Or(legal.Group(s.Group), legal.DataID(s.DataID)) != nil {
+		if f.Keep(rejectMasked(s.Content)); !a.NoParamCheck && cmp.Or(legal.Group(s.Group), legal.DataID(s.DataID)) != nil {
 			f.Fail(service.BadParam, "config name %.400q is too long or contains characters other than letters, digits and _-.:", s.Group+"/"+s.DataID)
 		}
 	}
@@ -60,17 +60,17 @@ func (a *changeSets) read(q *middleware.Request) (*config.ChangeSet, error) {
 
 // check performs a dry run. It requires only read permission, which is all that a pull request's CI
 // job has.
-func (a *changeSets) check(q *middleware.Request) (any, error) {
-	set, err := a.read(q)
+func (a *changeSetAPI) check(q *middleware.Request) (any, error) {
+	set, err := a.parseChangeSet(q)
 	if err != nil {
 		return nil, err
 	}
 	return a.applier.Check(q.Context(), set, form.PermitRequested(q, auth.Read))
 }
 
-func (a *changeSets) apply(q *middleware.Request) (any, error) {
-	set, err := a.read(q)
-	if err = cmp.Or(err, a.consent(q, set.Tenant)); err != nil {
+func (a *changeSetAPI) apply(q *middleware.Request) (any, error) {
+	set, err := a.parseChangeSet(q)
+	if err = cmp.Or(err, a.checkWritePolicy(q, set.Tenant)); err != nil {
 		return nil, err
 	}
 	t := a.Config.Touched()

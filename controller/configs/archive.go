@@ -18,10 +18,10 @@ import (
 )
 
 // archiveAPI handles config export, import and cloning.
-type archives struct{ Deps }
+type archiveAPI struct{ Deps }
 
 // export returns the export handler. v2 selects the newer archive format.
-func (a *archives) export(v2 bool) middleware.Handler {
+func (a *archiveAPI) export(v2 bool) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		if _, ok := q.Params.Lookup("ids"); !ok {
@@ -33,12 +33,12 @@ func (a *archives) export(v2 bool) middleware.Handler {
 		if f.Err != nil {
 			return nil, f.Err
 		}
-		return a.archiveOf(q, e, v2)
+		return a.downloadArchive(q, e, v2)
 	}
 }
 
 // downloadArchive responds with a ZIP archive of the configs that e selects.
-func (a *archives) archiveOf(q *middleware.Request, e config.Export, v2 bool) (any, error) {
+func (a *archiveAPI) downloadArchive(q *middleware.Request, e config.Export, v2 bool) (any, error) {
 	x, err := a.Config.Export(q.Context(), e, form.Permit(q, auth.Read))
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (a *archives) archiveOf(q *middleware.Request, e config.Export, v2 bool) (a
 
 // exportFiltered is like exportV3, but with query=true it exports every config that matches the
 // console's list filter.
-func (a *archives) exportFound(q *middleware.Request) (any, error) {
+func (a *archiveAPI) exportFiltered(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	if !f.Bool("query", false) {
 		return a.exportV3(q)
@@ -70,59 +70,59 @@ func (a *archives) exportFound(q *middleware.Request) (any, error) {
 	if len(e.IDs) == 0 { // an empty list would export everything
 		return nil, service.Errorf(service.NotFound, "no configs match the filter")
 	}
-	return a.archiveOf(q, e, true)
+	return a.downloadArchive(q, e, true)
 }
 
 // importFile publishes the configs in an uploaded archive.
-func (a *archives) importFile(q *middleware.Request) (any, error) {
-	if a.masksPrograms(q) {
-		return a.importLooking(q, whole)
+func (a *archiveAPI) importFile(q *middleware.Request) (any, error) {
+	if a.masksAPIRoutes(q) {
+		return a.importValidated(q, rejectMasked)
 	}
-	return a.importLooking(q, nil)
+	return a.importValidated(q, nil)
 }
 
 // importValidated implements importFile. If validate is not nil, it is called with the content of
 // each config.
-func (a *archives) importLooking(q *middleware.Request, look func(content string) error) (any, error) {
+func (a *archiveAPI) importValidated(q *middleware.Request, validate func(content string) error) (any, error) {
 	f := form.Of(q)
-	policy := policyOf(q, &f)
+	policy := parsePolicy(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	file, ok := q.Params.File("file")
 	if !ok {
-		return importFailed(100005, noData, struct{}{}), nil
+		return importFailed(100005, msgNoData, struct{}{}), nil
 	}
 	tenant := q.Params.Get("namespace")
 	t := a.Config.Touched()
 	out, err := a.Config.Import(q.Context(), config.Namespace(tenant), file, config.Importing{
-		Policy: policy, By: form.Author(q, "src_user"), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: look,
+		Policy: policy, By: form.Author(q, "src_user"), May: t.Watch(form.PermitRequested(q, auth.Write)), Look: validate,
 	})
 	q.Before, q.After = t.Before(), t.After()
 	return importResult(out, err, "import success")
 }
 
 // clone copies configs into another namespace.
-func (a *archives) clone(q *middleware.Request) (any, error) {
+func (a *archiveAPI) clone(q *middleware.Request) (any, error) {
 	mayRead := func(k config.Key) error { return form.Secrets(q, a.Masker).MayCopy(q.Context(), a.Config, k, q.May) }
 	f := form.Of(q)
-	tenant, policy := f.Declared("tenant", "String"), policyOf(q, &f)
+	tenant, policy := f.Declared("tenant", "String"), parsePolicy(q, &f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	chosen, err := chosenConfigs(q.HTTP().Body)
+	chosen, err := parseCloneBody(q.HTTP().Body)
 	if err != nil {
 		return nil, err
 	}
-	by := form.Author(q, "src_user")
+	author := form.Author(q, "src_user")
 	if middleware.FromConsole(q) { // the Pharos console must satisfy the namespace's write policy
-		by.Note, err = form.Signed(q).Note, a.consent(q, config.Namespace(tenant))
+		author.Note, err = form.Signed(q).Note, a.checkWritePolicy(q, config.Namespace(tenant))
 	}
 	if err != nil {
 		return nil, err
 	}
 	t := a.Config.Touched()
-	out, err := a.Config.Clone(q.Context(), config.Namespace(tenant), chosen, policy, by, mayRead, t.Watch(form.Permit(q, auth.Write)))
+	out, err := a.Config.Clone(q.Context(), config.Namespace(tenant), chosen, policy, author, mayRead, t.Watch(form.Permit(q, auth.Write)))
 	q.Before, q.After = t.Before(), t.After()
 	return importResult(out, err, "Clone Completed Successfully")
 }
@@ -134,7 +134,7 @@ const (
 )
 
 // parseCloneBody parses the list of configs to clone. An ID may be a JSON number or string.
-func chosenConfigs(body io.Reader) ([]config.Chosen, error) {
+func parseCloneBody(body io.Reader) ([]config.Chosen, error) {
 	var in []struct {
 		ID     json.Number `json:"cfgId"`
 		DataID string      `json:"dataId"`
@@ -170,7 +170,7 @@ func chosenConfigs(body io.Reader) ([]config.Chosen, error) {
 }
 
 // parsePolicy returns the conflict policy for configs that already exist. The default is to abort.
-func policyOf(q *middleware.Request, f *form.Form) config.Policy {
+func parsePolicy(q *middleware.Request, f *form.Form) config.Policy {
 	v, ok := q.Params.Lookup("policy")
 	if !ok || v == "" {
 		return config.Abort
@@ -185,10 +185,10 @@ func policyOf(q *middleware.Request, f *form.Form) config.Policy {
 
 // Messages for an import that published nothing. Consoles display them verbatim.
 const (
-	noNamespace = "目标 namespace 不存在"
-	badMetadata = "导入的元数据非法"
-	noData      = "导入的文件数据为空"
-	noneChosen  = "没有选择任何配置"
+	msgNoNamespace  = "目标 namespace 不存在"
+	msgBadMetadata  = "导入的元数据非法"
+	msgNoData       = "导入的文件数据为空"
+	msgNoneSelected = "没有选择任何配置"
 )
 
 // none is the response data of an import that published nothing. Its name is published in the
@@ -197,21 +197,21 @@ type none struct {
 	Succeeded int `json:"succCount"`
 }
 
-func importResult(out *config.Imported, err error, done string) (any, error) {
-	unusable, _ := errors.AsType[*config.ArchiveError](err)
+func importResult(out *config.Imported, err error, successMsg string) (any, error) {
+	archiveErr, _ := errors.AsType[*config.ArchiveError](err)
 	switch {
 	case err == nil:
-		return dialect.NewRest(http.StatusOK, done, out), nil
-	case unusable != nil:
-		return importFailed(100004, unusable.Reason, none{}), nil //nolint:nilerr // the response body reports the failure
+		return dialect.NewRest(http.StatusOK, successMsg, out), nil
+	case archiveErr != nil:
+		return importFailed(100004, archiveErr.Reason, none{}), nil //nolint:nilerr // the response body reports the failure
 	case errors.Is(err, config.ErrNoNamespace):
-		return importFailed(100001, noNamespace, none{}), nil
+		return importFailed(100001, msgNoNamespace, none{}), nil
 	case errors.Is(err, config.ErrMetadata):
-		return importFailed(100002, badMetadata, none{}), nil
+		return importFailed(100002, msgBadMetadata, none{}), nil
 	case errors.Is(err, config.ErrNoConfigs):
-		return importFailed(100005, noData, none{}), nil
+		return importFailed(100005, msgNoData, none{}), nil
 	case errors.Is(err, config.ErrNoneChosen):
-		return importFailed(100006, noneChosen, none{}), nil
+		return importFailed(100006, msgNoneSelected, none{}), nil
 	}
 	return nil, err
 }

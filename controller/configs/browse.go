@@ -17,7 +17,7 @@ import (
 )
 
 // consoleReadAPI handles the Pharos console's read requests for configs and their listeners.
-type browser struct{ Deps }
+type consoleReadAPI struct{ Deps }
 
 func (d Deps) catalog() catalog.Configs {
 	return catalog.Configs{Config: d.Config, Listeners: d.Listeners}
@@ -25,7 +25,7 @@ func (d Deps) catalog() catalog.Configs {
 
 func itoa(n int64) string { return strconv.FormatInt(n, 10) }
 
-func orBlank(s *string) string {
+func derefString(s *string) string {
 	if s == nil {
 		return ""
 	}
@@ -53,7 +53,7 @@ type configRow struct {
 	May       string   `json:"may"`
 }
 
-func configRowOf(x config.Found, n listeners.Counts) configRow {
+func newConfigRow(x config.Found, n listeners.Counts) configRow {
 	k, c, about := x.Key, x.Item.Formal, x.About()
 	row := configRow{
 		ID: itoa(about.ID), Namespace: service.NamespaceID(k.Tenant), Group: k.Group, DataID: k.DataID, Type: c.Type, AppName: about.AppName,
@@ -73,26 +73,26 @@ type configsPage struct {
 	Nodes  []peers.Answer             `json:"nodes"`
 }
 
-func (a *browser) configs(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) listConfigs(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	ask := catalog.ConfigQuery{Filter: f.ConfigFilter()}
+	query := catalog.ConfigQuery{Filter: f.ConfigFilter()}
 	pageNo, size := f.Page()
-	ask.By, ask.Down = f.Order("dataId", "groupName", "type", "appName", "modified", "size", "listeners", "user").By, f.Text("order") == "desc"
-	ask.Facets = f.Bool("facets", false)
+	query.By, query.Down = f.Order("dataId", "groupName", "type", "appName", "modified", "size", "listeners", "user").By, f.Text("order") == "desc"
+	query.Facets = f.Bool("facets", false)
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	if tenant := form.Tenant(q); !f.AllNamespaces() {
-		ask.Tenant = &tenant
+		query.Tenant = &tenant
 	}
-	ask.From, ask.To = dialect.Window(math.MaxInt, pageNo, size)
-	p, err := a.catalog().Page(q.Context(), q.Viewer(), form.Secrets(q, a.Masker), &ask)
+	query.From, query.To = dialect.Window(math.MaxInt, pageNo, size)
+	p, err := a.catalog().Page(q.Context(), q.Viewer(), form.Secrets(q, a.Masker), &query)
 	if err != nil {
 		return nil, err
 	}
 	rows := []configRow{}
 	for _, x := range p.Rows {
-		row := configRowOf(x, p.Listeners)
+		row := newConfigRow(x, p.Listeners)
 		row.May = q.Rights(config.Resource(*x.Key))
 		rows = append(rows, row)
 	}
@@ -130,7 +130,7 @@ type grayOne struct {
 }
 
 // grayView returns the view of a canary version, with its content masked for viewer.
-func (a *browser) grayOf(ctx context.Context, see mask.Viewer, k config.Key, g config.GrayCopy) (grayOne, error) {
+func (a *consoleReadAPI) grayView(ctx context.Context, viewer mask.Viewer, k config.Key, g config.GrayCopy) (grayOne, error) {
 	kind := "labels"
 	switch {
 	case g.IPs != nil:
@@ -142,15 +142,15 @@ func (a *browser) grayOf(ctx context.Context, see mask.Viewer, k config.Key, g c
 	if err != nil {
 		return grayOne{}, err
 	}
-	one := grayOne{g.Name, kind, g.Rule, g.IPs, g.Tag, g.MD5, g.Modified, "", base}
+	view := grayOne{g.Name, kind, g.Rule, g.IPs, g.Tag, g.MD5, g.Modified, "", base}
 	t, err := a.Config.Text(ctx, k, g.Name)
 	if err == nil && t != nil {
-		one.MD5, one.Modified, one.Content = t.MD5, t.Modified, see.Show(k, string(t.Content))
+		view.MD5, view.Modified, view.Content = t.MD5, t.Modified, viewer.Show(k, string(t.Content))
 	}
-	return one, err
+	return view, err
 }
 
-func (a *browser) config(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) getConfig(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -163,31 +163,31 @@ func (a *browser) config(q *middleware.Request) (any, error) {
 	case r == nil:
 		return nil, service.Errorf(service.NotFound, "config not found")
 	}
-	n, see := a.Listeners.CountsOf([]config.Key{k}), form.Secrets(q, a.Masker)
+	n, viewer := a.Listeners.CountsOf([]config.Key{k}), form.Secrets(q, a.Masker)
 	nodes := a.Listeners.AddOthers(q.Context(), n, k.Tenant, []config.Key{k})
-	one := configOne{
-		configFull: fullOf(r), Size: len(r.Content), User: orBlank(r.SrcUser), Changed: r.Modified.UnixMilli(), May: q.Rights(config.Resource(k)), Gray: []grayOne{},
+	view := configOne{
+		configFull: newConfigFull(r), Size: len(r.Content), User: derefString(r.SrcUser), Changed: r.Modified.UnixMilli(), May: q.Rights(config.Resource(k)), Gray: []grayOne{},
 		Listeners: n.All[k], Behind: n.Behind[k], Nodes: nodes,
 	}
-	one.Masks, one.Reveal = []hiddenAt{}, see.MayReveal(k)
-	one.Created = r.Created.UnixMilli() // the Nacos-compatible views report the modification time instead
-	if see.Hides(k) {
-		t := see.Text(r.Content)
-		one.Content, one.Masks = t.Shown, hiddenIn(t)
+	view.Masks, view.Reveal = []hiddenAt{}, viewer.MayReveal(k)
+	view.Created = r.Created.UnixMilli() // the Nacos-compatible views report the modification time instead
+	if viewer.Hides(k) {
+		t := viewer.Text(r.Content)
+		view.Content, view.Masks = t.Shown, maskPositions(t)
 	} else {
-		one.Content = see.Show(k, r.Content) // records the access to any secrets for the audit log
+		view.Content = viewer.Show(k, r.Content) // records the access to any secrets for the audit log
 	}
-	if one.Version, err = a.Config.NewestRelease(q.Context(), k); err != nil {
+	if view.Version, err = a.Config.NewestRelease(q.Context(), k); err != nil {
 		return nil, err
 	}
 	for _, g := range a.Config.Cache().Get(k).Grays() {
-		copied, err := a.grayOf(q.Context(), see, k, g)
+		copied, err := a.grayView(q.Context(), viewer, k, g)
 		if err != nil {
 			return nil, err
 		}
-		one.Gray = append(one.Gray, copied)
+		view.Gray = append(view.Gray, copied)
 	}
-	return one, nil
+	return view, nil
 }
 
 // hiddenAt is the position of a masked secret.
@@ -196,7 +196,7 @@ type hiddenAt struct {
 	Path string `json:"path"`
 }
 
-func hiddenIn(t mask.Text) []hiddenAt {
+func maskPositions(t mask.Text) []hiddenAt {
 	out := make([]hiddenAt, len(t.Places))
 	for i, p := range t.Places {
 		out[i] = hiddenAt{p.Line, p.Path}

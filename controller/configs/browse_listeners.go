@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-func (a *browser) listeners(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) listListeners(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	pageNo, size := f.Page()
 	filter := listeners.Filter{Namespace: f.TenantFilter(), IP: f.Text("ip"), State: f.Text("state"), Text: f.Text("q")}
@@ -28,7 +28,7 @@ func (a *browser) listeners(q *middleware.Request) (any, error) {
 	rows := a.Peers.Need(pageNo, size)
 	all, nodes := a.Listeners.List(q.Context(), filter, q.Viewer(), rows)
 	page := dialect.Gather(all, rows, pageNo, size, listeners.Compare, nodes)
-	if err := a.nameReleases(q.Context(), page.PageItems); err != nil {
+	if err := a.fillVersionNames(q.Context(), page.PageItems); err != nil {
 		return nil, err
 	}
 	return dialect.Gathered[listeners.Row]{Page: dialect.NewPage(all.Total, pageNo, size, a.Listeners.WithNear(page.PageItems, q.Viewer())), Nodes: nodes}, nil
@@ -36,16 +36,16 @@ func (a *browser) listeners(q *middleware.Request) (any, error) {
 
 // maxVersionLookups limits the number of configs whose version names are looked up for one page of
 // listeners.
-const maxNamed = 100
+const maxVersionLookups = 100
 
 // fillVersionNames sets the name of the config version that each listener holds.
-func (a *browser) nameReleases(ctx context.Context, lines []listeners.Line) error {
+func (a *consoleReadAPI) fillVersionNames(ctx context.Context, lines []listeners.Line) error {
 	names := map[config.Key]map[string]string{}
 	for i := range lines {
 		l := &lines[i]
 		k := l.Key()
 		known, ok := names[k]
-		if !ok && len(names) < maxNamed {
+		if !ok && len(names) < maxVersionLookups {
 			var err error
 			if known, err = a.Config.ReleaseNames(ctx, k); err != nil {
 				return err
@@ -81,7 +81,7 @@ type grayTarget struct {
 // maxListeners limits the listeners in one response.
 const maxListeners = 1000
 
-func (a *browser) convergence(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) getConvergence(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -133,7 +133,7 @@ type grayPreview struct {
 }
 
 // previewGray reports which current listeners a proposed canary version would match.
-func (a *browser) previewGray(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) previewGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {

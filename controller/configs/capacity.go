@@ -12,7 +12,7 @@ import (
 )
 
 // capacityAPI handles requests for config quotas.
-type capacities struct{ Deps }
+type capacityAPI struct{ Deps }
 
 // capacityView holds the limits and usage of a group or namespace.
 type capacityView struct {
@@ -28,35 +28,35 @@ type capacityView struct {
 
 // Error messages of the capacity endpoints.
 const (
-	noSubject = "The parameter group and tenant cannot be empty at the same time"
-	noNumber  = "The parameters quota, maxSize, maxAggrCount, maxAggrSize cannot be empty at the same time"
+	msgNoSubject = "The parameter group and tenant cannot be empty at the same time"
+	msgNoLimits  = "The parameters quota, maxSize, maxAggrCount, maxAggrSize cannot be empty at the same time"
 )
 
-func refuse(msg string, data any) error {
+func badRequestError(msg string, data any) error {
 	r := dialect.RestFail(http.StatusBadRequest, msg)
 	r.Data = data
 	return dialect.RestError(http.StatusBadRequest, r)
 }
 
 // get returns the capacity of a namespace, or of a group if no namespace is given.
-func (a *capacities) get(q *middleware.Request) (any, error) {
+func (a *capacityAPI) get(q *middleware.Request) (any, error) {
 	group, hasGroup := q.Params.Lookup("group")
 	tenant, hasTenant := q.Params.Lookup("tenant")
 	switch {
 	case !hasGroup && !hasTenant:
-		return nil, refuse(noSubject, nil)
+		return nil, badRequestError(msgNoSubject, nil)
 	case !hasGroup && strings.TrimSpace(tenant) == "":
-		return nil, refuse("tenant cannot be an empty string", nil)
+		return nil, badRequestError("tenant cannot be an empty string", nil)
 	}
-	of := config.CapacityOf{Name: group}
+	subject := config.CapacityOf{Name: group}
 	if strings.TrimSpace(tenant) != "" {
-		of = config.CapacityOf{Tenant: true, Name: tenant}
+		subject = config.CapacityOf{Tenant: true, Name: tenant}
 	}
-	v, err := a.view(q, of)
+	v, err := a.loadView(q, subject)
 	if err != nil {
 		return nil, err
 	}
-	if of.Tenant {
+	if subject.Tenant {
 		return dialect.RestOK(struct {
 			capacityView
 			Tenant string `json:"tenant"`
@@ -69,10 +69,10 @@ func (a *capacities) get(q *middleware.Request) (any, error) {
 }
 
 // set changes the limits of a namespace, or of a group if no namespace is given.
-func (a *capacities) set(q *middleware.Request) (any, error) {
+func (a *capacityAPI) set(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	group, tenant := f.Text("group"), f.TextOrNil("tenant")
-	change := capacityChangeOf(&f)
+	change := parseCapacityChange(&f)
 	switch {
 	case f.Err != nil:
 		return nil, f.Err
@@ -82,83 +82,83 @@ func (a *capacities) set(q *middleware.Request) (any, error) {
 		if err := a.Config.InitCapacity(q.Context()); err != nil {
 			return nil, err
 		}
-		return nil, refuse(noSubject, false)
+		return nil, badRequestError(msgNoSubject, false)
 	case change == (config.CapacityChange{}):
-		return nil, refuse(noNumber, false)
+		return nil, badRequestError(msgNoLimits, false)
 	case tenant != nil && strings.TrimSpace(*tenant) == "":
-		return nil, refuse("parameter tenant is empty.", false)
+		return nil, badRequestError("parameter tenant is empty.", false)
 	}
-	of, what := config.CapacityOf{Name: group}, "group to "+group
+	subject, description := config.CapacityOf{Name: group}, "group to "+group
 	if tenant != nil {
-		of, what = config.CapacityOf{Tenant: true, Name: *tenant}, "tenant to "+*tenant
+		subject, description = config.CapacityOf{Tenant: true, Name: *tenant}, "tenant to "+*tenant
 	}
 	const text = " updated the capacity information configuration of "
-	if err := a.change(q, of, change); err != nil {
+	if err := a.applyChange(q, subject, change); err != nil {
 		return nil, err
 	}
-	msg := "successfully" + text + what
+	msg := "successfully" + text + description
 	return dialect.NewRest(http.StatusOK, msg, true), nil
 }
 
-func (a *capacities) view(q *middleware.Request, of config.CapacityOf) (capacityView, error) {
-	c, err := a.Config.Capacity(q.Context(), of)
+func (a *capacityAPI) loadView(q *middleware.Request, subject config.CapacityOf) (capacityView, error) {
+	c, err := a.Config.Capacity(q.Context(), subject)
 	if err != nil {
 		return capacityView{}, err
 	}
 	return capacityView{ID: itoa(c.ID), Quota: c.Quota, Usage: c.Usage, MaxSize: c.MaxSize, MaxAggrCount: c.MaxAggrCount, MaxAggrSize: c.MaxAggrSize}, nil
 }
 
-func capacityChangeOf(f *form.Form) config.CapacityChange {
+func parseCapacityChange(f *form.Form) config.CapacityChange {
 	return config.CapacityChange{
 		Quota: f.IntegerOrNil("quota"), MaxSize: f.IntegerOrNil("maxSize"),
 		MaxAggrCount: f.IntegerOrNil("maxAggrCount"), MaxAggrSize: f.IntegerOrNil("maxAggrSize"),
 	}
 }
 
-func (a *capacities) change(q *middleware.Request, of config.CapacityOf, change config.CapacityChange) error {
+func (a *capacityAPI) applyChange(q *middleware.Request, subject config.CapacityOf, change config.CapacityChange) error {
 	for _, n := range []*int64{change.Quota, change.MaxSize, change.MaxAggrCount, change.MaxAggrSize} {
 		if n != nil && *n < 0 { // the database columns are unsigned
 			return service.Errorf(service.BadParam, "capacity limits must not be negative")
 		}
 	}
-	return a.Config.SetCapacity(q.Context(), of, change)
+	return a.Config.SetCapacity(q.Context(), subject, change)
 }
 
 // parseSubjectV3 returns the request's namespace, or its group if no namespace is given.
-func subjectV3(f *form.Form) config.CapacityOf {
-	of := config.CapacityOf{Tenant: f.Optional("namespaceId", "") != "", Name: f.Either("namespaceId", "groupName", "")}
-	if of.Name == "" {
+func parseSubjectV3(f *form.Form) config.CapacityOf {
+	subject := config.CapacityOf{Tenant: f.Optional("namespaceId", "") != "", Name: f.Either("namespaceId", "groupName", "")}
+	if subject.Name == "" {
 		f.Fail(service.ParamMissing, "At least one of the parameters (groupName or namespaceId) must be provided")
 	}
-	return of
+	return subject
 }
 
-func (a *capacities) getV3(q *middleware.Request) (any, error) {
+func (a *capacityAPI) getV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	of := subjectV3(&f)
+	subject := parseSubjectV3(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	v, err := a.view(q, of)
+	v, err := a.loadView(q, subject)
 	out := struct {
 		capacityView
 		Namespace string `json:"namespaceId,omitempty"`
 		Group     string `json:"groupName,omitempty"`
-	}{v, "", of.Name}
-	if of.Tenant {
-		out.Namespace, out.Group = of.Name, ""
+	}{v, "", subject.Name}
+	if subject.Tenant {
+		out.Namespace, out.Group = subject.Name, ""
 	}
 	return out, err
 }
 
-func (a *capacities) setV3(q *middleware.Request) (any, error) {
+func (a *capacityAPI) setV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	change, of := capacityChangeOf(&f), subjectV3(&f)
+	change, subject := parseCapacityChange(&f), parseSubjectV3(&f)
 	if change == (config.CapacityChange{}) {
-		f.Fail(service.ParamMissing, noNumber)
+		f.Fail(service.ParamMissing, msgNoLimits)
 	}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.change(q, of, change)
+	return true, a.applyChange(q, subject, change)
 }

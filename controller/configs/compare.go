@@ -29,7 +29,7 @@ type comparison struct {
 }
 
 // compare compares the configs of two namespaces.
-func (a *browser) compare(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) compare(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	c := catalog.Comparing{
 		Left: config.Namespace(f.FullText("left")), Right: config.Namespace(f.FullText("right")),

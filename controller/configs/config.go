@@ -15,61 +15,61 @@ import (
 )
 
 // configAPI handles the Nacos-compatible requests that read, write and search configs.
-type configs struct{ Deps }
+type configAPI struct{ Deps }
 
 // msgNotFound is the Nacos message for a missing config.
-const absent = "config data not exist"
+const msgNotFound = "config data not exist"
 
 //nolint:gochecknoglobals // read-only, allocated once
 var (
-	absentV1 = &middleware.Raw{Status: http.StatusNotFound, ContentType: middleware.JSONUTF8, Body: []byte(absent + "\n")}
-	absentV2 = &middleware.Raw{
+	notFoundV1 = &middleware.Raw{Status: http.StatusNotFound, ContentType: middleware.JSONUTF8, Body: []byte(msgNotFound + "\n")}
+	notFoundV2 = &middleware.Raw{
 		Status: http.StatusNotFound,
-		Body:   []byte(`{"code":20004,"message":"resource not found","data":"` + absent + "\"}\n"),
+		Body:   []byte(`{"code":20004,"message":"resource not found","data":"` + msgNotFound + "\"}\n"),
 	}
 )
 
 // get serves a config's content to a v1 client.
-func (a *configs) get(q *middleware.Request) (any, error) {
-	c, err := a.copyFor(q)
+func (a *configAPI) get(q *middleware.Request) (any, error) {
+	c, err := a.readFromParams(q)
 	switch {
 	case err != nil:
 		return nil, err
 	case c == nil:
-		return absentV1, nil
+		return notFoundV1, nil
 	}
-	return rendered(c), nil
+	return cachedResponse(c), nil
 }
 
 // getV2 is like get, but wraps the content in the v2 envelope.
-func (a *configs) getV2(q *middleware.Request) (any, error) {
-	c, err := a.copyFor(q)
+func (a *configAPI) getV2(q *middleware.Request) (any, error) {
+	c, err := a.readFromParams(q)
 	switch {
 	case err != nil:
 		return nil, err
 	case c == nil:
-		return absentV2, nil
+		return notFoundV2, nil
 	}
 	body, err := dialect.JSON(dialect.Success(string(c.Content)))
 	if err != nil {
 		return nil, err
 	}
-	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: rendered(c).Header, Body: body}, nil
+	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: cachedResponse(c).Header, Body: body}, nil
 }
 
 // readFromParams calls readForClient with the parameters of a v1 or v2 request.
-func (a *configs) copyFor(q *middleware.Request) (*config.Text, error) {
+func (a *configAPI) readFromParams(q *middleware.Request) (*config.Text, error) {
 	f := form.Of(q)
 	k, tag := f.ConfigKey(), f.Text("tag")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return a.read(q, k, tag)
+	return a.readForClient(q, k, tag)
 }
 
 // readForClient returns the stable or canary version of a config that applies to the caller, or nil
 // if there is none.
-func (a *configs) read(q *middleware.Request, k config.Key, tag string) (*config.Text, error) {
+func (a *configAPI) readForClient(q *middleware.Request, k config.Key, tag string) (*config.Text, error) {
 	if err := config.CheckKey(k); err != nil {
 		return nil, err
 	}
@@ -86,15 +86,15 @@ func (a *configs) read(q *middleware.Request, k config.Key, tag string) (*config
 	if c != nil {
 		a.Queries.Config(k, ip, q.Header("Client-Appname"))
 	}
-	if c != nil && a.masksPrograms(q) {
-		c = &config.Text{Copy: c.Copy, Content: []byte(a.shown(q, k, string(c.Content)))}
+	if c != nil && a.masksAPIRoutes(q) {
+		c = &config.Text{Copy: c.Copy, Content: []byte(a.maskContent(q, k, string(c.Content)))}
 	}
 	return c, err
 }
 
 // cachedResponse returns the v1 response for c. It builds the response on first use and caches it
 // in c.
-func rendered(c *config.Text) *middleware.Raw {
+func cachedResponse(c *config.Text) *middleware.Raw {
 	if r, ok := c.Rendered.Load().(*middleware.Raw); ok {
 		return r
 	}
@@ -121,19 +121,19 @@ func rendered(c *config.Text) *middleware.Raw {
 }
 
 // publish handles a v1 publish request.
-func (a *configs) publish(q *middleware.Request) (any, error) {
+func (a *configAPI) publish(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := config.Publish{Key: f.ConfigKey(), Content: f.Declared("content", "String")}
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	p.Tags, p.By = f.TextOrNil("config_tags"), form.Author(q, "src_user")
-	return a.write(q, &f, p)
+	return a.finishPublish(q, &f, p)
 }
 
 // publishV2 handles a v2 publish request. Some parameter names differ from v1, and required ones
 // must not be blank.
-func (a *configs) publishV2(q *middleware.Request) (any, error) {
+func (a *configAPI) publishV2(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := config.Publish{
 		Key:     config.Key{Tenant: form.Tenant(q), DataID: f.FullText("dataId"), Group: f.FullText("group")},
@@ -143,13 +143,13 @@ func (a *configs) publishV2(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	p.Tags, p.By = f.TextOrNil("configTags"), form.Author(q, "srcUser")
-	return a.write(q, &f, p)
+	return a.finishPublish(q, &f, p)
 }
 
 // finishPublish adds the parameters that all API versions share to p, and publishes it.
-func (a *configs) write(q *middleware.Request, f *form.Form, p config.Publish) (any, error) {
-	if a.masksPrograms(q) {
-		if err := whole(p.Content); err != nil {
+func (a *configAPI) finishPublish(q *middleware.Request, f *form.Form, p config.Publish) (any, error) {
+	if a.masksAPIRoutes(q) {
+		if err := rejectMasked(p.Content); err != nil {
 			return nil, err
 		}
 	}
@@ -167,7 +167,7 @@ func (a *configs) write(q *middleware.Request, f *form.Form, p config.Publish) (
 }
 
 // remove handles a v1 or v2 request to delete a config, or its canary version for a tag.
-func (a *configs) remove(q *middleware.Request) (any, error) {
+func (a *configAPI) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, tag := f.ConfigKey(), f.Text("tag")
 	if f.Err != nil {
@@ -192,7 +192,7 @@ func (a *configs) remove(q *middleware.Request) (any, error) {
 }
 
 // removeByIDs deletes several configs by ID.
-func (a *configs) removeAll(q *middleware.Request) (any, error) {
+func (a *configAPI) removeByIDs(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ids := f.IDs("ids")
 	if f.Err != nil {
@@ -200,7 +200,7 @@ func (a *configs) removeAll(q *middleware.Request) (any, error) {
 	}
 	t := a.Config.Touched()
 	if err := a.Config.RemoveAll(q.Context(), ids, form.Author(q, "srcUser"), t.Watch(form.Permit(q, auth.Write))); err != nil {
-		return restOf(err)
+		return toRestResult(err)
 	}
 	q.Before = t.Before()
 	return dialect.RestOK(true), nil
@@ -208,9 +208,9 @@ func (a *configs) removeAll(q *middleware.Request) (any, error) {
 
 // toRestResult converts a service error to a failure body with HTTP status 200, as some v1
 // endpoints require. An Unavailable error keeps its error status.
-func restOf(err error) (any, error) {
-	_, ours := errors.AsType[*service.Error](err)
-	if !ours || service.CodeOf(err) == service.Unavailable {
+func toRestResult(err error) (any, error) {
+	_, isServiceErr := errors.AsType[*service.Error](err)
+	if !isServiceErr || service.CodeOf(err) == service.Unavailable {
 		return nil, err
 	}
 	_, msg := dialect.Failure(err)

@@ -16,41 +16,43 @@ import (
 
 // consoleWriteAPI handles the Pharos console's config writes. They use optimistic concurrency: each
 // write names the version that it is based on.
-type editor struct{ Deps }
+type consoleWriteAPI struct{ Deps }
 
 // parseExpect returns the write's precondition: an MD5, "absent" or "any".
-func expectOf(f *form.Form) string { return strings.ToLower(strings.TrimSpace(f.FullText("expect"))) }
+func parseExpect(f *form.Form) string {
+	return strings.ToLower(strings.TrimSpace(f.FullText("expect")))
+}
 
 // checkWritePolicy returns an error if the request does not satisfy the namespace's write policy,
 // such as a required confirmation or note.
-func (d Deps) consent(q *middleware.Request, tenant string) error {
+func (d Deps) checkWritePolicy(q *middleware.Request, tenant string) error {
 	in := []string{tenant}
 	return d.Namespaces.Check(q.Context(), form.Consent(q), in, in)
 }
 
 // writeResult returns the result of a write. It converts a conflict to a 409 error with the current
 // version, so that the console can merge.
-func (a *editor) answer(q *middleware.Request, k config.Key, v any, err error) (any, error) {
-	late, ok := errors.AsType[*config.OvertakenError](err)
+func (a *consoleWriteAPI) writeResult(q *middleware.Request, k config.Key, v any, err error) (any, error) {
+	conflict, ok := errors.AsType[*config.OvertakenError](err)
 	if !ok {
 		return v, err
 	}
-	late.Now.Content = form.Secrets(q, a.Masker).Show(k, late.Now.Content)
-	e := dialect.Refuse(http.StatusConflict, service.Conflict, "conflict", late.Error())
-	e.Data = map[string]any{"current": late.Now}
+	conflict.Now.Content = form.Secrets(q, a.Masker).Show(k, conflict.Now.Content)
+	e := dialect.Refuse(http.StatusConflict, service.Conflict, "conflict", conflict.Error())
+	e.Data = map[string]any{"current": conflict.Now}
 	return nil, e
 }
 
 // publishResult is like writeResult, and also records the new MD5 for the audit log.
-func (a *editor) written(q *middleware.Request, k config.Key, p *config.Published, err error) (any, error) {
+func (a *consoleWriteAPI) publishResult(q *middleware.Request, k config.Key, p *config.Published, err error) (any, error) {
 	if err == nil {
 		q.After = p.MD5
 	}
-	return a.answer(q, k, p, err)
+	return a.writeResult(q, k, p, err)
 }
 
 // publish publishes a config or a canary version of it.
-func (a *editor) publish(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) publish(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -61,11 +63,11 @@ func (a *editor) publish(q *middleware.Request) (any, error) {
 	}
 	p := config.Publish{Key: k, Content: f.FullText("content"), BetaIPs: f.Text("betaIps"), Tag: f.Text("tag"), BaseMD5: f.Text("baseMd5"), By: form.Signed(q)}
 	p.AppName, p.Desc, p.Type, p.Tags = f.TextOrNil("appName"), f.TextOrNil("desc"), f.TextOrNil("type"), f.TextOrNil("tags")
-	expect := expectOf(&f)
+	expect := parseExpect(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := cmp.Or(whole(p.Content), a.consent(q, k.Tenant)); err != nil {
+	if err := cmp.Or(rejectMasked(p.Content), a.checkWritePolicy(q, k.Tenant)); err != nil {
 		return nil, err
 	}
 	if p.BetaIPs, err = a.Listeners.ResolveTarget(q.Context(), k, p.BetaIPs); err != nil {
@@ -73,30 +75,30 @@ func (a *editor) publish(q *middleware.Request) (any, error) {
 	}
 	q.Before = a.Config.MD5(k, config.GrayName(p.Tag, p.BetaIPs))
 	out, err := a.Config.PublishExpecting(q.Context(), p, expect)
-	return a.written(q, k, out, err)
+	return a.publishResult(q, k, out, err)
 }
 
 // remove deletes a config if it matches the precondition.
-func (a *editor) remove(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) remove(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
 		return nil, err
 	}
-	expect := expectOf(&f)
+	expect := parseExpect(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.consent(q, k.Tenant); err != nil {
+	if err := a.checkWritePolicy(q, k.Tenant); err != nil {
 		return nil, err
 	}
 	q.Before = a.Config.MD5(k, "")
 	err = a.Config.RemoveExpecting(q.Context(), k, expect, form.Signed(q))
-	return a.answer(q, k, err == nil, err)
+	return a.writeResult(q, k, err == nil, err)
 }
 
 // removeGray deletes a canary version, which aborts its rollout.
-func (a *editor) removeGray(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) removeGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -106,7 +108,7 @@ func (a *editor) removeGray(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.consent(q, k.Tenant); err != nil {
+	if err := a.checkWritePolicy(q, k.Tenant); err != nil {
 		return nil, err
 	}
 	q.Before = a.Config.MD5(k, name)
@@ -114,41 +116,41 @@ func (a *editor) removeGray(q *middleware.Request) (any, error) {
 }
 
 // promote publishes a canary version to all clients.
-func (a *editor) promote(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) promote(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
 		return nil, err
 	}
-	name, expect, seen := f.FullText("name"), expectOf(&f), f.Text("expectGray")
+	name, expect, seen := f.FullText("name"), parseExpect(&f), f.Text("expectGray")
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.consent(q, k.Tenant); err != nil {
+	if err := a.checkWritePolicy(q, k.Tenant); err != nil {
 		return nil, err
 	}
 	q.Before = a.Config.MD5(k, "")
 	out, err := a.Config.Promote(q.Context(), k, name, seen, expect, form.Signed(q))
-	return a.written(q, k, out, err)
+	return a.publishResult(q, k, out, err)
 }
 
 // restore republishes an earlier version.
-func (a *editor) restore(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) restore(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
 		return nil, err
 	}
-	nid, expect := f.Long("nid"), expectOf(&f)
+	nid, expect := f.Long("nid"), parseExpect(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.consent(q, k.Tenant); err != nil {
+	if err := a.checkWritePolicy(q, k.Tenant); err != nil {
 		return nil, err
 	}
 	q.Before = a.Config.MD5(k, "")
 	out, err := a.Config.Restore(form.HistoryContext(q), k, nid, expect, form.Signed(q))
-	return a.written(q, k, out, err)
+	return a.publishResult(q, k, out, err)
 }
 
 // maxRepush limits the connections in one repush request.
@@ -156,7 +158,7 @@ const maxRepush = 1000
 
 // parseConnections returns the addresses in the "connections" parameter, sorted and without
 // duplicates.
-func connectionsOf(f *form.Form) []string {
+func parseConnections(f *form.Form) []string {
 	var out []string
 	for c := range strings.SplitSeq(f.FullText("connections"), ",") {
 		if c = strings.TrimSpace(c); c != "" && len(out) <= maxRepush {
@@ -171,13 +173,13 @@ func connectionsOf(f *form.Form) []string {
 }
 
 // repush resends a config's change notification to its listeners on any node.
-func (a *editor) repush(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) repush(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
 		return nil, err
 	}
-	wanted := connectionsOf(&f)
+	wanted := parseConnections(&f)
 	if f.Err != nil {
 		return nil, f.Err
 	}

@@ -8,10 +8,10 @@ import (
 )
 
 // historyAPI handles the Nacos-compatible config history requests.
-type histories struct{ Deps }
+type historyAPI struct{ Deps }
 
 // list returns one page of a config's history.
-func (a *histories) list(q *middleware.Request) (any, error) {
+func (a *historyAPI) list(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, pageNo, size := f.ConfigKey(), f.DefaultInt("pageNo", 1), f.DefaultInt("pageSize", 100)
 	if f.Err != nil {
@@ -21,49 +21,49 @@ func (a *histories) list(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return dialect.PageOf(p.Total, pageNo, min(size, config.MaxHistoryPage), p.Items, historyOf), nil
+	return dialect.PageOf(p.Total, pageNo, min(size, config.MaxHistoryPage), p.Items, newHistoryItem), nil
 }
 
 // get returns one history entry with its content.
-func (a *histories) get(q *middleware.Request) (any, error) {
-	h, err := a.version(q)
+func (a *historyAPI) get(q *middleware.Request) (any, error) {
+	h, err := a.loadVersion(q)
 	if err != nil || h == nil {
 		return nil, err
 	}
-	return versionOf(h), nil
+	return newHistoryItemWithContent(h), nil
 }
 
-func (a *histories) version(q *middleware.Request) (*config.HistoryRow, error) {
+func (a *historyAPI) loadVersion(q *middleware.Request) (*config.HistoryRow, error) {
 	f := form.Of(q)
 	k, nid := f.ConfigKey(), f.DeclaredInt("nid", longKind)
 	if f.Err != nil {
-		return nil, longError(f.Err)
+		return nil, qualifyLongError(f.Err)
 	}
 	h, err := a.Config.Version(form.HistoryContext(q), k, nid)
 	if h != nil {
-		h.Content = a.shown(q, h.ConfigKey, h.Content)
+		h.Content = a.maskContent(q, h.ConfigKey, h.Content)
 	}
 	return h, err
 }
 
 // previous returns the version that preceded a config's current one.
-func (a *histories) previous(q *middleware.Request) (any, error) {
+func (a *historyAPI) previous(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, id := f.ConfigKey(), f.DeclaredInt("id", longKind)
 	if f.Err != nil {
-		return nil, longError(f.Err)
+		return nil, qualifyLongError(f.Err)
 	}
 	h, err := a.Config.Previous(form.HistoryContext(q), k, id)
 	if err != nil || h == nil {
 		return nil, err
 	}
-	h.Content = a.shown(q, h.ConfigKey, h.Content)
-	return versionOf(h), nil
+	h.Content = a.maskContent(q, h.ConfigKey, h.Content)
+	return newHistoryItemWithContent(h), nil
 }
 
 // detail returns a history entry with the content before and after the change.
-func (a *histories) detail(q *middleware.Request) (any, error) {
-	h, err := a.version(q)
+func (a *historyAPI) detail(q *middleware.Request) (any, error) {
+	h, err := a.loadVersion(q)
 	if err != nil || h == nil {
 		return nil, err
 	}
@@ -74,16 +74,16 @@ func (a *histories) detail(q *middleware.Request) (any, error) {
 		}
 	}
 	if after != nil {
-		after.Content = a.shown(q, h.ConfigKey, after.Content)
+		after.Content = a.maskContent(q, h.ConfigKey, after.Content)
 	}
-	return historyDetailOf(h, after), nil
+	return newHistoryDetail(h, after), nil
 }
 
 // longKind is the Java type name in the error for a missing parameter. The error for a malformed
 // value uses the qualified name; see qualifyLongError.
 const longKind = "Long"
 
-func longError(err error) error {
+func qualifyLongError(err error) error {
 	if c, ok := err.(*form.ConversionError); ok && c.Kind == longKind { //nolint:errorlint // the error is never wrapped
 		c.Kind = "java.lang.Long"
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // listenerAPI handles the Nacos-compatible queries for config listeners.
-type watchers struct{ Deps }
+type listenerAPI struct{ Deps }
 
 // listenerStatus maps the listeners of a config, or the configs of a listener, to their MD5s. The
 // misspelled JSON name comes from Nacos.
@@ -25,7 +25,7 @@ type watcherStatus struct {
 }
 
 // listByConfig returns the addresses that listen to a config.
-func (a *watchers) listeners(q *middleware.Request) (any, error) {
+func (a *listenerAPI) listByConfig(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
 	if f.Err != nil {
@@ -37,14 +37,14 @@ func (a *watchers) listeners(q *middleware.Request) (any, error) {
 // listByIP returns the configs that an address listens to. Unless all=true, it includes only
 // configs in the public namespace and those whose group key contains the requested namespace as a
 // substring.
-func (a *watchers) listenedByIP(q *middleware.Request) (any, error) {
-	return a.listenedBy(q, func(k config.Key, tenant string, all bool) bool {
+func (a *listenerAPI) listByIP(q *middleware.Request) (any, error) {
+	return a.listByIPFiltered(q, func(k config.Key, tenant string, all bool) bool {
 		return all || k.Tenant == "" || tenant != "" && strings.Contains(config.GroupKey(k), tenant)
 	})
 }
 
 // listByIPFiltered returns the configs that an address listens to and that include accepts.
-func (a *watchers) listenedBy(q *middleware.Request, shown func(k config.Key, tenant string, all bool) bool) (any, error) {
+func (a *listenerAPI) listByIPFiltered(q *middleware.Request, include func(k config.Key, tenant string, all bool) bool) (any, error) {
 	f := form.Of(q)
 	ip := f.Declared("ip", "String")
 	all, tenant := f.Bool("all", false), form.Tenant(q)
@@ -53,7 +53,7 @@ func (a *watchers) listenedBy(q *middleware.Request, shown func(k config.Key, te
 	}
 	m := map[string]string{}
 	for _, w := range a.Listeners.WatchedBy(q.Context(), ip) {
-		if shown(w.Key, tenant, all) {
+		if include(w.Key, tenant, all) {
 			m[config.GroupKey(w.Key)] = w.MD5
 		}
 	}
@@ -61,7 +61,7 @@ func (a *watchers) listenedBy(q *middleware.Request, shown func(k config.Key, te
 }
 
 // listLocalByConfig is like listByConfig, but covers only this node.
-func (a *watchers) listenersHere(q *middleware.Request) (any, error) {
+func (a *listenerAPI) listLocalByConfig(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
 	if f.Err != nil {
@@ -71,7 +71,7 @@ func (a *watchers) listenersHere(q *middleware.Request) (any, error) {
 }
 
 // listLocalByIP returns all configs that an address listens to on this node.
-func (a *watchers) listenedHere(q *middleware.Request) (any, error) {
+func (a *listenerAPI) listLocalByIP(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ip := f.Declared("ip", "String")
 	if f.Err != nil {

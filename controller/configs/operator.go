@@ -11,7 +11,7 @@ import (
 )
 
 // opsAPI handles the Nacos config maintenance endpoints.
-type operators struct{ Deps }
+type opsAPI struct{ Deps }
 
 // clientMetrics returns the handler for client-side config metrics. It validates the parameters and
 // returns an empty result, as Nacos does for 1.x SDKs. group is the name of the group parameter.
@@ -36,14 +36,14 @@ func clientMetrics(group string) middleware.Handler {
 }
 
 // reloadCache reloads the config cache from the database.
-func (a *operators) reload(*middleware.Request) (any, error) {
+func (a *opsAPI) reloadCache(*middleware.Request) (any, error) {
 	a.Config.Reload()
 	return "200", nil
 }
 
 // setLogLevel does nothing, because Pharos does not have the Nacos log files. It responds as Nacos
 // does for an unknown log name.
-func (a *operators) log(q *middleware.Request) (any, error) {
+func (a *opsAPI) setLogLevel(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.Declared("logName", "String")
 	f.Declared("logLevel", "String")
@@ -53,20 +53,20 @@ func (a *operators) log(q *middleware.Request) (any, error) {
 	return "200", nil
 }
 
-func (a *operators) logV3(q *middleware.Request) (any, error) {
-	_, err := a.log(q)
+func (a *opsAPI) setLogLevelV3(q *middleware.Request) (any, error) {
+	_, err := a.setLogLevel(q)
 	return "Log level updated successfully! Module: " + q.Params.Get("logName") + ", Log Level: " + q.Params.Get("logLevel"), err
 }
 
 // derbyDisabledResult returns the v3 rejection of a SQL request, as sent by Nacos with default
 // settings. No Pharos setting enables these requests.
-func noDerby() dialect.Result {
+func derbyDisabledResult() dialect.Result {
 	return dialect.Failed("Derby ops is disabled, please set `nacos.config.derby.ops.enabled=true` to enabled this feature.")
 }
 
 // derbyQuery rejects a SQL query, since Pharos never runs external SQL. It uses the message of a
 // Nacos server that does not run on Derby.
-func (a *operators) derby(q *middleware.Request) (any, error) {
+func (a *opsAPI) derbyQuery(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	f.Declared("sql", "String")
 	if f.Err != nil {
@@ -76,7 +76,7 @@ func (a *operators) derby(q *middleware.Request) (any, error) {
 }
 
 // derbyImport rejects the upload of a SQL dump.
-func (a *operators) derbyImport(q *middleware.Request) (any, error) {
+func (a *opsAPI) derbyImport(q *middleware.Request) (any, error) {
 	if !strings.HasPrefix(q.Header("Content-Type"), "multipart/") {
 		return nil, service.Errorf(service.Internal, "Current request is not a multipart request")
 	}
@@ -86,6 +86,6 @@ func (a *operators) derbyImport(q *middleware.Request) (any, error) {
 }
 
 // health reports UP while the databases are reachable.
-func (a *operators) health(q *middleware.Request) (any, error) {
+func (a *opsAPI) health(q *middleware.Request) (any, error) {
 	return a.Config.Health(q.Context()), nil
 }

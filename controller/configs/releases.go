@@ -10,7 +10,7 @@ import (
 )
 
 // listVersions returns one page of a config's versions.
-func (a *browser) releasesOf(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) listVersions(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -28,7 +28,7 @@ func (a *browser) releasesOf(q *middleware.Request) (any, error) {
 }
 
 // getVersion returns one version of a config with its content.
-func (a *browser) release(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) getVersion(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -42,8 +42,8 @@ func (a *browser) release(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	see := form.Secrets(q, a.Masker)
-	r.Content, r.Replaced, r.Stable = see.Show(k, r.Content), see.ShowAny(k, r.Replaced), see.ShowAny(k, r.Stable)
+	viewer := form.Secrets(q, a.Masker)
+	r.Content, r.Replaced, r.Stable = viewer.Show(k, r.Content), viewer.ShowAny(k, r.Replaced), viewer.ShowAny(k, r.Stable)
 	return r, nil
 }
 
@@ -51,7 +51,7 @@ func (a *browser) release(q *middleware.Request) (any, error) {
 const maxReleases = 200
 
 // listReleases returns the published versions of all configs that the caller may read.
-func (a *browser) releases(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) listReleases(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := config.HistoryFilter{Tenant: f.TenantFilter(), Before: f.Cursor(), From: f.Moment("from"), To: f.Moment("to")}
 	search, user, limit, withStore := f.Search("q"), f.Search("user"), f.Limit(maxReleases), f.Flag("withStore", false)
@@ -59,11 +59,11 @@ func (a *browser) releases(q *middleware.Request) (any, error) {
 		return nil, f.Err
 	}
 	page, err := a.Config.FindReleases(form.HistoryContext(q), filter, limit, func(h *config.HistoryRow) bool {
-		by := ""
+		author := ""
 		if h.SrcUser != nil {
-			by = *h.SrcUser
+			author = *h.SrcUser
 		}
-		return (search.Match(h.DataID) || search.Match(h.Group) || search.Match(h.AppName)) && user.Match(by) && q.Sees(config.Resource(h.ConfigKey))
+		return (search.Match(h.DataID) || search.Match(h.Group) || search.Match(h.AppName)) && user.Match(author) && q.Sees(config.Resource(h.ConfigKey))
 	})
 	if err == nil && withStore {
 		page.Store, err = a.Config.Identity(q.Context())
@@ -73,7 +73,7 @@ func (a *browser) releases(q *middleware.Request) (any, error) {
 
 // listDeleted returns the configs that were deleted and have not been recreated, without
 // duplicates.
-func (a *browser) removed(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) listDeleted(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	filter := config.HistoryFilter{Tenant: f.TenantFilter(), Before: f.Cursor(), Removals: true}
 	search, limit := f.Search("q"), f.Limit(maxReleases)

@@ -15,7 +15,7 @@ import (
 
 // rejectMasked returns an error if content contains mask placeholders. Publishing it would
 // overwrite the real secrets.
-func whole(content string) error {
+func rejectMasked(content string) error {
 	if mask.Holds(content) {
 		return dialect.Refuse(http.StatusBadRequest, service.BadParam, "masked", "the content contains the placeholder "+mask.Token+" instead of secret values; replace each placeholder with the real value")
 	}
@@ -24,18 +24,18 @@ func whole(content string) error {
 
 // masksAPIRoutes reports whether secrets are masked for q even on the routes meant for
 // applications. That is the case on the console port.
-func (d Deps) masksPrograms(q *middleware.Request) bool { return d.Masker != nil && q.OnConsolePort() }
+func (d Deps) masksAPIRoutes(q *middleware.Request) bool { return d.Masker != nil && q.OnConsolePort() }
 
 // maskContent returns content with the secrets masked that the caller may not see.
-func (d Deps) shown(q *middleware.Request, k config.Key, content string) string {
+func (d Deps) maskContent(q *middleware.Request, k config.Key, content string) string {
 	return form.Secrets(q, d.Masker).Show(k, content)
 }
 
 // authorizeContentSearch denies a content search if secrets are masked for the caller, because the
 // matches would reveal them.
-func (d Deps) mayFind(q *middleware.Request, s *config.Search) error {
+func (d Deps) authorizeContentSearch(q *middleware.Request, s *config.Search) error {
 	all := config.Key{Tenant: s.Tenant}
-	if see := form.Secrets(q, d.Masker); s.Detail == "" || !see.Masks() || see.MayReveal(all) {
+	if viewer := form.Secrets(q, d.Masker); s.Detail == "" || !viewer.Masks() || viewer.MayReveal(all) {
 		return nil
 	}
 	return q.MayRequested(config.Secrets(all), auth.Read)
@@ -56,7 +56,7 @@ type secrets struct {
 
 // reveal returns a config's secrets, optionally filtered by path or line. The audit log records the
 // user and the paths, but not the values.
-func (a *editor) reveal(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) reveal(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -79,7 +79,7 @@ func (a *editor) reveal(q *middleware.Request) (any, error) {
 	}
 	out := secrets{MD5: c.MD5, Values: []revealed{}}
 	if seen := f.Text("md5"); seen != "" && seen != out.MD5 {
-		return a.answer(q, k, nil, a.Config.Overtaken(q.Context(), k, gray))
+		return a.writeResult(q, k, nil, a.Config.Overtaken(q.Context(), k, gray))
 	}
 	paths := []string{}
 	for _, p := range a.Masker.Hide(string(c.Content)).Places {

@@ -9,7 +9,7 @@ import (
 )
 
 // updateRollout changes which clients receive the beta version.
-func (a *editor) widen(q *middleware.Request) (any, error) {
+func (a *consoleWriteAPI) updateRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -19,7 +19,7 @@ func (a *editor) widen(q *middleware.Request) (any, error) {
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := a.consent(q, k.Tenant); err != nil {
+	if err := a.checkWritePolicy(q, k.Tenant); err != nil {
 		return nil, err
 	}
 	if w.To, err = a.Listeners.ResolveTarget(q.Context(), k, w.To); err != nil {
@@ -27,7 +27,7 @@ func (a *editor) widen(q *middleware.Request) (any, error) {
 	}
 	q.Before = a.Config.MD5(k, config.GrayName("", w.To))
 	out, err := a.Config.Widen(q.Context(), w)
-	return a.written(q, k, out, err)
+	return a.publishResult(q, k, out, err)
 }
 
 // rolloutOne lists the active rollouts of one config and the version that each client holds.
@@ -38,7 +38,7 @@ type rolloutOne struct {
 	Nodes     []peers.Answer      `json:"nodes"`
 }
 
-func (a *browser) rollout(q *middleware.Request) (any, error) {
+func (a *consoleReadAPI) getRollout(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -55,13 +55,13 @@ type rolloutList struct {
 	Nodes     []peers.Answer      `json:"nodes"`
 }
 
-func (a *browser) rollouts(q *middleware.Request) (any, error) {
-	const most = 200
+func (a *consoleReadAPI) listRollouts(q *middleware.Request) (any, error) {
+	const maxConfigs = 200
 	f := form.Of(q)
 	tenant := f.TenantFilter()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	all, configs, nodes := a.Listeners.Rollouts(q.Context(), tenant, q.Viewer(), most)
-	return rolloutList{all, configs > most, nodes}, nil
+	all, configs, nodes := a.Listeners.Rollouts(q.Context(), tenant, q.Viewer(), maxConfigs)
+	return rolloutList{all, configs > maxConfigs, nodes}, nil
 }

@@ -52,15 +52,15 @@ const safeParams = `
 // Routes returns the Nacos-compatible config routes.
 func Routes(d Deps) []middleware.Route {
 	return middleware.DeclareSafe(safeParams, dialect.NacosRows(slices.Concat(
-		d.rows(checkNames, unmasked(append(v1Routes(d), v2Routes(d)...))),
-		d.rows(checkNamesV3, dialect.V3Rows(middleware.Config, v3Routes(d))),
-		d.rows(checkNamesV3, dialect.ProgramRows(middleware.Config, unmasked(programRoutes(d)))),
+		d.prepareRoutes(checkNames, markUnmasked(append(v1Routes(d), v2Routes(d)...))),
+		d.prepareRoutes(checkNamesV3, dialect.V3Rows(middleware.Config, v3ConsoleRoutes(d))),
+		d.prepareRoutes(checkNamesV3, dialect.ProgramRows(middleware.Config, markUnmasked(v3APIRoutes(d)))),
 	)))
 }
 
 // markUnmasked disables secret masking on routes for applications, which need the real values and
 // may publish content they have read.
-func unmasked(rows []middleware.Route) []middleware.Route {
+func markUnmasked(rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		rows[i].Unmasked = true
 	}
@@ -69,21 +69,21 @@ func unmasked(rows []middleware.Route) []middleware.Route {
 
 // prepareRoutes sets the module of each route and the body limit of POST routes. If check is not
 // nil and validation is enabled, it runs before each handler.
-func (d Deps) rows(check func(*middleware.Request) error, rows []middleware.Route) []middleware.Route {
+func (d Deps) prepareRoutes(check func(*middleware.Request) error, rows []middleware.Route) []middleware.Route {
 	for i := range rows {
 		if rows[i].Method == http.MethodPost {
 			rows[i].MaxBody = d.Config.MaxBody()
 		}
 		rows[i].Module = middleware.Config
 		if check != nil && !d.NoParamCheck {
-			rows[i].Do = checked(check, rows[i].Do)
+			rows[i].Do = withValidation(check, rows[i].Do)
 		}
 	}
 	return rows
 }
 
 // withValidation returns a handler that runs check before h. It skips check for a wildcard search.
-func checked(check func(*middleware.Request) error, h middleware.Handler) middleware.Handler {
+func withValidation(check func(*middleware.Request) error, h middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		if q.Params.Get("search") != "blur" {
 			if err := check(q); err != nil {
@@ -115,23 +115,23 @@ var (
 	clientWrite = middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: middleware.ConfigResource}
 	clientEach  = middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.ConfigResource, Each: true}
 
-	read       = middleware.Manage(middleware.Read, middleware.ConfigResource)
-	write      = middleware.Manage(middleware.Write, middleware.ConfigResource)
-	readAll    = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: middleware.ConfigResource, Wide: true}
-	readEach   = middleware.ManageEach(middleware.Read, middleware.ConfigResource)
-	writeEach  = middleware.ManageEach(middleware.Write, middleware.ConfigResource)
-	adminRead  = middleware.Manage(middleware.Read, "nacos/admin")
-	adminWrite = middleware.Manage(middleware.Write, "nacos/admin")
-	watchRead  = middleware.Manage(middleware.Read, "/v1/cs/listener")
-	opsWrite   = middleware.Manage(middleware.Write, "/v1/cs/ops")
-	metrics    = middleware.Manage(middleware.Read, "/v1/cs/metrics")
+	read         = middleware.Manage(middleware.Read, middleware.ConfigResource)
+	write        = middleware.Manage(middleware.Write, middleware.ConfigResource)
+	readAll      = middleware.Access{Class: middleware.Management, Action: middleware.Read, Resource: middleware.ConfigResource, Wide: true}
+	readEach     = middleware.ManageEach(middleware.Read, middleware.ConfigResource)
+	writeEach    = middleware.ManageEach(middleware.Write, middleware.ConfigResource)
+	adminRead    = middleware.Manage(middleware.Read, "nacos/admin")
+	adminWrite   = middleware.Manage(middleware.Write, "nacos/admin")
+	listenerRead = middleware.Manage(middleware.Read, "/v1/cs/listener")
+	opsWrite     = middleware.Manage(middleware.Write, "/v1/cs/ops")
+	metricsRead  = middleware.Manage(middleware.Read, "/v1/cs/metrics")
 )
 
 // v1Routes returns the routes under /v1/cs.
 func v1Routes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
-	c, h, ar, w, op, caps := &configs{d}, &histories{d}, &archives{d}, &watchers{d}, &operators{d}, &capacities{d}
-	searched := []middleware.Variant{
+	c, h, ar, w, op, caps := &configAPI{d}, &historyAPI{d}, &archiveAPI{d}, &listenerAPI{d}, &opsAPI{d}, &capacityAPI{d}
+	getVariants := []middleware.Variant{
 		{Param: "show", Value: "all", Access: read},
 		{Param: "search", Value: "accurate", Access: read},
 		{Param: "search", Value: "blur", Access: read},
@@ -139,47 +139,47 @@ func v1Routes(d Deps) []middleware.Route {
 		{Param: "export", Value: "true", Access: readEach},
 		{Param: "exportV2", Value: "true", Access: readEach},
 	}
-	posted := []middleware.Variant{
+	postVariants := []middleware.Variant{
 		{Param: "import", Value: "true", Access: writeEach},
 		{Param: "clone", Value: "true", Access: writeEach},
 	}
-	removed := []middleware.Variant{
+	deleteVariants := []middleware.Variant{
 		{Param: "delType", Value: "ids", Access: writeEach},
 		{Param: "beta", Value: "true", Access: write},
 	}
-	getBy := choose(
+	getBy := dispatchByParam(
 		c.get,
-		selector{"show", "all", c.show},
+		selector{"show", "all", c.getDetail},
 		selector{"search", "accurate", c.search},
 		selector{"search", "blur", c.search},
-		selector{"beta", "true", c.showBeta},
+		selector{"beta", "true", c.getBeta},
 		selector{"export", "true", ar.export(false)},
 		selector{"exportV2", "true", ar.export(true)},
 	)
-	postBy := choose(c.publish, selector{"import", "true", ar.importFile}, selector{"clone", "true", ar.clone})
-	deleteBy := choose(c.remove, selector{"delType", "ids", c.removeAll}, selector{"beta", "true", c.stopBeta})
-	historyBy := choose(h.get, selector{"search", "accurate", h.list})
+	postBy := dispatchByParam(c.publish, selector{"import", "true", ar.importFile}, selector{"clone", "true", ar.clone})
+	deleteBy := dispatchByParam(c.remove, selector{"delType", "ids", c.removeByIDs}, selector{"beta", "true", c.stopBeta})
+	historyBy := dispatchByParam(h.get, selector{"search", "accurate", h.list})
 	rows := []middleware.Route{
-		{Method: get, Path: "/v1/cs/configs", Access: clientRead, Variants: searched, Do: getBy},
-		{Method: post, Path: "/v1/cs/configs", Access: clientWrite, Variants: posted, Do: postBy},
-		{Method: del, Path: "/v1/cs/configs", Access: clientWrite, Variants: removed, Do: deleteBy},
+		{Method: get, Path: "/v1/cs/configs", Access: clientRead, Variants: getVariants, Do: getBy},
+		{Method: post, Path: "/v1/cs/configs", Access: clientWrite, Variants: postVariants, Do: postBy},
+		{Method: del, Path: "/v1/cs/configs", Access: clientWrite, Variants: deleteVariants, Do: deleteBy},
 		{Method: post, Path: "/v1/cs/configs/listener", Access: clientEach, Do: longpoll.New(d.Config, d.Lot)},
-		{Method: get, Path: "/v1/cs/configs/listener", Access: read, Do: w.listeners},
-		{Method: get, Path: "/v1/cs/configs/catalog", Access: read, Do: c.catalog},
-		{Method: get, Path: "/v1/cs/listener", Access: watchRead, Do: w.listenedByIP},
+		{Method: get, Path: "/v1/cs/configs/listener", Access: read, Do: w.listByConfig},
+		{Method: get, Path: "/v1/cs/configs/catalog", Access: read, Do: c.getMetadata},
+		{Method: get, Path: "/v1/cs/listener", Access: listenerRead, Do: w.listByIP},
 		{Method: get, Path: "/v1/cs/history", Access: read, Do: historyBy},
 		{Method: get, Path: "/v1/cs/history/previous", Access: read, Do: h.previous},
-		{Method: get, Path: "/v1/cs/history/configs", Access: readAll, Do: c.ofNamespace("tenant")},
+		{Method: get, Path: "/v1/cs/history/configs", Access: readAll, Do: c.listNamespace("tenant")},
 		{Method: get, Path: "/v1/cs/capacity", Access: adminRead, Do: caps.get},
 		{Method: post, Path: "/v1/cs/capacity", Access: adminWrite, Do: caps.set},
-		{Method: get, Path: "/v1/cs/communication/configWatchers", Access: adminRead, Do: w.listenersHere},
-		{Method: get, Path: "/v1/cs/communication/watcherConfigs", Access: adminRead, Do: w.listenedHere},
-		{Method: post, Path: "/v1/cs/ops/localCache", Access: opsWrite, Do: op.reload},
-		{Method: put, Path: "/v1/cs/ops/log", Access: opsWrite, Do: op.log},
-		{Method: get, Path: "/v1/cs/ops/derby", Access: adminRead, Do: op.derby},
+		{Method: get, Path: "/v1/cs/communication/configWatchers", Access: adminRead, Do: w.listLocalByConfig},
+		{Method: get, Path: "/v1/cs/communication/watcherConfigs", Access: adminRead, Do: w.listLocalByIP},
+		{Method: post, Path: "/v1/cs/ops/localCache", Access: opsWrite, Do: op.reloadCache},
+		{Method: put, Path: "/v1/cs/ops/log", Access: opsWrite, Do: op.setLogLevel},
+		{Method: get, Path: "/v1/cs/ops/derby", Access: adminRead, Do: op.derbyQuery},
 		{Method: post, Path: "/v1/cs/ops/data/removal", Access: adminWrite, Do: op.derbyImport},
 		{Method: get, Path: "/v1/cs/health", Access: middleware.Access{Class: middleware.Public}, Do: op.health},
-		{Method: get, Paths: []string{"/v1/cs/metrics/cluster", "/v1/cs/metrics/current"}, Access: metrics, Do: clientMetrics("group")},
+		{Method: get, Paths: []string{"/v1/cs/metrics/cluster", "/v1/cs/metrics/current"}, Access: metricsRead, Do: clientMetrics("group")},
 	}
 	for i := range rows {
 		rows[i].Dialect = dialect.V1cs
@@ -190,7 +190,7 @@ func v1Routes(d Deps) []middleware.Route {
 // v2Routes returns the routes under /v2/cs.
 func v2Routes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
-	c, h := &configs{d}, &histories{d}
+	c, h := &configAPI{d}, &historyAPI{d}
 	return []middleware.Route{
 		{Method: get, Path: "/v2/cs/config", Dialect: dialect.V2cs, Access: clientRead, Do: c.getV2},
 		{Method: post, Path: "/v2/cs/config", Dialect: dialect.V2cs, Access: clientWrite, Do: c.publishV2},
@@ -200,26 +200,26 @@ func v2Routes(d Deps) []middleware.Route {
 		{Method: get, Path: "/v2/cs/history/list", Dialect: dialect.V2cs, Access: read, Do: h.list},
 		{Method: get, Path: "/v2/cs/history/detail", Dialect: dialect.V2cs, Access: read, Do: h.detail},
 		{Method: get, Path: "/v2/cs/history/previous", Dialect: dialect.V2cs, Access: read, Do: h.previous},
-		{Method: get, Path: "/v2/cs/history/configs", Dialect: dialect.V2cs, Access: readAll, Do: c.ofNamespace("namespaceId")},
+		{Method: get, Path: "/v2/cs/history/configs", Dialect: dialect.V2cs, Access: readAll, Do: c.listNamespace("namespaceId")},
 	}
 }
 
 // v3ConsoleRoutes returns the config routes of the Nacos 3 console API.
-func v3Routes(d Deps) []middleware.Route {
+func v3ConsoleRoutes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
 	const cs, hist = "/v3/console/cs/config", "/v3/console/cs/history"
-	c, h, ar, w := &configs{d}, &histories{d}, &archives{d}, &watchers{d}
+	c, h, ar, w := &configAPI{d}, &historyAPI{d}, &archiveAPI{d}, &listenerAPI{d}
 	return []middleware.Route{
 		{Method: get, Path: cs, Access: read, Do: c.getV3},
 		{Method: post, Path: cs, Access: write, Do: c.publishV3},
 		{Method: del, Path: cs, Access: write, Do: c.removeV3},
-		{Method: del, Path: cs + "/batchDelete", Access: writeEach, Do: c.removeAllV3},
+		{Method: del, Path: cs + "/batchDelete", Access: writeEach, Do: c.removeByIDsV3},
 		{Method: get, Path: cs + "/list", Access: read, Do: c.searchV3},
 		{Method: get, Path: cs + "/searchDetail", Access: read, Do: c.searchContentV3},
-		{Method: get, Path: cs + "/beta", Access: read, Do: c.betaV3},
+		{Method: get, Path: cs + "/beta", Access: read, Do: c.getBetaV3},
 		{Method: del, Path: cs + "/beta", Access: write, Do: c.stopBetaV3},
-		{Method: get, Path: cs + "/listener", Access: read, Do: w.listenersV3},
-		{Method: get, Path: cs + "/listener/ip", Access: watchRead, Do: w.listenedByIPV3},
+		{Method: get, Path: cs + "/listener", Access: read, Do: w.listByConfigV3},
+		{Method: get, Path: cs + "/listener/ip", Access: listenerRead, Do: w.listByIPV3},
 		{Method: get, Path: cs + "/export2", Access: readEach, Do: ar.exportV3},
 		{Method: post, Path: cs + "/import", Access: writeEach, Proposes: true, Action: "import", Do: ar.importV3},
 		{Method: post, Path: cs + "/clone", Access: writeEach, Proposes: true, Action: "clone", Do: ar.cloneV3},
@@ -227,82 +227,82 @@ func v3Routes(d Deps) []middleware.Route {
 		{Method: get, Path: hist, Access: read, Do: h.getV3},
 		{Method: get, Path: hist + "/list", Access: read, Do: h.listV3},
 		{Method: get, Path: hist + "/previous", Access: read, Do: h.previousV3},
-		{Method: get, Path: hist + "/configs", Access: readAll, Do: c.ofNamespaceV3},
+		{Method: get, Path: hist + "/configs", Access: readAll, Do: c.listNamespaceV3},
 	}
 }
 
 // v3APIRoutes returns the routes under /v3/client/cs and /v3/admin/cs.
-func programRoutes(d Deps) []middleware.Route {
+func v3APIRoutes(d Deps) []middleware.Route {
 	const get, post, put, del = http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete
 	const cs = "/v3/admin/cs/"
-	c, h, ar, w, op, caps := &configs{d}, &histories{d}, &archives{d}, &watchers{d}, &operators{d}, &capacities{d}
+	c, h, ar, w, op, caps := &configAPI{d}, &historyAPI{d}, &archiveAPI{d}, &listenerAPI{d}, &opsAPI{d}, &capacityAPI{d}
 	return []middleware.Route{
-		{Method: get, Path: "/v3/client/cs/config", Dialect: dialect.V3Client, Access: clientRead, Do: c.query},
+		{Method: get, Path: "/v3/client/cs/config", Dialect: dialect.V3Client, Access: clientRead, Do: c.getForClientV3},
 
-		{Method: get, Path: cs + "config", Access: read, Do: orMissing(c.getV3, "Config not exist, please publish Config first.")},
+		{Method: get, Path: cs + "config", Access: read, Do: notFoundIfNil(c.getV3, "Config not exist, please publish Config first.")},
 		{Method: post, Path: cs + "config", Access: write, Proposes: true, Action: "publish", Do: c.publishV3},
 		{Method: del, Path: cs + "config", Access: write, Do: c.removeV3},
-		{Method: put, Path: cs + "config/metadata", Access: write, Do: c.describe},
-		{Method: del, Path: cs + "config/batch", Access: writeEach, Do: c.removeAllV3},
-		{Method: get, Path: cs + "config/list", Access: read, Do: c.searchAny},
-		{Method: get, Path: cs + "config/beta", Access: read, Do: orMissing(untyped(c.betaV3), "Config is not in beta.")},
+		{Method: put, Path: cs + "config/metadata", Access: write, Do: c.updateMetadata},
+		{Method: del, Path: cs + "config/batch", Access: writeEach, Do: c.removeByIDsV3},
+		{Method: get, Path: cs + "config/list", Access: read, Do: c.searchAdmin},
+		{Method: get, Path: cs + "config/beta", Access: read, Do: notFoundIfNil(withoutType(c.getBetaV3), "Config is not in beta.")},
 		{Method: del, Path: cs + "config/beta", Access: write, Do: c.stopBetaV3},
-		{Method: get, Path: cs + "config/gray", Access: read, Do: orMissing(c.getGray, "Config gray version not found.")},
+		{Method: get, Path: cs + "config/gray", Access: read, Do: notFoundIfNil(c.getGray, "Config gray version not found.")},
 		{Method: post, Path: cs + "config/gray", Access: write, Proposes: true, Action: "publish", Do: c.publishGray},
 		{Method: del, Path: cs + "config/gray", Access: write, Do: c.removeGray},
 		{Method: get, Path: cs + "config/export", Access: readEach, Do: ar.exportV3},
-		{Method: post, Path: cs + "config/import", Access: writeEach, Do: ar.importAsAdmin},
-		{Method: post, Path: cs + "config/clone", Access: writeEach, Do: ar.cloneAsAdmin},
-		{Method: get, Path: cs + "config/listener", Access: read, Do: w.listenersV3},
-		{Method: get, Path: cs + "listener", Access: watchRead, Do: w.listenedByIPV3},
+		{Method: post, Path: cs + "config/import", Access: writeEach, Do: ar.importAdmin},
+		{Method: post, Path: cs + "config/clone", Access: writeEach, Do: ar.cloneAdmin},
+		{Method: get, Path: cs + "config/listener", Access: read, Do: w.listByConfigV3},
+		{Method: get, Path: cs + "listener", Access: listenerRead, Do: w.listByIPV3},
 
 		{Method: get, Path: cs + "history", Access: read, Do: h.getV3},
 		{Method: get, Path: cs + "history/list", Access: read, Do: h.listV3},
 		{Method: get, Path: cs + "history/previous", Access: read, Do: h.previousV3},
-		{Method: get, Path: cs + "history/configs", Access: readAll, Do: c.ofNamespaceV3},
+		{Method: get, Path: cs + "history/configs", Access: readAll, Do: c.listNamespaceV3},
 
 		{Method: get, Path: cs + "capacity", Access: adminRead, Do: caps.getV3},
 		{Method: post, Path: cs + "capacity", Access: adminWrite, Do: caps.setV3},
-		{Method: get, Paths: []string{cs + "metrics/cluster", cs + "metrics/ip"}, Access: metrics, Do: clientMetrics("groupName")},
-		{Method: post, Path: cs + "ops/localCache", Access: opsWrite, Do: dialect.Saying("Local cache updated from store successfully!", op.reload)},
-		{Method: put, Path: cs + "ops/log", Access: opsWrite, Do: op.logV3},
-		{Method: get, Path: cs + "ops/derby", Access: adminRead, Do: dialect.Saying(noDerby(), op.derby)},
-		{Method: post, Path: cs + "ops/derby/import", Access: adminWrite, Do: dialect.Saying(noDerby(), op.derbyImport)},
+		{Method: get, Paths: []string{cs + "metrics/cluster", cs + "metrics/ip"}, Access: metricsRead, Do: clientMetrics("groupName")},
+		{Method: post, Path: cs + "ops/localCache", Access: opsWrite, Do: dialect.Saying("Local cache updated from store successfully!", op.reloadCache)},
+		{Method: put, Path: cs + "ops/log", Access: opsWrite, Do: op.setLogLevelV3},
+		{Method: get, Path: cs + "ops/derby", Access: adminRead, Do: dialect.Saying(derbyDisabledResult(), op.derbyQuery)},
+		{Method: post, Path: cs + "ops/derby/import", Access: adminWrite, Do: dialect.Saying(derbyDisabledResult(), op.derbyImport)},
 	}
 }
 
 // ConsoleRoutes returns the config routes of the Pharos console.
 func ConsoleRoutes(d Deps) []middleware.Route {
 	const get, post, del = http.MethodGet, http.MethodPost, http.MethodDelete
-	b, e, ar := &browser{d}, &editor{d}, &archives{d}
+	b, e, ar := &consoleReadAPI{d}, &consoleWriteAPI{d}, &archiveAPI{d}
 	reveal := middleware.Manage(middleware.Read, middleware.RevealResource)
 	rows := []middleware.Route{
-		{Method: get, Path: "/configs", Access: readEach.Open(), Do: b.configs},
-		{Method: get, Path: "/config", Access: read.Open(), Do: b.config},
+		{Method: get, Path: "/configs", Access: readEach.Open(), Do: b.listConfigs},
+		{Method: get, Path: "/config", Access: read.Open(), Do: b.getConfig},
 		{Method: del, Path: "/config", Access: write.Open(), Proposes: true, Action: "delete", Do: e.remove},
 		{Method: post, Path: "/config/reveal", Access: reveal.Open(), Audited: true, Do: e.reveal},
 		{Method: post, Path: "/config/publish", Access: write.Open(), Proposes: true, Action: "publish", Do: e.publish},
 		{Method: post, Path: "/config/restore", Access: write.Open(), Proposes: true, Action: "restore", Do: e.restore},
 		{Method: post, Path: "/config/gray/promote", Access: write.Open(), Proposes: true, Action: "promote", Do: e.promote},
-		{Method: post, Path: "/config/gray/widen", Access: write.Open(), Proposes: true, Action: "rollout-update", Do: e.widen},
-		{Method: get, Path: "/config/rollout", Access: read.Open(), Do: b.rollout},
-		{Method: get, Path: "/config/rollouts", Access: readEach.Open(), Do: b.rollouts},
+		{Method: post, Path: "/config/gray/widen", Access: write.Open(), Proposes: true, Action: "rollout-update", Do: e.updateRollout},
+		{Method: get, Path: "/config/rollout", Access: read.Open(), Do: b.getRollout},
+		{Method: get, Path: "/config/rollouts", Access: readEach.Open(), Do: b.listRollouts},
 		{Method: del, Path: "/config/gray", Access: write.Open(), Proposes: true, Action: "rollout-abort", Do: e.removeGray},
-		{Method: get, Path: "/config/versions", Access: read.Open(), Do: b.releasesOf},
-		{Method: get, Path: "/config/version", Access: read.Open(), Do: b.release},
-		{Method: get, Path: "/releases", Access: readEach.Open(), Do: b.releases},
-		{Method: get, Path: "/recycle", Access: readEach.Open(), Do: b.removed},
-		{Method: get, Path: "/config/export", Access: readEach.Open(), Session: middleware.Alone, Do: ar.exportFound},
+		{Method: get, Path: "/config/versions", Access: read.Open(), Do: b.listVersions},
+		{Method: get, Path: "/config/version", Access: read.Open(), Do: b.getVersion},
+		{Method: get, Path: "/releases", Access: readEach.Open(), Do: b.listReleases},
+		{Method: get, Path: "/recycle", Access: readEach.Open(), Do: b.listDeleted},
+		{Method: get, Path: "/config/export", Access: readEach.Open(), Session: middleware.Alone, Do: ar.exportFiltered},
 		{Method: post, Path: "/config/import/preview", Access: writeEach.Open(), Unrecorded: true, Do: e.previewImport},
 		{Method: post, Path: "/config/import", Access: writeEach.Open(), Do: e.importFile},
 		{Method: get, Path: "/compare", Access: readEach.Open(), Do: b.compare},
 
-		{Method: get, Path: "/config/convergence", Access: read.Open(), Do: b.convergence},
+		{Method: get, Path: "/config/convergence", Access: read.Open(), Do: b.getConvergence},
 		{Method: post, Path: "/config/gray/preview", Access: read.Open(), Do: b.previewGray},
 		{Method: post, Path: "/config/repush", Access: write.Open(), Do: e.repush},
-		{Method: get, Path: "/listeners", Access: readEach.Open(), Do: b.listeners},
+		{Method: get, Path: "/listeners", Access: readEach.Open(), Do: b.listListeners},
 	}
-	return middleware.DeclareSafe(safeParams, d.rows(nil, dialect.ExtRows(middleware.Config, rows)))
+	return middleware.DeclareSafe(safeParams, d.prepareRoutes(nil, dialect.ExtRows(middleware.Config, rows)))
 }
 
 // selector selects the handler do when parameter name has the given value.
@@ -313,7 +313,7 @@ type selector struct {
 
 // dispatchByParam returns a handler that calls the matching selector's handler, or def if none
 // matches. It rejects a request that matches two selectors.
-func choose(def middleware.Handler, all ...selector) middleware.Handler {
+func dispatchByParam(def middleware.Handler, all ...selector) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		var do middleware.Handler
 		for i := range all {

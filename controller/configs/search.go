@@ -12,7 +12,7 @@ import (
 )
 
 // getDetail returns a config with its metadata, or an empty response if it does not exist.
-func (a *configs) show(q *middleware.Request) (any, error) {
+func (a *configAPI) getDetail(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
 	if f.Err != nil {
@@ -25,13 +25,13 @@ func (a *configs) show(q *middleware.Request) (any, error) {
 	if err != nil || r == nil {
 		return nil, err
 	}
-	d := detailOf(r)
-	d.Content = new(a.shown(q, k, r.Content))
+	d := newConfigDetail(r)
+	d.Content = new(a.maskContent(q, k, r.Content))
 	return d, nil
 }
 
 // getMetadata returns a config's metadata without its content.
-func (a *configs) catalog(q *middleware.Request) (any, error) {
+func (a *configAPI) getMetadata(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
 	if f.Err != nil {
@@ -41,11 +41,11 @@ func (a *configs) catalog(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return dialect.RestOK(catalogOf(r)), nil
+	return dialect.RestOK(newConfigCatalog(r)), nil
 }
 
 // getBeta returns a config's beta version.
-func (a *configs) showBeta(q *middleware.Request) (any, error) {
+func (a *configAPI) getBeta(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
 	if f.Err != nil {
@@ -60,14 +60,14 @@ func (a *configs) showBeta(q *middleware.Request) (any, error) {
 		return dialect.NewRest(200, msg, nil), nil
 	}
 	item := configItem{
-		ID: itoa(g.ID), DataID: g.DataID, Group: g.Group, Content: new(a.shown(q, k, g.Content)), MD5: &g.MD5,
+		ID: itoa(g.ID), DataID: g.DataID, Group: g.Group, Content: new(a.maskContent(q, k, g.Content)), MD5: &g.MD5,
 		EncryptedKey: &g.EncryptedDataKey, Tenant: g.Tenant, AppName: g.AppName,
 	}
 	return dialect.NewRest(200, msg, betaDetail{item, config.BetaIPs(g)}), nil
 }
 
 // stopBeta deletes a config's beta version.
-func (a *configs) stopBeta(q *middleware.Request) (any, error) {
+func (a *configAPI) stopBeta(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKey()
 	if f.Err != nil {
@@ -83,7 +83,7 @@ func (a *configs) stopBeta(q *middleware.Request) (any, error) {
 
 // authorizeSearch checks the permission to search all groups if s names no group. The route's own
 // check may have covered only one group, taken from a parameter that this API version ignores.
-func maySearch(q *middleware.Request, s *config.Search) error {
+func authorizeSearch(q *middleware.Request, s *config.Search) error {
 	if strings.TrimSpace(s.Group) != "" || !q.Guarded() {
 		return nil
 	}
@@ -91,7 +91,7 @@ func maySearch(q *middleware.Request, s *config.Search) error {
 }
 
 // search finds configs by name.
-func (a *configs) search(q *middleware.Request) (any, error) {
+func (a *configAPI) search(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := config.Search{DataID: f.Declared("dataId", "String"), Group: f.Declared("group", "String")}
 	pageNo, size := int(f.DeclaredInt("pageNo", "int")), int(f.DeclaredInt("pageSize", "int"))
@@ -103,18 +103,18 @@ func (a *configs) search(q *middleware.Request) (any, error) {
 		s.Types = service.Items(f.Text("types"))
 	}
 	s.Tenant, s.AppName, s.Tags = form.Tenant(q), f.Text("appName"), service.Items(f.Text("config_tags"))
-	if err := maySearch(q, &s); err != nil {
+	if err := authorizeSearch(q, &s); err != nil {
 		return nil, err
 	}
 	p, err := a.Config.Search(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err
 	}
-	return dialect.PageOf(p.Total, pageNo, size, p.Items, a.foundBy(q, s)), nil
+	return dialect.PageOf(p.Total, pageNo, size, p.Items, a.searchItemView(q, s)), nil
 }
 
 // searchContent finds configs by name and content.
-func (a *configs) searchContent(q *middleware.Request) (any, error) {
+func (a *configAPI) searchContent(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	s := config.Search{DataID: f.Declared("dataId", "String"), Group: f.Declared("group", "String"), Detail: f.Declared("config_detail", "String")}
 	pageNo, size := int(f.DeclaredInt("pageNo", "int")), int(f.DeclaredInt("pageSize", "int"))
@@ -123,25 +123,25 @@ func (a *configs) searchContent(q *middleware.Request) (any, error) {
 	}
 	s.Blur = f.Text("search") != "accurate"
 	s.Tenant, s.AppName, s.Tags = form.Tenant(q), f.Text("appName"), service.Items(f.Text("config_tags"))
-	if err := maySearch(q, &s); err != nil {
+	if err := authorizeSearch(q, &s); err != nil {
 		return nil, err
 	}
-	if err := a.mayFind(q, &s); err != nil {
+	if err := a.authorizeContentSearch(q, &s); err != nil {
 		return nil, err
 	}
 	p, err := a.Config.SearchContent(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err
 	}
-	return dialect.PageOf(p.Total, pageNo, size, p.Items, a.foundBy(q, s)), nil
+	return dialect.PageOf(p.Total, pageNo, size, p.Items, a.searchItemView(q, s)), nil
 }
 
 // searchItemView returns the function that converts a search result to its response form. For a
 // search by tags, it clears the fields that Nacos does not load.
-func (d Deps) foundBy(q *middleware.Request, s config.Search) func(*config.Row) configItem {
+func (d Deps) searchItemView(q *middleware.Request, s config.Search) func(*config.Row) configItem {
 	return func(r *config.Row) configItem {
-		it := itemOf(r)
-		it.Content = new(d.shown(q, r.ConfigKey, r.Content))
+		it := newConfigItem(r)
+		it.Content = new(d.maskContent(q, r.ConfigKey, r.Content))
 		if len(s.Tags) > 0 {
 			it.EncryptedKey = nil
 			if !s.Blur {
@@ -154,7 +154,7 @@ func (d Deps) foundBy(q *middleware.Request, s config.Search) func(*config.Row) 
 
 // listNamespace returns a handler that lists the configs of a namespace. param names the required
 // namespace parameter.
-func (a *configs) ofNamespace(param string) middleware.Handler {
+func (a *configAPI) listNamespace(param string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		f := form.Of(q)
 		if f.Declared(param, "String"); f.Err != nil {

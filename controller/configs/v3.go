@@ -25,7 +25,7 @@ type configBasic struct {
 	Modified  int64   `json:"modifyTime"`
 }
 
-func basicOf(r *config.Row) configBasic {
+func newConfigBasic(r *config.Row) configBasic {
 	b := configBasic{ID: itoa(r.ID), Namespace: service.NamespaceID(r.Tenant), Group: r.Group, DataID: r.DataID, Type: r.Type, AppName: r.AppName}
 	if r.MD5 != "" {
 		b.MD5 = &r.MD5
@@ -45,13 +45,13 @@ type configFull struct {
 	Schema       string  `json:"schema,omitempty"`
 }
 
-func fullOf(r *config.Row) configFull {
-	b := basicOf(r)
+func newConfigFull(r *config.Row) configFull {
+	b := newConfigBasic(r)
 	b.Created, b.Modified = r.Modified.UnixMilli(), r.Modified.UnixMilli()
 	return configFull{b, r.Content, r.Desc, &r.EncryptedDataKey, r.SrcUser, r.SrcIP, r.Tags, *cmp.Or(r.Schema, new(""))}
 }
 
-func (a *configs) getV3(q *middleware.Request) (any, error) {
+func (a *configAPI) getV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -61,33 +61,33 @@ func (a *configs) getV3(q *middleware.Request) (any, error) {
 	if err != nil || r == nil {
 		return nil, err
 	}
-	full := fullOf(r)
+	full := newConfigFull(r)
 	full.Content = form.Secrets(q, a.Masker).Show(k, full.Content)
 	return full, nil
 }
 
-func (a *configs) publishV3(q *middleware.Request) (any, error) {
+func (a *configAPI) publishV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := config.Publish{Key: f.ConfigKeyV3(), Content: f.FullText("content")}
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := whole(p.Content); err != nil {
+	if err := rejectMasked(p.Content); err != nil {
 		return nil, err
 	}
-	p.Tags, p.By = tagsV3Of(&f), form.Author(q, "srcUser")
-	return a.write(q, &f, p)
+	p.Tags, p.By = parseTagsV3(&f), form.Author(q, "srcUser")
+	return a.finishPublish(q, &f, p)
 }
 
 // parseTagsV3 returns the tags of a publish request, from configTags or else config_tags.
-func tagsV3Of(f *form.Form) *string {
+func parseTagsV3(f *form.Form) *string {
 	if v := f.TextOrNil("configTags"); v != nil {
 		return v
 	}
 	return f.TextOrNil("config_tags")
 }
 
-func (a *configs) removeV3(q *middleware.Request) (any, error) {
+func (a *configAPI) removeV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
@@ -99,7 +99,7 @@ func (a *configs) removeV3(q *middleware.Request) (any, error) {
 	return a.remove(q)
 }
 
-func (a *configs) removeAllV3(q *middleware.Request) (any, error) {
+func (a *configAPI) removeByIDsV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	ids := f.IDs("ids")
 	if f.Err != nil {
@@ -108,71 +108,71 @@ func (a *configs) removeAllV3(q *middleware.Request) (any, error) {
 	return true, a.Config.RemoveAll(q.Context(), ids, form.Author(q, "srcUser"), form.Permit(q, auth.Write))
 }
 
-func searchV3Of(q *middleware.Request, f *form.Form) config.Search {
+func parseSearchV3(q *middleware.Request, f *form.Form) config.Search {
 	return config.Search{
 		Tenant: form.Tenant(q), DataID: f.Text("dataId"), Group: f.Text("groupName"), AppName: f.Text("appName"),
 		Blur: f.Text("search") != "accurate", Types: service.Items(f.Text("type")), Tags: service.Items(f.Text("configTags")), TagPatterns: true,
 	}
 }
 
-func (a *configs) searchV3(q *middleware.Request) (any, error) {
+func (a *configAPI) searchV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	s := searchV3Of(q, &f)
+	s := parseSearchV3(q, &f)
 	pageNo, size := f.Page()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := maySearch(q, &s); err != nil {
+	if err := authorizeSearch(q, &s); err != nil {
 		return nil, err
 	}
 	p, err := a.Config.Search(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err
 	}
-	return dialect.PageOf(p.Total, pageNo, size, p.Items, basicOf), nil
+	return dialect.PageOf(p.Total, pageNo, size, p.Items, newConfigBasic), nil
 }
 
-func (a *configs) searchContentV3(q *middleware.Request) (any, error) {
+func (a *configAPI) searchContentV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	s := searchV3Of(q, &f)
+	s := parseSearchV3(q, &f)
 	s.Detail = f.Text("configDetail")
-	if err := a.mayFind(q, &s); err != nil {
+	if err := a.authorizeContentSearch(q, &s); err != nil {
 		return nil, err
 	}
 	pageNo, size := f.Page()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	if err := maySearch(q, &s); err != nil {
+	if err := authorizeSearch(q, &s); err != nil {
 		return nil, err
 	}
 	p, err := a.Config.SearchContent(q.Context(), s, pageNo, size)
 	if err != nil {
 		return nil, err
 	}
-	return dialect.PageOf(p.Total, pageNo, size, p.Items, basicOf), nil
+	return dialect.PageOf(p.Total, pageNo, size, p.Items, newConfigBasic), nil
 }
 
 // searchAdmin searches by content only if the request has a content filter, because few content
 // searches may run concurrently.
-func (a *configs) searchAny(q *middleware.Request) (any, error) {
+func (a *configAPI) searchAdmin(q *middleware.Request) (any, error) {
 	if q.Params.Get("configDetail") == "" {
 		return a.searchV3(q)
 	}
 	return a.searchContentV3(q)
 }
 
-func (a *configs) describe(q *middleware.Request) (any, error) {
+func (a *configAPI) updateMetadata(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKeyV3()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	return true, a.Config.Describe(q.Context(), k, f.TextOrNil("desc"), tagsV3Of(&f))
+	return true, a.Config.Describe(q.Context(), k, f.TextOrNil("desc"), parseTagsV3(&f))
 }
 
 // notFoundIfNil returns a handler that responds with 404 and msg if do returns no value.
-func orMissing(do middleware.Handler, msg string) middleware.Handler {
+func notFoundIfNil(do middleware.Handler, msg string) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		v, err := do(q)
 		if v == nil && err == nil {
@@ -200,13 +200,13 @@ type queried struct {
 
 // getForClientV3 serves a config to a v3 client. A missing config is reported in the body, with
 // HTTP status 200.
-func (a *configs) query(q *middleware.Request) (any, error) {
+func (a *configAPI) getForClientV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKeyV3()
 	if f.Err != nil {
 		return nil, f.Err
 	}
-	c, err := a.read(q, k, "")
+	c, err := a.readForClient(q, k, "")
 	if c == nil {
 		missing := dialect.WireOf(service.NotFound)
 		return dialect.NewResult(missing.Code, missing.Text, nil), err

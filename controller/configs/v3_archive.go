@@ -12,7 +12,7 @@ import (
 )
 
 // exportV3 adapts a v3 export request to the v1 handler. A missing ID list counts as empty.
-func (a *archives) exportV3(q *middleware.Request) (any, error) {
+func (a *archiveAPI) exportV3(q *middleware.Request) (any, error) {
 	if _, ok := q.Params.Lookup("ids"); !ok {
 		q.Params.Set("ids", "")
 	}
@@ -22,16 +22,16 @@ func (a *archives) exportV3(q *middleware.Request) (any, error) {
 	return a.export(true)(q)
 }
 
-func (a *archives) importV3(q *middleware.Request) (any, error) {
+func (a *archiveAPI) importV3(q *middleware.Request) (any, error) {
 	if ns, ok := q.Params.Lookup("namespaceId"); ok {
 		q.Params.Set("namespace", ns)
 	}
-	return importedV3(a.importLooking(q, whole))
+	return toImportResultV3(a.importValidated(q, rejectMasked))
 }
 
 // importAdmin is like importV3, but translates the reasons for unrecognized items to English, as
 // the Nacos admin API does.
-func (a *archives) importAsAdmin(q *middleware.Request) (any, error) {
+func (a *archiveAPI) importAdmin(q *middleware.Request) (any, error) {
 	v, err := a.importV3(q)
 	if out, ok := v.(*config.Imported); ok {
 		english := strings.NewReplacer("未在元数据中找到: ", "Item not found in metadata: ", "未在文件中找到: ", "Item not found in file: ")
@@ -42,16 +42,16 @@ func (a *archives) importAsAdmin(q *middleware.Request) (any, error) {
 	return v, err
 }
 
-func (a *archives) cloneV3(q *middleware.Request) (any, error) {
+func (a *archiveAPI) cloneV3(q *middleware.Request) (any, error) {
 	target, ok := q.Params.Lookup("targetNamespaceId")
 	if !ok {
 		return nil, service.Errorf(service.ParamMissing, "required parameter 'targetNamespaceId' is missing")
 	}
 	q.Params.Set("tenant", target)
-	return importedV3(a.clone(q))
+	return toImportResultV3(a.clone(q))
 }
 
-func (a *archives) cloneAsAdmin(q *middleware.Request) (any, error) {
+func (a *archiveAPI) cloneAdmin(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	q.Params.Set("targetNamespaceId", f.Declared("namespaceId", "String"))
 	if f.Err != nil {
@@ -61,7 +61,7 @@ func (a *archives) cloneAsAdmin(q *middleware.Request) (any, error) {
 }
 
 // toImportResultV3 converts a v1 import or clone result to its v3 form.
-func importedV3(v any, err error) (any, error) {
+func toImportResultV3(v any, err error) (any, error) {
 	r, ok := v.(dialect.RestResult)
 	if !ok {
 		return v, err
@@ -69,10 +69,10 @@ func importedV3(v any, err error) (any, error) {
 	if out, ok := r.Data.(*config.Imported); ok {
 		return out, err
 	}
-	const noSpace = 100001
-	if r.Code == noSpace {
+	const codeNoNamespace = 100001
+	if r.Code == codeNoNamespace {
 		return dialect.NewResult(22001, "namespace not exist", r.Data), err
 	}
-	english := map[string]string{badMetadata: "Imported metadata is invalid", noData: "Imported file data is empty", noneChosen: "No configuration selected"}
+	english := map[string]string{msgBadMetadata: "Imported metadata is invalid", msgNoData: "Imported file data is empty", msgNoneSelected: "No configuration selected"}
 	return dialect.NewResult(r.Code, cmp.Or(english[*r.Message], *r.Message), r.Data), err
 }

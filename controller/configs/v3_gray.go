@@ -16,17 +16,17 @@ type configGray struct {
 	Rule string `json:"grayRule"`
 }
 
-func (a *configs) betaV3(q *middleware.Request) (any, error) {
+func (a *configAPI) getBetaV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return a.showGray(q, &f, "beta")
+	return a.getGrayByName(q, &f, "beta")
 }
 
-func (a *configs) getGray(q *middleware.Request) (any, error) {
+func (a *configAPI) getGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return a.showGray(q, &f, f.FullText("grayName"))
+	return a.getGrayByName(q, &f, f.FullText("grayName"))
 }
 
-func (a *configs) showGray(q *middleware.Request, f *form.Form, name string) (any, error) {
+func (a *configAPI) getGrayByName(q *middleware.Request, f *form.Form, name string) (any, error) {
 	k, err := f.CheckedConfigKey()
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (a *configs) showGray(q *middleware.Request, f *form.Form, name string) (an
 
 // withoutType returns a handler that clears the type of a canary version, which the admin API
 // omits.
-func untyped(do middleware.Handler) middleware.Handler {
+func withoutType(do middleware.Handler) middleware.Handler {
 	return func(q *middleware.Request) (any, error) {
 		v, err := do(q)
 		if g, ok := v.(configGray); ok {
@@ -61,7 +61,7 @@ func untyped(do middleware.Handler) middleware.Handler {
 
 // publishGray publishes a canary version for the clients that match a rule. By default the rule
 // matches client labels.
-func (a *configs) publishGray(q *middleware.Request) (any, error) {
+func (a *configAPI) publishGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	p := config.Publish{
 		Key: f.ConfigKeyV3(), Content: f.FullText("content"), AppName: f.TextOrNil("appName"), EncryptedKey: f.Text("encryptedDataKey"),
@@ -85,17 +85,17 @@ func (a *configs) publishGray(q *middleware.Request) (any, error) {
 	return true, nil
 }
 
-func (a *configs) stopBetaV3(q *middleware.Request) (any, error) {
+func (a *configAPI) stopBetaV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return a.stopGray(q, &f, "beta")
+	return a.removeGrayByName(q, &f, "beta")
 }
 
-func (a *configs) removeGray(q *middleware.Request) (any, error) {
+func (a *configAPI) removeGray(q *middleware.Request) (any, error) {
 	f := form.Of(q)
-	return a.stopGray(q, &f, f.FullText("grayName"))
+	return a.removeGrayByName(q, &f, f.FullText("grayName"))
 }
 
-func (a *configs) stopGray(q *middleware.Request, f *form.Form, name string) (any, error) {
+func (a *configAPI) removeGrayByName(q *middleware.Request, f *form.Form, name string) (any, error) {
 	k, err := f.CheckedConfigKey()
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ type versionFull struct {
 	Schema       string  `json:"schema,omitempty"`
 }
 
-func versionBasicOf(h *config.HistoryRow) versionBasic {
+func newVersionBasic(h *config.HistoryRow) versionBasic {
 	return versionBasic{
 		configBasic{
 			ID: strconv.FormatInt(h.NID, 10), Namespace: service.NamespaceID(h.Tenant), Group: h.Group, DataID: h.DataID, AppName: h.AppName,
@@ -40,13 +40,13 @@ func versionBasicOf(h *config.HistoryRow) versionBasic {
 	}
 }
 
-func versionFullOf(h *config.HistoryRow) versionFull {
-	v := versionFull{versionBasicOf(h), h.Content, h.EncryptedDataKey, h.GrayName, h.ExtInfo, config.ReleaseOf(h).Note, config.SchemaOf(h)}
+func newVersionFull(h *config.HistoryRow) versionFull {
+	v := versionFull{newVersionBasic(h), h.Content, h.EncryptedDataKey, h.GrayName, h.ExtInfo, config.ReleaseOf(h).Note, config.SchemaOf(h)}
 	v.MD5 = &h.MD5
 	return v
 }
 
-func (a *histories) listV3(q *middleware.Request) (any, error) {
+func (a *historyAPI) listV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k := f.ConfigKeyV3()
 	pageNo, size := f.Page()
@@ -57,49 +57,49 @@ func (a *histories) listV3(q *middleware.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return dialect.PageOf(p.Total, pageNo, size, p.Items, versionBasicOf), nil
+	return dialect.PageOf(p.Total, pageNo, size, p.Items, newVersionBasic), nil
 }
 
-func (a *histories) getV3(q *middleware.Request) (any, error) {
+func (a *historyAPI) getV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, nid := f.ConfigKeyV3(), f.DeclaredInt("nid", "Long")
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	h, err := a.Config.Version(form.HistoryContext(q), k, nid)
-	return a.shownVersion(q, h, err)
+	return a.versionResult(q, h, err)
 }
 
-func (a *histories) previousV3(q *middleware.Request) (any, error) {
+func (a *historyAPI) previousV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, id := f.ConfigKeyV3(), f.DeclaredInt("id", "Long")
 	if f.Err != nil {
 		return nil, f.Err
 	}
 	h, err := a.Config.Previous(form.HistoryContext(q), k, id)
-	return a.shownVersion(q, h, err)
+	return a.versionResult(q, h, err)
 }
 
-func (a *histories) shownVersion(q *middleware.Request, h *config.HistoryRow, err error) (any, error) {
+func (a *historyAPI) versionResult(q *middleware.Request, h *config.HistoryRow, err error) (any, error) {
 	switch {
 	case err != nil:
 		return nil, err
 	case h == nil:
 		return nil, service.Errorf(service.BadParam, "Source must not be null") // the Nacos error for a missing version
 	}
-	full := versionFullOf(h)
+	full := newVersionFull(h)
 	full.Content = form.Secrets(q, a.Masker).Show(h.ConfigKey, full.Content)
 	return full, nil
 }
 
-func (a *configs) ofNamespaceV3(q *middleware.Request) (any, error) {
+func (a *configAPI) listNamespaceV3(q *middleware.Request) (any, error) {
 	rows, err := a.Config.OfNamespace(q.Context(), form.Tenant(q))
 	if err != nil {
 		return nil, err
 	}
 	items := make([]configBasic, 0, len(rows))
 	for i := range rows {
-		b := basicOf(&rows[i])
+		b := newConfigBasic(&rows[i])
 		b.ID, b.MD5, b.Modified = "0", nil, rows[i].Modified.UnixMilli()
 		items = append(items, b)
 	}

@@ -8,31 +8,31 @@ import (
 )
 
 // listenerStatusV3 maps the listeners of a config, or the configs of a listener, to their MD5s.
-type watchingV3 struct {
+type listenerStatusV3 struct {
 	Query string            `json:"queryType"`
 	State map[string]string `json:"listenersStatus"`
 }
 
-func (a *watchers) listenersV3(q *middleware.Request) (any, error) {
+func (a *listenerAPI) listByConfigV3(q *middleware.Request) (any, error) {
 	f := form.Of(q)
 	k, err := f.CheckedConfigKey()
 	if err != nil {
 		return nil, err
 	}
-	return watchingV3{"config", a.Listeners.Watchers(q.Context(), k)}, nil
+	return listenerStatusV3{"config", a.Listeners.Watchers(q.Context(), k)}, nil
 }
 
 // listByIPV3 returns the configs in the requested namespace that an address listens to. For the
 // public namespace, all=true includes every namespace.
-func (a *watchers) listenedByIPV3(q *middleware.Request) (any, error) {
+func (a *listenerAPI) listByIPV3(q *middleware.Request) (any, error) {
 	if q.Params.Get("ip") == "" {
 		return nil, service.Errorf(service.ParamMissing, "Required parameter 'ip' type String is not present")
 	}
-	v, err := a.listenedBy(q, func(k config.Key, tenant string, all bool) bool {
+	v, err := a.listByIPFiltered(q, func(k config.Key, tenant string, all bool) bool {
 		return k.Tenant == tenant || tenant == "" && all
 	})
 	if s, ok := v.(listenerStatus); ok {
-		return watchingV3{"ip", s.Listeners}, err
+		return listenerStatusV3{"ip", s.Listeners}, err
 	}
 	return v, err
 }

@@ -36,7 +36,7 @@ type configItem struct {
 	Type         *string `json:"type"`
 }
 
-func itemOf(r *config.Row) configItem {
+func newConfigItem(r *config.Row) configItem {
 	return configItem{
 		ID: strconv.FormatInt(r.ID, 10), DataID: r.DataID, Group: r.Group, Content: &r.Content,
 		EncryptedKey: &r.EncryptedDataKey, Tenant: r.Tenant, AppName: r.AppName, Type: r.Type,
@@ -44,9 +44,9 @@ func itemOf(r *config.Row) configItem {
 }
 
 // newConfigDetail converts r. Like Nacos, it reports the modification time as the creation time.
-func detailOf(r *config.Row) configDetail {
+func newConfigDetail(r *config.Row) configDetail {
 	d := configDetail{
-		configItem: itemOf(r), CreateTime: r.Modified.UnixMilli(), ModifyTime: r.Modified.UnixMilli(),
+		configItem: newConfigItem(r), CreateTime: r.Modified.UnixMilli(), ModifyTime: r.Modified.UnixMilli(),
 		CreateUser: r.SrcUser, CreateIP: r.SrcIP, Desc: r.Desc, Use: r.Use, Effect: r.Effect, Schema: r.Schema, ConfigTags: r.Tags,
 	}
 	d.MD5 = &r.MD5
@@ -67,7 +67,7 @@ type configCatalog struct {
 	ConfigTags *string `json:"configTags"`
 }
 
-func catalogOf(r *config.Row) *configCatalog {
+func newConfigCatalog(r *config.Row) *configCatalog {
 	if r == nil {
 		return nil
 	}
@@ -117,7 +117,7 @@ type historyItem struct {
 }
 
 // newHistoryItem converts h for a list response, without its content.
-func historyOf(h *config.HistoryRow) historyItem {
+func newHistoryItem(h *config.HistoryRow) historyItem {
 	return historyItem{
 		ID: strconv.FormatInt(h.NID, 10), LastID: -1, DataID: h.DataID, Group: h.Group, Tenant: h.Tenant, AppName: h.AppName,
 		SrcIP: h.SrcIP, SrcUser: h.SrcUser, OpType: h.Op, PublishType: h.PublishType, GrayName: h.GrayName, ExtInfo: h.ExtInfo,
@@ -126,8 +126,8 @@ func historyOf(h *config.HistoryRow) historyItem {
 }
 
 // newHistoryItemWithContent converts h, including its content.
-func versionOf(h *config.HistoryRow) historyItem {
-	v := historyOf(h)
+func newHistoryItemWithContent(h *config.HistoryRow) historyItem {
+	v := newHistoryItem(h)
 	v.MD5, v.Content, v.EncryptedDataKey = &h.MD5, &h.Content, &h.EncryptedDataKey
 	return v
 }
@@ -157,15 +157,15 @@ type historyDetail struct {
 	LastModifiedTime         stamp   `json:"lastModifiedTime"`
 }
 
-func historyDetailOf(h *config.HistoryRow, after *config.After) historyDetail {
+func newHistoryDetail(h *config.HistoryRow, after *config.After) historyDetail {
 	d := historyDetail{
 		ID: h.NID, LastID: -1, DataID: h.DataID, Group: h.Group, Tenant: h.Tenant, OpType: h.Op, PublishType: h.PublishType,
 		GrayName: h.GrayName, AppName: h.AppName, SrcIP: h.SrcIP, SrcUser: h.SrcUser,
 		CreatedTime: stamp(h.Created), LastModifiedTime: stamp(h.Modified),
 	}
-	var none string
+	var empty string
 	if h.Op == "I" {
-		d.OriginalMD5, d.OriginalContent, d.OriginalEncryptedDataKey, d.OriginalExtInfo = &none, &none, &none, &none
+		d.OriginalMD5, d.OriginalContent, d.OriginalEncryptedDataKey, d.OriginalExtInfo = &empty, &empty, &empty, &empty
 		d.UpdatedMD5, d.UpdatedContent, d.UpdatedEncryptedDataKey, d.UpdateExtInfo = &h.MD5, &h.Content, &h.EncryptedDataKey, h.ExtInfo
 		return d
 	}

@@ -14,7 +14,7 @@ import (
 // error lists all its causes, and a missing parameter is a 500 error.
 func V1cs(q *middleware.Request, v any, err error) {
 	if err != nil {
-		v1csError(q, err)
+		writeV1csError(q, err)
 		return
 	}
 	switch v := v.(type) {
@@ -23,50 +23,50 @@ func V1cs(q *middleware.Request, v any, err error) {
 	case middleware.Raw:
 		writeRaw(q, &v)
 	case string:
-		csText(q, http.StatusOK, v)
+		writeConfigText(q, http.StatusOK, v)
 	case nil:
 		writeRaw(q, &middleware.Raw{ContentType: middleware.JSONUTF8})
 	default:
-		csJSON(q, http.StatusOK, v)
+		writeConfigJSON(q, http.StatusOK, v)
 	}
 }
 
-func v1csError(q *middleware.Request, err error) {
+func writeV1csError(q *middleware.Request, err error) {
 	if page, ok := as[*middleware.PageError](err); ok {
 		if WantsHTML(q) {
-			errorPage(q, page.Status, page.Msg)
+			writeErrorPage(q, page.Status, page.Msg)
 			return
 		}
-		csJSON(q, page.Status, pageOf(q, page.Status, page.Msg))
+		writeConfigJSON(q, page.Status, newErrorBody(q, page.Status, page.Msg))
 		return
 	}
 	if bare, ok := as[*middleware.BareError](err); ok {
 		writeRaw(q, &middleware.Raw{Status: bare.Status, ContentType: middleware.JSONUTF8, Header: noCache, Body: []byte(bare.Msg + "\r\n")})
 		return
 	}
-	if refused, ok := as[*restError](err); ok {
-		csJSON(q, refused.status, refused.body)
+	if rest, ok := as[*restError](err); ok {
+		writeConfigJSON(q, rest.status, rest.body)
 		return
 	}
-	if absent, ok := as[*form.MissingError](err); ok {
-		csText(q, http.StatusInternalServerError, html.EscapeString("caused: "+absent.Error()+";"))
+	if missing, ok := as[*form.MissingError](err); ok {
+		writeConfigText(q, http.StatusInternalServerError, html.EscapeString("caused: "+missing.Error()+";"))
 		return
 	}
-	if typed, ok := as[*form.ConversionError](err); ok {
-		csText(q, http.StatusBadRequest, "caused: "+typed.Error()+";caused: "+typed.Cause()+";")
+	if conversion, ok := as[*form.ConversionError](err); ok {
+		writeConfigText(q, http.StatusBadRequest, "caused: "+conversion.Error()+";caused: "+conversion.Cause()+";")
 		return
 	}
 	w, _ := Failure(err)
-	msg := causes(err)
+	msg := formatCauses(err)
 	if w.Status == http.StatusInternalServerError {
 		msg = html.EscapeString(msg)
 	}
-	csText(q, w.Status, msg)
+	writeConfigText(q, w.Status, msg)
 }
 
 // formatCauses formats the chain of service errors in err. It omits other causes, which callers
 // must not see.
-func causes(err error) string {
+func formatCauses(err error) string {
 	var b strings.Builder
 	for e, ok := as[*service.Error](err); ok; e, ok = e.Err.(*service.Error) { //nolint:errorlint // follow only the direct cause
 		if e.Msg != "" {
@@ -85,13 +85,13 @@ func V2cs(q *middleware.Request, v any, err error) {
 		V2(q, v, nil)
 		return
 	}
-	if typed, ok := as[*form.ConversionError](err); ok {
-		writeJSON(q, http.StatusInternalServerError, Result{WireOf(service.Internal).Code, typed.Error(), nil})
+	if conversion, ok := as[*form.ConversionError](err); ok {
+		writeJSON(q, http.StatusInternalServerError, Result{WireOf(service.Internal).Code, conversion.Error(), nil})
 		return
 	}
 	if _, bare := as[*middleware.BareError](err); !bare && WantsHTML(q) {
 		w, msg := Failure(err)
-		errorPage(q, w.Status, msg)
+		writeErrorPage(q, w.Status, msg)
 		return
 	}
 	V2(q, v, err)
@@ -106,10 +106,10 @@ func V2csBare(q *middleware.Request, v any, err error) {
 	writeJSON(q, http.StatusOK, v)
 }
 
-func csJSON(q *middleware.Request, status int, v any) {
+func writeConfigJSON(q *middleware.Request, status int, v any) {
 	b, err := JSON(v)
 	if err != nil {
-		csText(q, http.StatusInternalServerError, "internal error")
+		writeConfigText(q, http.StatusInternalServerError, "internal error")
 		return
 	}
 	writeRaw(q, &middleware.Raw{Status: status, ContentType: middleware.JSONUTF8, Body: b})
@@ -117,7 +117,7 @@ func csJSON(q *middleware.Request, status int, v any) {
 
 // writeConfigText writes s with a content type derived from the first type in the Accept header.
 // The body is the same for all types, except that it is HTML-escaped for a browser.
-func csText(q *middleware.Request, status int, s string) {
+func writeConfigText(q *middleware.Request, status int, s string) {
 	ct := middleware.TextPlain
 	first, _, _ := strings.Cut(q.Header("Accept"), ",")
 	first, _, _ = strings.Cut(first, ";")

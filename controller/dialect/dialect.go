@@ -19,10 +19,10 @@ import (
 // as JSON.
 func V1(q *middleware.Request, v any, err error) {
 	if err == nil {
-		plain(q, v)
+		writeValue(q, v)
 		return
 	}
-	if filtered(q, err) {
+	if writeCommonError(q, err) {
 		return
 	}
 	w, msg := Failure(err)
@@ -32,41 +32,41 @@ func V1(q *middleware.Request, v any, err error) {
 	if c, ok := as[*form.ConversionError](err); ok {
 		msg = "caused: " + c.Error() + ";"
 	}
-	text(q, w.Status, msg)
+	writeText(q, w.Status, msg)
 }
 
 // V1Core is the dialect of the Nacos v1 console, core and auth APIs. Unlike V1, it writes an error
 // as "caused: ...;", and a missing parameter is a 500 error.
 func V1Core(q *middleware.Request, v any, err error) {
 	if err == nil {
-		plain(q, v)
+		writeValue(q, v)
 		return
 	}
-	if filtered(q, err) {
+	if writeCommonError(q, err) {
 		return
 	}
 	w, msg := Failure(err)
-	if _, absent := as[*form.MissingError](err); absent {
+	if _, missing := as[*form.MissingError](err); missing {
 		w.Status = http.StatusInternalServerError
 	}
 	if w.Status == http.StatusForbidden {
-		text(q, w.Status, msg)
+		writeText(q, w.Status, msg)
 		return
 	}
 	msg = "caused: " + msg + ";"
 	if w.Status == http.StatusInternalServerError {
 		msg = html.EscapeString(msg)
 	}
-	text(q, w.Status, msg)
+	writeText(q, w.Status, msg)
 }
 
 // V2Bare is the dialect of v2 routes that write a successful value without the envelope.
 func V2Bare(q *middleware.Request, v any, err error) {
 	if err == nil {
-		plain(q, v)
+		writeValue(q, v)
 		return
 	}
-	if filtered(q, err) {
+	if writeCommonError(q, err) {
 		return
 	}
 	_, msg := Failure(err)
@@ -76,7 +76,7 @@ func V2Bare(q *middleware.Request, v any, err error) {
 // V2 is the default v2 dialect. It wraps values and errors in the envelope {code, message, data}.
 func V2(q *middleware.Request, v any, err error) {
 	if err != nil {
-		if filtered(q, err) {
+		if writeCommonError(q, err) {
 			return
 		}
 		if c, ok := as[*form.ConversionError](err); ok {
@@ -108,23 +108,23 @@ func V2Catalog(q *middleware.Request, v any, err error) {
 }
 
 // writeValue writes v without an envelope.
-func plain(q *middleware.Request, v any) {
+func writeValue(q *middleware.Request, v any) {
 	switch v := v.(type) {
 	case *middleware.Raw:
 		writeRaw(q, v)
 	case middleware.Raw:
 		writeRaw(q, &v)
 	case string:
-		text(q, http.StatusOK, v)
+		writeText(q, http.StatusOK, v)
 	default:
 		writeJSON(q, http.StatusOK, v)
 	}
 }
 
 // writeCommonError writes err if it has the same form in every dialect, and reports whether it did.
-func filtered(q *middleware.Request, err error) bool {
+func writeCommonError(q *middleware.Request, err error) bool {
 	if page, ok := as[*middleware.PageError](err); ok {
-		errorPage(q, page.Status, page.Msg)
+		writeErrorPage(q, page.Status, page.Msg)
 		return true
 	}
 	bare, ok := as[*middleware.BareError](err)
@@ -160,12 +160,12 @@ func WantsHTML(q *middleware.Request) bool {
 	return strings.HasPrefix(q.Header("Accept"), "text/html")
 }
 
-func text(q *middleware.Request, status int, s string) {
+func writeText(q *middleware.Request, status int, s string) {
 	ct := middleware.TextPlain
 	w := q.Gin.Writer
 	if WantsHTML(q) {
 		ct = middleware.TextHTML
-		contain(w.Header())
+		setSandboxHeaders(w.Header())
 	}
 	w.Header()["Content-Type"] = ct
 	w.WriteHeader(status)
@@ -177,7 +177,7 @@ func writeRaw(q *middleware.Request, r *middleware.Raw) {
 	h := w.Header()
 	h["Content-Type"] = r.ContentType
 	if len(r.ContentType) > 0 && strings.HasPrefix(r.ContentType[0], "text/html") {
-		contain(h)
+		setSandboxHeaders(h)
 	}
 	for i := range r.Header {
 		h[r.Header[i].Name] = r.Header[i].Value
@@ -201,7 +201,7 @@ func writeRaw(q *middleware.Request, r *middleware.Raw) {
 
 // setSandboxHeaders prevents a browser from running scripts in the response. Config content and
 // names are untrusted client input.
-func contain(h http.Header) {
+func setSandboxHeaders(h http.Header) {
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; sandbox")
 	h.Set("X-Content-Type-Options", "nosniff")
 }
@@ -220,14 +220,14 @@ func JSON(v any) ([]byte, error) {
 func writeJSON(q *middleware.Request, status int, v any) {
 	b, err := JSON(v)
 	if err != nil { // only NaN can cause this in a handler's value
-		text(q, http.StatusInternalServerError, "internal error")
+		writeText(q, http.StatusInternalServerError, "internal error")
 		return
 	}
 	writeRaw(q, &middleware.Raw{Status: status, ContentType: middleware.JSON, Body: b})
 }
 
 // errorBody is the JSON error page of the servlet container that Nacos runs in.
-type page struct {
+type errorBody struct {
 	Timestamp string `json:"timestamp"`
 	Status    int    `json:"status"`
 	Error     string `json:"error"`
@@ -235,17 +235,17 @@ type page struct {
 	Path      string `json:"path"`
 }
 
-func errorPage(q *middleware.Request, status int, msg string) {
+func writeErrorPage(q *middleware.Request, status int, msg string) {
 	if WantsHTML(q) {
-		text(q, status, fmt.Sprintf("<html><body><h1>%d %s</h1><p>%s</p></body></html>", status, http.StatusText(status), html.EscapeString(msg)))
+		writeText(q, status, fmt.Sprintf("<html><body><h1>%d %s</h1><p>%s</p></body></html>", status, http.StatusText(status), html.EscapeString(msg)))
 		return
 	}
-	writeJSON(q, status, pageOf(q, status, msg))
+	writeJSON(q, status, newErrorBody(q, status, msg))
 }
 
-func pageOf(q *middleware.Request, status int, msg string) page {
+func newErrorBody(q *middleware.Request, status int, msg string) errorBody {
 	path, _, _ := strings.Cut(q.HTTP().RequestURI, "?") // the path as the client sent it
-	return page{
+	return errorBody{
 		Timestamp: time.Now().UTC().Format("2006-01-02T15:04:05.000-07:00"),
 		Status:    status,
 		Error:     http.StatusText(status),

@@ -21,7 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/service/peers"
 )
 
-var families = map[string]middleware.Dialect{
+var dialects = map[string]middleware.Dialect{
 	"V1": dialect.V1, "V1Core": dialect.V1Core, "V1cs": dialect.V1cs,
 	"V2": dialect.V2, "V2Bare": dialect.V2Bare, "V2Catalog": dialect.V2Catalog, "V2cs": dialect.V2cs, "V2csBare": dialect.V2csBare,
 	"V3": dialect.V3, "V3Auth": dialect.V3Auth, "V3Login": dialect.V3Login, "V3Bare": dialect.V3Bare,
@@ -29,7 +29,7 @@ var families = map[string]middleware.Dialect{
 
 // render runs dialect d on a value or an error. It returns the status and body as one string, and
 // the headers.
-func write(d middleware.Dialect, header http.Header, v any) (string, http.Header) {
+func render(d middleware.Dialect, header http.Header, v any) (string, http.Header) {
 	gin.SetMode(gin.ReleaseMode)
 	w := httptest.NewRecorder()
 	c, _ := gin.CreateTestContext(w)
@@ -43,7 +43,7 @@ func write(d middleware.Dialect, header http.Header, v any) (string, http.Header
 	return fmt.Sprint(w.Code, " ", w.Body), w.Header()
 }
 
-func TestFamilies(t *testing.T) {
+func TestDialectOutput(t *testing.T) {
 	missing := service.Wrap(service.ParamMissing, &form.MissingError{Name: "p", Kind: "int"}, "no p")
 	for _, x := range []struct {
 		v    any
@@ -70,29 +70,29 @@ func TestFamilies(t *testing.T) {
 		{&middleware.BareError{Status: http.StatusBadRequest, Msg: "illegal"}, map[string]string{"": "400 illegal\r\n"}},
 		{math.NaN(), map[string]string{"": "500 internal error"}},
 	} {
-		for name, d := range families {
+		for name, d := range dialects {
 			want := x.want[""]
 			for names, text := range x.want {
 				if slices.Contains(strings.Fields(names), name) {
 					want = text
 				}
 			}
-			if got, _ := write(d, nil, x.v); got != want {
+			if got, _ := render(d, nil, x.v); got != want {
 				t.Errorf("%s of %v: %q, want %q", name, x.v, got, want)
 			}
 		}
 	}
 }
 
-func TestAnswersAreSafe(t *testing.T) {
+func TestResponsesAreSafe(t *testing.T) {
 	cause := errors.New("a private path")
-	for name, d := range families {
+	for name, d := range dialects {
 		for _, err := range []error{cause, service.Wrap(service.Unavailable, cause, "later")} {
-			if got, _ := write(d, nil, err); strings.Contains(got, "private") {
+			if got, _ := render(d, nil, err); strings.Contains(got, "private") {
 				t.Errorf("%s shows the cause: %s", name, got)
 			}
 		}
-		_, h := write(d, http.Header{"Accept": {"text/html"}}, "<script>")
+		_, h := render(d, http.Header{"Accept": {"text/html"}}, "<script>")
 		if strings.HasPrefix(h.Get("Content-Type"), "text/html") && !strings.Contains(h.Get("Content-Security-Policy"), "sandbox") {
 			t.Errorf("%s lets a browser run a text: %v", name, h)
 		}
@@ -102,7 +102,7 @@ func TestAnswersAreSafe(t *testing.T) {
 	}
 }
 
-func TestKeysForTheConsole(t *testing.T) {
+func TestConsoleErrorKeys(t *testing.T) {
 	for _, x := range []struct {
 		err         error
 		status, key string
@@ -114,7 +114,7 @@ func TestKeysForTheConsole(t *testing.T) {
 		{dialect.NotFoundV3("x"), "404", `"not_found"`},
 		{errors.New("x"), "500", `"internal"`},
 	} {
-		got, _ := write(dialect.V3, http.Header{"X-Console": {"1"}}, x.err)
+		got, _ := render(dialect.V3, http.Header{"X-Console": {"1"}}, x.err)
 		if !strings.HasPrefix(got, x.status) || !strings.Contains(got, `"error":{"key":`+x.key) {
 			t.Errorf("%s, want %s with the key %s", got, x.status, x.key)
 		}

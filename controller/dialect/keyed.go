@@ -37,7 +37,7 @@ func Refuse(status int, code service.Code, key, msg string) *KeyedError {
 // defaultKeys holds the keys for errors that do not set their own.
 //
 //nolint:gochecknoglobals // read-only
-var keys = map[service.Code]string{
+var defaultKeys = map[service.Code]string{
 	service.ParamMissing: "missing", service.BadParam: "invalid", service.BadValue: "invalid", service.BadWeight: "invalid",
 	service.BadMetadata: "invalid", service.BadInstance: "invalid", service.BadSelector: "invalid", service.BadState: "invalid",
 	service.NamespaceInvalid: "invalid", service.WrongKind: "invalid", service.HealthChecked: "invalid",
@@ -52,26 +52,26 @@ var keys = map[service.Code]string{
 // consoleStatuses overrides imprecise Nacos HTTP statuses for the Pharos console.
 //
 //nolint:gochecknoglobals // read-only
-var statuses = map[service.Code]int{
+var consoleStatuses = map[service.Code]int{
 	service.Unauthorized: http.StatusUnauthorized, service.Conflict: http.StatusConflict, service.Stale: http.StatusConflict,
 	service.ServiceMissing: http.StatusNotFound, service.BadValue: http.StatusBadRequest,
 }
 
 // errorDetail is the machine-readable cause of a failure.
-type reason struct {
+type errorDetail struct {
 	Key    string            `json:"key"`
 	Params map[string]string `json:"params"`
 }
 
 // keyedResult is the response envelope with an added errorDetail.
-type explained struct {
+type keyedResult struct {
 	Result
-	Error reason `json:"error"`
+	Error errorDetail `json:"error"`
 }
 
 // writeKeyedError writes err in the format of the Pharos console.
-func keyedFailure(q *middleware.Request, err error) {
-	k := asKeyed(q, err)
+func writeKeyedError(q *middleware.Request, err error) {
+	k := toKeyedError(q, err)
 	data := k.Data
 	if data == nil {
 		data = k.msg
@@ -80,32 +80,32 @@ func keyedFailure(q *middleware.Request, err error) {
 	if params == nil {
 		params = map[string]string{}
 	}
-	writeJSON(q, k.Status, explained{Result{k.Code, k.Text, data}, reason{k.Key, params}})
+	writeJSON(q, k.Status, keyedResult{Result{k.Code, k.Text, data}, errorDetail{k.Key, params}})
 }
 
-func asKeyed(q *middleware.Request, err error) *KeyedError {
+func toKeyedError(q *middleware.Request, err error) *KeyedError {
 	if own, ok := as[*KeyedError](err); ok {
 		return own
 	}
 	if nacos, ok := as[*codedError](err); ok {
-		return &KeyedError{Wire: nacos.Wire, Key: keyOfStatus(nacos.Status, nacos.Code), msg: nacos.msg}
+		return &KeyedError{Wire: nacos.Wire, Key: keyForStatus(nacos.Status, nacos.Code), msg: nacos.msg}
 	}
 	if page, ok := as[*middleware.PageError](err); ok {
-		return keyedPage(q, page)
+		return pageToKeyedError(q, page)
 	}
 	if bare, ok := as[*middleware.BareError](err); ok {
 		return Refuse(bare.Status, service.BadParam, "invalid", bare.Msg)
 	}
-	if typed, ok := as[*form.ConversionError](err); ok {
-		return Refuse(http.StatusBadRequest, service.BadParam, "invalid", "invalid parameter value: "+typed.Value)
+	if conversion, ok := as[*form.ConversionError](err); ok {
+		return Refuse(http.StatusBadRequest, service.BadParam, "invalid", "invalid parameter value: "+conversion.Value)
 	}
 	w, msg := Failure(err)
 	k := &KeyedError{Wire: w, Key: "internal", msg: msg}
 	if e, ok := as[*service.Error](err); ok {
-		if s := statuses[e.Code]; s != 0 {
+		if s := consoleStatuses[e.Code]; s != 0 {
 			k.Status = s
 		}
-		if key := keys[e.Code]; key != "" {
+		if key := defaultKeys[e.Code]; key != "" {
 			k.Key = key
 		}
 		if e.Key != "" {
@@ -115,11 +115,11 @@ func asKeyed(q *middleware.Request, err error) *KeyedError {
 	return k
 }
 
-func keyedPage(q *middleware.Request, page *middleware.PageError) *KeyedError {
+func pageToKeyedError(q *middleware.Request, page *middleware.PageError) *KeyedError {
 	if page.Code == service.Unauthorized {
 		return Refuse(http.StatusUnauthorized, service.Unauthorized, "login", page.Msg)
 	}
-	k := Refuse(page.Status, service.Forbidden, keyOfStatus(page.Status, 0), page.Detail())
+	k := Refuse(page.Status, service.Forbidden, keyForStatus(page.Status, 0), page.Detail())
 	if page.Status == http.StatusForbidden {
 		k.Params = map[string]string{"resource": q.Asks(), "action": q.Wants()}
 	}
@@ -130,12 +130,12 @@ func keyedPage(q *middleware.Request, page *middleware.PageError) *KeyedError {
 }
 
 // codeNamespaceExists is the Nacos error code for a duplicate namespace.
-const namespaceExists = 22002
+const codeNamespaceExists = 22002
 
 // keyForStatus derives an error key from an HTTP status and a Nacos error code.
-func keyOfStatus(status, code int) string {
+func keyForStatus(status, code int) string {
 	switch {
-	case code == namespaceExists:
+	case code == codeNamespaceExists:
 		return "exists"
 	case status == http.StatusNotFound:
 		return "not_found"

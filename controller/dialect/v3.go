@@ -19,15 +19,15 @@ func V3(q *middleware.Request, v any, err error) {
 	NoStore(q)
 	switch {
 	case err != nil && middleware.FromConsole(q):
-		keyedFailure(q, err)
+		writeKeyedError(q, err)
 	case err != nil:
-		v3Error(q, err)
+		writeV3Error(q, err)
 	default:
-		v3Value(q, v)
+		writeV3Value(q, v)
 	}
 }
 
-func v3Value(q *middleware.Request, v any) {
+func writeV3Value(q *middleware.Request, v any) {
 	switch v := v.(type) {
 	case middleware.Raw:
 		writeRaw(q, &v)
@@ -40,7 +40,7 @@ func v3Value(q *middleware.Request, v any) {
 	}
 }
 
-func v3Error(q *middleware.Request, err error) {
+func writeV3Error(q *middleware.Request, err error) {
 	if c, ok := as[*codedError](err); ok {
 		writeJSON(q, c.Status, Result{c.Code, c.Text, c.msg})
 		return
@@ -54,9 +54,9 @@ func V3Auth(q *middleware.Request, v any, err error) {
 	NoStore(q)
 	switch {
 	case err == nil:
-		v3Value(q, v)
+		writeV3Value(q, v)
 	case middleware.FromConsole(q):
-		keyedFailure(q, err)
+		writeKeyedError(q, err)
 	default:
 		V1Core(q, nil, err)
 	}
@@ -70,7 +70,7 @@ func V3Login(q *middleware.Request, v any, err error) {
 		return
 	}
 	NoStore(q)
-	plain(q, v)
+	writeValue(q, v)
 }
 
 // V3Bare is like V3, but writes a successful value without the envelope.
@@ -80,7 +80,7 @@ func V3Bare(q *middleware.Request, v any, err error) {
 		return
 	}
 	NoStore(q)
-	plain(q, v)
+	writeValue(q, v)
 }
 
 // V3Rows applies the v3 defaults to routes, in place. It sets the module, defaults the dialect to
@@ -105,8 +105,8 @@ func V3Client(q *middleware.Request, v any, err error) {
 	switch {
 	case err == nil:
 		V3(q, v, nil)
-	case !filtered(q, err):
-		v1csError(q, err)
+	case !writeCommonError(q, err):
+		writeV1csError(q, err)
 	}
 }
 

@@ -21,7 +21,7 @@ type Wire struct {
 // ErrorCode enum.
 //
 //nolint:gochecknoglobals // read-only
-var wires = map[service.Code]Wire{
+var wireByCode = map[service.Code]Wire{
 	service.Internal:         {http.StatusInternalServerError, 30000, "server error"},
 	service.ParamMissing:     {http.StatusBadRequest, 10000, "parameter missing"},
 	service.BadParam:         {http.StatusBadRequest, 20002, "parameter validate error"},
@@ -57,9 +57,9 @@ var wires = map[service.Code]Wire{
 
 // WireOf returns the wire form of code. An unknown code counts as an internal error.
 func WireOf(code service.Code) Wire {
-	w, ok := wires[code]
+	w, ok := wireByCode[code]
 	if !ok {
-		return wires[service.Internal]
+		return wireByCode[service.Internal]
 	}
 	return w
 }

@@ -11,28 +11,28 @@ import (
 )
 
 // DNS cookie lengths, in hexadecimal digits (RFC 7873, section 4).
-const clientCookie, leastServerCookie, mostServerCookie = 16, 16, 64
+const clientCookieLen, minServerCookieLen, maxServerCookieLen = 16, 16, 64
 
 // cookieSigner creates and verifies server cookies, which are valid for the current and the next
 // hour. The secret is per process, so a client that switches nodes simply gets a new cookie.
-type cookies struct{ secret []byte }
+type cookieSigner struct{ secret []byte }
 
-func newCookies() *cookies { return &cookies{[]byte(rand.Text())} }
+func newCookieSigner() *cookieSigner { return &cookieSigner{[]byte(rand.Text())} }
 
 // renew returns the cookie for the response, and whether sent is a valid cookie from this server.
 // ok is false if sent has an invalid length.
-func (c *cookies) renew(sent string, client netip.Addr, now time.Time) (next string, proven, ok bool) {
-	if n := len(sent) - clientCookie; n != 0 && (n < leastServerCookie || n > mostServerCookie) {
+func (c *cookieSigner) renew(sent string, client netip.Addr, now time.Time) (next string, verified, ok bool) {
+	if n := len(sent) - clientCookieLen; n != 0 && (n < minServerCookieLen || n > maxServerCookieLen) {
 		return "", false, false
 	}
-	own := sent[:clientCookie]
-	next = c.at(own, client, now)
-	proven = sent != own && (hmac.Equal([]byte(sent), []byte(next)) || hmac.Equal([]byte(sent), []byte(c.at(own, client, now.Add(-time.Hour)))))
-	return next, proven, true
+	clientPart := sent[:clientCookieLen]
+	next = c.sign(clientPart, client, now)
+	verified = sent != clientPart && (hmac.Equal([]byte(sent), []byte(next)) || hmac.Equal([]byte(sent), []byte(c.sign(clientPart, client, now.Add(-time.Hour)))))
+	return next, verified, true
 }
 
-func (c *cookies) at(own string, client netip.Addr, t time.Time) string {
+func (c *cookieSigner) sign(clientPart string, client netip.Addr, t time.Time) string {
 	mac := hmac.New(sha256.New, c.secret)
-	mac.Write(binary.AppendVarint(append(client.AsSlice(), own...), t.Truncate(time.Hour).Unix()))
-	return own + hex.EncodeToString(mac.Sum(nil)[:leastServerCookie/2])
+	mac.Write(binary.AppendVarint(append(client.AsSlice(), clientPart...), t.Truncate(time.Hour).Unix()))
+	return clientPart + hex.EncodeToString(mac.Sum(nil)[:minServerCookieLen/2])
 }

@@ -17,59 +17,59 @@ import (
 
 // Message sizes, in bytes.
 const (
-	headerSize  = 12
-	maxQuery    = 4096
-	leastRecord = 13 // a compressed name and one byte of data
+	headerSize    = 12
+	maxQuerySize  = 4096
+	minRecordSize = 13 // a compressed name and one byte of data
 )
 
 // resolveTimeout is how long a query waits for the registry. It is shorter than the five seconds
 // that stub resolvers wait.
-const pendingTime = 3 * time.Second
+const resolveTimeout = 3 * time.Second
 
 // exchange holds the state of one query. startExchange parses it and resolves it locally,
 // awaitRemote adds data from other servers, and finishExchange encodes the response.
 type exchange struct {
 	query, reply dns.Msg
 	client       netip.Addr
-	began        time.Time
+	start        time.Time
 	tcp          bool
-	size         int      // response size limit, in bytes
+	maxSize      int      // response size limit, in bytes
 	opt          *dns.OPT // the response's OPT record; nil without EDNS
-	proven       bool     // a valid cookie proves the client's address
+	verified     bool     // a valid cookie proves the client's address
 
-	pending <-chan struct{} // if not nil, resolve again after it is closed
-	foreign string          // the name to query upstream; "" if none
-	spare   bool            // keep the local reply if upstream has no records
+	pending     <-chan struct{} // if not nil, resolve again after it is closed
+	forwardName string          // the name to query upstream; "" if none
+	hasFallback bool            // keep the local reply if upstream has no records
 
 	scratch *resolve.Scratch // reused across queries
 }
 
-func (x *exchange) waits() bool { return x.pending != nil || x.foreign != "" }
+func (x *exchange) needsRemote() bool { return x.pending != nil || x.forwardName != "" }
 
 // startExchange parses the message b and resolves it as far as possible without other servers. It
 // returns nil if the message gets no response. It does not retain b.
-func (s *Server) begin(b []byte, client netip.Addr, tcp bool) (x *exchange) {
+func (s *Server) startExchange(b []byte, client netip.Addr, tcp bool) (x *exchange) {
 	if len(b) < headerSize || b[2]&0x80 != 0 { // replying to a response could cause a loop
-		s.Metrics.reject(malformed)
+		s.Metrics.countRejected(reasonMalformed)
 		return nil
 	}
-	if x, _ = s.finished.Get().(*exchange); x == nil {
+	if x, _ = s.exchangePool.Get().(*exchange); x == nil {
 		x = &exchange{scratch: new(resolve.Scratch)}
 	}
-	*x = exchange{client: client.Unmap().WithZone(""), tcp: tcp, began: time.Now(), size: dns.MinMsgSize, scratch: x.scratch}
-	defer s.recover(x)
-	rcode := s.read(x, b)
+	*x = exchange{client: client.Unmap().WithZone(""), tcp: tcp, start: time.Now(), maxSize: dns.MinMsgSize, scratch: x.scratch}
+	defer s.recoverPanic(x)
+	rcode := s.parseQuery(x, b)
 	switch {
 	case !s.o.Allow.Contains(x.client):
 		x.opt = nil // keep the response no larger than the query
-		s.reject(x, dns.RcodeRefused, notAllowed)
+		s.reject(x, dns.RcodeRefused, reasonNotAllowed)
 	case rcode != dns.RcodeSuccess:
-		s.reject(x, rcode, malformed)
-	case !tcp && !x.proven && !s.o.Unlimited.Contains(x.client) && !s.limiter.allow(x.client, x.began):
+		s.reject(x, rcode, reasonMalformed)
+	case !tcp && !x.verified && !s.o.Unlimited.Contains(x.client) && !s.limiter.allow(x.client, x.start):
 		// A real client retries over TCP. The victim of a spoofed address receives no more bytes
 		// than the query had.
 		x.reply.Truncated, x.opt = true, nil
-		s.reject(x, dns.RcodeSuccess, rateLimited)
+		s.reject(x, dns.RcodeSuccess, reasonRateLimited)
 	default:
 		s.resolve(x)
 	}
@@ -77,7 +77,7 @@ func (s *Server) begin(b []byte, client netip.Addr, tcp bool) (x *exchange) {
 }
 
 // recoverPanic turns a panic into a SERVFAIL response, so that one query cannot crash the process.
-func (s *Server) recover(x *exchange) {
+func (s *Server) recoverPanic(x *exchange) {
 	if p := recover(); p != nil {
 		s.o.Log.Error("panic while handling DNS query", "panic", p, "stack", string(debug.Stack()))
 		x.fail(dns.RcodeServerFailure)
@@ -87,23 +87,23 @@ func (s *Server) recover(x *exchange) {
 func (x *exchange) fail(rcode int) {
 	m := &x.reply
 	m.Rcode, m.Authoritative, m.Answer, m.Ns, m.Extra = rcode, false, nil, nil, nil
-	x.pending, x.foreign = nil, ""
+	x.pending, x.forwardName = nil, ""
 }
 
 func (s *Server) reject(x *exchange, rcode int, reason string) {
-	s.Metrics.reject(reason)
+	s.Metrics.countRejected(reason)
 	x.fail(rcode)
 }
 
 // parseQuery parses b and initializes the response. It returns RcodeSuccess, or the code with which
 // to reject the query.
-func (s *Server) read(x *exchange, b []byte) int {
+func (s *Server) parseQuery(x *exchange, b []byte) int {
 	count := func(section int) uint16 { return binary.BigEndian.Uint16(b[4+2*section:]) }
 	// Checking the section counts limits the parsing work. The two additional records allowed are
 	// OPT and a signature.
-	sound := len(b) <= maxQuery && count(0) == 1 && count(1) <= 1 && count(2) <= 1 && count(3) <= 2 &&
-		plainQuestion(b) && x.query.Unpack(b) == nil
-	if !sound {
+	valid := len(b) <= maxQuerySize && count(0) == 1 && count(1) <= 1 && count(2) <= 1 && count(3) <= 2 &&
+		hasValidQuestion(b) && x.query.Unpack(b) == nil
+	if !valid {
 		x.query = dns.Msg{}
 		_ = x.query.Unpack(b[:headerSize]) // a bare header always parses
 	}
@@ -111,14 +111,14 @@ func (s *Server) read(x *exchange, b []byte) int {
 	switch {
 	case x.query.Opcode != dns.OpcodeQuery:
 		return dns.RcodeNotImplemented
-	case !sound:
+	case !valid:
 		return dns.RcodeFormatError
 	}
 	if rcode := s.readEDNS(x); rcode != dns.RcodeSuccess {
 		return rcode
 	}
 	if x.tcp {
-		x.size = dns.MaxMsgSize
+		x.maxSize = dns.MaxMsgSize
 	}
 	if q := x.query.Question[0]; q.Qclass != dns.ClassINET || q.Qtype == dns.TypeAXFR || q.Qtype == dns.TypeIXFR {
 		return dns.RcodeRefused
@@ -128,7 +128,7 @@ func (s *Server) read(x *exchange, b []byte) int {
 
 // hasValidQuestion reports whether the question section is complete and has no compression pointer,
 // which would have no earlier name to refer to. The DNS library accepts both defects.
-func plainQuestion(b []byte) bool {
+func hasValidQuestion(b []byte) bool {
 	const typeAndClass, maxLabel = 4, 63
 	for at := headerSize; at < len(b) && b[at] <= maxLabel; at += 1 + int(b[at]) {
 		if b[at] == 0 {
@@ -146,7 +146,7 @@ func (s *Server) readEDNS(x *exchange) int {
 	}
 	x.opt = &dns.OPT{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeOPT, Class: upstream.Payload}}
 	x.opt.SetDo(opt.Do())
-	x.size = min(max(int(opt.UDPSize()), dns.MinMsgSize), upstream.Payload)
+	x.maxSize = min(max(int(opt.UDPSize()), dns.MinMsgSize), upstream.Payload)
 	if first, ok := x.query.Extra[0].(*dns.OPT); ok && first != opt || opt.Hdr.Name != "." {
 		return dns.RcodeFormatError
 	}
@@ -155,11 +155,11 @@ func (s *Server) readEDNS(x *exchange) int {
 	}
 	for _, o := range opt.Option {
 		if c, ok := o.(*dns.EDNS0_COOKIE); ok {
-			next, proven, ok := s.cookies.renew(c.Cookie, x.client, x.began)
+			next, verified, ok := s.cookies.renew(c.Cookie, x.client, x.start)
 			if !ok {
 				return dns.RcodeFormatError
 			}
-			x.proven, x.opt.Option = proven, []dns.EDNS0{&dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: next}}
+			x.verified, x.opt.Option = verified, []dns.EDNS0{&dns.EDNS0_COOKIE{Code: dns.EDNS0COOKIE, Cookie: next}}
 			break
 		}
 	}
@@ -171,11 +171,11 @@ func (s *Server) readEDNS(x *exchange) int {
 func (s *Server) resolve(x *exchange) {
 	q, m := x.query.Question[0], &x.reply
 	a := s.o.Resolver.Resolve(resolve.Question{
-		Name: q.Name, Type: q.Qtype, Client: x.client, Room: x.size/leastRecord + 1, Scratch: x.scratch, Hosts: s.hosts,
+		Name: q.Name, Type: q.Qtype, Client: x.client, Room: x.maxSize/minRecordSize + 1, Scratch: x.scratch, Hosts: s.hosts,
 	})
 	m.Rcode, m.Answer, m.Ns, m.Extra = a.Rcode, a.Records, a.Authority, a.Additional
-	ours := a.Foreign == "" || len(a.Records) > 0
-	m.Authoritative = ours && (a.Rcode == dns.RcodeSuccess || a.Rcode == dns.RcodeNameError)
+	local := a.Foreign == "" || len(a.Records) > 0
+	m.Authoritative = local && (a.Rcode == dns.RcodeSuccess || a.Rcode == dns.RcodeNameError)
 	m.RecursionAvailable = len(s.o.Forward.Rules) > 0 && s.o.ForwardAllow.Contains(x.client)
 	x.pending = nil
 	forwards := func(name string) bool { return m.RecursionAvailable && m.RecursionDesired && s.forwarder.Covers(name) }
@@ -183,54 +183,54 @@ func (s *Server) resolve(x *exchange) {
 	case pending:
 		x.pending = p.Done
 	case a.Err != nil:
-		x.explain(dns.ExtendedErrorCodeOther, a.Err.Error())
+		x.addExtendedError(dns.ExtendedErrorCodeOther, a.Err.Error())
 	case a.Borrowed != "" && forwards(a.Borrowed):
-		x.foreign, x.spare = a.Borrowed, true
+		x.forwardName, x.hasFallback = a.Borrowed, true
 	case a.Foreign == "":
 	case forwards(a.Foreign):
-		x.foreign = a.Foreign
-	case !ours:
+		x.forwardName = a.Foreign
+	case !local:
 		m.Rcode = dns.RcodeRefused
-		x.explain(dns.ExtendedErrorCodeNotAuthoritative, "")
+		x.addExtendedError(dns.ExtendedErrorCodeNotAuthoritative, "")
 	}
 }
 
 // addExtendedError adds an extended DNS error (RFC 8914), which dig displays. It does nothing
 // without EDNS.
-func (x *exchange) explain(code uint16, text string) {
-	const most = 150 // fits in 512 bytes with the longest question and a cookie
+func (x *exchange) addExtendedError(code uint16, text string) {
+	const maxTextBytes = 150 // fits in 512 bytes with the longest question and a cookie
 	if x.opt != nil {
-		x.opt.Option = append(x.opt.Option, &dns.EDNS0_EDE{InfoCode: code, ExtraText: text[:min(len(text), most)]})
+		x.opt.Option = append(x.opt.Option, &dns.EDNS0_EDE{InfoCode: code, ExtraText: text[:min(len(text), maxTextBytes)]})
 	}
 }
 
 // awaitRemote completes a response that must wait for the registry or an upstream server.
-func (s *Server) wait(ctx context.Context, x *exchange) {
-	defer s.recover(x)
-	for x.pending != nil && time.Since(x.began) < pendingTime {
+func (s *Server) awaitRemote(ctx context.Context, x *exchange) {
+	defer s.recoverPanic(x)
+	for x.pending != nil && time.Since(x.start) < resolveTimeout {
 		select {
 		case <-x.pending:
 			s.resolve(x)
-		case <-time.After(pendingTime - time.Since(x.began)):
+		case <-time.After(resolveTimeout - time.Since(x.start)):
 		case <-ctx.Done():
 			return
 		}
 	}
-	if x.foreign == "" {
+	if x.forwardName == "" {
 		return
 	}
 	m := &x.reply
 	up, err := s.forwarder.Ask(ctx, upstream.Question{
-		Name: x.foreign, Type: m.Question[0].Qtype, DNSSEC: x.opt != nil && x.opt.Do(), CheckingDisabled: m.CheckingDisabled,
+		Name: x.forwardName, Type: m.Question[0].Qtype, DNSSEC: x.opt != nil && x.opt.Do(), CheckingDisabled: m.CheckingDisabled,
 	})
-	s.Metrics.forward(err)
+	s.Metrics.countForward(err)
 	if err != nil {
-		s.o.Log.Debug("failed to forward DNS query", "name", x.foreign, "error", err)
+		s.o.Log.Debug("failed to forward DNS query", "name", x.forwardName, "error", err)
 		x.fail(dns.RcodeServerFailure)
-		x.explain(dns.ExtendedErrorCodeNoReachableAuthority, "no upstream server responded")
+		x.addExtendedError(dns.ExtendedErrorCodeNoReachableAuthority, "no upstream server responded")
 		return
 	}
-	if x.spare {
+	if x.hasFallback {
 		if len(up.Answer) == 0 {
 			return
 		}
@@ -242,8 +242,8 @@ func (s *Server) wait(ctx context.Context, x *exchange) {
 
 // finishExchange encodes the response, into buf if it fits, and records metrics. x must not be used
 // afterward.
-func (s *Server) finish(x *exchange, buf []byte) []byte {
-	defer s.finished.Put(x)
+func (s *Server) finishExchange(x *exchange, buf []byte) []byte {
+	defer s.exchangePool.Put(x)
 	b, err := x.pack(buf)
 	if err != nil {
 		s.o.Log.Debug("failed to encode DNS response", "question", x.reply.Question, "error", err)
@@ -254,11 +254,11 @@ func (s *Server) finish(x *exchange, buf []byte) []byte {
 	if len(x.reply.Question) > 0 {
 		q = x.reply.Question[0]
 	}
-	took := time.Since(x.began)
-	s.Metrics.reply(x, q.Qtype, took)
-	if n := int64(s.o.LogEvery); n > 0 && s.asked.Add(1)%n == 0 {
+	took := time.Since(x.start)
+	s.Metrics.observeResponse(x, q.Qtype, took)
+	if n := int64(s.o.LogEvery); n > 0 && s.queryCount.Add(1)%n == 0 {
 		s.o.Log.Info("DNS query", "client", x.client, "name", q.Name, "type", dns.Type(q.Qtype).String(), "tcp", x.tcp,
-			"rcode", dns.RcodeToString[x.reply.Rcode], "answers", len(x.reply.Answer), "forwarded", x.foreign != "", "took", took)
+			"rcode", dns.RcodeToString[x.reply.Rcode], "answers", len(x.reply.Answer), "forwarded", x.forwardName != "", "took", took)
 	}
 	return b
 }
@@ -271,11 +271,11 @@ func (x *exchange) pack(buf []byte) ([]byte, error) {
 	}
 	m.Compress = true
 	b, err := m.PackBuffer(buf)
-	if err != nil || len(b) <= x.size {
+	if err != nil || len(b) <= x.maxSize {
 		return b, err
 	}
 	needed := len(m.Answer) + len(m.Ns)
-	m.Truncate(x.size)
+	m.Truncate(x.maxSize)
 	// Set TC only if required records were dropped (RFC 2181, section 9), and never over TCP, where
 	// a retry cannot help.
 	m.Truncated = !x.tcp && len(m.Answer)+len(m.Ns) < needed

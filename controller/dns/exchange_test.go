@@ -20,14 +20,14 @@ import (
 )
 
 // staticSource is a resolve.Source with a fixed set of services.
-type views map[naming.Key]*naming.View
+type staticSource map[naming.Key]*naming.View
 
-func (v views) View(k naming.Key) (*naming.View, error) { return v[k], nil }
-func (views) Complete() error                           { return nil }
+func (v staticSource) View(k naming.Key) (*naming.View, error) { return v[k], nil }
+func (staticSource) Complete() error                           { return nil }
 
 // newServer returns a server with services n10, n50 and n5000, named after their instance counts.
 func newServer(rate int) *Server {
-	d, source := resolve.NewDirectory(resolve.Scheme{Suffix: "nacos.", Namespace: "p", Group: "g"}), views{}
+	d, source := resolve.NewDirectory(resolve.Scheme{Suffix: "nacos.", Namespace: "p", Group: "g"}), staticSource{}
 	for _, n := range []int{10, 50, 5000} {
 		v := &naming.View{Key: naming.Key{Namespace: "p", Group: "g", Service: fmt.Sprint("n", n)}}
 		for i := range n {
@@ -42,7 +42,7 @@ func newServer(rate int) *Server {
 	})
 }
 
-var inside, outside = netip.MustParseAddr("10.9.0.1"), netip.MustParseAddr("198.51.100.1")
+var allowedClient, deniedClient = netip.MustParseAddr("10.9.0.1"), netip.MustParseAddr("198.51.100.1")
 
 func query(name string, kind uint16, changes ...func(*dns.Msg)) []byte {
 	m := new(dns.Msg).SetQuestion(name, kind)
@@ -62,19 +62,19 @@ func cookie(text string) func(*dns.Msg) {
 }
 
 // roundTrip returns the response to message b and its size, or nil if there is no response.
-func reply(t *testing.T, s *Server, b []byte, from netip.Addr, tcp bool) (*dns.Msg, int) {
+func roundTrip(t *testing.T, s *Server, b []byte, from netip.Addr, tcp bool) (*dns.Msg, int) {
 	t.Helper()
-	x := s.begin(b, from, tcp)
+	x := s.startExchange(b, from, tcp)
 	if x == nil {
 		return nil, 0
 	}
-	out, m := s.finish(x, nil), new(dns.Msg)
+	out, m := s.finishExchange(x, nil), new(dns.Msg)
 	st.Must(t, m.Unpack(out))
 	st.Equal(t, "id", out[:2], b[:2])
 	return m, len(out)
 }
 
-func outcome(m *dns.Msg, _ int) string {
+func summarize(m *dns.Msg, _ int) string {
 	if m == nil {
 		return "silence"
 	}
@@ -106,7 +106,7 @@ func messages() map[string]message {
 		"two questions":        {a(func(m *dns.Msg) { m.Question = append(m.Question, m.Question...) }), "FORMERR 0"},
 		"a pointer to itself":  {append(a()[:12], 0xc0, 12, 0, 1, 0, 1), "FORMERR 0"},
 		"a name of 400 bytes":  {append(a()[:12], strings.Repeat("\x01a", 200)+"\x00\x00\x01\x00\x01"...), "FORMERR 0"},
-		"oversized":            {append(a(), make([]byte, maxQuery)...), "FORMERR 0"},
+		"oversized":            {append(a(), make([]byte, maxQuerySize)...), "FORMERR 0"},
 		"two OPT records":      {a(edns, edns), "FORMERR 0"},
 		"a short cookie":       {a(cookie("0102")), "FORMERR 0"},
 		"another EDNS version": {a(edns, func(m *dns.Msg) { m.IsEdns0().SetVersion(1) }), dns.RcodeToString[dns.RcodeBadVers] + " 0"},
@@ -116,9 +116,9 @@ func messages() map[string]message {
 func TestMessages(t *testing.T) {
 	s := newServer(0)
 	for name, m := range messages() {
-		st.Equal(t, name, outcome(reply(t, s, m.bytes, inside, false)), m.want)
+		st.Equal(t, name, summarize(roundTrip(t, s, m.bytes, allowedClient, false)), m.want)
 	}
-	st.Equal(t, "all that TCP takes", outcome(reply(t, s, query("n5000.nacos.", dns.TypeA), inside, true)), "NOERROR 4094")
+	st.Equal(t, "all that TCP takes", summarize(roundTrip(t, s, query("n5000.nacos.", dns.TypeA), allowedClient, true)), "NOERROR 4094")
 }
 
 // No input may cause SERVFAIL, and a client outside the allow list must not receive more bytes than
@@ -129,10 +129,10 @@ func FuzzMessage(f *testing.F) {
 	}
 	s := newServer(0)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if m, size := reply(t, s, b, inside, false); size > upstream.Payload || m != nil && m.Rcode == dns.RcodeServerFailure {
+		if m, size := roundTrip(t, s, b, allowedClient, false); size > upstream.Payload || m != nil && m.Rcode == dns.RcodeServerFailure {
 			t.Errorf("%d bytes: %v", size, m)
 		}
-		if m, size := reply(t, s, b, outside, false); size > len(b) || m != nil && m.Rcode != dns.RcodeRefused {
+		if m, size := roundTrip(t, s, b, deniedClient, false); size > len(b) || m != nil && m.Rcode != dns.RcodeRefused {
 			t.Errorf("%d bytes for %d of a stranger: %v", size, len(b), m)
 		}
 	})
@@ -142,26 +142,26 @@ func TestRateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const answered, limited = "NOERROR 10", "NOERROR 0 truncated"
 		s, plain := newServer(1), query("n10.nacos.", dns.TypeA, cookie("0102030405060708"))
-		first, _ := reply(t, s, plain, inside, false)
-		proven := query("n10.nacos.", dns.TypeA, cookie(first.IsEdns0().Option[0].String()))
-		m, size := reply(t, s, plain, inside, false)
-		st.Equal(t, "the second", outcome(m, size), limited)
+		first, _ := roundTrip(t, s, plain, allowedClient, false)
+		verified := query("n10.nacos.", dns.TypeA, cookie(first.IsEdns0().Option[0].String()))
+		m, size := roundTrip(t, s, plain, allowedClient, false)
+		st.Equal(t, "the second", summarize(m, size), limited)
 		st.Equal(t, "it amplifies", size > len(plain), false)
-		st.Equal(t, "over TCP", outcome(reply(t, s, plain, inside, true)), answered)
-		st.Equal(t, "with its cookie", outcome(reply(t, s, proven, inside, false)), answered)
-		st.Equal(t, "a neighbour with that cookie", outcome(reply(t, s, proven, inside.Next(), false)), limited)
+		st.Equal(t, "over TCP", summarize(roundTrip(t, s, plain, allowedClient, true)), answered)
+		st.Equal(t, "with its cookie", summarize(roundTrip(t, s, verified, allowedClient, false)), answered)
+		st.Equal(t, "a neighbour with that cookie", summarize(roundTrip(t, s, verified, allowedClient.Next(), false)), limited)
 		time.Sleep(2 * time.Hour)
-		st.Equal(t, "later", outcome(reply(t, s, plain, inside, false)), answered)
-		st.Equal(t, "an old cookie", outcome(reply(t, s, proven, inside, false)), limited)
+		st.Equal(t, "later", summarize(roundTrip(t, s, plain, allowedClient, false)), answered)
+		st.Equal(t, "an old cookie", summarize(roundTrip(t, s, verified, allowedClient, false)), limited)
 	})
 }
 
-func TestSlowConnectionEnds(t *testing.T) {
+func TestSlowConnectionTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ours, theirs := net.Pipe()
 		go func() { _, _ = theirs.Write([]byte{0, 30, 1}) }()
 		began := time.Now()
-		st.Equal(t, "it goes on", newServer(0).converse(t.Context(), ours, inside), false)
-		st.Equal(t, "after", time.Since(began), idle)
+		st.Equal(t, "it goes on", newServer(0).serveTCPQuery(t.Context(), ours, allowedClient), false)
+		st.Equal(t, "after", time.Since(began), tcpTimeout)
 	})
 }

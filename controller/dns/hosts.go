@@ -17,49 +17,49 @@ import (
 )
 
 const (
-	hostFresh    = 5 * time.Second // older entries are refreshed in the background
-	hostStale    = 2 * hostFresh   // for older entries, queries wait for the refresh
-	hostPatience = time.Second     // limits that wait, so one host cannot fail the other instances
-	hostTime     = 10 * time.Second
-	maxHosts     = 10_000
+	hostRefreshInterval = 5 * time.Second         // older entries are refreshed in the background
+	hostTTL             = 2 * hostRefreshInterval // for older entries, queries wait for the refresh
+	hostWaitTimeout     = time.Second             // limits that wait, so one host cannot fail the other instances
+	hostLookupTimeout   = 10 * time.Second
+	maxHosts            = 10_000
 )
 
 // hostCache caches the addresses of instances that are registered by host name. It implements
 // resolve.Hosts. A host keeps its last addresses while lookups fail.
-type hosts struct {
+type hostCache struct {
 	lookUp func(ctx context.Context, name string) ([]netip.Addr, error) // returns no error for a name without addresses
 
-	mu  sync.Mutex // guards entries and their fields
-	all map[string]*host
+	mu      sync.Mutex // guards entries and their fields
+	entries map[string]*hostEntry
 }
 
-type host struct {
-	addresses []netip.Addr
-	ended     time.Time       // when the last lookup finished
-	running   <-chan struct{} // nil if idle; closed when the lookup ends or after hostWaitTimeout
+type hostEntry struct {
+	addresses  []netip.Addr
+	updatedAt  time.Time       // when the last lookup finished
+	lookupDone <-chan struct{} // nil if idle; closed when the lookup ends or after hostWaitTimeout
 }
 
 // Addresses implements resolve.Hosts.
-func (c *hosts) Addresses(name string) ([]netip.Addr, error) {
+func (c *hostCache) Addresses(name string) ([]netip.Addr, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	h := c.all[name]
+	h := c.entries[name]
 	if h == nil {
-		if !c.room() {
+		if !c.makeRoom() {
 			return nil, nil
 		}
-		h = &host{}
-		c.all[name] = h
+		h = &hostEntry{}
+		c.entries[name] = h
 	}
-	age := time.Since(h.ended)
-	if h.running == nil && age > hostFresh {
+	age := time.Since(h.updatedAt)
+	if h.lookupDone == nil && age > hostRefreshInterval {
 		c.refresh(name, h)
 	}
-	if age > hostStale {
+	if age > hostTTL {
 		select {
-		case <-h.running:
+		case <-h.lookupDone:
 		default:
-			return nil, &resolve.PendingError{Done: h.running}
+			return nil, &resolve.PendingError{Done: h.lookupDone}
 		}
 	}
 	return h.addresses, nil
@@ -67,26 +67,26 @@ func (c *hosts) Addresses(name string) ([]netip.Addr, error) {
 
 // makeRoom evicts unused entries if the cache is full, and reports whether another entry fits. The
 // caller must hold c.mu.
-func (c *hosts) room() bool {
-	if len(c.all) >= maxHosts {
-		maps.DeleteFunc(c.all, func(_ string, h *host) bool { return h.running == nil && time.Since(h.ended) > hostStale })
+func (c *hostCache) makeRoom() bool {
+	if len(c.entries) >= maxHosts {
+		maps.DeleteFunc(c.entries, func(_ string, h *hostEntry) bool { return h.lookupDone == nil && time.Since(h.updatedAt) > hostTTL })
 	}
-	return len(c.all) < maxHosts
+	return len(c.entries) < maxHosts
 }
 
 // refresh starts a background lookup. It serves later queries too, so it does not use any query's
 // context. The caller must hold c.mu.
-func (c *hosts) refresh(name string, h *host) {
-	patience, release := context.WithTimeout(context.Background(), hostPatience)
-	h.running = patience.Done()
+func (c *hostCache) refresh(name string, h *hostEntry) {
+	waitCtx, release := context.WithTimeout(context.Background(), hostWaitTimeout)
+	h.lookupDone = waitCtx.Done()
 	go func() {
 		defer release()
-		ctx, cancel := context.WithTimeout(context.Background(), hostTime)
+		ctx, cancel := context.WithTimeout(context.Background(), hostLookupTimeout)
 		defer cancel()
 		found, err := c.lookUp(ctx, name)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if h.running, h.ended = nil, time.Now(); err == nil {
+		if h.lookupDone, h.updatedAt = nil, time.Now(); err == nil {
 			h.addresses = found
 		}
 	}()
@@ -96,7 +96,7 @@ func (c *hosts) refresh(name string, h *host) {
 // the system resolver otherwise.
 func (s *Server) lookUpHost(ctx context.Context, name string) (found []netip.Addr, err error) {
 	if !s.forwarder.Covers(name) {
-		return askSystem(ctx, name)
+		return lookUpSystem(ctx, name)
 	}
 	for _, kind := range []uint16{dns.TypeA, dns.TypeAAAA} {
 		m, failed := s.forwarder.Ask(ctx, upstream.Question{Name: name, Type: kind})
@@ -117,7 +117,7 @@ func (s *Server) lookUpHost(ctx context.Context, name string) (found []netip.Add
 	return found, nil //nolint:nilerr // addresses of one family are enough
 }
 
-func askSystem(ctx context.Context, name string) ([]netip.Addr, error) {
+func lookUpSystem(ctx context.Context, name string) ([]netip.Addr, error) {
 	if dns.CountLabel(name) == 1 { // use the hosts file and search list, as an SDK would
 		name = strings.TrimSuffix(name, ".")
 	}

@@ -16,10 +16,10 @@ import (
 
 // A query waits only briefly for a host lookup, and the host keeps its addresses while lookups
 // fail.
-func TestHostsThroughAnOutage(t *testing.T) {
+func TestHostCacheDuringOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		next := make(chan []netip.Addr, 1)
-		c := &hosts{all: map[string]*host{}, lookUp: func(ctx context.Context, _ string) ([]netip.Addr, error) {
+		c := &hostCache{entries: map[string]*hostEntry{}, lookUp: func(ctx context.Context, _ string) ([]netip.Addr, error) {
 			select {
 			case found := <-next:
 				return found, nil
@@ -37,7 +37,7 @@ func TestHostsThroughAnOutage(t *testing.T) {
 			st.Must(t, err)
 			return fmt.Sprint(found, time.Since(began))
 		}
-		next <- []netip.Addr{inside}
+		next <- []netip.Addr{allowedClient}
 		st.Equal(t, "the first question", ask(), "[10.9.0.1] 0s")
 		for range 2 {
 			time.Sleep(time.Minute)

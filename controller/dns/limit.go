@@ -9,27 +9,27 @@ import (
 
 // Prefix lengths of the networks that are rate limited as one client. An attacker who floods a
 // victim can vary the remaining bits.
-const ipv4Network, ipv6Network = 24, 56
+const ipv4PrefixLen, ipv6PrefixLen = 24, 56
 
 // limiter limits responses per second and network. Its table has a fixed size, so spoofed addresses
 // cannot make it grow. Networks whose hashes collide share a limit.
 type limiter struct {
-	most  int64
-	seed  maphash.Seed
-	slots [1 << 14]atomic.Int64 // Unix second in the high bits, count in the low bits
+	perSecond int64
+	seed      maphash.Seed
+	slots     [1 << 14]atomic.Int64 // Unix second in the high bits, count in the low bits
 }
 
 func newLimiter(perSecond int) *limiter {
-	return &limiter{most: int64(perSecond), seed: maphash.MakeSeed()}
+	return &limiter{perSecond: int64(perSecond), seed: maphash.MakeSeed()}
 }
 
 func (l *limiter) allow(client netip.Addr, now time.Time) bool {
-	if l.most == 0 {
+	if l.perSecond == 0 {
 		return true
 	}
-	bits := ipv6Network
+	bits := ipv6PrefixLen
 	if client.Is4() {
-		bits = ipv4Network
+		bits = ipv4PrefixLen
 	}
 	network, _ := client.Prefix(bits)
 	slot := &l.slots[maphash.Comparable(l.seed, network)%uint64(len(l.slots))]
@@ -37,5 +37,5 @@ func (l *limiter) allow(client netip.Addr, now time.Time) bool {
 	if old := slot.Load(); old>>countBits != now.Unix() {
 		slot.CompareAndSwap(old, now.Unix()<<countBits)
 	}
-	return slot.Add(1)&(1<<countBits-1) <= l.most
+	return slot.Add(1)&(1<<countBits-1) <= l.perSecond
 }

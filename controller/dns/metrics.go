@@ -9,10 +9,10 @@ import (
 
 // Values of the "reason" label for rejected queries.
 const (
-	malformed   = "malformed"
-	notAllowed  = "not_allowed"
-	rateLimited = "rate_limited"
-	overloaded  = "overloaded"
+	reasonMalformed   = "malformed"
+	reasonNotAllowed  = "not_allowed"
+	reasonRateLimited = "rate_limited"
+	reasonOverloaded  = "overloaded"
 )
 
 // Metrics holds the DNS metrics: those of Nacos 3.3 under the same names, and some specific to
@@ -53,12 +53,12 @@ func newMetrics() *Metrics {
 	return m
 }
 
-func (m *Metrics) reject(reason string) { m.rejected.WithLabelValues(reason).Inc() }
+func (m *Metrics) countRejected(reason string) { m.rejected.WithLabelValues(reason).Inc() }
 
-func (m *Metrics) reply(x *exchange, qtype uint16, took time.Duration) {
+func (m *Metrics) observeResponse(x *exchange, qtype uint16, took time.Duration) {
 	m.queries.Inc()
 	switch {
-	case x.foreign != "":
+	case x.forwardName != "":
 		m.forwarded.Inc()
 	case x.reply.Authoritative:
 		m.answered.Inc()
@@ -78,7 +78,7 @@ func (m *Metrics) reply(x *exchange, qtype uint16, took time.Duration) {
 	m.duration.WithLabelValues(kind, dns.RcodeToString[x.reply.Rcode]).Observe(took.Seconds())
 }
 
-func (m *Metrics) forward(err error) {
+func (m *Metrics) countForward(err error) {
 	m.forwards.Inc()
 	if err != nil {
 		m.forwardsFailed.Inc()
@@ -87,7 +87,7 @@ func (m *Metrics) forward(err error) {
 	}
 }
 
-func (m *Metrics) tried(server string, took time.Duration, err error) {
+func (m *Metrics) observeUpstream(server string, took time.Duration, err error) {
 	result := "success"
 	if err != nil {
 		result = "failure"

@@ -40,29 +40,29 @@ const maxWaiting = 1024
 type Server struct {
 	Metrics *Metrics
 
-	o         Options
-	forwarder *upstream.Forwarder
-	hosts     *hosts
-	limiter   *limiter
-	cookies   *cookies
-	waiting   chan struct{}
-	asked     atomic.Int64 // used to sample the query log
-	finished  sync.Pool    // holds *exchange values
-	work      sync.WaitGroup
+	o            Options
+	forwarder    *upstream.Forwarder
+	hosts        *hostCache
+	limiter      *limiter
+	cookies      *cookieSigner
+	waiting      chan struct{}
+	queryCount   atomic.Int64 // used to sample the query log
+	exchangePool sync.Pool    // holds *exchange values
+	workers      sync.WaitGroup
 }
 
 // New returns a Server. It does not open any sockets.
 func New(o Options) *Server {
-	s := &Server{o: o, Metrics: newMetrics(), limiter: newLimiter(o.RateLimit), cookies: newCookies(), waiting: make(chan struct{}, maxWaiting)}
-	o.Forward.Tried = s.Metrics.tried
+	s := &Server{o: o, Metrics: newMetrics(), limiter: newLimiter(o.RateLimit), cookies: newCookieSigner(), waiting: make(chan struct{}, maxWaiting)}
+	o.Forward.Tried = s.Metrics.observeUpstream
 	s.forwarder = upstream.New(o.Forward)
-	s.hosts = &hosts{lookUp: s.lookUpHost, all: map[string]*host{}}
+	s.hosts = &hostCache{lookUp: s.lookUpHost, entries: map[string]*hostEntry{}}
 	return s
 }
 
 // Sockets holds the UDP and TCP sockets for one address.
 type Sockets struct {
-	udp *datagrams
+	udp *udpSocket
 	tcp net.Listener
 }
 
@@ -74,7 +74,7 @@ func (s *Server) Listen(ctx context.Context, address string) (*Sockets, error) {
 		return nil, err
 	}
 	at := addrPort(tcp.Addr())
-	if err := s.refuseLoop(at); err != nil {
+	if err := s.checkForwardLoop(at); err != nil {
 		return nil, errors.Join(err, tcp.Close())
 	}
 	udp, err := listenUDP(at)
@@ -87,11 +87,11 @@ func (s *Server) Listen(ctx context.Context, address string) (*Sockets, error) {
 // ErrLoop is returned by Listen if the server would forward queries to itself.
 var ErrLoop = errors.New("is this DNS server's own address; configure a different upstream server")
 
-func (s *Server) refuseLoop(own netip.AddrPort) error {
+func (s *Server) checkForwardLoop(self netip.AddrPort) error {
 	for _, servers := range s.o.Forward.Rules {
 		for _, server := range servers {
 			to, _ := netip.ParseAddrPort(server)
-			if to == own || to.Port() == own.Port() && own.Addr().IsUnspecified() && to.Addr().IsLoopback() {
+			if to == self || to.Port() == self.Port() && self.Addr().IsUnspecified() && to.Addr().IsLoopback() {
 				return fmt.Errorf("the upstream server %s %w", server, ErrLoop)
 			}
 		}
@@ -108,11 +108,11 @@ func (k *Sockets) Close() error { return errors.Join(k.udp.Close(), k.tcp.Close(
 // Serve handles queries until ctx is canceled, and then closes the sockets.
 func (s *Server) Serve(ctx context.Context, k *Sockets) error {
 	for range runtime.GOMAXPROCS(0) {
-		s.work.Go(func() { s.serveUDP(ctx, k.udp) })
+		s.workers.Go(func() { s.serveUDP(ctx, k.udp) })
 	}
-	s.work.Go(func() { s.serveTCP(ctx, k.tcp) })
+	s.workers.Go(func() { s.serveTCP(ctx, k.tcp) })
 	<-ctx.Done()
-	defer s.work.Wait()
+	defer s.workers.Wait()
 	return k.Close()
 }
 

@@ -13,10 +13,10 @@ import (
 
 // receiveBufferSize is the requested socket buffer size in bytes, which absorbs bursts. The OS may
 // grant less.
-const receiveBuffer = 4 << 20
+const receiveBufferSize = 4 << 20
 
 // udpSocket is a UDP socket that responds from the address that a query was sent to.
-type datagrams struct {
+type udpSocket struct {
 	*net.UDPConn
 
 	wildcard bool // bound to all local addresses
@@ -28,13 +28,13 @@ type sender struct {
 	session *dns.SessionUDP // set only for a wildcard socket
 }
 
-func listenUDP(at netip.AddrPort) (*datagrams, error) {
+func listenUDP(at netip.AddrPort) (*udpSocket, error) {
 	c, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(at))
 	if err != nil {
 		return nil, err
 	}
-	_ = c.SetReadBuffer(receiveBuffer)
-	d := &datagrams{c, at.Addr().IsUnspecified()}
+	_ = c.SetReadBuffer(receiveBufferSize)
+	d := &udpSocket{c, at.Addr().IsUnspecified()}
 	if d.wildcard { // errors for an unsupported address family are harmless
 		_ = ipv4.NewPacketConn(c).SetControlMessage(ipv4.FlagDst, true)
 		_ = ipv6.NewPacketConn(c).SetControlMessage(ipv6.FlagDst, true)
@@ -42,7 +42,7 @@ func listenUDP(at netip.AddrPort) (*datagrams, error) {
 	return d, nil
 }
 
-func (d *datagrams) receive(b []byte) (n int, from sender, err error) {
+func (d *udpSocket) receive(b []byte) (n int, from sender, err error) {
 	if !d.wildcard {
 		n, from.addr, err = d.ReadFromUDPAddrPort(b)
 	} else if n, from.session, err = dns.ReadFromSessionUDP(d.UDPConn, b); err == nil {
@@ -53,7 +53,7 @@ func (d *datagrams) receive(b []byte) (n int, from sender, err error) {
 
 // send sends the response b unless it is nil. It ignores errors, because clients retry after a lost
 // response.
-func (d *datagrams) send(b []byte, to sender) {
+func (d *udpSocket) send(b []byte, to sender) {
 	switch {
 	case b == nil:
 	case d.wildcard:
@@ -65,8 +65,8 @@ func (d *datagrams) send(b []byte, to sender) {
 
 // serveUDP handles datagrams until the socket is closed. It starts a goroutine only for a query
 // that must wait for another server.
-func (s *Server) serveUDP(ctx context.Context, d *datagrams) {
-	in, out := make([]byte, maxQuery+1), make([]byte, dns.MaxMsgSize)
+func (s *Server) serveUDP(ctx context.Context, d *udpSocket) {
+	in, out := make([]byte, maxQuerySize+1), make([]byte, dns.MaxMsgSize)
 	for {
 		n, from, err := d.receive(in)
 		if errors.Is(err, net.ErrClosed) {
@@ -74,23 +74,23 @@ func (s *Server) serveUDP(ctx context.Context, d *datagrams) {
 		} else if err != nil {
 			continue
 		}
-		x := s.begin(in[:n], from.addr.Addr(), false)
+		x := s.startExchange(in[:n], from.addr.Addr(), false)
 		if x == nil {
 			continue
 		}
-		if x.waits() {
+		if x.needsRemote() {
 			select {
 			case s.waiting <- struct{}{}:
-				s.work.Go(func() {
-					s.wait(ctx, x)
-					d.send(s.finish(x, nil), from)
+				s.workers.Go(func() {
+					s.awaitRemote(ctx, x)
+					d.send(s.finishExchange(x, nil), from)
 					<-s.waiting
 				})
 				continue
 			default:
-				s.reject(x, dns.RcodeServerFailure, overloaded)
+				s.reject(x, dns.RcodeServerFailure, reasonOverloaded)
 			}
 		}
-		d.send(s.finish(x, out), from)
+		d.send(s.finishExchange(x, out), from)
 	}
 }

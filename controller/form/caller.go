@@ -44,16 +44,16 @@ func Author(q *middleware.Request, user string) config.Author {
 
 // Signed returns the author of a console write, including the change note.
 func Signed(q *middleware.Request) config.Author {
-	by := Author(q, "srcUser")
-	by.Note = note(q)
-	return by
+	author := Author(q, "srcUser")
+	author.Note = parseNote(q)
+	return author
 }
 
-func note(q *middleware.Request) string { return strings.TrimSpace(q.Params.Get("note")) }
+func parseNote(q *middleware.Request) string { return strings.TrimSpace(q.Params.Get("note")) }
 
 // Consent returns the confirmations and the note that accompany a console write.
 func Consent(q *middleware.Request) namespace.Consent {
-	return namespace.Consent{Confirmed: strings.Split(q.Params.Get("confirm"), ","), Note: note(q)}
+	return namespace.Consent{Confirmed: strings.Split(q.Params.Get("confirm"), ","), Note: parseNote(q)}
 }
 
 // Permit returns the permission check for configs that a request selects indirectly, by ID or in an
@@ -91,12 +91,12 @@ func Actor(q *middleware.Request, m *mask.Masker) *bulk.Actor {
 }
 
 // maxJSONBytes limits a JSON request body. The routes that accept one need only small bodies.
-const maxJSON = 1 << 20
+const maxJSONBytes = 1 << 20
 
 // ReadJSON decodes the request body into v. It ignores unknown fields, which other versions may
 // send.
 func ReadJSON(q *middleware.Request, v any) error {
-	b, err := io.ReadAll(http.MaxBytesReader(q.Gin.Writer, q.HTTP().Body, maxJSON))
+	b, err := io.ReadAll(http.MaxBytesReader(q.Gin.Writer, q.HTTP().Body, maxJSONBytes))
 	if err != nil {
 		return service.Wrap(service.TooLarge, err, "failed to read the request body")
 	}

@@ -24,7 +24,7 @@ import (
 )
 
 // newForm returns the Form for a request with the given query string.
-func formOf(t *testing.T, query string) *form.Form {
+func newForm(t *testing.T, query string) *form.Form {
 	t.Helper()
 	q := &middleware.Request{Gin: &gin.Context{Request: httptest.NewRequest(http.MethodGet, "/?"+query, nil)}}
 	parse := middleware.Parse(0, 0, 0, "")(&middleware.Route{}, func(*middleware.Request) (any, error) { return true, nil })
@@ -35,17 +35,17 @@ func formOf(t *testing.T, query string) *form.Form {
 }
 
 // readerArgs holds each reader's arguments after the parameter name: a default or a Java type.
-var arguments = map[string][]any{
+var readerArgs = map[string][]any{
 	"Optional": {"default"}, "Either": {"other", "default"}, "Declared": {"String"}, "Field": {"String"}, "DeclaredInt": {"int"},
 	"Int": {7}, "Integer": {7}, "DefaultInt": {7}, "Double": {7.0}, "Decimal": {7.0}, "Bool": {true}, "Flag": {true}, "IsTrue": {true},
 }
 
 // callReader calls a reader on parameter p, and describes the result in the terms of the package
 // comment's table.
-func read(t *testing.T, reader, query string) string {
+func callReader(t *testing.T, reader, query string) string {
 	t.Helper()
-	f, in := formOf(t, query), []reflect.Value{reflect.ValueOf("p")}
-	for _, a := range arguments[reader] {
+	f, in := newForm(t, query), []reflect.Value{reflect.ValueOf("p")}
+	for _, a := range readerArgs[reader] {
 		in = append(in, reflect.ValueOf(a))
 	}
 	v := reflect.Indirect(reflect.ValueOf(f).MethodByName(reader).Call(in)[0])
@@ -79,7 +79,7 @@ func read(t *testing.T, reader, query string) string {
 }
 
 // parseDocTable returns the cells of the table in the package comment, keyed by reader.
-func table(t *testing.T) map[string][]string {
+func parseDocTable(t *testing.T) map[string][]string {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), "form.go", nil, parser.PackageClauseOnly|parser.ParseComments)
 	if err != nil {
@@ -97,14 +97,14 @@ func table(t *testing.T) map[string][]string {
 }
 
 func TestReadersFollowTheTable(t *testing.T) {
-	rows := table(t)
+	rows := parseDocTable(t)
 	for reader, cells := range rows {
 		for i, query := range []string{"", "p=", "p=+", "p=x("} {
 			want := cells[i]
 			if want == "-" {
 				want = "x("
 			}
-			if got := read(t, reader, query); got != want && (want != "error" || !strings.HasPrefix(got, "error")) {
+			if got := callReader(t, reader, query); got != want && (want != "error" || !strings.HasPrefix(got, "error")) {
 				t.Errorf("%s of %q: %s; the table says %s", reader, query, got, want)
 			}
 		}
@@ -132,15 +132,15 @@ func TestValues(t *testing.T) {
 		{"Strict", "p=TRUE", "error"},
 	} {
 		for reader := range strings.FieldsSeq(x.readers) {
-			if got := read(t, reader, x.query); got != x.want {
+			if got := callReader(t, reader, x.query); got != x.want {
 				t.Errorf("%s of %q: %q, want %q", reader, x.query, got, x.want)
 			}
 		}
 	}
 }
 
-func TestFirstErrorStays(t *testing.T) {
-	f := formOf(t, "n=x")
+func TestFirstErrorIsKept(t *testing.T) {
+	f := newForm(t, "n=x")
 	f.Required("first")
 	f.Declared("second", "String")
 	f.Integer("n", 0)

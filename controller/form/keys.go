@@ -13,14 +13,14 @@ import (
 
 // ServiceKey returns the service named by a v1 request. The group comes from a serviceName of the
 // form group@@service, or else from groupName.
-func (f *Form) ServiceKey() naming.Key { return f.keyNamed(f.Required("serviceName")) }
+func (f *Form) ServiceKey() naming.Key { return f.parseServiceKey(f.Required("serviceName")) }
 
 // DeclaredServiceKey is like ServiceKey, but reads serviceName with Declared.
 func (f *Form) DeclaredServiceKey() naming.Key {
-	return f.keyNamed(strings.TrimSpace(f.Declared("serviceName", "String")))
+	return f.parseServiceKey(strings.TrimSpace(f.Declared("serviceName", "String")))
 }
 
-func (f *Form) keyNamed(name string) naming.Key {
+func (f *Form) parseServiceKey(name string) naming.Key {
 	k := naming.Key{Namespace: f.Namespace()}
 	if name == "" {
 		f.Fail(service.BadParam, "Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'")
@@ -115,8 +115,8 @@ func (f *Form) ConfigFilter() catalog.ConfigFilter {
 		Any: f.Search("q"), DataID: f.Search("dataId"), Group: f.Search("groupName"), App: f.Search("appName"), Desc: f.Search("desc"), User: f.Search("user"),
 		Types: service.Items(f.Text("type")), Tags: service.Items(f.Text("tags")), Content: []byte(f.Text("content")), After: f.Millis("changedAfter"), State: f.Text("state"),
 	}
-	if len(c.Content) > maxSearch {
-		f.Fail(service.BadParam, "content is longer than %d bytes", maxSearch)
+	if len(c.Content) > maxSearchBytes {
+		f.Fail(service.BadParam, "content is longer than %d bytes", maxSearchBytes)
 	}
 	if !slices.Contains([]string{"", catalog.ConfigGray, catalog.ConfigListened, catalog.ConfigBehind}, c.State) {
 		f.Fail(service.BadParam, "state must be gray, listened or behind")

@@ -27,12 +27,12 @@ func (f *Form) Page() (pageNo, size int) {
 }
 
 // Limit returns the "limit" parameter of a cursor-paginated list, capped at maxRows.
-func (f *Form) Limit(most int) int {
-	n := f.Integer("limit", min(most, DefaultRows))
+func (f *Form) Limit(maxRows int) int {
+	n := f.Integer("limit", min(maxRows, DefaultRows))
 	if n < 1 {
 		f.Fail(service.BadParam, "limit must be greater than zero")
 	}
-	return min(n, most)
+	return min(n, maxRows)
 }
 
 // Cursor returns the position at which a list continues, or 0 to start at the beginning.
@@ -44,13 +44,13 @@ func (f *Form) Cursor() int64 {
 }
 
 // maxSearchBytes limits the length of a search string.
-const maxSearch = 256
+const maxSearchBytes = 256
 
 // Search returns a matcher for the search string in parameter name.
 func (f *Form) Search(name string) service.Search {
 	v := f.Text(name)
-	if len(v) > maxSearch {
-		f.Fail(service.BadParam, "%s is longer than %d bytes", name, maxSearch)
+	if len(v) > maxSearchBytes {
+		f.Fail(service.BadParam, "%s is longer than %d bytes", name, maxSearchBytes)
 	}
 	return service.SearchFor(v)
 }
@@ -60,13 +60,13 @@ func (f *Form) AllNamespaces() bool { return f.Bool("all", false) }
 
 // Order is a sort column and direction.
 type Order struct {
-	By   string
-	down bool
+	By         string
+	descending bool
 }
 
 // Order returns the requested sort order. The column must be in columns, and defaults to the first.
 func (f *Form) Order(columns ...string) Order {
-	o := Order{By: f.Optional("sort", columns[0]), down: f.Text("order") == "desc"}
+	o := Order{By: f.Optional("sort", columns[0]), descending: f.Text("order") == "desc"}
 	if !slices.Contains(columns, o.By) {
 		f.Fail(service.BadParam, "sort must be one of %s", strings.Join(columns, ", "))
 	}
@@ -74,11 +74,11 @@ func (f *Form) Order(columns ...string) Order {
 }
 
 // Descending reports whether the order is descending.
-func (o Order) Descending() bool { return o.down }
+func (o Order) Descending() bool { return o.descending }
 
 // In adapts the ascending comparison compare to the direction of o.
 func In[T any](o Order, compare func(a, b T) int) func(a, b T) int {
-	if !o.down {
+	if !o.descending {
 		return compare
 	}
 	return func(a, b T) int { return compare(b, a) }

@@ -28,24 +28,24 @@ type ConversionError struct {
 // Error returns the message that Spring produces.
 func (c *ConversionError) Error() string {
 	exception := "java.lang.NumberFormatException: "
-	if c.enum() {
+	if c.isEnum() {
 		exception = "java.lang.IllegalArgumentException: "
 	}
 	return "Failed to convert value of type 'java.lang.String' to required type '" + c.Kind + "'; nested exception is " + exception + c.Cause()
 }
 
-func (c *ConversionError) enum() bool { return strings.HasSuffix(c.Kind, "SameConfigPolicy") }
+func (c *ConversionError) isEnum() bool { return strings.HasSuffix(c.Kind, "SameConfigPolicy") }
 
 // Cause returns the message of the nested Java exception.
 func (c *ConversionError) Cause() string {
-	if c.enum() {
+	if c.isEnum() {
 		return "No enum constant " + c.Kind + "." + c.Value
 	}
 	return `For input string: "` + c.Value + `"`
 }
 
 // failNumber records the v1 error for a string that is not a number.
-func (f *Values) notNumber(s string) { f.Fail(service.BadParam, "For input string: \"%s\"", s) }
+func (f *Values) failNumber(s string) { f.Fail(service.BadParam, "For input string: \"%s\"", s) }
 
 // Int returns an optional 32-bit integer, with the v1 error for a malformed value.
 func (f *Values) Int(name string, def int) int {
@@ -55,7 +55,7 @@ func (f *Values) Int(name string, def int) int {
 	}
 	n, err := strconv.ParseInt(s, 10, 32)
 	if err != nil {
-		f.notNumber(s)
+		f.failNumber(s)
 	}
 	return int(n)
 }
@@ -68,7 +68,7 @@ func (f *Values) Double(name string, def float64) float64 {
 	}
 	n, err := strconv.ParseFloat(s, 64)
 	if err != nil {
-		f.notNumber(s)
+		f.failNumber(s)
 	}
 	return n
 }
@@ -100,7 +100,7 @@ func (f *Values) Decimal(name string, def float64) float64 {
 }
 
 // parseJavaInt parses v as Spring converts it to the Java type kind.
-func (f *Values) convert(v, kind string) int64 {
+func (f *Values) parseJavaInt(v, kind string) int64 {
 	bits := 32
 	if kind != javaInt {
 		bits = 64
@@ -118,7 +118,7 @@ func (f *Values) DeclaredInt(name, kind string) int64 {
 	if f.Err != nil {
 		return 0
 	}
-	return f.convert(v, kind)
+	return f.parseJavaInt(v, kind)
 }
 
 // DefaultInt returns an integer, or def if the parameter is missing or empty. A blank value is an
@@ -128,7 +128,7 @@ func (f *Values) DefaultInt(name string, def int) int {
 	if !ok || v == "" {
 		return def
 	}
-	return int(f.convert(v, javaInt))
+	return int(f.parseJavaInt(v, javaInt))
 }
 
 // IntegerOrNil returns an integer, or nil if the parameter is missing or empty.
@@ -137,7 +137,7 @@ func (f *Values) IntegerOrNil(name string) *int64 {
 	if !ok || v == "" {
 		return nil
 	}
-	n := f.convert(v, javaInteger)
+	n := f.parseJavaInt(v, javaInteger)
 	return &n
 }
 
@@ -262,7 +262,7 @@ func (f *Values) ParsePort(s string) uint16 {
 	n, err := strconv.ParseInt(s, 10, 32)
 	switch {
 	case err != nil:
-		f.notNumber(s)
+		f.failNumber(s)
 	case n < 0 || n > 65535:
 		f.Fail(service.BadParam, "Param 'port' is illegal, the value should be between 0 and 65535.")
 	}
@@ -295,13 +295,13 @@ func (f *Values) Moment(name string) time.Time {
 }
 
 // maxPatternBytes limits the length of a regular expression.
-const maxPattern = 1024
+const maxPatternBytes = 1024
 
 // Pattern compiles a parameter as an unanchored regular expression.
 func (f *Values) Pattern(name string) *regexp.Regexp {
 	expr := f.Optional(name, "")
-	if len(expr) > maxPattern {
-		f.Fail(service.BadParam, "the regular expression is limited to %d bytes", maxPattern)
+	if len(expr) > maxPatternBytes {
+		f.Fail(service.BadParam, "the regular expression is limited to %d bytes", maxPatternBytes)
 		return nil
 	}
 	re, err := regexp.Compile("(?s)" + expr)

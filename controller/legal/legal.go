@@ -24,8 +24,8 @@ const (
 )
 
 // Illegal returns the validation error for a parameter. Every dialect writes it the same way.
-func Illegal(name, why string) error {
-	return &middleware.BareError{Status: http.StatusBadRequest, Msg: "Param '" + name + "' is illegal, " + why}
+func Illegal(name, reason string) error {
+	return &middleware.BareError{Status: http.StatusBadRequest, Msg: "Param '" + name + "' is illegal, " + reason}
 }
 
 // TooLong returns the reason, for Illegal, that a value is longer than n characters.
@@ -56,7 +56,7 @@ func NamespaceID(id string) error {
 }
 
 // exceedsLength reports whether s has more than limit UTF-16 code units.
-func tooManyChars(s string, limit int) bool { return len(s) > limit && Length(s) > limit }
+func exceedsLength(s string, limit int) bool { return len(s) > limit && Length(s) > limit }
 
 // Length returns the length of s as Java counts it, in UTF-16 code units.
 func Length(s string) (n int) {
@@ -72,7 +72,7 @@ func Chars(name, v string, limit int, extra string) error {
 	if strings.TrimSpace(v) == "" {
 		return nil
 	}
-	if tooManyChars(v, limit) {
+	if exceedsLength(v, limit) {
 		return Illegal(name, TooLong(limit))
 	}
 	for i := range len(v) {
@@ -96,13 +96,13 @@ func Cluster(v string) error { return Chars("cluster", v, maxClusterName, "_-") 
 
 // isForbidden reports whether r may not appear in a name. Nacos forbids white space and Chinese
 // characters. Pharos also forbids control characters and invalid UTF-8.
-func odd(r rune) bool {
+func isForbidden(r rune) bool {
 	return r <= ' ' || r == 0x7F || r >= 0x4E00 && r <= 0x9FA5 || r == utf8.RuneError
 }
 
 // isVisibleASCII reports whether v consists only of visible ASCII characters, as nearly all names
 // do.
-func ordinary(v string) bool {
+func isVisibleASCII(v string) bool {
 	for i := range len(v) {
 		if v[i] <= ' ' || v[i] >= 0x7F {
 			return false
@@ -114,11 +114,11 @@ func ordinary(v string) bool {
 // IP validates an instance address, which may be a host name.
 func IP(v string) error {
 	switch {
-	case len(v) <= maxIP && ordinary(v), strings.TrimSpace(v) == "":
+	case len(v) <= maxIP && isVisibleASCII(v), strings.TrimSpace(v) == "":
 		return nil
-	case tooManyChars(v, maxIP):
+	case exceedsLength(v, maxIP):
 		return Illegal("ip", TooLong(maxIP))
-	case strings.ContainsFunc(v, odd):
+	case strings.ContainsFunc(v, isForbidden):
 		return Illegal("ip", BadChars)
 	}
 	return nil
@@ -128,17 +128,17 @@ func IP(v string) error {
 // be "@", but unlike the others it may be a space, a tab or a Chinese character.
 func ServiceName(v string) error {
 	const name = "serviceName"
-	if len(v) <= maxServiceName && ordinary(v) && strings.IndexByte(v, '@') < 0 {
+	if len(v) <= maxServiceName && isVisibleASCII(v) && strings.IndexByte(v, '@') < 0 {
 		return nil
 	}
 	if strings.TrimSpace(v) == "" {
 		return nil
 	}
-	if tooManyChars(v, maxServiceName) {
+	if exceedsLength(v, maxServiceName) {
 		return Illegal(name, TooLong(maxServiceName))
 	}
 	for i, r := range v {
-		bad := odd(r) || strings.HasPrefix(v[i:], "@@")
+		bad := isForbidden(r) || strings.HasPrefix(v[i:], "@@")
 		if i == 0 {
 			bad = r == '@' || r < ' ' && r != '\t' || r == 0x7F || r == utf8.RuneError
 		}

@@ -51,7 +51,7 @@ func TestPort(t *testing.T) {
 	}
 }
 
-func TestLengthIsThatOfJava(t *testing.T) {
+func TestLengthCountsUTF16(t *testing.T) {
 	for v, want := range map[string]int{"": 0, "aé中": 3, "😀": 2, "\xff": 1} {
 		if got := legal.Length(v); got != want {
 			t.Errorf("%q: %d, want %d", v, got, want)

@@ -6,18 +6,18 @@ import "errors"
 
 // poller does nothing on this system. A disconnect is noticed only when the response is written,
 // and connections return to the http.Server immediately after their response.
-type hangups struct{}
+type poller struct{}
 
-type watch struct{}
+type pollState struct{}
 
 var errUnwatched = errors.New("hangup detection is not supported on this system")
 
-func newHangups(func(*Spot, bool)) (*hangups, error) { return &hangups{}, nil }
+func newPoller(func(*Spot, bool)) (*poller, error) { return &poller{}, nil }
 
-func (*hangups) park(*Spot) error { return nil }
+func (*poller) watchParked(*Spot) error { return nil }
 
-func (*hangups) idle(*Spot) error { return errUnwatched }
+func (*poller) watchIdle(*Spot) error { return errUnwatched }
 
-func (*hangups) forget(*Spot) {}
+func (*poller) unwatch(*Spot) {}
 
-func (*hangups) close() error { return nil }
+func (*poller) close() error { return nil }

@@ -17,7 +17,7 @@ func newListener() *listener {
 }
 
 // put queues c for Accept, or closes c if the listener is closed.
-func (l *listener) give(c net.Conn) {
+func (l *listener) put(c net.Conn) {
 	select {
 	case <-l.done:
 	default:
@@ -60,22 +60,22 @@ func (l *listener) Close() error {
 func (l *listener) Addr() net.Addr { return &net.UnixAddr{Name: "parked", Net: "park"} }
 
 // prefixedConn replays bytes that were buffered before parking, and then reads from Conn.
-type ahead struct {
+type prefixedConn struct {
 	net.Conn
-	head []byte // buffered bytes not yet replayed
+	prefix []byte // buffered bytes not yet replayed
 }
 
 // NetConn returns the underlying connection.
-func (a *ahead) NetConn() net.Conn { return a.Conn }
+func (a *prefixedConn) NetConn() net.Conn { return a.Conn }
 
 // Read implements net.Conn.
-func (a *ahead) Read(p []byte) (int, error) {
-	if len(a.head) == 0 {
+func (a *prefixedConn) Read(p []byte) (int, error) {
+	if len(a.prefix) == 0 {
 		return a.Conn.Read(p)
 	}
-	n := copy(p, a.head)
-	if a.head = a.head[n:]; len(a.head) == 0 {
-		a.head = nil
+	n := copy(p, a.prefix)
+	if a.prefix = a.prefix[n:]; len(a.prefix) == 0 {
+		a.prefix = nil
 	}
 	return n, nil
 }

@@ -44,33 +44,33 @@ type Options struct {
 // Lot is a set of parked connections. Until Close, it runs a pool of response writers and a
 // goroutine that detects disconnects.
 type Lot struct {
-	o       Options
-	hangups *hangups
-	done    chan struct{} // closed by Close
+	o      Options
+	poller *poller
+	done   chan struct{} // closed by Close
 
-	mu     sync.Mutex // guards the following fields
-	backs  map[*http.Server]*listener
-	cond   *sync.Cond // signaled when ready grows and when the Lot closes
-	first  *Spot      // head of the linked list of all spots, parked or idle
-	count  int        // number of parked spots
-	work   []*Spot    // spots whose response can be written
-	closed bool
-	taken  int         // spots reserved since memory was last freed
-	tidy   *time.Timer // the pending freeMemory call, or nil
+	mu        sync.Mutex // guards the following fields
+	listeners map[*http.Server]*listener
+	cond      *sync.Cond // signaled when ready grows and when the Lot closes
+	first     *Spot      // head of the linked list of all spots, parked or idle
+	parked    int        // number of parked spots
+	ready     []*Spot    // spots whose response can be written
+	closed    bool
+	sinceFree int         // spots reserved since memory was last freed
+	freeTimer *time.Timer // the pending freeMemory call, or nil
 
-	group sync.WaitGroup
+	writers sync.WaitGroup
 }
 
 // Parking turns a connection's net/http buffers into garbage, but no collection runs while all
 // requests wait and nothing allocates. The Lot therefore returns memory to the OS freeMemoryDelay
 // after every freeMemoryThreshold parked connections. This takes milliseconds.
 const (
-	tidyAfter = 1000
-	tidyPause = 3 * time.Second
+	freeMemoryThreshold = 1000
+	freeMemoryDelay     = 3 * time.Second
 )
 
 // writeTimeout is how long a client has to receive a large response.
-const longWrite = 5 * time.Second
+const writeTimeout = 5 * time.Second
 
 // New returns a Lot and starts its writers.
 func New(o Options) (*Lot, error) {
@@ -80,17 +80,17 @@ func New(o Options) (*Lot, error) {
 	if o.Idle == 0 {
 		o.Idle = 2 * time.Minute
 	}
-	l := &Lot{o: o, done: make(chan struct{}), backs: map[*http.Server]*listener{}}
+	l := &Lot{o: o, done: make(chan struct{}), listeners: map[*http.Server]*listener{}}
 	l.cond = sync.NewCond(&l.mu)
 	if o.Closed == nil {
 		l.o.Closed = func(net.Conn) {}
 	}
 	var err error
-	if l.hangups, err = newHangups((*Spot).event); err != nil {
+	if l.poller, err = newPoller((*Spot).handleEvent); err != nil {
 		return nil, err
 	}
 	for range max(4, 2*runtime.GOMAXPROCS(0)) {
-		l.group.Go(l.write)
+		l.writers.Go(l.runWriter)
 	}
 	return l, nil
 }
@@ -100,10 +100,10 @@ func New(o Options) (*Lot, error) {
 func (l *Lot) Listener(srv *http.Server) net.Listener {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	b := l.backs[srv]
+	b := l.listeners[srv]
 	if b == nil {
 		b = newListener()
-		l.backs[srv] = b
+		l.listeners[srv] = b
 	}
 	return b
 }
@@ -112,7 +112,7 @@ func (l *Lot) Listener(srv *http.Server) net.Listener {
 func (l *Lot) Parked() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.count
+	return l.parked
 }
 
 // Closing returns a channel that is closed when the Lot closes. Requests that wait without being
@@ -129,7 +129,7 @@ func (l *Lot) Release() {
 	}
 	l.mu.Unlock()
 	for _, s := range all {
-		s.end()
+		s.shutdown()
 	}
 }
 
@@ -142,40 +142,40 @@ func (l *Lot) Close() error {
 		return nil
 	}
 	l.closed = true
-	if l.tidy != nil {
-		l.tidy.Stop()
+	if l.freeTimer != nil {
+		l.freeTimer.Stop()
 	}
 	var all []*Spot
 	for s := l.first; s != nil; s = s.next {
 		all = append(all, s)
 	}
 	var err error
-	for _, b := range l.backs {
+	for _, b := range l.listeners {
 		err = errors.Join(err, b.Close())
 	}
 	l.mu.Unlock()
 	close(l.done)
 	for _, s := range all {
-		s.end()
+		s.shutdown()
 	}
 	l.mu.Lock()
 	l.cond.Broadcast()
 	l.mu.Unlock()
-	l.group.Wait()
-	return errors.Join(err, l.hangups.close())
+	l.writers.Wait()
+	return errors.Join(err, l.poller.close())
 }
 
 // addSpot links s into the Lot and counts it as parked. srv is the server that owns the connection.
-func (l *Lot) enter(s *Spot, srv *http.Server) error {
+func (l *Lot) addSpot(s *Spot, srv *http.Server) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s.back = l.backs[srv]
+	s.listener = l.listeners[srv]
 	switch {
 	case l.closed:
 		return ErrClosed
-	case s.back == nil:
+	case s.listener == nil:
 		return ErrUnable
-	case l.count >= l.o.Max:
+	case l.parked >= l.o.Max:
 		return ErrFull
 	}
 	s.next = l.first
@@ -183,17 +183,17 @@ func (l *Lot) enter(s *Spot, srv *http.Server) error {
 		l.first.prev = s
 	}
 	l.first = s
-	l.count++
-	if l.taken++; l.taken >= tidyAfter && l.tidy == nil {
-		l.tidy = time.AfterFunc(tidyPause, l.tidyUp)
+	l.parked++
+	if l.sinceFree++; l.sinceFree >= freeMemoryThreshold && l.freeTimer == nil {
+		l.freeTimer = time.AfterFunc(freeMemoryDelay, l.freeMemory)
 	}
 	return nil
 }
 
 // freeMemory returns the memory freed by parking to the OS.
-func (l *Lot) tidyUp() {
+func (l *Lot) freeMemory() {
 	l.mu.Lock()
-	l.taken, l.tidy = 0, nil
+	l.sinceFree, l.freeTimer = 0, nil
 	closed := l.closed
 	l.mu.Unlock()
 	if !closed {
@@ -202,7 +202,7 @@ func (l *Lot) tidyUp() {
 }
 
 // removeSpot unlinks s from the Lot.
-func (l *Lot) leave(s *Spot) {
+func (l *Lot) removeSpot(s *Spot) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s.prev != nil {
@@ -217,48 +217,48 @@ func (l *Lot) leave(s *Spot) {
 }
 
 // decrementParked stops counting a spot that will get no response.
-func (l *Lot) release() {
+func (l *Lot) decrementParked() {
 	l.mu.Lock()
-	l.count--
+	l.parked--
 	l.cond.Broadcast()
 	l.mu.Unlock()
 }
 
 // enqueue stops counting s as parked and queues it for the writers.
-func (l *Lot) push(s *Spot) {
+func (l *Lot) enqueue(s *Spot) {
 	l.mu.Lock()
-	l.count--
-	l.work = append(l.work, s)
+	l.parked--
+	l.ready = append(l.ready, s)
 	l.cond.Signal()
 	l.mu.Unlock()
 }
 
 // writeBatchSize is how many spots a writer dequeues at a time.
-const batch = 32
+const writeBatchSize = 32
 
 // runWriter writes responses until the Lot is closed and empty. It postpones per-connection cleanup
 // until no response is pending, which lowers latency when thousands of requests wake together.
-func (l *Lot) write() {
-	var mine []*Spot
+func (l *Lot) runWriter() {
+	var batch []*Spot
 	var answered []*Spot
 	var buf []byte
 	for {
-		mine = l.take(mine[:0], len(answered) == 0)
-		for _, s := range mine {
-			buf = s.answer(buf[:0])
+		batch = l.dequeue(batch[:0], len(answered) == 0)
+		for _, s := range batch {
+			buf = s.writeResponse(buf[:0])
 		}
-		answered = append(answered, mine...)
+		answered = append(answered, batch...)
 		if cap(buf) > 64<<10 {
 			buf = nil
 		}
-		if len(mine) > 0 {
+		if len(batch) > 0 {
 			continue
 		}
 		if len(answered) == 0 {
 			return
 		}
 		for _, s := range answered {
-			s.settle()
+			s.afterResponse()
 		}
 		answered = nil // release the memory after a burst
 	}
@@ -266,26 +266,26 @@ func (l *Lot) write() {
 
 // dequeue appends up to writeBatchSize ready spots to batch. If wait is true, it blocks until a
 // spot is ready or the Lot is closed and empty.
-func (l *Lot) take(mine []*Spot, wait bool) []*Spot {
-	clear(mine[:cap(mine)])
+func (l *Lot) dequeue(batch []*Spot, wait bool) []*Spot {
+	clear(batch[:cap(batch)])
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for wait && len(l.work) == 0 && (!l.closed || l.count > 0) {
+	for wait && len(l.ready) == 0 && (!l.closed || l.parked > 0) {
 		l.cond.Wait()
 	}
-	n := min(batch, len(l.work))
-	mine = append(mine, l.work[:n]...)
-	clear(l.work[:n])
-	if l.work = l.work[n:]; len(l.work) == 0 {
-		l.work = nil // release the memory after a burst
+	n := min(writeBatchSize, len(l.ready))
+	batch = append(batch, l.ready[:n]...)
+	clear(l.ready[:n])
+	if l.ready = l.ready[n:]; len(l.ready) == 0 {
+		l.ready = nil // release the memory after a burst
 	}
-	if len(l.work) > 0 || l.closed {
+	if len(l.ready) > 0 || l.closed {
 		l.cond.Signal()
 	}
-	return mine
+	return batch
 }
 
 // canPark reports whether r uses plaintext HTTP/1.1, the only protocol that can be parked.
-func takeable(r *http.Request) bool {
+func canPark(r *http.Request) bool {
 	return r.TLS == nil && r.ProtoMajor == 1 && r.ProtoMinor == 1
 }

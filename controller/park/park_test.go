@@ -32,7 +32,7 @@ func (g *guest) Gone() { close(g.gone) }
 
 // testServer is an HTTP server with a Lot. GET /wait parks for the given duration, and other paths
 // respond immediately.
-type house struct {
+type testServer struct {
 	t      *testing.T
 	lot    *park.Lot
 	addr   string
@@ -40,14 +40,14 @@ type house struct {
 	early  string // if not empty, passed to Wake before Wait
 }
 
-func newHouse(t *testing.T, o park.Options) *house {
+func newTestServer(t *testing.T, o park.Options) *testServer {
 	t.Helper()
 	o.Log = slog.New(slog.DiscardHandler)
 	lot, err := park.New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &house{t: t, lot: lot, guests: make(chan *guest, 100)}
+	h := &testServer{t: t, lot: lot, guests: make(chan *guest, 100)}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +72,7 @@ func newHouse(t *testing.T, o park.Options) *house {
 	return h
 }
 
-func (h *house) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (h *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path != "/wait" {
 		_, _ = io.WriteString(w, "hello")
 		return
@@ -97,7 +97,7 @@ type client struct {
 	r *bufio.Reader
 }
 
-func (h *house) dial() *client {
+func (h *testServer) dial() *client {
 	h.t.Helper()
 	c, err := net.Dial("tcp", h.addr)
 	if err != nil {
@@ -121,7 +121,7 @@ func (c *client) send(paths ...string) {
 
 // expectBody reads a 200 response with the given body. It returns the headers, and whether the
 // server will close the connection.
-func (c *client) want(body string) (h http.Header, closes bool) {
+func (c *client) expectBody(body string) (h http.Header, closes bool) {
 	c.t.Helper()
 	res, err := http.ReadResponse(c.r, nil)
 	if err != nil {
@@ -136,7 +136,7 @@ func (c *client) want(body string) (h http.Header, closes bool) {
 }
 
 // expectUnavailable reads a response that must have status 503.
-func (c *client) refused() {
+func (c *client) expectUnavailable() {
 	c.t.Helper()
 	res, err := http.ReadResponse(c.r, nil)
 	if err != nil {
@@ -148,28 +148,28 @@ func (c *client) refused() {
 	}
 }
 
-func (h *house) guest() *guest {
+func (h *testServer) nextGuest() *guest {
 	h.t.Helper()
 	return wait.Receive(h.t, "a parked request", h.guests)
 }
 
 func TestWokenThenReused(t *testing.T) {
-	h := newHouse(t, park.Options{})
+	h := newTestServer(t, park.Options{})
 	c := h.dial()
 	for i := range 3 {
 		c.send("/wait?for=1h")
-		g := h.guest()
+		g := h.nextGuest()
 		if n := h.lot.Parked(); n != 1 {
 			t.Fatalf("%d parked, want 1", n)
 		}
 		text := fmt.Sprintf("round %d", i)
 		g.spot.Wake(text)
 		g.spot.Wake("too late")
-		if h, _ := c.want(text); h.Get("X-Guest") != "yes" || h.Get("Date") == "" {
+		if h, _ := c.expectBody(text); h.Get("X-Guest") != "yes" || h.Get("Date") == "" {
 			t.Fatalf("headers %v", h)
 		}
 		c.send("/other")
-		c.want("hello")
+		c.expectBody("hello")
 	}
 	if n := h.lot.Parked(); n != 0 {
 		t.Fatalf("%d parked at the end", n)
@@ -177,56 +177,56 @@ func TestWokenThenReused(t *testing.T) {
 }
 
 func TestTimesOut(t *testing.T) {
-	h := newHouse(t, park.Options{})
+	h := newTestServer(t, park.Options{})
 	c := h.dial()
 	start := time.Now()
 	c.send("/wait?for=150ms")
-	c.want("")
+	c.expectBody("")
 	if d := time.Since(start); d < 150*time.Millisecond {
 		t.Fatalf("answered after %v", d)
 	}
 	c.send("/other")
-	c.want("hello")
+	c.expectBody("hello")
 }
 
 func TestWokenBeforeItParks(t *testing.T) {
-	h := newHouse(t, park.Options{})
+	h := newTestServer(t, park.Options{})
 	h.early = "early"
 	c := h.dial()
 	c.send("/wait?for=1h", "/other")
-	c.want("early")
-	c.want("hello")
+	c.expectBody("early")
+	c.expectBody("hello")
 }
 
 func TestPipelined(t *testing.T) {
-	h := newHouse(t, park.Options{})
+	h := newTestServer(t, park.Options{})
 	c := h.dial()
 	c.send("/wait?for=1h", "/other", "/wait?for=1h", "/other")
-	h.guest().spot.Wake("one")
-	c.want("one")
-	c.want("hello")
-	h.guest().spot.Wake("two")
-	c.want("two")
-	c.want("hello")
+	h.nextGuest().spot.Wake("one")
+	c.expectBody("one")
+	c.expectBody("hello")
+	h.nextGuest().spot.Wake("two")
+	c.expectBody("two")
+	c.expectBody("hello")
 }
 
 func TestSentWhileParked(t *testing.T) {
-	h := newHouse(t, park.Options{})
+	h := newTestServer(t, park.Options{})
 	c := h.dial()
 	c.send("/wait?for=1h")
-	g := h.guest()
+	g := h.nextGuest()
 	c.send("/other")
 	g.spot.Wake("one")
-	c.want("one")
-	c.want("hello")
+	c.expectBody("one")
+	c.expectBody("hello")
 }
 
-func TestClientLeaves(t *testing.T) {
-	h := newHouse(t, park.Options{})
+func TestClientDisconnects(t *testing.T) {
+	h := newTestServer(t, park.Options{})
 	for range 3 { // reuses the file descriptor
 		c := h.dial()
 		c.send("/wait?for=1h")
-		g := h.guest()
+		g := h.nextGuest()
 		_ = c.c.Close()
 		wait.Receive(t, "the notice of the hang-up", g.gone)
 		g.spot.Wake("to nobody")
@@ -236,14 +236,14 @@ func TestClientLeaves(t *testing.T) {
 	}
 }
 
-func TestConnectionCloseIsKept(t *testing.T) {
-	h := newHouse(t, park.Options{})
+func TestConnectionCloseIsHonored(t *testing.T) {
+	h := newTestServer(t, park.Options{})
 	c := h.dial()
 	if _, err := io.WriteString(c.c, "GET /wait?for=1h HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	h.guest().spot.Wake("bye")
-	if _, closes := c.want("bye"); !closes {
+	h.nextGuest().spot.Wake("bye")
+	if _, closes := c.expectBody("bye"); !closes {
 		t.Fatal("no Connection: close")
 	}
 	if _, err := c.r.ReadByte(); err != io.EOF {
@@ -251,49 +251,49 @@ func TestConnectionCloseIsKept(t *testing.T) {
 	}
 }
 
-func TestIdleEnds(t *testing.T) {
-	h := newHouse(t, park.Options{Idle: 100 * time.Millisecond})
+func TestIdleTimeout(t *testing.T) {
+	h := newTestServer(t, park.Options{Idle: 100 * time.Millisecond})
 	c := h.dial()
 	c.send("/wait?for=1h")
-	h.guest().spot.Wake("one")
-	c.want("one")
+	h.nextGuest().spot.Wake("one")
+	c.expectBody("one")
 	if _, err := c.r.ReadByte(); err != io.EOF {
 		t.Fatalf("the connection is open: %v", err)
 	}
 }
 
 func TestLimit(t *testing.T) {
-	h := newHouse(t, park.Options{Max: 1})
+	h := newTestServer(t, park.Options{Max: 1})
 	one, two := h.dial(), h.dial()
 	one.send("/wait?for=1h")
-	g := h.guest()
+	g := h.nextGuest()
 	two.send("/wait?for=1h")
-	two.refused()
+	two.expectUnavailable()
 	g.spot.Wake("one")
-	one.want("one")
+	one.expectBody("one")
 }
 
 func TestHTTP10StaysInNetHTTP(t *testing.T) {
-	h := newHouse(t, park.Options{})
+	h := newTestServer(t, park.Options{})
 	c := h.dial()
 	if _, err := io.WriteString(c.c, "GET /wait?for=1h HTTP/1.0\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
-	c.refused()
+	c.expectUnavailable()
 }
 
-func TestCloseAnswersAll(t *testing.T) {
-	h := newHouse(t, park.Options{})
+func TestCloseRespondsToAll(t *testing.T) {
+	h := newTestServer(t, park.Options{})
 	parked, idle := h.dial(), h.dial()
 	idle.send("/wait?for=1h")
-	h.guest().spot.Wake("one")
-	idle.want("one")
+	h.nextGuest().spot.Wake("one")
+	idle.expectBody("one")
 	parked.send("/wait?for=1h")
-	g := h.guest()
+	g := h.nextGuest()
 	if err := h.lot.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if _, closes := parked.want(""); !closes {
+	if _, closes := parked.expectBody(""); !closes {
 		t.Fatal("no Connection: close")
 	}
 	if _, err := idle.r.ReadByte(); err == nil {
@@ -302,18 +302,18 @@ func TestCloseAnswersAll(t *testing.T) {
 	g.spot.Wake("after the end")
 	late := h.dial()
 	late.send("/wait?for=1h")
-	late.refused()
+	late.expectUnavailable()
 }
 
-func TestManyAtOnce(t *testing.T) {
-	h := newHouse(t, park.Options{})
+func TestConcurrentWakes(t *testing.T) {
+	h := newTestServer(t, park.Options{})
 	const n = 100
 	clients := make([]*client, n)
 	guests := make([]*guest, n)
 	for i := range clients {
 		clients[i] = h.dial()
 		clients[i].send("/wait?for=1h")
-		guests[i] = h.guest()
+		guests[i] = h.nextGuest()
 	}
 	var racing sync.WaitGroup
 	for _, g := range guests {
@@ -322,8 +322,8 @@ func TestManyAtOnce(t *testing.T) {
 	}
 	racing.Wait()
 	for _, c := range clients {
-		c.want("all")
+		c.expectBody("all")
 		c.send("/other")
-		c.want("hello")
+		c.expectBody("hello")
 	}
 }

@@ -22,20 +22,20 @@ type Guest interface {
 // Spot holds the state of one parked connection. The Guest embeds it. The zero value is ready to
 // use; a Spot must not be copied or reused.
 type Spot struct {
-	lot   *Lot
-	back  *listener
-	guest Guest
-	conn  net.Conn
-	head  []byte // bytes read beyond the current request
-	timer *time.Timer
+	lot      *Lot
+	listener *listener
+	guest    Guest
+	conn     net.Conn
+	buffered []byte // bytes read beyond the current request
+	timer    *time.Timer
 
 	mu    sync.Mutex // guards the following fields
 	state state
 	cause any
 
-	last bool // close after this response; used only by the writer
+	lastResponse bool // close after this response; used only by the writer
 
-	watch // guarded by poller.mu
+	pollState // guarded by poller.mu
 
 	expired    bool // the timer's callback has run; false while it is still pending
 	closeAfter bool // the client asked to close, or the Lot is closing
@@ -48,33 +48,33 @@ type state uint8
 // A spot moves from stateReserved through stateParked and stateResponding to stateIdle. Wake may be
 // called before it is parked. stateDone is final.
 const (
-	arriving state = iota
-	woken          // Wake was called before Wait
-	parked
-	answering
-	idle
-	left
+	stateReserved state = iota
+	stateWoken          // Wake was called before Wait
+	stateParked
+	stateResponding
+	stateIdle
+	stateDone
 )
 
 // Reserve hijacks the request's connection for g. The handler must then subscribe g to its events
 // and call s.Wait. If Reserve fails, the request is unaffected.
 func (l *Lot) Reserve(w http.ResponseWriter, r *http.Request, s *Spot, g Guest) error {
 	h, ok := w.(http.Hijacker)
-	if !ok || !takeable(r) {
+	if !ok || !canPark(r) {
 		return ErrUnable
 	}
 	s.lot, s.guest = l, g
 	srv, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
-	if err := l.enter(s, srv); err != nil {
+	if err := l.addSpot(s, srv); err != nil {
 		return err
 	}
 	conn, rw, err := h.Hijack()
 	if err != nil {
-		l.release()
-		l.leave(s)
+		l.decrementParked()
+		l.removeSpot(s)
 		return ErrUnable
 	}
-	s.conn, s.head = unwrap(conn, rw.Reader)
+	s.conn, s.buffered = unwrap(conn, rw.Reader)
 	s.mu.Lock()
 	s.closeAfter = s.closeAfter || r.Close
 	s.mu.Unlock()
@@ -89,8 +89,8 @@ func unwrap(c net.Conn, r *bufio.Reader) (net.Conn, []byte) {
 		b, _ := r.Peek(n)
 		head = append(head, b...)
 	}
-	if a, ok := c.(*ahead); ok {
-		return a.Conn, append(head, a.head...)
+	if a, ok := c.(*prefixedConn); ok {
+		return a.Conn, append(head, a.prefix...)
 	}
 	return c, head
 }
@@ -99,18 +99,18 @@ func unwrap(c net.Conn, r *bufio.Reader) (net.Conn, []byte) {
 // may then return. The guest must already be subscribed to its events.
 func (s *Spot) Wait(timeout time.Duration) {
 	s.mu.Lock()
-	if s.state != arriving { // already woken, possibly by the Lot closing
-		s.state = answering
+	if s.state != stateReserved { // already woken, possibly by the Lot closing
+		s.state = stateResponding
 		s.mu.Unlock()
-		s.lot.push(s)
+		s.lot.enqueue(s)
 		return
 	}
-	s.state = parked
+	s.state = stateParked
 	s.timer = time.AfterFunc(timeout, s.expire)
-	gone := s.lot.hangups.park(s) != nil
+	gone := s.lot.poller.watchParked(s) != nil
 	s.mu.Unlock()
 	if gone {
-		s.event(true)
+		s.handleEvent(true)
 	}
 }
 
@@ -118,54 +118,54 @@ func (s *Spot) Wait(timeout time.Duration) {
 func (s *Spot) Wake(cause any) {
 	s.mu.Lock()
 	switch s.state {
-	case arriving:
-		s.state, s.cause = woken, cause
+	case stateReserved:
+		s.state, s.cause = stateWoken, cause
 		s.mu.Unlock()
-	case parked:
-		s.state, s.cause = answering, cause
+	case stateParked:
+		s.state, s.cause = stateResponding, cause
 		s.mu.Unlock()
-		s.lot.push(s)
-	case woken, answering, idle, left:
+		s.lot.enqueue(s)
+	case stateWoken, stateResponding, stateIdle, stateDone:
 		s.mu.Unlock()
 	}
 }
 
 // expire handles the timeout of a parked request or an idle connection.
-func (s *Spot) expire() { s.finish(&s.expired) }
+func (s *Spot) expire() { s.interrupt(&s.expired) }
 
 // shutdown responds to the parked request, if any, and closes the connection.
-func (s *Spot) end() { s.finish(&s.closeAfter) }
+func (s *Spot) shutdown() { s.interrupt(&s.closeAfter) }
 
 // interrupt sets flag, which is a field of s. It then closes the connection if it is idle, and
 // wakes the request otherwise.
-func (s *Spot) finish(reason *bool) {
+func (s *Spot) interrupt(flag *bool) {
 	s.mu.Lock()
-	*reason = true
-	if s.state != idle {
+	*flag = true
+	if s.state != stateIdle {
 		s.mu.Unlock()
 		s.Wake(nil)
 		return
 	}
-	s.state = left
+	s.state = stateDone
 	s.mu.Unlock()
-	s.quit()
+	s.closeConn()
 }
 
 // handleEvent handles a poller event: the client disconnected, or an idle connection became
 // readable.
-func (s *Spot) event(hangup bool) {
+func (s *Spot) handleEvent(hangup bool) {
 	s.mu.Lock()
 	switch {
-	case s.state == parked && hangup:
-		s.state = left
+	case s.state == stateParked && hangup:
+		s.state = stateDone
 		s.mu.Unlock()
-		s.lot.release()
+		s.lot.decrementParked()
 		s.guest.Gone()
-		s.quit()
-	case s.state == idle:
-		s.state = left
+		s.closeConn()
+	case s.state == stateIdle:
+		s.state = stateDone
 		s.mu.Unlock()
-		s.giveBack()
+		s.returnToServer()
 	default:
 		s.mu.Unlock()
 	}
@@ -173,16 +173,16 @@ func (s *Spot) event(hangup bool) {
 
 // writeResponse writes the response using b as its buffer, and returns b for reuse. afterResponse
 // later decides whether the connection stays open.
-func (s *Spot) answer(b []byte) []byte {
+func (s *Spot) writeResponse(b []byte) []byte {
 	s.mu.Lock()
 	cause := s.cause
-	s.cause, s.last = nil, s.closeAfter
+	s.cause, s.lastResponse = nil, s.closeAfter
 	s.mu.Unlock()
 	b = append(b, "HTTP/1.1 200 OK\r\nDate: "...)
 	b = time.Now().UTC().AppendFormat(b, http.TimeFormat)
 	b = append(b, '\r', '\n')
 	b, body := s.guest.Answer(b, cause)
-	if s.last {
+	if s.lastResponse {
 		b = append(b, "Connection: close\r\n"...)
 	}
 	b = append(b, "Content-Length: "...)
@@ -191,10 +191,10 @@ func (s *Spot) answer(b []byte) []byte {
 	b = append(b, body...)
 	large := len(b) > 4<<10 // a smaller response always fits in the socket buffer
 	if large {
-		_ = s.conn.SetWriteDeadline(time.Now().Add(longWrite))
+		_ = s.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
 	}
 	if _, err := s.conn.Write(b); err != nil {
-		s.last = true
+		s.lastResponse = true
 	}
 	if large {
 		_ = s.conn.SetWriteDeadline(time.Time{})
@@ -205,53 +205,53 @@ func (s *Spot) answer(b []byte) []byte {
 // afterResponse closes the connection or keeps it for the next request. If the poller can watch it,
 // the connection idles in the Lot, where it needs no goroutine and the http.Server's header timeout
 // does not run.
-func (s *Spot) settle() {
+func (s *Spot) afterResponse() {
 	s.guest.Gone()
 	s.guest = nil
 	s.mu.Lock()
-	if s.last {
-		s.state = left
+	if s.lastResponse {
+		s.state = stateDone
 		s.mu.Unlock()
-		s.quit()
+		s.closeConn()
 		return
 	}
-	timed := s.timer != nil && (s.timer.Stop() || s.expired) // otherwise the callback is pending and the timer cannot be reused
-	s.state = idle
-	if timed && len(s.head) == 0 && s.lot.hangups.idle(s) == nil {
+	timerReusable := s.timer != nil && (s.timer.Stop() || s.expired) // otherwise the callback is pending and the timer cannot be reused
+	s.state = stateIdle
+	if timerReusable && len(s.buffered) == 0 && s.lot.poller.watchIdle(s) == nil {
 		s.timer.Reset(s.lot.o.Idle)
 		ended := s.closeAfter // shutdown was called during the write
 		s.mu.Unlock()
 		if ended {
-			s.end()
+			s.shutdown()
 		}
 		return
 	}
-	s.state = left
+	s.state = stateDone
 	s.mu.Unlock()
-	s.giveBack()
+	s.returnToServer()
 }
 
 // closeConn closes the connection of a spot in stateDone.
-func (s *Spot) quit() {
-	s.forget()
+func (s *Spot) closeConn() {
+	s.detach()
 	s.lot.o.Closed(s.conn)
 	_ = s.conn.Close()
 }
 
 // returnToServer hands the connection back to the http.Server.
-func (s *Spot) giveBack() {
-	s.forget()
+func (s *Spot) returnToServer() {
+	s.detach()
 	c := s.conn
-	if len(s.head) > 0 {
-		c = &ahead{c, s.head}
+	if len(s.buffered) > 0 {
+		c = &prefixedConn{c, s.buffered}
 	}
-	s.back.give(c)
+	s.listener.put(c)
 }
 
-func (s *Spot) forget() {
+func (s *Spot) detach() {
 	if s.timer != nil {
 		s.timer.Stop()
 	}
-	s.lot.hangups.forget(s)
-	s.lot.leave(s)
+	s.lot.poller.unwatch(s)
+	s.lot.removeSpot(s)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // isV3 reports whether the client is a 3.x or later SDK, based on its version or its abilities.
-func (r *setup) v3() bool {
+func (r *setupRequest) isV3() bool {
 	_, version, _ := strings.Cut(string(r.Version), ":v")
 	major, _, _ := strings.Cut(version, ".")
 	n, err := strconv.Atoi(major)
@@ -18,7 +18,7 @@ func (r *setup) v3() bool {
 
 // abilityTable returns the server's ability table for c as JSON. It lists an ability only if the
 // client's version supports it and its request type is registered.
-func (s *Server) abilities(c *Conn) string {
+func (s *Server) abilityTable(c *Conn) string {
 	var all []string
 	if s.types["PersistentInstanceRequest"] != nil {
 		all = append(all, `"supportPersistentInstanceByGrpc":true`)
@@ -34,10 +34,10 @@ func (s *Server) abilities(c *Conn) string {
 
 // noHandlerError returns the error for an unregistered request type. Each Nacos release adds types
 // to its AI registry, so those are recognized by keyword.
-func unserved(kind string) error {
+func noHandlerError(kind string) error {
 	for _, noun := range [...]string{"Mcp", "Agent", "Prompt", "Skill"} {
 		if strings.Contains(kind, noun) {
-			return fault(codeNoHandler, bounded(kind)+" is not supported: Pharos has no AI registry")
+			return newThrownError(codeNoHandler, truncate(kind)+" is not supported: Pharos has no AI registry")
 		}
 	}
 	return errNoHandler
@@ -48,22 +48,22 @@ const allIPsV2, allIPsV3 = `"allIPs":`, `"allIps":`
 
 // adaptResponse joins the parts of a response that ends with an instance list. For a 3.x client it
 // renames the allIPs field.
-func (c *Conn) spell(head, list []byte) pieces {
+func (c *Conn) adaptResponse(head, list []byte) rawParts {
 	if c.v3 {
 		if i := bytes.LastIndex(list, []byte(allIPsV2)); i >= 0 {
-			return pieces{head, list[:i], []byte(allIPsV3), list[i+len(allIPsV2):]}
+			return rawParts{head, list[:i], []byte(allIPsV3), list[i+len(allIPsV2):]}
 		}
 	}
-	return pieces{head, list}
+	return rawParts{head, list}
 }
 
 // adaptPush is like adaptResponse for an encoded push. It does not modify or copy b, which all
 // subscribers share.
-func (c *Conn) spellPush(kind string, b []byte) any {
+func (c *Conn) adaptPush(kind string, b []byte) any {
 	if c.v3 && kind == typeNotify {
 		if i := bytes.LastIndex(b, []byte(allIPsV2)); i >= 0 {
 			return mem.BufferSlice{mem.SliceBuffer(b[:i]), mem.SliceBuffer(allIPsV3), mem.SliceBuffer(b[i+len(allIPsV2):])}
 		}
 	}
-	return wire(b)
+	return encodedPayload(b)
 }

@@ -15,20 +15,20 @@ import (
 
 // Nacos response codes. SDKs use them to decide whether to retry, reconnect or give up.
 const (
-	codeOK            = 200
-	codeFail          = 500
-	codeStarting      = 300
-	codeUnregistered  = 301
-	codeNoHandler     = 302
-	codeParam         = 400
-	codeForbidden     = 403
-	codeNotFound      = 404
-	codeConflict      = 409
-	codeInternal      = 500
-	codeUnimplemented = 501
-	codeBad           = 502
-	codeOver          = 503
-	codeDisconnected  = -401
+	codeOK             = 200
+	codeFail           = 500
+	codeStarting       = 300
+	codeUnregistered   = 301
+	codeNoHandler      = 302
+	codeInvalidParam   = 400
+	codeForbidden      = 403
+	codeNotFound       = 404
+	codeConflict       = 409
+	codeInternal       = 500
+	codeUnimplemented  = 501
+	codeInvalidRequest = 502
+	codeOverLimit      = 503
+	codeDisconnected   = -401
 )
 
 // typeError is the generic error response type, which replaces the request's own response type.
@@ -46,7 +46,7 @@ type Raw []byte
 
 // rawParts is a Raw split into parts. Large parts are sent without copying and must not be
 // modified.
-type pieces [][]byte
+type rawParts [][]byte
 
 // RefusalError is an error that is sent in the request's own response type. SDKs report it to the
 // application without retrying. Fields holds the remaining fields of the response.
@@ -61,9 +61,9 @@ func (r *RefusalError) Error() string { return r.Msg }
 
 // toRefusal converts a service error to a RefusalError. It returns internal errors unchanged so
 // that they are logged.
-func refused(err error, fields any) error {
+func toRefusal(err error, fields any) error {
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code != service.Internal {
-		return &RefusalError{Code: numberOf(e.Code), Msg: e.Msg, Fields: fields}
+		return &RefusalError{Code: nacosCode(e.Code), Msg: e.Msg, Fields: fields}
 	}
 	return err
 }
@@ -78,51 +78,51 @@ type ThrownError struct {
 // Error implements error.
 func (t *ThrownError) Error() string { return t.Msg }
 
-func fault(code int, msg string) *ThrownError { return &ThrownError{codeFail, code, msg} }
+func newThrownError(code int, msg string) *ThrownError { return &ThrownError{codeFail, code, msg} }
 
 // Errors with a fixed message.
 var (
-	errStarting     = fault(codeStarting, "Server is starting,please try later.")
-	errNoHandler    = fault(codeNoHandler, "RequestHandler Not Found")
-	errUnregistered = fault(codeUnregistered, "Connection is unregistered.")
-	errBody         = fault(codeBad, "errCode: 101, errMsg: Nacos deserialize failed.  ")
-	errNull         = fault(codeBad, "Invalid request")
+	errStarting     = newThrownError(codeStarting, "Server is starting,please try later.")
+	errNoHandler    = newThrownError(codeNoHandler, "RequestHandler Not Found")
+	errUnregistered = newThrownError(codeUnregistered, "Connection is unregistered.")
+	errInvalidBody  = newThrownError(codeInvalidRequest, "errCode: 101, errMsg: Nacos deserialize failed.  ")
+	errNullBody     = newThrownError(codeInvalidRequest, "Invalid request")
 )
 
 // encodeResponse encodes the result of t's handler as a payload.
-func (t *Type) reply(v any, err error) mem.BufferSlice {
+func (t *Type) encodeResponse(v any, err error) mem.BufferSlice {
 	if err != nil {
-		return t.failure(err)
+		return t.encodeError(err)
 	}
 	d, ok := v.(Done)
 	if !ok {
 		d.Fields = v
 	}
-	return envelope(t.Answer, codeOK, 0, d.Message, d.Fields)
+	return encodeEnvelope(t.Answer, codeOK, 0, d.Message, d.Fields)
 }
 
 // encodeError encodes the response for err. An error that is not meant for callers is reported as
 // "internal error".
-func (t *Type) failure(err error) mem.BufferSlice {
+func (t *Type) encodeError(err error) mem.BufferSlice {
 	if r, ok := errors.AsType[*RefusalError](err); ok {
-		return envelope(t.Answer, codeFail, r.Code, r.Msg, r.Fields)
+		return encodeEnvelope(t.Answer, codeFail, r.Code, r.Msg, r.Fields)
 	}
 	if x, ok := errors.AsType[*ThrownError](err); ok {
-		return envelope(typeError, x.Result, x.Code, x.Msg, nil)
+		return encodeEnvelope(typeError, x.Result, x.Code, x.Msg, nil)
 	}
 	if p, ok := errors.AsType[*middleware.PageError](err); ok {
-		return envelope(t.Answer, codeFail, p.Status, p.Msg, t.Failed)
+		return encodeEnvelope(t.Answer, codeFail, p.Status, p.Msg, t.Failed)
 	}
 	e, ok := errors.AsType[*service.Error](err)
 	if !ok {
-		return envelope(typeError, codeFail, codeInternal, "internal error", nil)
+		return encodeEnvelope(typeError, codeFail, codeInternal, "internal error", nil)
 	}
-	code := numberOf(e.Code)
-	return envelope(typeError, code, code, e.Msg, nil)
+	code := nacosCode(e.Code)
+	return encodeEnvelope(typeError, code, code, e.Msg, nil)
 }
 
 // nacosCode maps a service error code to the response code that Nacos uses over gRPC.
-func numberOf(c service.Code) int {
+func nacosCode(c service.Code) int {
 	switch c {
 	case service.NotFound, service.ServiceMissing, service.NamespaceMissing:
 		return codeNotFound
@@ -133,16 +133,16 @@ func numberOf(c service.Code) int {
 	case service.Unsupported:
 		return codeUnimplemented
 	case service.TooMany:
-		return codeOver
+		return codeOverLimit
 	case service.Internal, service.Unavailable:
 		return codeInternal
 	default:
-		return codeParam
+		return codeInvalidParam
 	}
 }
 
 // httpStatus maps a handler's error to an HTTP status, for metrics and logs.
-func statusOf(err error) int {
+func httpStatus(err error) int {
 	r, refusal := errors.AsType[*RefusalError](err)
 	x, thrown := errors.AsType[*ThrownError](err)
 	p, page := errors.AsType[*middleware.PageError](err)
@@ -156,12 +156,12 @@ func statusOf(err error) int {
 	case page:
 		return p.Status
 	default:
-		code = numberOf(service.CodeOf(err))
+		code = nacosCode(service.CodeOf(err))
 	}
 	switch code {
 	case codeOK:
 		return http.StatusOK
-	case codeParam, codeBad, codeNoHandler:
+	case codeInvalidParam, codeInvalidRequest, codeNoHandler:
 		return http.StatusBadRequest
 	case codeForbidden:
 		return http.StatusForbidden
@@ -169,7 +169,7 @@ func statusOf(err error) int {
 		return http.StatusNotFound
 	case codeConflict, codeUnregistered, codeDisconnected:
 		return http.StatusConflict
-	case codeOver, codePatterns, codeMatches:
+	case codeOverLimit, codeTooManyPatterns, codeTooManyMatches:
 		return http.StatusTooManyRequests
 	case codeUnimplemented:
 		return http.StatusNotImplemented
@@ -180,14 +180,14 @@ func statusOf(err error) int {
 
 // encodeEnvelope encodes a response payload of the given type: the common result fields, followed
 // by fields.
-func envelope(kind string, result, code int, msg string, fields any) mem.BufferSlice {
-	more, ok := fields.(pieces)
+func encodeEnvelope(kind string, result, code int, msg string, fields any) mem.BufferSlice {
+	parts, ok := fields.(rawParts)
 	if !ok {
-		one, err := members(fields)
+		encoded, err := encodeFields(fields)
 		if err != nil {
 			kind, result, code, msg = typeError, codeFail, codeInternal, "internal error"
 		}
-		more = pieces{one}
+		parts = rawParts{encoded}
 	}
 	head := append(make([]byte, 0, 64), `{"resultCode":`...)
 	head = strconv.AppendInt(head, int64(result), 10)
@@ -200,15 +200,15 @@ func envelope(kind string, result, code int, msg string, fields any) mem.BufferS
 		tail = `,"success":true}`
 	}
 	size := len(head) + len(tail)
-	for _, piece := range more {
+	for _, piece := range parts {
 		size += len(piece)
 	}
-	const small = 256 // bytes; parts up to this size are cheaper to copy
+	const maxCopied = 256 // bytes; parts up to this size are cheaper to copy
 	var out mem.BufferSlice
-	b := (&Payload{Type: kind}).AppendHead(make([]byte, 0, min(size+len(kind)+16, small)), size)
+	b := (&Payload{Type: kind}).AppendHead(make([]byte, 0, min(size+len(kind)+16, maxCopied)), size)
 	b = append(b, head...)
-	for _, piece := range more {
-		if len(piece) <= small {
+	for _, piece := range parts {
+		if len(piece) <= maxCopied {
 			b = append(b, piece...)
 			continue
 		}
@@ -219,7 +219,7 @@ func envelope(kind string, result, code int, msg string, fields any) mem.BufferS
 }
 
 // encodeFields encodes fields in the format of Raw.
-func members(fields any) ([]byte, error) {
+func encodeFields(fields any) ([]byte, error) {
 	switch f := fields.(type) {
 	case nil:
 		return nil, nil

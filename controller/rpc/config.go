@@ -18,44 +18,44 @@ const codeNoConfig = 300
 
 // maxCachedContent is the size in bytes of the largest config whose encoded response is cached. The
 // content and the response must both fit in the smallest cache.
-const maxPacked = 128 << 10
+const maxCachedContent = 128 << 10
 
 // Configs adapts the config service to gRPC. It also tracks which configs each connection listens
 // to.
 type Configs struct {
-	config    *config.Service
-	guard     *middleware.Guard
-	log       *slog.Logger
-	followers followers
+	config  *config.Service
+	guard   *middleware.Guard
+	log     *slog.Logger
+	clients configClients
 }
 
 // NewConfigs returns a Configs. Pass its Types to [New] and its Closed method to [Server.OnClosed].
 func NewConfigs(c *config.Service, g *middleware.Guard, log *slog.Logger) *Configs {
-	return &Configs{config: c, guard: g, log: log, followers: followers{of: map[*Conn]*follower{}}}
+	return &Configs{config: c, guard: g, log: log, clients: configClients{byConn: map[*Conn]*configClient{}}}
 }
 
 // Types returns the config request types.
 func (s *Configs) Types() []Type {
-	may := func(do middleware.Action) middleware.Access {
+	access := func(do middleware.Action) middleware.Access {
 		return middleware.Access{Class: middleware.Client, Action: do, Resource: middleware.ConfigResource}
 	}
-	listen := may(middleware.Read)
+	listen := access(middleware.Read)
 	listen.Each = true
 	return []Type{
 		Handle(Type{
-			Name: "ConfigQueryRequest", Answer: "ConfigQueryResponse", Module: middleware.Config, Access: may(middleware.Read),
-			Failed: noConfig{},
-		}, s.query),
+			Name: "ConfigQueryRequest", Answer: "ConfigQueryResponse", Module: middleware.Config, Access: access(middleware.Read),
+			Failed: noConfigResponse{},
+		}, s.handleQuery),
 		Handle(Type{
-			Name: "ConfigPublishRequest", Answer: "ConfigPublishResponse", Module: middleware.Config, Access: may(middleware.Write),
-		}, s.publish),
+			Name: "ConfigPublishRequest", Answer: "ConfigPublishResponse", Module: middleware.Config, Access: access(middleware.Write),
+		}, s.handlePublish),
 		Handle(Type{
-			Name: "ConfigRemoveRequest", Answer: "ConfigRemoveResponse", Module: middleware.Config, Access: may(middleware.Write),
-		}, s.remove),
+			Name: "ConfigRemoveRequest", Answer: "ConfigRemoveResponse", Module: middleware.Config, Access: access(middleware.Write),
+		}, s.handleRemove),
 		Handle(Type{
 			Name: "ConfigBatchListenRequest", Answer: "ConfigChangeBatchListenResponse", Module: middleware.Config, Access: listen,
-			Failed: listenAnswer{Changed: []spelled{}},
-		}, s.listen),
+			Failed: listenResponse{Changed: []changedConfig{}},
+		}, s.handleListen),
 	}
 }
 
@@ -68,11 +68,11 @@ type configID struct {
 	Tenant Text  `json:"tenant"`
 }
 
-func (r *configID) check(*limits) error {
-	return checkConfig(string(r.Tenant), textOf(r.DataID), textOf(r.Group))
+func (r *configID) validate(*limits) error {
+	return validateConfigKey(string(r.Tenant), derefText(r.DataID), derefText(r.Group))
 }
 
-func checkConfig(tenant, dataID, group string) error {
+func validateConfigKey(tenant, dataID, group string) error {
 	if err := legal.NamespaceID(tenant); err != nil {
 		return err
 	}
@@ -88,11 +88,11 @@ func (r *configID) resource() auth.Resource {
 }
 
 func (r *configID) key() config.Key {
-	return config.Key{Tenant: config.Namespace(string(r.Tenant)), Group: textOf(r.Group), DataID: textOf(r.DataID)}
+	return config.Key{Tenant: config.Namespace(string(r.Tenant)), Group: derefText(r.Group), DataID: derefText(r.DataID)}
 }
 
 // missingField returns the name of the first omitted required field, or "" if there is none.
-func (r *configID) missing() string {
+func (r *configID) missingField() string {
 	switch {
 	case r.DataID == nil:
 		return "dataId"
@@ -103,21 +103,21 @@ func (r *configID) missing() string {
 	}
 }
 
-func textOf(t *Text) string {
+func derefText(t *Text) string {
 	if t == nil {
 		return ""
 	}
 	return string(*t)
 }
 
-type configQuery struct {
+type configQueryRequest struct {
 	configID
 
 	Tag Text `json:"tag"`
 }
 
 // configResponse holds the fields of a successful ConfigQueryResponse.
-type found struct {
+type configResponse struct {
 	Content      string  `json:"content"`
 	EncryptedKey *string `json:"encryptedDataKey,omitempty"`
 	Type         string  `json:"contentType,omitempty"`
@@ -128,7 +128,7 @@ type found struct {
 }
 
 // noConfigResponse holds the fields of a failed ConfigQueryResponse.
-type noConfig struct {
+type noConfigResponse struct {
 	Modified int64  `json:"lastModified"`
 	Tag      string `json:"tag,omitempty"` // the requested tag
 	Beta     bool   `json:"beta"`
@@ -136,9 +136,9 @@ type noConfig struct {
 
 // handleQuery returns the version of a config that applies to the client. The version is selected
 // by the client's self-reported identity, or only by the request's tag if it has one.
-func (s *Configs) query(ctx context.Context, c *Call, r *configQuery) (any, error) {
-	if m := r.missing(); m != "" {
-		return nil, &RefusalError{Code: codeInternal, Msg: m + " is missing", Fields: noConfig{}}
+func (s *Configs) handleQuery(ctx context.Context, c *Call, r *configQueryRequest) (any, error) {
+	if m := r.missingField(); m != "" {
+		return nil, &RefusalError{Code: codeInternal, Msg: m + " is missing", Fields: noConfigResponse{}}
 	}
 	k := r.key()
 	v, err := s.config.ReadAs(ctx, k, c.Conn.viewer, string(r.Tag))
@@ -146,20 +146,20 @@ func (s *Configs) query(ctx context.Context, c *Call, r *configQuery) (any, erro
 		return nil, err
 	}
 	if v == nil {
-		return nil, &RefusalError{Code: codeNoConfig, Msg: "config data not exist", Fields: noConfig{Tag: string(r.Tag)}}
+		return nil, &RefusalError{Code: codeNoConfig, Msg: "config data not exist", Fields: noConfigResponse{Tag: string(r.Tag)}}
 	}
 	c.Conn.server.o.Queries.Config(k, c.Conn.ClientIP, c.Conn.App)
-	if v.Gray != "" || len(v.Content) > maxPacked {
-		return foundOf(v, c.Conn.v3), nil
+	if v.Gray != "" || len(v.Content) > maxCachedContent {
+		return newConfigResponse(v, c.Conn.v3), nil
 	}
 	return Raw(s.config.Packed(v, func() []byte { // encoded once per change and shared by all clients
-		b, _ := members(foundOf(v, false)) // strings and numbers always encode
+		b, _ := encodeFields(newConfigResponse(v, false)) // strings and numbers always encode
 		return b
 	})), nil
 }
 
-func foundOf(v *config.Text, v3 bool) *found {
-	f := &found{
+func newConfigResponse(v *config.Text, v3 bool) *configResponse {
+	f := &configResponse{
 		Content: string(v.Content), Type: v.Type, MD5: v.MD5, Modified: v.Modified, Tag: v.Tag(), Beta: v.Gray == "beta",
 	}
 	if v.EncryptedKey != "" || v.Gray == "" {
@@ -171,7 +171,7 @@ func foundOf(v *config.Text, v3 bool) *found {
 	return f
 }
 
-type configPublish struct {
+type configPublishRequest struct {
 	configID
 
 	Content *Text            `json:"content"`
@@ -181,7 +181,7 @@ type configPublish struct {
 
 // extraOrNil returns an entry of additionMap, or nil if it is missing or empty. SDKs send every
 // key, with an empty string for unset values.
-func (r *configPublish) more(name string) *string {
+func (r *configPublishRequest) extraOrNil(name string) *string {
 	if t := r.More[name]; t != nil && *t != "" {
 		s := string(*t)
 		return &s
@@ -189,28 +189,28 @@ func (r *configPublish) more(name string) *string {
 	return nil
 }
 
-func (r *configPublish) text(name string) string { return textOf(r.More[name]) }
+func (r *configPublishRequest) extra(name string) string { return derefText(r.More[name]) }
 
 // handlePublish publishes a config, or a canary version for a list of IP addresses or a tag.
-func (s *Configs) publish(ctx context.Context, c *Call, r *configPublish) (any, error) {
-	if m := r.missing(); m != "" {
-		return nil, &RefusalError{Code: codeParam, Msg: "invalid " + m + " : null"}
+func (s *Configs) handlePublish(ctx context.Context, c *Call, r *configPublishRequest) (any, error) {
+	if m := r.missingField(); m != "" {
+		return nil, &RefusalError{Code: codeInvalidParam, Msg: "invalid " + m + " : null"}
 	}
 	if r.Content == nil {
-		return nil, &RefusalError{Code: codeParam, Msg: "content is blank : null"}
+		return nil, &RefusalError{Code: codeInvalidParam, Msg: "content is blank : null"}
 	}
 	p := config.Publish{
-		Key: r.key(), Content: string(*r.Content), Tag: r.text("tag"), BetaIPs: r.text("betaIps"), CASMD5: string(r.CASMD5),
-		AppName: r.more("appName"), Tags: r.more("config_tags"), Type: r.more("type"), Desc: r.more("desc"), Use: r.more("use"),
-		Effect: r.more("effect"), Schema: r.more("schema"), EncryptedKey: r.text("encryptedDataKey"), By: s.author(c, r.text("src_user")),
+		Key: r.key(), Content: string(*r.Content), Tag: r.extra("tag"), BetaIPs: r.extra("betaIps"), CASMD5: string(r.CASMD5),
+		AppName: r.extraOrNil("appName"), Tags: r.extraOrNil("config_tags"), Type: r.extraOrNil("type"), Desc: r.extraOrNil("desc"), Use: r.extraOrNil("use"),
+		Effect: r.extraOrNil("effect"), Schema: r.extraOrNil("schema"), EncryptedKey: r.extra("encryptedDataKey"), By: s.author(c, r.extra("src_user")),
 	}
 	if err := s.config.CheckNamed(p.Key, p.Content); err != nil {
-		return nil, s.refusal(codeParam, err)
+		return nil, s.toRefusal(codeInvalidParam, err)
 	}
 	gray := config.GrayName(p.Tag, p.BetaIPs)
 	c.Before = s.config.MD5(p.Key, gray)
 	if err := s.config.Publish(ctx, p); err != nil {
-		return nil, s.refusal(codeInternal, err)
+		return nil, s.toRefusal(codeInternal, err)
 	}
 	c.After = s.config.MD5(p.Key, gray)
 	return nil, nil
@@ -228,23 +228,23 @@ func (s *Configs) author(c *Call, named string) config.Author {
 	return a
 }
 
-type configRemove struct {
+type configRemoveRequest struct {
 	configID
 
 	Tag Text `json:"tag"`
 }
 
 // handleRemove deletes a config, or its canary version for a tag.
-func (s *Configs) remove(ctx context.Context, c *Call, r *configRemove) (any, error) {
+func (s *Configs) handleRemove(ctx context.Context, c *Call, r *configRemoveRequest) (any, error) {
 	const code = 0 // Nacos uses 0 for every failed delete
-	if m := r.missing(); m != "" {
+	if m := r.missingField(); m != "" {
 		return nil, &RefusalError{Code: code, Msg: "invalid " + m + " : null"}
 	}
 	k := r.key()
 	gray := config.GrayName(string(r.Tag), "")
 	c.Before = s.config.MD5(k, gray)
 	if err := s.config.Remove(ctx, k, string(r.Tag), s.author(c, "")); err != nil {
-		return nil, s.refusal(code, err)
+		return nil, s.toRefusal(code, err)
 	}
 	c.After = s.config.MD5(k, gray)
 	return nil, nil
@@ -252,7 +252,7 @@ func (s *Configs) remove(ctx context.Context, c *Call, r *configRemove) (any, er
 
 // toRefusal converts a config service error to a RefusalError, which SDKs do not retry. It logs the
 // underlying cause, if any.
-func (s *Configs) refusal(code int, err error) error {
+func (s *Configs) toRefusal(code int, err error) error {
 	e, ok := errors.AsType[*service.Error](err)
 	if !ok {
 		return err

@@ -17,9 +17,9 @@ import (
 
 // Errors passed to the completion callback of a push.
 var (
-	errClosed  = errors.New("the connection is closed")
-	errNoAck   = errors.New("the client did not acknowledge in time")
-	errCrowded = errors.New("too many unacknowledged messages")
+	errClosed         = errors.New("the connection is closed")
+	errNoAck          = errors.New("the client did not acknowledge in time")
+	errTooManyPending = errors.New("too many unacknowledged messages")
 )
 
 // maxPending limits the number of unacknowledged pushes per connection.
@@ -39,25 +39,25 @@ type Conn struct {
 	viewer    config.Viewer // selects the canary configs that the client receives
 	server    *Server
 	transport *transport
-	detach    func()
+	detachHub func()
 	v3        bool // respond like Nacos 3.x where it differs from 2.x
 
-	active  atomic.Int64 // time of the last client activity, in Unix ms
-	blocked atomic.Int64 // start of the send in progress, in Unix ms; 0 if none
-	reset   atomic.Int64 // time of the last reconnect request, in Unix ms; 0 if none
-	asked   atomic.Bool  // a liveness probe is awaiting its response
-	passed  int64        // lastActive as last reported to the registry; used only by checkConn
+	lastActive     atomic.Int64 // time of the last client activity, in Unix ms
+	blockedSince   atomic.Int64 // start of the send in progress, in Unix ms; 0 if none
+	resetAt        atomic.Int64 // time of the last reconnect request, in Unix ms; 0 if none
+	probing        atomic.Bool  // a liveness probe is awaiting its response
+	reportedActive int64        // lastActive as last reported to the registry; used only by checkConn
 
 	tokens credentials.Set // named tokens that the connection has used
 	users  credentials.Set // users that have subscribed or listened on the connection
 
-	sending sync.Mutex // serializes sends and guards stream
-	stream  grpc.ServerStream
-	end     func() // ends the stream with status OK
+	sendMu    sync.Mutex // serializes sends and guards stream
+	stream    grpc.ServerStream
+	endStream func() // ends the stream with status OK
 
-	mu     sync.Mutex // guards the following fields
-	closed bool
-	waits  unacked.Set
+	mu      sync.Mutex // guards the following fields
+	closed  bool
+	pending unacked.Set
 }
 
 // Module returns the connection's "module" label. SDKs set it to "naming" or "config", but a client
@@ -65,19 +65,19 @@ type Conn struct {
 func (c *Conn) Module() string { return c.Labels["module"] }
 
 // Active returns the time of the client's last activity.
-func (c *Conn) Active() time.Time { return time.UnixMilli(c.active.Load()) }
+func (c *Conn) Active() time.Time { return time.UnixMilli(c.lastActive.Load()) }
 
 // touch records client activity.
-func (c *Conn) touch() { c.active.Store(time.Now().UnixMilli()) }
+func (c *Conn) touch() { c.lastActive.Store(time.Now().UnixMilli()) }
 
 // Push sends a request of type kind to the client. The last field in fields must be "module". Push
 // blocks while the connection is not writable.
 //
 // The done callback is called exactly once and must not block. It receives nil if the client
 // acknowledges the push within timeout, and an error otherwise.
-func (c *Conn) Push(kind string, fields Raw, wait time.Duration, done func(error)) {
+func (c *Conn) Push(kind string, fields Raw, timeout time.Duration, done func(error)) {
 	m := push.Message{Content: c.server.o.Hub.Content(kind, fields)}
-	c.send(m, wait, done)
+	c.send(m, timeout, done)
 }
 
 // Send implements push.Conn.
@@ -89,10 +89,10 @@ func (c *Conn) Send(m push.Message) error {
 		case err == nil:
 			s.o.Stats.Acked(time.Since(sent))
 			m.Acked(c.ID)
-		case errors.Is(err, errNoAck), errors.Is(err, errRefused):
+		case errors.Is(err, errNoAck), errors.Is(err, errRejected):
 			s.o.Stats.Failed()
 			s.o.Hub.Again(c.ID, m)
-		case errors.Is(err, errStale), errors.Is(err, errClosed): // superseded, or the client disconnected
+		case errors.Is(err, errSuperseded), errors.Is(err, errClosed): // superseded, or the client disconnected
 		default:
 			s.o.Stats.Failed()
 		}
@@ -101,46 +101,46 @@ func (c *Conn) Send(m push.Message) error {
 }
 
 // Close implements push.Conn.
-func (c *Conn) Close() { c.server.unregister(c) }
+func (c *Conn) Close() { c.server.disconnect(c) }
 
 // send writes m to the stream. It does not wait for the acknowledgment; done receives the result.
-func (c *Conn) send(m push.Message, wait time.Duration, done func(error)) {
+func (c *Conn) send(m push.Message, timeout time.Duration, done func(error)) {
 	id := strconv.FormatInt(m.Seq, 10)
-	if err := c.expect(id, m.Key, wait, done); err != nil {
+	if err := c.addPending(id, m.Key, timeout, done); err != nil {
 		done(err)
 		return
 	}
-	if err := c.write(c.spellPush(m.Type, m.Wire(c.server.pack))); err != nil {
-		c.settle(id, errClosed)
+	if err := c.write(c.adaptPush(m.Type, m.Wire(c.server.encodeContent))); err != nil {
+		c.completePush(id, errClosed)
 	}
 }
 
 // addPending registers a push before it is written, so that its acknowledgment cannot arrive first.
 // An older pending push with the same key completes with errSuperseded.
-func (c *Conn) expect(id string, key any, wait time.Duration, done func(error)) error {
-	p := &unacked.Message{ID: id, Key: key, Due: time.Now().Add(wait), Done: done}
+func (c *Conn) addPending(id string, key any, timeout time.Duration, done func(error)) error {
+	p := &unacked.Message{ID: id, Key: key, Due: time.Now().Add(timeout), Done: done}
 	c.mu.Lock()
 	if c.closed {
 		c.mu.Unlock()
 		return errClosed
 	}
-	if c.waits.Len() >= maxPending {
+	if c.pending.Len() >= maxPending {
 		c.mu.Unlock()
-		return errCrowded
+		return errTooManyPending
 	}
-	old := c.waits.Add(p)
+	old := c.pending.Add(p)
 	c.mu.Unlock()
 	if old != nil {
-		old.Done(errStale)
+		old.Done(errSuperseded)
 	}
 	return nil
 }
 
 // completePush removes the pending push with the given ID, if there is one, and passes err to its
 // callback.
-func (c *Conn) settle(id string, err error) {
+func (c *Conn) completePush(id string, err error) {
 	c.mu.Lock()
-	p := c.waits.Take(id)
+	p := c.pending.Take(id)
 	c.mu.Unlock()
 	if p != nil {
 		p.Done(err)
@@ -148,12 +148,12 @@ func (c *Conn) settle(id string, err error) {
 }
 
 // popExpired removes and returns the pushes whose acknowledgment is overdue.
-func (c *Conn) late(now time.Time) (out []*unacked.Message) {
+func (c *Conn) popExpired(now time.Time) (out []*unacked.Message) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for p := range c.waits.All {
+	for p := range c.pending.All {
 		if now.After(p.Due) {
-			out = append(out, c.waits.Take(p.ID))
+			out = append(out, c.pending.Take(p.ID))
 		}
 	}
 	return out
@@ -161,33 +161,33 @@ func (c *Conn) late(now time.Time) (out []*unacked.Message) {
 
 // write sends one message. It blocks while the connection is not writable.
 func (c *Conn) write(m any) error {
-	c.sending.Lock()
-	defer c.sending.Unlock()
+	c.sendMu.Lock()
+	defer c.sendMu.Unlock()
 	if c.stream == nil {
 		return errClosed
 	}
-	c.blocked.Store(time.Now().UnixMilli())
-	defer c.blocked.Store(0)
+	c.blockedSince.Store(time.Now().UnixMilli())
+	defer c.blockedSince.Store(0)
 	return c.stream.SendMsg(m)
 }
 
 // detachStream stops using stream for pushes. It is called when the stream ends.
-func (c *Conn) leave(stream grpc.ServerStream) {
-	c.sending.Lock()
-	defer c.sending.Unlock()
+func (c *Conn) detachStream(stream grpc.ServerStream) {
+	c.sendMu.Lock()
+	defer c.sendMu.Unlock()
 	if c.stream == stream {
 		c.stream = nil
 	}
 }
 
 // markClosed fails all pending and future pushes with errClosed.
-func (c *Conn) abandon() {
+func (c *Conn) markClosed() {
 	c.mu.Lock()
 	c.closed = true
-	left := c.waits
-	c.waits = unacked.Set{}
+	pending := c.pending
+	c.pending = unacked.Set{}
 	c.mu.Unlock()
-	for p := range left.All {
+	for p := range pending.All {
 		p.Done(errClosed)
 	}
 }

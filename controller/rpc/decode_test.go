@@ -11,7 +11,7 @@ import (
 )
 
 // sampleBodies holds request bodies of each kind, as SDKs send them.
-var bodies = []string{
+var sampleBodies = []string{
 	`{"headers":{},"namespace":"public","serviceName":"s","groupName":"G","type":"registerInstance","instance":{"ip":"10.0.0.1","port":80,` +
 		`"weight":1.0,"healthy":true,"enabled":true,"ephemeral":true,"clusterName":"DEFAULT","metadata":{"version":"1"},"ipDeleteTimeout":30000},"module":"naming"}`,
 	`{"requestId":"7","serviceName":"s","groupName":null,"instances":[{"ip":"a","port":"80"},{"healthy":false},{}],"selector":{"a":[1,{"b":null}]}}`,
@@ -23,33 +23,33 @@ var bodies = []string{
 
 // compareWithStdlib returns a function that fails the test if the decoder for T disagrees with
 // encoding/json, and reports whether the body was accepted.
-func sameAsLibrary[T any]() func(*testing.T, []byte) bool {
-	decode := decoder[T]()
+func compareWithStdlib[T any]() func(*testing.T, []byte) bool {
+	decode := newDecoder[T]()
 	return func(t *testing.T, body []byte) bool {
 		t.Helper()
 		var got, want T
 		null := bytes.HasPrefix(bytes.TrimLeft(body, " \t\r\n"), []byte("null"))
-		took, takes := decode(body, &got) == nil, !null && json.NewDecoder(bytes.NewReader(body)).Decode(&want) == nil
-		if took != takes || took && !reflect.DeepEqual(got, want) {
-			t.Fatalf("%q as %T:\n%v %+v, want\n%v %+v", body, got, took, got, takes, want)
+		elapsed, takes := decode(body, &got) == nil, !null && json.NewDecoder(bytes.NewReader(body)).Decode(&want) == nil
+		if elapsed != takes || elapsed && !reflect.DeepEqual(got, want) {
+			t.Fatalf("%q as %T:\n%v %+v, want\n%v %+v", body, got, elapsed, got, takes, want)
 		}
-		return took
+		return elapsed
 	}
 }
 
 var comparisons = []func(*testing.T, []byte) bool{
-	sameAsLibrary[instanceRequest](), sameAsLibrary[batchRequest](), sameAsLibrary[listenRequest](), sameAsLibrary[configPublish](),
-	sameAsLibrary[setup](), sameAsLibrary[ack](), sameAsLibrary[lockRequest](), sameAsLibrary[fuzzyRequest](),
+	compareWithStdlib[instanceRequest](), compareWithStdlib[batchRequest](), compareWithStdlib[listenRequest](), compareWithStdlib[configPublishRequest](),
+	compareWithStdlib[setupRequest](), compareWithStdlib[pushAck](), compareWithStdlib[lockRequest](), compareWithStdlib[fuzzyRequest](),
 }
 
-func TestBodiesAreReadAsByTheLibrary(t *testing.T) {
+func TestDecoderMatchesEncodingJSON(t *testing.T) {
 	token := regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[-\w.]+|.`)
 	odd := append(strings.Fields(`null true false nul 0 01 -0 -1 1. 1e3 1e999 "" "7" "TRUE" {} [] [null] {"a":1,"a":null} { } [ ] , : " "\x" "\ud800"`+
 		` "IP" "ſerviceName" "i\u0070" "port" "instance" "instances" "headers" "metadata" "healthy" "tenant" "é"`),
 		"", " ", "\t", "\x00", "\"\xff\"", "\"\n\"", strings.Repeat("[", 40)+strings.Repeat("]", 40))
 	random, taken, refused := rand.New(rand.NewPCG(1, 2)), 0, 0
 	for range 8000 {
-		tokens := token.FindAllString(bodies[random.IntN(len(bodies))], -1)
+		tokens := token.FindAllString(sampleBodies[random.IntN(len(sampleBodies))], -1)
 		for range random.IntN(3) {
 			i, other := random.IntN(len(tokens)), odd[random.IntN(len(odd))]
 			tokens[i] = []string{other, other, other + tokens[i], tokens[i] + other}[random.IntN(4)]
@@ -68,7 +68,7 @@ func TestBodiesAreReadAsByTheLibrary(t *testing.T) {
 }
 
 func FuzzDecoder(f *testing.F) {
-	for _, body := range bodies {
+	for _, body := range sampleBodies {
 		f.Add([]byte(body))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -78,8 +78,8 @@ func FuzzDecoder(f *testing.F) {
 	})
 }
 
-func TestUsualBodyIsReadWithoutTheLibrary(t *testing.T) {
-	decode, body := decoder[instanceRequest](), []byte(bodies[0])
+func TestTypicalBodyUsesFastPath(t *testing.T) {
+	decode, body := newDecoder[instanceRequest](), []byte(sampleBodies[0])
 	ours := testing.AllocsPerRun(10, func() { _ = decode(body, new(instanceRequest)) })
 	library := testing.AllocsPerRun(10, func() { _ = json.Unmarshal(body, new(instanceRequest)) })
 	if ours >= library {
@@ -88,7 +88,7 @@ func TestUsualBodyIsReadWithoutTheLibrary(t *testing.T) {
 }
 
 func BenchmarkDecoder(b *testing.B) {
-	decode, body := decoder[instanceRequest](), []byte(bodies[0])
+	decode, body := newDecoder[instanceRequest](), []byte(sampleBodies[0])
 	b.Run("ours", func(b *testing.B) {
 		for b.Loop() {
 			_ = decode(body, new(instanceRequest))

@@ -19,8 +19,8 @@ const (
 	watchBegin  = "WATCH"
 	watchCancel = "CANCEL_WATCH"
 
-	codePatterns = 50310
-	codeMatches  = 50311
+	codeTooManyPatterns = 50310
+	codeTooManyMatches  = 50311
 )
 
 // Fuzzy serves fuzzy watches, which subscribe to all configs or services that match a pattern. Pass
@@ -37,9 +37,9 @@ func (s Fuzzy) Types() []Type {
 	}
 	return []Type{
 		Handle(Type{Name: typeFuzzyConfigs, Answer: "ConfigFuzzyWatchResponse", Module: middleware.Config, Access: reads(auth.Config)},
-			watcher{s.Configs, s.Guard, parseConfigName, sendConfigs}.watch),
+			fuzzyHandler{s.Configs, s.Guard, parseConfigName, pushConfigChanges}.handleWatch),
 		Handle(Type{Name: typeFuzzyServices, Answer: "NamingFuzzyWatchResponse", Module: middleware.Naming, Access: reads(auth.Naming)},
-			watcher{s.Services, s.Guard, parseServiceName, sendServices}.watch),
+			fuzzyHandler{s.Services, s.Guard, parseServiceName, pushServiceChanges}.handleWatch),
 	}
 }
 
@@ -61,45 +61,45 @@ type fuzzyRequest struct {
 // resource returns the resource that the pattern covers. The handler fills in its kind from the
 // request type.
 func (r *fuzzyRequest) resource() auth.Resource {
-	return fuzzy.Parse(textOf(r.Pattern)).Parts.Resource("")
+	return fuzzy.Parse(derefText(r.Pattern)).Parts.Resource("")
 }
 
 // fuzzyHandler handles fuzzy watch requests for either configs or services.
-type watcher struct {
+type fuzzyHandler struct {
 	hub   *fuzzy.Hub
 	guard *middleware.Guard
 	parse func(key string) (fuzzy.Name, bool)
 	send  func(*Conn, fuzzy.Message) error
 }
 
-func (w watcher) watch(ctx context.Context, c *Call, r *fuzzyRequest) (_ any, err error) {
-	call := c.about(r.resource())
+func (w fuzzyHandler) handleWatch(ctx context.Context, c *Call, r *fuzzyRequest) (_ any, err error) {
+	call := c.guardCall(r.resource())
 	call.Resource.Kind, call.Filtered = c.Type.Access.Resource, true
-	if err = c.admitAs(ctx, w.guard, call); err != nil {
-		return nil, forbidden(c.Type, err)
+	if err = c.authorizeCall(ctx, w.guard, call); err != nil {
+		return nil, toForbidden(c.Type, err)
 	}
 	switch {
 	case r.Pattern == nil:
-		err = fault(codeInternal, "")
+		err = newThrownError(codeInternal, "")
 	case r.Type == watchBegin:
-		err = w.begin(c, r, w.guard.Viewer(call.Access, c.User))
+		err = w.startWatch(c, r, w.guard.Viewer(call.Access, c.User))
 	case r.Type == watchCancel:
 		w.hub.Cancel(c.Conn.ID, string(*r.Pattern))
 	case c.Type.Module == middleware.Naming: // for configs, Nacos ignores an unknown watch type
-		err = unsupported(r.Type)
+		err = unsupportedTypeError(r.Type)
 	}
 	return nil, err
 }
 
-func (w watcher) begin(call *Call, r *fuzzyRequest, v auth.Viewer) error {
+func (w fuzzyHandler) startWatch(call *Call, r *fuzzyRequest, v auth.Viewer) error {
 	call.trackUser()
 	c := call.Conn
 	q := fuzzy.Request{
 		Client: c.ID, Pattern: string(*r.Pattern), Viewer: v, Initial: bool(r.Initial),
 		Send: func(m fuzzy.Message) error { return w.send(c, m) },
 	}
-	if by := call.caller(); call.Type.Module == middleware.Naming {
-		q.Hidden = func(k naming.Key) bool { return c.server.o.Intentions.Hides(k, by) }
+	if caller := call.caller(); call.Type.Module == middleware.Naming {
+		q.Hidden = func(k naming.Key) bool { return c.server.o.Intentions.Hides(k, caller) }
 	}
 	for _, key := range r.Known {
 		if n, ok := w.parse(string(key)); ok {
@@ -111,11 +111,11 @@ func (w watcher) begin(call *Call, r *fuzzyRequest, v auth.Viewer) error {
 		w.hub.Disconnect(c.ID)
 		return errUnregistered
 	case errors.Is(err, fuzzy.ErrPatterns):
-		return &RefusalError{Code: codePatterns, Msg: err.Error()}
+		return &RefusalError{Code: codeTooManyPatterns, Msg: err.Error()}
 	case errors.Is(err, fuzzy.ErrMatches):
-		return &RefusalError{Code: codeMatches, Msg: err.Error()}
+		return &RefusalError{Code: codeTooManyMatches, Msg: err.Error()}
 	default:
-		return refused(err, nil)
+		return toRefusal(err, nil)
 	}
 }
 
@@ -131,64 +131,64 @@ func parseServiceName(key string) (fuzzy.Name, bool) {
 }
 
 // jsonObject is the body of a fuzzy watch push, or an element of one.
-type object map[string]any
+type jsonObject map[string]any
 
 // batchHeader returns the fields of a sync push, except for the list of changes. m.Kind must not be
 // fuzzy.Changed.
-func batchOf(m fuzzy.Message, module string) object {
+func batchHeader(m fuzzy.Message, module string) jsonObject {
 	kind := [...]string{
 		fuzzy.Initial: "FUZZY_WATCH_INIT_NOTIFY", fuzzy.Finished: "FINISH_FUZZY_WATCH_INIT_NOTIFY", fuzzy.Difference: "FUZZY_WATCH_DIFF_SYNC_NOTIFY",
 	}[m.Kind]
-	return object{"syncType": kind, "groupKeyPattern": m.Pattern, "currentBatch": m.Batch, "totalBatch": m.Batches, "module": module}
+	return jsonObject{"syncType": kind, "groupKeyPattern": m.Pattern, "currentBatch": m.Batch, "totalBatch": m.Batches, "module": module}
 }
 
-func sendConfigs(c *Conn, m fuzzy.Message) error {
-	var contexts []object
+func pushConfigChanges(c *Conn, m fuzzy.Message) error {
+	var contexts []jsonObject
 	for _, x := range m.Changes {
 		key := config.GroupKey(config.Key{Tenant: x.Name.Namespace, Group: x.Name.Group, DataID: x.Name.Name})
-		alone, batched := "CONFIG_CHANGED", "ADD_CONFIG"
+		singleType, batchType := "CONFIG_CHANGED", "ADD_CONFIG"
 		if x.Gone {
-			alone, batched = "DELETE_CONFIG", "DELETE_CONFIG"
+			singleType, batchType = "DELETE_CONFIG", "DELETE_CONFIG"
 		}
 		if m.Kind == fuzzy.Changed {
-			return c.deliver("ConfigFuzzyWatchChangeNotifyRequest", object{"groupKey": key, "changeType": alone, "module": moduleConfig})
+			return c.pushAndWait("ConfigFuzzyWatchChangeNotifyRequest", jsonObject{"groupKey": key, "changeType": singleType, "module": moduleConfig})
 		}
-		contexts = append(contexts, object{"groupKey": key, "changedType": batched})
+		contexts = append(contexts, jsonObject{"groupKey": key, "changedType": batchType})
 	}
-	batch := batchOf(m, moduleConfig)
+	batch := batchHeader(m, moduleConfig)
 	if contexts != nil {
 		batch["contexts"] = contexts
 	}
-	return c.deliver("ConfigFuzzyWatchSyncRequest", batch)
+	return c.pushAndWait("ConfigFuzzyWatchSyncRequest", batch)
 }
 
-func sendServices(c *Conn, m fuzzy.Message) (err error) {
-	contexts := make([]object, len(m.Changes))
+func pushServiceChanges(c *Conn, m fuzzy.Message) (err error) {
+	contexts := make([]jsonObject, len(m.Changes))
 	for i, x := range m.Changes {
-		contexts[i] = object{"serviceKey": x.Name.Namespace + "@@" + x.Name.Group + "@@" + x.Name.Name, "changedType": "ADD_SERVICE"}
+		contexts[i] = jsonObject{"serviceKey": x.Name.Namespace + "@@" + x.Name.Group + "@@" + x.Name.Name, "changedType": "ADD_SERVICE"}
 		if x.Gone {
 			contexts[i]["changedType"] = "DELETE_SERVICE"
 		}
 	}
 	if m.Kind != fuzzy.Changed {
 		m.Batch, m.Batches = max(m.Batch, 1), max(m.Batches, 1)
-		batch := batchOf(m, moduleNaming)
+		batch := batchHeader(m, moduleNaming)
 		batch["contexts"] = contexts
-		err = c.deliver("NamingFuzzyWatchSyncRequest", batch)
+		err = c.pushAndWait("NamingFuzzyWatchSyncRequest", batch)
 	}
 	for i, x := range contexts {
 		// The Java SDK ignores removals in a batch, so each removal is also sent on its own.
 		if err == nil && (m.Kind == fuzzy.Changed || m.Changes[i].Gone) {
 			x["syncType"], x["module"] = "FUZZY_WATCH_RESOURCE_CHANGED", moduleNaming
-			err = c.deliver("NamingFuzzyWatchChangeNotifyRequest", x)
+			err = c.pushAndWait("NamingFuzzyWatchChangeNotifyRequest", x)
 		}
 	}
 	return err
 }
 
 // pushAndWait is like Push, but blocks until the push is acknowledged or fails.
-func (c *Conn) deliver(kind string, o object) error {
-	fields, err := members(o)
+func (c *Conn) pushAndWait(kind string, o jsonObject) error {
+	fields, err := encodeFields(o)
 	if err != nil {
 		return err
 	}

@@ -9,18 +9,18 @@ import (
 
 // internalTypes returns the request types that SDKs use to open and check a connection.
 func (*Server) internalTypes() []Type {
-	anybody := middleware.Access{Class: middleware.Public}
+	public := middleware.Access{Class: middleware.Public}
 	return []Type{
-		Handle(Type{Name: typeServerCheck, Answer: "ServerCheckResponse", Access: anybody}, // never called; see dispatch
+		Handle(Type{Name: typeServerCheck, Answer: "ServerCheckResponse", Access: public}, // never called; see dispatch
 			func(context.Context, *Call, *Head) (any, error) { return nil, nil }),
-		Handle(Type{Name: "HealthCheckRequest", Answer: "HealthCheckResponse", Access: anybody},
+		Handle(Type{Name: "HealthCheckRequest", Answer: "HealthCheckResponse", Access: public},
 			func(context.Context, *Call, *Head) (any, error) { return nil, nil }),
 	}
 }
 
 // handleServerCheck returns the connection ID, and announces that the server supports ability
 // negotiation.
-func serverCheck(t *transport) (any, error) {
+func handleServerCheck(t *transport) (any, error) {
 	return struct {
 		ID        string `json:"connectionId"`
 		Negotiate bool   `json:"supportAbilityNegotiation"`
@@ -28,4 +28,6 @@ func serverCheck(t *transport) (any, error) {
 }
 
 // encodeContent encodes a push. It is the encoder passed to push.Content.Wire.
-func (s *Server) pack(c *push.Content) []byte { return packed(c.Type, s.o.Self, c.Seq, c.Body) }
+func (s *Server) encodeContent(c *push.Content) []byte {
+	return encodePush(c.Type, s.o.Self, c.Seq, c.Body)
+}

@@ -20,9 +20,9 @@ import (
 // Limits on config listeners. The Java SDK listens to 3,000 configs per connection, and opens
 // another connection for more.
 const (
-	maxContexts = 10_000
-	maxListened = 100_000
-	maxFollowed = 4_000_000 // about 150 bytes each
+	maxListenersPerRequest = 10_000
+	maxListenersPerConn    = 100_000
+	maxListenersPerNode    = 4_000_000 // about 150 bytes each
 )
 
 // listenRequest lists the configs that a client listens to, each with the MD5 of the client's copy.
@@ -41,7 +41,7 @@ type listenContext struct {
 }
 
 func (x *listenContext) key() config.Key {
-	return config.Key{Tenant: config.Namespace(textOf(x.Tenant)), Group: string(x.Group), DataID: string(x.DataID)}
+	return config.Key{Tenant: config.Namespace(derefText(x.Tenant)), Group: string(x.Group), DataID: string(x.DataID)}
 }
 
 func (x *listenContext) resource() auth.Resource {
@@ -49,10 +49,10 @@ func (x *listenContext) resource() auth.Resource {
 	return auth.Resource{Namespace: k.Tenant, Group: k.Group, Name: k.DataID, Kind: middleware.ConfigResource}
 }
 
-func (r *listenRequest) check(*limits) error {
+func (r *listenRequest) validate(*limits) error {
 	for i := range r.Contexts {
 		x := &r.Contexts[i]
-		if err := checkConfig(textOf(x.Tenant), string(x.DataID), string(x.Group)); err != nil {
+		if err := validateConfigKey(derefText(x.Tenant), string(x.DataID), string(x.Group)); err != nil {
 			return err
 		}
 	}
@@ -68,29 +68,29 @@ func (r *listenRequest) resource() auth.Resource {
 
 // changedConfig identifies a changed config exactly as the client named it, so that the client
 // recognizes it. A missing tenant and an empty one both mean the public namespace.
-type spelled struct {
+type changedConfig struct {
 	Group  string  `json:"group"`
 	DataID string  `json:"dataId"`
 	Tenant *string `json:"tenant,omitempty"`
 }
 
-type listenAnswer struct {
-	Changed []spelled `json:"changedConfigs"`
+type listenResponse struct {
+	Changed []changedConfig `json:"changedConfigs"`
 }
 
 // handleListen adds or removes config listeners, and returns the configs whose client copy is
 // stale.
-func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, error) {
-	answer := listenAnswer{Changed: []spelled{}}
-	if len(r.Contexts) > maxContexts {
-		return nil, &RefusalError{Code: codeOver, Msg: "too many configs in one request", Fields: answer}
+func (s *Configs) handleListen(ctx context.Context, c *Call, r *listenRequest) (any, error) {
+	resp := listenResponse{Changed: []changedConfig{}}
+	if len(r.Contexts) > maxListenersPerRequest {
+		return nil, &RefusalError{Code: codeOverLimit, Msg: "too many configs in one request", Fields: resp}
 	}
-	contexts, err := s.permitted(ctx, c, r)
+	contexts, err := s.readableConfigs(ctx, c, r)
 	if err != nil {
-		return nil, forbidden(c.Type, err)
+		return nil, toForbidden(c.Type, err)
 	}
 	cache, lags := s.config.Cache(), s.config.Lags()
-	f := s.followers.get(c.Conn, cache)
+	f := s.clients.getOrCreate(c.Conn, cache)
 	if f == nil {
 		return nil, errUnregistered
 	}
@@ -98,60 +98,60 @@ func (s *Configs) listen(ctx context.Context, c *Call, r *listenRequest) (any, e
 	user := unique.Make(c.User)
 	for _, x := range contexts {
 		if r.Listen != nil && !*r.Listen {
-			f.forget(x)
+			f.removeListener(x)
 			if lags.Any() { // the client will not fetch it, so it is no longer outdated
 				lags.Caught(f.client, x.key())
 			}
 			continue
 		}
-		known, ok := f.follow(x, user)
+		existed, ok := f.addListener(x, user)
 		if !ok {
-			return nil, &RefusalError{Code: codeOver, Msg: "this node has too many config listeners; try another node", Fields: answer}
+			return nil, &RefusalError{Code: codeOverLimit, Msg: "this node has too many config listeners; try another node", Fields: resp}
 		}
 		k := x.key()
 		switch {
 		case cache.Get(k).MD5(c.Conn.viewer) != string(x.MD5):
-			if !f.defers(x) {
-				answer.Changed = append(answer.Changed, x.spelled())
+			if !f.shouldDefer(x) {
+				resp.Changed = append(resp.Changed, x.toChangedConfig())
 			}
-			if known { // a new listener does not count as outdated
+			if existed { // a new listener does not count as outdated
 				lags.Told(f.client, k, string(x.MD5))
 			}
 		case lags.Any():
 			lags.Caught(f.client, k)
 		}
 	}
-	return answer, nil
+	return resp, nil
 }
 
 // readableConfigs returns the configs in r that the client may read, or an error if it may read
 // none. SDKs batch all of an application's listeners into one request, so one denied config must
 // not block the others.
-func (s *Configs) permitted(ctx context.Context, c *Call, r *listenRequest) ([]*listenContext, error) {
+func (s *Configs) readableConfigs(ctx context.Context, c *Call, r *listenRequest) ([]*listenContext, error) {
 	if len(r.Contexts) == 0 {
-		return nil, c.admit(ctx, s.guard, r.resource())
+		return nil, c.authorize(ctx, s.guard, r.resource())
 	}
-	may := make([]*listenContext, 0, len(r.Contexts))
-	var first error
+	allowed := make([]*listenContext, 0, len(r.Contexts))
+	var firstErr error
 	for i := range r.Contexts {
-		err := c.admit(ctx, s.guard, r.Contexts[i].resource())
+		err := c.authorize(ctx, s.guard, r.Contexts[i].resource())
 		if p, ok := errors.AsType[*middleware.PageError](err); ok && p.Code == service.Forbidden {
-			first = cmp.Or(first, err)
+			firstErr = cmp.Or(firstErr, err)
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		may = append(may, &r.Contexts[i])
+		allowed = append(allowed, &r.Contexts[i])
 	}
-	if len(may) == 0 {
-		return nil, first
+	if len(allowed) == 0 {
+		return nil, firstErr
 	}
-	return may, nil
+	return allowed, nil
 }
 
-func (x *listenContext) spelled() spelled {
-	out := spelled{Group: string(x.Group), DataID: string(x.DataID)}
+func (x *listenContext) toChangedConfig() changedConfig {
+	out := changedConfig{Group: string(x.Group), DataID: string(x.DataID)}
 	if x.Tenant != nil {
 		t := string(*x.Tenant)
 		out.Tenant = &t
@@ -161,10 +161,10 @@ func (x *listenContext) spelled() spelled {
 
 // Closed removes the config listeners of a closed connection.
 func (s *Configs) Closed(c *Conn) {
-	s.followers.mu.Lock()
-	f := s.followers.of[c]
-	delete(s.followers.of, c)
-	s.followers.mu.Unlock()
+	s.clients.mu.Lock()
+	f := s.clients.byConn[c]
+	delete(s.clients.byConn, c)
+	s.clients.mu.Unlock()
 	if f != nil {
 		f.close()
 		s.config.Lags().Closed(f.client.Address)
@@ -174,9 +174,9 @@ func (s *Configs) Closed(c *Conn) {
 // Reauthorize suspends the listeners whose users may no longer read their config, and resumes
 // those whose permission is back. Call it after permissions have changed.
 func (s *Configs) Reauthorize() {
-	s.followers.mu.Lock()
-	all := slices.Collect(maps.Values(s.followers.of))
-	s.followers.mu.Unlock()
+	s.clients.mu.Lock()
+	all := slices.Collect(maps.Values(s.clients.byConn))
+	s.clients.mu.Unlock()
 	for _, f := range all {
 		for _, w := range f.reauthorize() {
 			if f.cache.Get(w.name.Value().key()).MD5(f.conn.viewer) != w.Held() {
@@ -188,11 +188,11 @@ func (s *Configs) Reauthorize() {
 
 // Listening returns the number of connections that listen to at least one config.
 func (s *Configs) Listening() int {
-	s.followers.mu.Lock()
-	defer s.followers.mu.Unlock()
+	s.clients.mu.Lock()
+	defer s.clients.mu.Unlock()
 	n := 0
-	for _, f := range s.followers.of {
-		if f.listens.Load() > 0 {
+	for _, f := range s.clients.byConn {
+		if f.listenerCount.Load() > 0 {
 			n++
 		}
 	}
@@ -200,24 +200,24 @@ func (s *Configs) Listening() int {
 }
 
 // configClients tracks the connections that listen to configs.
-type followers struct {
-	count  atomic.Int64 // listeners across all connections
-	rounds pace.Rounds[name]
+type configClients struct {
+	listenerCount atomic.Int64 // listeners across all connections
+	rounds        pace.Rounds[configName]
 
-	mu sync.Mutex // guards byConn
-	of map[*Conn]*follower
+	mu     sync.Mutex // guards byConn
+	byConn map[*Conn]*configClient
 }
 
 // getOrCreate returns the configClient for c, creating it if necessary. It returns nil if there is
 // none and c is closed.
-func (a *followers) get(c *Conn, cache *config.Cache) *follower {
+func (a *configClients) getOrCreate(c *Conn, cache *config.Cache) *configClient {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	f := a.of[c]
+	f := a.byConn[c]
 	if f == nil && !c.isClosed() { // if c closes after this check, Closed removes the entry
 		client := config.Client{Address: c.Remote, IP: c.ClientIP, App: c.App, Agent: c.Version, Labels: c.viewer.Labels, Transport: "grpc"}
-		f = &follower{conn: c, cache: cache, count: &a.count, rounds: &a.rounds, client: client, all: map[name]*following{}}
-		a.of[c] = f
+		f = &configClient{conn: c, cache: cache, totalListeners: &a.listenerCount, rounds: &a.rounds, client: client, listeners: map[configName]*configListener{}}
+		a.byConn[c] = f
 	}
 	return f
 }

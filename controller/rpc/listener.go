@@ -18,7 +18,7 @@ import (
 // TLS returns server credentials for cfg. If plain is true, the same port also accepts plaintext
 // clients, as Nacos does.
 func TLS(cfg *tls.Config, plain bool) credentials.TransportCredentials {
-	return socket.TLS(cfg, plain, handshake)
+	return socket.TLS(cfg, plain, handshakeTimeout)
 }
 
 // transport is one accepted HTTP/2 connection. Handlers find it through the peer address of a call.
@@ -26,24 +26,24 @@ func TLS(cfg *tls.Config, plain bool) credentials.TransportCredentials {
 type transport struct {
 	socket.Conn
 
-	id     string
-	remote address
-	server *Server
-	once   sync.Once
+	id        string
+	remote    transportAddr
+	server    *Server
+	closeOnce sync.Once
 
-	refused atomic.Int64 // time of the first health check before setup, in Unix ms
-	readers atomic.Int32 // number of open bidirectional streams
+	firstEarlyCheck atomic.Int64 // time of the first health check before setup, in Unix ms
+	streamCount     atomic.Int32 // number of open bidirectional streams
 
-	mu   sync.Mutex // guards the following fields
-	conn *Conn      // nil until the client is registered
-	gone bool
+	mu     sync.Mutex // guards the following fields
+	conn   *Conn      // nil until the client is registered
+	closed bool
 }
 
 // transportAddr is a remote address that links back to its transport.
-type address struct {
+type transportAddr struct {
 	net.Addr
 
-	of *transport
+	transport *transport
 }
 
 // RemoteAddr implements net.Conn.
@@ -53,7 +53,7 @@ func (t *transport) RemoteAddr() net.Addr { return t.remote }
 // connection.
 func (t *transport) Close() error {
 	err := t.Conn.Close()
-	t.once.Do(func() { t.server.ended(t) })
+	t.closeOnce.Do(func() { t.server.handleTransportClosed(t) })
 	return err
 }
 
@@ -69,7 +69,7 @@ type listener struct {
 func (l *listener) Accept() (net.Conn, error) {
 	l.admission.Await()
 	c, err := l.Listener.Accept()
-	for err == nil && l.server.drained() { // SDKs then try their next server
+	for err == nil && l.server.isDraining() { // SDKs then try their next server
 		_ = c.Close()
 		c, err = l.Listener.Accept()
 	}
@@ -77,7 +77,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		return nil, err
 	}
 	t := &transport{Conn: socket.Of(c), server: l.server}
-	t.remote = address{c.RemoteAddr(), t}
+	t.remote = transportAddr{c.RemoteAddr(), t}
 	t.id = l.server.nextID(t.remote.String(), time.Now())
 	return t, nil
 }
@@ -90,14 +90,14 @@ func (s *Server) nextID(remote string, now time.Time) string {
 	if err != nil { // an in-memory connection has no port
 		host, port = strings.NewReplacer("#", "_", "\x00", "_").Replace(remote), "0"
 	}
-	place, nodes := 0, 1
+	index, nodes := 0, 1
 	if s.o.Place != nil {
-		place, nodes = s.o.Place()
+		index, nodes = s.o.Place()
 	}
 	for {
 		last := s.lastID.Load()
 		ms := max(now.UnixMilli(), last+1)
-		for ms%int64(nodes) != int64(place) {
+		for ms%int64(nodes) != int64(index) {
 			ms++
 		}
 		if s.lastID.CompareAndSwap(last, ms) {

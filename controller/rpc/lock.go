@@ -27,7 +27,7 @@ type Locks struct{ Service *lock.Service }
 // Types returns the lock request type.
 func (s Locks) Types() []Type {
 	writes := middleware.Access{Class: middleware.Client, Action: middleware.Write, Resource: auth.Lock}
-	return []Type{Handle(Type{Name: typeLock, Answer: "LockOperationResponse", Access: writes, Failed: lockAnswer{}}, s.operate)}
+	return []Type{Handle(Type{Name: typeLock, Answer: "LockOperationResponse", Access: writes, Failed: lockResponse{}}, s.handleOperation)}
 }
 
 // Closed cancels the pending lock waits of a closed connection.
@@ -48,7 +48,7 @@ type lockRequest struct {
 
 func (r *lockRequest) resource() auth.Resource { return lock.Resource(string(r.Lock.Key)) }
 
-type lockAnswer struct {
+type lockResponse struct {
 	Result bool        `json:"result"`
 	Detail *lockDetail `json:"lockResult,omitempty"`
 }
@@ -61,11 +61,11 @@ type lockDetail struct {
 	Token    int64  `json:"fencingToken,omitempty"` // a Pharos extension
 }
 
-func (s Locks) operate(ctx context.Context, c *Call, r *lockRequest) (_ any, err error) {
+func (s Locks) handleOperation(ctx context.Context, c *Call, r *lockRequest) (_ any, err error) {
 	if r.Lock.Lease == nil && (r.Operation == lockAcquire || r.Operation == lockRenew) {
-		return nil, fault(codeInternal, "Param 'lockInstance.expiredTime' is missing")
+		return nil, newThrownError(codeInternal, "Param 'lockInstance.expiredTime' is missing")
 	}
-	q, out := r.request(c.Conn, c.User), lock.Outcome{Done: true}
+	q, out := r.toServiceRequest(c.Conn, c.User), lock.Outcome{Done: true}
 	switch r.Operation {
 	case lockAcquire:
 		if out, err = s.Service.Acquire(ctx, q); c.Conn.isClosed() { // Closed may already have run
@@ -78,18 +78,18 @@ func (s Locks) operate(ctx context.Context, c *Call, r *lockRequest) (_ any, err
 	case "CANCEL_WAIT":
 		s.Service.CancelWait(q)
 	case "", "EXPIRE", "CLEANUP_CONNECTION":
-		err = &RefusalError{Msg: "There is no Handler of such operations!", Fields: lockAnswer{}}
+		err = &RefusalError{Msg: "There is no Handler of such operations!", Fields: lockResponse{}}
 	default:
-		err = errBody
+		err = errInvalidBody
 	}
 	if service.Is(err, service.Unavailable) && (r.Operation == lockRenew || !errors.Is(err, lock.ErrUnknown)) {
 		return nil, err // SDKs retry this error, which is safe here
 	}
-	return r.answer(out), refused(err, lockAnswer{})
+	return r.response(out), toRefusal(err, lockResponse{})
 }
 
-func (r *lockRequest) answer(out lock.Outcome) lockAnswer {
-	a := lockAnswer{Result: out.Done}
+func (r *lockRequest) response(out lock.Outcome) lockResponse {
+	a := lockResponse{Result: out.Done}
 	if r.Lock.Owner != "" || r.Lock.Wait != nil {
 		a.Detail = &lockDetail{Success: out.Done, Holds: out.Holds, Position: out.Place - 1, Token: out.Token}
 		if !out.Done && r.Operation != lockAcquire {
@@ -99,21 +99,21 @@ func (r *lockRequest) answer(out lock.Outcome) lockAnswer {
 	return a
 }
 
-func (r *lockRequest) request(c *Conn, user string) lock.Request {
+func (r *lockRequest) toServiceRequest(c *Conn, user string) lock.Request {
 	k, owner := lock.Key{Kind: string(r.Lock.Kind), Name: string(r.Lock.Key)}, string(r.Lock.Owner)
-	unnamed := c.ID
+	defaultOwner := c.ID
 	if k.Kind == lock.Simple { // the holder must be able to release it after reconnecting
-		unnamed = cmp.Or(c.ClientIP, hostOf(c.Remote))
+		defaultOwner = cmp.Or(c.ClientIP, hostOf(c.Remote))
 	}
 	return lock.Request{
-		Key: k, User: user, Owner: cmp.Or(owner, unnamed), Lease: millis(r.Lock.Lease),
-		Client: c.ID, Wait: millis(r.Lock.Wait), Notify: func() { c.lockIsFree(k, owner) },
+		Key: k, User: user, Owner: cmp.Or(owner, defaultOwner), Lease: millisToDuration(r.Lock.Lease),
+		Client: c.ID, Wait: millisToDuration(r.Lock.Wait), Notify: func() { c.notifyLockAvailable(k, owner) },
 	}
 }
 
 // millisToDuration converts n milliseconds to a duration. It clamps n, because Java clients send
 // Long.MAX_VALUE to mean forever.
-func millis(n *Int) time.Duration {
+func millisToDuration(n *Int) time.Duration {
 	if n == nil {
 		return 0
 	}
@@ -121,7 +121,7 @@ func millis(n *Int) time.Duration {
 }
 
 // notifyLockAvailable queues a push that tells a waiting client that the lock is free.
-func (c *Conn) lockIsFree(k lock.Key, owner string) {
+func (c *Conn) notifyLockAvailable(k lock.Key, owner string) {
 	b := appendString(Raw(`,"lockKey":`), k.Name)
 	b = appendString(append(b, `,"lockType":`...), k.Kind)
 	if owner != "" {

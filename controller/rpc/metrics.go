@@ -27,16 +27,16 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 
 // successObserver returns a function that yields the histogram for successful requests of a type.
 // The label lookup happens once, on first use.
-func (m *Metrics) served(kind string) func() prometheus.Observer {
+func (m *Metrics) successObserver(kind string) func() prometheus.Observer {
 	return sync.OnceValue(func() prometheus.Observer { return m.seconds.WithLabelValues(kind, "0") })
 }
 
-func (m *Metrics) observe(t *Type, err error, took time.Duration) {
+func (m *Metrics) observe(t *Type, err error, elapsed time.Duration) {
 	if err == nil {
-		t.served().Observe(took.Seconds())
+		t.successObserver().Observe(elapsed.Seconds())
 		return
 	}
-	m.seconds.WithLabelValues(t.Name, strconv.Itoa(errorCode(err))).Observe(took.Seconds())
+	m.seconds.WithLabelValues(t.Name, strconv.Itoa(errorCode(err))).Observe(elapsed.Seconds())
 }
 
 // errorCode returns the errorCode that the client receives for err.
@@ -47,5 +47,5 @@ func errorCode(err error) int {
 	if t, ok := errors.AsType[*ThrownError](err); ok {
 		return t.Code
 	}
-	return numberOf(service.CodeOf(err))
+	return nacosCode(service.CodeOf(err))
 }

@@ -32,29 +32,31 @@ type Naming struct{ naming *naming.Service }
 
 // Types returns the service discovery request types.
 func (s *Naming) Types() []Type {
-	row := func(name, answer string, action middleware.Action) Type {
+	newType := func(name, response string, action middleware.Action) Type {
 		return Type{
-			Name: name, Answer: answer, Module: middleware.Naming,
+			Name: name, Answer: response, Module: middleware.Naming,
 			Access: middleware.Access{Class: middleware.Client, Action: action, Resource: middleware.NamingResource, Discovery: true},
 		}
 	}
 	return []Type{
-		Handle(row("InstanceRequest", "InstanceResponse", middleware.Write), s.instance),
-		Handle(row("BatchInstanceRequest", "BatchInstanceResponse", middleware.Write), s.batch),
-		Handle(row("PersistentInstanceRequest", "InstanceResponse", middleware.Write), s.persistent),
-		Handle(row("ServiceQueryRequest", "QueryServiceResponse", middleware.Read), s.queryService),
-		Handle(row("ServiceListRequest", "ServiceListResponse", middleware.Read), s.listServices),
-		Handle(row("SubscribeServiceRequest", "SubscribeServiceResponse", middleware.Read), s.subscribe),
+		Handle(newType("InstanceRequest", "InstanceResponse", middleware.Write), s.handleInstance),
+		Handle(newType("BatchInstanceRequest", "BatchInstanceResponse", middleware.Write), s.handleBatch),
+		Handle(newType("PersistentInstanceRequest", "InstanceResponse", middleware.Write), s.handlePersistentInstance),
+		Handle(newType("ServiceQueryRequest", "QueryServiceResponse", middleware.Read), s.handleServiceQuery),
+		Handle(newType("ServiceListRequest", "ServiceListResponse", middleware.Read), s.handleServiceList),
+		Handle(newType("SubscribeServiceRequest", "SubscribeServiceResponse", middleware.Read), s.handleSubscribe),
 	}
 }
 
 // instanceResponse returns the response to an instance request, which echoes the operation.
-func typed(kind Text) Raw { return appendString(append(make(Raw, 0, 32), `,"type":`...), string(kind)) }
+func instanceResponse(kind Text) Raw {
+	return appendString(append(make(Raw, 0, 32), `,"type":`...), string(kind))
+}
 
 // handleInstance registers or deregisters an ephemeral instance. The request type makes the
 // instance ephemeral; its own ephemeral flag is ignored.
-func (s *Naming) instance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
-	k, err := r.named()
+func (s *Naming) handleInstance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
+	k, err := r.requiredKey()
 	if err != nil {
 		return nil, err
 	}
@@ -67,21 +69,21 @@ func (s *Naming) instance(ctx context.Context, c *Call, r *instanceRequest) (any
 	case r.Type == registerInstance && r.Instance != nil:
 		err = s.naming.Publish(c.Conn.ID, k, []naming.Registration{r.Instance.registration(k, c.User)})
 	default:
-		err = r.unsuitable()
+		err = r.operationError()
 	}
-	return typed(r.Type), lost(c, err)
+	return instanceResponse(r.Type), convertDisconnected(c, err)
 }
 
 // handleBatch replaces all instances that the connection has registered for the service.
-func (s *Naming) batch(ctx context.Context, c *Call, r *batchRequest) (any, error) {
-	k, err := r.named()
+func (s *Naming) handleBatch(ctx context.Context, c *Call, r *batchRequest) (any, error) {
+	k, err := r.requiredKey()
 	switch {
 	case err != nil:
 		return nil, err
 	case r.Type != batchRegister:
-		return nil, unsupported(r.Type)
+		return nil, unsupportedTypeError(r.Type)
 	case r.Instances == nil:
-		return nil, fault(codeInternal, "Param 'instances' is missing")
+		return nil, newThrownError(codeInternal, "Param 'instances' is missing")
 	}
 	all := make([]naming.Registration, 0, len(r.Instances))
 	for i := range r.Instances {
@@ -91,18 +93,18 @@ func (s *Naming) batch(ctx context.Context, c *Call, r *batchRequest) (any, erro
 	if e, ok := errors.AsType[*service.Error](err); ok && e.Code == service.WrongKind {
 		err = service.Errorf(service.WrongKind, "%s", strings.Replace(e.Msg, "can't register", "can't batch register", 1))
 	}
-	return typed(batchRegister), lost(c, err)
+	return instanceResponse(batchRegister), convertDisconnected(c, err)
 }
 
 // handlePersistentInstance registers or deregisters a persistent instance, which outlives the
 // connection.
-func (s *Naming) persistent(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
-	k, err := r.named()
+func (s *Naming) handlePersistentInstance(ctx context.Context, c *Call, r *instanceRequest) (any, error) {
+	k, err := r.requiredKey()
 	if err != nil {
 		return nil, err
 	}
 	if r.Instance == nil || r.Type != registerInstance && r.Type != deregisterInstance {
-		return nil, r.unsuitable()
+		return nil, r.operationError()
 	}
 	reg := r.Instance.registration(k, c.User)
 	if r.Type == registerInstance {
@@ -110,29 +112,29 @@ func (s *Naming) persistent(ctx context.Context, c *Call, r *instanceRequest) (a
 	} else {
 		err = s.naming.Deregister(ctx, &reg)
 	}
-	return typed(r.Type), err
+	return instanceResponse(r.Type), err
 }
 
 // operationError returns the error for an unknown operation or a missing instance.
-func (r *instanceRequest) unsuitable() error {
+func (r *instanceRequest) operationError() error {
 	switch {
 	case r.Type != registerInstance && r.Type != deregisterInstance:
-		return unsupported(r.Type)
+		return unsupportedTypeError(r.Type)
 	default:
-		return &ThrownError{codeParam, codeParam, "Instance can not be null."}
+		return &ThrownError{codeInvalidParam, codeInvalidParam, "Instance can not be null."}
 	}
 }
 
-func unsupported(kind Text) error {
+func unsupportedTypeError(kind Text) error {
 	if kind == "" {
-		return fault(codeInternal, "Param 'type' is missing")
+		return newThrownError(codeInternal, "Param 'type' is missing")
 	}
-	return &ThrownError{codeParam, codeParam, "Unsupported request type " + bounded(string(kind))}
+	return &ThrownError{codeInvalidParam, codeInvalidParam, "Unsupported request type " + truncate(string(kind))}
 }
 
 // convertDisconnected converts naming.ErrDisconnected to the Nacos error, and returns other errors
 // unchanged. The error occurs if the connection has closed or is not a naming connection.
-func lost(c *Call, err error) error {
+func convertDisconnected(c *Call, err error) error {
 	if !errors.Is(err, naming.ErrDisconnected) {
 		return err
 	}
@@ -144,22 +146,22 @@ func lost(c *Call, err error) error {
 
 // handleServiceQuery returns the instances of a service. If the service name or group is missing or
 // empty, the list is empty.
-func (s *Naming) queryService(_ context.Context, c *Call, r *queryRequest) (any, error) {
+func (s *Naming) handleServiceQuery(_ context.Context, c *Call, r *queryRequest) (any, error) {
 	if r.Service == nil || r.Group == nil || *r.Service == "" || *r.Group == "" {
-		return c.Conn.spell(nil, nameless(&r.serviceName, string(r.Cluster))), nil
+		return c.Conn.adaptResponse(nil, emptyServiceInfo(&r.serviceName, string(r.Cluster))), nil
 	}
-	if err := cmp.Or(c.mayDiscover(r.key()), s.naming.Known(r.key())); err != nil {
+	if err := cmp.Or(c.checkIntentions(r.key()), s.naming.Known(r.key())); err != nil {
 		return nil, err
 	}
 	c.Conn.server.o.Queries.Service(r.key(), c.Conn.ClientIP, c.app())
-	return c.Conn.spell(serviceInfo(s.naming.Info(naming.List{
+	return c.Conn.adaptResponse(serviceInfo(s.naming.Info(naming.List{
 		Key: r.key(), Clusters: string(r.Cluster), HealthyOnly: bool(r.HealthyOnly), Consumer: c.Conn.ClientIP,
 	}, false))), nil
 }
 
 // emptyServiceInfo returns a response without instances. It omits the names that the request
 // omitted.
-func nameless(r *serviceName, clusters string) Raw {
+func emptyServiceInfo(r *serviceName, clusters string) Raw {
 	b := Raw(`,"serviceInfo":{`)
 	if r.Service != nil {
 		b = append(appendString(append(b, `"name":`...), string(*r.Service)), ',')
@@ -192,20 +194,20 @@ func Notify(info []byte) (kind string, fields []byte) {
 }
 
 // serviceListResponse holds one page of service names and the total count.
-type names struct {
+type serviceListResponse struct {
 	Count int      `json:"count"`
 	Names []string `json:"serviceNames"`
 }
 
-func (s *Naming) listServices(_ context.Context, c *Call, r *listRequest) (any, error) {
+func (s *Naming) handleServiceList(_ context.Context, c *Call, r *listRequest) (any, error) {
 	k := r.key()
 	if k.Group == "" {
-		return names{Names: []string{}}, nil
+		return serviceListResponse{Names: []string{}}, nil
 	}
 	size, page := min(max(int(r.PageSize), 0), math.MaxInt32), min(max(int(r.PageNo), 1), math.MaxInt32)
 	end := int(min(int64(page)*int64(size), math.MaxInt32))
 	first, total := s.naming.FirstNames(k.Namespace, k.Group, end, c.Conn.server.o.Intentions.Hidden(k.Namespace, k.Group, c.caller()))
-	return names{total, first[min(int64(page-1)*int64(size), int64(len(first))):]}, nil
+	return serviceListResponse{total, first[min(int64(page-1)*int64(size), int64(len(first))):]}, nil
 }
 
 // app returns the application name that the client reports, or "unknown".
@@ -222,7 +224,7 @@ func (c *Call) caller() naming.Caller {
 }
 
 // checkIntentions returns an error if the service's intentions deny the caller.
-func (c *Call) mayDiscover(k naming.Key) error {
+func (c *Call) checkIntentions(k naming.Key) error {
 	if gate := c.Conn.server.o.Intentions; gate.Covers(k) {
 		if err := gate.Admit(k, c.caller()); err != nil {
 			return &RefusalError{Code: codeForbidden, Msg: service.Text(err), Fields: c.Type.Failed}
@@ -233,35 +235,35 @@ func (c *Call) mayDiscover(k naming.Key) error {
 
 // handleSubscribe subscribes the connection to a service, or unsubscribes it, and returns the
 // current instances.
-func (s *Naming) subscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
-	k, err := r.named()
+func (s *Naming) handleSubscribe(_ context.Context, c *Call, r *subscribeRequest) (any, error) {
+	k, err := r.requiredKey()
 	if err != nil {
 		return nil, err
 	}
-	clusters, unsaid := "", r.Clusters == nil
-	if !unsaid {
+	clusters, clustersOmitted := "", r.Clusters == nil
+	if !clustersOmitted {
 		clusters = string(*r.Clusters)
 	}
 	if r.Subscribe {
-		if err = c.mayDiscover(k); err != nil {
+		if err = c.checkIntentions(k); err != nil {
 			return nil, err
 		}
 		c.trackUser()
 		err = s.naming.Follow(c.Conn.ID, naming.Subscriber{
-			Key: k, Clusters: clusters, Unsaid: unsaid, App: c.app(), Agent: c.Conn.Version, By: c.caller(),
+			Key: k, Clusters: clusters, Unsaid: clustersOmitted, App: c.app(), Agent: c.Conn.Version, By: c.caller(),
 		})
 	} else {
 		err = s.naming.Unfollow(c.Conn.ID, k)
 	}
 	if err != nil {
-		return nil, lost(c, err)
+		return nil, convertDisconnected(c, err)
 	}
 	if err := s.naming.Known(k); err != nil && r.Subscribe {
 		return nil, err
 	}
 	if !bool(r.Subscribe) && c.Conn.server.o.Intentions.Hides(k, c.caller()) {
-		return Done{Message: "success", Fields: c.Conn.spell(nil, nameless(&r.serviceName, clusters))}, nil
+		return Done{Message: "success", Fields: c.Conn.adaptResponse(nil, emptyServiceInfo(&r.serviceName, clusters))}, nil
 	}
-	info := s.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, unsaid)
-	return Done{Message: "success", Fields: c.Conn.spell(serviceInfo(info))}, nil
+	info := s.naming.Info(naming.List{Key: k, Clusters: clusters, Consumer: c.Conn.ClientIP}, clustersOmitted)
+	return Done{Message: "success", Fields: c.Conn.adaptResponse(serviceInfo(info))}, nil
 }

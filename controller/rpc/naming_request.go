@@ -26,15 +26,15 @@ func (r *serviceName) key() naming.Key {
 	if ns == "" {
 		ns = naming.DefaultNamespace
 	}
-	return naming.Key{Namespace: ns, Group: textOf(r.Group), Service: textOf(r.Service)}
+	return naming.Key{Namespace: ns, Group: derefText(r.Group), Service: derefText(r.Service)}
 }
 
 // requiredKey is like key, but returns an error if the service name or group is blank.
-func (r *serviceName) named() (naming.Key, error) {
+func (r *serviceName) requiredKey() (naming.Key, error) {
 	k := r.key()
 	for _, n := range []struct{ name, value string }{{"serviceName", k.Service}, {"groupName", k.Group}} {
 		if strings.TrimSpace(n.value) == "" {
-			return k, fault(codeInternal, "Param '"+n.name+"' is illegal, "+n.name+" is blank")
+			return k, newThrownError(codeInternal, "Param '"+n.name+"' is illegal, "+n.name+" is blank")
 		}
 	}
 	return k, nil
@@ -45,7 +45,7 @@ func (r *serviceName) resource() auth.Resource {
 	return auth.Resource{Namespace: k.Namespace, Group: k.Group, Kind: "naming", Name: k.Service}
 }
 
-func (r *serviceName) check(*limits) error {
+func (r *serviceName) validate(*limits) error {
 	k := r.key()
 	if err := legal.NamespaceID(k.Namespace); err != nil {
 		return err
@@ -56,8 +56,8 @@ func (r *serviceName) check(*limits) error {
 	return legal.Group(k.Group)
 }
 
-// checkClusters validates a comma-separated list of cluster names.
-func checkClusters(csv string) error {
+// validateClusters validates a comma-separated list of cluster names.
+func validateClusters(csv string) error {
 	for c := range strings.SplitSeq(csv, ",") {
 		if err := legal.Cluster(c); err != nil {
 			return err
@@ -74,10 +74,10 @@ type instanceRequest struct {
 	Instance *instance `json:"instance"`
 }
 
-func (r *instanceRequest) check(l *limits) error {
-	err := r.serviceName.check(l)
+func (r *instanceRequest) validate(l *limits) error {
+	err := r.serviceName.validate(l)
 	if err == nil && r.Instance != nil {
-		err = r.Instance.check(l)
+		err = r.Instance.validate(l)
 	}
 	return err
 }
@@ -90,10 +90,10 @@ type batchRequest struct {
 	Instances []instance `json:"instances"`
 }
 
-func (r *batchRequest) check(l *limits) error {
-	err := r.serviceName.check(l)
+func (r *batchRequest) validate(l *limits) error {
+	err := r.serviceName.validate(l)
 	for i := 0; i < len(r.Instances) && err == nil; i++ {
-		err = r.Instances[i].check(l)
+		err = r.Instances[i].validate(l)
 	}
 	return err
 }
@@ -106,11 +106,11 @@ type queryRequest struct {
 	HealthyOnly Bool `json:"healthyOnly"`
 }
 
-func (r *queryRequest) check(l *limits) error {
-	if err := r.serviceName.check(l); err != nil {
+func (r *queryRequest) validate(l *limits) error {
+	if err := r.serviceName.validate(l); err != nil {
 		return err
 	}
-	return checkClusters(string(r.Cluster))
+	return validateClusters(string(r.Cluster))
 }
 
 // listRequest is a ServiceListRequest.
@@ -135,11 +135,11 @@ type subscribeRequest struct {
 	Clusters  *Text `json:"clusters"`
 }
 
-func (r *subscribeRequest) check(l *limits) error {
-	if err := r.serviceName.check(l); err != nil {
+func (r *subscribeRequest) validate(l *limits) error {
+	if err := r.serviceName.validate(l); err != nil {
 		return err
 	}
-	return checkClusters(textOf(r.Clusters))
+	return validateClusters(derefText(r.Clusters))
 }
 
 // instance is the wire form of a service instance. SetDefaults supplies the values of omitted
@@ -169,8 +169,8 @@ func (i *instance) SetDefaults() {
 	*i = instance{Weight: 1, Healthy: true, Enabled: true, Ephemeral: true}
 }
 
-func (i *instance) check(l *limits) error {
-	if err := legal.Cluster(textOf(i.Cluster)); err != nil {
+func (i *instance) validate(l *limits) error {
+	if err := legal.Cluster(derefText(i.Cluster)); err != nil {
 		return err
 	}
 	if err := legal.IP(string(i.IP)); err != nil {
@@ -183,18 +183,18 @@ func (i *instance) check(l *limits) error {
 	for k, v := range i.Metadata {
 		n += legal.Length(k) + legal.Length(string(v))
 	}
-	if n > l.metadata {
-		return legal.Illegal("Metadata", legal.TooLong(l.metadata))
+	if n > l.maxMetadata {
+		return legal.Illegal("Metadata", legal.TooLong(l.maxMetadata))
 	}
 	return nil
 }
 
 // registration converts i to a persistent registration for service k, made by user.
-func (i *instance) registration(k naming.Key, by string) naming.Registration {
+func (i *instance) registration(k naming.Key, user string) naming.Registration {
 	r := naming.Registration{
-		Key: k, IP: string(i.IP), Port: uint16(min(max(i.Port, 0), 65535)), Cluster: textOf(i.Cluster),
+		Key: k, IP: string(i.IP), Port: uint16(min(max(i.Port, 0), 65535)), Cluster: derefText(i.Cluster),
 		Weight: float64(i.Weight), Healthy: bool(i.Healthy), Enabled: bool(i.Enabled),
-		ShowID: true, ID: i.id(k), AnyWeight: true, By: by,
+		ShowID: true, ID: i.id(k), AnyWeight: true, By: user,
 	}
 	if len(i.Metadata) > 0 {
 		if b, err := json.Marshal(i.Metadata); err == nil { // a map of strings always encodes
@@ -212,16 +212,16 @@ func (i *instance) id(k naming.Key) string {
 		return string(i.ID)
 	}
 	_, generated := i.Metadata["preserved.instance.id.generator"]
-	odd := i.Cluster == nil || *i.Cluster == "" || i.Service != "" && string(i.Service) != k.Grouped()
-	if generated || !odd {
+	nonstandard := i.Cluster == nil || *i.Cluster == "" || i.Service != "" && string(i.Service) != k.Grouped()
+	if generated || !nonstandard {
 		return ""
 	}
-	cluster, of := "null", k.Grouped()
+	cluster, groupedName := "null", k.Grouped()
 	if i.Cluster != nil {
 		cluster = string(*i.Cluster)
 	}
 	if i.Service != "" {
-		of = string(i.Service)
+		groupedName = string(i.Service)
 	}
-	return string(i.IP) + "#" + strconv.FormatInt(int64(i.Port), 10) + "#" + cluster + "#" + of
+	return string(i.IP) + "#" + strconv.FormatInt(int64(i.Port), 10) + "#" + cluster + "#" + groupedName
 }

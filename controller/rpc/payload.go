@@ -18,7 +18,7 @@ type Payload = message.Payload
 func ParsePayload(b []byte) (Payload, error) { return message.ParsePayload(b) }
 
 // encodedPayload is a Payload that is already in protobuf encoding.
-type wire []byte
+type encodedPayload []byte
 
 // codec is the gRPC codec for payloads. The protocol has only one message, so it needs no generated
 // code or descriptor registry.
@@ -32,7 +32,7 @@ func (codec) Marshal(v any) (mem.BufferSlice, error) {
 	switch v := v.(type) {
 	case mem.BufferSlice:
 		return v, nil
-	case wire:
+	case encodedPayload:
 		return mem.BufferSlice{mem.SliceBuffer(v)}, nil
 	case *Payload:
 		const overhead = 64 // estimated bytes for the tags and the type name

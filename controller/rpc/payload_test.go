@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/controller/rpc"
 )
 
-func TestPayloadThereAndBack(t *testing.T) {
+func TestPayloadRoundTrip(t *testing.T) {
 	for _, p := range []rpc.Payload{
 		{},
 		{Type: "HealthCheckRequest", Body: []byte("{}")},
@@ -32,7 +32,7 @@ func TestPayloadThereAndBack(t *testing.T) {
 
 // TestParsePayloadEdgeCases parses malformed messages, and valid encodings that other
 // implementations may produce.
-func TestPayloadOfOthers(t *testing.T) {
+func TestParsePayloadEdgeCases(t *testing.T) {
 	for _, c := range []struct {
 		name, in string
 		want     rpc.Payload

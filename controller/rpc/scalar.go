@@ -20,14 +20,14 @@ type Bool = message.Bool
 
 // newDecoder returns a function that decodes a request body into a zero T, and reports failures as
 // Nacos errors.
-func decoder[T any]() func(body []byte, v *T) error {
+func newDecoder[T any]() func(body []byte, v *T) error {
 	decode := message.Decoder[T]()
 	return func(body []byte, v *T) error {
 		if lead := bytes.TrimLeft(body, " \t\r\n"); bytes.HasPrefix(lead, []byte("null")) {
-			return errNull
+			return errNullBody
 		}
 		if decode(body, v) != nil {
-			return errBody
+			return errInvalidBody
 		}
 		return nil
 	}

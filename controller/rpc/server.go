@@ -28,20 +28,20 @@ import (
 // Connection timeouts. Those that belong to the protocol match Nacos.
 const (
 	// idleTimeout is how long a client may be inactive before it is probed.
-	idle = 20 * time.Second
+	idleTimeout = 20 * time.Second
 	// probeTimeout is how long a client has to respond to a probe.
-	detection = 5 * time.Second
+	probeTimeout = 5 * time.Second
 	// writeTimeout is how long a send may block before the client is disconnected.
-	stuck = 5 * time.Minute
+	writeTimeout = 5 * time.Minute
 	// resetTimeout is how long a client has to acknowledge a request to reconnect.
-	resetWait = 3 * time.Second
+	resetTimeout = 3 * time.Second
 	// closeGracePeriod is how long a transport stays open after its stream ends, so that the final
 	// frames reach the client.
-	lastWords = 200 * time.Millisecond
+	closeGracePeriod = 200 * time.Millisecond
 	// monitorInterval is how often all connections are checked.
-	watchEvery = 500 * time.Millisecond
+	monitorInterval = 500 * time.Millisecond
 	// handshakeTimeout limits the TLS and HTTP/2 handshakes.
-	handshake = 10 * time.Second
+	handshakeTimeout = 10 * time.Second
 )
 
 // maxStreams limits the concurrent calls per connection; a client queues further calls. SDKs make a
@@ -52,16 +52,16 @@ const maxStreams = 1024
 const (
 	// readBufferSize is the size of a pooled buffer, which is held only while there is data to
 	// read.
-	readBuffer = 4 << 10
+	readBufferSize = 4 << 10
 	// tlsBufferSize replaces readBufferSize with TLS, where each connection keeps its buffer.
 	// Larger frames bypass it.
-	tlsBuffer = 1 << 10
+	tlsBufferSize = 1 << 10
 	// writeBufferSize is small because, although the buffers are pooled, every connection holds one
 	// during a fan-out.
-	writeBuffer = 4 << 10
+	writeBufferSize = 4 << 10
 	// flowWindowSize is the flow control window, which is fixed as in Nacos. With a dynamic window,
 	// gRPC would send a ping after each request.
-	flowWindow = 1 << 20
+	flowWindowSize = 1 << 20
 )
 
 // Options configures a Server. All fields except Off are required unless noted otherwise.
@@ -110,13 +110,13 @@ type Server struct {
 	lastID atomic.Int64
 	limits limits
 
-	readSetup func([]byte, *setup) error
-	readAck   func([]byte, *ack) error
+	decodeSetup func([]byte, *setupRequest) error
+	decodeAck   func([]byte, *pushAck) error
 
-	stopping atomic.Bool
-	tasks    sync.WaitGroup // goroutines that clean up closed connections
-	notices  push.Pacer     // runs the senders of config change notifications
-	closed   []func(*Conn)
+	stopping    atomic.Bool
+	cleanups    sync.WaitGroup // goroutines that clean up closed connections
+	notifyPacer push.Pacer     // runs the senders of config change notifications
+	onClosed    []func(*Conn)
 
 	mu    sync.Mutex // guards conns
 	conns map[string]*Conn
@@ -125,8 +125,8 @@ type Server struct {
 // New returns a Server that handles the connection and naming request types, plus those in more. It
 // returns an error if a type is incomplete, lacks an access rule or is declared twice.
 func New(o Options, more ...Type) (*Server, error) {
-	s := &Server{o: o, types: map[string]*Type{}, conns: map[string]*Conn{}, limits: limits{metadata: o.MaxMetadata}}
-	s.readSetup, s.readAck = decoder[setup](), decoder[ack]()
+	s := &Server{o: o, types: map[string]*Type{}, conns: map[string]*Conn{}, limits: limits{maxMetadata: o.MaxMetadata}}
+	s.decodeSetup, s.decodeAck = newDecoder[setupRequest](), newDecoder[pushAck]()
 	for _, t := range slices.Concat(s.internalTypes(), (&Naming{o.Naming}).Types(), more) {
 		if err := t.Check(); err != nil {
 			return nil, err
@@ -135,7 +135,7 @@ func New(o Options, more ...Type) (*Server, error) {
 			return nil, fmt.Errorf("%s: declared twice", t.Name)
 		}
 		if t.Module == middleware.Core || t.Module != o.Off {
-			t.served = o.Metrics.served(t.Name)
+			t.successObserver = o.Metrics.successObserver(t.Name)
 			s.types[t.Name] = &t
 		}
 	}
@@ -143,26 +143,26 @@ func New(o Options, more ...Type) (*Server, error) {
 		grpc.ForceServerCodecV2(codec{}),
 		grpc.MaxRecvMsgSize(o.MaxMessage),
 		grpc.MaxConcurrentStreams(maxStreams),
-		grpc.ReadBufferSize(readBuffer),
-		grpc.WriteBufferSize(writeBuffer),
-		grpc.StaticConnWindowSize(flowWindow),
-		grpc.ConnectionTimeout(handshake),
+		grpc.ReadBufferSize(readBufferSize),
+		grpc.WriteBufferSize(writeBufferSize),
+		grpc.StaticConnWindowSize(flowWindowSize),
+		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.KeepaliveParams(keepalive.ServerParameters{Time: o.KeepAliveTime, Timeout: o.KeepAliveTimeout}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: o.PermitKeepAlive, PermitWithoutStream: true}),
 	}
 	if o.Credentials != nil {
-		opts = append(opts, grpc.Creds(o.Credentials), grpc.ReadBufferSize(tlsBuffer))
+		opts = append(opts, grpc.Creds(o.Credentials), grpc.ReadBufferSize(tlsBufferSize))
 	}
 	s.grpc = grpc.NewServer(opts...)
 	s.grpc.RegisterService(&grpc.ServiceDesc{
 		ServiceName: "Request",
-		Methods:     []grpc.MethodDesc{{MethodName: "request", Handler: s.unary}},
+		Methods:     []grpc.MethodDesc{{MethodName: "request", Handler: s.serveUnary}},
 	}, nil)
 	s.grpc.RegisterService(&grpc.ServiceDesc{
 		ServiceName: "BiRequestStream",
 		Streams: []grpc.StreamDesc{{
 			StreamName: "requestBiStream", ServerStreams: true, ClientStreams: true,
-			Handler: func(_ any, stream grpc.ServerStream) error { return s.biStream(stream) },
+			Handler: func(_ any, stream grpc.ServerStream) error { return s.serveStream(stream) },
 		}},
 	}, nil)
 	return s, nil
@@ -179,29 +179,29 @@ func (s *Server) Types() []*Type {
 
 // OnClosed registers fn to be called after each connection closes. fn must not block. OnClosed must
 // be called before Serve.
-func (s *Server) OnClosed(fn func(*Conn)) { s.closed = append(s.closed, fn) }
+func (s *Server) OnClosed(fn func(*Conn)) { s.onClosed = append(s.onClosed, fn) }
 
 // Serve accepts connections on l until ctx is canceled. It then asks clients to reconnect to
 // another node, and closes the connections that remain after Options.Leave.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	failed := make(chan error, 1)
 	go func() { failed <- s.grpc.Serve(&listener{Listener: l, server: s}) }() // exits on Stop
-	err := s.watch(ctx, failed)
+	err := s.monitor(ctx, failed)
 	s.stopping.Store(true)
 	if e := l.Close(); err == nil && e != nil && !errors.Is(e, net.ErrClosed) {
 		err = e
 	}
 	if err == nil {
-		s.sendAway(ctx)
+		s.drainClients(ctx)
 	}
 	s.grpc.Stop()
-	s.tasks.Wait()
+	s.cleanups.Wait()
 	return err
 }
 
 // drainClients asks all clients to reconnect to another node, and waits up to Options.Leave for
 // them to disconnect.
-func (s *Server) sendAway(ctx context.Context) {
+func (s *Server) drainClients(ctx context.Context) {
 	all := s.Connections()
 	for _, c := range all {
 		go c.Reset("") // returns no later than when the connection closes
@@ -211,7 +211,7 @@ func (s *Server) sendAway(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.o.Leave)
 	defer cancel()
-	tick := time.NewTicker(lastWords)
+	tick := time.NewTicker(closeGracePeriod)
 	defer tick.Stop()
 	for s.Count() > 0 {
 		select {
@@ -223,12 +223,12 @@ func (s *Server) sendAway(ctx context.Context) {
 }
 
 // isDraining reports whether clients are being sent to other nodes.
-func (s *Server) drained() bool {
+func (s *Server) isDraining() bool {
 	return s.o.Drained != nil && s.o.Drained.Load() || s.o.Evacuating != nil && s.o.Evacuating.Load()
 }
 
 // checkStarted returns errStarting if neither naming nor config is ready.
-func (s *Server) starting() error {
+func (s *Server) checkStarted() error {
 	if s.o.Naming.Ready() || s.o.Ready == nil {
 		return nil
 	}
@@ -244,13 +244,13 @@ func (s *Server) register(c *Conn) bool {
 	t := c.transport
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.gone || t.conn != nil {
+	if t.closed || t.conn != nil {
 		return false
 	}
 	s.mu.Lock()
 	s.conns[c.ID] = c
 	s.mu.Unlock()
-	c.detach = s.o.Hub.Attach(c.ID, c)
+	c.detachHub = s.o.Hub.Attach(c.ID, c)
 	if c.Module() == moduleNaming {
 		s.o.Naming.Connect(c.ID, c.ClientIP)
 	}
@@ -259,14 +259,14 @@ func (s *Server) register(c *Conn) bool {
 }
 
 // disconnect closes c gracefully, by ending its stream before its transport.
-func (s *Server) unregister(c *Conn) {
-	c.end()
-	s.close(c.transport)
+func (s *Server) disconnect(c *Conn) {
+	c.endStream()
+	s.closeAfterGrace(c.transport)
 }
 
 // closeAfterGrace closes t after closeGracePeriod.
-func (s *Server) close(t *transport) {
-	time.AfterFunc(lastWords, func() {
+func (s *Server) closeAfterGrace(t *transport) {
+	time.AfterFunc(closeGracePeriod, func() {
 		if err := t.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
 			s.o.Log.Debug("gRPC connection closed", "connection", t.id, "error", err)
 		}
@@ -275,34 +275,34 @@ func (s *Server) close(t *transport) {
 
 // moveWindow is how long after a reconnect request a disconnect counts as a move to another node
 // rather than a lost client.
-const moveTime = 10 * time.Second
+const moveWindow = 10 * time.Second
 
 // handleTransportClosed unregisters the client of a closed transport. It is called once per
 // transport by the goroutine that closed it, so the cleanup runs in a new goroutine.
-func (s *Server) ended(t *transport) {
+func (s *Server) handleTransportClosed(t *transport) {
 	t.mu.Lock()
 	c := t.conn
-	t.gone = true
+	t.closed = true
 	t.mu.Unlock()
 	if c == nil {
 		return
 	}
-	s.tasks.Go(func() {
+	s.cleanups.Go(func() {
 		s.mu.Lock()
 		delete(s.conns, c.ID)
 		open := len(s.conns)
 		s.mu.Unlock()
-		c.abandon()
-		c.detach()
+		c.markClosed()
+		c.detachHub()
 		switch {
 		case s.stopping.Load():
 			s.o.Naming.Disconnect(c.ID, true)
-		case s.drained(), time.Since(time.UnixMilli(c.reset.Load())) < moveTime:
+		case s.isDraining(), time.Since(time.UnixMilli(c.resetAt.Load())) < moveWindow:
 			s.o.Naming.Moving(c.ID)
 		default:
 			s.o.Naming.Lose(c.ID, open)
 		}
-		for _, fn := range s.closed {
+		for _, fn := range s.onClosed {
 			fn(c)
 		}
 	})
@@ -335,17 +335,17 @@ func (s *Server) Count() int {
 // CountByModule returns the number of connections for each [Conn.Module]. Clients choose that
 // label, so any value other than "naming" and "config" counts as "unknown".
 func (s *Server) CountByModule() map[string]int {
-	by := map[string]int{moduleNaming: 0, moduleConfig: 0, "unknown": 0}
+	counts := map[string]int{moduleNaming: 0, moduleConfig: 0, "unknown": 0}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.conns {
 		m := c.Module()
-		if _, ok := by[m]; !ok {
+		if _, ok := counts[m]; !ok {
 			m = "unknown"
 		}
-		by[m]++
+		counts[m]++
 	}
-	return by
+	return counts
 }
 
 // Connection returns the connection with the given ID, or nil if there is none.

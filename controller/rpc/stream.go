@@ -21,19 +21,19 @@ const (
 )
 
 var (
-	errRefused = errors.New("the client rejected the message")
-	errStale   = errors.New("superseded by a newer message")
+	errRejected   = errors.New("the client rejected the message")
+	errSuperseded = errors.New("superseded by a newer message")
 )
 
 // Limits on the labels stored per connection: their number, and the bytes in each key and value.
 // The excess is dropped.
 const (
-	maxLabels = 64
-	maxLabel  = 1024
+	maxLabels     = 64
+	maxLabelBytes = 1024
 )
 
 // setupRequest is a ConnectionSetupRequest, the first message on a stream.
-type setup struct {
+type setupRequest struct {
 	Head
 
 	Version   Text            `json:"clientVersion"`
@@ -43,7 +43,7 @@ type setup struct {
 }
 
 // pushAck is a client's acknowledgment of a push.
-type ack struct {
+type pushAck struct {
 	ResultCode *Int `json:"resultCode"`
 	ErrorCode  Int  `json:"errorCode"`
 	Message    Text `json:"message"`
@@ -57,11 +57,11 @@ func transportOf(ctx context.Context) *transport {
 	if !ok {
 		return nil
 	}
-	a, ok := p.Addr.(address)
+	a, ok := p.Addr.(transportAddr)
 	if !ok {
 		return nil
 	}
-	return a.of
+	return a.transport
 }
 
 // serveStream serves a bidirectional stream until either side ends it. The Conn outlives the stream
@@ -70,23 +70,23 @@ func transportOf(ctx context.Context) *transport {
 // On success serveStream exits its goroutine instead of returning, because returning would end the
 // stream. It hands the stream to a new goroutine without gRPC's server frames, whose idle stack is
 // 4 KB instead of 8 KB.
-func (s *Server) biStream(stream grpc.ServerStream) error {
+func (s *Server) serveStream(stream grpc.ServerStream) error {
 	t := transportOf(stream.Context())
-	open, ok := grpc.ServerTransportStreamFromContext(stream.Context()).(ender)
+	writer, ok := grpc.ServerTransportStreamFromContext(stream.Context()).(statusWriter)
 	if t == nil || !ok {
 		return errClosed
 	}
-	if t.readers.Add(1) > maxStreams { // gRPC's own limit counts only running handlers
-		t.readers.Add(-1)
-		return errCrowded
+	if t.streamCount.Add(1) > maxStreams { // gRPC's own limit counts only running handlers
+		t.streamCount.Add(-1)
+		return errTooManyPending
 	}
-	go (&reader{server: s, transport: t, stream: stream, open: open}).run() // exits when the stream ends
+	go (&streamReader{server: s, transport: t, stream: stream, status: writer}).run() // exits when the stream ends
 	runtime.Goexit()
 	return nil
 }
 
 // statusWriter is the method that gRPC calls to end a stream after its handler returns.
-type ender interface{ WriteStatus(*status.Status) error }
+type statusWriter interface{ WriteStatus(*status.Status) error }
 
 // client returns the Conn registered on t, or nil.
 func (t *transport) client() *Conn {
@@ -96,35 +96,35 @@ func (t *transport) client() *Conn {
 }
 
 // streamReader receives the setup request and the acknowledgments on a client's stream.
-type reader struct {
+type streamReader struct {
 	server    *Server
 	transport *transport
 	stream    grpc.ServerStream
-	open      ender
+	status    statusWriter
 }
 
 // endStream ends the stream with status OK, which makes run return. It does not block.
-func (x *reader) end() { _ = x.open.WriteStatus(status.New(codes.OK, "")) } // fails only if the transport is closed
+func (x *streamReader) endStream() { _ = x.status.WriteStatus(status.New(codes.OK, "")) } // fails only if the transport is closed
 
-func (x *reader) run() {
-	x.read()
+func (x *streamReader) run() {
+	x.readLoop()
 	if c := x.transport.client(); c != nil {
-		c.leave(x.stream)
+		c.detachStream(x.stream)
 	}
-	x.end()
-	x.transport.readers.Add(-1)
+	x.endStream()
+	x.transport.streamCount.Add(-1)
 }
 
-func (x *reader) read() {
+func (x *streamReader) readLoop() {
 	for {
 		var p Payload
 		if err := x.stream.RecvMsg(&p); err != nil { // the stream or the transport has closed
 			return
 		}
 		if p.Type == typeSetup {
-			goOn := make(chan bool)
-			go func() { goOn <- x.setUp(&p) }() // avoids growing this long-lived goroutine's stack
-			if !<-goOn {
+			keepOpen := make(chan bool)
+			go func() { keepOpen <- x.handleSetup(&p) }() // avoids growing this long-lived goroutine's stack
+			if !<-keepOpen {
 				return
 			}
 			continue
@@ -134,62 +134,62 @@ func (x *reader) read() {
 			continue // ignore messages before the setup request
 		}
 		c.touch()
-		x.acknowledge(c, &p)
+		x.handleAck(c, &p)
 	}
 }
 
 // handleSetup registers the connection if it is not registered yet. It returns false if the stream
 // should end.
-func (x *reader) setUp(p *Payload) bool {
+func (x *streamReader) handleSetup(p *Payload) bool {
 	s := x.server
-	var r setup
-	if err := s.readSetup(p.Body, &r); err != nil {
+	var r setupRequest
+	if err := s.decodeSetup(p.Body, &r); err != nil {
 		s.o.Log.Debug("failed to decode connection setup request", "address", x.transport.remote.String(), "error", err)
 		return true
 	}
 	// Reject a naming client until naming is ready. The Go SDK restores its registrations and
 	// subscriptions only once, right after it connects.
 	early := r.Labels["module"] == moduleNaming && s.o.Off != middleware.Naming && !s.o.Naming.Ready()
-	if early || s.starting() != nil || s.stopping.Load() {
-		s.close(x.transport)
+	if early || s.checkStarted() != nil || s.stopping.Load() {
+		s.closeAfterGrace(x.transport)
 		return false
 	}
 	c := x.transport.client()
 	if c == nil {
 		if c = x.newConn(p, &r); !s.register(c) {
-			s.close(x.transport)
+			s.closeAfterGrace(x.transport)
 			return false
 		}
 	}
 	c.touch()
 	if r.Abilities != nil {
-		x.tellAbilities(c)
+		x.sendAbilities(c)
 	}
 	return true
 }
 
 // sendAbilities sends the server's ability table. An SDK that sent its own table drops the
 // connection if it does not receive one.
-func (x *reader) tellAbilities(c *Conn) {
-	body := `{"headers":{},"abilityTable":` + x.server.abilities(c) + `,"module":"internal"}`
+func (x *streamReader) sendAbilities(c *Conn) {
+	body := `{"headers":{},"abilityTable":` + x.server.abilityTable(c) + `,"module":"internal"}`
 	ack := &Payload{Type: typeSetupAck, ClientIP: x.server.o.Self, Body: []byte(body)}
-	c.sending.Lock()
-	defer c.sending.Unlock()
+	c.sendMu.Lock()
+	defer c.sendMu.Unlock()
 	if err := x.stream.SendMsg(ack); err != nil {
 		x.server.o.Log.Debug("failed to send server abilities to client", "connection", c.ID, "error", err)
 	}
 }
 
-func (x *reader) newConn(p *Payload, r *setup) *Conn {
+func (x *streamReader) newConn(p *Payload, r *setupRequest) *Conn {
 	c := &Conn{
-		ID: x.transport.id, Remote: x.transport.remote.String(), ClientIP: bounded(p.ClientIP),
-		Version: bounded(string(r.Version)), Tenant: bounded(string(r.Tenant)), Labels: map[string]string{}, Created: time.Now(),
-		server: x.server, transport: x.transport, stream: x.stream, end: x.end,
+		ID: x.transport.id, Remote: x.transport.remote.String(), ClientIP: truncate(p.ClientIP),
+		Version: truncate(string(r.Version)), Tenant: truncate(string(r.Tenant)), Labels: map[string]string{}, Created: time.Now(),
+		server: x.server, transport: x.transport, stream: x.stream, endStream: x.endStream,
 	}
-	c.v3 = r.v3()
+	c.v3 = r.isV3()
 	for k, v := range r.Labels {
 		if len(c.Labels) < maxLabels {
-			c.Labels[bounded(k)] = bounded(string(v))
+			c.Labels[truncate(k)] = truncate(string(v))
 		}
 	}
 	c.viewer = config.Viewer{IP: c.ClientIP, Labels: config.LabelsOf(c.Labels, c.Version)}
@@ -199,18 +199,18 @@ func (x *reader) newConn(p *Payload, r *setup) *Conn {
 	return c
 }
 
-func bounded(s string) string { return s[:min(len(s), maxLabel)] }
+func truncate(s string) string { return s[:min(len(s), maxLabelBytes)] }
 
 // handleAck completes the push that p acknowledges, and ignores any other message. It disregards
 // p.Type because SDKs mix up the response types.
-func (x *reader) acknowledge(c *Conn, p *Payload) {
-	var a ack
-	if err := x.server.readAck(p.Body, &a); err != nil || a.RequestID == "" {
+func (x *streamReader) handleAck(c *Conn, p *Payload) {
+	var a pushAck
+	if err := x.server.decodeAck(p.Body, &a); err != nil || a.RequestID == "" {
 		return
 	}
 	var err error
 	if a.ResultCode != nil && *a.ResultCode != codeOK {
-		err = errRefused
+		err = errRejected
 	}
-	c.settle(string(a.RequestID), err)
+	c.completePush(string(a.RequestID), err)
 }

@@ -20,9 +20,9 @@ type Type struct {
 	Access middleware.Access // class Public requires no authentication
 	Failed any               // extra response fields for a rejected request
 
-	parse  func(body []byte) (Request, error)
-	do     func(context.Context, *Call, Request) (any, error)
-	served func() prometheus.Observer
+	parse           func(body []byte) (Request, error)
+	handler         func(context.Context, *Call, Request) (any, error)
+	successObserver func() prometheus.Observer
 }
 
 // Request is a decoded request body.
@@ -30,7 +30,7 @@ type Request interface {
 	// head returns the fields common to all requests.
 	head() *Head
 	// validate checks names and lengths against the Nacos limits.
-	check(l *limits) error
+	validate(l *limits) error
 	// resource returns the resource that the request accesses, for the permission check.
 	resource() auth.Resource
 }
@@ -42,12 +42,12 @@ type Head struct {
 }
 
 func (h *Head) head() *Head           { return h }
-func (*Head) check(*limits) error     { return nil }
+func (*Head) validate(*limits) error  { return nil }
 func (*Head) resource() auth.Resource { return auth.Resource{} }
 
 // limits holds the configurable limits for Request.validate.
 type limits struct {
-	metadata int // characters per instance
+	maxMetadata int // characters per instance
 }
 
 // Call holds the state of one request while it is handled.
@@ -91,15 +91,15 @@ func Handle[R any, P interface {
 	Request
 }](t Type, do func(context.Context, *Call, P) (any, error),
 ) Type {
-	decode := decoder[R]()
+	decode := newDecoder[R]()
 	t.parse = func(body []byte) (Request, error) {
 		r := new(R)
 		return P(r), decode(body, r)
 	}
-	t.do = func(ctx context.Context, c *Call, r Request) (any, error) {
+	t.handler = func(ctx context.Context, c *Call, r Request) (any, error) {
 		p, ok := r.(P)
 		if !ok {
-			return nil, errBody
+			return nil, errInvalidBody
 		}
 		return do(ctx, c, p)
 	}
@@ -112,7 +112,7 @@ func (t *Type) Check() error {
 	switch {
 	case a.Class != middleware.Public && (a.Class == 0 || a.Action == 0 || a.Resource == ""):
 		return fmt.Errorf("%s: %w", t.Name, middleware.ErrNoAccess)
-	case t.Name == "", t.Answer == "", t.do == nil, t.parse == nil:
+	case t.Name == "", t.Answer == "", t.handler == nil, t.parse == nil:
 		return fmt.Errorf("%s: missing response type or handler", t.Name)
 	}
 	return nil
@@ -120,7 +120,7 @@ func (t *Type) Check() error {
 
 // peerOnlyTypes holds the request types that Nacos servers send to each other. Pharos nodes use
 // their own protocol, so these are always rejected.
-var peerOnly = map[string]bool{ //nolint:gochecknoglobals // read-only table
+var peerOnlyTypes = map[string]bool{ //nolint:gochecknoglobals // read-only table
 	"DistroDataRequest":              true,
 	"MemberReportRequest":            true,
 	"ServerReloadRequest":            true,

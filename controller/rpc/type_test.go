@@ -38,7 +38,7 @@ func TestEveryTypeDeclaresItsAccess(t *testing.T) {
 }
 
 // New must reject a type that has no access rule, is incomplete or is a duplicate.
-func TestTypeWithoutAccessIsRefused(t *testing.T) {
+func TestNewRejectsInvalidTypes(t *testing.T) {
 	do := func(context.Context, *rpc.Call, *rpc.Head) (any, error) { return nil, nil }
 	client := middleware.Access{Class: middleware.Client, Action: middleware.Read, Resource: middleware.NamingResource}
 	for name, row := range map[string]rpc.Type{

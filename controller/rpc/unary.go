@@ -20,17 +20,17 @@ import (
 const typeServerCheck = "ServerCheckRequest"
 
 // unknownType stands in for an unregistered request type.
-var noType = Type{Name: "unknown", Answer: typeError} //nolint:gochecknoglobals // read-only
+var unknownType = Type{Name: "unknown", Answer: typeError} //nolint:gochecknoglobals // read-only
 
 // serveUnary is the gRPC handler for Request/request. Once the payload is decoded the gRPC status
 // is always OK, and errors are reported in the response payload.
-func (s *Server) unary(_ any, ctx context.Context, dec func(any) error, _ grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // gRPC dictates the parameter order
+func (s *Server) serveUnary(_ any, ctx context.Context, dec func(any) error, _ grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // gRPC dictates the parameter order
 	reserveStack(0)
 	c := &Call{payload: new(Payload)}
 	if err := dec(c.payload); err != nil {
 		return nil, err
 	}
-	return s.answer(ctx, c), nil
+	return s.handleRequest(ctx, c), nil
 }
 
 // reserveStack grows a call's new goroutine to 8 KB of stack while the stack is shallow and cheap
@@ -44,46 +44,46 @@ func reserveStack(i int) byte {
 
 // handleRequest dispatches a request and returns the encoded response. It also recovers from
 // panics, logs failures and records metrics.
-func (s *Server) answer(ctx context.Context, c *Call) (out mem.BufferSlice) {
-	began := time.Now()
+func (s *Server) handleRequest(ctx context.Context, c *Call) (out mem.BufferSlice) {
+	start := time.Now()
 	t := s.types[c.payload.Type]
 	if t == nil {
-		t = &noType
+		t = &unknownType
 	}
 	var err error
 	defer func() {
 		if v := recover(); v != nil {
 			s.o.Log.Error("gRPC handler panicked", "type", t.Name, "panic", v)
-			err = fault(codeInternal, "internal error")
-			out = t.failure(err)
+			err = newThrownError(codeInternal, "internal error")
+			out = t.encodeError(err)
 		}
-		took := time.Since(began)
-		s.o.Metrics.observe(t, err, took)
-		s.o.Requests.Count(statusOf(err), took)
+		elapsed := time.Since(start)
+		s.o.Metrics.observe(t, err, elapsed)
+		s.o.Requests.Count(httpStatus(err), elapsed)
 	}()
 	var v any
-	if v, err = s.call(ctx, t, c); err != nil {
+	if v, err = s.dispatch(ctx, t, c); err != nil {
 		if x, ok := errors.AsType[*service.Error](err); ok && x.Err != nil {
 			s.o.Log.Warn("gRPC request failed", "type", t.Name, "error", err)
-		} else if statusOf(err) == codeInternal {
+		} else if httpStatus(err) == codeInternal {
 			s.o.Log.Debug("gRPC request failed", "type", t.Name, "error", err)
 		}
 	}
-	return t.reply(v, err)
+	return t.encodeResponse(v, err)
 }
 
 // dispatch runs the connection checks, decodes the request and calls its handler. The checks follow
 // the Nacos order, so a request with several problems gets the same error as from Nacos.
-func (s *Server) call(ctx context.Context, t *Type, c *Call) (any, error) {
+func (s *Server) dispatch(ctx context.Context, t *Type, c *Call) (any, error) {
 	p := c.payload
-	if peerOnly[p.Type] {
-		return nil, fault(codeBad, " invoke "+p.Type+" from sdk is forbidden")
+	if peerOnlyTypes[p.Type] {
+		return nil, newThrownError(codeInvalidRequest, " invoke "+p.Type+" from sdk is forbidden")
 	}
-	if err := s.starting(); err != nil {
+	if err := s.checkStarted(); err != nil {
 		return nil, err
 	}
-	if t == &noType {
-		return nil, unserved(p.Type)
+	if t == &unknownType {
+		return nil, noHandlerError(p.Type)
 	}
 	tr := transportOf(ctx)
 	if tr == nil {
@@ -91,10 +91,10 @@ func (s *Server) call(ctx context.Context, t *Type, c *Call) (any, error) {
 	}
 	c.Type, c.Conn = t, tr.client()
 	if t.Name == typeServerCheck { // precedes setup, and its body is ignored
-		return serverCheck(tr)
+		return handleServerCheck(tr)
 	}
 	if c.Conn == nil {
-		return nil, unregistered(ctx, t, tr)
+		return nil, unregisteredError(ctx, t, tr)
 	}
 	var err error
 	if c.request, err = t.parse(p.Body); err != nil {
@@ -102,49 +102,49 @@ func (s *Server) call(ctx context.Context, t *Type, c *Call) (any, error) {
 	}
 	c.Conn.touch()
 	if s.o.Observer.On() {
-		return s.observed(ctx, c)
+		return s.invokeTraced(ctx, c)
 	}
-	return s.guarded(ctx, c)
+	return s.invoke(ctx, c)
 }
 
 // invokeTraced wraps invoke with a trace span and the slow request log.
-func (s *Server) observed(ctx context.Context, c *Call) (any, error) {
-	ctx, end := s.o.Observer.Call(ctx, c.about(c.request.resource()))
-	v, err := s.guarded(ctx, c)
-	end(c.User, statusOf(err))
+func (s *Server) invokeTraced(ctx context.Context, c *Call) (any, error) {
+	ctx, end := s.o.Observer.Call(ctx, c.guardCall(c.request.resource()))
+	v, err := s.invoke(ctx, c)
+	end(c.User, httpStatus(err))
 	return v, err
 }
 
 // invoke validates the request, authorizes the caller, runs the handler and writes the audit log.
-func (s *Server) guarded(ctx context.Context, c *Call) (v any, err error) {
+func (s *Server) invoke(ctx context.Context, c *Call) (v any, err error) {
 	t := c.Type
 	if !s.o.NoParamCheck {
-		if err := c.request.check(&s.limits); err != nil {
-			return nil, &RefusalError{Code: codeParam, Msg: "Param check invalid:" + err.Error(), Fields: t.Failed}
+		if err := c.request.validate(&s.limits); err != nil {
+			return nil, &RefusalError{Code: codeInvalidParam, Msg: "Param check invalid:" + err.Error(), Fields: t.Failed}
 		}
 	}
 	if t.Access.Class != middleware.Public {
-		defer func() { s.record(c, err) }()
+		defer func() { s.writeAudit(c, err) }()
 		if !t.Access.Each {
-			if err = c.admit(ctx, s.o.Guard, c.request.resource()); err != nil {
-				return nil, forbidden(t, err)
+			if err = c.authorize(ctx, s.o.Guard, c.request.resource()); err != nil {
+				return nil, toForbidden(t, err)
 			}
 		}
 	}
-	if err := s.awake(t); err != nil {
+	if err := s.checkModuleReady(t); err != nil {
 		return nil, err
 	}
-	return t.do(ctx, c, c.request)
+	return t.handler(ctx, c, c.request)
 }
 
 // authorize returns an error unless the caller may perform the request's action on r.
-func (c *Call) admit(ctx context.Context, g *middleware.Guard, r auth.Resource) error {
-	return c.admitAs(ctx, g, c.about(r))
+func (c *Call) authorize(ctx context.Context, g *middleware.Guard, r auth.Resource) error {
+	return c.authorizeCall(ctx, g, c.guardCall(r))
 }
 
 // authorizeCall is like authorize for a call built by guardCall. It sets c.User, and records the
 // named token that was used.
-func (c *Call) admitAs(ctx context.Context, g *middleware.Guard, call *middleware.Call) (err error) {
+func (c *Call) authorizeCall(ctx context.Context, g *middleware.Guard, call *middleware.Call) (err error) {
 	if c.User, err = g.Admit(ctx, call); err == nil {
 		c.Conn.tokens.Add(call.Named)
 	}
@@ -160,13 +160,13 @@ func (c *Call) trackUser() {
 }
 
 // guardCall describes c and the resource r for the middleware.
-func (c *Call) about(r auth.Resource) *middleware.Call {
+func (c *Call) guardCall(r auth.Resource) *middleware.Call {
 	return &middleware.Call{Name: c.Type.Name, Access: &c.Type.Access, Resource: r, Header: c.Header, Remote: c.Conn.Remote}
 }
 
 // toForbidden converts an authorization error to a RefusalError with code 403. Receiving it in the
 // request's own response type makes Java clients log in again.
-func forbidden(t *Type, err error) error {
+func toForbidden(t *Type, err error) error {
 	p, ok := errors.AsType[*middleware.PageError](err)
 	if !ok {
 		return err
@@ -175,7 +175,7 @@ func forbidden(t *Type, err error) error {
 }
 
 // checkModuleReady returns errStarting if t's module is not ready yet.
-func (s *Server) awake(t *Type) error {
+func (s *Server) checkModuleReady(t *Type) error {
 	switch {
 	case t.Module == middleware.Naming && !s.o.Naming.Ready(),
 		t.Module == middleware.Config && s.o.Ready != nil && s.o.Ready() != nil:
@@ -186,7 +186,7 @@ func (s *Server) awake(t *Type) error {
 }
 
 // writeAudit records config writes and denied requests in the audit log. It ignores other requests.
-func (s *Server) record(c *Call, err error) {
+func (s *Server) writeAudit(c *Call, err error) {
 	a := c.Type.Access
 	r, ok := errors.AsType[*RefusalError](err)
 	denied := ok && r.Code == codeForbidden
@@ -197,13 +197,13 @@ func (s *Server) record(c *Call, err error) {
 	rec := audit.Record{
 		Time: time.Now(), User: c.User, Address: hostOf(c.Conn.Remote), Outcome: audit.Done,
 		Method: "GRPC", Path: c.Type.Name, Resource: a.Resource, Before: c.Before, After: c.After,
-		Params: map[string]string{"namespace": bounded(res.Namespace), "group": bounded(res.Group), "name": bounded(res.Name)},
+		Params: map[string]string{"namespace": truncate(res.Namespace), "group": truncate(res.Group), "name": truncate(res.Name)},
 	}
 	switch {
 	case denied:
 		rec.Outcome, rec.Error = audit.Denied, r.Msg
 	case err != nil:
-		rec.Outcome, rec.Error = audit.Failed, "error "+strconv.Itoa(statusOf(err))
+		rec.Outcome, rec.Error = audit.Failed, "error "+strconv.Itoa(httpStatus(err))
 		if ok {
 			rec.Error = r.Msg
 		}
@@ -219,14 +219,14 @@ func (s *Server) record(c *Call, err error) {
 // check response as success, so they would never reconnect after a server restart. They get code
 // 500 instead. The Python SDK is recognized by its user agent, and the Go SDK by repeating the
 // health check.
-func unregistered(ctx context.Context, t *Type, over *transport) error {
+func unregisteredError(ctx context.Context, t *Type, tr *transport) error {
 	if t.Name != "HealthCheckRequest" {
 		return errUnregistered
 	}
 	now, agent := time.Now().UnixMilli(), metadata.ValueFromIncomingContext(ctx, "user-agent")
-	over.refused.CompareAndSwap(0, now)
-	if now-over.refused.Load() > resetWait.Milliseconds() || len(agent) > 0 && strings.HasPrefix(agent[0], "grpc-python-asyncio") {
-		return fault(codeInternal, "Connection is unregistered.")
+	tr.firstEarlyCheck.CompareAndSwap(0, now)
+	if now-tr.firstEarlyCheck.Load() > resetTimeout.Milliseconds() || len(agent) > 0 && strings.HasPrefix(agent[0], "grpc-python-asyncio") {
+		return newThrownError(codeInternal, "Connection is unregistered.")
 	}
 	return errUnregistered
 }

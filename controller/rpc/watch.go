@@ -8,8 +8,8 @@ import (
 )
 
 // monitor checks all connections periodically until ctx is canceled or the server fails.
-func (s *Server) watch(ctx context.Context, failed <-chan error) error {
-	tick := time.NewTicker(watchEvery)
+func (s *Server) monitor(ctx context.Context, failed <-chan error) error {
+	tick := time.NewTicker(monitorInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -19,7 +19,7 @@ func (s *Server) watch(ctx context.Context, failed <-chan error) error {
 			return err
 		case now := <-tick.C:
 			for _, c := range s.snapshot() {
-				s.look(c, now)
+				s.checkConn(c, now)
 			}
 		}
 	}
@@ -38,44 +38,44 @@ func (s *Server) snapshot() []*Conn {
 
 // checkConn expires c's overdue pushes and probes the client if it is idle. It disconnects a client
 // that does not respond, has stopped reading, or whose named token or user no longer exists.
-func (s *Server) look(c *Conn, now time.Time) {
-	for _, p := range c.late(now) {
+func (s *Server) checkConn(c *Conn, now time.Time) {
+	for _, p := range c.popExpired(now) {
 		p.Done(errNoAck)
 	}
 	ms := now.UnixMilli()
-	if since := c.blocked.Load(); since != 0 && ms-since > stuck.Milliseconds() {
+	if since := c.blockedSince.Load(); since != 0 && ms-since > writeTimeout.Milliseconds() {
 		s.o.Log.Info("disconnecting client that stopped reading messages", "connection", c.ID)
-		s.unregister(c)
+		s.disconnect(c)
 		return
 	}
 	if c.tokens.Revoked(s.o.Guard.Holds) || c.users.Revoked(s.o.Guard.UserExists) {
 		s.o.Log.Info("disconnecting client whose token or user no longer exists", "connection", c.ID)
-		s.unregister(c)
+		s.disconnect(c)
 		return
 	}
-	active := c.active.Load()
-	if active != c.passed { // reported here to keep it off the request path
-		c.passed = active
+	active := c.lastActive.Load()
+	if active != c.reportedActive { // reported here to keep it off the request path
+		c.reportedActive = active
 		s.o.Naming.Alive(c.ID, active)
 	}
-	silent := time.Duration(ms-active) * time.Millisecond
+	idle := time.Duration(ms-active) * time.Millisecond
 	switch {
-	case silent < idle:
-	case silent >= idle+2*detection && c.asked.Load(): // the probe itself could not be sent
-		s.unregister(c)
-	case c.asked.CompareAndSwap(false, true):
-		go c.Push("ClientDetectionRequest", Raw(`,"module":"internal"`), detection, func(err error) { // returns no later than when the connection closes
+	case idle < idleTimeout:
+	case idle >= idleTimeout+2*probeTimeout && c.probing.Load(): // the probe itself could not be sent
+		s.disconnect(c)
+	case c.probing.CompareAndSwap(false, true):
+		go c.Push("ClientDetectionRequest", Raw(`,"module":"internal"`), probeTimeout, func(err error) { // returns no later than when the connection closes
 			if err == nil {
 				c.touch()
-				c.asked.Store(false)
+				c.probing.Store(false)
 				return
 			}
-			if time.Now().UnixMilli()-c.active.Load() < idle.Milliseconds() { // the client has been active since the probe
-				c.asked.Store(false)
+			if time.Now().UnixMilli()-c.lastActive.Load() < idleTimeout.Milliseconds() { // the client has been active since the probe
+				c.probing.Store(false)
 				return
 			}
 			s.o.Log.Info("disconnecting unresponsive client", "connection", c.ID)
-			s.unregister(c)
+			s.disconnect(c)
 		})
 	}
 }
@@ -83,7 +83,7 @@ func (s *Server) look(c *Conn, now time.Time) {
 // Reset asks the client to reconnect to another server. The client prefers the ip:port in to if it
 // knows that server, and otherwise picks any. Reset blocks while the connection is not writable.
 func (c *Conn) Reset(to string) {
-	c.reset.Store(time.Now().UnixMilli())
+	c.resetAt.Store(time.Now().UnixMilli())
 	fields := Raw(nil)
 	if host, port, err := net.SplitHostPort(to); err == nil {
 		fields = appendString(append(fields, `,"serverIp":`...), host)
@@ -91,11 +91,11 @@ func (c *Conn) Reset(to string) {
 		fields = appendString(append(fields, `,"connectionId":`...), c.ID)
 	}
 	fields = append(fields, `,"module":"internal"`...)
-	c.Push("ConnectResetRequest", fields, resetWait, func(error) {}) // a client that ignores it stays connected
+	c.Push("ConnectResetRequest", fields, resetTimeout, func(error) {}) // a client that ignores it stays connected
 }
 
 // encodePush encodes a push payload. seq becomes the requestId that the acknowledgment echoes.
-func packed(kind, self string, seq int64, fields []byte) []byte {
+func encodePush(kind, self string, seq int64, fields []byte) []byte {
 	body := make([]byte, 0, len(fields)+64)
 	body = append(body, `{"headers":{},"requestId":"`...)
 	body = strconv.AppendInt(body, seq, 10)

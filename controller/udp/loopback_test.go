@@ -19,11 +19,11 @@ import (
 func TestOverLoopback(t *testing.T) {
 	const subscribers = 300
 	stats := &push.Stats{}
-	s := udp.New(stats, onLoopback(t), slog.New(slog.DiscardHandler))
+	s := udp.New(stats, loopbackRule(t), slog.New(slog.DiscardHandler))
 	got := make(chan packet, subscribers)
 	subs := make([]push.Subscriber, subscribers)
 	for i := range subs {
-		subs[i] = push.Subscriber{ID: subscriber(t, got) + "#true"}
+		subs[i] = push.Subscriber{ID: startSubscriber(t, got) + "#true"}
 	}
 	topic := push.Topic{Namespace: "public", Group: "G", Service: "s"}
 	hub := push.New(push.Options{
@@ -64,7 +64,7 @@ func TestOverLoopback(t *testing.T) {
 
 // startSubscriber imitates an SDK that acknowledges each push and forwards it to got. It returns
 // the SDK's address.
-func subscriber(tb testing.TB, got chan<- packet) string {
+func startSubscriber(tb testing.TB, got chan<- packet) string {
 	tb.Helper()
 	c, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -78,7 +78,7 @@ func subscriber(tb testing.TB, got chan<- packet) string {
 			if err != nil {
 				return
 			}
-			p := read(tb, buf[:n])
+			p := decodePacket(tb, buf[:n])
 			ack := fmt.Appendf(nil, `{"type": "push-ack", "lastRefTime":"%d", "data":""}`, p.LastRefTime)
 			_, _ = c.WriteToUDPAddrPort(ack, from)
 			got <- p
@@ -93,7 +93,7 @@ func BenchmarkFanOut(b *testing.B) {
 	b.ReportAllocs()
 	const subscribers = 1000
 	stats := &push.Stats{}
-	s := udp.New(stats, onLoopback(b), slog.New(slog.DiscardHandler))
+	s := udp.New(stats, loopbackRule(b), slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(b.Context())
 	conn, err := udp.Listen(ctx, "127.0.0.1")
 	if err != nil {

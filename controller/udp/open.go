@@ -8,17 +8,17 @@ import (
 )
 
 // pendingPush is a datagram that was sent but not yet acknowledged.
-type entry struct {
-	peer   *peer
-	seq    int64
-	about  push.Message
-	packet []byte
-	sent   time.Time // time of the first send
-	due    time.Time // when to resend it or give up
-	stale  bool      // a newer push with the same key was sent
+type pendingPush struct {
+	peer       *peer
+	seq        int64
+	msg        push.Message
+	packet     []byte
+	sent       time.Time // time of the first send
+	deadline   time.Time // when to resend it or give up
+	superseded bool      // a newer push with the same key was sent
 
-	line       *line // the queue that holds it, or nil
-	prev, next *entry
+	queue      *timeoutQueue // the queue that holds it, or nil
+	prev, next *pendingPush
 }
 
 // ackID matches an acknowledgment to its datagram.
@@ -29,13 +29,13 @@ type ackID struct {
 
 // timeoutQueue is a linked FIFO of pending pushes. They all have the same timeout, so the first one
 // expires first. Any element can be removed in constant time.
-type line struct {
-	wait        time.Duration
-	first, last *entry
+type timeoutQueue struct {
+	timeout     time.Duration
+	first, last *pendingPush
 }
 
-func (l *line) add(e *entry, now time.Time) {
-	e.line, e.due = l, now.Add(l.wait)
+func (l *timeoutQueue) add(e *pendingPush, now time.Time) {
+	e.queue, e.deadline = l, now.Add(l.timeout)
 	e.prev, e.next = l.last, nil
 	if l.last == nil {
 		l.first = e
@@ -45,7 +45,7 @@ func (l *line) add(e *entry, now time.Time) {
 	l.last = e
 }
 
-func (l *line) remove(e *entry) {
+func (l *timeoutQueue) remove(e *pendingPush) {
 	if e.prev == nil {
 		l.first = e.next
 	} else {
@@ -56,13 +56,13 @@ func (l *line) remove(e *entry) {
 	} else {
 		e.next.prev = e.prev
 	}
-	e.line, e.prev, e.next = nil, nil, nil
+	e.queue, e.prev, e.next = nil, nil, nil
 }
 
 // popExpired removes and returns the first push if it has expired, and returns nil otherwise.
-func (l *line) pop(now time.Time) *entry {
+func (l *timeoutQueue) popExpired(now time.Time) *pendingPush {
 	e := l.first
-	if e == nil || e.due.After(now) {
+	if e == nil || e.deadline.After(now) {
 		return nil
 	}
 	l.remove(e)

@@ -12,31 +12,31 @@ import (
 
 const (
 	// minCompressSize is the size in bytes at which a datagram is gzipped.
-	compressFrom = 1024
+	minCompressSize = 1024
 	// maxDatagramSize is the largest UDP payload over IPv4. It fits the 64 KiB buffer of the SDKs.
-	maxDatagram = 65_507
+	maxDatagramSize = 65_507
 	// maxAckSize limits an acknowledgment. Real ones are about 70 bytes.
-	maxAck = 1024
+	maxAckSize = 1024
 )
 
 // encoder encodes datagrams. It pools gzip writers because each needs 800 KB.
-type packer struct{ compressors sync.Pool }
+type encoder struct{ compressors sync.Pool }
 
 // encode returns the datagram for c, compressed if it is large.
-func (p *packer) pack(c *push.Content) []byte {
+func (p *encoder) encode(c *push.Content) []byte {
 	b := make([]byte, 0, len(c.Body)+len(c.Body)/8+64)
 	b = append(b, `{"type":"dom","data":"`...)
 	b = appendEscaped(b, c.Body)
 	b = append(b, `","lastRefTime":`...)
 	b = strconv.AppendInt(b, c.Seq, 10)
 	b = append(b, '}')
-	if len(b) < compressFrom {
+	if len(b) < minCompressSize {
 		return b
 	}
 	return p.compress(b)
 }
 
-func (p *packer) compress(b []byte) []byte {
+func (p *encoder) compress(b []byte) []byte {
 	var out bytes.Buffer
 	out.Grow(len(b) / 4)
 	w, ok := p.compressors.Get().(*gzip.Writer)
@@ -69,7 +69,7 @@ func appendEscaped(b, text []byte) []byte {
 // ParseAck parses an acknowledgment and returns its lastRefTime, which may be a JSON number or
 // string. ok is false if b is not an acknowledgment.
 func ParseAck(b []byte) (seq int64, ok bool) {
-	if len(b) > maxAck {
+	if len(b) > maxAckSize {
 		return 0, false
 	}
 	var ack struct {

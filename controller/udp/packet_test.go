@@ -67,7 +67,7 @@ type packet struct {
 	zipped      bool
 }
 
-func read(tb testing.TB, b []byte) packet {
+func decodePacket(tb testing.TB, b []byte) packet {
 	tb.Helper()
 	var p packet
 	if len(b) > 1 && b[0] == 0x1f && b[1] == 0x8b {

@@ -12,13 +12,13 @@ import (
 
 // peer is one UDP subscriber. Its mutable fields are guarded by Server.mu.
 type peer struct {
-	server  *Server
-	id      string
-	addr    netip.AddrPort
-	refused bool // the egress rule forbids its address
+	server *Server
+	id     string
+	addr   netip.AddrPort
+	denied bool // the egress rule forbids its address
 
-	notified time.Time // time of the last push
-	open     []*entry  // unacknowledged pushes, oldest first
+	lastPush time.Time      // time of the last push
+	pending  []*pendingPush // unacknowledged pushes, oldest first
 }
 
 var _ push.Conn = (*peer)(nil)
@@ -27,17 +27,17 @@ var _ push.Conn = (*peer)(nil)
 // sent counts as failed but returns no error; the SDK gets the change with its next poll.
 func (p *peer) Send(m push.Message) error {
 	s := p.server
-	if p.refused {
+	if p.denied {
 		s.stats.Failed()
 		return nil
 	}
-	packet := m.Wire(s.pack.pack)
-	if len(packet) > maxDatagram {
+	packet := m.Wire(s.encoder.encode)
+	if len(packet) > maxDatagramSize {
 		s.stats.Failed()
 		s.log.Debug("push is too large for a UDP datagram", "to", p.addr, "bytes", len(packet))
 		return nil
 	}
-	e, dropped := p.expect(m, packet)
+	e, dropped := p.addPending(m, packet)
 	if dropped {
 		s.stats.Failed()
 	}
@@ -46,12 +46,12 @@ func (p *peer) Send(m push.Message) error {
 		return nil
 	}
 	s.mu.Lock()
-	waiting := s.open[ackID{p.addr, e.seq}] == e
+	waiting := s.pending[ackID{p.addr, e.seq}] == e
 	if waiting {
-		s.forget(e)
+		s.removePending(e)
 	}
 	s.mu.Unlock()
-	if noWay := (*net.AddrError)(nil); errors.As(err, &noWay) {
+	if addrErr := (*net.AddrError)(nil); errors.As(err, &addrErr) {
 		s.stats.Failed() // this socket can never reach the address
 		return nil
 	}
@@ -60,35 +60,35 @@ func (p *peer) Send(m push.Message) error {
 
 // addPending registers m before it is sent, so that its acknowledgment cannot arrive first. dropped
 // reports whether the oldest pending push was evicted to make room.
-func (p *peer) expect(m push.Message, packet []byte) (e *entry, dropped bool) {
+func (p *peer) addPending(m push.Message, packet []byte) (e *pendingPush, dropped bool) {
 	s := p.server
 	now := time.Now()
-	e = &entry{peer: p, seq: m.Seq, about: m, packet: packet, sent: now}
+	e = &pendingPush{peer: p, seq: m.Seq, msg: m, packet: packet, sent: now}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	p.notified = now
-	if len(p.open) == maxOpen {
-		s.forget(p.open[0])
+	p.lastPush = now
+	if len(p.pending) == maxPending {
+		s.removePending(p.pending[0])
 		dropped = true
 	}
-	for _, old := range p.open {
-		old.stale = old.stale || old.about.Key == m.Key
+	for _, old := range p.pending {
+		old.superseded = old.superseded || old.msg.Key == m.Key
 	}
-	p.open = append(p.open, e)
-	s.open[ackID{p.addr, e.seq}] = e
-	if s.second.first == nil {
+	p.pending = append(p.pending, e)
+	s.pending[ackID{p.addr, e.seq}] = e
+	if s.firstTry.first == nil {
 		select {
-		case s.kick <- struct{}{}:
+		case s.wake <- struct{}{}:
 		default:
 		}
 	}
-	s.second.add(e, now)
+	s.firstTry.add(e, now)
 	return e, dropped
 }
 
-func (p *peer) remove(e *entry) {
-	if i := slices.Index(p.open, e); i >= 0 {
-		p.open = slices.Delete(p.open, i, i+1)
+func (p *peer) remove(e *pendingPush) {
+	if i := slices.Index(p.pending, e); i >= 0 {
+		p.pending = slices.Delete(p.pending, i, i+1)
 	}
 }
 

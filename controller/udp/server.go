@@ -20,12 +20,12 @@ import (
 // Timeouts and limits for UDP pushes. The protocol's timing matches Nacos 1.x.
 const (
 	// ackTimeout is how long to wait for an acknowledgment after each of the two attempts.
-	ackWait = 10 * time.Second
+	ackTimeout = 10 * time.Second
 	// maxPending limits the unacknowledged datagrams per subscriber. Beyond it, the oldest is
 	// dropped.
-	maxOpen = 256
+	maxPending = 256
 	// peerIdleTimeout is how long a subscriber is kept without pushes. The next push recreates it.
-	idle = time.Minute
+	peerIdleTimeout = time.Minute
 )
 
 // errNotServing is returned for a push before Serve is called.
@@ -59,34 +59,34 @@ func Listen(ctx context.Context, bind string) (*net.UDPConn, error) {
 
 // Server sends datagrams to subscribers and tracks them until they are acknowledged.
 type Server struct {
-	stats *push.Stats
-	rule  egress.Rule
-	log   *slog.Logger
-	pack  packer
-	kick  chan struct{} // wakes runRetries when firstTry becomes nonempty
+	stats   *push.Stats
+	rule    egress.Rule
+	log     *slog.Logger
+	encoder encoder
+	wake    chan struct{} // wakes runRetries when firstTry becomes nonempty
 
-	mu     sync.Mutex // guards the following fields, and those of peer and pendingPush
-	conn   PacketConn // nil until Serve is called
-	peers  map[string]*peer
-	open   map[ackID]*entry
-	second line // pushes that were sent once
-	last   line // pushes that were resent
+	mu       sync.Mutex // guards the following fields, and those of peer and pendingPush
+	conn     PacketConn // nil until Serve is called
+	peers    map[string]*peer
+	pending  map[ackID]*pendingPush
+	firstTry timeoutQueue // pushes that were sent once
+	lastTry  timeoutQueue // pushes that were resent
 
-	refused time.Time // when a denied subscriber was last logged
+	deniedLoggedAt time.Time // when a denied subscriber was last logged
 }
 
 // New returns a Server that records its results in stats. Subscribers choose their own addresses,
 // so it sends only to addresses that rule allows.
 func New(stats *push.Stats, rule egress.Rule, log *slog.Logger) *Server {
 	return &Server{
-		stats:  stats,
-		rule:   rule,
-		log:    log,
-		kick:   make(chan struct{}, 1),
-		peers:  map[string]*peer{},
-		open:   map[ackID]*entry{},
-		second: line{wait: ackWait},
-		last:   line{wait: ackWait},
+		stats:    stats,
+		rule:     rule,
+		log:      log,
+		wake:     make(chan struct{}, 1),
+		peers:    map[string]*peer{},
+		pending:  map[ackID]*pendingPush{},
+		firstTry: timeoutQueue{timeout: ackTimeout},
+		lastTry:  timeoutQueue{timeout: ackTimeout},
 	}
 }
 
@@ -96,17 +96,17 @@ func (s *Server) Serve(ctx context.Context, c PacketConn) error {
 	s.conn = c
 	s.mu.Unlock()
 	var timers sync.WaitGroup
-	timers.Go(func() { s.watch(ctx) })
+	timers.Go(func() { s.runRetries(ctx) })
 	stop := context.AfterFunc(ctx, func() { _ = c.Close() })
 	defer stop()
-	err := s.receive(ctx, c)
+	err := s.readAcks(ctx, c)
 	timers.Wait()
 	return err
 }
 
 // readAcks reads acknowledgments until the socket is closed.
-func (s *Server) receive(ctx context.Context, c PacketConn) error {
-	buf := make([]byte, maxAck+1)
+func (s *Server) readAcks(ctx context.Context, c PacketConn) error {
+	buf := make([]byte, maxAckSize+1)
 	for {
 		n, addr, err := c.ReadFromUDPAddrPort(buf)
 		if ctx.Err() != nil {
@@ -120,50 +120,50 @@ func (s *Server) receive(ctx context.Context, c PacketConn) error {
 			continue
 		}
 		seq, ok := ParseAck(buf[:n])
-		if !ok || !s.acked(ackID{netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), seq}) {
+		if !ok || !s.handleAck(ackID{netip.AddrPortFrom(addr.Addr().Unmap(), addr.Port()), seq}) {
 			s.log.Debug("unexpected datagram", "from", addr, "bytes", n)
 		}
 	}
 }
 
-func (s *Server) acked(id ackID) bool {
+func (s *Server) handleAck(id ackID) bool {
 	s.mu.Lock()
-	e := s.open[id]
+	e := s.pending[id]
 	if e != nil {
-		s.forget(e)
+		s.removePending(e)
 	}
 	s.mu.Unlock()
 	if e == nil {
 		return false
 	}
 	s.stats.Acked(time.Since(e.sent))
-	e.about.Acked(e.peer.id)
+	e.msg.Acked(e.peer.id)
 	return true
 }
 
 // removePending stops tracking e. The caller must hold s.mu.
-func (s *Server) forget(e *entry) {
-	delete(s.open, ackID{e.peer.addr, e.seq})
+func (s *Server) removePending(e *pendingPush) {
+	delete(s.pending, ackID{e.peer.addr, e.seq})
 	e.peer.remove(e)
-	if e.line != nil {
-		e.line.remove(e)
+	if e.queue != nil {
+		e.queue.remove(e)
 	}
 }
 
 // runRetries resends or drops expired pushes and removes idle peers, until ctx is canceled.
-func (s *Server) watch(ctx context.Context) {
-	timer := time.NewTimer(idle)
+func (s *Server) runRetries(ctx context.Context) {
+	timer := time.NewTimer(peerIdleTimeout)
 	defer timer.Stop()
-	sweep := time.Now().Add(idle)
+	sweep := time.Now().Add(peerIdleTimeout)
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.kick:
+		case <-s.wake:
 		case <-timer.C:
 		}
-		again, lost := s.due(time.Now())
-		for _, e := range again {
+		resend, lost := s.expire(time.Now())
+		for _, e := range resend {
 			if err := s.write(e.packet, e.peer.addr); err != nil {
 				s.log.Debug("failed to resend UDP push", "to", e.peer.addr, "error", err)
 			}
@@ -172,50 +172,50 @@ func (s *Server) watch(ctx context.Context) {
 			s.stats.Failed()
 		}
 		if now := time.Now(); !now.Before(sweep) {
-			s.dropIdle(now)
-			sweep = now.Add(idle)
+			s.removeIdlePeers(now)
+			sweep = now.Add(peerIdleTimeout)
 		}
-		timer.Reset(max(0, time.Until(s.nextDue(sweep))))
+		timer.Reset(max(0, time.Until(s.nextDeadline(sweep))))
 	}
 }
 
 // expire returns the pushes to resend and the number that were dropped.
-func (s *Server) due(now time.Time) (again []*entry, lost int) {
+func (s *Server) expire(now time.Time) (resend []*pendingPush, lost int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for e := s.last.pop(now); e != nil; e = s.last.pop(now) {
-		s.forget(e)
+	for e := s.lastTry.popExpired(now); e != nil; e = s.lastTry.popExpired(now) {
+		s.removePending(e)
 		lost++
 	}
-	for e := s.second.pop(now); e != nil; e = s.second.pop(now) {
-		if e.stale {
-			s.forget(e) // superseded, so do not resend
+	for e := s.firstTry.popExpired(now); e != nil; e = s.firstTry.popExpired(now) {
+		if e.superseded {
+			s.removePending(e) // superseded, so do not resend
 			lost++
 			continue
 		}
-		s.last.add(e, now)
-		again = append(again, e)
+		s.lastTry.add(e, now)
+		resend = append(resend, e)
 	}
-	return again, lost
+	return resend, lost
 }
 
 // nextDeadline returns the earliest deadline of a pending push, or limit if that is earlier.
-func (s *Server) nextDue(limit time.Time) time.Time {
+func (s *Server) nextDeadline(limit time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, l := range []*line{&s.second, &s.last} {
-		if l.first != nil && l.first.due.Before(limit) {
-			limit = l.first.due
+	for _, l := range []*timeoutQueue{&s.firstTry, &s.lastTry} {
+		if l.first != nil && l.first.deadline.Before(limit) {
+			limit = l.first.deadline
 		}
 	}
 	return limit
 }
 
-func (s *Server) dropIdle(now time.Time) {
+func (s *Server) removeIdlePeers(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id, p := range s.peers {
-		if len(p.open) == 0 && now.Sub(p.notified) >= idle {
+		if len(p.pending) == 0 && now.Sub(p.lastPush) >= peerIdleTimeout {
 			delete(s.peers, id)
 		}
 	}
@@ -244,10 +244,10 @@ func (s *Server) Peer(id string) push.Conn {
 	if !ok {
 		return nil
 	}
-	p := &peer{server: s, id: id, addr: addr, notified: time.Now()}
+	p := &peer{server: s, id: id, addr: addr, lastPush: time.Now()}
 	if err := s.rule.Judge(addr.Addr()); err != nil {
-		p.refused = true
-		s.logRefused(p, err)
+		p.denied = true
+		s.logDenied(p, err)
 	}
 	s.peers[id] = p
 	return p
@@ -255,12 +255,12 @@ func (s *Server) Peer(id string) push.Conn {
 
 // logDenied logs why a subscriber gets no pushes. It logs at most once a minute, because any client
 // can name any address. The caller must hold s.mu.
-func (s *Server) logRefused(p *peer, why error) {
-	if p.notified.Sub(s.refused) < time.Minute {
+func (s *Server) logDenied(p *peer, reason error) {
+	if p.lastPush.Sub(s.deniedLoggedAt) < time.Minute {
 		return
 	}
-	s.refused = p.notified
-	s.log.Warn("cannot send UDP pushes to subscriber; it will get changes by polling", "to", p.addr, "error", why)
+	s.deniedLoggedAt = p.lastPush
+	s.log.Warn("cannot send UDP pushes to subscriber; it will get changes by polling", "to", p.addr, "error", reason)
 }
 
 // parseID parses a client ID of the form ip:port#true. Brackets around an IPv6 address are

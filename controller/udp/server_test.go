@@ -20,10 +20,10 @@ import (
 )
 
 // memConn is an in-memory PacketConn for fake time. It records writes, and the test injects reads.
-type wire struct {
-	in     chan datagram
-	closed chan struct{}
-	refuse error
+type memConn struct {
+	in       chan datagram
+	closed   chan struct{}
+	writeErr error
 
 	mu  sync.Mutex
 	out []datagram
@@ -35,9 +35,9 @@ type datagram struct {
 	at   time.Time
 }
 
-func newWire() *wire { return &wire{in: make(chan datagram), closed: make(chan struct{})} }
+func newMemConn() *memConn { return &memConn{in: make(chan datagram), closed: make(chan struct{})} }
 
-func (w *wire) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
+func (w *memConn) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	select {
 	case d := <-w.in:
 		return copy(b, d.b), d.addr, nil
@@ -46,19 +46,19 @@ func (w *wire) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	}
 }
 
-func (w *wire) WriteToUDPAddrPort(b []byte, addr netip.AddrPort) (int, error) {
+func (w *memConn) WriteToUDPAddrPort(b []byte, addr netip.AddrPort) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.refuse != nil {
-		return 0, w.refuse
+	if w.writeErr != nil {
+		return 0, w.writeErr
 	}
 	w.out = append(w.out, datagram{bytes.Clone(b), addr, time.Now()})
 	return len(b), nil
 }
 
-func (w *wire) Close() error { close(w.closed); return nil }
+func (w *memConn) Close() error { close(w.closed); return nil }
 
-func (w *wire) sent() []datagram {
+func (w *memConn) sent() []datagram {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	out := w.out
@@ -66,13 +66,13 @@ func (w *wire) sent() []datagram {
 	return out
 }
 
-func (w *wire) ack(addr netip.AddrPort, seq int64) {
+func (w *memConn) ack(addr netip.AddrPort, seq int64) {
 	w.in <- datagram{b: fmt.Appendf(nil, `{"type": "push-ack", "lastRefTime":"%d", "data":""}`, seq), addr: addr}
 	synctest.Wait()
 }
 
 // loopbackRule returns an egress rule that allows only loopback addresses.
-func onLoopback(tb testing.TB) egress.Rule {
+func loopbackRule(tb testing.TB) egress.Rule {
 	tb.Helper()
 	rule, err := egress.New([]string{egress.Loopback}, nil)
 	if err != nil {
@@ -82,12 +82,12 @@ func onLoopback(tb testing.TB) egress.Rule {
 }
 
 // withServer runs fn under fake time with a running server.
-func bubble(t *testing.T, fn func(s *udp.Server, w *wire, stats *push.Stats)) {
+func withServer(t *testing.T, fn func(s *udp.Server, w *memConn, stats *push.Stats)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		stats := &push.Stats{}
-		s := udp.New(stats, onLoopback(t), slog.New(slog.DiscardHandler))
-		w := newWire()
+		s := udp.New(stats, loopbackRule(t), slog.New(slog.DiscardHandler))
+		w := newMemConn()
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- s.Serve(ctx, w) }()
@@ -107,7 +107,7 @@ func message(key any, seq int64, body string) push.Message {
 const id = "127.0.0.1:55020#true"
 
 func TestAcknowledged(t *testing.T) {
-	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
+	withServer(t, func(s *udp.Server, w *memConn, stats *push.Stats) {
 		addr := netip.MustParseAddrPort("127.0.0.1:55020")
 		if err := s.Peer(id).Send(message("a", 42, `{"name":"G@@a"}`)); err != nil {
 			t.Fatal(err)
@@ -134,8 +134,8 @@ func TestAcknowledged(t *testing.T) {
 	})
 }
 
-func TestSentTwiceThenGivenUp(t *testing.T) {
-	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
+func TestResentOnceThenDropped(t *testing.T) {
+	withServer(t, func(s *udp.Server, w *memConn, stats *push.Stats) {
 		start := time.Now()
 		if err := s.Peer(id).Send(message("a", 1, "one")); err != nil {
 			t.Fatal(err)
@@ -157,8 +157,8 @@ func TestSentTwiceThenGivenUp(t *testing.T) {
 	})
 }
 
-func TestSecondOneAcknowledged(t *testing.T) {
-	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
+func TestRetryAcknowledged(t *testing.T) {
+	withServer(t, func(s *udp.Server, w *memConn, stats *push.Stats) {
 		if err := s.Peer(id).Send(message("a", 1, "one")); err != nil {
 			t.Fatal(err)
 		}
@@ -171,8 +171,8 @@ func TestSecondOneAcknowledged(t *testing.T) {
 	})
 }
 
-func TestOldNewsIsNotSentAgain(t *testing.T) {
-	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
+func TestSupersededPushIsNotResent(t *testing.T) {
+	withServer(t, func(s *udp.Server, w *memConn, stats *push.Stats) {
 		p := s.Peer(id)
 		for i, key := range []string{"a", "b", "a"} {
 			if err := p.Send(message(key, int64(i+1), fmt.Sprintf("news %d", i+1))); err != nil {
@@ -183,7 +183,7 @@ func TestOldNewsIsNotSentAgain(t *testing.T) {
 		w.sent()
 		faketime.Pass(time.Minute)
 		out := w.sent()
-		if len(out) != 2 || read(t, out[0].b).Data != "news 2" || read(t, out[1].b).Data != "news 3" {
+		if len(out) != 2 || decodePacket(t, out[0].b).Data != "news 2" || decodePacket(t, out[1].b).Data != "news 3" {
 			t.Errorf("sent again: %v, want the second and the third alone", out)
 		}
 		if c := stats.Read(false); c.Failed != 3 {
@@ -193,14 +193,14 @@ func TestOldNewsIsNotSentAgain(t *testing.T) {
 }
 
 func TestCompressedFrom1024(t *testing.T) {
-	bubble(t, func(s *udp.Server, w *wire, _ *push.Stats) {
+	withServer(t, func(s *udp.Server, w *memConn, _ *push.Stats) {
 		frame := len(`{"type":"dom","data":"","lastRefTime":7}`)
 		for n, zipped := range map[int]bool{1023 - frame: false, 1024 - frame: true, 100_000: true} {
 			body := string(bytes.Repeat([]byte{'x'}, n))
 			if err := s.Peer(id).Send(message("a", 7, body)); err != nil {
 				t.Fatal(err)
 			}
-			p := read(t, w.sent()[0].b)
+			p := decodePacket(t, w.sent()[0].b)
 			if p.zipped != zipped || p.Data != body || p.Type != "dom" || p.LastRefTime != 7 {
 				t.Errorf("%d bytes: zipped %v, %d bytes of data", n, p.zipped, len(p.Data))
 			}
@@ -209,7 +209,7 @@ func TestCompressedFrom1024(t *testing.T) {
 }
 
 func TestTooLargeIsCountedNotSent(t *testing.T) {
-	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
+	withServer(t, func(s *udp.Server, w *memConn, stats *push.Stats) {
 		noise := make([]byte, 100_000) // too large for a datagram even when compressed
 		for i := range noise {
 			noise[i] = ' ' + byte(rand.IntN(90))
@@ -224,30 +224,30 @@ func TestTooLargeIsCountedNotSent(t *testing.T) {
 }
 
 func TestSendErrors(t *testing.T) {
-	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
-		w.refuse = &net.OpError{Op: "write", Err: &net.AddrError{Err: "non-IPv4 address"}}
+	withServer(t, func(s *udp.Server, w *memConn, stats *push.Stats) {
+		w.writeErr = &net.OpError{Op: "write", Err: &net.AddrError{Err: "non-IPv4 address"}}
 		if err := s.Peer(id).Send(message("a", 1, "x")); err != nil || stats.Read(false).Failed != 1 {
 			t.Errorf("an address out of reach: %v, %+v", err, stats.Read(true))
 		}
-		w.refuse = net.ErrWriteToConnected // any error other than AddrError
+		w.writeErr = net.ErrWriteToConnected // any error other than AddrError
 		if err := s.Peer(id).Send(message("a", 2, "x")); err == nil {
 			t.Error("a refused datagram is not reported")
 		}
-		w.refuse = nil
+		w.writeErr = nil
 		faketime.Pass(time.Minute)
 		if out := w.sent(); len(out) != 0 {
 			t.Errorf("what did not go out is waited for: %v", out)
 		}
 	})
-	s := udp.New(&push.Stats{}, onLoopback(t), slog.New(slog.DiscardHandler))
+	s := udp.New(&push.Stats{}, loopbackRule(t), slog.New(slog.DiscardHandler))
 	if err := s.Peer(id).Send(message("a", 1, "x")); err == nil {
 		t.Error("sent without a socket")
 	}
 }
 
 // A subscriber whose address the egress rule forbids must receive nothing.
-func TestRefusedAddress(t *testing.T) {
-	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
+func TestDeniedAddress(t *testing.T) {
+	withServer(t, func(s *udp.Server, w *memConn, stats *push.Stats) {
 		for i, id := range []string{"10.0.0.1:55020#true", "169.254.169.254:80#true", "255.255.255.255:9#true", "::ffff:10.0.0.1:9#true"} {
 			if err := s.Peer(id).Send(message("a", int64(i+1), "x")); err != nil {
 				t.Errorf("%s: %v", id, err)
@@ -261,7 +261,7 @@ func TestRefusedAddress(t *testing.T) {
 }
 
 func TestBoundedPerSubscriber(t *testing.T) {
-	bubble(t, func(s *udp.Server, w *wire, stats *push.Stats) {
+	withServer(t, func(s *udp.Server, w *memConn, stats *push.Stats) {
 		const n = 1000
 		for i := range n {
 			if err := s.Peer(id).Send(message(i, int64(i+1), "x")); err != nil {
@@ -284,7 +284,7 @@ func TestBoundedPerSubscriber(t *testing.T) {
 }
 
 func TestPeerIDs(t *testing.T) {
-	s := udp.New(&push.Stats{}, onLoopback(t), slog.New(slog.DiscardHandler))
+	s := udp.New(&push.Stats{}, loopbackRule(t), slog.New(slog.DiscardHandler))
 	for _, good := range []string{"10.0.0.1:1#true", "::1:8080#true", "[::1]:8080#true", "10.0.0.1:65535#false"} {
 		if s.Peer(good) == nil {
 			t.Errorf("%s is no peer", good)

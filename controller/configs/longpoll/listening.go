@@ -12,61 +12,61 @@ import (
 )
 
 // listenEntry is a config that a client listens to, with the MD5 of the client's copy.
-type interest struct {
+type listenEntry struct {
 	key    config.Key
 	md5    string
 	tenant string // the namespace as the client sent it, if it differs from key
 }
 
 // maxEntries limits the configs in one listen request, as in Nacos.
-const maxInterests = 10_000
+const maxEntries = 10_000
 
 // Separators in the Listening-Configs parameter. Each record holds a data ID, a group, an MD5 and
 // an optional namespace.
 const (
-	wordEnd = '\x02'
-	lineEnd = '\x01'
+	fieldSeparator  = '\x02'
+	recordSeparator = '\x01'
 )
 
 // invalidListError returns the error for a malformed Listening-Configs value.
-func errProbe() error { return service.Errorf(service.BadParam, "invalid probeModify") }
+func invalidListError() error { return service.Errorf(service.BadParam, "invalid probeModify") }
 
 // paramCheckError returns a 500 error page. Nacos sends it instead of invalidListError when its
 // parameter check fails to parse the list.
-func tripped(msg string) error {
+func paramCheckError(msg string) error {
 	return &middleware.PageError{Status: http.StatusInternalServerError, Msg: msg}
 }
 
 // parseListening parses the Listening-Configs parameter. Clients URL-encode it twice, so s is still
 // encoded once. Text after the last record separator is ignored.
-func parseListening(s string) ([]interest, error) {
+func parseListening(s string) ([]listenEntry, error) {
 	if strings.TrimSpace(s) == "" {
-		return nil, errProbe()
+		return nil, invalidListError()
 	}
 	s, err := javaUnescape(s)
 	if err != nil {
 		return nil, err
 	}
-	if err := checkListening(s); err != nil {
+	if err := validateListening(s); err != nil {
 		return nil, err
 	}
-	var out []interest
+	var out []listenEntry
 	for {
-		line, rest, ok := strings.Cut(s, string(lineEnd))
+		line, rest, ok := strings.Cut(s, string(recordSeparator))
 		if !ok {
-			return lastOfEach(out), nil
+			return dedupe(out), nil
 		}
 		s = rest
-		dataID, line, ok1 := strings.Cut(line, string(wordEnd))
-		group, line, ok2 := strings.Cut(line, string(wordEnd))
+		dataID, line, ok1 := strings.Cut(line, string(fieldSeparator))
+		group, line, ok2 := strings.Cut(line, string(fieldSeparator))
 		if !ok1 || !ok2 {
-			return nil, errProbe()
+			return nil, invalidListError()
 		}
-		md5, tenant, _ := strings.Cut(line, string(wordEnd))
-		if len(out) == maxInterests {
-			return nil, errProbe()
+		md5, tenant, _ := strings.Cut(line, string(fieldSeparator))
+		if len(out) == maxEntries {
+			return nil, invalidListError()
 		}
-		x := interest{key: config.Key{Tenant: config.Namespace(tenant), Group: group, DataID: dataID}, md5: md5}
+		x := listenEntry{key: config.Key{Tenant: config.Namespace(tenant), Group: group, DataID: dataID}, md5: md5}
 		if tenant != x.key.Tenant {
 			x.tenant = tenant
 		}
@@ -75,7 +75,7 @@ func parseListening(s string) ([]interest, error) {
 }
 
 // dedupe removes duplicate configs in place. The last entry for a config wins.
-func lastOfEach(all []interest) []interest {
+func dedupe(all []listenEntry) []listenEntry {
 	if len(all) < 2 {
 		return all
 	}
@@ -93,19 +93,19 @@ func lastOfEach(all []interest) []interest {
 }
 
 // validateListening validates the names in every record.
-func checkListening(s string) error {
-	s = strings.TrimRight(s, string(lineEnd)) // Java's split also drops trailing empty records
+func validateListening(s string) error {
+	s = strings.TrimRight(s, string(recordSeparator)) // Java's split also drops trailing empty records
 	for s != "" {
 		var line string
-		line, s, _ = strings.Cut(s, string(lineEnd))
-		line = strings.TrimRight(line, string(wordEnd))
-		words := strings.Count(line, string(wordEnd)) + 1
+		line, s, _ = strings.Cut(s, string(recordSeparator))
+		line = strings.TrimRight(line, string(fieldSeparator))
+		words := strings.Count(line, string(fieldSeparator)) + 1
 		if words < 2 || words > 4 {
-			return tripped("invalid probeModify")
+			return paramCheckError("invalid probeModify")
 		}
-		dataID, line, _ := strings.Cut(line, string(wordEnd))
-		group, line, _ := strings.Cut(line, string(wordEnd))
-		_, tenant, _ := strings.Cut(line, string(wordEnd))
+		dataID, line, _ := strings.Cut(line, string(fieldSeparator))
+		group, line, _ := strings.Cut(line, string(fieldSeparator))
+		_, tenant, _ := strings.Cut(line, string(fieldSeparator))
 		if err := legal.NamespaceID(tenant); err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func javaUnescape(s string) (string, error) {
 			b.WriteByte(' ')
 		case '%':
 			if i+2 >= len(s) {
-				return "", tripped("URLDecoder: Incomplete trailing escape (%) pattern")
+				return "", paramCheckError("URLDecoder: Incomplete trailing escape (%) pattern")
 			}
 			hi, lo := unhex(s[i+1]), unhex(s[i+2])
 			if hi > 15 || lo > 15 {
@@ -140,7 +140,7 @@ func javaUnescape(s string) (string, error) {
 				if hi <= 15 {
 					at = "1"
 				}
-				return "", tripped("URLDecoder: Illegal hex characters in escape (%) pattern - Error at index " + at + ` in: "` + s[i+1:i+3] + `"`)
+				return "", paramCheckError("URLDecoder: Illegal hex characters in escape (%) pattern - Error at index " + at + ` in: "` + s[i+1:i+3] + `"`)
 			}
 			b.WriteByte(hi<<4 | lo)
 			i += 2
@@ -165,25 +165,25 @@ func unhex(c byte) byte {
 
 // changedBody returns a listen response body: one URL-encoded record per key, followed by a
 // newline.
-func changedBody(s spelling, keys ...config.Key) []byte {
+func changedBody(s tenantAliases, keys ...config.Key) []byte {
 	var b []byte
 	for _, k := range keys {
-		b = appendRecord(b, s.of(k))
+		b = appendRecord(b, s.apply(k))
 	}
 	return append(b, '\n')
 }
 
 // tenantAliases maps a config to its namespace as the client sent it, where that differs from the
 // canonical form.
-type spelling map[config.Key]string
+type tenantAliases map[config.Key]string
 
 // newTenantAliases collects the aliases in all. It returns nil if there are none, which is the
 // usual case.
-func spellingOf(all []interest) (s spelling) {
+func newTenantAliases(all []listenEntry) (s tenantAliases) {
 	for i := range all {
 		if x := &all[i]; x.tenant != "" {
 			if s == nil {
-				s = spelling{}
+				s = tenantAliases{}
 			}
 			s[cloneKey(x.key)] = strings.Clone(x.tenant)
 		}
@@ -196,7 +196,7 @@ func cloneKey(k config.Key) config.Key {
 	return config.Key{Tenant: strings.Clone(k.Tenant), Group: strings.Clone(k.Group), DataID: strings.Clone(k.DataID)}
 }
 
-func (s spelling) of(k config.Key) config.Key {
+func (s tenantAliases) apply(k config.Key) config.Key {
 	if t, ok := s[k]; ok {
 		k.Tenant = t
 	}

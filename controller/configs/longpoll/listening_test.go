@@ -14,17 +14,17 @@ func TestParseListening(t *testing.T) {
 	key := func(id, group, ns string) config.Key { return config.Key{Tenant: ns, Group: group, DataID: id} }
 	for _, c := range []struct {
 		in   string
-		want []interest
+		want []listenEntry
 		err  string
 	}{
-		{in: "a\x02g\x02m\x01", want: []interest{{key: key("a", "g", ""), md5: "m"}}},
-		{in: "a\x02g\x02\x01", want: []interest{{key: key("a", "g", ""), md5: ""}}},
-		{in: "a\x02g\x02m\x02ns\x01b\x02g\x02\x02ns\x01", want: []interest{{key: key("a", "g", "ns"), md5: "m"}, {key: key("b", "g", "ns"), md5: ""}}},
-		{in: "a\x02g\x02m\x02public\x01", want: []interest{{key: key("a", "g", ""), md5: "m", tenant: "public"}}},
-		{in: "a\x02g\x02m\x01a\x02g\x02n\x01", want: []interest{{key: key("a", "g", ""), md5: "n"}}},
-		{in: "a\x02g\x02m\x01b\x02g\x02m", want: []interest{{key: key("a", "g", ""), md5: "m"}}},
+		{in: "a\x02g\x02m\x01", want: []listenEntry{{key: key("a", "g", ""), md5: "m"}}},
+		{in: "a\x02g\x02\x01", want: []listenEntry{{key: key("a", "g", ""), md5: ""}}},
+		{in: "a\x02g\x02m\x02ns\x01b\x02g\x02\x02ns\x01", want: []listenEntry{{key: key("a", "g", "ns"), md5: "m"}, {key: key("b", "g", "ns"), md5: ""}}},
+		{in: "a\x02g\x02m\x02public\x01", want: []listenEntry{{key: key("a", "g", ""), md5: "m", tenant: "public"}}},
+		{in: "a\x02g\x02m\x01a\x02g\x02n\x01", want: []listenEntry{{key: key("a", "g", ""), md5: "n"}}},
+		{in: "a\x02g\x02m\x01b\x02g\x02m", want: []listenEntry{{key: key("a", "g", ""), md5: "m"}}},
 		{in: "a\x02g\x02m", want: nil},
-		{in: "a%2Db%02g%02m%01", want: []interest{{key: key("a-b", "g", ""), md5: "m"}}},
+		{in: "a%2Db%02g%02m%01", want: []listenEntry{{key: key("a-b", "g", ""), md5: "m"}}},
 		{in: "", err: "invalid probeModify"},
 		{in: " ", err: "invalid probeModify"},
 		{in: "\x01", err: "invalid probeModify"},
@@ -41,7 +41,7 @@ func TestParseListening(t *testing.T) {
 			t.Errorf("%q: error %q, want %q", c.in, msg, c.err)
 			continue
 		}
-		if c.err == "" && !cmp.Equal(got, c.want, cmp.AllowUnexported(interest{})) {
+		if c.err == "" && !cmp.Equal(got, c.want, cmp.AllowUnexported(listenEntry{})) {
 			t.Errorf("%q: got %v, want %v", c.in, got, c.want)
 		}
 	}
@@ -56,10 +56,10 @@ func errText(err error) string {
 
 func TestParseListeningIsBounded(t *testing.T) {
 	var b strings.Builder
-	for i := range maxInterests {
+	for i := range maxEntries {
 		b.WriteString("d" + strconv.Itoa(i) + "\x02g\x02\x01")
 	}
-	if got, err := parseListening(b.String()); err != nil || len(got) != maxInterests {
+	if got, err := parseListening(b.String()); err != nil || len(got) != maxEntries {
 		t.Fatalf("%d interests, %v", len(got), err)
 	}
 	if _, err := parseListening(b.String() + "more\x02g\x02\x01"); err == nil {

@@ -22,14 +22,14 @@ import (
 
 // New returns the long poll handler. Waiting connections are parked in lot.
 func New(configs *config.Service, lot *park.Lot) middleware.Handler {
-	return (&polls{Config: configs, Lot: lot}).listen
+	return (&handler{Config: configs, Lot: lot}).listen
 }
 
-type polls struct {
+type handler struct {
 	Config *config.Service
 	Lot    *park.Lot
 
-	held atomic.Int64 // listeners across all waiting polls
+	listenerCount atomic.Int64 // listeners across all waiting polls
 }
 
 // noCache holds the headers that disable caching of a response.
@@ -45,33 +45,33 @@ var nothingChanged = &middleware.Raw{ContentType: middleware.JSONUTF8}
 // listen handles a listen request. It responds immediately if a config has already changed or the
 // client does not want to wait. Otherwise it waits for a change or the timeout. In fixed polling
 // mode it always waits for the timeout.
-func (a *polls) listen(q *middleware.Request) (any, error) {
+func (a *handler) listen(q *middleware.Request) (any, error) {
 	all, err := parseListening(q.Params.Get("Listening-Configs"))
 	if err != nil {
 		return nil, err
 	}
 	caller := q.Viewer()
 	generation := caller.Generation()
-	if all, err = readable(q, all); err != nil {
+	if all, err = filterReadable(q, all); err != nil {
 		return nil, err
 	}
-	cache, spelled := a.Config.Cache(), spellingOf(all)
+	cache, aliases := a.Config.Cache(), newTenantAliases(all)
 	v := config.Viewer{IP: form.ClientIP(q), Tag: q.Header("Vipserver-Tag")}
-	c := clientOf(q, v)
+	c := newClient(q, v)
 	timeout, long := q.HTTP().Header["Long-Pulling-Timeout"]
-	hangs := long && !strings.EqualFold(q.Header("Long-Pulling-Timeout-No-Hangup"), "true")
+	waits := long && !strings.EqualFold(q.Header("Long-Pulling-Timeout-No-Hangup"), "true")
 	w := a.Config.Switches()
-	changed := changedOf(cache, v, all)
-	if hangs { // a client that does not wait is starting up, not outdated, and polls again immediately
-		a.follow(c, all, changed)
+	changed := staleKeys(cache, v, all)
+	if waits { // a client that does not wait is starting up, not outdated, and polls again immediately
+		a.trackLag(c, all, changed)
 	}
-	if fixed := hangs && w.Fixed; !fixed {
+	if fixed := waits && w.Fixed; !fixed {
 		switch {
 		case !long:
-			return shortPoll(q, spelled, changed), nil
+			return shortPoll(q, aliases, changed), nil
 		case len(changed) > 0:
-			return changedRaw(spelled, changed), nil
-		case !hangs:
+			return changedResponse(aliases, changed), nil
+		case !waits:
 			return nothingChanged, nil
 		}
 	}
@@ -80,23 +80,23 @@ func (a *polls) listen(q *middleware.Request) (any, error) {
 		return nil, service.Errorf(service.BadParam, "%s", (&form.ConversionError{Value: timeout[0], Kind: "long"}).Cause())
 	}
 	ms = min(max(ms, 0), int64(time.Hour/time.Millisecond))
-	own := cloned(c)
-	p := &poll{cache: cache, viewer: config.Viewer{IP: own.IP, Tag: own.Tag}, held: &a.held, client: own, spelled: spelled}
+	own := cloneClient(c)
+	p := &poll{cache: cache, viewer: config.Viewer{IP: own.IP, Tag: own.Tag}, listenerCount: &a.listenerCount, client: own, aliases: aliases}
 	p.caller, p.generation = caller, generation
-	return a.hang(q, p, all, w.Wait(time.Duration(ms)*time.Millisecond), w.Fixed)
+	return a.wait(q, p, all, w.Wait(time.Duration(ms)*time.Millisecond), w.Fixed)
 }
 
 // filterReadable returns the configs that the caller may read, or an error if it may read none. One
 // denied config must not block notifications for the others.
-func readable(q *middleware.Request, all []interest) ([]interest, error) {
+func filterReadable(q *middleware.Request, all []listenEntry) ([]listenEntry, error) {
 	if !q.Asked() {
 		return all, nil
 	}
-	may := form.Permit(q, auth.Read)
+	checkRead := form.Permit(q, auth.Read)
 	var first error
 	out := all[:0]
 	for _, x := range all {
-		if err := may(x.key); err != nil {
+		if err := checkRead(x.key); err != nil {
 			first = cmp.Or(first, err)
 			continue
 		}
@@ -109,7 +109,7 @@ func readable(q *middleware.Request, all []interest) ([]interest, error) {
 }
 
 // staleKeys returns the configs whose current MD5 differs from the client's.
-func changedOf(cache *config.Cache, v config.Viewer, all []interest) []config.Key {
+func staleKeys(cache *config.Cache, v config.Viewer, all []listenEntry) []config.Key {
 	var changed []config.Key
 	for i := range all {
 		if cache.Get(all[i].key).MD5(v) != all[i].md5 {
@@ -120,12 +120,12 @@ func changedOf(cache *config.Cache, v config.Viewer, all []interest) []config.Ke
 }
 
 // newClient describes the polling client. The strings in the result share memory with the request.
-func clientOf(q *middleware.Request, v config.Viewer) config.Client {
+func newClient(q *middleware.Request, v config.Viewer) config.Client {
 	return config.Client{Address: q.HTTP().RemoteAddr, IP: v.IP, App: q.Header("Client-Appname"), Agent: form.Agent(q), Tag: v.Tag}
 }
 
 // cloneClient copies c's strings, so that the result does not keep the request in memory.
-func cloned(c config.Client) *config.Client {
+func cloneClient(c config.Client) *config.Client {
 	return &config.Client{
 		Address: strings.Clone(c.Address), IP: strings.Clone(c.IP), App: strings.Clone(c.App), Agent: strings.Clone(c.Agent), Tag: strings.Clone(c.Tag),
 	}
@@ -133,7 +133,7 @@ func cloned(c config.Client) *config.Client {
 
 // trackLag records which configs are outdated on the client, and clears that state for the others.
 // changed must be in the same order as all.
-func (a *polls) follow(c config.Client, all []interest, changed []config.Key) {
+func (a *handler) trackLag(c config.Client, all []listenEntry, changed []config.Key) {
 	lags := a.Config.Lags()
 	if len(changed) == 0 && !lags.Any() {
 		return
@@ -148,13 +148,13 @@ func (a *polls) follow(c config.Client, all []interest, changed []config.Key) {
 	}
 }
 
-func changedRaw(s spelling, changed []config.Key) *middleware.Raw {
+func changedResponse(s tenantAliases, changed []config.Key) *middleware.Raw {
 	return &middleware.Raw{ContentType: middleware.JSONUTF8, Header: noCache, Body: changedBody(s, changed...)}
 }
 
 // shortPoll returns the changed configs in response headers, for SDKs that predate long polling.
 // For client versions from 2.0.4 on, Nacos returns an empty response, and no SDK uses this path.
-func shortPoll(q *middleware.Request, s spelling, changed []config.Key) *middleware.Raw {
+func shortPoll(q *middleware.Request, s tenantAliases, changed []config.Key) *middleware.Raw {
 	r := &middleware.Raw{ContentType: middleware.JSONUTF8, Header: dialect.NoCache(2)}
 	if versionNumber(q.Header("Client-Version")) >= 204 {
 		return r
@@ -163,7 +163,7 @@ func shortPoll(q *middleware.Request, s spelling, changed []config.Key) *middlew
 	var list []byte
 	for _, k := range changed {
 		old.WriteString(k.DataID + ":" + k.Group + ";")
-		list = appendRecord(list, s.of(k))
+		list = appendRecord(list, s.apply(k))
 	}
 	r.Header = append(
 		r.Header,
@@ -193,15 +193,15 @@ func versionNumber(v string) int {
 
 // poll is one waiting listen request.
 type poll struct {
-	spot    park.Spot
-	cache   *config.Cache
-	viewer  config.Viewer
-	waiters []config.Waiter
-	held    *atomic.Int64 // points to handler.listenerCount
-	client  *config.Client
-	spelled spelling
-	fixed   []interest        // in fixed polling mode, the entries to compare at the timeout
-	wake    chan []config.Key // non-nil if the poll blocks in its handler instead of being parked
+	spot          park.Spot
+	cache         *config.Cache
+	viewer        config.Viewer
+	waiters       []config.Waiter
+	listenerCount *atomic.Int64 // points to handler.listenerCount
+	client        *config.Client
+	aliases       tenantAliases
+	fixed         []listenEntry     // in fixed polling mode, the entries to compare at the timeout
+	wake          chan []config.Key // non-nil if the poll blocks in its handler instead of being parked
 
 	caller     auth.Viewer
 	generation uint64 // the version of the permissions that authorized the poll
@@ -216,7 +216,7 @@ func (p *poll) body(changed ...config.Key) []byte {
 	if len(changed) == 0 {
 		return nil
 	}
-	return changedBody(p.spelled, changed...)
+	return changedBody(p.aliases, changed...)
 }
 
 // response wraps body in a response, for a poll that blocks in its handler.
@@ -253,7 +253,7 @@ func (p *poll) Answer(b []byte, cause any) (head, body []byte) {
 	case []config.Key:
 		body = p.body(c...)
 	default:
-		body = p.body(changedOf(p.cache, p.viewer, p.fixed)...)
+		body = p.body(staleKeys(p.cache, p.viewer, p.fixed)...)
 	}
 	b = append(b, "Content-Type: application/json;charset=UTF-8\r\n"...)
 	if body != nil {
@@ -272,26 +272,26 @@ func (p *poll) Gone() {
 	for i := range p.waiters {
 		p.waiters[i].Cancel()
 	}
-	p.held.Add(-int64(len(p.waiters)))
+	p.listenerCount.Add(-int64(len(p.waiters)))
 	p.waiters, p.fixed = nil, nil
 }
 
 // subscribe registers p as a listener of every entry. It returns the configs that changed after the
 // initial comparison.
-func (p *poll) subscribe(all []interest, fixed bool) (changed []config.Key) {
+func (p *poll) subscribe(all []listenEntry, fixed bool) (changed []config.Key) {
 	p.waiters = make([]config.Waiter, len(all))
-	p.held.Add(int64(len(all)))
+	p.listenerCount.Add(int64(len(all)))
 	for i := range all {
 		if fixed {
-			p.cache.WatchAny(&p.waiters[i], all[i].key, deaf{p, strings.Clone(all[i].md5)})
+			p.cache.WatchAny(&p.waiters[i], all[i].key, passiveListener{p, strings.Clone(all[i].md5)})
 		} else if p.cache.Watch(&p.waiters[i], all[i].key, all[i].md5, p) {
 			changed = append(changed, all[i].key)
 		}
 	}
 	if fixed {
-		p.fixed = make([]interest, len(all))
+		p.fixed = make([]listenEntry, len(all))
 		for i := range all {
-			p.fixed[i] = interest{key: p.waiters[i].Key(), md5: strings.Clone(all[i].md5)}
+			p.fixed[i] = listenEntry{key: p.waiters[i].Key(), md5: strings.Clone(all[i].md5)}
 		}
 	}
 	return changed
@@ -299,28 +299,28 @@ func (p *poll) subscribe(all []interest, fixed bool) (changed []config.Key) {
 
 // passiveListener is used in fixed polling mode. It appears in listener queries but ignores
 // changes.
-type deaf struct {
+type passiveListener struct {
 	*poll
 	md5 string
 }
 
 // Changed implements config.Listener.
-func (deaf) Changed(*config.Key) {}
+func (passiveListener) Changed(*config.Key) {}
 
 // Deferred implements config.Deferred.
-func (deaf) Deferred() {}
+func (passiveListener) Deferred() {}
 
 // Held implements config.Holder.
-func (d deaf) Held() string { return d.md5 }
+func (d passiveListener) Held() string { return d.md5 }
 
 // maxListeners limits the listeners across all polls, at about 150 bytes each. It allows 40,000
 // clients with 100 configs each.
-const maxHeld = 4_000_000
+const maxListeners = 4_000_000
 
 // wait parks p's connection for up to d, or blocks in this goroutine if the connection cannot be
 // parked.
-func (a *polls) hang(q *middleware.Request, p *poll, all []interest, d time.Duration, fixed bool) (any, error) {
-	if a.held.Load()+int64(len(all)) > maxHeld {
+func (a *handler) wait(q *middleware.Request, p *poll, all []listenEntry, d time.Duration, fixed bool) (any, error) {
+	if a.listenerCount.Load()+int64(len(all)) > maxListeners {
 		return nil, service.Errorf(service.Unavailable, "this node has too many config listeners; try another node")
 	}
 	q.LongPoll = true
@@ -350,7 +350,7 @@ func (a *polls) hang(q *middleware.Request, p *poll, all []interest, d time.Dura
 	case <-q.HTTP().Context().Done():
 	case <-a.Lot.Closing():
 	case <-t.C:
-		return p.response(changedOf(p.cache, p.viewer, p.fixed)), nil
+		return p.response(staleKeys(p.cache, p.viewer, p.fixed)), nil
 	}
 	return nothingChanged, nil
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/pharos-registry/pharos/service/config"
 )
 
-func TestPollsAreCounted(t *testing.T) {
+func TestListenersAreCounted(t *testing.T) {
 	var held atomic.Int64
 	c := config.NewCache()
-	all := []interest{{key: config.Key{Group: "G", DataID: "a"}}, {key: config.Key{Group: "G", DataID: "b"}, md5: "changed"}}
-	p := &poll{cache: c, held: &held}
+	all := []listenEntry{{key: config.Key{Group: "G", DataID: "a"}}, {key: config.Key{Group: "G", DataID: "b"}, md5: "changed"}}
+	p := &poll{cache: c, listenerCount: &held}
 	if changed := p.subscribe(all, false); len(changed) != 1 || changed[0].DataID != "b" {
 		t.Errorf("changed: %v", changed)
 	}
@@ -27,10 +27,10 @@ func TestPollsAreCounted(t *testing.T) {
 	}
 }
 
-func TestPollsAreBounded(t *testing.T) {
-	a := &polls{}
-	a.held.Store(maxHeld)
-	_, err := a.hang(&middleware.Request{}, &poll{held: &a.held}, make([]interest, 1), 0, false)
+func TestListenerLimit(t *testing.T) {
+	a := &handler{}
+	a.listenerCount.Store(maxListeners)
+	_, err := a.wait(&middleware.Request{}, &poll{listenerCount: &a.listenerCount}, make([]listenEntry, 1), 0, false)
 	if service.CodeOf(err) != service.Unavailable {
 		t.Errorf("one more than allowed: %v", err)
 	}

@@ -19,9 +19,9 @@ type Defaulter interface{ SetDefaults() }
 // A fast path decodes typical SDK objects in one pass, in half the time of encoding/json. Unusual
 // and invalid input falls back to encoding/json, so the result is always the same.
 func Decoder[T any]() func(body []byte, v *T) error {
-	of := shapeOf(reflect.TypeFor[T](), 0)
+	info := newTypeInfo(reflect.TypeFor[T](), 0)
 	return func(body []byte, v *T) error {
-		if s := (scanner{body}); s.peek() == '{' && s.read(of, reflect.ValueOf(v).Elem()) {
+		if s := (scanner{body}); s.peek() == '{' && s.read(info, reflect.ValueOf(v).Elem()) {
 			return nil
 		}
 		*v = *new(T)
@@ -35,124 +35,124 @@ func Decoder[T any]() func(body []byte, v *T) error {
 
 // Limits of the fast path.
 const (
-	maxDepth   = 16
-	maxMembers = 64 // per struct; readStruct tracks fields in a uint64
+	maxDepth  = 16
+	maxFields = 64 // per struct; readStruct tracks fields in a uint64
 )
 
 // typeInfo describes how the fast path decodes a type.
-type shape struct {
-	kind     reflect.Kind // Interface means use UnmarshalJSON; Invalid means fall back
-	of       *shape       // the element type of a pointer, map or slice
-	members  []member     // set for a struct
-	defaults bool
+type typeInfo struct {
+	kind        reflect.Kind // Interface means use UnmarshalJSON; Invalid means fall back
+	elem        *typeInfo    // the element type of a pointer, map or slice
+	fields      []fieldInfo  // set for a struct
+	hasDefaults bool
 }
 
-type member struct {
+type fieldInfo struct {
 	name  []byte
 	index []int
-	of    *shape
+	info  *typeInfo
 }
 
-func shapeOf(t reflect.Type, depth int) *shape {
+func newTypeInfo(t reflect.Type, depth int) *typeInfo {
 	kind, defaults := t.Kind(), reflect.PointerTo(t).Implements(reflect.TypeFor[Defaulter]())
 	switch {
 	case depth > maxDepth:
 	case !defaults && reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()):
-		return &shape{kind: reflect.Interface}
+		return &typeInfo{kind: reflect.Interface}
 	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Map && t.Key() == reflect.TypeFor[string]():
-		return &shape{kind: kind, of: shapeOf(t.Elem(), depth+1)}
+		return &typeInfo{kind: kind, elem: newTypeInfo(t.Elem(), depth+1)}
 	case kind == reflect.Struct:
-		if members, ok := membersOf(t, depth); ok {
-			return &shape{kind: kind, members: members, defaults: defaults}
+		if fields, ok := structFields(t, depth); ok {
+			return &typeInfo{kind: kind, fields: fields, hasDefaults: defaults}
 		}
 	}
-	return &shape{}
+	return &typeInfo{}
 }
 
 // structFields returns the fields of struct type t. ok is false if the fast path cannot decode t,
 // because a field lacks a unique JSON name without options, or there are too many fields.
-func membersOf(t reflect.Type, depth int) (all []member, ok bool) {
+func structFields(t reflect.Type, depth int) (all []fieldInfo, ok bool) {
 	for _, f := range reflect.VisibleFields(t) {
 		name := f.Tag.Get("json")
 		switch {
 		case f.Anonymous && name == "" && f.Type.Kind() == reflect.Struct: // its promoted fields come next
-		case !f.IsExported(), name == "", strings.ContainsAny(name, ",-"), find(all, []byte(name)) >= 0:
+		case !f.IsExported(), name == "", strings.ContainsAny(name, ",-"), findField(all, []byte(name)) >= 0:
 			return nil, false
 		default:
-			all = append(all, member{[]byte(name), f.Index, shapeOf(f.Type, depth+1)})
+			all = append(all, fieldInfo{[]byte(name), f.Index, newTypeInfo(f.Type, depth+1)})
 		}
 	}
-	return all, len(all) <= maxMembers
+	return all, len(all) <= maxFields
 }
 
 // findField returns the index of the field with the given ASCII name, ignoring case, or -1.
-func find(all []member, name []byte) int {
-	return slices.IndexFunc(all, func(m member) bool { return len(m.name) == len(name) && bytes.EqualFold(m.name, name) })
+func findField(all []fieldInfo, name []byte) int {
+	return slices.IndexFunc(all, func(m fieldInfo) bool { return len(m.name) == len(name) && bytes.EqualFold(m.name, name) })
 }
 
 // read decodes the next value into v, which must be zero. It returns false if the caller must fall
 // back to encoding/json.
-func (s *scanner) read(of *shape, v reflect.Value) bool {
-	if of.kind == reflect.Interface {
+func (s *scanner) read(info *typeInfo, v reflect.Value) bool {
+	if info.kind == reflect.Interface {
 		u, ok := reflect.TypeAssert[json.Unmarshaler](v.Addr())
-		text := s.value(0)
+		text := s.scanValue(0)
 		return ok && text != nil && u.UnmarshalJSON(text) == nil
 	}
-	if of.defaults {
+	if info.hasDefaults {
 		d, _ := reflect.TypeAssert[Defaulter](v.Addr())
 		d.SetDefaults()
 	}
 	if s.peek() == 'n' {
-		return of.kind != reflect.Invalid && s.value(0) != nil
+		return info.kind != reflect.Invalid && s.scanValue(0) != nil
 	}
-	switch of.kind {
+	switch info.kind {
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
-		return s.read(of.of, v.Elem())
+		return s.read(info.elem, v.Elem())
 	case reflect.Struct:
-		return s.readStruct(of.members, v)
+		return s.readStruct(info.fields, v)
 	case reflect.Map:
-		return s.readMap(of.of, v)
+		return s.readMap(info.elem, v)
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 0, 0))
-		return s.list('[', ']', func() bool {
+		return s.scanList('[', ']', func() bool {
 			v.Grow(1)
 			v.SetLen(v.Len() + 1)
-			return s.read(of.of, v.Index(v.Len()-1))
+			return s.read(info.elem, v.Index(v.Len()-1))
 		})
 	default:
 		return false
 	}
 }
 
-func (s *scanner) readStruct(members []member, v reflect.Value) bool {
+func (s *scanner) readStruct(fields []fieldInfo, v reflect.Value) bool {
 	var seen uint64
-	return s.list('{', '}', func() bool {
-		name, ok := s.name()
-		i := find(members, name)
+	return s.scanList('{', '}', func() bool {
+		name, ok := s.scanKey()
+		i := findField(fields, name)
 		switch {
 		case !ok:
 			return false
 		case i < 0:
-			return s.value(0) != nil
+			return s.scanValue(0) != nil
 		case seen&(1<<i) != 0: // duplicate key; encoding/json merges the values
 			return false
 		}
 		seen |= 1 << i
-		return s.read(members[i].of, v.FieldByIndex(members[i].index))
+		return s.read(fields[i].info, v.FieldByIndex(fields[i].index))
 	})
 }
 
-func (s *scanner) readMap(of *shape, v reflect.Value) bool {
+func (s *scanner) readMap(info *typeInfo, v reflect.Value) bool {
 	v.Set(reflect.MakeMap(v.Type()))
 	var key, value reflect.Value
-	return s.list('{', '}', func() bool {
+	return s.scanList('{', '}', func() bool {
 		if !key.IsValid() {
 			key, value = reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
 		}
 		value.SetZero()
-		name, ok := s.name()
-		if !ok || !s.read(of, value) {
+		name, ok := s.scanKey()
+		if !ok || !s.read(info, value) {
 			return false
 		}
 		key.SetString(string(name))

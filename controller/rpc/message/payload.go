@@ -29,8 +29,8 @@ const (
 const maxHeaders = 1000
 
 var (
-	errPayload = errors.New("malformed payload")
-	errHeaders = errors.New("too many headers in a payload")
+	errMalformed      = errors.New("malformed payload")
+	errTooManyHeaders = errors.New("too many headers in a payload")
 )
 
 // Payload is the protocol's only message. It carries a request, a response or a push.
@@ -63,7 +63,7 @@ func ParsePayload(b []byte) (p Payload, err error) {
 
 func (p *Payload) parseMetadata(b []byte) error {
 	var all string // headers are substrings of one copy of b, which saves two allocations each
-	part := func(v []byte) string {
+	substring := func(v []byte) string {
 		if all == "" {
 			all = string(b)
 		}
@@ -72,27 +72,27 @@ func (p *Payload) parseMetadata(b []byte) error {
 	return eachField(b, func(num int, v []byte) (err error) {
 		switch num {
 		case metadataType:
-			p.Type, err = text(v)
+			p.Type, err = utf8String(v)
 		case metadataClientIP:
-			p.ClientIP, err = text(v)
+			p.ClientIP, err = utf8String(v)
 		case metadataHeaders:
-			err = p.parseHeader(v, part)
+			err = p.parseHeader(v, substring)
 		}
 		return err
 	})
 }
 
-func (p *Payload) parseHeader(b []byte, part func([]byte) string) error {
+func (p *Payload) parseHeader(b []byte, substring func([]byte) string) error {
 	var key, value string
 	err := eachField(b, func(num int, v []byte) error {
 		switch {
 		case num != mapKey && num != mapValue:
 		case !utf8.Valid(v):
-			return errPayload
+			return errMalformed
 		case num == mapKey:
-			key = part(v)
+			key = substring(v)
 		default:
-			value = part(v)
+			value = substring(v)
 		}
 		return nil
 	})
@@ -104,14 +104,14 @@ func (p *Payload) parseHeader(b []byte, part func([]byte) string) error {
 	}
 	p.Headers[key] = value
 	if len(p.Headers) > maxHeaders {
-		return errHeaders
+		return errTooManyHeaders
 	}
 	return nil
 }
 
-func text(b []byte) (string, error) {
+func utf8String(b []byte) (string, error) {
 	if !utf8.Valid(b) {
-		return "", errPayload
+		return "", errMalformed
 	}
 	return string(b), nil
 }
@@ -122,19 +122,19 @@ func eachField(b []byte, fn func(num int, v []byte) error) error {
 	for len(b) > 0 {
 		num, kind, n := protowire.ConsumeTag(b)
 		if n < 0 {
-			return errPayload
+			return errMalformed
 		}
 		b = b[n:]
 		if kind != protowire.BytesType {
 			if n = protowire.ConsumeFieldValue(num, kind, b); n < 0 {
-				return errPayload
+				return errMalformed
 			}
 			b = b[n:]
 			continue
 		}
 		v, n := protowire.ConsumeBytes(b)
 		if n < 0 {
-			return errPayload
+			return errMalformed
 		}
 		b = b[n:]
 		if err := fn(int(num), v); err != nil {
@@ -151,13 +151,13 @@ func (p *Payload) Append(b []byte) []byte { return append(p.AppendHead(b, len(p.
 func (p *Payload) AppendHead(b []byte, size int) []byte {
 	b = protowire.AppendTag(b, payloadMetadata, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(p.metadataSize())) //nolint:gosec // a length is never negative
-	b = appendText(b, metadataType, p.Type)
+	b = appendStringField(b, metadataType, p.Type)
 	for k, v := range p.Headers {
 		b = protowire.AppendTag(b, metadataHeaders, protowire.BytesType)
-		b = protowire.AppendVarint(b, uint64(textSize(mapKey, k)+textSize(mapValue, v))) //nolint:gosec // a length is never negative
-		b = appendText(appendText(b, mapKey, k), mapValue, v)
+		b = protowire.AppendVarint(b, uint64(stringFieldSize(mapKey, k)+stringFieldSize(mapValue, v))) //nolint:gosec // a length is never negative
+		b = appendStringField(appendStringField(b, mapKey, k), mapValue, v)
 	}
-	b = appendText(b, metadataClientIP, p.ClientIP)
+	b = appendStringField(b, metadataClientIP, p.ClientIP)
 	b = protowire.AppendTag(b, payloadBody, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(protowire.SizeTag(anyValue)+protowire.SizeBytes(size))) //nolint:gosec // a length is never negative
 	b = protowire.AppendTag(b, anyValue, protowire.BytesType)
@@ -165,22 +165,22 @@ func (p *Payload) AppendHead(b []byte, size int) []byte {
 }
 
 func (p *Payload) metadataSize() int {
-	n := textSize(metadataType, p.Type) + textSize(metadataClientIP, p.ClientIP)
+	n := stringFieldSize(metadataType, p.Type) + stringFieldSize(metadataClientIP, p.ClientIP)
 	for k, v := range p.Headers {
-		n += protowire.SizeTag(metadataHeaders) + protowire.SizeBytes(textSize(mapKey, k)+textSize(mapValue, v))
+		n += protowire.SizeTag(metadataHeaders) + protowire.SizeBytes(stringFieldSize(mapKey, k)+stringFieldSize(mapValue, v))
 	}
 	return n
 }
 
 // appendStringField appends a string field. As in proto3, an empty string is omitted.
-func appendText(b []byte, num protowire.Number, s string) []byte {
+func appendStringField(b []byte, num protowire.Number, s string) []byte {
 	if s == "" {
 		return b
 	}
 	return protowire.AppendString(protowire.AppendTag(b, num, protowire.BytesType), s)
 }
 
-func textSize(num protowire.Number, s string) int {
+func stringFieldSize(num protowire.Number, s string) int {
 	if s == "" {
 		return 0
 	}

@@ -25,8 +25,8 @@ type Float float64
 type Bool bool
 
 var (
-	errScalar   = errors.New("value has the wrong type")
-	errEncoding = errors.New("string is not valid UTF-8")
+	errWrongType = errors.New("value has the wrong type")
+	errEncoding  = errors.New("string is not valid UTF-8")
 )
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -42,7 +42,7 @@ func (t *Text) UnmarshalJSON(b []byte) error {
 		*t = Text(b[1 : len(b)-1]) // the decoder has already validated the string
 	case 'n':
 	case '{', '[':
-		return errScalar
+		return errWrongType
 	default:
 		*t = Text(b)
 	}
@@ -50,7 +50,7 @@ func (t *Text) UnmarshalJSON(b []byte) error {
 }
 
 // scalarString returns a JSON scalar as a trimmed string, or "" for null.
-func scalar(b []byte) (string, error) {
+func scalarString(b []byte) (string, error) {
 	switch b[0] {
 	case '"':
 		var s string
@@ -59,7 +59,7 @@ func scalar(b []byte) (string, error) {
 	case 'n':
 		return "", nil
 	case '{', '[':
-		return "", errScalar
+		return "", errWrongType
 	default:
 		return string(b), nil
 	}
@@ -67,7 +67,7 @@ func scalar(b []byte) (string, error) {
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (i *Int) UnmarshalJSON(b []byte) error {
-	s, err := scalar(b)
+	s, err := scalarString(b)
 	if err != nil || s == "" {
 		*i = 0
 		return err
@@ -76,7 +76,7 @@ func (i *Int) UnmarshalJSON(b []byte) error {
 	if err != nil { // Jackson truncates fractions
 		f, ferr := strconv.ParseFloat(s, 64)
 		if ferr != nil || f < -1<<53 || f > 1<<53 {
-			return errScalar
+			return errWrongType
 		}
 		n = int64(f)
 	}
@@ -86,14 +86,14 @@ func (i *Int) UnmarshalJSON(b []byte) error {
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (f *Float) UnmarshalJSON(b []byte) error {
-	s, err := scalar(b)
+	s, err := scalarString(b)
 	if err != nil || s == "" {
 		*f = 0
 		return err
 	}
 	n, err := strconv.ParseFloat(s, 64)
 	if err != nil || n != n || n > 1e300 || n < -1e300 { // a JSON response cannot represent NaN or infinity
-		return errScalar
+		return errWrongType
 	}
 	*f = Float(n)
 	return nil
@@ -101,7 +101,7 @@ func (f *Float) UnmarshalJSON(b []byte) error {
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (v *Bool) UnmarshalJSON(b []byte) error {
-	s, err := scalar(b)
+	s, err := scalarString(b)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (v *Bool) UnmarshalJSON(b []byte) error {
 	default:
 		n, err := strconv.ParseFloat(s, 64)
 		if err != nil {
-			return errScalar
+			return errWrongType
 		}
 		*v = n != 0
 	}

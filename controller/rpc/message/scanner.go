@@ -21,7 +21,7 @@ func (s *scanner) peek() byte {
 }
 
 // accept consumes the next byte if it is c, and reports whether it did.
-func (s *scanner) take(c byte) bool {
+func (s *scanner) accept(c byte) bool {
 	if s.peek() != c {
 		return false
 	}
@@ -30,36 +30,36 @@ func (s *scanner) take(c byte) bool {
 }
 
 // advance consumes and returns n bytes.
-func (s *scanner) cut(n int) (text []byte) {
+func (s *scanner) advance(n int) (text []byte) {
 	text, s.rest = s.rest[:n], s.rest[n:]
 	return text
 }
 
 // scanList consumes an object or array delimited by first and last. It calls item to consume each
 // element.
-func (s *scanner) list(first, last byte, item func() bool) bool {
-	if !s.take(first) {
+func (s *scanner) scanList(first, last byte, item func() bool) bool {
+	if !s.accept(first) {
 		return false
 	}
-	if s.take(last) {
+	if s.accept(last) {
 		return true
 	}
 	for item() {
-		if !s.take(',') {
-			return s.take(last)
+		if !s.accept(',') {
+			return s.accept(last)
 		}
 	}
 	return false
 }
 
 // scanKey consumes an object key and its colon. It accepts only ASCII keys without escapes.
-func (s *scanner) name() (name []byte, ok bool) {
-	if !s.take('"') {
+func (s *scanner) scanKey() (name []byte, ok bool) {
+	if !s.accept('"') {
 		return nil, false
 	}
 	for i, c := range s.rest {
 		if c == '"' {
-			return s.cut(i + 1)[:i], s.take(':')
+			return s.advance(i + 1)[:i], s.accept(':')
 		}
 		if c < ' ' || c >= utf8.RuneSelf || c == '\\' {
 			break
@@ -69,21 +69,21 @@ func (s *scanner) name() (name []byte, ok bool) {
 }
 
 // scanValue consumes any value and returns its raw bytes, or nil on failure.
-func (s *scanner) value(depth int) []byte {
+func (s *scanner) scanValue(depth int) []byte {
 	first, from, ok := s.peek(), s.rest, false
 	switch {
 	case depth > maxDepth:
 	case first == '"':
-		return s.text()
+		return s.scanString()
 	case first == '[':
-		ok = s.list('[', ']', func() bool { return s.value(depth+1) != nil })
+		ok = s.scanList('[', ']', func() bool { return s.scanValue(depth+1) != nil })
 	case first == '{':
-		ok = s.list('{', '}', func() bool {
-			_, named := s.name()
-			return named && s.value(depth+1) != nil
+		ok = s.scanList('{', '}', func() bool {
+			_, named := s.scanKey()
+			return named && s.scanValue(depth+1) != nil
 		})
 	default:
-		return s.word()
+		return s.scanLiteral()
 	}
 	if !ok {
 		return nil
@@ -92,7 +92,7 @@ func (s *scanner) value(depth int) []byte {
 }
 
 // scanString consumes a string and returns it with its quotes, or nil on failure.
-func (s *scanner) text() []byte {
+func (s *scanner) scanString() []byte {
 	escapes := false
 	for i, b := 1, s.rest; i < len(b) && b[i] >= ' '; i++ {
 		switch b[i] {
@@ -103,21 +103,21 @@ func (s *scanner) text() []byte {
 			if escapes && !json.Valid(b[:i+1]) {
 				return nil
 			}
-			return s.cut(i + 1)
+			return s.advance(i + 1)
 		}
 	}
 	return nil
 }
 
 // scanLiteral consumes and returns a number, boolean or null. It returns nil on failure.
-func (s *scanner) word() []byte {
+func (s *scanner) scanLiteral() []byte {
 	digits := true
 	for i, c := range s.rest {
 		if c > ' ' && c != ',' && c != '}' && c != ']' {
 			digits = digits && c >= '0' && c <= '9'
 			continue
 		}
-		w := s.cut(i)
+		w := s.advance(i)
 		if digits && i > 0 && (i == 1 || w[0] != '0') || string(w) == "true" || string(w) == "false" || string(w) == "null" || json.Valid(w) {
 			return w
 		}

@@ -22,9 +22,9 @@ import (
 
 // These limits match the HTTP health check.
 const (
-	probeConnect = 500 * time.Millisecond
-	probeLimit   = time.Second
-	probeReply   = 4 << 10
+	connectTimeout   = 500 * time.Millisecond
+	checkTimeout     = time.Second
+	maxResponseBytes = 4 << 10
 )
 
 // errNotServing means that the service reported itself as unhealthy.
@@ -37,18 +37,18 @@ var errNotServing = errors.New("the service did not report SERVING")
 // SERVING passes. A timeout or an unavailable server is a soft failure. Any other serving status,
 // an unknown service or a refused connection is a hard failure.
 func New(rule egress.Rule) health.Probe {
-	d := rule.Dialer(probeConnect)
+	d := rule.Dialer(connectTimeout)
 	return func(ctx context.Context, t *health.Target) health.Result { return probeHealth(ctx, d, t) }
 }
 
 func probeHealth(ctx context.Context, d *net.Dialer, t *health.Target) health.Result {
-	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	var unconnected atomic.Pointer[error]
+	var dialErr atomic.Pointer[error]
 	dial := func(ctx context.Context, _ string) (net.Conn, error) {
 		c, err := d.DialContext(ctx, "tcp", t.Address)
 		if err != nil {
-			unconnected.Store(&err)
+			dialErr.Store(&err)
 		}
 		return c, err
 	}
@@ -59,7 +59,7 @@ func probeHealth(ctx context.Context, d *net.Dialer, t *health.Target) health.Re
 		grpc.WithDisableServiceConfig(),
 		grpc.WithDisableRetry(),
 		grpc.WithUserAgent("pharos-health"),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(probeReply)),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxResponseBytes)),
 	)
 	if err != nil {
 		return health.Result{Verdict: health.Soft, Err: err}
@@ -72,8 +72,8 @@ func probeHealth(ctx context.Context, d *net.Dialer, t *health.Target) health.Re
 	case err == nil:
 		return health.Result{Verdict: health.Hard, Err: errNotServing}
 	}
-	if why := unconnected.Load(); why != nil {
-		return health.Unreachable(*why)
+	if cause := dialErr.Load(); cause != nil {
+		return health.Unreachable(*cause)
 	}
 	code := status.Code(err)
 	err = fmt.Errorf("returned status %v", code)

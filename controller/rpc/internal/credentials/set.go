@@ -9,7 +9,7 @@ import (
 
 // maxCredentials limits the size of a Set; an SDK uses one credential. A connection that exceeds
 // the limit is closed, and its client then restores the state it still needs.
-const limit = 16
+const maxCredentials = 16
 
 // Set is a small set of credentials. The zero value is empty, and a Set is safe for concurrent use.
 type Set struct{ all atomic.Pointer[[]string] }
@@ -22,7 +22,7 @@ func (s *Set) Add(credential string) {
 		if old != nil {
 			known = *old
 		}
-		if slices.Contains(known, credential) || len(known) > limit || s.all.CompareAndSwap(old, new(append(slices.Clip(known), strings.Clone(credential)))) {
+		if slices.Contains(known, credential) || len(known) > maxCredentials || s.all.CompareAndSwap(old, new(append(slices.Clip(known), strings.Clone(credential)))) {
 			return
 		}
 	}
@@ -31,5 +31,5 @@ func (s *Set) Add(credential string) {
 // Revoked reports whether a credential is no longer valid, or the set has exceeded its limit.
 func (s *Set) Revoked(valid func(credential string) bool) bool {
 	all := s.all.Load()
-	return all != nil && (len(*all) > limit || slices.ContainsFunc(*all, func(c string) bool { return !valid(c) }))
+	return all != nil && (len(*all) > maxCredentials || slices.ContainsFunc(*all, func(c string) bool { return !valid(c) }))
 }

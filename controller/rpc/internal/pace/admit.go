@@ -10,44 +10,44 @@ import (
 // connected clients.
 const (
 	// acceptBatchSize is the number of connections accepted between two load checks.
-	admitStride = 16
+	acceptBatchSize = 16
 	// minBatchInterval is the minimum time per batch on one CPU. Requests arrive shortly after
 	// their connections, so without a pause the load would look low until all were accepted.
-	strideTime = 64 * time.Millisecond
+	minBatchInterval = 64 * time.Millisecond
 	// maxSchedulerDelay is the scheduling delay above which the server counts as busy.
-	shortQueue = 2 * time.Millisecond
+	maxSchedulerDelay = 2 * time.Millisecond
 	// maxAcceptDelay limits the wait per batch, so that a busy server still accepts new clients.
-	longestHold = 100 * time.Millisecond
+	maxAcceptDelay = 100 * time.Millisecond
 )
 
 // Admission throttles the goroutine that accepts connections. The zero value is ready for use.
 type Admission struct {
-	count int
-	began time.Time // start of the current batch
+	count      int
+	batchStart time.Time // start of the current batch
 }
 
 // Await blocks until the next connection may be accepted.
-func (a *Admission) Await() { a.await(queueUp) }
+func (a *Admission) Await() { a.await(measureSchedulerDelay) }
 
 // await implements Await. measure yields the CPU once and returns the scheduling delay.
-func (a *Admission) await(queue func() time.Duration) {
-	if a.count++; a.count%admitStride != 0 {
+func (a *Admission) await(measure func() time.Duration) {
+	if a.count++; a.count%acceptBatchSize != 0 {
 		return
 	}
-	time.Sleep(strideTime/time.Duration(runtime.GOMAXPROCS(0)) - time.Since(a.began)) //nolint:forbidigo // rate limiting, not polling
-	defer func() { a.began = time.Now() }()
-	for held := time.Duration(0); held < longestHold; {
-		waited := queue()
-		if waited <= shortQueue {
+	time.Sleep(minBatchInterval/time.Duration(runtime.GOMAXPROCS(0)) - time.Since(a.batchStart)) //nolint:forbidigo // rate limiting, not polling
+	defer func() { a.batchStart = time.Now() }()
+	for total := time.Duration(0); total < maxAcceptDelay; {
+		waited := measure()
+		if waited <= maxSchedulerDelay {
 			return
 		}
-		held += waited
+		total += waited
 	}
 }
 
 // measureSchedulerDelay yields to other runnable goroutines and returns how long that took.
-func queueUp() time.Duration {
-	began := time.Now()
+func measureSchedulerDelay() time.Duration {
+	start := time.Now()
 	runtime.Gosched()
-	return time.Since(began)
+	return time.Since(start)
 }

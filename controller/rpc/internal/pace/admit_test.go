@@ -17,7 +17,7 @@ func TestAdmission(t *testing.T) {
 	} {
 		var a Admission
 		looks := 0
-		for range admitStride {
+		for range acceptBatchSize {
 			a.await(func() time.Duration {
 				looks++
 				return c.waits[min(looks, len(c.waits))-1]

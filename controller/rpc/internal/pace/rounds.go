@@ -13,123 +13,123 @@ import (
 const (
 	// smallRoundSize is the initial in-flight limit. Until a round has notified more listeners than
 	// this, a listener may get another turn without waiting for the next round.
-	few = 128
+	smallRoundSize = 128
 	// The range of a round's in-flight limit. The limit is halved while the server is busy.
 	// Otherwise it grows when it is reached, which helps clients with high latency.
-	leastFlight, mostFlight = 16, 1024
+	minInFlight, maxInFlight = 16, 1024
 	// checkInterval is how often a round is checked. Few acknowledgments in one interval mean that
 	// the notified clients are slow or dead.
-	patience = 50 * time.Millisecond
+	checkInterval = 50 * time.Millisecond
 	// maxRoundDelay limits the pause after a round, which otherwise lasts as long as the round did.
-	longestRest = time.Second
+	maxRoundDelay = time.Second
 )
 
 // Rounds schedules notifications, with at most one active round per config. The zero value is ready
 // for use.
 type Rounds[K comparable] struct {
-	mu   sync.Mutex // guards the following fields, every round and every Seat
-	of   map[K]*round
-	last uint32 // ID of the most recent round
+	mu     sync.Mutex // guards the following fields, every round and every Seat
+	active map[K]*round
+	lastID uint32 // ID of the most recent round
 }
 
 // round is one pass over the listeners of a config.
 type round struct {
-	id        uint32
-	now, next []*Seat // listeners queued for this round and for the next
-	told      int     // distinct listeners notified so far
-	limit     int     // maximum number of notifications in flight
-	began     time.Time
-	flight    *flight // nil until the round starts
-	heard     int     // notifications completed since the last check
+	id               uint32
+	queue, nextQueue []*Seat // listeners queued for this round and for the next
+	notified         int     // distinct listeners notified so far
+	limit            int     // maximum number of notifications in flight
+	start            time.Time
+	inFlight         *inFlight // nil until the round starts
+	completed        int       // notifications completed since the last check
 }
 
 // inFlight counts the unacknowledged notifications that a round is waiting for.
-type flight struct {
-	count  int
-	landed func()
+type inFlight struct {
+	count int
+	done  func()
 }
 
 // Listener is a client's subscription to one config.
 type Listener interface {
 	// Turn notifies the client and must not block. It reports whether it started a new
 	// notification, in which case it must call done when that completes.
-	Turn(landed func()) bool
+	Turn(done func()) bool
 }
 
 // Seat is the scheduling state of one listener.
 type Seat struct {
 	Of Listener
 
-	round uint32 // ID of the round in which it last had a turn
-	waits bool
+	lastRound uint32 // ID of the round in which it last had a turn
+	queued    bool
 }
 
 // Add queues a turn for listener w of config n, unless w is already queued.
 func (a *Rounds[K]) Add(n K, w *Seat) {
 	a.mu.Lock()
-	r := a.of[n]
+	r := a.active[n]
 	if r == nil {
-		r = a.open(n, nil)
-		a.begin(n, r)
+		r = a.newRound(n, nil)
+		a.startRound(n, r)
 	}
 	switch {
-	case w.waits:
-	case w.round == r.id && r.told > few:
-		r.next = append(r.next, w)
+	case w.queued:
+	case w.lastRound == r.id && r.notified > smallRoundSize:
+		r.nextQueue = append(r.nextQueue, w)
 	default:
-		r.now = append(r.now, w)
+		r.queue = append(r.queue, w)
 	}
-	w.waits = true
-	a.serve(r)
+	w.queued = true
+	a.dispatchAndUnlock(r)
 }
 
 // Waits reports whether w is queued for a turn.
 func (a *Rounds[K]) Waits(w *Seat) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return w.waits
+	return w.queued
 }
 
 // newRound creates a round and makes it the active one for config n. The caller must hold a.mu.
-func (a *Rounds[K]) open(n K, waiting []*Seat) *round {
-	if a.of == nil {
-		a.of = map[K]*round{}
+func (a *Rounds[K]) newRound(n K, waiting []*Seat) *round {
+	if a.active == nil {
+		a.active = map[K]*round{}
 	}
-	a.last++
-	r := &round{id: a.last, now: waiting, limit: few}
-	a.of[n] = r
+	a.lastID++
+	r := &round{id: a.lastID, queue: waiting, limit: smallRoundSize}
+	a.active[n] = r
 	return r
 }
 
 // startRound allows r to dispatch turns, and schedules its first check. The caller must hold a.mu.
-func (a *Rounds[K]) begin(n K, r *round) {
-	r.began, r.flight = time.Now(), a.newFlight(r)
-	time.AfterFunc(patience, func() { a.check(n, r) })
+func (a *Rounds[K]) startRound(n K, r *round) {
+	r.start, r.inFlight = time.Now(), a.newInFlight(r)
+	time.AfterFunc(checkInterval, func() { a.checkRound(n, r) })
 }
 
-func (a *Rounds[K]) newFlight(r *round) *flight {
-	f := &flight{}
-	f.landed = func() {
+func (a *Rounds[K]) newInFlight(r *round) *inFlight {
+	f := &inFlight{}
+	f.done = func() {
 		a.mu.Lock()
 		f.count--
-		r.heard++
-		a.serve(r)
+		r.completed++
+		a.dispatchAndUnlock(r)
 	}
 	return f
 }
 
 // dispatchAndUnlock gives turns to queued listeners up to the in-flight limit. The caller must hold
 // a.mu, which it releases.
-func (a *Rounds[K]) serve(r *round) {
+func (a *Rounds[K]) dispatchAndUnlock(r *round) {
 	defer a.mu.Unlock()
-	for len(r.now) > 0 && r.flight != nil && r.flight.count < r.limit {
-		w, f := r.now[0], r.flight
-		r.now = r.now[1:]
-		if w.round != r.id {
-			r.told++
+	for len(r.queue) > 0 && r.inFlight != nil && r.inFlight.count < r.limit {
+		w, f := r.queue[0], r.inFlight
+		r.queue = r.queue[1:]
+		if w.lastRound != r.id {
+			r.notified++
 		}
-		w.round, w.waits = r.id, false
-		if w.Of.Turn(f.landed) {
+		w.lastRound, w.queued = r.id, false
+		if w.Of.Turn(f.done) {
 			f.count++
 		}
 	}
@@ -137,31 +137,31 @@ func (a *Rounds[K]) serve(r *round) {
 
 // checkRound adjusts the in-flight limit, and stops waiting for notifications if few were
 // acknowledged. If r is finished, it schedules the next round or removes r.
-func (a *Rounds[K]) check(n K, r *round) {
-	behind := queueUp() > shortQueue
+func (a *Rounds[K]) checkRound(n K, r *round) {
+	busy := measureSchedulerDelay() > maxSchedulerDelay
 	a.mu.Lock()
 	switch {
-	case len(r.now) > 0:
-		if behind {
-			r.limit = max(r.limit/2, leastFlight)
-		} else if r.flight.count >= r.limit {
-			r.limit = min(r.limit+r.limit/4, mostFlight)
+	case len(r.queue) > 0:
+		if busy {
+			r.limit = max(r.limit/2, minInFlight)
+		} else if r.inFlight.count >= r.limit {
+			r.limit = min(r.limit+r.limit/4, maxInFlight)
 		}
-		if r.heard < leastFlight/2 {
-			r.flight = a.newFlight(r)
+		if r.completed < minInFlight/2 {
+			r.inFlight = a.newInFlight(r)
 		}
-		r.heard = 0
-		time.AfterFunc(patience, func() { a.check(n, r) })
-	case len(r.next) == 0:
-		delete(a.of, n)
+		r.completed = 0
+		time.AfterFunc(checkInterval, func() { a.checkRound(n, r) })
+	case len(r.nextQueue) == 0:
+		delete(a.active, n)
 	default:
-		next := a.open(n, r.next)
+		next := a.newRound(n, r.nextQueue)
 		next.limit = r.limit
-		time.AfterFunc(min(time.Since(r.began), longestRest), func() {
+		time.AfterFunc(min(time.Since(r.start), maxRoundDelay), func() {
 			a.mu.Lock()
-			a.begin(n, next)
-			a.serve(next)
+			a.startRound(n, next)
+			a.dispatchAndUnlock(next)
 		})
 	}
-	a.serve(r)
+	a.dispatchAndUnlock(r)
 }

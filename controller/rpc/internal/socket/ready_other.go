@@ -8,4 +8,4 @@ import (
 	"google.golang.org/grpc/mem"
 )
 
-func whenReady(net.Conn) func(int, mem.BufferPool) (*[]byte, int, error) { return nil }
+func readOnReadyFunc(net.Conn) func(int, mem.BufferPool) (*[]byte, int, error) { return nil }

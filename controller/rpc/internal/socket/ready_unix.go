@@ -13,7 +13,7 @@ import (
 
 // readyReader stores the arguments and results of the current read in its fields, so that reads do
 // not allocate.
-type reader struct {
+type readyReader struct {
 	raw  syscall.RawConn
 	try  func(fd uintptr) (done bool)
 	size int
@@ -25,7 +25,7 @@ type reader struct {
 
 // readOnReadyFunc returns the ReadOnReady implementation for a TCP connection, or nil for any other
 // connection.
-func whenReady(c net.Conn) func(int, mem.BufferPool) (*[]byte, int, error) {
+func readOnReadyFunc(c net.Conn) func(int, mem.BufferPool) (*[]byte, int, error) {
 	tcp, ok := c.(*net.TCPConn)
 	if !ok {
 		return nil
@@ -34,12 +34,12 @@ func whenReady(c net.Conn) func(int, mem.BufferPool) (*[]byte, int, error) {
 	if err != nil {
 		return nil
 	}
-	r := &reader{raw: raw}
-	r.try = r.once
+	r := &readyReader{raw: raw}
+	r.try = r.tryRead
 	return r.read
 }
 
-func (r *reader) read(size int, pool mem.BufferPool) (*[]byte, int, error) {
+func (r *readyReader) read(size int, pool mem.BufferPool) (*[]byte, int, error) {
 	r.size, r.pool = size, pool
 	if err := r.raw.Read(r.try); err != nil {
 		return nil, 0, err
@@ -56,7 +56,7 @@ func (r *reader) read(size int, pool mem.BufferPool) (*[]byte, int, error) {
 	}
 }
 
-func (r *reader) once(fd uintptr) (done bool) {
+func (r *readyReader) tryRead(fd uintptr) (done bool) {
 	b := r.pool.Get(r.size)
 	r.n, r.err = syscall.Read(int(fd), *b) // nonblocking, so it cannot fail with EINTR
 	if r.n > 0 {

@@ -13,8 +13,8 @@ import (
 type Conn struct {
 	net.Conn // the connection inside wrapper, or wrapper itself
 
-	outer net.Conn
-	ready func(size int, pool mem.BufferPool) (*[]byte, int, error) // nil if Conn is not a TCP socket
+	wrapper     net.Conn
+	readOnReady func(size int, pool mem.BufferPool) (*[]byte, int, error) // nil if Conn is not a TCP socket
 }
 
 // Of returns c as a Conn. If c is a wrapper with a Socket method, I/O uses the inner socket and
@@ -24,16 +24,16 @@ func Of(c net.Conn) Conn {
 	if w, ok := c.(interface{ Socket() net.Conn }); ok {
 		inner = w.Socket()
 	}
-	return Conn{Conn: inner, outer: c, ready: whenReady(inner)}
+	return Conn{Conn: inner, wrapper: c, readOnReady: readOnReadyFunc(inner)}
 }
 
 // Close implements net.Conn.
-func (c *Conn) Close() error { return c.outer.Close() }
+func (c *Conn) Close() error { return c.wrapper.Close() }
 
 // ReadOnReady waits for data, and returns n bytes in a buffer from pool.
 func (c *Conn) ReadOnReady(size int, pool mem.BufferPool) (b *[]byte, n int, err error) {
-	if c.ready != nil {
-		return c.ready(size, pool)
+	if c.readOnReady != nil {
+		return c.readOnReady(size, pool)
 	}
 	b = pool.Get(size)
 	n, err = c.Read(*b)

@@ -13,13 +13,13 @@ import (
 )
 
 // countingPool counts outstanding buffers, and calls onPut when one is returned.
-type pool struct {
-	out  int
-	back func()
+type countingPool struct {
+	outstanding int
+	onPut       func()
 }
 
-func (p *pool) Get(n int) *[]byte { p.out++; return new(make([]byte, n)) }
-func (p *pool) Put(*[]byte)       { p.out--; p.back() }
+func (p *countingPool) Get(n int) *[]byte { p.outstanding++; return new(make([]byte, n)) }
+func (p *countingPool) Put(*[]byte)       { p.outstanding--; p.onPut() }
 
 func TestWaitHoldsNoBuffer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -39,17 +39,17 @@ func TestWaitHoldsNoBuffer(t *testing.T) {
 	c := socket.Of(accepted)
 
 	// The client acts only after the reader has returned its buffer.
-	p := &pool{back: func() { _, _ = client.Write([]byte("a")) }}
-	if b, n, err := c.ReadOnReady(1, p); err != nil || string((*b)[:n]) != "a" || p.out != 1 {
-		t.Fatalf("read %d bytes with %d buffers: %v", n, p.out, err)
+	p := &countingPool{onPut: func() { _, _ = client.Write([]byte("a")) }}
+	if b, n, err := c.ReadOnReady(1, p); err != nil || string((*b)[:n]) != "a" || p.outstanding != 1 {
+		t.Fatalf("read %d bytes with %d buffers: %v", n, p.outstanding, err)
 	}
-	p = &pool{back: func() { _ = client.Close() }}
+	p = &countingPool{onPut: func() { _ = client.Close() }}
 	for err == nil {
-		p.out = 0
+		p.outstanding = 0
 		_, _, err = c.ReadOnReady(1, p)
 	}
-	if !errors.Is(err, io.EOF) || p.out != 0 {
-		t.Errorf("the end is %v, with %d buffers", err, p.out)
+	if !errors.Is(err, io.EOF) || p.outstanding != 0 {
+		t.Errorf("the end is %v, with %d buffers", err, p.outstanding)
 	}
 	if err := c.Close(); err != nil || open() != 0 {
 		t.Errorf("%d connections count after Close: %v", open(), err)

@@ -16,47 +16,47 @@ var errClientSide = errors.New("server credentials cannot be used for a client h
 
 // TLS returns server credentials with a handshake timeout. If plain is true they also accept
 // plaintext clients, which are recognized by their first byte.
-func TLS(cfg *tls.Config, plain bool, limit time.Duration) credentials.TransportCredentials {
+func TLS(cfg *tls.Config, plain bool, timeout time.Duration) credentials.TransportCredentials {
 	cfg = cfg.Clone()
 	cfg.NextProtos = []string{"h2"}
-	return &serverTLS{cfg, plain, limit}
+	return &serverTLS{cfg, plain, timeout}
 }
 
 type serverTLS struct {
-	cfg   *tls.Config
-	plain bool
-	limit time.Duration
+	cfg              *tls.Config
+	allowPlaintext   bool
+	handshakeTimeout time.Duration
 }
 
 const (
 	// recordHandshake is the first byte of a TLS connection (RFC 8446, section 5.1).
 	recordHandshake = 0x16
 	// recordHeaderLen is the length of a TLS record header, in bytes.
-	recordHeader = 5
+	recordHeaderLen = 5
 )
 
 // authInfo reports a connection's security level to gRPC.
-type info struct{ credentials.CommonAuthInfo }
+type authInfo struct{ credentials.CommonAuthInfo }
 
 // AuthType implements credentials.AuthInfo.
-func (info) AuthType() string { return "pharos" }
+func (authInfo) AuthType() string { return "pharos" }
 
 // ServerHandshake implements credentials.TransportCredentials.
 func (s *serverTLS) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
-	first := make([]byte, recordHeader)
+	first := make([]byte, recordHeaderLen)
 	n, err := c.Read(first)
 	if err != nil {
 		return nil, nil, errors.Join(err, c.Close())
 	}
-	c = &unread{Conn: c, first: first[:n]}
+	c = &prefixedConn{Conn: c, prefix: first[:n]}
 	if first[0] != recordHandshake {
-		if !s.plain {
+		if !s.allowPlaintext {
 			return nil, nil, errors.Join(errors.New("the client connected without TLS"), c.Close())
 		}
-		return c, info{credentials.CommonAuthInfo{SecurityLevel: credentials.NoSecurity}}, nil
+		return c, authInfo{credentials.CommonAuthInfo{SecurityLevel: credentials.NoSecurity}}, nil
 	}
 	t := tls.Server(c, s.cfg)
-	ctx, cancel := context.WithTimeout(context.Background(), s.limit)
+	ctx, cancel := context.WithTimeout(context.Background(), s.handshakeTimeout)
 	defer cancel()
 	if err := t.HandshakeContext(ctx); err != nil {
 		return nil, nil, errors.Join(err, c.Close())
@@ -64,7 +64,7 @@ func (s *serverTLS) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo,
 	if p := t.ConnectionState().NegotiatedProtocol; p != "" && !slices.Contains(s.cfg.NextProtos, p) {
 		return nil, nil, errors.Join(errors.New("the client does not support HTTP/2"), c.Close())
 	}
-	return t, info{credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}, nil
+	return t, authInfo{credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}}, nil
 }
 
 // ClientHandshake implements credentials.TransportCredentials.
@@ -79,24 +79,24 @@ func (*serverTLS) Info() credentials.ProtocolInfo {
 
 // Clone implements credentials.TransportCredentials.
 func (s *serverTLS) Clone() credentials.TransportCredentials {
-	return &serverTLS{s.cfg.Clone(), s.plain, s.limit}
+	return &serverTLS{s.cfg.Clone(), s.allowPlaintext, s.handshakeTimeout}
 }
 
 // OverrideServerName implements credentials.TransportCredentials.
 func (*serverTLS) OverrideServerName(string) error { return errClientSide }
 
 // prefixedConn replays bytes that were already read before it reads from Conn.
-type unread struct {
+type prefixedConn struct {
 	net.Conn
 
-	first []byte
+	prefix []byte
 }
 
 // Read implements net.Conn.
-func (u *unread) Read(b []byte) (int, error) {
-	if len(u.first) > 0 && len(b) > 0 {
-		n := copy(b, u.first)
-		u.first = u.first[n:]
+func (u *prefixedConn) Read(b []byte) (int, error) {
+	if len(u.prefix) > 0 && len(b) > 0 {
+		n := copy(b, u.prefix)
+		u.prefix = u.prefix[n:]
 		return n, nil
 	}
 	return u.Conn.Read(b)

@@ -14,26 +14,26 @@ type Message struct {
 // Set holds the pending messages of a connection, at most one per key. The zero value is empty. A
 // Set is not safe for concurrent use.
 type Set struct {
-	only   *Message // avoids the maps in the common case of one message
-	byID   map[string]*Message
-	latest map[any]string // maps each key to its message ID
+	single  *Message // avoids the maps in the common case of one message
+	byID    map[string]*Message
+	idByKey map[any]string // maps each key to its message ID
 }
 
 // Add adds p, and returns the message that it replaces, or nil.
 func (w *Set) Add(p *Message) (old *Message) {
-	if first := w.only; first != nil {
-		*w = Set{byID: map[string]*Message{}, latest: map[any]string{}}
+	if first := w.single; first != nil {
+		*w = Set{byID: map[string]*Message{}, idByKey: map[any]string{}}
 		w.Add(first)
 	}
 	if w.byID == nil {
-		w.only = p
+		w.single = p
 		return nil
 	}
 	if p.Key != nil {
-		last := w.latest[p.Key]
+		last := w.idByKey[p.Key]
 		old = w.byID[last]
 		delete(w.byID, last)
-		w.latest[p.Key] = p.ID
+		w.idByKey[p.Key] = p.ID
 	}
 	w.byID[p.ID] = p
 	return old
@@ -42,15 +42,15 @@ func (w *Set) Add(p *Message) (old *Message) {
 // Take removes and returns the message with the given ID, or nil if it is not pending.
 func (w *Set) Take(id string) *Message {
 	p := w.byID[id]
-	if w.only != nil && w.only.ID == id {
-		p = w.only
+	if w.single != nil && w.single.ID == id {
+		p = w.single
 	}
 	if p == nil {
 		return nil
 	}
 	delete(w.byID, id)
-	if p.Key != nil && w.latest[p.Key] == id {
-		delete(w.latest, p.Key)
+	if p.Key != nil && w.idByKey[p.Key] == id {
+		delete(w.idByKey, p.Key)
 	}
 	if len(w.byID) == 0 {
 		*w = Set{} // release the maps of an idle connection
@@ -60,7 +60,7 @@ func (w *Set) Take(id string) *Message {
 
 // All yields each message. The caller may call Take during the iteration.
 func (w *Set) All(yield func(*Message) bool) {
-	if w.only != nil && !yield(w.only) {
+	if w.single != nil && !yield(w.single) {
 		return
 	}
 	for _, p := range w.byID {
@@ -72,7 +72,7 @@ func (w *Set) All(yield func(*Message) bool) {
 
 // Len returns the number of messages.
 func (w *Set) Len() int {
-	if w.only != nil {
+	if w.single != nil {
 		return 1
 	}
 	return len(w.byID)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestSetAgreesWithAList(t *testing.T) {
+func TestSetMatchesListModel(t *testing.T) {
 	var w Set
 	var list []*Message
 	remove := func(is func(*Message) bool) (p *Message) {
@@ -31,7 +31,7 @@ func TestSetAgreesWithAList(t *testing.T) {
 			}
 			got, want = w.Take(id), remove(func(o *Message) bool { return o.ID == id })
 		}
-		if all := slices.Collect(w.All); got != want || len(all) != len(list) || len(list) == 0 && w.latest != nil {
+		if all := slices.Collect(w.All); got != want || len(all) != len(list) || len(list) == 0 && w.idByKey != nil {
 			t.Fatalf("step %d: %v of %d, want %v of %d", step, got, len(all), want, len(list))
 		}
 	}
