@@ -16,9 +16,9 @@ import (
 
 const (
 	maxFileLines    = 400
-	maxPackageLines = 3500 // below controller/ and without tests, as the next two, which also hold in cmd/node
-	maxMethods      = 40
-	maxDeps         = 10
+	maxPackageLines = 2800 // lines of non-test code per package under controller/
+	maxMethods      = 40   // per type, under controller/ and in cmd/node
+	maxDeps         = 10   // fields per Deps struct, in the same packages
 )
 
 // sources returns the Go files that the go command sees, by their paths from the root.
@@ -51,7 +51,7 @@ func TestSizes(t *testing.T) {
 		}
 		dir := path.Dir(name)
 		if handler {
-			packages[dir] += files[name]
+			packages[dir] += countCodeLines(text)
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, text, parser.SkipObjectResolution)
 		if err != nil {
@@ -71,9 +71,20 @@ func TestSizes(t *testing.T) {
 		}
 	}
 	atMost(t, files, maxFileLines, "lines")
-	atMost(t, packages, maxPackageLines, "lines")
+	atMost(t, packages, maxPackageLines, "lines of code")
 	atMost(t, methods, maxMethods, "methods")
 	atMost(t, deps, maxDeps, "fields")
+}
+
+// countCodeLines counts the lines of src that are neither blank nor only a // comment.
+func countCodeLines(src []byte) int {
+	n := 0
+	for line := range bytes.Lines(src) {
+		if line = bytes.TrimSpace(line); len(line) > 0 && !bytes.HasPrefix(line, []byte("//")) {
+			n++
+		}
+	}
+	return n
 }
 
 // typeName returns T for a receiver such as *T[K].
