@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// understands reports whether a client of that agent string accepts pushes by UDP:
-// its kind is known and its version new enough for the switches.
+// supportsUDPPush reports whether a client with this user agent accepts UDP pushes. The SDK must be
+// known, and its version at least the minimum in the switches.
 func (s *Switches) understands(agent string) bool {
 	kinds := [...]struct{ prefix, least string }{
 		{"Nacos-Java-Client", s.PushJava},
@@ -25,8 +25,8 @@ func (s *Switches) understands(agent string) bool {
 	return false
 }
 
-// older reports whether version a is before b. It compares three numbers and ignores a
-// suffix.
+// isOlderVersion reports whether version a precedes b. It compares the first three numbers and
+// ignores any suffix.
 func older(a, b string) bool {
 	for range 3 {
 		var x, y string
@@ -39,7 +39,7 @@ func older(a, b string) bool {
 	return false
 }
 
-// leading returns the number that s begins with.
+// leadingNumber parses the digits at the start of s. It returns 0 if there are none.
 func leading(s string) int {
 	end := 0
 	for end < len(s) && end < 9 && s[end] >= '0' && s[end] <= '9' {

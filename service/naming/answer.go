@@ -5,32 +5,33 @@ import (
 	"time"
 )
 
-// Answer is a list as JSON, rendered once per change of the service. Body lacks the
-// opening brace and the member lastRefTime, which AppendHead adds. The data of a push is
+// Answer is an instance list response in JSON, rendered once per service change. Body omits the
+// opening brace and the lastRefTime field, which AppendHead supplies. In a push payload, Body is
 // complete.
 type Answer struct {
 	Body   []byte
-	Hosts  []byte   // the JSON array of the instances, a part of Body
-	Length []string // the Content-Length of Body with its head
+	Hosts  []byte   // the JSON array of instances; a subslice of Body
+	Length []string // the Content-Length header for the head plus Body
 	cache  int64
 }
 
-// headLen is the length of the text that AppendHead adds: the digits of the time are 13
+// headLen is the number of bytes that AppendHead adds. A Unix time in milliseconds has 13 digits
 // until the year 2286.
 const headLen = len(`{"lastRefTime":,`) + 13
 
-// AppendHead appends the text that precedes an Answer's Body.
+// AppendHead appends the opening brace and lastRefTime field that precede an Answer's Body.
 func AppendHead(b []byte, now time.Time) []byte {
 	end := len(b) + headLen - 1
 	b = append(b, `{"lastRefTime":`...)
 	b = strconv.AppendInt(b, now.UnixMilli(), 10)
-	for len(b) < end { // a clock that is not set yet has fewer digits
+	for len(b) < end { // pad, because an unset clock yields fewer digits
 		b = append(b, ' ')
 	}
 	return append(b, ',')
 }
 
-// answer returns the list of v for a question.
+// response returns the rendered instance list for q. It caches the result unless the list depends
+// on the consumer's labels.
 func (v *View) answer(q question, consumer string, labels Labels) *Answer {
 	v = v.servedIn(q.clusters)
 	v.listed.set()
@@ -45,7 +46,7 @@ func (v *View) answer(q question, consumer string, labels Labels) *Answer {
 	if a := v.answers[q]; a != nil {
 		return a
 	}
-	if a := v.base.Load(); plain && a != nil && a.cache == q.cache { // rendered while this goroutine waited
+	if a := v.base.Load(); plain && a != nil && a.cache == q.cache { // another goroutine rendered it first
 		return a
 	}
 	s := v.pick(q, consumer, labels)
@@ -63,10 +64,10 @@ func (v *View) answer(q question, consumer string, labels Labels) *Answer {
 	return a
 }
 
-// render returns the answer for a selection. v.mu is held.
+// render encodes the selected instances as a response. v.mu must be held.
 func (v *View) render(q question, s selection) *Answer {
 	full := !s.protected && len(s.picked) == len(v.Instances)
-	first := full && v.ends == nil // the hosts are rendered only when they are needed
+	first := full && v.ends == nil // hosts are rendered lazily
 	size := 256 + len(v.Grouped) + len(q.clusters)
 	switch {
 	case first:
@@ -81,8 +82,8 @@ func (v *View) render(q question, s selection) *Answer {
 	}
 	b := make([]byte, 0, size)
 	if q.push {
-		// A client that accepts only newer lists may have read the list before the change
-		// within this very millisecond.
+		// Some clients accept only lists with a newer timestamp, and may have fetched the old list
+		// in this same millisecond.
 		b = AppendHead(b, time.Now().Add(time.Millisecond))
 	}
 	b = v.appendNames(b, q)
@@ -100,12 +101,12 @@ func (v *View) render(q question, s selection) *Answer {
 	b = strconv.AppendBool(b, s.protected && (!q.push || q.stream))
 	b = append(b, `,"valid":true}`...)
 	if full {
-		v.hosts = b[start:end:end] // shares the memory of the answer
+		v.hosts = b[start:end:end] // shares memory with the response
 	}
 	return &Answer{Body: b, Hosts: b[start-1 : end+1], cache: q.cache, Length: []string{strconv.Itoa(headLen + len(b))}}
 }
 
-// appendNames appends the members that name the service of an answer.
+// appendNames appends the name, groupName and clusters fields of a response.
 func (v *View) appendNames(b []byte, q question) []byte {
 	name := v.Grouped
 	if q.stream {
@@ -124,7 +125,7 @@ func (v *View) appendNames(b []byte, q question) []byte {
 	return appendString(b, q.clusters)
 }
 
-// host returns an instance as JSON. v.mu is held.
+// hostJSON returns the cached JSON of instance i. v.mu must be held.
 func (v *View) host(i int) []byte {
 	if i == 0 {
 		return v.hosts[:v.ends[0]]
@@ -132,7 +133,7 @@ func (v *View) host(i int) []byte {
 	return v.hosts[v.ends[i-1]+1 : v.ends[i]]
 }
 
-// appendPicked appends the hosts of a selection. v.mu is held.
+// appendPicked appends the JSON of the selected instances. v.mu must be held.
 func (v *View) appendPicked(b []byte, s selection) []byte {
 	for n, i := range s.picked {
 		if n > 0 {
@@ -147,7 +148,7 @@ func (v *View) appendPicked(b []byte, s selection) []byte {
 	return b
 }
 
-// hostsSize estimates the length of all hosts as JSON. v.mu is held.
+// estimateHostsSize estimates the size in bytes of the JSON of all instances. v.mu must be held.
 func (v *View) hostsSize() int {
 	const one = 512
 	if v.prev != nil && len(v.prev.Instances) > 0 {
@@ -158,8 +159,8 @@ func (v *View) hostsSize() int {
 	return one * len(v.Instances)
 }
 
-// appendHosts appends all hosts and records where each of them ends. It copies what the
-// previous View has rendered of the same instances. v.mu is held.
+// appendHosts appends the JSON of all instances and records their end offsets. It copies the JSON
+// of unchanged instances from the previous View. v.mu must be held.
 func (v *View) appendHosts(b []byte) []byte {
 	prev := v.prev
 	v.prev = nil
@@ -172,7 +173,7 @@ func (v *View) appendHosts(b []byte) []byte {
 	v.ends = make([]int, len(v.Instances))
 	start, at := len(b), 0
 	for i, in := range v.Instances {
-		// Both are sorted by address: skip the instances that are gone.
+		// Both lists are sorted by address. Skip the instances that were removed.
 		for at < len(old) && old[at] != in && before(old[at], in) {
 			at++
 		}

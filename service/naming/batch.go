@@ -1,11 +1,11 @@
 package naming
 
-// Each instance of a batch is replicated as a record of its own, identified by its slot. Another
-// node applies the records in any order, and removals last. So that no list omits an instance in
-// between, an instance never moves to another slot unless its old slot is removed.
+// Each instance of a batch is replicated as a separate record, identified by its slot. Peers apply
+// updates in any order, and removals last. An instance therefore moves to another slot only if its
+// old slot is removed; otherwise a peer could briefly omit it.
 
-// arrange orders ins by slot. Each instance that is also in before keeps its slot if that slot
-// still exists. The others fill the remaining slots in their order.
+// assignSlots orders ins by slot. An instance that is also in before stays in its slot if that slot
+// still exists. The other instances fill the remaining slots in order.
 func arrange(before []*Instance, ins []Instance) []Instance {
 	if len(before) == 0 || len(ins) <= 1 {
 		return ins

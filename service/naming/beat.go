@@ -6,27 +6,27 @@ import (
 	"time"
 )
 
-// Codes of the answer to a beat.
+// Result codes in a heartbeat response.
 const (
 	beatOK      = 10200
 	beatUnknown = 20404
 )
 
-// Beat is a sign of life of an ephemeral instance.
+// Beat is a heartbeat of an ephemeral instance.
 type Beat struct {
 	Key  Key
 	IP   string
 	Port uint16
 
-	// Full is the instance as the beat describes it, nil for a light beat.
+	// Full is the instance description in the heartbeat. It is nil for a light heartbeat.
 	Full *BeatInfo
-	// Sum is a checksum of the beat's request, 0 if there is none. A repeated beat costs a
-	// tenth of a parsed one by it (BenchmarkFullBeat): see BeatAgain.
+	// Sum is a checksum of the request, or 0. It lets BeatAgain recognize a repeated heartbeat at a
+	// tenth of the cost of parsing it (see BenchmarkFullBeat).
 	Sum uint64
 }
 
-// beatReplies are the answers to beats of instances without an interval of their own,
-// rendered once per change of the switches.
+// beatReplies holds the prerendered heartbeat responses for instances that use the default
+// interval. It is rebuilt when the switches change.
 type beatReplies struct {
 	ok, unknown []byte
 	interval    int64
@@ -49,9 +49,8 @@ func beatReply(interval int64, code int, light bool) []byte {
 	return append(b, '}')
 }
 
-// Beat records a sign of life and returns the answer as JSON. A beat that carries the
-// whole instance registers it if it is unknown, unless it was deregistered a moment ago.
-// Callers must not change the answer.
+// Beat records a heartbeat and returns the JSON response, which callers must not modify. A full
+// heartbeat registers an unknown instance, unless the instance was just deregistered.
 func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 	var buf [64]byte
 	id := appendClientID(buf[:0], b.IP, b.Port, true)
@@ -75,8 +74,8 @@ func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 	return reply.unknown, nil
 }
 
-// BeatAgain is Beat for a request whose Sum is that of the last beat of the instance: its
-// content was handled then, and Full is not needed. Otherwise it returns false.
+// BeatAgain is the fast path of Beat for a request whose Sum matches the instance's previous
+// heartbeat, so Full is not needed. It returns false if the Sum differs or the instance is unknown.
 func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	var buf [64]byte
 	in, found := s.touch(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, time.Now().UnixMilli(), sign{sum: b.Sum, same: true})
@@ -86,14 +85,14 @@ func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	return s.beats.Load().of(in), true
 }
 
-// Renew is a light Beat that reports whether the instance is registered.
+// Renew records a light heartbeat and reports whether the instance is registered.
 func (s *Service) Renew(k Key, ip string, port uint16) bool {
 	var buf [64]byte
 	_, found := s.touch(appendClientID(buf[:0], ip, port, true), k, time.Now().UnixMilli(), sign{})
 	return found
 }
 
-// of returns the answer to a beat of a known instance.
+// replyFor returns the heartbeat response for a registered instance.
 func (r *beatReplies) of(in *Instance) []byte {
 	if _, own := in.Metadata.Get(metaInterval); !own {
 		return r.ok
@@ -101,7 +100,7 @@ func (r *beatReplies) of(in *Instance) []byte {
 	return beatReply(in.Metadata.counted(metaInterval, r.interval), beatOK, r.light)
 }
 
-// registration returns the request that registers the instance of a full beat.
+// registration converts a full heartbeat to a registration request.
 func (b *Beat) registration() *Registration {
 	return &Registration{
 		Key: b.Key, IP: b.IP, Port: b.Port,
@@ -110,15 +109,15 @@ func (b *Beat) registration() *Registration {
 	}
 }
 
-// sign describes a sign of life, except its time.
+// heartbeat holds the options of recordHeartbeat.
 type sign struct {
-	sum  uint64 // of the request, 0 where there is none
-	same bool   // it counts only if the last one had the same sum
-	late bool   // this node may have received it late
+	sum  uint64 // request checksum, or 0
+	same bool   // ignore the heartbeat unless the previous one had the same sum
+	late bool   // forwarded by a peer, so it may be delayed
 }
 
-// touch records a sign of life of the instance that the client of id publishes for k. It
-// makes an instance that had fallen silent healthy again.
+// recordHeartbeat records a heartbeat for the instance of service k that client id publishes, and
+// marks an unhealthy instance healthy again. It reports whether the heartbeat was accepted.
 func (s *Service) touch(id []byte, k Key, now int64, by sign) (*Instance, bool) {
 	c := s.client(id)
 	if c == nil {

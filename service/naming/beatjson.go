@@ -7,24 +7,24 @@ import (
 	"strings"
 )
 
-// BeatInfo is an instance as a full beat describes it. Its strings may share memory with
-// the parsed text.
+// BeatInfo is the instance description in a full heartbeat. Its strings may share memory with the
+// parsed input.
 type BeatInfo struct {
 	IP, Cluster, ServiceName string
 	Port                     int
 	Weight                   float64
 	Ephemeral                bool
 
-	rawMeta string // the metadata member as JSON: an object of scalars, or ""
+	rawMeta string // the metadata field: a JSON object of scalars, or ""
 }
 
-// Metadata returns the metadata of the instance as the beat has it: a JSON object, or "".
+// Metadata returns the instance metadata in the heartbeat as a JSON object, or "".
 func (i *BeatInfo) Metadata() string { return i.rawMeta }
 
 var errBeat = errors.New("heartbeat is not a valid JSON object with the expected fields")
 
-// ParseBeat reads the beat parameter: one JSON object, of which it uses a few members. It
-// copies no string without escapes.
+// ParseBeat parses the beat parameter, a JSON object, and ignores unknown fields. Strings without
+// escapes are not copied.
 func ParseBeat(s string) (BeatInfo, error) {
 	i := BeatInfo{Ephemeral: true}
 	p := beatParser{s: s}
@@ -39,17 +39,16 @@ func ParseBeat(s string) (BeatInfo, error) {
 	return i, nil
 }
 
-// beatParser walks over the members of a JSON object. encoding/json checks the values
-// that are not used, so that only valid JSON is accepted.
+// beatParser iterates over the members of a JSON object. It validates unused values with
+// encoding/json, so it accepts only valid JSON.
 type beatParser struct {
 	s string
 	i int
 
-	name, raw string // the present member
-	whole     bool   // the object has ended, and the text after it
+	name, raw string // the current member
+	whole     bool   // the object and the input have both ended
 }
 
-// blank reports whether c is white space in JSON.
 func blank(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
 func (p *beatParser) space() {
@@ -58,7 +57,7 @@ func (p *beatParser) space() {
 	}
 }
 
-// eat skips white space and consumes c if it is next.
+// consume skips white space and then consumes c. It reports whether c was there.
 func (p *beatParser) eat(c byte) bool {
 	p.space()
 	if p.i < len(p.s) && p.s[p.i] == c {
@@ -68,9 +67,8 @@ func (p *beatParser) eat(c byte) bool {
 	return false
 }
 
-// open reads the beginning of an object, which must be the whole text, and its first
-// member; next reads the following one. They report false if there is none, or if the
-// text is not JSON: then whole is not set.
+// open reads the opening brace and the first member; next reads each later member. Both return
+// false at the end of the object or on invalid JSON. p.complete is set only in the first case.
 func (p *beatParser) open() bool {
 	switch {
 	case !p.eat('{'):
@@ -109,7 +107,7 @@ func (p *beatParser) member() bool {
 	return ok
 }
 
-// text reads a JSON string and returns its value.
+// readString reads a JSON string and returns it unquoted.
 func (p *beatParser) text() (string, bool) {
 	raw, ok := p.quoted()
 	if !ok {
@@ -118,7 +116,7 @@ func (p *beatParser) text() (string, bool) {
 	return unquote(raw)
 }
 
-// plain reports whether a JSON string has no escapes and valid characters only.
+// isPlainString reports whether a JSON string has no escapes or control characters.
 func plain(raw string) bool {
 	for i := range len(raw) {
 		if raw[i] == '\\' || raw[i] < ' ' {
@@ -137,7 +135,7 @@ func unquote(raw string) (string, bool) {
 	return s, err == nil
 }
 
-// quoted reads a JSON string and returns it with its quotes.
+// readQuoted reads a JSON string and returns it with its quotes.
 func (p *beatParser) quoted() (string, bool) {
 	start := p.i
 	if p.i >= len(p.s) || p.s[p.i] != '"' {
@@ -155,7 +153,7 @@ func (p *beatParser) quoted() (string, bool) {
 	return "", false
 }
 
-// value reads any JSON value and returns its text.
+// readValue reads any JSON value and returns it undecoded.
 func (p *beatParser) value() (string, bool) {
 	p.space()
 	if p.i >= len(p.s) {
@@ -187,7 +185,7 @@ func (p *beatParser) value() (string, bool) {
 	return raw, number(raw)
 }
 
-// nested reads an object or an array by counting the brackets outside strings.
+// skipNested advances past an object or array by counting the brackets outside strings.
 func (p *beatParser) nested() bool {
 	depth := 0
 	for p.i < len(p.s) {
@@ -210,14 +208,14 @@ func (p *beatParser) nested() bool {
 	return false
 }
 
-// number reports whether s is a JSON number.
+// isJSONNumber reports whether the unquoted token s is a valid JSON number.
 func number(s string) bool {
 	whole := digits(s) && (len(s) == 1 || s[0] != '0')
 	return whole || json.Valid([]byte(s))
 }
 
-// set stores one member. It ignores unknown members and treats null as missing. Numbers
-// and booleans may be strings, as Jackson allows.
+// set stores one JSON member and reports whether it is valid. It ignores unknown members and nulls.
+// Numbers and booleans may be quoted, as Jackson allows.
 func (i *BeatInfo) set(name, raw string) bool {
 	if raw == "null" {
 		return true
@@ -249,7 +247,7 @@ func (i *BeatInfo) setNumber(name, raw string) bool {
 	case "port":
 		i.Port, err = strconv.Atoi(s)
 	case "weight":
-		if s == "1.0" { // as in nearly all beats
+		if s == "1.0" { // fast path for the usual weight
 			i.Weight = 1
 			return true
 		}
@@ -260,7 +258,7 @@ func (i *BeatInfo) setNumber(name, raw string) bool {
 	return err == nil
 }
 
-// flat reports whether raw is an object of scalars.
+// isFlatObject reports whether raw is a JSON object that contains only scalars.
 func flat(raw string) bool {
 	if raw == "{}" {
 		return true
@@ -274,7 +272,7 @@ func flat(raw string) bool {
 	return p.whole
 }
 
-// scalar reads a value that is neither an object nor an array as a string.
+// parseScalar stores a JSON scalar in out as a string. It returns false for an object or array.
 func scalar(raw string, out *string) bool {
 	switch raw[0] {
 	case '{', '[':

@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// fill registers n instances spread over services, and returns a function that
-// makes the i-th of them again.
+// registerMany registers n instances spread over the given number of services. It returns a
+// function that looks up the i-th registration.
 func fill(b *testing.B, s *naming.Service, n, services int) func(i int) *naming.Registration {
 	b.Helper()
 	all := make([]*naming.Registration, n)
@@ -61,8 +61,8 @@ func BenchmarkBeat(b *testing.B) {
 	})
 }
 
-// BenchmarkFullBeat compares a full beat that is parsed with one that is recognized by
-// its sum, as nearly all are.
+// BenchmarkFullBeat compares parsing a full heartbeat with recognizing it by checksum, the common
+// case.
 func BenchmarkFullBeat(b *testing.B) {
 	const text = `{"port":8000,"ip":"10.0.0.1","weight":1.0,"serviceName":"DEFAULT_GROUP@@svc-1","cluster":"DEFAULT","metadata":{"preserved.register.source":"SPRING_CLOUD"},"scheduled":false,"period":5000,"stopped":false}`
 	query := "serviceName=DEFAULT_GROUP%40%40svc-1&ip=10.0.0.1&port=8000&beat=" + url.QueryEscape(text)
@@ -116,7 +116,7 @@ func BenchmarkList10(b *testing.B) { benchmarkList(b, 10) }
 
 func BenchmarkList1000(b *testing.B) { benchmarkList(b, 1_000) }
 
-// benchmarkPush is what a change costs until the data of a push is there.
+// benchmarkPush measures the time from a change until the push payload is rendered.
 func benchmarkPush(b *testing.B, hosts int) {
 	b.Helper()
 	s := start(b, "")
@@ -140,8 +140,8 @@ func BenchmarkPushRender1000(b *testing.B) { benchmarkPush(b, 1_000) }
 
 func BenchmarkPushRender10000(b *testing.B) { benchmarkPush(b, 10_000) }
 
-// BenchmarkProvider is the life of a connection with many services: it withdraws half of them,
-// the oldest first, and then ends.
+// BenchmarkProvider measures a connection that registers many services, deregisters the older half
+// and disconnects.
 func BenchmarkProvider(b *testing.B) {
 	const services = 50_000
 	s := start(b, "")

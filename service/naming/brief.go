@@ -2,25 +2,25 @@ package naming
 
 import "strconv"
 
-// Brief is what lists need of a service at one moment: the figures of its View, which is not built
-// for it. It is never changed.
+// Brief is an immutable summary of a service for list pages. It has the same counts as the
+// service's View, without the cost of building the View.
 type Brief struct {
 	Exists    bool
 	Ephemeral bool
 
-	shown, healthy, disabled, serving int32 // of the instances of its View
-	faults                            int32 // those of them that are unhealthy, disabled or without weight
-	placed                            int32 // with the repeated ones of a batch
-	registered, unhealthy             int32 // with those that another client speaks for
+	shown, healthy, disabled, serving int32 // counts of the instances in the View
+	faults                            int32 // instances that are unhealthy, disabled or have no weight
+	placed                            int32 // instances including duplicates within a batch
+	registered, unhealthy             int32 // counts that include superseded registrations
 	subscribers, streams              int32
 
 	e      *entry
 	meta   *Meta
-	lowest *Instance // by the value of its address; nil if there is none
-	pairs  pairSet   // of the addresses
+	lowest *Instance // the instance with the numerically lowest address, or nil
+	pairs  pairSet   // character pairs in the addresses; see MayHave
 }
 
-// describe returns the Brief of e. e.mu is held.
+// buildBrief summarizes e. e.mu must be held.
 func (e *entry) describe() *Brief {
 	b := &Brief{Exists: e.exists, Ephemeral: e.ephemeral, e: e, meta: e.meta}
 	for _, g := range e.regs {
@@ -41,12 +41,12 @@ func (e *entry) describe() *Brief {
 	return b
 }
 
-// eachPlaced calls fn with the instances that no other client speaks for, as they are shown. A View
-// leaves out the repeated ones. e.mu is held.
+// eachVisible calls fn with each effective instance that is not superseded. repeated marks a
+// duplicate, which a View omits. e.mu must be held.
 func (e *entry) eachPlaced(fn func(in *Instance, repeated bool)) {
-	here := View{Instances: make([]*Instance, 0, 4)} // those at one address
+	here := View{Instances: make([]*Instance, 0, 4)} // instances seen at the current address
 	for i, g := range e.regs {
-		if e.beside(i, func(*registration) bool { return true }) && e.outdated(i) { // one that is alone needs no look at its client
+		if e.beside(i, func(*registration) bool { return true }) && e.outdated(i) { // avoid reading the client if the address is unique
 			continue
 		}
 		in := g.now.Load()
@@ -60,7 +60,7 @@ func (e *entry) eachPlaced(fn func(in *Instance, repeated bool)) {
 	}
 }
 
-// add counts an instance in b, which is being built.
+// add counts an instance while b is being built.
 func (b *Brief) add(in *Instance) {
 	if b.shown++; in.Healthy {
 		b.healthy++
@@ -80,7 +80,7 @@ func (b *Brief) add(in *Instance) {
 	b.pairs.add(in.AppendAddress(buf[:0]))
 }
 
-// faulty reports whether i gets no calls.
+// isFaulty reports whether i receives no traffic.
 func (i *Instance) faulty() bool { return !i.Healthy || !i.Enabled || i.Weight <= 0 }
 
 // AppendAddress appends ip:port.
@@ -88,38 +88,38 @@ func (i *Instance) AppendAddress(b []byte) []byte {
 	return strconv.AppendUint(append(append(b, i.IP...), ':'), uint64(i.Port), 10)
 }
 
-// Key returns the name of the service.
+// Key returns the key of the service.
 func (b *Brief) Key() Key { return b.e.key }
 
-// Len returns how many instances there are.
+// Len returns the number of instances.
 func (b *Brief) Len() int { return int(b.shown) }
 
-// Healthy returns how many instances are healthy.
+// Healthy returns the number of healthy instances.
 func (b *Brief) Healthy() int { return int(b.healthy) }
 
-// Subscribers returns how many subscribers there are.
+// Subscribers returns the number of subscribers.
 func (b *Brief) Subscribers() int { return int(b.subscribers) }
 
-// Down reports whether there are instances, but no healthy one.
+// Down reports whether the service has instances and all of them are unhealthy.
 func (b *Brief) Down() bool { return b.shown > 0 && b.healthy == 0 }
 
-// Offline is View.Offline.
+// Offline reports whether the service has healthy instances and all of them are disabled.
 func (b *Brief) Offline() bool { return b.healthy > 0 && b.serving == 0 }
 
-// Overridden is View.Overridden.
+// Overridden reports whether the protection threshold is in effect. See [View.Overridden].
 func (b *Brief) Overridden() bool { return b.meta.protects(b.Healthy(), b.Len()) }
 
-// Threshold is View.Threshold.
+// Threshold returns the protection threshold, or 0 if it is not set.
 func (b *Brief) Threshold() float32 { return (&View{Meta: b.meta}).Threshold() }
 
-// Metadata is View.Metadata.
+// Metadata returns the service-level metadata.
 func (b *Brief) Metadata() *Metadata { return (&View{Meta: b.meta}).Metadata() }
 
-// AppendPlaced appends the present instances of the service.
+// AppendPlaced appends the current instances of the service to out.
 func (b *Brief) AppendPlaced(out []Placed) []Placed { return b.e.appendPlaced(out) }
 
-// EachInstance calls fn with the instances that a View of the service would have now. A lock is
-// held: fn must not block or use the registry.
+// EachInstance calls fn with each instance in the service's current View. The service is locked, so
+// fn must not block or use the registry.
 func (b *Brief) EachInstance(fn func(*Instance)) {
 	b.e.mu.Lock()
 	defer b.e.mu.Unlock()
@@ -130,8 +130,8 @@ func (b *Brief) EachInstance(fn func(*Instance)) {
 	})
 }
 
-// MayHave reports whether the ip:port of an instance may have a text, and whether at its start.
-// That spares a search the instances of most services.
+// MayHave reports whether the ip:port of some instance may contain text, and whether it may start
+// with text. False positives are possible. A search uses it to skip most services.
 func (b *Brief) MayHave(text string) (anywhere, atStart bool) {
 	for i := 1; i < len(text); i++ {
 		if !b.pairs.has(classOf(text[i-1]), classOf(text[i])) {
@@ -141,7 +141,8 @@ func (b *Brief) MayHave(text string) (anywhere, atStart bool) {
 	return b.shown > 0, text == "" || b.pairs.has(classes, classOf(text[0]))
 }
 
-// classes is how many kinds of characters a pairSet tells apart: each digit, '.', ':', and all others.
+// numCharClasses counts the character classes of a bigramSet: the ten digits, '.', ':' and
+// everything else.
 const classes = 13
 
 func classOf(c byte) uint {
@@ -155,7 +156,8 @@ func classOf(c byte) uint {
 	}
 }
 
-// pairSet says which characters follow each other in some texts. Their start is a class of its own.
+// bigramSet is a bit set of the adjacent character classes that occur in some strings. The start of
+// a string counts as an extra class.
 type pairSet [3]uint64
 
 func (p *pairSet) add(text []byte) {
@@ -172,26 +174,26 @@ func (p *pairSet) has(before, after uint) bool {
 	return p[bit/64]&(1<<(bit%64)) != 0
 }
 
-// Sums are the figures of many services.
+// Sums holds totals over a set of services.
 type Sums struct {
 	Services  int
-	Empty     int // without instances
-	Offline   int // see View.Offline
-	Ailing    int // others with an unhealthy instance
-	Down      int // those of them without a healthy one
-	Protected int // see View.Overridden
-	Kept      int // with instances, or with a record that outlives them
+	Empty     int // services without instances
+	Offline   int // services whose healthy instances are all disabled
+	Ailing    int // services that have an unhealthy instance and are not offline
+	Down      int // services whose instances are all unhealthy
+	Protected int // services whose protection threshold is in effect
+	Kept      int // services with instances or stored settings
 
-	Instances, Healthy, Disabled, Serving int // as Views have them
-	Placed                                int // as lists of many have them
+	Instances, Healthy, Disabled, Serving int // instance counts, as in Views
+	Placed                                int // instances including duplicates within a batch
 
 	registered, unhealthy, subscribers, streams int
 }
 
-// Add adds a service.
+// Add adds a service to the totals.
 func (s *Sums) Add(b *Brief) { s.count(b, 1) }
 
-// count adds a service n times.
+// count adds b to the totals n times. An n of -1 subtracts it.
 func (s *Sums) count(b *Brief, n int) {
 	s.merge(&Sums{
 		Services: oneIf(b.Exists), Empty: oneIf(b.Exists && b.shown == 0), Offline: oneIf(b.Offline()), Ailing: oneIf(b.healthy < b.shown && !b.Offline()),
@@ -201,7 +203,7 @@ func (s *Sums) count(b *Brief, n int) {
 	}, n)
 }
 
-// merge adds other sums n times.
+// merge adds n times o to s.
 func (s *Sums) merge(o *Sums, n int) {
 	s.Services += n * o.Services
 	s.Empty += n * o.Empty

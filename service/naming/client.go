@@ -13,74 +13,74 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 )
 
-// client is a publisher and subscriber: an ip:port that uses HTTP, or a connection, which
-// has no # in its id. The instances that it publishes are replicated to the other nodes
-// of a cluster; its subscriptions are known only to this node.
+// client is a publisher or subscriber. It is either an HTTP client, whose ID is ip:port#ephemeral,
+// or a connection, whose ID contains no '#'. Its instances are replicated to the other nodes; its
+// subscriptions are local to this node.
 //
-// Lock order: client.mu, then entry.mu, then wheel.mu.
+// Lock order: client.mu, entry.mu, timerWheel.mu.
 //
-// A server holds millions of clients, registrations and entries, so their fields are in the
-// order that leaves no gaps.
+// A server can hold millions of clients, registrations and entries, so their fields are ordered to
+// avoid padding.
 type client struct {
 	id        string
-	ip        string // a part of id
+	ip        string // a substring of id for an HTTP client
 	port      uint16
 	ephemeral bool
-	connected bool // lives as long as a connection: beats and silence mean nothing
+	connected bool // bound to a connection; heartbeat expiry does not apply
 
-	former atomic.Bool  // it is known from the last run of this server, which ended its connection
-	used   atomic.Int64 // unix ms of the last sign of life
+	former atomic.Bool  // the connection is gone, but its instances await a reconnect
+	used   atomic.Int64 // time of the last activity, in Unix ms
 
 	mu    sync.Mutex // guards the following fields
-	home  string     // the node that has the connection, "" for this one
+	home  string     // the node that holds the connection; "" means this node
 	regs  []*registration
-	one   [1]*registration // see fitted
-	byKey *places          // an index of regs, if there are many
+	one   [1]*registration // see compactRegs
+	byKey *places          // index of regs; nil if there are few
 	subs  []*subscription
-	gone  bool // removed from the registry; look it up again
-	stale bool // see index
-	open  bool // its connection is here and open
+	gone  bool // no longer in the registry; look the ID up again
+	stale bool // queued for reindexing
+	open  bool // the connection is open on this node
 
-	due uint32 // the second in which it is checked, 0 is never; guarded by wheel.mu
+	due uint32 // Unix second of the next check, or 0; guarded by timerWheel.mu
 
-	counted counted // guarded by index.mu
+	counted counted // the index's summary of this client; guarded by index.mu
 }
 
-// place identifies one of a client's instances: its service, and 0, or the further
-// numbers of a batch, which only connections have.
+// slotKey identifies an instance within a client by service and slot. The slot is 0 except in a
+// batch, which only a connection can publish.
 type place struct {
 	Key
 
 	slot int
 }
 
-// registration is a client's instance of one service.
+// registration links a client to one instance that it publishes for a service.
 type registration struct {
 	client *client
 	entry  *entry
 	slot   int
 
-	beat   atomic.Int64 // unix ms of the last beat
-	seen   atomic.Int64 // unix ms of when another node last confirmed it; 0 is never
-	unsent atomic.Bool  // a beat that was answered here is to be forwarded to the owner
-	due    uint32       // the second in which it is checked, 0 is never; guarded by wheel.mu
+	beat   atomic.Int64 // time of the last heartbeat, in Unix ms
+	seen   atomic.Int64 // when a peer last confirmed the record, in Unix ms, or 0
+	unsent atomic.Bool  // a heartbeat is queued for forwarding to the owner
+	due    uint32       // Unix second of the next check, or 0; guarded by timerWheel.mu
 
-	listed distro.Listing[*registration] // its record; none on a node that is alone
-	rev    uint64                        // of its record; guarded by client.mu
+	listed distro.Listing[*registration] // position in the Distro index; unused in standalone mode
+	rev    uint64                        // record revision; guarded by client.mu
 
-	said uint64                   // Sum of its last beat; guarded by client.mu
-	sent *Instance                // as the client sent it, with the health that was found; written with client.mu and entry.mu held
-	rank uint64                   // see rankOf; guarded by entry.mu
-	now  atomic.Pointer[Instance] // as it is shown: sent with its overlay, or sent itself; written with entry.mu held
+	said uint64                   // Sum of the last heartbeat; guarded by client.mu
+	sent *Instance                // the client's values plus detected health; writes need client.mu and entry.mu
+	rank uint64                   // see nextRank; guarded by entry.mu
+	now  atomic.Pointer[Instance] // reported with the overlay applied; writes need entry.mu
 
-	index  int32  // in client.regs, if that has an index; -1 once it is removed; guarded by client.mu
-	serial uint32 // its number in places
+	index  int32  // position in client.regs if byKey is set, -1 after removal; guarded by client.mu
+	serial uint32 // insertion order in slotIndex
 }
 
-// dead reports whether g was removed. client.mu is held.
+// isRemoved reports whether g was removed from its client. client.mu must be held.
 func (g *registration) dead() bool { return g.index < 0 }
 
-// newClient returns the client of an id, which is ip:port#ephemeral.
+// newClient creates a client from its ID, which is ip:port#ephemeral or a connection ID.
 func newClient(id string) *client {
 	c := &client{id: id, ip: id}
 	c.regs = c.one[:0]
@@ -98,7 +98,7 @@ func newClient(id string) *client {
 	return c
 }
 
-// own returns ip as a string that c may keep, without a second copy of its own address.
+// internIP returns a copy of ip that is safe to retain. It reuses c.ip if the two are equal.
 func (c *client) own(ip string) string {
 	if ip == c.ip {
 		return c.ip
@@ -106,8 +106,8 @@ func (c *client) own(ip string) string {
 	return strings.Clone(ip)
 }
 
-// keep returns in as c publishes it for a further service. A provider that offers the same
-// instance under many names has it stored once. c.mu is held.
+// internInstance returns a copy of in that is safe to retain. A provider that registers the same
+// instance under many service names shares one copy. c.mu must be held.
 func (c *client) keep(in *Instance) *Instance {
 	if n := len(c.regs); n > 0 && *c.regs[n-1].sent == *in {
 		return c.regs[n-1].sent
@@ -115,28 +115,28 @@ func (c *client) keep(in *Instance) *Instance {
 	return in.keep(c.own(in.IP))
 }
 
-// many is the number of registrations from which on a client has an index: a provider of
-// interfaces has thousands, most others have one.
+// minIndexedRegs is the number of registrations at which a client gets a slotIndex. A provider that
+// registers each interface has thousands; most clients have one.
 const many = 16
 
-// places is the index of a client's registrations. With it none of them costs more because
-// of the others, but they do not keep their order: see oldestFirst.
+// slotIndex is a hash index of a client's registrations. It makes lookup and removal O(1), but
+// removal reorders client.regs; see oldestFirst.
 type places struct {
 	table[registration]
 
 	seed  maphash.Seed
 	added uint32
-	mixed bool // the registrations are out of order
+	mixed bool // client.regs is no longer in insertion order
 }
 
-// enter adds g, which is at i of its client's registrations.
+// insert indexes g, which is at position i in client.regs.
 func (x *places) enter(g *registration, i int) {
 	x.added++
-	g.index, g.serial = int32(i), x.added //nolint:gosec // memory ends before
+	g.index, g.serial = int32(i), x.added //nolint:gosec // memory runs out before i overflows
 	x.add(maphash.Comparable(x.seed, g.place()), g)
 }
 
-// oldestFirst returns c.regs, which it brings into the order in which they were made. c.mu is held.
+// oldestFirst sorts c.regs into insertion order and returns it. c.mu must be held.
 func (c *client) oldestFirst() []*registration {
 	if c.byKey != nil && c.byKey.mixed {
 		c.byKey.mixed = false
@@ -148,11 +148,10 @@ func (c *client) oldestFirst() []*registration {
 	return c.regs
 }
 
-// registration returns the instance that the client publishes for k, the first one of a
-// batch. c.mu is held.
+// registration returns the client's registration for k in slot 0, or nil. c.mu must be held.
 func (c *client) registration(k Key) *registration { return c.at(place{k, 0}) }
 
-// at returns the instance that the client publishes at p. c.mu is held.
+// registrationAt returns the client's registration at p, or nil. c.mu must be held.
 func (c *client) at(p place) *registration {
 	if c.byKey != nil {
 		return c.byKey.find(maphash.Comparable(c.byKey.seed, p), func(g *registration) bool { return g.place() == p })
@@ -165,10 +164,9 @@ func (c *client) at(p place) *registration {
 	return nil
 }
 
-// place returns the place of g at its client.
 func (g *registration) place() place { return place{g.entry.key, g.slot} }
 
-// add adds g. c.mu is held.
+// add appends g to the client's registrations. c.mu must be held.
 func (c *client) add(g *registration) {
 	c.regs = fitted(append(c.regs, g), &c.one)
 	switch {
@@ -182,12 +180,12 @@ func (c *client) add(g *registration) {
 	}
 }
 
-// forget removes g, which is one of its registrations. c.mu is held.
+// removeRegistration removes g, which must belong to c. c.mu must be held.
 func (c *client) forget(g *registration) {
 	i := len(c.regs) - 1
 	if c.byKey == nil {
 		i = slices.Index(c.regs, g)
-	} else { // the last one takes its place, so that none has to move up
+	} else { // swap with the last element to avoid shifting
 		c.byKey.remove(maphash.Comparable(c.byKey.seed, g.place()), g)
 		last := c.regs[i]
 		c.regs[g.index], last.index = last, g.index
@@ -199,8 +197,8 @@ func (c *client) forget(g *registration) {
 	}
 }
 
-// fitted returns regs without the room that many have left. A single one, as most clients
-// have, is kept in its owner's field one, which saves the collector an object.
+// compactRegs releases excess capacity of regs. A single registration, the common case, is stored
+// in the inline array one, which saves a heap object.
 func fitted(regs []*registration, one *[1]*registration) []*registration {
 	if len(regs) <= 1 {
 		clear(one[copy(one[:], regs):])
@@ -212,43 +210,43 @@ func fitted(regs []*registration, one *[1]*registration) []*registration {
 	return regs
 }
 
-// entry is what the registry has for a service name. It exists as soon as there is
-// anything to remember; the service itself exists only if exists is set.
+// entry holds the registry's state for one service name. Subscriptions, overlays or settings can
+// keep an entry alive while the service does not exist; see the exists field.
 type entry struct {
 	key     Key
 	grouped string
 	feed    *Feed
 
-	view atomic.Pointer[View] // nil: to be built
-	used mark                 // its View
+	view atomic.Pointer[View] // nil if the View must be rebuilt
+	used mark
 
-	brief *Brief // guarded by index.mu; nil until it is indexed
+	brief *Brief // guarded by index.mu; nil until the entry is indexed
 
 	mu        sync.Mutex // guards the following fields
-	gone      bool       // removed from the registry; look it up again
+	gone      bool       // no longer in the registry; look the key up again
 	exists    bool
-	queued    bool // in the feed
-	stale     bool // see index
+	queued    bool // queued in the feed
+	stale     bool // queued for reindexing
 	ephemeral bool
-	changed   int64            // unix ms of the last change of the set of publishers
-	regs      []*registration  // sorted by order
-	one       [1]*registration // see fitted
+	changed   int64            // time of the last registration change, in Unix ms
+	regs      []*registration  // sorted by compareRegistrations
+	one       [1]*registration // see compactRegs
 	subs      []*subscription
 	overlays  map[overlayKey]*Overlay
-	meta      *Meta  // the service-metadata record; nil is none
-	split     *Split // nil is none
-	last      *View  // the last one that was built, whose rendered JSON is used again
+	meta      *Meta  // stored service settings, or nil
+	split     *Split // traffic split of a rollout, or nil
+	last      *View  // the most recent View, whose JSON the next View reuses
 }
 
 func newEntry(k Key, feed *Feed) *entry {
-	grouped := k.Grouped() // the key's names are parts of it
+	grouped := k.Grouped() // the key's group and service share this string
 	k = Key{unique.Make(k.Namespace).Value(), grouped[:len(k.Group)], grouped[len(grouped)-len(k.Service):]}
 	e := &entry{key: k, grouped: grouped, feed: feed}
 	e.regs = e.one[:0]
 	return e
 }
 
-// order is the order of hosts in every list.
+// compareRegistrations defines the order of every instance list: by IP, port, client and slot.
 func order(a, b *registration) int {
 	if c := strings.Compare(a.sent.IP, b.sent.IP); c != 0 {
 		return c
@@ -262,20 +260,21 @@ func order(a, b *registration) int {
 	return a.slot - b.slot
 }
 
-// insert adds g; e.mu is held.
+// insert adds g in sorted position. e.mu must be held.
 func (e *entry) insert(g *registration) {
 	i, _ := slices.BinarySearchFunc(e.regs, g, order)
 	e.regs = fitted(slices.Insert(e.regs, i, g), &e.one)
 }
 
-// drop removes g. e.mu is held.
+// removeRegistration removes g from e.regs. e.mu must be held.
 func (e *entry) drop(g *registration) {
 	if i, ok := slices.BinarySearchFunc(e.regs, g, order); ok {
 		e.regs = fitted(slices.Delete(e.regs, i, i+1), &e.one)
 	}
 }
 
-// show updates what is shown of g, and has a new View built. e.mu is held.
+// refreshInstance recomputes the effective instance of g and invalidates the View. e.mu must be
+// held.
 func (e *entry) show(g *registration) {
 	g.now.Store(e.shown(g, e.split))
 	e.view.Store(nil)

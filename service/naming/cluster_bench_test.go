@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// filled returns a lab of two nodes, with n instances registered at the first one.
+// newFilledCluster returns a two-node cluster with n instances registered on the first node.
 func filled(b *testing.B, n int) *lab {
 	b.Helper()
 	l := newLab(b, 2)
@@ -23,7 +23,7 @@ func filled(b *testing.B, n int) *lab {
 	return l
 }
 
-// BenchmarkBeatAtACopy is a beat that a replica answers.
+// BenchmarkBeatAtACopy measures a heartbeat that a replica handles.
 func BenchmarkBeatAtACopy(b *testing.B) {
 	l := filled(b, 10_000)
 	s := l.nodes[0].s
@@ -47,7 +47,7 @@ func BenchmarkBeatAtACopy(b *testing.B) {
 	}
 }
 
-// BenchmarkEncode makes a record of an instance.
+// BenchmarkEncode measures encoding an instance as a Distro record.
 func BenchmarkEncode(b *testing.B) {
 	l := filled(b, 1_000)
 	ids := idsOf(l.nodes[0].s)
@@ -60,7 +60,7 @@ func BenchmarkEncode(b *testing.B) {
 	}
 }
 
-// BenchmarkMerge takes a changed record in.
+// BenchmarkMerge measures merging a newer record.
 func BenchmarkMerge(b *testing.B) {
 	l := filled(b, 1_000)
 	var recs []distro.Record
@@ -84,7 +84,7 @@ func BenchmarkMerge(b *testing.B) {
 	}
 }
 
-// BenchmarkEach is a look at all records.
+// BenchmarkEach measures a scan of all records.
 func BenchmarkEach(b *testing.B) {
 	l := filled(b, 10_000)
 	b.ReportAllocs()

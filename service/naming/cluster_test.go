@@ -104,8 +104,8 @@ func TestIsolatedNodeRejoins(t *testing.T) {
 	})
 }
 
-// Losing a node empties no service: its records stay with the new owners for as
-// long as they are renewed.
+// When a node fails, its instances move to new owners and stay registered while their heartbeats
+// continue.
 func TestLosingAPeerEmptiesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -149,8 +149,8 @@ func TestRestartedNodeKnowsAll(t *testing.T) {
 	})
 }
 
-// A node that was restarted and owns what falls silent then has heard less of it
-// than others have: that is no reason to wait twice.
+// A restarted owner may have missed an instance's last heartbeats. Learning of them from peers must
+// not restart the timeout.
 func TestSilenceCountsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -159,7 +159,7 @@ func TestSilenceCountsOnce(t *testing.T) {
 		l.all("x", ip, time.Second)
 		l.nodes[0].stop()
 		faketime.Pass(10 * time.Second)
-		other := 2 // has heard it last; node 0 asks node 1 first
+		other := 2 // receives the last heartbeat; node 0 loads from node 1 first
 		if distro.Owner(l.nodes[1].members.View(), naming.Address(ip, 80)) != addr(other) {
 			t.Fatalf("%s is not node %d's", ip, other)
 		}
@@ -178,8 +178,8 @@ func TestSilenceCountsOnce(t *testing.T) {
 	})
 }
 
-// What is deregistered at a node that never knew it, or at one side of a
-// partition, is gone on all nodes, and no copy brings it back.
+// A deregistration reaches all nodes, even if it was made during a partition or on a node that
+// never had the instance. No replica restores the instance.
 func TestDeregistrationWins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -199,11 +199,11 @@ func TestDeregistrationWins(t *testing.T) {
 			l.all("x", "", 0)
 		}
 
-		// At a node that has no copy of it.
+		// Deregister on a node that has no replica.
 		l.net.Isolate(peerAt(2), peerAt(0), peerAt(1))
 		faketime.Pass(10 * time.Second)
 		l.at(0, "put", "y", ip)
-		time.Sleep(time.Millisecond) // or both are of one moment
+		time.Sleep(time.Millisecond) // give the two requests different timestamps
 		if err := l.nodes[2].s.Deregister(t.Context(), reg("y", ip, 80)); err != nil {
 			t.Fatal(err)
 		}
@@ -212,7 +212,7 @@ func TestDeregistrationWins(t *testing.T) {
 	})
 }
 
-// stallKey has for how long a process stands still just after it has found that the caller waits.
+// stallKey is the context key for how long a request stalls right after the Outdated check.
 type stallKey struct{}
 
 func standStill(ctx context.Context) error {
@@ -234,12 +234,12 @@ func TestStalledRegistrationLosesToLaterDeregistration(t *testing.T) {
 		if err := errors.Join(l.nodes[2].s.Deregister(t.Context(), reg("gone", ip, 80)), <-done, <-done); err != nil {
 			t.Fatal(err)
 		}
-		l.all("gone", "", 100*time.Millisecond) // before any digest
+		l.all("gone", "", 100*time.Millisecond) // before anti-entropy runs
 		l.all("kept", ip, time.Second)
 	})
 }
 
-// A client that registers again after it was deregistered elsewhere stays.
+// A registration wins over an earlier deregistration on another node.
 func TestNewLifeAfterDeregistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -250,7 +250,7 @@ func TestNewLifeAfterDeregistration(t *testing.T) {
 		faketime.Pass(10 * time.Second)
 		l.at(0, "del", "x", ip)
 		faketime.Pass(time.Second)
-		l.at(2, "put", "x", ip) // there it was registered all the time
+		l.at(2, "put", "x", ip) // this node never saw the deregistration
 		l.net.HealAll()
 		l.all("x", ip, 15*time.Second)
 	})
@@ -264,7 +264,7 @@ func TestManyServicesOfOneClient(t *testing.T) {
 		for i := range n {
 			l.at(0, "put", fmt.Sprintf("s%d", i), ip)
 		}
-		stop := l.beating(node0, "s0", ip) // of one of them only
+		stop := l.beating(node0, "s0", ip) // only one service gets heartbeats
 		defer stop()
 		faketime.Pass(time.Minute)
 		l.all("s0", ip, 0)
@@ -279,8 +279,8 @@ func TestManyServicesOfOneClient(t *testing.T) {
 	})
 }
 
-// Thousands of registrations at once are on all nodes soon, and cost no node a
-// push for each peer that tells it.
+// A burst of registrations replicates quickly, and each node notifies its observers once per
+// change, not once per peer.
 func TestRegistrationStorm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -307,7 +307,7 @@ func TestRegistrationStorm(t *testing.T) {
 	})
 }
 
-// Subscriptions are of the node they were made at, and end there.
+// A subscription exists, and expires, only on the node where it was made.
 func TestSubscriptionsAreLocal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -338,7 +338,6 @@ func TestSubscriptionsAreLocal(t *testing.T) {
 	})
 }
 
-// Records that are none of ours do no harm.
 func TestMergeOfNonsense(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2)

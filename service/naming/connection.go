@@ -10,15 +10,14 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// ErrDisconnected is returned for a connection that has ended or is not used for naming.
+// ErrDisconnected is returned for a connection that is closed or is not a naming connection.
 var ErrDisconnected = errors.New("connection is closed or is not a naming connection")
 
-// MaxBatch limits the instances that a connection publishes for one service.
+// MaxBatch is the maximum number of instances that a connection can publish for one service.
 const MaxBatch = 10_000
 
-// Connect creates the client of a connection that was opened to this node. Its instances
-// and subscriptions exist until Disconnect. Its subscriptions are shown with ip. The ids
-// of connections have no #.
+// Connect creates the client for a new connection to this node. Its instances and subscriptions
+// last until Disconnect. ip is the address shown for its subscriptions. id must not contain '#'.
 func (s *Service) Connect(id, ip string) {
 	c := s.lockClient([]byte(id))
 	c.open = true
@@ -29,15 +28,14 @@ func (s *Service) Connect(id, ip string) {
 	c.mu.Unlock()
 }
 
-// Alive records that the client of a connection, if there is one, gave a sign of life at a
-// time, in unix ms.
+// Alive records activity on a connection at the given time, in Unix ms. It ignores an unknown ID.
 func (s *Service) Alive(id string, at int64) {
 	if c := s.client([]byte(id)); c != nil && at > c.used.Load() {
 		c.used.Store(at)
 	}
 }
 
-// connection returns the client of an open connection, locked.
+// lockConnection locks and returns the client of an open connection, and records activity on it.
 func (s *Service) connection(id string) (*client, error) {
 	c := s.client([]byte(id))
 	if c == nil {
@@ -52,8 +50,8 @@ func (s *Service) connection(id string) (*client, error) {
 	return c, nil
 }
 
-// Publish replaces all instances that a connection publishes for k by the given ones;
-// none removes them. They are ephemeral.
+// Publish replaces the ephemeral instances that a connection publishes for k. An empty list removes
+// them.
 func (s *Service) Publish(id string, k Key, all []Registration) error {
 	if len(all) > MaxBatch {
 		return service.Errorf(service.TooLarge, "a connection is limited to %d instances per service", MaxBatch)
@@ -96,8 +94,8 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 	return err
 }
 
-// PublishBatch is Publish, but also waits until the reachable nodes have the change, as a
-// deregistration does: SDKs deregister a part of a batch by publishing the rest.
+// PublishBatch is like Publish, but waits until the change has reached all reachable nodes, as a
+// deregistration does. SDKs deregister part of a batch by publishing the remainder.
 func (s *Service) PublishBatch(ctx context.Context, id string, k Key, all []Registration) error {
 	if err := s.Publish(id, k, all); err != nil {
 		return err
@@ -105,7 +103,8 @@ func (s *Service) PublishBatch(ctx context.Context, id string, k Key, all []Regi
 	return s.replicateRemovals(ctx)
 }
 
-// withdraw removes the instances that c publishes for k from a place on. c.mu is held.
+// removeSlotsFrom removes c's instances of k in slots from and higher, and reports whether there
+// were any. c.mu must be held.
 func (s *Service) withdraw(c *client, k Key, from int, now int64) (some bool) {
 	for i := from; ; i++ {
 		g := c.at(place{k, i})
@@ -118,8 +117,8 @@ func (s *Service) withdraw(c *client, k Key, from int, now int64) (some bool) {
 	}
 }
 
-// Follow subscribes a connection to the instances of k in the clusters that sub names. It
-// replaces an earlier subscription.
+// Follow subscribes a connection to the service and clusters in sub. It replaces the connection's
+// previous subscription to that service.
 func (s *Service) Follow(id string, sub Subscriber) error {
 	if len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscription {
 		return service.Errorf(service.BadParam, "the cluster names, application name and user agent of a subscription are limited to %d bytes in total", maxSubscription)
@@ -147,7 +146,7 @@ func (s *Service) Follow(id string, sub Subscriber) error {
 	return err
 }
 
-// Unfollow ends a connection's subscription to k, if there is one.
+// Unfollow cancels a connection's subscription to k, if any.
 func (s *Service) Unfollow(id string, k Key) error {
 	c, err := s.connection(id)
 	if err != nil {
@@ -160,9 +159,9 @@ func (s *Service) Unfollow(id string, k Key) error {
 	return nil
 }
 
-// Disconnect removes the client of a connection, if there is one, with its instances and
-// subscriptions. With keep its instances stay until other nodes, or the next run of this
-// one, remove them: the client is alive and about to connect there.
+// Disconnect removes a connection's client with its instances and subscriptions. Set keep if the
+// client is about to reconnect: its instances then remain until another node, or this node after a
+// restart, removes them.
 func (s *Service) Disconnect(id string, keep bool) {
 	c, err := s.connection(id)
 	if err != nil {
@@ -181,15 +180,15 @@ func (s *Service) Disconnect(id string, keep bool) {
 	}
 }
 
-// Info returns the list for a connection, in which the name of the service has no group.
-// unsaid leaves out the clusters, as the request did not name any.
+// Info returns the instance list in the gRPC format, where the service name has no group prefix.
+// omitClusters drops the clusters field, for a request that did not have it.
 func (s *Service) Info(q List, unsaid bool) *Answer {
 	return s.View(q.Key).answer(question{
 		clusters: q.Clusters, healthyOnly: q.HealthyOnly, stream: true, unsaid: unsaid, cache: s.switches.Load().PushCacheMillis,
 	}, q.Consumer, s.o.Labels)
 }
 
-// StreamData is PushData for a subscriber with a connection.
+// StreamData is like PushData, but for a subscriber with a gRPC connection.
 func (s *Service) StreamData(k Key, clusters, consumer string, unsaid bool) []byte {
 	q := question{clusters: clusters, push: true, stream: true, unsaid: unsaid, cache: s.switches.Load().PushCacheMillis}
 	return s.View(k).answer(q, consumer, s.o.Labels).Body

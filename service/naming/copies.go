@@ -9,7 +9,7 @@ import (
 
 var _ distro.Store = (*Registry)(nil)
 
-// Each implements distro.Store: it calls fn with the record of every ephemeral instance.
+// Each implements distro.Store. It calls fn with the record of every ephemeral instance.
 func (r *Registry) Each(fn func(distro.Entry) bool) {
 	more := true
 	r.each(func(c *client) {
@@ -26,19 +26,19 @@ func (r *Registry) Each(fn func(distro.Entry) bool) {
 	})
 }
 
-// recordOf describes g. c.mu is held.
+// distroEntry returns the Distro entry for g. client.mu must be held.
 func (r *Registry) recordOf(g *registration) distro.Entry {
 	return distro.Entry{Version: g.version(), ID: g.recordID(), Tag: g.client.tag(), Home: r.home(g.client)}
 }
 
-// entryOf is recordOf for the index. It returns false if g is gone.
+// lookupDistroEntry is like distroEntry, but locks the client. It returns false if g was removed.
 func (r *Registry) entryOf(g *registration) (distro.Entry, bool) {
 	g.client.mu.Lock()
 	defer g.client.mu.Unlock()
 	return r.recordOf(g), !g.dead()
 }
 
-// home returns the node that c is bound to, "" for a client that beats.
+// homeNode returns the address of the node that holds c's connection, or "" for an HTTP client.
 func (r *Registry) home(c *client) string {
 	if c.connected && c.home == "" && r.replicas != nil {
 		return r.replicas.self
@@ -46,7 +46,7 @@ func (r *Registry) home(c *client) string {
 	return c.home
 }
 
-// Encode implements distro.Store: it returns the record as it is now.
+// Encode implements distro.Store. It returns the current state of a record.
 func (r *Registry) Encode(id string) (rec distro.Record, ok bool) {
 	name, p, ok := splitRecordID(id)
 	if !ok {
@@ -68,14 +68,14 @@ func (r *Registry) Encode(id string) (rec distro.Record, ok bool) {
 	}, true
 }
 
-// recordSize is enough for most records, in bytes.
+// typicalRecordSize is a buffer size, in bytes, that fits most records.
 const recordSize = 160
 
-// Merge implements distro.Store: it stores records from another node, and notifies the
-// observers of the registry of what they change.
+// Merge implements distro.Store. It applies records from a peer and notifies the registry's
+// observers. It returns the IDs of the records for which the local version wins.
 func (r *Registry) Merge(from string, recs []distro.Record) (later []string) {
 	now, parser := time.Now().UnixMilli(), recordParser{interner: r.interner}
-	var batches map[published]bool // observers are notified once for all records of a batch
+	var batches map[published]bool // notify once per batch, not once per record
 	for i := range recs {
 		rec := &recs[i]
 		name, p, ok := splitRecordID(rec.ID)
@@ -107,7 +107,7 @@ func (r *Registry) Merge(from string, recs []distro.Record) (later []string) {
 	return later
 }
 
-// mergeGone removes the instance that rec ends. stays is true if a later one is here.
+// mergeTombstone applies the removal in rec. localWins is true if the local instance is kept.
 func (r *Registry) mergeGone(name string, p place, rec *distro.Record, now int64) (changed, stays bool) {
 	c := r.client([]byte(name))
 	if c == nil {
@@ -116,8 +116,8 @@ func (r *Registry) mergeGone(name string, p place, rec *distro.Record, now int64
 	c.mu.Lock()
 	g := c.at(p)
 	ends := g != nil && rec.Ends(g.version())
-	// Another node could not reach this one, and took the client for gone. But once this node is
-	// leaving, the others deregister instances on its behalf.
+	// The peer could not reach this node and assumed that the client was gone, but it is still
+	// active. While this node shuts down, however, peers deregister instances on its behalf.
 	if ends && c.active(now) && (r.replicas == nil || !r.replicas.Syncer.Leaving()) {
 		r.acted(g)
 		ends = false
@@ -125,7 +125,7 @@ func (r *Registry) mergeGone(name string, p place, rec *distro.Record, now int64
 	if ends && r.awaitsSuccessor(g) {
 		ends = false
 	}
-	if ends && c.connected && r.replicas != nil { // a further node may learn of the removal from this one
+	if ends && c.connected && r.replicas != nil { // a third node may learn of the removal from this node
 		r.relayRivals(g)
 	}
 	if ends {
@@ -135,7 +135,7 @@ func (r *Registry) mergeGone(name string, p place, rec *distro.Record, now int64
 	return ends, g != nil && !ends
 }
 
-// mergeOne stores rec if it is later than the record here.
+// mergeRecord stores rec if it is newer than the local record.
 func (r *Registry) mergeOne(name string, p place, rec *distro.Record, parser *recordParser, now int64) (changed, stays bool) {
 	c := r.lockClient([]byte(name))
 	if g := c.at(p); g != nil && !rec.Later(g.version()) {
@@ -163,15 +163,15 @@ func (r *Registry) mergeOne(name string, p place, rec *distro.Record, parser *re
 	return changed, false
 }
 
-// copyClient is after how long the client of a replica is checked, as this node may be
-// its owner by then.
+// replicaCheckDelay is the time until the client of a replica is checked for idleness. This node
+// may have become its owner by then.
 const copyClient = 3 * time.Minute
 
-// copyIn stores rec as the instance that c publishes at p. It reports whether that
-// changes what is shown. c.mu is held.
+// storeReplica stores rec as c's instance at p and reports whether the visible list changed. c.mu
+// must be held.
 func (r *Registry) copyIn(c *client, p place, in *Instance, rec *distro.Record, now int64) (changed bool) {
 	ip := in.IP
-	if ip == c.ip { // the string is stored once
+	if ip == c.ip { // share the string
 		ip = c.ip
 	}
 	heard := millis(rec.Heard)
@@ -198,17 +198,16 @@ func (r *Registry) copyIn(c *client, p place, in *Instance, rec *distro.Record, 
 	return true
 }
 
-// spokenFor records that another node has sent g, of which this one has a replica. Owners
-// judge silence by when the publisher was heard, not by who repeats it: otherwise a node
-// that was restarted would start to count again whenever a node sends a slightly later
-// time. c.mu is held.
+// markConfirmed records that a peer has sent g. The owner of an HTTP client ignores this and goes
+// by the last heartbeat only. Otherwise a restarted owner would restart the timeout whenever a peer
+// sent a slightly later time. client.mu must be held.
 func (r *Registry) spokenFor(g *registration, now int64) {
 	if _, mine := r.owned(g.client); !mine || g.client.connected {
 		g.seen.Store(now)
 	}
 }
 
-// Renew implements distro.Store: another node has confirmed all records that match.
+// Renew implements distro.Store. It records that a peer has confirmed all matching records.
 func (r *Registry) Renew(match func(distro.Entry) bool, at time.Time) {
 	ms := at.UnixMilli()
 	r.each(func(c *client) {

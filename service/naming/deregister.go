@@ -10,9 +10,10 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Deregister removes an instance: the one of the requested kind, or else the one at its
-// address that is of the other kind or published over a connection. It is no error if
-// there is none. Of what a registration has to satisfy only the weight is checked, as in Nacos.
+// Deregister removes an instance. If no instance of the requested kind (ephemeral or persistent)
+// has the address, it tries the other kind, and then instances published over connections. A
+// missing instance is not an error. As in Nacos, the weight is the only instance constraint that is
+// checked.
 func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 	metadata, err := s.interner.parse(r.Metadata)
 	if err == nil && !r.AnyWeight {
@@ -43,11 +44,11 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 	return s.replicateRemovals(ctx)
 }
 
-// loadWait is how long a deregistration waits for a starting node to load the instances.
+// initialLoadTimeout is how long a deregistration waits for a starting node's initial load.
 const loadWait = time.Second
 
-// awaitRecords waits until this node has loaded the instances from the other nodes. A node that has
-// not noticed the restart yet can forward a deregistration earlier, and it would find nothing.
+// awaitInitialLoad waits until this node has loaded the instances from its peers. A peer that has
+// not noticed the restart can forward a deregistration earlier, which would then find nothing.
 func (s *Service) awaitRecords(ctx context.Context) error {
 	if s.replicas == nil || s.replicas.Syncer.Ready() {
 		return nil
@@ -60,8 +61,8 @@ func (s *Service) awaitRecords(ctx context.Context) error {
 	return nil
 }
 
-// replicateRemovals waits until the reachable nodes have the removals made so far. Otherwise they
-// would keep an instance whose deregistration this node acknowledged just before it failed.
+// replicateRemovals waits until all reachable peers have the removals so far. Otherwise a crash of
+// this node could undo a deregistration that it has acknowledged.
 func (s *Service) replicateRemovals(ctx context.Context) error {
 	if s.replicas != nil && !s.replicas.Syncer.Flush(ctx) {
 		return service.Errorf(service.Unavailable, "this node is shutting down; retry the deregistration on another node")
@@ -69,7 +70,8 @@ func (s *Service) replicateRemovals(ctx context.Context) error {
 	return nil
 }
 
-// deregisterEphemeral removes what the client of an address publishes.
+// deregisterEphemeral removes the ephemeral instance of an HTTP client and reports whether it
+// existed.
 func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (gone bool) {
 	var buf [64]byte
 	id := appendClientID(buf[:0], r.IP, r.Port, true)
@@ -77,7 +79,7 @@ func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (gone bo
 		return false
 	}
 	now := time.Now().UnixMilli()
-	c := s.lockClient(id) // also for an unknown one, which another node may have
+	c := s.lockClient(id) // created if unknown, because a peer may have the instance
 	g := c.registration(r.Key)
 	if mirrorOnly && (g == nil || !isMirror(g.sent)) {
 		s.releaseClient(c)
@@ -101,8 +103,9 @@ func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (gone bo
 	return g != nil
 }
 
-// askCurrent is for how long a deregistration that finds no ephemeral instance waits for
-// persistent ones of other nodes: a client that shuts down does not wait for a leader.
+// readBarrierTimeout limits how long an ephemeral deregistration that found nothing waits for
+// persistent instances from other nodes. A client that is shutting down should not wait for a
+// leader election.
 const askCurrent = time.Second
 
 func (s *Service) deregisterPersistent(ctx context.Context, r *Registration) (gone bool, err error) {
@@ -129,11 +132,11 @@ func (s *Service) deregisterPersistent(ctx context.Context, r *Registration) (go
 	return true, nil
 }
 
-// callWithdraw makes the node that has a connection remove an instance that the
-// connection publishes.
+// callWithdraw is the peer RPC that removes a connection's instance on the node that holds the
+// connection.
 const callWithdraw = "naming.withdraw"
 
-// withdrawal is the message of callWithdraw.
+// withdrawal is the request of callWithdraw.
 type withdrawal struct {
 	Client string `json:"client"`
 	Key    Key    `json:"key"`
@@ -148,7 +151,7 @@ func (s *Service) serveWithdrawals() {
 	})
 }
 
-// deregisterConnected removes the instances that connections publish at an address.
+// deregisterConnected removes the instances that connections publish at r's address.
 func (s *Service) deregisterConnected(ctx context.Context, r *Registration) (gone bool, err error) {
 	for _, c := range s.connectedAt(r) {
 		w := withdrawal{c.id, r.Key, r.IP, r.Port, r.By}
@@ -181,7 +184,7 @@ func (s *Service) hasShutDown(addr string) bool {
 	return m.Stopped
 }
 
-// connectedAt lists the clients that publish an address over a connection.
+// connectionsPublishing returns the connection clients that publish r's address.
 func (s *Service) connectedAt(r *Registration) (all []*client) {
 	e := s.entry(r.Key)
 	if e == nil {
@@ -197,8 +200,8 @@ func (s *Service) connectedAt(r *Registration) (all []*client) {
 	return all
 }
 
-// withdrawAt removes an instance that a connection to this node publishes, and reports
-// whether there was one. The other instances of a batch stay.
+// applyWithdrawal removes one of a connection's instances locally and reports whether it existed.
+// The rest of the batch remains.
 func (s *Service) withdrawAt(w *withdrawal) bool {
 	c := s.client([]byte(w.Client))
 	if c == nil {
@@ -217,11 +220,11 @@ func (s *Service) withdrawAt(w *withdrawal) bool {
 	return gone
 }
 
-// withdrawOne removes one instance of a batch. c.mu is held.
+// removeFromBatch removes the instances at w's address from c's batch. c.mu must be held.
 func (s *Service) withdrawOne(c *client, w *withdrawal) bool {
 	now := time.Now().UnixMilli()
 	matches := func(in *Instance) bool { return in.IP == w.IP && in.Port == w.Port }
-	if !c.open { // nothing will be published again, so its slots may have gaps
+	if !c.open { // a closed connection cannot publish again, so gaps in its slots are harmless
 		var gone []*Instance
 		for _, g := range slices.Clone(c.regs) {
 			if g.entry.key == w.Key && matches(g.sent) {
@@ -245,7 +248,7 @@ func (s *Service) withdrawOne(c *client, w *withdrawal) bool {
 	}
 	for i, in := range arrange(before, rest) {
 		if in != *before[i] {
-			_, _ = s.publishAt(c, place{w.Key, i}, &in, now, true) // it replaces an existing instance
+			_, _ = s.publishAt(c, place{w.Key, i}, &in, now, true) // replacing an instance cannot fail
 		}
 	}
 	s.withdraw(c, w.Key, len(rest), now)
@@ -253,10 +256,9 @@ func (s *Service) withdrawOne(c *client, w *withdrawal) bool {
 	return true
 }
 
-// Withdraw removes the instance of a request that a connection publishes. If the
-// connection publishes only one for the service, it removes that one whatever the request
-// says, as the reference does. If it publishes none, the request is about an instance of
-// another client.
+// Withdraw handles a deregistration that arrives over a connection. If the connection publishes
+// exactly one instance of the service, that instance is removed regardless of the address in r, as
+// in Nacos. If it publishes no instance, Withdraw falls back to Deregister.
 func (s *Service) Withdraw(ctx context.Context, id string, r *Registration) error {
 	if !s.exists(r.Key) {
 		return nil // a persistent instance needs no client
@@ -284,8 +286,8 @@ func (s *Service) Withdraw(ctx context.Context, id string, r *Registration) erro
 	return s.replicateRemovals(ctx)
 }
 
-// exists reports whether there is a service k. It builds no View, which costs as much as the
-// service is large.
+// exists reports whether service k exists. It avoids building a View, whose cost grows with the
+// service.
 func (r *Registry) exists(k Key) bool {
 	e := r.entry(k)
 	if e == nil {

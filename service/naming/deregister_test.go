@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// publish has a connection publish ports of 10.0.0.1 for a service.
+// publish registers the given ports of 10.0.0.1 as a connection's batch.
 func publish(t *testing.T, s *naming.Service, conn, name string, ports ...uint16) {
 	t.Helper()
 	all := make([]naming.Registration, 0, len(ports))
@@ -27,8 +27,8 @@ func portsOf(s *naming.Service, name string) (ports []uint16) {
 	return ports
 }
 
-// A connection removes one instance of a batch, and the others stay. For a service for
-// which it publishes nothing, it removes the instance of another client.
+// Withdraw removes one instance of a batch and keeps the rest. If the connection publishes nothing
+// for the service, it removes another client's instance.
 func TestWithdrawOfABatch(t *testing.T) {
 	s := start(t, "")
 	s.Connect("one", "10.0.0.1")
@@ -44,18 +44,18 @@ func TestWithdrawOfABatch(t *testing.T) {
 		{"two", 81, []uint16{83, 84}},
 		{"one", 84, []uint16{83}},
 		{"two", 99, []uint16{83}},
-		{"one", 99, nil}, // the only one goes, whatever is said
+		{"one", 99, nil}, // the last instance is removed regardless of the address
 	} {
 		if err := s.Withdraw(t.Context(), tt.conn, reg("b", "10.0.0.1", tt.port)); err != nil {
 			t.Fatal(err)
 		}
 		same(t, portsOf(s, "b"), tt.want)
 	}
-	publish(t, s, "one", "b", 81) // and the connection is as good as before
+	publish(t, s, "one", "b", 81) // the connection is still usable
 	same(t, portsOf(s, "b"), []uint16{81})
 }
 
-// What a client publishes over its connection to one node can be taken away at any.
+// An instance published over a connection to one node can be deregistered on any node.
 func TestDeregisterWhatAConnectionPublishes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)

@@ -5,9 +5,8 @@ import (
 	"hash/fnv"
 )
 
-// Digest returns a checksum of the instances that v shows, ephemeral and persistent: two
-// nodes with equal digests of a service give equal answers. It is 0 for a service without
-// instances, whether or not that exists.
+// Digest returns a checksum of the ephemeral and persistent instances in v, so that nodes can
+// compare their lists. It is 0 if v has no instances, whether or not the service exists.
 func (v *View) Digest() uint64 {
 	if len(v.Instances) == 0 {
 		return 0
@@ -19,7 +18,7 @@ func (v *View) Digest() uint64 {
 	var b []byte
 	for _, in := range v.Instances {
 		b = in.appendJSON(b[:0], v.Grouped, in.Healthy)
-		b = binary.BigEndian.AppendUint32(b, uint32(len(b))) //nolint:gosec // an instance is bounded by its request
+		b = binary.BigEndian.AppendUint32(b, uint32(len(b))) //nolint:gosec // the request size limits the instance size
 		_, _ = h.Write(b)
 	}
 	d := max(h.Sum64(), 1)
@@ -27,7 +26,7 @@ func (v *View) Digest() uint64 {
 	return d
 }
 
-// Digest returns the digest of a service as it is now.
+// Digest returns the current digest of service k.
 func (r *Registry) Digest(k Key) uint64 { return r.View(k).Digest() }
 
 // Digests calls yield with each service that has instances and its digest, until yield

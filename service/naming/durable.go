@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// load applies the rows of the database, and observes further writes.
+// load applies the stored rows and subscribes to later database commits.
 func (s *Service) load() error {
 	s.o.DB.Observe(s.committed)
 	rows, err := s.o.DB.Naming(context.Background())
@@ -20,7 +20,6 @@ func (s *Service) load() error {
 	return nil
 }
 
-// applyAll applies all rows of the database.
 func (s *Service) applyAll(rows *persistence.Naming) {
 	for _, row := range rows.Switches {
 		s.applySwitch(row)
@@ -39,7 +38,7 @@ func (s *Service) applyAll(rows *persistence.Naming) {
 	}
 }
 
-// committed applies a durable write. It is called in the order of the commits.
+// applyCommitted applies a durable write to memory. It is called in commit order.
 func (s *Service) committed(op persistence.Op, _ persistence.Result) {
 	switch op := op.(type) {
 	case persistence.PutInstance:
@@ -64,7 +63,7 @@ func (s *Service) committed(op persistence.Op, _ persistence.Result) {
 	}
 }
 
-// metaOf returns the record that a row describes, without clusters, which the caller adds.
+// metaFromRow converts a service row to a Meta. The caller adds the clusters.
 func (s *Service) metaOf(row *persistence.Service) *Meta {
 	m := &Meta{Threshold: row.Threshold}
 	var err error
@@ -90,7 +89,7 @@ func (s *Service) applyService(row *persistence.Service) {
 	e.setMeta(m)
 }
 
-// applyNewRecord applies the service's record that the write of a cluster may have created.
+// applyNewRecord applies the service row that a PutCluster creates if the service had no row.
 func (s *Service) applyNewRecord(op *persistence.PutCluster) {
 	e := s.lockEntry(keyOf(op.ServiceKey))
 	known := e.meta != nil
@@ -112,7 +111,7 @@ func (s *Service) applyCluster(row *persistence.Cluster) {
 	e := s.lockEntry(keyOf(row.ServiceKey))
 	defer e.mu.Unlock()
 	if e.meta == nil {
-		return // a cluster's row never exists without that of its service
+		return // a cluster row never exists without its service row
 	}
 	m := *e.meta
 	m.Clusters = make(map[string]Cluster, len(e.meta.Clusters)+1)
@@ -121,14 +120,14 @@ func (s *Service) applyCluster(row *persistence.Cluster) {
 	e.setMeta(&m)
 }
 
-// setMeta sets the record of e. e.mu is held.
+// setMeta replaces the service settings and invalidates the View. e.mu must be held.
 func (e *entry) setMeta(m *Meta) {
 	e.meta = m
 	e.outdate()
 	e.view.Store(nil)
 }
 
-// applyRemoveService removes the record of a service, and the service itself if it has no
+// applyRemoveService removes a service's settings. It also removes the service if it has no
 // instances.
 func (s *Service) applyRemoveService(k Key) {
 	e := s.entry(k)
@@ -144,19 +143,19 @@ func (s *Service) applyRemoveService(k Key) {
 	s.release(e)
 }
 
-// selectorJSON is a selector as the database stores it.
+// selectorJSON is the JSON form of a Selector in requests and in the database.
 type selectorJSON struct {
 	Type       string `json:"type"`
 	Expression string `json:"expression,omitempty"`
 }
 
-// stored returns s as the database stores it.
+// storedJSON returns the database form of s, which is "" for the zero Selector.
 func (s Selector) stored() string {
 	if !s.Label {
 		return ""
 	}
 	b, err := json.Marshal(selectorJSON{"label", s.Expression})
-	if err != nil { // two strings always encode
+	if err != nil { // encoding two strings cannot fail
 		return ""
 	}
 	return string(b)

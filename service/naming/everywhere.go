@@ -11,22 +11,22 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// callSubscribers asks a node for its subscribers.
+// callSubscribers is the peer RPC that lists a node's subscribers.
 const callSubscribers = "naming.subscribers"
 
-// askTime limits the wait for another node whose answer is shown beside this node's own.
+// peerQueryTimeout limits the wait for the subscriber lists of other nodes.
 const askTime = time.Second
 
-// matching chooses services: those of a namespace whose group and name contain these
-// texts.
+// serviceFilter matches the services in Namespace whose group contains Group and whose name
+// contains Service.
 type matching struct {
 	Namespace string `json:"namespace"`
 	Group     string `json:"group"`
 	Service   string `json:"service"`
-	Exact     bool   `json:"exact,omitempty"` // only the service of this name; older nodes ignore it
+	Exact     bool   `json:"exact,omitempty"` // match exactly; older nodes ignore this field
 }
 
-// subscribersHere returns the subscribers of the chosen services, sorted.
+// localSubscribers returns this node's subscribers to the matching services, sorted.
 func (s *Service) subscribersHere(m matching) []Subscriber {
 	if m.Exact {
 		return slices.SortedFunc(slices.Values(s.Subscribers(Key{m.Namespace, m.Group, m.Service})), orderSubscribers)
@@ -36,14 +36,13 @@ func (s *Service) subscribersHere(m matching) []Subscriber {
 	})
 }
 
-// SubscribersLike returns the subscribers of the services in k's namespace whose group
-// and name contain those of k: on this node and, if everywhere is set, on the nodes that
-// answer.
+// SubscribersLike returns the subscribers of the services in k's namespace whose group and name
+// contain k's group and name. If everywhere is set, it includes all nodes that respond.
 func (s *Service) SubscribersLike(ctx context.Context, k Key, everywhere bool) []Subscriber {
 	return s.subscribersOf(ctx, matching{k.Namespace, k.Group, k.Service, false}, everywhere)
 }
 
-// SubscribersOf is SubscribersLike for k alone.
+// SubscribersOf is like SubscribersLike, but matches k exactly.
 func (s *Service) SubscribersOf(ctx context.Context, k Key, everywhere bool) []Subscriber {
 	all := s.subscribersOf(ctx, matching{k.Namespace, k.Group, k.Service, true}, everywhere)
 	return slices.DeleteFunc(all, func(b Subscriber) bool { return b.Key != k })
@@ -63,10 +62,10 @@ func (s *Service) subscribersOf(ctx context.Context, m matching, everywhere bool
 		all = append(all, a.Value...)
 	}
 	slices.SortFunc(all, orderSubscribers)
-	return slices.Compact(all) // one that has subscribed at two nodes counts once
+	return slices.Compact(all) // a client that subscribed on two nodes counts once
 }
 
-// orderSubscribers compares by service and address.
+// compareSubscribers orders subscribers by service, client ID and clusters.
 func orderSubscribers(a, b Subscriber) int {
 	return cmp.Or(strings.Compare(a.Key.Namespace, b.Key.Namespace), strings.Compare(a.Key.Group, b.Key.Group),
 		strings.Compare(a.Key.Service, b.Key.Service), strings.Compare(a.ClientID, b.ClientID), strings.Compare(a.Clusters, b.Clusters))

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// sweepEvery is how often due checks are made.
+// sweepInterval is how often the timer wheel is swept for due checks.
 const sweepEvery = time.Second
 
-// firstClean is after how long empty services are removed for the first time.
+// firstCleanupDelay is the time from startup to the first removal of empty services.
 const firstClean = 30 * time.Second
 
-// idleClient is after how long a client that publishes nothing is removed.
+// idleClientTimeout is the idle time after which a client without instances is removed.
 const idleClient = 30 * time.Second
 
 func (g *registration) timeout() int64 {
@@ -24,7 +24,8 @@ func (g *registration) deletion() int64 {
 	return g.now.Load().Metadata.counted(metaDelete, DefaultDelete)
 }
 
-// Run expires silent instances until ctx ends.
+// Run performs the background work, such as heartbeat expiry, indexing and cleanup, until ctx is
+// canceled.
 func (s *Service) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -49,8 +50,8 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// tidy drops empty services and unused Views until ctx ends. That may wait for the index, as a
-// sweep must not.
+// runEviction removes empty services and unused Views until ctx is canceled. It is separate from
+// sweep because it may block on the index.
 func (s *Service) tidy(ctx context.Context) {
 	clean, shed := time.NewTimer(firstClean), time.NewTicker(shedEvery)
 	defer clean.Stop()
@@ -68,7 +69,7 @@ func (s *Service) tidy(ctx context.Context) {
 	}
 }
 
-// sweep makes the checks that are due.
+// sweep runs the checks that are due in the timer wheel.
 func (s *Service) sweep(now time.Time) {
 	if s.replicas != nil {
 		s.replicas.Ring.Alive(now)
@@ -94,8 +95,8 @@ func (s *Service) sweep(now time.Time) {
 	}
 }
 
-// cleanUp makes the durable writes of cleaning up until ctx ends. It is apart from sweep,
-// so that a database that does not answer does not delay the checks.
+// runCleanup deletes expired overlays and service settings from the database until ctx is canceled.
+// It is separate from sweep so that a slow database cannot delay heartbeat expiry.
 func (s *Service) cleanUp(ctx context.Context) {
 	for {
 		select {
@@ -109,8 +110,7 @@ func (s *Service) cleanUp(ctx context.Context) {
 	}
 }
 
-// look marks or removes a registration that has been silent for too long, or schedules
-// the next check.
+// checkExpiry runs the scheduled heartbeat check of g and notifies observers of any change.
 func (s *Service) look(g *registration, second int64, now time.Time) {
 	if !s.wheel.claim(&g.due, second) {
 		return
@@ -124,8 +124,8 @@ func (s *Service) look(g *registration, second int64, now time.Time) {
 	}
 }
 
-// judge decides about a silent registration. c.mu is held; a beat takes the same lock, so
-// it comes either before or after.
+// expireIfOverdue marks g unhealthy or removes it if its heartbeat is overdue; otherwise it
+// schedules the next check. client.mu must be held, which serializes it with heartbeats.
 func (s *Service) judge(g *registration, now time.Time) (changed bool) {
 	c, e := g.client, g.entry
 	ms := now.UnixMilli()
@@ -135,7 +135,7 @@ func (s *Service) judge(g *registration, now time.Time) (changed bool) {
 	e.mu.Lock()
 	paused, timeout, deletion := s.paused(g), g.timeout(), g.deletion()
 	switch {
-	case !mine: // if this node becomes its owner, the silence counts from then
+	case !mine: // if this node becomes the owner, the timeout starts then
 		s.wheel.scheduleFrom(g, ms)
 	case paused:
 		s.wheel.later(g, now.Add(5*time.Second))
@@ -156,7 +156,7 @@ func (s *Service) judge(g *registration, now time.Time) (changed bool) {
 			s.o.Detected(e.key, time.Duration(ms-g.heard())*time.Millisecond)
 		}
 		changed = true
-	case silent > deletion: // it may not expire
+	case silent > deletion: // Options.Expire is off
 		s.wheel.later(g, now.Add(5*time.Second))
 	default:
 		s.wheel.scheduleFrom(g, last)
@@ -165,10 +165,11 @@ func (s *Service) judge(g *registration, now time.Time) (changed bool) {
 	return changed
 }
 
-// heard returns when g was last confirmed, in unix ms: by its beats, or by another node.
+// lastHeard returns the time of g's last heartbeat or peer confirmation, in Unix ms.
 func (g *registration) heard() int64 { return max(g.beat.Load(), g.confirmed()) }
 
-// paused reports whether the silence of g does not count now. entry.mu is held.
+// isExpiryDisabled reports whether a switch or metadata exempts g from heartbeat checks. entry.mu
+// must be held.
 func (s *Service) paused(g *registration) bool {
 	if !s.switches.Load().Check {
 		return true
@@ -183,7 +184,8 @@ func (s *Service) paused(g *registration) bool {
 	return strings.EqualFold(v, "true")
 }
 
-// lookClient removes a client that is not used any more, or schedules the next check.
+// checkIdleClient removes c if it has been idle for too long; otherwise it schedules the next
+// check.
 func (s *Service) lookClient(c *client, second int64, now time.Time) {
 	if !s.wheel.claim(&c.due, second) {
 		return
@@ -202,7 +204,7 @@ func (s *Service) lookClient(c *client, second int64, now time.Time) {
 			limit = max(limit, s.switches.Load().cacheTime())
 		}
 	}
-	if !mine && len(c.regs) > 0 { // its owner checks its instances, this node only its subscriptions
+	if !mine && len(c.regs) > 0 { // the owner expires the instances; this node expires only subscriptions
 		if idle > limit {
 			s.unsubscribeAll(c)
 		}
@@ -222,13 +224,13 @@ func (s *Service) lookClient(c *client, second int64, now time.Time) {
 	}
 }
 
-// disconnect removes a client with its instances and subscriptions, and returns the
-// services that it published. c.mu is held.
+// removeClient removes c with its instances and subscriptions, and returns the services that it
+// published. c.mu must be held.
 func (s *Service) disconnect(c *client, now int64) []Key {
 	keys := make([]Key, 0, len(c.regs))
 	for len(c.regs) > 0 {
 		g := c.regs[len(c.regs)-1]
-		if n := len(keys); n == 0 || keys[n-1] != g.entry.key { // a batch belongs to one service
+		if n := len(keys); n == 0 || keys[n-1] != g.entry.key { // list the service of a batch only once
 			keys = append(keys, g.entry.key)
 		}
 		s.remove(c, g, now)
@@ -245,14 +247,14 @@ func (s *Service) disconnect(c *client, now int64) []Key {
 	return keys
 }
 
-// unsubscribeAll removes all subscriptions of c. c.mu is held.
+// unsubscribeAll removes all subscriptions of c. c.mu must be held.
 func (s *Service) unsubscribeAll(c *client) {
 	for len(c.subs) > 0 {
 		s.unsubscribe(c, c.subs[len(c.subs)-1])
 	}
 }
 
-// truthy reports whether ConvertUtils takes s for true.
+// isTruthy reports whether Nacos's ConvertUtils parses s as true.
 func truthy(s string) bool {
 	switch strings.ToLower(s) {
 	case "y", "yes", "on", "true", "t":

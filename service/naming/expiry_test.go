@@ -12,14 +12,14 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// world is what a test under fake time works on.
+// fixture holds the service under test.
 type world struct {
 	t *testing.T
 	s *naming.Service
 }
 
-// bubble runs fn with a running service under fake time. Time begins at the start
-// of a second, and the service looks around when it is over.
+// withFakeTime runs fn with a running service under fake time. The clock starts on a whole second,
+// and the service sweeps at the end of each second.
 func bubble(t *testing.T, o naming.Options, fn func(world)) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "pharos.db")
@@ -45,7 +45,7 @@ func bubble(t *testing.T, o naming.Options, fn func(world)) {
 	})
 }
 
-// state is how a service's only instance is: "healthy", "silent" or "gone".
+// state returns the state of a service's only instance: "healthy", "silent" (unhealthy) or "gone".
 func state(t *testing.T, s *naming.Service, name string) string {
 	t.Helper()
 	v := s.View(keyOf(name))
@@ -74,13 +74,13 @@ func TestSilence(t *testing.T) {
 	bubble(t, naming.Options{}, func(w world) {
 		t, s := w.t, w.s
 		register(t, s, reg("x", "10.0.0.1", 80))
-		for range 20 { // beats keep it
+		for range 20 { // heartbeats keep the instance healthy
 			faketime.Pass(5 * time.Second)
 			same(t, light(t, s, "x"), known)
 			same(t, state(t, s, "x"), "healthy")
 		}
 		faketime.Pass(15 * time.Second)
-		same(t, state(t, s, "x"), "healthy") // not more than 15 s yet
+		same(t, state(t, s, "x"), "healthy") // the 15 s timeout is not exceeded yet
 		faketime.Pass(1100 * time.Millisecond)
 		same(t, state(t, s, "x"), "silent")
 		same(t, light(t, s, "x"), known)
@@ -194,16 +194,16 @@ func TestALateBeatDoesNotResurrect(t *testing.T) {
 		same(t, full(), unknown)
 		same(t, state(t, s, "x"), "gone")
 
-		register(t, s, reg("x", "10.0.0.1", 80)) // a new life is welcome at once
+		register(t, s, reg("x", "10.0.0.1", 80)) // an explicit registration clears the tombstone
 		same(t, full(), known)
 		if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80)); err != nil {
 			t.Fatal(err)
 		}
-		faketime.Pass(5 * time.Second) // and one that only beats, after a while
+		faketime.Pass(5 * time.Second) // a full heartbeat registers after the tombstone expires
 		same(t, full(), known)
 		same(t, state(t, s, "x"), "healthy")
 
-		// What fell silent was not deregistered: its beat brings it back.
+		// Expiry leaves no tombstone, so a full heartbeat restores the instance.
 		faketime.Pass(40 * time.Second)
 		same(t, state(t, s, "x"), "gone")
 		same(t, full(), known)
@@ -218,7 +218,7 @@ func TestIdleClientsGo(t *testing.T) {
 		s.Subscribe(sub)
 		for range 10 {
 			faketime.Pass(10 * time.Second)
-			s.Subscribe(sub) // each poll is a sign of life
+			s.Subscribe(sub) // each poll counts as activity
 		}
 		same(t, len(s.Subscribers(keyOf("x"))), 1)
 		faketime.Pass(32 * time.Second)
@@ -251,7 +251,7 @@ func TestEmptyServicesAreCleanedUp(t *testing.T) {
 		if v := s.View(keyOf("x")); v.Exists || v.Meta == nil {
 			t.Errorf("after two minutes: exists %v, record %v; want only the record", v.Exists, v.Meta)
 		}
-		// It may come back as what it was, and what was said of it counts again.
+		// Registering an instance revives the service with its previous settings.
 		register(t, s, reg("x", "10.0.0.1", 80, persistent))
 		faketime.Pass(5 * time.Minute)
 		if v := s.View(keyOf("x")); !v.Exists || v.Threshold() != 0.5 {
@@ -270,8 +270,7 @@ func TestEmptyServicesAreCleanedUp(t *testing.T) {
 	})
 }
 
-// The settings of a service from the console apply to instances of both kinds that
-// register later.
+// Settings created in the console apply to instances of either kind that register later.
 func TestAServiceIsOfTheKindOfItsInstances(t *testing.T) {
 	bubble(t, naming.Options{}, func(w world) {
 		t, s := w.t, w.s
@@ -281,7 +280,7 @@ func TestAServiceIsOfTheKindOfItsInstances(t *testing.T) {
 			}
 		}
 		register(t, s, reg("soon", "10.0.0.1", 80, meta("enableClientBeat=true")))
-		faketime.Pass(95 * time.Second) // the other one is gone, its record is not
+		faketime.Pass(95 * time.Second) // "late" is removed, but its settings remain
 		register(t, s, reg("late", "10.0.0.1", 80, meta("enableClientBeat=true")))
 		faketime.Pass(70 * time.Second)
 		for _, name := range []string{"soon", "late"} {
@@ -292,8 +291,8 @@ func TestAServiceIsOfTheKindOfItsInstances(t *testing.T) {
 	})
 }
 
-// An overlay outlives the silence of its instance by a minute, and its deregistration
-// only for as long as a client needs that registers again at once.
+// An overlay survives for a minute after its instance expires. After a deregistration it survives
+// only long enough for an immediate re-registration.
 func TestHowLongOverlaysLast(t *testing.T) {
 	for name, tt := range map[string]struct {
 		kind       []func(*naming.Registration)
@@ -323,7 +322,7 @@ func TestHowLongOverlaysLast(t *testing.T) {
 				}
 				faketime.Pass(tt.after)
 				register(t, s, r)
-				for range 2 { // and it stays so
+				for range 2 { // the result must not change later
 					in, err := s.Find(r.Key, r.IP, r.Port, "DEFAULT")
 					if err != nil {
 						t.Fatal(err)

@@ -1,9 +1,9 @@
 package naming
 
-// Omission is why a list does not have an instance.
+// Omission is the reason why an instance is missing from a list.
 type Omission string
 
-// The omissions, in the order in which the rules apply.
+// The reasons for omission, in the order in which the filters apply.
 const (
 	Listed       Omission = ""
 	IsDisabled   Omission = "disabled"
@@ -13,8 +13,9 @@ const (
 	NotSelected  Omission = "selector"
 )
 
-// Omissions returns, for each of v.Instances, why Select leaves it out. It has no rules of its
-// own: it selects with one more part of the question each time, and sees how far each one gets.
+// Omissions returns, for each of v.Instances, the reason why Select omits it. To avoid duplicating
+// the rules, it repeats the selection with one more filter each time and records where each
+// instance drops out.
 func (v *View) Omissions(clusters string, healthyOnly bool, consumer string, labels Labels) (why []Omission, protected bool) {
 	why = make([]Omission, len(v.Instances))
 	for i, in := range v.Instances {

@@ -2,17 +2,17 @@ package naming
 
 import "sync"
 
-// Feed collects the services whose instances have changed, for one reader that polls. Unlike
-// an observer it costs a write only the test of a flag, and its reader builds no View.
+// Feed collects the services whose instances have changed, for a single polling reader. Unlike an
+// observer, it costs a write only a flag test, and its reader does not build Views.
 type Feed struct {
 	r *Registry
 
-	mu      sync.Mutex // guards the following fields; taken after entry.mu
+	mu      sync.Mutex // guards the following fields; acquired after entry.mu
 	open    bool
 	changed []*entry
 }
 
-// OpenFeed starts the feed of a registry. All present services count as changed.
+// OpenFeed starts the registry's feed. All existing services are reported as changed.
 func OpenFeed(r *Registry) *Feed {
 	f := &r.feed
 	f.mu.Lock()
@@ -27,14 +27,15 @@ func OpenFeed(r *Registry) *Feed {
 	return f
 }
 
-// Close ends the collecting.
+// Close stops collecting changes.
 func (f *Feed) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.open, f.changed = false, nil
 }
 
-// touch records a change of the instances of e. e.mu is held.
+// markChanged queues e for the index and the feed after its instances have changed. e.mu must be
+// held.
 func (e *entry) touch() {
 	e.outdate()
 	if e.queued {
@@ -48,8 +49,9 @@ func (e *entry) touch() {
 	}
 }
 
-// Drain calls fn with each service that has changed since the last call, and its instances
-// sorted by address; an address may repeat. No lock is held. fn must not keep the slice.
+// Drain calls fn with each service that has changed since the last call, and its instances sorted
+// by address. Addresses may repeat. No lock is held during the call, and fn must not retain the
+// slice.
 func (f *Feed) Drain(fn func(Key, []*Instance)) {
 	f.mu.Lock()
 	changed := f.changed
@@ -64,7 +66,7 @@ func (f *Feed) Drain(fn func(Key, []*Instance)) {
 		}
 		gone := e.gone
 		e.mu.Unlock()
-		if gone { // another entry may have taken its place
+		if gone { // a new entry may have replaced e
 			all = append(all, f.r.View(e.key).Instances...)
 		}
 		fn(e.key, all)

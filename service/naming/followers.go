@@ -11,17 +11,17 @@ func (r *Registry) Followed(k Key) bool {
 	return len(e.subs) > 0
 }
 
-// Follower is a subscription as the sender of pushes needs it.
+// Follower describes a subscription to the code that sends pushes.
 type Follower struct {
 	ClientID string
-	Clusters string // as requested
-	Unsaid   bool   // see Subscriber
-	Consumer string // its address if its list depends on that, else ""
+	Clusters string // comma-separated, as requested
+	Unsaid   bool   // the request had no clusters field
+	Consumer string // the subscriber's IP if a label selector applies, otherwise ""
 	By       Caller
-	Denied   bool // its user has lost the permission, so it must not be notified
+	Denied   bool // the user lacks permission and must not be notified
 }
 
-// Followers calls fn for each subscription to k. It must not block.
+// Followers calls fn for each subscription to k. The service is locked, so fn must not block.
 func (r *Registry) Followers(k Key, fn func(Follower)) {
 	e := r.entry(k)
 	if e == nil {
@@ -39,14 +39,15 @@ func (r *Registry) Followers(k Key, fn func(Follower)) {
 	}
 }
 
-// Caller is who asks for a service.
+// Caller identifies the client that looks up a service.
 type Caller struct {
-	Address string `json:"address"`        // of its socket
-	User    string `json:"user,omitempty"` // authenticated
-	App     string `json:"app,omitempty"`  // as it calls itself
+	Address string `json:"address"`        // the remote address of the socket
+	User    string `json:"user,omitempty"` // the authenticated user
+	App     string `json:"app,omitempty"`  // the self-reported application name
 }
 
-// EmptyPush is StreamData, or PushData, for a subscriber that may not see the instances.
+// EmptyPush returns a push payload without instances, for a subscriber that is not allowed to see
+// them.
 func EmptyPush(k Key, clusters string, stream, unsaid bool, cacheMillis int64) []byte {
 	v := View{Key: k, Grouped: k.Grouped()}
 	return v.answer(question{clusters: clusters, push: true, stream: stream, unsaid: unsaid, cache: cacheMillis}, "", nil).Body

@@ -9,25 +9,23 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Any node that has a healthy replica of an instance answers its beats. It forwards them
-// to the owner shortly after, many at once: only the owner decides that an instance has
-// been silent for too long.
+// Any node with a healthy replica of an instance can handle its heartbeats. The node forwards them
+// to the owner in batches, because only the owner expires instances.
 
 const (
-	callBeats = "naming.beats" // takes beats and how long ago each was; answers with the ids that are unknown
+	callBeats = "naming.beats" // peer RPC: accepts a beatBatch, returns the unknown IDs
 
-	// forwardEvery is how long beats are collected. It is far below the time limit
-	// of any instance for which Answers allows it.
+	// forwardInterval is how long heartbeats are batched. It is far below minReplicaBeatTimeout.
 	forwardEvery = time.Second
-	// leastTimeout is the shortest time limit of an instance, in ms, whose beats
-	// need not reach its owner at once.
+	// minReplicaBeatTimeout is the shortest heartbeat timeout, in ms, for which a replica may
+	// handle heartbeats. With a shorter timeout they must go directly to the owner.
 	leastTimeout = 8_000
 
-	forwardBatch   = 2_000 // records in a message, of up to about a kilobyte each
+	forwardBatch   = 2_000 // records per message, each up to about 1 KB
 	forwardTimeout = 2 * time.Second
 )
 
-// noteBeat records that a beat of g is to be forwarded, if its owner is another node.
+// queueBeat queues a heartbeat of g for forwarding if another node owns g.
 func (s *replication) noteBeat(g *registration) {
 	// A starting node handles all requests itself, but owns nothing yet.
 	if c := g.client; c.connected || g.unsent.Load() || distro.Owner(s.Members.View(), c.tag()) == s.self {
@@ -38,9 +36,9 @@ func (s *replication) noteBeat(g *registration) {
 	}
 }
 
-// Answers reports whether this node may answer a beat of an instance that another node
-// owns: it has a healthy replica of it, and the time limit leaves time to forward the
-// beat. A node that is alone has no replicas.
+// Answers reports whether this node can handle a heartbeat for an instance that another node owns.
+// That requires a healthy replica and a timeout long enough for forwarding. It is always false in
+// standalone mode.
 func (s *Service) Answers(k Key, ip string, port uint16) bool {
 	if s.replicas == nil {
 		return false
@@ -56,15 +54,15 @@ func (s *Service) Answers(k Key, ip string, port uint16) bool {
 	return g != nil && g.now.Load().Healthy && g.timeout() >= leastTimeout && !isMirror(g.now.Load())
 }
 
-// beats is the message of callBeats.
+// beatBatch is the request of callBeats.
 type beats struct {
 	IDs  []string `json:"ids"`
-	Ages []int64  `json:"ages"` // ms since the last beat of each
+	Ages []int64  `json:"ages"` // ms since each instance's last heartbeat
 }
 
-// runForwarding forwards the beats that were answered here, until ctx ends.
+// runForwarding forwards queued heartbeats to their owners until ctx is canceled.
 func (s *Service) runForwarding(ctx context.Context) {
-	defer s.forwardBeats(context.WithoutCancel(ctx)) // their owners would count them as missed
+	defer s.forwardBeats(context.WithoutCancel(ctx)) // flush, or the owners would count them as missed
 	for {
 		select {
 		case <-ctx.Done():
@@ -80,14 +78,14 @@ func (s *Service) runForwarding(ctx context.Context) {
 	}
 }
 
-// forwardBeats sends the collected beats to the present owners. Those that do not arrive
-// are collected again, and go to the node that is the owner by then.
+// forwardBeats sends the queued heartbeats to the current owners. Heartbeats that cannot be
+// delivered are queued again, and their owner is looked up again.
 func (s *Service) forwardBeats(ctx context.Context) {
 	v := s.replicas.Members.View()
 	by := map[string][]*registration{}
 	for _, g := range s.replicas.beats.take() {
 		owner := distro.Owner(v, g.client.tag())
-		if owner == v.Self { // this node has become the owner, and has the beat
+		if owner == v.Self { // this node has become the owner and already has the heartbeat
 			g.unsent.Store(false)
 			continue
 		}
@@ -106,14 +104,14 @@ func (s *Service) forwardBeats(ctx context.Context) {
 	wg.Wait()
 }
 
-// sendBeats sends beats to their owner in one message.
+// sendBeats sends one batch of heartbeats to their owner.
 func (s *Service) sendBeats(ctx context.Context, owner string, gs []*registration) {
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
 	msg := beats{IDs: make([]string, len(gs)), Ages: make([]int64, len(gs))}
 	now := time.Now().UnixMilli()
 	for i, g := range gs {
-		g.unsent.Store(false) // a later beat is to be forwarded again
+		g.unsent.Store(false) // let a later heartbeat be queued again
 		msg.IDs[i], msg.Ages[i] = g.recordID(), now-g.beat.Load()
 	}
 	to, err := peer.AddrOf(owner)
@@ -130,12 +128,12 @@ func (s *Service) sendBeats(ctx context.Context, owner string, gs []*registratio
 		}
 		return
 	}
-	for _, id := range unknown { // the owner gets the whole record, or answers that it was removed
+	for _, id := range unknown { // send the full record; the owner stores it or reports its removal
 		s.replicas.Syncer.Changed(id)
 	}
 }
 
-// serveBeats receives the beats that other nodes have answered.
+// serveBeats registers the handler for heartbeats that peers forward.
 func (s *Service) serveBeats() {
 	peer.Handle(s.replicas.Peer, callBeats, func(_ context.Context, msg beats) (unknown []string, err error) {
 		if len(msg.IDs) != len(msg.Ages) {
@@ -151,12 +149,12 @@ func (s *Service) serveBeats() {
 	})
 }
 
-// receiveBeat records a beat of the instance of a record at a time, in unix ms. It
+// receiveBeat records a forwarded heartbeat for a record ID at the given time, in Unix ms. It
 // reports whether the instance is known.
 func (s *Service) receiveBeat(id string, at int64) bool {
 	name, p, ok := splitRecordID(id)
 	if !ok {
-		return true // no node can have its record
+		return true // the ID is invalid, so there is no record to request
 	}
 	c := s.client([]byte(name))
 	if c == nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// FuzzBeat holds the hand-written reader against encoding/json: what it takes is
-// JSON, and what both take says the same.
+// FuzzBeat compares the hand-written parser with encoding/json. Any input that it accepts must be
+// valid JSON and decode to the same values.
 func FuzzBeat(f *testing.F) {
 	for _, s := range []string{
 		`{"ip":"10.0.0.1","port":80,"weight":1.0,"serviceName":"g@@s","cluster":"DEFAULT","metadata":{},"scheduled":false,"period":5000,"stopped":false}`,
@@ -27,8 +27,8 @@ func FuzzBeat(f *testing.F) {
 		if !json.Valid([]byte(s)) {
 			t.Fatalf("took what is not JSON: %q", s)
 		}
-		// encoding/json ignores the case of names and repairs UTF-8; with a map it does
-		// not ignore the case.
+		// encoding/json repairs UTF-8 and matches struct fields case-insensitively. Decoding into a
+		// map preserves the case.
 		var want map[string]json.RawMessage
 		if err := json.Unmarshal([]byte(s), &want); err != nil {
 			t.Fatalf("%q: %v", s, err)
@@ -44,8 +44,7 @@ func FuzzBeat(f *testing.F) {
 	})
 }
 
-// FuzzMetadata holds that metadata comes back from its own JSON as it was, and
-// that what is shown is JSON.
+// FuzzMetadata checks that metadata encodes to valid JSON and round-trips.
 func FuzzMetadata(f *testing.F) {
 	for _, s := range []string{"", "a=b", "a=b,c=d", "a=", `{"a":"b"}`, `{"a":1,"b":null}`, `{"a":"\u0000\ud800"}`, "\xff=\xfe", `{"a":{}}`, " {} "} {
 		f.Add(s)
@@ -69,8 +68,7 @@ func FuzzMetadata(f *testing.F) {
 	})
 }
 
-// FuzzSelector holds that a selector that is taken is shown as JSON that is taken
-// again.
+// FuzzSelector checks that an accepted selector encodes to valid JSON that parses again.
 func FuzzSelector(f *testing.F) {
 	for _, s := range []string{"", `{"type":"none"}`, `{"type":"label","expression":"CONSUMER.label.A = PROVIDER.label.A"}`, "%7B%22type%22%3A%22none%22%7D", `{"type":"label","expression":"CONSUMER.label.A"}`, "{"} {
 		f.Add(s)
@@ -85,7 +83,7 @@ func FuzzSelector(f *testing.F) {
 			t.Fatalf("%q is shown as %q, which is not JSON", s, text)
 		}
 		if strings.ContainsAny(string(text), "%+") {
-			return // one more URL decoding would read it otherwise
+			return // URL decoding would change the input
 		}
 		back, err := naming.ParseSelector(string(text))
 		if err != nil {
@@ -97,8 +95,7 @@ func FuzzSelector(f *testing.F) {
 	})
 }
 
-// FuzzGrouped holds that a grouped name that is taken has two parts that are not
-// empty, and comes back from them.
+// FuzzGrouped checks that an accepted grouped name has a group and round-trips.
 func FuzzGrouped(f *testing.F) {
 	for _, s := range []string{"g@@s", "@@s", "g@@", "g", "", "a@@b@@c", "@@@", "@@@@", "a@b@@@c"} {
 		f.Add(s)

@@ -6,9 +6,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// ForceHealth sets the health of a persistent instance by hand, which is allowed if its
-// cluster has no health checks. It is no error if there is no such instance, or an
-// ephemeral one. by is the user who asks for it.
+// ForceHealth sets the health of a persistent instance manually, on behalf of user by. The
+// instance's cluster must have health checks disabled. A missing or ephemeral instance is ignored.
 func (s *Service) ForceHealth(ctx context.Context, k Key, ip string, port uint16, cluster string, healthy bool, by string) error {
 	v := s.View(k)
 	set, given := v.Meta.Cluster(cluster)

@@ -16,19 +16,19 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Without a reader, changes are collected for a pause that is pauseFactor times as long as the last
-// ones took to index. In a storm, many changes of a large service then cost one look at it.
+// The background indexer waits indexDelayFactor times as long as its last pass took, within these
+// bounds. During a burst, many changes to a large service then cost a single pass.
 const (
 	pauseFactor = 20
 	leastPause  = 200 * time.Millisecond
 	mostPause   = 2 * time.Second
 )
 
-// index has the sums and orders of a registry, so that neither a page nor a timer walks it. A
-// write only marks its entry and its client as stale. The index catches up with those before
-// each read, so a caller reads its own write, and in the background, so no read meets many.
+// index maintains the registry's totals and sort orders, so that list pages and timers need no full
+// scan. A write only marks its entry and client stale. The index catches up before each read, so
+// callers see their own writes, and also in the background, so the backlog stays small.
 //
-// Lock order: index.mu, then client.mu and entry.mu. No write takes index.mu.
+// Lock order: index.mu, client.mu, entry.mu. Writes never acquire index.mu.
 type index struct {
 	r            *Registry
 	staleEntries *workQueue[*entry]
@@ -37,23 +37,23 @@ type index struct {
 
 	mu     sync.Mutex // guards the following fields
 	spaces map[string]*space
-	sums   Sums // of all namespaces
+	sums   Sums // totals over all namespaces
 
-	followed, durable, idle map[*entry]struct{} // with subscribers; with persistent instances; with no instances
+	followed, durable, idle map[*entry]struct{} // entries with subscribers, with persistent instances, and without instances
 
 	roster
 }
 
-// space is the part of the index for one namespace.
+// namespaceIndex is the part of the index that covers one namespace.
 type space struct {
 	sums   Sums
-	groups map[string]int      // how many services each one has
-	faulty map[*entry]struct{} // see Brief.faults
+	groups map[string]int      // number of services per group
+	faulty map[*entry]struct{} // services with an instance that receives no traffic
 
-	byName, byGrouped ordered[*entry] // the services that exist
-	byLowest          ordered[lowest] // those with instances, by the lowest address
+	byName, byGrouped ordered[*entry] // existing services
+	byLowest          ordered[lowest] // services with instances, by lowest address
 
-	clients, addresses int // of the roster, that use this namespace; the addresses of those without a connection
+	clients, addresses int // listed clients in this namespace, and distinct IPs of the HTTP clients among them
 }
 
 func (x *index) init(r *Registry) {
@@ -65,15 +65,16 @@ func (x *index) init(r *Registry) {
 	x.roster = newRoster()
 }
 
-// ObserveNames registers fn to be called soon after a service has begun or ceased to exist, and
-// at times for one that does not exist. It must not block or use the registry. Call it before Run.
+// ObserveNames registers fn to be called soon after a service is created or removed. It may also be
+// called for a service that does not exist. fn must not block or use the registry. Call
+// ObserveNames before Run.
 func (r *Registry) ObserveNames(fn func(Key)) {
 	r.index.mu.Lock()
 	defer r.index.mu.Unlock()
 	r.index.observe = append(r.index.observe, fn)
 }
 
-// outdate marks what the index has of e as stale. e.mu is held, or e is new.
+// markStale queues e for reindexing. e.mu must be held unless e is new.
 func (e *entry) outdate() {
 	if !e.stale {
 		e.stale = true
@@ -81,7 +82,7 @@ func (e *entry) outdate() {
 	}
 }
 
-// run catches up with changes until ctx ends.
+// run updates the index in the background until ctx is canceled.
 func (x *index) run(ctx context.Context) {
 	var took time.Duration
 	for {
@@ -101,13 +102,14 @@ func (x *index) run(ctx context.Context) {
 	}
 }
 
-// lock returns the index, locked and up to date.
+// lock locks the index, brings it up to date and returns it.
 func (x *index) lock() *index {
 	x.mu.Lock()
 	if x.r.replicas != nil {
 		x.followRing(x.r.replicas.Members.View())
 	}
-	// What was removed has been queued before its successor of the same name, so no order has both.
+	// A removed entry is queued before its replacement of the same name, so no sorted set ever
+	// holds both.
 	for _, e := range x.staleEntries.take() {
 		x.indexEntry(e)
 	}
@@ -119,7 +121,7 @@ func (x *index) lock() *index {
 
 func (x *index) unlock() { x.mu.Unlock() }
 
-// followRing outdates all clients if their owners have changed.
+// updateRing marks all clients stale if the set of live nodes, and thus ownership, has changed.
 func (x *index) followRing(ring *cluster.View) {
 	if x.ring != nil && slices.Equal(x.ring.Alive(), ring.Alive()) {
 		return
@@ -132,7 +134,7 @@ func (x *index) followRing(ring *cluster.View) {
 	})
 }
 
-// space returns the part for a namespace, which it creates if there is none.
+// ensureNamespace returns the index of a namespace, creating it if necessary.
 func (x *index) space(namespace string) *space {
 	sp := x.spaces[namespace]
 	if sp == nil {
@@ -143,7 +145,7 @@ func (x *index) space(namespace string) *space {
 	return sp
 }
 
-// tidy removes the part for a namespace if it has nothing.
+// dropIfEmpty removes the index of a namespace that has no services or clients.
 func (x *index) tidy(namespace string, sp *space) {
 	if sp.sums == (Sums{}) && sp.clients == 0 {
 		delete(x.spaces, namespace)
@@ -171,14 +173,15 @@ func compareLowest(a, b *entry) int {
 	return compareNames(a, b)
 }
 
-// lowest is a service with the value of its lowest address, so that most comparisons read nothing else.
+// addressKey is a service's sort key by lowest address. It caches the numeric IPv4 address so that
+// most comparisons follow no pointer.
 type lowest struct {
-	ipv4 uint64 // any other address is above these
+	ipv4 uint64 // MaxUint64 if the address is not IPv4
 	e    *entry
 }
 
 func lowestOf(b *Brief) lowest {
-	ip, _ := netip.ParseAddr(b.lowest.IP) // a name gives the zero value
+	ip, _ := netip.ParseAddr(b.lowest.IP) // a host name yields the zero Addr
 	if !ip.Is4() {
 		return lowest{math.MaxUint64, b.e}
 	}
@@ -192,12 +195,12 @@ func (a lowest) compare(b lowest) int {
 	return compareLowest(a.e, b.e)
 }
 
-// comparePlaces orders instances by the value of their addresses.
+// compareAddresses orders instances numerically by IP, and then by port.
 func comparePlaces(a, b *Instance) int {
 	return cmp.Or(service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.Port, b.Port))
 }
 
-// indexEntry replaces what the index has of e.
+// indexEntry recomputes the Brief of e and updates the totals and sets.
 func (x *index) indexEntry(e *entry) {
 	e.mu.Lock()
 	e.stale = false
@@ -220,7 +223,7 @@ func (x *index) indexEntry(e *entry) {
 	}
 }
 
-// replace gives e another Brief, and moves it in the orders.
+// replace sets the Brief of e and updates its position in the sorted sets.
 func (sp *space) replace(e *entry, was, now *Brief) {
 	stays := was.lowest == now.lowest || was.lowest != nil && now.lowest != nil && comparePlaces(was.lowest, now.lowest) == 0
 	if !stays && was.lowest != nil {
@@ -237,7 +240,7 @@ func (sp *space) replace(e *entry, was, now *Brief) {
 	}
 }
 
-// include adds an item to a set or removes it.
+// setMembership adds item to set if in is true, and removes it otherwise.
 func include[T comparable](set map[T]struct{}, item T, in bool) {
 	if in {
 		set[item] = struct{}{}
@@ -246,7 +249,7 @@ func include[T comparable](set map[T]struct{}, item T, in bool) {
 	}
 }
 
-// oneIf counts what is so.
+// oneIf returns 1 if cond is true, and 0 otherwise.
 func oneIf(so bool) int {
 	if so {
 		return 1
@@ -254,13 +257,14 @@ func oneIf(so bool) int {
 	return 0
 }
 
-// itemsOf returns the items of one of the index's sets.
+// snapshotSet updates the index and returns a copy of the items in one of its sets.
 func itemsOf[T comparable](x *index, set map[T]struct{}) []T {
 	defer x.lock().unlock()
 	return slices.AppendSeq(make([]T, 0, len(set)), maps.Keys(set))
 }
 
-// eachOf is eachEntry for those of one of the index's sets.
+// eachEntryIn calls fn with every entry in one of the index's sets. No lock is held during the
+// call.
 func (r *Registry) eachOf(set map[*entry]struct{}, fn func(*entry)) {
 	for _, e := range itemsOf(&r.index, set) {
 		fn(e)

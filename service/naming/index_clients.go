@@ -10,16 +10,16 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 )
 
-// roster is the part of the index for clients. It lists those that publish or subscribe to
-// something, if this node owns them or they subscribe here.
+// clientIndex is the part of the index that covers clients. A client is listed if it publishes or
+// subscribes to a service, and this node either owns it or holds its subscriptions.
 type roster struct {
-	ring   *cluster.View // by which owners were found; nil if this node is alone
-	counts Counts        // of all clients
+	ring   *cluster.View // the membership used to compute owners; nil in standalone mode
+	counts Counts        // covers unlisted clients too
 
-	listed  ordered[*client]     // by id, which keeps those of one address together
-	talking map[*client]struct{} // the listed ones with a connection or a subscription
-	several map[*client][]string // the namespaces of those that use more than one
-	mixed   map[string]struct{}  // the addresses that have used more than one since they were listed
+	listed  ordered[*client]     // sorted by ID, so clients with the same IP are adjacent
+	talking map[*client]struct{} // listed clients with a connection or a subscription
+	several map[*client][]string // namespaces of the clients that use more than one
+	mixed   map[string]struct{}  // IPs that have used more than one namespace since they were listed
 }
 
 func newRoster() roster {
@@ -29,18 +29,19 @@ func newRoster() roster {
 	}
 }
 
-// standing is what the roster has counted for a client. Most clients share theirs with many.
+// clientSummary is a client's contribution to the clientIndex. It is interned, because many clients
+// have equal summaries.
 type standing struct {
-	namespace     string // the first one that it uses
+	namespace     string // the first namespace that the client uses
 	instances     int
 	owned, listed bool
 	several       bool
 }
 
-// counted is the standing of a client, the zero value if it has none.
+// summaryHandle is an interned clientSummary. The zero value means that the client is not indexed.
 type counted = unique.Handle[standing]
 
-// outdate marks what the index has of c as stale. c.mu is held, or c is new.
+// markStale queues c for reindexing. c.mu must be held unless c is new.
 func (x *index) outdate(c *client) {
 	if !c.stale {
 		c.stale = true
@@ -48,13 +49,14 @@ func (x *index) outdate(c *client) {
 	}
 }
 
-// outdateBoth marks the two ends of a subscription as stale. Both locks are held.
+// markBothStale queues the client and the service of a subscription for reindexing. c.mu and e.mu
+// must be held.
 func (x *index) outdateBoth(c *client, e *entry) {
 	x.outdate(c)
 	e.outdate()
 }
 
-// owns is answersFor by the ring that the roster follows. c.mu is held.
+// owns reports whether this node owns c according to x.ring. c.mu must be held.
 func (x *index) owns(c *client) bool {
 	switch {
 	case x.ring == nil:
@@ -66,7 +68,8 @@ func (x *index) owns(c *client) bool {
 	}
 }
 
-// appendNamespaces appends the namespaces that c uses to none. c.mu is held.
+// appendNamespaces appends the sorted, distinct namespaces that c uses to an empty slice. c.mu must
+// be held.
 func (c *client) appendNamespaces(all []string) []string {
 	for _, g := range c.regs {
 		if namespace := g.entry.key.Namespace; len(all) == 0 || all[len(all)-1] != namespace {
@@ -82,7 +85,8 @@ func (c *client) appendNamespaces(all []string) []string {
 	return slices.Compact(all)
 }
 
-// namespacesOf returns the namespaces for which c is listed, in buf if there is one.
+// namespacesOf returns the namespaces in which c is listed. A single namespace is returned in buf
+// to avoid an allocation.
 func (x *index) namespacesOf(c *client, buf *[1]string) []string {
 	if c.counted == (counted{}) {
 		return nil
@@ -95,7 +99,7 @@ func (x *index) namespacesOf(c *client, buf *[1]string) []string {
 	return buf[:oneIf(st.listed)]
 }
 
-// indexClient replaces what the index has of c.
+// indexClient recomputes the summary of c and updates the counts and lists.
 func (x *index) indexClient(c *client) {
 	var before, after [1]string
 	was, now := x.namespacesOf(c, &before), after[:0]
@@ -121,7 +125,7 @@ func (x *index) indexClient(c *client) {
 	x.countClient(c, 1)
 }
 
-// countClient adds c to the counts n times, as it stands.
+// countClient adds c's indexed summary to the counts n times. An n of -1 subtracts it.
 func (x *index) countClient(c *client, n int) {
 	if c.counted == (counted{}) {
 		return
@@ -140,7 +144,7 @@ func (x *index) countClient(c *client, n int) {
 	}
 }
 
-// list lists c for some namespaces.
+// listClient adds c to the client list and counts it in the given namespaces.
 func (x *index) list(c *client, namespaces []string) {
 	if len(namespaces) == 0 {
 		return
@@ -161,7 +165,7 @@ func (x *index) list(c *client, namespaces []string) {
 	}
 }
 
-// unlist undoes list.
+// unlistClient reverses listClient.
 func (x *index) unlist(c *client, namespaces []string) {
 	if len(namespaces) == 0 {
 		return
@@ -180,7 +184,7 @@ func (x *index) unlist(c *client, namespaces []string) {
 	}
 }
 
-// at yields the listed clients at an address that have no connection.
+// httpClientsAt yields the listed clients with the given IP that have no connection.
 func (x *index) at(ip string) iter.Seq[*client] {
 	return func(yield func(*client) bool) {
 		prefix := ip + ":"
@@ -199,13 +203,13 @@ func (x *index) firstAt(ip string) *client {
 	return nil
 }
 
-// uses reports whether c is listed for a namespace.
+// usesNamespace reports whether c is listed in a namespace.
 func (x *index) uses(c *client, namespace string) bool {
 	var buf [1]string
 	return slices.Contains(x.namespacesOf(c, &buf), namespace)
 }
 
-// usedAt reports whether one of the clients that at yields uses a namespace.
+// isNamespaceUsedAt reports whether any listed HTTP client with the given IP uses a namespace.
 func (x *index) usedAt(ip, namespace string) bool {
 	for c := range x.at(ip) {
 		if x.uses(c, namespace) {

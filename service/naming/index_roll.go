@@ -10,7 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// shows reports whether a listed client publishes or subscribes to a service that is in sight.
+// isClientVisible reports whether a listed client publishes or subscribes to a service that the
+// viewer may see.
 func (x *index) shows(c *client, sights map[string]sight) bool {
 	var buf [1]string
 	for _, namespace := range x.namespacesOf(c, &buf) {
@@ -22,7 +23,8 @@ func (x *index) shows(c *client, sights map[string]sight) bool {
 	return false
 }
 
-// clientsIn returns how many clients show, and false if that is not known without asking for each.
+// countVisibleClients returns the number of visible clients. known is false if counting requires a
+// permission check per client.
 func (x *index) clientsIn(sights map[string]sight) (n int, known bool) {
 	for _, v := range sights {
 		if !v.whole {
@@ -43,9 +45,9 @@ func (x *index) clientsIn(sights map[string]sight) (n int, known bool) {
 	return n, true
 }
 
-// FirstClients returns the first n ids of the clients that this node owns or that subscribe here,
-// that use a service of a scope and that match, and how many there are. match may be nil. It must
-// not keep its argument or use the registry.
+// FirstClients returns the first n IDs and the total number of the local clients that use a service
+// in the scope and satisfy match. Local clients are owned by this node or subscribe here. match may
+// be nil; it must not retain its argument or use the registry.
 func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (ids []string, total int) {
 	x := r.index.lock()
 	defer x.unlock()
@@ -54,7 +56,7 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 	if known = known && match == nil; !known {
 		total = 0
 	}
-	var info ClientInfo // one for all of them
+	var info ClientInfo // reused to avoid allocations
 	for c := range x.listed.all {
 		if known && len(ids) >= min(n, total) {
 			break
@@ -74,26 +76,28 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 	return ids, total
 }
 
-// Roll asks for the clients that a list by address needs for its first rows. Most addresses are
-// plain: their clients have no connection and no subscription, and publish sound instances in
-// one namespace. Their rows differ only in the address, and in the first service of its first
-// client. So all but the first ones in that order are only counted.
+// Roll is a query for the clients on the first rows of a list grouped by IP address.
+//
+// Most addresses are plain: their clients have no connection or subscription, and publish
+// fault-free instances in one namespace. Plain rows sort by the first service of their first client
+// and then by address, so only the first few are loaded and the rest are counted.
 type Roll struct {
 	Scope
 
-	First int            // of the plain addresses
-	Also  []string       // addresses that are not plain for a reason of the caller's
-	Text  service.Search // nor are those that match, or whose services do
+	First int            // the number of plain addresses to load
+	Also  []string       // extra addresses to load
+	Text  service.Search // also load addresses that match or have a matching service
 }
 
-// Roll returns the sorted ids of the clients at the addresses that are asked for, if the viewer
-// sees something of them in any namespace, and how many further addresses the scope has.
+// Roll returns the sorted IDs of the clients at the addresses that q selects, and the number of
+// remaining addresses in the scope. It includes a client if the viewer may see one of its services
+// in any namespace.
 func (r *Registry) Roll(q *Roll) (ids []string, more int) {
 	x := r.index.lock()
 	defer x.unlock()
 	sights := x.sights(q.Scope)
 	chosen := x.notPlain(q, sights)
-	taken := map[string]int{} // addresses by namespace
+	taken := map[string]int{} // number of chosen addresses per namespace
 	for ip := range chosen {
 		for _, namespace := range x.namespacesAt(ip) {
 			taken[namespace]++
@@ -111,7 +115,7 @@ func (r *Registry) Roll(q *Roll) (ids []string, more int) {
 	return x.clientsAt(chosen, q.Who), more
 }
 
-// ClientsAt returns what Roll does for one address.
+// ClientsAt returns the sorted IDs of the clients at one IP address that the viewer may see.
 func (r *Registry) ClientsAt(ip string, who auth.Viewer) []string {
 	defer r.index.lock().unlock()
 	return r.index.clientsAt(map[string]struct{}{ip: {}}, who)
@@ -135,14 +139,14 @@ func (x *index) clientsAt(addresses map[string]struct{}, who auth.Viewer) (ids [
 	return ids
 }
 
-// lockedIP returns the address of c, which a connection gets only after it was created.
+// lockedIP reads c.ip under the lock, because a connection's IP is set after the client is created.
 func (c *client) lockedIP() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ip
 }
 
-// namespacesAt returns the namespaces that the clients which at yields use.
+// namespacesAt returns the namespaces that the listed HTTP clients with the given IP use.
 func (x *index) namespacesAt(ip string) (all []string) {
 	var buf [1]string
 	for c := range x.at(ip) {
@@ -152,7 +156,7 @@ func (x *index) namespacesAt(ip string) (all []string) {
 	return slices.Compact(all)
 }
 
-// notPlain returns all addresses that are not plain, and perhaps some more.
+// specialAddresses returns a superset of the addresses that are not plain; see [Roll].
 func (x *index) notPlain(q *Roll, sights map[string]sight) map[string]struct{} {
 	chosen := maps.Clone(x.mixed)
 	for _, ip := range q.Also {
@@ -175,8 +179,8 @@ func (x *index) notPlain(q *Roll, sights map[string]sight) map[string]struct{} {
 	return chosen
 }
 
-// choose adds the addresses that are not plain because of a service. If the viewer sees only a
-// part of the namespace, none is plain.
+// addSpecialAddresses adds the addresses of faulty instances and of services that match text. If
+// the viewer may see only part of the namespace, it adds all visible addresses.
 func (v sight) choose(chosen map[string]struct{}, text service.Search) {
 	add := func(e *entry, all bool) {
 		e.mu.Lock()
@@ -200,14 +204,14 @@ func (v sight) choose(chosen map[string]struct{}, text service.Search) {
 	}
 }
 
-// rowName is a plain address with the name of its row.
+// plainRow is the sort key of a plain address; see [Roll].
 type rowName struct{ service, ip string }
 
 func comparePlain(a, b rowName) int {
 	return cmp.Or(strings.Compare(a.service, b.service), service.CompareAddresses(a.ip, b.ip))
 }
 
-// firstPlain returns some plain addresses of a namespace, among which are the first n.
+// firstPlain returns a superset of the first n plain addresses in a namespace.
 func (x *index) firstPlain(sp *space, n int, chosen map[string]struct{}) (out []rowName) {
 	var regs []*registration
 	for e := range sp.byName.all {
@@ -230,22 +234,22 @@ func (x *index) firstPlain(sp *space, n int, chosen map[string]struct{}) (out []
 	return out
 }
 
-// beginsWith reports whether g is the oldest instance of c.
+// isOldest reports whether g is the oldest registration of c.
 func (c *client) beginsWith(g *registration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.regs) > 0 && c.oldestFirst()[0] == g
 }
 
-// EachPublished calls fn with what a client publishes, the oldest first. sound is true if all
-// instances of the service got calls at the last Roll or ClientsAt. Locks are held: fn may ask for Views and Followers, and for
-// nothing else of the registry. It must not change the key.
+// EachPublished calls fn with each instance that a client publishes, oldest first. sound is true if
+// the service had no faulty instance at the last index update. Locks are held, so fn may call only
+// View and Followers on the registry. It must not modify the key.
 func (r *Registry) EachPublished(id string, fn func(k *Key, sent *Instance, sound bool)) {
 	c := r.client([]byte(id))
 	if c == nil {
 		return
 	}
-	r.index.mu.Lock() // to catch up for each client of a list would cost more than the list
+	r.index.mu.Lock() // skip the catch-up, which is too costly per client
 	defer r.index.mu.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()

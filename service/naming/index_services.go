@@ -10,23 +10,24 @@ import (
 	"github.com/pharos-registry/pharos/service/auth"
 )
 
-// Scope is the part of the registry that a question is about. The zero value is all of it.
+// Scope restricts a query to a namespace and to a viewer's permissions. The zero value covers the
+// whole registry.
 type Scope struct {
-	Namespace string // "" is all
+	Namespace string // "" means all namespaces
 	Who       auth.Viewer
 }
 
-// sight is a namespace of which a viewer may see something.
+// visibleNamespace is a namespace in which a viewer may see at least some services.
 type sight struct {
 	*space
 
 	who   auth.Viewer
-	whole bool // else the viewer has to be asked for each service
+	whole bool // if false, permissions are checked per service
 }
 
 func (v sight) sees(e *entry) bool { return v.whole || v.who.Sees(e.key.Resource()) }
 
-// sights returns the namespaces of a scope.
+// visibleNamespaces returns the namespaces in a scope, by name.
 func (x *index) sights(in Scope) map[string]sight {
 	out := map[string]sight{}
 	add := func(namespace string, sp *space) {
@@ -44,7 +45,7 @@ func (x *index) sights(in Scope) map[string]sight {
 	return out
 }
 
-// appendFirst appends the first n services of an order that are seen.
+// appendFirst appends the first n visible services in the given order.
 func (v sight) appendFirst(out []*Brief, order iter.Seq[*entry], n int) []*Brief {
 	for e := range order {
 		if n <= 0 {
@@ -57,7 +58,7 @@ func (v sight) appendFirst(out []*Brief, order iter.Seq[*entry], n int) []*Brief
 	return out
 }
 
-// Sum returns the figures of the services of a scope.
+// Sum returns the totals over the services in a scope.
 func (r *Registry) Sum(in Scope) (sums Sums) {
 	x := r.index.lock()
 	defer x.unlock()
@@ -78,13 +79,13 @@ func (r *Registry) Sum(in Scope) (sums Sums) {
 	return sums
 }
 
-// Namespaces returns the namespaces that may have services, in no order.
+// Namespaces returns the namespaces that may have services, unsorted.
 func (r *Registry) Namespaces() []string {
 	defer r.index.lock().unlock()
 	return slices.Collect(maps.Keys(r.index.spaces))
 }
 
-// Briefs returns all services of a scope. Those of one namespace are in the order of their names.
+// Briefs returns the summaries of all services in a scope, sorted by name within each namespace.
 func (r *Registry) Briefs(in Scope) (out []*Brief) {
 	defer r.index.lock().unlock()
 	for _, v := range r.index.sights(in) {
@@ -93,7 +94,7 @@ func (r *Registry) Briefs(in Scope) (out []*Brief) {
 	return out
 }
 
-// Brief returns the figures of one service. It is never nil.
+// Brief returns the summary of one service. It never returns nil.
 func (r *Registry) Brief(k Key) *Brief {
 	defer r.index.lock().unlock()
 	if e := r.entry(k); e != nil && e.brief != nil {
@@ -107,9 +108,8 @@ func (r *Registry) FirstByName(in Scope, n int) []*Brief {
 	return r.first(in, n, func(sp *space) iter.Seq[*entry] { return sp.byName.all }, compareNames)
 }
 
-// FirstByAddress returns the n services of a scope that have the lowest addresses. The first n
-// instances by address, port, service, group and cluster are among theirs, so that no order of
-// instances has to be kept.
+// FirstByAddress returns the n services in a scope that have the lowest addresses. They contain the
+// first n instances by address, port, service, group and cluster, so no instance index is needed.
 func (r *Registry) FirstByAddress(in Scope, n int) []*Brief {
 	return r.first(in, n, (*space).byAddress, compareLowest)
 }
@@ -126,8 +126,8 @@ func (r *Registry) first(in Scope, n int, order func(*space) iter.Seq[*entry], c
 	return service.Window(out, 0, n, func(a, b *Brief) int { return compare(a.e, b.e) })
 }
 
-// Faulty returns the services of a scope with an instance that is unhealthy, disabled or without
-// weight, in no order.
+// Faulty returns the services in a scope that have an unhealthy, disabled or zero-weight instance,
+// unsorted.
 func (r *Registry) Faulty(in Scope) (out []*Brief) {
 	defer r.index.lock().unlock()
 	for _, v := range r.index.sights(in) {
@@ -140,8 +140,8 @@ func (r *Registry) Faulty(in Scope) (out []*Brief) {
 	return out
 }
 
-// EachGrouped calls yield with the services of a namespace in the order of their grouped names,
-// until it returns false. A lock is held: yield must not block or use the registry.
+// EachGrouped calls yield with the services of a namespace, sorted by group@@service, until it
+// returns false. The index is locked, so yield must not block or use the registry.
 func (r *Registry) EachGrouped(namespace string, yield func(*Brief) bool) {
 	defer r.index.lock().unlock()
 	if sp := r.index.spaces[namespace]; sp != nil {
@@ -149,8 +149,8 @@ func (r *Registry) EachGrouped(namespace string, yield func(*Brief) bool) {
 	}
 }
 
-// FirstNames returns the first n bare names of the services of a group, and how many there are.
-// The hidden ones do not count.
+// FirstNames returns the first n service names in a group, without the group prefix, and the total
+// count. Both exclude the names in hidden.
 func (r *Registry) FirstNames(namespace, group string, n int, hidden map[string]bool) (names []string, total int) {
 	defer r.index.lock().unlock()
 	names = []string{}

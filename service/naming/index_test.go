@@ -22,7 +22,7 @@ func TestTheIndexEqualsAWalk(t *testing.T) {
 		n, viewers := c.Nodes[0].Naming, c.Viewers()
 		for round := range 12 {
 			st.Stir(t.Context(), n, r, []int{900, 5, 100}[round%3], true)
-			compareCounts(t, n) // at once: a caller reads its own write
+			compareCounts(t, n) // without waiting, because callers read their own writes
 			time.Sleep(time.Duration(r.IntN(1+round*round)) * time.Second)
 			synctest.Wait()
 			compareCounts(t, n)

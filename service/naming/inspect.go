@@ -6,24 +6,24 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Detail is an instance with where each of its values comes from.
+// Detail describes an instance and the sources of its values.
 type Detail struct {
-	Shown    *Instance // as clients see it
-	Sent     *Instance // as its client sends it
-	Set      *Overlay  // its overlay; nil is none
+	Shown    *Instance // the effective instance that callers see
+	Sent     *Instance // the instance as its client registered it
+	Set      *Overlay  // the operator's override, or nil
 	ClientID string
-	Heard    int64 // unix ms of the last sign of life that this node has of its client; 0 if clients of its kind give none
+	Heard    int64 // see Placed.Heard
 }
 
-// Placed is an instance of a service in a list of many.
+// Placed is an instance together with its service, for lists that span services.
 type Placed struct {
-	Key   *Key      // to be read only
-	Shown *Instance // as clients see it
+	Key   *Key      // read-only
+	Shown *Instance // the effective instance that callers see
 
 	g *registration
 }
 
-// Placed returns the instances of the services that match, in no order.
+// Placed returns the instances of the matching services, unsorted.
 func (s *Service) Placed(match func(Key) bool) []Placed {
 	var out []Placed
 	s.eachEntry(func(e *entry) {
@@ -45,19 +45,19 @@ func (e *entry) appendPlaced(out []Placed) []Placed {
 	return out
 }
 
-// Heard returns when this node last had a sign of life of its client, in unix ms; 0 if
-// clients of its kind give none.
+// Heard returns the time of the client's last activity known to this node, in Unix ms. It returns 0
+// for a persistent instance.
 func (p Placed) Heard() int64 {
 	if !p.g.client.ephemeral {
 		return 0
 	}
-	if p.g.client.connected { // it sends no beats
+	if p.g.client.connected { // connections send no heartbeats
 		return max(p.g.heard(), p.g.client.used.Load())
 	}
 	return p.g.heard()
 }
 
-// Detail returns the instance with where each of its values comes from.
+// Detail returns the instance with the sources of its values.
 func (p Placed) Detail() Detail {
 	e := p.g.entry
 	e.mu.Lock()
@@ -80,8 +80,8 @@ func (r *Registry) SubscriberCount(k Key) int {
 	return len(e.subs)
 }
 
-// Reset removes overlays of instances of a service, which are then shown as their clients
-// send them.
+// Reset removes the overlays of the given instances, which revert to the values that their clients
+// registered.
 func (s *Service) Reset(ctx context.Context, k Key, at []At, _ string) error {
 	lock := s.lockOf(k)
 	lock.Lock()
@@ -93,11 +93,10 @@ func (s *Service) Reset(ctx context.Context, k Key, at []At, _ string) error {
 	return s.write(ctx, op)
 }
 
-// Unhealthy counts the instances that are not healthy.
+// Unhealthy returns the number of unhealthy instances.
 func (s *Service) Unhealthy() int { return s.Sum(Scope{}).unhealthy }
 
-// DetailOf returns one instance of a service with where its values come from; false if
-// there is none.
+// DetailOf returns the Detail of one instance, or false if the instance does not exist.
 func (s *Service) DetailOf(k Key, at At) (Detail, bool) {
 	e := s.entry(k)
 	if e == nil {
@@ -119,7 +118,8 @@ func (s *Service) DetailOf(k Key, at At) (Detail, bool) {
 	return p.Detail(), true
 }
 
-// PutBack restores an earlier overlay of an instance, whatever it is now; nil is none.
+// PutBack replaces an instance's overlay with an earlier one. If set is nil, it removes the
+// overlay.
 func (s *Service) PutBack(ctx context.Context, k Key, at At, set *Overlay, by string) error {
 	if set == nil {
 		return s.Reset(ctx, k, []At{at}, by)

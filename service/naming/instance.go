@@ -11,46 +11,46 @@ import (
 // MaxWeight is the largest weight an instance may have.
 const MaxWeight = 10000.0
 
-// Beat defaults of an instance, in milliseconds: how often it beats, after how
-// long without a beat it is unhealthy, and after how long it is removed.
+// The default heartbeat interval, the time without a heartbeat until an instance is unhealthy, and
+// the time until it is removed. All are in milliseconds.
 const (
 	DefaultInterval = 5_000
 	DefaultTimeout  = 15_000
 	DefaultDelete   = 30_000
 )
 
-// idKind is the way in which an instanceId is made.
+// idKind specifies how an instanceId is generated.
 type idKind uint8
 
 const (
-	idNone      idKind = iota // v2 and later registrations show none
-	idSimple                  // ip#port#cluster#group@@service, composed when it is shown
-	idSnowflake               // a number or the client's own choice, stored in Instance.id
+	idNone      idKind = iota // no instanceId, as in v2 and later registrations
+	idSimple                  // ip#port#cluster#group@@service, built on demand
+	idSnowflake               // generated or chosen by the client; stored in Instance.id
 )
 
-// Instance is one address of a service. It is never changed once published.
+// Instance is one address of a service. It is immutable once published.
 type Instance struct {
 	IP        string
 	Cluster   string
 	Metadata  *Metadata
 	Weight    float64
-	id        *string // only where kind is idSnowflake
+	id        *string // set only for idSnowflake
 	Port      uint16
 	Healthy   bool
 	Enabled   bool
 	Ephemeral bool
 	kind      idKind
-	withdrew  bool // its client has disabled it while it ran, as before a shutdown: no split enables it
+	withdrew  bool // the running client disabled it, as before a shutdown; a split never re-enables it
 }
 
-// same reports whether o looks the same as i.
+// equal reports whether i and o look identical to callers.
 func (i *Instance) same(o *Instance) bool {
 	return i.Port == o.Port && i.Healthy == o.Healthy && i.Enabled == o.Enabled && i.Ephemeral == o.Ephemeral &&
 		i.Weight == o.Weight && i.kind == o.kind && i.snowflake() == o.snowflake() &&
 		i.IP == o.IP && i.Cluster == o.Cluster && i.Metadata.Equal(o.Metadata)
 }
 
-// ID returns the instanceId, "" where the instance has none.
+// ID returns the instanceId, or "" if the instance has no ID.
 func (i *Instance) ID(grouped string) string {
 	switch i.kind {
 	case idSimple:
@@ -69,7 +69,7 @@ func (i *Instance) snowflake() string {
 	return *i.id
 }
 
-// appendJSON appends i as lists show it.
+// appendJSON appends i in the format of an instance list.
 func (i *Instance) appendJSON(b []byte, grouped string, healthy bool) []byte {
 	b = append(b, '{')
 	if id := i.ID(grouped); id != "" {
@@ -112,18 +112,17 @@ func (i *Instance) appendJSON(b []byte, grouped string, healthy bool) []byte {
 
 var clusterName = regexp.MustCompile(`^[0-9a-zA-Z-]+$`)
 
-// checkWeight reports a weight out of range.
 func (i *Instance) checkWeight() error { return CheckWeight(i.Weight) }
 
-// CheckWeight returns an error for a weight that no instance may have.
+// CheckWeight returns an error unless w is between 0 and MaxWeight.
 func CheckWeight(w float64) error {
-	if !(w >= 0 && w <= MaxWeight) { // NaN is neither
+	if !(w >= 0 && w <= MaxWeight) { // also rejects NaN
 		return service.Errorf(service.BadWeight, "instance format invalid: The weights range from 0.0 to 10000.0")
 	}
 	return nil
 }
 
-// check returns an error for an invalid instance; it does not check the weight.
+// validate checks the heartbeat settings and the cluster name, but not the weight.
 func (i *Instance) check() error {
 	if i.Metadata != nil {
 		interval := i.Metadata.shown(metaInterval, DefaultInterval)
@@ -137,8 +136,8 @@ func (i *Instance) check() error {
 	return nil
 }
 
-// keep returns the copy of i that is published: none of its strings shares memory with a
-// request, and ip is a part of the client's id.
+// cloneWithIP returns a copy of i that is safe to retain, because it shares no memory with the
+// request. The caller supplies an ip that is also safe to retain.
 func (i *Instance) keep(ip string) *Instance {
 	k := *i
 	k.IP = ip
@@ -150,7 +149,7 @@ func (i *Instance) keep(ip string) *Instance {
 	return &k
 }
 
-// appendClientID appends the id of the client that publishes ip:port.
+// appendClientID appends the ID of the HTTP client that publishes ip:port.
 func appendClientID(b []byte, ip string, port uint16, ephemeral bool) []byte {
 	b = append(append(b, ip...), ':')
 	b = strconv.AppendUint(b, uint64(port), 10)
@@ -158,7 +157,7 @@ func appendClientID(b []byte, ip string, port uint16, ephemeral bool) []byte {
 	return strconv.AppendBool(b, ephemeral)
 }
 
-// ClientID returns the id of the client that publishes ip:port over HTTP.
+// ClientID returns the ID of the HTTP client that publishes ip:port.
 func ClientID(ip string, port uint16, ephemeral bool) string {
 	return string(appendClientID(make([]byte, 0, len(ip)+12), ip, port, ephemeral))
 }

@@ -8,46 +8,45 @@ import (
 	"time"
 )
 
-// The kinds of a Happening.
+// The kinds of instance events, for Happening.Kind.
 const (
 	Registered   = "registered"
-	Deregistered = "deregistered" // its client or an operator removed it
-	Disconnected = "disconnected" // its connection ended
-	Expired      = "expired"      // its client fell silent and it was removed
+	Deregistered = "deregistered" // removed by its client or an operator
+	Disconnected = "disconnected" // removed because its connection closed
+	Expired      = "expired"      // removed because its heartbeats stopped
 	Unhealthy    = "unhealthy"
 	Healthy      = "healthy"
-	Altered      = "altered" // its client, or for a persistent one any client, has sent other values
+	Altered      = "altered" // registered again with different values
 	Operated     = "operated"
 )
 
-// Happening is an event of an instance that this node caused. The events that other nodes
-// caused are in their journals.
+// Happening is an instance event that originated on this node. Each node journals only its own
+// events.
 type Happening struct {
-	At      int64 // unix ms
+	At      int64 // Unix ms
 	Kind    string
 	Key     Key
 	IP      string
 	Port    uint16
 	Cluster string
-	By      string    // the user who asked for it, "" if there was none or no login is needed
-	Set     *Operator // only for Operated
+	By      string    // the requesting user, or "" if there is no authenticated user
+	Set     *Operator // set only for Operated
 }
 
-// Operator has the values of an instance that an operator has changed; nil is unchanged.
+// Operator lists the instance fields that an operator changed. A nil field was not changed.
 type Operator struct {
 	Weight   *float64
 	Enabled  *bool
 	Metadata bool
 }
 
-// journalLength is how many happenings each of 64 rings keeps: about 5 MB in total. A
-// service with very many events displaces only those of the services in its own ring.
+// maxRingEvents is the capacity of each of the 64 journal rings, about 5 MB in total. A noisy
+// service displaces only the events of services that share its ring.
 const journalLength = 512
 
-// journal has the latest happenings of instances. It is written on changes, never on a
-// beat.
+// journal holds recent instance events in memory. It records changes, not heartbeats.
 type journal struct {
-	since    time.Time // when it began
+	since    time.Time // when recording started
 	rings    [shards]journalRing
 	observe  []func(Key)
 	operated func(Key) []Happening        // see KeptBy
@@ -58,24 +57,25 @@ type journalRing struct {
 	sync.Mutex // guards the following fields
 
 	all  []Happening
-	next int   // where the next one goes, once all is full
-	lost int64 // unix ms of the last one that was overwritten; 0 if none was
+	next int   // the index to overwrite once events is full
+	lost int64 // time of the last overwritten event, in Unix ms, or 0
 }
 
 func (r *Registry) journalOf(k Key) *journalRing {
 	return &r.journal.rings[maphash.Comparable(r.seed, k)%shards]
 }
 
-// OnHappening registers fn to be called after each happening. fn must not block. Call
+// OnHappening registers fn to be called after each instance event. fn must not block. Call
 // OnHappening before Run.
 func (r *Registry) OnHappening(fn func(Key)) { r.journal.observe = append(r.journal.observe, fn) }
 
-// happened records an event of in, an instance of k.
+// recordEvent journals an event for instance in of service k.
 func (r *Registry) happened(kind string, k Key, in *Instance, by string) {
 	r.note(&Happening{Kind: kind, Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, By: by})
 }
 
-// note stores h. Any lock may be held: the ring's is taken last, and only briefly.
+// appendEvent timestamps and stores h. The caller may hold any lock, because the ring's lock is a
+// leaf lock.
 func (r *Registry) note(h *Happening) {
 	h.At, h.By = time.Now().UnixMilli(), strings.Clone(h.By)
 	ring := r.journalOf(h.Key)
@@ -93,8 +93,8 @@ func (r *Registry) note(h *Happening) {
 	}
 }
 
-// published records that an instance was registered, or what its client has changed of
-// it. old is what the client sent before, nil if there was no instance.
+// recordPublish journals a registration or an update. old is the previous instance, or nil for a
+// new one.
 func (r *Registry) published(k Key, old, in *Instance, by string) {
 	switch {
 	case old == nil:
@@ -108,7 +108,7 @@ func (r *Registry) published(k Key, old, in *Instance, by string) {
 	}
 }
 
-// published returns the instances that the client publishes for k, at all places. c.mu is
+// publishedInstances returns the instances that c publishes for k, in slot order. c.mu must be
 // held.
 func (c *client) published(k Key) (all []*Instance) {
 	for i := 0; ; i++ {
@@ -120,8 +120,8 @@ func (c *client) published(k Key) (all []*Instance) {
 	}
 }
 
-// compared records the changes that a connection has made to its instances for k. An
-// instance that only has another place has not changed.
+// recordBatchChanges journals the differences between two batches of a connection. Moving to
+// another slot is not a change.
 func (r *Registry) compared(k Key, before, after []*Instance, by string) {
 	k = k.clone()
 	gone := make(map[overlayKey]*Instance, len(before))
@@ -146,12 +146,12 @@ func (r *Registry) compared(k Key, before, after []*Instance, by string) {
 // start returns, in Unix ms. Call it before Run.
 func (r *Registry) HideHappeningsBefore(start func(namespace string) int64) { r.journal.start = start }
 
-// KeptBy has Happenings ask fn for what operators have changed at this node, which the timeline
-// keeps for longer. Call it before Run.
+// KeptBy sets the source of operator events for Happenings. The change history stores those events
+// for longer than the journal would. Call KeptBy before Run.
 func (r *Registry) KeptBy(fn func(Key) []Happening) { r.journal.operated = fn }
 
-// Happenings returns the events of the instances of k that this node caused, the oldest
-// first, and since when they are complete.
+// Happenings returns this node's instance events for k, oldest first, and the time since which the
+// list is complete.
 func (r *Registry) Happenings(k Key) (all []Happening, since time.Time) {
 	var operated []Happening
 	if r.journal.operated != nil {
@@ -174,7 +174,7 @@ func (r *Registry) Happenings(k Key) (all []Happening, since time.Time) {
 		start := r.journal.start(k.Namespace)
 		all = slices.DeleteFunc(all, func(h Happening) bool { return h.At < start })
 	}
-	// Two that were recorded at the same time may be in the wrong order.
+	// Concurrent events may have been stored out of order.
 	slices.SortStableFunc(all, func(x, y Happening) int { return int(x.At - y.At) })
 	return all, since
 }

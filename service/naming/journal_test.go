@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// told returns the events of the instances of a service as text.
+// eventLines returns a service's instance events, one string each.
 func told(s *naming.Service, k naming.Key) []string {
 	var out []string
 	all, _ := s.Happenings(k)
@@ -46,7 +46,7 @@ func TestHappenings(t *testing.T) {
 		"silence": {func(t *testing.T, s *naming.Service) {
 			t.Helper()
 			register(t, s, reg("x", "10.0.0.1", 80))
-			register(t, s, reg("x", "10.0.0.1", 80)) // nothing new
+			register(t, s, reg("x", "10.0.0.1", 80)) // unchanged, so no event
 			for range 5 {
 				faketime.Pass(5 * time.Second)
 				light(t, s, "x")
@@ -82,7 +82,7 @@ func TestHappenings(t *testing.T) {
 		"a connection": {func(t *testing.T, s *naming.Service) {
 			t.Helper()
 			s.Connect("one", "10.0.0.1")
-			for _, ports := range [][]uint16{{80, 81, 82}, {81, 82}, {81, 82}} { // the others move up, which is nothing
+			for _, ports := range [][]uint16{{80, 81, 82}, {81, 82}, {81, 82}} { // a change of slot is not an event
 				var all []naming.Registration
 				for _, port := range ports {
 					all = append(all, *reg("x", "10.0.0.1", port, by("li")))
@@ -120,8 +120,8 @@ func TestHappenings(t *testing.T) {
 	}
 }
 
-// TestHappeningsAreBounded: of a service that makes much noise the last is kept,
-// and it is said since when.
+// The journal keeps only the latest events of a noisy service, and reports since when they are
+// complete.
 func TestHappeningsAreBounded(t *testing.T) {
 	bubble(t, naming.Options{}, func(w world) {
 		t, s := w.t, w.s

@@ -6,8 +6,8 @@ import (
 
 const hexDigits = "0123456789abcdef"
 
-// appendString appends s as a JSON string with the same escapes as Jackson: only those
-// that JSON requires. Bytes that are not UTF-8 become U+FFFD.
+// appendString appends s as a JSON string. Like Jackson, it escapes only the characters that JSON
+// requires. Invalid UTF-8 becomes U+FFFD.
 func appendString(b []byte, s string) []byte {
 	b = append(b, '"')
 	start := 0

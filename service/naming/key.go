@@ -1,5 +1,3 @@
-// Package naming is the service registry: which instances offer which service, who
-// subscribes to it, and what operators have set for it.
 package naming
 
 import (
@@ -12,37 +10,37 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// Defaults of names that a request leaves out.
+// Defaults for names that a request omits.
 const (
 	DefaultNamespace = "public"
 	DefaultGroup     = "DEFAULT_GROUP"
 	DefaultCluster   = "DEFAULT"
 )
 
-// separator stands between the group and the service of a grouped name.
+// separator joins the group and the service name in a grouped name.
 const separator = "@@"
 
-// Key names a service.
+// Key identifies a service.
 type Key struct{ Namespace, Group, Service string }
 
-// Grouped returns the name clients know: group@@service.
+// Grouped returns the name that clients use, group@@service.
 func (k Key) Grouped() string { return k.Group + separator + k.Service }
 
-// Resource returns the service as permissions name it.
+// Resource returns the resource that permission checks use for the service.
 func (k Key) Resource() auth.Resource {
 	return auth.Resource{Namespace: k.Namespace, Group: k.Group, Kind: auth.Naming, Name: k.Service}
 }
 
-// Record returns the key of the service's records.
+// Record returns the doctable key of the service.
 func (k Key) Record() doctable.Key {
 	return doctable.Key{Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 }
 
-// KeyOf returns the service that a record belongs to.
+// KeyOf converts a doctable key to a service key.
 func KeyOf(k doctable.Key) Key { return Key{Namespace: k.Namespace, Group: k.Group, Service: k.Name} }
 
-// clone returns a Key that shares no memory with the request that it came from. Names
-// that many services have in common are stored once.
+// clone returns a copy of k that shares no memory with the request. It interns the namespace and
+// group.
 func (k Key) clone() Key {
 	return Key{
 		Namespace: unique.Make(k.Namespace).Value(),
@@ -51,13 +49,13 @@ func (k Key) clone() Key {
 	}
 }
 
-// Texts of names that are not grouped names.
+// Nacos's error messages for malformed grouped names.
 const (
 	msgNotGrouped = "Param 'serviceName' is illegal, it should be format as 'groupName@@serviceName'"
 	msgNoGroup    = "Param 'serviceName' is illegal, groupName can't be empty"
 )
 
-// ParseGrouped splits group@@service. Like the reference, it ignores a third part.
+// ParseGrouped splits group@@service. Like Nacos, it ignores a third part.
 func ParseGrouped(name string) (group, svc string, err error) {
 	group, svc, ok := strings.Cut(name, separator)
 	if !ok || svc == "" {
@@ -70,7 +68,7 @@ func ParseGrouped(name string) (group, svc string, err error) {
 	return group, svc, nil
 }
 
-// ParseKey reads namespace##group@@service; the namespace may be left out.
+// ParseKey parses namespace##group@@service. The namespace is optional.
 func ParseKey(text string) (k Key, err error) {
 	k.Namespace = DefaultNamespace
 	if ns, rest, ok := strings.Cut(text, "##"); ok {

@@ -20,18 +20,18 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// lab is a cluster of registries in one process.
+// testCluster is a cluster of registries in one process.
 type lab struct {
 	tb    testing.TB
 	net   *peertest.Network
 	cred  peer.Credentials
-	dir   string // where nodes remember instances
+	dir   string // holds the checkpoint files
 	nodes []*node
 
-	swap sync.Mutex // held while a node is replaced, or read by another goroutine
+	swap sync.Mutex // guards nodes against reads from other goroutines
 }
 
-// node is one process: its memory does not outlive it.
+// node is one run of a server. Its in-memory state is lost when it stops.
 type node struct {
 	lab     *lab
 	i       int
@@ -39,10 +39,10 @@ type node struct {
 	members *members.Membership
 	syncer  *distro.Syncer
 	s       *naming.Service
-	up      atomic.Bool // warmed up
+	up      atomic.Bool // the initial load has finished
 	told    atomic.Int64
-	changed chan struct{}          // has room for one: something may have changed since it was last empty
-	watch   atomic.Pointer[func()] // is called at each change
+	changed chan struct{}          // signaled on each change; capacity 1
+	watch   atomic.Pointer[func()] // called on each change
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 }
@@ -69,7 +69,7 @@ func newLab(tb testing.TB, size int) *lab {
 	return l
 }
 
-// ready waits until all nodes are up and have heard each other.
+// waitReady waits until all nodes are up and see each other.
 func (l *lab) ready() {
 	l.tb.Helper()
 	all := make([]*members.Membership, 0, len(l.nodes))
@@ -144,21 +144,21 @@ func (l *lab) start(i int) *node {
 	return n
 }
 
-// stop ends the process, as a kill does.
+// stop simulates killing the process.
 func (n *node) stop() {
 	n.up.Store(false)
 	n.cancel()
 	n.wg.Wait()
 }
 
-// restart is a kill and a new, empty process.
+// restart kills node i and starts it again after the given downtime.
 func (l *lab) restart(i int, down time.Duration) {
 	l.nodes[i].stop()
 	time.Sleep(down)
 	l.again(i)
 }
 
-// again starts node i, which was stopped.
+// startAgain starts node i, which must be stopped.
 func (l *lab) again(i int) {
 	l.tb.Helper()
 	n := l.start(i)
@@ -167,14 +167,14 @@ func (l *lab) again(i int) {
 	l.nodes[i] = n
 }
 
-// node returns the present node i, for other goroutines than the test's.
+// node returns the current node i. It is safe to call from any goroutine.
 func (l *lab) node(i int) *node {
 	l.swap.Lock()
 	defer l.swap.Unlock()
 	return l.nodes[i]
 }
 
-// request is what a client asks for.
+// request is a simulated client request.
 type request struct {
 	Op, Service, IP string
 	Port            uint16
@@ -183,8 +183,8 @@ type request struct {
 
 const callRequest = "test.request"
 
-// do handles a request of a client as the middleware does: here, at its owner, or
-// of a beat with a copy here.
+// route dispatches a client request as the middleware does. It handles the request locally on the
+// owner, or on a replica for a heartbeat, and forwards it to the owner otherwise.
 func (n *node) do(ctx context.Context, r request) (string, error) {
 	v := n.members.View()
 	tag := naming.Address(r.IP, r.Port)
@@ -212,7 +212,7 @@ func (n *node) local(ctx context.Context, r request) (string, error) {
 	}
 }
 
-// at sends a request to a node, which must not fail.
+// send sends a request to node i and fails the test on error.
 func (l *lab) at(i int, op, name, ip string) string {
 	l.tb.Helper()
 	out, err := l.nodes[i].do(l.tb.Context(), request{Op: op, Service: name, IP: ip, Port: 80})
@@ -222,7 +222,7 @@ func (l *lab) at(i int, op, name, ip string) string {
 	return out
 }
 
-// list returns a node's list of a service: addresses, with a ! if unhealthy.
+// list returns the IPs that the node lists for a service. Unhealthy instances end in "!".
 func (n *node) list(name string) string {
 	var out []string
 	for _, in := range n.s.View(keyOf(name)).Instances {
@@ -236,7 +236,8 @@ func (n *node) list(name string) string {
 	return strings.Join(out, " ")
 }
 
-// all waits until every node lists want, and fails after within.
+// waitForList waits until every node lists want and returns the time taken. It fails the test after
+// within.
 func (l *lab) all(name, want string, within time.Duration) time.Duration {
 	l.tb.Helper()
 	began := time.Now()
@@ -258,7 +259,7 @@ func (l *lab) all(name, want string, within time.Duration) time.Duration {
 	}
 }
 
-// ownedBy returns an address whose owner is node i while all are alive.
+// ownedBy returns an IP that node i owns while all nodes are alive.
 func (l *lab) ownedBy(i int) string {
 	for k := range 10_000 {
 		ip := fmt.Sprintf("1.1.%d.%d", k/256, k%256)
@@ -270,8 +271,8 @@ func (l *lab) ownedBy(i int) string {
 	return ""
 }
 
-// beating has an address beat each 5 s at a node, until the returned function is
-// called. What is not known it registers.
+// startHeartbeats sends a heartbeat to node i() every 5 s until stop is called. It registers the
+// instance whenever the node reports it as unknown.
 func (l *lab) beating(i func() int, name, ip string) (stop func()) {
 	ctx, cancel := context.WithCancel(l.tb.Context())
 	done := make(chan struct{})

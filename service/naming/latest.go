@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// Several clients may publish one instance: a provider comes back over a new connection, or by
-// another protocol, while its old client still counts as alive. Only what it said last is shown.
+// Several clients can publish the same instance, for example when a provider reconnects or switches
+// protocols while its old client still counts as alive. Only the latest registration is listed.
 
-// rankOf returns the place of g's last act among all acts. In a cluster that is its revision, so
-// that all nodes agree. c.mu is held.
+// nextRank returns the rank for a new write to g; later writes rank higher. In a cluster the rank
+// is the record's revision, so that all nodes agree. client.mu must be held.
 func (r *Registry) rankOf(g *registration) uint64 {
 	if r.replicas == nil {
 		return r.acts.Add(1)
@@ -17,8 +17,8 @@ func (r *Registry) rankOf(g *registration) uint64 {
 	return g.rev
 }
 
-// rerank notes a new act of g's client, and reports whether that shows or hides g. c.mu is held,
-// and entry.mu is not.
+// updateRank ranks g after a write by its client, and reports whether g's visibility changed.
+// client.mu must be held, and entry.mu must not be.
 func (r *Registry) rerank(g *registration) (changed bool) {
 	e := g.entry
 	e.mu.Lock()
@@ -35,17 +35,19 @@ func (r *Registry) rerank(g *registration) (changed bool) {
 	return e.outdated(i) != was
 }
 
-// rivals reports whether o, at the address of g, is the same instance from another client. Mirrors
-// are left to their link, which has to see them to remove them. entry.mu is held.
+// isDuplicate reports whether o, which has g's address, is the same instance from another client.
+// Mirrors never count as duplicates, because their replicator must see them to remove them.
+// entry.mu must be held.
 func (g *registration) rivals(o *registration) bool {
 	return o.client != g.client && o.sent.Cluster == g.sent.Cluster &&
 		o.sent.Ephemeral && g.sent.Ephemeral && !isMirror(o.sent) && !isMirror(g.sent)
 }
 
-// silent reports whether the beats of g have stopped. entry.mu is held.
+// hasMissedBeats reports whether g is an unhealthy instance of an HTTP client. entry.mu must be
+// held.
 func (g *registration) silent() bool { return !g.client.connected && !g.sent.Healthy }
 
-// outdated reports whether another client speaks for the instance at i. e.mu is held.
+// isSuperseded reports whether another client's registration hides e.regs[i]. e.mu must be held.
 func (e *entry) outdated(i int) bool {
 	g := e.regs[i]
 	if g.client.former.Load() && e.succeeded(i) {

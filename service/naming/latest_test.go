@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// say has a connection publish one address, once for each version.
+// publishVersions publishes a batch that has the same address once per version.
 func say(t *testing.T, s *naming.Service, conn string, versions ...string) {
 	t.Helper()
 	all := make([]naming.Registration, 0, len(versions))
@@ -55,9 +55,9 @@ func TestAnAddressIsListedAsItSaidLast(t *testing.T) {
 			want("0")
 			say(t, first, "z", "1")
 			want("1")
-			say(t, last, "a", "2", "3") // a batch may have an address several times
+			say(t, last, "a", "2", "3") // a batch may repeat an address
 			want("23")
-			say(t, first, "z", "1") // nothing new, but said later
+			say(t, first, "z", "1") // unchanged, but now the latest
 			want("1")
 			first.Disconnect("z", false)
 			want("23")

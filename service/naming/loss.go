@@ -6,35 +6,36 @@ import (
 	"time"
 )
 
-// When a proxy restarts or the network breaks, many connections end together although their
-// clients are alive. Their instances are then kept as after a restart of the server: see recall.go.
+// When a proxy restarts or the network fails, many connections close together although their
+// clients are alive. Their instances are then kept as orphans, as after a server restart; see
+// connection_orphan.go.
 const (
-	// A mass disconnect is the end of at least minLoss connections, and of 1/lossShare of all
-	// connections, within a sliding window.
+	// A mass disconnect is the loss of at least minMassDisconnect connections, and of at least
+	// 1/massDisconnectDivisor of all connections, within a sliding window.
 	minLoss   = 100
 	lossShare = 4
 	// The instances of a closed connection are kept until no other connection has closed for
-	// lossPause, and for lossWindow at most.
+	// closedQuietWindow, but for closedWindow at most.
 	lossPause  = 100 * time.Millisecond
 	lossWindow = time.Second
-	// A broken network closes no connection: the server does, after lossSilence. These ends are as
-	// far apart as the clients' last health checks, so they have a longer pause and window.
+	// A network failure closes no connection; the server does so after silentConnTimeout. These
+	// disconnects are as spread out as the clients' last health checks, so they get longer windows.
 	lossSilence  = 20 * time.Second
 	silentPause  = time.Second
 	silentWindow = 5 * time.Second
 )
 
-// losses tracks the connections that have ended recently.
+// disconnectTracker detects mass disconnects.
 type losses struct {
 	mu             sync.Mutex // guards the following fields
 	closed, silent recentEnds
-	massUntil      time.Time // until when a further end belongs to a mass disconnect
+	massUntil      time.Time // disconnects before this time join the current mass disconnect
 }
 
-// recentEnds is the sliding window of one kind of ended connections.
+// disconnectWindow is a sliding window of recent disconnects of one kind.
 type recentEnds struct {
 	ends    []connectionEnd // oldest first
-	decided int             // how many of the ends were already removed or kept
+	decided int             // number of leading ends that were already removed or orphaned
 	timer   *time.Timer
 }
 
@@ -51,7 +52,8 @@ func (w *recentEnds) takeUndecided(limit time.Time) (ids []string) {
 	return ids
 }
 
-// slide drops the ends up to start from the window, and returns the undecided ones among them.
+// slide drops the disconnects up to start from the window, and returns the IDs of those still
+// undecided.
 func (w *recentEnds) slide(start time.Time) []string {
 	ids, n := w.takeUndecided(start), 0
 	for n < len(w.ends) && !w.ends[n].at.After(start) {
@@ -63,9 +65,9 @@ func (w *recentEnds) slide(start time.Time) []string {
 	return ids
 }
 
-// Lose is Disconnect for a connection that has ended while this node is running. open is the
-// number of connections that remain. On a node with many connections, the instances are kept
-// until it is clear that this was not a mass disconnect.
+// Lose handles a connection that closed while this node is running. open is the number of remaining
+// connections. Unlike Disconnect, on a node with many connections it delays removing the instances
+// until a mass disconnect is ruled out.
 func (s *Service) Lose(id string, open int) {
 	if s.outOfTouch() { // the client may have moved to a node whose updates have not arrived yet
 		s.Moving(id)
@@ -79,7 +81,8 @@ func (s *Service) Lose(id string, open int) {
 	l.mu.Lock()
 	gone := slices.Concat(l.closed.slide(now.Add(-lossWindow)), l.silent.slide(now.Add(-silentWindow)))
 	w, pause, window := &l.closed, lossPause, lossWindow
-	// A connection for configs has no client here. It ends together with the others of its application.
+	// A config connection has no naming client. It closes together with its application's other
+	// connections.
 	if silent || c == nil && l.silent.decided < len(l.silent.ends) {
 		w, pause, window = &l.silent, silentPause, silentWindow
 	}
@@ -111,8 +114,8 @@ func (s *Service) Lose(id string, open int) {
 	s.finishLosses(kept, true)
 }
 
-// scheduleDecision removes the undecided connections of w when they leave the window, or after a
-// pause without a further end. losses.mu must be held.
+// scheduleDecision arms a timer that removes the undecided connections of w when they leave the
+// window, or after pause without another disconnect. disconnectTracker.mu must be held.
 func (s *Service) scheduleDecision(w *recentEnds, pause, window time.Duration) {
 	if w.decided == len(w.ends) {
 		return
@@ -135,11 +138,12 @@ func (s *Service) scheduleDecision(w *recentEnds, pause, window time.Duration) {
 	})
 }
 
-// finishLosses removes the clients of ended connections, or keeps their instances until they return.
+// finishDisconnects removes the clients of closed connections. If keep is set, clients with
+// instances become orphans instead.
 func (s *Service) finishLosses(ids []string, keep bool) {
 	for _, id := range ids {
 		c := s.client([]byte(id))
-		if c == nil { // it was not for naming
+		if c == nil { // not a naming connection
 			continue
 		}
 		c.mu.Lock()
@@ -155,8 +159,8 @@ func (s *Service) finishLosses(ids []string, keep bool) {
 	}
 }
 
-// Moving is Disconnect for a client that was sent to another node. Its instances stay until it
-// has published them there, or for returnTime: SDKs close the old connection first.
+// Moving disconnects a client that was redirected to another node. SDKs close the old connection
+// first, so the instances remain until the client registers them again, or for reconnectWindow.
 func (s *Service) Moving(id string) {
 	c, err := s.connection(id)
 	if err != nil {
@@ -174,8 +178,8 @@ func (s *Service) Moving(id string) {
 	s.awaitReturn(c)
 }
 
-// awaitReturn keeps the instances of an ended connection until its client publishes them again,
-// and unlocks c.
+// awaitReconnect marks c as an orphan, whose instances remain until they are registered again. It
+// unlocks c.
 func (s *Service) awaitReturn(c *client) {
 	s.recognize(c)
 	keys := make([]Key, len(c.regs))
@@ -183,7 +187,7 @@ func (s *Service) awaitReturn(c *client) {
 		keys[i] = g.entry.key
 	}
 	c.mu.Unlock()
-	for _, k := range keys { // it may have published them already
+	for _, k := range keys { // the client may have registered them again already
 		s.succeed(k)
 	}
 }

@@ -69,7 +69,8 @@ func TestLoss(t *testing.T) {
 	}
 }
 
-// An application has a second connection for configs, and others close theirs as always.
+// Each application also has a config connection, and an unrelated connection closes normally during
+// the outage.
 func TestPartialBreakAmongOtherEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := begin(t, filepath.Join(t.TempDir(), "instances"))
@@ -122,7 +123,8 @@ func TestMassDisconnectWindowSlides(t *testing.T) {
 	})
 }
 
-// After a pause, the client of a closed connection may be registered at a node that has not said so yet.
+// After a pause, the client of a closed connection may have registered on a peer whose update has
+// not arrived yet.
 func TestLossAfterPause(t *testing.T) {
 	var paused atomic.Bool
 	bubble(t, naming.Options{Paused: paused.Load}, func(w world) {

@@ -13,7 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// A start continues the file of the last run, and the next start has the changes of both runs.
+// A restarted server appends to the previous checkpoint, and the next run restores the changes of
+// both runs.
 func TestFileIsContinued(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "instances")
@@ -46,8 +47,8 @@ func TestFileIsContinued(t *testing.T) {
 	})
 }
 
-// A node gets records that take several messages. Digests then find nothing to mend, also not
-// after changes and a removal.
+// The initial load spans several messages. Afterward anti-entropy finds no mismatch, even after
+// updates and a removal.
 func TestManyReplicasAgree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 25_000

@@ -15,51 +15,51 @@ import (
 )
 
 const (
-	// noteEvery is how long changes are collected after a write. The first change after a
-	// quiet time is written at once.
+	// checkpointInterval is how long changes are batched after a write. The first change after an
+	// idle period is written immediately.
 	noteEvery = 100 * time.Millisecond
-	// noteAlive is how often a server without changes writes that it is running.
+	// checkpointIdleInterval is how often an idle server writes to the file to show that it is
+	// running.
 	noteAlive = 10 * time.Minute
-	// tooOld is the age from which on a file is of no use, as its instances have probably
-	// changed.
+	// checkpointTTL is the age at which a checkpoint is discarded as outdated.
 	tooOld = 24 * time.Hour
-	// catchUpEvery is after how many notes the rewriting of the file turns to the changes that
-	// were made meanwhile: a million take seconds.
+	// maxNotesPerCatchUp is how many notes a rewrite emits before it saves concurrent changes.
+	// Rewriting a million notes takes seconds.
 	catchUpEvery = 20_000
 )
 
-// Memory keeps the ephemeral instances in a file, so that a restarted server knows them
-// before they have confirmed themselves: subscribers are back sooner than instances. It
-// is notified of what has changed, and writes the state at the time of writing.
+// Memory is the registry's checkpoint file on disk. It stores the ephemeral instances so that a
+// restarted server can list them immediately, because subscribers return sooner than providers. It
+// tracks which publications have changed and writes their latest state.
 type Memory struct {
 	s    *Service
 	path string
-	used bool // the server has run before
+	used bool
 	wake chan struct{}
 
 	writing  sync.Mutex // guards the following fields
 	file     *notes.File
-	recalled *notes.Reader // the file, if it has what Recall has shown and nothing else
+	recalled *notes.Reader // the previous file, if it holds exactly the restored state and can be appended to
 
-	follows atomic.Bool // changes are collected; before that the file is to be rewritten anyway
+	follows atomic.Bool // changes are tracked; until then a full rewrite is due anyway
 
 	mu    sync.Mutex // guards the following field
 	dirty map[published]struct{}
 
-	size   atomic.Int64  // of the file
-	errors atomic.Uint64 // writes that failed
-	silent bool          // the last write failed, and that was logged; guarded by writing
+	size   atomic.Int64  // file size in bytes
+	errors atomic.Uint64 // number of failed writes
+	silent bool          // the last write failed and was logged; guarded by writeMu
 }
 
-// published names what one client publishes for one service.
+// publicationKey identifies the instances that one client publishes for one service.
 type published struct {
 	client string
 	key    Key
 }
 
-// Remember returns the Memory of s in the file at path. used is set if the server has run
-// before, even if without such a file. Call it before s has other observers, and call Run
-// once the file's instances were recalled.
+// Remember creates the checkpoint of s at path. used reports whether the server has run before,
+// even without a checkpoint. Call Remember before registering other observers, and call
+// [Memory.Run] after restoring the instances.
 func (s *Service) Remember(path string, used bool) *Memory {
 	m := &Memory{s: s, path: path, used: used, wake: make(chan struct{}, 1), file: notes.New(path), dirty: map[published]struct{}{}}
 	s.Observe(m.changed)
@@ -69,11 +69,11 @@ func (s *Service) Remember(path string, used bool) *Memory {
 // Size returns the size of the file, in bytes.
 func (m *Memory) Size() int64 { return m.size.Load() }
 
-// Errors counts the writes that failed.
+// Errors returns the number of failed writes.
 func (m *Memory) Errors() uint64 { return m.errors.Load() }
 
 func (m *Memory) changed(client string, keys []Key) {
-	if client == "" || strings.HasSuffix(client, "#false") { // the database has it
+	if client == "" || strings.HasSuffix(client, "#false") { // persistent instances are in the database
 		return
 	}
 	for _, k := range keys {
@@ -93,7 +93,7 @@ func (m *Memory) changed(client string, keys []Key) {
 	}
 }
 
-// Run writes changes until ctx ends, soon after they were made. Close writes the rest.
+// Run writes changes to the checkpoint until ctx is canceled. Close writes the remaining changes.
 func (m *Memory) Run(ctx context.Context) error {
 	m.follows.Store(true)
 	m.write(!m.resume())
@@ -115,7 +115,7 @@ func (m *Memory) Run(ctx context.Context) error {
 	}
 }
 
-// resume reports whether the file of the last run is continued.
+// resume tries to reopen the previous run's file for appending, and reports whether it succeeded.
 func (m *Memory) resume() bool {
 	m.writing.Lock()
 	defer m.writing.Unlock()
@@ -124,7 +124,7 @@ func (m *Memory) resume() bool {
 	return was != nil && m.file.Resume(was) == nil
 }
 
-// Close writes the remaining changes, if Run was called.
+// Close writes the remaining changes, if Run was called, and closes the file.
 func (m *Memory) Close() error {
 	if m.size.Load() > 0 {
 		m.write(false)
@@ -134,8 +134,8 @@ func (m *Memory) Close() error {
 	return m.file.Close()
 }
 
-// write writes the notes of what has changed, or all notes if the file is to be
-// rewritten. A failure of the disk is only logged: clients are served nevertheless.
+// write appends the changed notes. It rewrites the whole file if all is set or the append calls for
+// it. Disk errors are only logged, so that clients are still served.
 func (m *Memory) write(all bool) {
 	m.writing.Lock()
 	defer m.writing.Unlock()
@@ -160,7 +160,7 @@ func (m *Memory) write(all bool) {
 
 var errRewrite = errors.New("instance file must be rewritten")
 
-// take returns what has changed since the last call.
+// takeDirty returns and clears the set of changed publications.
 func (m *Memory) take() map[published]struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -169,7 +169,7 @@ func (m *Memory) take() map[published]struct{} {
 	return dirty
 }
 
-// notes returns the present notes of some publications.
+// notesFor yields the current notes of the given publications.
 func (m *Memory) notes(some map[published]struct{}) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		buf := make([]byte, 0, noteSize)
@@ -181,8 +181,8 @@ func (m *Memory) notes(some map[published]struct{}) iter.Seq2[string, []byte] {
 	}
 }
 
-// everything yields the notes of all published instances and of recent removals. It goes service by
-// service, so that a start finds each in the processor's cache while it fills it.
+// allNotes yields the notes of all ephemeral instances and recent tombstones. It groups them by
+// service, which improves CPU cache locality during a restore.
 func (m *Memory) everything() iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		more, count, buf := true, 0, make([]byte, 0, noteSize)
@@ -216,11 +216,11 @@ func (e *entry) appendPublishers(all []*client) []*client {
 	return all
 }
 
-// catchUp writes the latest changes to the old file, and yields them for the new one. It returns
-// false when yield does.
+// catchUp appends concurrent changes to the old file and also yields them for the new file. It
+// returns false if yield does.
 func (m *Memory) catchUp(yield func(string, []byte) bool) bool {
 	changes := m.notes(m.take())
-	_, _ = m.file.Append(changes) // a file that fails is being replaced already
+	_, _ = m.file.Append(changes) // the old file is being replaced anyway
 	for id, b := range changes {
 		if !yield(id, b) {
 			return false
@@ -229,7 +229,7 @@ func (m *Memory) catchUp(yield func(string, []byte) bool) bool {
 	return true
 }
 
-// removals yields the notes of removals that other nodes may not know.
+// yieldTombstones yields notes for the removals that peers may not have received.
 func (m *Memory) removals(yield func(string, []byte) bool) {
 	m.s.replicas.Syncer.EachGone(func(id string, at distro.Version) bool {
 		_, there := m.s.Encode(id)
@@ -237,8 +237,9 @@ func (m *Memory) removals(yield func(string, []byte) bool) {
 	})
 }
 
-// read opens the file of the last run of this server; was is nil if there is nothing to recall. ok
-// is false if the instances are unknown: there is no file, or none that can be read, which is logged.
+// openPrevious opens the checkpoint of the previous run. file is nil if there is nothing to
+// restore. ok is false if the previous instances are unknown, because the file is unreadable or
+// unexpectedly missing.
 func (m *Memory) read() (was *notes.Reader, ok bool) {
 	was, err := notes.Open(m.path)
 	switch {

@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// BenchmarkMemory writes 100,000 instances to the file, and shows them again: those of clients
-// that beat, and those of 100 connections.
+// BenchmarkMemory measures writing and restoring a checkpoint of 100,000 instances, published
+// either by HTTP clients or by 100 connections.
 func BenchmarkMemory(b *testing.B) {
 	for _, kind := range []string{"beats", "connections"} {
 		b.Run(kind, func(b *testing.B) { benchmarkMemory(b, 100_000, kind == "connections") })
@@ -38,7 +38,7 @@ func benchmarkMemory(b *testing.B, n int, connected bool) {
 		}
 	}
 	done, cancel := context.WithCancel(b.Context())
-	cancel() // Run writes all, and ends
+	cancel() // Run writes everything and returns
 	b.Run("write", func(b *testing.B) {
 		for b.Loop() {
 			if err := m.Run(done); err != nil {

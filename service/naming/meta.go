@@ -7,18 +7,18 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Meta is the service-metadata record: what an operator has set for a service. It is
-// never changed once set. A service that exists only through its instances has none.
+// Meta holds the settings that an operator has stored for a service, also called the service
+// record. It is immutable. A service that was created implicitly by a registration has no Meta.
 type Meta struct {
 	Threshold float32 // protection threshold, 0..1
 	Metadata  *Metadata
 	Selector  Selector
 	Clusters  map[string]Cluster
 
-	expired int64 // unix ms since when the service is gone; 0 if it exists
+	expired int64 // when the empty service was removed, in Unix ms; 0 while it exists
 }
 
-// Cluster is what an operator has set for a cluster of a service.
+// Cluster holds an operator's settings for one cluster of a service.
 type Cluster struct {
 	CheckPort       int
 	UseInstancePort bool
@@ -26,12 +26,12 @@ type Cluster struct {
 	Metadata        *Metadata
 }
 
-// defaultCluster returns the settings of a cluster for which nothing was set.
 func defaultCluster() Cluster {
 	return Cluster{CheckPort: 80, UseInstancePort: true, Checker: Checker{Type: CheckTCP}}
 }
 
-// Cluster returns the settings of a cluster, and whether any were set.
+// Cluster returns the settings of a cluster. If it has no settings, Cluster returns the defaults
+// and false.
 func (m *Meta) Cluster(name string) (Cluster, bool) {
 	if m != nil {
 		if c, ok := m.Clusters[name]; ok {
@@ -41,14 +41,13 @@ func (m *Meta) Cluster(name string) (Cluster, bool) {
 	return defaultCluster(), false
 }
 
-// protects reports whether so few of n instances are healthy that all are to receive
-// calls. A threshold of 0, the default, never protects.
+// protects reports whether the healthy share of n instances is at or below the protection
+// threshold, so that all of them receive traffic. The default threshold of 0 disables protection.
 func (m *Meta) protects(healthy, n int) bool {
 	return m != nil && m.Threshold > 0 && n > 0 && float32(healthy)/float32(n) <= m.Threshold
 }
 
-// The types of health checks. Clients know the first four; the others are
-// additions.
+// The health check types. The first four come from Nacos; the rest are Pharos extensions.
 const (
 	CheckTCP    = "TCP"
 	CheckHTTP   = "HTTP"
@@ -60,7 +59,7 @@ const (
 	CheckCustom = "CUSTOM"
 )
 
-// maxChecker limits a healthChecker parameter, in bytes.
+// maxCheckerBytes limits the size of the healthChecker parameter.
 const maxChecker = 16 << 10
 
 // Checker describes the health check of a cluster's persistent instances.
@@ -68,7 +67,7 @@ type Checker struct {
 	Type    string
 	Path    string // HTTP
 	Headers string // HTTP: Name:Value|Name2:Value2
-	Expect  int    // HTTP: stored and shown; the reference never uses it
+	Expect  int    // HTTP: stored and displayed, but unused, as in Nacos
 	User    string // MYSQL
 	Pwd     string // MYSQL
 	Cmd     string // MYSQL; the command of other types
@@ -84,8 +83,8 @@ type checkerJSON struct {
 	Cmd     *string `json:"cmd,omitempty"`
 }
 
-// ParseChecker reads a healthChecker parameter. A missing or unknown type is NONE;
-// unknown members are ignored.
+// ParseChecker parses a healthChecker parameter. A missing or unknown type becomes NONE, and
+// unknown fields are ignored.
 func ParseChecker(raw string) (Checker, error) {
 	in := checkerJSON{}
 	if err := json.Unmarshal([]byte(raw), &in); err != nil {
@@ -110,7 +109,7 @@ func text(s *string) string {
 	return *s
 }
 
-// MarshalJSON implements json.Marshaler: each type shows its own members.
+// MarshalJSON implements json.Marshaler. It emits only the fields that apply to the check type.
 func (c Checker) MarshalJSON() ([]byte, error) {
 	out := checkerJSON{Type: c.Type}
 	opt := func(s string) *string {

@@ -12,20 +12,20 @@ import (
 	"weak"
 )
 
-// Metadata is an immutable set of named texts, sorted by name. Nil is the empty one.
-// Instances with equal metadata share one.
+// Metadata is an immutable list of key-value pairs, sorted by name. A nil *Metadata is empty.
+// Instances that were registered with the same metadata string share one value.
 type Metadata struct {
 	pairs []Pair
-	raw   string // the text that it was parsed from, if any
+	raw   string // the string it was parsed from, if any
 }
 
 // Pair is one entry of a Metadata.
 type Pair struct {
 	Name, Value string
-	Null        bool // given as a JSON null, and shown as one
+	Null        bool // the value is a JSON null
 }
 
-// Names with a meaning for the server. They are shown like all others.
+// Metadata keys that the server interprets. They are returned to clients like any other key.
 const (
 	metaInterval    = "preserved.heart.beat.interval"
 	metaTimeout     = "preserved.heart.beat.timeout"
@@ -42,7 +42,7 @@ func (m *Metadata) Len() int {
 	return len(m.pairs)
 }
 
-// Get returns the value of name and whether there is one that is not null.
+// Get returns the value for name, and whether it is present and not null.
 func (m *Metadata) Get(name string) (string, bool) {
 	if m == nil {
 		return "", false
@@ -63,8 +63,8 @@ func (m *Metadata) Pairs() []Pair {
 	return m.pairs
 }
 
-// NewMetadata returns the Metadata of pairs. If a name is given twice, the last one
-// counts.
+// NewMetadata builds a Metadata from pairs, which it reorders. If a name repeats, the last value
+// wins.
 func NewMetadata(pairs []Pair) *Metadata {
 	if len(pairs) == 0 {
 		return nil
@@ -89,7 +89,7 @@ func MetadataOf(kv map[string]string) *Metadata {
 	return NewMetadata(pairs)
 }
 
-// Map returns the entries as a map; nulls are left out.
+// Map returns the non-null entries as a map.
 func (m *Metadata) Map() map[string]string {
 	out := make(map[string]string, m.Len())
 	for _, p := range m.Pairs() {
@@ -100,7 +100,7 @@ func (m *Metadata) Map() map[string]string {
 	return out
 }
 
-// Equal reports whether both have the same entries.
+// Equal reports whether m and o have the same entries.
 func (m *Metadata) Equal(o *Metadata) bool {
 	return m == o || slices.Equal(m.Pairs(), o.Pairs())
 }
@@ -126,7 +126,7 @@ func (m *Metadata) without(gone *Metadata) *Metadata {
 	}))
 }
 
-// under returns m as it is shown with the overlay top, in which a null hides a name.
+// withOverlay returns m with the overlay top applied. A null in top hides the entry of that name.
 func (m *Metadata) under(top *Metadata) *Metadata {
 	null := func(p Pair) bool { return p.Null }
 	if !slices.ContainsFunc(top.Pairs(), null) {
@@ -136,7 +136,7 @@ func (m *Metadata) under(top *Metadata) *Metadata {
 	return m.without(top).with(NewMetadata(set))
 }
 
-// beyond returns the entries of m that change something when the client sends sent.
+// diffFrom returns the entries of m that differ from the client's reported metadata.
 func (m *Metadata) beyond(sent *Metadata) *Metadata {
 	return NewMetadata(slices.DeleteFunc(slices.Clone(m.Pairs()), func(p Pair) bool {
 		v, there := sent.Get(p.Name)
@@ -144,8 +144,8 @@ func (m *Metadata) beyond(sent *Metadata) *Metadata {
 	}))
 }
 
-// hidden returns nulls for the names in gone that a client sends and that set does not
-// have, or hides already.
+// nullsFor returns a null entry for each name in gone that m contains and that the overlay set has
+// no value for.
 func (m *Metadata) hidden(gone, set *Metadata) *Metadata {
 	var out []Pair
 	for _, p := range gone.Pairs() {
@@ -178,7 +178,8 @@ func (m *Metadata) AppendJSON(b []byte) []byte {
 // MarshalJSON implements json.Marshaler.
 func (m *Metadata) MarshalJSON() ([]byte, error) { return m.AppendJSON(nil), nil }
 
-// shown returns a duration as instances show it: the entry if it has only digits, else def.
+// displayedMillis returns the duration that instance lists show for a key: its value if it is all
+// digits, otherwise def.
 func (m *Metadata) shown(name string, def int64) int64 {
 	if v, ok := m.Get(name); ok && digits(v) {
 		if n, err := strconv.ParseInt(v, 10, 64); err == nil {
@@ -188,7 +189,8 @@ func (m *Metadata) shown(name string, def int64) int64 {
 	return def
 }
 
-// counted returns a duration as the checks use it: a text that is no number is 0.
+// effectiveMillis returns the duration that the server uses for a key. It is def if the key is
+// missing, and 0 if the value is not a number.
 func (m *Metadata) counted(name string, def int64) int64 {
 	v, ok := m.Get(name)
 	if !ok {
@@ -210,8 +212,8 @@ func digits(s string) bool {
 	return s != ""
 }
 
-// interner stores one Metadata for each text that clients send: services of one framework
-// send the same text from thousands of instances.
+// interner shares one Metadata per distinct input string. Thousands of instances of the same
+// framework send identical metadata.
 type interner struct {
 	seed   maphash.Seed
 	shards [shards]internShard
@@ -220,7 +222,7 @@ type interner struct {
 type internShard struct {
 	mu      sync.Mutex // guards the following fields
 	m       map[string]weak.Pointer[Metadata]
-	dropped int // from m
+	dropped int // deletions since m was last rebuilt
 }
 
 func newInterner() *interner {
@@ -231,7 +233,7 @@ func newInterner() *interner {
 	return in
 }
 
-// parse returns the Metadata of a parameter.
+// parse is like ParseMetadata, but returns a shared value that is safe to retain.
 func (in *interner) parse(raw string) (*Metadata, error) {
 	if strings.TrimSpace(raw) == "" {
 		return nil, nil //nolint:nilnil // nil is the empty Metadata
@@ -256,8 +258,8 @@ func (in *interner) parse(raw string) (*Metadata, error) {
 	return m, nil
 }
 
-// MetadataLength reads metadata as clients send it and returns the number of
-// characters of its names and values, in UTF-16 as Java counts.
+// MetadataLength parses a metadata parameter and returns the total length of its names and values
+// in UTF-16 code units, as Java counts them.
 func (s *Service) MetadataLength(raw string) (int, error) {
 	m, err := s.interner.parse(raw)
 	if err != nil {
@@ -270,7 +272,7 @@ func (s *Service) MetadataLength(raw string) (int, error) {
 	return n, nil
 }
 
-// chars returns the length of a text, 0 if it is blank.
+// utf16Length returns the length of s in UTF-16 code units, or 0 if s is blank.
 func chars(s string) int {
 	if strings.TrimSpace(s) == "" {
 		return 0
@@ -282,7 +284,7 @@ func chars(s string) int {
 	return n
 }
 
-// forget drops an entry that is not used any more.
+// forget deletes the entry for raw after its Metadata was garbage collected.
 func (s *internShard) forget(raw string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -290,7 +292,7 @@ func (s *internShard) forget(raw string) {
 		return
 	}
 	delete(s.m, raw)
-	if s.dropped++; s.dropped > 3*len(s.m)+leastSlots { // a map keeps the room that it once needed
+	if s.dropped++; s.dropped > 3*len(s.m)+leastSlots { // Go maps never shrink
 		s.m, s.dropped = maps.Collect(maps.All(s.m)), 0
 	}
 }

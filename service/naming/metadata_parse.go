@@ -9,10 +9,10 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// maxQuote limits, in bytes, what an error repeats of a client's text.
+// maxQuoteBytes limits how much client input an error message repeats.
 const maxQuote = 256
 
-// Quote returns as much of a client's text as an error may repeat.
+// Quote truncates client input for use in an error message.
 func Quote(text string) string {
 	if len(text) <= maxQuote {
 		return text
@@ -20,8 +20,8 @@ func Quote(text string) string {
 	return strings.ToValidUTF8(text[:maxQuote], "") + "..."
 }
 
-// ParseMetadata reads metadata as clients send it: a JSON object of texts, or
-// k=v,k2=v2. Blank is empty. Strings of the result may share memory with raw.
+// ParseMetadata parses a metadata parameter, which is a JSON object of scalars or k=v,k2=v2. Blank
+// input yields nil. The result may share memory with raw.
 func ParseMetadata(raw string) (*Metadata, error) {
 	if strings.TrimSpace(raw) == "" {
 		return nil, nil //nolint:nilnil // nil is the empty Metadata
@@ -40,8 +40,8 @@ func ParseMetadata(raw string) (*Metadata, error) {
 	return NewMetadata(pairs), nil
 }
 
-// split splits s at sep as Java does: empty parts at the end are dropped, so that a list
-// may end with a comma.
+// splitLikeJava splits s at sep and drops trailing empty parts, as Java's String.split does. A list
+// may therefore end with a comma.
 func split(s, sep string) []string {
 	all := strings.Split(s, sep)
 	for len(all) > 1 && all[len(all)-1] == "" {

@@ -5,10 +5,12 @@ import (
 	"time"
 )
 
-// MetaOrigin marks a mirror: a copy of an instance that is registered at another server, whose
-// name is the value. Requests with the mark never displace a provider that has registered here
-// itself, as one does that has just moved over. A mirror is renewed by registering it again: to a
-// beat it is unknown, so that a provider whose beats now arrive here registers itself.
+// MetaOrigin is the metadata key that marks a mirror, a copy of an instance registered on another
+// server. Its value names that server.
+//
+// A mirror never displaces a provider that has registered here directly, for example after a
+// migration. A mirror is renewed by registering it again. Heartbeats treat it as unknown, so that a
+// provider whose heartbeats now arrive here registers itself.
 const MetaOrigin = "pharos.origin"
 
 func isMirror(in *Instance) bool {
@@ -16,8 +18,8 @@ func isMirror(in *Instance) bool {
 	return ok
 }
 
-// withoutOrigin returns what counts of the metadata of an overlay. Only the registration says
-// whether an instance is a mirror: one that passed for an original would be mirrored back.
+// withoutOrigin removes MetaOrigin from overlay metadata. Only the registration decides whether an
+// instance is a mirror; a mirror that looked like an original would be mirrored back.
 func withoutOrigin(set *Metadata) *Metadata {
 	mark := func(p Pair) bool { return p.Name == MetaOrigin }
 	if !slices.ContainsFunc(set.Pairs(), mark) {
@@ -26,7 +28,8 @@ func withoutOrigin(set *Metadata) *Metadata {
 	return NewMetadata(slices.DeleteFunc(slices.Clone(set.Pairs()), mark))
 }
 
-// mirrorHold returns for how long the mirrors of c outlive their replicator. c.mu is held.
+// mirrorTTL returns how long c's mirrors survive after their replicator stops renewing them. c.mu
+// must be held.
 func mirrorHold(c *client) (hold time.Duration) {
 	const most = 24 * time.Hour
 	for _, g := range c.regs {

@@ -16,7 +16,7 @@ func mirror() *naming.Registration {
 
 func TestAMirrorOutlivesItsReplicator(t *testing.T) {
 	bubble(t, naming.Options{ClientExpired: time.Minute}, func(w world) {
-		for range 2 { // registering renews it
+		for range 2 { // registering again renews the mirror
 			register(w.t, w.s, mirror())
 			faketime.Pass(9 * time.Minute)
 			same(w.t, state(w.t, w.s, "x"), "healthy")

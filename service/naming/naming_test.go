@@ -17,7 +17,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// start returns a service over the database at path; "" is one of its own.
+// start returns a service backed by the database at path, or by a temporary database if path is "".
 func start(tb testing.TB, path string) *naming.Service {
 	tb.Helper()
 	if path == "" {
@@ -31,7 +31,8 @@ func start(tb testing.TB, path string) *naming.Service {
 	return startWith(tb, naming.Options{DB: db})
 }
 
-// startWith returns a service; one without a database has one of its own.
+// startWith returns a service with the given options. It creates a temporary database if o.DB is
+// nil.
 func startWith(tb testing.TB, o naming.Options) *naming.Service {
 	tb.Helper()
 	if o.DB == nil {
@@ -54,7 +55,7 @@ func keyOf(name string) naming.Key {
 	return naming.Key{Namespace: naming.DefaultNamespace, Group: naming.DefaultGroup, Service: name}
 }
 
-// reg is a registration as most clients send it.
+// reg returns a typical registration with the given changes applied.
 func reg(name, ip string, port uint16, change ...func(*naming.Registration)) *naming.Registration {
 	r := &naming.Registration{
 		Key: keyOf(name), IP: ip, Port: port, Cluster: naming.DefaultCluster, Weight: 1,
@@ -89,7 +90,7 @@ func register(tb testing.TB, s *naming.Service, all ...*naming.Registration) {
 	}
 }
 
-// host is what the tests look at of a list.
+// host holds the instance fields that the tests check in a list response.
 type host struct {
 	IP       string            `json:"ip"`
 	Port     int               `json:"port"`
@@ -150,10 +151,10 @@ func TestRegisterListDeregister(t *testing.T) {
 		{"10.0.0.1", 81, 1, true, true, "c1", "10.0.0.1#81#c1#DEFAULT_GROUP@@a", map[string]string{"k": "v"}},
 		{"10.0.0.2", 80, 1, true, true, "DEFAULT", "10.0.0.2#80#DEFAULT#DEFAULT_GROUP@@a", map[string]string{}},
 	})
-	// A second registration of an address moves it.
+	// Registering an address again moves it to the new cluster.
 	register(t, s, reg("a", "10.0.0.1", 81, cluster("c2")))
 	same(t, hosts(t, s, "a")[0].Cluster, "c2")
-	for range 2 { // the second time nothing is there, which is no error
+	for range 2 { // deregistering a missing instance is not an error
 		if err := s.Deregister(t.Context(), reg("a", "10.0.0.1", 81)); err != nil {
 			t.Fatal(err)
 		}
@@ -198,22 +199,22 @@ func TestKindsDoNotMix(t *testing.T) {
 		"errCode: 400, errMsg: Current service DEFAULT_GROUP@@e is ephemeral service, can't register persistent instance. ")
 	wantCode(t, s.Register(t.Context(), reg("p", "10.0.0.2", 80)), service.WrongKind,
 		"errCode: 400, errMsg: Current service DEFAULT_GROUP@@p is persistent service, can't register ephemeral instance. ")
-	// To remove an instance a client need not know its kind.
+	// Deregistration works even if the request names the wrong kind.
 	for _, r := range []*naming.Registration{reg("p", "10.0.0.1", 80), reg("e", "10.0.0.1", 80, persistent)} {
 		if err := s.Deregister(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
 		same(t, ips(hosts(t, s, r.Key.Service)), []string{})
 	}
-	// A service without instances gets the kind of the next one.
+	// An empty service adopts the kind of its next instance.
 	register(t, s, reg("p", "10.0.0.2", 80), reg("e", "10.0.0.2", 80, persistent))
 	if s.View(keyOf("e")).Ephemeral || !s.View(keyOf("p")).Ephemeral {
 		t.Error("a service is not of the kind of its instances")
 	}
 }
 
-// What others do between the write of a persistent instance and the answer: a
-// removal is not taken for a refusal, which would remove what came after it.
+// Other writes can happen between a persistent instance's commit and the response. A concurrent
+// removal must not be mistaken for a rejection, whose rollback would delete a later registration.
 func TestRegistrationOvertaken(t *testing.T) {
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
 	if err != nil {
@@ -254,7 +255,7 @@ func TestRegistrationOvertaken(t *testing.T) {
 	same(t, ips(hosts(t, s, "e")), []string{"10.0.0.2"})
 	again := startWith(t, naming.Options{DB: db})
 	same(t, ips(hosts(t, again, "s")), []string{"10.0.0.1"})
-	same(t, ips(hosts(t, again, "e")), []string{}) // its row is gone
+	same(t, ips(hosts(t, again, "e")), []string{}) // the row was rolled back
 }
 
 func TestBeat(t *testing.T) {
@@ -286,7 +287,7 @@ func TestBeat(t *testing.T) {
 		{"10.0.0.1", 80, 2.5, true, true, "c1", "10.0.0.1#80#c1#DEFAULT_GROUP@@b", map[string]string{"k": "v"}},
 		{"10.0.0.2", 81, 0, true, true, "DEFAULT", "10.0.0.2#81#DEFAULT#DEFAULT_GROUP@@b", map[string]string{"preserved.heart.beat.interval": "3000"}},
 	})
-	// A full beat of what is known changes nothing.
+	// A full heartbeat does not update a registered instance.
 	beat(full(`{"ip":"10.0.0.1","port":80,"cluster":"c9","weight":9}`))
 	same(t, hosts(t, s, "b")[0].Weight, 2.5)
 }
@@ -303,9 +304,9 @@ func TestSnowflakeIDs(t *testing.T) {
 	same(t, hosts(t, s, "none")[0].ID, "")
 }
 
-// Ids that two nodes make in the same millisecond differ in the worker part.
+// IDs that two nodes generate in the same millisecond differ in the worker bits.
 func TestSnowflakeIDsHaveTheWorker(t *testing.T) {
-	const instances = 5000 // more than there are numbers in a millisecond
+	const instances = 5000 // more than the sequence numbers of one millisecond
 	for _, worker := range []int{0, 7, naming.MaxWorker} {
 		s := startWith(t, naming.Options{Worker: worker})
 		snow, seen := meta("preserved.instance.id.generator=snowflake"), map[int64]bool{}
@@ -346,6 +347,6 @@ func TestObserversHearOfChanges(t *testing.T) {
 	if err := s.Deregister(t.Context(), reg("a", "10.0.0.1", 80)); err != nil {
 		t.Fatal(err)
 	}
-	// The second registration is the same: nothing to tell.
+	// The repeated registration changes nothing and causes no notification.
 	same(t, heard, []string{"10.0.0.1:80#true a", "10.0.0.1:80#false p", "10.0.0.1:80#true a", "10.0.0.1:80#true a"})
 }

@@ -8,24 +8,24 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 )
 
-// A note is what one client publishes for one service, as Memory stores it. Its key is
-// the id of the first record. It begins with its form, whose meaning never changes.
+// A note is a checkpoint entry that holds one client's instances of one service. Its key is the
+// record ID of slot 0. Its first byte is one of these type tags, whose meanings must never change.
 const (
-	// noteHere is followed by the node that a connection belongs to, if that is
-	// another one, and by the revision and the record of each instance.
+	// noteLive is followed by the connection's home node ("" for this node), and then by the
+	// revision and record of each instance.
 	noteHere = 1
-	// noteGone is followed by the revision of the removal. Only a node of a cluster
-	// writes it, as the others may not know of the removal yet.
+	// noteTombstone is followed by the revision of the removal. It is written only in a cluster,
+	// where peers may not have received the removal yet.
 	noteGone = 2
 )
 
-// noteSize is enough for most notes, in bytes.
+// typicalNoteSize is a buffer size, in bytes, that fits most notes.
 const noteSize = 8 * recordSize
 
 var errNote = errors.New("malformed entry in saved ephemeral instances")
 
-// noteOf returns the note of what a client publishes for a service, nil if that is
-// nothing. It is written to buf if it fits.
+// encodeNote returns the note for p, or nil if p has no instances and no tombstone. It uses buf if
+// the note fits.
 func (r *Registry) noteOf(buf []byte, p published) []byte {
 	if c := r.client([]byte(p.client)); c != nil {
 		if b := r.noteHere(buf, c, p.key); b != nil {
@@ -42,7 +42,7 @@ func (r *Registry) noteOf(buf []byte, p published) []byte {
 
 func goneNote(rev uint64) []byte { return binary.AppendUvarint([]byte{noteGone}, rev) }
 
-// noteHere is noteOf for a client that exists.
+// encodeLiveNote returns the note for c's instances of k, or nil if there are no instances.
 func (r *Registry) noteHere(buf []byte, c *client, k Key) (b []byte) {
 	var scratch [2 * recordSize]byte
 	c.mu.Lock()
@@ -54,7 +54,7 @@ func (r *Registry) noteHere(buf []byte, c *client, k Key) (b []byte) {
 		}
 		if i == 0 {
 			home := c.home
-			if r.replicas != nil && home == r.replicas.self { // this node may have another address after a restart
+			if r.replicas != nil && home == r.replicas.self { // this node's address may change on restart
 				home = ""
 			}
 			b = appendText(append(buf, noteHere), home)
@@ -65,11 +65,11 @@ func (r *Registry) noteHere(buf []byte, c *client, k Key) (b []byte) {
 	}
 }
 
-// note is a note that was read.
+// note is a decoded checkpoint entry.
 type note struct {
 	home string
 	gone bool
-	rev  uint64 // of the removal
+	rev  uint64 // revision of the tombstone
 	recs []noted
 }
 
@@ -78,7 +78,7 @@ type noted struct {
 	data []byte
 }
 
-// read makes n the note in b, whose memory it shares.
+// read decodes b into n, which then shares memory with b.
 func (n *note) read(b []byte) error {
 	*n = note{recs: n.recs[:0]}
 	r := recordReader{b: b}
@@ -100,8 +100,8 @@ func (n *note) read(b []byte) error {
 	return nil
 }
 
-// recordsOf returns the records between nodes that a note describes, none if it cannot be read.
-// self is this node's address.
+// recordsFromNote converts a note to Distro records. It returns nil for a malformed note. self is
+// this node's address.
 func recordsOf(id string, b []byte, self string) (out []distro.Record) {
 	var n note
 	err := n.read(b)

@@ -6,26 +6,26 @@ import (
 	"sort"
 )
 
-// runLength is how many items a run of an ordered set has at most.
+// maxRunLength is the length at which a run of a sortedSet is split.
 const runLength = 128
 
-// ordered is a set that is kept sorted, in short runs. An item takes little more than its own
-// size, which counts with a million of them. compare has to distinguish all items, and its
-// result must not change while they are in the set.
+// sortedSet is a sorted set stored in short slices, called runs. It has almost no overhead per
+// item, which matters with a million items. compare must be a total order, and must not change for
+// items in the set.
 type ordered[T any] struct {
 	compare func(a, b T) int
-	runs    [][]T // none is empty
+	runs    [][]T // no run is empty
 }
 
-// seek returns the place of the first item that is reached, or the end of the last run. The set
-// is not empty.
+// seek returns the position of the first item for which reached is true, or the end of the last
+// run. The set must not be empty.
 func (o *ordered[T]) seek(reached func(T) bool) (run, at int) {
 	run = sort.Search(len(o.runs)-1, func(i int) bool { return reached(o.runs[i][len(o.runs[i])-1]) })
 	items := o.runs[run]
 	return run, sort.Search(len(items), func(i int) bool { return reached(items[i]) })
 }
 
-// add adds an item that is not in the set.
+// add inserts item, which must not be in the set.
 func (o *ordered[T]) add(item T) {
 	if len(o.runs) == 0 {
 		o.runs = [][]T{{item}}
@@ -38,7 +38,7 @@ func (o *ordered[T]) add(item T) {
 	}
 }
 
-// remove removes an item that is in the set.
+// remove deletes item, which must be in the set.
 func (o *ordered[T]) remove(item T) {
 	run, at := o.seek(func(x T) bool { return o.compare(x, item) >= 0 })
 	switch items := slices.Delete(o.runs[run], at, at+1); {
@@ -51,7 +51,7 @@ func (o *ordered[T]) remove(item T) {
 	}
 }
 
-// set adds an item or removes it, if it belongs to the set now and did not, or the reverse.
+// set adds or removes item if its membership has changed.
 func (o *ordered[T]) set(item T, was, is bool) {
 	switch {
 	case is && !was:
@@ -61,10 +61,10 @@ func (o *ordered[T]) set(item T, was, is bool) {
 	}
 }
 
-// all yields the items in their order.
+// all yields the items in order.
 func (o *ordered[T]) all(yield func(T) bool) { o.walk(0, 0, yield) }
 
-// from yields the items from the first one that is reached.
+// from yields the items in order, starting at the first for which reached is true.
 func (o *ordered[T]) from(reached func(T) bool) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		if len(o.runs) > 0 {

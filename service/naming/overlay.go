@@ -2,7 +2,7 @@ package naming
 
 import "time"
 
-// overlayKey identifies the instance of an overlay.
+// overlayKey identifies an instance within a service.
 type overlayKey struct {
 	ip      string
 	port    uint16
@@ -13,25 +13,25 @@ func overlayKeyOf(in *Instance) overlayKey { return overlayKey{in.IP, in.Port, i
 
 func (g *registration) overlayKey() overlayKey { return overlayKeyOf(g.sent) }
 
-// Overlay is what an operator has set for an instance. It is stored apart from what the
-// client sends: a field that is not set follows the client. A null in Metadata hides what
-// the client sends under that name. An Overlay is never changed once set.
+// Overlay is an operator's override of an instance. It is stored separately from the registration,
+// and unset fields keep the client's values. A null in Metadata hides the client's entry of that
+// name. A stored Overlay is immutable.
 type Overlay struct {
 	Weight   *float64
 	Enabled  *bool
 	Metadata *Metadata
 
-	expired int64 // unix ms since when the instance is gone; 0 if it exists, or never did
-	left    bool  // the instance was deregistered, which ends the overlay
-	over    bool  // another instance has its address; the row is still to be removed
+	expired int64 // when the instance was removed, in Unix ms; 0 while it exists
+	left    bool  // the instance was deregistered explicitly
+	over    bool  // a new instance has the address; the row awaits deletion
 }
 
-// again is for how long an overlay outlives the deregistration of its instance: some
-// clients deregister and register again at once. An instance that appears at the address
-// later is another one, enabled and with a weight of its own.
+// overlayGraceWindow is how long an overlay survives the deregistration of its instance, because
+// some clients deregister and immediately register again. An instance that appears later counts as
+// new and does not inherit the overlay.
 const again = 2 * time.Second
 
-// shown returns in as it is shown.
+// apply returns a copy of in with the overlay applied.
 func (o *Overlay) shown(in *Instance) *Instance {
 	out := *in
 	if o.Weight != nil {
@@ -44,20 +44,20 @@ func (o *Overlay) shown(in *Instance) *Instance {
 	return &out
 }
 
-// none reports whether nothing is set.
+// isEmpty reports whether o is nil or overrides nothing.
 func (o *Overlay) none() bool {
 	return o == nil || o.Weight == nil && o.Enabled == nil && o.Metadata.Len() == 0
 }
 
-// due reports whether o is to be removed, if the overlay of an instance that fell silent
-// is kept for limit ms. mine is true for an instance that was deregistered here, whose
-// overlay this node removes; the leader removes the others.
+// isDue reports whether o should be deleted. limit is the retention, in ms, after an instance has
+// expired. owned is true if the instance was deregistered on this node, which then deletes the
+// overlay; otherwise the leader does.
 func (o *Overlay) due(now, limit int64) (yes, mine bool) {
 	mine = o.over || o.left && now-o.expired >= again.Milliseconds()
 	return mine || o.expired != 0 && now-o.expired >= limit, mine
 }
 
-// overlay returns the overlay of an instance, nil if there is none. e.mu is held.
+// overlay returns the overlay of an instance, or nil. e.mu must be held.
 func (e *entry) overlay(k overlayKey) *Overlay {
 	if o := e.overlays[k]; o != nil && !o.over {
 		return o
@@ -65,8 +65,7 @@ func (e *entry) overlay(k overlayKey) *Overlay {
 	return nil
 }
 
-// sentAt returns what the client of an instance sends, nil if there is no instance. e.mu
-// is held.
+// reportedAt returns the instance at k as its client registered it, or nil. e.mu must be held.
 func (e *entry) sentAt(k overlayKey) (sent *Instance) {
 	for i, g := range e.regs {
 		if g.overlayKey() == k {
@@ -78,8 +77,8 @@ func (e *entry) sentAt(k overlayKey) (sent *Instance) {
 	return sent
 }
 
-// reviveOverlay keeps the overlay of an instance that had been gone and is back. e.mu is
-// held.
+// reviveOverlay cancels the expiry of an overlay whose instance has returned. If the grace period
+// after a deregistration has passed, it marks the overlay obsolete instead. e.mu must be held.
 func (e *entry) reviveOverlay(k overlayKey, now int64) {
 	o := e.overlays[k]
 	if o == nil || o.expired == 0 {
@@ -92,8 +91,7 @@ func (e *entry) reviveOverlay(k overlayKey, now int64) {
 	e.overlays[k] = &back
 }
 
-// expireOverlay starts the time after which the overlay of an instance that is gone is
-// removed. e.mu is held.
+// expireOverlay schedules the deletion of an overlay whose instance is gone. e.mu must be held.
 func (r *Registry) expireOverlay(e *entry, k overlayKey, now int64) {
 	o := e.overlays[k]
 	if o == nil || o.expired != 0 || e.sentAt(k) != nil { // two connections may publish one address
@@ -105,15 +103,15 @@ func (r *Registry) expireOverlay(e *entry, k overlayKey, now int64) {
 	r.wheel.cleanAt(e.key, now+r.cleanMetaAfter)
 }
 
-// expireOverlays calls expireOverlay for all overlays of a service. e.mu is held.
+// expireOverlays calls expireOverlay for each overlay of e. e.mu must be held.
 func (r *Registry) expireOverlays(e *entry, now int64) {
 	for k := range e.overlays {
 		r.expireOverlay(e, k, now)
 	}
 }
 
-// left records that an instance was deregistered, and by whom. That ends its overlay. A
-// client's lock may be held.
+// recordDeregistration journals a deregistration by user by, and schedules the deletion of the
+// instance's overlay. The caller may hold a client's lock.
 func (r *Registry) left(k Key, in *Instance, by string) {
 	r.happened(Deregistered, k, in, by)
 	e := r.entry(k)

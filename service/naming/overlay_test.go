@@ -41,21 +41,21 @@ func TestOverlayFollowsTheClientWhereItIsNotSet(t *testing.T) {
 		}
 		return hosts(t, s, "o")[0]
 	}
-	// An update changes what it says.
+	// An update changes only the fields that it contains.
 	got := update(naming.Said{Metadata: true}, meta("x=y"))
 	same(t, got.Metadata, map[string]string{"a": "3", "c": "4", "x": "y"})
 	same(t, got.Weight, 0.5)
-	// One that sends back what the client says has changed none of it.
+	// An update that repeats the client's values overrides nothing.
 	got = update(naming.Said{Weight: true, Enabled: true, Metadata: true}, weigh(8), meta("a=3,c=4"))
 	same(t, got.Weight, 8.0)
 	register(t, s, reg("o", "10.0.0.1", 80, weigh(9), meta("a=5")))
 	same(t, hosts(t, s, "o")[0].Metadata, map[string]string{"a": "5"})
 	same(t, hosts(t, s, "o")[0].Weight, 9.0)
-	// One that says nothing sets the defaults.
+	// An update without fields sets the defaults.
 	same(t, update(naming.Said{}).Weight, 1.0)
 }
 
-// There is no instance to update, and later ones are not affected.
+// Updating an unknown instance fails and does not affect a later registration.
 func TestUpdateOfNobody(t *testing.T) {
 	s := start(t, "")
 	register(t, s, reg("o", "10.0.0.1", 80))
@@ -100,7 +100,7 @@ func TestBatchMetadata(t *testing.T) {
 	hs := hosts(t, s, "m")
 	same(t, hs[0].Metadata, map[string]string{"all": "yes"})
 	same(t, hs[1].Metadata, map[string]string{"all": "yes"})
-	// A name that was set over the client's shows that again, and goes with the next removal.
+	// Removing an overridden key reveals the client's value. Removing it again hides that value.
 	for _, want := range []map[string]string{{"a": "2"}, {"a": "1"}, {}} {
 		batch(naming.Batch{Metadata: "a=2", Remove: want["a"] != "2", Instances: []naming.At{one}})
 		got := hosts(t, s, "m")[0].Metadata
@@ -129,10 +129,10 @@ func TestDurableThingsComeBack(t *testing.T) {
 		must(s.CreateService(t.Context(), &naming.Spec{Key: keyOf("empty"), Ephemeral: true, Threshold: 0.5}))
 		must(s.SetSwitch(t.Context(), "clientBeatInterval", "7000", false))
 		must(s.SetSwitch(t.Context(), "pushVersion", "go:0.2.0", false))
-		must(s.SetSwitch(t.Context(), "healthCheckTimes", "9", true)) // here only
+		must(s.SetSwitch(t.Context(), "healthCheckTimes", "9", true)) // debug, so not stored
 	}()
 	s := start(t, path)
-	// None is healthy: all are shown, as healthy.
+	// No instance is healthy, so the protection threshold lists all as healthy.
 	same(t, hosts(t, s, "p"), []host{
 		{"10.0.0.1", 80, 7, true, true, "c1", "10.0.0.1#80#c1#DEFAULT_GROUP@@p", map[string]string{"k": "v"}},
 		{"10.0.0.2", 80, 1, true, true, "DEFAULT", "10.0.0.2#80#DEFAULT#DEFAULT_GROUP@@p", map[string]string{}},
@@ -159,7 +159,7 @@ func TestDurableThingsComeBack(t *testing.T) {
 	}
 }
 
-// What is left out of the bounds of a health check is as on a fresh server.
+// Omitted health check parameters get their defaults.
 func TestHealthParamsInPart(t *testing.T) {
 	s := start(t, "")
 	if err := s.SetSwitch(t.Context(), "tcpHealthParams", `{"max":6000}`, false); err != nil {

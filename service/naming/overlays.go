@@ -11,7 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// row returns o as the database stores it.
+// row converts o to its database row.
 func (o *Overlay) row(k overlayKey) persistence.Overlay {
 	return persistence.Overlay{
 		IP: k.ip, Port: k.port, Cluster: k.cluster,
@@ -19,9 +19,8 @@ func (o *Overlay) row(k overlayKey) persistence.Overlay {
 	}
 }
 
-// putOverlays writes the overlays that change returns for instances of a service; sent is
-// what the client of each sends. It leaves out instances that are gone. The lock makes
-// reading and writing one step on this node.
+// putOverlays lets change edit the overlay of each given instance and stores the results. It skips
+// instances that no longer exist. The striped lock makes the read-modify-write atomic on this node.
 func (s *Service) putOverlays(ctx context.Context, k Key, keys []overlayKey, change func(sent *Instance, o *Overlay)) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err
@@ -43,8 +42,8 @@ func (s *Service) putOverlays(ctx context.Context, k Key, keys []overlayKey, cha
 	return s.write(ctx, op)
 }
 
-// setOver returns what the client of an instance sends, nil if there is no instance, and
-// its overlay.
+// instanceAndOverlay returns an instance without its overlay, or nil if it does not exist, and a
+// copy of the overlay.
 func (s *Service) setOver(k Key, ok overlayKey) (sent *Instance, o Overlay) {
 	e := s.entry(k)
 	if e == nil {
@@ -58,12 +57,11 @@ func (s *Service) setOver(k Key, ok overlayKey) (sent *Instance, o Overlay) {
 	return e.split.enabled(e.sentAt(ok), &o), o
 }
 
-// Said has the values that a request to update an instance contains.
+// Said records which fields an instance update request contains.
 type Said struct{ Weight, Enabled, Metadata bool }
 
-// Update sets an overlay with the weight, enabled and metadata of the request; the rest
-// stays as the client sends it. A request with none of them sets all to their defaults,
-// as in the reference.
+// Update overrides the fields of an instance that the request contains. If it contains none of
+// weight, enabled and metadata, all three are set to their defaults, as in Nacos.
 func (s *Service) Update(ctx context.Context, r *Registration, said Said) error {
 	in, err := s.instance(r)
 	if err != nil {
@@ -92,7 +90,7 @@ func (s *Service) Update(ctx context.Context, r *Registration, said Said) error 
 	return s.set1(ctx, r.Key, overlayKeyOf(&in), c)
 }
 
-// Patch changes some fields of an instance's overlay; a field that is nil stays as it is.
+// Patch is a partial update of an instance's overlay. Nil fields are left unchanged.
 type Patch struct {
 	Key      Key
 	IP       string
@@ -100,13 +98,13 @@ type Patch struct {
 	Cluster  string
 	Weight   *float64
 	Enabled  *bool
-	Metadata *string // as the client sent it; replaces what was set before
-	By       string  // not read: the context names who asks, see audit.With
+	Metadata *string // unparsed; replaces the overlay's metadata
+	By       string  // unused; the context identifies the user, see audit.With
 }
 
-// Patch changes some fields of the overlay of an existing instance.
+// Patch applies a partial update to the overlay of an existing instance.
 func (s *Service) Patch(ctx context.Context, p *Patch) error {
-	if p.Weight != nil && (math.IsNaN(*p.Weight) || math.IsInf(*p.Weight, 0)) { // any number is allowed, but JSON has none of these
+	if p.Weight != nil && (math.IsNaN(*p.Weight) || math.IsInf(*p.Weight, 0)) { // JSON cannot represent these
 		return service.Errorf(service.BadWeight, "weight must be a finite number")
 	}
 	c := setting{weight: p.Weight, enabled: p.Enabled, named: p.Metadata != nil}
@@ -119,17 +117,17 @@ func (s *Service) Patch(ctx context.Context, p *Patch) error {
 	return s.set1(ctx, p.Key, overlayKey{p.IP, p.Port, p.Cluster}, c)
 }
 
-// setting is what an operator sets for an instance. A field that is nil stays as it is,
-// and so do metadata that are not named.
+// overlayChange is an edit of an overlay. Nil fields are left unchanged, and metadata applies only
+// if hasMetadata is set.
 type setting struct {
 	weight   *float64
 	enabled  *bool
 	metadata *Metadata
 	named    bool
-	split    bool // a split may call on an instance against the wish of its client
+	split    bool // a split may send traffic to an instance that its client disabled
 }
 
-// set1 applies c to the overlay of an instance, which has to exist.
+// updateOverlay applies c to the overlay of an instance. It fails if the instance does not exist.
 func (s *Service) set1(ctx context.Context, k Key, at overlayKey, c setting) error {
 	if _, err := s.Find(k, at.ip, at.port, at.cluster); err != nil { // another node may have just registered it
 		if err := s.o.Current(ctx); err != nil {
@@ -143,9 +141,8 @@ func (s *Service) set1(ctx context.Context, k Key, at overlayKey, c setting) err
 	return s.putOverlays(ctx, k, []overlayKey{at}, c.over)
 }
 
-// over applies c to o. A value that the client sends itself is not set: a form that
-// returns all values unchanged has changed none of these, and the client's next ones are
-// to be shown.
+// apply edits o. A value that equals the client's own is not stored, so submitting an unchanged
+// form does not mask the client's later updates.
 func (c *setting) over(sent *Instance, o *Overlay) {
 	if c.weight != nil {
 		if o.Weight = unless(c.weight, sent.Weight); c.split && *c.weight <= 0 {
@@ -160,7 +157,7 @@ func (c *setting) over(sent *Instance, o *Overlay) {
 	}
 }
 
-// unless returns v, or nil if it is same.
+// nilIfEqual returns nil if *v equals same, and v otherwise.
 func unless[T comparable](v *T, same T) *T {
 	if *v == same {
 		return nil
@@ -168,7 +165,7 @@ func unless[T comparable](v *T, same T) *T {
 	return v
 }
 
-// Find returns an instance of a service as it is shown.
+// Find returns an instance with its overlay applied.
 func (s *Service) Find(k Key, ip string, port uint16, cluster string) (*Instance, error) {
 	v := s.View(k)
 	if len(v.Instances) == 0 {
@@ -195,25 +192,25 @@ func (v *View) find(k overlayKey) *Instance {
 	return nil
 }
 
-// Batch is a change of the metadata of several instances of a service.
+// Batch is a metadata change for several instances of a service.
 type Batch struct {
 	Key       Key
-	Remove    bool   // remove the names in Metadata; else set them
-	Metadata  string // as the client sent it
-	Instances []At   // empty: all instances of the service
-	By        string // not read: the context names who asks, see audit.With
+	Remove    bool   // remove the keys in Metadata instead of setting them
+	Metadata  string // unparsed
+	Instances []At   // empty means all instances of the service
+	By        string // unused; the context identifies the user, see audit.With
 }
 
-// At is where an instance is.
+// At identifies an instance within a service by address and cluster name.
 type At struct {
 	IP      string
 	Port    uint16
 	Cluster string
 }
 
-// Batch changes metadata in the overlays of instances, and nothing else of them, and
-// returns the instances that it found. To remove a name is to remove it from the overlay
-// or, if it is not there, to hide what the client sends.
+// Batch changes the overlay metadata of several instances and returns the instances that it found.
+// Removing a key deletes it from the overlay; if the overlay does not have the key, it hides the
+// client's value.
 func (s *Service) Batch(ctx context.Context, b *Batch) ([]*Instance, error) {
 	meta, err := s.interner.parse(b.Metadata)
 	if err != nil {
@@ -251,7 +248,7 @@ func (s *Service) Batch(ctx context.Context, b *Batch) ([]*Instance, error) {
 	})
 }
 
-// applyOverlays applies overlays whose rows were written.
+// applyOverlays applies committed overlay rows to memory.
 func (s *Service) applyOverlays(k Key, rows []persistence.Overlay) {
 	e := s.lockEntry(k)
 	for _, row := range rows {
@@ -268,7 +265,7 @@ func (s *Service) applyOverlays(k Key, rows []persistence.Overlay) {
 			e.overlays = map[overlayKey]*Overlay{}
 		}
 		e.overlays[ok] = o
-		s.expireOverlay(e, ok, time.Now().UnixMilli()) // if its instance does not exist (yet)
+		s.expireOverlay(e, ok, time.Now().UnixMilli()) // no effect if the instance exists
 	}
 	changed := s.reshow(e, rows)
 	s.release(e)
@@ -293,8 +290,8 @@ func (s *Service) applyRemoveOverlays(k Key, rows []persistence.Overlay) {
 	}
 }
 
-// reshow updates what is shown of the instances of rows, and returns the clients whose
-// instances look different now. e.mu is held.
+// refreshInstances recomputes the effective instances for rows, and returns the IDs of the clients
+// whose instances changed. e.mu must be held.
 func (s *Service) reshow(e *entry, rows []persistence.Overlay) (changed []string) {
 	touched := make(map[overlayKey]bool, len(rows))
 	for _, row := range rows {
@@ -314,8 +311,8 @@ func (s *Service) reshow(e *entry, rows []persistence.Overlay) (changed []string
 	return changed
 }
 
-// cleanKey removes the overlays of instances that have been gone for long enough, and the
-// record of a service that has.
+// cleanService deletes the expired overlays and settings of a service, and schedules a retry on
+// failure.
 func (s *Service) cleanKey(ctx context.Context, k Key, now time.Time) {
 	err := s.cleanOverlays(ctx, k, now.UnixMilli())
 	if err == nil {
@@ -327,8 +324,8 @@ func (s *Service) cleanKey(ctx context.Context, k Key, now time.Time) {
 	}
 }
 
-// cleanAgain is after how many ms something is checked again that could not be cleaned
-// up, or that another node has to clean up.
+// cleanupRetryMillis is the delay before rechecking a cleanup that failed or that is the leader's
+// job.
 const cleanAgain = 5000
 
 func (s *Service) cleanOverlays(ctx context.Context, k Key, now int64) error {
@@ -342,8 +339,8 @@ func (s *Service) cleanOverlays(ctx context.Context, k Key, now int64) error {
 	return s.write(ctx, op)
 }
 
-// dueOverlays lists the overlays that this node has to remove, and schedules the next
-// check of the others.
+// dueOverlays returns the overlays that this node must delete, and schedules the next check for the
+// rest.
 func (s *Service) dueOverlays(k Key, now int64) (rows []persistence.Overlay) {
 	e := s.entry(k)
 	if e == nil {
@@ -355,7 +352,7 @@ func (s *Service) dueOverlays(k Key, now int64) (rows []persistence.Overlay) {
 		switch due, mine := o.due(now, s.cleanMetaAfter); {
 		case due && (mine || leads):
 			rows = append(rows, o.row(ok))
-		case due: // if the leader fails, this node may become the leader
+		case due: // this node may be the leader by then
 			next = now + cleanAgain
 		case o.expired != 0 && next == 0: // the check came early
 			next = o.expired + s.cleanMetaAfter

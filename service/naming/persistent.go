@@ -9,15 +9,15 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// rowKey returns k as the database stores it.
+// rowKey converts k to its database key.
 func rowKey(k Key) persistence.ServiceKey {
 	return persistence.ServiceKey{Namespace: k.Namespace, Group: k.Group, Name: k.Service}
 }
 
 func keyOf(k persistence.ServiceKey) Key { return Key{k.Namespace, k.Group, k.Name} }
 
-// write makes a durable write. It returns a refusal as it is. Of any other failure the
-// caller gets a general text, and the log the cause.
+// write commits a durable write. It returns rejections and service errors unchanged, and wraps any
+// other failure in a generic message for the client.
 func (s *Service) write(ctx context.Context, op persistence.Op) error {
 	if s.o.Write == nil {
 		return service.Errorf(service.Unavailable, "this server has no persistent storage")
@@ -32,7 +32,7 @@ func (s *Service) write(ctx context.Context, op persistence.Op) error {
 	return service.Wrap(service.Unavailable, err, "failed to store the change")
 }
 
-// idText returns the kind of an instance's id as the database stores it.
+// idText returns the database form of the instance ID: "", "simple" or the ID itself.
 func (i *Instance) idText() string {
 	switch i.kind {
 	case idSimple:
@@ -55,7 +55,7 @@ func (i *Instance) setID(text string) {
 	}
 }
 
-// jsonText returns metadata as the database stores it.
+// jsonText returns m as JSON for the database, or "" if m is empty.
 func (m *Metadata) jsonText() string {
 	if m.Len() == 0 {
 		return ""
@@ -63,7 +63,7 @@ func (m *Metadata) jsonText() string {
 	return string(m.AppendJSON(nil))
 }
 
-// persistent returns the persistent instance of k at ip:port, nil if there is none.
+// persistentInstance returns the persistent instance of k at ip:port, or nil.
 func (s *Service) persistent(k Key, ip string, port uint16) *Instance {
 	c := s.client([]byte(ClientID(ip, port, false)))
 	if c == nil {
@@ -85,7 +85,7 @@ func (s *Service) registerPersistent(ctx context.Context, k Key, in Instance, by
 	}
 	old := s.persistent(k, in.IP, in.Port)
 	if old != nil && !old.Healthy && in.Healthy && s.o.Recheck(k, in.IP, in.Port) {
-		in.Healthy = false // until the check passes: the client that registers it need not be the instance
+		in.Healthy = false // wait for the check, because a third party may have registered it
 	}
 	if old != nil && old.same(&in) {
 		if err := s.o.Current(ctx); err != nil {
@@ -115,9 +115,8 @@ func (s *Service) registerPersistent(ctx context.Context, k Key, in Instance, by
 	return wrongKind(k.Grouped(), true)
 }
 
-// turnedEphemeral reports whether the service got an ephemeral instance while the row of
-// a persistent one was written, so that the row is not shown. In a cluster both are
-// shown, see applyInstance.
+// becameEphemeral reports whether the service gained an ephemeral instance while a persistent row
+// was being written, so that the row was ignored. A cluster lists both kinds; see applyInstance.
 func (s *Service) turnedEphemeral(k Key) bool {
 	if s.replicas != nil {
 		return false
@@ -130,8 +129,8 @@ func (s *Service) turnedEphemeral(k Key) bool {
 	return v.Ephemeral && len(v.Instances) > 0
 }
 
-// SetHealth records the result of a health check of a persistent instance. It does
-// nothing if the instance is gone or has that health already.
+// SetHealth records the health check result of a persistent instance. It does nothing if the
+// instance is gone or its health is unchanged.
 func (s *Service) SetHealth(ctx context.Context, k Key, ip string, port uint16, healthy bool) error {
 	return s.setHealth(ctx, k, ip, port, healthy, "")
 }
@@ -153,14 +152,14 @@ func (s *Service) setHealth(ctx context.Context, k Key, ip string, port uint16, 
 	return nil
 }
 
-// Target is a persistent instance as health checks need it.
+// Target describes a persistent instance to the health checker.
 type Target struct {
 	Key      Key
 	IP       string
 	Port     uint16
 	Cluster  string
 	Healthy  bool
-	Settings Cluster // how its cluster is checked
+	Settings Cluster // the health check settings of its cluster
 }
 
 // Targets calls yield with every persistent instance until it returns false.
@@ -174,7 +173,7 @@ func (s *Service) Targets(yield func(Target) bool) {
 		none := e.ephemeral || len(e.regs) == 0
 		e.mu.Unlock()
 		if none {
-			return // without building a View, which most services do not need
+			return // skip building a View
 		}
 		v := e.current()
 		for _, in := range v.Instances {
@@ -189,7 +188,7 @@ func (s *Service) Targets(yield func(Target) bool) {
 	})
 }
 
-// applyInstance applies a persistent instance whose row was written.
+// applyInstance applies a committed persistent instance row to memory.
 func (s *Service) applyInstance(row *persistence.Instance) {
 	meta, err := s.interner.parse(row.Metadata)
 	if err != nil {
@@ -203,8 +202,8 @@ func (s *Service) applyInstance(row *persistence.Instance) {
 	k, now := keyOf(row.ServiceKey), time.Now().UnixMilli()
 	c := s.lockClient([]byte(ClientID(row.IP, row.Port, false)))
 	c.used.Store(now)
-	// If two nodes have registered instances of different kinds at the same time, all
-	// nodes show both.
+	// If two nodes concurrently register an ephemeral and a persistent instance, all nodes list
+	// both.
 	changed, err := s.publish(c, k, &in, now, s.replicas != nil)
 	s.releaseClient(c)
 	if err != nil {
@@ -215,8 +214,8 @@ func (s *Service) applyInstance(row *persistence.Instance) {
 	}
 }
 
-// withPersistent calls fn with a persistent instance's registration, its client locked,
-// and notifies observers if fn reports a change.
+// withPersistent calls fn with a persistent instance's registration while its client is locked. It
+// notifies observers if fn returns true.
 func (s *Service) withPersistent(k Key, ip string, port uint16, fn func(*client, *registration) bool) {
 	c := s.client([]byte(ClientID(ip, port, false)))
 	if c == nil {

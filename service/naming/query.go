@@ -10,8 +10,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Views returns the present Views of the services that match, in the order of their
-// namespaces and grouped names. match is called only for services that exist.
+// Views returns the current Views of the existing services that match, sorted by namespace and
+// grouped name.
 func (s *Service) Views(match func(Key) bool) []*View {
 	out := s.Shown(match)
 	slices.SortFunc(out, func(a, b *View) int {
@@ -20,7 +20,7 @@ func (s *Service) Views(match func(Key) bool) []*View {
 	return out
 }
 
-// Shown is Views without an order.
+// Shown is like Views, but the result is unsorted.
 func (s *Service) Shown(match func(Key) bool) []*View {
 	var out []*View
 	s.eachEntry(func(e *entry) {
@@ -34,8 +34,8 @@ func (s *Service) Shown(match func(Key) bool) []*View {
 	return out
 }
 
-// Names returns the keys of the services of a namespace, "" for all, in the order
-// of their grouped names.
+// Names returns the keys of the services in a namespace, sorted by group and name. An empty
+// namespace means all namespaces.
 func (s *Service) Names(namespace string) []Key {
 	var out []Key
 	for _, b := range s.Briefs(Scope{Namespace: namespace}) {
@@ -47,16 +47,16 @@ func (s *Service) Names(namespace string) []Key {
 	return out
 }
 
-// NamesIn returns the bare names of the services of a group, sorted.
+// NamesIn returns the sorted service names in a group, without the group prefix.
 func (s *Service) NamesIn(namespace, group string) []string {
 	names, _ := s.FirstNames(namespace, group, math.MaxInt, nil)
 	return names
 }
 
-// JSON returns an instance of v as lists show it.
+// JSON encodes one instance of v in the format of an instance list.
 func (v *View) JSON(in *Instance) json.RawMessage { return in.appendJSON(nil, v.Grouped, in.Healthy) }
 
-// List returns instances of v as lists show them.
+// List encodes each of the given instances of v as JSON.
 func (v *View) List(hosts []*Instance) []json.RawMessage {
 	out := make([]json.RawMessage, len(hosts))
 	for i, in := range hosts {
@@ -65,13 +65,13 @@ func (v *View) List(hosts []*Instance) []json.RawMessage {
 	return out
 }
 
-// Healthy returns how many instances are healthy.
+// Healthy returns the number of healthy instances.
 func (v *View) Healthy() int { return v.healthy }
 
-// Disabled returns how many instances are disabled.
+// Disabled returns the number of disabled instances.
 func (v *View) Disabled() int { return v.disabled }
 
-// Serving returns how many instances are healthy and enabled.
+// Serving returns the number of instances that are both healthy and enabled.
 func (v *View) Serving() int {
 	if v.disabled == 0 {
 		return v.healthy
@@ -112,17 +112,17 @@ func (v *View) Selector() Selector {
 	return v.Meta.Selector
 }
 
-// Protected reports whether too few instances are healthy.
+// Protected reports whether the share of healthy instances is at or below the protection threshold.
 func (v *View) Protected() bool {
 	return v.Meta.protects(v.Healthy(), len(v.Instances))
 }
 
-// Overridden reports whether callers get all instances, unhealthy ones too, because too
-// few are healthy for the service's protection threshold.
+// Overridden reports whether the protection threshold is in effect, so that callers also receive
+// unhealthy instances.
 func (v *View) Overridden() bool { return v.Threshold() > 0 && v.Protected() }
 
-// FindSubscribers returns the subscribers of the services that match, in the order
-// of the services and of their addresses.
+// FindSubscribers returns this node's subscribers to the matching services, sorted by service and
+// client ID.
 func (s *Service) FindSubscribers(match func(Key) bool) []Subscriber {
 	out := []Subscriber{}
 	s.eachOf(s.index.followed, func(e *entry) {
@@ -143,17 +143,17 @@ func (s *Service) FindSubscribers(match func(Key) bool) []Subscriber {
 type ClientInfo struct {
 	ID        string
 	Ephemeral bool
-	Updated   int64 // unix ms of its last sign of life
-	Connected bool  // it lives as long as a connection
+	Updated   int64 // time of the last activity, in Unix ms
+	Connected bool  // the client is bound to a connection
 	IP        string
 	Port      uint16
 }
 
-// Publication is what a client publishes for a service.
+// Publication is an instance together with its service and the client that publishes it.
 type Publication struct {
 	Key      Key
 	ClientID string
-	Instance *Instance // as the client sent it
+	Instance *Instance // without the overlay
 }
 
 func (s *Service) lookUp(id string) (*client, error) {
@@ -177,12 +177,12 @@ func (c *client) info() ClientInfo {
 	return ClientInfo{c.id, c.ephemeral, c.used.Load(), c.connected, c.ip, c.port}
 }
 
-// ClientsHere returns the ids of the clients that this node owns or that subscribe here,
-// that match, and that publish or subscribe to a service that is seen. They have no
-// order. match must not keep its argument. It visits every client, which FirstClients does not.
+// ClientsHere returns the unsorted IDs of the local clients that satisfy match and use a service
+// for which sees is true. Local clients are owned by this node or subscribe here. match must not
+// retain its argument. Unlike FirstClients, it scans all clients.
 func (s *Service) ClientsHere(match func(*ClientInfo) bool, sees func(Key) bool) []string {
 	var ids []string
-	var info ClientInfo // one for all of them
+	var info ClientInfo // reused to avoid allocations
 	s.each(func(c *client) {
 		if info = c.info(); !match(&info) {
 			return
@@ -198,7 +198,7 @@ func (s *Service) ClientsHere(match func(*ClientInfo) bool, sees func(Key) bool)
 	return ids
 }
 
-// touches reports whether a client publishes or subscribes to a service that is seen.
+// usesService reports whether c publishes or subscribes to a service for which sees is true.
 func (c *client) touches(sees func(Key) bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -206,13 +206,13 @@ func (c *client) touches(sees func(Key) bool) bool {
 		slices.ContainsFunc(c.subs, func(b *subscription) bool { return sees(b.entry.key) })
 }
 
-// AnswersFor reports whether a client is known and owned by this node.
+// AnswersFor reports whether the client exists and this node owns it.
 func (s *Service) AnswersFor(id string) bool {
 	c := s.client([]byte(id))
 	return c != nil && s.answersFor(c)
 }
 
-// Published returns what a client publishes, the oldest first.
+// Published returns the instances that a client publishes, oldest first.
 func (s *Service) Published(id string) ([]Publication, error) {
 	c, err := s.lookUp(id)
 	if err != nil {
@@ -227,7 +227,7 @@ func (s *Service) Published(id string) ([]Publication, error) {
 	return out, nil
 }
 
-// Subscribed returns what a client subscribes to, the oldest first.
+// Subscribed returns a client's subscriptions, oldest first.
 func (s *Service) Subscribed(id string) ([]Subscriber, error) {
 	c, err := s.lookUp(id)
 	if err != nil {
@@ -257,12 +257,12 @@ func (s *Service) Publishers(k Key) []Publication {
 	return out
 }
 
-// Counts has the sizes of the registry.
+// Counts holds the sizes of the registry.
 type Counts struct {
 	Services, Instances, Subscribers int
 	Streams                          int // subscribers with a connection
 	Clients, Connected               int
-	Ephemeral, Persistent            int // clients that are an address
+	Ephemeral, Persistent            int // clients identified by ip:port
 	Owned, OwnedInstances            int // clients that this node owns, and their instances
 }
 

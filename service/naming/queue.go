@@ -2,9 +2,9 @@ package naming
 
 import "sync"
 
-// workQueue is the queue of one goroutine, which it wakes when there is something to do.
+// workQueue is an unbounded queue with a single consumer, which waits on wake.
 type workQueue[T any] struct {
-	mu   sync.Mutex // guards due
+	mu   sync.Mutex // guards items
 	due  []T
 	wake chan struct{}
 }

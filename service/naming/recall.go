@@ -8,35 +8,36 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// After a start the instances of the last run are shown again. A client that beats is the
-// same as before, and has to beat within its usual time. Connections have ended with the
-// server: their instances stay until their client is back with another connection, or for
-// returnTime.
+// After a restart, the instances from the checkpoint are listed again. An HTTP client keeps its
+// identity and must send a heartbeat within its usual timeout. Connections do not survive a
+// restart, so their clients become orphans: their instances remain until they are registered over a
+// new connection, or for reconnectWindow.
 
-// returnTime is how long SDKs may take to connect again and to publish their instances:
-// they wait up to 5 s between two attempts, and check every 3 s for what is to be
-// published.
+// reconnectWindow is how long SDKs may need to reconnect and register again. They wait up to 5 s
+// between connection attempts, and check for pending registrations every 3 s.
 const returnTime = 15 * time.Second
 
-// returnGap extends returnTime while clients keep coming back: a large fleet takes longer.
+// reconnectExtensionWindow extends reconnectWindow while clients keep returning, because a large
+// fleet takes longer.
 const returnGap = 5 * time.Second
 
-// former counts the connections of the last run, or of a mass loss, that still publish instances.
+// orphanState tracks orphans: clients whose instances are still listed although their connection
+// ended in a restart, a redirect or a mass disconnect.
 type former struct {
-	clients atomic.Int64 // that are still shown
-	unknown atomic.Bool  // the instances of the last run are unknown
-	until   atomic.Int64 // unix ms; 0 if their time has not begun
+	clients atomic.Int64 // number of orphans
+	unknown atomic.Bool  // the previous run's instances could not be restored
+	until   atomic.Int64 // when the orphans expire, in Unix ms; 0 if not yet set
 	losses  losses
 }
 
-// succeeded reports whether another client has taken over the address of the former
-// connection's instance at i. e.mu is held.
+// hasSuccessor reports whether a client that is not an orphan has registered the address of
+// e.regs[i]. e.mu must be held.
 func (e *entry) succeeded(i int) bool {
 	return e.beside(i, func(g *registration) bool { return !g.client.former.Load() })
 }
 
-// beside reports whether is holds for another registration with the address of that at i.
-// e.mu is held.
+// anyAtSameAddress reports whether any other registration with the address of e.regs[i] satisfies
+// is. e.mu must be held.
 func (e *entry) beside(i int, is func(*registration) bool) bool {
 	at := e.regs[i].sent
 	same := func(g *registration) bool { return g.sent.IP == at.IP && g.sent.Port == at.Port }
@@ -53,9 +54,9 @@ func (e *entry) beside(i int, is func(*registration) bool) bool {
 	return false
 }
 
-// succeed removes the instances of k that were registered again by another client, if their old
-// connection has ended or belongs to an unreachable node. It goes address by address, because a
-// batch arrives from another node in pieces.
+// removeSuperseded removes the instances of k that another client has registered again, if their
+// old connection is closed or on an unreachable node. It works per address, because a batch arrives
+// from a peer in pieces.
 func (s *Service) succeed(k Key) {
 	orphans := len(s.unreachableMembers()) > 0
 	if s.former.clients.Load() == 0 && !orphans {
@@ -71,8 +72,8 @@ func (s *Service) succeed(k Key) {
 	})
 }
 
-// replaceBatch removes all instances of k of each ended connection that shares an instance with
-// c. It is called when c has published its complete batch, so any instance that c lacks is gone.
+// replaceBatch removes all instances of k from each closed connection that shares an address with
+// c. It runs after c has published its complete batch, so any instance that c lacks is gone.
 func (s *Service) replaceBatch(c *client, k Key) {
 	if s.former.clients.Load() == 0 && len(s.unreachableMembers()) == 0 {
 		return
@@ -98,8 +99,9 @@ func (e *entry) registrationsOf(clients []*client) (all []*registration) {
 	return all
 }
 
-// Dismiss removes what former connections publish at an address: its client is back, and
-// has deregistered it. Their other instances of k belonged to the same client, and go too.
+// Dismiss handles a reconnected client's deregistration of ip:port. It removes all instances of k
+// from the orphaned connections that publish this address, because they belonged to the same
+// client.
 func (s *Service) Dismiss(k Key, ip string, port uint16) {
 	if s.former.clients.Load() == 0 {
 		return
@@ -115,8 +117,8 @@ func (s *Service) Dismiss(k Key, ip string, port uint16) {
 	})
 }
 
-// dismiss removes the registrations of k that choose returns, unless their connection may still be
-// open. choose is called with e.mu held.
+// removeOrphaned removes the registrations of k that choose returns, unless their connection may
+// still be open. choose is called with e.mu held.
 func (s *Service) dismiss(k Key, choose func(e *entry) []*registration) {
 	e := s.entry(k)
 	if e == nil {
@@ -157,8 +159,8 @@ func (s *Service) dismiss(k Key, choose func(e *entry) []*registration) {
 	}
 }
 
-// relaySuccessors sends the other nodes the instances that replace some old ones. A node that
-// learned of the removal first would list neither for a moment.
+// relaySuccessors replicates the instances that replace those in old. A peer that received the
+// removal first would briefly list neither.
 func (s *Service) relaySuccessors(e *entry, old []*registration) {
 	if s.replicas == nil {
 		return
@@ -176,7 +178,7 @@ func (s *Service) relaySuccessors(e *entry, old []*registration) {
 	}
 }
 
-// relayRivals sends the other nodes the instances that other clients publish at the address of g.
+// relayDuplicates replicates the newer registrations of g's instance by other clients.
 func (r *Registry) relayRivals(g *registration) {
 	e := g.entry
 	e.mu.Lock()
@@ -191,7 +193,8 @@ func (r *Registry) relayRivals(g *registration) {
 	}
 }
 
-// releaseFormer unlocks c, and removes it once it publishes nothing.
+// releaseOrphan is like releaseClient, but first clears the orphan mark of a client without
+// instances.
 func (r *Registry) releaseFormer(c *client) {
 	if len(c.regs) == 0 && c.former.CompareAndSwap(true, false) {
 		r.former.clients.Add(-1)
@@ -199,17 +202,17 @@ func (r *Registry) releaseFormer(c *client) {
 	r.releaseClient(c)
 }
 
-// recognize marks the client of a connection that this node had when it last ran.
-// c.mu is held.
+// markOrphaned marks c as an orphan if its connection belonged to this node and is not open. c.mu
+// must be held.
 func (r *Registry) recognize(c *client) {
 	if ours := c.home == "" || r.replicas != nil && c.home == r.replicas.self; ours && !c.open && c.former.CompareAndSwap(false, true) {
 		r.former.clients.Add(1)
 	}
 }
 
-// Known returns an error while it is unknown whether k has instances: this server has run
-// before, does not know them from then, and they have not had the time to come back. SDKs
-// that get the error keep the list that they have.
+// Known returns an error if k looks empty only because the server restarted without a usable
+// checkpoint and providers have not had time to register again. On this error, SDKs keep their
+// cached list.
 func (s *Service) Known(k Key) error {
 	if !s.former.unknown.Load() {
 		return nil
@@ -220,8 +223,8 @@ func (s *Service) Known(k Key) error {
 	return service.Errorf(service.Unavailable, "the server has just started and is still waiting for instances of %s to register; try again in a few seconds", k.Grouped())
 }
 
-// allKnown ends the time of Known, and notifies subscribers that have not been sent an
-// empty list.
+// endUnknownPeriod stops Known from returning errors, and notifies the subscribers of services that
+// are still empty.
 func (s *Service) allKnown() {
 	if !s.former.unknown.CompareAndSwap(true, false) {
 		return
@@ -236,8 +239,8 @@ func (s *Service) allKnown() {
 	})
 }
 
-// partFormer removes the remaining former connections when their time is over. It starts
-// once clients are served.
+// expireOrphans removes the remaining orphans after their deadline. The countdown starts when this
+// node serves clients.
 func (s *Service) partFormer(now time.Time) {
 	switch ms := now.UnixMilli(); {
 	case s.former.clients.Load() == 0 && !s.former.unknown.Load() || !s.Ready() || s.outOfTouch():

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// run is one life of a server that stands alone, until it is killed.
+// standaloneServer is one run of a standalone server with a checkpoint.
 type run struct {
 	*naming.Service
 
@@ -37,8 +37,7 @@ func begin(t *testing.T, path string) run {
 	return r
 }
 
-// shown is a list as short text: each instance as its port, with a ! where it is
-// unhealthy, and its metadata.
+// shown formats a service's instances as port, "!" if unhealthy, and metadata.
 func (r run) shown(name string) string {
 	var out []string
 	for _, in := range r.View(keyOf(name)).Instances {
@@ -63,8 +62,8 @@ func (r run) publish(t *testing.T, conn, name string, all ...*naming.Registratio
 	}
 }
 
-// A server that was killed shows the same lists at once. Instances that beat stay, and
-// the others have their usual time to do so.
+// A restarted server immediately lists the same instances. They then expire after their usual
+// timeouts unless heartbeats arrive.
 func TestRecall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "instances")
@@ -108,7 +107,7 @@ func TestRecall(t *testing.T) {
 		}{
 			{0, "1 2! 3"}, // 20 s
 			{12 * time.Second, "1 3"},
-			{10 * time.Second, "3!"}, // its last beat is 27 s old, and that of 1 as well
+			{10 * time.Second, "3!"}, // instance 3 is now past its 40 s timeout
 		} {
 			faketime.Pass(after.pass)
 			if _, err := b.Beat(t.Context(), &naming.Beat{Key: keyOf("lamps"), IP: "10.0.0.1", Port: 1}); err != nil {
@@ -123,8 +122,8 @@ func TestRecall(t *testing.T) {
 	})
 }
 
-// What a connection published has its place taken by the next connection of the
-// same client, whole, and is gone at once when that takes it away.
+// A restored batch is replaced as a whole when its client reconnects, and is removed immediately if
+// the client deregisters.
 func TestRecallConnection(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -151,7 +150,7 @@ func TestRecallConnection(t *testing.T) {
 				a := begin(t, path)
 				a.publish(t, "one", "lamps", reg("lamps", "10.0.0.2", 4), reg("lamps", "10.0.0.2", 5))
 				faketime.Pass(200 * time.Millisecond)
-				a.Disconnect("one", true) // it stops in good order
+				a.Disconnect("one", true) // graceful shutdown
 				a.kill()
 
 				b := begin(t, path)
@@ -165,7 +164,7 @@ func TestRecallConnection(t *testing.T) {
 					t.Errorf("%s, not %s", got, tt.want)
 				}
 				faketime.Pass(18 * time.Second)
-				want := strings.TrimPrefix(tt.want, "4{} 5{} 6") // those without a client are gone
+				want := strings.TrimPrefix(tt.want, "4{} 5{} 6") // orphaned instances have expired
 				if want != tt.want {
 					want = "6{}"
 				}

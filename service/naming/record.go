@@ -8,12 +8,11 @@ import (
 	"strings"
 )
 
-// What one client publishes for one service is a record between nodes. Its id is the
-// client's id and the service's names with zero bytes between them, which no name has.
-// The further records of a batch add their number.
+// recordSeparator joins the parts of a Distro record ID: client ID, namespace, group, service and,
+// if it is not 0, the slot. No name contains a zero byte.
 const recordSeparator = "\x00"
 
-// recordID returns the id of a client's record at p.
+// recordID returns the ID of the Distro record for a client's instance at p.
 func recordID(client string, p place) string {
 	id := client + recordSeparator + p.Namespace + recordSeparator + p.Group + recordSeparator + p.Service
 	if p.slot > 0 {
@@ -39,8 +38,8 @@ func splitRecordID(id string) (client string, p place, ok bool) {
 	return client, p, ok1 && ok2
 }
 
-// recordVersion is the form of a record's data. A field that is added later goes behind
-// the others: a reader ignores what follows the fields that it knows.
+// recordVersion is the version of the record encoding. Add new fields at the end, because readers
+// ignore trailing bytes.
 const recordVersion = 1
 
 // Bits of a record's flags.
@@ -51,7 +50,7 @@ const (
 
 var errRecord = errors.New("malformed instance record")
 
-// appendRecord appends an instance as nodes send it to each other.
+// appendRecord appends the binary encoding of i that replication and the checkpoint use.
 func (i *Instance) appendRecord(b []byte) []byte {
 	flags := byte(0)
 	if i.Healthy {
@@ -66,7 +65,7 @@ func (i *Instance) appendRecord(b []byte) []byte {
 	b = appendText(b, i.Cluster)
 	b = binary.BigEndian.AppendUint64(b, math.Float64bits(i.Weight))
 	b = appendText(b, i.snowflake())
-	if i.Metadata != nil && i.Metadata.raw != "" { // the text that instances with equal metadata share
+	if i.Metadata != nil && i.Metadata.raw != "" { // send the original string, so that the receiver can intern it
 		return appendText(b, i.Metadata.raw)
 	}
 	return appendText(b, i.Metadata.jsonText())
@@ -76,13 +75,13 @@ func appendText(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// recordParser reads records one after another.
+// recordParser decodes a sequence of records.
 type recordParser struct {
 	interner *interner
-	last     *Metadata // which the next record often has, too: that saves a copy and a lock
+	last     *Metadata // the previous record's metadata; reusing it saves a copy and a lock
 }
 
-// parse reads what appendRecord wrote.
+// parse decodes the output of appendRecord.
 func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	r := recordReader{b: b}
 	if r.byte() != recordVersion {
@@ -116,7 +115,8 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	return i, err
 }
 
-// recordReader reads the fields of a record. It keeps the first error.
+// recordReader reads the fields of a record. After an error, failed is set and reads return zero
+// values.
 type recordReader struct {
 	b   []byte
 	bad bool

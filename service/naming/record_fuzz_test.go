@@ -9,8 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/consistency/distro"
 )
 
-// FuzzRecord reads what another node may send. A record that is accepted must be the same
-// when it is sent on.
+// FuzzRecord merges arbitrary records from a peer. An accepted record must round-trip unchanged.
 func FuzzRecord(f *testing.F) {
 	l := newLab(f, 1)
 	n := l.nodes[0]

@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Registry holds every client and every service that this node knows, in memory.
-// Ephemeral instances exist only here; of durable data it has a copy to answer from.
+// Registry is the in-memory store of all clients and services known to this node. It is the primary
+// store for ephemeral instances, and a read cache for durable data.
 type Registry struct {
 	seed     maphash.Seed
 	clients  sharded[client]
@@ -18,18 +18,17 @@ type Registry struct {
 	wheel    wheel
 	observe  []func(clientID string, keys []Key)
 	interner *interner
-	replicas *replication // nil if this node is alone
+	replicas *replication // nil in standalone mode
 	journal  journal
 	feed     Feed
 	index    index
 	former   former
-	acts     atomic.Uint64 // see rankOf
-	served   int64         // unix ms since when clients are served; used by Run alone
+	acts     atomic.Uint64 // see nextRank
+	served   int64         // Unix ms; used only by Run
 
-	cleanMetaAfter int64 // ms after which the records and overlays of what is gone are removed
+	cleanMetaAfter int64 // retention, in ms, of the settings and overlays of removed services and instances
 }
 
-// newRegistry returns an empty Registry.
 func newRegistry() *Registry {
 	r := &Registry{
 		seed: maphash.MakeSeed(), interner: newInterner(),
@@ -40,9 +39,9 @@ func newRegistry() *Registry {
 	return r
 }
 
-// Observe registers fn to be called after each change of what a client publishes, and
-// with an empty id after a change of a service itself. fn gets ids and keys only, reads
-// what it needs later, and must not block. Call Observe before Run.
+// Observe registers fn to be called after a client's instances change, or with an empty client ID
+// after the service itself changes. fn receives only identifiers and must not block; it should read
+// the state later. Call Observe before Run.
 func (r *Registry) Observe(fn func(clientID string, keys []Key)) { r.observe = append(r.observe, fn) }
 
 func (r *Registry) notify(id string, keys ...Key) {
@@ -51,12 +50,12 @@ func (r *Registry) notify(id string, keys ...Key) {
 	}
 }
 
-// client returns the client of an id, nil if there is none.
+// client returns the client with the given ID, or nil.
 func (r *Registry) client(id []byte) *client {
 	return r.clients.find(maphash.Bytes(r.seed, id), func(c *client) bool { return c.id == string(id) })
 }
 
-// lockClient returns the client of an id, locked. It creates the client if there is none.
+// lockClient locks and returns the client with the given ID, creating it if necessary.
 func (r *Registry) lockClient(id []byte) *client {
 	for {
 		c := r.clients.ensure(maphash.Bytes(r.seed, id), func(c *client) bool { return c.id == string(id) }, func() *client {
@@ -72,12 +71,12 @@ func (r *Registry) lockClient(id []byte) *client {
 	}
 }
 
-// entry returns the entry of k, nil if there is none.
+// entry returns the entry for k, or nil.
 func (r *Registry) entry(k Key) *entry {
 	return r.entries.find(maphash.Comparable(r.seed, k), func(e *entry) bool { return e.key == k })
 }
 
-// lockEntry returns the entry of k, locked. It creates the entry if there is none.
+// lockEntry locks and returns the entry for k, creating it if necessary.
 func (r *Registry) lockEntry(k Key) *entry {
 	for {
 		e := r.entries.ensure(maphash.Comparable(r.seed, k), func(e *entry) bool { return e.key == k }, func() *entry {
@@ -93,7 +92,7 @@ func (r *Registry) lockEntry(k Key) *entry {
 	}
 }
 
-// release unlocks e, and removes it from the registry if it holds nothing.
+// releaseEntry unlocks e, and removes it from the registry if it is empty.
 func (r *Registry) release(e *entry) {
 	if !e.gone && !e.exists && len(e.regs)+len(e.subs)+len(e.overlays) == 0 && e.meta == nil && e.split == nil {
 		e.gone = true
@@ -103,7 +102,8 @@ func (r *Registry) release(e *entry) {
 	e.mu.Unlock()
 }
 
-// releaseClient unlocks c, and removes it from the registry if it is not needed any more.
+// releaseClient unlocks c. It removes c from the registry if c has no instances, subscriptions,
+// open connection or scheduled check.
 func (r *Registry) releaseClient(c *client) {
 	if len(c.regs)+len(c.subs) == 0 && !c.open && !r.wheel.scheduled(c) {
 		r.dropClient(c)
@@ -111,20 +111,21 @@ func (r *Registry) releaseClient(c *client) {
 	c.mu.Unlock()
 }
 
-// dropClient removes c from the registry. c.mu is held.
+// dropClient removes c from the registry. c.mu must be held.
 func (r *Registry) dropClient(c *client) {
 	c.gone = true
 	r.index.outdate(c)
 	r.clients.remove(maphash.String(r.seed, c.id), c)
 }
 
-// each calls fn with every client, none locked.
+// eachClient calls fn with every client. No lock is held during the call.
 func (r *Registry) each(fn func(*client)) { r.clients.each(fn) }
 
-// eachEntry calls fn with every entry, none locked.
+// eachEntry calls fn with every entry. No lock is held during the call.
 func (r *Registry) eachEntry(fn func(*entry)) { r.entries.each(fn) }
 
-// wrongKind returns the error for an instance that is not of its service's kind.
+// wrongKindError returns Nacos's error for mixing ephemeral and persistent instances. ephemeral is
+// the kind of the service.
 func wrongKind(grouped string, ephemeral bool) error {
 	service1, instance := "persistent", "ephemeral"
 	if ephemeral {
@@ -133,13 +134,13 @@ func wrongKind(grouped string, ephemeral bool) error {
 	return service.Errorf(service.WrongKind, "errCode: 400, errMsg: Current service %s is %s service, can't register %s instance. ", grouped, service1, instance)
 }
 
-// publish adds or replaces the instance of c for k. mixed allows another kind than that
-// of the existing instances. It reports whether that changes what is shown. c.mu is held.
+// publish adds or replaces c's instance of k and reports whether the visible list changed. mixed
+// allows ephemeral and persistent instances in one service. c.mu must be held.
 func (r *Registry) publish(c *client, k Key, in *Instance, now int64, mixed bool) (bool, error) {
 	return r.publishAt(c, place{k, 0}, in, now, mixed)
 }
 
-// publishAt is publish at any place.
+// publishAt is like publish, but for any slot.
 func (r *Registry) publishAt(c *client, p place, in *Instance, now int64, mixed bool) (bool, error) {
 	if g := c.at(p); g != nil {
 		g.beat.Store(now)
@@ -167,11 +168,10 @@ func (r *Registry) publishAt(c *client, p place, in *Instance, now int64, mixed 
 	return true, nil
 }
 
-// enter adds a new registration to its client and its service. Both locks are
-// held.
+// addRegistration adds g to its client and to e. client.mu and e.mu must be held.
 func (r *Registry) enter(g *registration, e *entry, now int64) {
 	e.revive()
-	if len(e.regs) == 0 { // a service that was created without instances gets the kind of its first one
+	if len(e.regs) == 0 { // the first instance decides the kind of an empty service
 		e.ephemeral = g.sent.Ephemeral
 	}
 	e.changed, g.entry = now, e
@@ -183,7 +183,7 @@ func (r *Registry) enter(g *registration, e *entry, now int64) {
 	r.wheel.schedule(g)
 }
 
-// revive makes e a service that exists, with the record that it had before. e.mu is held.
+// revive marks the service as existing and cancels the expiry of its settings. e.mu must be held.
 func (e *entry) revive() {
 	if !e.exists && e.meta != nil {
 		m := *e.meta
@@ -193,7 +193,7 @@ func (e *entry) revive() {
 	e.exists = true
 }
 
-// set replaces the instance of g by in. Both locks are held.
+// replaceInstance makes in the reported instance of g. client.mu and entry.mu must be held.
 func (r *Registry) set(g *registration, in *Instance, now int64) {
 	old := g.sent
 	if moved := old.IP != in.IP || old.Port != in.Port; moved { // possible only for a connection
@@ -210,7 +210,8 @@ func (r *Registry) set(g *registration, in *Instance, now int64) {
 	r.wheel.schedule(g)
 }
 
-// remove removes g from its client and its service. c.mu is held.
+// removeRegistration removes g from its client and its service. c.mu must be held, and entry.mu
+// must not be.
 func (r *Registry) remove(c *client, g *registration, now int64) {
 	e := g.entry
 	c.forget(g)
@@ -225,7 +226,7 @@ func (r *Registry) remove(c *client, g *registration, now int64) {
 	e.mu.Unlock()
 }
 
-// Clients returns the ids of all clients.
+// Clients returns the IDs of all clients.
 func (r *Registry) Clients() []string {
 	var ids []string
 	r.each(func(c *client) { ids = append(ids, c.id) })

@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// outage stops all nodes and starts them again after a while.
+// restartAll stops all nodes and starts them again after the given downtime.
 func (l *lab) outage(away time.Duration) {
 	l.tb.Helper()
 	for _, n := range l.nodes {
@@ -24,8 +24,7 @@ func (l *lab) outage(away time.Duration) {
 	}
 }
 
-// await waits until every node answers, and fails where one then lists anything but
-// want.
+// checkFirstLists waits until each node is ready, and fails the test if its first list is not want.
 func (l *lab) await(name, want string) {
 	l.tb.Helper()
 	for left := slices.Clone(l.nodes); len(left) > 0; time.Sleep(10 * time.Millisecond) {
@@ -41,9 +40,8 @@ func (l *lab) await(name, want string) {
 	}
 }
 
-// All nodes were down at once: each knows the instances again when it answers, those of
-// clients that beat and of connections. Clients that are still there stay, once, and the
-// others are removed.
+// After a full outage, each node lists the instances of HTTP clients and connections as soon as it
+// is ready. Instances of live clients remain without duplicates, and the rest expire.
 func TestAllRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -62,12 +60,12 @@ func TestAllRestart(t *testing.T) {
 		l.at(2, "del", "lamps", "7.7.7.7")
 		all = strings.Replace(all, "7.7.7.7 ", "", 1)
 		l.all("lamps", all, time.Second)
-		faketime.Pass(200 * time.Millisecond) // for the last change to be on the disks
+		faketime.Pass(200 * time.Millisecond) // let the checkpoints be written
 		l.outage(5 * time.Second)
 		l.await("lamps", all)
 		l.ready()
 
-		// The client of a connection is back at another node.
+		// A connection's client reconnects to another node.
 		l.nodes[1].s.Connect("new", "10.1.1.1")
 		if err := l.nodes[1].s.Publish("new", keyOf("lamps"), []naming.Registration{*reg("lamps", "5.5.5.0", 80, meta(`{"new":"1"}`))}); err != nil {
 			t.Fatal(err)
@@ -80,10 +78,10 @@ func TestAllRestart(t *testing.T) {
 	})
 }
 
-// A client is back at another node, whose way to the third one is slow. The node that had
-// its connection removes that, and the third one still lists the instance at every change.
+// A client reconnects to a second node, whose link to the third node is slow. When the first node
+// removes the old connection, the third node must keep listing the instance throughout.
 func TestSuccessorComesBeforeTheRemoval(t *testing.T) {
-	for range 8 { // records are kept in a map, whose order differs
+	for range 8 { // repeat, because map order varies
 		synctest.Test(t, func(t *testing.T) {
 			l := newLab(t, 3)
 			publish := func(i int, id string) {
@@ -114,8 +112,8 @@ func TestSuccessorComesBeforeTheRemoval(t *testing.T) {
 	}
 }
 
-// A node that was down trusts the others about removed instances, however long ago that
-// was, and not its own file.
+// A restarted node trusts its peers over its own checkpoint about removals, however long it was
+// down.
 func TestGoneMeanwhile(t *testing.T) {
 	for _, away := range []time.Duration{2 * time.Second, 10 * time.Minute} {
 		t.Run(away.String(), func(t *testing.T) {
@@ -140,8 +138,8 @@ func TestGoneMeanwhile(t *testing.T) {
 	}
 }
 
-// A node that has just started is sent no changes until the others have pinged it. If they
-// restart at once and load from it, a removal of that moment is in their files only.
+// A node that has just started receives no changes until its peers have pinged it. If they then
+// restart and load from it, a removal from that period exists only in their checkpoints.
 func TestRemovalOutlivesRollingRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -155,7 +153,7 @@ func TestRemovalOutlivesRollingRestart(t *testing.T) {
 		l.again(0)
 		faketime.Pass(50 * time.Millisecond)
 		l.at(1, "del", "lamps", ip)
-		faketime.Pass(200 * time.Millisecond) // for it to be on the disks
+		faketime.Pass(200 * time.Millisecond) // let the checkpoints be written
 		if l.nodes[0].list("lamps") != ip {
 			t.Fatal("the node that has just started did not miss the removal")
 		}
@@ -166,12 +164,12 @@ func TestRemovalOutlivesRollingRestart(t *testing.T) {
 				t.Errorf("node %d is ready: %v, and lists %q", i, n.syncer.Ready(), n.list("lamps"))
 			}
 		}
-		l.all("lamps", "", 2*distro.DefaultVerify+time.Second) // long before it would expire
+		l.all("lamps", "", 2*distro.DefaultVerify+time.Second) // long before the instance would expire
 	})
 }
 
-// What expired at a node that was cut off is in its file as removed. It stays, as the
-// others have heard it.
+// An isolated node checkpoints a tombstone for an instance that it expired. The instance must
+// survive, because the peers still receive its heartbeats.
 func TestExpiryInTheFileRemovesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -181,7 +179,7 @@ func TestExpiryInTheFileRemovesNothing(t *testing.T) {
 		defer l.beating(func() int { return 1 }, "lamps", ip)()
 		l.net.Isolate(peerAt(2), peerAt(0), peerAt(1))
 		faketime.Pass(3*time.Minute + 25*time.Second) // missed heartbeats count only after ClientExpired
-		l.restart(0, 0)                               // a node that has run for long is trusted without a look at the file
+		l.restart(0, 0)                               // a long-running peer would be trusted without reading the checkpoint
 		faketime.Pass(22 * time.Second)
 		if got := l.nodes[2].list("lamps"); got != "" {
 			t.Fatalf("alone, it lists %q", got)

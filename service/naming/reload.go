@@ -6,9 +6,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Reload applies all rows of the database after a snapshot has replaced them: it removes
-// what is not in them, and adds or changes what is. Nothing may be committed while it
-// runs.
+// Reload synchronizes memory with the database after a snapshot was restored. Nothing may be
+// committed while it runs.
 func (s *Service) Reload(ctx context.Context) error {
 	rows, err := s.o.DB.Naming(ctx)
 	if err != nil {
@@ -24,7 +23,7 @@ func (s *Service) Reload(ctx context.Context) error {
 	return nil
 }
 
-// forgetInstances removes the persistent instances that have no row.
+// pruneInstances removes the persistent instances that have no row.
 func (s *Service) forgetInstances(rows *persistence.Naming) {
 	kept := make(map[persistence.RemoveInstance]bool, len(rows.Instances))
 	for i := range rows.Instances {
@@ -49,8 +48,7 @@ func (s *Service) forgetInstances(rows *persistence.Naming) {
 	})
 }
 
-// forgetRecords removes the records of services and the settings of clusters that have no
-// row.
+// pruneRecords removes the service and cluster settings that have no row.
 func (s *Service) forgetRecords(rows *persistence.Naming) {
 	clusters := make(map[Key]map[string]Cluster, len(rows.Services))
 	for i := range rows.Services {
@@ -86,7 +84,7 @@ func (s *Service) forgetRecords(rows *persistence.Naming) {
 	}
 }
 
-// forgetOverlays removes the overlays that have no row.
+// pruneOverlays removes the overlays that have no row.
 func (s *Service) forgetOverlays(rows *persistence.Naming) {
 	kept := make(map[Key]map[overlayKey]bool, len(rows.Overlays))
 	for i := range rows.Overlays {

@@ -8,8 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// What a snapshot brings takes the place of what was there, and leaves what is
-// in no row alone.
+// A snapshot replaces all durable state and leaves ephemeral instances alone.
 func TestReloadAfterASnapshot(t *testing.T) {
 	open := func(name string) (*persistence.DB, *naming.Service) {
 		db, err := persistence.Open(filepath.Join(t.TempDir(), name))

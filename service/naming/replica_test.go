@@ -8,7 +8,7 @@ import (
 	"github.com/pharos-registry/pharos/test/faketime"
 )
 
-// A copy is left alone for as long as its owner speaks for it.
+// A replica does not expire while its owner keeps confirming it.
 func TestCopiesAreNotJudged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -24,8 +24,8 @@ func TestCopiesAreNotJudged(t *testing.T) {
 	})
 }
 
-// Beats that a node with a copy answers keep the instance alive at its owner,
-// over a change of owners too.
+// Heartbeats that a replica handles keep the instance alive on its owner, even when ownership
+// changes.
 func TestBeatsAtACopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 3)
@@ -55,7 +55,7 @@ func TestBeatsAtACopy(t *testing.T) {
 	})
 }
 
-// The beats of an instance with a short time limit are forwarded at once.
+// Heartbeats of an instance with a short timeout must go directly to the owner.
 func TestShortLimitsAreNotAnsweredByCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, 2)

@@ -12,23 +12,23 @@ import (
 	"github.com/pharos-registry/pharos/consistency/peer"
 )
 
-// Naming in a cluster: what a client publishes is one record for each service. The
-// client's address decides which node owns the record; only the owner judges the silence
-// of the client, and the other nodes have replicas. Subscriptions are known only to the
-// node where they were made.
+// In a cluster, each ephemeral instance is a Distro record. The client's address determines the
+// record's owner. Only the owner expires the instance; the other nodes hold replicas. Subscriptions
+// are not replicated.
 
-// Spread is what a node of a cluster needs to share its registry.
+// Spread holds the dependencies that the registry needs for replication.
 type Spread struct {
-	Syncer  *distro.Syncer // over this Registry
+	Syncer  *distro.Syncer // must use this Registry as its store
 	Ring    *distro.Ring
 	Members *cluster.Membership
 	Peer    *peer.Node
-	Ready   func() bool // whether this node has the records of the others
-	// Outdated returns an error if the caller of a request does not wait any more. It may be nil.
+	Ready   func() bool // reports whether the initial load has finished
+	// Outdated returns an error if the sender of a request has stopped waiting for it. It may be
+	// nil.
 	Outdated func(context.Context) error
 }
 
-// replication connects the registry with the other nodes.
+// replication is the registry's cluster state.
 type replication struct {
 	Spread
 
@@ -36,16 +36,16 @@ type replication struct {
 	paused func() bool // Options.Paused
 	log    *slog.Logger
 	index  *distro.Index[*registration]
-	beats  *workQueue[*registration] // with beats that are to be forwarded to their owners
+	beats  *workQueue[*registration] // registrations with a heartbeat to forward to the owner
 
-	unreachable atomic.Pointer[[]string] // the members that do not respond
+	unreachable atomic.Pointer[[]string] // addresses of the unreachable members
 	partitioned atomic.Int64             // when this node last may have been partitioned from a member, in unix ms
-	incomplete  atomic.Int64             // the same, but only up to maxIncomplete after the member's last response
+	incomplete  atomic.Int64             // like partitioned, but only within maxIncompleteWindow of the member's last response
 	isolated    atomic.Int64             // when this node last may have been partitioned from all members, in unix ms
 }
 
-// Replicate shares the ephemeral instances with the other nodes of a cluster. Call it
-// once, before Run and before anything is registered.
+// Replicate enables replication of ephemeral instances. Call it once, before Run and before any
+// registration.
 func (s *Service) Replicate(o Spread) {
 	s.replicas = &replication{Spread: o, self: o.Members.Self(), paused: s.o.Paused, log: s.o.Log, beats: newWorkQueue[*registration]()}
 	s.replicas.index = distro.NewIndex(o.Syncer, s.entryOf)
@@ -57,13 +57,13 @@ func (s *Service) Replicate(o Spread) {
 	s.serveWithdrawals()
 }
 
-// tag returns the address of c, which decides about the owner of its records.
+// ownerTag returns the ip:port or connection ID that determines the owner of c's records.
 func (c *client) tag() string {
 	addr, _, _ := strings.Cut(c.id, "#")
 	return addr
 }
 
-// answersFor reports whether this node owns c.
+// ownsClient reports whether this node owns c. c.mu must not be held.
 func (r *Registry) answersFor(c *client) bool {
 	switch {
 	case r.replicas == nil:
@@ -77,8 +77,8 @@ func (r *Registry) answersFor(c *client) bool {
 	}
 }
 
-// owned reports whether this node judges the silence of c, and since when it has done so
-// without a break, in unix ms. A node that is alone has done so since it serves clients.
+// ownedSince reports whether this node is responsible for expiring c, and since when without
+// interruption, in Unix ms. In standalone mode, that is the time when it began serving.
 func (r *Registry) owned(c *client) (since int64, mine bool) {
 	if r.replicas == nil {
 		return r.served, true
@@ -87,8 +87,8 @@ func (r *Registry) owned(c *client) (since int64, mine bool) {
 	return max(at.UnixMilli(), r.replicas.partitioned.Load()), mine
 }
 
-// acted replicates a change of g that its client made. Here and in the following
-// functions c.mu is held, so that changes are sent in their order.
+// replicateChange replicates a change that g's client made. This and the other replicate methods
+// require client.mu, which keeps changes in order.
 func (r *Registry) acted(g *registration) {
 	if r.replicas == nil || !g.client.ephemeral {
 		return
@@ -97,19 +97,20 @@ func (r *Registry) acted(g *registration) {
 	r.replicas.Syncer.Changed(r.list(g))
 }
 
-// actedAt replicates what g's client did at an earlier time, in unix ms, and this node
-// learns of only now.
+// replicateChangeAt is like replicateChange for a change that happened at an earlier time, in Unix
+// ms.
 func (r *Registry) actedAt(g *registration, ms int64) {
 	g.rev = r.replicas.Syncer.Clock().At(g.rev, time.UnixMilli(ms))
 	r.replicas.Syncer.Changed(r.list(g))
 }
 
-// stall is less than any client waits for an answer.
+// stallTimeout is the duration after which a registration counts as stalled. It is shorter than any
+// client's request timeout.
 const stall = 500 * time.Millisecond
 
-// backdate gives a registration the revision of the time when it began, in unix ms, if the process
-// has stood still since: its client may have given up and deregistered at another node. rev is the
-// revision before it.
+// backdate gives a stalled registration the revision of its start time, in Unix ms. The client may
+// have given up and deregistered on another node meanwhile, and that removal must win. rev is the
+// revision before the registration.
 func (r *Registry) backdate(c *client, k Key, rev uint64, began int64) {
 	if r.replicas != nil && time.Now().UnixMilli()-began > stall.Milliseconds() {
 		g := c.registration(k)
@@ -119,7 +120,7 @@ func (r *Registry) backdate(c *client, k Key, rev uint64, began int64) {
 	}
 }
 
-// quieted replicates a change of g that this node made because of its silence.
+// replicateUnhealthy replicates that this node marked g unhealthy after missed heartbeats.
 func (r *Registry) quieted(g *registration) {
 	if r.replicas == nil {
 		return
@@ -128,15 +129,15 @@ func (r *Registry) quieted(g *registration) {
 	r.replicas.Syncer.Changed(r.list(g))
 }
 
-// expired replicates the removal of g because nothing has renewed it.
+// replicateExpiry replicates the removal of g after missed heartbeats.
 func (r *Registry) expired(g *registration) {
 	if r.replicas != nil && g.client.ephemeral {
 		r.replicas.Syncer.Removed(g.recordID(), g.version())
 	}
 }
 
-// deregistered replicates that c no longer publishes k. g is what it published as far as
-// this node knows, nil for nothing.
+// replicateDeregistration replicates that c has deregistered from k. g is nil if this node did not
+// have the instance.
 func (r *Registry) deregistered(c *client, k Key, g *registration) {
 	if r.replicas == nil {
 		return
@@ -148,39 +149,40 @@ func (r *Registry) deregistered(c *client, k Key, g *registration) {
 	r.replicas.Syncer.Removed(id, distro.Version{Rev: r.replicas.Syncer.Clock().Next(rev), Heard: time.Now()})
 }
 
-// withdrawn replicates the removal of g by its connection, or because that has ended.
+// replicateWithdrawal replicates the removal of g because its connection deregistered it or closed.
 func (r *Registry) withdrawn(g *registration) {
 	if r.replicas != nil && g.client.ephemeral {
 		r.replicas.Syncer.Removed(g.recordID(), distro.Version{Rev: r.replicas.Syncer.Clock().Next(g.rev), Heard: time.Now()})
 	}
 }
 
-// version returns the version of g's record. c.mu is held.
+// version returns the Distro version of g's record. client.mu must be held.
 func (g *registration) version() distro.Version {
 	return distro.Version{Rev: g.rev, Heard: moment(g.beat.Load()), Seen: moment(g.confirmed())}
 }
 
-// confirmed returns when another node last sent or confirmed g, in unix ms; 0 is never.
+// confirmedAt returns when a peer last sent or confirmed g, in Unix ms, or 0 if no peer has.
 func (g *registration) confirmed() int64 { return max(g.seen.Load(), g.listed.Seen()) }
 
-// recordID returns the id of g's record. It is made when it is needed, which saves 70 bytes.
+// recordID builds the ID of g's record. Not storing it saves 70 bytes per instance.
 func (g *registration) recordID() string { return recordID(g.client.id, g.place()) }
 
-// list tells the index of a new record, or of its new revision, and returns its id. c.mu is held.
+// indexRecord adds or updates g in the Distro index and returns its record ID. client.mu must be
+// held.
 func (r *Registry) list(g *registration) string {
 	e := r.recordOf(g)
 	r.replicas.index.Put(&g.listed, g, e)
 	return e.ID
 }
 
-// unlist tells the index that g is gone. c.mu is held.
+// unindexRecord removes g from the Distro index. client.mu must be held.
 func (r *Registry) unlist(g *registration) {
 	if r.replicas != nil {
 		r.replicas.index.Drop(&g.listed, g.recordID())
 	}
 }
 
-// rehome binds the records of a connection to a node, "" for this one. c.mu is held.
+// setHomeNode assigns a connection's records to a node; "" means this node. c.mu must be held.
 func (r *Registry) rehome(c *client, home string) {
 	if c.home == home {
 		return
@@ -191,7 +193,7 @@ func (r *Registry) rehome(c *client, home string) {
 	}
 }
 
-// moment converts a time in unix ms; 0 is never.
+// timeFromMillis converts Unix ms to a Time, and 0 to the zero Time.
 func moment(ms int64) time.Time {
 	if ms == 0 {
 		return time.Time{}

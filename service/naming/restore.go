@@ -11,11 +11,12 @@ import (
 	"github.com/pharos-registry/pharos/persistence/notes"
 )
 
-// maxRecallers limits the goroutines that share the services of a file. Each reads all of it.
+// maxRestorers limits the goroutines that restore a checkpoint. Each reads the whole file and
+// restores a share of the services.
 const maxRecallers = 4
 
-// Recall shows the instances in the file. It is for a standalone server, and is called
-// before any client is served.
+// Recall restores the instances from the checkpoint on a standalone server. Call it before serving
+// clients.
 func (m *Memory) Recall() {
 	began := time.Now()
 	was, ok := m.read()
@@ -28,7 +29,7 @@ func (m *Memory) Recall() {
 	for i := range all {
 		r := &recaller{s: m.s, now: time.Now().UnixMilli(), parser: recordParser{interner: m.s.interner}}
 		all[i] = r
-		wg.Go(func() { r.run(was, uint64(i), uint64(len(all))) }) //nolint:gosec // an index
+		wg.Go(func() { r.run(was, uint64(i), uint64(len(all))) }) //nolint:gosec // an index is never negative
 	}
 	wg.Wait()
 	count, bad, shared := 0, 0, false
@@ -46,21 +47,21 @@ func (m *Memory) Recall() {
 	}
 }
 
-// recaller shows the instances of some services. It reuses its memory from note to note, so that
-// a start allocates little more than what stays.
+// restorer restores a share of the services in a checkpoint. It reuses its buffers between notes to
+// minimize garbage at startup.
 type recaller struct {
 	s      *Service
-	now    int64 // unix ms
+	now    int64 // Unix ms
 	parser recordParser
 	note   note
-	names  string // the last service, as a note's key has it
-	key    Key    // the same
+	names  string // the current service, as encoded in a note's key
+	key    Key    // the current service, decoded
 
 	count, bad int
-	shared     bool // a node of a cluster wrote the file
+	shared     bool // the file was written in cluster mode
 }
 
-// run takes one of so many parts of the services in a file.
+// run restores the services whose hash modulo parts equals part.
 func (r *recaller) run(was *notes.Reader, part, parts uint64) {
 	err := was.Each(func(id, b []byte) {
 		client, names, _ := bytes.Cut(id, []byte(recordSeparator))
@@ -76,7 +77,8 @@ func (r *recaller) run(was *notes.Reader, part, parts uint64) {
 	}
 }
 
-// turnTo makes the service with these names the present one. It returns false if there is none.
+// selectService sets the current service from its encoded names. It returns false if they are
+// malformed.
 func (r *recaller) turnTo(names []byte) bool {
 	if len(names) > 0 && string(names) == r.names {
 		return true
@@ -89,7 +91,7 @@ func (r *recaller) turnTo(names []byte) bool {
 	return ok
 }
 
-// show shows the present note, as what a client published for the present service.
+// restoreNote registers the instances in r.note for the given client and the current service.
 func (r *recaller) show(client []byte) error {
 	if r.note.gone {
 		r.shared = true
@@ -116,26 +118,25 @@ func (r *recaller) show(client []byte) error {
 	return nil
 }
 
-// settled is after how long a node knows all instances, because each has been heard by
-// then.
+// warmPeerWindow is the uptime after which a node knows all instances, because each has sent a
+// heartbeat by then.
 const settled = DefaultDelete * time.Millisecond
 
-// takeBack limits the records that are stored at once.
+// maxRestoreBatch limits the number of records passed to Distro in one call.
 const takeBack = 1000
 
-// Rejoin is Recall for a node of a cluster: it is distro's Options.Recall. It ignores the
-// file's instances if the records were loaded from a node that knows better which exist:
-// one that has run for as long as this one was away, or for long enough to have heard all
-// of them. If all nodes were away, each contributes what it knows.
+// Rejoin restores the checkpoint on a cluster node; it implements distro's Options.Recall.
+// completeFor is how long the source of the initial load has had all records. If that exceeds this
+// node's downtime or warmPeerWindow, the source is trusted and the checkpoint's instances are
+// ignored. If all nodes were down, each contributes its checkpoint.
 func (m *Memory) Rejoin(known time.Duration) (complete bool) {
 	if known >= settled {
 		return true
 	}
 	was, ok := m.read()
 	if was != nil && known > time.Since(was.At) {
-		// The node that the records were loaded from has started lately, and was sent no changes
-		// until the others noticed that. In a rolling restart, what was removed meanwhile may be
-		// known to their files only.
+		// The source node started recently and received no changes until its peers noticed. In a
+		// rolling restart, removals from that period may exist only in their checkpoints.
 		m.takeBack(was, true)
 		return true
 	}
@@ -149,7 +150,8 @@ func (m *Memory) Rejoin(known time.Duration) (complete bool) {
 	return false
 }
 
-// takeBack stores the records in a file, or only its removals, and returns their number.
+// restoreRecords passes the checkpoint's records, or only its tombstones, to Distro and returns
+// their number.
 func (m *Memory) takeBack(was *notes.Reader, removalsOnly bool) (count int) {
 	replicas := m.s.replicas
 	recs := make([]distro.Record, 0, takeBack)
@@ -159,7 +161,7 @@ func (m *Memory) takeBack(was *notes.Reader, removalsOnly bool) (count int) {
 		}
 		for _, r := range recordsOf(string(id), bytes.Clone(b), replicas.self) {
 			if removalsOnly {
-				r.Heard = time.Time{} // so that an expiry here ends nothing that others have heard
+				r.Heard = time.Time{} // so that a local expiry cannot remove an instance that peers have heard from
 			}
 			if count, recs = count+1, append(recs, r); len(recs) == takeBack {
 				replicas.Syncer.Take(recs)

@@ -2,9 +2,9 @@ package naming
 
 import "slices"
 
-// EachSubscription calls fn once for each client here and service that it subscribes to, with
-// no lock held and no allocation per call. own are the services that the client publishes,
-// none if there are too many. fn must not change the keys, nor keep the slice.
+// EachSubscription calls fn once per local client and subscribed service, without holding a lock or
+// allocating per call. own lists the services that the client publishes; it is empty if there are
+// more than maxOwnServices. fn must not modify the keys or retain the slice.
 func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)) {
 	var own []*Key
 	var subs []*subscription
@@ -21,7 +21,7 @@ func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)
 			own = own[:0]
 		}
 		for i, b := range subs {
-			// Without a connection a client has a subscription for each set of clusters.
+			// A UDP client has one subscription per cluster list, so skip duplicates.
 			if c.connected || !slices.ContainsFunc(subs[:i], func(x *subscription) bool { return x.entry == b.entry }) {
 				fn(&b.entry.key, own, c.ip, b.app)
 			}
@@ -29,8 +29,8 @@ func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)
 	}
 }
 
-// EachAddress calls fn with the address and the service of each instance. A lock is held: fn
-// must not block or use the registry. It may keep the key, but not change it.
+// EachAddress calls fn with the IP and service of each instance. The service is locked, so fn must
+// not block or use the registry. It may retain the key but not modify it.
 func (r *Registry) EachAddress(fn func(ip string, k *Key)) {
 	r.eachEntry(func(e *entry) {
 		e.mu.Lock()
@@ -41,8 +41,8 @@ func (r *Registry) EachAddress(fn func(ip string, k *Key)) {
 	})
 }
 
-// EachSubscriber calls fn with each subscription to k, and the services that its client has
-// registered, as EachSubscription names them.
+// EachSubscriber calls fn with each subscription to k and the services that its client publishes,
+// as in EachSubscription.
 func (r *Registry) EachSubscriber(k Key, fn func(s Subscriber, own []Key)) {
 	e := r.entry(k)
 	if e == nil {
@@ -60,7 +60,7 @@ func (r *Registry) EachSubscriber(k Key, fn func(s Subscriber, own []Key)) {
 	}
 }
 
-// ownServices returns the services of a client, none if they are too many to name it.
+// ownServices returns the services that c publishes, or nil if there are more than maxOwnServices.
 func (c *client) ownServices() (own []Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -14,17 +14,17 @@ import (
 	"github.com/pharos-registry/pharos/test/schedule"
 )
 
-// After any sequence of faults, within 15 seconds all nodes list the living instances as
-// healthy, and none that was deregistered. Only if a node died while it was cut off, with
-// data that no other node had, it takes until the silence is noticed.
+// Within 15 seconds after any sequence of faults, all nodes list exactly the live instances, as
+// healthy. If a partitioned node died with unreplicated data, convergence takes until the heartbeat
+// timeout.
 func TestSchedules(t *testing.T) {
 	schedule.Each(t, need.Size(12, 60), func(t *testing.T, seed uint64) { //nolint:thelper // the body of a test
 		synctest.Test(t, func(t *testing.T) { runSchedule(t, seed) })
 	})
 }
 
-// client is an instance with an SDK: it beats every 5 s at a node that answers, and
-// registers when the answer asks for it.
+// client simulates an SDK. It sends a heartbeat every 5 s to any node that responds, and registers
+// again if the instance is unknown.
 type client struct {
 	service, ip string
 	r           *rand.Rand
@@ -32,12 +32,12 @@ type client struct {
 	life        int
 
 	mu    sync.Mutex // guards the following field
-	alive bool       // registered, as far as it knows
+	alive bool       // the client believes that it is registered
 }
 
-// request goes to one node after the other until one answers.
+// request tries the nodes in turn until one responds.
 func (c *client) request(ctx context.Context, op string) (answer string, done bool) {
-	time.Sleep(time.Millisecond) // fake time would let opposite requests be of one moment
+	time.Sleep(time.Millisecond) // give opposing requests different timestamps under fake time
 	at := c.r.IntN(3)
 	for k := range 6 {
 		n := c.nodes((at + k) % 3)
@@ -54,7 +54,7 @@ func (c *client) request(ctx context.Context, op string) (answer string, done bo
 	return "", false
 }
 
-// beat beats, and registers where it is not known.
+// beat sends a heartbeat, and registers again if it is not accepted.
 func (c *client) beat(ctx context.Context) {
 	if out, ok := c.request(ctx, "beat"); !ok || !strings.Contains(out, "10200") {
 		c.request(ctx, "put")
@@ -67,8 +67,8 @@ func (c *client) setAlive(v bool) {
 	c.mu.Unlock()
 }
 
-// run lives and dies a few times. It leaves only when its deregistration was
-// answered, and only alive when its registration was.
+// run registers and deregisters repeatedly until ctx is canceled. c.alive changes only after a
+// request was acknowledged.
 func (c *client) run(ctx context.Context) {
 	wait := func(d time.Duration) bool {
 		select {
@@ -99,7 +99,7 @@ func (c *client) run(ctx context.Context) {
 				break
 			}
 			if !wait(time.Second) {
-				c.beat(always) // it got no answer: it lives on
+				c.beat(always) // the deregistration was not acknowledged, so stay registered
 				return
 			}
 		}
@@ -124,7 +124,7 @@ func runSchedule(t *testing.T, seed uint64) {
 	defer cancel()
 	var wg sync.WaitGroup
 	var clients []*client
-	for i := range 12 { // some addresses offer two services
+	for i := range 12 { // some addresses provide two services
 		c := &client{
 			service: fmt.Sprintf("s%d", i%2), ip: fmt.Sprintf("10.2.0.%d", i/2+i%2*(i%4)), r: rand.New(rand.NewPCG(seed, uint64(i+1))), nodes: nodes,
 		}
@@ -152,7 +152,7 @@ func runSchedule(t *testing.T, seed uint64) {
 		case 5:
 			l.net.Reset(peerAt(a), peerAt(b))
 		case 6:
-			if cut || time.Since(healed) < 15*time.Second { // 30 s of silence, counted from when the members know each other again
+			if cut || time.Since(healed) < 15*time.Second { // allow for the 30 s timeout, which starts when the partition heals
 				rounds = 10
 			}
 			l.nodes[a].stop()
@@ -164,7 +164,7 @@ func runSchedule(t *testing.T, seed uint64) {
 	l.net.HealAll()
 	cancel()
 	wg.Wait()
-	for range rounds { // with beats as before
+	for range rounds { // heartbeats continue
 		for _, c := range clients {
 			if c.alive {
 				c.beat(t.Context())

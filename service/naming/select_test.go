@@ -29,7 +29,7 @@ func TestSelection(t *testing.T) {
 		{"GOLD", false, []string{}},
 		{",", false, []string{}},
 	} {
-		for range 2 { // made, then kept
+		for range 2 { // rendered first, then cached
 			a := list(t, s, naming.List{Key: keyOf("s"), Clusters: tt.clusters, HealthyOnly: tt.healthy})
 			if a.Protected {
 				t.Errorf("%q: protected without a record", tt.clusters)
@@ -39,7 +39,7 @@ func TestSelection(t *testing.T) {
 	}
 }
 
-// TestProtection holds the rounding: the reference divides two floats of 32 bits.
+// TestProtection checks that rounding matches Nacos, which divides 32-bit floats.
 func TestProtection(t *testing.T) {
 	for _, tt := range []struct {
 		healthy, all int
@@ -77,7 +77,7 @@ func TestProtection(t *testing.T) {
 					t.Errorf("host %d is shown with health %v", i, h.Healthy)
 				}
 			}
-			// What is stored stays as it is, and a change is seen at once.
+			// Protection must not change the stored health.
 			if n := s.View(keyOf("p")).Healthy(); n != tt.healthy {
 				t.Errorf("%d are healthy after the list", n)
 			}
@@ -120,7 +120,7 @@ func TestLabelSelector(t *testing.T) {
 	}{
 		{"zone", "10.1.0.1", []string{"10.0.0.1", "10.0.0.2"}},
 		{"both", "10.1.0.1", []string{"10.0.0.1"}},
-		{"zone", "10.1.0.2", all}, // a consumer that nothing is known of
+		{"zone", "10.1.0.2", all}, // a consumer without labels
 		{"zone", "10.1.0.9", all}, // a blank label
 		{"zone", "", all},
 	} {
@@ -139,7 +139,7 @@ func TestParseSelector(t *testing.T) {
 		{label(""), []string{}},
 		{label("CONSUMER.label.A = PROVIDER.label.A & CONSUMER.label.B=PROVIDER.label.B"), []string{"A", "B"}},
 		{label("CONSUMER.label.A=PROVIDER.label.A&CONSUMER.label.A=PROVIDER.label.A"), []string{"A"}},
-		{"%7B%22type%22%3A%22none%22%7D", nil}, // once more encoded
+		{"%7B%22type%22%3A%22none%22%7D", nil}, // URL-encoded a second time
 	} {
 		sel, err := naming.ParseSelector(tt.raw)
 		if err != nil {
@@ -192,7 +192,7 @@ func TestParseChecker(t *testing.T) {
 	}
 }
 
-// What an operator says of health checks is kept and shown again, so it is bounded.
+// Health check settings are stored and returned, so their size is limited.
 func TestUpdateClusterBoundsTheChecker(t *testing.T) {
 	s := start(t, "")
 	register(t, s, reg("a", "10.0.0.1", 80, persistent))

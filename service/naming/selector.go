@@ -9,26 +9,26 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// Labels returns the labels of an address, nil if none are known. It must be fast and
-// safe for concurrent use. A nil Labels is for a server without labels.
+// Labels returns the labels of an IP address, or nil. It must be fast and safe for concurrent use.
+// A nil Labels means that the server has no label source.
 type Labels func(ip string) map[string]string
 
-// Labels returns what knows the labels of addresses.
+// Labels returns the label source from Options.
 func (s *Service) Labels() Labels { return s.o.Labels }
 
-// Selector chooses the instances that a consumer is shown. The zero Selector chooses all.
+// Selector filters the instances that a consumer receives. The zero Selector matches all instances.
 type Selector struct {
-	Label      bool     // by labels; else none
-	Expression string   // as it was given
-	Names      []string // the labels that have to be equal, sorted
+	Label      bool     // filter by labels
+	Expression string   // the original expression
+	Names      []string // sorted names of the labels that consumer and provider must share
 }
 
-// maxSelector limits the parameter, in bytes: it is evaluated for each instance of each
-// answer.
+// maxSelectorBytes limits the selector parameter, which is evaluated for every instance of every
+// response.
 const maxSelector = 16 << 10
 
-// ParseSelector reads a selector parameter, which is JSON with one more URL encoding.
-// Blank is the Selector that chooses all.
+// ParseSelector parses a selector parameter, which is JSON that may be URL-encoded a second time.
+// Blank input yields the zero Selector.
 func ParseSelector(raw string) (Selector, error) {
 	switch {
 	case strings.TrimSpace(raw) == "":
@@ -61,7 +61,8 @@ func (in selectorJSON) selector() (Selector, error) {
 	}
 }
 
-// parseExpression reads CONSUMER.label.A = PROVIDER.label.A & …; white space is ignored.
+// parseExpression returns the sorted label names in an expression of the form "CONSUMER.label.A =
+// PROVIDER.label.A & ...". It ignores white space.
 func parseExpression(expr string) ([]string, bool) {
 	const consumer, provider = "CONSUMER.label.", "PROVIDER.label."
 	expr = strings.Join(strings.Fields(expr), "")
@@ -85,11 +86,11 @@ func parseExpression(expr string) ([]string, bool) {
 	return slices.Compact(names), true
 }
 
-// byConsumer reports whether the choice depends on the consumer.
+// dependsOnConsumer reports whether the selection can differ between consumers.
 func (s Selector) byConsumer() bool { return s.Label && len(s.Names) > 0 }
 
-// filter returns those of picked that consumer is shown: all, if none fits or no labels
-// are known.
+// filter returns the indexes in picked whose instances match the consumer's labels. It returns all
+// of picked if no instance matches or there is no label source.
 func (s Selector) filter(all []*Instance, picked []int, consumer string, labels Labels) []int {
 	if !s.byConsumer() || labels == nil {
 		return picked
@@ -114,7 +115,7 @@ func (s Selector) filter(all []*Instance, picked []int, consumer string, labels 
 	return kept
 }
 
-// AppendJSON appends s as it is shown with a service.
+// AppendJSON appends s in the format of a service detail response.
 func (s Selector) AppendJSON(b []byte) []byte {
 	if !s.Label {
 		return append(b, `{"type":"none","contextType":"NONE"}`...)

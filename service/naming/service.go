@@ -12,31 +12,30 @@ import (
 	"github.com/pharos-registry/pharos/service/doctable"
 )
 
-// Writer makes a durable write: standalone it is the database's Apply, in a cluster a
-// proposal to the log.
+// Writer commits a durable write. It applies the write to the database in standalone mode, and
+// proposes it to the log in a cluster.
 type Writer func(ctx context.Context, op persistence.Op) (persistence.Result, error)
 
-// Options is what a Service needs. Zero durations are Nacos's defaults.
+// Options configures a Service. Zero durations select the Nacos defaults.
 type Options struct {
 	Records *doctable.Registry // may be nil
-	DB      *persistence.DB    // the source of durable data, which is observed for changes
-	Write   Writer             // nil is DB.Apply
+	DB      *persistence.DB    // the source of durable data; the Service observes its commits
+	Write   Writer             // defaults to DB.Apply
 	Log     *slog.Logger
 	Labels  Labels
-	// Current waits until this node has every durable write that any node has answered;
-	// nil if it always has.
+	// Current is a read barrier: it waits until this node has applied every acknowledged durable
+	// write. It may be nil if this node is never behind.
 	Current func(ctx context.Context) error
-	// Leads reports whether this node removes durable data of no further use, which only
-	// one node of a cluster does; nil: it does.
+	// Leads reports whether this node is the one that deletes expired durable data. Nil means
+	// always.
 	Leads func() bool
-	// Recheck starts a health check of a persistent instance that is known to be
-	// unhealthy and is registered as healthy again; it returns false if there are no
-	// checks. nil: there are none.
+	// Recheck starts a health check of an unhealthy persistent instance that is being registered
+	// again as healthy. It returns false if the instance has no health check. It may be nil.
 	Recheck func(k Key, ip string, port uint16) bool
-	// Detected gets how long an instance had been silent when it was marked as unhealthy. It
-	// must not block, and may be nil.
+	// Detected is called when an instance is marked unhealthy, with the time since its last
+	// heartbeat. It must not block, and may be nil.
 	Detected func(k Key, silent time.Duration)
-	// Paused reports whether the process was suspended a moment ago; nil: it never is.
+	// Paused reports whether the process was suspended recently. It may be nil.
 	Paused func() bool
 
 	Expire             bool          // remove instances whose beats stop
@@ -46,27 +45,28 @@ type Options struct {
 	CleanMetaInterval  time.Duration
 	CleanMetaAfter     time.Duration
 
-	Worker int // part of the ids that this node makes, up to MaxWorker, so that they differ from those of other nodes
+	Worker int // snowflake worker ID, up to MaxWorker; should differ between nodes
 }
 
-// Service has the operations of naming for the adapters.
+// Service implements the naming operations for the protocol handlers.
 type Service struct {
 	*Registry
 	o Options
 
 	switches    atomic.Pointer[Switches]
-	switchMu    sync.Mutex                    // held while switches are replaced
-	subscribers []func(Subscriber)            // notified of each new subscription
+	switchMu    sync.Mutex                    // serializes updates of switches
+	subscribers []func(Subscriber)            // called for each new subscription
 	allowed     func(user string, k Key) bool // see AuthorizeSubscribers; may be nil
 	monitored   func(Key) bool                // see AllowDeleteIf; may be nil
 	tombs       tombs
 	beats       atomic.Pointer[beatReplies]
-	locks       [shards]sync.Mutex // see lockOf
+	locks       [shards]sync.Mutex // see stripedLock
 	ids         snowflakes
-	chores      *workQueue[Key] // services with something to clean up
+	chores      *workQueue[Key] // services whose overlays or settings may have expired
 }
 
-// New returns a Service with the durable data of the database. Run starts its tasks.
+// New creates a Service and loads the durable data from the database. Run starts its background
+// work.
 func New(o Options) (*Service, error) {
 	if o.Write == nil && o.DB != nil {
 		o.Write = o.DB.Apply
@@ -111,7 +111,7 @@ func (s *Service) setSwitches(sw *Switches) {
 	s.beats.Store(newBeatReplies(sw))
 }
 
-// Registration is a request to publish an instance.
+// Registration is a request to register, update or deregister an instance.
 type Registration struct {
 	Key  Key
 	IP   string
@@ -122,17 +122,17 @@ type Registration struct {
 	Healthy   bool
 	Enabled   bool
 	Ephemeral bool
-	Metadata  string // as the client sent it
+	Metadata  string // unparsed
 
-	ShowID bool // the instance has an instanceId: v1 and gRPC
+	ShowID bool // generate an instanceId, as the v1 and gRPC APIs do
 
-	ID        string // the instanceId, if the client has chosen it
-	AnyWeight bool   // the weight may be out of range: gRPC
+	ID        string // the instanceId, if the client chose it
+	AnyWeight bool   // skip the weight range check, as the gRPC API does
 
-	By string // the user who asks for it, "" if no login is needed
+	By string // the requesting user, or "" without authentication
 }
 
-// instance checks the request.
+// buildInstance validates r and converts it to an Instance.
 func (s *Service) instance(r *Registration) (Instance, error) {
 	in := Instance{
 		IP: r.IP, Port: r.Port, Cluster: r.Cluster, Weight: r.Weight,
@@ -162,8 +162,8 @@ func (s *Service) instance(r *Registration) (Instance, error) {
 	return in, in.check()
 }
 
-// Register publishes an instance: an ephemeral one until it falls silent, a persistent
-// one for good.
+// Register adds or replaces an instance. An ephemeral instance lasts until its heartbeats stop; a
+// persistent instance lasts until it is deregistered.
 func (s *Service) Register(ctx context.Context, r *Registration) error {
 	in, err := s.instance(r)
 	if err != nil {
@@ -178,7 +178,7 @@ func (s *Service) Register(ctx context.Context, r *Registration) error {
 func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, by string) error {
 	var buf [64]byte
 	now := time.Now().UnixMilli()
-	if s.replicas != nil && s.replicas.Outdated != nil { // after now was read: see backdate
+	if s.replicas != nil && s.replicas.Outdated != nil { // must follow reading now; see backdate
 		if err := s.replicas.Outdated(ctx); err != nil {
 			return err
 		}
@@ -214,19 +214,18 @@ func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, by 
 // List is a request for the instances of a service.
 type List struct {
 	Key         Key
-	Clusters    string // CSV; blank is all
+	Clusters    string // comma-separated; blank means all
 	HealthyOnly bool
-	Consumer    string // the address of the caller, for a selector by labels
+	Consumer    string // the caller's IP, for label selectors
 }
 
-// List returns the instances of a service as JSON. A service that does not exist
-// has none.
+// List returns the instances of a service as JSON. An unknown service yields an empty list.
 func (s *Service) List(q List) *Answer {
 	return s.View(q.Key).answer(question{clusters: q.Clusters, healthyOnly: q.HealthyOnly, cache: s.switches.Load().PushCacheMillis}, q.Consumer, s.o.Labels)
 }
 
-// PushData returns what a subscriber by UDP is sent of a service, as JSON. It is rendered
-// once per change; callers must not change it.
+// PushData returns the JSON payload of a UDP push. It is rendered once per change, and callers must
+// not modify it.
 func (s *Service) PushData(k Key, clusters, consumer string) []byte {
 	q := question{clusters: clusters, push: true, cache: s.switches.Load().PushCacheMillis}
 	return s.View(k).answer(q, consumer, s.o.Labels).Body

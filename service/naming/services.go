@@ -12,22 +12,22 @@ import (
 	"github.com/pharos-registry/pharos/service/audit"
 )
 
-// Spec is what an operator sets for a service.
+// Spec is a request to create or update a service.
 type Spec struct {
 	Key       Key
-	Ephemeral bool // the kind of its instances; only when it is created
+	Ephemeral bool // the kind of its instances; ignored on update
 	Threshold float32
-	Metadata  string // as the client sent it
-	Selector  string // as the client sent it
+	Metadata  string // unparsed
+	Selector  string // unparsed
 }
 
-// lockOf returns the lock under which records and overlays of k are read and written in
-// one step on this node.
+// stripedLock returns the lock that serializes this node's read-modify-write operations on the
+// settings and overlays of k.
 func (s *Service) lockOf(k Key) *sync.Mutex {
 	return &s.locks[maphash.Comparable(s.seed, k)%shards]
 }
 
-// row returns the row that r describes.
+// serviceRow validates r and converts it to a database row.
 func (s *Service) row(r *Spec) (persistence.Service, error) {
 	meta, err := s.interner.parse(r.Metadata)
 	if err != nil {
@@ -63,8 +63,7 @@ func (s *Service) CreateService(ctx context.Context, r *Spec) error {
 	return err
 }
 
-// UpdateService replaces the settings of a service, but not its kind and the settings of
-// its clusters.
+// UpdateService replaces the settings of a service. Its kind and cluster settings are unchanged.
 func (s *Service) UpdateService(ctx context.Context, r *Spec) error {
 	row, err := s.row(r)
 	if err != nil {
@@ -93,12 +92,13 @@ func notFound(v *View) error {
 // long as monitored reports true for it. Call it before Run.
 func (s *Service) AllowDeleteIf(monitored func(Key) bool) { s.monitored = monitored }
 
-// DeleteService removes a service that has no instances, and the records that end with it.
+// DeleteService removes a service that has no instances. Unless the caller is unauthenticated, it
+// also removes the service's doctable records.
 func (s *Service) DeleteService(ctx context.Context, k Key) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err
 	}
-	monitored := s.monitored != nil && s.monitored(k) // its locks come before those of the registry
+	monitored := s.monitored != nil && s.monitored(k) // its locks precede the registry's in the lock order
 	lock := s.lockOf(k)
 	lock.Lock()
 	defer lock.Unlock()
@@ -117,14 +117,14 @@ func (s *Service) DeleteService(ctx context.Context, k Key) error {
 	return s.write(ctx, persistence.RemoveService{ServiceKey: rowKey(k), ByHand: true})
 }
 
-// ClusterSpec is what an operator sets for a cluster.
+// ClusterSpec is a request to update the settings of one cluster of a service.
 type ClusterSpec struct {
 	Key             Key
 	Cluster         string
 	CheckPort       int
 	UseInstancePort bool
-	Checker         string // JSON, as the client sent it
-	Metadata        string // as the client sent it
+	Checker         string // unparsed JSON
+	Metadata        string // unparsed
 }
 
 // UpdateCluster replaces the settings of a cluster of a service. The cluster need not
@@ -165,7 +165,8 @@ func (s *Service) UpdateCluster(ctx context.Context, r *ClusterSpec) error {
 	return err
 }
 
-// cleanRecord removes the record of a service that has been gone for long enough.
+// cleanRecord deletes the settings of a service that was removed at least CleanMetaAfter ago. Only
+// the leader deletes them; other nodes check again later.
 func (s *Service) cleanRecord(ctx context.Context, k Key, now int64) error {
 	lock := s.lockOf(k)
 	lock.Lock()
@@ -195,7 +196,7 @@ func (s *Service) cleanRecord(ctx context.Context, k Key, now int64) error {
 	}
 }
 
-// clean removes services that have been empty for long enough.
+// removeEmptyServices removes the services that have had no instances for CleanEmptyAfter.
 func (s *Service) clean(now time.Time) {
 	ms := now.UnixMilli()
 	s.eachOf(s.index.idle, func(e *entry) {

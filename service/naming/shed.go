@@ -5,41 +5,43 @@ import (
 	"time"
 )
 
-// The JSON of an instance is as large as all else that the registry has of it, and there is one
-// for each way of asking. So it is kept only for the services that are asked for.
+// An instance's JSON uses as much memory as the rest of its registry state, and each kind of query
+// has its own copy. The JSON is therefore cached only for services that are being queried.
 
-// shedEvery is for how long a View and its JSON are kept without use, at least.
+// viewEvictionInterval is the minimum time that an unused View and its JSON stay cached.
 const shedEvery = time.Minute
 
-// mark says whether something was used since the last check.
+// usageMark tracks whether a cached value was used since the last eviction pass.
 type mark struct {
-	left atomic.Int32 // checks until it counts as unused
+	left atomic.Int32 // eviction passes until the value counts as unused
 }
 
-// set writes only once between two checks, so that readers share their cache line.
+// markUsed records a use. It writes at most once per eviction pass, to avoid cache line contention
+// between readers.
 func (m *mark) set() {
 	if m.left.Load() != 2 {
 		m.left.Store(2)
 	}
 }
 
-// spent reports whether it was never used, or a check has found it unused.
+// isUnused reports whether the value was never used or an eviction pass found it unused.
 func (m *mark) spent() bool { return m.left.Load() == 0 }
 
-// take is a check: it reports whether the mark was set since the last one.
+// checkUsed ages the mark by one eviction pass, and reports whether the value was used since the
+// previous pass.
 func (m *mark) take() bool { return !m.spent() && m.left.Add(-1) > 0 }
 
-// shed drops what is kept for lists that nobody asks for.
+// evictViews drops the cached Views and responses that were not used recently.
 func (r *Registry) shed() {
 	r.eachEntry(func(e *entry) {
-		if !e.used.spent() { // a service without a View costs the walk no lock
+		if !e.used.spent() { // avoid locking entries without a View
 			e.shed()
 		}
 	})
 }
 
-// shed drops the View of e, or else what was rendered of it, if that was not used since the
-// last call.
+// evictView drops e's View if it was not used since the last call. Otherwise it drops only unused
+// rendered JSON.
 func (e *entry) shed() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -57,8 +59,8 @@ func (e *entry) shed() {
 	}
 }
 
-// shed drops what was rendered of v if no list was asked for since the last call. v is not
-// retired, so no other View copies from it.
+// evictRendered drops v's JSON if no list was requested since the last call. v is not retired, so
+// no other View copies from it.
 func (v *View) shed() {
 	if v.listed.take() {
 		return

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Silence returns why an ephemeral instance is unhealthy, as seen by the node that owns
-// its client; "" if it is healthy. since is when that began, zero if that is unknown.
+// Silence explains why an ephemeral instance is unhealthy, as seen by its owner. text is "" for a
+// healthy instance. since is when it became unhealthy, or zero if unknown.
 func (d *Detail) Silence(now time.Time) (text string, since time.Time) {
 	if d.Shown.Healthy {
 		return "", time.Time{}

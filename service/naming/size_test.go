@@ -15,7 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// running returns a service without a database, whose tasks run until the test ends.
+// startRunning returns a service without a database, and runs it until the test ends.
 func running(t *testing.T) *naming.Service {
 	t.Helper()
 	s, err := naming.New(naming.Options{Expire: true})
@@ -73,7 +73,7 @@ func TestInstancesAreSmallAndLeaveNothingBehind(t *testing.T) {
 				s.Disconnect("provider", false)
 				time.Sleep(5 * time.Minute)
 				empty := liveBytes()
-				const journal = 7 << 20 // which is bounded, and stays
+				const journal = 7 << 20 // the journal is bounded but never freed
 				t.Logf("%d bytes an instance, and %d stay in all", (full-empty)/n, empty-before)
 				if each := (full - empty) / n; each > 500 || empty-before > journal {
 					t.Errorf("an instance takes %d bytes, and %d stay after all have ended", each, empty-before)

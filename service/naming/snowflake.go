@@ -8,21 +8,21 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// The parts of a snowflake id as in Nacos, from the left: milliseconds, the worker, and a
-// number within the millisecond.
+// The layout of a snowflake ID matches Nacos. From the high bits down, it holds the time in
+// milliseconds, the worker ID and a sequence number.
 const (
-	snowflakeEpoch = 1533429240000 // unix ms from which it counts
+	snowflakeEpoch = 1533429240000 // Unix ms
 	workerBits     = 10
 	sequenceBits   = 12
 )
 
-// MaxWorker is the largest worker part of an id.
+// MaxWorker is the largest snowflake worker ID.
 const MaxWorker = 1<<workerBits - 1
 
-// snowflakes makes ids that no other worker makes, each once.
+// snowflakeGenerator generates IDs that are unique among workers with distinct worker IDs.
 type snowflakes struct {
 	worker int64
-	last   atomic.Int64 // milliseconds and number of the last id, which only grow
+	last   atomic.Int64 // time and sequence number of the last ID; strictly increasing
 }
 
 func (s *snowflakes) next() int64 {
@@ -36,7 +36,7 @@ func (s *snowflakes) next() int64 {
 	}
 }
 
-// identify gives the instance an id of the kind that its metadata names.
+// assignID sets the instance ID using the generator that the instance's metadata names.
 func (i *Instance) identify(k Key, ids *snowflakes) error {
 	g, ok := i.Metadata.Get(metaGenerator)
 	switch {

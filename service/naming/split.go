@@ -6,16 +6,17 @@ import (
 	"slices"
 )
 
-// Split divides the traffic of a service between two sides. It is never changed once set, and its
-// functions are called under the lock of the service.
+// Split is the traffic split of a rollout. It divides a service's traffic between the chosen
+// instances, usually the canary, and the others. It is immutable once set, and its functions are
+// called with the service locked.
 type Split struct {
-	Chosen  func(*Instance) bool // nil: there are no sides
-	Others  func(*Instance) bool // the other side; nil is all that are not chosen
-	Enables func(*Instance) bool // those that count as enabled although their clients say otherwise
-	Share   float64              // of the chosen ones, in percent
+	Chosen  func(*Instance) bool // nil means that traffic is not divided
+	Others  func(*Instance) bool // nil means all instances that are not chosen
+	Enables func(*Instance) bool // instances to enable although their clients registered them as disabled
+	Share   float64              // percentage of traffic for the chosen instances
 }
 
-// SetSplit replaces the split of a service on this node; nil is none.
+// SetSplit sets the traffic split of a service on this node. A nil split removes it.
 func (r *Registry) SetSplit(k Key, split *Split) {
 	e := r.lockEntry(k)
 	e.split = split
@@ -27,7 +28,7 @@ func (r *Registry) SetSplit(k Key, split *Split) {
 	r.notify("", k)
 }
 
-// ViewWith returns the View that a service would have with another split, or with none.
+// ViewWith previews the View of a service under a different split, which may be nil.
 func (r *Registry) ViewWith(k Key, split *Split) *View {
 	return r.ViewWithOverlays(k, split, func(At, *Overlay) {})
 }
@@ -49,12 +50,12 @@ func (r *Registry) ViewWithOverlays(k Key, split *Split, edit func(At, *Overlay)
 	return e.build(split, overlay, func(g *registration) *Instance { return split.apply(g.sent, overlay(g.overlayKey())) })
 }
 
-// shown returns the instance of g with its overlay. e.mu is held.
+// effectiveInstance returns g's instance with the split and its overlay applied. e.mu must be held.
 func (e *entry) shown(g *registration, split *Split) *Instance {
 	return split.apply(g.sent, e.overlay(g.overlayKey()))
 }
 
-// apply returns a registered instance as the split and an overlay change it. Both may be nil.
+// apply returns the reported instance with s and o applied. Both may be nil.
 func (s *Split) apply(sent *Instance, o *Overlay) *Instance {
 	if o == nil {
 		return s.enabled(sent, nil)
@@ -62,8 +63,8 @@ func (s *Split) apply(sent *Instance, o *Overlay) *Instance {
 	return o.shown(s.enabled(sent, o))
 }
 
-// enabled returns what a client sends, enabled if the split says so. An overlay goes on top of
-// that, so an operator can still switch the instance off.
+// forceEnable returns the reported instance, enabled if s.Enables selects it. The overlay is
+// applied afterward, so an operator can still disable the instance.
 func (s *Split) enabled(sent *Instance, o *Overlay) *Instance {
 	if s == nil || sent == nil || sent.Enabled || sent.withdrew {
 		return sent
@@ -80,13 +81,14 @@ func (s *Split) enabled(sent *Instance, o *Overlay) *Instance {
 	return &on
 }
 
-// switchedOff reports whether an operator has taken the instance out of the traffic.
+// isSwitchedOff reports whether the overlay disables the instance or removes its weight.
 func (o *Overlay) switchedOff() bool {
 	return o != nil && (o.Enabled != nil && !*o.Enabled || o.Weight != nil && *o.Weight <= 0)
 }
 
-// Served returns the service as its callers get it: the same instances in the same order, with the
-// weights of its split, and disabled where that gives them nothing. Without a split it is v.
+// Served returns the View that callers receive. It has the same instances in the same order, but
+// with the split's weights, and instances that the split excludes are disabled. Without a split, it
+// returns v.
 func (v *View) Served() *View {
 	if v.served != nil {
 		return v.served
@@ -94,8 +96,8 @@ func (v *View) Served() *View {
 	return v
 }
 
-// servedIn is Served for a caller that asks for some clusters. If the split has left nothing in
-// them, it does not apply.
+// servedIn is like Served for a caller that requests specific clusters. It ignores the split if the
+// split leaves no serving instance in those clusters.
 func (v *View) servedIn(clusters string) *View {
 	if v.served == nil || len(v.servedClusters) > 0 && !slices.ContainsFunc(v.servedClusters, func(c string) bool { return inClusters(clusters, c) }) {
 		return v
@@ -103,7 +105,7 @@ func (v *View) servedIn(clusters string) *View {
 	return v.served
 }
 
-// Effective returns the weight that callers get for an instance, or nil if no split decides it.
+// Effective returns the weight that the split gives an instance, or nil if there is no split.
 func (v *View) Effective(at At) *float64 {
 	if v.served == nil {
 		return nil
@@ -114,7 +116,7 @@ func (v *View) Effective(at At) *float64 {
 	return new(0.0)
 }
 
-// divide builds the served View. off says which instances an operator has switched off.
+// applySplit builds v.served. off[i] is true if an operator has switched off instance i.
 func (v *View) divide(s *Split, off []bool) {
 	v.served = &View{Key: v.Key, Grouped: v.Grouped, Exists: v.Exists, Ephemeral: v.Ephemeral, Meta: v.Meta}
 	for i, w := range s.weights(v.Instances, off) {
@@ -127,14 +129,14 @@ func (v *View) divide(s *Split, off []bool) {
 	}
 }
 
-// The tiers of instances. The first two are the sides; each later one gets traffic only if those
-// before it have no instance to serve it.
+// Instances are grouped into tiers. The first two are the sides of the split. Each later tier is a
+// fallback that gets traffic only if the earlier tiers cannot serve it.
 const (
 	tierChosen = iota
 	tierOthers
 	tierSpare     // on neither side
-	tierUnwilling // its client has disabled it, or given it no weight
-	tierOff       // an operator has
+	tierUnwilling // disabled or given no weight by its client
+	tierOff       // switched off by an operator; never gets traffic
 	tiers
 )
 
@@ -160,14 +162,14 @@ func (s *Split) side(in *Instance) int {
 	}
 }
 
-// shares returns the percentage of each tier, given the sums of the weights that serve in them.
+// shares returns each tier's percentage of the traffic, given each tier's total serving weight.
 func (s *Split) shares(sums [tiers]float64) (shares [tiers]float64) {
 	if sums[tierChosen] > 0 && sums[tierOthers] > 0 {
 		shares[tierChosen], shares[tierOthers] = s.Share, 100-s.Share
 		return shares
 	}
 	order := []int{tierChosen, tierOthers, tierSpare, tierUnwilling}
-	if s.Share == 0 { // what was rolled back is the last to be called on
+	if s.Share == 0 { // after a rollback, prefer spare instances to the chosen side
 		order = []int{tierOthers, tierSpare, tierChosen, tierUnwilling}
 	}
 	if i := slices.IndexFunc(order, func(t int) bool { return sums[t] > 0 }); i >= 0 {
@@ -176,7 +178,7 @@ func (s *Split) shares(sums [tiers]float64) (shares [tiers]float64) {
 	return shares
 }
 
-// unlisted is the weight of an instance that is left out of lists.
+// unlistedWeight marks an instance that is omitted from lists.
 const unlisted = -1
 
 // weights returns the effective weight of each instance.
@@ -193,7 +195,7 @@ func (s *Split) weights(all []*Instance, off []bool) []float64 {
 		}
 	}
 	sums, shares := healthy, s.shares(healthy)
-	if shares == [tiers]float64{} { // nothing is healthy, and a protection threshold may list all as if it were
+	if shares == [tiers]float64{} { // all are unhealthy, but the protection threshold may list them as healthy
 		sums, shares = present, s.shares(present)
 	}
 	both := shares[tierChosen] > 0 && shares[tierOthers] > 0
@@ -207,7 +209,7 @@ func (s *Split) weights(all []*Instance, off []bool) []float64 {
 			clusterShare := (c[tierChosen] + c[tierOthers]) / (sums[tierChosen] + sums[tierOthers])
 			weights[i] = shares[t] * clusterShare * min(weights[i]/c[t], 1)
 		case shares[t] > 0 && both:
-			weights[i] = shares[t] * min(weights[i]/sums[t], 1) // an unhealthy one must not set the scale
+			weights[i] = shares[t] * min(weights[i]/sums[t], 1) // cap it, so that an unhealthy instance does not set the scale
 		case shares[t] > 0:
 		case in.Enabled && in.Weight <= 0 && shares[s.side(in)] > 0: // it is being drained
 			weights[i] = 0
@@ -245,9 +247,9 @@ func mixedClusters(all []*Instance, tier []int, weights []float64) map[string]si
 	return clusters
 }
 
-// makeWhole scales weights to the smallest integers from 1 to MaxWeight that have the same ratio.
-// The Go SDK, gateways and SRV records drop fractions. Round-robin balancers such as APISIX's serve
-// heavy instances first, so large weights delay the first call to a canary.
+// scaleToIntegers scales weights to the smallest integers from 1 to MaxWeight that have the same
+// ratio. The Go SDK, gateways and SRV records drop fractions. Round-robin balancers such as
+// APISIX's serve heavy instances first, so large weights delay the first call to a canary.
 func makeWhole(weights []float64, counts func(i int) bool) {
 	var distinct []float64
 	for i, w := range weights {

@@ -15,7 +15,7 @@ func splitByCluster(share float64) *Split {
 func TestSplitWeights(t *testing.T) {
 	for _, c := range []struct {
 		share           float64
-		instances, want string // cluster:weight, and then: sick, disabled by the client, or off by an operator
+		instances, want string // cluster:weight[:state], where state is sick, disabled (by the client) or off (by an operator)
 	}{
 		{10, "old:1 old:1 new:1 new:1", "[9 9 1 1]"},
 		{10, "old:1 new:1 new:3", "[36 1 3]"},

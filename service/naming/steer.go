@@ -6,9 +6,9 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// Steer edits the overlays of instances in one write, so that no list shows a part of it. change
-// gets an index into at and reports whether it has changed o. It is also called for an instance
-// that has fallen silent and would come back with its overlay.
+// Steer edits the overlays of several instances in a single write, so that no list shows a partial
+// change. change receives an index into at and reports whether it modified o. It is also called for
+// an expired instance whose overlay still exists.
 func (s *Service) Steer(ctx context.Context, k Key, at []At, _ string, change func(i int, o *Overlay) bool) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err

@@ -8,40 +8,42 @@ import (
 	"unique"
 )
 
-// Subscriber is a subscriber of a service.
+// Subscriber describes a client's subscription to a service.
 type Subscriber struct {
 	ClientID string
 	Key      Key
 	IP       string
 	Port     uint16 // 0 for a subscriber with a connection
-	Clusters string // CSV, as requested; blank is all
+	Clusters string // comma-separated, as requested; blank means all
 	App      string
 	Agent    string
-	Unsaid   bool // the request had no member for clusters, which happens only over a connection
+	Unsaid   bool // the request had no clusters field; possible only over a connection
 
-	By Caller `json:"-"` // who subscribes; only Followers returns it
+	By Caller `json:"-"` // the subscribing caller; only EachSubscriber returns it
 }
 
-// maxSubscriptions limits the services that one client may subscribe to.
+// maxSubscriptions limits the number of subscriptions per client.
 const maxSubscriptions = 10_000
 
-// maxSubscription limits the texts of a subscription, in bytes.
+// maxSubscriptionBytes limits the total size of a subscription's clusters, application name and
+// user agent.
 const maxSubscription = 4096
 
-// subscription is one subscription of a client to a service. A client that asks for
-// several sets of clusters of one service has several.
+// subscription links a client to a service that it subscribes to. A UDP client has one subscription
+// for each cluster list that it requests.
 type subscription struct {
 	client *client
 	entry  *entry
 
-	clusters, app, agent string // clusters is written with both locks held
+	clusters, app, agent string // writes to clusters need client.mu and entry.mu
 	unsaid               bool
-	denied               bool // its user has lost the permission; written with both locks held
+	denied               bool // the user lacks permission; writes need client.mu and entry.mu
 
-	by unique.Handle[Caller] // written with both locks held
+	by unique.Handle[Caller] // writes need client.mu and entry.mu
 }
 
-// renew records who has subscribed last, as a client may log in later. Its client's lock is held.
+// updateCaller records the latest caller of b and rechecks its permission, because a client may log
+// in after subscribing. client.mu must be held.
 func (s *Service) renew(b *subscription, by Caller) {
 	if b.denied || b.by.Value() != by {
 		b.entry.mu.Lock()
@@ -71,7 +73,7 @@ func (s *Service) Reauthorize() {
 	}
 }
 
-// reauthorize checks the subscriptions of c, and returns those that it has resumed.
+// reauthorize rechecks the subscriptions of c and returns the subscriptions that it resumed.
 func (s *Service) reauthorize(c *client) (resumed []Subscriber) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -98,19 +100,18 @@ func (b *subscription) subscriber() Subscriber {
 	}
 }
 
-// OnSubscribe registers fn to be called after each new subscription, which has to be sent
-// the data once. fn must not block. Call OnSubscribe before Run.
+// OnSubscribe registers fn to be called for each new or resumed subscription, which needs an
+// initial push. fn must not block. Call OnSubscribe before Run.
 func (s *Service) OnSubscribe(fn func(Subscriber)) { s.subscribers = append(s.subscribers, fn) }
 
-// Subscribe subscribes a client at ip:port to a service by UDP, or renews its
-// subscription. The service need not exist. It does nothing while pushes are switched
-// off, or for an agent that does not understand them.
+// Subscribe creates or renews a UDP subscription for the client at ip:port. The service need not
+// exist. It does nothing if pushes are disabled or the client's SDK does not support them.
 func (s *Service) Subscribe(sub Subscriber) {
 	sw := s.switches.Load()
 	if sub.Port == 0 || !sw.Push || !sw.understands(sub.Agent) || len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscription {
 		return
 	}
-	if _, err := netip.ParseAddr(sub.IP); err != nil { // a host name cannot be sent to
+	if _, err := netip.ParseAddr(sub.IP); err != nil { // pushes need an IP address, not a host name
 		return
 	}
 	var buf [64]byte
@@ -127,7 +128,8 @@ func (s *Service) Subscribe(sub Subscriber) {
 	}
 }
 
-// subscribe adds a new subscription. c.mu is held.
+// subscribe adds a subscription and reports whether it did. It returns false for an existing
+// subscription or at the limit. c.mu must be held.
 func (s *Service) subscribe(c *client, sub *Subscriber) bool {
 	for _, b := range c.subs {
 		if b.entry.key == sub.Key && b.clusters == sub.Clusters {
@@ -151,7 +153,7 @@ func (s *Service) subscribe(c *client, sub *Subscriber) bool {
 	return true
 }
 
-// unsubscribe removes b. c.mu is held.
+// unsubscribe removes b from its client and its service. c.mu must be held.
 func (s *Service) unsubscribe(c *client, b *subscription) {
 	c.subs = slices.DeleteFunc(c.subs, func(x *subscription) bool { return x == b })
 	e := b.entry
@@ -161,7 +163,7 @@ func (s *Service) unsubscribe(c *client, b *subscription) {
 	s.release(e)
 }
 
-// Subscribers returns the present subscribers of k.
+// Subscribers returns this node's subscribers to k.
 func (s *Service) Subscribers(k Key) []Subscriber {
 	e := s.entry(k)
 	if e == nil {

@@ -12,15 +12,15 @@ import (
 	"github.com/pharos-registry/pharos/service"
 )
 
-// setter changes one switch. It returns the name under which the value is stored, "" for
-// the entry's own.
+// setter parses value and stores it in sw. It returns the name of the database row: "" means the
+// switch's own name, and "-" means that nothing is stored.
 type setter func(sw *Switches, value string) (row string, err error)
 
 func bad(format string, args ...any) error { return service.Errorf(service.BadParam, format, args...) }
 
 func notNumber(s string) error { return bad("For input string: %q", s) }
 
-// setFlag is for a switch that only true turns on.
+// setFlag returns the setter for a boolean switch that only "true" turns on.
 func setFlag(f func(*Switches) *bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		*f(sw) = strings.EqualFold(v, "true")
@@ -28,7 +28,8 @@ func setFlag(f func(*Switches) *bool) setter {
 	}
 }
 
-// setWord is for a switch that also yes, on and the like turn on.
+// setTruthyFlag returns the setter for a boolean switch that also accepts "yes", "on" and similar
+// values.
 func setWord(f func(*Switches) *bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		*f(sw) = truthy(v)
@@ -36,7 +37,8 @@ func setWord(f func(*Switches) *bool) setter {
 	}
 }
 
-// setLong is for a number of at least least.
+// setLong returns the setter for an integer switch. If tooSmall is not empty, it is the error
+// message for a value below minValue.
 func setLong(f func(*Switches) *int64, least int64, tooSmall string) setter {
 	return func(sw *Switches, v string) (string, error) {
 		n, err := strconv.ParseInt(v, 10, 64)
@@ -51,10 +53,11 @@ func setLong(f func(*Switches) *int64, least int64, tooSmall string) setter {
 	}
 }
 
-// setHealth is for the limits of a type of health check.
+// setHealthParams returns the setter for the HealthParams of one check type. check enables range
+// validation.
 func setHealth(f func(*Switches) *HealthParams, check bool) setter {
 	return func(sw *Switches, v string) (string, error) {
-		p := f(defaultSwitches()) // members that are left out have their defaults
+		p := f(defaultSwitches()) // omitted fields keep their defaults
 		if err := json.Unmarshal([]byte(v), &p); err != nil || p == nil {
 			return "", bad("json param invalid.")
 		}
@@ -72,7 +75,7 @@ func setHealth(f func(*Switches) *HealthParams, check bool) setter {
 	}
 }
 
-// ignored is for a switch without effect.
+// ignoreSwitch is the setter for a switch that has no effect.
 func ignored(*Switches, string) (string, error) { return "", nil }
 
 // setters is the table of the switches that can be set.
@@ -154,7 +157,7 @@ func setCheckTimes(sw *Switches, v string) (string, error) {
 
 func setLimitedURLs(sw *Switches, v string) (string, error) {
 	if v == "" {
-		return "-", nil // unchanged: nothing to store
+		return "-", nil // no change, so store nothing
 	}
 	limited := map[string]int{}
 	for rule := range strings.SplitSeq(v, ",") {
@@ -171,7 +174,7 @@ func setLimitedURLs(sw *Switches, v string) (string, error) {
 			return "", notNumber(status)
 		case n <= 0:
 			return "", bad("illegal normal status code: %d", n)
-		case n < 100 || n > 999: // net/http accepts no other
+		case n < 100 || n > 999: // net/http accepts only this range
 			return "", bad("illegal normal status code: %d", n)
 		}
 		limited[url] = int(n)
@@ -188,11 +191,11 @@ func setStatus(sw *Switches, v string) (string, error) {
 	return "", nil
 }
 
-// maxSwitchValue limits the value of a switch.
+// maxSwitchValue limits the size of a switch value, in bytes.
 const maxSwitchValue = 64 << 10
 
-// SetSwitch sets a switch: only here and until the restart if debug is set, else on all
-// nodes and for good. An unknown entry changes nothing.
+// SetSwitch sets a switch durably on all nodes. If debug is set, the change applies only to this
+// node until it restarts. An unknown entry is ignored.
 func (s *Service) SetSwitch(ctx context.Context, entry, value string, debug bool) error {
 	set, ok := setters[entry]
 	if !ok {
@@ -217,7 +220,7 @@ func (s *Service) SetSwitch(ctx context.Context, entry, value string, debug bool
 	return err
 }
 
-// turn changes one of the switches in force.
+// updateSwitch replaces the active switches with a copy in which one switch is changed.
 func (s *Service) turn(set setter, value string) {
 	s.switchMu.Lock()
 	defer s.switchMu.Unlock()
@@ -230,7 +233,7 @@ func (s *Service) turn(set setter, value string) {
 	s.setSwitches(&sw)
 }
 
-// applySwitch applies a switch whose row was written.
+// applySwitch applies a committed switch row to memory.
 func (s *Service) applySwitch(op persistence.SetSwitch) {
 	entry, _, _ := strings.Cut(op.Entry, ":")
 	if set, ok := setters[entry]; ok {
@@ -238,10 +241,11 @@ func (s *Service) applySwitch(op persistence.SetSwitch) {
 	}
 }
 
-// The states of a server that an operator can force.
+// statuses lists the server states that an operator can force.
 var statuses = []string{"UP", "DOWN", "STARTING", "PAUSED", "WRITE_ONLY", "READ_ONLY"} //nolint:gochecknoglobals // a table
 
-// Status returns the state of the server: the one that an operator has forced, else UP.
+// Status returns the server state that an operator has forced. Otherwise it returns DOWN during the
+// initial load, and UP after it.
 func (s *Service) Status() string {
 	if o := s.switches.Load().OverriddenStatus; o != nil {
 		for _, st := range statuses {
@@ -256,12 +260,12 @@ func (s *Service) Status() string {
 	return "UP"
 }
 
-// Ready reports whether this node has the records of the others. Before that, its lists
-// may lack instances and must not be sent to clients.
+// Ready reports whether the initial load has finished. Until then, lists may be incomplete and must
+// not be sent to clients.
 func (s *Service) Ready() bool { return s.replicas == nil || s.replicas.Ready() }
 
-// Gate returns why the state of the server refuses a v1 request, "" if it does not. write
-// is set for any method but GET.
+// Gate returns the error message if the server state rejects a v1 request, and "" otherwise. write
+// is true for any method except GET.
 func (s *Service) Gate(write bool) string {
 	st := s.Status()
 	if st == "UP" || st == "WRITE_ONLY" && write || st == "READ_ONLY" && !write {
@@ -270,8 +274,8 @@ func (s *Service) Gate(write bool) string {
 	return "server is " + st + "now, please try again later!"
 }
 
-// Limited returns the status that an operator has set for a v1 request, 0 if there is
-// none. uri is the path and, after a ?, the query.
+// Limited returns the HTTP status that an operator has configured for a v1 request, or 0. uri
+// includes the query string.
 func (s *Switches) Limited(uri string) int {
 	for prefix, status := range s.LimitedURLs {
 		if strings.HasPrefix(uri, prefix) {

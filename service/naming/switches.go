@@ -2,8 +2,8 @@ package naming
 
 import "time"
 
-// Switches are the settings that an operator can change while the server runs. They are
-// never changed once set. The members and their order are those of the API.
+// Switches holds the settings that an operator can change at run time. A published value is
+// immutable. The fields and their order match the Nacos API.
 type Switches struct {
 	Name                  string         `json:"name"`
 	Masters               []string       `json:"masters"`
@@ -41,15 +41,14 @@ type Switches struct {
 	Checksum              *string        `json:"checksum"`
 }
 
-// HealthParams limits how often a type of health check runs, in milliseconds, and has the
-// weight of the last round-trip time in the average.
+// HealthParams bounds the interval of one health check type, in milliseconds. Factor is the weight
+// of the previous average when a new round-trip time is added.
 type HealthParams struct {
 	Max    int     `json:"max"`
 	Min    int     `json:"min"`
 	Factor float32 `json:"factor"`
 }
 
-// defaultSwitches returns the switches of a new server.
 func defaultSwitches() *Switches {
 	return &Switches{
 		Name:        "00-00---000-NACOS_SWITCH_DOMAIN-000---00-00",
@@ -65,10 +64,10 @@ func defaultSwitches() *Switches {
 	}
 }
 
-// cacheTime returns how long a client may keep a list.
+// cacheTTL returns how long a client may cache an instance list.
 func (s *Switches) cacheTime() time.Duration {
 	return time.Duration(s.PushCacheMillis) * time.Millisecond
 }
 
-// Switches returns the present switches. Callers must not change them.
+// Switches returns the current switches. Callers must not modify them.
 func (s *Service) Switches() *Switches { return s.switches.Load() }

@@ -5,20 +5,21 @@ import (
 	"sync"
 )
 
-// table is a set of things that carry their own keys, and are found by the hash of those. An
-// item takes 15 to 21 bytes while it grows, where a map from Key takes 65 to 130. Unlike a map
-// it gives its memory back. The zero value is empty.
+// table is an open-addressing hash set of items that contain their own keys. It uses 15 to 21 bytes
+// per item while growing, whereas a map keyed by Key uses 65 to 130. Unlike a map, it shrinks. The
+// zero value is an empty table.
 type table[T any] struct {
-	hashes []uint32 // 0 is a free slot; an item is in the first one from its home on
+	hashes []uint32 // 0 marks a free slot; collisions use linear probing
 	items  []*T
 	n      int
-	salt   uint32 // new with each size: what a walk has left must not crowd into a part of a smaller table
+	salt   uint32 // changes on resize, so that items left after an in-order removal do not cluster
 }
 
-// short returns what a table keeps of a hash. The low bits choose a shard.
+// shortHash returns the nonzero 32-bit hash that a table stores. It uses the high bits, because the
+// low bits select the shard.
 func short(hash uint64) uint32 { return uint32(hash>>32) | 1 }
 
-// home returns the slot at which the search for a hash begins.
+// homeSlot returns the slot where probing for h starts.
 func (t *table[T]) home(h uint32) int {
 	return int(uint64(h*t.salt) * uint64(len(t.hashes)) >> 32)
 }
@@ -30,7 +31,7 @@ func (t *table[T]) next(i int) int {
 	return i
 }
 
-// slot returns where the item with a hash is for which is holds, -1 if there is none.
+// findSlot returns the slot of the item that has the hash and satisfies is, or -1.
 func (t *table[T]) slot(hash uint64, is func(*T) bool) int {
 	if t.n == 0 {
 		return -1
@@ -44,7 +45,7 @@ func (t *table[T]) slot(hash uint64, is func(*T) bool) int {
 	return -1
 }
 
-// find returns the item with a hash for which is holds, nil if there is none.
+// find returns the item that has the hash and satisfies is, or nil.
 func (t *table[T]) find(hash uint64, is func(*T) bool) *T {
 	if i := t.slot(hash, is); i >= 0 {
 		return t.items[i]
@@ -52,7 +53,7 @@ func (t *table[T]) find(hash uint64, is func(*T) bool) *T {
 	return nil
 }
 
-// add adds an item whose key is not in the table.
+// add inserts item, whose key must not be in the table.
 func (t *table[T]) add(hash uint64, item *T) {
 	if t.n++; t.n*5 > len(t.hashes)*4 {
 		t.resize()
@@ -68,13 +69,13 @@ func (t *table[T]) put(h uint32, item *T) {
 	t.hashes[i], t.items[i] = h, item
 }
 
-// remove removes an item, if it is there.
+// remove deletes item if it is present.
 func (t *table[T]) remove(hash uint64, item *T) {
 	free := t.slot(hash, func(x *T) bool { return x == item })
 	if free < 0 {
 		return
 	}
-	// The gap must not end the search for a later item: those that have passed it move up.
+	// Shift later items back into the gap, so that it does not cut their probe sequences short.
 	for i := t.next(free); t.hashes[i] != 0; i = t.next(i) {
 		if t.steps(t.home(t.hashes[i]), i) >= t.steps(free, i) {
 			t.hashes[free], t.items[free], free = t.hashes[i], t.items[i], i
@@ -86,7 +87,7 @@ func (t *table[T]) remove(hash uint64, item *T) {
 	}
 }
 
-// steps returns how far a search goes from one slot to another.
+// probeDistance returns the number of steps between two slots, wrapping around.
 func (t *table[T]) steps(from, to int) int {
 	if to < from {
 		to += len(t.hashes)
@@ -94,13 +95,13 @@ func (t *table[T]) steps(from, to int) int {
 	return to - from
 }
 
-// leastSlots keeps a small table from changing its size with each item.
+// minSlots keeps a small table from resizing on every change.
 const leastSlots = 8
 
 func (t *table[T]) resize() {
 	hashes, items, size := t.hashes, t.items, t.n*7/4+leastSlots
 	t.hashes, t.items = make([]uint32, size), make([]*T, size)
-	t.salt = rand.Uint32() | 1 //nolint:gosec // the hashes have a secret seed
+	t.salt = rand.Uint32() | 1 //nolint:gosec // the hashes already have a secret seed
 	for i, h := range hashes {
 		if h != 0 {
 			t.put(h, items[i])
@@ -114,13 +115,13 @@ type shard[T any] struct {
 	sync.RWMutex // guards the table
 	table[T]
 
-	_ [40]byte // keeps neighbours on different cache lines
+	_ [40]byte // padding against false sharing
 }
 
-// sharded is a table for many goroutines.
+// sharded is a table that is safe for concurrent use.
 type sharded[T any] [shards]shard[T]
 
-// find returns the item with a hash for which is holds, nil if there is none.
+// find returns the item that has the hash and satisfies is, or nil.
 func (all *sharded[T]) find(hash uint64, is func(*T) bool) *T {
 	s := &all[hash%shards]
 	s.RLock()
@@ -129,7 +130,7 @@ func (all *sharded[T]) find(hash uint64, is func(*T) bool) *T {
 	return item
 }
 
-// ensure is find, but adds what create returns if there is no such item.
+// ensure is like find, but inserts the result of create if the item is missing.
 func (all *sharded[T]) ensure(hash uint64, is func(*T) bool, create func() *T) *T {
 	if item := all.find(hash, is); item != nil {
 		return item
@@ -152,7 +153,7 @@ func (all *sharded[T]) remove(hash uint64, item *T) {
 	s.remove(hash, item)
 }
 
-// each calls fn with every item, with no lock held.
+// each calls fn with every item. No lock is held during the call.
 func (all *sharded[T]) each(fn func(*T)) {
 	var items []*T
 	for i := range all {

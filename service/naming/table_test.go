@@ -26,7 +26,7 @@ func TestTableAgreesWithAMap(t *testing.T) {
 				got.add(hash(k), &k)
 			case !grows || rnd.IntN(20) == 0:
 				delete(want, k)
-				got.remove(hash(k), new(k)) // another item with its key
+				got.remove(hash(k), new(k)) // a different item with the same key
 				got.remove(hash(k), item)
 			}
 			if len(got.items) > 5*got.n+2*leastSlots {

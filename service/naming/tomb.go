@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// grace is for how long after an explicit deregistration a beat that carries the whole
-// instance does not register it again. Such a beat was most likely sent before the
-// deregistration: SDKs stop their beats before they deregister, so it arrives within one
-// request time-out. An instance that is started again registers first, which removes the
-// tombstone at once; a client that only ever beats gets the answer that it is unknown,
-// and a beat after the grace registers it.
+// tombstoneTTL is how long after a deregistration a full heartbeat cannot register the instance
+// again. SDKs stop their heartbeats before they deregister, so such a heartbeat was probably
+// already in flight and arrives within one request timeout.
+//
+// A restarted instance registers explicitly, which clears the tombstone. A client that only sends
+// heartbeats is registered by its first heartbeat after the TTL.
 const grace = 3 * time.Second
 
 type tombKey struct {
@@ -18,7 +18,8 @@ type tombKey struct {
 	key    Key
 }
 
-// tombs has the instances that were deregistered explicitly a moment ago.
+// tombstoneSet holds recently deregistered instances with their expiry times, in Unix ms. It is
+// local to this node and separate from Distro's tombstones.
 type tombs struct {
 	mu sync.Mutex // guards m
 	m  map[tombKey]int64
@@ -33,7 +34,7 @@ func (t *tombs) add(k tombKey, until int64) {
 	t.m[k] = until
 }
 
-// holds reports whether k was deregistered a moment ago.
+// contains reports whether the client's instance of k has an unexpired tombstone.
 func (t *tombs) holds(client string, k Key, now int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -41,7 +42,7 @@ func (t *tombs) holds(client string, k Key, now int64) bool {
 	return ok && now < until
 }
 
-// lift removes the tombstone of k.
+// remove deletes the tombstone of the client's instance of k.
 func (t *tombs) lift(client string, k Key) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -50,7 +51,6 @@ func (t *tombs) lift(client string, k Key) {
 	}
 }
 
-// remove removes the tombstone of k if its time is over.
 func (t *tombs) remove(k tombKey, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -58,6 +58,6 @@ func (t *tombs) remove(k tombKey, now time.Time) {
 		delete(t.m, k)
 	}
 	if len(t.m) == 0 {
-		t.m = nil // a map keeps the room that it once needed
+		t.m = nil // Go maps never shrink
 	}
 }

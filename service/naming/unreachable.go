@@ -13,16 +13,16 @@ import (
 // instances of that node's connections, and does not count missed heartbeats, which may be going
 // to that node. An instance that registers again elsewhere replaces its old entry immediately.
 
-// catchUpTime is how long the nodes need to exchange their changes after a partition has healed.
+// catchUpWindow is how long the nodes need to exchange their changes after a partition has healed.
 const catchUpTime = 15 * time.Second
 
-// maxIncomplete limits how long one unreachable member makes Incomplete true. A member can stay
-// down for days, and alarms must work meanwhile.
+// maxIncompleteWindow limits how long one unreachable member makes Incomplete true. A member can
+// stay down for days, and alarms must work meanwhile.
 const maxIncomplete = 3 * time.Minute
 
 // Incomplete reports whether this node may be missing instances, because it is starting, was just
-// paused, or may be partitioned from another node. Nothing that is hard to undo should be decided
-// from the instance lists then.
+// paused, or may be partitioned from another node. While it is true, callers should not base
+// irreversible decisions on the instance lists.
 func (s *Service) Incomplete() bool {
 	if !s.Ready() || s.former.unknown.Load() || s.o.Paused() {
 		return true
@@ -30,7 +30,8 @@ func (s *Service) Incomplete() bool {
 	return s.replicas != nil && time.Now().UnixMilli()-s.replicas.incomplete.Load() < catchUpTime.Milliseconds()
 }
 
-// notePartition records the time if a member may be running but cannot be reached.
+// recordPartition updates the partition timestamps if a member is unreachable but may still be
+// running.
 func (s *Service) notePartition(now time.Time) {
 	members, unheard := s.replicas.Members.View().Members, 0
 	for _, m := range members {
@@ -49,22 +50,22 @@ func (s *Service) notePartition(now time.Time) {
 	}
 }
 
-// resyncTime is how long a node that was isolated needs to receive the other nodes' changes.
+// resyncWindow is how long a node that was isolated needs to receive its peers' changes.
 const resyncTime = 10 * time.Second
 
-// outOfTouch reports whether this node would not know that a client has registered at another
-// node, because it was paused or could not reach any member.
+// mayBeStale reports whether this node may have missed registrations on other nodes, because it was
+// recently paused or isolated.
 func (s *Service) outOfTouch() bool {
 	return s.o.Paused() || s.replicas != nil && time.Now().UnixMilli()-s.replicas.isolated.Load() < resyncTime.Milliseconds()
 }
 
-// successorTime is how long the other nodes need to notice that an isolated node is back, and to
-// send it the registrations that it has missed.
+// successorWindow is how long peers need to notice that an isolated node is back, and to send it
+// the registrations that it missed.
 const successorTime = 5 * time.Second
 
-// awaitsSuccessor reports whether the removal of g by another node has to wait. While this node
-// was away, the client of g may have registered elsewhere, and that removal can arrive before the
-// new registration. The next comparison repeats the removal. g.client.mu must be held.
+// awaitsSuccessor reports whether a peer's removal of g must be deferred. While this node was
+// isolated, the client may have registered elsewhere, and the removal can arrive before the new
+// registration. Anti-entropy repeats the removal later. g.client.mu must be held.
 func (r *Registry) awaitsSuccessor(g *registration) bool {
 	p := r.replicas
 	if p == nil || !g.client.connected {
@@ -84,8 +85,9 @@ func unreachable(m *cluster.Member) bool {
 	return m.State == cluster.Suspicious || m.State == cluster.Down
 }
 
-// watchMembers maintains the list of unreachable members until ctx ends. When a member joins that
-// list, its clients may already have registered elsewhere.
+// watchMembers maintains the list of unreachable members until ctx is canceled. When a member
+// becomes unreachable, it removes that member's instances that were already registered again
+// elsewhere.
 func (s *Service) watchMembers(ctx context.Context) {
 	var before []string
 	for {
@@ -120,17 +122,19 @@ func (r *Registry) unreachableMembers() []string {
 	return nil
 }
 
-// replaced reports whether the instance at i belongs to a connection, and another client has
-// registered the same instance later. e.mu must be held.
+// isReplaced reports whether e.regs[i] belongs to a connection and another client has registered
+// the same instance later. e.mu must be held.
 func (e *entry) replaced(i int) bool {
 	g := e.regs[i]
 	return g.client.connected && e.beside(i, func(o *registration) bool { return g.rivals(o) && o.rank > g.rank && !o.client.former.Load() })
 }
 
-// activeWithin is longer than the time between two health checks of an SDK.
+// activeWindow is how long a connection counts as active after its last request. It exceeds the
+// health check interval of the SDKs.
 const activeWithin = 10 * time.Second
 
-// active reports whether c has an open connection to this node that is in use. c.mu must be held.
+// isActive reports whether c has an open connection to this node that was used recently. c.mu must
+// be held.
 func (c *client) active(now int64) bool {
 	return c.open && now-c.used.Load() < activeWithin.Milliseconds()
 }

@@ -1,21 +1,21 @@
 package naming
 
-// Use is one use of a service, by its subscriber: another service if the subscriber
-// publishes that, else an application, else an address.
+// Use is a dependency of a subscriber on the service To. The subscriber is identified by a service
+// that it publishes, or else by its application name, or else by its IP.
 type Use struct {
 	To       Key    `json:"to"`
 	Service  Key    `json:"service,omitzero"`
-	Inferred bool   `json:"inferred,omitempty"` // of Service: the only service at the subscriber's address
+	Inferred bool   `json:"inferred,omitempty"` // Service was inferred as the only service at the subscriber's IP
 	App      string `json:"app,omitempty"`
 	IP       string `json:"ip,omitempty"`
 }
 
-// maxOwn is up to how many services a client may publish to count as each of them: a
-// client that publishes every interface as a service would connect each with each.
+// maxOwnServices is the most services that a client can publish and still be identified by them. A
+// client that publishes each interface as a service would link every service to every other.
 const maxOwn = 8
 
-// Uses counts the subscribers here of the services that are seen. byAddress counts by
-// address alone.
+// Uses counts this node's subscribers per dependency, for the services for which sees is true. If
+// byAddress is set, subscribers are identified only by IP.
 func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 	type pair struct {
 		c   *client
@@ -31,14 +31,14 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 		defer e.mu.Unlock()
 		seen := make(map[*client]bool, len(e.subs))
 		for _, b := range e.subs {
-			if !seen[b.client] { // it may have subscribed to several sets of clusters
+			if !seen[b.client] { // a client may subscribe with several cluster lists
 				seen[b.client] = true
 				subs = append(subs, pair{b.client, e.key, b.app})
 			}
 		}
 	})
 	out := make(map[Use]int, len(subs))
-	var alone map[string]Key // built when it is needed
+	var alone map[string]Key // built lazily
 	for _, p := range subs {
 		if byAddress {
 			out[Use{To: p.to, IP: p.c.ip}]++
@@ -57,7 +57,7 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 		switch k := alone[p.c.ip]; {
 		case k != Key{}:
 			out[Use{To: p.to, Service: k, Inferred: true}]++
-		case p.app != "" && p.app != "unknown" && p.app != "-": // values of clients that have no name
+		case p.app != "" && p.app != "unknown" && p.app != "-": // placeholders that unnamed clients send
 			out[Use{To: p.to, App: p.app}]++
 		default:
 			out[Use{To: p.to, IP: p.c.ip}]++
@@ -66,12 +66,13 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 	return out
 }
 
-// services returns the services that the client publishes, none if there are too many.
+// visibleServices returns the services that c publishes and for which sees is true, or nil if there
+// are more than maxOwnServices.
 func (c *client) services(sees func(Key) bool) (all []Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, g := range c.regs {
-		if g.slot > 0 || !sees(g.entry.key) { // of a batch
+		if g.slot > 0 || !sees(g.entry.key) { // count a batch once
 			continue
 		}
 		if all = append(all, g.entry.key); len(all) > maxOwn {
@@ -81,7 +82,8 @@ func (c *client) services(sees func(Key) bool) (all []Key) {
 	return all
 }
 
-// alone returns the services of the addresses at which only one is published.
+// soleServiceByIP maps each IP to the only service published there. It maps to the zero Key if
+// there are several services or the service is not visible.
 func (s *Service) alone(sees func(Key) bool) map[string]Key {
 	at := map[string]Key{}
 	s.eachEntry(func(e *entry) {

@@ -9,8 +9,8 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-// TestUses checks who uses a service: another service if that is known or can be
-// inferred, an application, or an address.
+// TestUses checks that a subscriber is identified by its service if possible, then by application,
+// then by IP.
 func TestUses(t *testing.T) {
 	bubble(t, naming.Options{}, func(w world) {
 		t, s := w.t, w.s
@@ -44,8 +44,8 @@ func TestUses(t *testing.T) {
 		}
 		connect("c6", "10.0.0.6", "all", many, "order")
 		register(t, s, reg("stock", "10.0.0.7", 80))
-		udp("10.0.0.7", "", "price", "A", "B") // three sets of clusters, one subscriber
-		udp("10.0.0.2", "job", "price")        // two services are there
+		udp("10.0.0.7", "", "price", "A", "B") // three cluster lists, one subscriber
+		udp("10.0.0.2", "job", "price")        // this IP has two services
 		all := func(naming.Key) bool { return true }
 		want := map[naming.Use]int{
 			{To: keyOf("stock"), Service: keyOf("order")}:                 2,
@@ -64,7 +64,7 @@ func TestUses(t *testing.T) {
 		if d := cmp.Diff(want, s.Uses(func(k naming.Key) bool { return k.Service == "price" }, true)); d != "" {
 			t.Errorf("by address: -want +got\n%s", d)
 		}
-		// A user who may not see a service does not get its name.
+		// The names of services that the user may not see are not revealed.
 		want = map[naming.Use]int{{To: keyOf("price"), App: "shop"}: 1, {To: keyOf("price"), IP: "10.0.0.7"}: 1, {To: keyOf("price"), App: "job"}: 1}
 		if d := cmp.Diff(want, s.Uses(func(k naming.Key) bool { return k.Service == "price" }, false)); d != "" {
 			t.Errorf("-want +got\n%s", d)

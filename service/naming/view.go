@@ -7,48 +7,48 @@ import (
 	"sync/atomic"
 )
 
-// View is a service at one moment: its instances with their overlays, sorted by address,
-// and its service-metadata record. It is never changed. It keeps what was rendered of it,
-// while that is asked for.
+// View is an immutable snapshot of a service: its settings and its instances, with overlays applied
+// and sorted by address. It caches rendered responses while they are in use.
 type View struct {
 	Key       Key
 	Grouped   string
 	Exists    bool
 	Ephemeral bool
-	listed    mark // what was rendered of it
+	listed    mark
 	Instances []*Instance
-	Meta      *Meta // nil if the service has no record
+	Meta      *Meta // nil if the service has no stored settings
 
-	healthy, disabled int // of Instances
+	healthy, disabled int // counts over Instances
 
-	served         *View    // what callers get, if a split decides that
-	servedClusters []string // in which served has an instance that serves
+	served         *View    // the View with the split applied; nil without a split
+	servedClusters []string // clusters in which served has a serving instance
 
-	base atomic.Pointer[Answer] // the answer to a request for all instances
+	base atomic.Pointer[Answer] // the cached response to an unfiltered request
 
-	digest atomic.Uint64 // 0 if it is not computed yet
+	digest atomic.Uint64 // 0 until computed
 
 	mu      sync.Mutex // guards the following fields
-	hosts   []byte     // all instances as JSON, with commas between them
-	ends    []int      // where each of them ends in hosts
-	prev    *View      // the previous View, whose rendered JSON is used again
+	hosts   []byte     // the JSON of all instances, comma-separated
+	ends    []int      // the end offset of each instance in hosts
+	prev    *View      // an earlier View whose JSON can be reused
 	answers map[question]*Answer
 }
 
-// question is what a list depends on, apart from the View.
+// listQuery holds the request parameters that affect a list response. It is the key of a View's
+// response cache.
 type question struct {
 	clusters    string
 	healthyOnly bool
 	push        bool
-	stream      bool  // for a connection: the service's bare name
-	unsaid      bool  // without the clusters
-	cache       int64 // cacheMillis
+	stream      bool // gRPC format: the service name has no group prefix
+	unsaid      bool
+	cache       int64
 }
 
-// maxAnswers limits the answers that one View keeps.
+// maxCachedResponses limits the size of a View's response cache.
 const maxAnswers = 16
 
-// View returns the present View of k. It is never nil.
+// View returns the current View of k. It never returns nil.
 func (r *Registry) View(k Key) *View {
 	if e := r.entry(k); e != nil {
 		return e.current()
@@ -56,7 +56,7 @@ func (r *Registry) View(k Key) *View {
 	return &View{Key: k, Grouped: k.Grouped()}
 }
 
-// current returns the View of e, building it if something has changed.
+// currentView returns the View of e, rebuilding it if it was invalidated.
 func (e *entry) current() *View {
 	e.used.set()
 	if v := e.view.Load(); v != nil {
@@ -76,7 +76,7 @@ func (e *entry) current() *View {
 	return v
 }
 
-// build returns a new View of e. e.mu is held.
+// buildView creates a View of e. e.mu must be held.
 func (e *entry) build(split *Split, overlay func(overlayKey) *Overlay, shown func(*registration) *Instance) *View {
 	v := &View{
 		Key: e.key, Grouped: e.grouped, Exists: e.exists, Ephemeral: e.ephemeral,
@@ -99,7 +99,7 @@ func (e *entry) build(split *Split, overlay func(overlayKey) *Overlay, shown fun
 	return v
 }
 
-// add appends an instance to v, which is being built.
+// add appends an instance while v is being built.
 func (v *View) add(in *Instance) {
 	v.Instances = append(v.Instances, in)
 	if in.Healthy {
@@ -110,8 +110,8 @@ func (v *View) add(in *Instance) {
 	}
 }
 
-// shows reports whether v, which is being built, has an instance that looks the same, as
-// those of a batch may.
+// containsEqual reports whether v already has an instance equal to in, which can happen within a
+// batch. It relies on instances being added in address order.
 func (v *View) shows(in *Instance) bool {
 	for _, o := range slices.Backward(v.Instances) {
 		switch {
@@ -124,8 +124,8 @@ func (v *View) shows(in *Instance) bool {
 	return false
 }
 
-// retire cuts the chain of Views behind v, and returns the newest one that has rendered
-// its hosts.
+// retire unlinks v from its predecessor and drops its response cache. It returns the newest View
+// whose hosts are rendered, for the next View to copy from.
 func (v *View) retire() *View {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -137,15 +137,15 @@ func (v *View) retire() *View {
 	return prev
 }
 
-// selection has the instances that a list is to show.
+// selection is the set of instances that a list response includes.
 type selection struct {
-	picked    []int // indexes into View.Instances, in order
-	protected bool  // too few are healthy, so all are shown as healthy
+	picked    []int // ascending indexes into View.Instances
+	protected bool  // the protection threshold applies, so all are reported as healthy
 }
 
-// pick applies the rules: clusters, enabled and healthy, and, if the service has a
-// record, its selector and protection threshold. consumer is the address of the caller,
-// for a selector by labels.
+// selectInstances filters by cluster, enabled state and health. If the service has settings, it
+// then applies the selector and the protection threshold. consumer is the caller's IP, for label
+// selectors.
 func (v *View) pick(q question, consumer string, labels Labels) selection {
 	s := selection{picked: make([]int, 0, len(v.Instances))}
 	healthy := 0
@@ -175,7 +175,8 @@ func (v *View) pick(q question, consumer string, labels Labels) selection {
 	return s
 }
 
-// inClusters reports whether cluster is one of a list in CSV; blank is all.
+// inClusters reports whether cluster is in a comma-separated list. A blank list matches all
+// clusters.
 func inClusters(csv, cluster string) bool {
 	if strings.TrimSpace(csv) == "" {
 		return true
@@ -188,8 +189,8 @@ func inClusters(csv, cluster string) bool {
 	return false
 }
 
-// Select returns the instances that a consumer is shown, and whether all are shown as
-// healthy because too few are.
+// Select returns the instances that a consumer receives. protected is true if the protection
+// threshold applies, in which case all of them are reported as healthy.
 func (v *View) Select(clusters string, healthyOnly bool, consumer string, labels Labels) (hosts []*Instance, protected bool) {
 	v = v.servedIn(clusters)
 	s := v.pick(question{clusters: clusters, healthyOnly: healthyOnly}, consumer, labels)

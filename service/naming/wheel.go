@@ -5,27 +5,28 @@ import (
 	"time"
 )
 
-// wheel schedules checks by the second. A beat does not touch it: a check that finds a
-// later beat schedules the next one. So a sweep costs about one check per time limit and
-// instance.
+// timerWheel schedules checks with one-second resolution. Heartbeats do not update it; a check that
+// finds a newer heartbeat reschedules itself. Each instance therefore costs about one check per
+// timeout period.
 type wheel struct {
-	mu      sync.Mutex // guards the following fields; the last lock to take
+	mu      sync.Mutex // guards the following fields; a leaf lock
 	buckets map[int64]*bucket
-	swept   int64 // the last second that was swept
+	swept   int64 // the last Unix second that was swept
 }
 
 type bucket struct {
 	regs    []*registration
 	clients []*client
 	tombs   []tombKey
-	keys    []Key // services with something to clean up
+	keys    []Key // services whose overlays or settings may have expired
 }
 
-// horizon is how many seconds ahead a check can be: what is due later is checked in
-// between, so that the wheel does not hold what is gone by then.
+// maxWheelSeconds limits how far ahead a check is scheduled. A later deadline gets intermediate
+// checks, so that the wheel does not retain removed objects for long.
 const horizon = 300
 
-// at returns the bucket of a second that is still to come; w.mu is held.
+// bucketAt returns the bucket for a Unix second, clamped to the wheel's range, and the clamped
+// second. w.mu must be held.
 func (w *wheel) at(second int64) (*bucket, uint32) {
 	second = min(max(second, w.swept+1), w.swept+horizon)
 	b := w.buckets[second]
@@ -33,14 +34,14 @@ func (w *wheel) at(second int64) (*bucket, uint32) {
 		b = &bucket{}
 		w.buckets[second] = b
 	}
-	return b, uint32(second) //nolint:gosec // until the year 2106
+	return b, uint32(second) //nolint:gosec // fits until the year 2106
 }
 
-// schedule has g checked when it may have been silent for too long. entry.mu is held. If
-// an earlier second is set, nothing changes: that check schedules the next one.
+// schedule schedules a check of g for when its heartbeat becomes overdue. It does nothing if an
+// earlier check is pending, because that check schedules the next. entry.mu must be held.
 func (w *wheel) schedule(g *registration) { w.scheduleFrom(g, g.heard()) }
 
-// scheduleFrom is schedule for a silence that began at a given time, in unix ms.
+// scheduleFrom is like schedule, but measures the timeout from last, in Unix ms.
 func (w *wheel) scheduleFrom(g *registration, last int64) {
 	if !g.client.ephemeral || g.client.connected {
 		return
@@ -49,8 +50,8 @@ func (w *wheel) scheduleFrom(g *registration, last int64) {
 	if !g.now.Load().Healthy {
 		limit = g.deletion()
 	}
-	// A limit is exceeded one millisecond after it is reached, and a second is swept when
-	// it is over.
+	// No rounding up is needed: a timeout is exceeded 1 ms after it is reached, and a second is
+	// swept only after it has ended.
 	due := (last + limit) / 1000
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -62,7 +63,7 @@ func (w *wheel) scheduleFrom(g *registration, last int64) {
 	b.regs = append(b.regs, g)
 }
 
-// scheduleClient has c checked at a time, in unix ms, or earlier.
+// scheduleClient schedules an idle check of c no later than when, in Unix ms.
 func (w *wheel) scheduleClient(c *client, when int64) {
 	if !c.ephemeral || c.connected {
 		return
@@ -78,25 +79,25 @@ func (w *wheel) scheduleClient(c *client, when int64) {
 	b.clients = append(b.clients, c)
 }
 
-// claim reports whether a check is due in this second, and marks it as done.
+// claim reports whether *due is the given second, and clears it if so.
 func (w *wheel) claim(due *uint32, second int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if int64(*due) != second { // an earlier second has been set meanwhile, and has passed
+	if int64(*due) != second { // the check was rescheduled
 		return false
 	}
 	*due = 0
 	return true
 }
 
-// scheduled reports whether a check of c is scheduled.
+// isScheduled reports whether c has a pending check.
 func (w *wheel) scheduled(c *client) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return c.due != 0
 }
 
-// later has g checked at a time, whatever its beats are.
+// scheduleAt schedules a check of g at a fixed time, regardless of its heartbeats.
 func (w *wheel) later(g *registration, when time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -105,7 +106,7 @@ func (w *wheel) later(g *registration, when time.Time) {
 	b.regs = append(b.regs, g)
 }
 
-// bury schedules the removal of a tombstone, at a time in unix ms.
+// scheduleTombstone schedules the removal of a tombstone at when, in Unix ms.
 func (w *wheel) bury(k tombKey, when int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -113,7 +114,8 @@ func (w *wheel) bury(k tombKey, when int64) {
 	b.tombs = append(b.tombs, k)
 }
 
-// cleanAt schedules a check of a service's record and overlays, at a time in unix ms.
+// scheduleCleanup schedules an expiry check of a service's settings and overlays at when, in Unix
+// ms.
 func (w *wheel) cleanAt(k Key, when int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -121,7 +123,7 @@ func (w *wheel) cleanAt(k Key, when int64) {
 	b.keys = append(b.keys, k)
 }
 
-// take returns the oldest bucket whose second is over, nil when there is none.
+// takeDue removes and returns the oldest bucket whose second has ended, or nil.
 func (w *wheel) take(now time.Time) (b *bucket, second int64) {
 	last := now.Unix() - 1
 	w.mu.Lock()
