@@ -7,7 +7,7 @@ import (
 
 // supportsUDPPush reports whether a client with this user agent accepts UDP pushes. The SDK must be
 // known, and its version at least the minimum in the switches.
-func (s *Switches) understands(agent string) bool {
+func (s *Switches) supportsUDPPush(agent string) bool {
 	kinds := [...]struct{ prefix, least string }{
 		{"Nacos-Java-Client", s.PushJava},
 		{"Nacos-Go-Client", s.PushGo},
@@ -19,7 +19,7 @@ func (s *Switches) understands(agent string) bool {
 	for _, k := range kinds {
 		if strings.HasPrefix(agent, k.prefix) {
 			_, version, ok := strings.Cut(agent, ":v")
-			return ok && !older(version, k.least)
+			return ok && !isOlderVersion(version, k.least)
 		}
 	}
 	return false
@@ -27,12 +27,12 @@ func (s *Switches) understands(agent string) bool {
 
 // isOlderVersion reports whether version a precedes b. It compares the first three numbers and
 // ignores any suffix.
-func older(a, b string) bool {
+func isOlderVersion(a, b string) bool {
 	for range 3 {
 		var x, y string
 		x, a, _ = strings.Cut(a, ".")
 		y, b, _ = strings.Cut(b, ".")
-		if m, n := leading(x), leading(y); m != n {
+		if m, n := leadingNumber(x), leadingNumber(y); m != n {
 			return m < n
 		}
 	}
@@ -40,7 +40,7 @@ func older(a, b string) bool {
 }
 
 // leadingNumber parses the digits at the start of s. It returns 0 if there are none.
-func leading(s string) int {
+func leadingNumber(s string) int {
 	end := 0
 	for end < len(s) && end < 9 && s[end] >= '0' && s[end] <= '9' {
 		end++

@@ -9,10 +9,10 @@ import (
 // opening brace and the lastRefTime field, which AppendHead supplies. In a push payload, Body is
 // complete.
 type Answer struct {
-	Body   []byte
-	Hosts  []byte   // the JSON array of instances; a subslice of Body
-	Length []string // the Content-Length header for the head plus Body
-	cache  int64
+	Body        []byte
+	Hosts       []byte   // the JSON array of instances; a subslice of Body
+	Length      []string // the Content-Length header for the head plus Body
+	cacheMillis int64
 }
 
 // headLen is the number of bytes that AppendHead adds. A Unix time in milliseconds has 13 digits
@@ -32,52 +32,52 @@ func AppendHead(b []byte, now time.Time) []byte {
 
 // response returns the rendered instance list for q. It caches the result unless the list depends
 // on the consumer's labels.
-func (v *View) answer(q question, consumer string, labels Labels) *Answer {
+func (v *View) response(q listQuery, consumer string, labels Labels) *Answer {
 	v = v.servedIn(q.clusters)
-	v.listed.set()
+	v.renderUsage.markUsed()
 	plain := q.clusters == "" && !q.healthyOnly && !q.push && !q.stream
 	if plain {
-		if a := v.base.Load(); a != nil && a.cache == q.cache {
+		if a := v.defaultResponse.Load(); a != nil && a.cacheMillis == q.cacheMillis {
 			return a
 		}
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if a := v.answers[q]; a != nil {
+	if a := v.responses[q]; a != nil {
 		return a
 	}
-	if a := v.base.Load(); plain && a != nil && a.cache == q.cache { // another goroutine rendered it first
+	if a := v.defaultResponse.Load(); plain && a != nil && a.cacheMillis == q.cacheMillis { // another goroutine rendered it first
 		return a
 	}
-	s := v.pick(q, consumer, labels)
+	s := v.selectInstances(q, consumer, labels)
 	a := v.render(q, s)
 	switch {
-	case v.Meta != nil && v.Meta.Selector.byConsumer():
+	case v.Meta != nil && v.Meta.Selector.dependsOnConsumer():
 	case plain:
-		v.base.Store(a)
-	case len(v.answers) < maxAnswers:
-		if v.answers == nil {
-			v.answers = map[question]*Answer{}
+		v.defaultResponse.Store(a)
+	case len(v.responses) < maxCachedResponses:
+		if v.responses == nil {
+			v.responses = map[listQuery]*Answer{}
 		}
-		v.answers[q] = a
+		v.responses[q] = a
 	}
 	return a
 }
 
 // render encodes the selected instances as a response. v.mu must be held.
-func (v *View) render(q question, s selection) *Answer {
+func (v *View) render(q listQuery, s selection) *Answer {
 	full := !s.protected && len(s.picked) == len(v.Instances)
-	first := full && v.ends == nil // hosts are rendered lazily
+	first := full && v.hostEnds == nil // hosts are rendered lazily
 	size := 256 + len(v.Grouped) + len(q.clusters)
 	switch {
 	case first:
-		size += v.hostsSize()
+		size += v.estimateHostsSize()
 	case !s.protected:
-		if v.ends == nil {
-			v.hosts = v.appendHosts(make([]byte, 0, v.hostsSize()))
+		if v.hostEnds == nil {
+			v.hosts = v.appendHosts(make([]byte, 0, v.estimateHostsSize()))
 		}
 		for _, i := range s.picked {
-			size += len(v.host(i)) + 1
+			size += len(v.hostJSON(i)) + 1
 		}
 	}
 	b := make([]byte, 0, size)
@@ -88,7 +88,7 @@ func (v *View) render(q question, s selection) *Answer {
 	}
 	b = v.appendNames(b, q)
 	b = append(b, `,"cacheMillis":`...)
-	b = strconv.AppendInt(b, q.cache, 10)
+	b = strconv.AppendInt(b, q.cacheMillis, 10)
 	b = append(b, `,"hosts":[`...)
 	start := len(b)
 	if first {
@@ -103,11 +103,11 @@ func (v *View) render(q question, s selection) *Answer {
 	if full {
 		v.hosts = b[start:end:end] // shares memory with the response
 	}
-	return &Answer{Body: b, Hosts: b[start-1 : end+1], cache: q.cache, Length: []string{strconv.Itoa(headLen + len(b))}}
+	return &Answer{Body: b, Hosts: b[start-1 : end+1], cacheMillis: q.cacheMillis, Length: []string{strconv.Itoa(headLen + len(b))}}
 }
 
 // appendNames appends the name, groupName and clusters fields of a response.
-func (v *View) appendNames(b []byte, q question) []byte {
+func (v *View) appendNames(b []byte, q listQuery) []byte {
 	name := v.Grouped
 	if q.stream {
 		name = v.Key.Service
@@ -118,7 +118,7 @@ func (v *View) appendNames(b []byte, q question) []byte {
 		b = append(b, `,"groupName":`...)
 		b = appendString(b, v.Key.Group)
 	}
-	if q.unsaid {
+	if q.omitClusters {
 		return b
 	}
 	b = append(b, `,"clusters":`...)
@@ -126,11 +126,11 @@ func (v *View) appendNames(b []byte, q question) []byte {
 }
 
 // hostJSON returns the cached JSON of instance i. v.mu must be held.
-func (v *View) host(i int) []byte {
+func (v *View) hostJSON(i int) []byte {
 	if i == 0 {
-		return v.hosts[:v.ends[0]]
+		return v.hosts[:v.hostEnds[0]]
 	}
-	return v.hosts[v.ends[i-1]+1 : v.ends[i]]
+	return v.hosts[v.hostEnds[i-1]+1 : v.hostEnds[i]]
 }
 
 // appendPicked appends the JSON of the selected instances. v.mu must be held.
@@ -142,14 +142,14 @@ func (v *View) appendPicked(b []byte, s selection) []byte {
 		if s.protected {
 			b = v.Instances[i].appendJSON(b, v.Grouped, true)
 		} else {
-			b = append(b, v.host(i)...)
+			b = append(b, v.hostJSON(i)...)
 		}
 	}
 	return b
 }
 
 // estimateHostsSize estimates the size in bytes of the JSON of all instances. v.mu must be held.
-func (v *View) hostsSize() int {
+func (v *View) estimateHostsSize() int {
 	const one = 512
 	if v.prev != nil && len(v.prev.Instances) > 0 {
 		v.prev.mu.Lock()
@@ -170,26 +170,26 @@ func (v *View) appendHosts(b []byte) []byte {
 		defer prev.mu.Unlock()
 		old = prev.Instances
 	}
-	v.ends = make([]int, len(v.Instances))
+	v.hostEnds = make([]int, len(v.Instances))
 	start, at := len(b), 0
 	for i, in := range v.Instances {
 		// Both lists are sorted by address. Skip the instances that were removed.
-		for at < len(old) && old[at] != in && before(old[at], in) {
+		for at < len(old) && old[at] != in && isAddressAtOrBefore(old[at], in) {
 			at++
 		}
 		if i > 0 {
 			b = append(b, ',')
 		}
 		if at < len(old) && old[at] == in {
-			b = append(b, prev.host(at)...)
+			b = append(b, prev.hostJSON(at)...)
 		} else {
 			b = in.appendJSON(b, v.Grouped, in.Healthy)
 		}
-		v.ends[i] = len(b) - start
+		v.hostEnds[i] = len(b) - start
 	}
 	return b
 }
 
-func before(a, b *Instance) bool {
+func isAddressAtOrBefore(a, b *Instance) bool {
 	return a.IP < b.IP || a.IP == b.IP && a.Port <= b.Port
 }

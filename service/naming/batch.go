@@ -6,7 +6,7 @@ package naming
 
 // assignSlots orders ins by slot. An instance that is also in before stays in its slot if that slot
 // still exists. The other instances fill the remaining slots in order.
-func arrange(before []*Instance, ins []Instance) []Instance {
+func assignSlots(before []*Instance, ins []Instance) []Instance {
 	if len(before) == 0 || len(ins) <= 1 {
 		return ins
 	}

@@ -8,7 +8,7 @@ import (
 
 // Whichever slots another node has updated so far, it lists every instance that is in both the old
 // and the new batch, as long as it applies removals last.
-func TestArrangeKeepsInstancesListed(t *testing.T) {
+func TestAssignSlotsKeepsInstancesListed(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	batch := func() (all []Instance) {
 		for _, port := range random.Perm(8)[:1+random.IntN(8)] {
@@ -22,7 +22,7 @@ func TestArrangeKeepsInstancesListed(t *testing.T) {
 		for i := range old {
 			before = append(before, &old[i])
 		}
-		got := arrange(before, next)
+		got := assignSlots(before, next)
 		if len(got) != len(next) || slices.ContainsFunc(next, func(in Instance) bool { return !slices.Contains(got, in) }) {
 			t.Fatalf("arrange(%v, %v) = %v, which has other instances", old, next, got)
 		}

@@ -57,10 +57,10 @@ func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 	now := time.Now().UnixMilli()
 	reply := s.beats.Load()
 	for range 2 {
-		if in, found := s.touch(id, b.Key, now, sign{sum: b.Sum}); found {
-			return reply.of(in), nil
+		if in, found := s.recordHeartbeat(id, b.Key, now, heartbeat{sum: b.Sum}); found {
+			return reply.replyFor(in), nil
 		}
-		if b.Full == nil || s.tombs.holds(string(id), b.Key, now) {
+		if b.Full == nil || s.tombstones.contains(string(id), b.Key, now) {
 			break
 		}
 		r := b.registration()
@@ -78,26 +78,26 @@ func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 // heartbeat, so Full is not needed. It returns false if the Sum differs or the instance is unknown.
 func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	var buf [64]byte
-	in, found := s.touch(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, time.Now().UnixMilli(), sign{sum: b.Sum, same: true})
+	in, found := s.recordHeartbeat(appendClientID(buf[:0], b.IP, b.Port, true), b.Key, time.Now().UnixMilli(), heartbeat{sum: b.Sum, requireSameSum: true})
 	if !found {
 		return nil, false
 	}
-	return s.beats.Load().of(in), true
+	return s.beats.Load().replyFor(in), true
 }
 
 // Renew records a light heartbeat and reports whether the instance is registered.
 func (s *Service) Renew(k Key, ip string, port uint16) bool {
 	var buf [64]byte
-	_, found := s.touch(appendClientID(buf[:0], ip, port, true), k, time.Now().UnixMilli(), sign{})
+	_, found := s.recordHeartbeat(appendClientID(buf[:0], ip, port, true), k, time.Now().UnixMilli(), heartbeat{})
 	return found
 }
 
 // replyFor returns the heartbeat response for a registered instance.
-func (r *beatReplies) of(in *Instance) []byte {
+func (r *beatReplies) replyFor(in *Instance) []byte {
 	if _, own := in.Metadata.Get(metaInterval); !own {
 		return r.ok
 	}
-	return beatReply(in.Metadata.counted(metaInterval, r.interval), beatOK, r.light)
+	return beatReply(in.Metadata.effectiveMillis(metaInterval, r.interval), beatOK, r.light)
 }
 
 // registration converts a full heartbeat to a registration request.
@@ -110,54 +110,54 @@ func (b *Beat) registration() *Registration {
 }
 
 // heartbeat holds the options of recordHeartbeat.
-type sign struct {
-	sum  uint64 // request checksum, or 0
-	same bool   // ignore the heartbeat unless the previous one had the same sum
-	late bool   // forwarded by a peer, so it may be delayed
+type heartbeat struct {
+	sum            uint64 // request checksum, or 0
+	requireSameSum bool   // ignore the heartbeat unless the previous one had the same sum
+	forwarded      bool   // forwarded by a peer, so it may be delayed
 }
 
 // recordHeartbeat records a heartbeat for the instance of service k that client id publishes, and
 // marks an unhealthy instance healthy again. It reports whether the heartbeat was accepted.
-func (s *Service) touch(id []byte, k Key, now int64, by sign) (*Instance, bool) {
+func (s *Service) recordHeartbeat(id []byte, k Key, now int64, hb heartbeat) (*Instance, bool) {
 	c := s.client(id)
 	if c == nil {
 		return nil, false
 	}
 	c.mu.Lock()
 	g := c.registration(k)
-	if g == nil || by.same && g.said != by.sum || isMirror(g.sent) {
+	if g == nil || hb.requireSameSum && g.beatSum != hb.sum || isMirror(g.reported) {
 		c.mu.Unlock()
 		return nil, false
 	}
-	if by.sum != 0 {
-		g.said = by.sum
+	if hb.sum != 0 {
+		g.beatSum = hb.sum
 	}
-	if by.late {
-		now = max(now, g.beat.Load())
+	if hb.forwarded {
+		now = max(now, g.lastBeat.Load())
 	}
-	c.used.Store(now)
-	g.beat.Store(now)
-	revived := !g.sent.Healthy && (!by.late || time.Now().UnixMilli()-now <= g.timeout())
+	c.lastActive.Store(now)
+	g.lastBeat.Store(now)
+	revived := !g.reported.Healthy && (!hb.forwarded || time.Now().UnixMilli()-now <= g.heartbeatTimeout())
 	if revived {
-		up := *g.sent
+		up := *g.reported
 		up.Healthy = true
 		g.entry.mu.Lock()
-		s.set(g, &up, now)
+		s.replaceInstance(g, &up, now)
 		g.entry.mu.Unlock()
-		s.happened(Healthy, g.entry.key, &up, "")
-		if by.late {
-			s.actedAt(g, now)
+		s.recordEvent(Healthy, g.entry.key, &up, "")
+		if hb.forwarded {
+			s.replicateChangeAt(g, now)
 		} else {
-			s.acted(g)
+			s.replicateChange(g)
 		}
-		s.rerank(g)
+		s.updateRank(g)
 	}
 	c.mu.Unlock()
 	if s.replicas != nil {
-		s.replicas.noteBeat(g)
+		s.replicas.queueBeat(g)
 	}
 	if revived {
 		s.notify(c.id, g.entry.key)
 	}
-	return g.now.Load(), true
+	return g.effective.Load(), true
 }

@@ -33,7 +33,7 @@ func ParseBeat(s string) (BeatInfo, error) {
 			return BeatInfo{}, errBeat
 		}
 	}
-	if !p.whole {
+	if !p.complete {
 		return BeatInfo{}, errBeat
 	}
 	return i, nil
@@ -46,20 +46,20 @@ type beatParser struct {
 	i int
 
 	name, raw string // the current member
-	whole     bool   // the object and the input have both ended
+	complete  bool   // the object and the input have both ended
 }
 
-func blank(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
+func isJSONSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
-func (p *beatParser) space() {
-	for p.i < len(p.s) && p.s[p.i] <= ' ' && blank(p.s[p.i]) {
+func (p *beatParser) skipSpace() {
+	for p.i < len(p.s) && p.s[p.i] <= ' ' && isJSONSpace(p.s[p.i]) {
 		p.i++
 	}
 }
 
 // consume skips white space and then consumes c. It reports whether c was there.
-func (p *beatParser) eat(c byte) bool {
-	p.space()
+func (p *beatParser) consume(c byte) bool {
+	p.skipSpace()
 	if p.i < len(p.s) && p.s[p.i] == c {
 		p.i++
 		return true
@@ -71,20 +71,20 @@ func (p *beatParser) eat(c byte) bool {
 // false at the end of the object or on invalid JSON. p.complete is set only in the first case.
 func (p *beatParser) open() bool {
 	switch {
-	case !p.eat('{'):
+	case !p.consume('{'):
 		return false
-	case p.eat('}'):
+	case p.consume('}'):
 		return p.close()
 	default:
-		return p.member()
+		return p.readMember()
 	}
 }
 
 func (p *beatParser) next() bool {
 	switch {
-	case p.eat(','):
-		return p.member()
-	case p.eat('}'):
+	case p.consume(','):
+		return p.readMember()
+	case p.consume('}'):
 		return p.close()
 	default:
 		return false
@@ -92,24 +92,24 @@ func (p *beatParser) next() bool {
 }
 
 func (p *beatParser) close() bool {
-	p.space()
-	p.whole = p.i == len(p.s)
+	p.skipSpace()
+	p.complete = p.i == len(p.s)
 	return false
 }
 
-func (p *beatParser) member() bool {
-	p.space()
+func (p *beatParser) readMember() bool {
+	p.skipSpace()
 	var ok bool
-	if p.name, ok = p.text(); !ok || !p.eat(':') {
+	if p.name, ok = p.readString(); !ok || !p.consume(':') {
 		return false
 	}
-	p.raw, ok = p.value()
+	p.raw, ok = p.readValue()
 	return ok
 }
 
 // readString reads a JSON string and returns it unquoted.
-func (p *beatParser) text() (string, bool) {
-	raw, ok := p.quoted()
+func (p *beatParser) readString() (string, bool) {
+	raw, ok := p.readQuoted()
 	if !ok {
 		return "", false
 	}
@@ -117,7 +117,7 @@ func (p *beatParser) text() (string, bool) {
 }
 
 // isPlainString reports whether a JSON string has no escapes or control characters.
-func plain(raw string) bool {
+func isPlainString(raw string) bool {
 	for i := range len(raw) {
 		if raw[i] == '\\' || raw[i] < ' ' {
 			return false
@@ -127,7 +127,7 @@ func plain(raw string) bool {
 }
 
 func unquote(raw string) (string, bool) {
-	if plain(raw) {
+	if isPlainString(raw) {
 		return raw[1 : len(raw)-1], true
 	}
 	var s string
@@ -136,7 +136,7 @@ func unquote(raw string) (string, bool) {
 }
 
 // readQuoted reads a JSON string and returns it with its quotes.
-func (p *beatParser) quoted() (string, bool) {
+func (p *beatParser) readQuoted() (string, bool) {
 	start := p.i
 	if p.i >= len(p.s) || p.s[p.i] != '"' {
 		return "", false
@@ -154,25 +154,25 @@ func (p *beatParser) quoted() (string, bool) {
 }
 
 // readValue reads any JSON value and returns it undecoded.
-func (p *beatParser) value() (string, bool) {
-	p.space()
+func (p *beatParser) readValue() (string, bool) {
+	p.skipSpace()
 	if p.i >= len(p.s) {
 		return "", false
 	}
 	start := p.i
 	switch p.s[p.i] {
 	case '"':
-		raw, ok := p.quoted()
-		return raw, ok && (plain(raw) || json.Valid([]byte(raw)))
+		raw, ok := p.readQuoted()
+		return raw, ok && (isPlainString(raw) || json.Valid([]byte(raw)))
 	case '{', '[':
-		if !p.nested() {
+		if !p.skipNested() {
 			return "", false
 		}
 		raw := p.s[start:p.i]
 		return raw, raw == "{}" || json.Valid([]byte(raw))
 	}
 	for p.i < len(p.s) {
-		if c := p.s[p.i]; c == ',' || c == '}' || c == ']' || blank(c) {
+		if c := p.s[p.i]; c == ',' || c == '}' || c == ']' || isJSONSpace(c) {
 			break
 		}
 		p.i++
@@ -182,16 +182,16 @@ func (p *beatParser) value() (string, bool) {
 	case "true", "false", "null":
 		return raw, true
 	}
-	return raw, number(raw)
+	return raw, isJSONNumber(raw)
 }
 
 // skipNested advances past an object or array by counting the brackets outside strings.
-func (p *beatParser) nested() bool {
+func (p *beatParser) skipNested() bool {
 	depth := 0
 	for p.i < len(p.s) {
 		switch p.s[p.i] {
 		case '"':
-			if _, ok := p.quoted(); !ok {
+			if _, ok := p.readQuoted(); !ok {
 				return false
 			}
 			continue
@@ -209,8 +209,8 @@ func (p *beatParser) nested() bool {
 }
 
 // isJSONNumber reports whether the unquoted token s is a valid JSON number.
-func number(s string) bool {
-	whole := digits(s) && (len(s) == 1 || s[0] != '0')
+func isJSONNumber(s string) bool {
+	whole := isDigits(s) && (len(s) == 1 || s[0] != '0')
 	return whole || json.Valid([]byte(s))
 }
 
@@ -222,14 +222,14 @@ func (i *BeatInfo) set(name, raw string) bool {
 	}
 	switch name {
 	case "ip":
-		return scalar(raw, &i.IP)
+		return parseScalar(raw, &i.IP)
 	case "cluster":
-		return scalar(raw, &i.Cluster)
+		return parseScalar(raw, &i.Cluster)
 	case "serviceName":
-		return scalar(raw, &i.ServiceName)
+		return parseScalar(raw, &i.ServiceName)
 	case "metadata":
 		i.rawMeta = raw
-		return flat(raw)
+		return isFlatObject(raw)
 	case "port", "weight", "ephemeral":
 		return i.setNumber(name, raw)
 	}
@@ -238,7 +238,7 @@ func (i *BeatInfo) set(name, raw string) bool {
 
 func (i *BeatInfo) setNumber(name, raw string) bool {
 	var s string
-	if !scalar(raw, &s) {
+	if !parseScalar(raw, &s) {
 		return false
 	}
 	s = strings.TrimSpace(s)
@@ -259,7 +259,7 @@ func (i *BeatInfo) setNumber(name, raw string) bool {
 }
 
 // isFlatObject reports whether raw is a JSON object that contains only scalars.
-func flat(raw string) bool {
+func isFlatObject(raw string) bool {
 	if raw == "{}" {
 		return true
 	}
@@ -269,11 +269,11 @@ func flat(raw string) bool {
 			return false
 		}
 	}
-	return p.whole
+	return p.complete
 }
 
 // parseScalar stores a JSON scalar in out as a string. It returns false for an object or array.
-func scalar(raw string, out *string) bool {
+func parseScalar(raw string, out *string) bool {
 	switch raw[0] {
 	case '{', '[':
 		return false

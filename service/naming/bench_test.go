@@ -12,7 +12,7 @@ import (
 
 // registerMany registers n instances spread over the given number of services. It returns a
 // function that looks up the i-th registration.
-func fill(b *testing.B, s *naming.Service, n, services int) func(i int) *naming.Registration {
+func registerMany(b *testing.B, s *naming.Service, n, services int) func(i int) *naming.Registration {
 	b.Helper()
 	all := make([]*naming.Registration, n)
 	for i := range all {
@@ -24,7 +24,7 @@ func fill(b *testing.B, s *naming.Service, n, services int) func(i int) *naming.
 
 func BenchmarkRegisterAgain(b *testing.B) {
 	s := start(b, "")
-	at := fill(b, s, 10_000, 1_000)
+	at := registerMany(b, s, 10_000, 1_000)
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		if err := s.Register(b.Context(), at(i)); err != nil {
@@ -35,7 +35,7 @@ func BenchmarkRegisterAgain(b *testing.B) {
 
 func BenchmarkRegisterChanged(b *testing.B) {
 	s := start(b, "")
-	at := fill(b, s, 10_000, 1_000)
+	at := registerMany(b, s, 10_000, 1_000)
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		r := *at(i)
@@ -48,7 +48,7 @@ func BenchmarkRegisterChanged(b *testing.B) {
 
 func BenchmarkBeat(b *testing.B) {
 	s := start(b, "")
-	at := fill(b, s, 100_000, 10_000)
+	at := registerMany(b, s, 100_000, 10_000)
 	b.ReportAllocs()
 	b.ResetTimer()
 	b.RunParallel(func(pb *testing.PB) {
@@ -68,7 +68,7 @@ func BenchmarkFullBeat(b *testing.B) {
 	query := "serviceName=DEFAULT_GROUP%40%40svc-1&ip=10.0.0.1&port=8000&beat=" + url.QueryEscape(text)
 	seed := maphash.MakeSeed()
 	s := start(b, "")
-	r := fill(b, s, 10, 10)(1)
+	r := registerMany(b, s, 10, 10)(1)
 	beat := naming.Beat{Key: r.Key, IP: r.IP, Port: r.Port}
 	b.Run("parsed", func(b *testing.B) {
 		b.ReportAllocs()
@@ -99,7 +99,7 @@ func BenchmarkFullBeat(b *testing.B) {
 func benchmarkList(b *testing.B, hosts int) {
 	b.Helper()
 	s := start(b, "")
-	fill(b, s, hosts, 1)
+	registerMany(b, s, hosts, 1)
 	q := naming.List{Key: keyOf("svc-0")}
 	b.ReportAllocs()
 	b.ResetTimer()
@@ -120,7 +120,7 @@ func BenchmarkList1000(b *testing.B) { benchmarkList(b, 1_000) }
 func benchmarkPush(b *testing.B, hosts int) {
 	b.Helper()
 	s := start(b, "")
-	at := fill(b, s, hosts, 1)
+	at := registerMany(b, s, hosts, 1)
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		r := *at(i)
@@ -149,7 +149,7 @@ func BenchmarkProvider(b *testing.B) {
 	for b.Loop() {
 		s.Connect("provider", "10.0.0.1")
 		for i := range services {
-			provide(b, s, i)
+			publishService(b, s, i)
 		}
 		for i := range services / 2 {
 			if err := s.Withdraw(b.Context(), "provider", reg(fmt.Sprintf("s%d", i), "10.0.0.1", 80)); err != nil {

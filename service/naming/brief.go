@@ -8,28 +8,28 @@ type Brief struct {
 	Exists    bool
 	Ephemeral bool
 
-	shown, healthy, disabled, serving int32 // counts of the instances in the View
-	faults                            int32 // instances that are unhealthy, disabled or have no weight
-	placed                            int32 // instances including duplicates within a batch
-	registered, unhealthy             int32 // counts that include superseded registrations
-	subscribers, streams              int32
+	instances, healthy, disabled, serving int32 // counts of the instances in the View
+	faults                                int32 // instances that are unhealthy, disabled or have no weight
+	withDuplicates                        int32 // instances including duplicates within a batch
+	registered, unhealthy                 int32 // counts that include superseded registrations
+	subscribers, streams                  int32
 
-	e      *entry
-	meta   *Meta
-	lowest *Instance // the instance with the numerically lowest address, or nil
-	pairs  pairSet   // character pairs in the addresses; see MayHave
+	e             *entry
+	meta          *Meta
+	lowestAddress *Instance // the instance with the numerically lowest address, or nil
+	bigrams       bigramSet // character pairs in the addresses; see MayHave
 }
 
 // buildBrief summarizes e. e.mu must be held.
-func (e *entry) describe() *Brief {
+func (e *entry) buildBrief() *Brief {
 	b := &Brief{Exists: e.exists, Ephemeral: e.ephemeral, e: e, meta: e.meta}
 	for _, g := range e.regs {
-		if b.registered++; !g.sent.Healthy {
+		if b.registered++; !g.reported.Healthy {
 			b.unhealthy++
 		}
 	}
-	e.eachPlaced(func(in *Instance, repeated bool) {
-		if b.placed++; !repeated {
+	e.eachVisible(func(in *Instance, repeated bool) {
+		if b.withDuplicates++; !repeated {
 			b.add(in)
 		}
 	})
@@ -43,26 +43,26 @@ func (e *entry) describe() *Brief {
 
 // eachVisible calls fn with each effective instance that is not superseded. repeated marks a
 // duplicate, which a View omits. e.mu must be held.
-func (e *entry) eachPlaced(fn func(in *Instance, repeated bool)) {
-	here := View{Instances: make([]*Instance, 0, 4)} // instances seen at the current address
+func (e *entry) eachVisible(fn func(in *Instance, repeated bool)) {
+	sameAddress := View{Instances: make([]*Instance, 0, 4)} // instances seen at the current address
 	for i, g := range e.regs {
-		if e.beside(i, func(*registration) bool { return true }) && e.outdated(i) { // avoid reading the client if the address is unique
+		if e.anyAtSameAddress(i, func(*registration) bool { return true }) && e.isSuperseded(i) { // avoid reading the client if the address is unique
 			continue
 		}
-		in := g.now.Load()
-		if len(here.Instances) > 0 && (here.Instances[0].IP != in.IP || here.Instances[0].Port != in.Port) {
-			here.Instances = here.Instances[:0]
+		in := g.effective.Load()
+		if len(sameAddress.Instances) > 0 && (sameAddress.Instances[0].IP != in.IP || sameAddress.Instances[0].Port != in.Port) {
+			sameAddress.Instances = sameAddress.Instances[:0]
 		}
-		repeated := here.shows(in)
+		repeated := sameAddress.containsEqual(in)
 		if fn(in, repeated); !repeated {
-			here.Instances = append(here.Instances, in)
+			sameAddress.Instances = append(sameAddress.Instances, in)
 		}
 	}
 }
 
 // add counts an instance while b is being built.
 func (b *Brief) add(in *Instance) {
-	if b.shown++; in.Healthy {
+	if b.instances++; in.Healthy {
 		b.healthy++
 	}
 	if !in.Enabled {
@@ -70,18 +70,18 @@ func (b *Brief) add(in *Instance) {
 	} else if in.Healthy {
 		b.serving++
 	}
-	if in.faulty() {
+	if in.isFaulty() {
 		b.faults++
 	}
-	if b.lowest == nil || comparePlaces(in, b.lowest) < 0 {
-		b.lowest = in
+	if b.lowestAddress == nil || compareAddresses(in, b.lowestAddress) < 0 {
+		b.lowestAddress = in
 	}
 	var buf [64]byte
-	b.pairs.add(in.AppendAddress(buf[:0]))
+	b.bigrams.add(in.AppendAddress(buf[:0]))
 }
 
 // isFaulty reports whether i receives no traffic.
-func (i *Instance) faulty() bool { return !i.Healthy || !i.Enabled || i.Weight <= 0 }
+func (i *Instance) isFaulty() bool { return !i.Healthy || !i.Enabled || i.Weight <= 0 }
 
 // AppendAddress appends ip:port.
 func (i *Instance) AppendAddress(b []byte) []byte {
@@ -92,7 +92,7 @@ func (i *Instance) AppendAddress(b []byte) []byte {
 func (b *Brief) Key() Key { return b.e.key }
 
 // Len returns the number of instances.
-func (b *Brief) Len() int { return int(b.shown) }
+func (b *Brief) Len() int { return int(b.instances) }
 
 // Healthy returns the number of healthy instances.
 func (b *Brief) Healthy() int { return int(b.healthy) }
@@ -101,7 +101,7 @@ func (b *Brief) Healthy() int { return int(b.healthy) }
 func (b *Brief) Subscribers() int { return int(b.subscribers) }
 
 // Down reports whether the service has instances and all of them are unhealthy.
-func (b *Brief) Down() bool { return b.shown > 0 && b.healthy == 0 }
+func (b *Brief) Down() bool { return b.instances > 0 && b.healthy == 0 }
 
 // Offline reports whether the service has healthy instances and all of them are disabled.
 func (b *Brief) Offline() bool { return b.healthy > 0 && b.serving == 0 }
@@ -123,7 +123,7 @@ func (b *Brief) AppendPlaced(out []Placed) []Placed { return b.e.appendPlaced(ou
 func (b *Brief) EachInstance(fn func(*Instance)) {
 	b.e.mu.Lock()
 	defer b.e.mu.Unlock()
-	b.e.eachPlaced(func(in *Instance, repeated bool) {
+	b.e.eachVisible(func(in *Instance, repeated bool) {
 		if !repeated {
 			fn(in)
 		}
@@ -134,43 +134,43 @@ func (b *Brief) EachInstance(fn func(*Instance)) {
 // with text. False positives are possible. A search uses it to skip most services.
 func (b *Brief) MayHave(text string) (anywhere, atStart bool) {
 	for i := 1; i < len(text); i++ {
-		if !b.pairs.has(classOf(text[i-1]), classOf(text[i])) {
+		if !b.bigrams.has(charClass(text[i-1]), charClass(text[i])) {
 			return false, false
 		}
 	}
-	return b.shown > 0, text == "" || b.pairs.has(classes, classOf(text[0]))
+	return b.instances > 0, text == "" || b.bigrams.has(numCharClasses, charClass(text[0]))
 }
 
 // numCharClasses counts the character classes of a bigramSet: the ten digits, '.', ':' and
 // everything else.
-const classes = 13
+const numCharClasses = 13
 
-func classOf(c byte) uint {
+func charClass(c byte) uint {
 	switch {
 	case '0' <= c && c <= ':':
 		return uint(c - '0')
 	case c == '.':
-		return classes - 2
+		return numCharClasses - 2
 	default:
-		return classes - 1
+		return numCharClasses - 1
 	}
 }
 
 // bigramSet is a bit set of the adjacent character classes that occur in some strings. The start of
 // a string counts as an extra class.
-type pairSet [3]uint64
+type bigramSet [3]uint64
 
-func (p *pairSet) add(text []byte) {
-	before := uint(classes)
+func (p *bigramSet) add(text []byte) {
+	before := uint(numCharClasses)
 	for _, c := range text {
-		bit := before*classes + classOf(c)
+		bit := before*numCharClasses + charClass(c)
 		p[bit/64] |= 1 << (bit % 64)
-		before = classOf(c)
+		before = charClass(c)
 	}
 }
 
-func (p *pairSet) has(before, after uint) bool {
-	bit := before*classes + after
+func (p *bigramSet) has(before, after uint) bool {
+	bit := before*numCharClasses + after
 	return p[bit/64]&(1<<(bit%64)) != 0
 }
 
@@ -196,9 +196,9 @@ func (s *Sums) Add(b *Brief) { s.count(b, 1) }
 // count adds b to the totals n times. An n of -1 subtracts it.
 func (s *Sums) count(b *Brief, n int) {
 	s.merge(&Sums{
-		Services: oneIf(b.Exists), Empty: oneIf(b.Exists && b.shown == 0), Offline: oneIf(b.Offline()), Ailing: oneIf(b.healthy < b.shown && !b.Offline()),
-		Down: oneIf(b.Down()), Protected: oneIf(b.Overridden()), Kept: oneIf(b.Exists && (b.shown > 0 || b.meta != nil)),
-		Instances: b.Len(), Healthy: b.Healthy(), Disabled: int(b.disabled), Serving: int(b.serving), Placed: int(b.placed),
+		Services: oneIf(b.Exists), Empty: oneIf(b.Exists && b.instances == 0), Offline: oneIf(b.Offline()), Ailing: oneIf(b.healthy < b.instances && !b.Offline()),
+		Down: oneIf(b.Down()), Protected: oneIf(b.Overridden()), Kept: oneIf(b.Exists && (b.instances > 0 || b.meta != nil)),
+		Instances: b.Len(), Healthy: b.Healthy(), Disabled: int(b.disabled), Serving: int(b.serving), Placed: int(b.withDuplicates),
 		registered: int(b.registered), unhealthy: int(b.unhealthy), subscribers: int(b.subscribers), streams: int(b.streams),
 	}, n)
 }

@@ -28,27 +28,27 @@ type client struct {
 	ephemeral bool
 	connected bool // bound to a connection; heartbeat expiry does not apply
 
-	former atomic.Bool  // the connection is gone, but its instances await a reconnect
-	used   atomic.Int64 // time of the last activity, in Unix ms
+	orphaned   atomic.Bool  // the connection is gone, but its instances await a reconnect
+	lastActive atomic.Int64 // time of the last activity, in Unix ms
 
-	mu    sync.Mutex // guards the following fields
-	home  string     // the node that holds the connection; "" means this node
-	regs  []*registration
-	one   [1]*registration // see compactRegs
-	byKey *places          // index of regs; nil if there are few
-	subs  []*subscription
-	gone  bool // no longer in the registry; look the ID up again
-	stale bool // queued for reindexing
-	open  bool // the connection is open on this node
+	mu        sync.Mutex // guards the following fields
+	homeNode  string     // the node that holds the connection; "" means this node
+	regs      []*registration
+	inlineReg [1]*registration // see compactRegs
+	byKey     *slotIndex       // index of regs; nil if there are few
+	subs      []*subscription
+	removed   bool // no longer in the registry; look the ID up again
+	stale     bool // queued for reindexing
+	open      bool // the connection is open on this node
 
-	due uint32 // Unix second of the next check, or 0; guarded by timerWheel.mu
+	checkDue uint32 // Unix second of the next check, or 0; guarded by timerWheel.mu
 
-	counted counted // the index's summary of this client; guarded by index.mu
+	indexed summaryHandle // the index's summary of this client; guarded by index.mu
 }
 
 // slotKey identifies an instance within a client by service and slot. The slot is 0 except in a
 // batch, which only a connection can publish.
-type place struct {
+type slotKey struct {
 	Key
 
 	slot int
@@ -60,30 +60,30 @@ type registration struct {
 	entry  *entry
 	slot   int
 
-	beat   atomic.Int64 // time of the last heartbeat, in Unix ms
-	seen   atomic.Int64 // when a peer last confirmed the record, in Unix ms, or 0
-	unsent atomic.Bool  // a heartbeat is queued for forwarding to the owner
-	due    uint32       // Unix second of the next check, or 0; guarded by timerWheel.mu
+	lastBeat       atomic.Int64 // time of the last heartbeat, in Unix ms
+	lastConfirmed  atomic.Int64 // when a peer last confirmed the record, in Unix ms, or 0
+	forwardPending atomic.Bool  // a heartbeat is queued for forwarding to the owner
+	checkDue       uint32       // Unix second of the next check, or 0; guarded by timerWheel.mu
 
-	listed distro.Listing[*registration] // position in the Distro index; unused in standalone mode
-	rev    uint64                        // record revision; guarded by client.mu
+	listing distro.Listing[*registration] // position in the Distro index; unused in standalone mode
+	rev     uint64                        // record revision; guarded by client.mu
 
-	said uint64                   // Sum of the last heartbeat; guarded by client.mu
-	sent *Instance                // the client's values plus detected health; writes need client.mu and entry.mu
-	rank uint64                   // see nextRank; guarded by entry.mu
-	now  atomic.Pointer[Instance] // reported with the overlay applied; writes need entry.mu
+	beatSum   uint64                   // Sum of the last heartbeat; guarded by client.mu
+	reported  *Instance                // the client's values plus detected health; writes need client.mu and entry.mu
+	rank      uint64                   // see nextRank; guarded by entry.mu
+	effective atomic.Pointer[Instance] // reported with the overlay applied; writes need entry.mu
 
 	index  int32  // position in client.regs if byKey is set, -1 after removal; guarded by client.mu
 	serial uint32 // insertion order in slotIndex
 }
 
 // isRemoved reports whether g was removed from its client. client.mu must be held.
-func (g *registration) dead() bool { return g.index < 0 }
+func (g *registration) isRemoved() bool { return g.index < 0 }
 
 // newClient creates a client from its ID, which is ip:port#ephemeral or a connection ID.
 func newClient(id string) *client {
 	c := &client{id: id, ip: id}
-	c.regs = c.one[:0]
+	c.regs = c.inlineReg[:0]
 	addr, kind, ok := strings.Cut(id, "#")
 	if !ok {
 		c.ephemeral, c.connected = true, true
@@ -99,7 +99,7 @@ func newClient(id string) *client {
 }
 
 // internIP returns a copy of ip that is safe to retain. It reuses c.ip if the two are equal.
-func (c *client) own(ip string) string {
+func (c *client) internIP(ip string) string {
 	if ip == c.ip {
 		return c.ip
 	}
@@ -108,38 +108,38 @@ func (c *client) own(ip string) string {
 
 // internInstance returns a copy of in that is safe to retain. A provider that registers the same
 // instance under many service names shares one copy. c.mu must be held.
-func (c *client) keep(in *Instance) *Instance {
-	if n := len(c.regs); n > 0 && *c.regs[n-1].sent == *in {
-		return c.regs[n-1].sent
+func (c *client) internInstance(in *Instance) *Instance {
+	if n := len(c.regs); n > 0 && *c.regs[n-1].reported == *in {
+		return c.regs[n-1].reported
 	}
-	return in.keep(c.own(in.IP))
+	return in.cloneWithIP(c.internIP(in.IP))
 }
 
 // minIndexedRegs is the number of registrations at which a client gets a slotIndex. A provider that
 // registers each interface has thousands; most clients have one.
-const many = 16
+const minIndexedRegs = 16
 
 // slotIndex is a hash index of a client's registrations. It makes lookup and removal O(1), but
 // removal reorders client.regs; see oldestFirst.
-type places struct {
+type slotIndex struct {
 	table[registration]
 
-	seed  maphash.Seed
-	added uint32
-	mixed bool // client.regs is no longer in insertion order
+	seed      maphash.Seed
+	added     uint32
+	unordered bool // client.regs is no longer in insertion order
 }
 
 // insert indexes g, which is at position i in client.regs.
-func (x *places) enter(g *registration, i int) {
+func (x *slotIndex) insert(g *registration, i int) {
 	x.added++
 	g.index, g.serial = int32(i), x.added //nolint:gosec // memory runs out before i overflows
-	x.add(maphash.Comparable(x.seed, g.place()), g)
+	x.add(maphash.Comparable(x.seed, g.slotKey()), g)
 }
 
 // oldestFirst sorts c.regs into insertion order and returns it. c.mu must be held.
 func (c *client) oldestFirst() []*registration {
-	if c.byKey != nil && c.byKey.mixed {
-		c.byKey.mixed = false
+	if c.byKey != nil && c.byKey.unordered {
+		c.byKey.unordered = false
 		slices.SortFunc(c.regs, func(a, b *registration) int { return cmp.Compare(a.serial, b.serial) })
 		for i, g := range c.regs {
 			g.index = int32(i)
@@ -149,12 +149,12 @@ func (c *client) oldestFirst() []*registration {
 }
 
 // registration returns the client's registration for k in slot 0, or nil. c.mu must be held.
-func (c *client) registration(k Key) *registration { return c.at(place{k, 0}) }
+func (c *client) registration(k Key) *registration { return c.registrationAt(slotKey{k, 0}) }
 
 // registrationAt returns the client's registration at p, or nil. c.mu must be held.
-func (c *client) at(p place) *registration {
+func (c *client) registrationAt(p slotKey) *registration {
 	if c.byKey != nil {
-		return c.byKey.find(maphash.Comparable(c.byKey.seed, p), func(g *registration) bool { return g.place() == p })
+		return c.byKey.find(maphash.Comparable(c.byKey.seed, p), func(g *registration) bool { return g.slotKey() == p })
 	}
 	for _, g := range c.regs {
 		if g.slot == p.slot && g.entry.key == p.Key {
@@ -164,34 +164,34 @@ func (c *client) at(p place) *registration {
 	return nil
 }
 
-func (g *registration) place() place { return place{g.entry.key, g.slot} }
+func (g *registration) slotKey() slotKey { return slotKey{g.entry.key, g.slot} }
 
 // add appends g to the client's registrations. c.mu must be held.
 func (c *client) add(g *registration) {
-	c.regs = fitted(append(c.regs, g), &c.one)
+	c.regs = compactRegs(append(c.regs, g), &c.inlineReg)
 	switch {
 	case c.byKey != nil:
-		c.byKey.enter(g, len(c.regs)-1)
-	case len(c.regs) == many:
-		c.byKey = &places{seed: maphash.MakeSeed()}
+		c.byKey.insert(g, len(c.regs)-1)
+	case len(c.regs) == minIndexedRegs:
+		c.byKey = &slotIndex{seed: maphash.MakeSeed()}
 		for i, g := range c.regs {
-			c.byKey.enter(g, i)
+			c.byKey.insert(g, i)
 		}
 	}
 }
 
 // removeRegistration removes g, which must belong to c. c.mu must be held.
-func (c *client) forget(g *registration) {
+func (c *client) removeRegistration(g *registration) {
 	i := len(c.regs) - 1
 	if c.byKey == nil {
 		i = slices.Index(c.regs, g)
 	} else { // swap with the last element to avoid shifting
-		c.byKey.remove(maphash.Comparable(c.byKey.seed, g.place()), g)
+		c.byKey.remove(maphash.Comparable(c.byKey.seed, g.slotKey()), g)
 		last := c.regs[i]
 		c.regs[g.index], last.index = last, g.index
-		c.byKey.mixed = true
+		c.byKey.unordered = true
 	}
-	c.regs, g.index = fitted(slices.Delete(c.regs, i, i+1), &c.one), -1
+	c.regs, g.index = compactRegs(slices.Delete(c.regs, i, i+1), &c.inlineReg), -1
 	if len(c.regs) == 0 {
 		c.byKey = nil
 	}
@@ -199,7 +199,7 @@ func (c *client) forget(g *registration) {
 
 // compactRegs releases excess capacity of regs. A single registration, the common case, is stored
 // in the inline array one, which saves a heap object.
-func fitted(regs []*registration, one *[1]*registration) []*registration {
+func compactRegs(regs []*registration, one *[1]*registration) []*registration {
 	if len(regs) <= 1 {
 		clear(one[copy(one[:], regs):])
 		return one[:len(regs)]
@@ -217,42 +217,42 @@ type entry struct {
 	grouped string
 	feed    *Feed
 
-	view atomic.Pointer[View] // nil if the View must be rebuilt
-	used mark
+	view      atomic.Pointer[View] // nil if the View must be rebuilt
+	viewUsage usageMark
 
 	brief *Brief // guarded by index.mu; nil until the entry is indexed
 
-	mu        sync.Mutex // guards the following fields
-	gone      bool       // no longer in the registry; look the key up again
-	exists    bool
-	queued    bool // queued in the feed
-	stale     bool // queued for reindexing
-	ephemeral bool
-	changed   int64            // time of the last registration change, in Unix ms
-	regs      []*registration  // sorted by compareRegistrations
-	one       [1]*registration // see compactRegs
-	subs      []*subscription
-	overlays  map[overlayKey]*Overlay
-	meta      *Meta  // stored service settings, or nil
-	split     *Split // traffic split of a rollout, or nil
-	last      *View  // the most recent View, whose JSON the next View reuses
+	mu          sync.Mutex // guards the following fields
+	removed     bool       // no longer in the registry; look the key up again
+	exists      bool
+	queued      bool // queued in the feed
+	stale       bool // queued for reindexing
+	ephemeral   bool
+	lastChanged int64            // time of the last registration change, in Unix ms
+	regs        []*registration  // sorted by compareRegistrations
+	inlineReg   [1]*registration // see compactRegs
+	subs        []*subscription
+	overlays    map[overlayKey]*Overlay
+	meta        *Meta  // stored service settings, or nil
+	split       *Split // traffic split of a rollout, or nil
+	lastView    *View  // the most recent View, whose JSON the next View reuses
 }
 
 func newEntry(k Key, feed *Feed) *entry {
 	grouped := k.Grouped() // the key's group and service share this string
 	k = Key{unique.Make(k.Namespace).Value(), grouped[:len(k.Group)], grouped[len(grouped)-len(k.Service):]}
 	e := &entry{key: k, grouped: grouped, feed: feed}
-	e.regs = e.one[:0]
+	e.regs = e.inlineReg[:0]
 	return e
 }
 
 // compareRegistrations defines the order of every instance list: by IP, port, client and slot.
-func order(a, b *registration) int {
-	if c := strings.Compare(a.sent.IP, b.sent.IP); c != 0 {
+func compareRegistrations(a, b *registration) int {
+	if c := strings.Compare(a.reported.IP, b.reported.IP); c != 0 {
 		return c
 	}
-	if a.sent.Port != b.sent.Port {
-		return int(a.sent.Port) - int(b.sent.Port)
+	if a.reported.Port != b.reported.Port {
+		return int(a.reported.Port) - int(b.reported.Port)
 	}
 	if c := strings.Compare(a.client.id, b.client.id); c != 0 {
 		return c
@@ -262,21 +262,21 @@ func order(a, b *registration) int {
 
 // insert adds g in sorted position. e.mu must be held.
 func (e *entry) insert(g *registration) {
-	i, _ := slices.BinarySearchFunc(e.regs, g, order)
-	e.regs = fitted(slices.Insert(e.regs, i, g), &e.one)
+	i, _ := slices.BinarySearchFunc(e.regs, g, compareRegistrations)
+	e.regs = compactRegs(slices.Insert(e.regs, i, g), &e.inlineReg)
 }
 
 // removeRegistration removes g from e.regs. e.mu must be held.
-func (e *entry) drop(g *registration) {
-	if i, ok := slices.BinarySearchFunc(e.regs, g, order); ok {
-		e.regs = fitted(slices.Delete(e.regs, i, i+1), &e.one)
+func (e *entry) removeRegistration(g *registration) {
+	if i, ok := slices.BinarySearchFunc(e.regs, g, compareRegistrations); ok {
+		e.regs = compactRegs(slices.Delete(e.regs, i, i+1), &e.inlineReg)
 	}
 }
 
 // refreshInstance recomputes the effective instance of g and invalidates the View. e.mu must be
 // held.
-func (e *entry) show(g *registration) {
-	g.now.Store(e.shown(g, e.split))
+func (e *entry) refreshInstance(g *registration) {
+	g.effective.Store(e.effectiveInstance(g, e.split))
 	e.view.Store(nil)
-	e.touch()
+	e.markChanged()
 }

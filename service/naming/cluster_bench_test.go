@@ -9,9 +9,9 @@ import (
 )
 
 // newFilledCluster returns a two-node cluster with n instances registered on the first node.
-func filled(b *testing.B, n int) *lab {
+func newFilledCluster(b *testing.B, n int) *testCluster {
 	b.Helper()
-	l := newLab(b, 2)
+	l := newTestCluster(b, 2)
 	for i := range n {
 		if err := l.nodes[0].s.Register(b.Context(), reg(fmt.Sprintf("svc-%d", i%1000), fmt.Sprintf("10.%d.%d.%d", i>>16, i>>8&255, i&255), 80, meta(`{"v":"1"}`))); err != nil {
 			b.Fatal(err)
@@ -25,7 +25,7 @@ func filled(b *testing.B, n int) *lab {
 
 // BenchmarkBeatAtACopy measures a heartbeat that a replica handles.
 func BenchmarkBeatAtACopy(b *testing.B) {
-	l := filled(b, 10_000)
+	l := newFilledCluster(b, 10_000)
 	s := l.nodes[0].s
 	var all []naming.Beat
 	for i := range 10_000 {
@@ -49,7 +49,7 @@ func BenchmarkBeatAtACopy(b *testing.B) {
 
 // BenchmarkEncode measures encoding an instance as a Distro record.
 func BenchmarkEncode(b *testing.B) {
-	l := filled(b, 1_000)
+	l := newFilledCluster(b, 1_000)
 	ids := idsOf(l.nodes[0].s)
 	b.ReportAllocs()
 	b.ResetTimer()
@@ -62,7 +62,7 @@ func BenchmarkEncode(b *testing.B) {
 
 // BenchmarkMerge measures merging a newer record.
 func BenchmarkMerge(b *testing.B) {
-	l := filled(b, 1_000)
+	l := newFilledCluster(b, 1_000)
 	var recs []distro.Record
 	for _, id := range idsOf(l.nodes[0].s) {
 		rec, ok := l.nodes[0].s.Encode(id)
@@ -86,7 +86,7 @@ func BenchmarkMerge(b *testing.B) {
 
 // BenchmarkEach measures a scan of all records.
 func BenchmarkEach(b *testing.B) {
-	l := filled(b, 10_000)
+	l := newFilledCluster(b, 10_000)
 	b.ReportAllocs()
 	b.ResetTimer()
 	for b.Loop() {

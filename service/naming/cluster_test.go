@@ -21,7 +21,7 @@ func node0() int { return 0 }
 
 func TestRegistrationIsOnAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(1)
 		r := reg("x", ip, 80, meta(`{"v":"1"}`), cluster("c1"))
 		r.Weight = 2.5
@@ -29,13 +29,13 @@ func TestRegistrationIsOnAllNodes(t *testing.T) {
 		if err := l.nodes[1].s.Register(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
-		if took := l.all("x", ip, time.Second); took > 50*time.Millisecond {
+		if took := l.waitForList("x", ip, time.Second); took > 50*time.Millisecond {
 			t.Errorf("it took %v", took)
 		}
 		synctest.Wait() // observers are notified after the list has changed
 		first := l.nodes[1].s.View(keyOf("x"))
 		for _, n := range l.nodes {
-			if n.told.Load() == 0 {
+			if n.notifications.Load() == 0 {
 				t.Errorf("no subscriber was notified at %d", n.i)
 			}
 			v := n.s.View(keyOf("x"))
@@ -49,7 +49,7 @@ func TestRegistrationIsOnAllNodes(t *testing.T) {
 		if err := l.nodes[1].s.Deregister(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
-		if took := l.all("x", "", time.Second); took > 50*time.Millisecond {
+		if took := l.waitForList("x", "", time.Second); took > 50*time.Millisecond {
 			t.Errorf("it took %v", took)
 		}
 	})
@@ -57,16 +57,16 @@ func TestRegistrationIsOnAllNodes(t *testing.T) {
 
 func TestExpiryOnAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(2)
-		l.at(0, "put", "x", ip)
-		l.all("x", ip, time.Second)
+		l.send(0, "put", "x", ip)
+		l.waitForList("x", ip, time.Second)
 		faketime.Pass(14 * time.Second)
-		l.all("x", ip, 0)
-		l.all("x", ip+"!", 3*time.Second)
+		l.waitForList("x", ip, 0)
+		l.waitForList("x", ip+"!", 3*time.Second)
 		faketime.Pass(12 * time.Second)
-		l.all("x", ip+"!", 0)
-		l.all("x", "", 5*time.Second)
+		l.waitForList("x", ip+"!", 0)
+		l.waitForList("x", "", 5*time.Second)
 	})
 }
 
@@ -74,20 +74,20 @@ func TestExpiryOnAllNodes(t *testing.T) {
 // hear from. They come back when the partition heals.
 func TestIsolatedNodeRejoins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		var ips []string
 		for i := range l.nodes {
 			ip := l.ownedBy(i)
-			l.at(0, "put", "x", ip)
+			l.send(0, "put", "x", ip)
 			ips = append(ips, ip)
-			stop := l.beating(node0, "x", ip)
+			stop := l.startHeartbeats(node0, "x", ip)
 			defer stop()
 		}
 		want := sorted(ips)
-		l.all("x", want, time.Second)
+		l.waitForList("x", want, time.Second)
 		l.net.Isolate(peerAt(2), peerAt(0), peerAt(1))
 		faketime.Pass(2 * time.Minute)
-		l.all("x", want, 0)
+		l.waitForList("x", want, 0)
 		faketime.Pass(2 * time.Minute)
 		for _, n := range l.nodes[:2] {
 			if got := n.list("x"); got != want {
@@ -98,23 +98,23 @@ func TestIsolatedNodeRejoins(t *testing.T) {
 			t.Errorf("alone, it lists %q", got)
 		}
 		l.net.HealAll()
-		l.all("x", want, 15*time.Second)
+		l.waitForList("x", want, 15*time.Second)
 		faketime.Pass(2 * time.Minute)
-		l.all("x", want, 0)
+		l.waitForList("x", want, 0)
 	})
 }
 
 // When a node fails, its instances move to new owners and stay registered while their heartbeats
 // continue.
-func TestLosingAPeerEmptiesNothing(t *testing.T) {
+func TestInstancesSurvivePeerFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(1)
-		l.at(0, "put", "x", ip)
-		l.all("x", ip, time.Second)
-		stop := l.beating(node0, "x", ip)
+		l.send(0, "put", "x", ip)
+		l.waitForList("x", ip, time.Second)
+		stop := l.startHeartbeats(node0, "x", ip)
 		defer stop()
-		told := l.nodes[0].told.Load()
+		notifications := l.nodes[0].notifications.Load()
 		for _, i := range []int{1, 2} {
 			l.nodes[i].stop()
 			for range 60 {
@@ -124,39 +124,39 @@ func TestLosingAPeerEmptiesNothing(t *testing.T) {
 				}
 			}
 		}
-		if got := l.nodes[0].told.Load(); got != told {
-			t.Errorf("subscribers were notified %d times of nothing", got-told)
+		if got := l.nodes[0].notifications.Load(); got != notifications {
+			t.Errorf("subscribers were notified %d times of nothing", got-notifications)
 		}
 	})
 }
 
-func TestRestartedNodeKnowsAll(t *testing.T) {
+func TestRestartedNodeLoadsAllInstances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(1)
-		l.at(0, "put", "x", ip)
-		l.all("x", ip, time.Second)
-		stop := l.beating(node0, "x", ip)
+		l.send(0, "put", "x", ip)
+		l.waitForList("x", ip, time.Second)
+		stop := l.startHeartbeats(node0, "x", ip)
 		defer stop()
 		l.restart(1, 10*time.Second)
-		l.ready()
-		l.all("x", ip, 0)
+		l.waitReady()
+		l.waitForList("x", ip, 0)
 		l.restart(2, 0)
-		l.ready()
-		l.all("x", ip, 0)
+		l.waitReady()
+		l.waitForList("x", ip, 0)
 		faketime.Pass(time.Minute)
-		l.all("x", ip, 0)
+		l.waitForList("x", ip, 0)
 	})
 }
 
 // A restarted owner may have missed an instance's last heartbeats. Learning of them from peers must
 // not restart the timeout.
-func TestSilenceCountsOnce(t *testing.T) {
+func TestOwnerRestartDoesNotResetExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(0)
-		l.at(0, "put", "x", ip)
-		l.all("x", ip, time.Second)
+		l.send(0, "put", "x", ip)
+		l.waitForList("x", ip, time.Second)
 		l.nodes[0].stop()
 		faketime.Pass(10 * time.Second)
 		other := 2 // receives the last heartbeat; node 0 loads from node 1 first
@@ -164,15 +164,15 @@ func TestSilenceCountsOnce(t *testing.T) {
 			t.Fatalf("%s is not node %d's", ip, other)
 		}
 		for range 4 {
-			l.at(other, "beat", "x", ip)
+			l.send(other, "beat", "x", ip)
 			faketime.Pass(5 * time.Second)
 		}
-		l.again(0)
-		l.ready()
+		l.startAgain(0)
+		l.waitReady()
 		faketime.Pass(14 * time.Second)
-		l.all("x", ip, 0)
-		l.all("x", ip+"!", 5*time.Second)
-		if took := l.all("x", "", time.Minute); took > 18*time.Second {
+		l.waitForList("x", ip, 0)
+		l.waitForList("x", ip+"!", 5*time.Second)
+		if took := l.waitForList("x", "", time.Minute); took > 18*time.Second {
 			t.Errorf("removed %v after it was found silent", took)
 		}
 	})
@@ -182,40 +182,40 @@ func TestSilenceCountsOnce(t *testing.T) {
 // never had the instance. No replica restores the instance.
 func TestDeregistrationWins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(0)
-		l.at(0, "put", "x", ip)
-		l.all("x", ip, time.Second)
+		l.send(0, "put", "x", ip)
+		l.waitForList("x", ip, time.Second)
 		l.net.Isolate(peerAt(2), peerAt(0), peerAt(1))
 		faketime.Pass(10 * time.Second)
-		l.at(0, "del", "x", ip)
+		l.send(0, "del", "x", ip)
 		if l.nodes[2].list("x") == "" {
 			t.Fatal("the node that is alone heard of it")
 		}
 		l.net.HealAll()
-		l.all("x", "", 15*time.Second)
+		l.waitForList("x", "", 15*time.Second)
 		for range 24 {
 			faketime.Pass(10 * time.Second)
-			l.all("x", "", 0)
+			l.waitForList("x", "", 0)
 		}
 
 		// Deregister on a node that has no replica.
 		l.net.Isolate(peerAt(2), peerAt(0), peerAt(1))
 		faketime.Pass(10 * time.Second)
-		l.at(0, "put", "y", ip)
+		l.send(0, "put", "y", ip)
 		time.Sleep(time.Millisecond) // give the two requests different timestamps
 		if err := l.nodes[2].s.Deregister(t.Context(), reg("y", ip, 80)); err != nil {
 			t.Fatal(err)
 		}
 		l.net.HealAll()
-		l.all("y", "", 15*time.Second)
+		l.waitForList("y", "", 15*time.Second)
 	})
 }
 
 // stallKey is the context key for how long a request stalls right after the Outdated check.
 type stallKey struct{}
 
-func standStill(ctx context.Context) error {
+func stallRequest(ctx context.Context) error {
 	d, _ := ctx.Value(stallKey{}).(time.Duration)
 	time.Sleep(d)
 	return nil
@@ -223,7 +223,7 @@ func standStill(ctx context.Context) error {
 
 func TestStalledRegistrationLosesToLaterDeregistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip, done := l.ownedBy(0), make(chan error)
 		for _, name := range []string{"gone", "kept"} {
 			go func() {
@@ -234,42 +234,42 @@ func TestStalledRegistrationLosesToLaterDeregistration(t *testing.T) {
 		if err := errors.Join(l.nodes[2].s.Deregister(t.Context(), reg("gone", ip, 80)), <-done, <-done); err != nil {
 			t.Fatal(err)
 		}
-		l.all("gone", "", 100*time.Millisecond) // before anti-entropy runs
-		l.all("kept", ip, time.Second)
+		l.waitForList("gone", "", 100*time.Millisecond) // before anti-entropy runs
+		l.waitForList("kept", ip, time.Second)
 	})
 }
 
 // A registration wins over an earlier deregistration on another node.
-func TestNewLifeAfterDeregistration(t *testing.T) {
+func TestReregistrationWinsOverDeregistration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(0)
-		l.at(0, "put", "x", ip)
-		l.all("x", ip, time.Second)
+		l.send(0, "put", "x", ip)
+		l.waitForList("x", ip, time.Second)
 		l.net.Isolate(peerAt(2), peerAt(0), peerAt(1))
 		faketime.Pass(10 * time.Second)
-		l.at(0, "del", "x", ip)
+		l.send(0, "del", "x", ip)
 		faketime.Pass(time.Second)
-		l.at(2, "put", "x", ip) // this node never saw the deregistration
+		l.send(2, "put", "x", ip) // this node never saw the deregistration
 		l.net.HealAll()
-		l.all("x", ip, 15*time.Second)
+		l.waitForList("x", ip, 15*time.Second)
 	})
 }
 
 func TestManyServicesOfOneClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(1)
 		const n = 40
 		for i := range n {
-			l.at(0, "put", fmt.Sprintf("s%d", i), ip)
+			l.send(0, "put", fmt.Sprintf("s%d", i), ip)
 		}
-		stop := l.beating(node0, "s0", ip) // only one service gets heartbeats
+		stop := l.startHeartbeats(node0, "s0", ip) // only one service gets heartbeats
 		defer stop()
 		faketime.Pass(time.Minute)
-		l.all("s0", ip, 0)
+		l.waitForList("s0", ip, 0)
 		for i := 1; i < n; i++ {
-			l.all(fmt.Sprintf("s%d", i), "", time.Second)
+			l.waitForList(fmt.Sprintf("s%d", i), "", time.Second)
 		}
 		for _, n := range l.nodes {
 			if c := n.s.Counts(); c.Instances != 1 || c.Clients != 1 {
@@ -283,11 +283,11 @@ func TestManyServicesOfOneClient(t *testing.T) {
 // change, not once per peer.
 func TestRegistrationStorm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		const n = 3_000
 		for i := range n {
 			ip := fmt.Sprintf("10.%d.%d.1", i/250, i%250)
-			if _, err := l.nodes[i%3].do(t.Context(), request{Op: "put", Service: "x", IP: ip, Port: 80}); err != nil {
+			if _, err := l.nodes[i%3].route(t.Context(), request{Op: "put", Service: "x", IP: ip, Port: 80}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -300,7 +300,7 @@ func TestRegistrationStorm(t *testing.T) {
 				time.Sleep(time.Millisecond)
 			}
 			synctest.Wait() // observers are notified after the list has changed
-			if got := nd.told.Load(); got != n {
+			if got := nd.notifications.Load(); got != n {
 				t.Errorf("node %d notified of %d changes", nd.i, got)
 			}
 		}
@@ -310,11 +310,11 @@ func TestRegistrationStorm(t *testing.T) {
 // A subscription exists, and expires, only on the node where it was made.
 func TestSubscriptionsAreLocal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(1)
-		l.at(0, "put", "x", ip)
-		l.all("x", ip, time.Second)
-		stop := l.beating(node0, "x", ip)
+		l.send(0, "put", "x", ip)
+		l.waitForList("x", ip, time.Second)
+		stop := l.startHeartbeats(node0, "x", ip)
 		defer stop()
 		l.nodes[2].s.Subscribe(naming.Subscriber{Key: keyOf("x"), IP: ip, Port: 80, Agent: "Nacos-Java-Client:v1.4.6"})
 		faketime.Pass(time.Minute)
@@ -338,12 +338,12 @@ func TestSubscriptionsAreLocal(t *testing.T) {
 	})
 }
 
-func TestMergeOfNonsense(t *testing.T) {
+func TestMergeIgnoresMalformedRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2)
+		l := newTestCluster(t, 2)
 		ip := l.ownedBy(0)
-		l.at(0, "put", "x", ip)
-		l.all("x", ip, time.Second)
+		l.send(0, "put", "x", ip)
+		l.waitForList("x", ip, time.Second)
 		rec, ok := l.nodes[0].s.Encode(ip + ":80#true\x00public\x00DEFAULT_GROUP\x00x")
 		if !ok {
 			t.Fatal("no record")

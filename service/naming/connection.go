@@ -21,22 +21,22 @@ const MaxBatch = 10_000
 func (s *Service) Connect(id, ip string) {
 	c := s.lockClient([]byte(id))
 	c.open = true
-	s.rehome(c, "")
-	s.index.outdate(c)
+	s.setHomeNode(c, "")
+	s.index.markStale(c)
 	c.ip = strings.Clone(ip)
-	c.used.Store(time.Now().UnixMilli())
+	c.lastActive.Store(time.Now().UnixMilli())
 	c.mu.Unlock()
 }
 
 // Alive records activity on a connection at the given time, in Unix ms. It ignores an unknown ID.
 func (s *Service) Alive(id string, at int64) {
-	if c := s.client([]byte(id)); c != nil && at > c.used.Load() {
-		c.used.Store(at)
+	if c := s.client([]byte(id)); c != nil && at > c.lastActive.Load() {
+		c.lastActive.Store(at)
 	}
 }
 
 // lockConnection locks and returns the client of an open connection, and records activity on it.
-func (s *Service) connection(id string) (*client, error) {
+func (s *Service) lockConnection(id string) (*client, error) {
 	c := s.client([]byte(id))
 	if c == nil {
 		return nil, ErrDisconnected
@@ -46,7 +46,7 @@ func (s *Service) connection(id string) (*client, error) {
 		c.mu.Unlock()
 		return nil, ErrDisconnected
 	}
-	c.used.Store(time.Now().UnixMilli())
+	c.lastActive.Store(time.Now().UnixMilli())
 	return c, nil
 }
 
@@ -59,32 +59,32 @@ func (s *Service) Publish(id string, k Key, all []Registration) error {
 	by, ins := "", make([]Instance, 0, len(all))
 	for i := range all {
 		all[i].Key, all[i].Ephemeral, by = k, true, all[i].By
-		in, err := s.instance(&all[i])
+		in, err := s.buildInstance(&all[i])
 		if err != nil {
 			return err
 		}
 		ins = append(ins, in)
 	}
-	c, err := s.connection(id)
+	c, err := s.lockConnection(id)
 	if err != nil {
 		return err
 	}
 	now := time.Now().UnixMilli()
-	before := c.published(k)
-	ins = arrange(before, ins)
+	before := c.publishedInstances(k)
+	ins = assignSlots(before, ins)
 	changed := false
 	for i := range ins {
 		var one bool
-		if one, err = s.publishAt(c, place{k, i}, &ins[i], now, false); err != nil {
+		if one, err = s.publishAt(c, slotKey{k, i}, &ins[i], now, false); err != nil {
 			break
 		}
 		changed = changed || one
 	}
 	if err == nil {
-		changed = s.withdraw(c, k, len(ins), now) || changed
+		changed = s.removeSlotsFrom(c, k, len(ins), now) || changed
 	}
 	if changed {
-		s.compared(k, before, c.published(k), by)
+		s.recordBatchChanges(k, before, c.publishedInstances(k), by)
 	}
 	c.mu.Unlock()
 	if changed {
@@ -105,14 +105,14 @@ func (s *Service) PublishBatch(ctx context.Context, id string, k Key, all []Regi
 
 // removeSlotsFrom removes c's instances of k in slots from and higher, and reports whether there
 // were any. c.mu must be held.
-func (s *Service) withdraw(c *client, k Key, from int, now int64) (some bool) {
+func (s *Service) removeSlotsFrom(c *client, k Key, from int, now int64) (some bool) {
 	for i := from; ; i++ {
-		g := c.at(place{k, i})
+		g := c.registrationAt(slotKey{k, i})
 		if g == nil {
 			return some
 		}
-		s.remove(c, g, now)
-		s.withdrawn(g)
+		s.removeRegistration(c, g, now)
+		s.replicateWithdrawal(g)
 		some = true
 	}
 }
@@ -120,26 +120,26 @@ func (s *Service) withdraw(c *client, k Key, from int, now int64) (some bool) {
 // Follow subscribes a connection to the service and clusters in sub. It replaces the connection's
 // previous subscription to that service.
 func (s *Service) Follow(id string, sub Subscriber) error {
-	if len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscription {
-		return service.Errorf(service.BadParam, "the cluster names, application name and user agent of a subscription are limited to %d bytes in total", maxSubscription)
+	if len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscriptionBytes {
+		return service.Errorf(service.BadParam, "the cluster names, application name and user agent of a subscription are limited to %d bytes in total", maxSubscriptionBytes)
 	}
-	c, err := s.connection(id)
+	c, err := s.lockConnection(id)
 	if err != nil {
 		return err
 	}
 	fresh := false
 	if i := slices.IndexFunc(c.subs, func(b *subscription) bool { return b.entry.key == sub.Key }); i >= 0 {
 		b := c.subs[i]
-		s.renew(b, sub.By)
+		s.updateCaller(b, sub.By)
 		b.entry.mu.Lock()
-		b.clusters, b.unsaid = strings.Clone(sub.Clusters), sub.Unsaid
+		b.clusters, b.omitClusters = strings.Clone(sub.Clusters), sub.Unsaid
 		b.entry.mu.Unlock()
 	} else if fresh = s.subscribe(c, &sub); !fresh {
 		err = service.Errorf(service.TooMany, "a client is limited to %d service subscriptions", maxSubscriptions)
 	}
 	c.mu.Unlock()
 	if fresh {
-		for _, fn := range s.subscribers {
+		for _, fn := range s.subscribeHooks {
 			fn(sub)
 		}
 	}
@@ -148,7 +148,7 @@ func (s *Service) Follow(id string, sub Subscriber) error {
 
 // Unfollow cancels a connection's subscription to k, if any.
 func (s *Service) Unfollow(id string, k Key) error {
-	c, err := s.connection(id)
+	c, err := s.lockConnection(id)
 	if err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (s *Service) Unfollow(id string, k Key) error {
 // client is about to reconnect: its instances then remain until another node, or this node after a
 // restart, removes them.
 func (s *Service) Disconnect(id string, keep bool) {
-	c, err := s.connection(id)
+	c, err := s.lockConnection(id)
 	if err != nil {
 		return
 	}
@@ -173,7 +173,7 @@ func (s *Service) Disconnect(id string, keep bool) {
 		c.mu.Unlock()
 		return
 	}
-	keys := s.disconnect(c, time.Now().UnixMilli())
+	keys := s.removeClient(c, time.Now().UnixMilli())
 	c.mu.Unlock()
 	if len(keys) > 0 {
 		s.notify(id, keys...)
@@ -182,14 +182,14 @@ func (s *Service) Disconnect(id string, keep bool) {
 
 // Info returns the instance list in the gRPC format, where the service name has no group prefix.
 // omitClusters drops the clusters field, for a request that did not have it.
-func (s *Service) Info(q List, unsaid bool) *Answer {
-	return s.View(q.Key).answer(question{
-		clusters: q.Clusters, healthyOnly: q.HealthyOnly, stream: true, unsaid: unsaid, cache: s.switches.Load().PushCacheMillis,
+func (s *Service) Info(q List, omitClusters bool) *Answer {
+	return s.View(q.Key).response(listQuery{
+		clusters: q.Clusters, healthyOnly: q.HealthyOnly, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.Load().PushCacheMillis,
 	}, q.Consumer, s.o.Labels)
 }
 
 // StreamData is like PushData, but for a subscriber with a gRPC connection.
-func (s *Service) StreamData(k Key, clusters, consumer string, unsaid bool) []byte {
-	q := question{clusters: clusters, push: true, stream: true, unsaid: unsaid, cache: s.switches.Load().PushCacheMillis}
-	return s.View(k).answer(q, consumer, s.o.Labels).Body
+func (s *Service) StreamData(k Key, clusters, consumer string, omitClusters bool) []byte {
+	q := listQuery{clusters: clusters, push: true, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.Load().PushCacheMillis}
+	return s.View(k).response(q, consumer, s.o.Labels).Body
 }

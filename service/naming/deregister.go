@@ -20,7 +20,7 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 		err = CheckWeight(r.Weight)
 	}
 	if err == nil {
-		err = s.awaitRecords(ctx)
+		err = s.awaitInitialLoad(ctx)
 	}
 	if err != nil {
 		return err
@@ -45,15 +45,15 @@ func (s *Service) Deregister(ctx context.Context, r *Registration) error {
 }
 
 // initialLoadTimeout is how long a deregistration waits for a starting node's initial load.
-const loadWait = time.Second
+const initialLoadTimeout = time.Second
 
 // awaitInitialLoad waits until this node has loaded the instances from its peers. A peer that has
 // not noticed the restart can forward a deregistration earlier, which would then find nothing.
-func (s *Service) awaitRecords(ctx context.Context) error {
+func (s *Service) awaitInitialLoad(ctx context.Context) error {
 	if s.replicas == nil || s.replicas.Syncer.Ready() {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, loadWait)
+	ctx, cancel := context.WithTimeout(ctx, initialLoadTimeout)
 	defer cancel()
 	if !s.replicas.Syncer.WaitReady(ctx) {
 		return service.Errorf(service.Unavailable, "the node that owns this instance is starting; retry the deregistration")
@@ -81,20 +81,20 @@ func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (gone bo
 	now := time.Now().UnixMilli()
 	c := s.lockClient(id) // created if unknown, because a peer may have the instance
 	g := c.registration(r.Key)
-	if mirrorOnly && (g == nil || !isMirror(g.sent)) {
+	if mirrorOnly && (g == nil || !isMirror(g.reported)) {
 		s.releaseClient(c)
 		return false
 	}
 	if g != nil {
-		k := tombKey{c.id, g.entry.key}
-		s.tombs.add(k, now+grace.Milliseconds())
-		s.wheel.bury(k, now+grace.Milliseconds())
-		s.remove(c, g, now)
-		s.left(g.entry.key, g.sent, r.By)
-		s.wheel.scheduleClient(c, now+idleClient.Milliseconds())
+		k := tombstoneKey{c.id, g.entry.key}
+		s.tombstones.add(k, now+tombstoneTTL.Milliseconds())
+		s.wheel.scheduleTombstone(k, now+tombstoneTTL.Milliseconds())
+		s.removeRegistration(c, g, now)
+		s.recordDeregistration(g.entry.key, g.reported, r.By)
+		s.wheel.scheduleClient(c, now+idleClientTimeout.Milliseconds())
 	}
 	if g != nil || r.Ephemeral {
-		s.deregistered(c, r.Key, g)
+		s.replicateDeregistration(c, r.Key, g)
 	}
 	s.releaseClient(c)
 	if g != nil {
@@ -106,29 +106,29 @@ func (s *Service) deregisterEphemeral(r *Registration, mirrorOnly bool) (gone bo
 // readBarrierTimeout limits how long an ephemeral deregistration that found nothing waits for
 // persistent instances from other nodes. A client that is shutting down should not wait for a
 // leader election.
-const askCurrent = time.Second
+const readBarrierTimeout = time.Second
 
 func (s *Service) deregisterPersistent(ctx context.Context, r *Registration) (gone bool, err error) {
-	in := s.persistent(r.Key, r.IP, r.Port)
+	in := s.persistentInstance(r.Key, r.IP, r.Port)
 	if in == nil { // another node may have just registered it
 		if r.Ephemeral {
 			if v := s.View(r.Key); v.Ephemeral && len(v.Instances) > 0 {
 				return false, nil
 			}
-			brief, cancel := context.WithTimeout(ctx, askCurrent)
+			brief, cancel := context.WithTimeout(ctx, readBarrierTimeout)
 			_ = s.o.Current(brief)
 			cancel()
 		} else if err := s.o.Current(ctx); err != nil {
 			return false, err
 		}
-		if in = s.persistent(r.Key, r.IP, r.Port); in == nil {
+		if in = s.persistentInstance(r.Key, r.IP, r.Port); in == nil {
 			return false, nil
 		}
 	}
 	if err := s.write(ctx, persistence.RemoveInstance{ServiceKey: rowKey(r.Key), IP: r.IP, Port: r.Port}); err != nil {
 		return false, err
 	}
-	s.left(r.Key.clone(), in, r.By)
+	s.recordDeregistration(r.Key.clone(), in, r.By)
 	return true, nil
 }
 
@@ -147,28 +147,28 @@ type withdrawal struct {
 
 func (s *Service) serveWithdrawals() {
 	peer.Handle(s.replicas.Peer, callWithdraw, func(ctx context.Context, w withdrawal) (replicated bool, _ error) {
-		return s.withdrawAt(&w) && s.replicateRemovals(ctx) == nil, nil
+		return s.applyWithdrawal(&w) && s.replicateRemovals(ctx) == nil, nil
 	})
 }
 
 // deregisterConnected removes the instances that connections publish at r's address.
 func (s *Service) deregisterConnected(ctx context.Context, r *Registration) (gone bool, err error) {
-	for _, c := range s.connectedAt(r) {
+	for _, c := range s.connectionsPublishing(r) {
 		w := withdrawal{c.id, r.Key, r.IP, r.Port, r.By}
 		c.mu.Lock()
-		home := s.home(c)
+		home := s.homeNode(c)
 		c.mu.Unlock()
 		if s.replicas == nil || home == s.replicas.self || s.hasShutDown(home) {
-			gone = s.withdrawAt(&w) || gone
+			gone = s.applyWithdrawal(&w) || gone
 			continue
 		}
 		to, err := peer.AddrOf(home)
-		there := false
+		removed := false
 		if err == nil {
-			there, err = peer.Call[withdrawal, bool](ctx, s.replicas.Peer, to, callWithdraw, w)
+			removed, err = peer.Call[withdrawal, bool](ctx, s.replicas.Peer, to, callWithdraw, w)
 		}
-		if err == nil && !there { // the node has restarted or is stopping, so the connection is gone
-			s.withdrawAt(&w)
+		if err == nil && !removed { // the node has restarted or is stopping, so the connection is gone
+			s.applyWithdrawal(&w)
 		}
 		if err != nil {
 			return gone, service.Wrap(service.Unavailable, err, "the instance was registered through a connection to node "+home+", which is unreachable; try again")
@@ -185,7 +185,7 @@ func (s *Service) hasShutDown(addr string) bool {
 }
 
 // connectionsPublishing returns the connection clients that publish r's address.
-func (s *Service) connectedAt(r *Registration) (all []*client) {
+func (s *Service) connectionsPublishing(r *Registration) (all []*client) {
 	e := s.entry(r.Key)
 	if e == nil {
 		return nil
@@ -193,7 +193,7 @@ func (s *Service) connectedAt(r *Registration) (all []*client) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, g := range e.regs {
-		if g.client.connected && g.sent.IP == r.IP && g.sent.Port == r.Port && !slices.Contains(all, g.client) {
+		if g.client.connected && g.reported.IP == r.IP && g.reported.Port == r.Port && !slices.Contains(all, g.client) {
 			all = append(all, g.client)
 		}
 	}
@@ -202,15 +202,15 @@ func (s *Service) connectedAt(r *Registration) (all []*client) {
 
 // applyWithdrawal removes one of a connection's instances locally and reports whether it existed.
 // The rest of the batch remains.
-func (s *Service) withdrawAt(w *withdrawal) bool {
+func (s *Service) applyWithdrawal(w *withdrawal) bool {
 	c := s.client([]byte(w.Client))
 	if c == nil {
 		return false
 	}
 	c.mu.Lock()
-	gone := s.withdrawOne(c, w)
+	gone := s.removeFromBatch(c, w)
 	if gone {
-		s.releaseFormer(c)
+		s.releaseOrphan(c)
 	} else {
 		c.mu.Unlock()
 	}
@@ -221,22 +221,22 @@ func (s *Service) withdrawAt(w *withdrawal) bool {
 }
 
 // removeFromBatch removes the instances at w's address from c's batch. c.mu must be held.
-func (s *Service) withdrawOne(c *client, w *withdrawal) bool {
+func (s *Service) removeFromBatch(c *client, w *withdrawal) bool {
 	now := time.Now().UnixMilli()
 	matches := func(in *Instance) bool { return in.IP == w.IP && in.Port == w.Port }
 	if !c.open { // a closed connection cannot publish again, so gaps in its slots are harmless
 		var gone []*Instance
 		for _, g := range slices.Clone(c.regs) {
-			if g.entry.key == w.Key && matches(g.sent) {
-				s.remove(c, g, now)
-				s.withdrawn(g)
-				gone = append(gone, g.sent)
+			if g.entry.key == w.Key && matches(g.reported) {
+				s.removeRegistration(c, g, now)
+				s.replicateWithdrawal(g)
+				gone = append(gone, g.reported)
 			}
 		}
-		s.compared(w.Key, gone, nil, w.By)
+		s.recordBatchChanges(w.Key, gone, nil, w.By)
 		return len(gone) > 0
 	}
-	before := c.published(w.Key)
+	before := c.publishedInstances(w.Key)
 	var rest []Instance
 	for _, in := range before {
 		if !matches(in) {
@@ -246,13 +246,13 @@ func (s *Service) withdrawOne(c *client, w *withdrawal) bool {
 	if len(rest) == len(before) {
 		return false
 	}
-	for i, in := range arrange(before, rest) {
+	for i, in := range assignSlots(before, rest) {
 		if in != *before[i] {
-			_, _ = s.publishAt(c, place{w.Key, i}, &in, now, true) // replacing an instance cannot fail
+			_, _ = s.publishAt(c, slotKey{w.Key, i}, &in, now, true) // replacing an instance cannot fail
 		}
 	}
-	s.withdraw(c, w.Key, len(rest), now)
-	s.compared(w.Key, before, c.published(w.Key), w.By)
+	s.removeSlotsFrom(c, w.Key, len(rest), now)
+	s.recordBatchChanges(w.Key, before, c.publishedInstances(w.Key), w.By)
 	return true
 }
 
@@ -263,21 +263,21 @@ func (s *Service) Withdraw(ctx context.Context, id string, r *Registration) erro
 	if !s.exists(r.Key) {
 		return nil // a persistent instance needs no client
 	}
-	c, err := s.connection(id)
+	c, err := s.lockConnection(id)
 	if err != nil {
 		return err
 	}
-	before := c.published(r.Key)
+	before := c.publishedInstances(r.Key)
 	if len(before) == 0 {
 		c.mu.Unlock()
 		return s.Deregister(ctx, r)
 	}
 	var changed bool
 	if len(before) > 1 {
-		changed = s.withdrawOne(c, &withdrawal{id, r.Key, r.IP, r.Port, r.By})
+		changed = s.removeFromBatch(c, &withdrawal{id, r.Key, r.IP, r.Port, r.By})
 	} else {
-		changed = s.withdraw(c, r.Key, 0, time.Now().UnixMilli())
-		s.compared(r.Key, before, nil, r.By)
+		changed = s.removeSlotsFrom(c, r.Key, 0, time.Now().UnixMilli())
+		s.recordBatchChanges(r.Key, before, nil, r.By)
 	}
 	c.mu.Unlock()
 	if changed {

@@ -29,7 +29,7 @@ func portsOf(s *naming.Service, name string) (ports []uint16) {
 
 // Withdraw removes one instance of a batch and keeps the rest. If the connection publishes nothing
 // for the service, it removes another client's instance.
-func TestWithdrawOfABatch(t *testing.T) {
+func TestWithdrawFromBatch(t *testing.T) {
 	s := start(t, "")
 	s.Connect("one", "10.0.0.1")
 	s.Connect("two", "10.0.0.2")
@@ -49,27 +49,27 @@ func TestWithdrawOfABatch(t *testing.T) {
 		if err := s.Withdraw(t.Context(), tt.conn, reg("b", "10.0.0.1", tt.port)); err != nil {
 			t.Fatal(err)
 		}
-		same(t, portsOf(s, "b"), tt.want)
+		assertEqual(t, portsOf(s, "b"), tt.want)
 	}
 	publish(t, s, "one", "b", 81) // the connection is still usable
-	same(t, portsOf(s, "b"), []uint16{81})
+	assertEqual(t, portsOf(s, "b"), []uint16{81})
 }
 
 // An instance published over a connection to one node can be deregistered on any node.
-func TestDeregisterWhatAConnectionPublishes(t *testing.T) {
+func TestDeregisterConnectionInstanceOnAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		l.nodes[1].s.Connect("one", "10.0.0.1")
 		publish(t, l.nodes[1].s, "one", "b", 81, 82, 83)
-		l.all("b", "10.0.0.1 10.0.0.1 10.0.0.1", time.Second)
+		l.waitForList("b", "10.0.0.1 10.0.0.1 10.0.0.1", time.Second)
 		for at, port := range []uint16{81, 83} {
 			if err := l.nodes[2*at].s.Deregister(t.Context(), reg("b", "10.0.0.1", port)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		l.all("b", "10.0.0.1", time.Second)
+		l.waitForList("b", "10.0.0.1", time.Second)
 		for _, n := range l.nodes {
-			same(t, portsOf(n.s, "b"), []uint16{82})
+			assertEqual(t, portsOf(n.s, "b"), []uint16{82})
 		}
 	})
 }
@@ -84,6 +84,6 @@ func TestDeregistrationNeedsNoValidInstance(t *testing.T) {
 		if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80, odd)); err != nil {
 			t.Fatal(err)
 		}
-		same(t, portsOf(s, "x"), []uint16(nil))
+		assertEqual(t, portsOf(s, "x"), []uint16(nil))
 	}
 }

@@ -41,7 +41,7 @@ func (r *Registry) Digests(yield func(Key, uint64) bool) {
 		none := len(e.regs) == 0
 		e.mu.Unlock()
 		if !none {
-			more = yield(e.key, e.current().Digest())
+			more = yield(e.key, e.currentView().Digest())
 		}
 	})
 }

@@ -11,7 +11,7 @@ import (
 
 // load applies the stored rows and subscribes to later database commits.
 func (s *Service) load() error {
-	s.o.DB.Observe(s.committed)
+	s.o.DB.Observe(s.applyCommitted)
 	rows, err := s.o.DB.Naming(context.Background())
 	if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (s *Service) applyAll(rows *persistence.Naming) {
 }
 
 // applyCommitted applies a durable write to memory. It is called in commit order.
-func (s *Service) committed(op persistence.Op, _ persistence.Result) {
+func (s *Service) applyCommitted(op persistence.Op, _ persistence.Result) {
 	switch op := op.(type) {
 	case persistence.PutInstance:
 		s.applyInstance(&op.Instance)
@@ -64,7 +64,7 @@ func (s *Service) committed(op persistence.Op, _ persistence.Result) {
 }
 
 // metaFromRow converts a service row to a Meta. The caller adds the clusters.
-func (s *Service) metaOf(row *persistence.Service) *Meta {
+func (s *Service) metaFromRow(row *persistence.Service) *Meta {
 	m := &Meta{Threshold: row.Threshold}
 	var err error
 	if m.Metadata, err = s.interner.parse(row.Metadata); err == nil && row.Selector != "" {
@@ -77,14 +77,14 @@ func (s *Service) metaOf(row *persistence.Service) *Meta {
 }
 
 func (s *Service) applyService(row *persistence.Service) {
-	m := s.metaOf(row)
+	m := s.metaFromRow(row)
 	e := s.lockEntry(keyOf(row.ServiceKey))
 	defer e.mu.Unlock()
 	if e.meta != nil {
 		m.Clusters = e.meta.Clusters
 	}
 	if !e.exists {
-		e.exists, e.ephemeral, e.changed = true, row.Ephemeral, time.Now().UnixMilli()
+		e.exists, e.ephemeral, e.lastChanged = true, row.Ephemeral, time.Now().UnixMilli()
 	}
 	e.setMeta(m)
 }
@@ -123,7 +123,7 @@ func (s *Service) applyCluster(row *persistence.Cluster) {
 // setMeta replaces the service settings and invalidates the View. e.mu must be held.
 func (e *entry) setMeta(m *Meta) {
 	e.meta = m
-	e.outdate()
+	e.markStale()
 	e.view.Store(nil)
 }
 
@@ -140,7 +140,7 @@ func (s *Service) applyRemoveService(k Key) {
 		s.expireOverlays(e, time.Now().UnixMilli())
 	}
 	e.setMeta(nil)
-	s.release(e)
+	s.releaseEntry(e)
 }
 
 // selectorJSON is the JSON form of a Selector in requests and in the database.
@@ -150,7 +150,7 @@ type selectorJSON struct {
 }
 
 // storedJSON returns the database form of s, which is "" for the zero Selector.
-func (s Selector) stored() string {
+func (s Selector) storedJSON() string {
 	if !s.Label {
 		return ""
 	}

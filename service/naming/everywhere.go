@@ -15,11 +15,11 @@ import (
 const callSubscribers = "naming.subscribers"
 
 // peerQueryTimeout limits the wait for the subscriber lists of other nodes.
-const askTime = time.Second
+const peerQueryTimeout = time.Second
 
 // serviceFilter matches the services in Namespace whose group contains Group and whose name
 // contains Service.
-type matching struct {
+type serviceFilter struct {
 	Namespace string `json:"namespace"`
 	Group     string `json:"group"`
 	Service   string `json:"service"`
@@ -27,9 +27,9 @@ type matching struct {
 }
 
 // localSubscribers returns this node's subscribers to the matching services, sorted.
-func (s *Service) subscribersHere(m matching) []Subscriber {
+func (s *Service) localSubscribers(m serviceFilter) []Subscriber {
 	if m.Exact {
-		return slices.SortedFunc(slices.Values(s.Subscribers(Key{m.Namespace, m.Group, m.Service})), orderSubscribers)
+		return slices.SortedFunc(slices.Values(s.Subscribers(Key{m.Namespace, m.Group, m.Service})), compareSubscribers)
 	}
 	return s.FindSubscribers(func(k Key) bool {
 		return k.Namespace == m.Namespace && strings.Contains(k.Service, m.Service) && strings.Contains(k.Group, m.Group)
@@ -39,40 +39,40 @@ func (s *Service) subscribersHere(m matching) []Subscriber {
 // SubscribersLike returns the subscribers of the services in k's namespace whose group and name
 // contain k's group and name. If everywhere is set, it includes all nodes that respond.
 func (s *Service) SubscribersLike(ctx context.Context, k Key, everywhere bool) []Subscriber {
-	return s.subscribersOf(ctx, matching{k.Namespace, k.Group, k.Service, false}, everywhere)
+	return s.collectSubscribers(ctx, serviceFilter{k.Namespace, k.Group, k.Service, false}, everywhere)
 }
 
 // SubscribersOf is like SubscribersLike, but matches k exactly.
 func (s *Service) SubscribersOf(ctx context.Context, k Key, everywhere bool) []Subscriber {
-	all := s.subscribersOf(ctx, matching{k.Namespace, k.Group, k.Service, true}, everywhere)
+	all := s.collectSubscribers(ctx, serviceFilter{k.Namespace, k.Group, k.Service, true}, everywhere)
 	return slices.DeleteFunc(all, func(b Subscriber) bool { return b.Key != k })
 }
 
-func (s *Service) subscribersOf(ctx context.Context, m matching, everywhere bool) []Subscriber {
-	all := s.subscribersHere(m)
+func (s *Service) collectSubscribers(ctx context.Context, m serviceFilter, everywhere bool) []Subscriber {
+	all := s.localSubscribers(m)
 	if s.replicas == nil || !everywhere {
 		return all
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+	ctx, cancel := context.WithTimeout(ctx, peerQueryTimeout)
 	defer cancel()
-	for _, a := range cluster.Ask[matching, []Subscriber](ctx, s.replicas.Members, s.replicas.Peer, callSubscribers, m) {
+	for _, a := range cluster.Ask[serviceFilter, []Subscriber](ctx, s.replicas.Members, s.replicas.Peer, callSubscribers, m) {
 		if a.Err != nil {
 			s.replicas.log.Debug("failed to fetch subscribers from node", "node", a.Address, "error", a.Err)
 		}
 		all = append(all, a.Value...)
 	}
-	slices.SortFunc(all, orderSubscribers)
+	slices.SortFunc(all, compareSubscribers)
 	return slices.Compact(all) // a client that subscribed on two nodes counts once
 }
 
 // compareSubscribers orders subscribers by service, client ID and clusters.
-func orderSubscribers(a, b Subscriber) int {
+func compareSubscribers(a, b Subscriber) int {
 	return cmp.Or(strings.Compare(a.Key.Namespace, b.Key.Namespace), strings.Compare(a.Key.Group, b.Key.Group),
 		strings.Compare(a.Key.Service, b.Key.Service), strings.Compare(a.ClientID, b.ClientID), strings.Compare(a.Clusters, b.Clusters))
 }
 
 func (s *Service) serveSubscribers() {
-	peer.Handle(s.replicas.Peer, callSubscribers, func(_ context.Context, m matching) ([]Subscriber, error) {
-		return s.subscribersHere(m), nil
+	peer.Handle(s.replicas.Peer, callSubscribers, func(_ context.Context, m serviceFilter) ([]Subscriber, error) {
+		return s.localSubscribers(m), nil
 	})
 }

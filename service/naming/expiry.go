@@ -8,20 +8,20 @@ import (
 )
 
 // sweepInterval is how often the timer wheel is swept for due checks.
-const sweepEvery = time.Second
+const sweepInterval = time.Second
 
 // firstCleanupDelay is the time from startup to the first removal of empty services.
-const firstClean = 30 * time.Second
+const firstCleanupDelay = 30 * time.Second
 
 // idleClientTimeout is the idle time after which a client without instances is removed.
-const idleClient = 30 * time.Second
+const idleClientTimeout = 30 * time.Second
 
-func (g *registration) timeout() int64 {
-	return g.now.Load().Metadata.counted(metaTimeout, DefaultTimeout)
+func (g *registration) heartbeatTimeout() int64 {
+	return g.effective.Load().Metadata.effectiveMillis(metaTimeout, DefaultTimeout)
 }
 
-func (g *registration) deletion() int64 {
-	return g.now.Load().Metadata.counted(metaDelete, DefaultDelete)
+func (g *registration) deleteTimeout() int64 {
+	return g.effective.Load().Metadata.effectiveMillis(metaDelete, DefaultDelete)
 }
 
 // Run performs the background work, such as heartbeat expiry, indexing and cleanup, until ctx is
@@ -33,11 +33,11 @@ func (s *Service) Run(ctx context.Context) error {
 		wg.Go(func() { s.runForwarding(ctx) })
 		wg.Go(func() { s.watchMembers(ctx) })
 	}
-	wg.Go(func() { s.cleanUp(ctx) })
+	wg.Go(func() { s.runCleanup(ctx) })
 	wg.Go(func() { s.index.run(ctx) })
-	wg.Go(func() { s.tidy(ctx) })
-	s.served = time.Now().UnixMilli()
-	tick := time.NewTicker(sweepEvery)
+	wg.Go(func() { s.runEviction(ctx) })
+	s.servingSince = time.Now().UnixMilli()
+	tick := time.NewTicker(sweepInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -45,15 +45,15 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case now := <-tick.C:
 			s.sweep(now)
-			s.partFormer(now)
+			s.expireOrphans(now)
 		}
 	}
 }
 
 // runEviction removes empty services and unused Views until ctx is canceled. It is separate from
 // sweep because it may block on the index.
-func (s *Service) tidy(ctx context.Context) {
-	clean, shed := time.NewTimer(firstClean), time.NewTicker(shedEvery)
+func (s *Service) runEviction(ctx context.Context) {
+	clean, shed := time.NewTimer(firstCleanupDelay), time.NewTicker(viewEvictionInterval)
 	defer clean.Stop()
 	defer shed.Stop()
 	for {
@@ -61,10 +61,10 @@ func (s *Service) tidy(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-clean.C:
-			clean.Reset(max(s.o.CleanEmptyInterval, sweepEvery))
-			s.clean(now)
+			clean.Reset(max(s.o.CleanEmptyInterval, sweepInterval))
+			s.removeEmptyServices(now)
 		case <-shed.C:
-			s.shed()
+			s.evictViews()
 		}
 	}
 }
@@ -73,51 +73,51 @@ func (s *Service) tidy(ctx context.Context) {
 func (s *Service) sweep(now time.Time) {
 	if s.replicas != nil {
 		s.replicas.Ring.Alive(now)
-		s.notePartition(now)
+		s.recordPartition(now)
 	}
 	for {
-		b, second := s.wheel.take(now)
+		b, second := s.wheel.takeDue(now)
 		if b == nil {
 			return
 		}
 		for _, g := range b.regs {
-			s.look(g, second, now)
+			s.checkExpiry(g, second, now)
 		}
 		for _, c := range b.clients {
-			s.lookClient(c, second, now)
+			s.checkIdleClient(c, second, now)
 		}
-		for _, k := range b.tombs {
-			s.tombs.remove(k, now)
+		for _, k := range b.tombstones {
+			s.tombstones.removeIfExpired(k, now)
 		}
 		if len(b.keys) > 0 {
-			s.chores.add(b.keys...)
+			s.cleanupQueue.add(b.keys...)
 		}
 	}
 }
 
 // runCleanup deletes expired overlays and service settings from the database until ctx is canceled.
 // It is separate from sweep so that a slow database cannot delay heartbeat expiry.
-func (s *Service) cleanUp(ctx context.Context) {
+func (s *Service) runCleanup(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-s.chores.wake:
+		case <-s.cleanupQueue.wake:
 		}
-		for _, k := range s.chores.take() {
-			s.cleanKey(ctx, k, time.Now())
+		for _, k := range s.cleanupQueue.takeAll() {
+			s.cleanService(ctx, k, time.Now())
 		}
 	}
 }
 
 // checkExpiry runs the scheduled heartbeat check of g and notifies observers of any change.
-func (s *Service) look(g *registration, second int64, now time.Time) {
-	if !s.wheel.claim(&g.due, second) {
+func (s *Service) checkExpiry(g *registration, second int64, now time.Time) {
+	if !s.wheel.claim(&g.checkDue, second) {
 		return
 	}
 	c := g.client
 	c.mu.Lock()
-	changed := !g.dead() && s.judge(g, now)
+	changed := !g.isRemoved() && s.expireIfOverdue(g, now)
 	c.mu.Unlock()
 	if changed {
 		s.notify(c.id, g.entry.key)
@@ -126,38 +126,38 @@ func (s *Service) look(g *registration, second int64, now time.Time) {
 
 // expireIfOverdue marks g unhealthy or removes it if its heartbeat is overdue; otherwise it
 // schedules the next check. client.mu must be held, which serializes it with heartbeats.
-func (s *Service) judge(g *registration, now time.Time) (changed bool) {
+func (s *Service) expireIfOverdue(g *registration, now time.Time) (changed bool) {
 	c, e := g.client, g.entry
 	ms := now.UnixMilli()
-	since, mine := s.owned(c)
-	last := max(g.heard(), since)
+	since, owned := s.ownedSince(c)
+	last := max(g.lastHeard(), since)
 	silent := ms - last
 	e.mu.Lock()
-	paused, timeout, deletion := s.paused(g), g.timeout(), g.deletion()
+	paused, timeout, deletion := s.isExpiryDisabled(g), g.heartbeatTimeout(), g.deleteTimeout()
 	switch {
-	case !mine: // if this node becomes the owner, the timeout starts then
+	case !owned: // if this node becomes the owner, the timeout starts then
 		s.wheel.scheduleFrom(g, ms)
 	case paused:
-		s.wheel.later(g, now.Add(5*time.Second))
+		s.wheel.scheduleAt(g, now.Add(5*time.Second))
 	case silent > deletion && s.o.Expire:
 		e.mu.Unlock()
-		s.remove(c, g, ms)
-		s.happened(Expired, e.key, g.sent, "")
-		s.expired(g)
-		s.wheel.scheduleClient(c, c.used.Load()+idleClient.Milliseconds())
+		s.removeRegistration(c, g, ms)
+		s.recordEvent(Expired, e.key, g.reported, "")
+		s.replicateExpiry(g)
+		s.wheel.scheduleClient(c, c.lastActive.Load()+idleClientTimeout.Milliseconds())
 		return true
-	case silent > timeout && g.sent.Healthy:
-		in := *g.sent
+	case silent > timeout && g.reported.Healthy:
+		in := *g.reported
 		in.Healthy = false
-		s.set(g, &in, ms)
-		s.happened(Unhealthy, e.key, &in, "")
-		s.quieted(g)
+		s.replaceInstance(g, &in, ms)
+		s.recordEvent(Unhealthy, e.key, &in, "")
+		s.replicateUnhealthy(g)
 		if s.o.Detected != nil {
-			s.o.Detected(e.key, time.Duration(ms-g.heard())*time.Millisecond)
+			s.o.Detected(e.key, time.Duration(ms-g.lastHeard())*time.Millisecond)
 		}
 		changed = true
 	case silent > deletion: // Options.Expire is off
-		s.wheel.later(g, now.Add(5*time.Second))
+		s.wheel.scheduleAt(g, now.Add(5*time.Second))
 	default:
 		s.wheel.scheduleFrom(g, last)
 	}
@@ -166,15 +166,15 @@ func (s *Service) judge(g *registration, now time.Time) (changed bool) {
 }
 
 // lastHeard returns the time of g's last heartbeat or peer confirmation, in Unix ms.
-func (g *registration) heard() int64 { return max(g.beat.Load(), g.confirmed()) }
+func (g *registration) lastHeard() int64 { return max(g.lastBeat.Load(), g.confirmedAt()) }
 
 // isExpiryDisabled reports whether a switch or metadata exempts g from heartbeat checks. entry.mu
 // must be held.
-func (s *Service) paused(g *registration) bool {
+func (s *Service) isExpiryDisabled(g *registration) bool {
 	if !s.switches.Load().Check {
 		return true
 	}
-	if v, ok := g.now.Load().Metadata.Get(metaClientBeats); ok && truthy(v) {
+	if v, ok := g.effective.Load().Metadata.Get(metaClientBeats); ok && isTruthy(v) {
 		return true
 	}
 	if g.entry.meta == nil {
@@ -186,25 +186,25 @@ func (s *Service) paused(g *registration) bool {
 
 // checkIdleClient removes c if it has been idle for too long; otherwise it schedules the next
 // check.
-func (s *Service) lookClient(c *client, second int64, now time.Time) {
-	if !s.wheel.claim(&c.due, second) {
+func (s *Service) checkIdleClient(c *client, second int64, now time.Time) {
+	if !s.wheel.claim(&c.checkDue, second) {
 		return
 	}
 	c.mu.Lock()
-	if c.gone {
+	if c.removed {
 		c.mu.Unlock()
 		return
 	}
-	since, mine := s.owned(c)
-	idle := time.Duration(now.UnixMilli()-max(c.used.Load(), since)) * time.Millisecond
-	limit := max(s.o.ClientExpired, mirrorHold(c))
+	since, owned := s.ownedSince(c)
+	idle := time.Duration(now.UnixMilli()-max(c.lastActive.Load(), since)) * time.Millisecond
+	limit := max(s.o.ClientExpired, mirrorTTL(c))
 	if len(c.regs) == 0 {
-		limit = min(limit, idleClient)
+		limit = min(limit, idleClientTimeout)
 		if len(c.subs) > 0 {
-			limit = max(limit, s.switches.Load().cacheTime())
+			limit = max(limit, s.switches.Load().cacheTTL())
 		}
 	}
-	if !mine && len(c.regs) > 0 { // the owner expires the instances; this node expires only subscriptions
+	if !owned && len(c.regs) > 0 { // the owner expires the instances; this node expires only subscriptions
 		if idle > limit {
 			s.unsubscribeAll(c)
 		}
@@ -213,11 +213,11 @@ func (s *Service) lookClient(c *client, second int64, now time.Time) {
 		return
 	}
 	if idle <= limit {
-		s.wheel.scheduleClient(c, max(c.used.Load()+limit.Milliseconds(), now.UnixMilli()+1000))
+		s.wheel.scheduleClient(c, max(c.lastActive.Load()+limit.Milliseconds(), now.UnixMilli()+1000))
 		c.mu.Unlock()
 		return
 	}
-	id, keys := c.id, s.disconnect(c, now.UnixMilli())
+	id, keys := c.id, s.removeClient(c, now.UnixMilli())
 	c.mu.Unlock()
 	if len(keys) > 0 {
 		s.notify(id, keys...)
@@ -226,20 +226,20 @@ func (s *Service) lookClient(c *client, second int64, now time.Time) {
 
 // removeClient removes c with its instances and subscriptions, and returns the services that it
 // published. c.mu must be held.
-func (s *Service) disconnect(c *client, now int64) []Key {
+func (s *Service) removeClient(c *client, now int64) []Key {
 	keys := make([]Key, 0, len(c.regs))
 	for len(c.regs) > 0 {
 		g := c.regs[len(c.regs)-1]
 		if n := len(keys); n == 0 || keys[n-1] != g.entry.key { // list the service of a batch only once
 			keys = append(keys, g.entry.key)
 		}
-		s.remove(c, g, now)
+		s.removeRegistration(c, g, now)
 		if c.connected {
-			s.happened(Disconnected, g.entry.key, g.sent, "")
-			s.withdrawn(g)
+			s.recordEvent(Disconnected, g.entry.key, g.reported, "")
+			s.replicateWithdrawal(g)
 		} else {
-			s.happened(Expired, g.entry.key, g.sent, "")
-			s.expired(g)
+			s.recordEvent(Expired, g.entry.key, g.reported, "")
+			s.replicateExpiry(g)
 		}
 	}
 	s.unsubscribeAll(c)
@@ -255,7 +255,7 @@ func (s *Service) unsubscribeAll(c *client) {
 }
 
 // isTruthy reports whether Nacos's ConvertUtils parses s as true.
-func truthy(s string) bool {
+func isTruthy(s string) bool {
 	switch strings.ToLower(s) {
 	case "y", "yes", "on", "true", "t":
 		return true

@@ -13,14 +13,14 @@ import (
 )
 
 // fixture holds the service under test.
-type world struct {
+type fixture struct {
 	t *testing.T
 	s *naming.Service
 }
 
 // withFakeTime runs fn with a running service under fake time. The clock starts on a whole second,
 // and the service sweeps at the end of each second.
-func bubble(t *testing.T, o naming.Options, fn func(world)) {
+func withFakeTime(t *testing.T, o naming.Options, fn func(fixture)) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "pharos.db")
 	synctest.Test(t, func(t *testing.T) {
@@ -37,7 +37,7 @@ func bubble(t *testing.T, o naming.Options, fn func(world)) {
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan error, 1)
 		go func() { done <- s.Run(ctx) }()
-		fn(world{t, s})
+		fn(fixture{t, s})
 		stop()
 		if err := <-done; err != nil {
 			t.Error(err)
@@ -59,7 +59,7 @@ func state(t *testing.T, s *naming.Service, name string) string {
 	}
 }
 
-func light(t *testing.T, s *naming.Service, name string) string {
+func lightBeat(t *testing.T, s *naming.Service, name string) string {
 	t.Helper()
 	reply, err := s.Beat(t.Context(), &naming.Beat{Key: keyOf(name), IP: "10.0.0.1", Port: 80})
 	if err != nil {
@@ -70,33 +70,33 @@ func light(t *testing.T, s *naming.Service, name string) string {
 
 const known, unknown = `{"clientBeatInterval":5000,"code":10200,"lightBeatEnabled":true}`, `{"clientBeatInterval":5000,"code":20404,"lightBeatEnabled":true}`
 
-func TestSilence(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+func TestHeartbeatExpiry(t *testing.T) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		register(t, s, reg("x", "10.0.0.1", 80))
 		for range 20 { // heartbeats keep the instance healthy
 			faketime.Pass(5 * time.Second)
-			same(t, light(t, s, "x"), known)
-			same(t, state(t, s, "x"), "healthy")
+			assertEqual(t, lightBeat(t, s, "x"), known)
+			assertEqual(t, state(t, s, "x"), "healthy")
 		}
 		faketime.Pass(15 * time.Second)
-		same(t, state(t, s, "x"), "healthy") // the 15 s timeout is not exceeded yet
+		assertEqual(t, state(t, s, "x"), "healthy") // the 15 s timeout is not exceeded yet
 		faketime.Pass(1100 * time.Millisecond)
-		same(t, state(t, s, "x"), "silent")
-		same(t, light(t, s, "x"), known)
-		same(t, state(t, s, "x"), "healthy")
+		assertEqual(t, state(t, s, "x"), "silent")
+		assertEqual(t, lightBeat(t, s, "x"), known)
+		assertEqual(t, state(t, s, "x"), "healthy")
 		faketime.Pass(30 * time.Second)
-		same(t, state(t, s, "x"), "silent")
+		assertEqual(t, state(t, s, "x"), "silent")
 		faketime.Pass(1100 * time.Millisecond)
-		same(t, state(t, s, "x"), "gone")
-		same(t, light(t, s, "x"), unknown)
+		assertEqual(t, state(t, s, "x"), "gone")
+		assertEqual(t, lightBeat(t, s, "x"), unknown)
 		if !s.View(keyOf("x")).Exists {
 			t.Error("the service went with its instance")
 		}
 	})
 }
 
-func TestTimesOfAnInstance(t *testing.T) {
+func TestPerInstanceTimeouts(t *testing.T) {
 	for name, tt := range map[string]struct {
 		meta                string
 		silent, gone, spare time.Duration
@@ -107,7 +107,7 @@ func TestTimesOfAnInstance(t *testing.T) {
 		"beyond client": {"preserved.ip.delete.timeout=9000000", 15 * time.Second, 3 * time.Minute, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, naming.Options{}, func(w world) {
+			withFakeTime(t, naming.Options{}, func(w fixture) {
 				t, s := w.t, w.s
 				register(t, s, reg("x", "10.0.0.1", 80, meta(tt.meta)))
 				begin := time.Now()
@@ -130,8 +130,8 @@ func TestTimesOfAnInstance(t *testing.T) {
 	}
 }
 
-func TestOverlayTimesCount(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+func TestOverlayTimeoutsApply(t *testing.T) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		register(t, s, reg("x", "10.0.0.1", 80, meta("preserved.heart.beat.timeout=60000")))
 		faketime.Pass(time.Second)
@@ -140,14 +140,14 @@ func TestOverlayTimesCount(t *testing.T) {
 			t.Fatal(err)
 		}
 		faketime.Pass(4 * time.Second)
-		same(t, state(t, s, "x"), "healthy")
+		assertEqual(t, state(t, s, "x"), "healthy")
 		faketime.Pass(3 * time.Second)
-		same(t, state(t, s, "x"), "silent")
+		assertEqual(t, state(t, s, "x"), "silent")
 	})
 }
 
-func TestWhatStopsTheChecks(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+func TestExpiryCanBeDisabled(t *testing.T) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		if err := s.CreateService(t.Context(), &naming.Spec{Key: keyOf("svc"), Ephemeral: true, Metadata: "enableClientBeat=TRUE"}); err != nil {
 			t.Fatal(err)
@@ -158,20 +158,20 @@ func TestWhatStopsTheChecks(t *testing.T) {
 		}
 		faketime.Pass(time.Minute)
 		for _, name := range []string{"svc", "inst", "none"} {
-			same(t, state(t, s, name), "healthy")
+			assertEqual(t, state(t, s, name), "healthy")
 		}
 		if err := s.SetSwitch(t.Context(), "check", "true", false); err != nil {
 			t.Fatal(err)
 		}
 		faketime.Pass(10 * time.Second)
-		same(t, state(t, s, "svc"), "healthy")
-		same(t, state(t, s, "inst"), "healthy")
-		same(t, state(t, s, "none"), "gone")
+		assertEqual(t, state(t, s, "svc"), "healthy")
+		assertEqual(t, state(t, s, "inst"), "healthy")
+		assertEqual(t, state(t, s, "none"), "gone")
 	})
 }
 
 func TestALateBeatDoesNotResurrect(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		info, err := naming.ParseBeat(`{"ip":"10.0.0.1","port":80,"weight":1,"metadata":{}}`)
 		if err != nil {
@@ -188,31 +188,31 @@ func TestALateBeatDoesNotResurrect(t *testing.T) {
 		if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80)); err != nil {
 			t.Fatal(err)
 		}
-		same(t, light(t, s, "x"), unknown)
-		same(t, full(), unknown)
+		assertEqual(t, lightBeat(t, s, "x"), unknown)
+		assertEqual(t, full(), unknown)
 		faketime.Pass(2 * time.Second)
-		same(t, full(), unknown)
-		same(t, state(t, s, "x"), "gone")
+		assertEqual(t, full(), unknown)
+		assertEqual(t, state(t, s, "x"), "gone")
 
 		register(t, s, reg("x", "10.0.0.1", 80)) // an explicit registration clears the tombstone
-		same(t, full(), known)
+		assertEqual(t, full(), known)
 		if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80)); err != nil {
 			t.Fatal(err)
 		}
 		faketime.Pass(5 * time.Second) // a full heartbeat registers after the tombstone expires
-		same(t, full(), known)
-		same(t, state(t, s, "x"), "healthy")
+		assertEqual(t, full(), known)
+		assertEqual(t, state(t, s, "x"), "healthy")
 
 		// Expiry leaves no tombstone, so a full heartbeat restores the instance.
 		faketime.Pass(40 * time.Second)
-		same(t, state(t, s, "x"), "gone")
-		same(t, full(), known)
-		same(t, state(t, s, "x"), "healthy")
+		assertEqual(t, state(t, s, "x"), "gone")
+		assertEqual(t, full(), known)
+		assertEqual(t, state(t, s, "x"), "healthy")
 	})
 }
 
-func TestIdleClientsGo(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+func TestIdleClientsAreRemoved(t *testing.T) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		sub := naming.Subscriber{Key: keyOf("x"), IP: "10.0.0.9", Port: 5000, Clusters: "c1", App: "shop", Agent: "Nacos-Java-Client:v1.4.6"}
 		s.Subscribe(sub)
@@ -220,23 +220,23 @@ func TestIdleClientsGo(t *testing.T) {
 			faketime.Pass(10 * time.Second)
 			s.Subscribe(sub) // each poll counts as activity
 		}
-		same(t, len(s.Subscribers(keyOf("x"))), 1)
+		assertEqual(t, len(s.Subscribers(keyOf("x"))), 1)
 		faketime.Pass(32 * time.Second)
-		same(t, len(s.Subscribers(keyOf("x"))), 0)
-		same(t, s.Clients(), []string(nil))
+		assertEqual(t, len(s.Subscribers(keyOf("x"))), 0)
+		assertEqual(t, s.Clients(), []string(nil))
 
 		register(t, s, reg("x", "10.0.0.1", 80))
 		if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80)); err != nil {
 			t.Fatal(err)
 		}
-		same(t, len(s.Clients()), 1)
+		assertEqual(t, len(s.Clients()), 1)
 		faketime.Pass(32 * time.Second)
-		same(t, len(s.Clients()), 0)
+		assertEqual(t, len(s.Clients()), 0)
 	})
 }
 
 func TestEmptyServicesAreCleanedUp(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		spec := &naming.Spec{Key: keyOf("x"), Threshold: 0.5}
 		if err := s.CreateService(t.Context(), spec); err != nil {
@@ -271,8 +271,8 @@ func TestEmptyServicesAreCleanedUp(t *testing.T) {
 }
 
 // Settings created in the console apply to instances of either kind that register later.
-func TestAServiceIsOfTheKindOfItsInstances(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+func TestServiceKindFollowsInstances(t *testing.T) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		for _, name := range []string{"soon", "late"} {
 			if err := s.CreateService(t.Context(), &naming.Spec{Key: keyOf(name), Threshold: 0.5}); err != nil {
@@ -293,12 +293,12 @@ func TestAServiceIsOfTheKindOfItsInstances(t *testing.T) {
 
 // An overlay survives for a minute after its instance expires. After a deregistration it survives
 // only long enough for an immediate re-registration.
-func TestHowLongOverlaysLast(t *testing.T) {
+func TestOverlayRetention(t *testing.T) {
 	for name, tt := range map[string]struct {
 		kind       []func(*naming.Registration)
 		deregister bool
 		after      time.Duration
-		stays      bool
+		localWins  bool
 	}{
 		"deregistered to register anew":         {nil, true, time.Second, true},
 		"deregistered":                          {nil, true, 4 * time.Second, false},
@@ -308,7 +308,7 @@ func TestHowLongOverlaysLast(t *testing.T) {
 		"silent for a minute after it was gone": {nil, false, 95 * time.Second, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, naming.Options{}, func(w world) {
+			withFakeTime(t, naming.Options{}, func(w fixture) {
 				t, s := w.t, w.s
 				r := reg("x", "10.0.0.1", 80, tt.kind...)
 				register(t, s, r, reg("x", "10.0.0.2", 80, append(tt.kind, meta("enableClientBeat=true"))...))
@@ -327,7 +327,7 @@ func TestHowLongOverlaysLast(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					if stays := in.Weight == 3 && !in.Enabled; stays != tt.stays || in.Enabled != (in.Weight == 1) {
+					if localWins := in.Weight == 3 && !in.Enabled; localWins != tt.localWins || in.Enabled != (in.Weight == 1) {
 						t.Errorf("weight %v, enabled %v", in.Weight, in.Enabled)
 					}
 					faketime.Pass(10 * time.Second)
@@ -338,14 +338,14 @@ func TestHowLongOverlaysLast(t *testing.T) {
 }
 
 func TestPersistentInstancesStay(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		register(t, s, reg("x", "10.0.0.1", 80, persistent))
 		faketime.Pass(time.Hour)
-		same(t, state(t, s, "x"), "healthy")
+		assertEqual(t, state(t, s, "x"), "healthy")
 		if err := s.SetHealth(t.Context(), keyOf("x"), "10.0.0.1", 80, false); err != nil {
 			t.Fatal(err)
 		}
-		same(t, state(t, s, "x"), "silent")
+		assertEqual(t, state(t, s, "x"), "silent")
 	})
 }

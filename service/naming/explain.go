@@ -16,24 +16,24 @@ const (
 // Omissions returns, for each of v.Instances, the reason why Select omits it. To avoid duplicating
 // the rules, it repeats the selection with one more filter each time and records where each
 // instance drops out.
-func (v *View) Omissions(clusters string, healthyOnly bool, consumer string, labels Labels) (why []Omission, protected bool) {
-	why = make([]Omission, len(v.Instances))
+func (v *View) Omissions(clusters string, healthyOnly bool, consumer string, labels Labels) (reasons []Omission, protected bool) {
+	reasons = make([]Omission, len(v.Instances))
 	for i, in := range v.Instances {
-		if why[i] = IsDisabled; in.Enabled {
-			why[i] = NoShare
+		if reasons[i] = IsDisabled; in.Enabled {
+			reasons[i] = NoShare
 		}
 	}
 	v = v.servedIn(clusters)
 	mark := func(s selection, next Omission) {
 		for _, i := range s.picked {
-			why[i] = next
+			reasons[i] = next
 		}
 	}
-	q := question{clusters: clusters, healthyOnly: healthyOnly}
-	mark(v.pick(question{}, "", nil), OtherCluster)
-	mark(v.pick(question{clusters: clusters}, "", nil), IsUnhealthy)
-	mark(v.pick(q, "", nil), NotSelected)
-	final := v.pick(q, consumer, labels)
+	q := listQuery{clusters: clusters, healthyOnly: healthyOnly}
+	mark(v.selectInstances(listQuery{}, "", nil), OtherCluster)
+	mark(v.selectInstances(listQuery{clusters: clusters}, "", nil), IsUnhealthy)
+	mark(v.selectInstances(q, "", nil), NotSelected)
+	final := v.selectInstances(q, consumer, labels)
 	mark(final, Listed)
-	return why, final.protected
+	return reasons, final.protected
 }

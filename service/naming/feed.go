@@ -22,7 +22,7 @@ func OpenFeed(r *Registry) *Feed {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.queued = false
-		e.touch()
+		e.markChanged()
 	})
 	return f
 }
@@ -36,8 +36,8 @@ func (f *Feed) Close() {
 
 // markChanged queues e for the index and the feed after its instances have changed. e.mu must be
 // held.
-func (e *entry) touch() {
-	e.outdate()
+func (e *entry) markChanged() {
+	e.markStale()
 	if e.queued {
 		return
 	}
@@ -62,9 +62,9 @@ func (f *Feed) Drain(fn func(Key, []*Instance)) {
 		e.mu.Lock()
 		e.queued, all = false, all[:0]
 		for _, g := range e.regs {
-			all = append(all, g.now.Load())
+			all = append(all, g.effective.Load())
 		}
-		gone := e.gone
+		gone := e.removed
 		e.mu.Unlock()
 		if gone { // a new entry may have replaced e
 			all = append(all, f.r.View(e.key).Instances...)

@@ -29,13 +29,13 @@ func (r *Registry) Followers(k Key, fn func(Follower)) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	personal := e.meta != nil && e.meta.Selector.byConsumer()
+	personal := e.meta != nil && e.meta.Selector.dependsOnConsumer()
 	for _, b := range e.subs {
 		consumer := ""
 		if personal {
 			consumer = b.client.ip
 		}
-		fn(Follower{b.client.id, b.clusters, b.unsaid, consumer, b.by.Value(), b.denied})
+		fn(Follower{b.client.id, b.clusters, b.omitClusters, consumer, b.caller.Value(), b.denied})
 	}
 }
 
@@ -48,7 +48,7 @@ type Caller struct {
 
 // EmptyPush returns a push payload without instances, for a subscriber that is not allowed to see
 // them.
-func EmptyPush(k Key, clusters string, stream, unsaid bool, cacheMillis int64) []byte {
+func EmptyPush(k Key, clusters string, stream, omitClusters bool, cacheMillis int64) []byte {
 	v := View{Key: k, Grouped: k.Grouped()}
-	return v.answer(question{clusters: clusters, push: true, stream: stream, unsaid: unsaid, cache: cacheMillis}, "", nil).Body
+	return v.response(listQuery{clusters: clusters, push: true, stream: stream, omitClusters: omitClusters, cacheMillis: cacheMillis}, "", nil).Body
 }

@@ -16,22 +16,22 @@ const (
 	callBeats = "naming.beats" // peer RPC: accepts a beatBatch, returns the unknown IDs
 
 	// forwardInterval is how long heartbeats are batched. It is far below minReplicaBeatTimeout.
-	forwardEvery = time.Second
+	forwardInterval = time.Second
 	// minReplicaBeatTimeout is the shortest heartbeat timeout, in ms, for which a replica may
 	// handle heartbeats. With a shorter timeout they must go directly to the owner.
-	leastTimeout = 8_000
+	minReplicaBeatTimeout = 8_000
 
-	forwardBatch   = 2_000 // records per message, each up to about 1 KB
-	forwardTimeout = 2 * time.Second
+	maxForwardBatch = 2_000 // records per message, each up to about 1 KB
+	forwardTimeout  = 2 * time.Second
 )
 
 // queueBeat queues a heartbeat of g for forwarding if another node owns g.
-func (s *replication) noteBeat(g *registration) {
+func (s *replication) queueBeat(g *registration) {
 	// A starting node handles all requests itself, but owns nothing yet.
-	if c := g.client; c.connected || g.unsent.Load() || distro.Owner(s.Members.View(), c.tag()) == s.self {
+	if c := g.client; c.connected || g.forwardPending.Load() || distro.Owner(s.Members.View(), c.ownerTag()) == s.self {
 		return
 	}
-	if g.unsent.CompareAndSwap(false, true) {
+	if g.forwardPending.CompareAndSwap(false, true) {
 		s.beats.add(g)
 	}
 }
@@ -51,11 +51,11 @@ func (s *Service) Answers(k Key, ip string, port uint16) bool {
 	c.mu.Lock()
 	g := c.registration(k)
 	c.mu.Unlock()
-	return g != nil && g.now.Load().Healthy && g.timeout() >= leastTimeout && !isMirror(g.now.Load())
+	return g != nil && g.effective.Load().Healthy && g.heartbeatTimeout() >= minReplicaBeatTimeout && !isMirror(g.effective.Load())
 }
 
 // beatBatch is the request of callBeats.
-type beats struct {
+type beatBatch struct {
 	IDs  []string `json:"ids"`
 	Ages []int64  `json:"ages"` // ms since each instance's last heartbeat
 }
@@ -72,7 +72,7 @@ func (s *Service) runForwarding(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(forwardEvery):
+		case <-time.After(forwardInterval):
 		}
 		s.forwardBeats(ctx)
 	}
@@ -82,22 +82,22 @@ func (s *Service) runForwarding(ctx context.Context) {
 // delivered are queued again, and their owner is looked up again.
 func (s *Service) forwardBeats(ctx context.Context) {
 	v := s.replicas.Members.View()
-	by := map[string][]*registration{}
-	for _, g := range s.replicas.beats.take() {
-		owner := distro.Owner(v, g.client.tag())
+	byOwner := map[string][]*registration{}
+	for _, g := range s.replicas.beats.takeAll() {
+		owner := distro.Owner(v, g.client.ownerTag())
 		if owner == v.Self { // this node has become the owner and already has the heartbeat
-			g.unsent.Store(false)
+			g.forwardPending.Store(false)
 			continue
 		}
-		by[owner] = append(by[owner], g)
+		byOwner[owner] = append(byOwner[owner], g)
 	}
 	var wg sync.WaitGroup
-	for owner, gs := range by {
+	for owner, regs := range byOwner {
 		wg.Go(func() {
-			for len(gs) > 0 {
-				n := min(len(gs), forwardBatch)
-				s.sendBeats(ctx, owner, gs[:n])
-				gs = gs[n:]
+			for len(regs) > 0 {
+				n := min(len(regs), maxForwardBatch)
+				s.sendBeats(ctx, owner, regs[:n])
+				regs = regs[n:]
 			}
 		})
 	}
@@ -105,24 +105,24 @@ func (s *Service) forwardBeats(ctx context.Context) {
 }
 
 // sendBeats sends one batch of heartbeats to their owner.
-func (s *Service) sendBeats(ctx context.Context, owner string, gs []*registration) {
+func (s *Service) sendBeats(ctx context.Context, owner string, regs []*registration) {
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
-	msg := beats{IDs: make([]string, len(gs)), Ages: make([]int64, len(gs))}
+	msg := beatBatch{IDs: make([]string, len(regs)), Ages: make([]int64, len(regs))}
 	now := time.Now().UnixMilli()
-	for i, g := range gs {
-		g.unsent.Store(false) // let a later heartbeat be queued again
-		msg.IDs[i], msg.Ages[i] = g.recordID(), now-g.beat.Load()
+	for i, g := range regs {
+		g.forwardPending.Store(false) // let a later heartbeat be queued again
+		msg.IDs[i], msg.Ages[i] = g.recordID(), now-g.lastBeat.Load()
 	}
 	to, err := peer.AddrOf(owner)
 	var unknown []string
 	if err == nil {
-		unknown, err = peer.Call[beats, []string](ctx, s.replicas.Peer, to, callBeats, msg)
+		unknown, err = peer.Call[beatBatch, []string](ctx, s.replicas.Peer, to, callBeats, msg)
 	}
 	if err != nil {
-		s.replicas.log.Debug("failed to forward heartbeats", "to", owner, "count", len(gs), "error", err)
-		for _, g := range gs {
-			if g.unsent.CompareAndSwap(false, true) {
+		s.replicas.log.Debug("failed to forward heartbeats", "to", owner, "count", len(regs), "error", err)
+		for _, g := range regs {
+			if g.forwardPending.CompareAndSwap(false, true) {
 				s.replicas.beats.add(g)
 			}
 		}
@@ -135,7 +135,7 @@ func (s *Service) sendBeats(ctx context.Context, owner string, gs []*registratio
 
 // serveBeats registers the handler for heartbeats that peers forward.
 func (s *Service) serveBeats() {
-	peer.Handle(s.replicas.Peer, callBeats, func(_ context.Context, msg beats) (unknown []string, err error) {
+	peer.Handle(s.replicas.Peer, callBeats, func(_ context.Context, msg beatBatch) (unknown []string, err error) {
 		if len(msg.IDs) != len(msg.Ages) {
 			return nil, peer.Errorf(peer.BadRequest, "heartbeat batch must contain the same number of IDs and ages")
 		}
@@ -161,12 +161,12 @@ func (s *Service) receiveBeat(id string, at int64) bool {
 		return false
 	}
 	c.mu.Lock()
-	g := c.at(p)
+	g := c.registrationAt(p)
 	known := g != nil
-	news := known && at > g.beat.Load()
+	newer := known && at > g.lastBeat.Load()
 	c.mu.Unlock()
-	if news {
-		s.touch([]byte(name), p.Key, at, sign{late: true})
+	if newer {
+		s.recordHeartbeat([]byte(name), p.Key, at, heartbeat{forwarded: true})
 	}
 	return known
 }

@@ -19,9 +19,9 @@ import (
 // The background indexer waits indexDelayFactor times as long as its last pass took, within these
 // bounds. During a burst, many changes to a large service then cost a single pass.
 const (
-	pauseFactor = 20
-	leastPause  = 200 * time.Millisecond
-	mostPause   = 2 * time.Second
+	indexDelayFactor = 20
+	minIndexDelay    = 200 * time.Millisecond
+	maxIndexDelay    = 2 * time.Second
 )
 
 // index maintains the registry's totals and sort orders, so that list pages and timers need no full
@@ -33,25 +33,25 @@ type index struct {
 	r            *Registry
 	staleEntries *workQueue[*entry]
 	staleClients *workQueue[*client]
-	observe      []func(Key)
+	observers    []func(Key)
 
-	mu     sync.Mutex // guards the following fields
-	spaces map[string]*space
-	sums   Sums // totals over all namespaces
+	mu         sync.Mutex // guards the following fields
+	namespaces map[string]*namespaceIndex
+	sums       Sums // totals over all namespaces
 
-	followed, durable, idle map[*entry]struct{} // entries with subscribers, with persistent instances, and without instances
+	subscribed, persistent, empty map[*entry]struct{} // entries with subscribers, with persistent instances, and without instances
 
-	roster
+	clientIndex
 }
 
 // namespaceIndex is the part of the index that covers one namespace.
-type space struct {
+type namespaceIndex struct {
 	sums   Sums
 	groups map[string]int      // number of services per group
 	faulty map[*entry]struct{} // services with an instance that receives no traffic
 
-	byName, byGrouped ordered[*entry] // existing services
-	byLowest          ordered[lowest] // services with instances, by lowest address
+	byName, byGrouped sortedSet[*entry]     // existing services
+	byLowest          sortedSet[addressKey] // services with instances, by lowest address
 
 	clients, addresses int // listed clients in this namespace, and distinct IPs of the HTTP clients among them
 }
@@ -60,9 +60,9 @@ func (x *index) init(r *Registry) {
 	x.r, r.feed.r = r, r
 	x.staleEntries, x.staleClients = newWorkQueue[*entry](), newWorkQueue[*client]()
 	x.staleClients.wake = x.staleEntries.wake
-	x.spaces = map[string]*space{}
-	x.followed, x.durable, x.idle = map[*entry]struct{}{}, map[*entry]struct{}{}, map[*entry]struct{}{}
-	x.roster = newRoster()
+	x.namespaces = map[string]*namespaceIndex{}
+	x.subscribed, x.persistent, x.empty = map[*entry]struct{}{}, map[*entry]struct{}{}, map[*entry]struct{}{}
+	x.clientIndex = newClientIndex()
 }
 
 // ObserveNames registers fn to be called soon after a service is created or removed. It may also be
@@ -71,11 +71,11 @@ func (x *index) init(r *Registry) {
 func (r *Registry) ObserveNames(fn func(Key)) {
 	r.index.mu.Lock()
 	defer r.index.mu.Unlock()
-	r.index.observe = append(r.index.observe, fn)
+	r.index.observers = append(r.index.observers, fn)
 }
 
 // markStale queues e for reindexing. e.mu must be held unless e is new.
-func (e *entry) outdate() {
+func (e *entry) markStale() {
 	if !e.stale {
 		e.stale = true
 		e.feed.r.index.staleEntries.add(e)
@@ -94,7 +94,7 @@ func (x *index) run(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(min(max(pauseFactor*took, leastPause), mostPause)):
+		case <-time.After(min(max(indexDelayFactor*took, minIndexDelay), maxIndexDelay)):
 			began := time.Now()
 			x.lock().unlock()
 			took = time.Since(began)
@@ -106,14 +106,14 @@ func (x *index) run(ctx context.Context) {
 func (x *index) lock() *index {
 	x.mu.Lock()
 	if x.r.replicas != nil {
-		x.followRing(x.r.replicas.Members.View())
+		x.updateRing(x.r.replicas.Members.View())
 	}
 	// A removed entry is queued before its replacement of the same name, so no sorted set ever
 	// holds both.
-	for _, e := range x.staleEntries.take() {
+	for _, e := range x.staleEntries.takeAll() {
 		x.indexEntry(e)
 	}
-	for _, c := range x.staleClients.take() {
+	for _, c := range x.staleClients.takeAll() {
 		x.indexClient(c)
 	}
 	return x
@@ -122,33 +122,33 @@ func (x *index) lock() *index {
 func (x *index) unlock() { x.mu.Unlock() }
 
 // updateRing marks all clients stale if the set of live nodes, and thus ownership, has changed.
-func (x *index) followRing(ring *cluster.View) {
+func (x *index) updateRing(ring *cluster.View) {
 	if x.ring != nil && slices.Equal(x.ring.Alive(), ring.Alive()) {
 		return
 	}
 	x.ring = ring
-	x.r.each(func(c *client) {
+	x.r.eachClient(func(c *client) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		x.outdate(c)
+		x.markStale(c)
 	})
 }
 
 // ensureNamespace returns the index of a namespace, creating it if necessary.
-func (x *index) space(namespace string) *space {
-	sp := x.spaces[namespace]
+func (x *index) ensureNamespace(namespace string) *namespaceIndex {
+	sp := x.namespaces[namespace]
 	if sp == nil {
-		sp = &space{groups: map[string]int{}, faulty: map[*entry]struct{}{}}
-		sp.byName.compare, sp.byGrouped.compare, sp.byLowest.compare = compareNames, compareGrouped, lowest.compare
-		x.spaces[namespace] = sp
+		sp = &namespaceIndex{groups: map[string]int{}, faulty: map[*entry]struct{}{}}
+		sp.byName.compare, sp.byGrouped.compare, sp.byLowest.compare = compareNames, compareGrouped, addressKey.compare
+		x.namespaces[namespace] = sp
 	}
 	return sp
 }
 
 // dropIfEmpty removes the index of a namespace that has no services or clients.
-func (x *index) tidy(namespace string, sp *space) {
+func (x *index) dropIfEmpty(namespace string, sp *namespaceIndex) {
 	if sp.sums == (Sums{}) && sp.clients == 0 {
-		delete(x.spaces, namespace)
+		delete(x.namespaces, namespace)
 	}
 }
 
@@ -167,7 +167,7 @@ func compareGrouped(a, b *entry) int {
 }
 
 func compareLowest(a, b *entry) int {
-	if c := comparePlaces(a.brief.lowest, b.brief.lowest); c != 0 {
+	if c := compareAddresses(a.brief.lowestAddress, b.brief.lowestAddress); c != 0 {
 		return c
 	}
 	return compareNames(a, b)
@@ -175,20 +175,20 @@ func compareLowest(a, b *entry) int {
 
 // addressKey is a service's sort key by lowest address. It caches the numeric IPv4 address so that
 // most comparisons follow no pointer.
-type lowest struct {
+type addressKey struct {
 	ipv4 uint64 // MaxUint64 if the address is not IPv4
 	e    *entry
 }
 
-func lowestOf(b *Brief) lowest {
-	ip, _ := netip.ParseAddr(b.lowest.IP) // a host name yields the zero Addr
+func addressKeyOf(b *Brief) addressKey {
+	ip, _ := netip.ParseAddr(b.lowestAddress.IP) // a host name yields the zero Addr
 	if !ip.Is4() {
-		return lowest{math.MaxUint64, b.e}
+		return addressKey{math.MaxUint64, b.e}
 	}
-	return lowest{uint64(binary.BigEndian.Uint32(ip.AsSlice())), b.e}
+	return addressKey{uint64(binary.BigEndian.Uint32(ip.AsSlice())), b.e}
 }
 
-func (a lowest) compare(b lowest) int {
+func (a addressKey) compare(b addressKey) int {
 	if a.ipv4 != b.ipv4 {
 		return cmp.Compare(a.ipv4, b.ipv4)
 	}
@@ -196,7 +196,7 @@ func (a lowest) compare(b lowest) int {
 }
 
 // compareAddresses orders instances numerically by IP, and then by port.
-func comparePlaces(a, b *Instance) int {
+func compareAddresses(a, b *Instance) int {
 	return cmp.Or(service.CompareAddresses(a.IP, b.IP), cmp.Compare(a.Port, b.Port))
 }
 
@@ -204,44 +204,44 @@ func comparePlaces(a, b *Instance) int {
 func (x *index) indexEntry(e *entry) {
 	e.mu.Lock()
 	e.stale = false
-	now, gone := e.describe(), e.gone
+	now, gone := e.buildBrief(), e.removed
 	e.mu.Unlock()
-	was, sp := cmp.Or(e.brief, &Brief{}), x.space(e.key.Namespace)
-	x.sums.count(was, -1)
+	previous, sp := cmp.Or(e.brief, &Brief{}), x.ensureNamespace(e.key.Namespace)
+	x.sums.count(previous, -1)
 	x.sums.count(now, 1)
-	sp.sums.count(was, -1)
+	sp.sums.count(previous, -1)
 	sp.sums.count(now, 1)
-	sp.replace(e, was, now)
-	include(x.followed, e, now.subscribers > 0)
-	include(x.durable, e, !now.Ephemeral && now.registered > 0)
-	include(x.idle, e, now.registered == 0 && !gone)
-	x.tidy(e.key.Namespace, sp)
-	if !was.Exists || !now.Exists {
-		for _, fn := range x.observe {
+	sp.replace(e, previous, now)
+	setMembership(x.subscribed, e, now.subscribers > 0)
+	setMembership(x.persistent, e, !now.Ephemeral && now.registered > 0)
+	setMembership(x.empty, e, now.registered == 0 && !gone)
+	x.dropIfEmpty(e.key.Namespace, sp)
+	if !previous.Exists || !now.Exists {
+		for _, fn := range x.observers {
 			fn(e.key)
 		}
 	}
 }
 
 // replace sets the Brief of e and updates its position in the sorted sets.
-func (sp *space) replace(e *entry, was, now *Brief) {
-	stays := was.lowest == now.lowest || was.lowest != nil && now.lowest != nil && comparePlaces(was.lowest, now.lowest) == 0
-	if !stays && was.lowest != nil {
-		sp.byLowest.remove(lowestOf(was))
+func (sp *namespaceIndex) replace(e *entry, previous, now *Brief) {
+	localWins := previous.lowestAddress == now.lowestAddress || previous.lowestAddress != nil && now.lowestAddress != nil && compareAddresses(previous.lowestAddress, now.lowestAddress) == 0
+	if !localWins && previous.lowestAddress != nil {
+		sp.byLowest.remove(addressKeyOf(previous))
 	}
-	if e.brief = now; !stays && now.lowest != nil {
-		sp.byLowest.add(lowestOf(now))
+	if e.brief = now; !localWins && now.lowestAddress != nil {
+		sp.byLowest.add(addressKeyOf(now))
 	}
-	sp.byName.set(e, was.Exists, now.Exists)
-	sp.byGrouped.set(e, was.Exists, now.Exists)
-	include(sp.faulty, e, now.faults > 0)
-	if sp.groups[e.key.Group] += oneIf(now.Exists) - oneIf(was.Exists); sp.groups[e.key.Group] == 0 {
+	sp.byName.set(e, previous.Exists, now.Exists)
+	sp.byGrouped.set(e, previous.Exists, now.Exists)
+	setMembership(sp.faulty, e, now.faults > 0)
+	if sp.groups[e.key.Group] += oneIf(now.Exists) - oneIf(previous.Exists); sp.groups[e.key.Group] == 0 {
 		delete(sp.groups, e.key.Group)
 	}
 }
 
 // setMembership adds item to set if in is true, and removes it otherwise.
-func include[T comparable](set map[T]struct{}, item T, in bool) {
+func setMembership[T comparable](set map[T]struct{}, item T, in bool) {
 	if in {
 		set[item] = struct{}{}
 	} else {
@@ -250,23 +250,23 @@ func include[T comparable](set map[T]struct{}, item T, in bool) {
 }
 
 // oneIf returns 1 if cond is true, and 0 otherwise.
-func oneIf(so bool) int {
-	if so {
+func oneIf(cond bool) int {
+	if cond {
 		return 1
 	}
 	return 0
 }
 
 // snapshotSet updates the index and returns a copy of the items in one of its sets.
-func itemsOf[T comparable](x *index, set map[T]struct{}) []T {
+func snapshotSet[T comparable](x *index, set map[T]struct{}) []T {
 	defer x.lock().unlock()
 	return slices.AppendSeq(make([]T, 0, len(set)), maps.Keys(set))
 }
 
 // eachEntryIn calls fn with every entry in one of the index's sets. No lock is held during the
 // call.
-func (r *Registry) eachOf(set map[*entry]struct{}, fn func(*entry)) {
-	for _, e := range itemsOf(&r.index, set) {
+func (r *Registry) eachEntryIn(set map[*entry]struct{}, fn func(*entry)) {
+	for _, e := range snapshotSet(&r.index, set) {
 		fn(e)
 	}
 }

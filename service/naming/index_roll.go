@@ -12,11 +12,11 @@ import (
 
 // isClientVisible reports whether a listed client publishes or subscribes to a service that the
 // viewer may see.
-func (x *index) shows(c *client, sights map[string]sight) bool {
+func (x *index) isClientVisible(c *client, visible map[string]visibleNamespace) bool {
 	var buf [1]string
 	for _, namespace := range x.namespacesOf(c, &buf) {
-		v, ok := sights[namespace]
-		if ok && (v.whole || c.touches(func(k Key) bool { return k.Namespace == namespace && v.who.Sees(k.Resource()) })) {
+		v, ok := visible[namespace]
+		if ok && (v.seesAll || c.usesService(func(k Key) bool { return k.Namespace == namespace && v.viewer.Sees(k.Resource()) })) {
 			return true
 		}
 	}
@@ -25,20 +25,20 @@ func (x *index) shows(c *client, sights map[string]sight) bool {
 
 // countVisibleClients returns the number of visible clients. known is false if counting requires a
 // permission check per client.
-func (x *index) clientsIn(sights map[string]sight) (n int, known bool) {
-	for _, v := range sights {
-		if !v.whole {
+func (x *index) countVisibleClients(visible map[string]visibleNamespace) (n int, known bool) {
+	for _, v := range visible {
+		if !v.seesAll {
 			return 0, false
 		}
 		n += v.clients
 	}
-	if len(sights) < 2 {
+	if len(visible) < 2 {
 		return n, true
 	}
-	for _, namespaces := range x.several {
+	for _, namespaces := range x.multiNamespace {
 		times := 0
 		for _, namespace := range namespaces {
-			times += oneIf(sights[namespace].whole)
+			times += oneIf(visible[namespace].seesAll)
 		}
 		n -= max(times-1, 0)
 	}
@@ -51,8 +51,8 @@ func (x *index) clientsIn(sights map[string]sight) (n int, known bool) {
 func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (ids []string, total int) {
 	x := r.index.lock()
 	defer x.unlock()
-	sights := x.sights(in)
-	total, known := x.clientsIn(sights)
+	visible := x.visibleNamespaces(in)
+	total, known := x.countVisibleClients(visible)
 	if known = known && match == nil; !known {
 		total = 0
 	}
@@ -66,7 +66,7 @@ func (r *Registry) FirstClients(in Scope, n int, match func(*ClientInfo) bool) (
 				continue
 			}
 		}
-		if !x.shows(c, sights) {
+		if !x.isClientVisible(c, visible) {
 			continue
 		}
 		if total += oneIf(!known); len(ids) < n {
@@ -95,18 +95,18 @@ type Roll struct {
 func (r *Registry) Roll(q *Roll) (ids []string, more int) {
 	x := r.index.lock()
 	defer x.unlock()
-	sights := x.sights(q.Scope)
-	chosen := x.notPlain(q, sights)
+	visible := x.visibleNamespaces(q.Scope)
+	chosen := x.specialAddresses(q, visible)
 	taken := map[string]int{} // number of chosen addresses per namespace
 	for ip := range chosen {
 		for _, namespace := range x.namespacesAt(ip) {
 			taken[namespace]++
 		}
 	}
-	var first []rowName
-	for namespace, v := range sights {
-		if left := v.addresses - taken[namespace]; v.whole && left > 0 {
-			first, more = append(first, x.firstPlain(v.space, min(q.First, left), chosen)...), more+left
+	var first []plainRow
+	for namespace, v := range visible {
+		if left := v.addresses - taken[namespace]; v.seesAll && left > 0 {
+			first, more = append(first, x.firstPlain(v.namespaceIndex, min(q.First, left), chosen)...), more+left
 		}
 	}
 	for _, p := range service.Window(first, 0, q.First, comparePlain) {
@@ -122,16 +122,16 @@ func (r *Registry) ClientsAt(ip string, who auth.Viewer) []string {
 }
 
 func (x *index) clientsAt(addresses map[string]struct{}, who auth.Viewer) (ids []string) {
-	sights := x.sights(Scope{Who: who})
+	visible := x.visibleNamespaces(Scope{Who: who})
 	for ip := range addresses {
-		for c := range x.at(ip) {
-			if x.shows(c, sights) {
+		for c := range x.httpClientsAt(ip) {
+			if x.isClientVisible(c, visible) {
 				ids = append(ids, c.id)
 			}
 		}
 	}
-	for c := range x.talking {
-		if _, asked := addresses[c.lockedIP()]; asked && c.connected && x.shows(c, sights) {
+	for c := range x.interactive {
+		if _, asked := addresses[c.lockedIP()]; asked && c.connected && x.isClientVisible(c, visible) {
 			ids = append(ids, c.id)
 		}
 	}
@@ -149,7 +149,7 @@ func (c *client) lockedIP() string {
 // namespacesAt returns the namespaces that the listed HTTP clients with the given IP use.
 func (x *index) namespacesAt(ip string) (all []string) {
 	var buf [1]string
-	for c := range x.at(ip) {
+	for c := range x.httpClientsAt(ip) {
 		all = append(all, x.namespacesOf(c, &buf)...)
 	}
 	slices.Sort(all)
@@ -157,16 +157,16 @@ func (x *index) namespacesAt(ip string) (all []string) {
 }
 
 // specialAddresses returns a superset of the addresses that are not plain; see [Roll].
-func (x *index) notPlain(q *Roll, sights map[string]sight) map[string]struct{} {
-	chosen := maps.Clone(x.mixed)
+func (x *index) specialAddresses(q *Roll, visible map[string]visibleNamespace) map[string]struct{} {
+	chosen := maps.Clone(x.mixedAddresses)
 	for _, ip := range q.Also {
 		chosen[ip] = struct{}{}
 	}
-	for c := range x.talking {
+	for c := range x.interactive {
 		chosen[c.lockedIP()] = struct{}{}
 	}
-	for _, v := range sights {
-		v.choose(chosen, q.Text)
+	for _, v := range visible {
+		v.addSpecialAddresses(chosen, q.Text)
 	}
 	if q.Text.Blank() {
 		return chosen
@@ -181,38 +181,38 @@ func (x *index) notPlain(q *Roll, sights map[string]sight) map[string]struct{} {
 
 // addSpecialAddresses adds the addresses of faulty instances and of services that match text. If
 // the viewer may see only part of the namespace, it adds all visible addresses.
-func (v sight) choose(chosen map[string]struct{}, text service.Search) {
+func (v visibleNamespace) addSpecialAddresses(chosen map[string]struct{}, text service.Search) {
 	add := func(e *entry, all bool) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		for _, g := range e.regs {
-			if all || g.now.Load().faulty() {
-				chosen[g.sent.IP] = struct{}{}
+			if all || g.effective.Load().isFaulty() {
+				chosen[g.reported.IP] = struct{}{}
 			}
 		}
 	}
 	for e := range v.faulty {
 		add(e, false)
 	}
-	if v.whole && text.Blank() {
+	if v.seesAll && text.Blank() {
 		return
 	}
 	for e := range v.byName.all {
-		if v.sees(e) && (!v.whole || text.Match(e.key.Service)) {
+		if v.canSee(e) && (!v.seesAll || text.Match(e.key.Service)) {
 			add(e, true)
 		}
 	}
 }
 
 // plainRow is the sort key of a plain address; see [Roll].
-type rowName struct{ service, ip string }
+type plainRow struct{ service, ip string }
 
-func comparePlain(a, b rowName) int {
+func comparePlain(a, b plainRow) int {
 	return cmp.Or(strings.Compare(a.service, b.service), service.CompareAddresses(a.ip, b.ip))
 }
 
 // firstPlain returns a superset of the first n plain addresses in a namespace.
-func (x *index) firstPlain(sp *space, n int, chosen map[string]struct{}) (out []rowName) {
+func (x *index) firstPlain(sp *namespaceIndex, n int, chosen map[string]struct{}) (out []plainRow) {
 	var regs []*registration
 	for e := range sp.byName.all {
 		if len(out) >= n && (n <= 0 || out[len(out)-1].service != e.key.Service) {
@@ -223,11 +223,11 @@ func (x *index) firstPlain(sp *space, n int, chosen map[string]struct{}) (out []
 		e.mu.Unlock()
 		for _, g := range regs {
 			c := g.client
-			if c.connected || !c.beginsWith(g) {
+			if c.connected || !c.isOldest(g) {
 				continue
 			}
-			if _, taken := chosen[c.ip]; !taken && x.firstAt(c.ip) == c {
-				out = append(out, rowName{e.key.Service, c.ip})
+			if _, taken := chosen[c.ip]; !taken && x.firstClientAt(c.ip) == c {
+				out = append(out, plainRow{e.key.Service, c.ip})
 			}
 		}
 	}
@@ -235,7 +235,7 @@ func (x *index) firstPlain(sp *space, n int, chosen map[string]struct{}) (out []
 }
 
 // isOldest reports whether g is the oldest registration of c.
-func (c *client) beginsWith(g *registration) bool {
+func (c *client) isOldest(g *registration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.regs) > 0 && c.oldestFirst()[0] == g
@@ -244,7 +244,7 @@ func (c *client) beginsWith(g *registration) bool {
 // EachPublished calls fn with each instance that a client publishes, oldest first. sound is true if
 // the service had no faulty instance at the last index update. Locks are held, so fn may call only
 // View and Followers on the registry. It must not modify the key.
-func (r *Registry) EachPublished(id string, fn func(k *Key, sent *Instance, sound bool)) {
+func (r *Registry) EachPublished(id string, fn func(k *Key, reported *Instance, sound bool)) {
 	c := r.client([]byte(id))
 	if c == nil {
 		return
@@ -254,6 +254,6 @@ func (r *Registry) EachPublished(id string, fn func(k *Key, sent *Instance, soun
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, g := range c.oldestFirst() {
-		fn(&g.entry.key, g.sent, g.entry.brief != nil && g.entry.brief.faults == 0)
+		fn(&g.entry.key, g.reported, g.entry.brief != nil && g.entry.brief.faults == 0)
 	}
 }

@@ -18,40 +18,40 @@ type Scope struct {
 }
 
 // visibleNamespace is a namespace in which a viewer may see at least some services.
-type sight struct {
-	*space
+type visibleNamespace struct {
+	*namespaceIndex
 
-	who   auth.Viewer
-	whole bool // if false, permissions are checked per service
+	viewer  auth.Viewer
+	seesAll bool // if false, permissions are checked per service
 }
 
-func (v sight) sees(e *entry) bool { return v.whole || v.who.Sees(e.key.Resource()) }
+func (v visibleNamespace) canSee(e *entry) bool { return v.seesAll || v.viewer.Sees(e.key.Resource()) }
 
 // visibleNamespaces returns the namespaces in a scope, by name.
-func (x *index) sights(in Scope) map[string]sight {
-	out := map[string]sight{}
-	add := func(namespace string, sp *space) {
+func (x *index) visibleNamespaces(in Scope) map[string]visibleNamespace {
+	out := map[string]visibleNamespace{}
+	add := func(namespace string, sp *namespaceIndex) {
 		if some, whole := in.Who.SeesIn(namespace, auth.Naming); some {
-			out[namespace] = sight{sp, in.Who, whole}
+			out[namespace] = visibleNamespace{sp, in.Who, whole}
 		}
 	}
 	if in.Namespace == "" {
-		for namespace, sp := range x.spaces {
+		for namespace, sp := range x.namespaces {
 			add(namespace, sp)
 		}
-	} else if sp := x.spaces[in.Namespace]; sp != nil {
+	} else if sp := x.namespaces[in.Namespace]; sp != nil {
 		add(in.Namespace, sp)
 	}
 	return out
 }
 
 // appendFirst appends the first n visible services in the given order.
-func (v sight) appendFirst(out []*Brief, order iter.Seq[*entry], n int) []*Brief {
+func (v visibleNamespace) appendFirst(out []*Brief, order iter.Seq[*entry], n int) []*Brief {
 	for e := range order {
 		if n <= 0 {
 			break
 		}
-		if v.sees(e) {
+		if v.canSee(e) {
 			out, n = append(out, e.brief), n-1
 		}
 	}
@@ -65,13 +65,13 @@ func (r *Registry) Sum(in Scope) (sums Sums) {
 	if in.Namespace == "" && in.Who.User == nil {
 		return x.sums
 	}
-	for _, v := range x.sights(in) {
-		if v.whole {
+	for _, v := range x.visibleNamespaces(in) {
+		if v.seesAll {
 			sums.merge(&v.sums, 1)
 			continue
 		}
 		for e := range v.byName.all {
-			if v.sees(e) {
+			if v.canSee(e) {
 				sums.Add(e.brief)
 			}
 		}
@@ -82,13 +82,13 @@ func (r *Registry) Sum(in Scope) (sums Sums) {
 // Namespaces returns the namespaces that may have services, unsorted.
 func (r *Registry) Namespaces() []string {
 	defer r.index.lock().unlock()
-	return slices.Collect(maps.Keys(r.index.spaces))
+	return slices.Collect(maps.Keys(r.index.namespaces))
 }
 
 // Briefs returns the summaries of all services in a scope, sorted by name within each namespace.
 func (r *Registry) Briefs(in Scope) (out []*Brief) {
 	defer r.index.lock().unlock()
-	for _, v := range r.index.sights(in) {
+	for _, v := range r.index.visibleNamespaces(in) {
 		out = v.appendFirst(slices.Grow(out, v.sums.Services), v.byName.all, v.sums.Services)
 	}
 	return out
@@ -105,23 +105,23 @@ func (r *Registry) Brief(k Key) *Brief {
 
 // FirstByName returns the first n services of a scope by name, group and namespace.
 func (r *Registry) FirstByName(in Scope, n int) []*Brief {
-	return r.first(in, n, func(sp *space) iter.Seq[*entry] { return sp.byName.all }, compareNames)
+	return r.first(in, n, func(sp *namespaceIndex) iter.Seq[*entry] { return sp.byName.all }, compareNames)
 }
 
 // FirstByAddress returns the n services in a scope that have the lowest addresses. They contain the
 // first n instances by address, port, service, group and cluster, so no instance index is needed.
 func (r *Registry) FirstByAddress(in Scope, n int) []*Brief {
-	return r.first(in, n, (*space).byAddress, compareLowest)
+	return r.first(in, n, (*namespaceIndex).byAddress, compareLowest)
 }
 
-func (sp *space) byAddress() iter.Seq[*entry] {
-	return func(yield func(*entry) bool) { sp.byLowest.all(func(l lowest) bool { return yield(l.e) }) }
+func (sp *namespaceIndex) byAddress() iter.Seq[*entry] {
+	return func(yield func(*entry) bool) { sp.byLowest.all(func(l addressKey) bool { return yield(l.e) }) }
 }
 
-func (r *Registry) first(in Scope, n int, order func(*space) iter.Seq[*entry], compare func(a, b *entry) int) (out []*Brief) {
+func (r *Registry) first(in Scope, n int, order func(*namespaceIndex) iter.Seq[*entry], compare func(a, b *entry) int) (out []*Brief) {
 	defer r.index.lock().unlock()
-	for _, v := range r.index.sights(in) {
-		out = v.appendFirst(out, order(v.space), n)
+	for _, v := range r.index.visibleNamespaces(in) {
+		out = v.appendFirst(out, order(v.namespaceIndex), n)
 	}
 	return service.Window(out, 0, n, func(a, b *Brief) int { return compare(a.e, b.e) })
 }
@@ -130,9 +130,9 @@ func (r *Registry) first(in Scope, n int, order func(*space) iter.Seq[*entry], c
 // unsorted.
 func (r *Registry) Faulty(in Scope) (out []*Brief) {
 	defer r.index.lock().unlock()
-	for _, v := range r.index.sights(in) {
+	for _, v := range r.index.visibleNamespaces(in) {
 		for e := range v.faulty {
-			if v.sees(e) {
+			if v.canSee(e) {
 				out = append(out, e.brief)
 			}
 		}
@@ -144,7 +144,7 @@ func (r *Registry) Faulty(in Scope) (out []*Brief) {
 // returns false. The index is locked, so yield must not block or use the registry.
 func (r *Registry) EachGrouped(namespace string, yield func(*Brief) bool) {
 	defer r.index.lock().unlock()
-	if sp := r.index.spaces[namespace]; sp != nil {
+	if sp := r.index.namespaces[namespace]; sp != nil {
 		sp.byGrouped.all(func(e *entry) bool { return yield(e.brief) })
 	}
 }
@@ -154,7 +154,7 @@ func (r *Registry) EachGrouped(namespace string, yield func(*Brief) bool) {
 func (r *Registry) FirstNames(namespace, group string, n int, hidden map[string]bool) (names []string, total int) {
 	defer r.index.lock().unlock()
 	names = []string{}
-	sp := r.index.spaces[namespace]
+	sp := r.index.namespaces[namespace]
 	if sp == nil {
 		return names, 0
 	}

@@ -14,7 +14,7 @@ import (
 	st "github.com/pharos-registry/pharos/service/servicetest"
 )
 
-func TestTheIndexEqualsAWalk(t *testing.T) {
+func TestIndexMatchesFullScan(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, r := st.New(t, 1), rand.New(rand.NewPCG(1, 28))
@@ -36,7 +36,7 @@ func TestTheIndexEqualsAWalk(t *testing.T) {
 func TestTheIndexFollowsReplicasAndOwners(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		l, r := newLab(t, 3), rand.New(rand.NewPCG(2, 28))
+		l, r := newTestCluster(t, 3), rand.New(rand.NewPCG(2, 28))
 		compare := func(what string, nodes ...int) {
 			synctest.Wait()
 			for _, i := range nodes {
@@ -56,7 +56,7 @@ func TestTheIndexFollowsReplicasAndOwners(t *testing.T) {
 		if after := l.nodes[0].s.Counts(); after.Owned <= before.Owned {
 			t.Errorf("it has taken over nothing: %+v, then %+v", before, after)
 		}
-		l.again(2)
+		l.startAgain(2)
 		for range 4 {
 			time.Sleep(10 * time.Second)
 			compare("it is back", 0, 1, 2)

@@ -38,8 +38,8 @@ func (e *entry) appendPlaced(out []Placed) []Placed {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i, g := range e.regs {
-		if !e.outdated(i) {
-			out = append(out, Placed{&e.key, g.now.Load(), g})
+		if !e.isSuperseded(i) {
+			out = append(out, Placed{&e.key, g.effective.Load(), g})
 		}
 	}
 	return out
@@ -52,9 +52,9 @@ func (p Placed) Heard() int64 {
 		return 0
 	}
 	if p.g.client.connected { // connections send no heartbeats
-		return max(p.g.heard(), p.g.client.used.Load())
+		return max(p.g.lastHeard(), p.g.client.lastActive.Load())
 	}
-	return p.g.heard()
+	return p.g.lastHeard()
 }
 
 // Detail returns the instance with the sources of its values.
@@ -62,8 +62,8 @@ func (p Placed) Detail() Detail {
 	e := p.g.entry
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	d := Detail{Shown: p.Shown, Sent: p.g.sent, ClientID: p.g.client.id, Heard: p.Heard()}
-	if o := e.overlay(p.g.overlayKey()); !o.none() {
+	d := Detail{Shown: p.Shown, Sent: p.g.reported, ClientID: p.g.client.id, Heard: p.Heard()}
+	if o := e.overlay(p.g.overlayKey()); !o.isEmpty() {
 		d.Set = o
 	}
 	return d
@@ -83,7 +83,7 @@ func (r *Registry) SubscriberCount(k Key) int {
 // Reset removes the overlays of the given instances, which revert to the values that their clients
 // registered.
 func (s *Service) Reset(ctx context.Context, k Key, at []At, _ string) error {
-	lock := s.lockOf(k)
+	lock := s.stripedLock(k)
 	lock.Lock()
 	defer lock.Unlock()
 	op := persistence.RemoveOverlays{ServiceKey: rowKey(k)}
@@ -106,8 +106,8 @@ func (s *Service) DetailOf(k Key, at At) (Detail, bool) {
 	e.mu.Lock()
 	var p Placed
 	for i, g := range e.regs {
-		if g.overlayKey() == want && !e.outdated(i) {
-			p = Placed{&e.key, g.now.Load(), g}
+		if g.overlayKey() == want && !e.isSuperseded(i) {
+			p = Placed{&e.key, g.effective.Load(), g}
 			break
 		}
 	}

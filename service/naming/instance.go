@@ -30,39 +30,39 @@ const (
 
 // Instance is one address of a service. It is immutable once published.
 type Instance struct {
-	IP        string
-	Cluster   string
-	Metadata  *Metadata
-	Weight    float64
-	id        *string // set only for idSnowflake
-	Port      uint16
-	Healthy   bool
-	Enabled   bool
-	Ephemeral bool
-	kind      idKind
-	withdrew  bool // the running client disabled it, as before a shutdown; a split never re-enables it
+	IP           string
+	Cluster      string
+	Metadata     *Metadata
+	Weight       float64
+	id           *string // set only for idSnowflake
+	Port         uint16
+	Healthy      bool
+	Enabled      bool
+	Ephemeral    bool
+	idKind       idKind
+	selfDisabled bool // the running client disabled it, as before a shutdown; a split never re-enables it
 }
 
 // equal reports whether i and o look identical to callers.
-func (i *Instance) same(o *Instance) bool {
+func (i *Instance) equal(o *Instance) bool {
 	return i.Port == o.Port && i.Healthy == o.Healthy && i.Enabled == o.Enabled && i.Ephemeral == o.Ephemeral &&
-		i.Weight == o.Weight && i.kind == o.kind && i.snowflake() == o.snowflake() &&
+		i.Weight == o.Weight && i.idKind == o.idKind && i.storedID() == o.storedID() &&
 		i.IP == o.IP && i.Cluster == o.Cluster && i.Metadata.Equal(o.Metadata)
 }
 
 // ID returns the instanceId, or "" if the instance has no ID.
 func (i *Instance) ID(grouped string) string {
-	switch i.kind {
+	switch i.idKind {
 	case idSimple:
 		return i.IP + "#" + strconv.Itoa(int(i.Port)) + "#" + i.Cluster + "#" + grouped
 	case idSnowflake:
-		return i.snowflake()
+		return i.storedID()
 	default:
 		return ""
 	}
 }
 
-func (i *Instance) snowflake() string {
+func (i *Instance) storedID() string {
 	if i.id == nil {
 		return ""
 	}
@@ -95,11 +95,11 @@ func (i *Instance) appendJSON(b []byte, grouped string, healthy bool) []byte {
 	b = append(b, `,"metadata":`...)
 	b = i.Metadata.AppendJSON(b)
 	b = append(b, `,"instanceHeartBeatInterval":`...)
-	b = strconv.AppendInt(b, i.Metadata.shown(metaInterval, DefaultInterval), 10)
+	b = strconv.AppendInt(b, i.Metadata.displayedMillis(metaInterval, DefaultInterval), 10)
 	b = append(b, `,"instanceHeartBeatTimeOut":`...)
-	b = strconv.AppendInt(b, i.Metadata.shown(metaTimeout, DefaultTimeout), 10)
+	b = strconv.AppendInt(b, i.Metadata.displayedMillis(metaTimeout, DefaultTimeout), 10)
 	b = append(b, `,"ipDeleteTimeout":`...)
-	b = strconv.AppendInt(b, i.Metadata.shown(metaDelete, DefaultDelete), 10)
+	b = strconv.AppendInt(b, i.Metadata.displayedMillis(metaDelete, DefaultDelete), 10)
 	if i.Metadata.Len() == 0 {
 		return append(b, `,"instanceIdGenerator":"simple"}`...)
 	}
@@ -110,7 +110,7 @@ func (i *Instance) appendJSON(b []byte, grouped string, healthy bool) []byte {
 	return append(b, '}')
 }
 
-var clusterName = regexp.MustCompile(`^[0-9a-zA-Z-]+$`)
+var clusterNamePattern = regexp.MustCompile(`^[0-9a-zA-Z-]+$`)
 
 func (i *Instance) checkWeight() error { return CheckWeight(i.Weight) }
 
@@ -123,14 +123,14 @@ func CheckWeight(w float64) error {
 }
 
 // validate checks the heartbeat settings and the cluster name, but not the weight.
-func (i *Instance) check() error {
+func (i *Instance) validate() error {
 	if i.Metadata != nil {
-		interval := i.Metadata.shown(metaInterval, DefaultInterval)
-		if i.Metadata.shown(metaTimeout, DefaultTimeout) < interval || i.Metadata.shown(metaDelete, DefaultDelete) < interval {
+		interval := i.Metadata.displayedMillis(metaInterval, DefaultInterval)
+		if i.Metadata.displayedMillis(metaTimeout, DefaultTimeout) < interval || i.Metadata.displayedMillis(metaDelete, DefaultDelete) < interval {
 			return service.Errorf(service.BadInstance, "Instance 'heart beat interval' must less than 'heart beat timeout' and 'ip delete timeout'.")
 		}
 	}
-	if i.Cluster != DefaultCluster && i.Cluster != "" && !clusterName.MatchString(i.Cluster) {
+	if i.Cluster != DefaultCluster && i.Cluster != "" && !clusterNamePattern.MatchString(i.Cluster) {
 		return service.Errorf(service.BadInstance, "Instance 'clusterName' should be characters with only 0-9a-zA-Z-. (current: %s)", i.Cluster)
 	}
 	return nil
@@ -138,7 +138,7 @@ func (i *Instance) check() error {
 
 // cloneWithIP returns a copy of i that is safe to retain, because it shares no memory with the
 // request. The caller supplies an ip that is also safe to retain.
-func (i *Instance) keep(ip string) *Instance {
+func (i *Instance) cloneWithIP(ip string) *Instance {
 	k := *i
 	k.IP = ip
 	if k.Cluster == DefaultCluster {

@@ -42,87 +42,87 @@ type Operator struct {
 
 // maxRingEvents is the capacity of each of the 64 journal rings, about 5 MB in total. A noisy
 // service displaces only the events of services that share its ring.
-const journalLength = 512
+const maxRingEvents = 512
 
 // journal holds recent instance events in memory. It records changes, not heartbeats.
 type journal struct {
-	since    time.Time // when recording started
-	rings    [shards]journalRing
-	observe  []func(Key)
-	operated func(Key) []Happening        // see KeptBy
-	start    func(namespace string) int64 // see HideHappeningsBefore
+	since          time.Time // when recording started
+	rings          [numShards]journalRing
+	observers      []func(Key)
+	operatorEvents func(Key) []Happening        // see KeptBy
+	start          func(namespace string) int64 // see HideHappeningsBefore
 }
 
 type journalRing struct {
 	sync.Mutex // guards the following fields
 
-	all  []Happening
-	next int   // the index to overwrite once events is full
-	lost int64 // time of the last overwritten event, in Unix ms, or 0
+	events          []Happening
+	next            int   // the index to overwrite once events is full
+	lastOverwritten int64 // time of the last overwritten event, in Unix ms, or 0
 }
 
 func (r *Registry) journalOf(k Key) *journalRing {
-	return &r.journal.rings[maphash.Comparable(r.seed, k)%shards]
+	return &r.journal.rings[maphash.Comparable(r.seed, k)%numShards]
 }
 
 // OnHappening registers fn to be called after each instance event. fn must not block. Call
 // OnHappening before Run.
-func (r *Registry) OnHappening(fn func(Key)) { r.journal.observe = append(r.journal.observe, fn) }
+func (r *Registry) OnHappening(fn func(Key)) { r.journal.observers = append(r.journal.observers, fn) }
 
 // recordEvent journals an event for instance in of service k.
-func (r *Registry) happened(kind string, k Key, in *Instance, by string) {
-	r.note(&Happening{Kind: kind, Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, By: by})
+func (r *Registry) recordEvent(kind string, k Key, in *Instance, by string) {
+	r.appendEvent(&Happening{Kind: kind, Key: k, IP: in.IP, Port: in.Port, Cluster: in.Cluster, By: by})
 }
 
 // appendEvent timestamps and stores h. The caller may hold any lock, because the ring's lock is a
 // leaf lock.
-func (r *Registry) note(h *Happening) {
+func (r *Registry) appendEvent(h *Happening) {
 	h.At, h.By = time.Now().UnixMilli(), strings.Clone(h.By)
 	ring := r.journalOf(h.Key)
 	ring.Lock()
-	if len(ring.all) < journalLength {
-		ring.all = append(ring.all, *h)
+	if len(ring.events) < maxRingEvents {
+		ring.events = append(ring.events, *h)
 	} else {
-		ring.lost = ring.all[ring.next].At
-		ring.all[ring.next] = *h
-		ring.next = (ring.next + 1) % journalLength
+		ring.lastOverwritten = ring.events[ring.next].At
+		ring.events[ring.next] = *h
+		ring.next = (ring.next + 1) % maxRingEvents
 	}
 	ring.Unlock()
-	for _, fn := range r.journal.observe {
+	for _, fn := range r.journal.observers {
 		fn(h.Key)
 	}
 }
 
 // recordPublish journals a registration or an update. old is the previous instance, or nil for a
 // new one.
-func (r *Registry) published(k Key, old, in *Instance, by string) {
+func (r *Registry) recordPublish(k Key, old, in *Instance, by string) {
 	switch {
 	case old == nil:
-		r.happened(Registered, k, in, by)
+		r.recordEvent(Registered, k, in, by)
 	case old.Healthy != in.Healthy && in.Healthy:
-		r.happened(Healthy, k, in, by)
+		r.recordEvent(Healthy, k, in, by)
 	case old.Healthy != in.Healthy:
-		r.happened(Unhealthy, k, in, by)
+		r.recordEvent(Unhealthy, k, in, by)
 	default:
-		r.happened(Altered, k, in, by)
+		r.recordEvent(Altered, k, in, by)
 	}
 }
 
 // publishedInstances returns the instances that c publishes for k, in slot order. c.mu must be
 // held.
-func (c *client) published(k Key) (all []*Instance) {
+func (c *client) publishedInstances(k Key) (all []*Instance) {
 	for i := 0; ; i++ {
-		g := c.at(place{k, i})
+		g := c.registrationAt(slotKey{k, i})
 		if g == nil {
 			return all
 		}
-		all = append(all, g.sent)
+		all = append(all, g.reported)
 	}
 }
 
 // recordBatchChanges journals the differences between two batches of a connection. Moving to
 // another slot is not a change.
-func (r *Registry) compared(k Key, before, after []*Instance, by string) {
+func (r *Registry) recordBatchChanges(k Key, before, after []*Instance, by string) {
 	k = k.clone()
 	gone := make(map[overlayKey]*Instance, len(before))
 	for _, in := range before {
@@ -130,14 +130,14 @@ func (r *Registry) compared(k Key, before, after []*Instance, by string) {
 	}
 	for _, in := range after {
 		at := overlayKeyOf(in)
-		if old := gone[at]; old == nil || !old.same(in) {
-			r.published(k, old, in, by)
+		if old := gone[at]; old == nil || !old.equal(in) {
+			r.recordPublish(k, old, in, by)
 		}
 		delete(gone, at)
 	}
 	for _, in := range before {
 		if gone[overlayKeyOf(in)] != nil {
-			r.left(k, in, by)
+			r.recordDeregistration(k, in, by)
 		}
 	}
 }
@@ -148,24 +148,24 @@ func (r *Registry) HideHappeningsBefore(start func(namespace string) int64) { r.
 
 // KeptBy sets the source of operator events for Happenings. The change history stores those events
 // for longer than the journal would. Call KeptBy before Run.
-func (r *Registry) KeptBy(fn func(Key) []Happening) { r.journal.operated = fn }
+func (r *Registry) KeptBy(fn func(Key) []Happening) { r.journal.operatorEvents = fn }
 
 // Happenings returns this node's instance events for k, oldest first, and the time since which the
 // list is complete.
 func (r *Registry) Happenings(k Key) (all []Happening, since time.Time) {
 	var operated []Happening
-	if r.journal.operated != nil {
-		operated = r.journal.operated(k)
+	if r.journal.operatorEvents != nil {
+		operated = r.journal.operatorEvents(k)
 	}
 	ring := r.journalOf(k)
 	ring.Lock()
 	defer ring.Unlock()
 	since = r.journal.since
-	if lost := time.UnixMilli(ring.lost); ring.lost != 0 && lost.After(since) {
+	if lost := time.UnixMilli(ring.lastOverwritten); ring.lastOverwritten != 0 && lost.After(since) {
 		since = lost
 	}
-	for i := range ring.all {
-		if h := &ring.all[(ring.next+i)%len(ring.all)]; h.Key == k {
+	for i := range ring.events {
+		if h := &ring.events[(ring.next+i)%len(ring.events)]; h.Key == k {
 			all = append(all, *h)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // eventLines returns a service's instance events, one string each.
-func told(s *naming.Service, k naming.Key) []string {
+func eventLines(s *naming.Service, k naming.Key) []string {
 	var out []string
 	all, _ := s.Happenings(k)
 	for _, h := range all {
@@ -34,11 +34,11 @@ func told(s *naming.Service, k naming.Key) []string {
 	return out
 }
 
-func by(user string) func(*naming.Registration) {
+func byUser(user string) func(*naming.Registration) {
 	return func(r *naming.Registration) { r.By = user }
 }
 
-func TestHappenings(t *testing.T) {
+func TestInstanceEvents(t *testing.T) {
 	for name, tt := range map[string]struct {
 		do   func(*testing.T, *naming.Service)
 		want []string
@@ -49,17 +49,17 @@ func TestHappenings(t *testing.T) {
 			register(t, s, reg("x", "10.0.0.1", 80)) // unchanged, so no event
 			for range 5 {
 				faketime.Pass(5 * time.Second)
-				light(t, s, "x")
+				lightBeat(t, s, "x")
 			}
 			faketime.Pass(17 * time.Second)
-			light(t, s, "x")
+			lightBeat(t, s, "x")
 			faketime.Pass(32 * time.Second)
 		}, []string{"registered 10.0.0.1:80", "unhealthy 10.0.0.1:80", "healthy 10.0.0.1:80", "unhealthy 10.0.0.1:80", "expired 10.0.0.1:80"}},
 		"a client": {func(t *testing.T, s *naming.Service) {
 			t.Helper()
-			register(t, s, reg("x", "10.0.0.1", 80, by("li")))
-			register(t, s, reg("x", "10.0.0.1", 80, by("li"), meta("a=1")))
-			if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80, by("wang"))); err != nil {
+			register(t, s, reg("x", "10.0.0.1", 80, byUser("li")))
+			register(t, s, reg("x", "10.0.0.1", 80, byUser("li"), meta("a=1")))
+			if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80, byUser("wang"))); err != nil {
 				t.Error(err)
 			}
 			if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80)); err != nil {
@@ -68,14 +68,14 @@ func TestHappenings(t *testing.T) {
 		}, []string{"registered 10.0.0.1:80 by li", "altered 10.0.0.1:80 by li", "deregistered 10.0.0.1:80 by wang"}},
 		"persistent": {func(t *testing.T, s *naming.Service) {
 			t.Helper()
-			register(t, s, reg("x", "10.0.0.1", 80, persistent, by("li")))
+			register(t, s, reg("x", "10.0.0.1", 80, persistent, byUser("li")))
 			register(t, s, reg("x", "10.0.0.1", 80, persistent, meta("a=1")))
 			for _, healthy := range []bool{false, false, true} {
 				if err := s.SetHealth(t.Context(), keyOf("x"), "10.0.0.1", 80, healthy); err != nil {
 					t.Error(err)
 				}
 			}
-			if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80, persistent, by("wang"))); err != nil {
+			if err := s.Deregister(t.Context(), reg("x", "10.0.0.1", 80, persistent, byUser("wang"))); err != nil {
 				t.Error(err)
 			}
 		}, []string{"registered 10.0.0.1:80 by li", "altered 10.0.0.1:80", "unhealthy 10.0.0.1:80", "healthy 10.0.0.1:80", "deregistered 10.0.0.1:80 by wang"}},
@@ -85,7 +85,7 @@ func TestHappenings(t *testing.T) {
 			for _, ports := range [][]uint16{{80, 81, 82}, {81, 82}, {81, 82}} { // a change of slot is not an event
 				var all []naming.Registration
 				for _, port := range ports {
-					all = append(all, *reg("x", "10.0.0.1", port, by("li")))
+					all = append(all, *reg("x", "10.0.0.1", port, byUser("li")))
 				}
 				if err := s.Publish("one", keyOf("x"), all); err != nil {
 					t.Error(err)
@@ -101,18 +101,18 @@ func TestHappenings(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, naming.Options{}, func(w world) {
+			withFakeTime(t, naming.Options{}, func(w fixture) {
 				heard := 0
 				w.s.OnHappening(func(naming.Key) { heard++ })
 				tt.do(w.t, w.s)
 				faketime.Pass(time.Millisecond)
-				if d := cmp.Diff(tt.want, told(w.s, keyOf("x"))); d != "" {
+				if d := cmp.Diff(tt.want, eventLines(w.s, keyOf("x"))); d != "" {
 					w.t.Errorf("-want +got\n%s", d)
 				}
 				if heard != len(tt.want) {
 					w.t.Errorf("heard of %d, not of %d", heard, len(tt.want))
 				}
-				if other := told(w.s, keyOf("y")); other != nil {
+				if other := eventLines(w.s, keyOf("y")); other != nil {
 					w.t.Errorf("of another service: %v", other)
 				}
 			})
@@ -122,8 +122,8 @@ func TestHappenings(t *testing.T) {
 
 // The journal keeps only the latest events of a noisy service, and reports since when they are
 // complete.
-func TestHappeningsAreBounded(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+func TestInstanceEventsAreBounded(t *testing.T) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		_, began := s.Happenings(keyOf("x"))
 		for range 1000 {

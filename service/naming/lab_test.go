@@ -21,7 +21,7 @@ import (
 )
 
 // testCluster is a cluster of registries in one process.
-type lab struct {
+type testCluster struct {
 	tb    testing.TB
 	net   *peertest.Network
 	cred  peer.Credentials
@@ -33,30 +33,30 @@ type lab struct {
 
 // node is one run of a server. Its in-memory state is lost when it stops.
 type node struct {
-	lab     *lab
-	i       int
-	peer    *peer.Node
-	members *members.Membership
-	syncer  *distro.Syncer
-	s       *naming.Service
-	up      atomic.Bool // the initial load has finished
-	told    atomic.Int64
-	changed chan struct{}          // signaled on each change; capacity 1
-	watch   atomic.Pointer[func()] // called on each change
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup
+	lab           *testCluster
+	i             int
+	peer          *peer.Node
+	members       *members.Membership
+	syncer        *distro.Syncer
+	s             *naming.Service
+	up            atomic.Bool // the initial load has finished
+	notifications atomic.Int64
+	changed       chan struct{}          // signaled on each change; capacity 1
+	watch         atomic.Pointer[func()] // called on each change
+	cancel        context.CancelFunc
+	wg            sync.WaitGroup
 }
 
 func addr(i int) string   { return fmt.Sprintf("10.0.0.%d:8848", i) }
 func peerAt(i int) string { return fmt.Sprintf("10.0.0.%d:7848", i) }
 
-func newLab(tb testing.TB, size int) *lab {
+func newTestCluster(tb testing.TB, size int) *testCluster {
 	tb.Helper()
 	c, err := peer.SharedSecret("naming test")
 	if err != nil {
 		tb.Fatal(err)
 	}
-	l := &lab{tb: tb, net: peertest.NewNetwork(), cred: c, dir: tb.TempDir(), nodes: make([]*node, size)}
+	l := &testCluster{tb: tb, net: peertest.NewNetwork(), cred: c, dir: tb.TempDir(), nodes: make([]*node, size)}
 	for i := range size {
 		l.nodes[i] = l.start(i)
 	}
@@ -65,12 +65,12 @@ func newLab(tb testing.TB, size int) *lab {
 			n.stop()
 		}
 	})
-	l.ready()
+	l.waitReady()
 	return l
 }
 
 // waitReady waits until all nodes are up and see each other.
-func (l *lab) ready() {
+func (l *testCluster) waitReady() {
 	l.tb.Helper()
 	all := make([]*members.Membership, 0, len(l.nodes))
 	for _, n := range l.nodes {
@@ -79,7 +79,7 @@ func (l *lab) ready() {
 	faketime.Meet(l.tb, all...)
 }
 
-func (l *lab) start(i int) *node {
+func (l *testCluster) start(i int) *node {
 	l.tb.Helper()
 	log := slog.New(slog.DiscardHandler)
 	id := fmt.Sprintf("id%d", i)
@@ -110,9 +110,9 @@ func (l *lab) start(i int) *node {
 	if n.syncer, err = distro.New(o); err != nil {
 		l.tb.Fatal(err)
 	}
-	n.s.Replicate(naming.Spread{Syncer: n.syncer, Ring: distro.NewRing(m), Members: m, Peer: p, Outdated: standStill})
+	n.s.Replicate(naming.Spread{Syncer: n.syncer, Ring: distro.NewRing(m), Members: m, Peer: p, Outdated: stallRequest})
 	n.s.Observe(func(string, []naming.Key) {
-		n.told.Add(1)
+		n.notifications.Add(1)
 		if fn := n.watch.Load(); fn != nil {
 			(*fn)()
 		}
@@ -121,7 +121,7 @@ func (l *lab) start(i int) *node {
 		default:
 		}
 	})
-	peer.Handle(p, callRequest, func(ctx context.Context, r request) (string, error) { return n.local(ctx, r) })
+	peer.Handle(p, callRequest, func(ctx context.Context, r request) (string, error) { return n.handle(ctx, r) })
 	if _, err := p.Listen(l.tb.Context()); err != nil {
 		l.tb.Fatal(err)
 	}
@@ -152,14 +152,14 @@ func (n *node) stop() {
 }
 
 // restart kills node i and starts it again after the given downtime.
-func (l *lab) restart(i int, down time.Duration) {
+func (l *testCluster) restart(i int, down time.Duration) {
 	l.nodes[i].stop()
 	time.Sleep(down)
-	l.again(i)
+	l.startAgain(i)
 }
 
 // startAgain starts node i, which must be stopped.
-func (l *lab) again(i int) {
+func (l *testCluster) startAgain(i int) {
 	l.tb.Helper()
 	n := l.start(i)
 	l.swap.Lock()
@@ -168,7 +168,7 @@ func (l *lab) again(i int) {
 }
 
 // node returns the current node i. It is safe to call from any goroutine.
-func (l *lab) node(i int) *node {
+func (l *testCluster) node(i int) *node {
 	l.swap.Lock()
 	defer l.swap.Unlock()
 	return l.nodes[i]
@@ -185,11 +185,11 @@ const callRequest = "test.request"
 
 // route dispatches a client request as the middleware does. It handles the request locally on the
 // owner, or on a replica for a heartbeat, and forwards it to the owner otherwise.
-func (n *node) do(ctx context.Context, r request) (string, error) {
+func (n *node) route(ctx context.Context, r request) (string, error) {
 	v := n.members.View()
 	tag := naming.Address(r.IP, r.Port)
 	if distro.Responsible(v, tag) || r.Op == "beat" && n.s.Answers(keyOf(r.Service), r.IP, r.Port) {
-		return n.local(ctx, r)
+		return n.handle(ctx, r)
 	}
 	m, ok := v.Member(distro.Owner(v, tag))
 	if !ok {
@@ -200,7 +200,7 @@ func (n *node) do(ctx context.Context, r request) (string, error) {
 	return peer.Call[request, string](ctx, n.peer, m.PeerAddr(), callRequest, r)
 }
 
-func (n *node) local(ctx context.Context, r request) (string, error) {
+func (n *node) handle(ctx context.Context, r request) (string, error) {
 	switch r.Op {
 	case "put":
 		return "", n.s.Register(ctx, reg(r.Service, r.IP, r.Port, meta(r.Metadata)))
@@ -213,9 +213,9 @@ func (n *node) local(ctx context.Context, r request) (string, error) {
 }
 
 // send sends a request to node i and fails the test on error.
-func (l *lab) at(i int, op, name, ip string) string {
+func (l *testCluster) send(i int, op, name, ip string) string {
 	l.tb.Helper()
-	out, err := l.nodes[i].do(l.tb.Context(), request{Op: op, Service: name, IP: ip, Port: 80})
+	out, err := l.nodes[i].route(l.tb.Context(), request{Op: op, Service: name, IP: ip, Port: 80})
 	if err != nil {
 		l.tb.Fatalf("%s %s %s at %d: %v", op, name, ip, i, err)
 	}
@@ -238,7 +238,7 @@ func (n *node) list(name string) string {
 
 // waitForList waits until every node lists want and returns the time taken. It fails the test after
 // within.
-func (l *lab) all(name, want string, within time.Duration) time.Duration {
+func (l *testCluster) waitForList(name, want string, within time.Duration) time.Duration {
 	l.tb.Helper()
 	began := time.Now()
 	for {
@@ -260,7 +260,7 @@ func (l *lab) all(name, want string, within time.Duration) time.Duration {
 }
 
 // ownedBy returns an IP that node i owns while all nodes are alive.
-func (l *lab) ownedBy(i int) string {
+func (l *testCluster) ownedBy(i int) string {
 	for k := range 10_000 {
 		ip := fmt.Sprintf("1.1.%d.%d", k/256, k%256)
 		if distro.Owner(l.nodes[i].members.View(), naming.Address(ip, 80)) == addr(i) {
@@ -273,7 +273,7 @@ func (l *lab) ownedBy(i int) string {
 
 // startHeartbeats sends a heartbeat to node i() every 5 s until stop is called. It registers the
 // instance whenever the node reports it as unknown.
-func (l *lab) beating(i func() int, name, ip string) (stop func()) {
+func (l *testCluster) startHeartbeats(i func() int, name, ip string) (stop func()) {
 	ctx, cancel := context.WithCancel(l.tb.Context())
 	done := make(chan struct{})
 	go func() {
@@ -281,9 +281,9 @@ func (l *lab) beating(i func() int, name, ip string) (stop func()) {
 		for {
 			n := l.node(i())
 			r := request{Op: "beat", Service: name, IP: ip, Port: 80}
-			if out, err := n.do(ctx, r); err == nil && !strings.Contains(out, "10200") {
+			if out, err := n.route(ctx, r); err == nil && !strings.Contains(out, "10200") {
 				r.Op = "put"
-				_, _ = n.do(ctx, r)
+				_, _ = n.route(ctx, r)
 			}
 			select {
 			case <-ctx.Done():

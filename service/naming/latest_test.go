@@ -11,7 +11,7 @@ import (
 )
 
 // publishVersions publishes a batch that has the same address once per version.
-func say(t *testing.T, s *naming.Service, conn string, versions ...string) {
+func publishVersions(t *testing.T, s *naming.Service, conn string, versions ...string) {
 	t.Helper()
 	all := make([]naming.Registration, 0, len(versions))
 	for _, v := range versions {
@@ -32,14 +32,14 @@ func versionsOf(s *naming.Service) string {
 	return all.String()
 }
 
-func TestAnAddressIsListedAsItSaidLast(t *testing.T) {
+func TestLatestRegistrationWins(t *testing.T) {
 	for _, size := range []int{1, 3} {
 		synctest.Test(t, func(t *testing.T) {
 			var nodes []*naming.Service
 			if size == 1 {
 				nodes = append(nodes, start(t, ""))
 			} else {
-				for _, n := range newLab(t, size).nodes {
+				for _, n := range newTestCluster(t, size).nodes {
 					nodes = append(nodes, n.s)
 				}
 			}
@@ -48,16 +48,16 @@ func TestAnAddressIsListedAsItSaidLast(t *testing.T) {
 				t.Helper()
 				faketime.Pass(time.Second)
 				for _, s := range nodes {
-					same(t, versionsOf(s), versions)
+					assertEqual(t, versionsOf(s), versions)
 				}
 			}
 			register(t, first, reg("lamps", "10.0.0.1", 80, meta("v=0")))
 			want("0")
-			say(t, first, "z", "1")
+			publishVersions(t, first, "z", "1")
 			want("1")
-			say(t, last, "a", "2", "3") // a batch may repeat an address
+			publishVersions(t, last, "a", "2", "3") // a batch may repeat an address
 			want("23")
-			say(t, first, "z", "1") // unchanged, but now the latest
+			publishVersions(t, first, "z", "1") // unchanged, but now the latest
 			want("1")
 			first.Disconnect("z", false)
 			want("23")

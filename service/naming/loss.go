@@ -12,40 +12,40 @@ import (
 const (
 	// A mass disconnect is the loss of at least minMassDisconnect connections, and of at least
 	// 1/massDisconnectDivisor of all connections, within a sliding window.
-	minLoss   = 100
-	lossShare = 4
+	minMassDisconnect     = 100
+	massDisconnectDivisor = 4
 	// The instances of a closed connection are kept until no other connection has closed for
 	// closedQuietWindow, but for closedWindow at most.
-	lossPause  = 100 * time.Millisecond
-	lossWindow = time.Second
+	closedQuietWindow = 100 * time.Millisecond
+	closedWindow      = time.Second
 	// A network failure closes no connection; the server does so after silentConnTimeout. These
 	// disconnects are as spread out as the clients' last health checks, so they get longer windows.
-	lossSilence  = 20 * time.Second
-	silentPause  = time.Second
-	silentWindow = 5 * time.Second
+	silentConnTimeout = 20 * time.Second
+	silentQuietWindow = time.Second
+	silentWindow      = 5 * time.Second
 )
 
 // disconnectTracker detects mass disconnects.
-type losses struct {
+type disconnectTracker struct {
 	mu             sync.Mutex // guards the following fields
-	closed, silent recentEnds
+	closed, silent disconnectWindow
 	massUntil      time.Time // disconnects before this time join the current mass disconnect
 }
 
 // disconnectWindow is a sliding window of recent disconnects of one kind.
-type recentEnds struct {
-	ends    []connectionEnd // oldest first
-	decided int             // number of leading ends that were already removed or orphaned
+type disconnectWindow struct {
+	ends    []disconnectEvent // oldest first
+	decided int               // number of leading ends that were already removed or orphaned
 	timer   *time.Timer
 }
 
-type connectionEnd struct {
+type disconnectEvent struct {
 	id string
 	at time.Time
 }
 
 // takeUndecided returns the undecided connections that ended no later than limit.
-func (w *recentEnds) takeUndecided(limit time.Time) (ids []string) {
+func (w *disconnectWindow) takeUndecided(limit time.Time) (ids []string) {
 	for ; w.decided < len(w.ends) && !w.ends[w.decided].at.After(limit); w.decided++ {
 		ids = append(ids, w.ends[w.decided].id)
 	}
@@ -54,7 +54,7 @@ func (w *recentEnds) takeUndecided(limit time.Time) (ids []string) {
 
 // slide drops the disconnects up to start from the window, and returns the IDs of those still
 // undecided.
-func (w *recentEnds) slide(start time.Time) []string {
+func (w *disconnectWindow) slide(start time.Time) []string {
 	ids, n := w.takeUndecided(start), 0
 	for n < len(w.ends) && !w.ends[n].at.After(start) {
 		n++
@@ -69,38 +69,38 @@ func (w *recentEnds) slide(start time.Time) []string {
 // connections. Unlike Disconnect, on a node with many connections it delays removing the instances
 // until a mass disconnect is ruled out.
 func (s *Service) Lose(id string, open int) {
-	if s.outOfTouch() { // the client may have moved to a node whose updates have not arrived yet
+	if s.mayBeStale() { // the client may have moved to a node whose updates have not arrived yet
 		s.Moving(id)
 		return
 	}
-	l, now := &s.former.losses, time.Now()
+	l, now := &s.orphans.disconnects, time.Now()
 	c := s.client([]byte(id))
-	silent := c != nil && now.UnixMilli()-c.used.Load() >= lossSilence.Milliseconds()
+	silent := c != nil && now.UnixMilli()-c.lastActive.Load() >= silentConnTimeout.Milliseconds()
 	s.Disconnect(id, true)
 
 	l.mu.Lock()
-	gone := slices.Concat(l.closed.slide(now.Add(-lossWindow)), l.silent.slide(now.Add(-silentWindow)))
-	w, pause, window := &l.closed, lossPause, lossWindow
+	gone := slices.Concat(l.closed.slide(now.Add(-closedWindow)), l.silent.slide(now.Add(-silentWindow)))
+	w, pause, window := &l.closed, closedQuietWindow, closedWindow
 	// A config connection has no naming client. It closes together with its application's other
 	// connections.
 	if silent || c == nil && l.silent.decided < len(l.silent.ends) {
-		w, pause, window = &l.silent, silentPause, silentWindow
+		w, pause, window = &l.silent, silentQuietWindow, silentWindow
 	}
-	w.ends = append(w.ends, connectionEnd{id, now})
+	w.ends = append(w.ends, disconnectEvent{id, now})
 	n := len(l.closed.ends) + len(l.silent.ends)
-	many := n >= minLoss && n*lossShare >= open+n
+	many := n >= minMassDisconnect && n*massDisconnectDivisor >= open+n
 	if many {
-		s.former.until.Store(now.Add(returnTime).UnixMilli())
+		s.orphans.until.Store(now.Add(reconnectWindow).UnixMilli())
 	}
 	first := many && !now.Before(l.massUntil)
 	var kept []string
 	switch {
-	case many, now.Before(l.massUntil) && now.UnixMilli() < s.former.until.Load():
+	case many, now.Before(l.massUntil) && now.UnixMilli() < s.orphans.until.Load():
 		if until := now.Add(window); until.After(l.massUntil) {
 			l.massUntil = until
 		}
 		kept = slices.Concat(l.closed.takeUndecided(now), l.silent.takeUndecided(now))
-	case open+n < minLoss:
+	case open+n < minMassDisconnect:
 		gone = append(gone, w.takeUndecided(now)...)
 	default:
 		s.scheduleDecision(w, pause, window)
@@ -108,15 +108,15 @@ func (s *Service) Lose(id string, open int) {
 	l.mu.Unlock()
 
 	if first {
-		s.o.Log.Warn("many client connections closed simultaneously; keeping their instances while the clients reconnect", "count", n, "at_most", returnTime)
+		s.o.Log.Warn("many client connections closed simultaneously; keeping their instances while the clients reconnect", "count", n, "at_most", reconnectWindow)
 	}
-	s.finishLosses(gone, false)
-	s.finishLosses(kept, true)
+	s.finishDisconnects(gone, false)
+	s.finishDisconnects(kept, true)
 }
 
 // scheduleDecision arms a timer that removes the undecided connections of w when they leave the
 // window, or after pause without another disconnect. disconnectTracker.mu must be held.
-func (s *Service) scheduleDecision(w *recentEnds, pause, window time.Duration) {
+func (s *Service) scheduleDecision(w *disconnectWindow, pause, window time.Duration) {
 	if w.decided == len(w.ends) {
 		return
 	}
@@ -126,7 +126,7 @@ func (s *Service) scheduleDecision(w *recentEnds, pause, window time.Duration) {
 		return
 	}
 	w.timer = time.AfterFunc(wait, func() {
-		l, now := &s.former.losses, time.Now()
+		l, now := &s.orphans.disconnects, time.Now()
 		l.mu.Lock()
 		gone := w.slide(now.Add(-window))
 		if n := len(w.ends); n > 0 && now.Sub(w.ends[n-1].at) >= pause {
@@ -134,13 +134,13 @@ func (s *Service) scheduleDecision(w *recentEnds, pause, window time.Duration) {
 		}
 		s.scheduleDecision(w, pause, window)
 		l.mu.Unlock()
-		s.finishLosses(gone, false)
+		s.finishDisconnects(gone, false)
 	})
 }
 
 // finishDisconnects removes the clients of closed connections. If keep is set, clients with
 // instances become orphans instead.
-func (s *Service) finishLosses(ids []string, keep bool) {
+func (s *Service) finishDisconnects(ids []string, keep bool) {
 	for _, id := range ids {
 		c := s.client([]byte(id))
 		if c == nil { // not a naming connection
@@ -148,10 +148,10 @@ func (s *Service) finishLosses(ids []string, keep bool) {
 		}
 		c.mu.Lock()
 		if keep && len(c.regs) > 0 {
-			s.awaitReturn(c)
+			s.awaitReconnect(c)
 			continue
 		}
-		keys := s.disconnect(c, time.Now().UnixMilli())
+		keys := s.removeClient(c, time.Now().UnixMilli())
 		c.mu.Unlock()
 		if len(keys) > 0 {
 			s.notify(id, keys...)
@@ -162,7 +162,7 @@ func (s *Service) finishLosses(ids []string, keep bool) {
 // Moving disconnects a client that was redirected to another node. SDKs close the old connection
 // first, so the instances remain until the client registers them again, or for reconnectWindow.
 func (s *Service) Moving(id string) {
-	c, err := s.connection(id)
+	c, err := s.lockConnection(id)
 	if err != nil {
 		return
 	}
@@ -170,24 +170,24 @@ func (s *Service) Moving(id string) {
 	now := time.Now()
 	s.unsubscribeAll(c)
 	if len(c.regs) == 0 {
-		s.disconnect(c, now.UnixMilli())
+		s.removeClient(c, now.UnixMilli())
 		c.mu.Unlock()
 		return
 	}
-	s.former.until.Store(now.Add(returnTime).UnixMilli())
-	s.awaitReturn(c)
+	s.orphans.until.Store(now.Add(reconnectWindow).UnixMilli())
+	s.awaitReconnect(c)
 }
 
 // awaitReconnect marks c as an orphan, whose instances remain until they are registered again. It
 // unlocks c.
-func (s *Service) awaitReturn(c *client) {
-	s.recognize(c)
+func (s *Service) awaitReconnect(c *client) {
+	s.markOrphaned(c)
 	keys := make([]Key, len(c.regs))
 	for i, g := range c.regs {
 		keys[i] = g.entry.key
 	}
 	c.mu.Unlock()
 	for _, k := range keys { // the client may have registered them again already
-		s.succeed(k)
+		s.removeSuperseded(k)
 	}
 }

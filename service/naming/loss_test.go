@@ -12,7 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/service/naming"
 )
 
-func TestLoss(t *testing.T) {
+func TestMassDisconnect(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		open, lost int
@@ -32,7 +32,7 @@ func TestLoss(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := begin(t, filepath.Join(t.TempDir(), "instances"))
+				r := startStandalone(t, filepath.Join(t.TempDir(), "instances"))
 				defer r.kill()
 				after := func(d time.Duration, want int) {
 					t.Helper()
@@ -71,9 +71,9 @@ func TestLoss(t *testing.T) {
 
 // Each application also has a config connection, and an unrelated connection closes normally during
 // the outage.
-func TestPartialBreakAmongOtherEnds(t *testing.T) {
+func TestPartialOutageAmongNormalDisconnects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := begin(t, filepath.Join(t.TempDir(), "instances"))
+		r := startStandalone(t, filepath.Join(t.TempDir(), "instances"))
 		defer r.kill()
 		const apps, cut = 400, 120
 		for i := range apps {
@@ -101,7 +101,7 @@ func TestPartialBreakAmongOtherEnds(t *testing.T) {
 // A few early disconnects must not split a later wave into two parts that are each too small.
 func TestMassDisconnectWindowSlides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := begin(t, filepath.Join(t.TempDir(), "instances"))
+		r := startStandalone(t, filepath.Join(t.TempDir(), "instances"))
 		defer r.kill()
 		const early, wave = 10, 120
 		for i := range early + wave {
@@ -125,9 +125,9 @@ func TestMassDisconnectWindowSlides(t *testing.T) {
 
 // After a pause, the client of a closed connection may have registered on a peer whose update has
 // not arrived yet.
-func TestLossAfterPause(t *testing.T) {
+func TestDisconnectAfterPause(t *testing.T) {
 	var paused atomic.Bool
-	bubble(t, naming.Options{Paused: paused.Load}, func(w world) {
+	withFakeTime(t, naming.Options{Paused: paused.Load}, func(w fixture) {
 		w.s.Connect("c", "10.0.0.1")
 		if err := w.s.Publish("c", keyOf("s"), []naming.Registration{*reg("s", "10.0.0.1", 1)}); err != nil {
 			t.Error(err)

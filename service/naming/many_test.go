@@ -15,10 +15,10 @@ import (
 
 // A restarted server appends to the previous checkpoint, and the next run restores the changes of
 // both runs.
-func TestFileIsContinued(t *testing.T) {
+func TestCheckpointIsAppendedAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "instances")
-		a := begin(t, path)
+		a := startStandalone(t, path)
 		a.publish(t, "one", "lamps", reg("lamps", "10.0.0.2", 4), reg("lamps", "10.0.0.2", 5))
 		a.publish(t, "two", "lamps", reg("lamps", "10.0.0.3", 6))
 		faketime.Pass(200 * time.Millisecond)
@@ -30,7 +30,7 @@ func TestFileIsContinued(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		b := begin(t, path)
+		b := startStandalone(t, path)
 		b.Dismiss(keyOf("lamps"), "10.0.0.3", 6)
 		b.publish(t, "three", "lamps", reg("lamps", "10.0.0.4", 7))
 		faketime.Pass(200 * time.Millisecond)
@@ -39,7 +39,7 @@ func TestFileIsContinued(t *testing.T) {
 			t.Errorf("the file was rewritten: %v", err)
 		}
 
-		c := begin(t, path)
+		c := startStandalone(t, path)
 		defer c.kill()
 		if got := c.shown("lamps"); got != "4{} 7{}" {
 			t.Error(got)
@@ -52,7 +52,7 @@ func TestFileIsContinued(t *testing.T) {
 func TestManyReplicasAgree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = 25_000
-		l := newLab(t, 2)
+		l := newTestCluster(t, 2)
 		l.nodes[1].stop()
 		s := l.nodes[0].s
 		s.Connect("conn", "10.1.1.1")
@@ -65,8 +65,8 @@ func TestManyReplicasAgree(t *testing.T) {
 			publish(i, *reg("", "10.1.1.1", 80))
 		}
 		faketime.Pass(time.Minute)
-		l.again(1)
-		l.ready()
+		l.startAgain(1)
+		l.waitReady()
 		if got := l.nodes[1].s.Counts().Instances; got != n {
 			t.Fatalf("the node is ready with %d instances", got)
 		}

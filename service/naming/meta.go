@@ -15,7 +15,7 @@ type Meta struct {
 	Selector  Selector
 	Clusters  map[string]Cluster
 
-	expired int64 // when the empty service was removed, in Unix ms; 0 while it exists
+	expiredAt int64 // when the empty service was removed, in Unix ms; 0 while it exists
 }
 
 // Cluster holds an operator's settings for one cluster of a service.
@@ -60,7 +60,7 @@ const (
 )
 
 // maxCheckerBytes limits the size of the healthChecker parameter.
-const maxChecker = 16 << 10
+const maxCheckerBytes = 16 << 10
 
 // Checker describes the health check of a cluster's persistent instances.
 type Checker struct {
@@ -90,7 +90,7 @@ func ParseChecker(raw string) (Checker, error) {
 	if err := json.Unmarshal([]byte(raw), &in); err != nil {
 		return Checker{}, service.Wrap(service.BadParam, err, "healthChecker must be a JSON object with a type field")
 	}
-	c := Checker{Type: strings.ToUpper(in.Type), Path: text(in.Path), Headers: text(in.Headers), Expect: 200, User: text(in.User), Pwd: text(in.Pwd), Cmd: text(in.Cmd)}
+	c := Checker{Type: strings.ToUpper(in.Type), Path: stringOrEmpty(in.Path), Headers: stringOrEmpty(in.Headers), Expect: 200, User: stringOrEmpty(in.User), Pwd: stringOrEmpty(in.Pwd), Cmd: stringOrEmpty(in.Cmd)}
 	if in.Expect != nil {
 		c.Expect = *in.Expect
 	}
@@ -102,7 +102,7 @@ func ParseChecker(raw string) (Checker, error) {
 	return c, nil
 }
 
-func text(s *string) string {
+func stringOrEmpty(s *string) string {
 	if s == nil {
 		return ""
 	}

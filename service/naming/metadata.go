@@ -127,7 +127,7 @@ func (m *Metadata) without(gone *Metadata) *Metadata {
 }
 
 // withOverlay returns m with the overlay top applied. A null in top hides the entry of that name.
-func (m *Metadata) under(top *Metadata) *Metadata {
+func (m *Metadata) withOverlay(top *Metadata) *Metadata {
 	null := func(p Pair) bool { return p.Null }
 	if !slices.ContainsFunc(top.Pairs(), null) {
 		return m.with(top)
@@ -137,20 +137,20 @@ func (m *Metadata) under(top *Metadata) *Metadata {
 }
 
 // diffFrom returns the entries of m that differ from the client's reported metadata.
-func (m *Metadata) beyond(sent *Metadata) *Metadata {
+func (m *Metadata) diffFrom(reported *Metadata) *Metadata {
 	return NewMetadata(slices.DeleteFunc(slices.Clone(m.Pairs()), func(p Pair) bool {
-		v, there := sent.Get(p.Name)
-		return there == !p.Null && v == p.Value
+		v, present := reported.Get(p.Name)
+		return present == !p.Null && v == p.Value
 	}))
 }
 
 // nullsFor returns a null entry for each name in gone that m contains and that the overlay set has
 // no value for.
-func (m *Metadata) hidden(gone, set *Metadata) *Metadata {
+func (m *Metadata) nullsFor(gone, set *Metadata) *Metadata {
 	var out []Pair
 	for _, p := range gone.Pairs() {
-		_, sent := m.Get(p.Name)
-		if _, over := set.Get(p.Name); sent && !over {
+		_, reported := m.Get(p.Name)
+		if _, over := set.Get(p.Name); reported && !over {
 			out = append(out, Pair{Name: p.Name, Null: true})
 		}
 	}
@@ -180,8 +180,8 @@ func (m *Metadata) MarshalJSON() ([]byte, error) { return m.AppendJSON(nil), nil
 
 // displayedMillis returns the duration that instance lists show for a key: its value if it is all
 // digits, otherwise def.
-func (m *Metadata) shown(name string, def int64) int64 {
-	if v, ok := m.Get(name); ok && digits(v) {
+func (m *Metadata) displayedMillis(name string, def int64) int64 {
+	if v, ok := m.Get(name); ok && isDigits(v) {
 		if n, err := strconv.ParseInt(v, 10, 64); err == nil {
 			return n
 		}
@@ -191,7 +191,7 @@ func (m *Metadata) shown(name string, def int64) int64 {
 
 // effectiveMillis returns the duration that the server uses for a key. It is def if the key is
 // missing, and 0 if the value is not a number.
-func (m *Metadata) counted(name string, def int64) int64 {
+func (m *Metadata) effectiveMillis(name string, def int64) int64 {
 	v, ok := m.Get(name)
 	if !ok {
 		return def
@@ -203,7 +203,7 @@ func (m *Metadata) counted(name string, def int64) int64 {
 	return n
 }
 
-func digits(s string) bool {
+func isDigits(s string) bool {
 	for i := range len(s) {
 		if s[i] < '0' || s[i] > '9' {
 			return false
@@ -216,7 +216,7 @@ func digits(s string) bool {
 // framework send identical metadata.
 type interner struct {
 	seed   maphash.Seed
-	shards [shards]internShard
+	shards [numShards]internShard
 }
 
 type internShard struct {
@@ -238,7 +238,7 @@ func (in *interner) parse(raw string) (*Metadata, error) {
 	if strings.TrimSpace(raw) == "" {
 		return nil, nil //nolint:nilnil // nil is the empty Metadata
 	}
-	s := &in.shards[maphash.String(in.seed, raw)%shards]
+	s := &in.shards[maphash.String(in.seed, raw)%numShards]
 	s.mu.Lock()
 	m := s.m[raw].Value()
 	s.mu.Unlock()
@@ -267,13 +267,13 @@ func (s *Service) MetadataLength(raw string) (int, error) {
 	}
 	n := 0
 	for _, p := range m.Pairs() {
-		n += chars(p.Name) + chars(p.Value)
+		n += utf16Length(p.Name) + utf16Length(p.Value)
 	}
 	return n, nil
 }
 
 // utf16Length returns the length of s in UTF-16 code units, or 0 if s is blank.
-func chars(s string) int {
+func utf16Length(s string) int {
 	if strings.TrimSpace(s) == "" {
 		return 0
 	}
@@ -292,7 +292,7 @@ func (s *internShard) forget(raw string) {
 		return
 	}
 	delete(s.m, raw)
-	if s.dropped++; s.dropped > 3*len(s.m)+leastSlots { // Go maps never shrink
+	if s.dropped++; s.dropped > 3*len(s.m)+minSlots { // Go maps never shrink
 		s.m, s.dropped = maps.Collect(maps.All(s.m)), 0
 	}
 }

@@ -10,14 +10,14 @@ import (
 )
 
 // maxQuoteBytes limits how much client input an error message repeats.
-const maxQuote = 256
+const maxQuoteBytes = 256
 
 // Quote truncates client input for use in an error message.
 func Quote(text string) string {
-	if len(text) <= maxQuote {
+	if len(text) <= maxQuoteBytes {
 		return text
 	}
-	return strings.ToValidUTF8(text[:maxQuote], "") + "..."
+	return strings.ToValidUTF8(text[:maxQuoteBytes], "") + "..."
 }
 
 // ParseMetadata parses a metadata parameter, which is a JSON object of scalars or k=v,k2=v2. Blank
@@ -30,8 +30,8 @@ func ParseMetadata(raw string) (*Metadata, error) {
 	if err == nil {
 		return NewMetadata(pairs), nil
 	}
-	for _, piece := range split(raw, ",") {
-		kv := split(piece, "=")
+	for _, piece := range splitLikeJava(raw, ",") {
+		kv := splitLikeJava(piece, "=")
 		if len(kv) != 2 {
 			return nil, service.Errorf(service.BadMetadata, "metadata format incorrect:%s", Quote(raw))
 		}
@@ -42,7 +42,7 @@ func ParseMetadata(raw string) (*Metadata, error) {
 
 // splitLikeJava splits s at sep and drops trailing empty parts, as Java's String.split does. A list
 // may therefore end with a comma.
-func split(s, sep string) []string {
+func splitLikeJava(s, sep string) []string {
 	all := strings.Split(s, sep)
 	for len(all) > 1 && all[len(all)-1] == "" {
 		all = all[:len(all)-1]

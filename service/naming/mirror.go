@@ -30,11 +30,11 @@ func withoutOrigin(set *Metadata) *Metadata {
 
 // mirrorTTL returns how long c's mirrors survive after their replicator stops renewing them. c.mu
 // must be held.
-func mirrorHold(c *client) (hold time.Duration) {
-	const most = 24 * time.Hour
+func mirrorTTL(c *client) (hold time.Duration) {
+	const maxTTL = 24 * time.Hour
 	for _, g := range c.regs {
-		if isMirror(g.sent) {
-			hold = max(hold, time.Duration(min(g.deletion(), most.Milliseconds()))*time.Millisecond)
+		if isMirror(g.reported) {
+			hold = max(hold, time.Duration(min(g.deleteTimeout(), maxTTL.Milliseconds()))*time.Millisecond)
 		}
 	}
 	return hold

@@ -15,33 +15,33 @@ func mirror() *naming.Registration {
 }
 
 func TestAMirrorOutlivesItsReplicator(t *testing.T) {
-	bubble(t, naming.Options{ClientExpired: time.Minute}, func(w world) {
+	withFakeTime(t, naming.Options{ClientExpired: time.Minute}, func(w fixture) {
 		for range 2 { // registering again renews the mirror
 			register(w.t, w.s, mirror())
 			faketime.Pass(9 * time.Minute)
-			same(w.t, state(w.t, w.s, "x"), "healthy")
+			assertEqual(w.t, state(w.t, w.s, "x"), "healthy")
 		}
 		faketime.Pass(2 * time.Minute)
-		same(w.t, state(w.t, w.s, "x"), "gone")
+		assertEqual(w.t, state(w.t, w.s, "x"), "gone")
 	})
 }
 
 func TestAMirrorYieldsToItsProvider(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		withdraw := func(want string) {
 			t.Helper()
 			if err := s.Deregister(t.Context(), mirror()); err != nil {
 				t.Fatal(err)
 			}
-			same(t, state(t, s, "x"), want)
+			assertEqual(t, state(t, s, "x"), want)
 		}
 		register(t, s, mirror())
-		same(t, light(t, s, "x"), unknown)
+		assertEqual(t, lightBeat(t, s, "x"), unknown)
 		withdraw("gone")
 		register(t, s, reg("x", "10.0.0.1", 80))
 		register(t, s, mirror())
 		withdraw("healthy")
-		same(t, light(t, s, "x"), known)
+		assertEqual(t, lightBeat(t, s, "x"), known)
 	})
 }

@@ -102,14 +102,14 @@ type host struct {
 	Metadata map[string]string `json:"metadata"`
 }
 
-type answer struct {
+type listResponse struct {
 	Hosts     []host `json:"hosts"`
 	Protected bool   `json:"reachProtectionThreshold"`
 }
 
-func list(tb testing.TB, s *naming.Service, q naming.List) answer {
+func list(tb testing.TB, s *naming.Service, q naming.List) listResponse {
 	tb.Helper()
-	var a answer
+	var a listResponse
 	if err := json.Unmarshal(append([]byte("{"), s.List(q).Body...), &a); err != nil {
 		tb.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func wantCode(tb testing.TB, err error, code service.Code, msg string) {
 	}
 }
 
-func same(tb testing.TB, got, want any) {
+func assertEqual(tb testing.TB, got, want any) {
 	tb.Helper()
 	if d := cmp.Diff(want, got); d != "" {
 		tb.Error("-want +got\n" + d)
@@ -147,20 +147,20 @@ func same(tb testing.TB, got, want any) {
 func TestRegisterListDeregister(t *testing.T) {
 	s := start(t, "")
 	register(t, s, reg("a", "10.0.0.2", 80), reg("a", "10.0.0.1", 81, cluster("c1"), meta(`{"k":"v"}`)))
-	same(t, hosts(t, s, "a"), []host{
+	assertEqual(t, hosts(t, s, "a"), []host{
 		{"10.0.0.1", 81, 1, true, true, "c1", "10.0.0.1#81#c1#DEFAULT_GROUP@@a", map[string]string{"k": "v"}},
 		{"10.0.0.2", 80, 1, true, true, "DEFAULT", "10.0.0.2#80#DEFAULT#DEFAULT_GROUP@@a", map[string]string{}},
 	})
 	// Registering an address again moves it to the new cluster.
 	register(t, s, reg("a", "10.0.0.1", 81, cluster("c2")))
-	same(t, hosts(t, s, "a")[0].Cluster, "c2")
+	assertEqual(t, hosts(t, s, "a")[0].Cluster, "c2")
 	for range 2 { // deregistering a missing instance is not an error
 		if err := s.Deregister(t.Context(), reg("a", "10.0.0.1", 81)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	same(t, ips(hosts(t, s, "a")), []string{"10.0.0.2"})
-	same(t, hosts(t, s, "nobody"), []host{})
+	assertEqual(t, ips(hosts(t, s, "a")), []string{"10.0.0.2"})
+	assertEqual(t, hosts(t, s, "nobody"), []host{})
 }
 
 func TestIllegalInstances(t *testing.T) {
@@ -204,7 +204,7 @@ func TestKindsDoNotMix(t *testing.T) {
 		if err := s.Deregister(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
-		same(t, ips(hosts(t, s, r.Key.Service)), []string{})
+		assertEqual(t, ips(hosts(t, s, r.Key.Service)), []string{})
 	}
 	// An empty service adopts the kind of its next instance.
 	register(t, s, reg("p", "10.0.0.2", 80), reg("e", "10.0.0.2", 80, persistent))
@@ -215,7 +215,7 @@ func TestKindsDoNotMix(t *testing.T) {
 
 // Other writes can happen between a persistent instance's commit and the response. A concurrent
 // removal must not be mistaken for a rejection, whose rollback would delete a later registration.
-func TestRegistrationOvertaken(t *testing.T) {
+func TestPersistentRegistrationRaces(t *testing.T) {
 	db, err := persistence.Open(filepath.Join(t.TempDir(), "pharos.db"))
 	if err != nil {
 		t.Fatal(err)
@@ -245,17 +245,17 @@ func TestRegistrationOvertaken(t *testing.T) {
 		before = func() {}
 	}
 	register(t, s, reg("s", "10.0.0.1", 80, persistent))
-	same(t, ips(hosts(t, s, "s")), []string{})
+	assertEqual(t, ips(hosts(t, s, "s")), []string{})
 	register(t, s, reg("s", "10.0.0.1", 80, persistent, meta("by=another")))
-	same(t, ips(hosts(t, s, "s")), []string{"10.0.0.1"})
+	assertEqual(t, ips(hosts(t, s, "s")), []string{"10.0.0.1"})
 
 	before = func() { register(t, s, reg("e", "10.0.0.2", 80)) }
 	wantCode(t, s.Register(t.Context(), reg("e", "10.0.0.3", 80, persistent)), service.WrongKind,
 		"errCode: 400, errMsg: Current service DEFAULT_GROUP@@e is ephemeral service, can't register persistent instance. ")
-	same(t, ips(hosts(t, s, "e")), []string{"10.0.0.2"})
+	assertEqual(t, ips(hosts(t, s, "e")), []string{"10.0.0.2"})
 	again := startWith(t, naming.Options{DB: db})
-	same(t, ips(hosts(t, again, "s")), []string{"10.0.0.1"})
-	same(t, ips(hosts(t, again, "e")), []string{}) // the row was rolled back
+	assertEqual(t, ips(hosts(t, again, "s")), []string{"10.0.0.1"})
+	assertEqual(t, ips(hosts(t, again, "e")), []string{}) // the row was rolled back
 }
 
 func TestBeat(t *testing.T) {
@@ -276,20 +276,20 @@ func TestBeat(t *testing.T) {
 		return &naming.Beat{Key: keyOf("b"), IP: info.IP, Port: uint16(info.Port), Full: &info}
 	}
 	light := &naming.Beat{Key: keyOf("b"), IP: "10.0.0.1", Port: 80}
-	same(t, beat(light), `{"clientBeatInterval":5000,"code":20404,"lightBeatEnabled":true}`)
+	assertEqual(t, beat(light), `{"clientBeatInterval":5000,"code":20404,"lightBeatEnabled":true}`)
 	if s.View(keyOf("b")).Exists {
 		t.Error("a light beat made a service")
 	}
-	same(t, beat(full(`{"ip":"10.0.0.1","port":80,"cluster":"c1","weight":2.5,"metadata":{"k":"v"}}`)), `{"clientBeatInterval":5000,"code":10200,"lightBeatEnabled":true}`)
-	same(t, beat(light), `{"clientBeatInterval":5000,"code":10200,"lightBeatEnabled":true}`)
-	same(t, beat(full(`{"ip":"10.0.0.2","port":81,"metadata":{"preserved.heart.beat.interval":"3000"}}`)), `{"clientBeatInterval":3000,"code":10200,"lightBeatEnabled":true}`)
-	same(t, hosts(t, s, "b"), []host{
+	assertEqual(t, beat(full(`{"ip":"10.0.0.1","port":80,"cluster":"c1","weight":2.5,"metadata":{"k":"v"}}`)), `{"clientBeatInterval":5000,"code":10200,"lightBeatEnabled":true}`)
+	assertEqual(t, beat(light), `{"clientBeatInterval":5000,"code":10200,"lightBeatEnabled":true}`)
+	assertEqual(t, beat(full(`{"ip":"10.0.0.2","port":81,"metadata":{"preserved.heart.beat.interval":"3000"}}`)), `{"clientBeatInterval":3000,"code":10200,"lightBeatEnabled":true}`)
+	assertEqual(t, hosts(t, s, "b"), []host{
 		{"10.0.0.1", 80, 2.5, true, true, "c1", "10.0.0.1#80#c1#DEFAULT_GROUP@@b", map[string]string{"k": "v"}},
 		{"10.0.0.2", 81, 0, true, true, "DEFAULT", "10.0.0.2#81#DEFAULT#DEFAULT_GROUP@@b", map[string]string{"preserved.heart.beat.interval": "3000"}},
 	})
 	// A full heartbeat does not update a registered instance.
 	beat(full(`{"ip":"10.0.0.1","port":80,"cluster":"c9","weight":9}`))
-	same(t, hosts(t, s, "b")[0].Weight, 2.5)
+	assertEqual(t, hosts(t, s, "b")[0].Weight, 2.5)
 }
 
 func TestSnowflakeIDs(t *testing.T) {
@@ -301,7 +301,7 @@ func TestSnowflakeIDs(t *testing.T) {
 		t.Errorf("ids %q and %q", hs[0].ID, hs[1].ID)
 	}
 	register(t, s, reg("none", "10.0.0.1", 80, func(r *naming.Registration) { r.ShowID = false }))
-	same(t, hosts(t, s, "none")[0].ID, "")
+	assertEqual(t, hosts(t, s, "none")[0].ID, "")
 }
 
 // IDs that two nodes generate in the same millisecond differ in the worker bits.
@@ -327,11 +327,11 @@ func TestSnowflakeIDsHaveTheWorker(t *testing.T) {
 			}
 			seen[id] = true
 		}
-		same(t, len(seen), instances)
+		assertEqual(t, len(seen), instances)
 	}
 }
 
-func TestObserversHearOfChanges(t *testing.T) {
+func TestObserversAreNotified(t *testing.T) {
 	s := start(t, "")
 	var heard []string
 	s.Observe(func(id string, keys []naming.Key) {
@@ -348,5 +348,5 @@ func TestObserversHearOfChanges(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The repeated registration changes nothing and causes no notification.
-	same(t, heard, []string{"10.0.0.1:80#true a", "10.0.0.1:80#false p", "10.0.0.1:80#true a", "10.0.0.1:80#true a"})
+	assertEqual(t, heard, []string{"10.0.0.1:80#true a", "10.0.0.1:80#false p", "10.0.0.1:80#true a", "10.0.0.1:80#true a"})
 }

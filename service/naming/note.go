@@ -13,67 +13,67 @@ import (
 const (
 	// noteLive is followed by the connection's home node ("" for this node), and then by the
 	// revision and record of each instance.
-	noteHere = 1
+	noteLive = 1
 	// noteTombstone is followed by the revision of the removal. It is written only in a cluster,
 	// where peers may not have received the removal yet.
-	noteGone = 2
+	noteTombstone = 2
 )
 
 // typicalNoteSize is a buffer size, in bytes, that fits most notes.
-const noteSize = 8 * recordSize
+const typicalNoteSize = 8 * typicalRecordSize
 
 var errNote = errors.New("malformed entry in saved ephemeral instances")
 
 // encodeNote returns the note for p, or nil if p has no instances and no tombstone. It uses buf if
 // the note fits.
-func (r *Registry) noteOf(buf []byte, p published) []byte {
+func (r *Registry) encodeNote(buf []byte, p publicationKey) []byte {
 	if c := r.client([]byte(p.client)); c != nil {
-		if b := r.noteHere(buf, c, p.key); b != nil {
+		if b := r.encodeLiveNote(buf, c, p.key); b != nil {
 			return b
 		}
 	}
 	if r.replicas != nil {
-		if at, ok := r.replicas.Syncer.Gone(recordID(p.client, place{p.key, 0})); ok {
-			return goneNote(at.Rev)
+		if at, ok := r.replicas.Syncer.Gone(recordID(p.client, slotKey{p.key, 0})); ok {
+			return tombstoneNote(at.Rev)
 		}
 	}
 	return nil
 }
 
-func goneNote(rev uint64) []byte { return binary.AppendUvarint([]byte{noteGone}, rev) }
+func tombstoneNote(rev uint64) []byte { return binary.AppendUvarint([]byte{noteTombstone}, rev) }
 
 // encodeLiveNote returns the note for c's instances of k, or nil if there are no instances.
-func (r *Registry) noteHere(buf []byte, c *client, k Key) (b []byte) {
-	var scratch [2 * recordSize]byte
+func (r *Registry) encodeLiveNote(buf []byte, c *client, k Key) (b []byte) {
+	var scratch [2 * typicalRecordSize]byte
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := 0; ; i++ {
-		g := c.at(place{k, i})
+		g := c.registrationAt(slotKey{k, i})
 		if g == nil {
 			return b
 		}
 		if i == 0 {
-			home := c.home
+			home := c.homeNode
 			if r.replicas != nil && home == r.replicas.self { // this node's address may change on restart
 				home = ""
 			}
-			b = appendText(append(buf, noteHere), home)
+			b = appendText(append(buf, noteLive), home)
 		}
 		b = binary.AppendUvarint(b, g.rev)
-		rec := g.sent.appendRecord(scratch[:0])
+		rec := g.reported.appendRecord(scratch[:0])
 		b = append(binary.AppendUvarint(b, uint64(len(rec))), rec...)
 	}
 }
 
 // note is a decoded checkpoint entry.
 type note struct {
-	home string
-	gone bool
-	rev  uint64 // revision of the tombstone
-	recs []noted
+	home      string
+	tombstone bool
+	rev       uint64 // revision of the tombstone
+	recs      []noteRecord
 }
 
-type noted struct {
+type noteRecord struct {
 	rev  uint64
 	data []byte
 }
@@ -82,19 +82,19 @@ type noted struct {
 func (n *note) read(b []byte) error {
 	*n = note{recs: n.recs[:0]}
 	r := recordReader{b: b}
-	switch r.byte() {
-	case noteGone:
-		n.gone, n.rev = true, r.number()
-	case noteHere:
-		n.home = r.text()
-		for !r.bad && len(r.b) > 0 {
-			rev := r.number()
-			n.recs = append(n.recs, noted{rev, r.take(r.number())})
+	switch r.readByte() {
+	case noteTombstone:
+		n.tombstone, n.rev = true, r.readUvarint()
+	case noteLive:
+		n.home = r.readString()
+		for !r.failed && len(r.b) > 0 {
+			rev := r.readUvarint()
+			n.recs = append(n.recs, noteRecord{rev, r.readBytes(r.readUvarint())})
 		}
 	default:
 		return errNote
 	}
-	if r.bad || len(n.recs) > MaxBatch {
+	if r.failed || len(n.recs) > MaxBatch {
 		return errNote
 	}
 	return nil
@@ -102,14 +102,14 @@ func (n *note) read(b []byte) error {
 
 // recordsFromNote converts a note to Distro records. It returns nil for a malformed note. self is
 // this node's address.
-func recordsOf(id string, b []byte, self string) (out []distro.Record) {
+func recordsFromNote(id string, b []byte, self string) (out []distro.Record) {
 	var n note
 	err := n.read(b)
 	client, p, ok := splitRecordID(id)
 	if err != nil || !ok {
 		return nil
 	}
-	if n.gone {
+	if n.tombstone {
 		now := time.Now()
 		return []distro.Record{{ID: id, Gone: true, Version: distro.Version{Rev: n.rev, Heard: now, Seen: now}}}
 	}
@@ -118,7 +118,7 @@ func recordsOf(id string, b []byte, self string) (out []distro.Record) {
 		home = self
 	}
 	for i, x := range n.recs {
-		out = append(out, distro.Record{ID: recordID(client, place{p.Key, i}), Home: home, Data: x.data, Version: distro.Version{Rev: x.rev}})
+		out = append(out, distro.Record{ID: recordID(client, slotKey{p.Key, i}), Home: home, Data: x.data, Version: distro.Version{Rev: x.rev}})
 	}
 	return out
 }

@@ -7,39 +7,39 @@ import (
 )
 
 // maxRunLength is the length at which a run of a sortedSet is split.
-const runLength = 128
+const maxRunLength = 128
 
 // sortedSet is a sorted set stored in short slices, called runs. It has almost no overhead per
 // item, which matters with a million items. compare must be a total order, and must not change for
 // items in the set.
-type ordered[T any] struct {
+type sortedSet[T any] struct {
 	compare func(a, b T) int
 	runs    [][]T // no run is empty
 }
 
 // seek returns the position of the first item for which reached is true, or the end of the last
 // run. The set must not be empty.
-func (o *ordered[T]) seek(reached func(T) bool) (run, at int) {
+func (o *sortedSet[T]) seek(reached func(T) bool) (run, at int) {
 	run = sort.Search(len(o.runs)-1, func(i int) bool { return reached(o.runs[i][len(o.runs[i])-1]) })
 	items := o.runs[run]
 	return run, sort.Search(len(items), func(i int) bool { return reached(items[i]) })
 }
 
 // add inserts item, which must not be in the set.
-func (o *ordered[T]) add(item T) {
+func (o *sortedSet[T]) add(item T) {
 	if len(o.runs) == 0 {
 		o.runs = [][]T{{item}}
 		return
 	}
 	run, at := o.seek(func(x T) bool { return o.compare(x, item) >= 0 })
 	items := slices.Insert(o.runs[run], at, item)
-	if o.runs[run] = items; len(items) >= runLength {
-		o.runs = slices.Replace(o.runs, run, run+1, slices.Clone(items[:runLength/2]), slices.Clone(items[runLength/2:]))
+	if o.runs[run] = items; len(items) >= maxRunLength {
+		o.runs = slices.Replace(o.runs, run, run+1, slices.Clone(items[:maxRunLength/2]), slices.Clone(items[maxRunLength/2:]))
 	}
 }
 
 // remove deletes item, which must be in the set.
-func (o *ordered[T]) remove(item T) {
+func (o *sortedSet[T]) remove(item T) {
 	run, at := o.seek(func(x T) bool { return o.compare(x, item) >= 0 })
 	switch items := slices.Delete(o.runs[run], at, at+1); {
 	case len(items) == 0:
@@ -52,20 +52,20 @@ func (o *ordered[T]) remove(item T) {
 }
 
 // set adds or removes item if its membership has changed.
-func (o *ordered[T]) set(item T, was, is bool) {
+func (o *sortedSet[T]) set(item T, previous, is bool) {
 	switch {
-	case is && !was:
+	case is && !previous:
 		o.add(item)
-	case was && !is:
+	case previous && !is:
 		o.remove(item)
 	}
 }
 
 // all yields the items in order.
-func (o *ordered[T]) all(yield func(T) bool) { o.walk(0, 0, yield) }
+func (o *sortedSet[T]) all(yield func(T) bool) { o.walk(0, 0, yield) }
 
 // from yields the items in order, starting at the first for which reached is true.
-func (o *ordered[T]) from(reached func(T) bool) iter.Seq[T] {
+func (o *sortedSet[T]) from(reached func(T) bool) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		if len(o.runs) > 0 {
 			run, at := o.seek(reached)
@@ -74,7 +74,7 @@ func (o *ordered[T]) from(reached func(T) bool) iter.Seq[T] {
 	}
 }
 
-func (o *ordered[T]) walk(run, at int, yield func(T) bool) {
+func (o *sortedSet[T]) walk(run, at int, yield func(T) bool) {
 	for _, items := range o.runs[run:] {
 		for _, item := range items[at:] {
 			if !yield(item) {

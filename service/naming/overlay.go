@@ -11,7 +11,7 @@ type overlayKey struct {
 
 func overlayKeyOf(in *Instance) overlayKey { return overlayKey{in.IP, in.Port, in.Cluster} }
 
-func (g *registration) overlayKey() overlayKey { return overlayKeyOf(g.sent) }
+func (g *registration) overlayKey() overlayKey { return overlayKeyOf(g.reported) }
 
 // Overlay is an operator's override of an instance. It is stored separately from the registration,
 // and unset fields keep the client's values. A null in Metadata hides the client's entry of that
@@ -21,18 +21,18 @@ type Overlay struct {
 	Enabled  *bool
 	Metadata *Metadata
 
-	expired int64 // when the instance was removed, in Unix ms; 0 while it exists
-	left    bool  // the instance was deregistered explicitly
-	over    bool  // a new instance has the address; the row awaits deletion
+	expiredAt    int64 // when the instance was removed, in Unix ms; 0 while it exists
+	deregistered bool  // the instance was deregistered explicitly
+	obsolete     bool  // a new instance has the address; the row awaits deletion
 }
 
 // overlayGraceWindow is how long an overlay survives the deregistration of its instance, because
 // some clients deregister and immediately register again. An instance that appears later counts as
 // new and does not inherit the overlay.
-const again = 2 * time.Second
+const overlayGraceWindow = 2 * time.Second
 
 // apply returns a copy of in with the overlay applied.
-func (o *Overlay) shown(in *Instance) *Instance {
+func (o *Overlay) apply(in *Instance) *Instance {
 	out := *in
 	if o.Weight != nil {
 		out.Weight = *o.Weight
@@ -40,53 +40,53 @@ func (o *Overlay) shown(in *Instance) *Instance {
 	if o.Enabled != nil {
 		out.Enabled = *o.Enabled
 	}
-	out.Metadata = in.Metadata.under(withoutOrigin(o.Metadata))
+	out.Metadata = in.Metadata.withOverlay(withoutOrigin(o.Metadata))
 	return &out
 }
 
 // isEmpty reports whether o is nil or overrides nothing.
-func (o *Overlay) none() bool {
+func (o *Overlay) isEmpty() bool {
 	return o == nil || o.Weight == nil && o.Enabled == nil && o.Metadata.Len() == 0
 }
 
 // isDue reports whether o should be deleted. limit is the retention, in ms, after an instance has
 // expired. owned is true if the instance was deregistered on this node, which then deletes the
 // overlay; otherwise the leader does.
-func (o *Overlay) due(now, limit int64) (yes, mine bool) {
-	mine = o.over || o.left && now-o.expired >= again.Milliseconds()
-	return mine || o.expired != 0 && now-o.expired >= limit, mine
+func (o *Overlay) isDue(now, limit int64) (yes, owned bool) {
+	owned = o.obsolete || o.deregistered && now-o.expiredAt >= overlayGraceWindow.Milliseconds()
+	return owned || o.expiredAt != 0 && now-o.expiredAt >= limit, owned
 }
 
 // overlay returns the overlay of an instance, or nil. e.mu must be held.
 func (e *entry) overlay(k overlayKey) *Overlay {
-	if o := e.overlays[k]; o != nil && !o.over {
+	if o := e.overlays[k]; o != nil && !o.obsolete {
 		return o
 	}
 	return nil
 }
 
 // reportedAt returns the instance at k as its client registered it, or nil. e.mu must be held.
-func (e *entry) sentAt(k overlayKey) (sent *Instance) {
+func (e *entry) reportedAt(k overlayKey) (reported *Instance) {
 	for i, g := range e.regs {
 		if g.overlayKey() == k {
-			if sent = g.sent; !e.outdated(i) {
+			if reported = g.reported; !e.isSuperseded(i) {
 				break
 			}
 		}
 	}
-	return sent
+	return reported
 }
 
 // reviveOverlay cancels the expiry of an overlay whose instance has returned. If the grace period
 // after a deregistration has passed, it marks the overlay obsolete instead. e.mu must be held.
 func (e *entry) reviveOverlay(k overlayKey, now int64) {
 	o := e.overlays[k]
-	if o == nil || o.expired == 0 {
+	if o == nil || o.expiredAt == 0 {
 		return
 	}
 	back := *o
-	if _, back.over = o.due(now, now); !back.over {
-		back.expired, back.left = 0, false
+	if _, back.obsolete = o.isDue(now, now); !back.obsolete {
+		back.expiredAt, back.deregistered = 0, false
 	}
 	e.overlays[k] = &back
 }
@@ -94,13 +94,13 @@ func (e *entry) reviveOverlay(k overlayKey, now int64) {
 // expireOverlay schedules the deletion of an overlay whose instance is gone. e.mu must be held.
 func (r *Registry) expireOverlay(e *entry, k overlayKey, now int64) {
 	o := e.overlays[k]
-	if o == nil || o.expired != 0 || e.sentAt(k) != nil { // two connections may publish one address
+	if o == nil || o.expiredAt != 0 || e.reportedAt(k) != nil { // two connections may publish one address
 		return
 	}
 	gone := *o
-	gone.expired = now
+	gone.expiredAt = now
 	e.overlays[k] = &gone
-	r.wheel.cleanAt(e.key, now+r.cleanMetaAfter)
+	r.wheel.scheduleCleanup(e.key, now+r.cleanMetaAfter)
 }
 
 // expireOverlays calls expireOverlay for each overlay of e. e.mu must be held.
@@ -112,8 +112,8 @@ func (r *Registry) expireOverlays(e *entry, now int64) {
 
 // recordDeregistration journals a deregistration by user by, and schedules the deletion of the
 // instance's overlay. The caller may hold a client's lock.
-func (r *Registry) left(k Key, in *Instance, by string) {
-	r.happened(Deregistered, k, in, by)
+func (r *Registry) recordDeregistration(k Key, in *Instance, by string) {
+	r.recordEvent(Deregistered, k, in, by)
 	e := r.entry(k)
 	if e == nil {
 		return
@@ -121,11 +121,11 @@ func (r *Registry) left(k Key, in *Instance, by string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	o := e.overlays[overlayKeyOf(in)]
-	if o == nil || o.expired == 0 {
+	if o == nil || o.expiredAt == 0 {
 		return
 	}
 	gone := *o
-	gone.left = true
+	gone.deregistered = true
 	e.overlays[overlayKeyOf(in)] = &gone
-	r.wheel.cleanAt(k, o.expired+again.Milliseconds())
+	r.wheel.scheduleCleanup(k, o.expiredAt+overlayGraceWindow.Milliseconds())
 }

@@ -28,11 +28,11 @@ func TestOverlayFollowsTheClientWhereItIsNotSet(t *testing.T) {
 	if in.Weight != 8 || in.Enabled {
 		t.Errorf("weight %v enabled %v, want the client's weight and the operator's no", in.Weight, in.Enabled)
 	}
-	same(t, in.Metadata.Map(), map[string]string{"a": "3", "c": "4"})
+	assertEqual(t, in.Metadata.Map(), map[string]string{"a": "3", "c": "4"})
 
 	patch(naming.Patch{Weight: new(0.5), Enabled: new(true), Metadata: new(`{"a":"9","z":"1"}`)})
 	patch(naming.Patch{Metadata: new("z=2")}) // replaces the overlay's metadata, keeps the weight
-	same(t, hosts(t, s, "o"), []host{{"10.0.0.1", 80, 0.5, true, true, "DEFAULT", "10.0.0.1#80#DEFAULT#DEFAULT_GROUP@@o", map[string]string{"a": "3", "c": "4", "z": "2"}}})
+	assertEqual(t, hosts(t, s, "o"), []host{{"10.0.0.1", 80, 0.5, true, true, "DEFAULT", "10.0.0.1#80#DEFAULT#DEFAULT_GROUP@@o", map[string]string{"a": "3", "c": "4", "z": "2"}}})
 
 	update := func(said naming.Said, change ...func(*naming.Registration)) host {
 		t.Helper()
@@ -43,26 +43,26 @@ func TestOverlayFollowsTheClientWhereItIsNotSet(t *testing.T) {
 	}
 	// An update changes only the fields that it contains.
 	got := update(naming.Said{Metadata: true}, meta("x=y"))
-	same(t, got.Metadata, map[string]string{"a": "3", "c": "4", "x": "y"})
-	same(t, got.Weight, 0.5)
+	assertEqual(t, got.Metadata, map[string]string{"a": "3", "c": "4", "x": "y"})
+	assertEqual(t, got.Weight, 0.5)
 	// An update that repeats the client's values overrides nothing.
 	got = update(naming.Said{Weight: true, Enabled: true, Metadata: true}, weigh(8), meta("a=3,c=4"))
-	same(t, got.Weight, 8.0)
+	assertEqual(t, got.Weight, 8.0)
 	register(t, s, reg("o", "10.0.0.1", 80, weigh(9), meta("a=5")))
-	same(t, hosts(t, s, "o")[0].Metadata, map[string]string{"a": "5"})
-	same(t, hosts(t, s, "o")[0].Weight, 9.0)
+	assertEqual(t, hosts(t, s, "o")[0].Metadata, map[string]string{"a": "5"})
+	assertEqual(t, hosts(t, s, "o")[0].Weight, 9.0)
 	// An update without fields sets the defaults.
-	same(t, update(naming.Said{}).Weight, 1.0)
+	assertEqual(t, update(naming.Said{}).Weight, 1.0)
 }
 
 // Updating an unknown instance fails and does not affect a later registration.
-func TestUpdateOfNobody(t *testing.T) {
+func TestUpdateUnknownInstance(t *testing.T) {
 	s := start(t, "")
 	register(t, s, reg("o", "10.0.0.1", 80))
 	off := reg("o", "10.0.0.1", 81, func(r *naming.Registration) { r.Enabled = false })
 	wantCode(t, s.Update(t.Context(), off, naming.Said{Enabled: true}), service.NotFound, "no matched ip found!")
 	register(t, s, reg("o", "10.0.0.1", 81))
-	same(t, len(hosts(t, s, "o")), 2)
+	assertEqual(t, len(hosts(t, s, "o")), 2)
 }
 
 func TestOverlayErrors(t *testing.T) {
@@ -94,22 +94,22 @@ func TestBatchMetadata(t *testing.T) {
 		return out
 	}
 	one := naming.At{IP: "10.0.0.1", Port: 80, Cluster: "DEFAULT"}
-	same(t, batch(naming.Batch{Metadata: "k=v", Instances: []naming.At{one, one, {IP: "10.9.9.9", Port: 1, Cluster: "DEFAULT"}}}), []string{"10.0.0.1"})
-	same(t, batch(naming.Batch{Metadata: "all=yes"}), []string{"10.0.0.1", "10.0.0.2"})
-	same(t, batch(naming.Batch{Metadata: "k=x,a=x", Remove: true, Instances: []naming.At{one}}), []string{"10.0.0.1"})
+	assertEqual(t, batch(naming.Batch{Metadata: "k=v", Instances: []naming.At{one, one, {IP: "10.9.9.9", Port: 1, Cluster: "DEFAULT"}}}), []string{"10.0.0.1"})
+	assertEqual(t, batch(naming.Batch{Metadata: "all=yes"}), []string{"10.0.0.1", "10.0.0.2"})
+	assertEqual(t, batch(naming.Batch{Metadata: "k=x,a=x", Remove: true, Instances: []naming.At{one}}), []string{"10.0.0.1"})
 	hs := hosts(t, s, "m")
-	same(t, hs[0].Metadata, map[string]string{"all": "yes"})
-	same(t, hs[1].Metadata, map[string]string{"all": "yes"})
+	assertEqual(t, hs[0].Metadata, map[string]string{"all": "yes"})
+	assertEqual(t, hs[1].Metadata, map[string]string{"all": "yes"})
 	// Removing an overridden key reveals the client's value. Removing it again hides that value.
 	for _, want := range []map[string]string{{"a": "2"}, {"a": "1"}, {}} {
 		batch(naming.Batch{Metadata: "a=2", Remove: want["a"] != "2", Instances: []naming.At{one}})
 		got := hosts(t, s, "m")[0].Metadata
 		delete(got, "all")
-		same(t, got, want)
+		assertEqual(t, got, want)
 	}
 }
 
-func TestDurableThingsComeBack(t *testing.T) {
+func TestDurableStateSurvivesRestart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "pharos.db")
 	func() {
 		s := start(t, path)
@@ -133,7 +133,7 @@ func TestDurableThingsComeBack(t *testing.T) {
 	}()
 	s := start(t, path)
 	// No instance is healthy, so the protection threshold lists all as healthy.
-	same(t, hosts(t, s, "p"), []host{
+	assertEqual(t, hosts(t, s, "p"), []host{
 		{"10.0.0.1", 80, 7, true, true, "c1", "10.0.0.1#80#c1#DEFAULT_GROUP@@p", map[string]string{"k": "v"}},
 		{"10.0.0.2", 80, 1, true, true, "DEFAULT", "10.0.0.2#80#DEFAULT#DEFAULT_GROUP@@p", map[string]string{}},
 	})
@@ -141,8 +141,8 @@ func TestDurableThingsComeBack(t *testing.T) {
 	if v.Ephemeral || v.Threshold() != 0.25 || len(v.Instances) != 2 || v.Instances[0].Healthy || v.Instances[0].Weight != 7 {
 		t.Errorf("service %+v", v)
 	}
-	same(t, v.Metadata().Map(), map[string]string{"x": "y"})
-	same(t, v.Selector().Names, []string{"A"})
+	assertEqual(t, v.Metadata().Map(), map[string]string{"x": "y"})
+	assertEqual(t, v.Selector().Names, []string{"A"})
 	c, ok := v.Meta.Cluster("c1")
 	if !ok || c.CheckPort != 81 || c.UseInstancePort || c.Checker != (naming.Checker{Type: "HTTP", Path: "/up", Expect: 200}) {
 		t.Errorf("cluster %+v", c)
@@ -160,15 +160,15 @@ func TestDurableThingsComeBack(t *testing.T) {
 }
 
 // Omitted health check parameters get their defaults.
-func TestHealthParamsInPart(t *testing.T) {
+func TestPartialHealthParams(t *testing.T) {
 	s := start(t, "")
 	if err := s.SetSwitch(t.Context(), "tcpHealthParams", `{"max":6000}`, false); err != nil {
 		t.Fatal(err)
 	}
-	same(t, s.Switches().TCPHealth, naming.HealthParams{Max: 6000, Min: 1000, Factor: 0.75})
+	assertEqual(t, s.Switches().TCPHealth, naming.HealthParams{Max: 6000, Min: 1000, Factor: 0.75})
 	if err := s.SetSwitch(t.Context(), "mysqlHealthParams", `{}`, false); err != nil {
 		t.Fatal(err)
 	}
-	same(t, s.Switches().MySQLHealth, naming.HealthParams{Max: 3000, Min: 2000, Factor: 0.65})
+	assertEqual(t, s.Switches().MySQLHealth, naming.HealthParams{Max: 3000, Min: 2000, Factor: 0.65})
 	wantCode(t, s.SetSwitch(t.Context(), "httpHealthParams", "null", false), service.BadParam, "json param invalid.")
 }

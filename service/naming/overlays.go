@@ -21,18 +21,18 @@ func (o *Overlay) row(k overlayKey) persistence.Overlay {
 
 // putOverlays lets change edit the overlay of each given instance and stores the results. It skips
 // instances that no longer exist. The striped lock makes the read-modify-write atomic on this node.
-func (s *Service) putOverlays(ctx context.Context, k Key, keys []overlayKey, change func(sent *Instance, o *Overlay)) error {
+func (s *Service) putOverlays(ctx context.Context, k Key, keys []overlayKey, change func(reported *Instance, o *Overlay)) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err
 	}
-	lock := s.lockOf(k)
+	lock := s.stripedLock(k)
 	lock.Lock()
 	defer lock.Unlock()
 	op := persistence.PutOverlays{ServiceKey: rowKey(k)}
 	for _, ok := range keys {
-		sent, o := s.setOver(k, ok)
-		if sent != nil {
-			change(sent, &o)
+		reported, o := s.instanceAndOverlay(k, ok)
+		if reported != nil {
+			change(reported, &o)
 			op.Overlays = append(op.Overlays, o.row(ok))
 		}
 	}
@@ -44,7 +44,7 @@ func (s *Service) putOverlays(ctx context.Context, k Key, keys []overlayKey, cha
 
 // instanceAndOverlay returns an instance without its overlay, or nil if it does not exist, and a
 // copy of the overlay.
-func (s *Service) setOver(k Key, ok overlayKey) (sent *Instance, o Overlay) {
+func (s *Service) instanceAndOverlay(k Key, ok overlayKey) (reported *Instance, o Overlay) {
 	e := s.entry(k)
 	if e == nil {
 		return nil, o
@@ -54,7 +54,7 @@ func (s *Service) setOver(k Key, ok overlayKey) (sent *Instance, o Overlay) {
 	if set := e.overlay(ok); set != nil {
 		o = *set
 	}
-	return e.split.enabled(e.sentAt(ok), &o), o
+	return e.split.forceEnable(e.reportedAt(ok), &o), o
 }
 
 // Said records which fields an instance update request contains.
@@ -62,8 +62,8 @@ type Said struct{ Weight, Enabled, Metadata bool }
 
 // Update overrides the fields of an instance that the request contains. If it contains none of
 // weight, enabled and metadata, all three are set to their defaults, as in Nacos.
-func (s *Service) Update(ctx context.Context, r *Registration, said Said) error {
-	in, err := s.instance(r)
+func (s *Service) Update(ctx context.Context, r *Registration, fields Said) error {
+	in, err := s.buildInstance(r)
 	if err != nil {
 		return err
 	}
@@ -77,17 +77,17 @@ func (s *Service) Update(ctx context.Context, r *Registration, said Said) error 
 		return service.Errorf(service.BadInstance, "service not found, namespace: %s, service: Service{namespace='%s', group='%s', name='%s', ephemeral=%t, revision=0}",
 			k.Namespace, k.Namespace, k.Group, k.Service, r.Ephemeral)
 	}
-	if said == (Said{}) {
-		said = Said{Weight: true, Enabled: true, Metadata: true}
+	if fields == (Said{}) {
+		fields = Said{Weight: true, Enabled: true, Metadata: true}
 	}
-	c := setting{metadata: in.Metadata, named: said.Metadata}
-	if said.Weight {
+	c := overlayChange{metadata: in.Metadata, hasMetadata: fields.Metadata}
+	if fields.Weight {
 		c.weight = &in.Weight
 	}
-	if said.Enabled {
+	if fields.Enabled {
 		c.enabled = &in.Enabled
 	}
-	return s.set1(ctx, r.Key, overlayKeyOf(&in), c)
+	return s.updateOverlay(ctx, r.Key, overlayKeyOf(&in), c)
 }
 
 // Patch is a partial update of an instance's overlay. Nil fields are left unchanged.
@@ -107,28 +107,28 @@ func (s *Service) Patch(ctx context.Context, p *Patch) error {
 	if p.Weight != nil && (math.IsNaN(*p.Weight) || math.IsInf(*p.Weight, 0)) { // JSON cannot represent these
 		return service.Errorf(service.BadWeight, "weight must be a finite number")
 	}
-	c := setting{weight: p.Weight, enabled: p.Enabled, named: p.Metadata != nil}
-	if c.named {
+	c := overlayChange{weight: p.Weight, enabled: p.Enabled, hasMetadata: p.Metadata != nil}
+	if c.hasMetadata {
 		var err error
 		if c.metadata, err = s.interner.parse(*p.Metadata); err != nil {
 			return err
 		}
 	}
-	return s.set1(ctx, p.Key, overlayKey{p.IP, p.Port, p.Cluster}, c)
+	return s.updateOverlay(ctx, p.Key, overlayKey{p.IP, p.Port, p.Cluster}, c)
 }
 
 // overlayChange is an edit of an overlay. Nil fields are left unchanged, and metadata applies only
 // if hasMetadata is set.
-type setting struct {
-	weight   *float64
-	enabled  *bool
-	metadata *Metadata
-	named    bool
-	split    bool // a split may send traffic to an instance that its client disabled
+type overlayChange struct {
+	weight      *float64
+	enabled     *bool
+	metadata    *Metadata
+	hasMetadata bool
+	inRollout   bool // a split may send traffic to an instance that its client disabled
 }
 
 // updateOverlay applies c to the overlay of an instance. It fails if the instance does not exist.
-func (s *Service) set1(ctx context.Context, k Key, at overlayKey, c setting) error {
+func (s *Service) updateOverlay(ctx context.Context, k Key, at overlayKey, c overlayChange) error {
 	if _, err := s.Find(k, at.ip, at.port, at.cluster); err != nil { // another node may have just registered it
 		if err := s.o.Current(ctx); err != nil {
 			return err
@@ -137,28 +137,28 @@ func (s *Service) set1(ctx context.Context, k Key, at overlayKey, c setting) err
 			return err
 		}
 	}
-	c.split = s.View(k).served != nil
-	return s.putOverlays(ctx, k, []overlayKey{at}, c.over)
+	c.inRollout = s.View(k).served != nil
+	return s.putOverlays(ctx, k, []overlayKey{at}, c.apply)
 }
 
 // apply edits o. A value that equals the client's own is not stored, so submitting an unchanged
 // form does not mask the client's later updates.
-func (c *setting) over(sent *Instance, o *Overlay) {
+func (c *overlayChange) apply(reported *Instance, o *Overlay) {
 	if c.weight != nil {
-		if o.Weight = unless(c.weight, sent.Weight); c.split && *c.weight <= 0 {
+		if o.Weight = nilIfEqual(c.weight, reported.Weight); c.inRollout && *c.weight <= 0 {
 			o.Weight = c.weight
 		}
 	}
 	if c.enabled != nil {
-		o.Enabled = unless(c.enabled, sent.Enabled || c.split && !*c.enabled)
+		o.Enabled = nilIfEqual(c.enabled, reported.Enabled || c.inRollout && !*c.enabled)
 	}
-	if c.named {
-		o.Metadata = c.metadata.beyond(sent.Metadata)
+	if c.hasMetadata {
+		o.Metadata = c.metadata.diffFrom(reported.Metadata)
 	}
 }
 
 // nilIfEqual returns nil if *v equals same, and v otherwise.
-func unless[T comparable](v *T, same T) *T {
+func nilIfEqual[T comparable](v *T, same T) *T {
 	if *v == same {
 		return nil
 	}
@@ -238,12 +238,12 @@ func (s *Service) Batch(ctx context.Context, b *Batch) ([]*Instance, error) {
 	for i, in := range found {
 		keys[i] = overlayKeyOf(in)
 	}
-	return found, s.putOverlays(ctx, b.Key, keys, func(sent *Instance, o *Overlay) {
+	return found, s.putOverlays(ctx, b.Key, keys, func(reported *Instance, o *Overlay) {
 		if b.Remove {
-			meta := o.Metadata.without(meta).with(sent.Metadata.hidden(meta, o.Metadata))
-			o.Metadata = meta.beyond(sent.Metadata)
+			meta := o.Metadata.without(meta).with(reported.Metadata.nullsFor(meta, o.Metadata))
+			o.Metadata = meta.diffFrom(reported.Metadata)
 		} else {
-			o.Metadata = o.Metadata.with(meta).beyond(sent.Metadata)
+			o.Metadata = o.Metadata.with(meta).diffFrom(reported.Metadata)
 		}
 	})
 }
@@ -259,7 +259,7 @@ func (s *Service) applyOverlays(k Key, rows []persistence.Overlay) {
 		ok := overlayKey{strings.Clone(row.IP), row.Port, strings.Clone(row.Cluster)}
 		o := &Overlay{Weight: row.Weight, Enabled: row.Enabled, Metadata: meta}
 		if old := e.overlay(ok); old != nil {
-			o.expired, o.left = old.expired, old.left
+			o.expiredAt, o.deregistered = old.expiredAt, old.deregistered
 		}
 		if e.overlays == nil {
 			e.overlays = map[overlayKey]*Overlay{}
@@ -267,8 +267,8 @@ func (s *Service) applyOverlays(k Key, rows []persistence.Overlay) {
 		e.overlays[ok] = o
 		s.expireOverlay(e, ok, time.Now().UnixMilli()) // no effect if the instance exists
 	}
-	changed := s.reshow(e, rows)
-	s.release(e)
+	changed := s.refreshInstances(e, rows)
+	s.releaseEntry(e)
 	for _, id := range changed {
 		s.notify(id, k)
 	}
@@ -283,8 +283,8 @@ func (s *Service) applyRemoveOverlays(k Key, rows []persistence.Overlay) {
 	for _, row := range rows {
 		delete(e.overlays, overlayKey{row.IP, row.Port, row.Cluster})
 	}
-	changed := s.reshow(e, rows)
-	s.release(e)
+	changed := s.refreshInstances(e, rows)
+	s.releaseEntry(e)
 	for _, id := range changed {
 		s.notify(id, k)
 	}
@@ -292,7 +292,7 @@ func (s *Service) applyRemoveOverlays(k Key, rows []persistence.Overlay) {
 
 // refreshInstances recomputes the effective instances for rows, and returns the IDs of the clients
 // whose instances changed. e.mu must be held.
-func (s *Service) reshow(e *entry, rows []persistence.Overlay) (changed []string) {
+func (s *Service) refreshInstances(e *entry, rows []persistence.Overlay) (changed []string) {
 	touched := make(map[overlayKey]bool, len(rows))
 	for _, row := range rows {
 		touched[overlayKey{row.IP, row.Port, row.Cluster}] = true
@@ -301,9 +301,9 @@ func (s *Service) reshow(e *entry, rows []persistence.Overlay) (changed []string
 		if !touched[g.overlayKey()] {
 			continue
 		}
-		before := g.now.Load()
-		e.show(g)
-		if !before.same(g.now.Load()) {
+		before := g.effective.Load()
+		e.refreshInstance(g)
+		if !before.equal(g.effective.Load()) {
 			changed = append(changed, g.client.id)
 		}
 		s.wheel.schedule(g)
@@ -313,23 +313,23 @@ func (s *Service) reshow(e *entry, rows []persistence.Overlay) (changed []string
 
 // cleanService deletes the expired overlays and settings of a service, and schedules a retry on
 // failure.
-func (s *Service) cleanKey(ctx context.Context, k Key, now time.Time) {
+func (s *Service) cleanService(ctx context.Context, k Key, now time.Time) {
 	err := s.cleanOverlays(ctx, k, now.UnixMilli())
 	if err == nil {
 		err = s.cleanRecord(ctx, k, now.UnixMilli())
 	}
 	if err != nil && ctx.Err() == nil {
 		s.o.Log.Warn("failed to remove overrides of deleted service; will retry", "service", k.Grouped(), "error", err)
-		s.wheel.cleanAt(k, now.UnixMilli()+cleanAgain)
+		s.wheel.scheduleCleanup(k, now.UnixMilli()+cleanupRetryMillis)
 	}
 }
 
 // cleanupRetryMillis is the delay before rechecking a cleanup that failed or that is the leader's
 // job.
-const cleanAgain = 5000
+const cleanupRetryMillis = 5000
 
 func (s *Service) cleanOverlays(ctx context.Context, k Key, now int64) error {
-	lock := s.lockOf(k)
+	lock := s.stripedLock(k)
 	lock.Lock()
 	defer lock.Unlock()
 	op := persistence.RemoveOverlays{ServiceKey: rowKey(k), Overlays: s.dueOverlays(k, now)}
@@ -349,18 +349,18 @@ func (s *Service) dueOverlays(k Key, now int64) (rows []persistence.Overlay) {
 	next, leads := int64(0), s.o.Leads()
 	e.mu.Lock()
 	for ok, o := range e.overlays {
-		switch due, mine := o.due(now, s.cleanMetaAfter); {
-		case due && (mine || leads):
+		switch due, owned := o.isDue(now, s.cleanMetaAfter); {
+		case due && (owned || leads):
 			rows = append(rows, o.row(ok))
 		case due: // this node may be the leader by then
-			next = now + cleanAgain
-		case o.expired != 0 && next == 0: // the check came early
-			next = o.expired + s.cleanMetaAfter
+			next = now + cleanupRetryMillis
+		case o.expiredAt != 0 && next == 0: // the check came early
+			next = o.expiredAt + s.cleanMetaAfter
 		}
 	}
 	e.mu.Unlock()
 	if next != 0 {
-		s.wheel.cleanAt(k, next)
+		s.wheel.scheduleCleanup(k, next)
 	}
 	return rows
 }

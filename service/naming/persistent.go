@@ -26,7 +26,7 @@ func (s *Service) write(ctx context.Context, op persistence.Op) error {
 	if _, refused := errors.AsType[persistence.Refusal](err); err == nil || refused {
 		return err
 	}
-	if _, said := errors.AsType[*service.Error](err); said {
+	if _, isServiceError := errors.AsType[*service.Error](err); isServiceError {
 		return err
 	}
 	return service.Wrap(service.Unavailable, err, "failed to store the change")
@@ -34,11 +34,11 @@ func (s *Service) write(ctx context.Context, op persistence.Op) error {
 
 // idText returns the database form of the instance ID: "", "simple" or the ID itself.
 func (i *Instance) idText() string {
-	switch i.kind {
+	switch i.idKind {
 	case idSimple:
 		return "simple"
 	case idSnowflake:
-		return i.snowflake()
+		return i.storedID()
 	default:
 		return ""
 	}
@@ -47,11 +47,11 @@ func (i *Instance) idText() string {
 func (i *Instance) setID(text string) {
 	switch text {
 	case "":
-		i.kind = idNone
+		i.idKind = idNone
 	case "simple":
-		i.kind = idSimple
+		i.idKind = idSimple
 	default:
-		i.kind, i.id = idSnowflake, &text
+		i.idKind, i.id = idSnowflake, &text
 	}
 }
 
@@ -64,7 +64,7 @@ func (m *Metadata) jsonText() string {
 }
 
 // persistentInstance returns the persistent instance of k at ip:port, or nil.
-func (s *Service) persistent(k Key, ip string, port uint16) *Instance {
+func (s *Service) persistentInstance(k Key, ip string, port uint16) *Instance {
 	c := s.client([]byte(ClientID(ip, port, false)))
 	if c == nil {
 		return nil
@@ -72,26 +72,26 @@ func (s *Service) persistent(k Key, ip string, port uint16) *Instance {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if g := c.registration(k); g != nil {
-		return g.sent
+		return g.reported
 	}
 	return nil
 }
 
 func (s *Service) registerPersistent(ctx context.Context, k Key, in Instance, by string) error {
 	if e := s.entry(k); e != nil {
-		if v := e.current(); v.Ephemeral && len(v.Instances) > 0 {
-			return wrongKind(v.Grouped, true)
+		if v := e.currentView(); v.Ephemeral && len(v.Instances) > 0 {
+			return wrongKindError(v.Grouped, true)
 		}
 	}
-	old := s.persistent(k, in.IP, in.Port)
+	old := s.persistentInstance(k, in.IP, in.Port)
 	if old != nil && !old.Healthy && in.Healthy && s.o.Recheck(k, in.IP, in.Port) {
 		in.Healthy = false // wait for the check, because a third party may have registered it
 	}
-	if old != nil && old.same(&in) {
+	if old != nil && old.equal(&in) {
 		if err := s.o.Current(ctx); err != nil {
 			return err
 		}
-		if old = s.persistent(k, in.IP, in.Port); old != nil && old.same(&in) {
+		if old = s.persistentInstance(k, in.IP, in.Port); old != nil && old.equal(&in) {
 			return nil
 		}
 	}
@@ -102,22 +102,22 @@ func (s *Service) registerPersistent(ctx context.Context, k Key, in Instance, by
 	if err != nil {
 		return err
 	}
-	if now := s.persistent(k, in.IP, in.Port); now != nil {
-		s.published(k.clone(), old, now, by)
+	if now := s.persistentInstance(k, in.IP, in.Port); now != nil {
+		s.recordPublish(k.clone(), old, now, by)
 		return nil
 	}
-	if !s.turnedEphemeral(k) {
+	if !s.becameEphemeral(k) {
 		return nil // it was removed right after the write
 	}
 	if err := s.write(ctx, persistence.RemoveInstance{ServiceKey: rowKey(k), IP: in.IP, Port: in.Port}); err != nil {
 		return err
 	}
-	return wrongKind(k.Grouped(), true)
+	return wrongKindError(k.Grouped(), true)
 }
 
 // becameEphemeral reports whether the service gained an ephemeral instance while a persistent row
 // was being written, so that the row was ignored. A cluster lists both kinds; see applyInstance.
-func (s *Service) turnedEphemeral(k Key) bool {
+func (s *Service) becameEphemeral(k Key) bool {
 	if s.replicas != nil {
 		return false
 	}
@@ -125,7 +125,7 @@ func (s *Service) turnedEphemeral(k Key) bool {
 	if e == nil {
 		return false
 	}
-	v := e.current()
+	v := e.currentView()
 	return v.Ephemeral && len(v.Instances) > 0
 }
 
@@ -136,7 +136,7 @@ func (s *Service) SetHealth(ctx context.Context, k Key, ip string, port uint16, 
 }
 
 func (s *Service) setHealth(ctx context.Context, k Key, ip string, port uint16, healthy bool, by string) error {
-	in := s.persistent(k, ip, port)
+	in := s.persistentInstance(k, ip, port)
 	if in == nil || in.Healthy == healthy {
 		return nil
 	}
@@ -145,9 +145,9 @@ func (s *Service) setHealth(ctx context.Context, k Key, ip string, port uint16, 
 	case err != nil:
 		return err
 	case healthy:
-		s.happened(Healthy, k.clone(), in, by)
+		s.recordEvent(Healthy, k.clone(), in, by)
 	default:
-		s.happened(Unhealthy, k.clone(), in, by)
+		s.recordEvent(Unhealthy, k.clone(), in, by)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ type Target struct {
 // Targets calls yield with every persistent instance until it returns false.
 func (s *Service) Targets(yield func(Target) bool) {
 	more := true
-	s.eachOf(s.index.durable, func(e *entry) {
+	s.eachEntryIn(s.index.persistent, func(e *entry) {
 		if !more {
 			return
 		}
@@ -175,7 +175,7 @@ func (s *Service) Targets(yield func(Target) bool) {
 		if none {
 			return // skip building a View
 		}
-		v := e.current()
+		v := e.currentView()
 		for _, in := range v.Instances {
 			if in.Ephemeral {
 				continue
@@ -201,7 +201,7 @@ func (s *Service) applyInstance(row *persistence.Instance) {
 	in.setID(row.ID)
 	k, now := keyOf(row.ServiceKey), time.Now().UnixMilli()
 	c := s.lockClient([]byte(ClientID(row.IP, row.Port, false)))
-	c.used.Store(now)
+	c.lastActive.Store(now)
 	// If two nodes concurrently register an ephemeral and a persistent instance, all nodes list
 	// both.
 	changed, err := s.publish(c, k, &in, now, s.replicas != nil)
@@ -232,20 +232,20 @@ func (s *Service) withPersistent(k Key, ip string, port uint16, fn func(*client,
 
 func (s *Service) applyRemove(op persistence.RemoveInstance) {
 	s.withPersistent(keyOf(op.ServiceKey), op.IP, op.Port, func(c *client, g *registration) bool {
-		s.remove(c, g, time.Now().UnixMilli())
+		s.removeRegistration(c, g, time.Now().UnixMilli())
 		return true
 	})
 }
 
 func (s *Service) applyHealth(op persistence.SetHealth) {
 	s.withPersistent(keyOf(op.ServiceKey), op.IP, op.Port, func(_ *client, g *registration) bool {
-		if g.sent.Healthy == op.Healthy {
+		if g.reported.Healthy == op.Healthy {
 			return false
 		}
-		in := *g.sent
+		in := *g.reported
 		in.Healthy = op.Healthy
 		g.entry.mu.Lock()
-		s.set(g, &in, time.Now().UnixMilli())
+		s.replaceInstance(g, &in, time.Now().UnixMilli())
 		g.entry.mu.Unlock()
 		return true
 	})

@@ -27,7 +27,7 @@ func (s *Service) Shown(match func(Key) bool) []*View {
 		if !match(e.key) {
 			return
 		}
-		if v := e.current(); v.Exists {
+		if v := e.currentView(); v.Exists {
 			out = append(out, v)
 		}
 	})
@@ -125,7 +125,7 @@ func (v *View) Overridden() bool { return v.Threshold() > 0 && v.Protected() }
 // client ID.
 func (s *Service) FindSubscribers(match func(Key) bool) []Subscriber {
 	out := []Subscriber{}
-	s.eachOf(s.index.followed, func(e *entry) {
+	s.eachEntryIn(s.index.subscribed, func(e *entry) {
 		if !match(e.key) {
 			return
 		}
@@ -135,7 +135,7 @@ func (s *Service) FindSubscribers(match func(Key) bool) []Subscriber {
 		}
 		e.mu.Unlock()
 	})
-	slices.SortFunc(out, orderSubscribers)
+	slices.SortFunc(out, compareSubscribers)
 	return out
 }
 
@@ -156,7 +156,7 @@ type Publication struct {
 	Instance *Instance // without the overlay
 }
 
-func (s *Service) lookUp(id string) (*client, error) {
+func (s *Service) findClient(id string) (*client, error) {
 	c := s.client([]byte(id))
 	if c == nil {
 		return nil, service.Errorf(service.NotFound, "clientId [ %s ] not exist", id)
@@ -166,7 +166,7 @@ func (s *Service) lookUp(id string) (*client, error) {
 
 // Client returns the description of a client.
 func (s *Service) Client(id string) (ClientInfo, error) {
-	c, err := s.lookUp(id)
+	c, err := s.findClient(id)
 	if err != nil {
 		return ClientInfo{}, err
 	}
@@ -174,7 +174,7 @@ func (s *Service) Client(id string) (ClientInfo, error) {
 }
 
 func (c *client) info() ClientInfo {
-	return ClientInfo{c.id, c.ephemeral, c.used.Load(), c.connected, c.ip, c.port}
+	return ClientInfo{c.id, c.ephemeral, c.lastActive.Load(), c.connected, c.ip, c.port}
 }
 
 // ClientsHere returns the unsorted IDs of the local clients that satisfy match and use a service
@@ -183,15 +183,15 @@ func (c *client) info() ClientInfo {
 func (s *Service) ClientsHere(match func(*ClientInfo) bool, sees func(Key) bool) []string {
 	var ids []string
 	var info ClientInfo // reused to avoid allocations
-	s.each(func(c *client) {
+	s.eachClient(func(c *client) {
 		if info = c.info(); !match(&info) {
 			return
 		}
-		mine := s.answersFor(c)
+		owned := s.ownsClient(c)
 		c.mu.Lock()
-		here := mine || len(c.subs) > 0
+		local := owned || len(c.subs) > 0
 		c.mu.Unlock()
-		if here && c.touches(sees) {
+		if local && c.usesService(sees) {
 			ids = append(ids, c.id)
 		}
 	})
@@ -199,7 +199,7 @@ func (s *Service) ClientsHere(match func(*ClientInfo) bool, sees func(Key) bool)
 }
 
 // usesService reports whether c publishes or subscribes to a service for which sees is true.
-func (c *client) touches(sees func(Key) bool) bool {
+func (c *client) usesService(sees func(Key) bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.ContainsFunc(c.regs, func(g *registration) bool { return sees(g.entry.key) }) ||
@@ -209,12 +209,12 @@ func (c *client) touches(sees func(Key) bool) bool {
 // AnswersFor reports whether the client exists and this node owns it.
 func (s *Service) AnswersFor(id string) bool {
 	c := s.client([]byte(id))
-	return c != nil && s.answersFor(c)
+	return c != nil && s.ownsClient(c)
 }
 
 // Published returns the instances that a client publishes, oldest first.
 func (s *Service) Published(id string) ([]Publication, error) {
-	c, err := s.lookUp(id)
+	c, err := s.findClient(id)
 	if err != nil {
 		return nil, err
 	}
@@ -222,14 +222,14 @@ func (s *Service) Published(id string) ([]Publication, error) {
 	defer c.mu.Unlock()
 	out := make([]Publication, len(c.regs))
 	for i, g := range c.oldestFirst() {
-		out[i] = Publication{g.entry.key, c.id, g.sent}
+		out[i] = Publication{g.entry.key, c.id, g.reported}
 	}
 	return out, nil
 }
 
 // Subscribed returns a client's subscriptions, oldest first.
 func (s *Service) Subscribed(id string) ([]Subscriber, error) {
-	c, err := s.lookUp(id)
+	c, err := s.findClient(id)
 	if err != nil {
 		return nil, err
 	}
@@ -252,7 +252,7 @@ func (s *Service) Publishers(k Key) []Publication {
 	defer e.mu.Unlock()
 	out := make([]Publication, len(e.regs))
 	for i, g := range e.regs {
-		out[i] = Publication{e.key, g.client.id, g.sent}
+		out[i] = Publication{e.key, g.client.id, g.reported}
 	}
 	return out
 }

@@ -15,32 +15,32 @@ import (
 
 // reconnectWindow is how long SDKs may need to reconnect and register again. They wait up to 5 s
 // between connection attempts, and check for pending registrations every 3 s.
-const returnTime = 15 * time.Second
+const reconnectWindow = 15 * time.Second
 
 // reconnectExtensionWindow extends reconnectWindow while clients keep returning, because a large
 // fleet takes longer.
-const returnGap = 5 * time.Second
+const reconnectExtensionWindow = 5 * time.Second
 
 // orphanState tracks orphans: clients whose instances are still listed although their connection
 // ended in a restart, a redirect or a mass disconnect.
-type former struct {
-	clients atomic.Int64 // number of orphans
-	unknown atomic.Bool  // the previous run's instances could not be restored
-	until   atomic.Int64 // when the orphans expire, in Unix ms; 0 if not yet set
-	losses  losses
+type orphanState struct {
+	clients     atomic.Int64 // number of orphans
+	unknown     atomic.Bool  // the previous run's instances could not be restored
+	until       atomic.Int64 // when the orphans expire, in Unix ms; 0 if not yet set
+	disconnects disconnectTracker
 }
 
 // hasSuccessor reports whether a client that is not an orphan has registered the address of
 // e.regs[i]. e.mu must be held.
-func (e *entry) succeeded(i int) bool {
-	return e.beside(i, func(g *registration) bool { return !g.client.former.Load() })
+func (e *entry) hasSuccessor(i int) bool {
+	return e.anyAtSameAddress(i, func(g *registration) bool { return !g.client.orphaned.Load() })
 }
 
 // anyAtSameAddress reports whether any other registration with the address of e.regs[i] satisfies
 // is. e.mu must be held.
-func (e *entry) beside(i int, is func(*registration) bool) bool {
-	at := e.regs[i].sent
-	same := func(g *registration) bool { return g.sent.IP == at.IP && g.sent.Port == at.Port }
+func (e *entry) anyAtSameAddress(i int, is func(*registration) bool) bool {
+	at := e.regs[i].reported
+	same := func(g *registration) bool { return g.reported.IP == at.IP && g.reported.Port == at.Port }
 	for j := i - 1; j >= 0 && same(e.regs[j]); j-- {
 		if is(e.regs[j]) {
 			return true
@@ -57,14 +57,14 @@ func (e *entry) beside(i int, is func(*registration) bool) bool {
 // removeSuperseded removes the instances of k that another client has registered again, if their
 // old connection is closed or on an unreachable node. It works per address, because a batch arrives
 // from a peer in pieces.
-func (s *Service) succeed(k Key) {
+func (s *Service) removeSuperseded(k Key) {
 	orphans := len(s.unreachableMembers()) > 0
-	if s.former.clients.Load() == 0 && !orphans {
+	if s.orphans.clients.Load() == 0 && !orphans {
 		return
 	}
-	s.dismiss(k, func(e *entry) (old []*registration) {
+	s.removeOrphaned(k, func(e *entry) (old []*registration) {
 		for i, g := range e.regs {
-			if former := g.client.former.Load(); former && e.succeeded(i) || !former && orphans && e.replaced(i) {
+			if former := g.client.orphaned.Load(); former && e.hasSuccessor(i) || !former && orphans && e.isReplaced(i) {
 				old = append(old, g)
 			}
 		}
@@ -75,13 +75,13 @@ func (s *Service) succeed(k Key) {
 // replaceBatch removes all instances of k from each closed connection that shares an address with
 // c. It runs after c has published its complete batch, so any instance that c lacks is gone.
 func (s *Service) replaceBatch(c *client, k Key) {
-	if s.former.clients.Load() == 0 && len(s.unreachableMembers()) == 0 {
+	if s.orphans.clients.Load() == 0 && len(s.unreachableMembers()) == 0 {
 		return
 	}
-	s.dismiss(k, func(e *entry) []*registration {
+	s.removeOrphaned(k, func(e *entry) []*registration {
 		var previous []*client
 		for i, g := range e.regs {
-			if g.client.connected && g.client != c && !slices.Contains(previous, g.client) && e.beside(i, func(o *registration) bool { return o.client == c }) {
+			if g.client.connected && g.client != c && !slices.Contains(previous, g.client) && e.anyAtSameAddress(i, func(o *registration) bool { return o.client == c }) {
 				previous = append(previous, g.client)
 			}
 		}
@@ -103,13 +103,13 @@ func (e *entry) registrationsOf(clients []*client) (all []*registration) {
 // from the orphaned connections that publish this address, because they belonged to the same
 // client.
 func (s *Service) Dismiss(k Key, ip string, port uint16) {
-	if s.former.clients.Load() == 0 {
+	if s.orphans.clients.Load() == 0 {
 		return
 	}
-	s.dismiss(k, func(e *entry) []*registration {
+	s.removeOrphaned(k, func(e *entry) []*registration {
 		var returned []*client
 		for _, g := range e.regs {
-			if g.client.former.Load() && g.sent.IP == ip && g.sent.Port == port {
+			if g.client.orphaned.Load() && g.reported.IP == ip && g.reported.Port == port {
 				returned = append(returned, g.client)
 			}
 		}
@@ -119,7 +119,7 @@ func (s *Service) Dismiss(k Key, ip string, port uint16) {
 
 // removeOrphaned removes the registrations of k that choose returns, unless their connection may
 // still be open. choose is called with e.mu held.
-func (s *Service) dismiss(k Key, choose func(e *entry) []*registration) {
+func (s *Service) removeOrphaned(k Key, choose func(e *entry) []*registration) {
 	e := s.entry(k)
 	if e == nil {
 		return
@@ -131,27 +131,27 @@ func (s *Service) dismiss(k Key, choose func(e *entry) []*registration) {
 	old = slices.DeleteFunc(old, func(g *registration) bool {
 		g.client.mu.Lock()
 		defer g.client.mu.Unlock()
-		return !g.client.former.Load() && !slices.Contains(unreachable, g.client.home)
+		return !g.client.orphaned.Load() && !slices.Contains(unreachable, g.client.homeNode)
 	})
 	if len(old) == 0 {
 		return
 	}
 	s.relaySuccessors(e, old)
 	now := time.Now().UnixMilli()
-	if until := s.former.until.Load(); until != 0 && old[0].client.former.Load() {
-		s.former.until.CompareAndSwap(until, max(until, now+returnGap.Milliseconds()))
+	if until := s.orphans.until.Load(); until != 0 && old[0].client.orphaned.Load() {
+		s.orphans.until.CompareAndSwap(until, max(until, now+reconnectExtensionWindow.Milliseconds()))
 	}
 	changed := map[*client]bool{}
 	for _, g := range old {
 		c := g.client
 		c.mu.Lock()
-		if g.dead() {
+		if g.isRemoved() {
 			c.mu.Unlock()
 			continue
 		}
-		s.remove(c, g, now)
-		s.withdrawn(g)
-		s.releaseFormer(c)
+		s.removeRegistration(c, g, now)
+		s.replicateWithdrawal(g)
+		s.releaseOrphan(c)
 		changed[c] = true
 	}
 	for c := range changed {
@@ -172,20 +172,20 @@ func (s *Service) relaySuccessors(e *entry, old []*registration) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for i, g := range e.regs {
-		if g.client.ephemeral && !g.client.former.Load() && !going[g] && e.beside(i, func(o *registration) bool { return going[o] }) {
-			s.replicas.Syncer.Changed(recordID(g.client.id, g.place()))
+		if g.client.ephemeral && !g.client.orphaned.Load() && !going[g] && e.anyAtSameAddress(i, func(o *registration) bool { return going[o] }) {
+			s.replicas.Syncer.Changed(recordID(g.client.id, g.slotKey()))
 		}
 	}
 }
 
 // relayDuplicates replicates the newer registrations of g's instance by other clients.
-func (r *Registry) relayRivals(g *registration) {
+func (r *Registry) relayDuplicates(g *registration) {
 	e := g.entry
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if i, found := slices.BinarySearchFunc(e.regs, g, order); found {
-		e.beside(i, func(o *registration) bool {
-			if g.rivals(o) && o.rank > g.rank {
+	if i, found := slices.BinarySearchFunc(e.regs, g, compareRegistrations); found {
+		e.anyAtSameAddress(i, func(o *registration) bool {
+			if g.isDuplicate(o) && o.rank > g.rank {
 				r.replicas.Syncer.Changed(o.recordID())
 			}
 			return false
@@ -195,18 +195,18 @@ func (r *Registry) relayRivals(g *registration) {
 
 // releaseOrphan is like releaseClient, but first clears the orphan mark of a client without
 // instances.
-func (r *Registry) releaseFormer(c *client) {
-	if len(c.regs) == 0 && c.former.CompareAndSwap(true, false) {
-		r.former.clients.Add(-1)
+func (r *Registry) releaseOrphan(c *client) {
+	if len(c.regs) == 0 && c.orphaned.CompareAndSwap(true, false) {
+		r.orphans.clients.Add(-1)
 	}
 	r.releaseClient(c)
 }
 
 // markOrphaned marks c as an orphan if its connection belonged to this node and is not open. c.mu
 // must be held.
-func (r *Registry) recognize(c *client) {
-	if ours := c.home == "" || r.replicas != nil && c.home == r.replicas.self; ours && !c.open && c.former.CompareAndSwap(false, true) {
-		r.former.clients.Add(1)
+func (r *Registry) markOrphaned(c *client) {
+	if ours := c.homeNode == "" || r.replicas != nil && c.homeNode == r.replicas.self; ours && !c.open && c.orphaned.CompareAndSwap(false, true) {
+		r.orphans.clients.Add(1)
 	}
 }
 
@@ -214,7 +214,7 @@ func (r *Registry) recognize(c *client) {
 // checkpoint and providers have not had time to register again. On this error, SDKs keep their
 // cached list.
 func (s *Service) Known(k Key) error {
-	if !s.former.unknown.Load() {
+	if !s.orphans.unknown.Load() {
 		return nil
 	}
 	if v := s.View(k); len(v.Instances) > 0 || v.Exists && !v.Ephemeral {
@@ -225,8 +225,8 @@ func (s *Service) Known(k Key) error {
 
 // endUnknownPeriod stops Known from returning errors, and notifies the subscribers of services that
 // are still empty.
-func (s *Service) allKnown() {
-	if !s.former.unknown.CompareAndSwap(true, false) {
+func (s *Service) endUnknownPeriod() {
+	if !s.orphans.unknown.CompareAndSwap(true, false) {
 		return
 	}
 	s.eachEntry(func(e *entry) {
@@ -241,21 +241,21 @@ func (s *Service) allKnown() {
 
 // expireOrphans removes the remaining orphans after their deadline. The countdown starts when this
 // node serves clients.
-func (s *Service) partFormer(now time.Time) {
+func (s *Service) expireOrphans(now time.Time) {
 	switch ms := now.UnixMilli(); {
-	case s.former.clients.Load() == 0 && !s.former.unknown.Load() || !s.Ready() || s.outOfTouch():
-	case s.former.until.Load() == 0:
-		s.former.until.Store(ms + returnTime.Milliseconds())
-	case ms > s.former.until.Load():
-		s.allKnown()
-		s.each(func(c *client) {
-			if !c.former.Load() {
+	case s.orphans.clients.Load() == 0 && !s.orphans.unknown.Load() || !s.Ready() || s.mayBeStale():
+	case s.orphans.until.Load() == 0:
+		s.orphans.until.Store(ms + reconnectWindow.Milliseconds())
+	case ms > s.orphans.until.Load():
+		s.endUnknownPeriod()
+		s.eachClient(func(c *client) {
+			if !c.orphaned.Load() {
 				return
 			}
 			c.mu.Lock()
-			keys := s.disconnect(c, ms)
-			if c.former.CompareAndSwap(true, false) {
-				s.former.clients.Add(-1)
+			keys := s.removeClient(c, ms)
+			if c.orphaned.CompareAndSwap(true, false) {
+				s.orphans.clients.Add(-1)
 			}
 			c.mu.Unlock()
 			s.notify(c.id, keys...)

@@ -14,13 +14,13 @@ import (
 )
 
 // standaloneServer is one run of a standalone server with a checkpoint.
-type run struct {
+type standaloneServer struct {
 	*naming.Service
 
 	kill func()
 }
 
-func begin(t *testing.T, path string) run {
+func startStandalone(t *testing.T, path string) standaloneServer {
 	t.Helper()
 	s, err := naming.New(naming.Options{Expire: true})
 	if err != nil {
@@ -32,13 +32,13 @@ func begin(t *testing.T, path string) run {
 	done := make(chan struct{}, 2)
 	go func() { _ = s.Run(ctx); done <- struct{}{} }()
 	go func() { _ = m.Run(ctx); done <- struct{}{} }()
-	r := run{s, func() { cancel(); <-done; <-done }}
+	r := standaloneServer{s, func() { cancel(); <-done; <-done }}
 	t.Cleanup(cancel)
 	return r
 }
 
 // shown formats a service's instances as port, "!" if unhealthy, and metadata.
-func (r run) shown(name string) string {
+func (r standaloneServer) shown(name string) string {
 	var out []string
 	for _, in := range r.View(keyOf(name)).Instances {
 		s := strconv.Itoa(int(in.Port))
@@ -50,7 +50,7 @@ func (r run) shown(name string) string {
 	return strings.Join(out, " ")
 }
 
-func (r run) publish(t *testing.T, conn, name string, all ...*naming.Registration) {
+func (r standaloneServer) publish(t *testing.T, conn, name string, all ...*naming.Registration) {
 	t.Helper()
 	r.Connect(conn, "10.0.0.9")
 	regs := make([]naming.Registration, 0, len(all))
@@ -67,7 +67,7 @@ func (r run) publish(t *testing.T, conn, name string, all ...*naming.Registratio
 func TestRecall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "instances")
-		a := begin(t, path)
+		a := startStandalone(t, path)
 		for port, text := range map[uint16]string{
 			1: `{"zone":"a"}`, 2: `{}`, 3: `{"preserved.heart.beat.timeout":"40000","preserved.ip.delete.timeout":"60000"}`,
 		} {
@@ -87,7 +87,7 @@ func TestRecall(t *testing.T) {
 		a.kill()
 
 		time.Sleep(time.Hour)
-		b := begin(t, path)
+		b := startStandalone(t, path)
 		if got := b.shown("lamps"); got != before || got == "" {
 			t.Errorf("after the start %s, before it %s", got, before)
 		}
@@ -127,19 +127,19 @@ func TestRecall(t *testing.T) {
 func TestRecallConnection(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		do   func(t *testing.T, b run)
+		do   func(t *testing.T, b standaloneServer)
 		want string
 	}{
-		{"again", func(t *testing.T, b run) {
+		{"again", func(t *testing.T, b standaloneServer) {
 			t.Helper()
 			b.publish(t, "two", "lamps", reg("lamps", "10.0.0.2", 4), reg("lamps", "10.0.0.2", 5))
 		}, "4{} 5{}"},
-		{"changed", func(t *testing.T, b run) {
+		{"changed", func(t *testing.T, b standaloneServer) {
 			t.Helper()
 			b.publish(t, "two", "lamps", reg("lamps", "10.0.0.2", 4, meta(`{"a":"b"}`)))
 		}, `4{"a":"b"}`},
-		{"withdrawn", func(_ *testing.T, b run) { b.Dismiss(keyOf("lamps"), "10.0.0.2", 4) }, ""},
-		{"another client", func(t *testing.T, b run) {
+		{"withdrawn", func(_ *testing.T, b standaloneServer) { b.Dismiss(keyOf("lamps"), "10.0.0.2", 4) }, ""},
+		{"another client", func(t *testing.T, b standaloneServer) {
 			t.Helper()
 			b.publish(t, "two", "lamps", reg("lamps", "10.0.0.2", 6))
 		}, "4{} 5{} 6{}"},
@@ -147,13 +147,13 @@ func TestRecallConnection(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				path := filepath.Join(t.TempDir(), "instances")
-				a := begin(t, path)
+				a := startStandalone(t, path)
 				a.publish(t, "one", "lamps", reg("lamps", "10.0.0.2", 4), reg("lamps", "10.0.0.2", 5))
 				faketime.Pass(200 * time.Millisecond)
 				a.Disconnect("one", true) // graceful shutdown
 				a.kill()
 
-				b := begin(t, path)
+				b := startStandalone(t, path)
 				b.Observe(func(string, []naming.Key) {
 					if b.shown("lamps") == "" && tt.want != "" {
 						t.Error("a subscriber was notified of an empty list")

@@ -13,7 +13,7 @@ import (
 const recordSeparator = "\x00"
 
 // recordID returns the ID of the Distro record for a client's instance at p.
-func recordID(client string, p place) string {
+func recordID(client string, p slotKey) string {
 	id := client + recordSeparator + p.Namespace + recordSeparator + p.Group + recordSeparator + p.Service
 	if p.slot > 0 {
 		id += recordSeparator + strconv.Itoa(p.slot)
@@ -22,7 +22,7 @@ func recordID(client string, p place) string {
 }
 
 // splitRecordID is the inverse of recordID.
-func splitRecordID(id string) (client string, p place, ok bool) {
+func splitRecordID(id string) (client string, p slotKey, ok bool) {
 	client, rest, ok1 := strings.Cut(id, recordSeparator)
 	p.Namespace, rest, _ = strings.Cut(rest, recordSeparator)
 	var ok2, batch bool
@@ -59,12 +59,12 @@ func (i *Instance) appendRecord(b []byte) []byte {
 	if i.Enabled {
 		flags |= flagEnabled
 	}
-	b = append(b, recordVersion, flags, byte(i.kind))
+	b = append(b, recordVersion, flags, byte(i.idKind))
 	b = appendText(b, i.IP)
 	b = binary.BigEndian.AppendUint16(b, i.Port)
 	b = appendText(b, i.Cluster)
 	b = binary.BigEndian.AppendUint64(b, math.Float64bits(i.Weight))
-	b = appendText(b, i.snowflake())
+	b = appendText(b, i.storedID())
 	if i.Metadata != nil && i.Metadata.raw != "" { // send the original string, so that the receiver can intern it
 		return appendText(b, i.Metadata.raw)
 	}
@@ -84,28 +84,28 @@ type recordParser struct {
 // parse decodes the output of appendRecord.
 func (p *recordParser) parse(b []byte) (i Instance, err error) {
 	r := recordReader{b: b}
-	if r.byte() != recordVersion {
+	if r.readByte() != recordVersion {
 		return i, errRecord
 	}
-	flags := r.byte()
+	flags := r.readByte()
 	i.Healthy, i.Enabled, i.Ephemeral = flags&flagHealthy != 0, flags&flagEnabled != 0, true
-	i.kind = idKind(r.byte())
-	i.IP = r.text()
-	if port := r.take(2); port != nil {
+	i.idKind = idKind(r.readByte())
+	i.IP = r.readString()
+	if port := r.readBytes(2); port != nil {
 		i.Port = binary.BigEndian.Uint16(port)
 	}
 	i.Cluster = DefaultCluster
-	if name := r.take(r.number()); string(name) != DefaultCluster {
+	if name := r.readBytes(r.readUvarint()); string(name) != DefaultCluster {
 		i.Cluster = string(name)
 	}
-	if w := r.take(8); w != nil {
+	if w := r.readBytes(8); w != nil {
 		i.Weight = math.Float64frombits(binary.BigEndian.Uint64(w))
 	}
-	id, raw := r.text(), r.take(r.number())
+	id, raw := r.readString(), r.readBytes(r.readUvarint())
 	switch {
-	case r.bad, i.kind > idSnowflake, math.IsNaN(i.Weight), math.IsInf(i.Weight, 0):
+	case r.failed, i.idKind > idSnowflake, math.IsNaN(i.Weight), math.IsInf(i.Weight, 0):
 		return i, errRecord
-	case i.kind == idSnowflake:
+	case i.idKind == idSnowflake:
 		i.id = new(id)
 	}
 	if p.last == nil || p.last.raw != string(raw) {
@@ -118,13 +118,13 @@ func (p *recordParser) parse(b []byte) (i Instance, err error) {
 // recordReader reads the fields of a record. After an error, failed is set and reads return zero
 // values.
 type recordReader struct {
-	b   []byte
-	bad bool
+	b      []byte
+	failed bool
 }
 
-func (r *recordReader) take(n uint64) []byte {
+func (r *recordReader) readBytes(n uint64) []byte {
 	if n > uint64(len(r.b)) {
-		r.bad, r.b = true, nil
+		r.failed, r.b = true, nil
 		return nil
 	}
 	out := r.b[:n]
@@ -132,19 +132,19 @@ func (r *recordReader) take(n uint64) []byte {
 	return out
 }
 
-func (r *recordReader) byte() byte {
-	if b := r.take(1); b != nil {
+func (r *recordReader) readByte() byte {
+	if b := r.readBytes(1); b != nil {
 		return b[0]
 	}
 	return 0
 }
 
-func (r *recordReader) text() string { return string(r.take(r.number())) }
+func (r *recordReader) readString() string { return string(r.readBytes(r.readUvarint())) }
 
-func (r *recordReader) number() uint64 {
+func (r *recordReader) readUvarint() uint64 {
 	n, size := binary.Uvarint(r.b)
 	if size <= 0 {
-		r.bad, r.b = true, nil
+		r.failed, r.b = true, nil
 		return 0
 	}
 	r.b = r.b[size:]

@@ -11,7 +11,7 @@ import (
 
 // FuzzRecord merges arbitrary records from a peer. An accepted record must round-trip unchanged.
 func FuzzRecord(f *testing.F) {
-	l := newLab(f, 1)
+	l := newTestCluster(f, 1)
 	n := l.nodes[0]
 	const id = "1.2.3.4:80#true\x00public\x00DEFAULT_GROUP\x00x"
 	for _, m := range []string{"", `{"a":"b"}`, `{"preserved.instance.id.generator":"snowflake"}`} {

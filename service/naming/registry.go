@@ -12,19 +12,19 @@ import (
 // Registry is the in-memory store of all clients and services known to this node. It is the primary
 // store for ephemeral instances, and a read cache for durable data.
 type Registry struct {
-	seed     maphash.Seed
-	clients  sharded[client]
-	entries  sharded[entry]
-	wheel    wheel
-	observe  []func(clientID string, keys []Key)
-	interner *interner
-	replicas *replication // nil in standalone mode
-	journal  journal
-	feed     Feed
-	index    index
-	former   former
-	acts     atomic.Uint64 // see nextRank
-	served   int64         // Unix ms; used only by Run
+	seed         maphash.Seed
+	clients      sharded[client]
+	entries      sharded[entry]
+	wheel        timerWheel
+	observers    []func(clientID string, keys []Key)
+	interner     *interner
+	replicas     *replication // nil in standalone mode
+	journal      journal
+	feed         Feed
+	index        index
+	orphans      orphanState
+	rankCounter  atomic.Uint64 // see nextRank
+	servingSince int64         // Unix ms; used only by Run
 
 	cleanMetaAfter int64 // retention, in ms, of the settings and overlays of removed services and instances
 }
@@ -42,10 +42,12 @@ func newRegistry() *Registry {
 // Observe registers fn to be called after a client's instances change, or with an empty client ID
 // after the service itself changes. fn receives only identifiers and must not block; it should read
 // the state later. Call Observe before Run.
-func (r *Registry) Observe(fn func(clientID string, keys []Key)) { r.observe = append(r.observe, fn) }
+func (r *Registry) Observe(fn func(clientID string, keys []Key)) {
+	r.observers = append(r.observers, fn)
+}
 
 func (r *Registry) notify(id string, keys ...Key) {
-	for _, fn := range r.observe {
+	for _, fn := range r.observers {
 		fn(id, keys)
 	}
 }
@@ -60,11 +62,11 @@ func (r *Registry) lockClient(id []byte) *client {
 	for {
 		c := r.clients.ensure(maphash.Bytes(r.seed, id), func(c *client) bool { return c.id == string(id) }, func() *client {
 			c := newClient(string(id))
-			r.index.outdate(c)
+			r.index.markStale(c)
 			return c
 		})
 		c.mu.Lock()
-		if !c.gone {
+		if !c.removed {
 			return c
 		}
 		c.mu.Unlock()
@@ -81,11 +83,11 @@ func (r *Registry) lockEntry(k Key) *entry {
 	for {
 		e := r.entries.ensure(maphash.Comparable(r.seed, k), func(e *entry) bool { return e.key == k }, func() *entry {
 			e := newEntry(k, &r.feed)
-			e.outdate()
+			e.markStale()
 			return e
 		})
 		e.mu.Lock()
-		if !e.gone {
+		if !e.removed {
 			return e
 		}
 		e.mu.Unlock()
@@ -93,10 +95,10 @@ func (r *Registry) lockEntry(k Key) *entry {
 }
 
 // releaseEntry unlocks e, and removes it from the registry if it is empty.
-func (r *Registry) release(e *entry) {
-	if !e.gone && !e.exists && len(e.regs)+len(e.subs)+len(e.overlays) == 0 && e.meta == nil && e.split == nil {
-		e.gone = true
-		e.outdate()
+func (r *Registry) releaseEntry(e *entry) {
+	if !e.removed && !e.exists && len(e.regs)+len(e.subs)+len(e.overlays) == 0 && e.meta == nil && e.split == nil {
+		e.removed = true
+		e.markStale()
 		r.entries.remove(maphash.Comparable(r.seed, e.key), e)
 	}
 	e.mu.Unlock()
@@ -105,7 +107,7 @@ func (r *Registry) release(e *entry) {
 // releaseClient unlocks c. It removes c from the registry if c has no instances, subscriptions,
 // open connection or scheduled check.
 func (r *Registry) releaseClient(c *client) {
-	if len(c.regs)+len(c.subs) == 0 && !c.open && !r.wheel.scheduled(c) {
+	if len(c.regs)+len(c.subs) == 0 && !c.open && !r.wheel.isScheduled(c) {
 		r.dropClient(c)
 	}
 	c.mu.Unlock()
@@ -113,20 +115,20 @@ func (r *Registry) releaseClient(c *client) {
 
 // dropClient removes c from the registry. c.mu must be held.
 func (r *Registry) dropClient(c *client) {
-	c.gone = true
-	r.index.outdate(c)
+	c.removed = true
+	r.index.markStale(c)
 	r.clients.remove(maphash.String(r.seed, c.id), c)
 }
 
 // eachClient calls fn with every client. No lock is held during the call.
-func (r *Registry) each(fn func(*client)) { r.clients.each(fn) }
+func (r *Registry) eachClient(fn func(*client)) { r.clients.each(fn) }
 
 // eachEntry calls fn with every entry. No lock is held during the call.
 func (r *Registry) eachEntry(fn func(*entry)) { r.entries.each(fn) }
 
 // wrongKindError returns Nacos's error for mixing ephemeral and persistent instances. ephemeral is
 // the kind of the service.
-func wrongKind(grouped string, ephemeral bool) error {
+func wrongKindError(grouped string, ephemeral bool) error {
 	service1, instance := "persistent", "ephemeral"
 	if ephemeral {
 		service1, instance = instance, service1
@@ -137,49 +139,49 @@ func wrongKind(grouped string, ephemeral bool) error {
 // publish adds or replaces c's instance of k and reports whether the visible list changed. mixed
 // allows ephemeral and persistent instances in one service. c.mu must be held.
 func (r *Registry) publish(c *client, k Key, in *Instance, now int64, mixed bool) (bool, error) {
-	return r.publishAt(c, place{k, 0}, in, now, mixed)
+	return r.publishAt(c, slotKey{k, 0}, in, now, mixed)
 }
 
 // publishAt is like publish, but for any slot.
-func (r *Registry) publishAt(c *client, p place, in *Instance, now int64, mixed bool) (bool, error) {
-	if g := c.at(p); g != nil {
-		g.beat.Store(now)
-		changed := !g.sent.same(in)
+func (r *Registry) publishAt(c *client, p slotKey, in *Instance, now int64, mixed bool) (bool, error) {
+	if g := c.registrationAt(p); g != nil {
+		g.lastBeat.Store(now)
+		changed := !g.reported.equal(in)
 		if changed {
 			e := g.entry
 			e.mu.Lock()
-			r.set(g, in.keep(c.own(in.IP)), now)
-			e.changed = now
+			r.replaceInstance(g, in.cloneWithIP(c.internIP(in.IP)), now)
+			e.lastChanged = now
 			e.mu.Unlock()
 		}
-		r.acted(g)
-		return r.rerank(g) || changed, nil
+		r.replicateChange(g)
+		return r.updateRank(g) || changed, nil
 	}
 	e := r.lockEntry(p.Key)
 	defer e.mu.Unlock()
 	if len(e.regs) > 0 && e.ephemeral != in.Ephemeral && !mixed {
-		return false, wrongKind(e.grouped, e.ephemeral)
+		return false, wrongKindError(e.grouped, e.ephemeral)
 	}
-	g := &registration{client: c, slot: p.slot, sent: c.keep(in)}
-	g.beat.Store(now)
-	r.enter(g, e, now)
-	r.acted(g)
-	g.rank = r.rankOf(g)
+	g := &registration{client: c, slot: p.slot, reported: c.internInstance(in)}
+	g.lastBeat.Store(now)
+	r.addRegistration(g, e, now)
+	r.replicateChange(g)
+	g.rank = r.nextRank(g)
 	return true, nil
 }
 
 // addRegistration adds g to its client and to e. client.mu and e.mu must be held.
-func (r *Registry) enter(g *registration, e *entry, now int64) {
+func (r *Registry) addRegistration(g *registration, e *entry, now int64) {
 	e.revive()
 	if len(e.regs) == 0 { // the first instance decides the kind of an empty service
-		e.ephemeral = g.sent.Ephemeral
+		e.ephemeral = g.reported.Ephemeral
 	}
-	e.changed, g.entry = now, e
+	e.lastChanged, g.entry = now, e
 	g.client.add(g)
-	r.index.outdate(g.client)
+	r.index.markStale(g.client)
 	e.insert(g)
 	e.reviveOverlay(g.overlayKey(), now)
-	e.show(g)
+	e.refreshInstance(g)
 	r.wheel.schedule(g)
 }
 
@@ -187,49 +189,49 @@ func (r *Registry) enter(g *registration, e *entry, now int64) {
 func (e *entry) revive() {
 	if !e.exists && e.meta != nil {
 		m := *e.meta
-		m.expired = 0
+		m.expiredAt = 0
 		e.meta = &m
 	}
 	e.exists = true
 }
 
 // replaceInstance makes in the reported instance of g. client.mu and entry.mu must be held.
-func (r *Registry) set(g *registration, in *Instance, now int64) {
-	old := g.sent
+func (r *Registry) replaceInstance(g *registration, in *Instance, now int64) {
+	old := g.reported
 	if moved := old.IP != in.IP || old.Port != in.Port; moved { // possible only for a connection
-		g.entry.drop(g)
+		g.entry.removeRegistration(g)
 		defer g.entry.insert(g)
 	}
-	in.withdrew = !in.Enabled && (old.Enabled || old.withdrew) && in.Metadata.Equal(old.Metadata)
-	g.sent = in
+	in.selfDisabled = !in.Enabled && (old.Enabled || old.selfDisabled) && in.Metadata.Equal(old.Metadata)
+	g.reported = in
 	if overlayKeyOf(old) != overlayKeyOf(in) {
 		r.expireOverlay(g.entry, overlayKeyOf(old), now)
 		g.entry.reviveOverlay(g.overlayKey(), now)
 	}
-	g.entry.show(g)
+	g.entry.refreshInstance(g)
 	r.wheel.schedule(g)
 }
 
 // removeRegistration removes g from its client and its service. c.mu must be held, and entry.mu
 // must not be.
-func (r *Registry) remove(c *client, g *registration, now int64) {
+func (r *Registry) removeRegistration(c *client, g *registration, now int64) {
 	e := g.entry
-	c.forget(g)
-	r.index.outdate(c)
-	r.unlist(g)
+	c.removeRegistration(g)
+	r.index.markStale(c)
+	r.unindexRecord(g)
 	e.mu.Lock()
-	e.drop(g)
-	e.changed = now
+	e.removeRegistration(g)
+	e.lastChanged = now
 	r.expireOverlay(e, g.overlayKey(), now)
 	e.view.Store(nil)
-	e.touch()
+	e.markChanged()
 	e.mu.Unlock()
 }
 
 // Clients returns the IDs of all clients.
 func (r *Registry) Clients() []string {
 	var ids []string
-	r.each(func(c *client) { ids = append(ids, c.id) })
+	r.eachClient(func(c *client) { ids = append(ids, c.id) })
 	return ids
 }
 

@@ -13,9 +13,9 @@ func (s *Service) Reload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.forgetInstances(&rows)
-	s.forgetRecords(&rows)
-	s.forgetOverlays(&rows)
+	s.pruneInstances(&rows)
+	s.pruneRecords(&rows)
+	s.pruneOverlays(&rows)
 	s.switchMu.Lock()
 	s.setSwitches(defaultSwitches())
 	s.switchMu.Unlock()
@@ -24,20 +24,20 @@ func (s *Service) Reload(ctx context.Context) error {
 }
 
 // pruneInstances removes the persistent instances that have no row.
-func (s *Service) forgetInstances(rows *persistence.Naming) {
+func (s *Service) pruneInstances(rows *persistence.Naming) {
 	kept := make(map[persistence.RemoveInstance]bool, len(rows.Instances))
 	for i := range rows.Instances {
 		in := &rows.Instances[i]
 		kept[persistence.RemoveInstance{ServiceKey: in.ServiceKey, IP: in.IP, Port: in.Port}] = true
 	}
-	s.each(func(c *client) {
+	s.eachClient(func(c *client) {
 		if c.ephemeral {
 			return
 		}
 		var gone []persistence.RemoveInstance
 		c.mu.Lock()
 		for _, g := range c.regs {
-			if op := (persistence.RemoveInstance{ServiceKey: rowKey(g.entry.key), IP: g.sent.IP, Port: g.sent.Port}); !kept[op] {
+			if op := (persistence.RemoveInstance{ServiceKey: rowKey(g.entry.key), IP: g.reported.IP, Port: g.reported.Port}); !kept[op] {
 				gone = append(gone, op)
 			}
 		}
@@ -49,7 +49,7 @@ func (s *Service) forgetInstances(rows *persistence.Naming) {
 }
 
 // pruneRecords removes the service and cluster settings that have no row.
-func (s *Service) forgetRecords(rows *persistence.Naming) {
+func (s *Service) pruneRecords(rows *persistence.Naming) {
 	clusters := make(map[Key]map[string]Cluster, len(rows.Services))
 	for i := range rows.Services {
 		clusters[keyOf(rows.Services[i].ServiceKey)] = map[string]Cluster{}
@@ -85,7 +85,7 @@ func (s *Service) forgetRecords(rows *persistence.Naming) {
 }
 
 // pruneOverlays removes the overlays that have no row.
-func (s *Service) forgetOverlays(rows *persistence.Naming) {
+func (s *Service) pruneOverlays(rows *persistence.Naming) {
 	kept := make(map[Key]map[overlayKey]bool, len(rows.Overlays))
 	for i := range rows.Overlays {
 		o := &rows.Overlays[i]

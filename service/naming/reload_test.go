@@ -67,19 +67,19 @@ func TestReloadAfterASnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	same(t, ips(hosts(t, s, "both")), []string{"10.0.0.1"})
-	same(t, hosts(t, s, "both")[0].Weight, 3.0)
-	same(t, ips(hosts(t, s, "new")), []string{"10.0.0.2"})
-	same(t, ips(hosts(t, s, "old")), []string{})
-	same(t, ips(hosts(t, s, "eph")), []string{"10.0.0.4"})
-	same(t, hosts(t, s, "eph")[0].Weight, 1.0)
+	assertEqual(t, ips(hosts(t, s, "both")), []string{"10.0.0.1"})
+	assertEqual(t, hosts(t, s, "both")[0].Weight, 3.0)
+	assertEqual(t, ips(hosts(t, s, "new")), []string{"10.0.0.2"})
+	assertEqual(t, ips(hosts(t, s, "old")), []string{})
+	assertEqual(t, ips(hosts(t, s, "eph")), []string{"10.0.0.4"})
+	assertEqual(t, hosts(t, s, "eph")[0].Weight, 1.0)
 	c, _ := s.View(keyOf("new")).Meta.Cluster("c1")
-	same(t, c.CheckPort, 81)
+	assertEqual(t, c.CheckPort, 81)
 	if s.View(keyOf("gone")).Meta != nil {
 		t.Error("the record of a service without a row is there")
 	}
 	if sw := s.Switches(); sw.LightBeat || !sw.Push {
 		t.Errorf("light beats %v, pushes %v, want what the rows say", sw.LightBeat, sw.Push)
 	}
-	same(t, changed, map[string]bool{"both": true, "new": true, "old": true, "eph": true})
+	assertEqual(t, changed, map[string]bool{"both": true, "new": true, "old": true, "eph": true})
 }

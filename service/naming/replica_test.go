@@ -9,30 +9,30 @@ import (
 )
 
 // A replica does not expire while its owner keeps confirming it.
-func TestCopiesAreNotJudged(t *testing.T) {
+func TestReplicasDoNotExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(0)
-		l.at(0, "put", "x", ip)
-		stop := l.beating(node0, "x", ip)
+		l.send(0, "put", "x", ip)
+		stop := l.startHeartbeats(node0, "x", ip)
 		defer stop()
-		l.all("x", ip, time.Second)
+		l.waitForList("x", ip, time.Second)
 		for range 60 {
 			faketime.Pass(10 * time.Second)
-			l.all("x", ip, 0)
+			l.waitForList("x", ip, 0)
 		}
 	})
 }
 
 // Heartbeats that a replica handles keep the instance alive on its owner, even when ownership
 // changes.
-func TestBeatsAtACopy(t *testing.T) {
+func TestHeartbeatsAtReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 3)
+		l := newTestCluster(t, 3)
 		ip := l.ownedBy(1)
-		l.at(0, "put", "x", ip)
-		l.all("x", ip, time.Second)
-		stop := l.beating(node0, "x", ip)
+		l.send(0, "put", "x", ip)
+		l.waitForList("x", ip, time.Second)
+		stop := l.startHeartbeats(node0, "x", ip)
 		defer stop()
 		steady := func(d time.Duration) {
 			t.Helper()
@@ -48,23 +48,23 @@ func TestBeatsAtACopy(t *testing.T) {
 		steady(5 * time.Minute)
 		l.nodes[1].stop()
 		steady(2 * time.Minute)
-		l.again(1)
+		l.startAgain(1)
 		steady(5 * time.Minute)
 		stop()
-		l.all("x", "", 40*time.Second)
+		l.waitForList("x", "", 40*time.Second)
 	})
 }
 
 // Heartbeats of an instance with a short timeout must go directly to the owner.
-func TestShortLimitsAreNotAnsweredByCopies(t *testing.T) {
+func TestShortTimeoutsBypassReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLab(t, 2)
+		l := newTestCluster(t, 2)
 		ip := l.ownedBy(1)
 		r := request{Op: "put", Service: "x", IP: ip, Port: 80, Metadata: `{"preserved.heart.beat.interval":"500","preserved.heart.beat.timeout":"1500"}`}
-		if _, err := l.nodes[0].do(t.Context(), r); err != nil {
+		if _, err := l.nodes[0].route(t.Context(), r); err != nil {
 			t.Fatal(err)
 		}
-		l.all("x", ip, time.Second)
+		l.waitForList("x", ip, time.Second)
 		if l.nodes[0].s.Answers(keyOf("x"), ip, 80) {
 			t.Error("a copy answers")
 		}

@@ -48,7 +48,7 @@ type replication struct {
 // registration.
 func (s *Service) Replicate(o Spread) {
 	s.replicas = &replication{Spread: o, self: o.Members.Self(), paused: s.o.Paused, log: s.o.Log, beats: newWorkQueue[*registration]()}
-	s.replicas.index = distro.NewIndex(o.Syncer, s.entryOf)
+	s.replicas.index = distro.NewIndex(o.Syncer, s.lookupDistroEntry)
 	if o.Ready == nil {
 		s.replicas.Ready = o.Syncer.Ready
 	}
@@ -58,79 +58,79 @@ func (s *Service) Replicate(o Spread) {
 }
 
 // ownerTag returns the ip:port or connection ID that determines the owner of c's records.
-func (c *client) tag() string {
+func (c *client) ownerTag() string {
 	addr, _, _ := strings.Cut(c.id, "#")
 	return addr
 }
 
 // ownsClient reports whether this node owns c. c.mu must not be held.
-func (r *Registry) answersFor(c *client) bool {
+func (r *Registry) ownsClient(c *client) bool {
 	switch {
 	case r.replicas == nil:
 		return true
 	case c.connected:
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return c.home == "" || c.home == r.replicas.self
+		return c.homeNode == "" || c.homeNode == r.replicas.self
 	default:
-		return distro.Responsible(r.replicas.Members.View(), c.tag())
+		return distro.Responsible(r.replicas.Members.View(), c.ownerTag())
 	}
 }
 
 // ownedSince reports whether this node is responsible for expiring c, and since when without
 // interruption, in Unix ms. In standalone mode, that is the time when it began serving.
-func (r *Registry) owned(c *client) (since int64, mine bool) {
+func (r *Registry) ownedSince(c *client) (since int64, owned bool) {
 	if r.replicas == nil {
-		return r.served, true
+		return r.servingSince, true
 	}
-	at, mine := r.replicas.Ring.Since(c.tag())
-	return max(at.UnixMilli(), r.replicas.partitioned.Load()), mine
+	at, owned := r.replicas.Ring.Since(c.ownerTag())
+	return max(at.UnixMilli(), r.replicas.partitioned.Load()), owned
 }
 
 // replicateChange replicates a change that g's client made. This and the other replicate methods
 // require client.mu, which keeps changes in order.
-func (r *Registry) acted(g *registration) {
+func (r *Registry) replicateChange(g *registration) {
 	if r.replicas == nil || !g.client.ephemeral {
 		return
 	}
 	g.rev = r.replicas.Syncer.Clock().Next(g.rev)
-	r.replicas.Syncer.Changed(r.list(g))
+	r.replicas.Syncer.Changed(r.indexRecord(g))
 }
 
 // replicateChangeAt is like replicateChange for a change that happened at an earlier time, in Unix
 // ms.
-func (r *Registry) actedAt(g *registration, ms int64) {
+func (r *Registry) replicateChangeAt(g *registration, ms int64) {
 	g.rev = r.replicas.Syncer.Clock().At(g.rev, time.UnixMilli(ms))
-	r.replicas.Syncer.Changed(r.list(g))
+	r.replicas.Syncer.Changed(r.indexRecord(g))
 }
 
 // stallTimeout is the duration after which a registration counts as stalled. It is shorter than any
 // client's request timeout.
-const stall = 500 * time.Millisecond
+const stallTimeout = 500 * time.Millisecond
 
 // backdate gives a stalled registration the revision of its start time, in Unix ms. The client may
 // have given up and deregistered on another node meanwhile, and that removal must win. rev is the
 // revision before the registration.
 func (r *Registry) backdate(c *client, k Key, rev uint64, began int64) {
-	if r.replicas != nil && time.Now().UnixMilli()-began > stall.Milliseconds() {
+	if r.replicas != nil && time.Now().UnixMilli()-began > stallTimeout.Milliseconds() {
 		g := c.registration(k)
 		g.rev = rev
-		r.actedAt(g, began)
-		r.rerank(g)
+		r.replicateChangeAt(g, began)
+		r.updateRank(g)
 	}
 }
 
 // replicateUnhealthy replicates that this node marked g unhealthy after missed heartbeats.
-func (r *Registry) quieted(g *registration) {
+func (r *Registry) replicateUnhealthy(g *registration) {
 	if r.replicas == nil {
 		return
 	}
 	g.rev = r.replicas.Syncer.Clock().Quiet(g.rev)
-	r.replicas.Syncer.Changed(r.list(g))
+	r.replicas.Syncer.Changed(r.indexRecord(g))
 }
 
 // replicateExpiry replicates the removal of g after missed heartbeats.
-func (r *Registry) expired(g *registration) {
+func (r *Registry) replicateExpiry(g *registration) {
 	if r.replicas != nil && g.client.ephemeral {
 		r.replicas.Syncer.Removed(g.recordID(), g.version())
 	}
@@ -138,11 +138,11 @@ func (r *Registry) expired(g *registration) {
 
 // replicateDeregistration replicates that c has deregistered from k. g is nil if this node did not
 // have the instance.
-func (r *Registry) deregistered(c *client, k Key, g *registration) {
+func (r *Registry) replicateDeregistration(c *client, k Key, g *registration) {
 	if r.replicas == nil {
 		return
 	}
-	id, rev := recordID(c.id, place{k, 0}), uint64(0)
+	id, rev := recordID(c.id, slotKey{k, 0}), uint64(0)
 	if g != nil {
 		rev = g.rev
 	}
@@ -150,7 +150,7 @@ func (r *Registry) deregistered(c *client, k Key, g *registration) {
 }
 
 // replicateWithdrawal replicates the removal of g because its connection deregistered it or closed.
-func (r *Registry) withdrawn(g *registration) {
+func (r *Registry) replicateWithdrawal(g *registration) {
 	if r.replicas != nil && g.client.ephemeral {
 		r.replicas.Syncer.Removed(g.recordID(), distro.Version{Rev: r.replicas.Syncer.Clock().Next(g.rev), Heard: time.Now()})
 	}
@@ -158,50 +158,50 @@ func (r *Registry) withdrawn(g *registration) {
 
 // version returns the Distro version of g's record. client.mu must be held.
 func (g *registration) version() distro.Version {
-	return distro.Version{Rev: g.rev, Heard: moment(g.beat.Load()), Seen: moment(g.confirmed())}
+	return distro.Version{Rev: g.rev, Heard: timeFromMillis(g.lastBeat.Load()), Seen: timeFromMillis(g.confirmedAt())}
 }
 
 // confirmedAt returns when a peer last sent or confirmed g, in Unix ms, or 0 if no peer has.
-func (g *registration) confirmed() int64 { return max(g.seen.Load(), g.listed.Seen()) }
+func (g *registration) confirmedAt() int64 { return max(g.lastConfirmed.Load(), g.listing.Seen()) }
 
 // recordID builds the ID of g's record. Not storing it saves 70 bytes per instance.
-func (g *registration) recordID() string { return recordID(g.client.id, g.place()) }
+func (g *registration) recordID() string { return recordID(g.client.id, g.slotKey()) }
 
 // indexRecord adds or updates g in the Distro index and returns its record ID. client.mu must be
 // held.
-func (r *Registry) list(g *registration) string {
-	e := r.recordOf(g)
-	r.replicas.index.Put(&g.listed, g, e)
+func (r *Registry) indexRecord(g *registration) string {
+	e := r.distroEntry(g)
+	r.replicas.index.Put(&g.listing, g, e)
 	return e.ID
 }
 
 // unindexRecord removes g from the Distro index. client.mu must be held.
-func (r *Registry) unlist(g *registration) {
+func (r *Registry) unindexRecord(g *registration) {
 	if r.replicas != nil {
-		r.replicas.index.Drop(&g.listed, g.recordID())
+		r.replicas.index.Drop(&g.listing, g.recordID())
 	}
 }
 
 // setHomeNode assigns a connection's records to a node; "" means this node. c.mu must be held.
-func (r *Registry) rehome(c *client, home string) {
-	if c.home == home {
+func (r *Registry) setHomeNode(c *client, home string) {
+	if c.homeNode == home {
 		return
 	}
-	c.home = home
+	c.homeNode = home
 	for _, g := range c.regs {
-		r.list(g)
+		r.indexRecord(g)
 	}
 }
 
 // timeFromMillis converts Unix ms to a Time, and 0 to the zero Time.
-func moment(ms int64) time.Time {
+func timeFromMillis(ms int64) time.Time {
 	if ms == 0 {
 		return time.Time{}
 	}
 	return time.UnixMilli(ms)
 }
 
-func millis(t time.Time) int64 {
+func millisFromTime(t time.Time) int64 {
 	if t.IsZero() {
 		return 0
 	}

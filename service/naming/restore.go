@@ -13,34 +13,34 @@ import (
 
 // maxRestorers limits the goroutines that restore a checkpoint. Each reads the whole file and
 // restores a share of the services.
-const maxRecallers = 4
+const maxRestorers = 4
 
 // Recall restores the instances from the checkpoint on a standalone server. Call it before serving
 // clients.
 func (m *Memory) Recall() {
 	began := time.Now()
-	was, ok := m.read()
-	m.s.former.unknown.Store(!ok)
-	if was == nil {
+	file, ok := m.openPrevious()
+	m.s.orphans.unknown.Store(!ok)
+	if file == nil {
 		return
 	}
-	all := make([]*recaller, min(runtime.GOMAXPROCS(0), maxRecallers))
+	all := make([]*restorer, min(runtime.GOMAXPROCS(0), maxRestorers))
 	var wg sync.WaitGroup
 	for i := range all {
-		r := &recaller{s: m.s, now: time.Now().UnixMilli(), parser: recordParser{interner: m.s.interner}}
+		r := &restorer{s: m.s, now: time.Now().UnixMilli(), parser: recordParser{interner: m.s.interner}}
 		all[i] = r
-		wg.Go(func() { r.run(was, uint64(i), uint64(len(all))) }) //nolint:gosec // an index is never negative
+		wg.Go(func() { r.run(file, uint64(i), uint64(len(all))) }) //nolint:gosec // an index is never negative
 	}
 	wg.Wait()
 	count, bad, shared := 0, 0, false
 	for _, r := range all {
-		count, bad, shared = count+r.count, bad+r.bad, shared || r.shared
+		count, bad, shared = count+r.count, bad+r.bad, shared || r.fromCluster
 	}
 	if bad > 0 {
 		m.s.o.Log.Warn("failed to restore some saved ephemeral instances", "file", m.path, "count", bad)
 	} else if !shared {
-		m.recalled = was
-		m.follows.Store(true)
+		m.restored = file
+		m.tracking.Store(true)
 	}
 	if count > 0 {
 		m.s.o.Log.Info("restored saved ephemeral instances; serving them while their clients reconnect", "count", count, "took", time.Since(began))
@@ -49,7 +49,7 @@ func (m *Memory) Recall() {
 
 // restorer restores a share of the services in a checkpoint. It reuses its buffers between notes to
 // minimize garbage at startup.
-type recaller struct {
+type restorer struct {
 	s      *Service
 	now    int64 // Unix ms
 	parser recordParser
@@ -57,18 +57,18 @@ type recaller struct {
 	names  string // the current service, as encoded in a note's key
 	key    Key    // the current service, decoded
 
-	count, bad int
-	shared     bool // the file was written in cluster mode
+	count, bad  int
+	fromCluster bool // the file was written in cluster mode
 }
 
 // run restores the services whose hash modulo parts equals part.
-func (r *recaller) run(was *notes.Reader, part, parts uint64) {
-	err := was.Each(func(id, b []byte) {
+func (r *restorer) run(file *notes.Reader, part, parts uint64) {
+	err := file.Each(func(id, b []byte) {
 		client, names, _ := bytes.Cut(id, []byte(recordSeparator))
 		if maphash.Bytes(r.s.seed, names)%parts != part {
 			return
 		}
-		if !r.turnTo(names) || r.note.read(b) != nil || r.show(client) != nil {
+		if !r.selectService(names) || r.note.read(b) != nil || r.restoreNote(client) != nil {
 			r.bad++
 		}
 	})
@@ -79,7 +79,7 @@ func (r *recaller) run(was *notes.Reader, part, parts uint64) {
 
 // selectService sets the current service from its encoded names. It returns false if they are
 // malformed.
-func (r *recaller) turnTo(names []byte) bool {
+func (r *restorer) selectService(names []byte) bool {
 	if len(names) > 0 && string(names) == r.names {
 		return true
 	}
@@ -92,59 +92,59 @@ func (r *recaller) turnTo(names []byte) bool {
 }
 
 // restoreNote registers the instances in r.note for the given client and the current service.
-func (r *recaller) show(client []byte) error {
-	if r.note.gone {
-		r.shared = true
+func (r *restorer) restoreNote(client []byte) error {
+	if r.note.tombstone {
+		r.fromCluster = true
 		return nil
 	}
 	s := r.s
 	c := s.lockClient(client)
-	defer s.releaseFormer(c)
+	defer s.releaseOrphan(c)
 	if c.connected {
-		s.recognize(c)
+		s.markOrphaned(c)
 	}
 	for i, x := range r.note.recs {
 		in, err := r.parser.parse(x.data)
 		if err != nil {
 			return err
 		}
-		if _, err := s.publishAt(c, place{r.key, i}, &in, r.now, true); err != nil {
+		if _, err := s.publishAt(c, slotKey{r.key, i}, &in, r.now, true); err != nil {
 			return err
 		}
-		r.count, r.shared = r.count+1, r.shared || x.rev != 0
+		r.count, r.fromCluster = r.count+1, r.fromCluster || x.rev != 0
 	}
-	c.used.Store(r.now)
-	s.wheel.scheduleClient(c, r.now+idleClient.Milliseconds())
+	c.lastActive.Store(r.now)
+	s.wheel.scheduleClient(c, r.now+idleClientTimeout.Milliseconds())
 	return nil
 }
 
 // warmPeerWindow is the uptime after which a node knows all instances, because each has sent a
 // heartbeat by then.
-const settled = DefaultDelete * time.Millisecond
+const warmPeerWindow = DefaultDelete * time.Millisecond
 
 // maxRestoreBatch limits the number of records passed to Distro in one call.
-const takeBack = 1000
+const maxRestoreBatch = 1000
 
 // Rejoin restores the checkpoint on a cluster node; it implements distro's Options.Recall.
 // completeFor is how long the source of the initial load has had all records. If that exceeds this
 // node's downtime or warmPeerWindow, the source is trusted and the checkpoint's instances are
 // ignored. If all nodes were down, each contributes its checkpoint.
-func (m *Memory) Rejoin(known time.Duration) (complete bool) {
-	if known >= settled {
+func (m *Memory) Rejoin(completeFor time.Duration) (complete bool) {
+	if completeFor >= warmPeerWindow {
 		return true
 	}
-	was, ok := m.read()
-	if was != nil && known > time.Since(was.At) {
+	file, ok := m.openPrevious()
+	if file != nil && completeFor > time.Since(file.At) {
 		// The source node started recently and received no changes until its peers noticed. In a
 		// rolling restart, removals from that period may exist only in their checkpoints.
-		m.takeBack(was, true)
+		m.restoreRecords(file, true)
 		return true
 	}
-	m.s.former.unknown.Store(!ok)
-	if was == nil {
+	m.s.orphans.unknown.Store(!ok)
+	if file == nil {
 		return false
 	}
-	if count := m.takeBack(was, false); count > 0 {
+	if count := m.restoreRecords(file, false); count > 0 {
 		m.s.o.Log.Info("restored saved ephemeral instances; serving them while their clients reconnect", "count", count)
 	}
 	return false
@@ -152,18 +152,18 @@ func (m *Memory) Rejoin(known time.Duration) (complete bool) {
 
 // restoreRecords passes the checkpoint's records, or only its tombstones, to Distro and returns
 // their number.
-func (m *Memory) takeBack(was *notes.Reader, removalsOnly bool) (count int) {
+func (m *Memory) restoreRecords(file *notes.Reader, removalsOnly bool) (count int) {
 	replicas := m.s.replicas
-	recs := make([]distro.Record, 0, takeBack)
-	err := was.Each(func(id, b []byte) {
-		if removalsOnly && !bytes.HasPrefix(b, []byte{noteGone}) {
+	recs := make([]distro.Record, 0, maxRestoreBatch)
+	err := file.Each(func(id, b []byte) {
+		if removalsOnly && !bytes.HasPrefix(b, []byte{noteTombstone}) {
 			return
 		}
-		for _, r := range recordsOf(string(id), bytes.Clone(b), replicas.self) {
+		for _, r := range recordsFromNote(string(id), bytes.Clone(b), replicas.self) {
 			if removalsOnly {
 				r.Heard = time.Time{} // so that a local expiry cannot remove an instance that peers have heard from
 			}
-			if count, recs = count+1, append(recs, r); len(recs) == takeBack {
+			if count, recs = count+1, append(recs, r); len(recs) == maxRestoreBatch {
 				replicas.Syncer.Take(recs)
 				recs = recs[:0]
 			}

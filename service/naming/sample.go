@@ -8,16 +8,16 @@ import "slices"
 func (r *Registry) EachSubscription(fn func(to *Key, own []*Key, ip, app string)) {
 	var own []*Key
 	var subs []*subscription
-	for _, c := range itemsOf(&r.index, r.index.talking) {
+	for _, c := range snapshotSet(&r.index, r.index.interactive) {
 		c.mu.Lock()
 		own, subs = own[:0], append(subs[:0], c.subs...)
-		for i := 0; len(subs) > 0 && i < len(c.regs) && len(own) <= maxOwn; i++ {
+		for i := 0; len(subs) > 0 && i < len(c.regs) && len(own) <= maxOwnServices; i++ {
 			if k := &c.regs[i].entry.key; !slices.Contains(own, k) {
 				own = append(own, k)
 			}
 		}
 		c.mu.Unlock()
-		if len(own) > maxOwn {
+		if len(own) > maxOwnServices {
 			own = own[:0]
 		}
 		for i, b := range subs {
@@ -36,7 +36,7 @@ func (r *Registry) EachAddress(fn func(ip string, k *Key)) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		for _, g := range e.regs {
-			fn(g.sent.IP, &e.key)
+			fn(g.reported.IP, &e.key)
 		}
 	})
 }
@@ -52,7 +52,7 @@ func (r *Registry) EachSubscriber(k Key, fn func(s Subscriber, own []Key)) {
 	clients, all := make([]*client, len(e.subs)), make([]Subscriber, len(e.subs))
 	for i, b := range e.subs {
 		clients[i], all[i] = b.client, b.subscriber()
-		all[i].By = b.by.Value()
+		all[i].By = b.caller.Value()
 	}
 	e.mu.Unlock()
 	for i, c := range clients {
@@ -66,7 +66,7 @@ func (c *client) ownServices() (own []Key) {
 	defer c.mu.Unlock()
 	for _, g := range c.regs {
 		if !slices.Contains(own, g.entry.key) {
-			if own = append(own, g.entry.key); len(own) > maxOwn {
+			if own = append(own, g.entry.key); len(own) > maxOwnServices {
 				return nil
 			}
 		}

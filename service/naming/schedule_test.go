@@ -45,7 +45,7 @@ func (c *client) request(ctx context.Context, op string) (answer string, done bo
 			continue
 		}
 		rctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-		answer, err := n.do(rctx, request{Op: op, Service: c.service, IP: c.ip, Port: 80, Metadata: fmt.Sprintf(`{"life":"%d"}`, c.life)})
+		answer, err := n.route(rctx, request{Op: op, Service: c.service, IP: c.ip, Port: 80, Metadata: fmt.Sprintf(`{"life":"%d"}`, c.life)})
 		cancel()
 		if err == nil {
 			return answer, true
@@ -112,7 +112,7 @@ func (c *client) run(ctx context.Context) {
 
 func runSchedule(t *testing.T, seed uint64) {
 	t.Helper()
-	l := newLab(t, 3)
+	l := newTestCluster(t, 3)
 	r := rand.New(rand.NewPCG(seed, 0))
 	nodes := func(i int) *node {
 		if n := l.node(i); n.up.Load() {
@@ -157,7 +157,7 @@ func runSchedule(t *testing.T, seed uint64) {
 			}
 			l.nodes[a].stop()
 			time.Sleep(time.Duration(r.IntN(20)) * time.Second)
-			l.again(a)
+			l.startAgain(a)
 		}
 		time.Sleep(time.Duration(r.IntN(40)) * time.Second)
 	}
@@ -179,7 +179,7 @@ func runSchedule(t *testing.T, seed uint64) {
 		}
 	}
 	for name, ips := range want {
-		l.all(name, sorted(ips), time.Second)
+		l.waitForList(name, sorted(ips), time.Second)
 		for _, n := range l.nodes {
 			if got, want := n.s.Digest(keyOf(name)), l.nodes[0].s.Digest(keyOf(name)); got != want {
 				t.Errorf("node %d shows something else of %s than node 0", n.i, name)

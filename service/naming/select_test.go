@@ -34,7 +34,7 @@ func TestSelection(t *testing.T) {
 			if a.Protected {
 				t.Errorf("%q: protected without a record", tt.clusters)
 			}
-			same(t, ips(a.Hosts), tt.want)
+			assertEqual(t, ips(a.Hosts), tt.want)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func TestLabelSelector(t *testing.T) {
 		{"zone", "10.1.0.9", all}, // a blank label
 		{"zone", "", all},
 	} {
-		same(t, ips(list(t, s, naming.List{Key: keyOf(tt.name), Consumer: tt.consumer}).Hosts), tt.want)
+		assertEqual(t, ips(list(t, s, naming.List{Key: keyOf(tt.name), Consumer: tt.consumer}).Hosts), tt.want)
 	}
 }
 
@@ -145,7 +145,7 @@ func TestParseSelector(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", tt.raw, err)
 		}
-		same(t, sel.Names, tt.names)
+		assertEqual(t, sel.Names, tt.names)
 	}
 	const unreadable = "Selector parses failed: parse expression failed!"
 	for raw, want := range map[string]string{
@@ -188,7 +188,7 @@ func TestParseChecker(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		same(t, string(text), want)
+		assertEqual(t, string(text), want)
 	}
 }
 
@@ -222,7 +222,7 @@ func TestParseMetadata(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", raw, err)
 		}
-		same(t, m.Map(), want)
+		assertEqual(t, m.Map(), want)
 	}
 	for _, raw := range []string{"a", "a=", "a=b=c", "a=b,,c=d", ",a=b", "=", "null", "[]", `{"a":{}}`, `{"a":[1]}`, `{"a":"b"`, `"x"`} {
 		_, err := naming.ParseMetadata(raw)
@@ -232,5 +232,5 @@ func TestParseMetadata(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	same(t, string(m.AppendJSON(nil)), `{"a":null,"b":"<&>\n"}`)
+	assertEqual(t, string(m.AppendJSON(nil)), `{"a":null,"b":"<&>\n"}`)
 }

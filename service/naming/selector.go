@@ -25,7 +25,7 @@ type Selector struct {
 
 // maxSelectorBytes limits the selector parameter, which is evaluated for every instance of every
 // response.
-const maxSelector = 16 << 10
+const maxSelectorBytes = 16 << 10
 
 // ParseSelector parses a selector parameter, which is JSON that may be URL-encoded a second time.
 // Blank input yields the zero Selector.
@@ -33,8 +33,8 @@ func ParseSelector(raw string) (Selector, error) {
 	switch {
 	case strings.TrimSpace(raw) == "":
 		return Selector{}, nil
-	case len(raw) > maxSelector:
-		return Selector{}, service.Errorf(service.BadSelector, "selector is limited to %d bytes", maxSelector)
+	case len(raw) > maxSelectorBytes:
+		return Selector{}, service.Errorf(service.BadSelector, "selector is limited to %d bytes", maxSelectorBytes)
 	}
 	if s, err := url.QueryUnescape(raw); err == nil {
 		raw = s
@@ -87,23 +87,23 @@ func parseExpression(expr string) ([]string, bool) {
 }
 
 // dependsOnConsumer reports whether the selection can differ between consumers.
-func (s Selector) byConsumer() bool { return s.Label && len(s.Names) > 0 }
+func (s Selector) dependsOnConsumer() bool { return s.Label && len(s.Names) > 0 }
 
 // filter returns the indexes in picked whose instances match the consumer's labels. It returns all
 // of picked if no instance matches or there is no label source.
 func (s Selector) filter(all []*Instance, picked []int, consumer string, labels Labels) []int {
-	if !s.byConsumer() || labels == nil {
+	if !s.dependsOnConsumer() || labels == nil {
 		return picked
 	}
-	mine := labels(consumer)
+	consumerLabels := labels(consumer)
 	var kept []int
 	for _, i := range picked {
-		theirs := labels(all[i].IP)
-		if theirs == nil {
+		providerLabels := labels(all[i].IP)
+		if providerLabels == nil {
 			continue
 		}
 		equal := !slices.ContainsFunc(s.Names, func(n string) bool {
-			return strings.TrimSpace(mine[n]) == "" || mine[n] != theirs[n]
+			return strings.TrimSpace(consumerLabels[n]) == "" || consumerLabels[n] != providerLabels[n]
 		})
 		if equal {
 			kept = append(kept, i)

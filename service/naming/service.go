@@ -53,16 +53,16 @@ type Service struct {
 	*Registry
 	o Options
 
-	switches    atomic.Pointer[Switches]
-	switchMu    sync.Mutex                    // serializes updates of switches
-	subscribers []func(Subscriber)            // called for each new subscription
-	allowed     func(user string, k Key) bool // see AuthorizeSubscribers; may be nil
-	monitored   func(Key) bool                // see AllowDeleteIf; may be nil
-	tombs       tombs
-	beats       atomic.Pointer[beatReplies]
-	locks       [shards]sync.Mutex // see stripedLock
-	ids         snowflakes
-	chores      *workQueue[Key] // services whose overlays or settings may have expired
+	switches       atomic.Pointer[Switches]
+	switchMu       sync.Mutex                    // serializes updates of switches
+	subscribeHooks []func(Subscriber)            // called for each new subscription
+	allowed        func(user string, k Key) bool // see AuthorizeSubscribers; may be nil
+	monitored      func(Key) bool                // see AllowDeleteIf; may be nil
+	tombstones     tombstoneSet
+	beats          atomic.Pointer[beatReplies]
+	locks          [numShards]sync.Mutex // see stripedLock
+	ids            snowflakeGenerator
+	cleanupQueue   *workQueue[Key] // services whose overlays or settings may have expired
 }
 
 // New creates a Service and loads the durable data from the database. Run starts its background
@@ -96,7 +96,7 @@ func New(o Options) (*Service, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	s := &Service{Registry: newRegistry(), o: o, chores: newWorkQueue[Key]()}
+	s := &Service{Registry: newRegistry(), o: o, cleanupQueue: newWorkQueue[Key]()}
 	s.cleanMetaAfter = o.CleanMetaAfter.Milliseconds()
 	s.ids.worker = int64(o.Worker & MaxWorker)
 	s.setSwitches(defaultSwitches())
@@ -133,7 +133,7 @@ type Registration struct {
 }
 
 // buildInstance validates r and converts it to an Instance.
-func (s *Service) instance(r *Registration) (Instance, error) {
+func (s *Service) buildInstance(r *Registration) (Instance, error) {
 	in := Instance{
 		IP: r.IP, Port: r.Port, Cluster: r.Cluster, Weight: r.Weight,
 		Healthy: r.Healthy, Enabled: r.Enabled, Ephemeral: r.Ephemeral,
@@ -148,9 +148,9 @@ func (s *Service) instance(r *Registration) (Instance, error) {
 	switch {
 	case r.ID != "":
 		id := strings.Clone(r.ID)
-		in.kind, in.id = idSnowflake, &id
+		in.idKind, in.id = idSnowflake, &id
 	case r.ShowID:
-		if err := in.identify(r.Key, &s.ids); err != nil {
+		if err := in.assignID(r.Key, &s.ids); err != nil {
 			return in, err
 		}
 	}
@@ -159,13 +159,13 @@ func (s *Service) instance(r *Registration) (Instance, error) {
 			return in, err
 		}
 	}
-	return in, in.check()
+	return in, in.validate()
 }
 
 // Register adds or replaces an instance. An ephemeral instance lasts until its heartbeats stop; a
 // persistent instance lasts until it is deregistered.
 func (s *Service) Register(ctx context.Context, r *Registration) error {
-	in, err := s.instance(r)
+	in, err := s.buildInstance(r)
 	if err != nil {
 		return err
 	}
@@ -184,11 +184,11 @@ func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, by 
 		}
 	}
 	c := s.lockClient(appendClientID(buf[:0], in.IP, in.Port, true))
-	c.used.Store(now)
+	c.lastActive.Store(now)
 	var old *Instance
 	var rev uint64
 	if g := c.registration(k); g != nil {
-		old, rev = g.sent, g.rev
+		old, rev = g.reported, g.rev
 	}
 	if old != nil && isMirror(in) && old.Healthy && !isMirror(old) {
 		s.releaseClient(c)
@@ -196,12 +196,12 @@ func (s *Service) publishEphemeral(ctx context.Context, k Key, in *Instance, by 
 	}
 	changed, err := s.publish(c, k, in, now, false)
 	if g := c.registration(k); changed && g != nil {
-		s.published(g.entry.key, old, g.sent, by)
+		s.recordPublish(g.entry.key, old, g.reported, by)
 	}
 	if err == nil {
 		s.backdate(c, k, rev, now)
-		s.tombs.lift(c.id, k)
-		s.wheel.scheduleClient(c, now+max(idleClient, s.o.ClientExpired).Milliseconds())
+		s.tombstones.remove(c.id, k)
+		s.wheel.scheduleClient(c, now+max(idleClientTimeout, s.o.ClientExpired).Milliseconds())
 	}
 	id := c.id
 	s.releaseClient(c)
@@ -221,12 +221,12 @@ type List struct {
 
 // List returns the instances of a service as JSON. An unknown service yields an empty list.
 func (s *Service) List(q List) *Answer {
-	return s.View(q.Key).answer(question{clusters: q.Clusters, healthyOnly: q.HealthyOnly, cache: s.switches.Load().PushCacheMillis}, q.Consumer, s.o.Labels)
+	return s.View(q.Key).response(listQuery{clusters: q.Clusters, healthyOnly: q.HealthyOnly, cacheMillis: s.switches.Load().PushCacheMillis}, q.Consumer, s.o.Labels)
 }
 
 // PushData returns the JSON payload of a UDP push. It is rendered once per change, and callers must
 // not modify it.
 func (s *Service) PushData(k Key, clusters, consumer string) []byte {
-	q := question{clusters: clusters, push: true, cache: s.switches.Load().PushCacheMillis}
-	return s.View(k).answer(q, consumer, s.o.Labels).Body
+	q := listQuery{clusters: clusters, push: true, cacheMillis: s.switches.Load().PushCacheMillis}
+	return s.View(k).response(q, consumer, s.o.Labels).Body
 }

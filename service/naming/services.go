@@ -23,12 +23,12 @@ type Spec struct {
 
 // stripedLock returns the lock that serializes this node's read-modify-write operations on the
 // settings and overlays of k.
-func (s *Service) lockOf(k Key) *sync.Mutex {
-	return &s.locks[maphash.Comparable(s.seed, k)%shards]
+func (s *Service) stripedLock(k Key) *sync.Mutex {
+	return &s.locks[maphash.Comparable(s.seed, k)%numShards]
 }
 
 // serviceRow validates r and converts it to a database row.
-func (s *Service) row(r *Spec) (persistence.Service, error) {
+func (s *Service) serviceRow(r *Spec) (persistence.Service, error) {
 	meta, err := s.interner.parse(r.Metadata)
 	if err != nil {
 		return persistence.Service{}, err
@@ -36,20 +36,20 @@ func (s *Service) row(r *Spec) (persistence.Service, error) {
 	sel, err := ParseSelector(r.Selector)
 	return persistence.Service{
 		ServiceKey: rowKey(r.Key), Ephemeral: r.Ephemeral, Threshold: r.Threshold,
-		Metadata: meta.jsonText(), Selector: sel.stored(),
+		Metadata: meta.jsonText(), Selector: sel.storedJSON(),
 	}, err
 }
 
 // CreateService creates a service without instances.
 func (s *Service) CreateService(ctx context.Context, r *Spec) error {
-	row, err := s.row(r)
+	row, err := s.serviceRow(r)
 	if err != nil {
 		return err
 	}
 	if err := s.o.Current(ctx); err != nil {
 		return err
 	}
-	lock := s.lockOf(r.Key)
+	lock := s.stripedLock(r.Key)
 	lock.Lock()
 	defer lock.Unlock()
 	exists := service.Errorf(service.ServiceExists, "specified service %s already exists!", r.Key.Grouped())
@@ -65,26 +65,26 @@ func (s *Service) CreateService(ctx context.Context, r *Spec) error {
 
 // UpdateService replaces the settings of a service. Its kind and cluster settings are unchanged.
 func (s *Service) UpdateService(ctx context.Context, r *Spec) error {
-	row, err := s.row(r)
+	row, err := s.serviceRow(r)
 	if err != nil {
 		return err
 	}
 	if err := s.o.Current(ctx); err != nil {
 		return err
 	}
-	lock := s.lockOf(r.Key)
+	lock := s.stripedLock(r.Key)
 	lock.Lock()
 	defer lock.Unlock()
 	v := s.View(r.Key)
 	if !v.Exists {
-		return notFound(v)
+		return notFoundError(v)
 	}
 	row.Ephemeral = v.Ephemeral
 	err = s.write(ctx, persistence.PutService{Service: row})
 	return err
 }
 
-func notFound(v *View) error {
+func notFoundError(v *View) error {
 	return service.Errorf(service.ServiceMissing, "service %s not found!", v.Grouped)
 }
 
@@ -99,13 +99,13 @@ func (s *Service) DeleteService(ctx context.Context, k Key) error {
 		return err
 	}
 	monitored := s.monitored != nil && s.monitored(k) // its locks precede the registry's in the lock order
-	lock := s.lockOf(k)
+	lock := s.stripedLock(k)
 	lock.Lock()
 	defer lock.Unlock()
 	v := s.View(k)
 	switch {
 	case !v.Exists && !monitored:
-		return notFound(v)
+		return notFoundError(v)
 	case len(v.Instances) > 0:
 		return service.Errorf(service.ServiceNotEmpty, "Service %s is not empty, can't be delete. Please unregister instance first", v.Grouped)
 	}
@@ -130,8 +130,8 @@ type ClusterSpec struct {
 // UpdateCluster replaces the settings of a cluster of a service. The cluster need not
 // have instances.
 func (s *Service) UpdateCluster(ctx context.Context, r *ClusterSpec) error {
-	if len(r.Checker) > maxChecker {
-		return service.Errorf(service.BadParam, "healthChecker is limited to %d bytes", maxChecker)
+	if len(r.Checker) > maxCheckerBytes {
+		return service.Errorf(service.BadParam, "healthChecker is limited to %d bytes", maxCheckerBytes)
 	}
 	checker, err := ParseChecker(r.Checker)
 	if err != nil {
@@ -144,7 +144,7 @@ func (s *Service) UpdateCluster(ctx context.Context, r *ClusterSpec) error {
 	if err := s.o.Current(ctx); err != nil {
 		return err
 	}
-	lock := s.lockOf(r.Key)
+	lock := s.stripedLock(r.Key)
 	lock.Lock()
 	defer lock.Unlock()
 	v := s.View(r.Key)
@@ -168,7 +168,7 @@ func (s *Service) UpdateCluster(ctx context.Context, r *ClusterSpec) error {
 // cleanRecord deletes the settings of a service that was removed at least CleanMetaAfter ago. Only
 // the leader deletes them; other nodes check again later.
 func (s *Service) cleanRecord(ctx context.Context, k Key, now int64) error {
-	lock := s.lockOf(k)
+	lock := s.stripedLock(k)
 	lock.Lock()
 	defer lock.Unlock()
 	e := s.entry(k)
@@ -176,20 +176,20 @@ func (s *Service) cleanRecord(ctx context.Context, k Key, now int64) error {
 		return nil
 	}
 	e.mu.Lock()
-	gone := !e.exists && e.meta != nil && e.meta.expired != 0
-	left := int64(0)
+	gone := !e.exists && e.meta != nil && e.meta.expiredAt != 0
+	remaining := int64(0)
 	if gone {
-		left = e.meta.expired + s.cleanMetaAfter - now
+		remaining = e.meta.expiredAt + s.cleanMetaAfter - now
 	}
 	e.mu.Unlock()
 	switch {
 	case !gone:
 		return nil
-	case left > 0: // the check came early
-		s.wheel.cleanAt(k, now+left)
+	case remaining > 0: // the check came early
+		s.wheel.scheduleCleanup(k, now+remaining)
 		return nil
 	case !s.o.Leads():
-		s.wheel.cleanAt(k, now+cleanAgain)
+		s.wheel.scheduleCleanup(k, now+cleanupRetryMillis)
 		return nil
 	default:
 		return s.write(ctx, persistence.RemoveService{ServiceKey: rowKey(k)})
@@ -197,22 +197,22 @@ func (s *Service) cleanRecord(ctx context.Context, k Key, now int64) error {
 }
 
 // removeEmptyServices removes the services that have had no instances for CleanEmptyAfter.
-func (s *Service) clean(now time.Time) {
+func (s *Service) removeEmptyServices(now time.Time) {
 	ms := now.UnixMilli()
-	s.eachOf(s.index.idle, func(e *entry) {
+	s.eachEntryIn(s.index.empty, func(e *entry) {
 		e.mu.Lock()
-		if e.exists && len(e.regs) == 0 && ms-e.changed >= s.o.CleanEmptyAfter.Milliseconds() {
+		if e.exists && len(e.regs) == 0 && ms-e.lastChanged >= s.o.CleanEmptyAfter.Milliseconds() {
 			e.exists = false
-			e.outdate()
+			e.markStale()
 			e.view.Store(nil)
 			s.expireOverlays(e, ms)
 			if e.meta != nil {
 				m := *e.meta
-				m.expired = ms
+				m.expiredAt = ms
 				e.meta = &m
-				s.wheel.cleanAt(e.key, ms+s.cleanMetaAfter)
+				s.wheel.scheduleCleanup(e.key, ms+s.cleanMetaAfter)
 			}
 		}
-		s.release(e)
+		s.releaseEntry(e)
 	})
 }

@@ -9,64 +9,64 @@ import (
 // has its own copy. The JSON is therefore cached only for services that are being queried.
 
 // viewEvictionInterval is the minimum time that an unused View and its JSON stay cached.
-const shedEvery = time.Minute
+const viewEvictionInterval = time.Minute
 
 // usageMark tracks whether a cached value was used since the last eviction pass.
-type mark struct {
-	left atomic.Int32 // eviction passes until the value counts as unused
+type usageMark struct {
+	checksLeft atomic.Int32 // eviction passes until the value counts as unused
 }
 
 // markUsed records a use. It writes at most once per eviction pass, to avoid cache line contention
 // between readers.
-func (m *mark) set() {
-	if m.left.Load() != 2 {
-		m.left.Store(2)
+func (m *usageMark) markUsed() {
+	if m.checksLeft.Load() != 2 {
+		m.checksLeft.Store(2)
 	}
 }
 
 // isUnused reports whether the value was never used or an eviction pass found it unused.
-func (m *mark) spent() bool { return m.left.Load() == 0 }
+func (m *usageMark) isUnused() bool { return m.checksLeft.Load() == 0 }
 
 // checkUsed ages the mark by one eviction pass, and reports whether the value was used since the
 // previous pass.
-func (m *mark) take() bool { return !m.spent() && m.left.Add(-1) > 0 }
+func (m *usageMark) checkUsed() bool { return !m.isUnused() && m.checksLeft.Add(-1) > 0 }
 
 // evictViews drops the cached Views and responses that were not used recently.
-func (r *Registry) shed() {
+func (r *Registry) evictViews() {
 	r.eachEntry(func(e *entry) {
-		if !e.used.spent() { // avoid locking entries without a View
-			e.shed()
+		if !e.viewUsage.isUnused() { // avoid locking entries without a View
+			e.evictView()
 		}
 	})
 }
 
 // evictView drops e's View if it was not used since the last call. Otherwise it drops only unused
 // rendered JSON.
-func (e *entry) shed() {
+func (e *entry) evictView() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.last == nil {
+	if e.lastView == nil {
 		return
 	}
-	if !e.used.take() {
-		e.last = nil
+	if !e.viewUsage.checkUsed() {
+		e.lastView = nil
 		e.view.Store(nil)
 		return
 	}
-	e.last.shed()
-	if served := e.last.served; served != nil {
-		served.shed()
+	e.lastView.evictRendered()
+	if served := e.lastView.served; served != nil {
+		served.evictRendered()
 	}
 }
 
 // evictRendered drops v's JSON if no list was requested since the last call. v is not retired, so
 // no other View copies from it.
-func (v *View) shed() {
-	if v.listed.take() {
+func (v *View) evictRendered() {
+	if v.renderUsage.checkUsed() {
 		return
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.base.Store(nil)
-	v.hosts, v.ends, v.prev, v.answers = nil, nil, nil, nil
+	v.defaultResponse.Store(nil)
+	v.hosts, v.hostEnds, v.prev, v.responses = nil, nil, nil, nil
 }

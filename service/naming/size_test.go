@@ -16,7 +16,7 @@ import (
 )
 
 // startRunning returns a service without a database, and runs it until the test ends.
-func running(t *testing.T) *naming.Service {
+func startRunning(t *testing.T) *naming.Service {
 	t.Helper()
 	s, err := naming.New(naming.Options{Expire: true})
 	if err != nil {
@@ -41,7 +41,7 @@ func liveBytes() int {
 	return int(m.HeapAlloc)
 }
 
-func provide(tb testing.TB, s *naming.Service, service int) {
+func publishService(tb testing.TB, s *naming.Service, service int) {
 	tb.Helper()
 	r := reg("s"+strconv.Itoa(service), "10.0.0.1", 80)
 	if err := s.Publish("provider", r.Key, []naming.Registration{*r}); err != nil {
@@ -58,12 +58,12 @@ func TestInstancesAreSmallAndLeaveNothingBehind(t *testing.T) {
 		},
 		"a service each, of one connection": func(t *testing.T, s *naming.Service, i int) {
 			t.Helper()
-			provide(t, s, i)
+			publishService(t, s, i)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := running(t)
+				s := startRunning(t)
 				before := liveBytes()
 				s.Connect("provider", "10.0.0.1")
 				for i := range n {
@@ -83,16 +83,16 @@ func TestInstancesAreSmallAndLeaveNothingBehind(t *testing.T) {
 	}
 }
 
-func TestListsAreKeptOnlyWhileTheyAreAskedFor(t *testing.T) {
+func TestUnusedViewsAreEvicted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := running(t)
+		s := startRunning(t)
 		s.Connect("provider", "10.0.0.1")
 		var views [3]*naming.View
 		var lists [3]*naming.Answer
 		listed := func(i int) *naming.Answer { return s.List(naming.List{Key: keyOf("s" + strconv.Itoa(i))}) }
 		viewed := func(i int) *naming.View { return s.View(keyOf("s" + strconv.Itoa(i))) }
 		for i := range lists {
-			provide(t, s, i)
+			publishService(t, s, i)
 			lists[i], views[i] = listed(i), viewed(i)
 		}
 		for range 18 {
@@ -112,14 +112,14 @@ func TestListsAreKeptOnlyWhileTheyAreAskedFor(t *testing.T) {
 }
 
 func TestAClientWithManyServicesKeepsThemInOrder(t *testing.T) {
-	s, rnd := running(t), rand.New(rand.NewPCG(1, 2))
+	s, rnd := startRunning(t), rand.New(rand.NewPCG(1, 2))
 	s.Connect("provider", "10.0.0.1")
 	var want []naming.Key
 	for step := range 3000 {
 		service, grows := rnd.IntN(40), step/300%2 == 0
 		k := keyOf("s" + strconv.Itoa(service))
 		if grows != (rnd.IntN(40) == 0) {
-			if provide(t, s, service); !slices.Contains(want, k) {
+			if publishService(t, s, service); !slices.Contains(want, k) {
 				want = append(want, k)
 			}
 		} else {

@@ -20,12 +20,12 @@ const (
 const MaxWorker = 1<<workerBits - 1
 
 // snowflakeGenerator generates IDs that are unique among workers with distinct worker IDs.
-type snowflakes struct {
+type snowflakeGenerator struct {
 	worker int64
 	last   atomic.Int64 // time and sequence number of the last ID; strictly increasing
 }
 
-func (s *snowflakes) next() int64 {
+func (s *snowflakeGenerator) next() int64 {
 	for {
 		last := s.last.Load()
 		at := max((time.Now().UnixMilli()-snowflakeEpoch)<<sequenceBits, last+1)
@@ -37,13 +37,13 @@ func (s *snowflakes) next() int64 {
 }
 
 // assignID sets the instance ID using the generator that the instance's metadata names.
-func (i *Instance) identify(k Key, ids *snowflakes) error {
+func (i *Instance) assignID(k Key, ids *snowflakeGenerator) error {
 	g, ok := i.Metadata.Get(metaGenerator)
 	switch {
 	case !ok, g == "simple":
-		i.kind = idSimple
+		i.idKind = idSimple
 	case g == "snowflake":
-		i.kind = idSnowflake
+		i.idKind = idSnowflake
 		id := strconv.FormatInt(ids.next(), 10) + "#" + i.Cluster + "#" + k.Grouped()
 		i.id = &id
 	default:

@@ -21,10 +21,10 @@ func (r *Registry) SetSplit(k Key, split *Split) {
 	e := r.lockEntry(k)
 	e.split = split
 	for _, g := range e.regs {
-		e.show(g)
+		e.refreshInstance(g)
 	}
 	e.view.Store(nil)
-	r.release(e)
+	r.releaseEntry(e)
 	r.notify("", k)
 }
 
@@ -47,42 +47,42 @@ func (r *Registry) ViewWithOverlays(k Key, split *Split, edit func(At, *Overlay)
 		edit(At{IP: key.ip, Port: key.port, Cluster: key.cluster}, &o)
 		return &o
 	}
-	return e.build(split, overlay, func(g *registration) *Instance { return split.apply(g.sent, overlay(g.overlayKey())) })
+	return e.buildView(split, overlay, func(g *registration) *Instance { return split.apply(g.reported, overlay(g.overlayKey())) })
 }
 
 // effectiveInstance returns g's instance with the split and its overlay applied. e.mu must be held.
-func (e *entry) shown(g *registration, split *Split) *Instance {
-	return split.apply(g.sent, e.overlay(g.overlayKey()))
+func (e *entry) effectiveInstance(g *registration, split *Split) *Instance {
+	return split.apply(g.reported, e.overlay(g.overlayKey()))
 }
 
 // apply returns the reported instance with s and o applied. Both may be nil.
-func (s *Split) apply(sent *Instance, o *Overlay) *Instance {
+func (s *Split) apply(reported *Instance, o *Overlay) *Instance {
 	if o == nil {
-		return s.enabled(sent, nil)
+		return s.forceEnable(reported, nil)
 	}
-	return o.shown(s.enabled(sent, o))
+	return o.apply(s.forceEnable(reported, o))
 }
 
 // forceEnable returns the reported instance, enabled if s.Enables selects it. The overlay is
 // applied afterward, so an operator can still disable the instance.
-func (s *Split) enabled(sent *Instance, o *Overlay) *Instance {
-	if s == nil || sent == nil || sent.Enabled || sent.withdrew {
-		return sent
+func (s *Split) forceEnable(reported *Instance, o *Overlay) *Instance {
+	if s == nil || reported == nil || reported.Enabled || reported.selfDisabled {
+		return reported
 	}
-	labelled := sent
+	labelled := reported
 	if o != nil {
-		labelled = o.shown(sent)
+		labelled = o.apply(reported)
 	}
 	if !s.Enables(labelled) {
-		return sent
+		return reported
 	}
-	on := *sent
+	on := *reported
 	on.Enabled = true
 	return &on
 }
 
 // isSwitchedOff reports whether the overlay disables the instance or removes its weight.
-func (o *Overlay) switchedOff() bool {
+func (o *Overlay) isSwitchedOff() bool {
 	return o != nil && (o.Enabled != nil && !*o.Enabled || o.Weight != nil && *o.Weight <= 0)
 }
 
@@ -117,7 +117,7 @@ func (v *View) Effective(at At) *float64 {
 }
 
 // applySplit builds v.served. off[i] is true if an operator has switched off instance i.
-func (v *View) divide(s *Split, off []bool) {
+func (v *View) applySplit(s *Split, off []bool) {
 	v.served = &View{Key: v.Key, Grouped: v.Grouped, Exists: v.Exists, Ephemeral: v.Ephemeral, Meta: v.Meta}
 	for i, w := range s.weights(v.Instances, off) {
 		in := *v.Instances[i]
@@ -134,10 +134,10 @@ func (v *View) divide(s *Split, off []bool) {
 const (
 	tierChosen = iota
 	tierOthers
-	tierSpare     // on neither side
-	tierUnwilling // disabled or given no weight by its client
-	tierOff       // switched off by an operator; never gets traffic
-	tiers
+	tierSpare          // on neither side
+	tierClientDisabled // disabled or given no weight by its client
+	tierOff            // switched off by an operator; never gets traffic
+	numTiers
 )
 
 func (s *Split) tier(in *Instance, off bool) int {
@@ -145,7 +145,7 @@ func (s *Split) tier(in *Instance, off bool) int {
 	case off:
 		return tierOff
 	case !in.Enabled || in.Weight <= 0:
-		return tierUnwilling
+		return tierClientDisabled
 	default:
 		return s.side(in)
 	}
@@ -163,14 +163,14 @@ func (s *Split) side(in *Instance) int {
 }
 
 // shares returns each tier's percentage of the traffic, given each tier's total serving weight.
-func (s *Split) shares(sums [tiers]float64) (shares [tiers]float64) {
+func (s *Split) shares(sums [numTiers]float64) (shares [numTiers]float64) {
 	if sums[tierChosen] > 0 && sums[tierOthers] > 0 {
 		shares[tierChosen], shares[tierOthers] = s.Share, 100-s.Share
 		return shares
 	}
-	order := []int{tierChosen, tierOthers, tierSpare, tierUnwilling}
+	order := []int{tierChosen, tierOthers, tierSpare, tierClientDisabled}
 	if s.Share == 0 { // after a rollback, prefer spare instances to the chosen side
-		order = []int{tierOthers, tierSpare, tierChosen, tierUnwilling}
+		order = []int{tierOthers, tierSpare, tierChosen, tierClientDisabled}
 	}
 	if i := slices.IndexFunc(order, func(t int) bool { return sums[t] > 0 }); i >= 0 {
 		shares[order[i]] = 100
@@ -179,12 +179,12 @@ func (s *Split) shares(sums [tiers]float64) (shares [tiers]float64) {
 }
 
 // unlistedWeight marks an instance that is omitted from lists.
-const unlisted = -1
+const unlistedWeight = -1
 
 // weights returns the effective weight of each instance.
 func (s *Split) weights(all []*Instance, off []bool) []float64 {
 	weights, tier := make([]float64, len(all)), make([]int, len(all))
-	var healthy, present [tiers]float64
+	var healthy, present [numTiers]float64
 	for i, in := range all {
 		tier[i], weights[i] = s.tier(in, off[i]), 1
 		if in.Weight > 0 {
@@ -195,7 +195,7 @@ func (s *Split) weights(all []*Instance, off []bool) []float64 {
 		}
 	}
 	sums, shares := healthy, s.shares(healthy)
-	if shares == [tiers]float64{} { // all are unhealthy, but the protection threshold may list them as healthy
+	if shares == [numTiers]float64{} { // all are unhealthy, but the protection threshold may list them as healthy
 		sums, shares = present, s.shares(present)
 	}
 	both := shares[tierChosen] > 0 && shares[tierOthers] > 0
@@ -214,11 +214,11 @@ func (s *Split) weights(all []*Instance, off []bool) []float64 {
 		case in.Enabled && in.Weight <= 0 && shares[s.side(in)] > 0: // it is being drained
 			weights[i] = 0
 		default:
-			weights[i] = unlisted
+			weights[i] = unlistedWeight
 		}
 	}
 	if both {
-		makeWhole(weights, func(i int) bool { return shares[tier[i]] > 0 })
+		scaleToIntegers(weights, func(i int) bool { return shares[tier[i]] > 0 })
 	}
 	return weights
 }
@@ -250,7 +250,7 @@ func mixedClusters(all []*Instance, tier []int, weights []float64) map[string]si
 // scaleToIntegers scales weights to the smallest integers from 1 to MaxWeight that have the same
 // ratio. The Go SDK, gateways and SRV records drop fractions. Round-robin balancers such as
 // APISIX's serve heavy instances first, so large weights delay the first call to a canary.
-func makeWhole(weights []float64, counts func(i int) bool) {
+func scaleToIntegers(weights []float64, counts func(i int) bool) {
 	var distinct []float64
 	for i, w := range weights {
 		if counts(i) {

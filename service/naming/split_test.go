@@ -57,16 +57,16 @@ func TestSplitKeepsItsShareAndNeverStrandsAService(t *testing.T) {
 			})
 			off = append(off, random.IntN(5) == 0)
 		}
-		v.divide(split, off)
-		if wrong := wrongWithSplit(split, v, off); wrong != "" {
+		v.applySplit(split, off)
+		if wrong := checkSplit(split, v, off); wrong != "" {
 			t.Fatalf("seed %d: %s", seed, wrong)
 		}
 	}
 }
 
-func wrongWithSplit(split *Split, v *View, off []bool) string {
+func checkSplit(split *Split, v *View, off []bool) string {
 	var chosen, all float64
-	var can [tiers]bool
+	var can [numTiers]bool
 	for i, in := range v.Served().Instances {
 		tier := split.tier(v.Instances[i], off[i])
 		switch {
@@ -80,7 +80,7 @@ func wrongWithSplit(split *Split, v *View, off []bool) string {
 		can[tier], all = true, all+in.Weight
 	}
 	switch {
-	case all == 0 && (can[tierChosen] || can[tierOthers] || can[tierSpare] || can[tierUnwilling]):
+	case all == 0 && (can[tierChosen] || can[tierOthers] || can[tierSpare] || can[tierClientDisabled]):
 		return "no instance serves"
 	case can[tierChosen] && can[tierOthers] && math.Abs(100*chosen/all-split.Share) > 0.3:
 		return fmt.Sprint("the share is ", 100*chosen/all, ", not ", split.Share)

@@ -13,13 +13,13 @@ func (s *Service) Steer(ctx context.Context, k Key, at []At, _ string, change fu
 	if err := s.o.Current(ctx); err != nil {
 		return err
 	}
-	lock := s.lockOf(k)
+	lock := s.stripedLock(k)
 	lock.Lock()
 	defer lock.Unlock()
 	op := persistence.PutOverlays{ServiceKey: rowKey(k)}
 	for i, a := range at {
 		key := overlayKey{a.IP, a.Port, a.Cluster}
-		if sent, o := s.setOver(k, key); (sent != nil || !o.none()) && change(i, &o) {
+		if reported, o := s.instanceAndOverlay(k, key); (reported != nil || !o.isEmpty()) && change(i, &o) {
 			op.Overlays = append(op.Overlays, o.row(key))
 		}
 	}

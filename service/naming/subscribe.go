@@ -27,7 +27,7 @@ const maxSubscriptions = 10_000
 
 // maxSubscriptionBytes limits the total size of a subscription's clusters, application name and
 // user agent.
-const maxSubscription = 4096
+const maxSubscriptionBytes = 4096
 
 // subscription links a client to a service that it subscribes to. A UDP client has one subscription
 // for each cluster list that it requests.
@@ -36,19 +36,19 @@ type subscription struct {
 	entry  *entry
 
 	clusters, app, agent string // writes to clusters need client.mu and entry.mu
-	unsaid               bool
+	omitClusters         bool
 	denied               bool // the user lacks permission; writes need client.mu and entry.mu
 
-	by unique.Handle[Caller] // writes need client.mu and entry.mu
+	caller unique.Handle[Caller] // writes need client.mu and entry.mu
 }
 
 // updateCaller records the latest caller of b and rechecks its permission, because a client may log
 // in after subscribing. client.mu must be held.
-func (s *Service) renew(b *subscription, by Caller) {
-	if b.denied || b.by.Value() != by {
+func (s *Service) updateCaller(b *subscription, by Caller) {
+	if b.denied || b.caller.Value() != by {
 		b.entry.mu.Lock()
 		defer b.entry.mu.Unlock()
-		b.by, b.denied = unique.Make(by), s.denies(b.entry.key, by)
+		b.caller, b.denied = unique.Make(by), s.isDenied(b.entry.key, by)
 	}
 }
 
@@ -56,17 +56,17 @@ func (s *Service) renew(b *subscription, by Caller) {
 // subscription is made and by Reauthorize, never during a push. Call it before Run.
 func (s *Service) AuthorizeSubscribers(allowed func(user string, k Key) bool) { s.allowed = allowed }
 
-func (s *Service) denies(k Key, by Caller) bool { return s.allowed != nil && !s.allowed(by.User, k) }
+func (s *Service) isDenied(k Key, by Caller) bool { return s.allowed != nil && !s.allowed(by.User, k) }
 
 // Reauthorize checks all subscriptions after permissions have changed. A denied UDP subscription is
 // removed; its client renews it by polling. A denied subscription of a connection is suspended
 // until the permission is back, because SDKs subscribe only once per connection.
 func (s *Service) Reauthorize() {
 	var clients []*client
-	s.each(func(c *client) { clients = append(clients, c) })
+	s.eachClient(func(c *client) { clients = append(clients, c) })
 	for _, c := range clients {
 		for _, sub := range s.reauthorize(c) {
-			for _, fn := range s.subscribers {
+			for _, fn := range s.subscribeHooks {
 				fn(sub)
 			}
 		}
@@ -78,7 +78,7 @@ func (s *Service) reauthorize(c *client) (resumed []Subscriber) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, b := range slices.Backward(c.subs) { // unsubscribe moves only the later elements
-		switch denied := s.denies(b.entry.key, b.by.Value()); {
+		switch denied := s.isDenied(b.entry.key, b.caller.Value()); {
 		case denied && !c.open:
 			s.unsubscribe(c, b)
 		case denied != b.denied:
@@ -96,19 +96,19 @@ func (s *Service) reauthorize(c *client) (resumed []Subscriber) {
 func (b *subscription) subscriber() Subscriber {
 	return Subscriber{
 		ClientID: b.client.id, Key: b.entry.key, IP: b.client.ip, Port: b.client.port,
-		Clusters: b.clusters, App: b.app, Agent: b.agent, Unsaid: b.unsaid,
+		Clusters: b.clusters, App: b.app, Agent: b.agent, Unsaid: b.omitClusters,
 	}
 }
 
 // OnSubscribe registers fn to be called for each new or resumed subscription, which needs an
 // initial push. fn must not block. Call OnSubscribe before Run.
-func (s *Service) OnSubscribe(fn func(Subscriber)) { s.subscribers = append(s.subscribers, fn) }
+func (s *Service) OnSubscribe(fn func(Subscriber)) { s.subscribeHooks = append(s.subscribeHooks, fn) }
 
 // Subscribe creates or renews a UDP subscription for the client at ip:port. The service need not
 // exist. It does nothing if pushes are disabled or the client's SDK does not support them.
 func (s *Service) Subscribe(sub Subscriber) {
 	sw := s.switches.Load()
-	if sub.Port == 0 || !sw.Push || !sw.understands(sub.Agent) || len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscription {
+	if sub.Port == 0 || !sw.Push || !sw.supportsUDPPush(sub.Agent) || len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscriptionBytes {
 		return
 	}
 	if _, err := netip.ParseAddr(sub.IP); err != nil { // pushes need an IP address, not a host name
@@ -117,12 +117,12 @@ func (s *Service) Subscribe(sub Subscriber) {
 	var buf [64]byte
 	now := time.Now().UnixMilli()
 	c := s.lockClient(appendClientID(buf[:0], sub.IP, sub.Port, true))
-	c.used.Store(now)
+	c.lastActive.Store(now)
 	fresh := s.subscribe(c, &sub)
-	s.wheel.scheduleClient(c, now+idleClient.Milliseconds())
+	s.wheel.scheduleClient(c, now+idleClientTimeout.Milliseconds())
 	c.mu.Unlock()
 	if fresh {
-		for _, fn := range s.subscribers {
+		for _, fn := range s.subscribeHooks {
 			fn(sub)
 		}
 	}
@@ -133,7 +133,7 @@ func (s *Service) Subscribe(sub Subscriber) {
 func (s *Service) subscribe(c *client, sub *Subscriber) bool {
 	for _, b := range c.subs {
 		if b.entry.key == sub.Key && b.clusters == sub.Clusters {
-			s.renew(b, sub.By)
+			s.updateCaller(b, sub.By)
 			return false
 		}
 	}
@@ -143,12 +143,12 @@ func (s *Service) subscribe(c *client, sub *Subscriber) bool {
 	e := s.lockEntry(sub.Key)
 	defer e.mu.Unlock()
 	b := &subscription{
-		client: c, entry: e, by: unique.Make(sub.By), denied: s.denies(sub.Key, sub.By),
-		clusters: strings.Clone(sub.Clusters), app: strings.Clone(sub.App), agent: strings.Clone(sub.Agent), unsaid: sub.Unsaid,
+		client: c, entry: e, caller: unique.Make(sub.By), denied: s.isDenied(sub.Key, sub.By),
+		clusters: strings.Clone(sub.Clusters), app: strings.Clone(sub.App), agent: strings.Clone(sub.Agent), omitClusters: sub.Unsaid,
 	}
 	c.subs = append(c.subs, b)
 	e.subs = append(e.subs, b)
-	s.index.outdateBoth(c, e)
+	s.index.markBothStale(c, e)
 	*sub = b.subscriber()
 	return true
 }
@@ -159,8 +159,8 @@ func (s *Service) unsubscribe(c *client, b *subscription) {
 	e := b.entry
 	e.mu.Lock()
 	e.subs = slices.DeleteFunc(e.subs, func(x *subscription) bool { return x == b })
-	s.index.outdateBoth(c, e)
-	s.release(e)
+	s.index.markBothStale(c, e)
+	s.releaseEntry(e)
 }
 
 // Subscribers returns this node's subscribers to k.

@@ -16,9 +16,11 @@ import (
 // switch's own name, and "-" means that nothing is stored.
 type setter func(sw *Switches, value string) (row string, err error)
 
-func bad(format string, args ...any) error { return service.Errorf(service.BadParam, format, args...) }
+func badParam(format string, args ...any) error {
+	return service.Errorf(service.BadParam, format, args...)
+}
 
-func notNumber(s string) error { return bad("For input string: %q", s) }
+func notNumberError(s string) error { return badParam("For input string: %q", s) }
 
 // setFlag returns the setter for a boolean switch that only "true" turns on.
 func setFlag(f func(*Switches) *bool) setter {
@@ -30,23 +32,23 @@ func setFlag(f func(*Switches) *bool) setter {
 
 // setTruthyFlag returns the setter for a boolean switch that also accepts "yes", "on" and similar
 // values.
-func setWord(f func(*Switches) *bool) setter {
+func setTruthyFlag(f func(*Switches) *bool) setter {
 	return func(sw *Switches, v string) (string, error) {
-		*f(sw) = truthy(v)
+		*f(sw) = isTruthy(v)
 		return "", nil
 	}
 }
 
 // setLong returns the setter for an integer switch. If tooSmall is not empty, it is the error
 // message for a value below minValue.
-func setLong(f func(*Switches) *int64, least int64, tooSmall string) setter {
+func setLong(f func(*Switches) *int64, minValue int64, tooSmall string) setter {
 	return func(sw *Switches, v string) (string, error) {
 		n, err := strconv.ParseInt(v, 10, 64)
 		switch {
 		case err != nil:
-			return "", notNumber(v)
-		case tooSmall != "" && n < least:
-			return "", bad("%s", tooSmall)
+			return "", notNumberError(v)
+		case tooSmall != "" && n < minValue:
+			return "", badParam("%s", tooSmall)
 		}
 		*f(sw) = n
 		return "", nil
@@ -55,20 +57,20 @@ func setLong(f func(*Switches) *int64, least int64, tooSmall string) setter {
 
 // setHealthParams returns the setter for the HealthParams of one check type. check enables range
 // validation.
-func setHealth(f func(*Switches) *HealthParams, check bool) setter {
+func setHealthParams(f func(*Switches) *HealthParams, check bool) setter {
 	return func(sw *Switches, v string) (string, error) {
 		p := f(defaultSwitches()) // omitted fields keep their defaults
 		if err := json.Unmarshal([]byte(v), &p); err != nil || p == nil {
-			return "", bad("json param invalid.")
+			return "", badParam("json param invalid.")
 		}
 		switch {
 		case !check:
 		case p.Min < 500:
-			return "", bad("min check time for http or tcp is too small(<500)")
+			return "", badParam("min check time for http or tcp is too small(<500)")
 		case p.Max < 3000:
-			return "", bad("max check time for http or tcp is too small(<3000)")
+			return "", badParam("max check time for http or tcp is too small(<3000)")
 		case !(p.Factor >= 0 && p.Factor <= 1):
-			return "", bad("malformed factor")
+			return "", badParam("malformed factor")
 		}
 		*f(sw) = *p
 		return "", nil
@@ -76,7 +78,7 @@ func setHealth(f func(*Switches) *HealthParams, check bool) setter {
 }
 
 // ignoreSwitch is the setter for a switch that has no effect.
-func ignored(*Switches, string) (string, error) { return "", nil }
+func ignoreSwitch(*Switches, string) (string, error) { return "", nil }
 
 // setters is the table of the switches that can be set.
 //
@@ -101,41 +103,41 @@ var setters = map[string]setter{
 	"disableAddIP":                 setFlag(func(s *Switches) *bool { return &s.DisableAddIP }),
 	"sendBeatOnly":                 setFlag(func(s *Switches) *bool { return &s.SendBeatOnly }),
 	"limitedUrlMap":                setLimitedURLs,
-	"enableStandalone":             ignored,
+	"enableStandalone":             ignoreSwitch,
 	"overriddenServerStatus":       setStatus,
 	"defaultInstanceEphemeral":     setFlag(func(s *Switches) *bool { return &s.DefaultEphemeral }),
 	"distroServerExpiredMillis":    setLong(func(s *Switches) *int64 { return &s.DistroExpired }, 0, ""),
-	"lightBeatEnabled":             setWord(func(s *Switches) *bool { return &s.LightBeat }),
-	"autoChangeHealthCheckEnabled": setWord(func(s *Switches) *bool { return &s.AutoChangeHealthCheck }),
-	"httpHealthParams":             setHealth(func(s *Switches) *HealthParams { return &s.HTTPHealth }, true),
-	"tcpHealthParams":              setHealth(func(s *Switches) *HealthParams { return &s.TCPHealth }, true),
-	"mysqlHealthParams":            setHealth(func(s *Switches) *HealthParams { return &s.MySQLHealth }, false),
+	"lightBeatEnabled":             setTruthyFlag(func(s *Switches) *bool { return &s.LightBeat }),
+	"autoChangeHealthCheckEnabled": setTruthyFlag(func(s *Switches) *bool { return &s.AutoChangeHealthCheck }),
+	"httpHealthParams":             setHealthParams(func(s *Switches) *HealthParams { return &s.HTTPHealth }, true),
+	"tcpHealthParams":              setHealthParams(func(s *Switches) *HealthParams { return &s.TCPHealth }, true),
+	"mysqlHealthParams":            setHealthParams(func(s *Switches) *HealthParams { return &s.MySQLHealth }, false),
 }
 
 func setDistroThreshold(sw *Switches, v string) (string, error) {
 	n, err := strconv.ParseFloat(v, 32)
 	switch {
 	case err != nil:
-		return "", notNumber(v)
+		return "", notNumberError(v)
 	case !(n > 0):
-		return "", bad("distroThreshold can not be zero or negative: %s", service.AppendDouble(nil, n))
+		return "", badParam("distroThreshold can not be zero or negative: %s", service.AppendDouble(nil, n))
 	case n > 1e9: // JSON has no infinity
-		return "", bad("distroThreshold is too large: %s", v)
+		return "", badParam("distroThreshold is too large: %s", v)
 	}
 	sw.DistroThreshold = float32(n)
 	return "", nil
 }
 
-var versionForm = regexp.MustCompile(`^[0-9]+\.[0-9]+\.[0-9]+$`)
+var versionPattern = regexp.MustCompile(`^[0-9]+\.[0-9]+\.[0-9]+$`)
 
 func setPushVersion(sw *Switches, v string) (string, error) {
 	kind, version, _ := strings.Cut(v, ":")
-	if !versionForm.MatchString(version) || len(version) > 32 {
-		return "", bad(`illegal version, must match: [0-9]+\.[0-9]+\.[0-9]+`)
+	if !versionPattern.MatchString(version) || len(version) > 32 {
+		return "", badParam(`illegal version, must match: [0-9]+\.[0-9]+\.[0-9]+`)
 	}
 	field := map[string]*string{"java": &sw.PushJava, "python": &sw.PushPython, "c": &sw.PushC, "go": &sw.PushGo, "csharp": &sw.PushCSharp}[kind]
 	if field == nil {
-		return "", bad("unsupported client type: %s", kind)
+		return "", badParam("unsupported client type: %s", kind)
 	}
 	*field = version
 	return "pushVersion:" + kind, nil
@@ -149,7 +151,7 @@ func setMasters(sw *Switches, v string) (string, error) {
 func setCheckTimes(sw *Switches, v string) (string, error) {
 	n, err := strconv.ParseInt(v, 10, 32)
 	if err != nil {
-		return "", notNumber(v)
+		return "", notNumberError(v)
 	}
 	sw.CheckTimes = int(n)
 	return "", nil
@@ -163,19 +165,19 @@ func setLimitedURLs(sw *Switches, v string) (string, error) {
 	for rule := range strings.SplitSeq(v, ",") {
 		url, status, ok := strings.Cut(rule, ":")
 		if !ok {
-			return "", bad("invalid input for limited urls")
+			return "", badParam("invalid input for limited urls")
 		}
 		if url == "" {
-			return "", bad("url can not be empty, url: ")
+			return "", badParam("url can not be empty, url: ")
 		}
 		n, err := strconv.ParseInt(status, 10, 32)
 		switch {
 		case err != nil:
-			return "", notNumber(status)
+			return "", notNumberError(status)
 		case n <= 0:
-			return "", bad("illegal normal status code: %d", n)
+			return "", badParam("illegal normal status code: %d", n)
 		case n < 100 || n > 999: // net/http accepts only this range
-			return "", bad("illegal normal status code: %d", n)
+			return "", badParam("illegal normal status code: %d", n)
 		}
 		limited[url] = int(n)
 	}
@@ -202,7 +204,7 @@ func (s *Service) SetSwitch(ctx context.Context, entry, value string, debug bool
 		return nil
 	}
 	if len(value) > maxSwitchValue {
-		return bad("value of %s is limited to %d bytes", entry, maxSwitchValue)
+		return badParam("value of %s is limited to %d bytes", entry, maxSwitchValue)
 	}
 	trial := *s.switches.Load()
 	row, err := set(&trial, value)
@@ -213,7 +215,7 @@ func (s *Service) SetSwitch(ctx context.Context, entry, value string, debug bool
 		row = entry
 	}
 	if debug {
-		s.turn(set, strings.Clone(value))
+		s.updateSwitch(set, strings.Clone(value))
 		return nil
 	}
 	err = s.write(ctx, persistence.SetSwitch{Entry: strings.Clone(row), Value: strings.Clone(value)})
@@ -221,7 +223,7 @@ func (s *Service) SetSwitch(ctx context.Context, entry, value string, debug bool
 }
 
 // updateSwitch replaces the active switches with a copy in which one switch is changed.
-func (s *Service) turn(set setter, value string) {
+func (s *Service) updateSwitch(set setter, value string) {
 	s.switchMu.Lock()
 	defer s.switchMu.Unlock()
 	sw := *s.switches.Load()
@@ -237,7 +239,7 @@ func (s *Service) turn(set setter, value string) {
 func (s *Service) applySwitch(op persistence.SetSwitch) {
 	entry, _, _ := strings.Cut(op.Entry, ":")
 	if set, ok := setters[entry]; ok {
-		s.turn(set, op.Value)
+		s.updateSwitch(set, op.Value)
 	}
 }
 

@@ -65,7 +65,7 @@ func defaultSwitches() *Switches {
 }
 
 // cacheTTL returns how long a client may cache an instance list.
-func (s *Switches) cacheTime() time.Duration {
+func (s *Switches) cacheTTL() time.Duration {
 	return time.Duration(s.PushCacheMillis) * time.Millisecond
 }
 

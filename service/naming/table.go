@@ -17,10 +17,10 @@ type table[T any] struct {
 
 // shortHash returns the nonzero 32-bit hash that a table stores. It uses the high bits, because the
 // low bits select the shard.
-func short(hash uint64) uint32 { return uint32(hash>>32) | 1 }
+func shortHash(hash uint64) uint32 { return uint32(hash>>32) | 1 }
 
 // homeSlot returns the slot where probing for h starts.
-func (t *table[T]) home(h uint32) int {
+func (t *table[T]) homeSlot(h uint32) int {
 	return int(uint64(h*t.salt) * uint64(len(t.hashes)) >> 32)
 }
 
@@ -32,12 +32,12 @@ func (t *table[T]) next(i int) int {
 }
 
 // findSlot returns the slot of the item that has the hash and satisfies is, or -1.
-func (t *table[T]) slot(hash uint64, is func(*T) bool) int {
+func (t *table[T]) findSlot(hash uint64, is func(*T) bool) int {
 	if t.n == 0 {
 		return -1
 	}
-	h := short(hash)
-	for i := t.home(h); t.hashes[i] != 0; i = t.next(i) {
+	h := shortHash(hash)
+	for i := t.homeSlot(h); t.hashes[i] != 0; i = t.next(i) {
 		if t.hashes[i] == h && is(t.items[i]) {
 			return i
 		}
@@ -47,7 +47,7 @@ func (t *table[T]) slot(hash uint64, is func(*T) bool) int {
 
 // find returns the item that has the hash and satisfies is, or nil.
 func (t *table[T]) find(hash uint64, is func(*T) bool) *T {
-	if i := t.slot(hash, is); i >= 0 {
+	if i := t.findSlot(hash, is); i >= 0 {
 		return t.items[i]
 	}
 	return nil
@@ -58,11 +58,11 @@ func (t *table[T]) add(hash uint64, item *T) {
 	if t.n++; t.n*5 > len(t.hashes)*4 {
 		t.resize()
 	}
-	t.put(short(hash), item)
+	t.put(shortHash(hash), item)
 }
 
 func (t *table[T]) put(h uint32, item *T) {
-	i := t.home(h)
+	i := t.homeSlot(h)
 	for t.hashes[i] != 0 {
 		i = t.next(i)
 	}
@@ -71,24 +71,24 @@ func (t *table[T]) put(h uint32, item *T) {
 
 // remove deletes item if it is present.
 func (t *table[T]) remove(hash uint64, item *T) {
-	free := t.slot(hash, func(x *T) bool { return x == item })
+	free := t.findSlot(hash, func(x *T) bool { return x == item })
 	if free < 0 {
 		return
 	}
 	// Shift later items back into the gap, so that it does not cut their probe sequences short.
 	for i := t.next(free); t.hashes[i] != 0; i = t.next(i) {
-		if t.steps(t.home(t.hashes[i]), i) >= t.steps(free, i) {
+		if t.probeDistance(t.homeSlot(t.hashes[i]), i) >= t.probeDistance(free, i) {
 			t.hashes[free], t.items[free], free = t.hashes[i], t.items[i], i
 		}
 	}
 	t.hashes[free], t.items[free] = 0, nil
-	if t.n--; t.n*5+leastSlots < len(t.hashes) {
+	if t.n--; t.n*5+minSlots < len(t.hashes) {
 		t.resize()
 	}
 }
 
 // probeDistance returns the number of steps between two slots, wrapping around.
-func (t *table[T]) steps(from, to int) int {
+func (t *table[T]) probeDistance(from, to int) int {
 	if to < from {
 		to += len(t.hashes)
 	}
@@ -96,10 +96,10 @@ func (t *table[T]) steps(from, to int) int {
 }
 
 // minSlots keeps a small table from resizing on every change.
-const leastSlots = 8
+const minSlots = 8
 
 func (t *table[T]) resize() {
-	hashes, items, size := t.hashes, t.items, t.n*7/4+leastSlots
+	hashes, items, size := t.hashes, t.items, t.n*7/4+minSlots
 	t.hashes, t.items = make([]uint32, size), make([]*T, size)
 	t.salt = rand.Uint32() | 1 //nolint:gosec // the hashes already have a secret seed
 	for i, h := range hashes {
@@ -109,7 +109,7 @@ func (t *table[T]) resize() {
 	}
 }
 
-const shards = 64
+const numShards = 64
 
 type shard[T any] struct {
 	sync.RWMutex // guards the table
@@ -119,11 +119,11 @@ type shard[T any] struct {
 }
 
 // sharded is a table that is safe for concurrent use.
-type sharded[T any] [shards]shard[T]
+type sharded[T any] [numShards]shard[T]
 
 // find returns the item that has the hash and satisfies is, or nil.
 func (all *sharded[T]) find(hash uint64, is func(*T) bool) *T {
-	s := &all[hash%shards]
+	s := &all[hash%numShards]
 	s.RLock()
 	item := s.find(hash, is)
 	s.RUnlock()
@@ -135,7 +135,7 @@ func (all *sharded[T]) ensure(hash uint64, is func(*T) bool, create func() *T) *
 	if item := all.find(hash, is); item != nil {
 		return item
 	}
-	s := &all[hash%shards]
+	s := &all[hash%numShards]
 	s.Lock()
 	defer s.Unlock()
 	item := s.find(hash, is)
@@ -147,7 +147,7 @@ func (all *sharded[T]) ensure(hash uint64, is func(*T) bool, create func() *T) *
 }
 
 func (all *sharded[T]) remove(hash uint64, item *T) {
-	s := &all[hash%shards]
+	s := &all[hash%numShards]
 	s.Lock()
 	defer s.Unlock()
 	s.remove(hash, item)

@@ -29,7 +29,7 @@ func TestTableAgreesWithAMap(t *testing.T) {
 				got.remove(hash(k), new(k)) // a different item with the same key
 				got.remove(hash(k), item)
 			}
-			if len(got.items) > 5*got.n+2*leastSlots {
+			if len(got.items) > 5*got.n+2*minSlots {
 				t.Fatalf("%s, step %d: %d slots for %d items", name, step, len(got.items), got.n)
 			}
 		}

@@ -11,47 +11,47 @@ import (
 //
 // A restarted instance registers explicitly, which clears the tombstone. A client that only sends
 // heartbeats is registered by its first heartbeat after the TTL.
-const grace = 3 * time.Second
+const tombstoneTTL = 3 * time.Second
 
-type tombKey struct {
+type tombstoneKey struct {
 	client string
 	key    Key
 }
 
 // tombstoneSet holds recently deregistered instances with their expiry times, in Unix ms. It is
 // local to this node and separate from Distro's tombstones.
-type tombs struct {
+type tombstoneSet struct {
 	mu sync.Mutex // guards m
-	m  map[tombKey]int64
+	m  map[tombstoneKey]int64
 }
 
-func (t *tombs) add(k tombKey, until int64) {
+func (t *tombstoneSet) add(k tombstoneKey, until int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.m == nil {
-		t.m = map[tombKey]int64{}
+		t.m = map[tombstoneKey]int64{}
 	}
 	t.m[k] = until
 }
 
 // contains reports whether the client's instance of k has an unexpired tombstone.
-func (t *tombs) holds(client string, k Key, now int64) bool {
+func (t *tombstoneSet) contains(client string, k Key, now int64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	until, ok := t.m[tombKey{client, k}]
+	until, ok := t.m[tombstoneKey{client, k}]
 	return ok && now < until
 }
 
 // remove deletes the tombstone of the client's instance of k.
-func (t *tombs) lift(client string, k Key) {
+func (t *tombstoneSet) remove(client string, k Key) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.m) > 0 {
-		delete(t.m, tombKey{client, k})
+		delete(t.m, tombstoneKey{client, k})
 	}
 }
 
-func (t *tombs) remove(k tombKey, now time.Time) {
+func (t *tombstoneSet) removeIfExpired(k tombstoneKey, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.m[k] <= now.UnixMilli() {

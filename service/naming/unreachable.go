@@ -14,34 +14,34 @@ import (
 // to that node. An instance that registers again elsewhere replaces its old entry immediately.
 
 // catchUpWindow is how long the nodes need to exchange their changes after a partition has healed.
-const catchUpTime = 15 * time.Second
+const catchUpWindow = 15 * time.Second
 
 // maxIncompleteWindow limits how long one unreachable member makes Incomplete true. A member can
 // stay down for days, and alarms must work meanwhile.
-const maxIncomplete = 3 * time.Minute
+const maxIncompleteWindow = 3 * time.Minute
 
 // Incomplete reports whether this node may be missing instances, because it is starting, was just
 // paused, or may be partitioned from another node. While it is true, callers should not base
 // irreversible decisions on the instance lists.
 func (s *Service) Incomplete() bool {
-	if !s.Ready() || s.former.unknown.Load() || s.o.Paused() {
+	if !s.Ready() || s.orphans.unknown.Load() || s.o.Paused() {
 		return true
 	}
-	return s.replicas != nil && time.Now().UnixMilli()-s.replicas.incomplete.Load() < catchUpTime.Milliseconds()
+	return s.replicas != nil && time.Now().UnixMilli()-s.replicas.incomplete.Load() < catchUpWindow.Milliseconds()
 }
 
 // recordPartition updates the partition timestamps if a member is unreachable but may still be
 // running.
-func (s *Service) notePartition(now time.Time) {
+func (s *Service) recordPartition(now time.Time) {
 	members, unheard := s.replicas.Members.View().Members, 0
 	for _, m := range members {
-		silent := time.Duration(now.UnixMilli()-max(millis(m.Refresh), s.served)) * time.Millisecond
-		if !unreachable(&m) || m.Stopped || m.Refused || silent >= s.o.ClientExpired {
+		silent := time.Duration(now.UnixMilli()-max(millisFromTime(m.Refresh), s.servingSince)) * time.Millisecond
+		if !isUnreachable(&m) || m.Stopped || m.Refused || silent >= s.o.ClientExpired {
 			continue
 		}
 		unheard++
 		s.replicas.partitioned.Store(now.UnixMilli())
-		if silent < maxIncomplete {
+		if silent < maxIncompleteWindow {
 			s.replicas.incomplete.Store(now.UnixMilli())
 		}
 	}
@@ -51,17 +51,17 @@ func (s *Service) notePartition(now time.Time) {
 }
 
 // resyncWindow is how long a node that was isolated needs to receive its peers' changes.
-const resyncTime = 10 * time.Second
+const resyncWindow = 10 * time.Second
 
 // mayBeStale reports whether this node may have missed registrations on other nodes, because it was
 // recently paused or isolated.
-func (s *Service) outOfTouch() bool {
-	return s.o.Paused() || s.replicas != nil && time.Now().UnixMilli()-s.replicas.isolated.Load() < resyncTime.Milliseconds()
+func (s *Service) mayBeStale() bool {
+	return s.o.Paused() || s.replicas != nil && time.Now().UnixMilli()-s.replicas.isolated.Load() < resyncWindow.Milliseconds()
 }
 
 // successorWindow is how long peers need to notice that an isolated node is back, and to send it
 // the registrations that it missed.
-const successorTime = 5 * time.Second
+const successorWindow = 5 * time.Second
 
 // awaitsSuccessor reports whether a peer's removal of g must be deferred. While this node was
 // isolated, the client may have registered elsewhere, and the removal can arrive before the new
@@ -71,17 +71,17 @@ func (r *Registry) awaitsSuccessor(g *registration) bool {
 	if p == nil || !g.client.connected {
 		return false
 	}
-	if !p.paused() && time.Now().UnixMilli()-p.isolated.Load() >= successorTime.Milliseconds() {
+	if !p.paused() && time.Now().UnixMilli()-p.isolated.Load() >= successorWindow.Milliseconds() {
 		return false
 	}
 	e := g.entry
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	i, found := slices.BinarySearchFunc(e.regs, g, order)
-	return found && !e.beside(i, func(o *registration) bool { return o.client != g.client })
+	i, found := slices.BinarySearchFunc(e.regs, g, compareRegistrations)
+	return found && !e.anyAtSameAddress(i, func(o *registration) bool { return o.client != g.client })
 }
 
-func unreachable(m *cluster.Member) bool {
+func isUnreachable(m *cluster.Member) bool {
 	return m.State == cluster.Suspicious || m.State == cluster.Down
 }
 
@@ -94,13 +94,13 @@ func (s *Service) watchMembers(ctx context.Context) {
 		v := s.replicas.Members.View()
 		var now []string
 		for i := range v.Members {
-			if m := &v.Members[i]; m.Addr != v.Self && unreachable(m) {
+			if m := &v.Members[i]; m.Addr != v.Self && isUnreachable(m) {
 				now = append(now, m.Addr)
 			}
 		}
 		s.replicas.unreachable.Store(&now)
 		if slices.ContainsFunc(now, func(addr string) bool { return !slices.Contains(before, addr) }) {
-			s.eachEntry(func(e *entry) { s.succeed(e.key) })
+			s.eachEntry(func(e *entry) { s.removeSuperseded(e.key) })
 		}
 		before = now
 		select {
@@ -124,17 +124,17 @@ func (r *Registry) unreachableMembers() []string {
 
 // isReplaced reports whether e.regs[i] belongs to a connection and another client has registered
 // the same instance later. e.mu must be held.
-func (e *entry) replaced(i int) bool {
+func (e *entry) isReplaced(i int) bool {
 	g := e.regs[i]
-	return g.client.connected && e.beside(i, func(o *registration) bool { return g.rivals(o) && o.rank > g.rank && !o.client.former.Load() })
+	return g.client.connected && e.anyAtSameAddress(i, func(o *registration) bool { return g.isDuplicate(o) && o.rank > g.rank && !o.client.orphaned.Load() })
 }
 
 // activeWindow is how long a connection counts as active after its last request. It exceeds the
 // health check interval of the SDKs.
-const activeWithin = 10 * time.Second
+const activeWindow = 10 * time.Second
 
 // isActive reports whether c has an open connection to this node that was used recently. c.mu must
 // be held.
-func (c *client) active(now int64) bool {
-	return c.open && now-c.used.Load() < activeWithin.Milliseconds()
+func (c *client) isActive(now int64) bool {
+	return c.open && now-c.lastActive.Load() < activeWindow.Milliseconds()
 }

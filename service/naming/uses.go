@@ -12,7 +12,7 @@ type Use struct {
 
 // maxOwnServices is the most services that a client can publish and still be identified by them. A
 // client that publishes each interface as a service would link every service to every other.
-const maxOwn = 8
+const maxOwnServices = 8
 
 // Uses counts this node's subscribers per dependency, for the services for which sees is true. If
 // byAddress is set, subscribers are identified only by IP.
@@ -23,7 +23,7 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 		app string
 	}
 	var subs []pair
-	s.eachOf(s.index.followed, func(e *entry) {
+	s.eachEntryIn(s.index.subscribed, func(e *entry) {
 		if !sees(e.key) {
 			return
 		}
@@ -44,7 +44,7 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 			out[Use{To: p.to, IP: p.c.ip}]++
 			continue
 		}
-		own := p.c.services(sees)
+		own := p.c.visibleServices(sees)
 		for _, k := range own {
 			out[Use{To: p.to, Service: k}]++
 		}
@@ -52,7 +52,7 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 			continue
 		}
 		if alone == nil {
-			alone = s.alone(sees)
+			alone = s.soleServiceByIP(sees)
 		}
 		switch k := alone[p.c.ip]; {
 		case k != Key{}:
@@ -68,14 +68,14 @@ func (s *Service) Uses(sees func(Key) bool, byAddress bool) map[Use]int {
 
 // visibleServices returns the services that c publishes and for which sees is true, or nil if there
 // are more than maxOwnServices.
-func (c *client) services(sees func(Key) bool) (all []Key) {
+func (c *client) visibleServices(sees func(Key) bool) (all []Key) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, g := range c.regs {
 		if g.slot > 0 || !sees(g.entry.key) { // count a batch once
 			continue
 		}
-		if all = append(all, g.entry.key); len(all) > maxOwn {
+		if all = append(all, g.entry.key); len(all) > maxOwnServices {
 			return nil
 		}
 	}
@@ -84,17 +84,17 @@ func (c *client) services(sees func(Key) bool) (all []Key) {
 
 // soleServiceByIP maps each IP to the only service published there. It maps to the zero Key if
 // there are several services or the service is not visible.
-func (s *Service) alone(sees func(Key) bool) map[string]Key {
+func (s *Service) soleServiceByIP(sees func(Key) bool) map[string]Key {
 	at := map[string]Key{}
 	s.eachEntry(func(e *entry) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		for _, g := range e.regs {
-			switch k, known := at[g.sent.IP]; {
+			switch k, known := at[g.reported.IP]; {
 			case !known && sees(e.key):
-				at[g.sent.IP] = e.key
+				at[g.reported.IP] = e.key
 			case k != e.key:
-				at[g.sent.IP] = Key{}
+				at[g.reported.IP] = Key{}
 			}
 		}
 	})

@@ -12,7 +12,7 @@ import (
 // TestUses checks that a subscriber is identified by its service if possible, then by application,
 // then by IP.
 func TestUses(t *testing.T) {
-	bubble(t, naming.Options{}, func(w world) {
+	withFakeTime(t, naming.Options{}, func(w fixture) {
 		t, s := w.t, w.s
 		connect := func(id, ip, app string, publishes []string, follows ...string) {
 			t.Helper()

@@ -10,55 +10,55 @@ import (
 // View is an immutable snapshot of a service: its settings and its instances, with overlays applied
 // and sorted by address. It caches rendered responses while they are in use.
 type View struct {
-	Key       Key
-	Grouped   string
-	Exists    bool
-	Ephemeral bool
-	listed    mark
-	Instances []*Instance
-	Meta      *Meta // nil if the service has no stored settings
+	Key         Key
+	Grouped     string
+	Exists      bool
+	Ephemeral   bool
+	renderUsage usageMark
+	Instances   []*Instance
+	Meta        *Meta // nil if the service has no stored settings
 
 	healthy, disabled int // counts over Instances
 
 	served         *View    // the View with the split applied; nil without a split
 	servedClusters []string // clusters in which served has a serving instance
 
-	base atomic.Pointer[Answer] // the cached response to an unfiltered request
+	defaultResponse atomic.Pointer[Answer] // the cached response to an unfiltered request
 
 	digest atomic.Uint64 // 0 until computed
 
-	mu      sync.Mutex // guards the following fields
-	hosts   []byte     // the JSON of all instances, comma-separated
-	ends    []int      // the end offset of each instance in hosts
-	prev    *View      // an earlier View whose JSON can be reused
-	answers map[question]*Answer
+	mu        sync.Mutex // guards the following fields
+	hosts     []byte     // the JSON of all instances, comma-separated
+	hostEnds  []int      // the end offset of each instance in hosts
+	prev      *View      // an earlier View whose JSON can be reused
+	responses map[listQuery]*Answer
 }
 
 // listQuery holds the request parameters that affect a list response. It is the key of a View's
 // response cache.
-type question struct {
-	clusters    string
-	healthyOnly bool
-	push        bool
-	stream      bool // gRPC format: the service name has no group prefix
-	unsaid      bool
-	cache       int64
+type listQuery struct {
+	clusters     string
+	healthyOnly  bool
+	push         bool
+	stream       bool // gRPC format: the service name has no group prefix
+	omitClusters bool
+	cacheMillis  int64
 }
 
 // maxCachedResponses limits the size of a View's response cache.
-const maxAnswers = 16
+const maxCachedResponses = 16
 
 // View returns the current View of k. It never returns nil.
 func (r *Registry) View(k Key) *View {
 	if e := r.entry(k); e != nil {
-		return e.current()
+		return e.currentView()
 	}
 	return &View{Key: k, Grouped: k.Grouped()}
 }
 
 // currentView returns the View of e, rebuilding it if it was invalidated.
-func (e *entry) current() *View {
-	e.used.set()
+func (e *entry) currentView() *View {
+	e.viewUsage.markUsed()
 	if v := e.view.Load(); v != nil {
 		return v
 	}
@@ -67,17 +67,17 @@ func (e *entry) current() *View {
 	if v := e.view.Load(); v != nil {
 		return v
 	}
-	v := e.build(e.split, e.overlay, func(g *registration) *Instance { return g.now.Load() })
-	if e.last != nil {
-		v.prev = e.last.retire()
+	v := e.buildView(e.split, e.overlay, func(g *registration) *Instance { return g.effective.Load() })
+	if e.lastView != nil {
+		v.prev = e.lastView.retire()
 	}
-	e.last = v
+	e.lastView = v
 	e.view.Store(v)
 	return v
 }
 
 // buildView creates a View of e. e.mu must be held.
-func (e *entry) build(split *Split, overlay func(overlayKey) *Overlay, shown func(*registration) *Instance) *View {
+func (e *entry) buildView(split *Split, overlay func(overlayKey) *Overlay, shown func(*registration) *Instance) *View {
 	v := &View{
 		Key: e.key, Grouped: e.grouped, Exists: e.exists, Ephemeral: e.ephemeral,
 		Meta: e.meta, Instances: make([]*Instance, 0, len(e.regs)),
@@ -86,15 +86,15 @@ func (e *entry) build(split *Split, overlay func(overlayKey) *Overlay, shown fun
 	var off []bool
 	for i, g := range e.regs {
 		in := shown(g)
-		if v.shows(in) || e.outdated(i) {
+		if v.containsEqual(in) || e.isSuperseded(i) {
 			continue
 		}
 		if v.add(in); sided {
-			off = append(off, overlay(g.overlayKey()).switchedOff())
+			off = append(off, overlay(g.overlayKey()).isSwitchedOff())
 		}
 	}
 	if sided {
-		v.divide(split, off)
+		v.applySplit(split, off)
 	}
 	return v
 }
@@ -112,12 +112,12 @@ func (v *View) add(in *Instance) {
 
 // containsEqual reports whether v already has an instance equal to in, which can happen within a
 // batch. It relies on instances being added in address order.
-func (v *View) shows(in *Instance) bool {
+func (v *View) containsEqual(in *Instance) bool {
 	for _, o := range slices.Backward(v.Instances) {
 		switch {
 		case o.IP != in.IP || o.Port != in.Port:
 			return false
-		case o.same(in):
+		case o.equal(in):
 			return true
 		}
 	}
@@ -130,8 +130,8 @@ func (v *View) retire() *View {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	prev := v.prev
-	v.prev, v.answers = nil, nil
-	if v.ends != nil {
+	v.prev, v.responses = nil, nil
+	if v.hostEnds != nil {
 		return v
 	}
 	return prev
@@ -146,7 +146,7 @@ type selection struct {
 // selectInstances filters by cluster, enabled state and health. If the service has settings, it
 // then applies the selector and the protection threshold. consumer is the caller's IP, for label
 // selectors.
-func (v *View) pick(q question, consumer string, labels Labels) selection {
+func (v *View) selectInstances(q listQuery, consumer string, labels Labels) selection {
 	s := selection{picked: make([]int, 0, len(v.Instances))}
 	healthy := 0
 	for i, in := range v.Instances {
@@ -193,7 +193,7 @@ func inClusters(csv, cluster string) bool {
 // threshold applies, in which case all of them are reported as healthy.
 func (v *View) Select(clusters string, healthyOnly bool, consumer string, labels Labels) (hosts []*Instance, protected bool) {
 	v = v.servedIn(clusters)
-	s := v.pick(question{clusters: clusters, healthyOnly: healthyOnly}, consumer, labels)
+	s := v.selectInstances(listQuery{clusters: clusters, healthyOnly: healthyOnly}, consumer, labels)
 	hosts = make([]*Instance, len(s.picked))
 	for n, i := range s.picked {
 		in := v.Instances[i]

@@ -8,27 +8,27 @@ import (
 // timerWheel schedules checks with one-second resolution. Heartbeats do not update it; a check that
 // finds a newer heartbeat reschedules itself. Each instance therefore costs about one check per
 // timeout period.
-type wheel struct {
+type timerWheel struct {
 	mu      sync.Mutex // guards the following fields; a leaf lock
 	buckets map[int64]*bucket
 	swept   int64 // the last Unix second that was swept
 }
 
 type bucket struct {
-	regs    []*registration
-	clients []*client
-	tombs   []tombKey
-	keys    []Key // services whose overlays or settings may have expired
+	regs       []*registration
+	clients    []*client
+	tombstones []tombstoneKey
+	keys       []Key // services whose overlays or settings may have expired
 }
 
 // maxWheelSeconds limits how far ahead a check is scheduled. A later deadline gets intermediate
 // checks, so that the wheel does not retain removed objects for long.
-const horizon = 300
+const maxWheelSeconds = 300
 
 // bucketAt returns the bucket for a Unix second, clamped to the wheel's range, and the clamped
 // second. w.mu must be held.
-func (w *wheel) at(second int64) (*bucket, uint32) {
-	second = min(max(second, w.swept+1), w.swept+horizon)
+func (w *timerWheel) bucketAt(second int64) (*bucket, uint32) {
+	second = min(max(second, w.swept+1), w.swept+maxWheelSeconds)
 	b := w.buckets[second]
 	if b == nil {
 		b = &bucket{}
@@ -39,48 +39,48 @@ func (w *wheel) at(second int64) (*bucket, uint32) {
 
 // schedule schedules a check of g for when its heartbeat becomes overdue. It does nothing if an
 // earlier check is pending, because that check schedules the next. entry.mu must be held.
-func (w *wheel) schedule(g *registration) { w.scheduleFrom(g, g.heard()) }
+func (w *timerWheel) schedule(g *registration) { w.scheduleFrom(g, g.lastHeard()) }
 
 // scheduleFrom is like schedule, but measures the timeout from last, in Unix ms.
-func (w *wheel) scheduleFrom(g *registration, last int64) {
+func (w *timerWheel) scheduleFrom(g *registration, last int64) {
 	if !g.client.ephemeral || g.client.connected {
 		return
 	}
-	limit := min(g.timeout(), g.deletion())
-	if !g.now.Load().Healthy {
-		limit = g.deletion()
+	limit := min(g.heartbeatTimeout(), g.deleteTimeout())
+	if !g.effective.Load().Healthy {
+		limit = g.deleteTimeout()
 	}
 	// No rounding up is needed: a timeout is exceeded 1 ms after it is reached, and a second is
 	// swept only after it has ended.
 	due := (last + limit) / 1000
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if g.due != 0 && int64(g.due) <= due {
+	if g.checkDue != 0 && int64(g.checkDue) <= due {
 		return
 	}
-	b, second := w.at(due)
-	g.due = second
+	b, second := w.bucketAt(due)
+	g.checkDue = second
 	b.regs = append(b.regs, g)
 }
 
 // scheduleClient schedules an idle check of c no later than when, in Unix ms.
-func (w *wheel) scheduleClient(c *client, when int64) {
+func (w *timerWheel) scheduleClient(c *client, when int64) {
 	if !c.ephemeral || c.connected {
 		return
 	}
 	due := when / 1000
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if c.due != 0 && int64(c.due) <= due {
+	if c.checkDue != 0 && int64(c.checkDue) <= due {
 		return
 	}
-	b, second := w.at(due)
-	c.due = second
+	b, second := w.bucketAt(due)
+	c.checkDue = second
 	b.clients = append(b.clients, c)
 }
 
 // claim reports whether *due is the given second, and clears it if so.
-func (w *wheel) claim(due *uint32, second int64) bool {
+func (w *timerWheel) claim(due *uint32, second int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if int64(*due) != second { // the check was rescheduled
@@ -91,40 +91,40 @@ func (w *wheel) claim(due *uint32, second int64) bool {
 }
 
 // isScheduled reports whether c has a pending check.
-func (w *wheel) scheduled(c *client) bool {
+func (w *timerWheel) isScheduled(c *client) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return c.due != 0
+	return c.checkDue != 0
 }
 
 // scheduleAt schedules a check of g at a fixed time, regardless of its heartbeats.
-func (w *wheel) later(g *registration, when time.Time) {
+func (w *timerWheel) scheduleAt(g *registration, when time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	b, due := w.at(when.Unix())
-	g.due = due
+	b, due := w.bucketAt(when.Unix())
+	g.checkDue = due
 	b.regs = append(b.regs, g)
 }
 
 // scheduleTombstone schedules the removal of a tombstone at when, in Unix ms.
-func (w *wheel) bury(k tombKey, when int64) {
+func (w *timerWheel) scheduleTombstone(k tombstoneKey, when int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	b, _ := w.at(when / 1000)
-	b.tombs = append(b.tombs, k)
+	b, _ := w.bucketAt(when / 1000)
+	b.tombstones = append(b.tombstones, k)
 }
 
 // scheduleCleanup schedules an expiry check of a service's settings and overlays at when, in Unix
 // ms.
-func (w *wheel) cleanAt(k Key, when int64) {
+func (w *timerWheel) scheduleCleanup(k Key, when int64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	b, _ := w.at(when / 1000)
+	b, _ := w.bucketAt(when / 1000)
 	b.keys = append(b.keys, k)
 }
 
 // takeDue removes and returns the oldest bucket whose second has ended, or nil.
-func (w *wheel) take(now time.Time) (b *bucket, second int64) {
+func (w *timerWheel) takeDue(now time.Time) (b *bucket, second int64) {
 	last := now.Unix() - 1
 	w.mu.Lock()
 	defer w.mu.Unlock()
