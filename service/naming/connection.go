@@ -184,12 +184,12 @@ func (s *Service) Disconnect(id string, keep bool) {
 // omitClusters drops the clusters field, for a request that did not have it.
 func (s *Service) Info(q List, omitClusters bool) *Answer {
 	return s.View(q.Key).response(listQuery{
-		clusters: q.Clusters, healthyOnly: q.HealthyOnly, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.Load().PushCacheMillis,
+		clusters: q.Clusters, healthyOnly: q.HealthyOnly, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis,
 	}, q.Consumer, s.o.Labels)
 }
 
 // StreamData is like PushData, but for a subscriber with a gRPC connection.
 func (s *Service) StreamData(k Key, clusters, consumer string, omitClusters bool) []byte {
-	q := listQuery{clusters: clusters, push: true, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.Load().PushCacheMillis}
+	q := listQuery{clusters: clusters, push: true, stream: true, omitClusters: omitClusters, cacheMillis: s.switches.load().PushCacheMillis}
 	return s.View(k).response(q, consumer, s.o.Labels).Body
 }

@@ -16,9 +16,7 @@ func (s *Service) Reload(ctx context.Context) error {
 	s.pruneInstances(&rows)
 	s.pruneRecords(&rows)
 	s.pruneOverlays(&rows)
-	s.switchMu.Lock()
-	s.setSwitches(defaultSwitches())
-	s.switchMu.Unlock()
+	s.switches.reset()
 	s.applyAll(&rows)
 	return nil
 }

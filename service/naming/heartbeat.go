@@ -55,7 +55,7 @@ func (s *Service) Beat(ctx context.Context, b *Beat) ([]byte, error) {
 	var buf [64]byte
 	id := appendClientID(buf[:0], b.IP, b.Port, true)
 	now := time.Now().UnixMilli()
-	reply := s.beats.Load()
+	reply := s.switches.beatReplies()
 	for range 2 {
 		if in, found := s.recordHeartbeat(id, b.Key, now, heartbeat{sum: b.Sum}); found {
 			return reply.replyFor(in), nil
@@ -82,7 +82,7 @@ func (s *Service) BeatAgain(b *Beat) (reply []byte, ok bool) {
 	if !found {
 		return nil, false
 	}
-	return s.beats.Load().replyFor(in), true
+	return s.switches.beatReplies().replyFor(in), true
 }
 
 // Renew records a light heartbeat and reports whether the instance is registered.

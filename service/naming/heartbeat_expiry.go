@@ -171,7 +171,7 @@ func (g *registration) lastHeard() int64 { return max(g.lastBeat.Load(), g.confi
 // isExpiryDisabled reports whether a switch or metadata exempts g from heartbeat checks. entry.mu
 // must be held.
 func (s *Service) isExpiryDisabled(g *registration) bool {
-	if !s.switches.Load().Check {
+	if !s.switches.load().Check {
 		return true
 	}
 	if v, ok := g.effective.Load().Metadata.Get(metaClientBeats); ok && isTruthy(v) {
@@ -201,7 +201,7 @@ func (s *Service) checkIdleClient(c *client, second int64, now time.Time) {
 	if len(c.regs) == 0 {
 		limit = min(limit, idleClientTimeout)
 		if len(c.subs) > 0 {
-			limit = max(limit, s.switches.Load().cacheTTL())
+			limit = max(limit, s.switches.load().cacheTTL())
 		}
 	}
 	if !owned && len(c.regs) > 0 { // the owner expires the instances; this node expires only subscriptions

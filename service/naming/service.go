@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/pharos-registry/pharos/persistence"
@@ -53,13 +52,11 @@ type Service struct {
 	*Registry
 	o Options
 
-	switches       atomic.Pointer[Switches]
-	switchMu       sync.Mutex                    // serializes updates of switches
+	switches       switchStore
 	subscribeHooks []func(Subscriber)            // called for each new subscription
 	allowed        func(user string, k Key) bool // see AuthorizeSubscribers; may be nil
 	monitored      func(Key) bool                // see AllowDeleteIf; may be nil
 	tombstones     tombstoneSet
-	beats          atomic.Pointer[beatReplies]
 	locks          [numShards]sync.Mutex // see stripedLock
 	ids            snowflakeGenerator
 	cleanupQueue   *workQueue[Key] // services whose overlays or settings may have expired
@@ -99,16 +96,11 @@ func New(o Options) (*Service, error) {
 	s := &Service{Registry: newRegistry(), o: o, cleanupQueue: newWorkQueue[Key]()}
 	s.cleanMetaAfter = o.CleanMetaAfter.Milliseconds()
 	s.ids.worker = int64(o.Worker & MaxWorker)
-	s.setSwitches(defaultSwitches())
+	s.switches.reset()
 	if o.DB == nil {
 		return s, nil
 	}
 	return s, s.load()
-}
-
-func (s *Service) setSwitches(sw *Switches) {
-	s.switches.Store(sw)
-	s.beats.Store(newBeatReplies(sw))
 }
 
 // Registration is a request to register, update or deregister an instance.
@@ -221,12 +213,12 @@ type List struct {
 
 // List returns the instances of a service as JSON. An unknown service yields an empty list.
 func (s *Service) List(q List) *Answer {
-	return s.View(q.Key).response(listQuery{clusters: q.Clusters, healthyOnly: q.HealthyOnly, cacheMillis: s.switches.Load().PushCacheMillis}, q.Consumer, s.o.Labels)
+	return s.View(q.Key).response(listQuery{clusters: q.Clusters, healthyOnly: q.HealthyOnly, cacheMillis: s.switches.load().PushCacheMillis}, q.Consumer, s.o.Labels)
 }
 
 // PushData returns the JSON payload of a UDP push. It is rendered once per change, and callers must
 // not modify it.
 func (s *Service) PushData(k Key, clusters, consumer string) []byte {
-	q := listQuery{clusters: clusters, push: true, cacheMillis: s.switches.Load().PushCacheMillis}
+	q := listQuery{clusters: clusters, push: true, cacheMillis: s.switches.load().PushCacheMillis}
 	return s.View(k).response(q, consumer, s.o.Labels).Body
 }

@@ -107,7 +107,7 @@ func (s *Service) OnSubscribe(fn func(Subscriber)) { s.subscribeHooks = append(s
 // Subscribe creates or renews a UDP subscription for the client at ip:port. The service need not
 // exist. It does nothing if pushes are disabled or the client's SDK does not support them.
 func (s *Service) Subscribe(sub Subscriber) {
-	sw := s.switches.Load()
+	sw := s.switches.load()
 	if sub.Port == 0 || !sw.Push || !sw.supportsUDPPush(sub.Agent) || len(sub.Clusters)+max(len(sub.App), len(sub.By.App))+len(sub.Agent) > maxSubscriptionBytes {
 		return
 	}

@@ -70,4 +70,4 @@ func (s *Switches) cacheTTL() time.Duration {
 }
 
 // Switches returns the current switches. Callers must not modify them.
-func (s *Service) Switches() *Switches { return s.switches.Load() }
+func (s *Service) Switches() *Switches { return s.switches.load() }

@@ -3,7 +3,6 @@ package naming
 import (
 	"context"
 	"encoding/json"
-	"maps"
 	"regexp"
 	"strconv"
 	"strings"
@@ -206,7 +205,7 @@ func (s *Service) SetSwitch(ctx context.Context, entry, value string, debug bool
 	if len(value) > maxSwitchValue {
 		return badParam("value of %s is limited to %d bytes", entry, maxSwitchValue)
 	}
-	trial := *s.switches.Load()
+	trial := *s.switches.load()
 	row, err := set(&trial, value)
 	switch {
 	case err != nil || row == "-":
@@ -222,17 +221,11 @@ func (s *Service) SetSwitch(ctx context.Context, entry, value string, debug bool
 	return err
 }
 
-// updateSwitch replaces the active switches with a copy in which one switch is changed.
+// updateSwitch changes one switch on this node, and logs an invalid value.
 func (s *Service) updateSwitch(set setter, value string) {
-	s.switchMu.Lock()
-	defer s.switchMu.Unlock()
-	sw := *s.switches.Load()
-	sw.LimitedURLs = maps.Clone(sw.LimitedURLs)
-	if _, err := set(&sw, value); err != nil {
+	if err := s.switches.update(set, value); err != nil {
 		s.o.Log.Error("failed to apply stored naming switch", "value", value, "error", err)
-		return
 	}
-	s.setSwitches(&sw)
 }
 
 // applySwitch applies a committed switch row to memory.
@@ -249,7 +242,7 @@ var statuses = []string{"UP", "DOWN", "STARTING", "PAUSED", "WRITE_ONLY", "READ_
 // Status returns the server state that an operator has forced. Otherwise it returns DOWN during the
 // initial load, and UP after it.
 func (s *Service) Status() string {
-	if o := s.switches.Load().OverriddenStatus; o != nil {
+	if o := s.switches.load().OverriddenStatus; o != nil {
 		for _, st := range statuses {
 			if *o == st {
 				return st
