@@ -44,7 +44,8 @@ func (a *Annotation) Wrap(entry []byte) []byte {
 	return append(append(b, a.Data...), entry...)
 }
 
-// cutAnnotation splits what Wrap returned. Any other entry is returned as it is, with a nil annotation.
+// cutAnnotation splits an entry that Wrap created. Any other entry is returned unchanged, with a
+// nil annotation.
 func cutAnnotation(b []byte) (annotation, entry []byte, _ error) {
 	if len(b) < annotationHeader || opCode(binary.BigEndian.Uint16(b)) != annotatedOp {
 		return nil, b, nil

@@ -8,22 +8,22 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// bound is the name that a sealed content is bound to.
+// associatedData returns the AEAD associated data that binds encrypted content to this config.
 func (k ConfigKey) bound() []byte { return []byte(k.Tenant + "\x00" + k.Group + "\x00" + k.DataID) }
 
-// seal returns a content as it is to be stored.
+// seal returns content in its stored form, which is encrypted if encryption at rest is enabled.
 func (t *txn) seal(k ConfigKey, content string) (string, error) {
 	if t.ring.Seals() {
 		return t.ring.Seal(k.bound(), []byte(content))
 	}
 	if strings.HasPrefix(content, seal.Prefix) {
-		// It would be taken for a sealed one as soon as there is a key.
+		// The content would be mistaken for ciphertext as soon as a key is configured.
 		return "", fmt.Errorf("%w: the content starts with the prefix that is reserved for encrypted content", ErrValue)
 	}
 	return content, nil
 }
 
-// open returns a stored content as it was written.
+// open decrypts stored content. Unencrypted content is returned unchanged.
 func (s source) open(k ConfigKey, stored string) (string, error) {
 	if !strings.HasPrefix(stored, seal.Prefix) {
 		return stored, nil
@@ -32,21 +32,20 @@ func (s source) open(k ConfigKey, stored string) (string, error) {
 	return string(text), err
 }
 
-// IsSealed reports whether an error is about a sealed content that the keys at hand
-// do not open.
+// IsSealed reports whether err means that the configured keys cannot decrypt some content.
 func IsSealed(err error) bool {
 	_, ok := errors.AsType[seal.Error](err)
 	return ok
 }
 
-// sealedOp is the code of an op that is sealed as a whole, in a log on disk.
+// sealedOp is the code of a Raft log entry that holds an encrypted op.
 const sealedOp opCode = 1
 
-// logName is the name that sealed ops are bound to.
+// logAssociatedData is the AEAD associated data of encrypted log entries.
 const logName = "log"
 
-// Seal encodes op for a log that keeps it on disk: as Marshal does, and sealed
-// when content is sealed at rest.
+// Seal encodes op for the Raft log like Marshal, and encrypts the result if encryption at rest is
+// enabled.
 func (d *DB) Seal(op Op) ([]byte, error) {
 	b, err := Marshal(op)
 	if err != nil || !d.ring.Seals() {
@@ -56,7 +55,7 @@ func (d *DB) Seal(op Op) ([]byte, error) {
 	return append([]byte{byte(sealedOp >> 8), byte(sealedOp)}, s...), err
 }
 
-// Unseal decodes what Seal or Marshal wrote.
+// Unseal decodes an op that Seal or Marshal encoded.
 func (d *DB) Unseal(b []byte) (Op, error) {
 	plain, err := d.unsealed(b)
 	if err != nil {
@@ -65,8 +64,8 @@ func (d *DB) Unseal(b []byte) (Op, error) {
 	return Unmarshal(plain)
 }
 
-// SinceSealed is Since for what Seal or Marshal wrote. An op that this build does
-// not know, or cannot read, is an error.
+// SinceSealed returns the minimum LogVersion that can apply an encoded log entry. It returns an
+// error if this build does not know the op or cannot decrypt it.
 func (d *DB) SinceSealed(b []byte) (int, error) {
 	annotation, b, err := cutAnnotation(b)
 	if err != nil {
@@ -90,7 +89,7 @@ func (d *DB) SinceSealed(b []byte) (int, error) {
 	return sinceCode(c), nil
 }
 
-// unsealed returns what Marshal wrote.
+// decryptEntry returns the marshaled op in a log entry, decrypting it if necessary.
 func (d *DB) unsealed(b []byte) ([]byte, error) {
 	if len(b) < 2 || opCode(b[0])<<8|opCode(b[1]) != sealedOp {
 		return b, nil

@@ -25,7 +25,7 @@ func ring(tb testing.TB, plain bool, ids ...string) *seal.Keyring {
 func TestContentAtRest(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "p.db")
 	const plain = "password=the quick brown fox"
-	secret := plain + strings.Repeat(".", 20_000) // takes pages of its own, which are free afterwards
+	secret := plain + strings.Repeat(".", 20_000) // large enough for overflow pages, which are freed later
 	in := func(r *seal.Keyring, fn func(*persistence.DB)) {
 		t.Helper()
 		db := must(persistence.OpenFile(path, persistence.Options{Keys: r}))(t)
@@ -52,7 +52,7 @@ func TestContentAtRest(t *testing.T) {
 	write := func(db *persistence.DB, name string) {
 		t.Helper()
 		mustApply(t, db, publish(name, secret))
-		mustApply(t, db, publish(name, secret)) // a row of history with what was
+		mustApply(t, db, publish(name, secret)) // adds a history row with the old content
 		mustApply(t, db, persistence.PublishGray{ConfigKey: key(name), Writer: writer("x"), Name: "beta", Rule: persistence.BetaRule("1"), Content: secret, MD5: digest(secret)})
 	}
 	in(nil, func(db *persistence.DB) { write(db, "a") })
@@ -63,7 +63,7 @@ func TestContentAtRest(t *testing.T) {
 			t.Errorf("searched: %v", err)
 		}
 		if r := must(db.Reseal(t.Context()))(t); r.Rows != 5 || r.Failed != 0 {
-			t.Errorf("%+v", r) // the five rows of a: its config, its gray copy and three of history
+			t.Errorf("%+v", r) // config a, its canary version and three history rows
 		}
 		readable(db, true)
 	})
@@ -91,9 +91,8 @@ func TestContentAtRest(t *testing.T) {
 	in(nil, func(db *persistence.DB) { readable(db, true) })
 }
 
-// TestSealingGoesOn ends a server after its rows were sealed and before the file was
-// rewritten: the next start completes that. The same is true for a start with a key after
-// texts were written and removed without one.
+// Reseal must finish the job if the server stopped after re-encrypting rows but before vacuuming,
+// or if plaintext was written and deleted while no key was configured.
 func TestSealingGoesOn(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "p.db")
@@ -122,8 +121,8 @@ func TestSealingGoesOn(t *testing.T) {
 	}
 }
 
-// inTheClear fails the test where a text stands in the file of a closed database,
-// in what is free in it too.
+// wantNoPlaintext fails the test if the file of a closed database contains the given string, even
+// in free pages.
 func inTheClear(t *testing.T, path, what string) {
 	t.Helper()
 	if b := must(os.ReadFile(path))(t); bytes.Contains(b, []byte(what)) {
@@ -154,8 +153,8 @@ func TestSealedBeginningRefused(t *testing.T) {
 	wantRefusal(t, open(t), publish("a", seal.Prefix+"x"), persistence.ErrValue)
 }
 
-// What a leader asks of an entry: the version that it takes, or that it cannot be
-// read here.
+// SinceSealed returns the log version that an entry requires, or an error if this node cannot read
+// the entry.
 func TestSinceSealed(t *testing.T) {
 	open := func(r *seal.Keyring) *persistence.DB {
 		db := must(persistence.OpenFile(filepath.Join(t.TempDir(), "p.db"), persistence.Options{Keys: r}))(t)

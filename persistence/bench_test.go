@@ -15,8 +15,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// BenchmarkPublish compares durable publishes by 64 writers, each with its
-// history row, with what the disk does when commits are synced one by one.
+// BenchmarkPublish compares durable publishes by 1 and 64 writers with the disk's raw fsync rate.
 func BenchmarkPublish(b *testing.B) {
 	b.Run("disk: write 4 KB and fsync, one after another", func(b *testing.B) {
 		f, err := os.Create(filepath.Join(b.TempDir(), "raw"))
@@ -79,7 +78,7 @@ func cpuTime(b *testing.B) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkLoad reads 50,000 configs by pages, as a start does.
+// BenchmarkLoad reads 50,000 configs page by page, as the server does at startup.
 func BenchmarkLoad(b *testing.B) {
 	db := open(b)
 	const configs = 50_000
@@ -108,7 +107,7 @@ func BenchmarkLoad(b *testing.B) {
 	}
 }
 
-// fill publishes n configs of 1 KB.
+// publishMany publishes n configs of 1 KB.
 func fill(b *testing.B, db *persistence.DB, n int) {
 	b.Helper()
 	body := strings.Repeat("k=v\n", 256)

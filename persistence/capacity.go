@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Quotas are the configured numbers of configs that a usage counter is made
-// with: a counter that starts at or above its quota gets a wider one.
+// Quotas holds the default limits on the number of configs. If a new usage counter starts at or
+// above its default, it gets a quota of its usage plus Percent percent of the default.
 type Quotas struct {
 	Cluster int64 // defaultClusterQuota
 	Group   int64 // defaultGroupQuota
@@ -16,10 +16,10 @@ type Quotas struct {
 	Percent int64 // initialExpansionPercent
 }
 
-// CapacityOf names what a capacity is of: a tenant, a group or the cluster.
+// CapacityOf identifies the scope of a capacity row: a namespace, a group or the whole cluster.
 type CapacityOf struct {
-	Tenant bool   // a tenant's; else a group's
-	Name   string // the group "" is the whole cluster
+	Tenant bool   // Name is a namespace, not a group
+	Name   string // the empty group name means the whole cluster
 }
 
 func (c CapacityOf) table() (table, column string) {
@@ -29,9 +29,9 @@ func (c CapacityOf) table() (table, column string) {
 	return "group_capacity", "group_id"
 }
 
-// counter returns which counter a config counts in besides the cluster's: that of its
-// tenant, or that of its group when it is public. A database of Nacos 3.x has a tenant
-// for the public ones.
+// capacityScope returns the scope that a config counts toward in addition to the cluster: its
+// namespace, or its group if it is in the public namespace. In the Nacos 3 layout, public configs
+// count toward the namespace "public".
 func (l *layout) counter(k ConfigKey) CapacityOf {
 	if t := l.tenant(k.Tenant); t != "" {
 		return CapacityOf{true, t}
@@ -39,7 +39,8 @@ func (l *layout) counter(k ConfigKey) CapacityOf {
 	return CapacityOf{false, k.Group}
 }
 
-// add moves the counters of a config's cluster and of its tenant or group.
+// adjustUsage increments (d > 0) or decrements the usage counters of the cluster and of the
+// config's namespace or group. It does nothing if q is nil.
 func (q *Quotas) add(tx *txn, k ConfigKey, d int, now time.Time) error {
 	if q == nil {
 		return nil
@@ -48,8 +49,8 @@ func (q *Quotas) add(tx *txn, k ConfigKey, d int, now time.Time) error {
 	if err := q.bump(tx, who, d, now); err != nil {
 		return err
 	}
-	// The row of the whole cluster comes last: all writers contend for it, and what is
-	// locked last is locked for the shortest time.
+	// All writers contend for the cluster's row, so it is updated last to hold its lock for the
+	// shortest time.
 	return q.bump(tx, CapacityOf{}, d, now)
 }
 
@@ -66,14 +67,15 @@ func (q *Quotas) bump(tx *txn, who CapacityOf, d int, now time.Time) error {
 	if err == nil && n == 0 {
 		n, err = tx.makeCapacity(who, *q, now)
 	}
-	if err == nil && n == 0 { // another writer has made the row, and could not count this one's config
+	if err == nil && n == 0 { // another writer inserted the row without counting this config
 		_, err = move()
 	}
 	return err
 }
 
-// newCapacity returns the start of the statement that inserts rows of capacity, and the values of
-// their last columns. Before those come the name, the quota, the usage, and two times.
+// capacityInsert returns the start of an INSERT into a capacity table, and the zero values for its
+// limit columns. The caller supplies the leading values: name, quota, usage, creation time and
+// modification time.
 func (l *layout) newCapacity(table, column string) (insert, zeros string) {
 	limits, zeros := "max_size, max_aggr_count, max_aggr_size", "0, 0, 0"
 	if l.historyMost {
@@ -82,8 +84,8 @@ func (l *layout) newCapacity(table, column string) (insert, zeros string) {
 	return "INSERT INTO " + table + " (" + column + ", quota, `usage`, gmt_create, gmt_modified, " + limits + ") ", zeros
 }
 
-// makeCapacity inserts the row with the present usage counted. It changes nothing
-// where another writer has inserted the row first.
+// insertCapacity inserts a capacity row with the current usage. It does nothing if the row already
+// exists.
 func (t *txn) makeCapacity(who CapacityOf, q Quotas, now time.Time) (n int64, err error) {
 	table, column := who.table()
 	usage, err := t.countUsage(who)
@@ -118,8 +120,8 @@ func (t *txn) countUsage(who CapacityOf) (n int64, err error) {
 	return n, err
 }
 
-// EnsureCapacity inserts the row of a group or tenant with its usage counted, when
-// there is none.
+// EnsureCapacity inserts the capacity row of a group or namespace, with its current usage, unless
+// the row exists.
 type EnsureCapacity struct {
 	Of     CapacityOf
 	Quotas Quotas
@@ -137,9 +139,8 @@ func (o EnsureCapacity) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// InitCapacity inserts the rows of the cluster, and of every group and tenant that
-// has configs, with their usage counted. Existing rows stay as they are.
-// The result's N is how many rows the database touched.
+// InitCapacity inserts the missing capacity rows of the cluster and of every group and namespace
+// that has configs. Result.N is the number of affected rows.
 type InitCapacity struct {
 	Quotas Quotas
 	Time   time.Time
@@ -164,7 +165,7 @@ func (o InitCapacity) run(tx *txn) (Result, error) {
 	} {
 		std := t.std
 		if std <= 0 {
-			std = math.MaxInt64 // none is reached
+			std = math.MaxInt64 // no default quota, so it is never reached
 		}
 		insert, zeros := tx.lay.newCapacity(t.table, t.column)
 		n, err := tx.exec(insert+"SELECT "+t.column+", CASE WHEN COUNT(*) >= ? THEN COUNT(*) + ? ELSE 0 END, COUNT(*), ?, ?, "+zeros+" FROM config_info WHERE "+t.of+
@@ -178,8 +179,7 @@ func (o InitCapacity) run(tx *txn) (Result, error) {
 	return res, nil
 }
 
-// UpdateCapacity sets the numbers that are not nil. The row is inserted when there
-// is none.
+// UpdateCapacity sets the non-nil limits of a capacity row, inserting the row if necessary.
 type UpdateCapacity struct {
 	EnsureCapacity
 
@@ -206,8 +206,7 @@ func (o UpdateCapacity) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// CorrectUsage counts again: the usage of every group and tenant that has a row
-// is set to the number of its configs. The result's N is how many rows.
+// CorrectUsage recounts the configs for every capacity row. Result.N is the number of updated rows.
 type CorrectUsage struct{ Time time.Time }
 
 func (CorrectUsage) code() opCode  { return opCorrectUsage }
@@ -230,7 +229,7 @@ func (o CorrectUsage) run(tx *txn) (Result, error) {
 	return res, nil
 }
 
-// Capacity reads the row of a group or tenant; nil when there is none.
+// Capacity returns the capacity row of a group or namespace, or nil if it does not exist.
 func (d *DB) Capacity(ctx context.Context, of CapacityOf) (*Capacity, error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -246,7 +245,7 @@ func (d *DB) Capacity(ctx context.Context, of CapacityOf) (*Capacity, error) {
 	return &c, nil
 }
 
-// Usages reads all usage counters.
+// Usages returns all usage counters.
 func (d *DB) Usages(ctx context.Context) (map[CapacityOf]int64, error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -264,8 +263,8 @@ func (d *DB) Usages(ctx context.Context) (map[CapacityOf]int64, error) {
 	return out, err
 }
 
-// MergeAggregate removes the parts of a config that Nacos 1.x merges from
-// parts; the merged config is published by itself.
+// MergeAggregate deletes the parts of a Nacos 1.x aggregated config. The merged config is published
+// by a separate op.
 type MergeAggregate struct{ ConfigKey }
 
 func (MergeAggregate) code() opCode  { return opMergeAggregate }
@@ -279,8 +278,7 @@ func (o MergeAggregate) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// Aggregated lists the configs that are there in parts. Only databases of Nacos 1.x
-// to 2.4 have any.
+// Aggregated lists the configs that are stored as parts. Only Nacos 1.x to 2.4 create such configs.
 func (d *DB) Aggregated(ctx context.Context) ([]ConfigKey, error) {
 	s, err := d.source(live)
 	if err != nil || !s.lay.aggr {
@@ -293,7 +291,7 @@ func (d *DB) Aggregated(ctx context.Context) ([]ConfigKey, error) {
 	})
 }
 
-// Aggregates lists the parts that a config is merged from, by part.
+// Aggregates lists the parts of an aggregated config, ordered by datum ID.
 func (d *DB) Aggregates(ctx context.Context, k ConfigKey) ([]Aggregate, error) {
 	s, err := d.source(live)
 	if err != nil || !s.lay.aggr {

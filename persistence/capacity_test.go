@@ -53,7 +53,7 @@ func testCapacityOfAll(t *testing.T, db *persistence.DB) {
 	mustApply(t, db, h)
 	set := persistence.UpdateCapacity{EnsureCapacity: persistence.EnsureCapacity{Of: persistence.CapacityOf{Name: "H"}, Quotas: q, Time: now}, Quota: new(int64(7))}
 	mustApply(t, db, set)
-	for range 2 { // the second time all are there
+	for range 2 { // the second run finds all rows present
 		mustApply(t, db, persistence.InitCapacity{Quotas: q, Time: now})
 		for of, want := range map[persistence.CapacityOf][2]int64{
 			{Name: ""}: {6, 0}, {Name: "G"}: {2, 4}, {Name: "H"}: {1, 7}, {Tenant: true, Name: "dev"}: {2, 4}, {Tenant: true, Name: "prod"}: {1, 0},

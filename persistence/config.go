@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-// The codes of ops on configs. They are only ever added.
+// Op codes for configs. They are stored in the Raft log and must never change.
 const (
 	opPublishConfig  opCode = 200
 	opRemoveConfig   opCode = 201
@@ -27,47 +27,47 @@ const (
 	opMergeAggregate opCode = 240
 )
 
-// maxNote limits the note on a change, in characters. No column limits it.
+// maxNote is the maximum length of a change note, in characters. The database does not enforce it.
 const maxNote = 1024
 
-// Writer is who writes, from where and when.
+// Writer records who made a change, from which address and when.
 type Writer struct {
-	SrcUser *string   // nil is NULL
-	SrcIP   string    // of the request
-	Time    time.Time // of the request
-	Note    string    `json:",omitempty"` // what the change is for; kept in the history where its table has a column for it
-	// Message is the note of a program, kept under the name that Nacos 3.3 reads. A node of an
-	// earlier release leaves it out.
+	SrcUser *string   // nil is stored as NULL
+	SrcIP   string    // client address of the request
+	Time    time.Time // time of the request
+	Note    string    `json:",omitempty"` // reason for the change; stored only if the history table has ext_info
+	// Message is a change note from an application, stored under the key that Nacos 3.3 reads.
+	// Nodes of earlier releases ignore it.
 	Message string `json:",omitempty"`
 }
 
-// PublishConfig inserts or replaces a config and adds the history row.
+// PublishConfig inserts or replaces a config and adds a history row.
 //
-// The result is the id, whether the config is new, and the time of the row. It
-// is refused with ErrConflict when CAS does not hold, with ErrExists when
-// InsertOnly meets a config, and with ErrValue when a value is too long.
+// The Result has the config's ID, whether the config was created, and its modification time. The op
+// fails with ErrConflict if CAS does not match, with ErrExists if InsertOnly is set and the config
+// exists, and with ErrValue if a value is too long.
 type PublishConfig struct {
 	ConfigKey
 	Writer
 
 	Content          string
-	MD5              string  // lower hex of the content's UTF-8
-	EncryptedDataKey string  // "" when the content is not encrypted
-	AppName          *string // nil keeps what is stored
-	Tags             *string // joined by commas; nil keeps what is stored, "" removes all
-	Type             *string // nil keeps what is stored if Keep is set, else it becomes NULL; so do the next four
+	MD5              string  // lowercase hex digest of the UTF-8 content
+	EncryptedDataKey string  // empty unless the client encrypted the content
+	AppName          *string // nil keeps the stored value
+	Tags             *string // comma-separated; nil keeps the stored tags, "" removes them
+	Type             *string // for this and the next four fields, nil stores NULL unless Keep is set
 	Desc             *string
 	Use              *string
 	Effect           *string
 	Schema           *string
 
-	CAS        string  `json:",omitempty"` // the md5 that a stored config must have; "" accepts any. It is not checked where there is no config yet
+	CAS        string  `json:",omitempty"` // MD5 that an existing config must have; "" matches any; ignored on insert
 	InsertOnly bool    `json:",omitempty"`
-	UpdateOnly bool    `json:",omitempty"` // refused with ErrConflict when there is none
-	Count      *Quotas `json:",omitempty"` // keeps the usage counters; nil leaves them alone
+	UpdateOnly bool    `json:",omitempty"` // fail with ErrConflict if the config does not exist
+	Count      *Quotas `json:",omitempty"` // if not nil, the usage counters are updated
 
-	Keep    bool   `json:",omitempty"` // fields that are nil stay as they are stored; unknown to the first version of the log
-	NewType string `json:",omitempty"` // of a config that is new, where Type is nil; "" is NULL
+	Keep    bool   `json:",omitempty"` // nil fields keep their stored values; requires log version 2
+	NewType string `json:",omitempty"` // type of a new config if Type is nil; "" stores NULL
 }
 
 func (o PublishConfig) code() opCode {
@@ -77,8 +77,8 @@ func (o PublishConfig) code() opCode {
 	return opPublishConfig
 }
 
-// Earlier returns the op as the first version of the log has it, for a cluster with
-// members of that version. Fields that are nil are then not kept, as in that version.
+// Earlier downgrades the op to log version 1, for a cluster that still has such members. In that
+// version, nil fields do not keep their stored values.
 func (o PublishConfig) Earlier() Op {
 	if o.Type == nil && o.NewType != "" {
 		o.Type = &o.NewType
@@ -87,11 +87,10 @@ func (o PublishConfig) Earlier() Op {
 	return o
 }
 
-// refusesFirst marks an op that is refused before it has written anything.
 func (PublishConfig) refusesFirst() {}
 
 func (o PublishConfig) run(tx *txn) (Result, error) {
-	if !fits(o) || !tagsFit(o.Tags) { // as an external database would refuse it
+	if !fits(o) || !tagsFit(o.Tags) { // enforce the column limits of an external database
 		return Result{}, ErrValue
 	}
 	old, err := tx.stored(o.ConfigKey)
@@ -198,7 +197,7 @@ func (o PublishConfig) update(tx *txn, old *storedConfig) (Result, error) {
 	return res, tx.twin(o, sealed)
 }
 
-// keep fills in the fields that are nil from the stored row.
+// fillFromStored replaces the nil fields with the stored values.
 func (o *PublishConfig) keep(old *storedConfig) {
 	for _, f := range []struct {
 		said   **string
@@ -210,15 +209,15 @@ func (o *PublishConfig) keep(old *storedConfig) {
 	}
 }
 
-// RemoveConfig removes a config and adds the history row. It is refused with
-// ErrNotFound when there is none.
+// RemoveConfig deletes a config and adds a history row. It fails with ErrNotFound if the config
+// does not exist.
 type RemoveConfig struct {
 	ConfigKey
 	Writer
 
-	Count *Quotas `json:",omitempty"` // keeps the usage counters; nil leaves them alone
-	CAS   string  `json:",omitempty"` // the md5 that the config must have; "" accepts any
-	Grays bool    `json:",omitempty"` // removes its gray copies as well; unknown to the first version of the log
+	Count *Quotas `json:",omitempty"` // if not nil, the usage counters are updated
+	CAS   string  `json:",omitempty"` // MD5 that the config must have; "" matches any
+	Grays bool    `json:",omitempty"` // also delete its canary versions; requires log version 2
 }
 
 func (o RemoveConfig) code() opCode {
@@ -228,7 +227,7 @@ func (o RemoveConfig) code() opCode {
 	return opRemoveConfig
 }
 
-// Earlier returns the op as the first version of the log has it.
+// Earlier downgrades the op to log version 1, which leaves canary versions in place.
 func (o RemoveConfig) Earlier() Op {
 	o.Grays = false
 	return o
@@ -250,8 +249,8 @@ func (o RemoveConfig) run(tx *txn) (Result, error) {
 	return Result{ID: old.id, N: 1, Time: tx.lay.second(o.Time)}, tx.removeConfig(old, o.ConfigKey, o.Writer, o.Count, o.Grays)
 }
 
-// RemoveConfigs removes the configs that have these ids and ignores ids that do not
-// exist. The result's Keys are the configs that were removed.
+// RemoveConfigs deletes configs by ID and ignores unknown IDs. Result.Keys lists the deleted
+// configs.
 type RemoveConfigs struct {
 	IDs []int64
 	Writer
@@ -267,7 +266,7 @@ func (o RemoveConfigs) code() opCode {
 	return opRemoveConfigs
 }
 
-// Earlier returns the op as the first version of the log has it.
+// Earlier downgrades the op to log version 1, which leaves canary versions in place.
 func (o RemoveConfigs) Earlier() Op {
 	o.Grays = false
 	return o
@@ -299,14 +298,13 @@ func (o RemoveConfigs) run(tx *txn) (Result, error) {
 	return res, nil
 }
 
-// UpdateMetadata changes the description and tags of a config and leaves its content,
-// digest, times and history as they are. It is refused with ErrNotFound when there is
-// no such config.
+// UpdateMetadata changes a config's description and tags, but not its content, MD5, timestamps or
+// history. It fails with ErrNotFound if the config does not exist.
 type UpdateMetadata struct {
 	ConfigKey
 
-	Tags *string // joined by commas; nil keeps what is stored
-	Desc *string // nil keeps what is stored
+	Tags *string // comma-separated; nil keeps the stored tags
+	Desc *string // nil keeps the stored value
 }
 
 func (UpdateMetadata) code() opCode  { return opUpdateMetadata }
@@ -343,13 +341,13 @@ func deref(s *string) string {
 	return *s
 }
 
-// fit reports whether s has at most n characters.
+// fitsWidth reports whether s has at most n characters.
 func fit(s string, n int) bool { return len(s) <= n || utf8.RuneCountInString(s) <= n }
 
 func fitp(s *string, n int) bool { return s == nil || fit(*s, n) }
 
-// tagsFit checks the tags of one request: their length, and that none is there twice.
-// As the unique key does, it ignores blanks at the end.
+// areTagsValid reports whether all tags fit their column and are distinct. Like the table's unique
+// key, it ignores trailing spaces.
 func tagsFit(tags *string) bool {
 	items := splitTags(tags)
 	seen := make(map[string]bool, len(items))
@@ -363,7 +361,7 @@ func tagsFit(tags *string) bool {
 	return true
 }
 
-// splitTags splits at commas and drops empty tags at the end.
+// splitTags splits a comma-separated list and drops trailing empty tags.
 func splitTags(tags *string) []string {
 	if tags == nil {
 		return nil

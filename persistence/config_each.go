@@ -8,8 +8,7 @@ import (
 	"strings"
 )
 
-// KeysByIDs reads the names of the configs that have these ids. Ids that do not exist
-// are ignored.
+// KeysByIDs returns the keys of the configs with the given IDs. It ignores unknown IDs.
 func (d *DB) KeysByIDs(ctx context.Context, ids []int64) (keys []ConfigKey, err error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -32,18 +31,18 @@ func (d *DB) KeysByIDs(ctx context.Context, ids []int64) (keys []ConfigKey, err 
 	return keys, nil
 }
 
-// A batch of rows with their contents ends at whichever of these it reaches first.
+// A batch of rows is full when it reaches either of these limits.
 const (
 	batchRows  = 200
 	batchBytes = 4 << 20
 )
 
-// errEnough ends a query that has read a full batch.
+// errBatchFull is returned by a row callback to stop a query early.
 var errEnough = errors.New("batch is full")
 
-// EachConfig calls fn with each config that has one of these ids, with content and
-// tags, by id. Only some megabytes of them are in memory at a time, and no lock and no
-// query is held while fn runs.
+// EachConfig calls fn, in ID order, for each config with one of the given IDs, including its
+// content and tags. It reads batches of a few megabytes, and holds no lock or open query while fn
+// runs.
 func (d *DB) EachConfig(ctx context.Context, ids []int64, fn func(*ConfigInfo) error) error {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	for len(ids) > 0 {
@@ -61,8 +60,8 @@ func (d *DB) EachConfig(ctx context.Context, ids []int64, fn func(*ConfigInfo) e
 	return nil
 }
 
-// someConfigs reads the first configs of ids, which are sorted, and returns the
-// ids that are left.
+// readConfigBatch reads one batch of configs from the start of ids, which must be sorted, and
+// returns the remaining IDs.
 func (d *DB) someConfigs(ctx context.Context, ids []int64) (rows []ConfigInfo, rest []int64, err error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -92,8 +91,8 @@ func (d *DB) someConfigs(ctx context.Context, ids []int64) (rows []ConfigInfo, r
 	return rows, rest, err
 }
 
-// inIDs returns a list of ids in SQL. Its length is rounded up to a power of two by
-// repeating the last id, so that few statements are prepared.
+// idPlaceholders returns the operand of an SQL IN clause and its arguments. It pads the list to a
+// power of two by repeating the last ID, to limit the number of distinct prepared statements.
 func inIDs(ids []int64) (in string, args []any) {
 	n := 1
 	for n < len(ids) {

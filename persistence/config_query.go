@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// configSource selects the rows that are configs of their own: in a database of Nacos
-// 3.x the copies under tenant "" are not.
+// configSource returns the FROM clause for config queries, and the keyword that appends a condition
+// to it. In the Nacos 3 layout, it excludes the compatibility rows under tenant "".
 func (l *layout) configSource() (from, and string) {
 	if l.public != "" {
 		return " FROM config_info c WHERE c.tenant_id <> ''", " AND "
@@ -26,7 +26,7 @@ func (l *layout) configCols(content, tags bool) string {
 	return l.configColsWith(body, tags)
 }
 
-// configColsWith returns configCols with an expression in the place of the content.
+// configColsWith is like configCols, but selects the SQL expression body instead of the content.
 func (l *layout) configColsWith(body string, tags bool) string {
 	tagCol := "NULL"
 	if tags {
@@ -44,7 +44,7 @@ func (s source) scanConfig(r *sql.Rows, c *ConfigInfo) error {
 	return nil
 }
 
-// scanStored is scanConfig with the content as it is stored.
+// scanRawConfig is like scanConfig, but does not decrypt the content.
 func (s source) scanStored(r *sql.Rows, c *ConfigInfo) error {
 	err := r.Scan(&c.ID, &c.DataID, text{&c.Group}, text{&c.Tenant}, &c.Content, text{&c.MD5}, text{&c.EncryptedDataKey}, text{&c.AppName},
 		&c.Type, &c.SrcUser, &c.SrcIP, &c.Desc, &c.Use, &c.Effect, &c.Schema, stamp{&c.Created}, stamp{&c.Modified}, &c.Tags)
@@ -52,7 +52,7 @@ func (s source) scanStored(r *sql.Rows, c *ConfigInfo) error {
 	return err
 }
 
-// configs lists the configs that meet a condition.
+// configs lists the configs that match an SQL condition. tail holds ORDER BY and LIMIT clauses.
 func (d *DB) configs(ctx context.Context, content, tags bool, cond string, args []any, tail string) ([]ConfigInfo, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -70,7 +70,7 @@ func (s source) configs(ctx context.Context, content, tags bool, cond string, ar
 	return out, s.addDataKeys(ctx, out)
 }
 
-// Config reads a config with its content and tags; nil when there is none.
+// Config returns a config with its content and tags, or nil if it does not exist.
 func (d *DB) Config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -79,7 +79,7 @@ func (d *DB) Config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 	return s.config(ctx, k)
 }
 
-// LiveConfig is Config, read from the database alone and never from the mirror.
+// LiveConfig is like Config, but never falls back to the read cache.
 func (d *DB) LiveConfig(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -92,8 +92,8 @@ func (s source) config(ctx context.Context, k ConfigKey) (*ConfigInfo, error) {
 	return first(s.configs(ctx, true, true, "c.data_id = ? AND c.group_id = ? AND c.tenant_id = ?", []any{k.DataID, k.Group, s.lay.tenant(k.Tenant)}, ""))
 }
 
-// ConfigsByIDs reads the configs that have these ids, with content and tags, by
-// id. Ids that do not exist are ignored.
+// ConfigsByIDs returns the configs with the given IDs, including content and tags. It ignores
+// unknown IDs.
 func (d *DB) ConfigsByIDs(ctx context.Context, ids []int64) ([]ConfigInfo, error) {
 	var out []ConfigInfo
 	for len(ids) > 0 {
@@ -111,15 +111,13 @@ func (d *DB) ConfigsByIDs(ctx context.Context, ids []int64) ([]ConfigInfo, error
 	return out, nil
 }
 
-// ConfigPage reads up to limit configs with an id over after, by id: a start loads all
-// configs with it. The content is read only if it is asked for. For the tags see
-// TagsBetween.
+// ConfigPage returns up to limit configs whose ID is greater than after, in ID order. It reads
+// content only if content is set, and never reads tags; see [DB.TagsBetween].
 func (d *DB) ConfigPage(ctx context.Context, after int64, limit int, content bool) ([]ConfigInfo, error) {
 	return d.configs(ctx, content, false, "c.id > ?", []any{after, limit}, " ORDER BY c.id LIMIT ?")
 }
 
-// ConfigSizes is ConfigPage with the sizes of the contents in the place of the
-// contents.
+// ConfigSizes is like ConfigPage, but returns the size of each config instead of its content.
 func (d *DB) ConfigSizes(ctx context.Context, after int64, limit int) ([]ConfigInfo, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -140,8 +138,8 @@ func (d *DB) ConfigSizes(ctx context.Context, after int64, limit int) ([]ConfigI
 	return out, s.addDataKeys(ctx, out)
 }
 
-// ConfigsSince reads up to limit configs that were changed at or after a time, without
-// their content, by that time. An external database rounds times to seconds: start some seconds early.
+// ConfigsSince returns up to limit configs modified at or after since, oldest first and without
+// content. An external database stores whole seconds, so callers should start a few seconds early.
 func (d *DB) ConfigsSince(ctx context.Context, since time.Time, limit int) ([]ConfigInfo, error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -150,7 +148,7 @@ func (d *DB) ConfigsSince(ctx context.Context, since time.Time, limit int) ([]Co
 	return s.configs(ctx, false, false, "c.gmt_modified >= ?", []any{s.lay.at(since), limit}, " ORDER BY c.gmt_modified, c.id LIMIT ?")
 }
 
-// ConfigsOf lists the configs of a namespace without content, by id.
+// ConfigsOf lists the configs of a namespace in ID order, without content.
 func (d *DB) ConfigsOf(ctx context.Context, tenant string) ([]ConfigInfo, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -159,8 +157,8 @@ func (d *DB) ConfigsOf(ctx context.Context, tenant string) ([]ConfigInfo, error)
 	return s.configs(ctx, false, false, "c.tenant_id = ?", []any{s.lay.tenant(tenant)}, " ORDER BY c.id")
 }
 
-// TagsBetween reads the tags of the configs with ids from first to last, joined by
-// commas in the order they were given. One query covers a whole ConfigPage.
+// TagsBetween returns the tags of the configs with IDs from first to last inclusive,
+// comma-separated in their original order. One call covers a whole ConfigPage.
 func (d *DB) TagsBetween(ctx context.Context, first, last int64) (map[int64]string, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -182,32 +180,31 @@ func (d *DB) TagsBetween(ctx context.Context, first, last int64) (map[int64]stri
 	return out, err
 }
 
-// ConfigSearch is the criteria of a search for configs. Names are compared whole, or as
-// patterns when Blur is set: "*" is any text, every other character is itself. An empty
-// name matches all.
+// ConfigSearch holds the criteria of a config search. Names must match exactly, unless Blur makes
+// them patterns in which "*" is the only wildcard. An empty Group or DataID matches everything.
 type ConfigSearch struct {
-	Tenant  string // "" is the public namespace, never all of them
+	Tenant  string // "" is the public namespace, not a wildcard
 	Group   string
 	DataID  string
 	Blur    bool
-	AppName string   // whole
-	Types   []string // any of them
-	Tags    []string // any of them
-	// TagPatterns compares tags as patterns (3.x). Without it a config with two
-	// of the tags is found twice, as in 2.5.
+	AppName string   // exact match
+	Types   []string // a config must have one of these types
+	Tags    []string // a config must have one of these tags
+	// TagPatterns treats Tags as patterns, as Nacos 3 does. Without it, a config that has two of
+	// the tags is returned twice, as in Nacos 2.5.
 	TagPatterns bool
-	Detail      string // the content, or a part of it when Blur is set, in which "*" stands for any text
-	Content     bool   // read the content
-	TagColumn   bool   // read the tags
+	Detail      string // exact content, or with Blur a substring that may contain "*"
+	Content     bool   // include the content in the results
+	TagColumn   bool   // include the tags in the results
 }
 
-// ErrSealed refuses a search by content where content is encrypted at rest.
+// ErrSealed is returned for a search by content while encryption at rest is enabled.
 var ErrSealed = errors.New("configs cannot be searched by content because they are encrypted at rest")
 
 // Sealed reports whether content is encrypted at rest.
 func (d *DB) Sealed() bool { return d.ring.Seals() }
 
-// SearchConfigs finds configs, one page, by id.
+// SearchConfigs returns one page of matching configs, in ID order.
 func (d *DB) SearchConfigs(ctx context.Context, q ConfigSearch, pageNo, size int) (Page[ConfigInfo], error) {
 	s, err := d.source(mirrored)
 	if err != nil {

@@ -2,7 +2,7 @@ package persistence
 
 import "strings"
 
-// storedConfig is what an op needs of the stored row.
+// storedConfig holds the columns of an existing config that ops need, which excludes the content.
 type storedConfig struct {
 	id      int64
 	md5     string
@@ -17,7 +17,7 @@ type storedConfig struct {
 	tags    *string
 }
 
-// dataKeyOf selects the encrypted data key of the config c.
+// dataKeyColumn returns the SQL expression for the encrypted data key of the table alias c.
 func (l *layout) dataKeyOf(c string) string {
 	if l.configKey {
 		return c + ".encrypted_data_key"
@@ -25,15 +25,16 @@ func (l *layout) dataKeyOf(c string) string {
 	return "''"
 }
 
-// stored reads the row of a config, without its content, and locks it until the
-// transaction ends. It returns nil when there is none.
+// lockConfig reads a config's row without its content, and locks the row until the transaction
+// ends. It returns nil if the config does not exist.
 func (t *txn) stored(k ConfigKey) (*storedConfig, error) {
 	lock := ""
 	where, args := " FROM config_info c WHERE c.data_id = ? AND c.group_id = ? AND c.tenant_id = ?", []any{k.DataID, k.Group, t.lay.tenant(k.Tenant)}
 	if t.lay.external {
-		// The row is found first and read by its id. MySQL locks it in the second step: to lock a row
-		// that does not exist would lock the gap around it, in which no other config could be inserted.
-		// PostgreSQL locks it in the first: a statement that has waited sees the tags of before.
+		// Look up the ID first, then read the row by ID. On MySQL, the second query takes the lock,
+		// because locking a missing row would take a gap lock that blocks other inserts. On
+		// PostgreSQL, the first query takes it, because a statement that waited for a lock would
+		// see stale tags.
 		early := ""
 		if lock = " FOR UPDATE"; t.lay.dialect == postgresDialect {
 			early, lock = lock, ""
@@ -56,12 +57,12 @@ func (t *txn) stored(k ConfigKey) (*storedConfig, error) {
 	return &c, err
 }
 
-// keyOf finds the key of a config by its id; nil when there is none.
+// configKeyByID returns the key of the config with the given ID, or nil if it does not exist.
 func (t *txn) keyOf(id int64) (*ConfigKey, error) {
 	var k ConfigKey
 	ok, err := t.one("SELECT data_id, group_id, tenant_id FROM config_info WHERE id = ?", []any{id}, &k.DataID, text{&k.Group}, text{&k.Tenant})
 	if !ok || t.lay.public != "" && k.Tenant == "" {
-		return nil, err // the copy of a public config is not one of its own
+		return nil, err // a compatibility row does not count as a config
 	}
 	k.Tenant = t.lay.tenantOf(k.Tenant)
 	return &k, nil
@@ -107,8 +108,8 @@ func (t *txn) removeConfig(old *storedConfig, k ConfigKey, by Writer, count *Quo
 	return count.add(t, k, -1, by.Time)
 }
 
-// twin writes the copy under tenant "" that a database of Nacos 3.x has of every public
-// config.
+// writeCompatRow writes the compatibility row, the duplicate under tenant "" that Nacos 3 maintains
+// for every public config. It does nothing in other layouts.
 func (t *txn) twin(o PublishConfig, sealed string) error {
 	if t.lay.public == "" || o.Tenant != "" {
 		return nil
@@ -122,7 +123,7 @@ func (t *txn) twin(o PublishConfig, sealed string) error {
 	return err
 }
 
-// twinUser is the author of the copies in Nacos 3.x.
+// compatRowUser is the src_user by which Nacos 3 marks compatibility rows.
 const twinUser = "nacos_namespace_migrate"
 
 func (t *txn) removeTwin(k ConfigKey) error {

@@ -74,7 +74,7 @@ func must[T any](v T, err error) func(testing.TB) T {
 	}
 }
 
-// operations are the tests of what a database does, on whichever engine.
+// operationTests run against every database product.
 var operations = map[string]func(*testing.T, *persistence.DB){
 	"publish keeps history":           testPublishKeepsHistory,
 	"publish keeps what is not given": testPublishKeepsWhatIsNotGiven,
@@ -152,7 +152,7 @@ func testPublishRefusals(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	cas := publish("a", "one")
 	cas.CAS = "something"
-	mustApply(t, db, cas) // an absent config is inserted whatever CAS says
+	mustApply(t, db, cas) // CAS is ignored on insert
 	wantRefusal(t, db, cas, persistence.ErrConflict)
 	insert := publish("a", "two")
 	insert.InsertOnly = true
@@ -284,7 +284,7 @@ func testPurgeHistory(t *testing.T, db *persistence.DB) {
 	}
 }
 
-// A look at one namespace reads one row, however many there are.
+// Looking up one namespace must use an index instead of a table scan.
 func TestTenantHasAnIndex(t *testing.T) {
 	if plan := must(persistence.TenantPlan(t.Context(), open(t)))(t); !strings.Contains(plan, "SEARCH") || strings.Contains(plan, "SCAN") {
 		t.Error(plan)

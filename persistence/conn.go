@@ -9,12 +9,12 @@ import (
 	"gorm.io/gorm"
 )
 
-// maxStatements limits the prepared statements that a connection keeps.
+// maxStatements limits the number of prepared statements in one cache.
 const maxStatements = 512
 
-// writeConn is the one connection that writes to an SQLite file, as GORM's
-// connection pool. It keeps its statements prepared from one transaction to the
-// next, which a transaction of database/sql does not. One goroutine uses it.
+// writeConn is the single connection that writes to an SQLite file, adapted to gorm.ConnPool.
+// Unlike sql.Tx, it reuses prepared statements across transactions. It is not safe for concurrent
+// use.
 type writeConn struct {
 	pool  *sql.DB
 	conn  *sql.Conn
@@ -35,8 +35,7 @@ func newWriteConn(pool *sql.DB) (*writeConn, error) {
 	return &writeConn{pool: pool, conn: conn, stmts: map[string]*sql.Stmt{}}, nil
 }
 
-// PrepareContext returns the prepared statement of a query. Callers must not close it:
-// it is kept for the next call.
+// PrepareContext returns the cached prepared statement for query. The caller must not close it.
 func (w *writeConn) PrepareContext(ctx context.Context, query string) (*sql.Stmt, error) {
 	if s, ok := w.stmts[query]; ok {
 		return s, nil
@@ -52,52 +51,52 @@ func (w *writeConn) PrepareContext(ctx context.Context, query string) (*sql.Stmt
 	return s, nil
 }
 
-// ExecContext runs a statement that gives no rows.
+// ExecContext implements gorm.ConnPool.
 func (w *writeConn) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
 	if isSavepoint(query) {
 		return w.conn.ExecContext(ctx, query, args...)
 	}
-	s, err := w.PrepareContext(ctx, query) //nolint:sqlclosecheck // kept
+	s, err := w.PrepareContext(ctx, query) //nolint:sqlclosecheck // the statement is cached
 	if err != nil {
 		return nil, err
 	}
 	return s.ExecContext(ctx, args...)
 }
 
-// isSavepoint reports whether a statement is about a savepoint. GORM gives each one a
-// new name, so that preparing them would be of no use.
+// isSavepoint reports whether query creates, rolls back or releases a savepoint. GORM gives each
+// savepoint a new name, so these statements are not worth caching.
 func isSavepoint(query string) bool {
 	return strings.HasPrefix(query, "SAVEPOINT ") || strings.HasPrefix(query, "ROLLBACK TO ") || strings.HasPrefix(query, "RELEASE ")
 }
 
-// QueryContext runs a query.
+// QueryContext implements gorm.ConnPool.
 func (w *writeConn) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
-	s, err := w.PrepareContext(ctx, query) //nolint:sqlclosecheck // kept
+	s, err := w.PrepareContext(ctx, query) //nolint:sqlclosecheck // the statement is cached
 	if err != nil {
 		return nil, err
 	}
 	return s.QueryContext(ctx, args...)
 }
 
-// QueryRowContext runs a query of one row.
+// QueryRowContext implements gorm.ConnPool.
 func (w *writeConn) QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row {
-	s, err := w.PrepareContext(ctx, query) //nolint:sqlclosecheck // kept
+	s, err := w.PrepareContext(ctx, query) //nolint:sqlclosecheck // the statement is cached
 	if err != nil {
-		return w.conn.QueryRowContext(ctx, query, args...) // a Row carries its error, and only database/sql makes one
+		return w.conn.QueryRowContext(ctx, query, args...) // only database/sql can create a Row that carries the error
 	}
 	return s.QueryRowContext(ctx, args...)
 }
 
-// BeginTx begins a transaction that may write.
+// BeginTx begins a write transaction.
 func (w *writeConn) BeginTx(ctx context.Context, _ *sql.TxOptions) (gorm.ConnPool, error) {
 	_, err := w.ExecContext(ctx, "BEGIN IMMEDIATE")
 	return &writeTx{w}, err
 }
 
-// writeTx is the connection while a transaction is open.
+// writeTx is a writeConn with an open transaction.
 type writeTx struct{ *writeConn }
 
-// Commit ends the transaction; what it wrote is then durable.
+// Commit commits the transaction, and rolls it back if the commit fails.
 func (w *writeTx) Commit() error {
 	_, err := w.ExecContext(context.Background(), "COMMIT")
 	if err != nil {
@@ -106,8 +105,8 @@ func (w *writeTx) Commit() error {
 	return err
 }
 
-// Rollback ends the transaction. SQLite may have rolled it back already, as it does
-// when the disk is full.
+// Rollback aborts the transaction. It succeeds if SQLite has already rolled back, as happens when
+// the disk is full.
 func (w *writeTx) Rollback() error {
 	_, err := w.ExecContext(context.Background(), "ROLLBACK")
 	if err != nil && strings.Contains(err.Error(), "no transaction is active") {
@@ -118,12 +117,12 @@ func (w *writeTx) Rollback() error {
 
 func (w *writeConn) forget() {
 	for q, s := range w.stmts {
-		_ = s.Close() // nothing is lost if this fails
+		_ = s.Close() // a failure loses no data
 		delete(w.stmts, q)
 	}
 }
 
-// Close closes the connection and the pool it came from.
+// Close closes the connection and its pool.
 func (w *writeConn) Close() error {
 	w.forget()
 	return errors.Join(w.conn.Close(), w.pool.Close())

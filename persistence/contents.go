@@ -2,13 +2,13 @@ package persistence
 
 import "context"
 
-// Contents is how many rows of each kind a database has.
+// Contents holds the row counts of a database.
 type Contents struct{ Configs, Grays, Tenants, Users int64 }
 
-// Empty reports whether there are none.
+// Empty reports whether all counts are zero.
 func (c Contents) Empty() bool { return c == Contents{} }
 
-// Contents counts the configs, gray copies, namespaces and users.
+// Contents counts the configs, canary versions, namespaces and users.
 func (d *DB) Contents(ctx context.Context) (c Contents, err error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -26,8 +26,8 @@ func (d *DB) Contents(ctx context.Context) (c Contents, err error) {
 	return c, nil
 }
 
-// Blank reports whether a database has no data of any user: no config, namespace or
-// user, and nothing durable of service discovery.
+// Blank reports whether the database holds no user data: no configs, namespaces, users, DNS zones,
+// documents, locks or service discovery state.
 func (d *DB) Blank(ctx context.Context) (bool, error) {
 	c, err := d.Contents(ctx)
 	if err != nil || !c.Empty() {

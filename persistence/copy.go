@@ -18,51 +18,54 @@ const (
 	copyTable     = "pharos_copy"
 	copyRowsTable = "pharos_copy_rows"
 
-	// The writer of a copy gives a sign of life each beatEvery. It counts as gone after
-	// copySilence, which is longer than an election or a reconnect takes.
+	// The writer of the recovery copy sends a heartbeat every copyHeartbeatInterval. It is
+	// considered dead after copyHeartbeatTimeout, which is longer than an election or a reconnect.
 	beatEvery   = time.Second
 	copySilence = 5 * time.Second
 
-	copyLimit = time.Minute // for one round, which may be the first of a large database
-	partBytes = 256 << 10   // far below any max_allowed_packet
+	copyLimit = time.Minute // for one sync, which may copy a large database in full
+	partBytes = 256 << 10   // well below any max_allowed_packet
 )
 
-// ErrForeignCopy is returned for a copy that another store has written, or a newer state of this one.
+// ErrForeignCopy is returned if the recovery copy belongs to another embedded database, or is newer
+// than this one.
 var ErrForeignCopy = errors.New("the copy in the external database belongs to another server or is newer than this server's data")
 
-// errCopyMoved means that another writer was faster, or may still be at work. The next round judges anew.
+// errCopyModified means that another writer changed the recovery copy or may still be active. The
+// next sync checks again.
 var errCopyMoved = errors.New("the copy in the external database was modified concurrently")
 
-// copyHead describes the copy in an external database. The zero value is no copy.
+// copyHeader is the metadata row of the recovery copy. The zero value means that no copy exists.
 type copyHead struct {
-	store   string // the identity of the embedded database
-	owner   string // the token of its claim
+	store   string // identity of the embedded database that wrote the copy
+	owner   string // token of that database's claim
 	index   uint64
-	version string // changes with the rows
-	beat    string // changes while the writer lives; "" after it has stopped
+	version string // random; changes whenever the rows are written
+	beat    string // changes while the writer is alive; "" after a clean stop
 }
 
 type digest = [sha256.Size]byte
 
-// Copy keeps those rows of an embedded database in an external database that have no place in Nacos's tables,
-// so that they outlast the loss of all disks. The embedded database stays the authority.
-// One goroutine uses it.
+// Copy maintains the recovery copy: a replica, in the external database, of the embedded rows that
+// have no place in the Nacos tables. It lets those rows survive the loss of all local disks. The
+// embedded database remains the source of truth. A Copy is not safe for concurrent use.
 type Copy struct {
 	from, to *DB
-	write    func(context.Context, Op) (Result, error) // to from
+	write    func(context.Context, Op) (Result, error) // applies an op to the embedded database
 	changed  atomic.Bool
 
-	looked  time.Time // when the head was last read
-	idle    bool      // there was nothing to copy then, and no copy
+	looked  time.Time // when the last sync started
+	idle    bool      // the last sync found no data and no copy
 	seen    copyHead
-	since   time.Time         // from when the head has been as seen
-	lives   bool              // its writer gave a sign of life then
-	version string            // of the copy that ids describes
-	ids     map[digest]string // of its rows
-	stale   []string          // rows that the keys would store otherwise now
+	since   time.Time         // when the header last changed
+	lives   bool              // that change came from a running writer
+	version string            // version of the copy that ids describes
+	ids     map[digest]string // row IDs in the copy, by digest of the plaintext row
+	stale   []string          // IDs of rows that are unreadable, duplicated or due for re-encryption
 }
 
-// NewCopy returns the copy of from in to. Call it before the first write.
+// NewCopy returns a Copy that replicates the embedded database from to the external database to.
+// Call it before the first write.
 func NewCopy(from, to *DB, write func(context.Context, Op) (Result, error)) *Copy {
 	c := &Copy{from: from, to: to, write: write}
 	c.changed.Store(true)
@@ -71,14 +74,14 @@ func NewCopy(from, to *DB, write func(context.Context, Op) (Result, error)) *Cop
 	return c
 }
 
-// Due reports whether Keep has a change to copy, or a sign of life to give.
+// Due reports whether Keep has a change to replicate or a heartbeat to send.
 func (c *Copy) Due() bool {
 	return c.changed.Load() || !c.idle && time.Since(c.looked) >= beatEvery
 }
 
-// Keep brings the copy up to date. Only a leader or a standalone server may call it. It returns
-// ErrUnsupported if the account may not create tables, and nil during an outage, which only
-// delays the copy.
+// Keep syncs the recovery copy. Only a leader or a standalone server may call it. It returns
+// ErrUnsupported if the database user cannot create tables, and nil during an outage, which only
+// delays the sync.
 func (c *Copy) Keep(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, copyLimit)
 	defer cancel()
@@ -89,7 +92,7 @@ func (c *Copy) Keep(ctx context.Context) error {
 		c.changed.Store(true)
 	}
 	if errors.Is(err, ErrUnavailable) && (c.to.ext.now.Load() == nil || cause(err) == "") {
-		c.seen = copyHead{} // the other writer could give no sign of life either
+		c.seen = copyHead{} // restart the timeout, as no writer can send heartbeats now
 		return nil
 	}
 	if errors.Is(err, errCopyMoved) {
@@ -107,7 +110,7 @@ func (c *Copy) keep(ctx context.Context, changed bool) error {
 	if err != nil || c.idle {
 		return err
 	}
-	index, err := NewLog(c.from).Applied() //nolint:contextcheck // one row of a file
+	index, err := NewLog(c.from).Applied() //nolint:contextcheck // reads one row of a local file
 	switch {
 	case err != nil:
 		return err
@@ -123,10 +126,10 @@ func (c *Copy) keep(ctx context.Context, changed bool) error {
 	if err := c.update(ctx, head, own.Token); err != nil || own.After == nil && own.Restores == "" {
 		return err
 	}
-	return c.from.putClaim(ctx, c.write, claim{Token: own.Token}) // a right to take over is used once
+	return c.from.putClaim(ctx, c.write, claim{Token: own.Token}) // a takeover right can be used only once
 }
 
-// head reads the description of the copy, and notes for how long it has been the same.
+// readHeader reads the copy's header and records when it last changed.
 func (c *Copy) head(ctx context.Context) (h copyHead, _ error) {
 	s, err := c.to.source(live)
 	if err != nil {
@@ -150,7 +153,7 @@ func (s source) copyHead(ctx context.Context, suffix string) (h copyHead, err er
 	return h, err
 }
 
-// silent reports whether the writer of the copy is gone.
+// isWriterDead reports whether the copy's writer has stopped or its heartbeat has timed out.
 func (c *Copy) silent() bool { return c.seen.beat == "" || time.Since(c.since) >= copySilence }
 
 func (c *Copy) beat(ctx context.Context, beat string) error {
@@ -160,9 +163,9 @@ func (c *Copy) beat(ctx context.Context, beat string) error {
 	})
 }
 
-// ShowAlive gives a sign of life if the copy belongs to the embedded database. The members of a
-// cluster call it while they have no leader, so that no other server takes the copy for abandoned.
-// It may be called concurrently with the other methods.
+// ShowAlive sends a heartbeat if the embedded database owns the copy. Cluster members call it while
+// they have no leader, so that no other server treats the copy as abandoned. It may be called
+// concurrently with the other methods.
 func (c *Copy) ShowAlive(ctx context.Context) error {
 	own, err := c.from.claim(ctx)
 	if now := c.to.ext.now.Load(); err != nil || own.Token == "" || now == nil || !now.lay.owns(copyTable) {
@@ -176,7 +179,7 @@ func (c *Copy) ShowAlive(ctx context.Context) error {
 	})
 }
 
-// Release says that the writer has stopped, so that a successor need not wait for its silence.
+// Release clears the heartbeat, so that a successor need not wait for it to time out.
 func (c *Copy) Release(ctx context.Context) error {
 	if c.version == "" {
 		return nil
@@ -184,7 +187,8 @@ func (c *Copy) Release(ctx context.Context) error {
 	return c.beat(ctx, "")
 }
 
-// transact passes the observers and the mirror by, as they have no use for these tables.
+// transact runs fn in a transaction on the external database. It bypasses the observers and the
+// read cache, which do not use the copy's tables.
 func (c *Copy) transact(ctx context.Context, fn func(*txn) error) error {
 	e := c.to.ext
 	now := e.now.Load()
@@ -206,7 +210,8 @@ func (c *Copy) transact(ctx context.Context, fn func(*txn) error) error {
 	return err
 }
 
-// fenced runs fn in a transaction in which the copy is still the one that was judged.
+// transactIfUnchanged runs fn in a transaction that locks the header. It returns errCopyModified if
+// the header no longer equals head.
 func (c *Copy) fenced(ctx context.Context, head copyHead, fn func(*txn) error) error {
 	return c.transact(ctx, func(tx *txn) error {
 		now, err := tx.source().copyHead(ctx, " FOR UPDATE")
@@ -217,7 +222,7 @@ func (c *Copy) fenced(ctx context.Context, head copyHead, fn func(*txn) error) e
 	})
 }
 
-// learn reads which rows the copy has, unless this process has written it last.
+// loadRowIDs rebuilds c.ids and c.stale from the copy, unless this process was its last writer.
 func (c *Copy) learn(ctx context.Context, head copyHead) error {
 	if head.version == c.version && c.version != "" {
 		return nil
@@ -239,7 +244,7 @@ func (c *Copy) learn(ctx context.Context, head copyHead) error {
 	})
 }
 
-// copyRows returns the rows of the copy as they are stored, by their ids.
+// copyRows returns the rows of the recovery copy by ID, without decrypting them.
 func (s source) copyRows(ctx context.Context) (map[string]string, error) {
 	all := map[string]string{}
 	err := s.each(ctx, "SELECT id, body FROM pharos_copy_rows ORDER BY id, part", nil, func(r *sql.Rows) error {
@@ -251,11 +256,11 @@ func (s source) copyRows(ctx context.Context) (map[string]string, error) {
 	return all, err
 }
 
-// copyChange is what makes the copy equal to the embedded database at one index.
+// copyDiff holds the changes that make the copy equal to the embedded database at a log index.
 type copyChange struct {
 	index  uint64
-	ids    map[digest]string // of all rows afterwards
-	add    map[string]string // stored rows by id
+	ids    map[digest]string // IDs of all rows after the change
+	add    map[string]string // new rows by ID, in stored form
 	remove []string
 }
 
@@ -265,7 +270,7 @@ func (c *Copy) compare(ctx context.Context) (d copyChange, err error) {
 		sum := sha256.Sum256(row)
 		id := c.ids[sum]
 		if id == "" {
-			id = rand.Text() // a digest would let secrets be guessed
+			id = rand.Text() // using the digest would allow guessing secrets
 			d.add[id], err = c.seal(row)
 		}
 		d.ids[sum] = id
@@ -279,7 +284,7 @@ func (c *Copy) compare(ctx context.Context) (d copyChange, err error) {
 	return d, err
 }
 
-// update writes the rows that differ, and the head, in one transaction.
+// update writes the changed rows and the header in one transaction.
 func (c *Copy) update(ctx context.Context, head copyHead, token string) error {
 	if err := c.learn(ctx, head); err != nil {
 		return err
@@ -293,7 +298,8 @@ func (c *Copy) update(ctx context.Context, head copyHead, token string) error {
 		return err
 	}
 	if c.from.file.full && len(d.add)+len(d.remove) > 0 {
-		// A file without a log counts its copies, so that an older state of it is known as such.
+		// Without a Raft log, the applied index counts syncs instead, so that an older state of the
+		// file can be detected.
 		d.index++
 		err = Image{c.from}.transact(func(tx *txn) error {
 			_, err := tx.exec("UPDATE pharos_meta SET applied = applied + 1")
@@ -309,7 +315,7 @@ func (c *Copy) update(ctx context.Context, head copyHead, token string) error {
 			return err
 		}
 		query := "UPDATE pharos_copy SET store = ?, owner = ?, log_index = ?, version = ?, beat = ? WHERE id = 1"
-		if head.owner == "" { // an absent row may not be locked
+		if head.owner == "" { // a missing row may not be locked, so rely on the primary key
 			query = "INSERT INTO pharos_copy (id, store, owner, log_index, version, beat) VALUES (1,?,?,?,?,?)"
 		}
 		_, err := tx.exec(query, store, token, d.index, version, version)

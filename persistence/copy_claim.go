@@ -10,22 +10,24 @@ import (
 )
 
 const (
-	claimName = "copy" // among the documents about the store
+	claimName = "copy" // key of the store document that holds the claim
 	anyStore  = "*"
 
-	// fenceJump puts fencing tokens beyond those that the copy has missed, also if the clocks differ.
+	// fencingTokenMargin is added to the fencing token after a recovery. It skips the tokens that
+	// were issued after the last sync, even if clocks differ.
 	fenceJump = time.Hour
 )
 
-// claim is the right of an embedded database to the copy in an external database. The identity would not do:
-// a store that begins from a copy or a backup keeps it, and the former one may come back.
+// claim is an embedded database's right to write the recovery copy. The database identity cannot
+// serve this purpose: a database restored from the copy or a backup has the same identity, and the
+// original may come back.
 type claim struct {
 	Token string `json:"token"`
 
-	// The copies that it may take over once their writer is silent.
-	After    map[string]uint64 `json:"after,omitempty"`    // by token, up to an index
-	Restores string            `json:"restores,omitempty"` // that of this identity, however new
-	Beat     string            `json:"beat,omitempty"`     // a sign of life that is known to be the last
+	// These fields identify the copies that the holder may take over once their writer is dead.
+	After    map[string]uint64 `json:"after,omitempty"`    // highest log index, by the previous owner's token
+	Restores string            `json:"restores,omitempty"` // identity whose copy may be replaced at any index
+	Beat     string            `json:"beat,omitempty"`     // heartbeat that is known to be the previous owner's last
 }
 
 func (c claim) succeeds(h copyHead) bool {
@@ -55,8 +57,8 @@ func (d *DB) putClaim(ctx context.Context, write func(context.Context, Op) (Resu
 	return putStoreDocument(ctx, write, doc)
 }
 
-// claim returns that of the embedded database, which gets one as soon as it has data and
-// the external database has no copy.
+// ensureClaim returns the embedded database's claim. It creates a claim if the database has data
+// and no copy exists yet.
 func (c *Copy) claim(ctx context.Context, head copyHead) (claim, error) {
 	own, err := c.from.claim(ctx)
 	if err != nil || own.Token != "" {
@@ -72,8 +74,9 @@ func (c *Copy) claim(ctx context.Context, head copyHead) (claim, error) {
 	return own, c.from.putClaim(ctx, c.write, own)
 }
 
-// mayTakeOver returns nil if a claim may replace the copy now. The right ends if the writer turns
-// out to live: a restore that was only a drill must not wait for its next restart.
+// checkTakeover returns nil if the claim allows replacing the copy now. If the current writer turns
+// out to be alive, the takeover right is revoked, so that a restore drill cannot take over when
+// that writer next restarts.
 func (c *Copy) mayTakeOver(ctx context.Context, own claim, head copyHead) error {
 	switch {
 	case !own.succeeds(head):
@@ -87,14 +90,14 @@ func (c *Copy) mayTakeOver(ctx context.Context, own claim, head copyHead) error 
 	}
 }
 
-// RenewClaim keeps the right to the copy in an external database for a file whose index is about to be
-// forgotten. The file must follow no log.
+// RenewClaim preserves the database's right to the recovery copy before [Log.Forget] resets its
+// applied index. The database must not be attached to a Raft log.
 func (d *DB) RenewClaim(ctx context.Context) error {
 	own, err := d.claim(ctx)
 	if err != nil || own.Token == "" {
 		return err
 	}
-	index, err := NewLog(d).Applied() //nolint:contextcheck // one row of a file
+	index, err := NewLog(d).Applied() //nolint:contextcheck // reads one row of a local file
 	if err != nil || index == 0 {
 		return err
 	}
@@ -105,20 +108,22 @@ func (d *DB) RenewClaim(ctx context.Context) error {
 	return d.putClaim(ctx, d.Apply, own)
 }
 
-// ClaimCopy lets a restored image replace the copy of the same store, although that is newer.
+// ClaimCopy allows a restored backup image to replace the recovery copy of the same database, even
+// if that copy is newer.
 func (m Image) ClaimCopy(ctx context.Context) error {
 	id, err := m.DB.storeDocument(ctx, identityName)
 	if err != nil {
 		return err
 	}
-	if id.Body == "" { // earlier versions gave none
+	if id.Body == "" { // earlier versions assigned no identity
 		id.Body = anyStore
 	}
 	return m.DB.putClaim(ctx, m.DB.Apply, claim{Token: rand.Text(), Restores: id.Body})
 }
 
-// Begin fills a blank embedded database that follows no log from the copy, and reports whether
-// it did. It leaves the copy of a living writer alone, and waits to find that out.
+// Begin restores a blank embedded database from the recovery copy, and reports whether it did. It
+// first waits to see whether the copy's writer is alive, and does nothing if so. The database must
+// not be attached to a Raft log.
 func (c *Copy) Begin(ctx context.Context) (bool, error) {
 	if blank, err := c.from.Blank(ctx); err != nil || !blank {
 		return false, err
@@ -140,7 +145,8 @@ func (c *Copy) Begin(ctx context.Context) (bool, error) {
 	return false, err
 }
 
-// awaitSilence returns errCopyMoved if the writer lives. One that is just stopping does not.
+// awaitWriterDeath waits until the writer stops or its heartbeat times out. It returns
+// errCopyModified if the writer is still active.
 func (c *Copy) awaitSilence(ctx context.Context, first copyHead) (head copyHead, err error) {
 	for head = first; !c.silent(); {
 		if head != first {
@@ -158,7 +164,8 @@ func (c *Copy) awaitSilence(ctx context.Context, first copyHead) (head copyHead,
 	return head, nil
 }
 
-// load writes the rows of the copy, with the claim to it, in one transaction.
+// restore inserts the copy's rows and a claim on the copy into the embedded database, in one
+// transaction.
 func (c *Copy) load(ctx context.Context, head copyHead) error {
 	var stored map[string]string
 	err := c.fenced(ctx, head, func(tx *txn) (err error) {

@@ -12,9 +12,9 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// A row of the copy is a text of fields between tabs: its table, then the name and the value of
-// each column. A value is NULL, a number, or a quoted string. Some tables are created by their first
-// row, so the definitions of tables and indexes are copied too, as rows of catalog.
+// A row of the recovery copy is encoded as tab-separated fields: the table name, then each column's
+// name and value. A value is NULL, a number or a quoted string. Because some tables are created on
+// first use, table and index definitions are copied too, as rows of schemaTable.
 const (
 	catalog   = "sqlite_master"
 	metaTable = "pharos_meta"
@@ -42,7 +42,8 @@ func (c *Copy) open(stored string) (string, error) {
 	return string(row), err
 }
 
-// ownColumns returns the columns of each table of an SQLite file that an external database does not take over.
+// embeddedOnlyColumns returns the columns of each SQLite table that stays embedded when an external
+// database is used.
 func (s source) ownColumns(ctx context.Context) (map[string][]string, error) {
 	all, shared := map[string][]string{}, sharedTables()
 	const tables = "(SELECT m.name AS t, p.name AS c FROM sqlite_master m, pragma_table_info(m.name) p " +
@@ -58,8 +59,9 @@ func (s source) ownColumns(ctx context.Context) (map[string][]string, error) {
 	return all, err
 }
 
-// ownRows calls fn with each row of those tables, and returns the index of their state. One
-// statement reads them all, so they are of one moment. fn must not keep the slice.
+// eachEmbeddedOnlyRow calls fn with each encoded row of the embedded-only tables, and returns the
+// applied log index. A single statement reads everything, so the result is a consistent snapshot.
+// fn must not retain the slice.
 func (s source) ownRows(ctx context.Context, fn func([]byte) error) (index uint64, _ error) {
 	tables, err := s.ownColumns(ctx)
 	if err != nil {
@@ -89,8 +91,8 @@ func (s source) ownRows(ctx context.Context, fn func([]byte) error) (index uint6
 	return index, err
 }
 
-// unionOf returns a subquery of the rows of all tables, each after the name of its table, and
-// the names of its columns.
+// unionOf returns a subquery that selects the rows of all tables, each preceded by its table name.
+// It also returns the subquery's column names.
 func unionOf(tables map[string][]string) (names []string, query string) {
 	for _, cols := range tables {
 		for len(names) <= len(cols) {
@@ -103,7 +105,7 @@ func unionOf(tables map[string][]string) (names []string, query string) {
 		for i, name := range names[1:] {
 			value := "NULL"
 			if i < len(cols) {
-				value = "+`" + cols[i] + "`" // the plus keeps the type of one table's column from converting another's
+				value = "+`" + cols[i] + "`" // unary plus stops SQLite from applying another table's column affinity
 			}
 			fields = append(fields, value+" AS "+name)
 		}
@@ -150,7 +152,8 @@ func parseRow(row string) (table string, cols []string, values []any, _ error) {
 	return fields[0], cols, values, nil
 }
 
-// insertOwnRows writes what ownRows has read: first the tables, then their indexes and rows.
+// insertCopyRows inserts rows that eachEmbeddedOnlyRow encoded. It creates tables before indexes
+// and data.
 func (t *txn) insertOwnRows(rows []string) error {
 	later := func(row string) int {
 		if strings.HasPrefix(row, catalog+"\t") && strings.Contains(row, "\tsql\t\"CREATE TABLE ") {
@@ -176,7 +179,7 @@ func (t *txn) insertOwnRows(rows []string) error {
 	return nil
 }
 
-// define creates a table or an index that the file lacks.
+// createIfMissing runs the CREATE statement of a table or index, unless the name already exists.
 func (t *txn) define(name, statement any) error {
 	if found, err := t.one("SELECT 1 FROM sqlite_master WHERE name = ?", []any{name}, new(int)); err != nil || found {
 		return err

@@ -11,8 +11,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// A file that becomes the state of a new log keeps its copy, and one that begins from the copy
-// has each byte and gives later fencing tokens.
+// A database keeps its recovery copy after its Raft log is reset. A database restored from the copy
+// has identical data and issues higher fencing tokens.
 func TestCopy(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
 	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})
@@ -61,7 +61,8 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-// The members of a cluster without a leader keep a new, empty server from taking their copy.
+// Heartbeats from a leaderless cluster prevent a new, empty server from taking over its recovery
+// copy.
 func TestCopyOfLeaderlessCluster(t *testing.T) {
 	t.Parallel()
 	s, ctx := mariadb.Start(t), t.Context()

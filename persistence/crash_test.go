@@ -19,13 +19,13 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// crashWriters is how many goroutines of the child publish, each a config of its
-// own in versions that count from 1.
+// crashWriters is the number of publishing goroutines in the child process. Each publishes versions
+// 1, 2, 3 and so on of its own config.
 const crashWriters = 8
 
-// TestCrash kills a process that publishes, at random points. Every publish that
-// was answered is there afterwards with its history row, and none is half there.
-// PHAROS_CRASH_ROUNDS sets how often; make crash does it 1,000 times.
+// TestCrash kills a publishing process at random times. Every acknowledged publish must survive
+// with its history row, and no publish may be partially applied. PHAROS_CRASH_ROUNDS sets the
+// number of rounds; make crash runs 1,000.
 func TestCrash(t *testing.T) {
 	if path := os.Getenv("PHAROS_CRASH_CHILD"); path != "" {
 		publishForever(t, path)
@@ -49,7 +49,7 @@ func TestCrash(t *testing.T) {
 	t.Logf("%d rounds, %d publishes answered", rounds, total)
 }
 
-// publishForever is the child: it writes down each publish when it is answered.
+// publishForever runs in the child process and prints each acknowledged publish.
 func publishForever(t *testing.T, path string) {
 	t.Helper()
 	db := must(persistence.Open(path))(t)
@@ -58,7 +58,7 @@ func publishForever(t *testing.T, path string) {
 	for w := range crashWriters {
 		wg.Go(func() {
 			for v := stored(t, db, w) + 1; ; v++ {
-				op := publish("w"+strconv.Itoa(w), strconv.Itoa(v)+" "+strings.Repeat("x", rand.IntN(9000))) // any numbers do
+				op := publish("w"+strconv.Itoa(w), strconv.Itoa(v)+" "+strings.Repeat("x", rand.IntN(9000))) // need not be secure
 				op.Tags = new("t" + strconv.Itoa(v%3))
 				op.Count = &persistence.Quotas{Cluster: 10, Group: 10, Tenant: 10}
 				if _, err := db.Apply(t.Context(), op); err != nil {
@@ -77,7 +77,7 @@ func publishForever(t *testing.T, path string) {
 	wg.Wait()
 }
 
-// stored is the version of a writer's config in the database; 0 is none.
+// storedVersion returns the stored version of a writer's config, or 0 if it does not exist.
 func stored(t *testing.T, db *persistence.DB, w int) int {
 	t.Helper()
 	c := must(db.Config(t.Context(), key("w"+strconv.Itoa(w))))(t)
@@ -88,18 +88,18 @@ func stored(t *testing.T, db *persistence.DB, w int) int {
 	return must(strconv.Atoi(v))(t)
 }
 
-// crashOnce starts the child, lets it publish some, kills it, and notes what was
-// answered.
+// crashOnce starts the child process, kills it after some publishes, and records the acknowledged
+// versions.
 func crashOnce(t *testing.T, path string, answered []int) (n int) {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestCrash$") // this very binary
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestCrash$") // the test binary itself
 	cmd.Env = append(os.Environ(), "PHAROS_CRASH_CHILD="+path)
 	out := must(cmd.StdoutPipe())(t)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	lines := bufio.NewScanner(out)
-	after := rand.IntN(60) // any number does
+	after := rand.IntN(60) // need not be secure
 	killed := false
 	for n = 0; lines.Scan(); n++ {
 		var w, v int
@@ -109,14 +109,14 @@ func crashOnce(t *testing.T, path string, answered []int) (n int) {
 		answered[w] = v
 		if n >= after && !killed {
 			killed = true
-			// Not at once: the point of time is to be any, not one after an answer.
-			time.AfterFunc(time.Duration(rand.IntN(3000))*time.Microsecond, func() { _ = cmd.Process.Kill() }) // any number does
+			// Delay the kill, so that it does not always follow an acknowledgment.
+			time.AfterFunc(time.Duration(rand.IntN(3000))*time.Microsecond, func() { _ = cmd.Process.Kill() }) // need not be secure
 		}
 	}
 	if err := lines.Err(); err != nil && !errors.Is(err, io.EOF) {
 		t.Fatal(err)
 	}
-	_ = cmd.Wait() // killed
+	_ = cmd.Wait() // the child was killed
 	if !killed {
 		t.Fatalf("the child ended by itself after %d answers", n)
 	}

@@ -2,10 +2,10 @@ package persistence
 
 import "context"
 
-// A database of Nacos 1.x or 2.0 has no column for the key of a config that its client
-// encrypted. The key is stored in a table of Pharos.
+// The Nacos 1.x and 2.0 schemas have no column for the data key of a client-encrypted config. With
+// those schemas, the key is stored in pharos_data_keys.
 
-// needs returns the table of Pharos that the op writes to, "" for none.
+// requiredTable returns pharos_data_keys if the op has a data key that config_info cannot store.
 func (o PublishConfig) needs(l *layout) string {
 	if l.configKey || o.EncryptedDataKey == "" {
 		return ""
@@ -33,7 +33,7 @@ func (t *txn) dataKey(k ConfigKey) (key string, err error) {
 	return key, err
 }
 
-// addDataKeys fills in the keys that are in the table of Pharos.
+// addDataKeys fills in the data keys that are stored in pharos_data_keys.
 func (s source) addDataKeys(ctx context.Context, rows []ConfigInfo) error {
 	if s.lay.configKey || !s.lay.owns("pharos_data_keys") {
 		return nil

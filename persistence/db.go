@@ -17,8 +17,8 @@ import (
 // ErrClosed is returned for a write to a closed database.
 var ErrClosed = errors.New("the database is closed")
 
-// DB is one database: an SQLite file, or a MySQL or PostgreSQL that Pharos shares with other
-// nodes.
+// DB is an embedded SQLite database, or an external MySQL or PostgreSQL database that other nodes
+// share.
 type DB struct {
 	log       *slog.Logger
 	ring      *seal.Keyring
@@ -35,13 +35,13 @@ type DB struct {
 
 type observer func(Op, Result)
 
-// Options are the options of a database, all of them optional.
+// Options configures an embedded database. The zero value is valid.
 type Options struct {
-	Log *slog.Logger // nil logs nothing
-	// Replayed lets the operating system write the last commits to the disk later: for a
-	// file whose lost commits a Raft log can repeat.
+	Log *slog.Logger // nil discards logs
+	// Replayed skips the fsync on each commit. Set it only if commits that a power failure loses
+	// can be replayed, for example from the Raft log.
 	Replayed bool
-	// Keys seal content at rest; nil stores it as it is.
+	// Keys encrypts content at rest. If it is nil, content is stored as plaintext.
 	Keys *seal.Keyring
 }
 
@@ -52,12 +52,10 @@ func (o Options) logger() *slog.Logger {
 	return o.Log
 }
 
-// Open opens the SQLite file at path so that every commit is durable when it is
-// answered. See OpenFile.
+// Open calls [OpenFile] with default options, so every write is durable when Apply returns.
 func Open(path string) (*DB, error) { return OpenFile(path, Options{}) }
 
-// OpenFile opens the SQLite file at path, creates its tables, and starts the
-// goroutine that writes.
+// OpenFile opens the SQLite file at path, migrates its schema, and starts the writer goroutine.
 func OpenFile(path string, o Options) (*DB, error) {
 	d := &DB{log: o.logger(), ring: o.Keys}
 	if err := sweepFile(path); err != nil {
@@ -76,13 +74,12 @@ func OpenFile(path string, o Options) (*DB, error) {
 	return d, nil
 }
 
-// Observe registers fn to be called after each op that took effect, in the order of the
-// commits if the database is an SQLite file. fn must not block. Call Observe before the
-// first write.
+// Observe registers fn to be called after each successful op. For SQLite, the calls are in commit
+// order. fn must not block. Call Observe before the first write.
 func (d *DB) Observe(fn func(Op, Result)) { d.observers = append(d.observers, fn) }
 
-// ObserveRestore registers fn to be called when all rows may have changed at once,
-// because a snapshot replaced them or an external database is available again. Call it before the
+// ObserveRestore registers fn to be called when any row may have changed without an op: after a
+// snapshot is restored, or after an external database recovers or fails over. Call it before the
 // first write.
 func (d *DB) ObserveRestore(fn func()) { d.restored = append(d.restored, fn) }
 
@@ -98,8 +95,8 @@ func (d *DB) notify(op Op, res Result) {
 	}
 }
 
-// Apply runs op in a transaction and returns when it is durable. A Refusal is
-// the op's own answer. If ctx ends first, the outcome is unknown.
+// Apply runs op in a transaction and returns after the commit. A [Refusal] means that the op was
+// rejected and changed nothing. If ctx is canceled first, the outcome is unknown.
 func (d *DB) Apply(ctx context.Context, op Op) (res Result, err error) {
 	if d.ext != nil {
 		res, err = d.ext.apply(ctx, op)
@@ -112,11 +109,11 @@ func (d *DB) Apply(ctx context.Context, op Op) (res Result, err error) {
 	return res, err
 }
 
-// reportEvery is how often one failed write is logged on behalf of all.
+// failureLogInterval is the minimum time between two log messages about failed writes.
 const reportEvery = time.Minute
 
-// report logs a write that failed for a reason that the operator can remove, such as a
-// full disk or a missing privilege. That an external database is unavailable is logged by watch.
+// logWriteFailure logs a write that failed for a reason the operator can fix, such as a full disk
+// or a missing privilege. Outages of an external database are logged by monitorPrimary instead.
 func (d *DB) report(op Op, err error) {
 	var r Refusal
 	switch {
@@ -132,7 +129,7 @@ func (d *DB) report(op Op, err error) {
 	d.log.Error("database write failed", "op", fmt.Sprintf("%T", op), "failed", n, "error", err)
 }
 
-// Product names the kind of the database: SQLite, MySQL or PostgreSQL.
+// Product returns the name of the database product: "SQLite", "MySQL" or "PostgreSQL".
 func (d *DB) Product() string { return d.dialect().name }
 
 func (d *DB) dialect() *dialect {
@@ -142,7 +139,7 @@ func (d *DB) dialect() *dialect {
 	return dialectOf(d.ext.sources[0].g)
 }
 
-// Close waits for what is being written and closes the database.
+// Close waits for writes in progress and closes the database.
 func (d *DB) Close() error {
 	if d.ext != nil {
 		return d.ext.close()
@@ -150,15 +147,16 @@ func (d *DB) Close() error {
 	return d.file.close()
 }
 
-// kind is what a query may read from while the database is unavailable.
+// readMode controls whether a query may use the read cache while the external database is
+// unavailable.
 type kind int
 
 const (
-	live     kind = iota // the database alone
-	mirrored             // the mirror too
+	live     kind = iota // fail with ErrUnavailable
+	mirrored             // fall back to the read cache
 )
 
-// source returns what a query of this kind reads from.
+// querier returns the querier for a read in the given mode.
 func (d *DB) source(k kind) (source, error) {
 	if d.ext != nil {
 		return d.ext.source(k)
@@ -166,20 +164,19 @@ func (d *DB) source(k kind) (source, error) {
 	return source{run: d.file.query, lay: d.file.lay, ring: d.ring}, nil
 }
 
-// refusesFirst marks an op that is refused, if at all, before it has written: it needs
-// no savepoint to undo anything.
+// earlyRejecter marks an op that never writes before it returns a Refusal, and therefore needs no
+// savepoint.
 type refusesFirst interface{ refusesFirst() }
 
-// runOp runs an op in a transaction that others may share. After a refusal the
-// transaction is as it was before the op; after any other error it cannot be committed.
-// An op that may be refused late runs in a savepoint, as all ops do when savepoint is
-// set.
+// runOp runs op in a transaction that may contain other ops. After a rejection, the transaction is
+// unchanged; after any other error, it must not be committed. The op runs in a savepoint, unless it
+// is an earlyRejecter and savepoint is false.
 func (d *DB) runOp(g *gorm.DB, lay *layout, op Op, savepoint bool) (res Result, refused, err error) {
 	if _, ok := op.(refusesFirst); ok && !savepoint {
 		res, err = op.run(&txn{g, lay, d.ring})
-		// Refusals by the database itself, such as a column's limit, come wrapped, and
-		// after the op may have written.
-		if _, ok := err.(Refusal); ok { //nolint:errorlint // see above
+		// Only an unwrapped Refusal is safe. A wrapped one comes from the database, such as a
+		// constraint violation, and the op may already have written.
+		if _, ok := err.(Refusal); ok { //nolint:errorlint // wrapped errors must not match
 			return Result{}, err, nil
 		}
 		return res, nil, err
@@ -194,7 +191,7 @@ func (d *DB) runOp(g *gorm.DB, lay *layout, op Op, savepoint bool) (res Result, 
 	return res, nil, err
 }
 
-// once closes something one time, however often it is called.
+// closeOnce runs a close function once and returns its error on every call.
 type once struct {
 	once sync.Once
 	err  error

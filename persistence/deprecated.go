@@ -7,42 +7,42 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// Key has moved.
+// Key is an encryption key.
 //
 // Deprecated: use [seal.Key].
 type Key = seal.Key
 
-// KeyOf has moved.
+// KeyOf returns a key whose ID is derived from secret.
 //
 // Deprecated: use [seal.KeyOf].
 func KeyOf(secret []byte) Key { return seal.KeyOf(secret) }
 
-// Keyring has moved.
+// Keyring is a set of encryption keys.
 //
 // Deprecated: use [seal.Keyring].
 type Keyring = seal.Keyring
 
-// NewKeyring has moved.
+// NewKeyring validates keys and returns a keyring.
 //
 // Deprecated: use [seal.NewKeyring].
 func NewKeyring(keys []Key, plain bool) (*Keyring, error) { return seal.NewKeyring(keys, plain) }
 
-// Source has moved.
+// Source is the JDBC URL and credentials of a database.
 //
 // Deprecated: use [jdbc.Source].
 type Source = jdbc.Source
 
-// Still has been renamed.
+// Still blocks this node's writes to a config until release is called.
 //
 // Deprecated: use [DB.HoldWriters].
 func (d *DB) Still(k ConfigKey) (release func()) { return d.HoldWriters(k) }
 
-// OpenMySQL has been renamed.
+// OpenMySQL opens an external database.
 //
 // Deprecated: use [OpenExternal].
 func OpenMySQL(ctx context.Context, o ExternalOptions) (*DB, error) { return OpenExternal(ctx, o) }
 
-// PingMySQL has been renamed.
+// PingMySQL tests the connection to each external database host.
 //
 // Deprecated: use [PingExternal].
 func PingMySQL(ctx context.Context, sources []jdbc.Source) ([]SourceState, error) {

@@ -6,32 +6,32 @@ import (
 	"gorm.io/gorm"
 )
 
-// dialect has what the databases say in different words. All else is written once, with ? for a
-// value and `name` for a quoted name, which a connection to PostgreSQL rewrites.
+// dialect holds the SQL fragments that differ between database products. All other SQL is written
+// once, with ? placeholders and backquoted identifiers, which postgresConn rewrites.
 type dialect struct {
-	name   string // for people
-	schema string // the file with the tables of Nacos
+	name   string // product name for messages
+	schema string // embedded file that creates the Nacos tables
 
-	types *strings.Replacer // for the tables of Pharos, which are written for MySQL
+	types *strings.Replacer // translates the DDL of the Pharos tables, which is written for MySQL
 
-	here      string // the condition for the rows of information_schema that are about this database
-	readOnly  string // selects names and values of switches; if one is on, the server takes no writes
-	returning string // ends an INSERT so that it gives the id; "" where the result has it
-	tags      string // the tags of the config c, in the order they were given
-	misfit    string // what to do about a text that a table does not take
+	here      string // condition that restricts information_schema to this database
+	readOnly  string // query for name-value pairs; the server is read-only if any is on
+	returning string // INSERT suffix that returns the ID; "" if LastInsertId works
+	tags      string // subquery for the tags of config c, in their original order
+	misfit    string // advice for a value that a table cannot store
 
-	size    form // the bytes of a text in UTF-8
-	padded  form // a text that is compared without the blanks at its end
-	instant form // a time as a text that sorts
-	joined  form // the texts of all rows, between commas
+	size    form // length of a string in UTF-8 bytes
+	padded  form // a string that compares equal regardless of trailing spaces
+	instant form // a timestamp as a sortable string
+	joined  form // aggregate that joins strings with commas
 }
 
-// form is an expression with a % in the place of its operand.
+// sqlTemplate is an SQL expression in which % stands for the operand.
 type form string
 
 func (f form) of(operand string) string { return strings.Replace(string(f), "%", operand, 1) }
 
-//nolint:gochecknoglobals // tables
+//nolint:gochecknoglobals // constant tables
 var (
 	sqliteDialect = &dialect{
 		name: "SQLite", size: "octet_length(%)", padded: "%",
@@ -41,7 +41,7 @@ var (
 	mysqlDialect = &dialect{
 		name: "MySQL", schema: "schema/mysql-001-nacos.sql", types: strings.NewReplacer(), here: "table_schema = DATABASE()",
 		size: "LENGTH(CONVERT(% USING utf8mb4))", padded: "%", instant: "CAST(% AS CHAR)", joined: "GROUP_CONCAT(%)",
-		readOnly: "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'innodb_read_only')", // a reader of Aurora sets the second
+		readOnly: "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('read_only', 'innodb_read_only')", // an Aurora reader sets innodb_read_only
 		tags:     "(SELECT GROUP_CONCAT(t.tag_name ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
 		misfit: "tables with the utf8 character set cannot store emoji; use a database that has no tables yet, " +
 			"or run ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_bin on the table",
@@ -49,7 +49,7 @@ var (
 	postgresDialect = &dialect{
 		name: "PostgreSQL", schema: "schema/postgresql-001-nacos.sql", here: "table_schema = ANY (current_schemas(false))", returning: " RETURNING id",
 		size: "octet_length(convert_to(%, 'UTF8'))", padded: "CAST(% AS bpchar)", instant: "to_char(%, 'YYYY-MM-DD HH24:MI:SS.US')", joined: "string_agg(%, ',')",
-		readOnly: "SELECT 'transaction_read_only', current_setting('transaction_read_only')", // a standby sets it
+		readOnly: "SELECT 'transaction_read_only', current_setting('transaction_read_only')", // on for a standby
 		tags:     "(SELECT string_agg(t.tag_name, ',' ORDER BY t.nid) FROM config_tags_relation t WHERE t.id = c.id)",
 		types: strings.NewReplacer("mediumblob", "bytea", "mediumtext", "text", "username(191)", "username",
 			" ENGINE=InnoDB DEFAULT CHARSET=utf8mb4 COLLATE=utf8mb4_bin", "", " ENGINE=InnoDB DEFAULT CHARSET=utf8 COLLATE=utf8_bin", ""),
@@ -58,7 +58,7 @@ var (
 	}
 )
 
-// dialectOf returns that of an external database.
+// dialectOf returns the dialect of an external database.
 func dialectOf(g *gorm.DB) *dialect {
 	if g.Name() == "postgres" {
 		return postgresDialect
@@ -66,8 +66,8 @@ func dialectOf(g *gorm.DB) *dialect {
 	return mysqlDialect
 }
 
-// orSkip ends an INSERT that changes nothing where the row exists; column is any one of
-// the table's.
+// ignoreDuplicates returns the INSERT suffix that skips rows whose key exists. column may be any
+// column of the table.
 func (d *dialect) orSkip(column string) string {
 	if d == mysqlDialect {
 		return " ON DUPLICATE KEY UPDATE " + column + " = " + column
@@ -75,18 +75,18 @@ func (d *dialect) orSkip(column string) string {
 	return " ON CONFLICT DO NOTHING"
 }
 
-// purge returns the statement that removes the first rows of history that meet a condition. Its last
-// value is how many.
+// purgeHistorySQL returns a statement that deletes the first history rows that match cond. Its last
+// placeholder is the row limit.
 func (d *dialect) purge(cond, order string) string {
 	rows := " FROM his_config_info WHERE " + cond + " ORDER BY " + order + " LIMIT ?"
-	if d == mysqlDialect { // it takes no LIMIT in a subquery, and the others none in a DELETE
+	if d == mysqlDialect { // MySQL allows no LIMIT in this subquery, and the others none in a DELETE
 		return "DELETE" + rows
 	}
 	return "DELETE FROM his_config_info WHERE nid IN (SELECT nid" + rows + ")"
 }
 
-// copyColumns returns the statement that sets columns of the configs p to those of the configs c,
-// for the pairs that meet a condition.
+// copyColumnsSQL returns an UPDATE that copies columns from config_info row c to row p, for each
+// pair of rows that matches cond.
 func (d *dialect) copyColumns(cols []string, cond string) string {
 	tables, of, from := "config_info p, config_info c", "p.", ""
 	if d == postgresDialect {

@@ -2,8 +2,7 @@ package persistence
 
 import "syscall"
 
-// diskFull reports whether the file system that holds path has no room for a
-// few pages.
+// isDiskFull reports whether the file system that contains path has less than 256 KiB free.
 func diskFull(path string) bool {
 	var s syscall.Statfs_t
 	const room = 256 << 10

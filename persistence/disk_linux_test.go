@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// tmpfs mounts a small disk of its own, which takes rights that not every test
-// machine gives.
+// mountTmpfs mounts a small file system, which requires privileges that not every test machine
+// grants.
 func tmpfs(t *testing.T, options string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "disk")
@@ -33,8 +33,8 @@ func tmpfs(t *testing.T, options string) string {
 	return dir
 }
 
-// On a full disk writes are refused with a clear error and nothing is lost; with
-// room again they work by themselves.
+// On a full disk, writes fail with a clear error and no data is lost. Writes resume when space is
+// available.
 func TestFullDisk(t *testing.T) {
 	dir := tmpfs(t, "size=1500k")
 	db := must(persistence.Open(filepath.Join(dir, "p.db")))(t)
@@ -69,7 +69,7 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// A disk that cannot be written is said so at the start.
+// A read-only disk produces a clear error at startup or on the first write.
 func TestReadOnlyDisk(t *testing.T) {
 	dir := tmpfs(t, "size=8m")
 	db := must(persistence.Open(filepath.Join(dir, "p.db")))(t)

@@ -2,5 +2,6 @@
 
 package persistence
 
-// diskFull is not known here: the error stays that of a failed write.
+// isDiskFull always returns false on this platform, so a full disk is reported as a generic I/O
+// error.
 func diskFull(string) bool { return false }

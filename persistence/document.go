@@ -5,35 +5,37 @@ import (
 	"database/sql"
 )
 
-// The codes of ops on documents. They are only ever added.
+// opPutDocument is stored in the Raft log and must never change.
 const opPutDocument opCode = 700
 
-// The first document creates the table, as the first zone does and for the same reason.
-// Documents are always in the embedded database. A row is a revision; only the last one of a
-// document has a state other than 'past'.
+// The table is created by the first write instead of a migration, so that earlier versions can open
+// the file and its snapshots until then. Documents are always in the embedded database. Each row is
+// one revision, and every revision except the latest has the state 'past'.
 const (
 	createDocuments = `CREATE TABLE IF NOT EXISTS pharos_documents (kind TEXT NOT NULL, name TEXT NOT NULL, revision INTEGER NOT NULL,
 		state TEXT NOT NULL, modified INTEGER NOT NULL, author TEXT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (kind, name, revision))`
 	indexDocuments = "CREATE INDEX IF NOT EXISTS pharos_documents_state ON pharos_documents (kind, state)"
 )
 
-// Document is a revision of a small text that only the service of its kind interprets.
+// Document is one revision of a small record. Its body is opaque to this package and belongs to the
+// service that owns its Kind.
 type Document struct {
 	Kind, Key string
-	Revision  int64  // counts from 1, and goes on after a removal
-	Modified  int64  // unix ms
+	Revision  int64  // starts at 1 and keeps counting after a deletion
+	Modified  int64  // Unix milliseconds
 	Author    string `json:",omitempty"`
-	Body      string `json:",omitempty"` // blank: this revision removed the document
+	Body      string `json:",omitempty"` // empty for a tombstone
 }
 
-// PutDocument adds a revision, whose number is the ID of the Result. Its own Revision is the
-// one that it replaces, 0 if the document is absent or removed; else it is refused with
-// ErrConflict. Beyond Rows documents of the kind, the history of the one that was removed
-// first makes room; if there is none it is refused with ErrTooMany.
+// PutDocument adds a revision and returns its number in Result.ID. Revision must be the current
+// revision, or 0 if the document is absent or deleted; otherwise the op fails with ErrConflict.
+//
+// If the kind already has Rows documents, the history of the longest-deleted document is evicted.
+// If no document is deleted, the op fails with ErrTooMany.
 type PutDocument struct {
 	Document
 
-	History int64 // earlier revisions that are kept
+	History int64 // number of earlier revisions to retain
 	Rows    int64
 }
 
@@ -98,12 +100,12 @@ func (o PutDocument) makeRoom(tx *txn) error {
 	return err
 }
 
-// Documents lists the current documents of a kind, by key.
+// Documents lists the current documents of a kind, ordered by key.
 func (d *DB) Documents(ctx context.Context, kind string) ([]Document, error) {
 	return d.documents(ctx, "WHERE kind = ? AND state = 'current' ORDER BY name", kind)
 }
 
-// DocumentHistory lists the revisions of a document, the last one first.
+// DocumentHistory lists the revisions of a document, newest first.
 func (d *DB) DocumentHistory(ctx context.Context, kind, key string) ([]Document, error) {
 	return d.documents(ctx, "WHERE kind = ? AND name = ? ORDER BY revision DESC", kind, key)
 }

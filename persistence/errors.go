@@ -7,13 +7,13 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// ErrUnavailable is returned by a database that does not answer, or whose disk takes no
-// more: the caller may try again later. The write did not happen, or, where the
-// connection was lost during a commit, may have happened.
+// ErrUnavailable means that the database is unreachable or cannot accept writes, and that the
+// caller may retry later. The write did not happen, unless the connection was lost during the
+// commit.
 var ErrUnavailable = errors.New("the database is unavailable")
 
-// Advice tells callers why a database does not do what was asked for: all that an
-// operator needs to know of err, without the names of hosts and users.
+// Advice returns a description of a database failure that is safe to show to API clients. It omits
+// host and user names.
 func Advice(err error) string {
 	if why := cause(err); why != "" {
 		return "the database is unavailable: " + why
@@ -21,14 +21,14 @@ func Advice(err error) string {
 	return "the database is not responding; try again later"
 }
 
-// reason is the part of an error that callers may see.
+// publicError is an error message that is safe to show to API clients.
 type reason string
 
-// Error returns the reason.
+// Error implements error.
 func (r reason) Error() string { return string(r) }
 
-// cause returns the reason why a database fails, "" if all that is known is that it does
-// not answer.
+// publicReason returns the client-safe cause of a database failure, or "" if the database is merely
+// not responding.
 func cause(err error) string {
 	if r, ok := errors.AsType[reason](err); ok {
 		return string(r)
@@ -36,10 +36,10 @@ func cause(err error) string {
 	return described(err).why
 }
 
-// ErrDenied is returned for a write that the database's user has no privilege for.
+// ErrDenied is returned if the database user lacks the privilege for a write.
 var ErrDenied = errors.New("the database user lacks the required privilege")
 
-// translate wraps a driver's error in the error of this package that it means.
+// translate wraps a driver error in the corresponding error of this package.
 func (l *layout) translate(err error) error {
 	if l.external {
 		return translateExternal(err)
@@ -65,7 +65,7 @@ func translateSQLite(err error) error {
 	return err
 }
 
-// known reports whether an error is one of this package already.
+// isTranslated reports whether err already wraps a Refusal, ErrUnavailable or ErrClosed.
 func known(err error) bool {
 	r := Refusal(0)
 	return errors.As(err, &r) || errors.Is(err, ErrUnavailable) || errors.Is(err, ErrClosed)

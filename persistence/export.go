@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// ConfigExport chooses configs: those of IDs, or else those that meet the rest. An empty
-// field matches all.
+// ConfigExport selects the configs to export. If IDs is set, the other fields are ignored. An empty
+// Group, DataID or AppName matches everything.
 type ConfigExport struct {
 	IDs     []int64
 	Tenant  string // "" is the public namespace
 	Group   string
-	DataID  string // a pattern, as in a search with Blur
+	DataID  string // a pattern in which "*" is a wildcard
 	AppName string
 }
 
-// EachKey calls fn with the id and the name of each config, by id, however many there
-// are. An error of fn ends it.
+// EachKey calls fn with the ID and key of every selected config, in ID order. It stops at the first
+// error from fn and returns that error.
 func (d *DB) EachKey(ctx context.Context, q ConfigExport, fn func(id int64, k ConfigKey) error) error {
 	s, err := d.source(mirrored)
 	if err != nil {

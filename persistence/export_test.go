@@ -6,13 +6,14 @@ import (
 	"time"
 )
 
-// Look has the master looked for now, not only when it is time.
+// Look requests an immediate probe for the primary.
 func Look(db *DB) { db.ext.look() }
 
 // CloseSockets closes the connections to the first database host, as a failover does.
 func CloseSockets(db *DB) { db.ext.sources[0].link.sockets.closeAll() }
 
-// MirrorHas reports whether the mirror of a MySQL has all of these.
+// MirrorHas reports whether the read cache contains the given config, canary version, user and
+// namespace.
 func MirrorHas(db *DB, k ConfigKey, gray, user, tenant string) bool {
 	c := db.ext.mirror.db
 	ctx := context.Background()
@@ -35,13 +36,13 @@ func MirrorHas(db *DB, k ConfigKey, gray, user, tenant string) bool {
 	return err == nil && t != nil
 }
 
-// ResealRows is Reseal without rewriting the file.
+// ResealRows is like Reseal, but does not vacuum the file.
 func ResealRows(ctx context.Context, db *DB) (Resealed, error) { return db.resealAll(ctx) }
 
-// SwitchedOn is how read_only of a MySQL is read.
+// SwitchedOn exports isSwitchedOn.
 func SwitchedOn(value string) bool { return switchedOn(value) }
 
-// TenantPlan is how SQLite finds the row of a namespace.
+// TenantPlan returns SQLite's query plan for looking up a namespace.
 func TenantPlan(ctx context.Context, db *DB) (plan string, err error) {
 	s, err := db.source(live)
 	if err != nil {
@@ -57,7 +58,8 @@ func TenantPlan(ctx context.Context, db *DB) (plan string, err error) {
 	return plan, err
 }
 
-// AddPart is the op that Nacos 1.x has for a part of a config: Pharos only reads them.
+// AddPart inserts a part of an aggregated config, as Nacos 1.x does. Pharos itself never creates
+// parts.
 type AddPart struct {
 	ConfigKey
 

@@ -21,100 +21,102 @@ import (
 )
 
 const (
-	// probeEvery is how often an available database is probed, and the master among
-	// several looked for, as in Nacos.
+	// probeInterval is how often the hosts are probed while a primary is available, as in Nacos.
 	probeEvery = 10 * time.Second
-	// retryEvery is how often an unavailable one is probed.
+	// probeRetryInterval is how often the hosts are probed during an outage.
 	retryEvery = time.Second
-	// writeLimit limits one transaction, including the wait for other writers.
+	// writeTimeout limits one write, including the wait for other writers.
 	writeLimit = 10 * time.Second
-	// attempts limits how often a transaction is tried that conflicts with others.
+	// maxAttempts limits the attempts at a transaction that conflicts with other transactions.
 	attempts = 24
-	// longestPause is how long it waits at most between two tries.
+	// maxRetryDelay limits the backoff between two attempts.
 	longestPause = 200 * time.Millisecond
 )
 
-// ExternalOptions are what a MySQL or a PostgreSQL is opened with.
+// ExternalOptions configures an external MySQL or PostgreSQL database.
 type ExternalOptions = MySQLOptions
 
-// MySQLOptions are the ExternalOptions, under the name that releases have exported.
+// MySQLOptions is the original name of [ExternalOptions]. It also applies to PostgreSQL.
 type MySQLOptions struct {
-	Sources []jdbc.Source // in the order of preference; the first that can be written to is the master
+	Sources []jdbc.Source // in order of preference; the first writable host is the primary
 	Pool    Pool
 	Log     *slog.Logger
-	// Mirror is the file that keeps a copy of the state, from which reads are answered
-	// while the database is unavailable; "" keeps none.
+	// Mirror is the path of the read cache, a local file that serves reads during an outage. If it
+	// is empty, there is no read cache.
 	Mirror string
-	// OneGrayModel ignores the tables for beta and tag of older versions where
-	// config_info_gray has replaced them; else they are kept in step with it.
+	// OneGrayModel ignores the legacy beta and tag tables if config_info_gray exists. Otherwise,
+	// writes update both.
 	OneGrayModel bool
-	// Keys seal content at rest, in the mirror too; nil stores it as it is.
+	// Keys encrypts content at rest, including in the read cache. If it is nil, content is stored
+	// as plaintext.
 	Keys *seal.Keyring
-	// Foreign opens the database of another server: no tables are made, no rows are upgraded.
+	// Foreign opens another server's database for reading, without creating tables or migrating
+	// rows.
 	Foreign bool
-	// Layout is "2" or "3", the version of Nacos whose way of storing the public namespace the
-	// database has. Anything else is found out; a database in which it is not clear is refused.
+	// Layout is "2" or "3", the Nacos version whose storage of the public namespace the database
+	// uses. With any other value the layout is detected, and opening fails if it is ambiguous.
 	Layout string
-	// Zone is the time zone in which Nacos ran. It applies where the URL names none, unless the
-	// database has been used with another one; "" is the zone of the process.
+	// Zone is the time zone in which Nacos ran. It applies if the URL specifies no zone and the
+	// database has not been used with a different one. If it is empty, the local zone is used.
 	Zone string
 }
 
-// Pool limits the connections to one database. A zero is the driver's default.
+// Pool configures the connection pool of each database host. A zero field selects the default.
 type Pool struct {
 	Max      int
 	Idle     int
-	IdleTime time.Duration // before an idle one is closed
-	Lifetime time.Duration // before any is closed
-	Wait     time.Duration // for a connection
-	Test     time.Duration // for the test of a connection
+	IdleTime time.Duration // how long a connection may stay idle
+	Lifetime time.Duration // maximum age of a connection
+	Wait     time.Duration // timeout for getting a connection from the pool
+	Test     time.Duration // timeout of a health probe
 }
 
-// external is a MySQL or a PostgreSQL: several data sources, one of them the master.
+// externalDB is a MySQL or PostgreSQL database with one or more hosts. All statements go to the
+// current primary.
 type external struct {
 	db      *DB
 	pool    Pool
 	sources []*dataSource
-	mirror  *mirror // nil keeps none
-	order   order   // of notifications
+	mirror  *mirror // nil if there is no read cache
+	order   order   // keeps observer notifications in commit order
 	oneGray bool    // see ExternalOptions.OneGrayModel
 	foreign bool    // see ExternalOptions.Foreign
 	layout  string  // see ExternalOptions.Layout
 	zone    keptZone
 
 	now atomic.Pointer[connected] // nil while the database is unavailable
-	why atomic.Pointer[error]     // why it is unavailable
+	why atomic.Pointer[error]     // cause of the most recent outage
 
-	slots chan struct{} // one for each connection that may be in use; nil sets no limit
+	slots chan struct{} // semaphore for connections in use; nil means no limit
 
-	kick   chan struct{} // asks for a probe now
+	kick   chan struct{} // requests an immediate probe
 	stop   context.CancelFunc
 	done   sync.WaitGroup
 	closed once
 }
 
-// dataSource is one host of one db.url.N.
+// dataSource is one database host from a db.url.N setting.
 type dataSource struct {
-	name string // for logs
+	name string // "host:port/database"
 	link *connector
 	g    *gorm.DB
 	loc  *time.Location
-	down atomic.Pointer[error] // of the last probe; nil is none
+	down atomic.Pointer[error] // error of the last probe; nil if it succeeded
 
-	layout   string      // as the URL names it
-	readOnly atomic.Bool // when last looked at
+	layout   string      // the URL's pharosLayout parameter
+	readOnly atomic.Bool // as of the last probe
 }
 
-// connected is the master with its schema.
+// primaryHost is the host in use, together with its schema layout.
 type connected struct {
 	*dataSource
 
 	lay *layout
 }
 
-// OpenExternal opens a MySQL or a PostgreSQL that has Nacos's schema, or creates the schema in an
-// empty one. If the database is unavailable and there is a mirror of it, the start uses
-// the mirror.
+// OpenExternal opens a MySQL or PostgreSQL database that has the Nacos schema, or creates the
+// schema in an empty database. If the database is unavailable but the read cache has been filled
+// before, OpenExternal succeeds and serves reads from the cache.
 func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 	d := &DB{log: Options{Log: o.Log}.logger(), ring: o.Keys}
 	e := &external{db: d, pool: o.Pool, oneGray: o.OneGrayModel, foreign: o.Foreign, layout: o.Layout, order: order{seed: maphash.MakeSeed()}, kick: make(chan struct{}, 1)}
@@ -128,7 +130,7 @@ func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 	}
 	if o.Mirror != "" {
 		var err error
-		if e.mirror, err = openMirror(o.Mirror, d); err != nil { //nolint:contextcheck // a file is opened as a whole
+		if e.mirror, err = openMirror(o.Mirror, d); err != nil { //nolint:contextcheck // opening a file cannot be canceled
 			e.closeSources()
 			return nil, err
 		}
@@ -144,8 +146,8 @@ func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 		d.log.Warn("external database is unavailable; serving reads from the local copy and rejecting writes", "error", err)
 	}
 	if err == nil && e.mirror != nil {
-		// Contents are read from the mirror, so it is brought up to date first: nothing is
-		// missing if the external database becomes unavailable right afterwards.
+		// Sync the read cache before serving, so that no content is missing if an outage follows
+		// immediately.
 		if err := e.mirror.catchUp(ctx); err != nil {
 			d.log.Warn("failed to update local copy of external database", "error", err)
 		}
@@ -157,7 +159,7 @@ func OpenExternal(ctx context.Context, o ExternalOptions) (*DB, error) {
 	return d, nil
 }
 
-// dial creates the pools of all sources. It does not connect.
+// openPools creates a connection pool for each host, without connecting.
 func (e *external) dial(sources []jdbc.Source) error {
 	if len(sources) == 0 {
 		return errNoDatabase
@@ -224,7 +226,7 @@ func (e *external) close() error {
 	})
 }
 
-// unavailable returns the error of an unavailable database.
+// unavailableError returns ErrUnavailable, wrapped with the cause of the outage if it is known.
 func (e *external) unavailable() error {
 	if why := e.why.Load(); why != nil && *why != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, *why)
@@ -232,14 +234,14 @@ func (e *external) unavailable() error {
 	return ErrUnavailable
 }
 
-// failed starts the search for the master at once if err says that it may be gone.
+// probeIfUnavailable requests an immediate probe if err suggests that the primary is down.
 func (e *external) failed(err error) {
 	if errors.Is(err, ErrUnavailable) {
 		e.look()
 	}
 }
 
-// look starts the search for the master now.
+// requestProbe makes monitorPrimary probe the hosts immediately. It does not block.
 func (e *external) look() {
 	select {
 	case e.kick <- struct{}{}:
@@ -247,7 +249,8 @@ func (e *external) look() {
 	}
 }
 
-// source returns what a query of this kind reads from.
+// querier returns a querier for the primary, or for the read cache if there is an outage and the
+// mode allows it.
 func (e *external) source(k kind) (source, error) {
 	c := e.now.Load()
 	if c == nil {
@@ -271,7 +274,7 @@ func (e *external) source(k kind) (source, error) {
 	}, nil
 }
 
-// slot waits for a free connection, no longer than the settings allow.
+// acquireSlot waits up to Pool.Wait for a free connection. The caller must call free afterward.
 func (e *external) slot(ctx context.Context) (free func(), err error) {
 	if e.slots == nil {
 		return func() {}, nil
@@ -289,10 +292,11 @@ func (e *external) slot(ctx context.Context) (free func(), err error) {
 	}
 }
 
-// needs is an op that writes to a table of Pharos, which an external database may lack.
+// tableRequirer is an op that writes to a Pharos table, which an external database creates on first
+// use. requiredTable returns "" if the op needs no such table.
 type needs interface{ needs(l *layout) string }
 
-// apply runs an op in a transaction of its own.
+// apply runs op in its own transaction, then notifies the observers and the read cache.
 func (e *external) apply(ctx context.Context, op Op) (Result, error) {
 	c := e.now.Load()
 	if c == nil {
@@ -335,9 +339,9 @@ func (e *external) apply(ctx context.Context, op Op) (Result, error) {
 	return res, nil
 }
 
-// transact runs fn in a transaction. It runs fn again, on the data as it is then, if
-// another transaction was faster; and on a new connection if the server of this one no
-// longer takes writes, as an old master does after a fail-over.
+// transact runs fn in a transaction. It retries after a conflict with another transaction. If the
+// server has become read-only, as a former primary does after a failover, it retries on a new
+// connection.
 func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) error {
 	var level isolation
 	ctx = withIdleLimit(ctx)
@@ -346,7 +350,7 @@ func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) erro
 		err := translateExternal(s.g.WithContext(ctx).Transaction(fn, &sql.TxOptions{Isolation: level.next}))
 		ok := false
 		switch level.after(err) {
-		case exists: // another transaction has just inserted the row that this one missed, or it has been there before
+		case exists: // a concurrent insert, or a real duplicate that no retry fixes
 			ok = try < attempts/3
 		case again:
 			ok = try < attempts && pause(ctx, try)
@@ -360,12 +364,11 @@ func (s *dataSource) transact(ctx context.Context, fn func(*gorm.DB) error) erro
 	}
 }
 
-// pause waits before the next try. The time is random, so that writers who wait for the
-// same rows try at different times, and grows with each try. It reports whether ctx
-// leaves time for another one.
+// backOff sleeps before the next attempt, with exponential backoff and full jitter. It returns
+// false if ctx is canceled first.
 func pause(ctx context.Context, try int) bool {
 	limit := min(time.Millisecond<<min(try, 10), longestPause)
-	timer := time.NewTimer(time.Duration(rand.IntN(int(limit)))) //nolint:gosec // keeps transactions apart
+	timer := time.NewTimer(time.Duration(rand.IntN(int(limit)))) //nolint:gosec // only jitter
 	defer timer.Stop()
 	select {
 	case <-timer.C:

@@ -16,25 +16,25 @@ import (
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 )
 
-// connector makes the connections to one host of an external database.
+// connector creates the connections to one host of an external database.
 type connector struct {
-	driver.Connector                  // with TLS where the URL allows it
-	plain            driver.Connector // without TLS, for a MySQL whose TLS cannot be used; nil where TLS is required
+	driver.Connector                  // uses TLS if the URL allows it
+	plain            driver.Connector // MySQL fallback without TLS; nil unless TLS is optional
 
 	first  *firstTime
 	name   string
 	log    *slog.Logger
-	warned atomic.Bool // that connections are without TLS
+	warned atomic.Bool // the fallback to plaintext has been logged
 
 	sockets           sockets
-	lacksIdleVariable atomic.Bool // it is a MySQL server, not MariaDB
+	lacksIdleVariable atomic.Bool // the server is MySQL, not MariaDB
 
-	age     atomic.Int64 // goes up when all connections are to be replaced
-	renewed atomic.Int64 // unix ns of the last time that it went up
-	moved   atomic.Bool  // it went up, and the server behind the new connections was not looked at yet
+	age     atomic.Int64 // incremented to replace all pooled connections
+	renewed atomic.Int64 // time of the last recycle, in Unix nanoseconds
+	moved   atomic.Bool  // connections were recycled, and monitorPrimary has not handled that yet
 }
 
-// renewEvery is how often all connections are replaced at most.
+// minRecycleInterval is the minimum time between two replacements of all connections.
 const renewEvery = time.Second
 
 func newConnector(t *jdbc.Target, name string, log *slog.Logger) (*connector, error) {
@@ -52,7 +52,7 @@ func newConnector(t *jdbc.Target, name string, log *slog.Logger) (*connector, er
 	return c, nil
 }
 
-// Connect makes a connection.
+// Connect implements driver.Connector.
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	age := c.age.Load()
 	in, err := c.Connector.Connect(ctx)
@@ -72,8 +72,8 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	return &conn{driverConn: m, of: c, age: age}, nil
 }
 
-// unfitting translates the errors of a URL that does not fit its server. The driver's
-// own texts are written for programmers.
+// explainMisconfiguration replaces driver errors that indicate wrong connection settings with
+// messages for the operator.
 func unfitting(err error) error {
 	for of, why := range driverErrors {
 		if errors.Is(err, of) {
@@ -86,15 +86,15 @@ func unfitting(err error) error {
 	return err
 }
 
-// errUnfit is in errors that last until the settings of Pharos or of the server are
-// changed.
+// errMisconfigured marks errors that persist until the settings of Pharos or of the database server
+// change.
 var errUnfit = errors.New("the db.* settings do not match the database server")
 
 var errDriver = errors.New("the database driver does not implement a required interface")
 
-// renew marks all present connections to be closed instead of used again, since the host
-// name may lead to another server by now. age is c.age from before the reason came up,
-// which many callers may find at once. It reports whether another try makes sense.
+// recycle makes the pool discard all existing connections, because the host name may now resolve to
+// another server. The caller passes the generation that it saw before its failure, so concurrent
+// failures recycle only once. recycle reports whether a retry will get a new connection.
 func (c *connector) renew(age int64) bool {
 	now, last := time.Now().UnixNano(), c.renewed.Load()
 	switch {
@@ -107,7 +107,7 @@ func (c *connector) renew(age int64) bool {
 	return c.age.CompareAndSwap(age, age+1)
 }
 
-// driverConn has the methods of the connections of both drivers.
+// driverConn is the set of interfaces that both MySQL and PostgreSQL connections implement.
 type driverConn interface {
 	driver.Conn
 	driver.ConnBeginTx
@@ -120,16 +120,16 @@ type driverConn interface {
 	driver.Validator
 }
 
-// conn is a connection that knows when it is to be replaced.
+// conn is a driver connection that becomes invalid when its connector's generation changes.
 type conn struct {
 	driverConn
 
 	of        *connector
 	age       int64
-	idleLimit int // the session's idle_transaction_timeout
+	idleLimit int // the session's idle_transaction_timeout, in seconds
 }
 
-// ResetSession is called before a connection is used again.
+// ResetSession implements driver.SessionResetter.
 func (c *conn) ResetSession(ctx context.Context) error {
 	if c.age != c.of.age.Load() {
 		return driver.ErrBadConn
@@ -137,10 +137,10 @@ func (c *conn) ResetSession(ctx context.Context) error {
 	return c.driverConn.ResetSession(ctx)
 }
 
-// IsValid is called when a connection is returned to the pool.
+// IsValid implements driver.Validator.
 func (c *conn) IsValid() bool { return c.age == c.of.age.Load() && c.driverConn.IsValid() }
 
-// one returns the answer to a query for one value.
+// queryString returns the first column of a query's first row, or "" if it is NULL.
 func (c *conn) one(ctx context.Context, query string) (string, error) {
 	rows, err := c.QueryContext(ctx, query, nil)
 	if err != nil {

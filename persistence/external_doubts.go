@@ -14,16 +14,18 @@ import (
 	"gorm.io/gorm"
 )
 
-// Doubts are signs that an external database is not read as Nacos has written it.
+// Doubts holds diagnostics that suggest Pharos interprets an external database differently than
+// Nacos did.
 type Doubts struct {
-	Mistaken bool          // an earlier version took it for one of Nacos 3, and it is still served so
-	Hidden   string        // names configs whose row under Tenant is not served and differs from what is
+	Mistaken bool          // an earlier version wrongly chose the Nacos 3 layout, which is still in use
+	Hidden   string        // configs whose row under Tenant is not served and differs from the served row
 	Tenant   string        // "" or "public"
-	Zone     string        // the time zone that is kept although ExternalOptions.Zone is another one
-	Ahead    time.Duration // by which the last row of the history lies in the future
+	Zone     string        // UTC offset of the zone in use, if it differs from ExternalOptions.Zone
+	Ahead    time.Duration // how far the latest history row is in the future
 }
 
-// Doubts examines an external database. The embedded database raises none.
+// Doubts diagnoses the layout and time zone of an external database. It returns the zero value for
+// an embedded database.
 func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 	if d.ext == nil {
 		return Doubts{}, nil
@@ -44,7 +46,7 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 		found.Hidden = all.names(func(p publicPair) bool { return p.disputed() || p.public == nil })
 	}
 	err = runQuery(ctx, c.g.Statement.ConnPool, "SELECT gmt_modified FROM his_config_info ORDER BY nid DESC LIMIT 1", nil, func(r *sql.Rows) error {
-		const skew = 10 * time.Minute // less is a matter of clocks
+		const skew = 10 * time.Minute // smaller differences are treated as clock skew
 		var last sql.NullTime
 		err := r.Scan(&last)
 		if ahead := time.Until(last.Time); ahead > skew {
@@ -55,9 +57,9 @@ func (d *DB) Doubts(ctx context.Context) (Doubts, error) {
 	return found, translateExternal(err)
 }
 
-// CheckLayout returns the refusal that OpenExternal would give to a first start because the layout is
-// not clear, or not complete. It writes nothing, and leaves all other faults to PingExternal. A start is a first one
-// until o.Mirror has been complete.
+// CheckLayout returns the error that OpenExternal would return on first startup for an ambiguous
+// layout or an incomplete PostgreSQL schema. It writes nothing, and leaves other failures to
+// PingExternal. It skips the check once the read cache at o.Mirror has been filled.
 func CheckLayout(ctx context.Context, o ExternalOptions) error {
 	if !neverComplete(ctx, o.Mirror) {
 		return nil
@@ -74,7 +76,7 @@ func CheckLayout(ctx context.Context, o ExternalOptions) error {
 		s.link.first.Create = false
 		lay, made, err := externalLayout(ctx, s.g, s.loc)
 		if made && err == nil && lay.dialect == postgresDialect {
-			if why, ok := e.checkPostgres(ctx, (&txn{s.g, lay, nil}).source()).(reason); ok { //nolint:errorlint // faults of the server come wrapped
+			if why, ok := e.checkPostgres(ctx, (&txn{s.g, lay, nil}).source()).(reason); ok { //nolint:errorlint // server errors are wrapped and must not match
 				return why
 			}
 		}
@@ -88,8 +90,9 @@ func CheckLayout(ctx context.Context, o ExternalOptions) error {
 	return nil
 }
 
-// neverComplete reports whether a mirror is absent or as a refused start leaves it. It takes no lock
-// and writes nothing, so it cannot read a log: a mirror with one counts as used.
+// isCacheUnused reports whether the read cache file is missing or was never filled. It takes no
+// lock and writes nothing, so it cannot read the write-ahead log; a cache with a nonempty log
+// counts as used.
 func neverComplete(ctx context.Context, path string) bool {
 	if st, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && st.Size() == 0 {
 		return true
@@ -101,7 +104,7 @@ func neverComplete(ctx context.Context, path string) bool {
 	if err != nil {
 		return false
 	}
-	defer func() { _ = closeDB(g) }() // it was only read
+	defer func() { _ = closeDB(g) }() // opened read-only
 	var at sql.NullInt64
 	err = runQuery(ctx, g.Statement.ConnPool, "SELECT moved FROM pharos_meta WHERE id = 1", nil, func(r *sql.Rows) error { return r.Scan(&at) })
 	return err == nil && at.Int64 == 0

@@ -13,25 +13,25 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// class is what an error of an external database means for the statement.
+// errorClass determines how an error from an external database is retried and reported.
 type class uint8
 
 const (
 	other     class = iota // any other failure
-	exists                 // the row exists; another transaction may just have inserted it
+	exists                 // duplicate key, possibly from a concurrent insert
 	misfit                 // the column cannot hold the value
-	forbidden              // the database user may not do it
-	oversize               // the statement is larger than the server takes
-	again                  // another transaction was faster: a new try reads its result
-	readOnly               // the server takes no writes: another one may have replaced it
-	away                   // the server cannot serve now
-	unfit                  // the settings do not fit the server
+	forbidden              // the database user lacks a privilege
+	oversize               // the statement exceeds the server's size limit
+	again                  // conflict with another transaction; a retry may succeed
+	readOnly               // the server is read-only, possibly after a failover
+	away                   // the server is temporarily unable to serve
+	unfit                  // the settings do not match the server
 )
 
-// serverError describes an error that a server has a code for.
+// errorInfo describes an error code of a database server.
 type serverError struct {
 	class class
-	why   string // for callers, if it needs an operator; "" is a database that does not answer
+	why   string // client-safe explanation if an operator must act; otherwise ""
 }
 
 const (
@@ -39,7 +39,7 @@ const (
 	errNoTLS       reason = "db.url requires TLS, but the database server does not support it"
 )
 
-// Reasons that several codes share.
+// Explanations that several error codes share.
 const (
 	whyFull     = "the database server's disk is full"
 	whyReadOnly = "the database server is read-only"
@@ -50,10 +50,11 @@ const (
 	whyNoDatabase = "the database named in db.url does not exist"
 )
 
-// classOf returns the class of an error of an external database, also of a wrapped one.
+// classOf returns the class of a possibly wrapped error from an external database.
 func classOf(err error) class { return described(err).class }
 
-// described returns what is known of an error that a server has answered with.
+// lookUpError describes a server error. It returns the zero value for unknown codes and other
+// errors.
 func described(err error) serverError {
 	if m, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		return errorNumbers[m.Number]
@@ -64,17 +65,17 @@ func described(err error) serverError {
 	return serverError{}
 }
 
-// broken reports whether the other side has ended a connection without a word.
+// isConnectionBroken reports whether err means that the connection was closed unexpectedly.
 func broken(err error) bool {
 	return errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, pgconn.ErrConnClosed) || errors.Is(err, io.EOF) ||
 		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET)
 }
 
-// denied reports whether the database user lacks a privilege.
+// isPermissionDenied reports whether err means that the database user lacks a privilege.
 func denied(err error) bool { return classOf(err) == forbidden }
 
-// translateExternal wraps an error of the driver in the one of this package that it means.
-// The text has no settings of the connection except the user and the host.
+// translateExternal wraps a MySQL or PostgreSQL driver error in the corresponding error of this
+// package. The message contains no connection settings other than the user and host.
 func translateExternal(err error) error {
 	if err == nil || known(err) {
 		return err

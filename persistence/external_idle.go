@@ -29,7 +29,7 @@ func withIdleLimit(ctx context.Context) context.Context {
 	return context.WithValue(ctx, idleLimitKey{}, max(time.Until(deadline), writeLimit)/2)
 }
 
-// idleSeconds returns the limit that withIdleLimit has set, 0 for none.
+// idleSeconds returns the limit that withIdleLimit set, or 0 if there is no limit.
 func idleSeconds(ctx context.Context) int {
 	limit, _ := ctx.Value(idleLimitKey{}).(time.Duration)
 	return int(limit.Round(time.Second).Seconds())
@@ -56,7 +56,7 @@ func (c *conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, erro
 	return &mysqlTx{Tx: tx, conn: c}, nil
 }
 
-// discard keeps the pool from using c again.
+// discard prevents the pool from reusing c.
 func (c *conn) discard() { c.age = -1 }
 
 // limitMySQL sets the limits of the next transaction. MariaDB has a variable for idle transactions,
@@ -83,7 +83,7 @@ func (c *conn) limitMySQL(ctx context.Context, seconds int) (restore bool, err e
 		return false, nil
 	}
 	_, err = c.ExecContext(ctx, "SET @pharos_wait_timeout = @@session.wait_timeout, SESSION wait_timeout = "+n+lockWait, nil)
-	if rejectedByServer(err) { // a proxy or another product; it still serves without the limit
+	if rejectedByServer(err) { // a proxy or another product; continue without the limit
 		return false, nil
 	}
 	return err == nil, err

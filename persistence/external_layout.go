@@ -14,8 +14,8 @@ import (
 	"gorm.io/gorm"
 )
 
-// nacosTables has the tables and columns that every version since 1.2 has. A database
-// without them is not one of Nacos.
+// nacosTables lists the tables and columns that every Nacos version since 1.2 has. A database that
+// has only some of them is rejected.
 //
 //nolint:gochecknoglobals // a table
 var nacosTables = map[string]string{
@@ -30,16 +30,17 @@ var nacosTables = map[string]string{
 	"permissions":          "role resource action",
 }
 
-// ownTables is how many tables of Pharos an external database can have.
+// maxPharosTables is the number of Pharos tables that can exist in an external database.
 const ownTables = 8
 
-// own has the tables of Pharos that exist in an external database.
+// pharosTables tracks which Pharos tables exist in an external database. They are created on first
+// use.
 type own struct {
-	here string // see dialect
+	here string // see dialect.schemaFilter
 
-	mu     sync.Mutex // guards the following
+	mu     sync.Mutex // guards the fields below
 	tables map[string]bool
-	denied map[string]bool // may not be created; logged once
+	denied map[string]bool // tables that the database user is not allowed to create
 }
 
 func (o *own) has(table string) bool {
@@ -48,8 +49,8 @@ func (o *own) has(table string) bool {
 	return o.tables[table]
 }
 
-// look finds the tables that another node has created since the start. It runs no query
-// once all exist.
+// refresh discovers tables that other nodes have created. It does nothing once all tables exist, or
+// if o is nil.
 func (o *own) look(ctx context.Context, run func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error) error {
 	if o == nil {
 		return nil
@@ -75,7 +76,7 @@ func (o *own) look(ctx context.Context, run func(ctx context.Context, query stri
 	return err
 }
 
-// columns lists the columns of every table of the database, in lower case.
+// listColumns returns the column names of every table, with all names in lowercase.
 func columns(ctx context.Context, g *gorm.DB) (map[string][]string, error) {
 	all, err := columnsWhere(ctx, g, dialectOf(g).here)
 	if err == nil && all["config_info"] == nil && dialectOf(g) == postgresDialect {
@@ -100,8 +101,8 @@ func columnsWhere(ctx context.Context, g *gorm.DB, condition string) (map[string
 	return out, err
 }
 
-// externalLayout reads the schema of a database of Nacos; decidePublic completes the layout.
-// made is false if it has none of Nacos's tables.
+// readLayout inspects the Nacos schema of an external database. The caller sets layout.publicID
+// from detectPublicTenant. hasTables is false if the database has no Nacos tables.
 func externalLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *layout, made bool, err error) {
 	cols, err := columns(ctx, g)
 	if err != nil {
@@ -154,21 +155,21 @@ func externalLayout(ctx context.Context, g *gorm.DB, loc *time.Location) (lay *l
 	return lay, true, err
 }
 
-// lockWait is how long a node waits for another one that creates the tables.
-const lockWait = 20 // s
+// schemaLockSeconds is how long a node waits while another node creates the tables.
+const lockWait = 20
 
 func errSchemaLocked() error {
 	return fmt.Errorf("%w: %w", ErrUnavailable, reason(fmt.Sprintf("timed out after %d seconds waiting for another node to create the tables", lockWait)))
 }
 
-// locked runs fn on a connection that holds the lock of the schema: nodes that
-// start together wait for each other.
+// withSchemaLock runs fn on a connection that holds the database-wide schema lock, which serializes
+// nodes that start together.
 func locked(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
 	if dialectOf(g) == postgresDialect {
 		return lockedPostgres(ctx, g, fn)
 	}
 	return g.WithContext(ctx).Connection(func(g *gorm.DB) error {
-		const name = "LEFT(CONCAT('pharos schema ', DATABASE()), 64)" // a name has 64 characters at most
+		const name = "LEFT(CONCAT('pharos schema ', DATABASE()), 64)" // lock names are limited to 64 characters
 		var held sql.NullInt64
 		err := runQuery(ctx, g.Statement.ConnPool, "SELECT GET_LOCK("+name+", "+strconv.Itoa(lockWait)+")", nil, func(r *sql.Rows) error { return r.Scan(&held) })
 		if err != nil {
@@ -207,8 +208,8 @@ func runSchema(ctx context.Context, g *gorm.DB, name string) error {
 	return nil
 }
 
-// makeOwn creates a table of Pharos when it is first needed. It returns ErrUnsupported if
-// the database user may not.
+// ensurePharosTable creates a Pharos table unless it exists. It returns ErrUnsupported if the
+// database user lacks the privilege.
 func (e *external) makeOwn(ctx context.Context, c *connected, table string) error {
 	o := c.lay.own
 	o.mu.Lock()
@@ -220,7 +221,7 @@ func (e *external) makeOwn(ctx context.Context, c *connected, table string) erro
 		return ErrUnsupported
 	}
 	err := runSchema(ctx, c.g, "schema/own-"+table+".sql")
-	if classOf(err) == exists { // another node was creating it, too
+	if classOf(err) == exists { // another node created it concurrently
 		err = nil
 	}
 	switch {
@@ -236,8 +237,8 @@ func (e *external) makeOwn(ctx context.Context, c *connected, table string) erro
 	return nil
 }
 
-// migrateLegacy does what Nacos 2.5 does at its start: a copy in the tables for beta and
-// tag that is newer than the one in config_info_gray replaces it, without history.
+// migrateLegacyGrays copies rows from the legacy beta and tag tables to config_info_gray if they
+// are missing or older there, as Nacos 2.5 does at startup. It writes no history.
 func (e *external) migrateLegacy(ctx context.Context, s *dataSource, lay *layout) error {
 	old := *lay
 	old.gray = false
@@ -280,10 +281,10 @@ func (e *external) migrateLegacy(ctx context.Context, s *dataSource, lay *layout
 
 var errNoDatabase = errors.New("no external database is configured; set db.num and db.url.0")
 
-// halfMade reports whether createSchema was interrupted: the database has its first tables, no
-// others, and no config. MySQL cannot create them in one transaction.
+// isSchemaPartial reports whether createSchema was interrupted: the database has only the first few
+// tables, and no configs. This can happen because MySQL has no transactional DDL.
 func halfMade(ctx context.Context, g *gorm.DB) bool {
-	text, _ := schemas.ReadFile(dialectOf(g).schema) // embedded
+	text, _ := schemas.ReadFile(dialectOf(g).schema) // the file is embedded
 	tables := strings.Split(string(text), "CREATE TABLE IF NOT EXISTS ")[1:]
 	has, err := columns(ctx, g)
 	if err != nil || len(has) >= len(tables) || slices.ContainsFunc(tables[:len(has)], func(t string) bool { return has[strings.Fields(t)[0]] == nil }) {

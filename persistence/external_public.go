@@ -15,23 +15,23 @@ import (
 	"gorm.io/gorm"
 )
 
-// publicTenant is where Nacos 3 keeps the configs of the public namespace. Nacos 1 and 2 keep
-// them under "", but some of their clients have written rows under this tenant too.
+// publicTenant is the tenant_id of the public namespace in Nacos 3. Nacos 1 and 2 use "", but some
+// of their clients have written stray rows under this tenant too.
 const publicTenant = "public"
 
-// errAmbiguous refuses a database whose layout could only be guessed.
+// errAmbiguous is returned if the layout of a database cannot be detected reliably.
 var errAmbiguous = errors.New("cannot determine whether the database uses the Nacos 2 or the Nacos 3 layout")
 
-// publicRow is a config under one of the two tenants. Its times are texts that sort.
+// publicRow is a config row under the tenant "" or "public". Its timestamps are sortable strings.
 type publicRow struct {
 	id                     int64
 	md5, created, modified string
-	twin                   bool // it was written as a copy of the row under the other tenant
+	twin                   bool // a compatibility row, duplicated from the other tenant
 }
 
-// publicPair is the rows of one name under "" and under publicTenant. One of them may be nil.
+// publicPair holds a config's rows under the tenants "" and "public". One of the rows may be nil.
 type publicPair struct {
-	name          [2]string // group and data id
+	name          [2]string // group and data ID
 	blank, public *publicRow
 }
 
@@ -39,7 +39,8 @@ func (p publicPair) differs() bool {
 	return p.blank == nil || p.public == nil || p.blank.md5 != p.public.md5
 }
 
-// disputed reports whether Nacos 3, which keeps both rows in step, cannot have left them so.
+// isInconsistent reports whether Nacos 3, which keeps both rows in sync, cannot have produced this
+// pair.
 func (p publicPair) disputed() bool {
 	switch {
 	case p.blank == nil:
@@ -51,10 +52,11 @@ func (p publicPair) disputed() bool {
 	}
 }
 
-// publicPairs are sorted by name.
+// publicPairs is a list of pairs, sorted by group and data ID.
 type publicPairs []publicPair
 
-// readPublic lists the configs of both tenants, or none if publicTenant has none.
+// readPublicPairs lists the configs under the tenants "" and "public". The result is empty if
+// "public" has no rows.
 func readPublic(ctx context.Context, g *gorm.DB) (publicPairs, error) {
 	instant := dialectOf(g).instant
 	query := "SELECT group_id, data_id, tenant_id, id, md5, " + instant.of("gmt_create") + ", " + instant.of("gmt_modified") + ", src_user FROM config_info" +
@@ -78,7 +80,8 @@ func readPublic(ctx context.Context, g *gorm.DB) (publicPairs, error) {
 	return slices.SortedFunc(maps.Values(all), func(a, b publicPair) int { return slices.Compare(a.name[:], b.name[:]) }), err
 }
 
-// names names the first few pairs that match, and counts the rest. It returns "" for none.
+// summarize lists the names of the first five matching pairs and counts the rest. It returns "" if
+// no pair matches.
 func (all publicPairs) names(match func(publicPair) bool) string {
 	const most = 5
 	var names []string
@@ -97,8 +100,9 @@ func (all publicPairs) hasTwins() bool {
 	return slices.ContainsFunc(all, func(p publicPair) bool { return p.blank != nil && p.blank.twin || p.public != nil && p.public.twin })
 }
 
-// mistaken reports whether the twins were begun by an earlier version of Pharos, which took any
-// row under publicTenant for a sign of Nacos 3. Unlike Nacos, it copied the time of creation too.
+// isMisdetected reports whether the first compatibility row was written by an earlier Pharos
+// version, which treated any row under publicTenant as a sign of Nacos 3. Unlike Nacos, that
+// version also copied the creation time.
 func (all publicPairs) mistaken(lay *layout) bool {
 	if !lay.gray {
 		return all.hasTwins()
@@ -117,7 +121,8 @@ func (all publicPairs) mistaken(lay *layout) bool {
 	return ours
 }
 
-// newest returns the time of the last change under each tenant, "" if it has no rows.
+// lastModified returns the latest modification time under each tenant, or "" for a tenant without
+// rows.
 func (all publicPairs) newest() (blank, public string) {
 	for _, p := range all {
 		if p.blank != nil {
@@ -130,7 +135,8 @@ func (all publicPairs) newest() (blank, public string) {
 	return blank, public
 }
 
-// mostlyPublic reports whether publicTenant has more rows than "", whose rows may then be the strays.
+// isMostlyPublic reports whether the tenant "public" has more rows than "", in which case the rows
+// under "" may be the stray ones.
 func (all publicPairs) mostlyPublic() bool {
 	lead := 0
 	for _, p := range all {
@@ -144,10 +150,11 @@ func (all publicPairs) mostlyPublic() bool {
 	return lead > 0
 }
 
-// servedAsPublic reports whether the digests that a server last had are those under publicTenant.
+// wasServedAsPublic reports whether the MD5 digests that this server last served are those under
+// publicTenant.
 func (all publicPairs) servedAsPublic(served map[[2]string]string) bool {
 	if slices.ContainsFunc(all, func(p publicPair) bool { return p.public == nil }) {
-		return false // that server would have made a twin
+		return false // the server would have created a compatibility row
 	}
 	if blank, _ := all.newest(); blank == "" {
 		return len(served) > 0
@@ -155,8 +162,9 @@ func (all publicPairs) servedAsPublic(served map[[2]string]string) bool {
 	return slices.ContainsFunc(all, func(p publicPair) bool { return p.differs() && served[p.name] == p.public.md5 })
 }
 
-// decidePublic returns the tenant of the public namespace. It only reads, and decides for the
-// server and for all commands. A server that has served the database before is never refused.
+// detectPublicTenant returns the tenant_id under which the database stores the public namespace. It
+// writes nothing, and both the server and the commands use it. It never returns errAmbiguous to a
+// server that has used the database before.
 func (e *external) decidePublic(ctx context.Context, s *dataSource, lay *layout) (string, error) {
 	switch cmp.Or(s.layout, e.layout) {
 	case "2":
@@ -174,7 +182,8 @@ func (e *external) decidePublic(ctx context.Context, s *dataSource, lay *layout)
 	if all.hasTwins() {
 		return publicTenant, e.checkTwins(ctx, lay, all)
 	}
-	// Nacos 3 writes no twins if its compatible mode is off, but then it writes nothing under "".
+	// With its compatibility mode off, Nacos 3 writes no compatibility rows, but it then writes
+	// nothing under "" either.
 	blank, public := all.newest()
 	switch {
 	case !lay.gray:
@@ -194,14 +203,15 @@ func (e *external) decidePublic(ctx context.Context, s *dataSource, lay *layout)
 	}
 }
 
-// checkTwins refuses a database with twins if its two tenants tell different stories.
+// checkCompatRows returns errAmbiguous if the rows under the tenants "" and "public" contradict
+// each other.
 func (e *external) checkTwins(ctx context.Context, lay *layout, all publicPairs) error {
 	doubtful := publicPair.disputed
 	switch {
-	case e.foreign: // it gets no new twins, so a row without one would be left out
+	case e.foreign: // no rows are migrated, so a config only under "" would be missed
 		doubtful = func(p publicPair) bool { return p.disputed() || p.public == nil }
 	case e.usedBefore(ctx), slices.ContainsFunc(earlyTables, lay.own.has), all.mistaken(lay):
-		return nil // Doubts reports them
+		return nil // DB.Doubts reports the differences
 	}
 	if names := all.names(doubtful); names != "" {
 		return e.ambiguous("these configs differ between the tenants '' and 'public'", names)
@@ -209,7 +219,8 @@ func (e *external) checkTwins(ctx context.Context, lay *layout, all publicPairs)
 	return nil
 }
 
-// earlyTables are created when a user needs them, so they show that Pharos has served a database.
+// onDemandTables are created when a feature first needs them, so their presence shows that Pharos
+// has served the database.
 //
 //nolint:gochecknoglobals // a table
 var earlyTables = []string{"pharos_data_keys", "pharos_ended_sessions", "pharos_namespace_policies", "pharos_preferences", "pharos_revocations"}
@@ -223,12 +234,13 @@ func (e *external) ambiguous(what, names string) error {
 		errAmbiguous, what, names, how)
 }
 
-// usedBefore reports whether this server has had a complete copy of an external database.
+// wasUsedBefore reports whether this server has ever filled its read cache from an external
+// database.
 func (e *external) usedBefore(ctx context.Context) bool {
 	return e.mirror != nil && !e.mirror.empty(ctx)
 }
 
-// publicDigests returns the digests of the public namespace, by group and data id.
+// publicDigests returns the MD5 digests of the cached public configs, by group and data ID.
 func (m *mirror) publicDigests(ctx context.Context) (map[[2]string]string, error) {
 	s, err := m.db.source(mirrored)
 	if err != nil {
@@ -243,15 +255,15 @@ func (m *mirror) publicDigests(ctx context.Context) (map[[2]string]string, error
 	})
 }
 
-// migrateTwins does what Nacos 3.x does at its start: a public config that an older server
-// left only under "" gets its copy under "public", and a copy follows its newer original.
+// migrateCompatRows does the startup migration of Nacos 3. It copies public configs that exist only
+// under "" to "public", and updates compatibility rows whose original is newer.
 func migrateTwins(ctx context.Context, s *dataSource, lay *layout) error {
 	cols := strings.Fields("content md5 src_ip app_name c_desc c_use effect type c_schema gmt_modified")
 	if lay.configKey {
 		cols = append(cols, "encrypted_data_key")
 	}
 	const twins = "p.data_id = c.data_id AND p.group_id = c.group_id AND p.tenant_id = 'public'"
-	// The copy gets its own time of creation, as in Nacos: see mistaken.
+	// The new row gets its own creation time, as in Nacos. isMisdetected relies on that.
 	insert := "INSERT INTO config_info (data_id, group_id, tenant_id, src_user, gmt_create, " + strings.Join(cols, ", ") +
 		") SELECT c.data_id, c.group_id, 'public', ?, ?, c." + strings.Join(cols, ", c.") + " FROM config_info c LEFT JOIN config_info p ON " + twins + " WHERE c.tenant_id = '' AND p.id IS NULL"
 	update := lay.copyColumns(cols, twins+" AND c.tenant_id = '' AND p.src_user = ? AND COALESCE(c.src_user, '') <> p.src_user"+

@@ -13,7 +13,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// through returns a source that reaches its database through a proxy, with a URL that sets no
+// viaProxy returns a source that reaches its database through a proxy, with a URL that sets no
 // socketTimeout.
 func through(t *testing.T, direct jdbc.Source) (jdbc.Source, *alias) {
 	t.Helper()

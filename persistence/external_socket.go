@@ -12,17 +12,17 @@ import (
 	"time"
 )
 
-// stallLimit is how long a database may send or accept nothing during a statement, unless its URL
-// sets socketTimeout. It limits the lack of progress, not the duration, so that it also fits backups.
-// It is longer than lockWait.
+// stallTimeout is how long a database may send or accept nothing during a statement, unless its URL
+// sets socketTimeout. It limits lack of progress, not duration, so long backups are unaffected. It
+// must exceed schemaLockSeconds.
 const stallLimit = 30 * time.Second
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
-// sockets tracks the network connections to one database host. A host that loses power does not
-// close them, and the kernel gives up on them only after about 15 minutes.
+// socketTracker tracks the network connections to one database host. A host that loses power does
+// not close them, and the kernel times them out only after about 15 minutes.
 type sockets struct {
-	limit time.Duration // 0: the driver limits each read and write
+	limit time.Duration // stall timeout; 0 if the driver enforces socketTimeout
 
 	mu   sync.Mutex // guards open
 	open map[*socket]struct{}
@@ -34,7 +34,7 @@ type socket struct {
 	net.Conn
 
 	of      *sockets
-	blocked atomic.Int64 // when the current read or write began, in unix ns; 0 if there is none
+	blocked atomic.Int64 // start of the current read or write, in Unix nanoseconds; 0 if idle
 }
 
 // tracking returns a dial function whose connections are tracked. dial may be nil.
@@ -122,7 +122,7 @@ func (c rawSocket) SyscallConn() (syscall.RawConn, error) {
 	return raw.SyscallConn()
 }
 
-// enforceStallLimits closes stalled connections of all sources until ctx ends.
+// enforceStallLimits closes stalled connections to all hosts until ctx is canceled.
 func (e *external) enforceStallLimits(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

@@ -63,7 +63,8 @@ func testOnExternal(t *testing.T, s database.Server) {
 	}
 }
 
-// A start with the layout of Nacos 3 copies what an older server has written under the tenant ”.
+// Starting with the Nacos 3 layout copies the rows that an older server wrote under the empty
+// tenant.
 func testCopiesFollow(t *testing.T, s database.Server) {
 	t.Helper()
 	o, op := at(s, s.Create("nacos"), ""), publish("a", "")
@@ -78,8 +79,7 @@ func testCopiesFollow(t *testing.T, s database.Server) {
 	}
 }
 
-// Writers of the same and of different configs all succeed, and each leaves its
-// history row.
+// Concurrent writes to the same and to different configs all succeed, and each adds a history row.
 func testWritersAtOnce(t *testing.T, nodes ...*persistence.DB) {
 	t.Helper()
 	db := nodes[0]
@@ -115,8 +115,7 @@ func testWritersAtOnce(t *testing.T, nodes ...*persistence.DB) {
 	}
 }
 
-// A database user who may only read and write rows gets everything except what needs
-// tables of Pharos.
+// A database user without the CREATE privilege can use every feature that needs no Pharos table.
 func testMayNotCreate(t *testing.T, s *mariadb.Server) {
 	t.Helper()
 	name := s.Create("nacos")
@@ -150,8 +149,7 @@ func testMayNotCreate(t *testing.T, s *mariadb.Server) {
 	}
 }
 
-// Nodes that start together find an empty database, and one of them makes the
-// tables.
+// When several nodes start on an empty database together, one creates the tables and all succeed.
 func TestStartsTogether(t *testing.T) {
 	t.Parallel()
 	database.Each(t, testStartsTogether)
@@ -204,8 +202,8 @@ func TestMySQLRefusesWhatIsNotNacos(t *testing.T) {
 	}
 }
 
-// The database goes away and comes back: reads go on, writes are refused and
-// work again by themselves; so do they after a start without the database.
+// During an outage, reads continue and writes fail, even after a restart. Writes resume when the
+// database returns.
 func TestExternalAway(t *testing.T) {
 	t.Parallel()
 	database.Each(t, testExternalAway)
@@ -267,7 +265,7 @@ func testExternalAway(t *testing.T, s database.Server) {
 	}
 }
 
-// Of two databases the first that can be written to is the master.
+// The first writable host is the primary.
 func TestMySQLFailover(t *testing.T) {
 	t.Parallel()
 	one, two := mariadb.Start(t), mariadb.Start(t)
@@ -286,8 +284,7 @@ func TestMySQLFailover(t *testing.T) {
 	}
 }
 
-// With a database user who may only read, the caller gets an error that says so, and the
-// operator one line in the log.
+// With a read-only database user, writes return ErrDenied and are logged only once.
 func TestMySQLReadOnlyUser(t *testing.T) {
 	t.Parallel()
 	s := mariadb.Start(t)

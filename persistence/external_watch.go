@@ -11,7 +11,7 @@ import (
 	"gorm.io/gorm"
 )
 
-// begin connects for the first time.
+// start makes the first connection and determines the database's time zone.
 func (e *external) begin(ctx context.Context, o ExternalOptions) error {
 	if err := e.recallZone(ctx, o); err != nil {
 		return err
@@ -22,8 +22,8 @@ func (e *external) begin(ctx context.Context, o ExternalOptions) error {
 	return e.keepZone(ctx)
 }
 
-// firstProbe is the probe of the start. It is repeated if the connection broke meanwhile, as
-// when a proxy or a busy server closes it: that is no reason to end.
+// initialProbe probes the hosts at startup. It retries if the connection breaks, because a proxy or
+// a busy server that closes a connection should not abort startup.
 func (e *external) firstProbe(ctx context.Context) error {
 	const most = 3
 	err := e.probe(ctx)
@@ -38,8 +38,9 @@ func (e *external) firstProbe(ctx context.Context) error {
 	return err
 }
 
-// watch probes for the master: every probeEvery while there is one, every retryEvery
-// while there is none.
+// monitorPrimary probes the hosts until ctx is canceled: every probeInterval while a primary is
+// available, and every probeRetryInterval otherwise. It notifies the restore observers after a
+// recovery or failover.
 func (e *external) watch(ctx context.Context) {
 	timer := time.NewTimer(probeEvery)
 	defer timer.Stop()
@@ -78,8 +79,8 @@ func (e *external) watch(ctx context.Context) {
 	}
 }
 
-// closeDeadConnections fails the statements that still wait for a host which did not pass its probe.
-// was and is are the master before and after the probe.
+// closeDeadConnections aborts the statements that are waiting for a host that failed its probe.
+// before and after are the primary before and after the probe.
 func (e *external) closeDeadConnections(was, is *connected) {
 	for _, s := range e.sources {
 		switch {
@@ -105,7 +106,8 @@ func (s *dataSource) isStandby() bool {
 // probeTimeout is how long a host has to respond to a probe.
 const probeTimeout = 3 * time.Second
 
-// probe finds the first source that can be written to.
+// probe selects the first usable host as the primary. If there is no such host, it marks the
+// database unavailable.
 func (e *external) probe(ctx context.Context) error {
 	var errs []error
 	for _, s := range e.sources {
@@ -121,7 +123,7 @@ func (e *external) probe(ctx context.Context) error {
 				defer cancel()
 				return translateExternal(runQuery(ctx, s.g.Statement.ConnPool, query, args, fn))
 			}
-			// A node of Galera without a majority refuses only statements that read a table.
+			// A Galera node without quorum rejects only statements that read a table.
 			err := run(ctx, "SELECT id FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })
 			if err == nil {
 				return c.lay.own.look(ctx, run)
@@ -143,7 +145,8 @@ func (e *external) probe(ctx context.Context) error {
 	return err
 }
 
-// test returns the reason why a source cannot be the master.
+// checkHost returns an error if a host cannot be the primary. A read-only host is accepted if it is
+// the only host.
 func (e *external) test(ctx context.Context, s *dataSource) error {
 	limit := e.pool.Test
 	if limit <= 0 || limit > probeTimeout {
@@ -167,15 +170,15 @@ func (e *external) test(ctx context.Context, s *dataSource) error {
 	return nil
 }
 
-// elsewhere reports whether a new connection leads to a server that takes writes: the
-// host name may belong to another server by now.
+// isNewConnWritable reports whether a new connection reaches a writable server. The host name may
+// resolve to a different server after a failover.
 func (s *dataSource) elsewhere(ctx context.Context) bool {
 	pool := sql.OpenDB(s.link)
 	off, err := s.writesOff(ctx, pool)
 	return errors.Join(err, pool.Close()) == nil && !off
 }
 
-// writesOff reports whether a server takes no writes.
+// isReadOnly reports whether the server behind pool rejects writes.
 func (s *dataSource) writesOff(ctx context.Context, pool gorm.ConnPool) (off bool, err error) {
 	err = runQuery(ctx, pool, dialectOf(s.g).readOnly, nil, func(r *sql.Rows) error {
 		var name, value string
@@ -186,11 +189,11 @@ func (s *dataSource) writesOff(ctx context.Context, pool gorm.ConnPool) (off boo
 	return off, err
 }
 
-// switchedOn reads a variable that shows whether a server is read-only. MariaDB 12 has
-// several values for "on".
+// isSwitchedOn parses the value of a read-only variable. MariaDB 12 has several values that mean
+// "on".
 func switchedOn(value string) bool { return value != "0" && !strings.EqualFold(value, "OFF") }
 
-// ensureSchema creates the tables unless they exist. g holds the lock of the schema.
+// ensureSchema creates the Nacos tables unless they exist. g must hold the schema lock.
 func (e *external) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) (*layout, error) {
 	if lay, made, err := externalLayout(ctx, g, s.loc); made && err == nil || err != nil && !halfMade(ctx, g) {
 		return lay, err
@@ -206,7 +209,8 @@ func (e *external) ensureSchema(ctx context.Context, g *gorm.DB, s *dataSource) 
 	return lay, err
 }
 
-// connect reads the schema of a source, and creates it in an empty database.
+// connect prepares a host to be the primary: it creates the schema if needed, detects the layout,
+// and runs the startup migrations.
 func (e *external) connect(ctx context.Context, s *dataSource) (*connected, error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -214,7 +218,7 @@ func (e *external) connect(ctx context.Context, s *dataSource) (*connected, erro
 	if e.foreign && !made && err == nil {
 		return nil, reason("no Nacos tables found; check the database name")
 	}
-	if !e.foreign && (!made || err != nil) { // it is empty, or another node may be creating the tables
+	if !e.foreign && (!made || err != nil) { // the database is empty, or another node may be creating the tables
 		err = locked(ctx, s.g, func(g *gorm.DB) error {
 			lay, err = e.ensureSchema(ctx, g, s)
 			return err
@@ -229,14 +233,14 @@ func (e *external) connect(ctx context.Context, s *dataSource) (*connected, erro
 	if err != nil {
 		return nil, translateExternal(err)
 	}
-	if e.foreign { // it is only read
+	if e.foreign { // a foreign database is never modified
 		return &connected{s, lay}, nil
 	}
 	if lay.gray && e.oneGray {
 		lay.beta, lay.tag = false, false
 	}
 	err = e.migrateRows(ctx, s, lay)
-	if class := classOf(err); lay.dialect == postgresDialect && (class == readOnly || class == forbidden) { // it still serves reads
+	if class := classOf(err); lay.dialect == postgresDialect && (class == readOnly || class == forbidden) { // reads still work
 		e.db.log.Warn("cannot migrate rows from an earlier Nacos version because the database is not writable; will retry at next startup", "error", err)
 	} else if err != nil {
 		return nil, translateExternal(err)
@@ -245,7 +249,7 @@ func (e *external) connect(ctx context.Context, s *dataSource) (*connected, erro
 	return &connected{s, lay}, nil
 }
 
-// migrateRows copies rows to where the layout has them, as Nacos does at its start.
+// migrateRows runs the row migrations that Nacos runs at startup.
 func (e *external) migrateRows(ctx context.Context, s *dataSource, lay *layout) error {
 	if lay.public != "" {
 		if err := migrateTwins(ctx, s, lay); err != nil {
@@ -258,7 +262,7 @@ func (e *external) migrateRows(ctx context.Context, s *dataSource, lay *layout) 
 	return nil
 }
 
-// describe logs which features the database has no columns for.
+// logConnected logs the new connection and the features that its schema does not support.
 func (e *external) describe(s *dataSource, lay *layout) {
 	var without []string
 	if !lay.gray {

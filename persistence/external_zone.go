@@ -18,20 +18,21 @@ import (
 
 const (
 	zoneMark  = "layout:zone"
-	localZone = "Local" // that of the process, which earlier versions always used
+	localZone = "Local" // the process's time zone, which earlier versions always used
 )
 
-// keptZone is the time zone of the columns of times where the URL names none. It is chosen once
-// for a database and then kept, as another one would shift all its history. It is in a mark, for
-// the other nodes, and in a file, for an account that may not create tables.
+// zoneResolver determines the time zone of timestamp columns if the URL specifies none. The zone is
+// chosen once per database, because a change would shift all history. It is recorded in
+// pharos_marks for other nodes, and in a local file in case the database user cannot create tables.
 type keptZone struct {
 	offered string // see ExternalOptions.Zone
-	file    string // "" without a mirror
-	own     string // what this server has used so far, "" at its first start
+	file    string // local record of the zone; "" without a read cache
+	own     string // zone that this server has used; "" on first startup
 	chosen  atomic.Pointer[time.Location]
 }
 
-// recallZone prepares the choice of the zone. It runs before the first connection.
+// loadZone reads the locally recorded time zone and attaches the resolver to hosts whose URL has no
+// zone. It runs before the first connection.
 func (e *external) recallZone(ctx context.Context, o ExternalOptions) error {
 	z := &e.zone
 	z.offered = o.Zone
@@ -50,14 +51,15 @@ func (e *external) recallZone(ctx context.Context, o ExternalOptions) error {
 		z.own = localZone
 	}
 	for _, s := range e.sources {
-		if first := s.link.first; !first.Zoned && first.Loc == time.Local { //nolint:gosmopolitan // the URL names none
+		if first := s.link.first; !first.Zoned && first.Loc == time.Local { //nolint:gosmopolitan // the URL specifies no zone
 			first.kept = z
 		}
 	}
 	return nil
 }
 
-// choose returns the zone. c is a connection that uses the database.
+// choose returns the database's time zone, determining it on the first call. c must have the
+// database selected.
 func (z *keptZone) choose(ctx context.Context, c *conn, d *dialect) (*time.Location, error) {
 	if loc := z.chosen.Load(); loc != nil {
 		return loc, nil
@@ -68,15 +70,15 @@ func (z *keptZone) choose(ctx context.Context, c *conn, d *dialect) (*time.Locat
 	case slices.Contains(tables, marks):
 		name, err = c.one(ctx, "SELECT MAX(value) FROM pharos_marks WHERE name = '"+zoneMark+"'")
 	case z.own == "" && slices.ContainsFunc(earlyTables, func(t string) bool { return slices.Contains(tables, t) }):
-		name = localZone // an earlier version has served it, from a disk that is lost
-	case z.own == "" && slices.Contains(tables, "his_config_info") && d == mysqlDialect: // earlier versions knew no other
+		name = localZone // an earlier version served it, but its local disk is lost
+	case z.own == "" && slices.Contains(tables, "his_config_info") && d == mysqlDialect: // earlier versions supported only MySQL
 		name, err = z.witnessed(ctx, c)
 	}
 	if err != nil {
 		return nil, err
 	}
 	name = cmp.Or(name, z.own, z.offered, localZone)
-	loc := time.Local //nolint:gosmopolitan // as the Java driver
+	loc := time.Local //nolint:gosmopolitan // the Java driver's default
 	if name != localZone {
 		if loc = jdbc.Zone(name); loc == nil {
 			return nil, fmt.Errorf("unknown time zone %.64q in TIME_ZONE or user.timezone; use a name such as Asia/Shanghai, or set the time zone in db.url", name)
@@ -86,16 +88,16 @@ func (z *keptZone) choose(ctx context.Context, c *conn, d *dialect) (*time.Locat
 	return loc, nil
 }
 
-// witnessed returns localZone if the last change was written in the zone of the process, as by an
-// earlier version whose disk is lost, and "" if nothing shows that. The witness is the clock of the
-// database, which knows when a table was last changed until it restarts.
+// inferFromLastWrite returns localZone if the last change was written in the process's time zone,
+// as an earlier version would have done, and "" without such evidence. It compares the last history
+// row with the tables' update_time, which the server retains until it restarts.
 func (z *keptZone) witnessed(ctx context.Context, c *conn) (string, error) {
 	const skew = 30 * time.Second
 	last, err := c.one(ctx, "SELECT CAST(MAX(gmt_modified) AS CHAR) FROM his_config_info WHERE nid = (SELECT MAX(nid) FROM his_config_info)")
 	if err != nil {
 		return "", err
 	}
-	// A purge changes only the history, and a gray release leaves config_info alone.
+	// Check both tables, because a history purge or a canary release changes only one of them.
 	changes, err := c.one(ctx, "SELECT GROUP_CONCAT(FLOOR(UNIX_TIMESTAMP(update_time))) FROM information_schema.tables"+
 		" WHERE table_schema = DATABASE() AND table_name IN ('config_info', 'his_config_info')")
 	fits := func(loc *time.Location) bool {
@@ -111,20 +113,20 @@ func (z *keptZone) witnessed(ctx context.Context, c *conn) (string, error) {
 	return "", err
 }
 
-// keepZone records the zone that was chosen.
+// saveZone records the chosen time zone in the database and in the local file.
 func (e *external) keepZone(ctx context.Context) error {
 	z := &e.zone
 	loc := z.chosen.Load()
 	if loc == nil || e.foreign || z.own == "" && z.offered == "" {
 		return nil
 	}
-	if z.file == "" { // a command does not know what the servers use, so it decides only for an empty database
+	if z.file == "" { // a command cannot know the servers' zone, so it decides only for an empty database
 		if used, err := e.db.Predates(ctx, time.Now().AddDate(1, 0, 0)); used || err != nil {
 			return err
 		}
 	}
 	name := loc.String()
-	if loc == time.Local { //nolint:gosmopolitan // its own name depends on the machine
+	if loc == time.Local { //nolint:gosmopolitan // the name of time.Local depends on the machine
 		name = localZone
 	}
 	if _, err := e.db.setMark(ctx, zoneMark, name); err != nil && !errors.Is(err, ErrUnsupported) {
@@ -137,7 +139,8 @@ func (e *external) keepZone(ctx context.Context) error {
 	return os.WriteFile(z.file, []byte(name+"\n"), 0o600)
 }
 
-// unlike returns the zone in use if its clock differs from that of the offered one.
+// mismatchedOffset returns the UTC offset of the zone in use if it differs from the configured
+// zone's, and "" otherwise.
 func (z *keptZone) unlike() string {
 	loc, offered := z.chosen.Load(), jdbc.Zone(z.offered)
 	if now := time.Now(); loc != nil && offered != nil && now.In(loc).Format(time.DateTime) != now.In(offered).Format(time.DateTime) {

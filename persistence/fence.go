@@ -13,7 +13,7 @@ import (
 type Fence struct {
 	Kind     string `json:"kind"`
 	Key      string `json:"key"`
-	Revision int64  `json:"revision"` // must be the current one, or the write fails with ErrConflict
+	Revision int64  `json:"revision"` // must be the current revision, or the write fails with ErrConflict
 
 	// Check is used instead for a write to an external database. It is called just before the
 	// commit, while the transaction holds its row locks, and its error aborts the write.
@@ -58,7 +58,8 @@ func Fenced(ctx context.Context, entry []byte) ([]byte, error) {
 
 var errFence = errors.New("invalid fence in a log entry")
 
-// cutFence splits what Fenced wrote. Any other entry is returned as it is, with a nil fence.
+// cutFence splits an entry that Fenced created. Any other entry is returned unchanged, with a nil
+// fence.
 func cutFence(b []byte) (f *Fence, entry []byte, _ error) {
 	if len(b) < fenceHeader || opCode(binary.BigEndian.Uint16(b)) != fencedOp {
 		return nil, b, nil
@@ -70,7 +71,7 @@ func cutFence(b []byte) (f *Fence, entry []byte, _ error) {
 	return f, b[end:], nil
 }
 
-// holds reports whether a write with this fence may be made. A nil fence always holds.
+// isValid reports whether the fence's revision is still current. A nil fence is always valid.
 func (f *Fence) holds(tx *txn) (bool, error) {
 	if f == nil {
 		return true, nil

@@ -13,15 +13,14 @@ import (
 )
 
 const (
-	// maxGroup limits how many ops are committed together.
+	// maxGroupSize limits the number of ops in one group commit.
 	maxGroup = 256
-	// checkpointEvery is how long committed writes may be in the write-ahead log
-	// alone.
+	// checkpointInterval is how often the write-ahead log is checkpointed if there were writes.
 	checkpointEvery = time.Minute
 )
 
-// file is an SQLite file and the goroutine that writes to it. All waiting writes are
-// committed together: one fsync for many writers.
+// sqliteDB is an SQLite file and its writer goroutine. Queued writes are committed as a group, so
+// that many writers share one fsync.
 type file struct {
 	handle
 
@@ -31,7 +30,7 @@ type file struct {
 	lay  *layout
 
 	queue  chan request
-	tasks  chan func() // functions that must run between two groups
+	tasks  chan func() // functions for the writer goroutine to run between commits
 	stop   chan struct{}
 	done   chan struct{}
 	closed once
@@ -78,7 +77,7 @@ func (f *file) apply(ctx context.Context, op Op) (Result, error) {
 	}
 }
 
-// run is the goroutine that writes.
+// run is the writer goroutine.
 func (f *file) run() {
 	defer close(f.done)
 	tick := time.NewTicker(checkpointEvery)
@@ -106,7 +105,7 @@ func (f *file) run() {
 	}
 }
 
-// gather adds the waiting requests to a group.
+// drainQueue appends queued requests to group, without blocking.
 func (f *file) gather(group []request) []request {
 	for len(group) < maxGroup {
 		select {
@@ -119,8 +118,8 @@ func (f *file) gather(group []request) []request {
 	return group
 }
 
-// commit runs a group in one transaction. A group that fails as a whole is run
-// again one by one, so that one bad op does not fail the others.
+// commit runs a group of ops in one transaction and responds to each request. If the transaction
+// fails, it retries the ops individually, so that one bad op does not fail the others.
 func (f *file) commit(group []request) []request {
 	answers := make([]answer, len(group))
 	err := f.write.Transaction(func(g *gorm.DB) error {
@@ -151,8 +150,8 @@ func (f *file) commit(group []request) []request {
 	return group
 }
 
-// explain translates an error of a write. The driver reports a full disk as any other
-// failure of the disk.
+// translateWriteError translates the error of a write. It checks the free space, because the driver
+// can report a full disk as a generic I/O error.
 func (f *file) explain(err error) error {
 	if errors.Is(err, sqlite3.IOERR) && diskFull(filepath.Dir(f.path)) {
 		return fmt.Errorf("%w: %w: %w", ErrUnavailable, reason("the disk is full"), err)
@@ -160,8 +159,8 @@ func (f *file) explain(err error) error {
 	return f.lay.translate(err)
 }
 
-// wipe rewrites the file without its free pages, which still hold deleted and replaced
-// content until they are used again. Writers wait for it.
+// vacuum rewrites the file to erase its free pages, which still contain deleted content. It blocks
+// all writes.
 func (f *file) wipe(ctx context.Context) error {
 	return f.between(func() error {
 		for _, q := range []string{"VACUUM", "PRAGMA wal_checkpoint(TRUNCATE)"} {
@@ -173,7 +172,7 @@ func (f *file) wipe(ctx context.Context) error {
 	})
 }
 
-// between runs fn in the goroutine that writes, while nothing is written.
+// runExclusive runs fn on the writer goroutine, between commits, and returns its error.
 func (f *file) between(fn func() error) error {
 	errs := make(chan error, 1)
 	select {

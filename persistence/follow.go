@@ -7,27 +7,26 @@ import (
 	"strings"
 )
 
-// HoldWriters keeps the writers of this node away from a config until release is
-// called: what is read meanwhile is no older than what observers were notified of. Other
-// nodes' writers go on.
+// HoldWriters blocks this node's writes to a config until release is called, so that a read in
+// between is no older than the last observer notification. It does not block other nodes.
 func (d *DB) HoldWriters(k ConfigKey) (release func()) {
 	if d.ext == nil {
-		return func() {} // observers of an SQLite file are notified in the order of its commits
+		return func() {} // SQLite observers are already notified in commit order
 	}
 	return d.ext.order.hold(k)
 }
 
-// Shared reports whether other programs may write to the database.
+// Shared reports whether the database is external, so that other processes may write to it.
 func (d *DB) Shared() bool { return d.ext != nil }
 
-// Change is a row of history: one change of a config, of any kind.
+// Change identifies a history row and the config that it belongs to.
 type Change struct {
 	ConfigKey
 
 	NID int64
 }
 
-// LastHistory returns the nid of the newest row of history, 0 where there is none.
+// LastHistory returns the NID of the newest history row, or 0 if the history is empty.
 func (d *DB) LastHistory(ctx context.Context) (nid int64, err error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -37,10 +36,9 @@ func (d *DB) LastHistory(ctx context.Context) (nid int64, err error) {
 	return nid, err
 }
 
-// HistorySince lists up to limit rows of history with a nid over after, by nid. It reads
-// only the end of the primary key, whereas a query for what changed since a time scans
-// all configs. Transactions do not end in the order in which they began, so rows may
-// still appear below the last one.
+// HistorySince lists up to limit history rows whose NID is greater than after, in NID order. It
+// reads only the tail of the primary key, whereas ConfigsSince scans all configs. Transactions can
+// commit out of order, so rows with lower NIDs may still appear later.
 func (d *DB) HistorySince(ctx context.Context, after int64, limit int) ([]Change, error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -54,24 +52,24 @@ func (d *DB) HistorySince(ctx context.Context, after int64, limit int) ([]Change
 		})
 }
 
-// Digest identifies one state of a config without its content.
+// Digest identifies the state of a config and its canary versions, without their content.
 type Digest struct {
-	Formal bool   // there is a formal config, not only gray copies
-	MD5    string // of it; "" is also a row without one
+	Formal bool   // the config itself exists, not only canary versions
+	MD5    string // may be "" even if the config exists
 	Grays  map[string]GrayDigest
 }
 
-// GrayDigest is Digest of a gray copy.
+// GrayDigest identifies the state of a canary version.
 type GrayDigest struct {
 	MD5  string
-	Rule string // as stored
+	Rule string // the gray_rule column
 }
 
-// digestBatch is how many configs one query of Digests covers.
+// digestBatchSize is the number of configs that Digests reads per query.
 const digestBatch = 100
 
-// Digests reads the digests of configs from the database alone. Configs that do not
-// exist are missing in the result.
+// Digests returns the digests of the given configs, omitting those that do not exist. It never uses
+// the read cache.
 func (d *DB) Digests(ctx context.Context, keys []ConfigKey) (map[ConfigKey]Digest, error) {
 	s, err := d.source(live)
 	if err != nil {

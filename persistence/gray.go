@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// The names and rules of gray copies, as Nacos 2.5 stores them.
+// Names and rule values of canary versions, as Nacos 2.5 stores them.
 const (
-	// BetaName is the name of the copy for a list of addresses.
+	// BetaName is the name of the canary version that targets a list of IP addresses.
 	BetaName = "beta"
-	// TagPrefix begins the name of the copy for a tag.
+	// TagPrefix is the name prefix of canary versions that target a tag.
 	TagPrefix = "tag_"
 
 	grayVersion  = "1.0.0"
@@ -18,7 +18,7 @@ const (
 	tagPriority  = 2147483646
 )
 
-// GrayRule decides which clients read a gray copy.
+// GrayRule selects the clients that receive a canary version.
 type GrayRule struct {
 	Type     string `json:"type"`
 	Version  string `json:"version"`
@@ -26,14 +26,14 @@ type GrayRule struct {
 	Priority int64  `json:"priority"`
 }
 
-// BetaRule returns the rule of a copy for a comma separated list of addresses.
+// BetaRule returns a rule that matches a comma-separated list of IP addresses.
 func BetaRule(ips string) GrayRule { return GrayRule{"beta", grayVersion, ips, betaPriority} }
 
-// TagRule returns the rule of a copy for a tag.
+// TagRule returns a rule that matches clients with the given tag.
 func TagRule(tag string) GrayRule { return GrayRule{"tag", grayVersion, tag, tagPriority} }
 
-// ParseGrayRule reads the column gray_rule, or the rule in a history row. As in Nacos, the
-// priority is a number in the column and a string in the history.
+// ParseGrayRule parses the gray_rule column or the rule in a history row. As in Nacos, the priority
+// is a number in the column and a string in the history.
 func ParseGrayRule(s string) (GrayRule, error) {
 	var r struct {
 		GrayRule
@@ -47,8 +47,7 @@ func ParseGrayRule(s string) (GrayRule, error) {
 	return r.GrayRule, err
 }
 
-// String returns the rule as the column gray_rule holds it, with the same escapes as
-// Nacos's encoder.
+// String encodes the rule for the gray_rule column, with the same escapes as Nacos.
 func (r GrayRule) String() string {
 	b, err := json.Marshal(r) // escapes <, > and &
 	if err != nil {
@@ -57,7 +56,7 @@ func (r GrayRule) String() string {
 	return strings.NewReplacer("=", `\u003d`, "'", `\u0027`).Replace(string(b))
 }
 
-// extInfo returns what a history row records of a gray copy.
+// extInfo returns the ext_info value for a canary version's history row.
 func (r GrayRule) extInfo(name string, user *string) *string {
 	rule, err := json.Marshal(struct {
 		Type     string `json:"type"`
@@ -66,28 +65,28 @@ func (r GrayRule) extInfo(name string, user *string) *string {
 		Priority int64  `json:"priority,string"`
 	}{r.Type, r.Expr, r.Version, r.Priority})
 	if err != nil {
-		return nil // as above
+		return nil // a struct of strings and a number always encodes
 	}
 	return extInfo("gray_name", name, "src_user", deref(user), "gray_rule", string(rule))
 }
 
-// PublishGray inserts or replaces a gray copy of a config, which need not exist,
-// and adds the history row. It is refused as PublishConfig is, and with
-// ErrTooMany when the config has Max copies of other names.
+// PublishGray inserts or replaces a canary version and adds a history row. The config itself need
+// not exist. The op fails like PublishConfig, and with ErrTooMany if the config already has Max
+// other canary versions.
 type PublishGray struct {
 	ConfigKey
 	Writer
 
-	Name             string // BetaName, or TagPrefix and the tag
+	Name             string // BetaName, or TagPrefix followed by the tag
 	Rule             GrayRule
 	Content          string
 	MD5              string
 	EncryptedDataKey string
 	AppName          string
-	CAS              string `json:",omitempty"` // as in PublishConfig, as are the two below
+	CAS              string `json:",omitempty"` // this and the next two fields work as in PublishConfig
 	InsertOnly       bool   `json:",omitempty"`
 	UpdateOnly       bool   `json:",omitempty"`
-	Max              int    `json:",omitempty"` // copies of one config; 0 sets no limit
+	Max              int    `json:",omitempty"` // maximum canary versions per config; 0 means no limit
 }
 
 func (o PublishGray) code() opCode {
@@ -97,8 +96,7 @@ func (o PublishGray) code() opCode {
 	return opPublishGray
 }
 
-// Earlier returns the op as the first version of the log has it, without a
-// condition on whether there is a copy.
+// Earlier downgrades the op to log version 1, which lacks InsertOnly and UpdateOnly.
 func (o PublishGray) Earlier() Op {
 	o.InsertOnly, o.UpdateOnly = false, false
 	return o
@@ -130,7 +128,7 @@ func (o PublishGray) run(tx *txn) (Result, error) {
 	return res, o.history(tx, old)
 }
 
-// put writes the row to the tables that this version of the database has.
+// put writes the canary version to config_info_gray and to the legacy tables, whichever exist.
 func (o PublishGray) put(tx *txn, old *Gray) (res Result, err error) {
 	sealed, err := tx.seal(o.ConfigKey, o.Content)
 	if err != nil {
@@ -150,7 +148,7 @@ func (o PublishGray) put(tx *txn, old *Gray) (res Result, err error) {
 	return res, nil
 }
 
-// putRow writes the row of config_info_gray alone.
+// putRow is like put, but skips the legacy tables.
 func (o PublishGray) putRow(tx *txn, old *Gray) (int64, error) {
 	sealed, err := tx.seal(o.ConfigKey, o.Content)
 	if err != nil {
@@ -159,7 +157,7 @@ func (o PublishGray) putRow(tx *txn, old *Gray) (int64, error) {
 	return o.write(tx, old, sealed)
 }
 
-// history adds the history row: of an insert with what it wrote, of an update with the state before.
+// addHistory records the new state for an insert, or the previous state for an update.
 func (o PublishGray) history(tx *txn, old *Gray) error {
 	if old != nil {
 		return tx.addHistory(old.history(o.Writer, "U"))
@@ -174,7 +172,8 @@ func (o PublishGray) history(tx *txn, old *Gray) error {
 	})
 }
 
-// history returns the history row of this state of the copy. Its content is as stored.
+// toHistoryRow returns a history row for this state of the canary version. g.Content must be in its
+// stored form.
 func (g *Gray) history(by Writer, op string) historyRow {
 	h := historyRow{
 		id: g.ID, key: g.ConfigKey, app: g.AppName, sealed: g.Content, md5: g.MD5, dataKey: g.EncryptedDataKey,
@@ -186,8 +185,8 @@ func (g *Gray) history(by Writer, op string) historyRow {
 	return h
 }
 
-// write inserts or updates the row of config_info_gray and, in a database of
-// Nacos 3.x, the one under tenant "".
+// write upserts the row in config_info_gray and, in the Nacos 3 layout, its compatibility row under
+// tenant "".
 func (o PublishGray) write(tx *txn, old *Gray, sealed string) (id int64, err error) {
 	if id, err = o.writeRow(tx, tx.lay.tenant(o.Tenant), old, sealed); err != nil || tx.lay.public == "" || o.Tenant != "" {
 		return id, err
@@ -219,14 +218,14 @@ func (o PublishGray) writeRow(tx *txn, tenant string, old *Gray, sealed string) 
 	return old.ID, err
 }
 
-// RemoveGray removes a gray copy and adds the history row. It is refused with
-// ErrNotFound when there is none.
+// RemoveGray deletes a canary version and adds a history row. It fails with ErrNotFound if the
+// version does not exist.
 type RemoveGray struct {
 	ConfigKey
 	Writer
 
 	Name string
-	CAS  string `json:",omitempty"` // the md5 that the copy must have, else ErrConflict; "" asks nothing
+	CAS  string `json:",omitempty"` // required MD5, or the op fails with ErrConflict; "" matches any
 }
 
 func (o RemoveGray) code() opCode {
@@ -236,8 +235,7 @@ func (o RemoveGray) code() opCode {
 	return opRemoveGray
 }
 
-// Earlier returns the op as the first version of the log has it, without a
-// condition.
+// Earlier downgrades the op to log version 1, which lacks CAS.
 func (o RemoveGray) Earlier() Op {
 	o.CAS = ""
 	return o

@@ -23,7 +23,7 @@ func (d *DB) grays(ctx context.Context, k kind, cond func(l *layout) (string, []
 	return s.grays(ctx, "g.content", cond, s.scanGray)
 }
 
-// grays lists gray copies with an expression in the place of the content.
+// grays lists the matching canary versions, selecting the SQL expression body as their content.
 func (s source) grays(ctx context.Context, body string, cond func(l *layout) (string, []any), scan func(*sql.Rows, *Gray) error) ([]Gray, error) {
 	where := " WHERE "
 	if s.lay.public != "" {
@@ -33,40 +33,40 @@ func (s source) grays(ctx context.Context, body string, cond func(l *layout) (st
 	return list(ctx, s, "SELECT "+strings.Replace(grayCols, "g.content", body, 1)+" FROM "+s.lay.graySource()+where+text, args, scan)
 }
 
-// graysWithout lists gray copies without their contents.
+// graysWithoutContent lists the matching canary versions without their content.
 func (s source) graysWithout(ctx context.Context, cond func(l *layout) (string, []any)) ([]Gray, error) {
 	return s.grays(ctx, "''", cond, s.lay.scanGray)
 }
 
-// ofConfig returns the condition for the gray copies of a config, by name.
+// grayCondition returns the SQL condition that selects the config's canary versions, ordered by
+// name.
 func (k ConfigKey) ofConfig(l *layout) (string, []any) {
 	return "g.data_id = ? AND g.group_id = ? AND g.tenant_id = ? ORDER BY g.gray_name", []any{k.DataID, k.Group, l.tenant(k.Tenant)}
 }
 
-// Gray reads a gray copy of a config; nil when there is none.
+// Gray returns a canary version of a config, or nil if it does not exist.
 func (d *DB) Gray(ctx context.Context, k ConfigKey, name string) (*Gray, error) {
 	return first(d.grays(ctx, mirrored, func(l *layout) (string, []any) {
 		return "g.data_id = ? AND g.group_id = ? AND g.tenant_id = ? AND g.gray_name = ?", []any{k.DataID, k.Group, l.tenant(k.Tenant), name}
 	}))
 }
 
-// GraysOf reads all gray copies of a config, by name.
+// GraysOf returns all canary versions of a config, ordered by name.
 func (d *DB) GraysOf(ctx context.Context, k ConfigKey) ([]Gray, error) {
 	return d.grays(ctx, mirrored, k.ofConfig)
 }
 
-// LiveGrays is GraysOf, read from the database alone and never from the mirror.
+// LiveGrays is like GraysOf, but never falls back to the read cache.
 func (d *DB) LiveGrays(ctx context.Context, k ConfigKey) ([]Gray, error) {
 	return d.grays(ctx, live, k.ofConfig)
 }
 
-// GrayPage reads up to limit gray copies with an id over after, by id: a start loads
-// all of them with it.
+// GrayPage returns up to limit canary versions whose ID is greater than after, in ID order.
 func (d *DB) GrayPage(ctx context.Context, after int64, limit int) ([]Gray, error) {
 	return d.grays(ctx, mirrored, func(*layout) (string, []any) { return "g.id > ? ORDER BY g.id LIMIT ?", []any{after, limit} })
 }
 
-// GraySizes is GrayPage with the sizes of the contents in the place of the contents.
+// GraySizes is like GrayPage, but returns the size of each version instead of its content.
 func (d *DB) GraySizes(ctx context.Context, after int64, limit int) ([]Gray, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -80,8 +80,8 @@ func (d *DB) GraySizes(ctx context.Context, after int64, limit int) ([]Gray, err
 		})
 }
 
-// GraysSince reads up to limit gray copies changed at or after a time, without
-// their contents, by that time.
+// GraysSince returns up to limit canary versions modified at or after since, oldest first and
+// without content.
 func (d *DB) GraysSince(ctx context.Context, since time.Time, limit int) ([]Gray, error) {
 	s, err := d.source(live)
 	if err != nil {

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// graySource selects gray copies of all names as one set of columns, from the table of
-// 2.5 or from the tables for beta and tag of older versions.
+// graySource returns a subquery, aliased g, of all canary versions. It reads config_info_gray, or
+// the beta and tag tables in schemas before Nacos 2.5. To keep IDs unique, beta rows get even IDs
+// and tag rows get odd IDs.
 func (l *layout) graySource() string {
 	if l.gray {
 		return "(SELECT id, data_id, group_id, tenant_id, gray_name, gray_rule, app_name, content, md5, encrypted_data_key, src_user, src_ip, gmt_create, gmt_modified FROM config_info_gray) g"
@@ -31,7 +32,7 @@ func (l *layout) graySource() string {
 
 const grayCols = "g.id, g.data_id, g.group_id, g.tenant_id, g.gray_name, g.gray_rule, g.app_name, g.content, g.md5, g.encrypted_data_key, g.src_user, g.src_ip, g.gmt_create, g.gmt_modified"
 
-// scanGray reads grayCols. The content stays as it is stored.
+// scanGray scans the columns in grayCols without decrypting the content.
 func (l *layout) scanGray(r *sql.Rows, g *Gray) error {
 	err := r.Scan(&g.ID, &g.DataID, &g.Group, text{&g.Tenant}, &g.Name, text{&g.Rule}, text{&g.AppName}, &g.Content, text{&g.MD5},
 		text{&g.EncryptedDataKey}, &g.SrcUser, &g.SrcIP, stamp{&g.Created}, stamp{&g.Modified})
@@ -47,8 +48,8 @@ func (l *layout) scanGray(r *sql.Rows, g *Gray) error {
 	return nil
 }
 
-// storedGray reads a gray copy, its content as it is stored; nil when there is
-// none. In an external database others cannot change it until the transaction ends.
+// lockGray returns a canary version without decrypting it, or nil if it does not exist. In an
+// external database with config_info_gray, it locks the row until the transaction ends.
 func (t *txn) storedGray(k ConfigKey, name string) (*Gray, error) {
 	from, lock := t.lay.graySource(), ""
 	if t.lay.gray && t.lay.external {
@@ -56,7 +57,7 @@ func (t *txn) storedGray(k ConfigKey, name string) (*Gray, error) {
 	}
 	args := []any{k.DataID, k.Group, t.lay.tenant(k.Tenant), name}
 	const where = " WHERE g.data_id = ? AND g.group_id = ? AND g.tenant_id = ? AND g.gray_name = ?"
-	if lock != "" { // see stored: a row that does not exist must not be locked
+	if lock != "" { // avoid a gap lock on a missing row, as in lockConfig
 		var id int64
 		if ok, err := t.one("SELECT g.id FROM "+from+where, args, &id); !ok {
 			return nil, err
@@ -69,7 +70,7 @@ func (t *txn) storedGray(k ConfigKey, name string) (*Gray, error) {
 	return &found[0], nil
 }
 
-// removeGrays removes all gray copies of a config.
+// removeGrays deletes all canary versions of a config.
 func (t *txn) removeGrays(k ConfigKey, by Writer) error {
 	names, err := list(t.Statement.Context, t.source(), "SELECT g.gray_name FROM "+t.lay.graySource()+" WHERE g.data_id = ? AND g.group_id = ? AND g.tenant_id = ? ORDER BY g.gray_name",
 		[]any{k.DataID, k.Group, t.lay.tenant(k.Tenant)}, func(r *sql.Rows, name *string) error { return r.Scan(name) })
@@ -87,8 +88,8 @@ func (t *txn) countGray(k ConfigKey) (n int, err error) {
 	return n, err
 }
 
-// writeLegacy writes the copy to the tables for beta and tag. It returns ErrUnsupported
-// if a copy of this name has no place there.
+// writeLegacy writes the canary version to the legacy beta or tag table. It returns ErrUnsupported
+// if no such table can hold a version with this name.
 func (o PublishGray) writeLegacy(tx *txn, sealed string) (int64, time.Time, error) {
 	at := tx.lay.second(o.Time)
 	tag, isTag := strings.CutPrefix(o.Name, TagPrefix)

@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// SourceState is the state of a database at its last probe.
+// SourceState is the health of a database host at its last probe.
 type SourceState struct {
 	Host   string // "" for an SQLite file
-	Master bool   // writes go there, or would
+	Master bool   // the host is the primary, or the first choice during an outage
 	Down   error  // nil if it responds; a standby is down only while no other host accepts writes
 	Addr   string // Host with its port
 }
 
-// Health returns the state of each database, in the order of the settings.
+// Health returns the state of each database host, in configuration order.
 func (d *DB) Health(ctx context.Context) []SourceState {
 	if d.ext == nil {
 		err := d.file.query(ctx, "SELECT 1 FROM config_info LIMIT 1", nil, func(*sql.Rows) error { return nil })

@@ -2,17 +2,17 @@ package persistence
 
 import "context"
 
-// heldMost limits the contents that are held for the mirror, in bytes. What does not fit
-// is read from the external database again.
+// maxPendingBytes limits the content in pendingWrites. Content that does not fit is read from the
+// external database instead.
 const heldMost = 16 << 20
 
-// held has the contents of the last writes until the mirror has them too, so that a
-// write that was answered is not lost to readers if the external database becomes unavailable right
-// afterwards. Its zero value is ready to use. The mirror's lock guards it.
+// pendingWrites holds the content of recent writes until the read cache has stored it. An
+// acknowledged write thus stays readable if an outage follows immediately. The zero value is ready
+// to use. readCache.mu guards it.
 type held struct {
 	texts map[heldKey]heldText
 	bytes int
-	last  uint64 // the number of the last write
+	last  uint64 // sequence number of the latest write
 }
 
 type heldKey struct {
@@ -46,7 +46,8 @@ func (h *held) drop(id heldKey) {
 	delete(h.texts, id)
 }
 
-// mark returns what to pass to forget once the mirror has all that is held now.
+// currentSeq returns the value to pass to dropThrough once the read cache has stored all current
+// entries.
 func (h *held) mark() uint64 { return h.last }
 
 func (h *held) forget(mark uint64) {
@@ -57,7 +58,7 @@ func (h *held) forget(mark uint64) {
 	}
 }
 
-// text returns the content with this digest if it is held or in the mirror.
+// content returns the content with the given MD5 digest from the pending writes or the cache file.
 func (m *mirror) text(ctx context.Context, k ConfigKey, gray, digest string) (string, bool) {
 	m.mu.Lock()
 	t, ok := m.held.texts[heldKey{k, gray}]
@@ -73,8 +74,8 @@ func (m *mirror) text(ctx context.Context, k ConfigKey, gray, digest string) (st
 	return text, err == nil
 }
 
-// Seen hands over what was just read of a config that another node has written, with its
-// gray copies, so that the mirror has it at once.
+// Seen passes a config and its canary versions, just read after another node's write, to the read
+// cache, which can then serve their content immediately.
 func (d *DB) Seen(k ConfigKey, row *ConfigInfo, grays []Gray) {
 	if d.ext == nil || d.ext.mirror == nil {
 		return

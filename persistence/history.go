@@ -19,14 +19,14 @@ type historyRow struct {
 	dataKey string
 	by      Writer
 	op      string
-	gray    string // "" for the formal config
+	gray    string // name of the canary version; "" for the config itself
 	ext     *string
 }
 
-// addHistory adds a row whose content the op carries.
+// addHistory inserts a history row whose content the caller supplies.
 func (t *txn) addHistory(h historyRow) error {
 	if h.gray != "" && !t.lay.historyExt {
-		return nil // without the column for it, a gray copy's row would look like one of the config
+		return nil // without publish_type, the row would look like a change to the config itself
 	}
 	if !t.lay.historyExt && h.op == "I" && notesArrival(noted(h.ext, h.by)) {
 		h.id = arrivalID
@@ -49,8 +49,8 @@ func (t *txn) addHistory(h historyRow) error {
 	return err
 }
 
-// copyHistory adds a row with the state of a config before the op. The database copies
-// the content, which is not read here.
+// copyToHistory inserts a history row with the config's state before the op. The content is copied
+// within the database.
 func (t *txn) copyHistory(old *storedConfig, by Writer, op string) error {
 	at := t.lay.at(t.lay.second(by.Time))
 	q := "INSERT INTO his_config_info (id, data_id, group_id, tenant_id, app_name, content, md5, src_ip, src_user, gmt_create, gmt_modified, op_type"
@@ -72,13 +72,13 @@ func (t *txn) copyHistory(old *storedConfig, by Writer, op string) error {
 	return err
 }
 
-// PurgeHistory removes history rows: those older than Before, and of each config those
-// beyond the Keep newest. The result's N is how many were removed; if it is Limit, there
-// may be more.
+// PurgeHistory deletes history rows that are older than Before, or that are not among the Keep
+// newest rows of their config. Result.N is the number of deleted rows; if it equals Limit, more may
+// remain.
 type PurgeHistory struct {
-	Before time.Time `json:",omitzero"` // zero removes none by age
+	Before time.Time `json:",omitzero"` // zero disables deletion by age
 	Keep   int       `json:",omitempty"`
-	Limit  int       // rows of one run; 1000 in Nacos
+	Limit  int       // maximum rows to delete; Nacos uses 1000
 }
 
 func (PurgeHistory) code() opCode  { return opPurgeHistory }
@@ -103,7 +103,7 @@ func (o PurgeHistory) run(tx *txn) (Result, error) {
 	return res, nil
 }
 
-// trim removes all but the newest rows of each config.
+// trim deletes up to limit rows that are not among the Keep newest of their config.
 func (o PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 	keys, err := list(tx.Statement.Context, tx.source(),
 		"SELECT data_id, group_id, tenant_id FROM his_config_info GROUP BY data_id, group_id, tenant_id HAVING COUNT(*) > ? ORDER BY data_id, group_id, tenant_id LIMIT ?",
@@ -131,20 +131,20 @@ func (o PurgeHistory) trim(tx *txn, limit int) (n int64, err error) {
 	return n, nil
 }
 
-// extInfo returns what the history row of a new config records of the request.
+// extInfo returns the ext_info value for the history row of a new config.
 func (o PublishConfig) extInfo() *string {
 	return extInfo("src_user", deref(o.SrcUser), "c_schema", deref(o.Schema), "c_use", deref(o.Use), "effect", deref(o.Effect),
 		"type", deref(o.Type), "config_tags", deref(o.Tags), "c_desc", deref(o.Desc))
 }
 
-// extInfo returns what a history row records of the config before a change.
+// extInfo returns the ext_info value that records the config's attributes before a change.
 func (c *storedConfig) extInfo() *string {
 	return extInfo("type", deref(c.typ), "config_tags", deref(c.tags), "effect", deref(c.effect), "src_user", deref(c.srcUser),
 		"c_desc", deref(c.desc), "c_use", deref(c.use), "c_schema", deref(c.schema))
 }
 
-// extInfo writes names and values as JSON, in their order and without blank values; nil
-// if all are blank.
+// extInfo encodes name-value pairs as a JSON object, preserving their order and omitting blank
+// values. It returns nil if all values are blank.
 func extInfo(pairs ...string) *string {
 	var b strings.Builder
 	for i := 0; i < len(pairs); i += 2 {
@@ -169,8 +169,8 @@ func extInfo(pairs ...string) *string {
 	return &s
 }
 
-// noted adds the writer's note to the column that describes the request, so that a table
-// of Nacos needs no further column.
+// withNote adds the writer's note and message to an ext_info value, so that the Nacos table needs
+// no extra column.
 func noted(ext *string, by Writer) *string {
 	own := extInfo("note", by.Note, "change_message", by.Message)
 	if own == nil || ext == nil {
@@ -180,7 +180,7 @@ func noted(ext *string, by Writer) *string {
 	return &s
 }
 
-// quote returns s as a JSON string that keeps "<", ">" and "&".
+// quoteJSON returns s as a JSON string, without escaping "<", ">" and "&".
 func quote(s string) string {
 	var b strings.Builder
 	e := json.NewEncoder(&b)
@@ -191,8 +191,8 @@ func quote(s string) string {
 	return escapeAstral(strings.TrimSuffix(b.String(), "\n"))
 }
 
-// escapeAstral escapes the characters of a JSON text that the character set of a MySQL
-// column may lack. They occur in strings alone, where an escape means the same.
+// escapeAstral replaces characters above U+FFFF in JSON with surrogate pair escapes, because a
+// MySQL utf8 column cannot store them.
 func escapeAstral(text string) string {
 	if strings.IndexFunc(text, func(r rune) bool { return r > 0xffff }) < 0 {
 		return text

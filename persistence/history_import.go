@@ -7,26 +7,26 @@ import (
 
 const opImportHistory opCode = 225
 
-// ArrivalNote begins the note of a write that a move or a replication makes. The name of the
-// other server follows.
+// ArrivalNote is the prefix of the change note on configs that were migrated or replicated from
+// another server. The server's name follows it.
 const ArrivalNote = "from "
 
-// arrivalID stands for that note in a history without ext_info. It is in the column id of the
-// insert's row, where Nacos writes 0, so it needs no table of Pharos and is stored, backed up and
-// pruned with the row. No config has such an id, and JavaScript still holds it exactly.
+// importedRowID replaces ArrivalNote in a history table without ext_info. It goes in the id column
+// of the insert's row, where Nacos writes 0, so it needs no extra table and is backed up and purged
+// with the row. No config has this ID, and JavaScript can represent it exactly.
 const arrivalID = 1<<53 - 1
 
-// Arrived reports whether a move or a replication has written the row.
+// Arrived reports whether the row records a migration or replication from another server.
 func (h *History) Arrived() bool { return notesArrival(h.ExtInfo) }
 
 func notesArrival(info *string) bool {
 	var ext struct{ Note string }
-	_ = json.Unmarshal([]byte(deref(info)), &ext) // then it has no note
+	_ = json.Unmarshal([]byte(deref(info)), &ext) // invalid JSON has no note
 	return strings.HasPrefix(ext.Note, ArrivalNote)
 }
 
-// ImportHistory gives a config the history that it had on another server, oldest row first.
-// It is refused with ErrExists if the config has history already, so it can be repeated.
+// ImportHistory inserts a config's history from another server. Rows must be oldest first. The op
+// fails with ErrExists if the config already has history, so it is safe to retry.
 type ImportHistory struct {
 	ConfigKey
 

@@ -32,7 +32,7 @@ func (s source) scanHistory(r *sql.Rows, h *History) error {
 	if err != nil {
 		return err
 	}
-	if h.ID == arrivalID { // in any layout, as backups keep the row as it is
+	if h.ID == arrivalID { // check in every layout, because backups preserve the ID
 		h.ID, h.ExtInfo = 0, extInfo("note", ArrivalNote+"another server")
 	}
 	h.Tenant = s.lay.tenantOf(h.Tenant)
@@ -40,8 +40,8 @@ func (s source) scanHistory(r *sql.Rows, h *History) error {
 	return nil
 }
 
-// HistoryOf reads one page of the history of a config and its gray copies,
-// newest first, without content.
+// HistoryOf returns one page of the history of a config and its canary versions, newest first and
+// without content.
 func (d *DB) HistoryOf(ctx context.Context, k ConfigKey, pageNo, size int) (Page[History], error) {
 	return d.HistoryFrom(ctx, k, HistoryStart{}, pageNo, size)
 }
@@ -61,19 +61,19 @@ func first[T any](found []T, err error) (*T, error) {
 	return &found[0], nil
 }
 
-// History reads one row with its content; nil when there is none.
+// History returns a history row with its content, or nil if it does not exist.
 func (d *DB) History(ctx context.Context, nid int64) (*History, error) {
 	return first(d.history(ctx, true, "h.nid = ?", nid))
 }
 
-// HistoryPrevious reads the newest row of the config with this id; nil when there is
-// none. The history row of an insert has no config id and is never found.
+// HistoryPrevious returns the newest history row of the config with the given ID, or nil. It never
+// returns the row of an insert, which has no config ID.
 func (d *DB) HistoryPrevious(ctx context.Context, id int64) (*History, error) {
 	return first(d.history(ctx, true, "h.nid = (SELECT MAX(n.nid) FROM his_config_info n WHERE n.id = ?)", id))
 }
 
-// HistoryNext reads the row after nid of the same config and publish type; nil
-// when there is none. The gray name is compared when it is not nil.
+// HistoryNext returns the row after h with the same config and publish type, or nil. For a canary
+// row, a non-nil GrayName must match too.
 func (d *DB) HistoryNext(ctx context.Context, h History) (*History, error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -89,16 +89,15 @@ func (d *DB) HistoryNext(ctx context.Context, h History) (*History, error) {
 	return first(d.history(ctx, true, cond+" ORDER BY h.nid LIMIT 1", args...))
 }
 
-// HistoryFilter chooses rows of history. A zero field chooses all.
+// HistoryFilter selects history rows. A zero field matches every row.
 type HistoryFilter struct {
-	Tenant   *string // nil is all namespaces
-	Before   int64   // rows with a smaller nid
+	Tenant   *string // nil matches all namespaces
+	Before   int64   // only rows with a lower NID
 	From, To time.Time
-	Removals bool // only removals, and not those of gray copies
+	Removals bool // only deletions of configs, not of canary versions
 }
 
-// HistoryPage reads the newest rows that match f, up to limit, newest first and
-// without content.
+// HistoryPage returns up to limit rows that match f, newest first and without content.
 func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]History, error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -109,7 +108,7 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 	if f.Tenant != nil {
 		column := "h.tenant_id"
 		if !s.lay.external && !f.From.IsZero() && !f.To.IsZero() {
-			column = "+" + column // makes SQLite take the index of times, which has fewer rows to read
+			column = "+" + column // makes SQLite use the time index, which is more selective here
 		}
 		add(column+" = ?", s.lay.tenant(*f.Tenant))
 	}
@@ -131,9 +130,9 @@ func (d *DB) HistoryPage(ctx context.Context, f HistoryFilter, limit int) ([]His
 	return d.history(ctx, false, cond+" ORDER BY h.nid DESC LIMIT ?", append(args, limit)...)
 }
 
-// RemovedSince reads up to limit rows of removals written at or after a time, with a nid
-// over after, by nid and without content: a node finds there what other nodes removed.
-// An external database rounds times to seconds: start some seconds early.
+// RemovedSince returns up to limit deletion rows written at or after since whose NID is greater
+// than after, in NID order and without content. Nodes use it to discover deletions by other nodes.
+// An external database stores whole seconds, so callers should start a few seconds early.
 func (d *DB) RemovedSince(ctx context.Context, since time.Time, after int64, limit int) ([]History, error) {
 	s, err := d.source(live)
 	if err != nil {
@@ -142,7 +141,8 @@ func (d *DB) RemovedSince(ctx context.Context, since time.Time, after int64, lim
 	return d.history(ctx, false, "h.op_type = 'D' AND h.gmt_modified >= ? AND h.nid > ? ORDER BY h.nid LIMIT ?", s.lay.at(since), after, limit)
 }
 
-// RemovedAt returns when a config was last removed, zero where that is unknown.
+// RemovedAt returns when a config was last deleted, or the zero time if the history has no
+// deletion.
 func (d *DB) RemovedAt(ctx context.Context, k ConfigKey) (at time.Time, err error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -157,7 +157,7 @@ func (d *DB) RemovedAt(ctx context.Context, k ConfigKey) (at time.Time, err erro
 	return at, err
 }
 
-// HistoryKeys lists the configs of a namespace that have history, each without an id.
+// HistoryKeys lists the keys of the configs in a namespace that have history rows.
 func (d *DB) HistoryKeys(ctx context.Context, tenant string) ([]ConfigKey, error) {
 	s, err := d.source(live)
 	if err != nil {

@@ -15,7 +15,7 @@ const clockTolerance = time.Minute
 // move to another database renumbers the rows.
 type HistoryStart struct {
 	Time    int64 `json:"time"`              // when the namespace was created, in Unix ms
-	LastNID int64 `json:"lastNid,omitempty"` // the last history row of the ID at that time
+	LastNID int64 `json:"lastNid,omitempty"` // NID of the namespace ID's last history row at that time
 }
 
 // bounds returns the time before which all rows are excluded, and the time after which none is.
@@ -30,7 +30,7 @@ func (b HistoryStart) Excludes(h *History) bool {
 	return b.Time != 0 && (h.Modified.Before(earliest) || h.NID <= b.LastNID && !h.Modified.After(latest))
 }
 
-// HistoryFrom is HistoryOf without the rows that start excludes.
+// HistoryFrom is like HistoryOf, but omits the rows that start excludes.
 func (d *DB) HistoryFrom(ctx context.Context, k ConfigKey, start HistoryStart, pageNo, size int) (Page[History], error) {
 	s, err := d.source(live)
 	if err != nil {

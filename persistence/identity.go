@@ -9,24 +9,26 @@ import (
 	"gorm.io/gorm"
 )
 
-// kindStore is the kind of the documents that describe the store itself, and are nobody's data.
+// kindStore is the kind of the documents that hold metadata about the database itself. They do not
+// count as user data.
 const kindStore = "store"
 
-// identityName names the identity among those documents, and among the marks of an external database.
+// identityName is the key of the database identity, both as a store document and as a mark in an
+// external database.
 const identityName = "id"
 
-// generationName names the document that a restore renews.
+// generationName is the key of the store document that changes on each restore from a backup.
 const generationName = "generation"
 
-// Identity tells the stores of a server from others that have taken their place, such as the
-// empty ones after a lost disk. A field is "" where it is not known.
+// Identity holds the random IDs of a server's databases. They reveal that a database has been
+// replaced, for example by an empty one after a disk loss. A field is empty if the ID is unknown.
 type Identity struct {
-	Embedded string `json:"embedded"` // the log replicates it, and a restore keeps it: see Generation
-	Rows     string `json:"rows"`     // of the store of configs: an external database, or else the same
+	Embedded string `json:"embedded"` // replicated by Raft and preserved by a restore; see DB.Generation
+	Rows     string `json:"rows"`     // ID of the database that holds configs; equals Embedded if there is no external one
 }
 
-// Identity returns that of a database, and gives it one when it is first asked. write makes the
-// writes to an embedded database. It is "" for an external database in which the account may create no table.
+// Identity returns the database's random ID, creating it on first use. write applies ops to an
+// embedded database. The ID is empty for an external database whose user cannot create tables.
 func (d *DB) Identity(ctx context.Context, write func(context.Context, Op) (Result, error)) (string, error) {
 	if d.ext != nil {
 		id, err := d.mark(ctx, identityName)
@@ -43,15 +45,16 @@ func (d *DB) Identity(ctx context.Context, write func(context.Context, Op) (Resu
 		return doc.Body, err
 	}
 	doc.Body = rand.Text()
-	if err := putStoreDocument(ctx, write, doc); err != nil && !errors.Is(err, ErrConflict) { // else another caller was first
+	if err := putStoreDocument(ctx, write, doc); err != nil && !errors.Is(err, ErrConflict) { // a conflict means that another caller created it
 		return "", err
 	}
 	doc, err = d.storeDocument(ctx, identityName)
 	return doc.Body, err
 }
 
-// Generation tells a restored embedded database from the one that was backed up, which has the
-// same identity and may have had more. It is "" for one that was never restored, and for an external database.
+// Generation returns an ID that distinguishes a restored embedded database from its original, which
+// has the same identity but may have had later writes. It is empty for a database that was never
+// restored, and for an external database.
 func (d *DB) Generation(ctx context.Context) (string, error) {
 	if d.ext != nil {
 		return "", nil
@@ -60,7 +63,7 @@ func (d *DB) Generation(ctx context.Context) (string, error) {
 	return doc.Body, err
 }
 
-// BeginGeneration gives an image that is being restored a generation of its own.
+// BeginGeneration assigns a new generation to an image that is being restored.
 func (m Image) BeginGeneration(ctx context.Context) error {
 	doc, err := m.DB.storeDocument(ctx, generationName)
 	if err != nil {
@@ -70,7 +73,7 @@ func (m Image) BeginGeneration(ctx context.Context) error {
 	return putStoreDocument(ctx, m.DB.Apply, doc)
 }
 
-// storeDocument reads a document about the store. An absent one has no body.
+// storeDocument returns a metadata document of kindStore. A missing document has an empty Body.
 func (d *DB) storeDocument(ctx context.Context, name string) (Document, error) {
 	found, err := d.documents(ctx, "WHERE kind = ? AND name = ? AND state = 'current'", kindStore, name)
 	if len(found) == 0 {
@@ -85,8 +88,8 @@ func putStoreDocument(ctx context.Context, write func(context.Context, Op) (Resu
 	return err
 }
 
-// ForgetIdentity removes what a blank SQLite file says of itself. It has to before it follows a
-// log, or it would differ from the other members for good.
+// ForgetIdentity deletes all metadata documents from a blank embedded database. Call it before
+// attaching the database to a Raft log, or it would permanently differ from the other members.
 func (d *DB) ForgetIdentity(ctx context.Context) error {
 	if found, err := d.Documents(ctx, kindStore); err != nil || len(found) == 0 {
 		return err

@@ -31,7 +31,7 @@ func TestARestoreBeginsAGenerationAndKeepsTheIdentity(t *testing.T) {
 	if last != "" {
 		t.Errorf("%q before a restore", last)
 	}
-	for range 2 { // a restored store is backed up and restored, too
+	for range 2 { // a restored database can be backed up and restored again
 		if err := (persistence.Image{DB: db}).BeginGeneration(ctx); err != nil {
 			t.Fatal(err)
 		}

@@ -12,12 +12,12 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// Image is a working copy of all durable data, in one SQLite file with the embedded schema,
-// wherever the data came from. Sealed contents stay sealed.
+// Image is a backup image: all durable data in one SQLite file with the embedded schema, whichever
+// database it came from. Encrypted content stays encrypted.
 type Image struct{ DB *DB }
 
-// WriteImage copies the state of one moment to a new file while writes go on. rows is the
-// embedded database itself, or the external database beside it.
+// WriteImage writes a consistent backup image to a new file while writes continue. rows is the
+// database that holds configs: either embedded itself or the external database.
 func WriteImage(ctx context.Context, path string, embedded, rows *DB) error {
 	if rows.ext == nil {
 		return embedded.file.vacuumInto(path)
@@ -25,7 +25,7 @@ func WriteImage(ctx context.Context, path string, embedded, rows *DB) error {
 	return rows.ext.writeImage(ctx, path, embedded.file)
 }
 
-// OpenImage checks the structure of an image and migrates it to the current schema.
+// OpenImage checks the integrity of a backup image and migrates it to the current schema.
 func OpenImage(path string, keys *seal.Keyring) (Image, error) {
 	if err := checkFile(path); err != nil {
 		return Image{}, err
@@ -62,7 +62,7 @@ func (m Image) source() source {
 	return source{run: m.DB.file.query, lay: m.DB.file.lay, ring: m.DB.ring}
 }
 
-// Unreadable counts the configs and gray copies that the keys do not open.
+// Unreadable counts the configs and canary versions that the configured keys cannot decrypt.
 func (m Image) Unreadable(ctx context.Context) (n int, err error) {
 	const cols = "SELECT tenant_id, group_id, data_id, content FROM "
 	s := m.source()
@@ -87,7 +87,7 @@ func (m Image) transact(fn func(*txn) error) error {
 	})
 }
 
-// DropShared removes the rows that belong into an external database if there is one.
+// DropShared deletes the rows that an external database holds when one is configured.
 func (m Image) DropShared(ctx context.Context) error {
 	err := m.transact(func(tx *txn) error {
 		for _, table := range sharedTables() {
@@ -103,8 +103,8 @@ func (m Image) DropShared(ctx context.Context) error {
 	return m.DB.file.wipe(ctx)
 }
 
-// Install closes the image and atomically makes it the database at path, which belongs to no
-// Raft log yet.
+// Install closes the image and atomically makes it the database at path. It resets the applied
+// index, so the database belongs to no Raft log.
 func (m Image) Install(path string) error {
 	err := m.transact(func(tx *txn) error {
 		_, err := tx.exec("UPDATE pharos_meta SET applied = 0, moved = 0")
@@ -117,7 +117,8 @@ func (m Image) Install(path string) error {
 	return Rename(m.DB.file.path, path)
 }
 
-// Rename gives a complete file its final name, so that a power failure leaves all of it or nothing.
+// Rename syncs a file and renames it, so that after a power failure the new name holds either the
+// whole file or its previous content.
 func Rename(from, to string) error {
 	f, err := os.OpenFile(from, os.O_RDWR, 0) //nolint:gosec // the caller has just written it
 	if err != nil {
@@ -129,6 +130,6 @@ func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	_ = syncDir(filepath.Dir(to)) // Windows and some network file systems cannot
+	_ = syncDir(filepath.Dir(to)) // unsupported on Windows and some network file systems
 	return nil
 }

@@ -13,10 +13,10 @@ import (
 	"gorm.io/gorm"
 )
 
-// aggregates is the table of the parts from which Nacos 1.x merges configs.
+// aggregatesTable holds the parts of Nacos 1.x aggregated configs.
 const aggregates = "config_info_aggr"
 
-// sharedTables returns the tables of the embedded schema whose rows are in the external database if there is one.
+// sharedTables lists the tables whose rows are in the external database when one is configured.
 func sharedTables() []string {
 	return []string{
 		"config_info", "config_info_gray", aggregates, "config_tags_relation", "his_config_info", "group_capacity", "tenant_capacity",
@@ -24,7 +24,8 @@ func sharedTables() []string {
 	}
 }
 
-// writeImage copies the embedded file, and adds the rows of one transaction of the external database to the copy.
+// writeImage copies the embedded file to path, then adds the external database's rows from one
+// snapshot transaction.
 func (e *external) writeImage(ctx context.Context, path string, embedded *file) error {
 	c := e.now.Load()
 	if c == nil {
@@ -35,7 +36,7 @@ func (e *external) writeImage(ctx context.Context, path string, embedded *file) 
 		return err
 	}
 	defer free()
-	has, err := columns(ctx, c.g) // in the transaction it would fix the snapshot of a PostgreSQL too early
+	has, err := columns(ctx, c.g) // inside the transaction, this would take PostgreSQL's snapshot too early
 	if err != nil {
 		return err
 	}
@@ -44,7 +45,7 @@ func (e *external) writeImage(ctx context.Context, path string, embedded *file) 
 		if err := embedded.copyWith(ctx, path, from); err != nil {
 			return err
 		}
-		db, err := Open(path) //nolint:contextcheck // a file is opened as a whole
+		db, err := Open(path) //nolint:contextcheck // opening a file cannot be canceled
 		if err != nil {
 			return err
 		}
@@ -52,13 +53,13 @@ func (e *external) writeImage(ctx context.Context, path string, embedded *file) 
 	}, &sql.TxOptions{Isolation: sql.LevelRepeatableRead, ReadOnly: true})
 }
 
-// copyWith copies the file at the moment of a transaction's first read, which fixes the
-// transaction's snapshot. The file has journals of writes to the external database, so the two must agree.
+// copyAtSnapshot copies the file as of tx's first read, which establishes tx's snapshot. The two
+// must be consistent, because the file holds journals of writes to the external database.
 func (f *file) copyWith(ctx context.Context, path string, tx source) error {
 	var copyErr error
 	done := make(chan struct{})
 	err := f.between(func() error {
-		ctx, cancel := context.WithTimeout(ctx, writeLimit/2) // writers of the file are waiting
+		ctx, cancel := context.WithTimeout(ctx, writeLimit/2) // writes to the file are blocked meanwhile
 		defer cancel()
 		if _, err := tx.one(ctx, "SELECT id FROM config_info LIMIT 1", nil, new(int64)); err != nil {
 			return err
@@ -77,12 +78,13 @@ func (f *file) copyWith(ctx context.Context, path string, tx source) error {
 	return copyErr
 }
 
-// fill replaces the shared tables by those of an external database that has these columns.
+// importSharedTables replaces the image's shared tables with those of an external database. has
+// lists that database's columns by table.
 func (m Image) fill(ctx context.Context, from source, has map[string][]string) error {
-	if err := m.DropShared(ctx); err != nil { // a migration leaves its source rows behind
+	if err := m.DropShared(ctx); err != nil { // a migration leaves its source rows in the file
 		return err
 	}
-	has["config_info_gray"] = strings.Split(strings.ReplaceAll(grayCols, "g.", ""), ", ") // as graySource has them
+	has["config_info_gray"] = strings.Split(strings.ReplaceAll(grayCols, "g.", ""), ", ") // the columns of graySource
 	for _, table := range append(sharedTables(), "pharos_data_keys") {
 		err := m.transact(func(to *txn) error {
 			switch {
@@ -110,7 +112,7 @@ func dumpDataKeys(ctx context.Context, from source, to *txn) error {
 	})
 }
 
-// dumpTable copies a table, and undoes what differs between the versions of Nacos.
+// dumpTable copies a table into the image, normalizing the differences between Nacos versions.
 func dumpTable(ctx context.Context, from source, to *txn, table string, has []string) error {
 	cols, err := to.source().commonColumns(ctx, table, has)
 	if err != nil {
@@ -131,7 +133,7 @@ func dumpTable(ctx context.Context, from source, to *txn, table string, has []st
 			case col == "tenant_id" && twins:
 				row[i] = from.lay.tenantOf(s)
 			case col == "tenant_id", col == "group_id", col == "encrypted_data_key":
-				row[i] = s // never NULL
+				row[i] = s // converts NULL to ""
 			case col != "gray_rule" || from.lay.gray:
 			case row[slices.Index(cols, "gray_name")] == BetaName:
 				row[i] = BetaRule(s).String()
@@ -144,8 +146,9 @@ func dumpTable(ctx context.Context, from source, to *txn, table string, has []st
 	})
 }
 
-// skipRepeated ends an INSERT into SQLite of a row from outside. Nacos's table of users in PostgreSQL
-// has no key, and a name that is there twice must not stop every copy.
+// ignoreDuplicateUsers returns the suffix for inserting external rows into an SQLite table. The
+// Nacos users table for PostgreSQL has no unique key, and a duplicate name must not fail every
+// backup and cache sync.
 func skipRepeated(table string) string {
 	if table == "users" {
 		return sqliteDialect.orSkip("")
@@ -153,13 +156,14 @@ func skipRepeated(table string) string {
 	return ""
 }
 
-// commonColumns returns the columns of an SQLite table that are among others.
+// commonColumns returns the columns of an SQLite table that also appear in others.
 func (s source) commonColumns(ctx context.Context, table string, others []string) ([]string, error) {
 	cols, err := list(ctx, s, "SELECT name FROM pragma_table_info(?)", []any{table}, scanText)
 	return slices.DeleteFunc(cols, func(c string) bool { return !slices.Contains(others, c) }), err
 }
 
-// values calls fn with each row, in the types of the embedded schema. fn must not keep the slice.
+// eachRawRow calls fn with the values of each row, converted to the types of the embedded schema.
+// fn must not retain the slice.
 func (s source) values(ctx context.Context, cols []string, from string, fn func([]any) error) error {
 	row, into := make([]any, len(cols)), make([]any, len(cols))
 	for i := range row {
@@ -174,7 +178,7 @@ func (s source) values(ctx context.Context, cols []string, from string, fn func(
 			case []byte:
 				row[i] = string(v)
 			case time.Time:
-				if row[i] = v.UnixMilli(); !s.lay.external { // SQLite's driver parses texts that round-trip in this format
+				if row[i] = v.UnixMilli(); !s.lay.external { // the SQLite driver parses strings in this format as times; undo that
 					row[i] = v.Format(time.RFC3339Nano)
 				}
 			}
@@ -188,9 +192,9 @@ func insertInto(table string, cols []string, rows int) string {
 	return "INSERT INTO " + table + " (`" + strings.Join(cols, "`, `") + "`) VALUES " + strings.Repeat(marks, rows)[1:]
 }
 
-// Load copies the shared tables to an empty external database in one transaction, and calls begin before
-// it writes. It refuses an external database that has rows with ErrExists, unless resumed is set and an earlier
-// call has committed.
+// Load restores the shared tables into an empty external database in one transaction, and calls
+// begin before it writes. It returns ErrExists if the database has rows, unless resumed is set and
+// the row counts show that an earlier call committed.
 func (m Image) Load(ctx context.Context, to *DB, resumed bool, begin func() error) error {
 	c := to.ext.now.Load()
 	if c == nil {
@@ -200,7 +204,7 @@ func (m Image) Load(ctx context.Context, to *DB, resumed bool, begin func() erro
 	if err != nil {
 		return err
 	}
-	// The lock also waits for the transaction of a killed process to end.
+	// Taking the lock also waits for a killed process's transaction to end.
 	return locked(ctx, c.g, func(g *gorm.DB) error {
 		tables := slices.Sorted(maps.Keys(want))
 		have, err := (&txn{g, c.lay, nil}).source().counts(ctx, tables)
@@ -219,14 +223,15 @@ func (m Image) Load(ctx context.Context, to *DB, resumed bool, begin func() erro
 	})
 }
 
-// prepare creates the tables of Pharos that have rows, and returns the rows of each table to load.
+// prepareLoad creates the Pharos tables that the image has rows for. It returns the row count of
+// each table to load.
 func (m Image) prepare(ctx context.Context, e *external, c *connected) (map[string]int64, error) {
 	want, err := m.source().counts(ctx, sharedTables())
 	for table, rows := range want {
 		switch own := strings.HasPrefix(table, "pharos_"); {
 		case own && rows > 0:
 			err = errors.Join(err, e.makeOwn(ctx, c, table))
-		case own, table == "config_info_gray" && !c.lay.gray, table == aggregates && !c.lay.aggr: // config_info has the merged parts
+		case own, table == "config_info_gray" && !c.lay.gray, table == aggregates && !c.lay.aggr: // config_info has the merged content
 			delete(want, table)
 		}
 	}
@@ -246,10 +251,10 @@ func (m Image) loadTables(ctx context.Context, to *txn, tables []string) error {
 	return to.source().advanceSequences(ctx)
 }
 
-// loadTable inserts the rows of a table, in the columns that to has. With keep, the rows that
-// to has stay, and the others get new ids.
+// loadTable inserts a table's rows, limited to the columns in has. If merge is set, existing rows
+// are preserved and the inserted rows get new IDs.
 func (m Image) loadTable(ctx context.Context, to *txn, table string, has []string, keep bool) error {
-	const packet = 256 << 10 // far below any max_allowed_packet
+	const packet = 256 << 10 // well below any max_allowed_packet
 	cols, err := m.source().commonColumns(ctx, table, has)
 	if err != nil {
 		return err
@@ -292,7 +297,8 @@ func (m Image) loadTable(ctx context.Context, to *txn, table string, has []strin
 	return flush()
 }
 
-// admission returns what decides whether a converted row is inserted, beyond the table's own keys.
+// rowFilter returns a function that reports whether to insert a converted row. It covers the rules
+// that the table's keys do not enforce.
 func (t *txn) admission(ctx context.Context, table string, cols []string, keep bool) (func(row []any) (bool, error), error) {
 	field := func(row []any, col string) string {
 		s, _ := row[slices.Index(cols, col)].(string)
@@ -301,7 +307,7 @@ func (t *txn) admission(ctx context.Context, table string, cols []string, keep b
 	switch {
 	case table == "permissions":
 		return func(row []any) (bool, error) { return true, t.holdsResource(field(row, "resource")) }, nil
-	case table == "users" && keep && t.lay.dialect == postgresDialect: // it may have no key
+	case table == "users" && keep && t.lay.dialect == postgresDialect: // the table may have no unique key
 		return func(row []any) (bool, error) {
 			found, err := t.one("SELECT 1 FROM users WHERE username = ?", []any{field(row, "username")}, new(int))
 			return !found, err
@@ -315,7 +321,8 @@ func (t *txn) admission(ctx context.Context, table string, cols []string, keep b
 	return func([]any) (bool, error) { return true, nil }, nil
 }
 
-// holdsRow names the config of a row that a PostgreSQL would refuse. Its own error names none.
+// checkPostgresRow returns an error that names the config if PostgreSQL would reject a row.
+// PostgreSQL's own error does not identify the row.
 func (l *layout) holdsRow(cols []string, row []any) error {
 	name := slices.Index(cols, "data_id")
 	if l.dialect != postgresDialect || name < 0 {
@@ -329,7 +336,8 @@ func (l *layout) holdsRow(cols []string, row []any) error {
 	return nil
 }
 
-// convert turns an embedded row into one of an external database, and returns its bytes of text.
+// convertRow converts an embedded row in place to the external database's format. It returns the
+// total size of the row's strings in bytes.
 func (l *layout) convert(table string, cols []string, row []any) (size int) {
 	for i, v := range row {
 		s, _ := v.(string)

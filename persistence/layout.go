@@ -5,16 +5,15 @@ import (
 	"time"
 )
 
-// layout describes a database: its dialect, and which of the tables
-// and columns that differ between versions of Nacos it has.
+// layout describes a database's dialect and the schema features that vary between Nacos versions.
 type layout struct {
 	*dialect
 
 	external bool
-	loc      *time.Location // of the columns that have a time without a zone
+	loc      *time.Location // time zone of timestamp columns that store no zone
 
-	// public is the public namespace in tenant_id: "" for Nacos 1.x and 2.x,
-	// "public" for 3.x, which keeps a copy under "" as well.
+	// publicID is the tenant_id of the public namespace: "" in Nacos 1 and 2, and "public" in Nacos
+	// 3, which also keeps a compatibility row under "".
 	public string
 
 	configKey   bool // config_info.encrypted_data_key
@@ -25,15 +24,15 @@ type layout struct {
 	betaKey     bool // config_info_beta.encrypted_data_key
 	tag         bool // the table config_info_tag
 	aggr        bool // the table config_info_aggr
-	third       bool // the table ai_resource, of Nacos 3.2; before it, 3.x has the schema of 2.5
-	historyMost bool // max_history_count in the tables of capacity, which may have no default
+	third       bool // the table ai_resource from Nacos 3.2; earlier 3.x has the 2.5 schema
+	historyMost bool // the capacity tables have max_history_count, which may lack a default
 
-	// The schemas for PostgreSQL differ in these, too.
-	tenantTimes  bool     // tenant_info has times, not milliseconds
-	addressWidth int      // of src_ip, if not every address fits
-	serials      []serial // the columns that the database numbers
+	// These fields apply only to PostgreSQL.
+	tenantTimes  bool     // tenant_info stores timestamps instead of milliseconds
+	addressWidth int      // width of src_ip if it is below maxAddressLength; otherwise 0
+	serials      []serial // auto-increment columns
 
-	own *own // the tables of Pharos; nil for SQLite, which has them all
+	own *own // nil for SQLite, which has all Pharos tables
 }
 
 // sqliteLayout returns the layout of the embedded schema.
@@ -41,7 +40,7 @@ func sqliteLayout() *layout {
 	return &layout{dialect: sqliteDialect, configKey: true, historyKey: true, historyExt: true, gray: true, aggr: true}
 }
 
-// tenant returns a namespace as the database stores it.
+// storedTenant converts a namespace ID to its tenant_id value.
 func (l *layout) tenant(id string) string {
 	if id == "" {
 		return l.public
@@ -49,7 +48,7 @@ func (l *layout) tenant(id string) string {
 	return id
 }
 
-// tenantOf returns the namespace of a stored tenant.
+// namespaceOf converts a tenant_id value to its namespace ID.
 func (l *layout) tenantOf(stored string) string {
 	if stored == l.public {
 		return ""
@@ -57,7 +56,8 @@ func (l *layout) tenantOf(stored string) string {
 	return stored
 }
 
-// at returns a time as the database stores it.
+// timeValue converts t to a query argument: a timestamp for an external database, or Unix
+// milliseconds for SQLite.
 func (l *layout) at(t time.Time) any {
 	if l.external {
 		return t.In(l.loc).Truncate(time.Millisecond)
@@ -65,7 +65,8 @@ func (l *layout) at(t time.Time) any {
 	return t.UnixMilli()
 }
 
-// second returns t as a column of configs keeps it: an external database's to the second, SQLite's to the millisecond.
+// truncateTime truncates t to the precision of config timestamps: seconds in an external database,
+// and milliseconds in SQLite.
 func (l *layout) second(t time.Time) time.Time {
 	if l.external {
 		return t.Truncate(time.Second)
@@ -73,7 +74,7 @@ func (l *layout) second(t time.Time) time.Time {
 	return t.Truncate(time.Millisecond)
 }
 
-// tenantAt returns a time as tenant_info stores it.
+// tenantTimeValue converts t to a query argument for tenant_info.
 func (l *layout) tenantAt(t time.Time) any {
 	if l.tenantTimes {
 		return l.at(t)
@@ -81,11 +82,11 @@ func (l *layout) tenantAt(t time.Time) any {
 	return t.UnixMilli()
 }
 
-// widestAddress is how many characters the address of a writer may have.
+// maxAddressLength is the maximum length of a writer's IP address, in characters.
 const widestAddress = 50
 
-// address returns that of a writer as src_ip holds it. A column that is too narrow for IPv6 gets
-// its beginning, and a mark of that.
+// truncateAddress shortens ip to fit a src_ip column that is too narrow for IPv6, and marks the
+// truncation with "...".
 func (l *layout) address(ip string) string {
 	const mark = "..."
 	if l.addressWidth <= len(mark) || fit(ip, l.addressWidth) {
@@ -94,9 +95,9 @@ func (l *layout) address(ip string) string {
 	return string([]rune(ip)[:l.addressWidth-len(mark)]) + mark
 }
 
-// like compares column with a text. In the text "*" is any text if star is set, and any
-// text may stand around it if inside is set. All other characters stand for themselves,
-// those with a meaning to the database included. It is case-sensitive.
+// like returns a case-sensitive SQL condition that matches column against text, and its argument.
+// If star is set, "*" in text is a wildcard. If inside is set, text may match a substring. All
+// other characters match literally.
 func (l *layout) like(column, text string, star, inside bool) (clause, arg string) {
 	operator, anything, escape := " GLOB ?", "*", escapeGlob
 	if l.external {
@@ -116,13 +117,13 @@ func (l *layout) like(column, text string, star, inside bool) (clause, arg strin
 	return column + operator, arg
 }
 
-// SQLite's LIKE is case-insensitive, its GLOB is case-sensitive.
+// These escape pattern metacharacters. SQLite uses GLOB, because its LIKE is case-insensitive.
 //
-//nolint:gochecknoglobals // tables
+//nolint:gochecknoglobals // constant tables
 var (
 	escapeLike = strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`)
 	escapeGlob = strings.NewReplacer("*", "[*]", "?", "[?]", "[", "[[]")
 )
 
-// owns reports whether the database has this table of Pharos.
+// hasPharosTable reports whether the given Pharos table exists.
 func (l *layout) owns(table string) bool { return !l.external || l.own.has(table) }

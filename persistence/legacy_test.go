@@ -13,8 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// A database of 2.0 to 2.4 that a 2.5 was started on has both models: the tables
-// for beta and tag are kept in step, and what is newer there comes over.
+// A Nacos 2.0 to 2.4 database that was upgraded to 2.5 has both canary schemas. Newer rows in the
+// legacy tables are migrated, and writes update both.
 func TestBothGrayModels(t *testing.T) {
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
@@ -54,8 +54,7 @@ func TestBothGrayModels(t *testing.T) {
 	}
 }
 
-// DATETIME columns hold the wall clock of serverTimezone, whatever zone the
-// server's session and this process are in.
+// DATETIME columns use serverTimezone, regardless of the session's and the process's time zones.
 func TestTimeZone(t *testing.T) {
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
@@ -78,7 +77,7 @@ func TestTimeZone(t *testing.T) {
 	}
 }
 
-// Content at rest in a MySQL: sealed in its rows and in the copy.
+// Content in MySQL is encrypted by Reseal and remains readable.
 func TestSealedMySQL(t *testing.T) {
 	s := mariadb.Start(t)
 	name := s.Create("nacos")
@@ -96,8 +95,7 @@ func TestSealedMySQL(t *testing.T) {
 	n.checkHistory(t, db)
 }
 
-// TestSealedCopy seals what a MySQL held in the clear: its copy on this disk is
-// sealed with it, and read with the key alone.
+// Reseal also encrypts the read cache, which then needs only the newest key.
 func TestSealedCopy(t *testing.T) {
 	s := mariadb.Start(t)
 	path := filepath.Join(t.TempDir(), "copy.db")

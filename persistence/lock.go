@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The codes of ops on locks. They are only ever added.
+// Op codes for locks. They are stored in the Raft log and must never change.
 const (
 	opAcquireLock opCode = 600
 	opRenewLock   opCode = 601
@@ -14,33 +14,33 @@ const (
 	opPurgeLocks  opCode = 603
 )
 
-// The first lock creates the tables, not a migration: until then a node of an earlier
-// version can open this file and its snapshots. Locks are always in the embedded database.
+// The tables are created by the first lock op instead of a migration, so that earlier versions can
+// open the file and its snapshots until then. Locks are always in the embedded database.
 const (
 	createLocks = "CREATE TABLE IF NOT EXISTS pharos_locks (kind TEXT NOT NULL, name TEXT NOT NULL, owner TEXT NOT NULL, origin TEXT NOT NULL, " +
 		"serial INTEGER NOT NULL, holds INTEGER NOT NULL, token INTEGER NOT NULL, expires INTEGER NOT NULL, PRIMARY KEY (kind, name)) WITHOUT ROWID"
 	createFence = "CREATE TABLE IF NOT EXISTS pharos_lock_fence (id INTEGER PRIMARY KEY, token INTEGER NOT NULL)"
 )
 
-// LockKey names a lock.
+// LockKey identifies a distributed lock.
 type LockKey struct{ Kind, Name string }
 
-// LockClaim is what all ops on one lock have. Their Result has the fencing token as ID, and
-// as N how often the owner holds the lock afterwards.
+// LockClaim holds the fields common to all ops on one lock. For these ops, Result.ID is the fencing
+// token and Result.N is the owner's hold count after the op.
 type LockClaim struct {
 	LockKey
 
 	Owner string
-	Now   time.Time // decides whether a lease has ended
+	Now   time.Time // the time against which lease expiry is checked
 
-	// Origin names the process that proposes the op, and Serial counts its ops. They make it
-	// safe to send an op twice: neither a repetition of the last op on a held lock nor a copy
-	// that a later op has overtaken changes the holds.
+	// Origin identifies the proposing process, and Serial numbers its ops. Together they make
+	// retries safe: neither a duplicate of the last op on a held lock nor a delayed older op
+	// changes the hold count.
 	Origin string
 	Serial int64
 }
 
-// lockRow is a lock; the zero value is a free one.
+// lockRow is a row of pharos_locks. The zero value is a free lock.
 type lockRow struct {
 	owner, origin                 string
 	serial, holds, token, expires int64
@@ -62,7 +62,8 @@ func lockTables(tx *txn) error {
 	return err
 }
 
-// read returns the lock, or ErrConflict if another owner holds it.
+// read returns the lock's row, or ErrConflict if another owner holds the lock. An expired lock is
+// free.
 func (c LockClaim) read(tx *txn) (r lockRow, err error) {
 	if err := lockTables(tx); err != nil {
 		return r, err
@@ -75,7 +76,7 @@ func (c LockClaim) read(tx *txn) (r lockRow, err error) {
 	return r, err
 }
 
-// own is read with ErrNotFound for a free lock.
+// readHeld is like read, but returns ErrNotFound if the lock is free.
 func (c LockClaim) own(tx *txn) (lockRow, error) {
 	r, err := c.read(tx)
 	if err == nil && r.holds == 0 {
@@ -94,13 +95,13 @@ func (c LockClaim) write(tx *txn, r lockRow) (_ Result, err error) {
 	return r.result(), err
 }
 
-// AcquireLock takes a lock. It is refused with ErrConflict if the lock is held, and with
-// ErrTooMany if Rows others are.
+// AcquireLock acquires a lock. It fails with ErrConflict if the lock is held, and with ErrTooMany
+// if Rows other locks are held.
 type AcquireLock struct {
 	LockClaim
 
 	Expires   time.Time
-	Reentrant bool // the owner may take it again
+	Reentrant bool // the current owner may acquire the lock again
 	Rows      int64
 }
 
@@ -138,8 +139,8 @@ func (o AcquireLock) makeRoom(tx *txn) error {
 	return err
 }
 
-// nextToken returns a fencing token above all earlier ones. The time is its floor, so that
-// tokens go on growing after an older backup was restored.
+// nextToken returns a fencing token greater than all earlier ones. A token is at least the current
+// time in microseconds, so tokens keep increasing after an older backup is restored.
 func nextToken(tx *txn, now time.Time) (token int64, err error) {
 	if _, err := tx.one("SELECT token FROM pharos_lock_fence", nil, &token); err != nil {
 		return 0, err
@@ -149,8 +150,8 @@ func nextToken(tx *txn, now time.Time) (token int64, err error) {
 	return token, err
 }
 
-// RenewLock extends a lease, and never shortens it. It is refused with ErrNotFound if the
-// lock is free, and with ErrConflict if another owner holds it.
+// RenewLock extends a lease, and never shortens it. It fails with ErrNotFound if the lock is free,
+// and with ErrConflict if another owner holds it.
 type RenewLock struct {
 	LockClaim
 
@@ -168,7 +169,7 @@ func (o RenewLock) run(tx *txn) (Result, error) {
 	return o.write(tx, r)
 }
 
-// ReleaseLock undoes one AcquireLock. It is refused like RenewLock.
+// ReleaseLock decrements the hold count, and frees the lock at zero. It fails like RenewLock.
 type ReleaseLock struct{ LockClaim }
 
 func (ReleaseLock) code() opCode { return opReleaseLock }
@@ -187,7 +188,7 @@ func (o ReleaseLock) run(tx *txn) (Result, error) {
 	return o.write(tx, r)
 }
 
-// PurgeLocks removes the locks whose leases have ended, and counts them in N.
+// PurgeLocks deletes expired locks. Result.N is the number of deleted locks.
 type PurgeLocks struct{ Now time.Time }
 
 func (PurgeLocks) code() opCode { return opPurgeLocks }
@@ -200,7 +201,7 @@ func (o PurgeLocks) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// Leases returns when the lease of each lock ends, or has ended if it is not purged yet.
+// Leases returns the expiry time of each lock, including expired locks that have not been purged.
 func (d *DB) Leases(ctx context.Context) (map[LockKey]time.Time, error) {
 	s, err := d.source(live)
 	if err != nil || s.lay.external {

@@ -15,21 +15,20 @@ import (
 	"gorm.io/gorm"
 )
 
-// Log is an SQLite file as the state machine of a replicated log: committed entries are
-// applied to it. The index of the last entry is stored in the file, in the same
-// transaction as its rows, so that each entry takes effect once.
+// Log is the Raft state machine on top of an embedded database. It stores the applied index in the
+// same transaction as the entries' changes, so each entry takes effect exactly once.
 type Log struct{ db *DB }
 
-// NewLog makes db the state of a replicated log. All writes must then go through the log.
+// NewLog returns the state machine for db. All replicated writes must then go through the Raft log.
 func NewLog(db *DB) Log { return Log{db} }
 
-// Entry is a committed entry: what Marshal made of an op.
+// Entry is a committed Raft log entry that holds an encoded op.
 type Entry struct {
 	Index uint64
 	Data  []byte
 }
 
-// Answer is the outcome of an entry's op. It is sent between nodes.
+// Answer is the result of applying a log entry. It is sent between nodes.
 type Answer struct {
 	Result Result
 	Err    error // a Refusal, or nil
@@ -40,14 +39,14 @@ type wireAnswer struct {
 	Refusal Refusal `json:",omitempty"`
 }
 
-// MarshalJSON writes the answer with its refusal's number.
+// MarshalJSON implements json.Marshaler. It encodes Err as the numeric value of its Refusal.
 func (a Answer) MarshalJSON() ([]byte, error) {
 	w := wireAnswer{Result: a.Result}
 	errors.As(a.Err, &w.Refusal)
 	return json.Marshal(w)
 }
 
-// UnmarshalJSON reads what MarshalJSON wrote.
+// UnmarshalJSON implements json.Unmarshaler.
 func (a *Answer) UnmarshalJSON(b []byte) error {
 	var w wireAnswer
 	if err := json.Unmarshal(b, &w); err != nil {
@@ -60,15 +59,16 @@ func (a *Answer) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// Apply runs one entry. See ApplyBatch.
+// Apply applies one entry. See [Log.ApplyBatch].
 func (l Log) Apply(index uint64, data []byte) Answer {
 	return l.ApplyBatch([]Entry{{index, data}})[0]
 }
 
-// ApplyBatch runs entries in one transaction and answers each. It skips entries that
-// are in the file already. It panics if this node could no longer follow the log, as for
-// an entry that does not decode; the panic is an ErrUnavailable if the disk is the
-// reason, and the entries may then be tried again.
+// ApplyBatch applies entries in one transaction and returns their results. It skips entries that
+// were already applied.
+//
+// It panics if this node cannot follow the log, for example because an entry does not decode. If
+// the disk is at fault, the panic value wraps ErrUnavailable, and the entries may be retried.
 func (l Log) ApplyBatch(entries []Entry) []Answer {
 	ops := make([]decoded, len(entries))
 	for i, e := range entries {
@@ -81,7 +81,8 @@ func (l Log) ApplyBatch(entries []Entry) []Answer {
 	err := l.db.file.between(func() error {
 		took, out, err := l.run(entries, ops, false)
 		if err != nil {
-			// The database itself refused one op: run each in a savepoint.
+			// The database may have rejected an op after it wrote. Retry with a savepoint around
+			// each op.
 			took, out, err = l.run(entries, ops, true)
 		}
 		answers = out
@@ -100,7 +101,7 @@ func (l Log) ApplyBatch(entries []Entry) []Answer {
 	return answers
 }
 
-// decoded is a log entry that is ready to be applied.
+// decodedEntry is a log entry that is ready to be applied.
 type decoded struct {
 	op    Op
 	fence *Fence
@@ -161,7 +162,7 @@ func (l Log) run(entries []Entry, ops []decoded, savepoints bool) (took []bool, 
 	return took, answers, err
 }
 
-// Applied returns the index of the last entry in the file.
+// Applied returns the index of the last applied entry.
 func (l Log) Applied() (uint64, error) {
 	s, err := l.db.source(live)
 	if err != nil {
@@ -172,8 +173,8 @@ func (l Log) Applied() (uint64, error) {
 	return n, err
 }
 
-// Forget resets the index of the last entry to 0 after its log is gone: the rows are
-// then as if there had never been a log.
+// Forget resets the applied index to 0 after the Raft log has been discarded. The data is
+// unchanged.
 func (l Log) Forget() error {
 	f := l.db.file
 	return f.between(func() error {
@@ -184,13 +185,12 @@ func (l Log) Forget() error {
 	})
 }
 
-// Restore replaces the file with the content of r, or leaves it as it was: the new file
-// is complete, durable and checked before it takes the place of the old one. Observers
-// are notified, see ObserveRestore.
+// Restore atomically replaces the database with the snapshot in r, and notifies the restore
+// observers. The snapshot is synced and checked before it replaces the old file.
 func (l Log) Restore(r io.Reader) error {
 	f := l.db.file
 	next := f.path + restoreSuffix
-	defer func() { _ = os.Remove(next) }() // it has been renamed already if all went well
+	defer func() { _ = os.Remove(next) }() // already renamed on success
 	if err := writeFile(next, r); err != nil {
 		return err
 	}
@@ -224,7 +224,7 @@ func (l Log) Restore(r io.Reader) error {
 }
 
 func writeFile(path string, r io.Reader) error {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // beside the database
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the path is derived from the database's
 	if err != nil {
 		return err
 	}
@@ -233,18 +233,18 @@ func writeFile(path string, r io.Reader) error {
 }
 
 func syncDir(dir string) error {
-	if runtime.GOOS == "windows" { // it refuses to flush a handle that is open for reading
+	if runtime.GOOS == "windows" { // Windows cannot flush a read-only handle
 		return nil
 	}
-	d, err := os.Open(dir) //nolint:gosec // the directory of the database
+	d, err := os.Open(dir) //nolint:gosec // the database's directory
 	if err != nil {
 		return err
 	}
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// checkFile returns an error unless the SQLite file at path is sound and of a version
-// that this build knows.
+// checkFile returns an error if the SQLite file at path is corrupt or has a schema version that
+// this build does not support.
 func checkFile(path string) error {
 	g, err := gorm.Open(gormlite.Open(fileURI(path, "mode=ro&immutable=1")), gormConfig())
 	if err != nil {

@@ -50,7 +50,7 @@ func TestLogAppliesOnce(t *testing.T) {
 	if n := must(log.Applied())(t); n != 7 {
 		t.Errorf("applied %d", n)
 	}
-	log.ApplyBatch(append(batch, entries(t, 8, publish("c", "four"))...)) // the first three again
+	log.ApplyBatch(append(batch, entries(t, 8, publish("c", "four"))...)) // replays the first three entries
 	if d := cmp.Diff([]string{"a=one", "b=two", "c=four"}, seen); d != "" {
 		t.Error(d)
 	}
@@ -59,8 +59,8 @@ func TestLogAppliesOnce(t *testing.T) {
 	}
 }
 
-// An op that the database itself refuses after it has written must not take its
-// neighbours with it, nor the index.
+// An op that the database rejects after it has written must not affect the other entries or the
+// applied index.
 func TestLogLateRefusal(t *testing.T) {
 	_, log := openLog(t)
 	user := persistence.CreateUser{Name: "x", Password: "p", First: "ROLE_ADMIN"}

@@ -5,12 +5,12 @@ import (
 	"errors"
 )
 
-// marks is the table of facts about an external database itself. They stay with that database: backups
-// and the local copy do not have them.
+// marksTable holds marks: write-once metadata about the external database itself. Backups and the
+// read cache do not include them.
 const marks = "pharos_marks"
 
-// putMark stores a mark, and is refused with ErrExists if the name has one. It has no code,
-// as it is never written to a log.
+// putMark stores a mark, or fails with ErrExists if the name is taken. Its op code is 0, because it
+// is never written to the Raft log.
 type putMark struct{ Name, Value string }
 
 func (putMark) code() opCode { return 0 }
@@ -29,20 +29,20 @@ func (o putMark) run(tx *txn) (Result, error) {
 	return Result{N: 1}, err
 }
 
-// mark returns the value of a mark, "" if there is none.
+// readMark returns the value of a mark, or "" if it is not set.
 func (d *DB) mark(ctx context.Context, name string) (value string, err error) {
 	s, err := d.source(live)
 	if err != nil || !s.lay.external {
 		return "", err
 	}
-	if err := s.lay.own.look(ctx, s.run); err != nil || !s.lay.owns(marks) { // another node may have been the first to need it
+	if err := s.lay.own.look(ctx, s.run); err != nil || !s.lay.owns(marks) { // another node may have created the table
 		return "", err
 	}
 	_, err = s.one(ctx, "SELECT value FROM pharos_marks WHERE name = ?", []any{name}, &value)
 	return value, err
 }
 
-// setMark stores a mark unless the name has one, and returns the value that stands.
+// setMark stores a mark unless it is already set, and returns the stored value.
 func (d *DB) setMark(ctx context.Context, name, value string) (string, error) {
 	if old, err := d.mark(ctx, name); err != nil || old != "" {
 		return old, err

@@ -12,9 +12,8 @@ import (
 //go:embed schema/*.sql
 var schemas embed.FS
 
-// migrate brings an SQLite file to the newest schema. Each of the files
-// schema/sqlite-NNN-*.sql runs once, in the order of their names; the database's
-// user_version is the number of the last one that ran.
+// migrateSchema upgrades an SQLite file to the latest schema. It runs each schema/sqlite-NNN-*.sql
+// file once, in name order, and records the number of the last one in user_version.
 func migrate(g *gorm.DB) error {
 	at, files, err := schemaVersion(g)
 	if err != nil {
@@ -43,15 +42,15 @@ func migrate(g *gorm.DB) error {
 	return g.Exec(historyByTenant).Error
 }
 
-// historyByTenant finds the last changes of a namespace without reading those of all others. It
-// has no schema version: earlier releases keep it up to date, and must still take a snapshot of
-// this file during an upgrade.
+// createHistoryTenantIndex speeds up queries for a namespace's latest changes. It does not increase
+// the schema version, because earlier releases maintain the index automatically and must accept
+// this file's snapshots during a rolling upgrade.
 const historyByTenant = "CREATE INDEX IF NOT EXISTS idx_his_tenant ON his_config_info (tenant_id)"
 
-// schemaVersion returns the schema version of an SQLite file, and the files of SQL that
-// lead to the newest one. A newer version than that is an error.
+// schemaVersion returns the schema version of an SQLite file and the list of all migration files.
+// It fails if the version is newer than this build supports.
 func schemaVersion(g *gorm.DB) (at int, files []string, err error) {
-	if files, err = fs.Glob(schemas, "schema/sqlite-*.sql"); err != nil { // Glob sorts
+	if files, err = fs.Glob(schemas, "schema/sqlite-*.sql"); err != nil { // the result is sorted
 		return 0, nil, err
 	}
 	if err = g.Raw("PRAGMA user_version").Scan(&at).Error; err != nil {

@@ -11,32 +11,31 @@ import (
 )
 
 const (
-	// mirrorPage is how many rows of an external database are compared at a time.
+	// cachePageSize is the number of rows per query during a full sync.
 	mirrorPage = 1000
-	// followEvery is how often what other nodes changed is copied.
+	// cachePollInterval is how often changes by other nodes are copied to the cache.
 	followEvery = 30 * time.Second
-	// compareEvery is how often all of it is compared, which repairs what was missed.
+	// fullSyncInterval is how often all rows are compared, to repair missed changes.
 	compareEvery = 10 * time.Minute
 )
 
-// mirror keeps a copy of what an external database holds, except history and capacity, in an SQLite
-// file on this disk. Reads are answered from it, and a start can use it, while the external database
-// is unavailable.
+// readCache is a local SQLite copy of an external database, excluding history and capacity. During
+// an outage, it serves reads and allows the server to start.
 type mirror struct {
-	db  *DB // the copy
+	db  *DB // the cache file
 	src *DB // the external database
 
 	kick chan struct{}
 
-	mu    sync.Mutex // guards the following
+	mu    sync.Mutex // guards the fields below
 	dirty map[ConfigKey]bool
-	small bool // namespaces or users changed
-	all   bool // compare all
-	held  held // contents that the copy does not have yet
+	small bool // one of smallTables may have changed
+	all   bool // the next sync must compare all rows
+	held  held // content that the cache file does not have yet
 }
 
 func openMirror(path string, src *DB) (*mirror, error) {
-	db, err := OpenFile(path, Options{Log: src.log, Replayed: true, Keys: src.ring}) // lost commits are copied again
+	db, err := OpenFile(path, Options{Log: src.log, Replayed: true, Keys: src.ring}) // the next sync restores lost commits
 	if err != nil {
 		return nil, err
 	}
@@ -45,13 +44,14 @@ func openMirror(path string, src *DB) (*mirror, error) {
 	return m, nil
 }
 
-// empty reports whether the mirror cannot be used because it was never complete.
+// isUnfilled reports whether the cache has never completed a full sync, and therefore cannot be
+// served.
 func (m *mirror) empty(ctx context.Context) bool {
 	at, err := m.db.MovedAt(ctx)
 	return err != nil || at.IsZero()
 }
 
-// complete records that the mirror has all that the external database has.
+// markFilled records that a full sync has completed. It reuses the column pharos_meta.moved.
 func (m *mirror) complete(ctx context.Context) error {
 	first := m.empty(ctx)
 	if _, err := m.db.Apply(ctx, markMoved{time.Now()}); err != nil {
@@ -65,7 +65,7 @@ func (m *mirror) complete(ctx context.Context) error {
 
 func (m *mirror) close() error { return m.db.Close() }
 
-// changed records what an op of this node changed, to be copied next.
+// recordWrite schedules the rows that a local op changed for the next sync.
 func (m *mirror) changed(op Op, res Result) {
 	m.mu.Lock()
 	switch op := op.(type) {
@@ -107,7 +107,7 @@ func (m *mirror) wake() {
 	}
 }
 
-// run copies until ctx ends.
+// run keeps the cache in sync until ctx is canceled.
 func (m *mirror) run(ctx context.Context) {
 	follow, compare := time.NewTicker(followEvery), time.NewTicker(compareEvery)
 	defer follow.Stop()
@@ -124,7 +124,8 @@ func (m *mirror) run(ctx context.Context) {
 		case <-compare.C:
 			m.compareAll()
 		case now := <-follow.C:
-			// Times are in whole seconds and come from the clocks of several nodes.
+			// The windows overlap, because timestamps are whole seconds and come from the clocks of
+			// several nodes.
 			if err = m.follow(ctx, since.Add(-10*time.Second)); err == nil {
 				since = now
 			}
@@ -135,7 +136,7 @@ func (m *mirror) run(ctx context.Context) {
 	}
 }
 
-// catchUp copies what changed. What fails is left for the next time.
+// sync copies the rows that are marked as changed. If it fails, the next sync is a full sync.
 func (m *mirror) catchUp(ctx context.Context) error {
 	m.mu.Lock()
 	dirty, small, all, held := m.dirty, m.small, m.all, m.held.mark()
@@ -160,7 +161,7 @@ func (m *mirror) catchUp(ctx context.Context) error {
 	}
 	m.mu.Lock()
 	if err != nil {
-		m.all = true // the database is probably unavailable: compare everything once it is back
+		m.all = true // probably an outage; compare everything after it
 	} else {
 		m.held.forget(held)
 	}
@@ -168,7 +169,7 @@ func (m *mirror) catchUp(ctx context.Context) error {
 	return err
 }
 
-// follow copies what other nodes have changed since a time.
+// pollChanges copies the rows that any node has changed since the given time.
 func (m *mirror) follow(ctx context.Context, since time.Time) error {
 	changed, err := m.src.ConfigsSince(ctx, since, maxRows)
 	if err != nil {
@@ -200,7 +201,7 @@ func (m *mirror) follow(ctx context.Context, since time.Time) error {
 	return m.mirrorSmall(ctx)
 }
 
-// mirrorOne copies a config and its gray copies.
+// syncConfig copies one config and its canary versions.
 func (m *mirror) mirrorOne(ctx context.Context, k ConfigKey) error {
 	row, err := m.src.LiveConfig(ctx, k)
 	if err != nil {
@@ -218,7 +219,7 @@ func (m *mirror) mirrorOne(ctx context.Context, k ConfigKey) error {
 	return err
 }
 
-// smallTables are copied as a whole, and only if they differ.
+// smallTables lists the tables that are replaced as a whole when they differ from the cache.
 //
 //nolint:gochecknoglobals // a table
 var smallTables = []struct{ table, cols string }{
@@ -263,8 +264,8 @@ func (m *mirror) mirrorSmall(ctx context.Context) error {
 	return nil
 }
 
-// rawRows reads a table as text, with null for a NULL. It sorts the rows itself, as each database
-// has a collation of its own.
+// readTableAsStrings returns all rows of a table as strings, with nullMarker for NULL. It sorts
+// them in Go, because collations differ between databases.
 func rawRows(ctx context.Context, s source, table, cols string) (all [][]string, _ error) {
 	err := s.values(ctx, strings.Split(cols, ", "), table, func(row []any) error {
 		texts := make([]string, len(row))
@@ -280,5 +281,5 @@ func rawRows(ctx context.Context, s source, table, cols string) (all [][]string,
 	return all, s.lay.translate(err)
 }
 
-// null stands for a NULL in the rows of rawRows.
+// nullMarker represents NULL in the result of readTableAsStrings.
 const null = "\x00"

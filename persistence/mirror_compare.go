@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// compareConfigs copies the configs that differ, and reads only their contents.
+// syncAllConfigs compares all configs and copies those that differ. It reads content only for
+// those.
 func (m *mirror) compareConfigs(ctx context.Context) error {
 	stale, gone, err := m.differing(ctx)
 	if err != nil {
@@ -31,8 +32,8 @@ func (m *mirror) compareConfigs(ctx context.Context) error {
 	return nil
 }
 
-// differing walks both databases side by side. stale are the ids of configs that the
-// mirror lacks or has in another state, gone those that only the mirror has.
+// diffConfigs compares the cache with the external database in ID order. It returns the IDs of
+// configs that are missing or outdated in the cache, and of configs that exist only in the cache.
 func (m *mirror) differing(ctx context.Context) (stale, gone []int64, err error) {
 	here, there := walk{db: m.db}, walk{db: m.src}
 	for {
@@ -62,21 +63,21 @@ func (m *mirror) differing(ctx context.Context) (stale, gone []int64, err error)
 	}
 }
 
-// walk goes over the configs of a database by their ids, a page at a time.
+// configCursor iterates over a database's configs in ID order, one page at a time.
 type walk struct {
 	db    *DB
 	rows  []ConfigInfo
-	at    int // in rows
+	at    int // current position in rows
 	ended bool
 }
 
-// row returns the config that the walk is at, nil after the last one.
+// current returns the config at the cursor, or nil at the end.
 func (w *walk) row(ctx context.Context) (*ConfigInfo, error) {
 	if w.at < len(w.rows) {
 		return &w.rows[w.at], nil
 	}
 	if w.ended {
-		return nil, nil //nolint:nilnil // there is none
+		return nil, nil //nolint:nilnil // nil marks the end
 	}
 	after := int64(-1)
 	if len(w.rows) > 0 {
@@ -88,12 +89,12 @@ func (w *walk) row(ctx context.Context) (*ConfigInfo, error) {
 	}
 	w.rows, w.at, w.ended = rows, 0, len(rows) < mirrorPage
 	if len(rows) == 0 {
-		return nil, nil //nolint:nilnil // as above
+		return nil, nil //nolint:nilnil // nil marks the end
 	}
 	return &w.rows[0], nil
 }
 
-// compareGrays copies all gray copies of a config if one of them differs.
+// syncAllGrays recopies the canary versions of each config for which any version differs.
 func (m *mirror) compareGrays(ctx context.Context) error {
 	here, err := grayStates(ctx, m.db)
 	if err != nil {
@@ -110,7 +111,7 @@ func (m *mirror) compareGrays(ctx context.Context) error {
 			here[k] = state
 		}
 	}
-	for k := range here { // those that differ, and those that only the mirror has
+	for k := range here { // configs that differ or exist only in the cache
 		grays, err := m.src.LiveGrays(ctx, k)
 		if err != nil {
 			return err
@@ -122,7 +123,7 @@ func (m *mirror) compareGrays(ctx context.Context) error {
 	return nil
 }
 
-// grayStates returns a fingerprint of the gray copies of each config.
+// grayFingerprints returns a fingerprint of each config's canary versions.
 func grayStates(ctx context.Context, db *DB) (map[ConfigKey]string, error) {
 	s, err := db.source(live)
 	if err != nil {

@@ -2,13 +2,13 @@ package persistence
 
 import "strings"
 
-// mirrorRows replaces rows of the mirror by those of the external database. It has no code, as it
-// is never written to a log.
+// mirrorRows replaces rows in the read cache with rows from the external database. Its op code is
+// 0, because it is never written to the Raft log.
 type mirrorRows struct {
 	IDs      []int64     // configs to remove
 	Keys     []ConfigKey // configs to remove
 	Configs  []ConfigInfo
-	GrayKeys []ConfigKey // the configs whose gray copies are to be removed
+	GrayKeys []ConfigKey // configs whose canary versions are removed
 	Grays    []Gray
 }
 
@@ -62,7 +62,7 @@ func (t *txn) drop(id int64) error {
 	return err
 }
 
-// putConfig writes a config as it is, id included.
+// putConfig inserts a config unchanged, including its ID.
 func (t *txn) putConfig(c ConfigInfo) error {
 	if c.Err != nil {
 		return c.Err
@@ -80,7 +80,7 @@ func (t *txn) putConfig(c ConfigInfo) error {
 	return t.addTags(c.ID, tenant, c.ConfigKey, c.Tags)
 }
 
-// putGray writes a gray copy as it is, id included.
+// putGray inserts a canary version unchanged, including its ID.
 func (t *txn) putGray(g Gray) error {
 	if g.Err != nil {
 		return g.Err
@@ -94,7 +94,7 @@ func (t *txn) putGray(g Gray) error {
 	return err
 }
 
-// mirrorTable replaces all rows of a table. Like mirrorRows it has no code.
+// mirrorTable replaces all rows of a table in the read cache. It is never written to the Raft log.
 type mirrorTable struct {
 	Table, Columns string
 	Rows           [][]string

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Moved counts what Move brought over, and what existed in the other database and was
-// left as it was there.
+// Moved is the result of a migration. It counts the copied rows and, in Kept, the rows that were
+// skipped because the target already had them.
 type Moved struct {
 	Contents
 
@@ -18,16 +18,17 @@ type Moved struct {
 
 	Kept Contents
 
-	// Earlier is when the same rows were moved before, from this file or from a replica of it.
-	// Unless it is zero, nothing was copied now.
+	// Earlier is the time of a previous migration from this file or a replica of it. If it is not
+	// zero, nothing was copied.
 	Earlier time.Time
-	// Denied names the tables of Pharos that were left out, as the user may not create them.
+	// Denied lists the Pharos tables that were skipped because the database user cannot create
+	// them.
 	Denied string
 }
 
-// Move copies all that belongs into an external database from an SQLite file to another database, which
-// keeps what it has of the same name. After an interruption it can be run again. A complete
-// move is recorded there and not repeated, as that would bring back what was deleted since.
+// Move migrates the shared tables from an embedded database to another database. Rows that already
+// exist in the target are preserved, so an interrupted migration can be rerun. A completed
+// migration is recorded in the target and not repeated, because that would resurrect deleted rows.
 func Move(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
 	if at, err := MovedTo(ctx, from, to); err != nil || !at.IsZero() {
 		return Moved{Earlier: at}, err
@@ -35,14 +36,16 @@ func Move(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
 	return MoveAgain(ctx, from, to, now)
 }
 
-// MoveAgain is Move, whether or not the rows were moved before.
+// MoveAgain is like Move, but runs even if the rows were migrated before.
 func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) {
 	var m Moved
-	// The note of a move to another database must not make an interrupted one look complete.
+	// Clear the record of any earlier migration, so that this one does not look complete if it is
+	// interrupted.
 	if _, err := from.Apply(ctx, markMoved{time.UnixMilli(0)}); err != nil {
 		return m, err
 	}
-	// The tables come before the configs, so that parts can tell a config that was there from one that came with them.
+	// Copy tables before configs, so that aggregate parts are skipped only for configs that the
+	// target already had.
 	for _, step := range []func(context.Context, *DB, *DB) error{m.tables, m.logouts, m.configs, m.grays, m.history} {
 		if err := step(ctx, from, to); err != nil {
 			return m, to.dialect().explainMisfit(err)
@@ -58,7 +61,8 @@ func MoveAgain(ctx context.Context, from, to *DB, now time.Time) (Moved, error) 
 	return m, err
 }
 
-// unlessDenied returns err, unless it says that a table may not be created: that is noted.
+// ignoreDenied adds table to m.Denied and returns nil if err means that the table cannot be
+// created. It returns any other error unchanged.
 func (m *Moved) unlessDenied(table string, err error) error {
 	if !errors.Is(err, ErrUnsupported) {
 		return err
@@ -69,7 +73,7 @@ func (m *Moved) unlessDenied(table string, err error) error {
 	return nil
 }
 
-// put applies an op and counts it as moved or as kept.
+// applyAndCount applies op and increments moved, or kept if the row already exists.
 func put(ctx context.Context, to *DB, op Op, moved, kept *int64) error {
 	_, err := to.Apply(ctx, op)
 	switch {
@@ -83,7 +87,7 @@ func put(ctx context.Context, to *DB, op Op, moved, kept *int64) error {
 	return nil
 }
 
-// logouts copies which tokens were revoked, and which sessions of the console were ended.
+// copyRevocations copies token revocations and ended console sessions.
 func (m *Moved) logouts(ctx context.Context, from, to *DB) error {
 	revoked, err := from.Revocations(ctx)
 	if err != nil {
@@ -143,7 +147,7 @@ func (m *Moved) grays(ctx context.Context, from, to *DB) error {
 	}
 }
 
-// history copies the history of each config that has none in the other database.
+// copyHistory copies the history of each config that has no history in the target.
 func (m *Moved) history(ctx context.Context, from, to *DB) error {
 	s, err := from.source(live)
 	if err != nil {
@@ -178,8 +182,8 @@ func (m *Moved) history(ctx context.Context, from, to *DB) error {
 	return nil
 }
 
-// moveConfig inserts a config as it is, except for its id. Like the other ops of this
-// file it has no code, as it is never written to a log.
+// moveConfig inserts a migrated config under a new ID. Like the other migration ops, it has op code
+// 0 because it is never written to the Raft log.
 type moveConfig struct{ Row ConfigInfo }
 
 func (moveConfig) code() opCode { return 0 }
@@ -231,7 +235,7 @@ func (o moveGray) run(tx *txn) (Result, error) {
 type moveHistory struct {
 	ConfigKey
 
-	ID   int64 // of the config in the database that the rows come from
+	ID   int64 // the config's ID in the source database
 	Rows []History
 }
 
@@ -269,7 +273,7 @@ func (o moveHistory) run(tx *txn) (Result, error) {
 	return Result{N: int64(len(o.Rows))}, nil
 }
 
-// markMoved records in an SQLite file that its rows were moved.
+// markMoved records the time of a completed migration in an SQLite file.
 type markMoved struct{ Time time.Time }
 
 func (markMoved) code() opCode { return 0 }
@@ -279,7 +283,8 @@ func (o markMoved) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// MovedAt returns when the rows of an SQLite file were moved; zero is never.
+// MovedAt returns when an embedded database's rows were migrated, or the zero time if they never
+// were.
 func (d *DB) MovedAt(ctx context.Context) (time.Time, error) {
 	s, err := d.source(live)
 	if err != nil {

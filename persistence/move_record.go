@@ -10,12 +10,13 @@ import (
 	"time"
 )
 
-// witnessRows is how many of the oldest rows of a table identify a file. One would do, but a
-// replica that lags may have rows that the others have deleted.
+// fingerprintRows is how many of a table's oldest rows identify a file. One is not enough, because
+// a lagging replica may have rows that the others have deleted.
 const witnessRows = 8
 
-// witness is a row by which an SQLite file and its replicas are recognised, by a name and by
-// what another database would not have with it: a time in milliseconds, or a salted hash.
+// fingerprint is a row that identifies an SQLite file and its replicas. It consists of a name and a
+// value that an unrelated database would not share: a creation time in milliseconds, or a salted
+// password hash.
 type witness struct {
 	table string
 	cols  []string
@@ -26,7 +27,7 @@ func (w witness) mark() string {
 	return fmt.Sprintf("moved:%.16x", sha256.Sum256(fmt.Appendf(nil, "%s %v %v", w.table, w.row[0], w.row[1])))
 }
 
-// witnesses returns the oldest configs, namespaces and, last, users.
+// readFingerprints returns the oldest configs, namespaces and users, in that order.
 func witnesses(ctx context.Context, db *DB) (all []witness, _ error) {
 	for _, w := range []witness{
 		{table: "config_info", cols: []string{"data_id", "gmt_create"}},
@@ -44,8 +45,8 @@ func witnesses(ctx context.Context, db *DB) (all []witness, _ error) {
 	return all, nil
 }
 
-// telling leaves out the users if there are other witnesses: servers that were filled from one
-// Nacos have the same hashes.
+// distinctiveFingerprints drops the users if there are other fingerprints, because servers that
+// imported the same Nacos data have the same password hashes.
 func telling(all []witness) []witness {
 	if i := slices.IndexFunc(all, func(w witness) bool { return w.table == "users" }); i > 0 {
 		return all[:i]
@@ -61,8 +62,9 @@ func recordMove(ctx context.Context, from, to *DB, at time.Time) error {
 	return err
 }
 
-// MovedTo returns when the rows of an SQLite file, or those of a replica of it, were moved to
-// a database; zero is never. If only one of the two has a note of that, the other gets one.
+// MovedTo returns when the rows of from, or of a replica of it, were migrated to the database to.
+// It returns the zero time if they never were. If only one database has a record of the migration,
+// MovedTo adds the record to the other.
 func MovedTo(ctx context.Context, from, to *DB) (time.Time, error) {
 	all, err := witnesses(ctx, from)
 	if err != nil {
@@ -95,8 +97,8 @@ func recordedMove(ctx context.Context, to *DB, all []witness) (time.Time, error)
 	return time.Time{}, nil
 }
 
-// adoptMove records a move that is noted only in the file, as earlier versions left it. The note
-// does not say where the rows went, so one of them has to be found in the database.
+// adoptMove adds a migration that only the source file records, as earlier versions did, to the
+// target. That record does not name the target, so a fingerprint row must be found there first.
 func adoptMove(ctx context.Context, from, to *DB, all []witness, noted time.Time) (time.Time, error) {
 	s, err := to.source(live)
 	if err != nil {
@@ -111,7 +113,7 @@ func adoptMove(ctx context.Context, from, to *DB, all []witness, noted time.Time
 		}
 		if found {
 			if err = recordMove(ctx, from, to, noted); errors.Is(err, ErrUnsupported) {
-				err = nil // the file goes on knowing it
+				err = nil // the source file still has the record
 			}
 			return noted, err
 		}

@@ -42,7 +42,7 @@ func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 	empty := func(name string) *persistence.DB {
 		o := persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create(name))}}
 		openExternal(t, o)
-		// A database that was upgraded from Nacos 2.0 still has the table of parts.
+		// A database that was upgraded from Nacos 2.0 still has config_info_aggr.
 		must(s.DB(name).ExecContext(t.Context(), "CREATE TABLE config_info_aggr LIKE old.config_info_aggr"))(t)
 		return openExternal(t, o)
 	}
@@ -61,7 +61,7 @@ func TestMoveAndRestoreCarryTheSame(t *testing.T) {
 	}
 }
 
-// A restore refuses such tables, and any that have rows.
+// Unlike a restore, a migration accepts an old schema and tables that already have rows.
 func TestMoveIntoNacos20(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
 	s.Load(s.Create("nacos"), filepath.Join("testdata", "mysql", "nacos-2.0.3.sql"))
@@ -99,7 +99,8 @@ func TestMoveIntoNacos20(t *testing.T) {
 	}
 }
 
-// carriedRows returns the rows of all tables but the marks, without the numbers that a move gives anew.
+// comparableRows returns the rows of all tables except pharos_marks, without the IDs that a
+// migration reassigns.
 func carriedRows(t *testing.T, db *sql.DB) map[string][]string {
 	t.Helper()
 	all := map[string][]string{}

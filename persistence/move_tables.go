@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// movedByOps reports whether Move copies a shared table by ops; all others are copied as a restore
-// copies them. A restore fills empty tables of Nacos 2.5 row by row. A move also meets ids that are
-// taken, older tables and the twins of Nacos 3, where one config is other rows than in the file, and
-// logouts of the same user, of which the later one must stand.
+// isMigratedByOps reports whether Move copies a table with dedicated ops instead of the bulk insert
+// of a restore. A restore fills empty Nacos 2.5 tables, but a migration must also handle ID
+// collisions, older schemas, Nacos 3 compatibility rows, and revocations of the same user, where
+// the later one must win.
 func movedByOps(table string) bool {
 	return slices.Contains([]string{"config_info", "config_tags_relation", "config_info_gray", "his_config_info", "pharos_revocations", endedSessions}, table)
 }
 
-// tables copies the shared tables that no other step does.
+// copyTables copies the shared tables that have no dedicated migration step.
 func (m *Moved) tables(ctx context.Context, from, to *DB) error {
 	image, tables := Image{from}, slices.DeleteFunc(sharedTables(), movedByOps)
 	rows, err := image.source().counts(ctx, tables)
@@ -49,7 +49,8 @@ func (m *Moved) count(table string, moved, kept int64) {
 	}
 }
 
-// moveTable adds the rows of a table whose keys the database does not have. The result's N is how many.
+// moveTable inserts the rows of a table whose keys the target lacks. Result.N is the number of
+// inserted rows.
 type moveTable struct {
 	from  Image
 	table string
@@ -65,7 +66,7 @@ func (o moveTable) needs(*layout) string {
 }
 
 func (o moveTable) run(tx *txn) (Result, error) {
-	if o.table == aggregates && !tx.lay.aggr { // config_info has the merged parts
+	if o.table == aggregates && !tx.lay.aggr { // config_info has the merged content
 		return Result{}, nil
 	}
 	ctx := tx.Statement.Context
@@ -89,8 +90,8 @@ func (o moveTable) run(tx *txn) (Result, error) {
 	return Result{N: after[o.table] - before[o.table]}, err
 }
 
-// keptConfigs returns the configs that a database has, whole or in parts. Further parts would
-// change them when they are merged again.
+// existingConfigs returns the configs that the database has, either whole or as aggregate parts.
+// Adding parts to them would change their content at the next merge.
 func (t *txn) keptConfigs(ctx context.Context) (map[ConfigKey]bool, error) {
 	const keys = "SELECT data_id, group_id, tenant_id FROM "
 	all, err := list(ctx, t.source(), keys+"config_info UNION ALL "+keys+aggregates, nil, scanHistoryKey)
@@ -101,8 +102,8 @@ func (t *txn) keptConfigs(ctx context.Context) (map[ConfigKey]bool, error) {
 	return kept, err
 }
 
-// limits sets those that the database leaves at their default: a server makes rows of capacity
-// by itself, so that a row is there does not mean that somebody has set it.
+// copyLimits copies the capacity limits that are still at their default in the target. Servers
+// create capacity rows automatically, so an existing row does not mean that an operator set it.
 func (o moveTable) limits(ctx context.Context, tx *txn, key string) error {
 	for _, col := range []string{"quota", "max_size", "max_aggr_count", "max_aggr_size"} {
 		err := o.from.source().values(ctx, []string{col, key}, o.table+" WHERE "+col+" <> 0", func(row []any) error {
@@ -128,7 +129,7 @@ func (t *txn) columnsOf(ctx context.Context, table string) ([]string, error) {
 	return cols, err
 }
 
-// explainMisfit adds the cure to an error of a value that a table does not take.
+// addValueAdvice appends the dialect's suggested fix to an ErrValue.
 func (d *dialect) explainMisfit(err error) error {
 	if !errors.Is(err, ErrValue) {
 		return err

@@ -12,8 +12,7 @@ import (
 	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
-// What is in the embedded database comes over to a MySQL, once however often it
-// is asked for, and what is there already stays.
+// Move copies the embedded data to MySQL only once, and preserves rows that already exist there.
 func TestMove(t *testing.T) {
 	from := open(t)
 	for _, name := range []string{"a", "b", "there"} {
@@ -84,7 +83,7 @@ func TestMove(t *testing.T) {
 	}
 }
 
-// replica returns the file of a node that has applied these ops.
+// newReplica returns an embedded database that has applied ops.
 func replica(t *testing.T, ops ...persistence.Op) *persistence.DB {
 	t.Helper()
 	db := open(t)
@@ -94,7 +93,8 @@ func replica(t *testing.T, ops ...persistence.Op) *persistence.DB {
 	return db
 }
 
-// A move from one node counts for its replicas, but neither for another server nor for another MySQL.
+// A migration from one node also counts for its replicas, but not for an unrelated server or a
+// different target.
 func TestMoveHappensOnce(t *testing.T) {
 	s, ctx := mariadb.Start(t), t.Context()
 	to := openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{source(s, s.Create("nacos"))}})

@@ -11,7 +11,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// dialMySQL makes c a connector to a MySQL.
+// initMySQL sets up c's MySQL connectors, without connecting.
 func (c *connector) dialMySQL() (err error) {
 	t := c.first.Target
 	t.Logger = quiet{}
@@ -26,14 +26,14 @@ func (c *connector) dialMySQL() (err error) {
 	return err
 }
 
-// quiet drops what the driver would log.
+// discardLogger suppresses the MySQL driver's log output.
 type quiet struct{}
 
-// Print does nothing: what matters comes back as an error.
+// Print does nothing, because relevant failures are also returned as errors.
 func (quiet) Print(...any) {}
 
-// noHandshake reports whether a connection failed because client and server do not
-// agree on TLS: neither at the dial nor with an error of the server.
+// isHandshakeFailure reports whether a connection probably failed in the TLS handshake, meaning
+// that err is not a dial error, a timeout or a server error.
 func noHandshake(ctx context.Context, err error) bool {
 	if err == nil || ctx.Err() != nil {
 		return false
@@ -48,8 +48,8 @@ func noHandshake(ctx context.Context, err error) bool {
 	return !ok || op.Op != "dial"
 }
 
-// ExecContext runs a statement. One that is too large for a single packet is sent in
-// several, unless one of its values is too large by itself.
+// ExecContext implements driver.ExecerContext. A statement that exceeds one packet is sent in
+// several, but a single value that exceeds the limit causes a SizeError.
 func (c *conn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	res, err := c.driverConn.ExecContext(ctx, query, args)
 	if errors.Is(err, driver.ErrSkip) {
@@ -60,17 +60,17 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 	return res, err
 }
 
-// SizeError is returned for a value that is too large for a MySQL.
+// SizeError is returned for a value that exceeds MySQL's max_allowed_packet.
 type SizeError struct {
 	Limit string // in bytes
 }
 
-// Error names the limit and its setting.
+// Error implements error.
 func (e SizeError) Error() string {
 	return fmt.Sprintf("the database accepts only values smaller than %s bytes (max_allowed_packet)", e.Limit)
 }
 
-// oversize returns an error if one of the values is larger than the server takes.
+// checkValueSizes returns a SizeError if an argument does not fit in max_allowed_packet.
 func (c *conn) oversize(ctx context.Context, args []driver.NamedValue) error {
 	largest := 0
 	for _, a := range args {

@@ -7,7 +7,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// driverErrors explains errors of the driver to the author of a URL.
+// driverErrors maps MySQL driver errors to messages for the operator.
 //
 //nolint:gochecknoglobals // a table
 var driverErrors = map[error]reason{
@@ -17,10 +17,9 @@ var driverErrors = map[error]reason{
 	mysql.ErrOldPassword:       "the db.user account uses the unsupported MySQL 4.0 password format; reset its password on the database server",
 }
 
-// errorNumbers has every number that is classified. Names and texts are those of the
-// MySQL 8.4 Error Message Reference (dev.mysql.com/doc/mysql-errors/8.4/en) and of
-// MariaDB's Error Codes (mariadb.com/kb/en/mariadb-error-codes); further reasons for a
-// class are given beside it.
+// mysqlErrors classifies MySQL error numbers. The names come from the MySQL 8.4 Error Message
+// Reference (dev.mysql.com/doc/mysql-errors/8.4/en) and the MariaDB Error Codes
+// (mariadb.com/kb/en/mariadb-error-codes).
 //
 //nolint:gochecknoglobals // a table
 var errorNumbers = map[uint16]serverError{
@@ -83,7 +82,7 @@ var errorNumbers = map[uint16]serverError{
 	1130: {class: unfit, why: "the database server does not allow connections from this host"},               // ER_HOST_NOT_PRIVILEGED
 	3159: {class: unfit, why: "the database server requires TLS; set sslMode=REQUIRED in db.url"},            // ER_SECURE_TRANSPORT_REQUIRED
 	1047: {class: away, why: "the database server has lost quorum or is still syncing with its cluster"},     // ER_UNKNOWN_COM_ERROR; Galera: "WSREP has not yet prepared node for application use"
-	3098: {class: away, why: "a table does not meet a Group Replication requirement, such as a primary key"}, // ER_BEFORE_DML_VALIDATION_ERROR: a table that Group Replication does not take
+	3098: {class: away, why: "a table does not meet a Group Replication requirement, such as a primary key"}, // ER_BEFORE_DML_VALIDATION_ERROR
 
 	1053: {class: away}, // ER_SERVER_SHUTDOWN
 	1152: {class: away}, // ER_ABORTING_CONNECTION
@@ -100,15 +99,16 @@ var errorNumbers = map[uint16]serverError{
 	4031: {class: away}, // ER_CLIENT_INTERACTION_TIMEOUT
 }
 
-// isolation is the level for the next try of a transaction. With innodb_snapshot_isolation, MariaDB
-// fails a transaction that locks a row which has changed since it began, even a neighbour's, so a
-// writer can lose each of its tries. Under READ COMMITTED it waits for its turn.
+// isolationFallback chooses the isolation level for the next attempt at a transaction. With
+// innodb_snapshot_isolation, MariaDB aborts a transaction that locks any row changed since it
+// began, even an adjacent row, so a writer can lose every attempt. Under READ COMMITTED, the writer
+// waits for the lock instead.
 type isolation struct {
 	next    sql.IsolationLevel
 	refused bool
 }
 
-// after takes the result of a try, and returns its class.
+// classify returns the class of an attempt's error, and updates the level for the next attempt.
 func (i *isolation) after(err error) class {
 	const checkRead, binlogOfStatements = 1020, 1665 // ER_CHECKREAD, ER_BINLOG_STMT_MODE_AND_ROW_ENGINE
 	switch m, ok := errors.AsType[*mysql.MySQLError](err); {

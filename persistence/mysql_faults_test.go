@@ -18,8 +18,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// What a server says while others are in the way is tried again; what does not
-// pass is refused in words that say what is wrong.
+// Transaction conflicts are retried. Persistent errors are reported with their cause.
 func TestMySQLErrors(t *testing.T) {
 	t.Parallel()
 	s := mariadb.Start(t)
@@ -31,7 +30,7 @@ func TestMySQLErrors(t *testing.T) {
 	raw := s.DB(name)
 	for i, tc := range []struct {
 		number, times int
-		want          string // "" is that it comes right
+		want          string // expected substring of Advice
 	}{
 		{1020, 3, ""},
 		{1205, 3, ""},
@@ -44,7 +43,7 @@ func TestMySQLErrors(t *testing.T) {
 		{1114, 1000, "server's disk is full"},
 		{1142, 1000, ""},
 	} {
-		left := fmt.Sprint("@left", i) // of the connection, which is one and the same
+		left := fmt.Sprint("@left", i) // a session variable; the pool has one connection
 		_, err := raw.ExecContext(t.Context(), fmt.Sprintf("DROP TRIGGER IF EXISTS fault; CREATE TRIGGER fault BEFORE INSERT ON config_info FOR EACH ROW BEGIN "+
 			"IF COALESCE(%s, 0) < %d THEN SET %s = COALESCE(%s, 0) + 1; SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = %d, MESSAGE_TEXT = 'x'; END IF; END",
 			left, tc.times, left, left, tc.number))
@@ -61,12 +60,13 @@ func TestMySQLErrors(t *testing.T) {
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if got := log.String(); strings.Count(got, "database write failed") != 1 || !strings.Contains(got, "Error 3100") { // once a minute
+	if got := log.String(); strings.Count(got, "database write failed") != 1 || !strings.Contains(got, "Error 3100") { // logged at most once a minute
 		t.Errorf("logged:\n%s", got)
 	}
 }
 
-// A transaction that has lost to another is tried under READ COMMITTED, which a binary log of statements refuses.
+// A conflicting transaction is retried under READ COMMITTED. It must still succeed if
+// statement-based binary logging rejects that level.
 func TestMySQLConflictWithALogOfStatements(t *testing.T) {
 	t.Parallel()
 	s := mariadb.Start(t, "--log-bin", "--server-id=1", "--binlog-format=STATEMENT", "--log-bin-trust-function-creators")
@@ -78,8 +78,8 @@ func TestMySQLConflictWithALogOfStatements(t *testing.T) {
 	mustApply(t, db, publish("a", "text"))
 }
 
-// A name leads to another server, whose old one goes on answering, read-only: both
-// writes and reads leave it.
+// When the host name moves to a new primary and the old one becomes read-only, both reads and
+// writes switch over.
 func TestMySQLFailoverBehindName(t *testing.T) {
 	t.Parallel()
 	name := &alias{t: t}
@@ -88,7 +88,7 @@ func TestMySQLFailoverBehindName(t *testing.T) {
 	for i, s := range servers {
 		direct := source(s, s.Create("nacos"))
 		mustApply(t, openExternal(t, persistence.ExternalOptions{Sources: []jdbc.Source{direct}}), publish("where", strconv.Itoa(i)))
-		for _, q := range []string{"CREATE USER app@'127.0.0.1' IDENTIFIED BY 'app'", "GRANT ALL ON nacos.* TO app@'127.0.0.1'"} { // without the privilege to write to a read-only server
+		for _, q := range []string{"CREATE USER app@'127.0.0.1' IDENTIFIED BY 'app'", "GRANT ALL ON nacos.* TO app@'127.0.0.1'"} { // a user who cannot write to a read-only server
 			if _, err := s.DB("").ExecContext(t.Context(), q); err != nil {
 				t.Fatal(err)
 			}
@@ -113,26 +113,26 @@ func TestMySQLFailoverBehindName(t *testing.T) {
 		t.Fatal(got)
 	}
 	lead(0, 1)
-	mustApply(t, db, publish("a", "one")) // at once, and reads come along
+	mustApply(t, db, publish("a", "one")) // succeeds immediately and switches reads too
 	if got := where(); got != "1" {
 		t.Errorf("after a write, reads come from server %s", got)
 	}
 	wait.Receive(t, "observers are told", told)
 	lead(1, 0)
-	persistence.Look(db) // as it does every few seconds
+	persistence.Look(db) // instead of waiting for the periodic probe
 	wait.True(t, "reads leave the read-only server by themselves", func() bool { return where() == "0" })
 	wait.Receive(t, "observers are told", told)
 }
 
-// alias is an address that leads to another one.
+// tcpProxy forwards connections to a local port that the test can change.
 type alias struct {
 	t      *testing.T
-	to     atomic.Int64 // port
+	to     atomic.Int64 // target port
 	addr   net.Listener
-	silent atomic.Bool // it drops all bytes and closes nothing, as a host without power
+	silent atomic.Bool // drop all bytes without closing, like a host that lost power
 }
 
-// listen gives the port.
+// listen starts the proxy if necessary and returns its port.
 func (a *alias) listen() string {
 	a.t.Helper()
 	if a.addr == nil {
@@ -161,7 +161,7 @@ func (a *alias) serve() {
 		}
 		for _, way := range [][2]net.Conn{{in, out}, {out, in}} {
 			go func() {
-				_, _ = io.Copy(unlessSilent{way[0], a}, way[1]) // until one of them closes
+				_, _ = io.Copy(unlessSilent{way[0], a}, way[1]) // until either side closes
 				if a.silent.Load() {
 					<-a.t.Context().Done()
 				}

@@ -13,19 +13,20 @@ import (
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 )
 
-// firstTime does what a URL requires before the first connection.
+// hostSetup does the one-time work that a URL requires before the first connection: creating the
+// database and determining the time zone.
 type firstTime struct {
 	*jdbc.Target
 
-	kept *keptZone // nil if the URL or the process decides the zone
+	kept *keptZone // nil if the URL or the process determines the zone
 
-	mu   sync.Mutex // guards the following, and is held during ask
+	mu   sync.Mutex // guards the fields below; held during initialize
 	done bool
 	loc  *time.Location
 }
 
-// prepare is called before each connection is made, with a copy of the settings for it
-// alone: the driver removes TLS from them if the server has none.
+// prepare is the MySQL driver's BeforeConnect hook. It receives a separate copy of the settings for
+// each connection, which matters because the driver removes TLS from them if the server lacks it.
 func (f *firstTime) prepare(ctx context.Context, c *mysql.Config) error {
 	if !f.Create && !f.Zoned && f.kept == nil {
 		return nil
@@ -44,8 +45,8 @@ func (f *firstTime) prepare(ctx context.Context, c *mysql.Config) error {
 	return nil
 }
 
-// ask creates the database and finds out the time zone, on a connection that
-// names no database.
+// initialize creates the database and determines the time zone as needed, on a connection with no
+// default database.
 func (f *firstTime) ask(ctx context.Context, c *mysql.Config) (err error) {
 	c.DBName = ""
 	if err := c.Apply(mysql.BeforeConnect(func(context.Context, *mysql.Config) error { return nil })); err != nil {

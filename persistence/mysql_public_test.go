@@ -13,7 +13,8 @@ import (
 	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
-// nacosDump loads the database of a real Nacos, and returns options without a time zone for it.
+// loadNacosDump loads a database dump from a real Nacos server, and returns options whose URL has
+// no time zone.
 func nacosDump(t *testing.T, s *mariadb.Server, version string) (*sql.DB, persistence.ExternalOptions) {
 	t.Helper()
 	name := s.Create("nacos")
@@ -28,7 +29,7 @@ func runSQL(t *testing.T, raw *sql.DB, statements string) {
 	must(raw.ExecContext(t.Context(), statements))(t)
 }
 
-// appRow inserts the config G/app.
+// insertAppSQL returns a statement that inserts the config G/app.
 func appRow(tenant, content, year, user string) string {
 	at := "'" + year + "-01-01'"
 	return "INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_create, gmt_modified, src_user) VALUES ('app', 'G', '" +
@@ -107,7 +108,7 @@ func TestPublicNamespace(t *testing.T) {
 			if err := persistence.CheckLayout(t.Context(), o); (err != nil) != (tt.server == "refused") {
 				t.Errorf("the check before the start: %v", err)
 			}
-			for range 2 { // neither a start nor a refusal changes the next one
+			for range 2 { // the first startup must not affect the second
 				got, d := servedApp(t, o)
 				if got != tt.server || strings.Contains(d.Hidden, "G/app") != tt.hidden || d.Mistaken != tt.mistaken {
 					t.Errorf("served %q with %+v", got, d)

@@ -18,7 +18,8 @@ import (
 	"github.com/pharos-registry/pharos/test/need"
 )
 
-// What mariadb.Start makes is awkward in all the ways that matter here.
+// The server from mariadb.Start has unusual TLS, character set and packet size settings, which must
+// all work.
 func TestMySQLAwkward(t *testing.T) {
 	if mariadb.IsMySQL() { // the options that imitate MySQL 5.7 are MariaDB's
 		need.Target(t, "test")
@@ -94,7 +95,7 @@ func TestMySQLAwkward(t *testing.T) {
 		}
 	})
 	t.Run("max_allowed_packet", func(t *testing.T) {
-		escaped := strings.Repeat("\"\n", 3<<19) // 3 MB, twice as many if each character is escaped
+		escaped := strings.Repeat("\"\n", 3<<19) // 3 MB, or 6 MB after escaping
 		mustApply(t, db, publish("large", escaped))
 		if c := must(db.Config(t.Context(), key("large")))(t); c.Content != escaped {
 			t.Errorf("%d bytes", len(c.Content))
@@ -107,7 +108,7 @@ func TestMySQLAwkward(t *testing.T) {
 	})
 }
 
-// What the servers say of read_only, the last two since MariaDB 12.
+// The last two values of read_only exist since MariaDB 12.
 func TestSwitchedOn(t *testing.T) {
 	for value, want := range map[string]bool{"0": false, "OFF": false, "off": false, "1": true, "ON": true, "NO_LOCK": true, "NO_LOCK_NO_ADMIN": true} {
 		if got := persistence.SwitchedOn(value); got != want {

@@ -31,8 +31,9 @@ func checksums(t *testing.T, raw *sql.DB) map[string]string {
 	return all
 }
 
-// TestTakeoverWithStrays adds rows that their Nacos did not serve to real databases. All is read as
-// that Nacos answered, or the start is refused with no table made or changed until the layout is set.
+// This test adds stray rows, which Nacos did not serve, to real Nacos databases. Pharos must either
+// serve the same data as Nacos, or fail to start without writing anything until the layout is
+// configured.
 func TestTakeoverWithStrays(t *testing.T) {
 	shadow := func(year string) string {
 		return "INSERT INTO config_info (data_id, group_id, tenant_id, content, md5, gmt_create, gmt_modified) SELECT data_id, group_id, 'public', 'stray', MD5('stray'), '" +

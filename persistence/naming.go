@@ -1,6 +1,6 @@
 package persistence
 
-// The codes of ops on service discovery. They are only ever added.
+// Op codes for service discovery. They are stored in the Raft log and must never change.
 const (
 	opPutService     opCode = 100
 	opRemoveService  opCode = 101
@@ -13,7 +13,7 @@ const (
 	opSetSwitch      opCode = 130
 )
 
-// ServiceKey names a service.
+// ServiceKey identifies a service.
 type ServiceKey struct{ Namespace, Group, Name string }
 
 const whereService = " WHERE namespace = ? AND grp = ? AND name = ?"
@@ -22,19 +22,19 @@ func (k ServiceKey) args(more ...any) []any {
 	return append([]any{k.Namespace, k.Group, k.Name}, more...)
 }
 
-// Service is what an operator has set for a service.
+// Service holds the durable settings of a service.
 type Service struct {
 	ServiceKey
-	Ephemeral bool // the kind of its instances; fixed when the row is created
+	Ephemeral bool // whether its instances are ephemeral; immutable after creation
 	Threshold float32
 	Metadata  string // JSON
 	Selector  string // JSON
 }
 
-// PutService describes a service. Its kind stays what it was.
+// PutService creates or updates a service. An update does not change Ephemeral.
 type PutService struct {
 	Service
-	// Create refuses with ErrExists if the service exists.
+	// Create makes the op fail with ErrExists if the service exists.
 	Create bool `json:",omitempty"`
 }
 
@@ -58,7 +58,7 @@ func (o PutService) run(tx *txn) (Result, error) {
 // RemoveService removes the settings of a service and of its clusters.
 type RemoveService struct {
 	ServiceKey
-	ByHand bool `json:",omitempty"` // for observers: an operator has deleted the service, and it has not just expired
+	ByHand bool `json:",omitempty"` // tells observers that an operator deleted the service, as opposed to expiry
 }
 
 func (RemoveService) code() opCode  { return opRemoveService }
@@ -72,7 +72,7 @@ func (o RemoveService) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// Cluster is what an operator has set for a cluster of a service.
+// Cluster holds the durable settings of a named cluster of instances within a service.
 type Cluster struct {
 	ServiceKey
 	Cluster         string
@@ -82,7 +82,8 @@ type Cluster struct {
 	Metadata        string // JSON
 }
 
-// PutCluster describes a cluster. New describes its service, if that has no row yet.
+// PutCluster creates or replaces a cluster's settings. If the service has no row yet, it is created
+// from New.
 type PutCluster struct {
 	Cluster
 	New Service
@@ -112,11 +113,11 @@ type Instance struct {
 	Healthy  bool
 	Enabled  bool
 	Metadata string // JSON
-	ID       string // its instanceId: "" for none, "simple", or the id itself
+	ID       string // the instanceId: "" for none, "simple", or the ID itself
 }
 
-// PutInstance registers a persistent instance or replaces its registration. It is refused with
-// ErrConflict where the service is described as one of ephemeral instances.
+// PutInstance registers or replaces a persistent instance. It fails with ErrConflict if the service
+// is ephemeral.
 type PutInstance struct{ Instance }
 
 func (PutInstance) code() opCode  { return opPutInstance }
@@ -132,8 +133,7 @@ func (o PutInstance) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// RemoveInstance removes a persistent instance. The result's N is 0 when there is
-// none.
+// RemoveInstance deregisters a persistent instance. Result.N is 0 if the instance does not exist.
 type RemoveInstance struct {
 	ServiceKey
 	IP   string
@@ -148,8 +148,8 @@ func (o RemoveInstance) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// SetHealth records the result of a health check of a persistent instance. The result's
-// N is 0 if there is no such instance.
+// SetHealth records the health check result of a persistent instance. Result.N is 0 if the instance
+// does not exist.
 type SetHealth struct {
 	ServiceKey
 	IP      string
@@ -166,7 +166,8 @@ func (o SetHealth) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// Overlay is what an operator has set over an instance; a field that is nil follows the client.
+// Overlay is an operator's override of an instance. A nil field leaves the registered value in
+// effect.
 type Overlay struct {
 	IP       string
 	Port     uint16
@@ -176,7 +177,7 @@ type Overlay struct {
 	Metadata string // JSON
 }
 
-// PutOverlays sets overlays of instances of one service, each as a whole.
+// PutOverlays creates or replaces overrides for instances of one service.
 type PutOverlays struct {
 	ServiceKey
 	Overlays []Overlay
@@ -197,8 +198,8 @@ func (o PutOverlays) run(tx *txn) (res Result, err error) {
 	return res, nil
 }
 
-// RemoveOverlays removes overlays of instances of one service; of Overlays only
-// the address and the cluster count.
+// RemoveOverlays deletes overrides for instances of one service. Only IP, Port and Cluster of each
+// Overlay are used.
 type RemoveOverlays struct {
 	ServiceKey
 	Overlays []Overlay
@@ -218,7 +219,7 @@ func (o RemoveOverlays) run(tx *txn) (res Result, err error) {
 	return res, nil
 }
 
-// SetSwitch sets a switch. Entry is unique per setting, so the last one wins.
+// SetSwitch sets a Nacos naming switch, replacing any earlier value of the same Entry.
 type SetSwitch struct{ Entry, Value string }
 
 func (SetSwitch) code() opCode  { return opSetSwitch }

@@ -5,7 +5,7 @@ import (
 	"database/sql"
 )
 
-// ServiceOverlay is an overlay and the service of its instance.
+// ServiceOverlay is an instance override together with its service.
 type ServiceOverlay struct {
 	ServiceKey
 	Overlay
@@ -20,7 +20,7 @@ type Naming struct {
 	Switches  []SetSwitch
 }
 
-// Naming reads all durable state of service discovery, in the order of keys.
+// Naming returns all durable service discovery state, in key order.
 func (d *DB) Naming(ctx context.Context) (n Naming, err error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -59,7 +59,7 @@ func (d *DB) Naming(ctx context.Context) (n Naming, err error) {
 	return n, err
 }
 
-// ServiceRow reads the settings of a service; nil when it has none.
+// ServiceRow returns the settings of a service, or nil if it has no row.
 func (d *DB) ServiceRow(ctx context.Context, k ServiceKey) (*Service, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -71,7 +71,7 @@ func (d *DB) ServiceRow(ctx context.Context, k ServiceKey) (*Service, error) {
 	}))
 }
 
-// ClusterRow reads the settings of a cluster; nil when it has none.
+// ClusterRow returns the settings of a cluster, or nil if it has no row.
 func (d *DB) ClusterRow(ctx context.Context, k ServiceKey, name string) (*Cluster, error) {
 	s, err := d.source(mirrored)
 	if err != nil {

@@ -1,5 +1,3 @@
-// Package persistence owns the database. Every write is an Op: a value that
-// carries all it needs, clock and ids included, and runs in one transaction.
 package persistence
 
 import (
@@ -10,32 +8,32 @@ import (
 	"time"
 )
 
-// Op is one write. Ops are data: the node that proposes one fixes clocks, ids and
-// digests in it, so that every other node writes the same rows.
+// Op is a single write. Ops are deterministic: the proposing node fills in timestamps, IDs and
+// digests, so every replica writes the same rows.
 type Op interface {
 	code() opCode
-	// run makes the change. A Refusal is the op's own answer and leaves nothing
-	// behind; any other error means that the database failed.
+	// run applies the change in tx. A Refusal rejects the op, which then has no effect. Any other
+	// error is a database failure.
 	run(tx *txn) (Result, error)
 }
 
-// Result is what an op that took effect returns.
+// Result is the outcome of a successful op.
 type Result struct {
-	ID      int64       // the id of the row, if the op inserts one
-	N       int64       // how many rows it touched, for ops whose comment says so
-	Created bool        // the row is new
-	Time    time.Time   // the time as the database keeps it: an external one keeps seconds for configs
-	Keys    []ConfigKey // the configs it touched, if the op does not name them
+	ID      int64       // ID of the affected row, if it has one
+	N       int64       // number of affected rows, if the op documents it
+	Created bool        // the op created the row
+	Time    time.Time   // the op's time, at the precision that the database stores
+	Keys    []ConfigKey // affected configs, if the op does not name them
 
-	// The fields of a published config that its op may leave unchanged, as they are
-	// stored now. They are for observers and are not sent between nodes.
+	// These are the stored values of the fields that PublishConfig may leave unchanged. They are
+	// for local observers and are not sent between nodes.
 	AppName string  `json:"-"`
-	Tags    *string `json:"-"` // joined by commas; nil is none
+	Tags    *string `json:"-"` // comma-separated; nil if there are no tags
 	Type    *string `json:"-"`
 	Desc    *string `json:"-"`
 }
 
-// joinTags returns the tags of a request as they read once they are stored.
+// normalizeTags returns a request's tags as a query would return them after they are stored.
 func joinTags(tags *string) *string {
 	items := splitTags(tags)
 	if len(items) == 0 {
@@ -45,28 +43,27 @@ func joinTags(tags *string) *string {
 	return &s
 }
 
-// Refusal is an op's own answer if it does not take effect: the database is
-// unchanged. The numbers are sent between nodes and are only ever added.
-type Refusal uint8 //nolint:errname // an answer first, an error second
+// Refusal is the error of a rejected op, which leaves the database unchanged. The numeric values
+// are sent between nodes and must never change.
+type Refusal uint8 //nolint:errname // a released name
 
-// The refusals.
+// Reasons for rejecting an op.
 const (
-	// ErrConflict is for a precondition that does not hold, such as a digest to compare.
+	// ErrConflict means that a precondition, such as a compare-and-swap, failed.
 	ErrConflict Refusal = 1
-	// ErrNotFound is for a row that does not exist.
+	// ErrNotFound means that the row does not exist.
 	ErrNotFound Refusal = 2
-	// ErrExists is for a row that exists already.
+	// ErrExists means that the row already exists.
 	ErrExists Refusal = 3
-	// ErrValue is for a value that its column cannot hold: too long, or with characters
-	// that the character set lacks.
+	// ErrValue means that a value is too long for its column or has unsupported characters.
 	ErrValue Refusal = 4
-	// ErrUnsupported is for a write that this database has no table or column for.
+	// ErrUnsupported means that the database lacks a table or column that the op requires.
 	ErrUnsupported Refusal = 5
-	// ErrTooMany is for one row more than the op allows.
+	// ErrTooMany means that the op would exceed its limit on rows.
 	ErrTooMany Refusal = 6
 )
 
-// Error says what was refused.
+// Error implements error.
 func (r Refusal) Error() string {
 	switch r {
 	case ErrConflict:
@@ -86,13 +83,13 @@ func (r Refusal) Error() string {
 	}
 }
 
-// LogVersion tells the other nodes which ops this one knows. It goes up with each
-// release that adds an op. The new op is proposed only once all members have that
-// version, since a node that finds an unknown op in the log has to stop.
+// LogVersion tells other nodes which ops this build supports. It increases with each release that
+// adds an op. A new op may be proposed only when all members support it, because a node must stop
+// if it finds an unknown op in the Raft log.
 const LogVersion = 6
 
-// since has the ops that came after the first version, with the version of each. A new
-// op is added to decoders, to this table and to LogVersion in the same change.
+// minLogVersions maps each op added after version 1 to the LogVersion that introduced it. To add an
+// op, update decoders, this table and LogVersion together.
 var since = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opReviseConfig:  2,
 	opRemoveWhole:   2,
@@ -108,7 +105,7 @@ var since = map[opCode]int{ //nolint:gochecknoglobals // a table
 	opImportHistory: 5,
 }
 
-// Since returns the first LogVersion that had op.
+// Since returns the minimum LogVersion that supports op.
 func Since(op Op) int { return sinceCode(op.code()) }
 
 func sinceCode(c opCode) int {
@@ -132,9 +129,9 @@ func codeOf(b []byte) (opCode, error) {
 
 type opCode uint16
 
-// decoders is the table of all ops. Codes are written to the Raft log and are
-// only ever added; each part of the product has a range of its own: naming from
-// 100, config from 200, namespaces from 300, auth from 400, DNS from 500, locks from 600.
+// decoders lists all ops that can appear in the Raft log. Codes must never change. Each feature has
+// its own range: naming from 100, configs from 200, namespaces from 300, auth from 400, DNS from
+// 500, locks from 600 and documents from 700.
 var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals // a table
 	opPutService:     decode[PutService],
 	opRemoveService:  decode[RemoveService],
@@ -191,7 +188,6 @@ var decoders = map[opCode]func([]byte) (Op, error){ //nolint:gochecknoglobals //
 	opPutDocument: decode[PutDocument],
 }
 
-// decode decodes one type of op.
 func decode[T Op](b []byte) (Op, error) {
 	var o T
 	err := json.Unmarshal(b, &o)
@@ -205,10 +201,10 @@ func Marshal(op Op) ([]byte, error) {
 		return nil, err
 	}
 	c := op.code()
-	return append([]byte{byte(c >> 8), byte(c)}, b...), nil //nolint:gosec // the two halves of a number
+	return append([]byte{byte(c >> 8), byte(c)}, b...), nil //nolint:gosec // splits a uint16 into bytes
 }
 
-// Unmarshal decodes what Marshal wrote.
+// Unmarshal decodes an op that Marshal encoded.
 func Unmarshal(b []byte) (Op, error) {
 	c, err := codeOf(b)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 
 var update = flag.Bool("update", false, "write golden files of ops that have none")
 
-// ops is one of each op on configs, namespaces and users, with every field set.
+// sampleOps returns an example of each op other than those for service discovery.
 func ops() []persistence.Op {
 	k := persistence.ConfigKey{Tenant: "dev", Group: "G", DataID: "app.yaml"}
 	w := writer("ann")
@@ -73,14 +73,14 @@ func ops() []persistence.Op {
 	}
 }
 
-// What an op of any version that was shipped looked like still decodes, to the
-// same op, and takes effect. A golden file is never changed.
+// Every op encoding that was ever released must still decode to the same op and apply. Golden files
+// must never change.
 func TestGoldenOps(t *testing.T) {
 	db := open(t)
 	for _, op := range ops() {
 		name := reflect.TypeOf(op).Name()
 		if old, ok := op.(interface{ Earlier() persistence.Op }); ok && persistence.Since(op) > persistence.Since(old.Earlier()) {
-			name += "2" // it has a code of its own
+			name += "2" // this variant has its own op code
 		}
 		path := filepath.Join("testdata", "ops", name+".golden")
 		b := must(persistence.Marshal(op))(t)
@@ -107,7 +107,6 @@ func TestGoldenOps(t *testing.T) {
 	}
 }
 
-// Every op that is known has a golden file; naming keeps its own beside them.
 func TestUnmarshalRefuses(t *testing.T) {
 	for name, b := range map[string]string{
 		"empty": "", "short": "\x00", "no op": "\xff\xff{}", "copy of rows": "\x00\x00{}", "no json": "\x00\xc8{", "another type": "\x00\xc8[]", "a text for a number": "\x00\xca{\"IDs\":\"x\"}",
@@ -139,7 +138,7 @@ func FuzzUnmarshal(f *testing.F) {
 		if back, err := persistence.Unmarshal(again); err != nil || !sameJSON(t, op, back) {
 			t.Fatalf("%T: %v", op, err)
 		}
-		// It is refused or takes effect; the database goes on either way.
+		// The database must stay usable whether the op succeeds or is rejected.
 		_, _ = db.Apply(t.Context(), op)
 		if _, err := db.CountConfigs(t.Context()); err != nil {
 			t.Fatal(err)
@@ -152,7 +151,7 @@ func sameJSON(t *testing.T, a, b any) bool {
 	return bytes.Equal(must(json.Marshal(a))(t), must(json.Marshal(b))(t))
 }
 
-// TestSince has no op claim a version that this program does not tell others of.
+// No op may require a version above LogVersion.
 func TestSince(t *testing.T) {
 	for _, op := range ops() {
 		if v := persistence.Since(op); v < 1 || v > persistence.LogVersion {

@@ -5,20 +5,19 @@ import (
 	"sync"
 )
 
-// order makes the writers of one config on this node take turns, each from the start of
-// its transaction until observers are notified: they learn of commits in the order in
-// which these happened. It does not cover the writers of other nodes, whose changes are
-// read again.
+// stripedLock serializes this node's writes to each config in an external database. A writer holds
+// it from before its transaction until the observers are notified, so observers see commits in
+// order. It does not cover other nodes, whose changes are discovered by rereading.
 type order struct {
 	seed maphash.Seed
-	all  sync.RWMutex // locked by ops on several configs; read-locked, before a stripe, by the others
+	all  sync.RWMutex // read-locked before a stripe; write-locked by ops that are not on a single config
 	keys [256]sync.Mutex
 }
 
-// only returns the one config that an op touches.
+// lockKey returns the key to lock. Ops on a single config inherit it by embedding ConfigKey.
 func (k ConfigKey) only() ConfigKey { return k }
 
-// hold waits for the turn of an op, or of a key; release ends the turn.
+// acquire locks the stripe for an op or a ConfigKey, or all stripes if op has no single key.
 func (o *order) hold(op any) (release func()) {
 	one, ok := op.(interface{ only() ConfigKey })
 	if !ok {

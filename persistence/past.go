@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// Scope reads one namespace of a database, never from the mirror, and without contents.
+// Scope queries one namespace for point-in-time restore. It reads no content and never uses the
+// read cache.
 type Scope struct {
 	DB     *DB
 	Tenant string
 }
 
-// Configs lists the configs, with their tags, and the gray copies.
+// Configs lists the namespace's configs, with their tags, and its canary versions.
 func (n Scope) Configs(ctx context.Context) ([]ConfigInfo, []Gray, error) {
 	s, err := n.DB.source(live)
 	if err != nil {
@@ -29,13 +30,13 @@ func (n Scope) Configs(ctx context.Context) ([]ConfigInfo, []Gray, error) {
 	return configs, grays, err
 }
 
-// FirstChanges returns the first history row after t of each config that has one. Unless it is
-// an insert, it has the config as it was at t.
+// FirstChanges returns each config's first history row after t. Unless that row is an insert, it
+// holds the config's state at t.
 func (n Scope) FirstChanges(ctx context.Context, t time.Time) ([]History, error) {
 	return n.changes(ctx, "MIN", ">", t)
 }
 
-// LastChanges returns the last history row up to t of each config that has one.
+// LastChanges returns each config's last history row at or before t.
 func (n Scope) LastChanges(ctx context.Context, t time.Time) ([]History, error) {
 	return n.changes(ctx, "MAX", "<=", t)
 }
@@ -54,12 +55,13 @@ func (n Scope) changes(ctx context.Context, pick, relation string, t time.Time) 
 		[]any{s.lay.tenant(n.Tenant), s.lay.at(t)}, s.scanHistory)
 }
 
-// Trimmed returns the configs that may have lost history rows after t, as only keep rows are kept.
+// Trimmed returns the configs that may have lost history rows after t, given that only keep rows
+// are retained per config.
 func (n Scope) Trimmed(ctx context.Context, t time.Time, keep int) ([]ConfigKey, error) {
 	return n.TrimmedBy(ctx, t, Retention{Keep: keep})
 }
 
-// TrimmedBy is Trimmed for a retention that may have ended.
+// TrimmedBy is like Trimmed, but for a retention policy that may no longer be in effect.
 func (n Scope) TrimmedBy(ctx context.Context, t time.Time, r Retention) ([]ConfigKey, error) {
 	s, err := n.DB.source(live)
 	if err != nil || r.Keep == 0 {
@@ -73,14 +75,14 @@ func (n Scope) TrimmedBy(ctx context.Context, t time.Time, r Retention) ([]Confi
 		})
 }
 
-// retentionsName names the record of retentions among the documents about the store.
+// retentionsName is the key of the store document that lists the retention policies.
 const retentionsName = "retentions"
 
-// Retention is a rule by which history has been pruned.
+// Retention is a history retention policy that is or was in effect.
 type Retention struct {
 	Days  int
-	Keep  int       `json:",omitempty"` // rows of one config; 0 is no limit
-	Until time.Time `json:",omitzero"`  // zero while it is in force
+	Keep  int       `json:",omitempty"` // rows retained per config; 0 means no limit
+	Until time.Time `json:",omitzero"`  // zero while the policy is in effect
 }
 
 func (r Retention) end() time.Time {
@@ -90,10 +92,10 @@ func (r Retention) end() time.Time {
 	return r.Until
 }
 
-// Horizon returns the time before which r may have removed any row.
+// Horizon returns the time before which the policy may have deleted rows by age.
 func (r Retention) Horizon() time.Time { return r.end().AddDate(0, 0, -r.Days) }
 
-// Retentions lists what RecordRetention has noted in an embedded database, the latest one last.
+// Retentions lists the policies that RecordRetention stored in an embedded database, oldest first.
 func (d *DB) Retentions(ctx context.Context) ([]Retention, error) {
 	_, all, err := d.retentions(ctx)
 	return all, err
@@ -106,8 +108,9 @@ func (d *DB) retentions(ctx context.Context) (doc Document, all []Retention, err
 	return doc, all, err
 }
 
-// RecordRetention notes in an embedded database that history is about to be pruned by r. What is
-// left of a history does not show that it was, and the settings may be others tomorrow.
+// RecordRetention records in an embedded database that history is about to be purged under r. The
+// record is needed because the remaining history does not reveal past purges, and the settings can
+// change.
 func (d *DB) RecordRetention(ctx context.Context, write func(context.Context, Op) (Result, error), r Retention) error {
 	doc, all, err := d.retentions(ctx)
 	if err != nil || slices.Contains(all, r) {

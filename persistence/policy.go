@@ -5,22 +5,21 @@ import (
 	"database/sql"
 )
 
-// The codes of ops on the policies of namespaces. They are only ever added.
+// opPutPolicy is stored in the Raft log and must never change.
 const opPutPolicy opCode = 460
 
 const policies = "pharos_namespace_policies"
 
-// PutPolicy stores the policy of a namespace, "" is the public one, or removes it if it
-// is blank. It is refused with ErrTooMany beyond Rows of them.
+// PutPolicy stores a namespace's policy, or deletes it if Policy is empty. An empty Tenant is the
+// public namespace. The op fails with ErrTooMany if it would exceed Rows policies.
 type PutPolicy struct {
 	Tenant string
-	Policy string `json:",omitempty"` // JSON, which only the service interprets
+	Policy string `json:",omitempty"` // JSON, opaque to this package
 	Rows   int64
 }
 
 func (PutPolicy) code() opCode { return opPutPolicy }
 
-// needs returns the table of Pharos that the op writes to.
 func (PutPolicy) needs(*layout) string { return policies }
 
 func (o PutPolicy) run(tx *txn) (Result, error) {
@@ -42,7 +41,7 @@ func (o PutPolicy) run(tx *txn) (Result, error) {
 	return Result{N: 1}, err
 }
 
-// Policy is what the console requires for a write to a namespace.
+// Policy holds a namespace's rules for writes from the console.
 type Policy struct{ Tenant, Policy string }
 
 // Policies lists the policies of all namespaces that have one.
@@ -51,7 +50,7 @@ func (d *DB) Policies(ctx context.Context) ([]Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have been the first to need it
+	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
 	if !s.lay.owns(policies) {
@@ -61,7 +60,7 @@ func (d *DB) Policies(ctx context.Context) ([]Policy, error) {
 		func(r *sql.Rows, v *Policy) error { return r.Scan(&v.Tenant, &v.Policy) })
 }
 
-// lift removes the policy of a namespace, so that a later one with the same id does not
+// deletePolicy deletes a namespace's policy, so that a new namespace with the same ID does not
 // inherit it.
 func (t *txn) lift(tenant string) error {
 	if !t.lay.owns(policies) {

@@ -10,7 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// A namespace has one policy, which goes with it.
+// A namespace has at most one policy, which is deleted with the namespace.
 func testPolicies(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	check := func(want ...persistence.Policy) {
@@ -37,7 +37,7 @@ func testPolicies(t *testing.T, db *persistence.DB) {
 	check()
 }
 
-// What a change is for stands in its row of history, and nowhere else.
+// A change note is stored in the history row of that change only.
 func testNotes(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	by := func(note string) persistence.Writer {

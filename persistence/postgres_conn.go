@@ -16,14 +16,14 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 )
 
-// postgresConnector makes the connections to one host of a PostgreSQL.
+// postgresConnector creates the connections to one PostgreSQL host.
 type postgresConnector struct {
 	driver.Connector
 
 	first *firstTime
 }
 
-// Connect makes a connection.
+// Connect implements driver.Connector.
 func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	in, err := p.Connector.Connect(ctx)
 	if err != nil {
@@ -47,11 +47,11 @@ func (p postgresConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	return c, nil
 }
 
-// plainly returns the cause of a failed connection. The driver has a line for each address, with
-// TLS and without.
+// simplifyError extracts the cause of a failed connection. The driver's error lists every attempt,
+// for each address with and without TLS.
 func (p postgresConnector) plainly(err error) error {
 	if said, ok := errors.AsType[*pgconn.PgError](err); ok {
-		if classOf(said) == other { // such as a database that allows no connections for now
+		if classOf(said) == other { // for example, the database currently allows no connections
 			return fmt.Errorf("%w: %w", ErrUnavailable, said)
 		}
 		return said
@@ -65,19 +65,20 @@ func (p postgresConnector) plainly(err error) error {
 	return err
 }
 
-// postgresConn takes the statements and gives the values that a connection to a MySQL does.
+// postgresConn adapts a PostgreSQL connection to accept the same SQL and return the same value
+// types as a MySQL connection.
 type postgresConn struct {
 	*stdlib.Conn
 
-	loc        *time.Location // of the columns that have a time without a zone
+	loc        *time.Location // time zone of timestamp columns that store no zone
 	limitsIdle bool           // the server can abort idle transactions
 }
 
-// IsValid is called when a connection is returned to the pool.
+// IsValid implements driver.Validator.
 func (c *postgresConn) IsValid() bool { return !c.Conn.Conn().IsClosed() }
 
-// BeginTx begins a transaction. Ops lock the rows that they judge, so a stricter isolation than READ
-// COMMITTED, which may be the server's default, would only fail the writers of one usage counter.
+// BeginTx begins a transaction, by default at READ COMMITTED. Ops lock the rows that they check, so
+// a stricter server default would only abort concurrent updates of a usage counter.
 func (c *postgresConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
 	if o.Isolation == driver.IsolationLevel(sql.LevelDefault) {
 		if seconds := idleSeconds(ctx); seconds > 0 && !o.ReadOnly {
@@ -88,8 +89,9 @@ func (c *postgresConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.
 	return c.Conn.BeginTx(ctx, o)
 }
 
-// CheckNamedValue turns a value into a text, which the server reads as the type that the column has
-// in this schema: 1 is also true, and of a time with its offset a timestamp takes the clock.
+// CheckNamedValue converts integers, booleans and times to strings, which the server coerces to the
+// column's type in any schema. For example, "1" is also true, and a timestamp without a zone
+// ignores the offset.
 func (c *postgresConn) CheckNamedValue(v *driver.NamedValue) (err error) {
 	v.Value, err = driver.DefaultParameterConverter.ConvertValue(v.Value)
 	switch value := v.Value.(type) {
@@ -100,7 +102,7 @@ func (c *postgresConn) CheckNamedValue(v *driver.NamedValue) (err error) {
 	case time.Time:
 		value = value.In(c.loc)
 		if value.Year() < 1 {
-			value = time.Time{} // the calendar of PostgreSQL has no year 0
+			value = time.Time{} // PostgreSQL has no year 0
 		}
 		v.Value = value.Format("2006-01-02 15:04:05.999999-07:00")
 	}
@@ -114,13 +116,13 @@ func number(b bool) int64 {
 	return 0
 }
 
-// ExecContext runs a statement.
+// ExecContext implements driver.ExecerContext.
 func (c *postgresConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	return c.Conn.ExecContext(ctx, numbered(query), args)
 }
 
-// QueryContext runs a query. A search for a text that no column can hold finds nothing, where the
-// server would refuse it.
+// QueryContext implements driver.QueryerContext. In a SELECT, it replaces strings that PostgreSQL
+// cannot store with NULL, so that the query matches nothing instead of failing.
 func (c *postgresConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	if strings.HasPrefix(query, "SELECT ") {
 		for i := range args {
@@ -140,11 +142,11 @@ func (c *postgresConn) QueryContext(ctx context.Context, query string, args []dr
 	return &postgresRows{RowsColumnTypeDatabaseTypeName: own, loc: c.loc}, nil
 }
 
-// postgresHolds reports whether a text can be stored in a PostgreSQL.
+// isValidPostgresText reports whether PostgreSQL can store s.
 func postgresHolds(s string) bool { return strings.IndexByte(s, 0) < 0 && utf8.ValidString(s) }
 
-// numbered returns a statement with $1 for its first ?, and so on, and with names in double quotes.
-// No statement has one of these characters in a literal.
+// rewriteForPostgres replaces ? placeholders with $1, $2 and so on, and backquotes with double
+// quotes. Statements must not contain either character in a literal.
 func numbered(query string) string {
 	out, n := make([]byte, 0, len(query)+len(query)/8), int64(0)
 	for i := range len(query) {
@@ -161,15 +163,15 @@ func numbered(query string) string {
 	return string(out)
 }
 
-// postgresRows are the rows of a query.
+// postgresRows converts result values to the types that the MySQL driver returns.
 type postgresRows struct {
 	driver.RowsColumnTypeDatabaseTypeName
 
 	loc   *time.Location
-	types []string // of the columns, from the first row on
+	types []string // column types; set when the first row is read
 }
 
-// Next reads a row. Times are cut to the milliseconds that the mirror keeps of them.
+// Next implements driver.Rows. It truncates times to milliseconds, the precision of the read cache.
 func (r *postgresRows) Next(row []driver.Value) error {
 	if err := r.RowsColumnTypeDatabaseTypeName.Next(row); err != nil {
 		return err

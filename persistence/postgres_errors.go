@@ -1,8 +1,8 @@
 package persistence
 
-// sqlStates has every code of PostgreSQL that is classified, and by their first two characters the
-// classes of codes. The names are those of "Appendix A. PostgreSQL Error Codes" in its manual, of which
-// each installation has a copy in errcodes.txt; further reasons for a class are given beside it.
+// sqlStates classifies PostgreSQL SQLSTATE codes. A two-character key covers a whole class of
+// codes. The names come from "Appendix A. PostgreSQL Error Codes" in the PostgreSQL manual, which
+// is also installed as errcodes.txt.
 //
 //nolint:gochecknoglobals // a table
 var sqlStates = map[string]serverError{
@@ -19,7 +19,7 @@ var sqlStates = map[string]serverError{
 	"40001": {class: again}, // serialization_failure
 	"40P01": {class: again}, // deadlock_detected
 	"55P03": {class: again}, // lock_not_available: lock_timeout has passed
-	"0A000": {class: again}, // feature_not_supported: a prepared statement has outlived the type of a column, and is prepared anew
+	"0A000": {class: again}, // feature_not_supported: a column's type changed, so the statement must be prepared again
 
 	"25006": {class: readOnly, why: whyReadOnly}, // read_only_sql_transaction: a standby, or default_transaction_read_only
 
@@ -44,7 +44,7 @@ var sqlStates = map[string]serverError{
 
 const whyPooler = "the connection pooler does not support prepared statements; add prepareThreshold=0 to db.url"
 
-// ofState describes a code, by its class if the table does not have it.
+// lookUpSQLState describes an SQLSTATE code, falling back to its two-character class.
 func ofState(code string) serverError {
 	if known, ok := sqlStates[code]; ok {
 		return known

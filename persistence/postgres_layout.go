@@ -10,7 +10,7 @@ import (
 	"gorm.io/gorm"
 )
 
-// serials has the column that the database numbers, by table.
+// serialColumns maps each table to its auto-increment column.
 //
 //nolint:gochecknoglobals // a table
 var serials = map[string]string{
@@ -18,10 +18,10 @@ var serials = map[string]string{
 	"config_tags_relation": "nid", "his_config_info": "nid", "group_capacity": "id", "tenant_capacity": "id", "tenant_info": "id",
 }
 
-// serial is such a column with its sequence, which is "" if it has none.
+// serialColumn is an auto-increment column. Its sequence is "" if it has none.
 type serial struct{ table, column, sequence string }
 
-// readPostgres adds to a layout what differs among the schemas of Nacos for PostgreSQL.
+// readPostgresLayout detects the features that vary among the Nacos schemas for PostgreSQL.
 func (l *layout) readPostgres(ctx context.Context, s source) error {
 	const sequence = "COALESCE(substring(column_default FROM 'nextval[(]''(.*)''::'), pg_get_serial_sequence(format('%I.%I', table_schema, table_name), column_name))"
 	query := "SELECT table_name, column_name, data_type, COALESCE(character_maximum_length, 0), " + sequence + " FROM information_schema.columns WHERE " +
@@ -44,8 +44,8 @@ func (l *layout) readPostgres(ctx context.Context, s source) error {
 	})
 }
 
-// checkPostgres finds what tools leave behind that convert a MySQL: rows without a tenant, and
-// tables without keys or sequences. It only reads.
+// checkPostgres detects defects that MySQL conversion tools leave behind: NULL tenants, and missing
+// keys or sequences. It writes nothing.
 func (e *external) checkPostgres(ctx context.Context, s source) error {
 	if !e.usedBefore(ctx) {
 		if err := s.checkTenants(ctx); err != nil {
@@ -81,19 +81,19 @@ func (s source) checkTenants(ctx context.Context) error {
 	return nil
 }
 
-// takePostgres checks a PostgreSQL, and prepares it for writes.
+// preparePostgres validates a PostgreSQL database and advances its sequences.
 func (e *external) takePostgres(ctx context.Context, s source) error {
 	if err := e.checkPostgres(ctx, s); err != nil || e.foreign {
 		return err
 	}
-	if err := s.advanceSequences(ctx); err != nil { // a user who may only read, or a standby, still serves reads
+	if err := s.advanceSequences(ctx); err != nil { // a standby or a read-only user can still serve reads
 		e.db.log.Warn("failed to advance database sequences past existing IDs; writes may fail", "error", err)
 	}
 	return nil
 }
 
-// advanceSequences brings the sequences beyond the rows that were written with their ids. A MySQL
-// does that by itself, and has none.
+// advanceSequences moves each sequence past the rows that were inserted with explicit IDs. It does
+// nothing for MySQL, which does this automatically.
 func (s source) advanceSequences(ctx context.Context) error {
 	const drawMost, drawEver = 1 << 20, 1 << 23
 	for _, c := range s.lay.serials {
@@ -107,7 +107,7 @@ func (s source) advanceSequences(ctx context.Context) error {
 			_, err = s.one(ctx, "SELECT setval(?, ?)", []any{c.sequence, top}, &last)
 		case top-last > drawEver:
 			err = reason(fmt.Sprintf("the sequence is far behind the IDs in table %s, and db.user lacks permission to set it; run SELECT setval('%s', %d)", c.table, c.sequence, top))
-		default: // drawing numbers needs only the right that Nacos's script grants, and takes back none that others have drawn
+		default: // nextval needs only the privilege that Nacos's script grants, and never moves a sequence back
 			_, err = s.one(ctx, "SELECT MAX(nextval(?)) FROM (SELECT generate_series(1, CAST(? AS bigint))) n", []any{c.sequence, top - last}, &last)
 		}
 		if err != nil {
@@ -117,7 +117,8 @@ func (s source) advanceSequences(ctx context.Context) error {
 	return nil
 }
 
-// The advisory locks of Pharos. They end with their transaction, so they also work through a pooler.
+// Keys of PostgreSQL advisory locks. The locks are transaction-scoped, so they also work through a
+// connection pooler.
 const (
 	schemaLock = 0x7068_6172_6f73_0001
 	usersLock  = 0x7068_6172_6f73_0002
@@ -128,7 +129,7 @@ func (t *txn) advisoryLock(key int64) error {
 	return err
 }
 
-// holdUsers makes those who add users take turns. Nacos's table of users in PostgreSQL has no key.
+// lockUsers serializes user creation on PostgreSQL, where the Nacos users table has no unique key.
 func (t *txn) holdUsers() error {
 	if t.lay.dialect != postgresDialect {
 		return nil
@@ -136,7 +137,8 @@ func (t *txn) holdUsers() error {
 	return t.advisoryLock(usersLock)
 }
 
-// lockedPostgres is locked for a PostgreSQL, where all that fn does is one transaction.
+// withPostgresSchemaLock implements withSchemaLock for PostgreSQL. It runs fn in a single
+// transaction.
 func lockedPostgres(ctx context.Context, g *gorm.DB, fn func(g *gorm.DB) error) error {
 	return g.WithContext(ctx).Transaction(func(g *gorm.DB) error {
 		tx := &txn{g, &layout{dialect: postgresDialect, external: true}, nil}

@@ -21,7 +21,7 @@ import (
 	"github.com/pharos-registry/pharos/test/wait"
 )
 
-// at returns the options for a database, with further parameters in its URL.
+// optionsFor returns the options for a database, with extra parameters appended to its URL.
 func at(s database.Server, name, parameters string) persistence.ExternalOptions {
 	src := source(s, name)
 	src.URL += parameters
@@ -48,7 +48,7 @@ func TestPostgreSQL(t *testing.T) {
 			need.Long(t)
 			for name, fn := range operations {
 				if schema == "plugin-2.2" && slices.Contains([]string{"gray", "notes of changes", "publish keeps history"}, name) {
-					continue // it has no columns for them
+					continue // this schema lacks the required columns
 				}
 				run(t, s, ofNacos(s, schema), "TRUNCATE config_info, config_tags_relation, his_config_info, tenant_info, users")
 				t.Run(name, func(t *testing.T) { fn(t, openExternal(t, at(s, "nacos", "&prepareThreshold=0"))) })
@@ -123,7 +123,7 @@ func testTakesOver(t *testing.T, s *postgres.Server, schema string) {
 	}
 }
 
-// Neither nodes that add the same user at once, nor a move, make a second row.
+// Neither concurrent creation nor a migration may duplicate a user.
 func testUsersWithoutAKey(t *testing.T, s *postgres.Server, name string) {
 	t.Helper()
 	var nodes sync.WaitGroup
@@ -188,7 +188,7 @@ func testPostgresRefusals(t *testing.T, s *postgres.Server) {
 	}
 }
 
-// What a server says while others are in the way is tried again, and nothing else is.
+// Transaction conflicts are retried, and other errors are not.
 func testPostgresErrors(t *testing.T, s *postgres.Server) {
 	t.Helper()
 	name := s.Create("nacos")
@@ -197,7 +197,7 @@ func testPostgresErrors(t *testing.T, s *postgres.Server) {
 	for i, tc := range []struct {
 		code  string
 		times int
-		want  error // nil is that it comes right
+		want  error // nil if a retry succeeds
 		why   string
 	}{
 		{"40001", 3, nil, ""},
@@ -215,7 +215,7 @@ func testPostgresErrors(t *testing.T, s *postgres.Server) {
 	} {
 		run(t, s, name, fmt.Sprintf("SELECT setval('tries', 1, false); CREATE OR REPLACE FUNCTION fault() RETURNS trigger LANGUAGE plpgsql AS "+
 			"$$ BEGIN IF nextval('tries') <= %d THEN RAISE SQLSTATE '%s'; END IF; RETURN NEW; END $$", tc.times, tc.code))
-		if i == 0 { // it fails the commit, after which nothing tells what has happened
+		if i == 0 { // a deferred trigger fails the commit itself
 			run(t, s, name, "CREATE CONSTRAINT TRIGGER fault AFTER INSERT ON config_info INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fault()")
 		}
 		if _, err := db.Apply(t.Context(), publish(tc.code, "text")); !errors.Is(err, tc.want) || !strings.Contains(persistence.Advice(err), tc.why) {
@@ -224,7 +224,7 @@ func testPostgresErrors(t *testing.T, s *postgres.Server) {
 	}
 }
 
-// PostgreSQL has no text with a NUL, or that is not UTF-8.
+// PostgreSQL cannot store NUL characters or invalid UTF-8.
 func testNUL(t *testing.T, s *postgres.Server) {
 	t.Helper()
 	o, ctx := at(s, s.Create("nacos"), ""), t.Context()
@@ -247,11 +247,11 @@ func testNUL(t *testing.T, s *postgres.Server) {
 	}
 }
 
-// Tables are found along the search path, and made in its first schema.
+// Tables are looked up along the search path and created in its first schema.
 func testSearchPath(t *testing.T, s *postgres.Server) {
 	t.Helper()
 	name := ofNacos(s, "nacos-3.2")
-	run(t, s, name, "CREATE SCHEMA nacos; CREATE SCHEMA other") // the first has the name of the user, and so comes before public
+	run(t, s, name, "CREATE SCHEMA nacos; CREATE SCHEMA other") // "nacos" is the user's name, so it precedes public
 	for parameters, want := range map[string]int64{"": 1, "&currentSchema=other": 0, "&options=-c%20search_path=other": 0} {
 		if got := must(openExternal(t, at(s, name, parameters)).CountConfigs(t.Context()))(t); got != want {
 			t.Errorf("%q: %d configs", parameters, got)
@@ -259,7 +259,7 @@ func testSearchPath(t *testing.T, s *postgres.Server) {
 	}
 
 	name = s.Create("shared")
-	run(t, s, name, "CREATE SCHEMA cfg; CREATE TABLE public.users (id serial, email text)") // of another application
+	run(t, s, name, "CREATE SCHEMA cfg; CREATE TABLE public.users (id serial, email text)") // another application's table
 	for range 2 {
 		mustApply(t, openExternal(t, at(s, name, "&currentSchema=cfg,public")), publish("a", "one"))
 	}
@@ -280,7 +280,8 @@ func testRepeatedUser(t *testing.T, s *postgres.Server) {
 	wait.True(t, "the copy is complete", func() bool { return persistence.MirrorHas(db, theirs, "beta", "theirs", "old") })
 }
 
-// A server starts on a database of Nacos 3 that takes no writes, and from its copy on one that takes no connections.
+// A server can start on a read-only Nacos 3 database, and from its read cache if the database
+// rejects connections.
 func testClosedDatabase(t *testing.T, s *postgres.Server) {
 	t.Helper()
 	name := ofNacos(s, "nacos-3.2")
@@ -298,7 +299,7 @@ func testClosedDatabase(t *testing.T, s *postgres.Server) {
 	}
 }
 
-// Nacos's script for grants gives no right to set a sequence.
+// Nacos's grant script does not allow setting a sequence.
 func testNarrowRestore(t *testing.T, s *postgres.Server) {
 	t.Helper()
 	name := s.Create("nacos")
@@ -306,7 +307,7 @@ func testNarrowRestore(t *testing.T, s *postgres.Server) {
 	s.Grant(name, "narrow")
 	db := openExternal(t, at(s, name, "&user=narrow&password=narrow"))
 	var ops []persistence.Op
-	for i := range 20 { // more than a write is tried
+	for i := range 20 { // more rows than a write has attempts
 		ops = append(ops, publish(strconv.Itoa(i), "text"))
 	}
 	if err := (persistence.Image{DB: replica(t, ops...)}).Load(t.Context(), db, false, func() error { return nil }); err != nil {
@@ -318,7 +319,7 @@ func testNarrowRestore(t *testing.T, s *postgres.Server) {
 	wantRefusal(t, db, persistence.RevokeTokens{User: "x", Before: now}, persistence.ErrUnsupported)
 }
 
-// A sequence that is millions behind is set by a user who may, and is not drawn up by one who may not.
+// A sequence that is far behind is set if the user has the privilege, and is otherwise left alone.
 func testFarBehind(t *testing.T, s *postgres.Server) {
 	t.Helper()
 	const far = 1 << 40
@@ -333,7 +334,7 @@ func testFarBehind(t *testing.T, s *postgres.Server) {
 	}
 }
 
-// Of two nodes that revoke a user's tokens for the first time, the later time stands.
+// If two nodes concurrently insert a user's first revocation, the later time wins.
 func testRevocationsAtOnce(t *testing.T, s *postgres.Server) {
 	t.Helper()
 	name, ctx := s.Create("nacos"), t.Context()
@@ -356,7 +357,7 @@ func testRevocationsAtOnce(t *testing.T, s *postgres.Server) {
 	}
 }
 
-// Of the hosts of a URL the primary is used, and after its crash the standby that is promoted.
+// The primary among a URL's hosts is used, and after it crashes, the promoted standby.
 func TestPostgreSQLFailover(t *testing.T) {
 	t.Parallel()
 	primary, ctx := postgres.Start(t, "ssl=off"), t.Context()

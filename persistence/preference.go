@@ -5,29 +5,28 @@ import (
 	"database/sql"
 )
 
-// The codes of ops on the preferences of users. They are only ever added.
+// opPutPreference is stored in the Raft log and must never change.
 const opPutPreference opCode = 450
 
 const preferences = "pharos_preferences"
 
-// PutPreference stores a value of a user under a name, or removes it if the value is
-// blank. It is refused with ErrTooMany beyond the bounds.
+// PutPreference stores a user preference, or deletes it if Value is empty. It fails with ErrTooMany
+// if it would exceed Bounds.
 type PutPreference struct {
 	User, Name string
 	Value      string `json:",omitempty"`
 	Bounds     PreferenceBounds
 }
 
-// PreferenceBounds limits how much may be stored.
+// PreferenceBounds limits the storage that preferences use.
 type PreferenceBounds struct {
-	Names int64 // of one user
-	Bytes int64 // of all values of one user
-	Rows  int64 // of all users
+	Names int64 // preferences per user
+	Bytes int64 // total size of one user's values
+	Rows  int64 // preferences across all users
 }
 
 func (PutPreference) code() opCode { return opPutPreference }
 
-// needs returns the table of Pharos that the op writes to.
 func (PutPreference) needs(*layout) string { return preferences }
 
 func (o PutPreference) run(tx *txn) (Result, error) {
@@ -65,7 +64,7 @@ func (d *DB) preferences(ctx context.Context, where string, args ...any) ([]Pref
 	if err != nil {
 		return nil, err
 	}
-	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have been the first to need it
+	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
 	if !s.lay.owns(preferences) {
@@ -75,8 +74,8 @@ func (d *DB) preferences(ctx context.Context, where string, args ...any) ([]Pref
 		func(r *sql.Rows, v *Preference) error { return r.Scan(&v.User, &v.Name, &v.Value) })
 }
 
-// forget removes the preferences of a user, so that a later one with the same name does
-// not inherit them.
+// deletePreferences deletes a user's preferences, so that a new user with the same name does not
+// inherit them.
 func (t *txn) forget(user string) error {
 	if !t.lay.owns(preferences) {
 		return nil

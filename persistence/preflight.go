@@ -11,11 +11,11 @@ import (
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 )
 
-// Foreign reports whether a file has content that does not begin as an SQLite database does.
-// It is not for a process that has the database open: closing the file would release its locks.
+// Foreign reports whether the file at path is nonempty and lacks the SQLite header. Do not call it
+// while this process has the database open, because closing the file would release SQLite's locks.
 func Foreign(path string) bool {
 	const magic = "SQLite format 3\x00"
-	f, err := os.Open(path) //nolint:gosec // the directory is a setting
+	f, err := os.Open(path) //nolint:gosec // the path comes from the settings
 	if err != nil {
 		return false
 	}
@@ -25,7 +25,8 @@ func Foreign(path string) bool {
 	return n > 0 && string(head) != magic
 }
 
-// PingExternal logs in to each database, and creates nothing. The error is for an invalid URL.
+// PingExternal tries to log in to each database host, without creating anything. It reports login
+// failures in states, and returns an error only for an invalid URL.
 func PingExternal(ctx context.Context, sources []jdbc.Source) (states []SourceState, err error) {
 	for i, s := range sources {
 		targets, err := s.Targets()
@@ -43,7 +44,7 @@ func logIn(ctx context.Context, t *jdbc.Target) error {
 	const patience = 10 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	if t.Create { // it need not exist yet
+	if t.Create { // the database need not exist yet
 		t.Create, t.DBName = false, ""
 	}
 	link, err := newConnector(t, t.Addr, slog.New(slog.DiscardHandler))

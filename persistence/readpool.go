@@ -8,12 +8,10 @@ import (
 	"gorm.io/gorm"
 )
 
-// readPool has the connections that read, as GORM's connection pool. It keeps prepared
-// queries. GORM can do so too, but starts a goroutine for it that never ends, which a
-// program that opens and closes databases, such as a test under fake time, cannot
-// afford.
+// readPool is the pool of SQLite read connections, with a prepared statement cache. GORM's own
+// cache is not used, because it leaks a goroutine, which breaks tests that run under fake time.
 type readPool struct {
-	*sql.DB // what is not a query goes there directly
+	*sql.DB // handles everything except QueryContext
 
 	mu    sync.RWMutex // guards stmts
 	stmts map[string]*sql.Stmt
@@ -26,9 +24,9 @@ var (
 
 func newReadPool(db *sql.DB) *readPool { return &readPool{DB: db, stmts: map[string]*sql.Stmt{}} }
 
-// QueryContext runs a query.
+// QueryContext implements gorm.ConnPool.
 func (p *readPool) QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error) {
-	s, err := p.statement(ctx, query) //nolint:sqlclosecheck // kept
+	s, err := p.statement(ctx, query) //nolint:sqlclosecheck // the statement is cached
 	switch {
 	case err != nil:
 		return nil, err
@@ -38,7 +36,7 @@ func (p *readPool) QueryContext(ctx context.Context, query string, args ...any) 
 	return s.QueryContext(ctx, args...)
 }
 
-// statement returns the prepared statement of a query, nil if there are too many.
+// statement returns the cached prepared statement for query, or nil if the cache is full.
 func (p *readPool) statement(ctx context.Context, query string) (*sql.Stmt, error) {
 	p.mu.RLock()
 	s, full := p.stmts[query], len(p.stmts) >= maxStatements
@@ -51,7 +49,7 @@ func (p *readPool) statement(ctx context.Context, query string) (*sql.Stmt, erro
 	if s := p.stmts[query]; s != nil {
 		return s, nil
 	}
-	s, err := p.PrepareContext(ctx, query) //nolint:sqlclosecheck // kept
+	s, err := p.PrepareContext(ctx, query) //nolint:sqlclosecheck // the statement is cached
 	if err != nil {
 		return nil, err
 	}

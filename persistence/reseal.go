@@ -12,23 +12,22 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// One transaction seals so many rows again, or so many bytes of them.
+// These limit the rows and bytes that one transaction re-encrypts.
 const (
 	resealPage  = 100
 	resealBytes = 4 << 20
 )
 
-// Resealed counts what Reseal did, without the mirror of an external database.
+// Resealed counts the rows that Reseal processed, excluding the read cache.
 type Resealed struct {
 	Rows   int64 // rows that were rewritten
-	Failed int64 // rows that could not be opened, see the log
+	Failed int64 // rows that could not be decrypted; each is logged
 }
 
-// Reseal goes over all contents, including those of gray copies and of history, and
-// stores each as the keyring does now: to be called after a key was added, replaced or
-// removed. Reads and writes go on meanwhile. Afterwards an SQLite file has no content
-// left that was stored in another way, not even in its free pages; the mirror of an external database
-// is such a file.
+// Reseal re-encrypts all content, including canary versions and history, to match the current
+// keyring. Call it after a key is added, replaced or removed. Reads and writes continue meanwhile.
+// If encryption is enabled, it also vacuums the embedded database or the read cache, so that free
+// pages retain no old content.
 func (d *DB) Reseal(ctx context.Context) (done Resealed, err error) {
 	if d.ext != nil && d.ext.mirror != nil {
 		if _, err := d.ext.mirror.db.Reseal(ctx); err != nil {
@@ -44,9 +43,9 @@ func (d *DB) Reseal(ctx context.Context) (done Resealed, err error) {
 	return done, err
 }
 
-// wipedSuffix ends the name of a file beside a database. It names the key that sealed all
-// content in the database, free pages included, and exists only while that is certain:
-// if it is missing, the next start completes the work.
+// sealedMarkerSuffix is appended to a database's path to name its marker file. The marker holds the
+// ID of the key that encrypts all content, including free pages. It exists only while that is
+// certain; if it is missing, Reseal vacuums the database again.
 const wipedSuffix = ".sealed"
 
 func (f *file) wiped(ring *seal.Keyring) bool {
@@ -54,7 +53,8 @@ func (f *file) wiped(ring *seal.Keyring) bool {
 	return err == nil && ring.Seals() && string(note) == ring.First()
 }
 
-// unwiped removes that file, before a content is stored in another way than it says.
+// removeSealedMarker durably removes the marker file. It must be called before a write that would
+// invalidate the marker.
 func (f *file) unwiped() error {
 	if removed, err := removeFile(f.path + wipedSuffix); !removed || err != nil {
 		return err
@@ -81,7 +81,7 @@ func (d *DB) resealAll(ctx context.Context) (Resealed, error) {
 	return done, nil
 }
 
-// resealSome seals the next rows of a table again. more is false after the last ones.
+// resealBatch re-encrypts the next batch of a table's rows, and reports whether more may remain.
 func (d *DB) resealSome(ctx context.Context, t *resealRows, done *Resealed) (more bool, err error) {
 	s, err := d.source(live)
 	if err != nil || !t.in(s.lay) {
@@ -108,8 +108,8 @@ func (d *DB) resealSome(ctx context.Context, t *resealRows, done *Resealed) (mor
 	return more, nil
 }
 
-// resealRows writes contents as they are to be stored now. It has no code, as it is never
-// written to a log: every node seals its own rows.
+// resealRows writes re-encrypted content. Its op code is 0 because it is never written to the Raft
+// log: each node re-encrypts its own rows.
 type resealRows struct {
 	Table, ID string
 	After     int64
@@ -135,8 +135,8 @@ func (r resealRows) in(l *layout) bool {
 	return true
 }
 
-// unlike returns the condition for contents that the ring would store in another way
-// now. The database looks at how they begin, so that the others are not read here.
+// needsResealCondition returns the SQL condition for content that does not match the current
+// keyring. It checks the prefix in the database, so that up-to-date rows are not transferred.
 func unlike(ring *seal.Keyring) (cond string, args []any) {
 	begin, is := seal.Prefix, "="
 	if ring.Seals() {
@@ -145,8 +145,7 @@ func unlike(ring *seal.Keyring) (cond string, args []any) {
 	return fmt.Sprintf(" AND substr(content, 1, %d) %s ?", len(begin), is), []any{begin}
 }
 
-// read finds the next rows that are to be stored in another way now, and reports whether
-// there may be more.
+// read fills r.Rows with the next batch of re-encrypted rows, and reports whether more may remain.
 func (r *resealRows) read(ctx context.Context, s source, failed func(error, ConfigKey)) (last int64, more bool, err error) {
 	cond, args := unlike(s.ring)
 	q := fmt.Sprintf("SELECT %s, data_id, group_id, tenant_id, content FROM %s WHERE %s > ?%s ORDER BY %s LIMIT ?", r.ID, r.Table, r.ID, cond, r.ID)
@@ -183,7 +182,7 @@ func (r *resealRows) read(ctx context.Context, s source, failed func(error, Conf
 func (r resealRows) run(tx *txn) (Result, error) {
 	var res Result
 	for _, row := range r.Rows {
-		// A content that was written since is left alone.
+		// Skip the row if its content has changed since it was read.
 		n, err := tx.exec("UPDATE "+r.Table+" SET content = ? WHERE "+r.ID+" = ? AND content = ?", row.now, row.id, row.was)
 		if err != nil {
 			return Result{}, err

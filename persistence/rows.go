@@ -2,22 +2,22 @@ package persistence
 
 import "time"
 
-// ConfigKey names a config. Tenant is the namespace id; "" is the public one, in
-// databases of all versions.
+// ConfigKey identifies a config. Tenant is the namespace ID, and is empty for the public namespace
+// in every database layout.
 type ConfigKey struct {
 	Tenant string
 	Group  string
 	DataID string
 }
 
-// ConfigInfo is a row of config_info. A nil pointer is a NULL.
+// ConfigInfo is a row of config_info. A nil pointer represents NULL.
 type ConfigInfo struct {
 	ConfigKey
 
 	ID               int64
 	Content          string // empty if the query does not read it
-	Size             int    `json:"-"` // bytes of the content, if a query reads only that
-	MD5              string // lower hex of the content's UTF-8
+	Size             int    `json:"-"` // content length in bytes; set only by ConfigSizes
+	MD5              string // lowercase hex digest of the UTF-8 content
 	EncryptedDataKey string
 	AppName          string
 	Type             *string
@@ -29,20 +29,20 @@ type ConfigInfo struct {
 	Schema           *string
 	Created          time.Time
 	Modified         time.Time
-	Tags             *string // joined by commas in the order they were given; nil is none, or not read
-	Err              error   `json:"-"` // why the content cannot be read, such as a missing key; the other fields are valid
+	Tags             *string // comma-separated, in original order; nil if there are none or they were not read
+	Err              error   `json:"-"` // set if the content cannot be decrypted; the other fields are still valid
 }
 
-// Gray is a row of config_info_gray, or of the tables for beta and tag that databases
-// before 2.5 have instead.
+// Gray is a canary version of a config: a row of config_info_gray or, before Nacos 2.5, of the beta
+// or tag table.
 type Gray struct {
 	ConfigKey
 
 	ID               int64
-	Name             string // "beta" or "tag_" and the tag
-	Rule             string // JSON of {type, version, expr, priority}
+	Name             string // "beta", or "tag_" followed by the tag
+	Rule             string // a GrayRule as JSON
 	Content          string // empty if the query does not read it
-	Size             int    `json:"-"` // bytes of the content, if a query reads only that
+	Size             int    `json:"-"` // content length in bytes; set only by GraySizes
 	MD5              string
 	EncryptedDataKey string
 	AppName          string
@@ -50,32 +50,32 @@ type Gray struct {
 	SrcIP            *string
 	Created          time.Time
 	Modified         time.Time
-	Err              error `json:"-"` // why the content cannot be read
+	Err              error `json:"-"` // set if the content cannot be decrypted
 }
 
 // History is a row of his_config_info.
 type History struct {
 	ConfigKey
 
-	ID               int64 // of the config; 0 for an insert
-	NID              int64 // of this row
+	ID               int64 // the config's ID; 0 for an insert
+	NID              int64 // the history row's own ID
 	Content          string
 	MD5              string
 	EncryptedDataKey string
 	AppName          string
 	SrcUser          *string
 	SrcIP            *string
-	Op               string // "I", "U" or "D"
+	Op               string // "I" (insert), "U" (update) or "D" (delete)
 	PublishType      string // "formal" or "gray"
 	GrayName         *string
 	ExtInfo          *string // JSON
 	Created          time.Time
 	Modified         time.Time
-	Err              error `json:"-"` // why the content cannot be read
+	Err              error `json:"-"` // set if the content cannot be decrypted
 }
 
-// Aggregate is a row of config_info_aggr, which only databases of 1.x and 2.0
-// to 2.4 have: one part of a config that is merged from parts.
+// Aggregate is a row of config_info_aggr: one part of an aggregated config. Only Nacos 1.x to 2.4
+// create these rows.
 type Aggregate struct {
 	ConfigKey
 
@@ -86,20 +86,21 @@ type Aggregate struct {
 	Modified time.Time
 }
 
-// Capacity is a row of group_capacity or tenant_capacity. 0 is the configured default.
+// Capacity is a row of group_capacity or tenant_capacity. A limit of 0 means the configured
+// default.
 type Capacity struct {
 	ID           int64
-	Name         string // of the group or tenant; the group "" is the whole cluster
-	Quota        int64  // configs
-	Usage        int64  // configs
-	MaxSize      int64  // bytes of one config
+	Name         string // group name or namespace ID; the empty group is the whole cluster
+	Quota        int64  // maximum number of configs
+	Usage        int64  // current number of configs
+	MaxSize      int64  // maximum size of one config, in bytes
 	MaxAggrCount int64
 	MaxAggrSize  int64
 	Created      time.Time
 	Modified     time.Time
 }
 
-// Tenant is a namespace: a row of tenant_info. The public one has no row.
+// Tenant is a namespace, stored in tenant_info. The public namespace has no row.
 type Tenant struct {
 	ID       string
 	Name     string
@@ -114,7 +115,7 @@ type User struct {
 	Password string // a bcrypt hash
 }
 
-// Role is a row of roles: a user has a role.
+// Role is a row of roles, which assigns a role to a user.
 type Role struct {
 	Role string
 	User string
@@ -127,8 +128,8 @@ type Permission struct {
 	Action   string // "r", "w" or "rw"
 }
 
-// Revocation is a row of pharos_revocations: tokens of User that were issued before
-// Before are void. The user "" stands for all users.
+// Revocation is a row of pharos_revocations. It invalidates User's tokens that were issued before
+// Before. An empty User means all users.
 type Revocation struct {
 	User   string
 	Before time.Time
@@ -136,6 +137,6 @@ type Revocation struct {
 
 // Page is one page of a search.
 type Page[T any] struct {
-	Total int64 // rows on all pages
+	Total int64 // number of matches on all pages
 	Items []T
 }

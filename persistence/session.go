@@ -8,32 +8,31 @@ import (
 	"time"
 )
 
-// The codes of ops on sessions of the console. They are only ever added.
+// opEndSession is stored in the Raft log and must never change.
 const opEndSession opCode = 440
 
-// EndSession ends one session of the console early, or, without an ID, all sessions of a
-// user. It also removes rows of sessions that would have expired by now. To end a single
-// session is refused with ErrTooMany beyond Max rows of the user.
+// EndSession revokes one console session, or all of a user's sessions if ID is empty. It also
+// deletes expired revocations. Revoking a single session fails with ErrTooMany if the user already
+// has Max rows.
 type EndSession struct {
 	User    string
-	ID      string    `json:",omitempty"` // "" ends all that were issued up to Before
-	Before  time.Time `json:",omitzero"`  // to the second
-	Kept    string    `json:",omitempty"` // without ID: the session that goes on, if it has not been ended already
+	ID      string    `json:",omitempty"` // "" revokes all sessions issued up to Before
+	Before  time.Time `json:",omitzero"`  // compared in whole seconds
+	Kept    string    `json:",omitempty"` // if ID is "", a session to exempt unless it is already revoked
 	Since   time.Time `json:",omitzero"`  // when Kept was issued
-	Expires time.Time // when the last of them would have expired
+	Expires time.Time // when the last revoked session would have expired
 	Now     time.Time
 	Max     int64
 }
 
 func (EndSession) code() opCode { return opEndSession }
 
-// needs returns the table of Pharos that the op writes to.
 func (EndSession) needs(*layout) string { return endedSessions }
 
 const endedSessions = "pharos_ended_sessions"
 
-// rowID returns the key of the op's row. The one for all sessions of a user cannot be the
-// id of a session, and has the same length for every name.
+// rowID returns the primary key of the op's row. The key that revokes all of a user's sessions has
+// a fixed length and cannot collide with a session ID.
 func (o EndSession) rowID() string {
 	if o.ID != "" {
 		return o.ID
@@ -59,7 +58,7 @@ func (o EndSession) run(tx *txn) (Result, error) {
 	}
 	before := int64(0)
 	switch {
-	case o.ID == "": // one row for all sessions
+	case o.ID == "": // one row covers all sessions
 		before = max(o.Before.UnixMilli(), 1)
 	case n >= o.Max:
 		return Result{}, ErrTooMany
@@ -69,8 +68,8 @@ func (o EndSession) run(tx *txn) (Result, error) {
 	return Result{N: 1}, err
 }
 
-// goesOn returns the session that is to be kept, "" if an earlier op ended it: if two
-// sessions end all but themselves at once, one of them is left.
+// survivingSession returns o.Kept, or "" if an earlier op has revoked that session. If two sessions
+// concurrently revoke all others, the second op thus cannot revive its own session.
 func (o EndSession) goesOn(tx *txn) (string, error) {
 	if o.ID != "" || o.Kept == "" {
 		return "", nil
@@ -86,20 +85,20 @@ func (o EndSession) goesOn(tx *txn) (string, error) {
 
 // EndedSession is a row of pharos_ended_sessions.
 type EndedSession struct {
-	ID      string // "" is all of the user that were issued up to Before, except Kept
+	ID      string // "" means all of the user's sessions issued up to Before, except Kept
 	User    string
 	Kept    string
 	Before  time.Time
-	Expires time.Time // from then on the row has no effect
+	Expires time.Time // the row has no effect after this time
 }
 
-// EndedSessions lists the sessions of the console that were ended.
+// EndedSessions lists the revoked console sessions.
 func (d *DB) EndedSessions(ctx context.Context) ([]EndedSession, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have been the first to need it
+	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
 	if !s.lay.owns(endedSessions) {

@@ -11,8 +11,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// One session is ended, then all but one, and the rows go when they have nothing
-// to say any more.
+// This test revokes one session, then all but one, and checks that expired rows are deleted.
 func testEndedSessions(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	one := persistence.EndSession{User: "ann", ID: "s1", Expires: now.Add(time.Hour), Now: now, Max: 2}
@@ -43,7 +42,7 @@ func testEndedSessions(t *testing.T, db *persistence.DB) {
 	more.ID = "s4"
 	wantRefusal(t, db, more, persistence.ErrTooMany)
 	check("one too many", rowAll, rowOne)
-	mustApply(t, db, over) // which is never one too many
+	mustApply(t, db, over) // revoking all sessions is exempt from the limit
 	more.User = "bob"
 	mustApply(t, db, more)
 	mustApply(t, db, persistence.EndSession{User: "bob", ID: "s4", Expires: now.Add(3 * time.Hour), Now: now.Add(90 * time.Minute), Max: 2})
@@ -51,7 +50,7 @@ func testEndedSessions(t *testing.T, db *persistence.DB) {
 	wantRefusal(t, db, persistence.EndSession{User: strings.Repeat("x", 256), ID: "s", Max: 9}, persistence.ErrValue)
 }
 
-// Values are stored within their bounds, each user's apart.
+// Preferences are stored per user and within their limits.
 func testPreferences(t *testing.T, db *persistence.DB) {
 	t.Helper()
 	put := func(user, name, value string) persistence.PutPreference {
@@ -66,15 +65,15 @@ func testPreferences(t *testing.T, db *persistence.DB) {
 	mustApply(t, db, persistence.CreateUser{Name: "ann", Password: "hash"})
 	check("ann")
 	mustApply(t, db, put("ann", "a", "12345"))
-	mustApply(t, db, put("ann", "a", "1234567890")) // in place of the one before
+	mustApply(t, db, put("ann", "a", "1234567890")) // replaces the previous value
 	check("ann", persistence.Preference{User: "ann", Name: "a", Value: "1234567890"})
-	wantRefusal(t, db, put("ann", "b", "x"), persistence.ErrTooMany) // bytes
+	wantRefusal(t, db, put("ann", "b", "x"), persistence.ErrTooMany) // exceeds Bytes
 	mustApply(t, db, put("ann", "a", "é"))
 	wantRefusal(t, db, put("ann", "b", "123456789"), persistence.ErrTooMany) // bytes, not characters
 	mustApply(t, db, put("ann", "b", "12345678"))
-	wantRefusal(t, db, put("ann", "c", "x"), persistence.ErrTooMany) // names
+	wantRefusal(t, db, put("ann", "c", "x"), persistence.ErrTooMany) // exceeds Names
 	mustApply(t, db, put("bob", "a", "x"))
-	wantRefusal(t, db, put("eve", "a", "x"), persistence.ErrTooMany) // rows
+	wantRefusal(t, db, put("eve", "a", "x"), persistence.ErrTooMany) // exceeds Rows
 	check("bob", persistence.Preference{User: "bob", Name: "a", Value: "x"})
 	mustApply(t, db, put("ann", "a", ""))
 	mustApply(t, db, put("ann", "a", ""))

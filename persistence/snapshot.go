@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Snapshot returns a copy of the file as it is now. It returns once that state is fixed, and
-// makes the rest of the copy while later entries are applied: a large file takes longer than
-// writes may wait. Close it before the next call.
+// Snapshot returns a point-in-time copy of the database. It returns as soon as the copy's read
+// transaction has begun, and finishes copying in the background, so that a large file does not
+// delay later entries. Close the reader before the next call.
 func (l Log) Snapshot() (io.ReadCloser, error) {
 	f := l.db.file
 	path := f.path + snapshotSuffix
@@ -28,8 +28,8 @@ func (l Log) Snapshot() (io.ReadCloser, error) {
 	return s, nil
 }
 
-// awaitCopy waits until the state of a copy is fixed, and reports whether the copy has ended too.
-// VACUUM INTO reads in one transaction, which has begun when its first page is written.
+// awaitCopyStart waits until VACUUM INTO has begun its read transaction, which is certain once it
+// has written a page to path. It reports whether the copy has also finished.
 func awaitCopy(path string, done <-chan struct{}) (ended bool) {
 	look := time.NewTicker(5 * time.Millisecond)
 	defer look.Stop()
@@ -57,20 +57,20 @@ func (f *file) vacuumInto(path string) error {
 	return nil
 }
 
-// copyTo copies the database and opens the copy. Its name is removed: the open file stays
-// readable until it is closed, and nothing is left behind if the process is killed.
+// copyTo copies the database to path, opens the copy and unlinks it, so that a crash leaves no file
+// behind.
 func (l Log) copyTo(path string) (*os.File, error) {
 	if err := l.db.file.vacuumInto(path); err != nil {
 		return nil, err
 	}
-	r, err := os.Open(path)        //nolint:gosec // a file that was made just before
-	if runtime.GOOS == "windows" { // it removes no open file; the next snapshot does
+	r, err := os.Open(path)        //nolint:gosec // the file was just created
+	if runtime.GOOS == "windows" { // Windows cannot remove an open file; the next snapshot removes it
 		return r, err
 	}
 	return r, errors.Join(err, os.Remove(path))
 }
 
-// snapshot is a copy that may still be in the making.
+// snapshot reads a database copy. Its methods block until the copy is complete.
 type snapshot struct {
 	done chan struct{} // closed when the other fields are set
 	file *os.File

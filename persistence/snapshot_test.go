@@ -11,7 +11,7 @@ import (
 
 // Entries that are applied while a large file is still being copied are not in the snapshot.
 func TestSnapshotIsOfOneMoment(t *testing.T) {
-	const rows = 24 // of a megabyte: more than SQLite keeps in memory before it writes
+	const rows = 24 // 1 MB each, which exceeds SQLite's page cache
 	from, to := persistence.NewLog(open(t)), open(t)
 	apply := func(index uint64, name int, body string, expect uint32) {
 		op := persistence.PutZone{Zone: persistence.Zone{Name: strconv.Itoa(name), Serial: 1, Body: body}, Expect: expect, Rows: rows}

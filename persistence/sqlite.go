@@ -15,20 +15,19 @@ import (
 	"gorm.io/gorm/logger"
 )
 
-// readers is the number of connections that read an SQLite file.
+// maxReadConns is the number of read connections to an SQLite file.
 const readers = 4
 
-// handle is an open SQLite file.
+// sqliteConns holds the open connections to an SQLite file.
 type handle struct {
-	mu    sync.RWMutex // guards the following, which Restore replaces
+	mu    sync.RWMutex // guards the fields below, which Log.Restore replaces
 	conn  *writeConn
-	write *gorm.DB // used by the goroutine that writes
+	write *gorm.DB // used only by the writer goroutine
 	read  *gorm.DB
 }
 
-// openFile opens the SQLite file at path and brings it to the newest schema. full makes
-// every commit durable; without it a power failure may lose the last ones, which a Raft
-// log then repeats.
+// openFile opens the SQLite file at path and migrates it to the latest schema. If syncCommits is
+// false, a power failure may lose the last commits, which the Raft log then replays.
 func (h *handle) openFile(path string, full bool) (err error) {
 	sync := "normal"
 	if full {
@@ -41,7 +40,7 @@ func (h *handle) openFile(path string, full bool) (err error) {
 			err = errors.Join(fmt.Errorf("open %s: %w", path, cure(err)), h.closeFile())
 		}
 	}()
-	pool, err := sql.Open("sqlite3", dsn+"&_pragma=cache_size(-8192)") // KB; readers have 2,000 each, and the cache of the system
+	pool, err := sql.Open("sqlite3", dsn+"&_pragma=cache_size(-8192)") // in KiB; each reader has the default of 2,000 and relies on the OS cache
 	if err != nil {
 		return err
 	}
@@ -66,7 +65,7 @@ func (h *handle) openFile(path string, full bool) (err error) {
 	return nil
 }
 
-// cure adds to an error of an unreadable file what to do about it.
+// addRecoveryAdvice adds recovery instructions to the error for a corrupt file.
 func cure(err error) error {
 	if errors.Is(err, sqlite3.NOTADB) || errors.Is(err, sqlite3.CORRUPT) {
 		return fmt.Errorf("the file is corrupt or is not a database; restore it from a backup, or move it away to start with an empty database "+
@@ -80,8 +79,8 @@ func gormConfig() *gorm.Config {
 		Logger:                 logger.Discard,
 		SkipDefaultTransaction: true,
 		TranslateError:         true,
-		// Every op brings its own time. A column that GORM fills in by itself gets the
-		// zero time: visibly wrong, but the same on every node.
+		// Every op carries its own timestamps. A column that GORM fills automatically gets the zero
+		// time, which is visibly wrong but identical on every node.
 		NowFunc: func() time.Time { return time.Time{} },
 	}
 }
@@ -106,7 +105,8 @@ func closeDB(g *gorm.DB) error {
 	return s.Close()
 }
 
-// query runs a query on one of the connections that read.
+// query runs a query on a read connection, or in the current transaction if ctx belongs to a write
+// hook.
 func (h *handle) query(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
 	if tx, _ := ctx.Value(applyingKey{}).(*txn); tx != nil { // see Hooks.Write
 		return tx.source().run(ctx, query, args, fn)
@@ -119,8 +119,7 @@ func (h *handle) query(ctx context.Context, query string, args []any, fn func(*s
 	return runQuery(ctx, h.read.Statement.ConnPool, query, args, fn)
 }
 
-// checkpoint moves what is in the write-ahead log into the file, as far as readers allow
-// it.
+// checkpoint copies as much of the write-ahead log into the database file as active readers allow.
 func (h *handle) checkpoint() error {
 	h.mu.RLock()
 	defer h.mu.RUnlock()

@@ -21,9 +21,8 @@ import (
 	"github.com/pharos-registry/pharos/test/mariadb"
 )
 
-// TestTakeover opens databases of real Nacos servers as they stand. All in them
-// reads back as their own server answered; what is then written has the shape
-// that a Nacos would give it.
+// This test opens unmodified databases from real Nacos servers. Reads must match what those servers
+// returned, and writes must produce the rows that Nacos would.
 func TestTakeover(t *testing.T) {
 	s := mariadb.Start(t)
 	for _, version := range []string{"2.0.3", "2.5.1", "3.0.3"} {
@@ -47,7 +46,7 @@ func TestTakeover(t *testing.T) {
 	}
 }
 
-// nacos is what a server of Nacos said about its database.
+// nacosRecording holds the recorded responses of a Nacos server about its data.
 type nacos struct {
 	v3      bool
 	Configs []map[string]any `json:"configs"`
@@ -81,7 +80,7 @@ func readNacos(t *testing.T, version string) nacos {
 	return n
 }
 
-// str reads a member as text; null is nil.
+// optionalField returns the first non-null field among names as a string, or nil.
 func str(m map[string]any, names ...string) *string {
 	for _, name := range names {
 		if v, ok := m[name]; ok && v != nil {
@@ -98,7 +97,7 @@ func txt(m map[string]any, names ...string) string {
 	return ""
 }
 
-// tenant is a namespace as we know it: 3.x says "public".
+// tenant converts a recorded namespace ID, mapping Nacos 3's "public" to "".
 func (n nacos) tenant(id string) string {
 	if n.v3 && id == "public" {
 		return ""
@@ -110,7 +109,7 @@ func (n nacos) key(m map[string]any) persistence.ConfigKey {
 	return persistence.ConfigKey{Tenant: n.tenant(txt(m, "tenant", "namespaceId")), Group: txt(m, "group", "groupName"), DataID: txt(m, "dataId")}
 }
 
-// body checks a content against what is said of it.
+// checkContent compares content with the recorded content or its hash.
 func body(t *testing.T, what string, m map[string]any, got string) {
 	t.Helper()
 	if sum := txt(m, "contentSha256"); sum != "" {
@@ -147,7 +146,7 @@ func (n nacos) checkConfigs(t *testing.T, db *persistence.DB) {
 			txt(want, "id"), txt(want, "md5"), txt(want, "encryptedDataKey"), txt(want, "appName"), str(want, "type"), str(want, "createUser"), str(want, "createIp"),
 			str(want, "desc"), str(want, "use"), str(want, "effect"), str(want, "schema"), str(want, "configTags"), txt(want, "modifyTime"),
 		}
-		if n.v3 { // its answer has not all of them
+		if n.v3 { // Nacos 3 omits these fields from its response
 			exp.Use, exp.Effect, exp.Schema = got.Use, got.Effect, got.Schema
 		}
 		if d := cmp.Diff(exp, got); d != "" {
@@ -279,7 +278,7 @@ func (n nacos) checkCapacity(t *testing.T, db *persistence.DB) {
 		}
 		c := must(db.Capacity(t.Context(), of))(t)
 		if c == nil {
-			continue // made when it was asked for
+			continue // Nacos created the row on demand
 		}
 		std := func(v, d int64) string {
 			if v == 0 {

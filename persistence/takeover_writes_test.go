@@ -9,7 +9,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// checkWrites writes and looks at the rows as Nacos would.
+// checkWrites applies writes and checks that the rows have the form that Nacos expects.
 func checkWrites(t *testing.T, db *persistence.DB, raw *sql.DB, version string) {
 	t.Helper()
 	k := persistence.ConfigKey{Group: "DEFAULT_GROUP", DataID: "pharos.new"}
@@ -99,13 +99,13 @@ func count(t *testing.T, raw *sql.DB, table, where string) (n int) {
 	if there == 0 {
 		return 0
 	}
-	if err := raw.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM "+table+" WHERE "+where).Scan(&n); err != nil { // the test's own text
+	if err := raw.QueryRowContext(t.Context(), "SELECT COUNT(*) FROM "+table+" WHERE "+where).Scan(&n); err != nil { // the test supplies the SQL
 		t.Fatal(err)
 	}
 	return n
 }
 
-// schemaOf lists what every table is made of.
+// schemaOf returns the column definitions of each table.
 func schemaOf(t *testing.T, raw *sql.DB) map[string]string {
 	t.Helper()
 	rows, err := raw.QueryContext(t.Context(), "SELECT table_name, column_name, column_type, is_nullable, COALESCE(column_default, 'none'), COALESCE(collation_name, '') FROM information_schema.columns WHERE table_schema = DATABASE() ORDER BY table_name, ordinal_position")

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// The codes of ops on namespaces. They are only ever added.
+// Op codes for namespaces. They are stored in the Raft log and must never change.
 const (
 	opCreateTenant opCode = 300
 	opUpdateTenant opCode = 301
 	opRemoveTenant opCode = 302
 )
 
-// kp is the value of tenant_info.kp in the rows of namespaces.
+// namespaceKP is the value of the column tenant_info.kp in every namespace row.
 const kp = "1"
 
-// CreateTenant adds a namespace. It is refused with ErrExists when its id is
-// taken, and with ErrValue when a value is too long.
+// CreateTenant creates a namespace. It fails with ErrExists if the ID is taken, and with ErrValue
+// if a value is too long.
 type CreateTenant struct {
 	ID, Name string
 	Desc     *string
@@ -45,8 +45,8 @@ func (t *txn) countTenant(id string) (n int64, err error) {
 	return n, err
 }
 
-// ofTenant returns the condition for the row of a namespace. An SQLite file has no index
-// for the id alone: without kp each query would read all rows.
+// tenantCondition returns the SQL condition that selects a namespace by ID. SQLite has no index on
+// the ID alone, so the condition includes kp to avoid a table scan.
 func (l *layout) ofTenant() string {
 	if l.external {
 		return "tenant_id = ?"
@@ -54,8 +54,8 @@ func (l *layout) ofTenant() string {
 	return "kp = '" + kp + "' AND tenant_id = ?"
 }
 
-// UpdateTenant changes a namespace's name and description. The result's N is 0
-// when there is no such namespace.
+// UpdateTenant changes a namespace's name and description. Result.N is 0 if the namespace does not
+// exist.
 type UpdateTenant struct {
 	ID, Name string
 	Desc     *string
@@ -74,8 +74,8 @@ func (o UpdateTenant) run(tx *txn) (Result, error) {
 	return Result{N: n, Time: o.Time}, err
 }
 
-// RemoveTenant removes a namespace; its configs and services stay. The result's N is 0
-// when there is no such namespace.
+// RemoveTenant deletes a namespace and its policy, but not its configs or services. Result.N is 0
+// if the namespace does not exist.
 type RemoveTenant struct{ ID string }
 
 func (RemoveTenant) code() opCode  { return opRemoveTenant }
@@ -89,8 +89,7 @@ func (o RemoveTenant) run(tx *txn) (Result, error) {
 	return Result{N: n}, tx.lift(o.ID)
 }
 
-// Tenants lists the namespaces in the order in which they were created, without the
-// public one.
+// Tenants lists the namespaces in creation order, excluding the public namespace.
 func (d *DB) Tenants(ctx context.Context) ([]Tenant, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -99,7 +98,7 @@ func (d *DB) Tenants(ctx context.Context) ([]Tenant, error) {
 	return list(ctx, s, "SELECT tenant_id, tenant_name, tenant_desc, gmt_create, gmt_modified FROM tenant_info WHERE kp = ? ORDER BY id", []any{kp}, scanTenant)
 }
 
-// Tenant reads one namespace; nil when there is none.
+// Tenant returns a namespace, or nil if it does not exist.
 func (d *DB) Tenant(ctx context.Context, id string) (*Tenant, error) {
 	s, err := d.source(mirrored)
 	if err != nil {

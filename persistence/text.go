@@ -12,30 +12,27 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// Contents are read one by one when they are needed: a server keeps only the description
-// of a config in memory.
-//
-// If the database is an external one, they are read from the mirror as far as it has them.
+// Servers keep only config metadata in memory and read content on demand. With an external
+// database, content comes from the read cache if possible.
 
-// Text is the content of one copy of a config, as a query for many returns it.
+// Text is the content of a config or canary version, with its digest.
 type Text struct {
-	MD5     string // as stored; "" if there is none
+	MD5     string // the stored digest; "" if the column is NULL
 	Content string
-	Err     error // why the content cannot be read
+	Err     error // set if the content cannot be decrypted
 }
 
-// Is reports whether this is the content with a digest.
+// Is reports whether the content has the given MD5 digest.
 func (t *Text) Is(digest string) bool {
 	if t.MD5 != "" {
 		return t.MD5 == digest
 	}
-	sum := md5.Sum([]byte(t.Content)) //nolint:gosec // as above
+	sum := md5.Sum([]byte(t.Content)) //nolint:gosec // Nacos identifies content by MD5
 	return hex.EncodeToString(sum[:]) == digest
 }
 
-// Text reads the content of the gray copy of a config, or of the config itself if gray is
-// "". It is refused with ErrNotFound if there is none, and with ErrConflict if its digest
-// differs.
+// Text returns the content of the canary version named gray, or of the config itself if gray is
+// empty. It returns ErrNotFound if that does not exist, and ErrConflict if its MD5 is not digest.
 func (d *DB) Text(ctx context.Context, k ConfigKey, gray, digest string) (string, error) {
 	if d.ext != nil && d.ext.mirror != nil {
 		if text, ok := d.ext.mirror.text(ctx, k, gray, digest); ok {
@@ -72,9 +69,8 @@ func (s source) text(ctx context.Context, k ConfigKey, gray, digest string) (str
 	return t.Content, nil
 }
 
-// Texts reads the contents of the configs with these ids, of which there may be some
-// hundreds at most. Ids that do not exist are missing in the result. The contents may be
-// older than those that Text reads: compare their digests.
+// Texts returns the content of up to a few hundred configs by ID, omitting unknown IDs. It uses the
+// read cache if there is one, so the content may be stale and callers must check the digests.
 func (d *DB) Texts(ctx context.Context, ids []int64) (map[int64]Text, error) {
 	if d.ext != nil && d.ext.mirror != nil {
 		d = d.ext.mirror.db
@@ -100,8 +96,8 @@ func (d *DB) Texts(ctx context.Context, ids []int64) (map[int64]Text, error) {
 	return out, err
 }
 
-// Notified waits until observers have been notified of everything that could be read of
-// a config at the time of the call.
+// Notified waits until the observers have been notified of every write to a config that this node
+// had committed before the call.
 func (d *DB) Notified(ctx context.Context, k ConfigKey) error {
 	if d.ext != nil {
 		d.HoldWriters(k)()
@@ -123,8 +119,8 @@ func (d *DB) Notified(ctx context.Context, k ConfigKey) error {
 	}
 }
 
-// measure selects what sizeOf needs of a column: its length, and how it begins where
-// it may be sealed. The rest of the content is not read.
+// sizeExpression returns the SQL expression that parseSize needs: the column's length and, if it
+// may be encrypted, its prefix.
 func (s source) measure(column string) string {
 	if s.ring == nil {
 		return s.lay.size.of(column)
@@ -132,7 +128,7 @@ func (s source) measure(column string) string {
 	return "CONCAT(" + s.lay.size.of(column) + ", ' ', substr(" + column + ", 1, " + strconv.Itoa(seal.Head) + "))"
 }
 
-// sizeOf returns how many bytes a content has, whether it is sealed or not.
+// parseSize returns the plaintext size in bytes, given the value of a sizeExpression.
 func sizeOf(measured string) int {
 	length, head, _ := strings.Cut(measured, " ")
 	n, err := strconv.Atoi(length)
@@ -142,5 +138,5 @@ func sizeOf(measured string) int {
 	return seal.Size(n, head)
 }
 
-// IsMoved reports whether Text found another state than the requested one.
+// IsMoved reports whether an error from [DB.Text] means that the content was changed or deleted.
 func IsMoved(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) }

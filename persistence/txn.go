@@ -12,13 +12,13 @@ import (
 	"github.com/pharos-registry/pharos/persistence/seal"
 )
 
-// txn is the transaction that an op runs in. Ops write their own SQL; GORM gives them
-// the connection and the context.
+// txn is the transaction in which an op runs. Ops use plain SQL; GORM supplies only the connection
+// and the context.
 type txn struct {
 	*gorm.DB
 
 	lay  *layout
-	ring *seal.Keyring // seals content at rest; nil when it is stored as it is
+	ring *seal.Keyring // encrypts content at rest; may be nil
 }
 
 func (t *txn) exec(query string, args ...any) (n int64, err error) {
@@ -29,7 +29,7 @@ func (t *txn) exec(query string, args ...any) (n int64, err error) {
 	return res.RowsAffected()
 }
 
-// insert runs an INSERT and returns the id that the database gave the row.
+// insert runs an INSERT and returns the generated row ID.
 func (t *txn) insert(query string, args ...any) (id int64, err error) {
 	if t.lay.returning != "" {
 		_, err = t.one(query+t.lay.returning, args, &id)
@@ -42,12 +42,12 @@ func (t *txn) insert(query string, args ...any) (id int64, err error) {
 	return res.LastInsertId()
 }
 
-// one scans the first row of a query; found is false when there is none.
+// queryRow scans the first row of a query into dest, and reports whether there was a row.
 func (t *txn) one(query string, args []any, dest ...any) (found bool, err error) {
 	return t.source().one(t.Statement.Context, query, args, dest...)
 }
 
-// source makes queries read in the transaction.
+// querier returns a querier that reads within the transaction.
 func (t *txn) source() source {
 	return source{
 		run: func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error {
@@ -57,7 +57,7 @@ func (t *txn) source() source {
 	}
 }
 
-// source is where queries read, with the layout of the database.
+// querier runs queries against a database, the read cache or a transaction.
 type source struct {
 	run  func(ctx context.Context, query string, args []any, fn func(*sql.Rows) error) error
 	lay  *layout
@@ -79,7 +79,7 @@ func (s source) each(ctx context.Context, query string, args []any, scan func(*s
 	return s.lay.translate(s.run(ctx, query, args, scan))
 }
 
-// list collects what scan reads from each row.
+// queryAll runs a query and returns all rows, each converted by scan.
 func list[T any](ctx context.Context, s source, query string, args []any, scan func(*sql.Rows, *T) error) ([]T, error) {
 	out := []T{}
 	err := s.each(ctx, query, args, func(r *sql.Rows) error {
@@ -93,7 +93,7 @@ func list[T any](ctx context.Context, s source, query string, args []any, scan f
 	return out, err
 }
 
-// page counts and then reads one page. pageNo counts from 1.
+// queryPage returns one page of a query's rows and the total row count. pageNo starts at 1.
 func page[T any](ctx context.Context, s source, cols, rest string, args []any, order string, pageNo, size int, scan func(*sql.Rows, *T) error) (Page[T], error) {
 	var p Page[T]
 	if _, err := s.one(ctx, "SELECT COUNT(*)"+rest, args, &p.Total); err != nil {
@@ -110,13 +110,13 @@ func page[T any](ctx context.Context, s source, cols, rest string, args []any, o
 	return p, err
 }
 
-// maxRows limits the rows of one answer, as Nacos does.
+// maxRows limits the rows in one result, as in Nacos.
 const maxRows = 50000
 
-// stamp scans a time: milliseconds, or a column of times.
+// timeScanner scans a timestamp or Unix milliseconds into a UTC time. NULL becomes the zero time.
 type stamp struct{ t *time.Time }
 
-// Scan takes what the driver has read.
+// Scan implements sql.Scanner.
 func (s stamp) Scan(v any) error {
 	switch v := v.(type) {
 	case nil:
@@ -135,10 +135,10 @@ func (s stamp) Scan(v any) error {
 	return nil
 }
 
-// text scans a string; a NULL is "".
+// stringScanner scans a nullable string. NULL becomes "".
 type text struct{ s *string }
 
-// Scan takes what the driver has read.
+// Scan implements sql.Scanner.
 func (t text) Scan(v any) error {
 	var n sql.NullString
 	err := n.Scan(v)

@@ -15,28 +15,28 @@ import (
 	"gorm.io/gorm"
 )
 
-// fileURI names the SQLite file at path as SQLite reads names: there "?" and "#" would
-// end the path, and "%" would begin an escaped character.
+// fileURI returns the SQLite URI for path. It escapes the path, because "?", "#" and "%" are
+// special in a URI.
 func fileURI(path, options string) string {
 	return "file:" + (&url.URL{Path: path}).EscapedPath() + "?" + options
 }
 
-// misnamed returns the file that versions before this one used for path, as they gave
-// SQLite the path unescaped. It is "" if that was path itself.
+// legacyPath returns the file that earlier versions opened instead of path, because they did not
+// escape it. It returns "" if they opened path itself.
 func misnamed(path string) string {
 	cut, _, _ := strings.Cut(path, "#")
 	cut, _, _ = strings.Cut(cut, "?")
 	used, err := url.PathUnescape(cut)
-	if err != nil || used == path { // what cannot be decoded was refused
+	if err != nil || used == path { // SQLite rejected paths that it could not decode
 		return ""
 	}
 	return used
 }
 
-// Reclaim copies back the rows that an earlier version stored in another file because the
-// path has characters with a meaning in a URI. It does so only if the file at path exists
-// and is empty, as that version left it. The other file stays as it is: several servers
-// may have used it. from is its name, "" if there was nothing to do.
+// Reclaim recovers data that an earlier version stored in the wrong file because path contains URI
+// metacharacters. It acts only if the file at path exists and is empty, as that version left it. It
+// returns the name of the other file, or "" if there was nothing to recover. The other file is not
+// modified, because several servers may have used it.
 func Reclaim(ctx context.Context, path string) (from string, err error) {
 	from = misnamed(path)
 	if from == "" {
@@ -63,8 +63,8 @@ func Reclaim(ctx context.Context, path string) (from string, err error) {
 	return from, nil
 }
 
-// removeFile removes a file if it exists. A read-only disk would refuse to remove even a
-// file that does not exist.
+// removeFile removes a file if it exists. It checks first, because a read-only file system fails
+// even for a missing file.
 func removeFile(path string) (removed bool, err error) {
 	if _, err := os.Lstat(path); err != nil {
 		return false, ignoreAbsent(err)
@@ -79,8 +79,7 @@ func ignoreAbsent(err error) error {
 	return err
 }
 
-// copyFile makes a consistent copy of the SQLite file at from, which other processes may
-// use meanwhile.
+// copyFile makes a consistent copy of an SQLite file that other processes may be using.
 func copyFile(ctx context.Context, from, to string) error {
 	if err := os.RemoveAll(to); err != nil {
 		return err
@@ -96,28 +95,28 @@ func copyFile(ctx context.Context, from, to string) error {
 	if err := os.Chmod(to, 0o600); err != nil { // the database holds password hashes
 		return err
 	}
-	if err := checkFile(to); err != nil { //nolint:contextcheck // a file is looked at as a whole
+	if err := checkFile(to); err != nil { //nolint:contextcheck // the check cannot be canceled
 		return err
 	}
 	return syncFile(to)
 }
 
 func syncFile(path string) error {
-	f, err := os.OpenFile(path, os.O_RDWR, 0) //nolint:gosec // beside the database
+	f, err := os.OpenFile(path, os.O_RDWR, 0) //nolint:gosec // the path is derived from the database's
 	if err != nil {
 		return err
 	}
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// Temporary files beside a database end with these.
+// Suffixes of the temporary files next to a database.
 const (
 	snapshotSuffix = ".snapshot"
 	restoreSuffix  = ".restore"
 	reclaimSuffix  = ".reclaim"
 )
 
-// sweepFile removes the temporary files of a process that was killed.
+// removeTempFiles removes the temporary files that a killed process left next to the database.
 func sweepFile(path string) error {
 	var err error
 	for _, suffix := range []string{snapshotSuffix, restoreSuffix, reclaimSuffix} {

@@ -10,8 +10,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence"
 )
 
-// TestPathLetters opens databases in folders whose names mean something in a URI:
-// each has its file where it was asked for, and there alone.
+// A database whose path contains URI metacharacters must be created at exactly that path.
 func TestPathLetters(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
@@ -46,8 +45,7 @@ func TestPathLetters(t *testing.T) {
 	}
 }
 
-// TestReclaim finds what an earlier version wrote into the file that SQLite made
-// of the path.
+// Reclaim recovers the data that an earlier version wrote to the unescaped path.
 func TestReclaim(t *testing.T) {
 	t.Parallel()
 	for name, used := range map[string]string{"node#1": "node", "node?1": "node", "node%41": "nodeA/p.db"} {
@@ -84,7 +82,7 @@ func TestReclaim(t *testing.T) {
 	}
 }
 
-// TestReclaimDamaged refuses to begin with nothing where there is something.
+// Reclaim must fail instead of starting empty if the old file is corrupt.
 func TestReclaimDamaged(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
@@ -102,8 +100,8 @@ func TestReclaimDamaged(t *testing.T) {
 	}
 }
 
-// writeOld makes a database with one config, in the journal mode that SQLite has by
-// itself, as the options were lost with the end of the path.
+// writeLegacyDatabase creates a database with one config in SQLite's default journal mode, because
+// the unescaped path also cut off the URI options.
 func writeOld(t *testing.T, path string) {
 	t.Helper()
 	db := must(persistence.Open(path))(t)

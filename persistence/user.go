@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// The codes of ops on users. They are only ever added.
+// Op codes for users, roles and permissions. They are stored in the Raft log and must never change.
 const (
 	opCreateUser       opCode = 400
 	opUpdatePassword   opCode = 401
@@ -17,12 +17,12 @@ const (
 	opRevokeTokens     opCode = 430
 )
 
-// CreateUser adds a user. It is refused with ErrExists when the name is taken.
+// CreateUser creates a user. It fails with ErrExists if the name is taken.
 type CreateUser struct {
 	Name     string
 	Password string // a bcrypt hash
-	// First is a role: it refuses with ErrConflict if any user has it, and gives it to
-	// the new one. This is how the first administrator is created, exactly once.
+	// First is an optional role to grant to the new user. The op fails with ErrConflict if any user
+	// already has that role, which ensures that the first administrator is created only once.
 	First string `json:",omitempty"`
 }
 
@@ -56,8 +56,7 @@ func (o CreateUser) run(tx *txn) (Result, error) {
 	return Result{N: 1}, nil
 }
 
-// UpdatePassword sets a user's password. The result's N is 0 when there is no
-// such user.
+// UpdatePassword sets a user's password. Result.N is 0 if the user does not exist.
 type UpdatePassword struct {
 	Name     string
 	Password string // a bcrypt hash
@@ -74,8 +73,8 @@ func (o UpdatePassword) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// RemoveUser removes a user with their preferences. Roles stay, as in Nacos, unless Roles
-// is set. The result's N is 0 when there is no such user.
+// RemoveUser deletes a user and their preferences. As in Nacos, role assignments remain, unless
+// Roles is set. Result.N is 0 if the user does not exist.
 type RemoveUser struct {
 	Name  string
 	Roles bool `json:",omitempty"`
@@ -95,7 +94,7 @@ func (o RemoveUser) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// AddRole grants a user a role. It is refused with ErrExists when the user has it.
+// AddRole grants a role to a user. It fails with ErrExists if the user already has the role.
 type AddRole struct{ Role, User string }
 
 func (AddRole) code() opCode  { return opAddRole }
@@ -113,7 +112,7 @@ func (o AddRole) run(tx *txn) (Result, error) {
 	return Result{N: 1}, err
 }
 
-// RemoveRole takes a role from a user, or from all when User is "".
+// RemoveRole revokes a role from a user, or from all users if User is empty.
 type RemoveRole struct{ Role, User string }
 
 func (RemoveRole) code() opCode  { return opRemoveRole }
@@ -128,8 +127,8 @@ func (o RemoveRole) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// AddPermission grants a role an action on a resource. It is refused with
-// ErrExists when the role has it.
+// AddPermission grants a permission to a role. It fails with ErrExists if the role already has the
+// permission.
 type AddPermission struct{ Role, Resource, Action string }
 
 func (AddPermission) code() opCode  { return opAddPermission }
@@ -150,13 +149,14 @@ func (o AddPermission) run(tx *txn) (Result, error) {
 	return Result{N: 1}, err
 }
 
-// ErrNarrow is the ErrValue for a resource that only the table of a newer Nacos holds.
+// ErrNarrow is the ErrValue for a permission resource that requires the wider column of a newer
+// Nacos schema.
 var ErrNarrow = fmt.Errorf("%w: the resource does not fit in the column permissions.resource", ErrValue)
 
-// holdsResource returns ErrNarrow if a resource does not fit the column. A MySQL that is not
-// in strict mode would cut it off, and so grant something else.
+// checkResourceWidth returns ErrNarrow if a resource does not fit its column. Without strict mode,
+// MySQL would truncate it and so grant a different permission.
 func (t *txn) holdsResource(resource string) error {
-	const narrowest = 128 // Nacos 2.5
+	const narrowest = 128 // the width in Nacos 2.5
 	if !t.lay.external || fit(resource, narrowest) {
 		return nil
 	}
@@ -168,7 +168,7 @@ func (t *txn) holdsResource(resource string) error {
 	return err
 }
 
-// RemovePermission takes a permission from a role.
+// RemovePermission revokes a permission from a role.
 type RemovePermission struct{ Role, Resource, Action string }
 
 func (RemovePermission) code() opCode  { return opRemovePermission }
@@ -179,8 +179,8 @@ func (o RemovePermission) run(tx *txn) (Result, error) {
 	return Result{N: n}, err
 }
 
-// RevokeTokens makes the tokens of a user void that were issued before a time. The user
-// "" stands for all users. If a later time is stored, that one stays.
+// RevokeTokens invalidates a user's tokens that were issued before the given time. An empty User
+// means all users. A later stored time is never lowered.
 type RevokeTokens struct {
 	User   string
 	Before time.Time
@@ -189,7 +189,6 @@ type RevokeTokens struct {
 func (RevokeTokens) code() opCode  { return opRevokeTokens }
 func (RevokeTokens) refusesFirst() {}
 
-// needs returns the table of Pharos that the op writes to.
 func (RevokeTokens) needs(*layout) string { return "pharos_revocations" }
 
 func (o RevokeTokens) run(tx *txn) (Result, error) {

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Match is how a search compares a name; the zero value matches all.
+// Match is a search filter on a name. An empty Text matches every name.
 type Match struct {
 	Text string
-	Blur bool // "*" stands for any text; else Text is the whole name, "" is any name
+	Blur bool // treat "*" in Text as a wildcard instead of matching exactly
 }
 
-// where adds a comparison of column to a clause and its arguments.
+// where appends the filter's condition on column to clauses, and its argument to args.
 func (m Match) where(l *layout, column string, clauses []string, args []any) ([]string, []any) {
 	if m.Text == "" {
 		return clauses, args
@@ -32,7 +32,7 @@ func whereOf(clauses []string) string {
 	return " WHERE " + strings.Join(clauses, " AND ")
 }
 
-// User reads a user; nil when there is none.
+// User returns a user, or nil if it does not exist.
 func (d *DB) User(ctx context.Context, name string) (*User, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -46,7 +46,7 @@ func (d *DB) User(ctx context.Context, name string) (*User, error) {
 	return &u, nil
 }
 
-// Users searches users by name, one page, in the order of the names.
+// Users returns one page of matching users, ordered by name.
 func (d *DB) Users(ctx context.Context, name Match, pageNo, size int) (Page[User], error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -62,7 +62,7 @@ func (d *DB) Usernames(ctx context.Context, part string) ([]string, error) {
 	return d.names(ctx, "username", "users", part)
 }
 
-// RoleNames lists the role of every row of roles whose role contains part.
+// RoleNames lists the role names that contain part, once for each user who has the role.
 func (d *DB) RoleNames(ctx context.Context, part string) ([]string, error) {
 	return d.names(ctx, "role", "roles", part)
 }
@@ -77,7 +77,7 @@ func (d *DB) names(ctx context.Context, column, table, part string) ([]string, e
 		func(r *sql.Rows, n *string) error { return r.Scan(n) })
 }
 
-// Roles searches rows of roles, one page.
+// Roles returns one page of matching role assignments.
 func (d *DB) Roles(ctx context.Context, user, role Match, pageNo, size int) (Page[Role], error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -89,7 +89,7 @@ func (d *DB) Roles(ctx context.Context, user, role Match, pageNo, size int) (Pag
 		func(r *sql.Rows, v *Role) error { return r.Scan(&v.Role, &v.User) })
 }
 
-// Permissions searches rows of permissions, one page.
+// Permissions returns one page of the permissions of matching roles.
 func (d *DB) Permissions(ctx context.Context, role Match, pageNo, size int) (Page[Permission], error) {
 	s, err := d.source(mirrored)
 	if err != nil {
@@ -100,13 +100,13 @@ func (d *DB) Permissions(ctx context.Context, role Match, pageNo, size int) (Pag
 		func(r *sql.Rows, v *Permission) error { return r.Scan(&v.Role, &v.Resource, &v.Action) })
 }
 
-// Revocations lists, by user, since when issued tokens are valid.
+// Revocations lists the token revocations, ordered by user.
 func (d *DB) Revocations(ctx context.Context) ([]Revocation, error) {
 	s, err := d.source(mirrored)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have been the first to need it
+	if err := s.lay.own.look(ctx, s.run); err != nil { // another node may have created the table
 		return nil, err
 	}
 	if !s.lay.owns("pharos_revocations") {

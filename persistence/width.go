@@ -1,14 +1,14 @@
 package persistence
 
-// width is a text that an op writes, with the name that the API has for it, and how many
-// characters its column holds.
+// fieldLimit is a string field of an op, with its API name and the width of its column in
+// characters.
 type width struct {
 	name, text string
 	most       int
 }
 
-// TooLong returns the name and the width of the first text of an op that is too long for
-// its column, "" if all fit.
+// TooLong returns the API name and maximum length of the first field of op that is too long for its
+// column. The name is empty if all fields fit.
 func TooLong(op Op) (name string, most int) {
 	o, ok := op.(interface{ widths() []width })
 	if !ok {

@@ -5,26 +5,26 @@ import (
 	"database/sql"
 )
 
-// The codes of ops on DNS zones. They are only ever added.
+// opPutZone is stored in the Raft log and must never change.
 const opPutZone opCode = 500
 
-// The first zone creates the table, not a migration: until then a node of an earlier
-// version can open this file and its snapshots. Zones are always in the embedded database.
+// The table is created by the first write instead of a migration, so that earlier versions can open
+// the file and its snapshots until then. DNS zones are always in the embedded database.
 const createZones = "CREATE TABLE IF NOT EXISTS pharos_dns_zones (name TEXT PRIMARY KEY, serial INTEGER NOT NULL, body TEXT NOT NULL)"
 
 // Zone is a DNS zone with all its records.
 type Zone struct {
 	Name   string
 	Serial uint32
-	Body   string `json:",omitempty"` // JSON, which only the service interprets
+	Body   string `json:",omitempty"` // JSON, opaque to this package
 }
 
-// PutZone stores a zone, or removes it if its body is blank. It is refused with ErrConflict
-// unless the stored zone has the serial Expect, and with ErrTooMany beyond Rows zones.
+// PutZone stores a DNS zone, or deletes it if Body is empty. It fails with ErrConflict unless the
+// stored serial equals Expect, and with ErrTooMany if it would exceed Rows zones.
 type PutZone struct {
 	Zone
 
-	Expect uint32 // 0: there is no such zone
+	Expect uint32 // 0 if the zone must not exist yet
 	Rows   int64
 }
 
@@ -53,7 +53,7 @@ func (o PutZone) run(tx *txn) (Result, error) {
 	return Result{Created: err == nil && serial == 0 && o.Body != ""}, err
 }
 
-// Zones lists all DNS zones, by name.
+// Zones lists all DNS zones, ordered by name.
 func (d *DB) Zones(ctx context.Context) ([]Zone, error) {
 	s, err := d.source(live)
 	if err != nil || s.lay.external {

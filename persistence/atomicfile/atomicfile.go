@@ -1,5 +1,5 @@
-// Package atomicfile replaces a file in one step: readers, and a start after a crash, find the old
-// content or the new one.
+// Package atomicfile replaces files atomically. Readers see either the old or the new content, even
+// after a crash.
 package atomicfile
 
 import (
@@ -8,18 +8,18 @@ import (
 	"path/filepath"
 )
 
-// Write gives a file a new content, which only the user may read.
+// Write atomically replaces the file at path with content. Only the owner can read the new file.
 func Write(path string, content []byte) error { return WriteIf(path, content, nil) }
 
-// WriteIf is Write, after prepare has seen the new file. It may change its mode and its owner, or
-// refuse it by an error.
+// WriteIf is like Write, but first calls prepare, if it is not nil, with the path of the temporary
+// file. prepare may change the file's mode or owner, or return an error to abort.
 func WriteIf(path string, content []byte, prepare func(candidate string) error) error {
 	dir := filepath.Dir(path)
-	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*") // a name that "include *.conf" does not match
+	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*") // a pattern such as "include *.conf" must not match it
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(f.Name()) }() // it has been renamed if all went well
+	defer func() { _ = os.Remove(f.Name()) }() // already renamed on success
 	_, err = f.Write(content)
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil && prepare != nil {
 		err = prepare(f.Name())
@@ -33,7 +33,7 @@ func WriteIf(path string, content []byte, prepare func(candidate string) error) 
 	return err
 }
 
-// SyncDir makes the names in a directory survive a power failure, on the systems that can do that.
+// SyncDir makes a directory's entries durable, on systems that support it. It ignores errors.
 func SyncDir(dir string) {
 	if d, err := os.Open(dir); err == nil { //nolint:gosec // the caller has just written there
 		_ = d.Sync()

@@ -12,18 +12,18 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// keyStore is a key store of Java that a URL names.
+// keyStore is a Java keystore or certificate file that a URL refers to.
 type keyStore struct {
-	name     string // of the property
-	url      string // file:path, or a path alone
+	name     string // the URL property, for error messages
+	url      string // a path, with an optional "file:" prefix
 	password string
 }
 
-// maxKeyStore bounds the file, in bytes.
+// maxKeyStoreBytes limits the size of a keystore file.
 const maxKeyStore = 4 << 20
 
-// read returns the file's content. It has to be PKCS12, Java's default since
-// version 9.
+// read returns the file's content. It rejects the JKS format; PKCS12 has been the default since
+// Java 9.
 func (k keyStore) read() ([]byte, error) {
 	path := strings.TrimPrefix(strings.TrimPrefix(k.url, "file:"), "//")
 	if strings.Contains(path, "://") {
@@ -35,7 +35,7 @@ func (k keyStore) read() ([]byte, error) {
 	}
 	var text []byte
 	if err == nil {
-		text, err = os.ReadFile(path) //nolint:gosec // the path is a setting
+		text, err = os.ReadFile(path) //nolint:gosec // the path comes from the settings
 	}
 	if err != nil {
 		return nil, fmt.Errorf("failed to read the %s file named in the database URL: %w", k.name, err)
@@ -51,7 +51,7 @@ func (k keyStore) failed(err error) error {
 	return fmt.Errorf("%s in the database URL is not a PKCS12 keystore, or its password is wrong: %w", k.name, err)
 }
 
-// addTo adds the certificate authorities in the store to those that are trusted.
+// addTo adds the keystore's CA certificates to pool.
 func (k keyStore) addTo(pool *x509.CertPool) error {
 	text, err := k.read()
 	if err != nil {
@@ -84,15 +84,14 @@ func (k keyStore) certificate() (tls.Certificate, error) {
 	return out, nil
 }
 
-// trust is how a server's certificate is verified.
+// certVerifier verifies a database server's certificate.
 type trust struct {
-	roots *x509.CertPool // nil are those of the system
-	host  string         // "" is any
+	roots *x509.CertPool // nil means the system roots
+	host  string         // "" skips the host name check
 }
 
-// verify checks that a trusted authority has signed the certificate, and that it is
-// for the host. The common name counts where there are no other names, as it does in
-// the Java driver.
+// verify checks that a trusted CA signed the certificate and that it matches the host. Like the
+// Java driver, it falls back to the common name if there are no subject alternative names.
 func (t trust) verify(s tls.ConnectionState) error {
 	own := *s.PeerCertificates[0]
 	o := x509.VerifyOptions{Intermediates: x509.NewCertPool(), Roots: t.roots}

@@ -16,9 +16,9 @@ import (
 
 const postgresScheme = "jdbc:postgresql:"
 
-// postgresTaken has the properties of pgJDBC that change something here, beside the login and TLS.
-// The others are about how Java programs use a connection, and are ignored, as unknown ones are.
-// Among those is serverTimezone, which URLs often keep from a MySQL.
+// postgresSetters handles the pgJDBC properties that have an effect in Pharos, other than
+// credentials and TLS. Java-specific and unknown properties are ignored. That includes
+// serverTimezone, which URLs often retain from MySQL.
 //
 //nolint:gochecknoglobals // a table
 var postgresTaken = map[string]func(t *Target, v string) error{
@@ -77,8 +77,9 @@ var postgresRefused = refusals{
 	},
 }
 
-// postgresTargets reads what follows the scheme: //host1:port,host2:port/database?parameters, or only
-// database?parameters. Errors repeat nothing of the first part, where a password may be by mistake.
+// postgresTargets parses the URL after its scheme: //host1:port,host2:port/database?parameters, or
+// just database?parameters. Errors never quote the part before "?", which might contain a misplaced
+// password.
 func (s Source) postgresTargets(rest string) ([]*Target, error) {
 	place, query, _ := strings.Cut(rest, "?")
 	hosts, database := "", place
@@ -91,7 +92,7 @@ func (s Source) postgresTargets(rest string) ([]*Target, error) {
 	if strings.Contains(place, "@") || strings.Contains(database, "/") {
 		return nil, errPostgresForm
 	}
-	p := properties{"user": s.User, "password": s.Password, "dbname": unescape(database)} // the URL's own login wins, as in pgJDBC
+	p := properties{"user": s.User, "password": s.Password, "dbname": unescape(database)} // credentials in the URL override these, as in pgJDBC
 	if err := p.read(query, "&"); err != nil {
 		return nil, err
 	}
@@ -141,7 +142,8 @@ func (p properties) postgresAddresses(list string) ([]string, error) {
 
 var errPostgresForm = errors.New("invalid database URL: expected jdbc:postgresql://host:port/database?parameters, with the credentials in db.user and db.password")
 
-// neutral keeps the variables and files of PostgreSQL's own programs from having an effect, as they have none in Java.
+// baseConnString overrides the PG* environment variables and libpq's default files, which have no
+// effect in Java either.
 const neutral = "host=localhost port=5432 user=- password=- connect_timeout=0 target_session_attrs=any channel_binding=prefer require_auth='' " +
 	"sslmode=disable sslnegotiation=postgres sslcertmode=allow sslrootcert='' sslcert='' sslkey=''"
 
@@ -162,9 +164,9 @@ func (p properties) postgresTarget(address string) (*Target, error) {
 	c.Host, c.Port, c.Database = cmp.Or(host, "localhost"), uint16(number), cmp.Or(p["dbname"], p["user"])
 	c.User, c.Password, c.ConnectTimeout = p["user"], p["password"], 3*time.Second
 	c.RuntimeParams = map[string]string{"application_name": "pharos", "client_encoding": "UTF8"}
-	c.StatementCacheCapacity, c.DescriptionCacheCapacity = 128, 128 // lists of values make many statements, and the server keeps each
+	c.StatementCacheCapacity, c.DescriptionCacheCapacity = 128, 128 // IN lists create many distinct statements, and the server retains each
 	t := &Target{Postgres: c, Config: &mysql.Config{
-		Addr: net.JoinHostPort(c.Host, port), DBName: c.Database, Loc: time.Local, //nolint:gosmopolitan // as pgJDBC: the zone of the process
+		Addr: net.JoinHostPort(c.Host, port), DBName: c.Database, Loc: time.Local, //nolint:gosmopolitan // pgJDBC also uses the local zone
 	}}
 	if err := p.apply(t, postgresTaken, postgresRefused); err != nil {
 		return nil, err
@@ -172,7 +174,7 @@ func (p properties) postgresTarget(address string) (*Target, error) {
 	return t, p.postgresTLS(&c.Config)
 }
 
-// startWith returns what sets a parameter of the server for each connection.
+// runtimeParamSetter returns a setter for a server parameter that is sent with each connection.
 func startWith(name string) func(*Target, string) error {
 	return func(t *Target, v string) error {
 		if v != "" {
@@ -182,7 +184,8 @@ func startWith(name string) func(*Target, string) error {
 	}
 }
 
-// unprepared leaves no statement prepared on the server if on is set. A pooler may need that.
+// disablePreparedStatements turns off named server-side prepared statements if on is set. Some
+// connection poolers require that.
 func unprepared(t *Target, on bool) error {
 	if on {
 		t.Postgres.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
@@ -212,14 +215,15 @@ func setSocketTimeout(t *Target, v string) error {
 	return err
 }
 
-// impatient is a connection that is closed if a read takes too long. The driver uses its deadlines itself.
+// readTimeoutConn is a connection that is closed if a read takes too long. It cannot use deadlines,
+// because the driver sets its own.
 type impatient struct {
 	net.Conn
 
 	limit time.Duration
 }
 
-// Read reads what the server has sent.
+// Read implements net.Conn.
 func (c impatient) Read(b []byte) (int, error) {
 	defer time.AfterFunc(c.limit, func() { _ = c.Close() }).Stop()
 	return c.Conn.Read(b)

@@ -80,7 +80,7 @@ func FuzzPostgresURL(f *testing.F) {
 	f.Add("//a:1,[::1]/n?currentSchema=s&socketTimeout=3&prepareThreshold=0&options=-c+a=b")
 	f.Fuzz(func(t *testing.T, rest string) {
 		if strings.Contains(strings.ToLower(rest), "ssl") || strings.Contains(rest, "%") {
-			return // it may name a file
+			return // the URL may refer to a file
 		}
 		targets, err := jdbc.Source{URL: "jdbc:postgresql:" + rest, User: "u", Password: "hunter2"}.Targets()
 		if (err == nil) == (len(targets) == 0) || err != nil && strings.Contains(err.Error(), "hunter2") && !strings.Contains(rest, "hunter2") {

@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// sslMode returns the mode in force. ssl=true means verify-full, as it does since pgJDBC 42.2.5.
+// sslMode returns the effective sslmode. ssl=true means verify-full, as it has since pgJDBC 42.2.5.
 func (p properties) sslMode() string {
 	mode := "prefer"
 	if on, said := p["ssl"]; said && (on == "" || strings.EqualFold(on, "true")) {
@@ -29,9 +29,9 @@ func (p properties) sslMode() string {
 }
 
 func (p properties) postgresTLS(c *pgconn.Config) (err error) {
-	secure := &tls.Config{InsecureSkipVerify: true, ServerName: c.Host} //nolint:gosec // the modes that verify do it below
+	secure := &tls.Config{InsecureSkipVerify: true, ServerName: c.Host} //nolint:gosec // the verifying modes set VerifyConnection below
 	mode := p.sslMode()
-	if p["sslfactory"] == javaTrust && mode != "disable" { // it checks the certificate in every mode
+	if p["sslfactory"] == javaTrust && mode != "disable" { // this factory verifies the certificate in every mode
 		var t trust
 		if t.roots, err = p.postgresRoots(false); err != nil {
 			return err
@@ -70,10 +70,11 @@ func (p properties) postgresTLS(c *pgconn.Config) (err error) {
 	return err
 }
 
-// postgresRoots returns the authorities of sslrootcert or of its default file. Without either, those of
-// the system count, but only with the name of the host: anybody has a certificate of one of them.
+// postgresRoots returns the CAs in sslrootcert or its default file. Without either file it uses the
+// system roots, but only if the host name is verified, because anyone can get a certificate from a
+// public CA.
 func (p properties) postgresRoots(named bool) (*x509.CertPool, error) {
-	home, _ := os.UserHomeDir() // without one, the file is not found
+	home, _ := os.UserHomeDir() // on error, the default file is simply not found
 	text, err := keyStore{name: "sslrootcert", url: cmp.Or(p["sslrootcert"], filepath.Join(home, ".postgresql", "root.crt"))}.read()
 	if p["sslfactory"] == javaTrust || named && p["sslrootcert"] == "" && errors.Is(err, fs.ErrNotExist) {
 		return x509.SystemCertPool()
@@ -88,7 +89,8 @@ func (p properties) postgresRoots(named bool) (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// postgresCertificate returns the client's certificate: of a PKCS12 file, or of two files in PEM or DER.
+// postgresCertificate loads the client certificate from a PKCS12 file, or from a pair of PEM or DER
+// files.
 func (p properties) postgresCertificate() (none tls.Certificate, _ error) {
 	store := keyStore{name: "sslkey", url: p["sslkey"], password: p["sslpassword"]}
 	if ext := filepath.Ext(store.url); ext == ".p12" || ext == ".pfx" {
@@ -112,7 +114,7 @@ func (p properties) postgresCertificate() (none tls.Certificate, _ error) {
 	return own, nil
 }
 
-// asPEM returns the content of a file in PEM, if it is in DER.
+// asPEM converts DER data to PEM. It returns PEM data unchanged.
 func asPEM(text []byte, kind string) []byte {
 	if block, _ := pem.Decode(text); block != nil {
 		return text

@@ -15,19 +15,19 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// Target is one host of a database with all that the URL says of its connections.
+// Target holds the connection settings for one database host.
 type Target struct {
-	*mysql.Config // for a PostgreSQL it has only Addr, DBName, Loc and ReadTimeout
+	*mysql.Config // for PostgreSQL, only Addr, DBName, Loc and ReadTimeout are set
 
-	Postgres *pgx.ConnConfig // nil for a MySQL
+	Postgres *pgx.ConnConfig // nil for MySQL
 
-	Create bool   // the database is to be created where it is missing
-	Zoned  bool   // the DATETIME columns are in the time zone of the server, not in Loc
-	Layout string // pharosLayout: "2" or "3", the version of Nacos that the database is read as
+	Create bool   // create the database if it does not exist
+	Zoned  bool   // DATETIME columns use the server's time zone instead of Loc
+	Layout string // the pharosLayout parameter: "2" or "3" for the Nacos layout, or ""
 	ssl    sslProperties
 }
 
-// aliases maps older names of properties to their present ones.
+// aliases maps legacy property names to their current names.
 //
 //nolint:gochecknoglobals // a table
 var aliases = map[string]string{
@@ -35,10 +35,9 @@ var aliases = map[string]string{
 	"password1": "password", "namedpipepath": "path",
 }
 
-// taken has the properties of Connector/J 8.2 that change something here. All
-// others that it knows are about how Java programs use a connection (batches,
-// caches, metadata, logging), or ask for what is done in any case, such as
-// autoReconnect and characterEncoding: they are ignored, as unknown ones are.
+// mysqlSetters handles the Connector/J 8.2 properties that have an effect in Pharos. Unknown
+// properties are ignored. So are those that are Java-specific (batching, caching, metadata,
+// logging) or request what Pharos does anyway, such as autoReconnect and characterEncoding.
 //
 //nolint:gochecknoglobals // a table
 var taken = map[string]func(t *Target, v string) error{
@@ -97,11 +96,11 @@ var taken = map[string]func(t *Target, v string) error{
 	"tlsciphersuites": func(t *Target, v string) error { t.ssl.suites = v; return nil },
 }
 
-// refusals has properties that would matter and are not supported, with the
-// reason; harmless lists the values that change nothing.
+// unsupportedProperties lists properties that cannot be ignored safely, with the reason for
+// rejecting each. harmless is a space-separated list of values that are accepted.
 type refusals map[string]struct{ name, harmless, why string }
 
-// apply gives t the properties that are taken.
+// apply runs the setter of each property on t. It returns an error for an unsupported property.
 func (p properties) apply(t *Target, taken map[string]func(*Target, string) error, refused refusals) error {
 	for k, v := range p {
 		if r, ok := refused[k]; ok && v != "" && !containsWord(r.harmless, v) {
@@ -116,7 +115,7 @@ func (p properties) apply(t *Target, taken map[string]func(*Target, string) erro
 	return nil
 }
 
-// refused has those of Connector/J.
+// mysqlUnsupported lists the Connector/J properties that are rejected.
 //
 //nolint:gochecknoglobals // a table
 var refused = refusals{
@@ -133,16 +132,17 @@ var refused = refusals{
 	"password3":           {"password3", "", "is for multifactor authentication, which is not supported; use an account with a single password"},
 }
 
-// target builds the settings of a connection from the properties.
+// target builds the connection settings for a MySQL host.
 func (p properties) target() (*Target, error) {
 	c := mysql.NewConfig()
 	t := &Target{Config: c}
-	c.Net, c.Loc = "tcp", time.Local //nolint:gosmopolitan // as the Java driver: the zone of the process
+	c.Net, c.Loc = "tcp", time.Local //nolint:gosmopolitan // the Java driver also uses the local zone
 	c.ParseTime, c.InterpolateParams, c.ClientFoundRows = true, true, true
 	c.Timeout = 3 * time.Second
-	c.MaxAllowedPacket = 0 // the server's
+	c.MaxAllowedPacket = 0 // use the server's limit
 	c.Params = map[string]string{
-		// A server may ignore what the handshake says (--skip-character-set-client-handshake).
+		// A server may ignore the character set in the handshake
+		// (--skip-character-set-client-handshake).
 		"character_set_client": "utf8mb4", "character_set_results": "utf8mb4", "collation_connection": "utf8mb4_general_ci",
 		"sql_mode": strict("@@sql_mode"),
 	}
@@ -153,7 +153,7 @@ func (p properties) target() (*Target, error) {
 		return nil, errors.New("the database URL has no database name: expected jdbc:mysql://host:port/database")
 	}
 	if keep, err := readBool("preserveInstants", p["preserveinstants"]); err == nil && !keep && p["preserveinstants"] != "" {
-		c.Loc, t.Zoned = time.Local, false //nolint:gosmopolitan // as above
+		c.Loc, t.Zoned = time.Local, false //nolint:gosmopolitan // the Java driver also uses the local zone
 	}
 	if enc := p["passwordcharacterencoding"]; enc != "" && !strings.EqualFold(strings.ReplaceAll(enc, "-", ""), "utf8") && strings.ContainsFunc(c.Passwd, beyondASCII) {
 		return nil, fmt.Errorf("unsupported passwordCharacterEncoding %q in the database URL: a password with non-ASCII characters can only be sent as UTF-8", clip(enc))
@@ -183,12 +183,12 @@ func containsWord(words, word string) bool {
 	return false
 }
 
-// strict adds to an SQL mode that values which do not fit are refused, not cut, as
-// the Java driver does.
+// withStrictMode adds STRICT_TRANS_TABLES to an SQL mode, as the Java driver does, so that
+// oversized values are rejected instead of truncated.
 func strict(mode string) string { return "CONCAT(" + mode + ",',STRICT_TRANS_TABLES')" }
 
-// readBool reads a switch. The Java driver takes no numbers; 1 and 0 are kept for
-// URLs that worked with earlier versions of this server.
+// parseBool parses a boolean property. Unlike the Java driver, it accepts 1 and 0, which earlier
+// Pharos versions allowed.
 func readBool(k, v string) (bool, error) {
 	switch strings.ToLower(v) {
 	case "true", "yes", "1":
@@ -201,15 +201,15 @@ func readBool(k, v string) (bool, error) {
 }
 
 func readMillis(k, v string) (time.Duration, error) {
-	n, err := strconv.ParseFloat(v, 64) // the Java driver takes "3000.0", too
+	n, err := strconv.ParseFloat(v, 64) // the Java driver also accepts "3000.0"
 	if err != nil || math.IsNaN(n) || n < 0 || n > math.MaxInt32 {
 		return 0, fmt.Errorf("invalid %s %q in the database URL: expected a number of milliseconds", k, clip(v))
 	}
 	return time.Duration(n) * time.Millisecond, nil
 }
 
-// checkPacket checks maxAllowedPacket, which changes nothing: the limit in force is
-// the server's own.
+// validateMaxPacket validates maxAllowedPacket. The value is unused, because the server's own limit
+// applies.
 func checkPacket(_ *Target, v string) error {
 	if n, err := strconv.Atoi(v); err != nil || n < 0 {
 		return fmt.Errorf("invalid maxAllowedPacket %q in the database URL: expected a number of bytes", clip(v))
@@ -217,7 +217,7 @@ func checkPacket(_ *Target, v string) error {
 	return nil
 }
 
-// setLocalAddress makes connections from one address of this host.
+// setLocalAddress sets the source IP address of connections.
 func setLocalAddress(t *Target, v string) error {
 	ip := net.ParseIP(v)
 	if ip == nil {
@@ -229,7 +229,7 @@ func setLocalAddress(t *Target, v string) error {
 	return nil
 }
 
-// setVariables reads sessionVariables, such as "a=1,b='x,y';@c=2".
+// setVariables parses sessionVariables, such as "a=1,b='x,y';@c=2".
 func setVariables(t *Target, v string) error {
 	for _, one := range splitOutside(v, ",;", `"'(`, `"')`) {
 		k, val, ok := strings.Cut(strings.TrimSpace(one), "=")

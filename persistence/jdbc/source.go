@@ -1,5 +1,5 @@
-// Package jdbc reads the URLs by which Java programs name a MySQL or a PostgreSQL, so that
-// db.url of Nacos's settings means here what it means to Connector/J and to pgJDBC.
+// Package jdbc parses JDBC URLs for MySQL and PostgreSQL, so that the Nacos db.url setting means
+// the same to Pharos as it does to Connector/J and pgJDBC.
 package jdbc
 
 import (
@@ -14,22 +14,22 @@ import (
 	"strings"
 )
 
-// Source names a database as Nacos's settings do.
+// Source is a database's JDBC URL and credentials, as in the Nacos db.* settings.
 type Source struct {
 	URL      string // jdbc:mysql://host:port/database?parameters, or jdbc:postgresql://…
 	User     string
 	Password string
 }
 
-// maxURL bounds a JDBC URL, in bytes.
+// maxURLBytes limits the length of a JDBC URL.
 const maxURL = 8192
 
-// urlForm matches a URL and its parts as Connector/J does. What follows a "#" is a
-// comment.
+// urlPattern splits a URL into scheme, hosts, database and parameters, as Connector/J does.
+// Anything after "#" is a comment.
 var urlForm = regexp.MustCompile(`^([\w+:%]+)\s*(?://([^/?#]*))?\s*(?:/([^?#]*))?(?:\?([^#]*))?(?:\s*#.*)?$`)
 
-// Targets reads the source: the hosts of the URL that may be written to. An error
-// names the parameter, never the password.
+// Targets parses the URL and returns the hosts that may be written to. Errors name the invalid
+// parameter and never contain the password.
 func (s Source) Targets() ([]*Target, error) {
 	if rest, ok := strings.CutPrefix(strings.TrimSpace(s.URL), postgresScheme); ok && len(s.URL) <= maxURL {
 		return s.postgresTargets(rest)
@@ -65,7 +65,7 @@ func (s Source) Targets() ([]*Target, error) {
 	out := make([]*Target, 0, len(hosts))
 	for _, h := range hosts {
 		p := maps.Clone(common)
-		if p["user"] == "" { // a login at the first host is meant for all of them
+		if p["user"] == "" { // the first host's credentials apply to all hosts
 			p["user"], p["password"] = hosts[0]["user"], hosts[0]["password"]
 		}
 		maps.Copy(p, h)
@@ -78,7 +78,8 @@ func (s Source) Targets() ([]*Target, error) {
 	return out, nil
 }
 
-// readScheme reports whether the hosts of a URL are a master and its replicas.
+// parseScheme validates a MySQL URL scheme, and reports whether the hosts are a primary and its
+// replicas.
 func readScheme(scheme string) (replicated bool, err error) {
 	switch s := strings.ToLower(strings.TrimSuffix(scheme, ":")); s {
 	case "jdbc:mysql", "jdbc:mariadb", "jdbc:mysql:loadbalance", "jdbc:mariadb:loadbalance", "jdbc:mariadb:sequential":
@@ -95,11 +96,11 @@ func readScheme(scheme string) (replicated bool, err error) {
 
 var errSRV = errors.New("the database URL requires SRV lookups, which are not supported; list the hosts instead, as in host1:3306,host2:3306")
 
-// properties are what a URL says of one connection, by their names in lower case:
-// its parameters, host and port, and the login.
+// properties holds the URL's settings for one host, including its address and credentials. The keys
+// are lowercase.
 type properties map[string]string
 
-// read adds properties that are written as name=value, one after the other.
+// parse adds the name=value pairs in text to p.
 func (p properties) read(text, separator string) error {
 	for pair := range strings.SplitSeq(text, separator) {
 		k, v, _ := strings.Cut(pair, "=")
@@ -117,9 +118,8 @@ func (p properties) read(text, separator string) error {
 	return nil
 }
 
-// readHosts reads the hosts of a URL, each in one of the forms host:port,
-// (host=h,port=p), address=(host=h)(port=p) or, for several with one login,
-// [host1,host2].
+// parseHosts parses a URL's host list. Each entry has the form host:port, (host=h,port=p) or
+// address=(host=h)(port=p), or [host1,host2] for hosts that share credentials.
 func readHosts(authority string) ([]properties, error) {
 	var out []properties
 	for _, part := range splitOutside(authority, ",", "[(", "])") {
@@ -149,10 +149,10 @@ func readHosts(authority string) ([]properties, error) {
 	return out, nil
 }
 
-// addressForm matches (host=h)(port=p).
+// addressPattern matches (host=h)(port=p).
 var addressForm = regexp.MustCompile(`^\s*(\(\s*[\w.%-]+\s*=[^()]*\)\s*)+$`)
 
-// readHost reads one host, whose name and port may be missing.
+// parseHost parses one host entry. The name and the port are optional.
 func readHost(text string) (properties, error) {
 	h := properties{}
 	if in, ok := strings.CutPrefix(text, "("); ok && strings.HasSuffix(in, ")") {
@@ -175,8 +175,8 @@ func readHost(text string) (properties, error) {
 	return h, nil
 }
 
-// masters returns the hosts that take the writes under a URL for replication: those
-// of type source or master, else the first. A replica is never written to.
+// primaryHosts returns the writable hosts of a replication URL: those of type source or master, or
+// else the first host without a type.
 func masters(hosts []properties) []properties {
 	named := slices.DeleteFunc(slices.Clone(hosts), func(h properties) bool {
 		return !strings.EqualFold(h["type"], "source") && !strings.EqualFold(h["type"], "master")
@@ -211,11 +211,11 @@ func errHost(text string) error {
 	return fmt.Errorf("invalid host %q in the database URL: expected host:port", clip(text))
 }
 
-// splitOutside splits a text at the separators that are not within quotes or
-// brackets. Each character of open is ended by the one at the same place in shut.
+// splitUnquoted splits text at the separators that are outside quotes and brackets. Each character
+// in open is closed by the character at the same index in closing.
 func splitOutside(text, separators, open, shut string) []string {
 	var out []string
-	var within []byte // what ends each bracket that is open, innermost last
+	var within []byte // stack of expected closing characters
 	from := 0
 	for i := range len(text) {
 		c := text[i]
@@ -223,7 +223,7 @@ func splitOutside(text, separators, open, shut string) []string {
 		switch {
 		case len(within) > 0 && c == within[len(within)-1]:
 			within = within[:len(within)-1]
-		case len(within) > 0 && strings.IndexByte(`"'`, within[len(within)-1]) >= 0: // a quoted text
+		case len(within) > 0 && strings.IndexByte(`"'`, within[len(within)-1]) >= 0: // inside a quoted string
 		case o >= 0:
 			within = append(within, shut[o])
 		case len(within) == 0 && strings.IndexByte(separators, c) >= 0:
@@ -241,7 +241,7 @@ func unescape(s string) string {
 	return s
 }
 
-// clip shortens a setting that an error repeats.
+// truncate shortens a value for use in an error message.
 func clip(s string) string {
 	if len(s) > 64 {
 		return s[:64] + "…"

@@ -16,8 +16,8 @@ import (
 	"github.com/pharos-registry/pharos/persistence/jdbc"
 )
 
-// What Connector/J 8.2 takes for a URL means the same here, or is refused with the
-// reason. A result is user:password@host/database of each host; db.user is "nacos".
+// A URL must mean the same as in Connector/J 8.2. Each expected value lists
+// user:password@host/database for every host, with db.user set to "nacos".
 func TestJDBC(t *testing.T) {
 	for url, want := range map[string]string{
 		"jdbc:mysql://db:3307/nacos":                                                "nacos:s@db:3307/nacos",
@@ -41,9 +41,9 @@ func TestJDBC(t *testing.T) {
 		"jdbc:mysql://(host=a,port=1),(port=2,host=b,dbname=other)/nacos":           "nacos:s@a:1/nacos nacos:s@b:2/other",
 		"jdbc:mysql://address=(host=a)(port=3307)(user=ann)/nacos":                  "ann:s@a:3307/nacos",
 		"jdbc:mysql://ADDRESS=(protocol=tcp)(host=::1),address=(host=b)/n":          "nacos:s@[::1]:3306/n nacos:s@b:3306/n",
-		"jdbc:mysql://ann:p%40q@db/nacos":                                           "ann:p@q@db:3306/nacos", // the login at the host counts before db.user
+		"jdbc:mysql://ann:p%40q@db/nacos":                                           "ann:p@q@db:3306/nacos", // credentials in the host part override db.user
 		"jdbc:mysql://ann:p@[a,b]/nacos":                                            "ann:p@a:3306/nacos ann:p@b:3306/nacos",
-		"jdbc:mysql://db/nacos?user=ann&password=x":                                 "nacos:s@db:3306/nacos", // and that among the parameters after it
+		"jdbc:mysql://db/nacos?user=ann&password=x":                                 "nacos:s@db:3306/nacos", // db.user overrides credentials in the parameters
 	} {
 		cfgs, err := jdbc.Source{URL: url, User: "nacos", Password: "s"}.Targets()
 		var got []string
@@ -59,7 +59,7 @@ func TestJDBC(t *testing.T) {
 	}
 }
 
-// What a parameter does; "" is nothing at all.
+// Each case gives the effect of some parameters. An empty string means no effect.
 func TestJDBCParameters(t *testing.T) {
 	read := func(query string) *mysql.Config {
 		t.Helper()
@@ -101,9 +101,8 @@ func TestJDBCParameters(t *testing.T) {
 	}
 }
 
-// TLS is demanded, offered or left out as DefaultPropertySet of Connector/J 8.2
-// decides: useSSL is true by itself, and the older three do not count beside
-// sslMode.
+// The TLS mode follows DefaultPropertySet in Connector/J 8.2: useSSL defaults to true, and sslMode
+// overrides the three legacy properties.
 func TestJDBCTLS(t *testing.T) {
 	for query, want := range map[string]string{
 		"": "preferred", "useSSL=true": "preferred", "useSSL=false": "none", "useSSL=no": "none", "useSSL=1": "preferred",
@@ -121,7 +120,7 @@ func TestJDBCTLS(t *testing.T) {
 			got = "preferred"
 		case c.TLS.VerifyConnection == nil:
 			got = "required"
-		default: // it is asked with a certificate that is good for the name alone, or for the authority too
+		default: // find out whether the host name is checked as well as the CA
 			got = verified(t, c)
 		}
 		if got != want {
@@ -134,8 +133,8 @@ func TestJDBCTLS(t *testing.T) {
 	}
 }
 
-// verified returns what a connection checks of a certificate, by the errors for one that
-// is not signed and belongs to another host.
+// verificationLevel reports what a connection verifies, based on its error for an unsigned
+// certificate of another host.
 func verified(t *testing.T, c *mysql.Config) string {
 	t.Helper()
 	err := c.TLS.VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{{Subject: pkix.Name{CommonName: "other"}}}})

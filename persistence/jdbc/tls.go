@@ -12,16 +12,16 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// sslProperties are the properties about TLS, those of older Java drivers included.
+// sslProperties holds the TLS properties of a MySQL URL, including those of older Java drivers.
 type sslProperties struct {
-	mode                 string // sslMode; where it is set, the next three do not count
+	mode                 string // sslMode; if set, it overrides the next three fields
 	use, require, verify *bool
 	trust, client        keyStore
-	storeAlone           bool // only the authorities in trust count, not those of the system
+	storeAlone           bool // trust only the CAs in the trust store, not the system roots
 	versions, suites     string
 }
 
-// sslBool reads one of the older properties, all of which are switches.
+// sslBoolSetter returns a setter for one of the legacy boolean TLS properties.
 func sslBool(name string, of func(*sslProperties) **bool) func(*Target, string) error {
 	return func(t *Target, v string) error {
 		on, err := readBool(name, v)
@@ -30,7 +30,7 @@ func sslBool(name string, of func(*sslProperties) **bool) func(*Target, string) 
 	}
 }
 
-// effective returns the mode as a value of sslMode.
+// effectiveMode returns sslMode, deriving it from the legacy properties if it is unset.
 func (p *sslProperties) effective() string {
 	on := func(b *bool) bool { return b != nil && *b }
 	switch {
@@ -53,9 +53,9 @@ func (p *sslProperties) apply(c *mysql.Config) error {
 		return nil
 	case "PREFERRED":
 		c.AllowFallbackToPlaintext = true
-		c.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // what PREFERRED means to the Java driver
+		c.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the Java driver does not verify in this mode
 	case "REQUIRED", "TRUST":
-		c.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // as above
+		c.TLS = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the Java driver does not verify in this mode
 	case "VERIFY_CA", "VERIFY_IDENTITY", "VERIFY_FULL":
 		t, err := p.trusted()
 		if err != nil {
@@ -64,11 +64,11 @@ func (p *sslProperties) apply(c *mysql.Config) error {
 		if mode != "VERIFY_CA" {
 			t.host, _, _ = net.SplitHostPort(c.Addr)
 		}
-		c.TLS = &tls.Config{InsecureSkipVerify: true, VerifyConnection: t.verify} //nolint:gosec // it verifies
+		c.TLS = &tls.Config{InsecureSkipVerify: true, VerifyConnection: t.verify} //nolint:gosec // VerifyConnection does the verification
 	default:
 		return fmt.Errorf("invalid sslMode %q in the database URL: expected DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY", clip(mode))
 	}
-	c.AllowCleartextPasswords = !c.AllowFallbackToPlaintext // an account of LDAP or PAM, say: the Java driver asks for TLS, too
+	c.AllowCleartextPasswords = !c.AllowFallbackToPlaintext // for LDAP or PAM accounts; the Java driver also requires TLS for this
 	if p.client.url != "" {
 		own, err := p.client.certificate()
 		if err != nil {
@@ -79,7 +79,7 @@ func (p *sslProperties) apply(c *mysql.Config) error {
 	return errors.Join(p.setVersions(c.TLS), p.setSuites(c.TLS))
 }
 
-// trusted returns the authorities that may have signed the server's certificate.
+// newVerifier returns a verifier with the trusted CAs.
 func (p *sslProperties) trusted() (t trust, err error) {
 	if p.trust.url == "" {
 		return trust{}, nil
@@ -87,13 +87,13 @@ func (p *sslProperties) trusted() (t trust, err error) {
 	if !p.storeAlone {
 		t.roots, err = x509.SystemCertPool()
 	}
-	if t.roots == nil || err != nil { // this system has none
+	if t.roots == nil || err != nil { // the system roots are unavailable or excluded
 		t.roots = x509.NewCertPool()
 	}
 	return t, p.trust.addTo(t.roots)
 }
 
-// setVersions reads tlsVersions, such as "TLSv1.2,TLSv1.3".
+// setVersions applies tlsVersions, such as "TLSv1.2,TLSv1.3".
 func (p *sslProperties) setVersions(c *tls.Config) error {
 	if p.versions == "" {
 		return nil
@@ -110,9 +110,9 @@ func (p *sslProperties) setVersions(c *tls.Config) error {
 	return nil
 }
 
-// setSuites offers Go's default suites and, after them, those without forward
-// secrecy: MySQL 5.7 shares no others with Go (go-sql-driver, issue 1635), and the
-// Java driver offers them. tlsCiphersuites chooses among all.
+// setSuites applies tlsCiphersuites. By default it enables Go's secure suites, followed by RSA
+// suites without forward secrecy. The Java driver offers those too, and MySQL 5.7 shares no others
+// with Go (go-sql-driver issue 1635).
 func (p *sslProperties) setSuites(c *tls.Config) error {
 	var wanted []string
 	if p.suites != "" {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// setZone reads the time zone of the DATETIME columns. "SERVER" is looked up when
-// there is a connection.
+// setZone sets the time zone of DATETIME columns. The value "SERVER" is resolved on the first
+// connection.
 func setZone(t *Target, v string) error {
 	switch v {
 	case "", "LOCAL":
@@ -26,13 +26,13 @@ func setZone(t *Target, v string) error {
 	return nil
 }
 
-// zoneOffset matches what Java's ZoneId takes besides names: GMT+8, UTC-03:30,
-// +0800. The sign is missing where a plus was not escaped in a URL.
+// zoneOffset matches the offsets that Java's ZoneId accepts, such as GMT+8, UTC-03:30 and +0800.
+// The sign is optional, because an unescaped plus in a URL decodes to a space.
 var zoneOffset = regexp.MustCompile(`^(?:GMT|UTC|UT)?\s*([+-]?)(\d{1,2})(?::?(\d{2})(?::?(\d{2}))?)?$`)
 
-// Zone returns the time zone that Java knows by a name, nil if there is none.
+// Zone returns the time zone for a Java zone ID, or nil if the ID is unknown.
 func Zone(name string) *time.Location {
-	if name == "" || name == "Local" { // names that only Go has
+	if name == "" || name == "Local" { // valid only in Go
 		return nil
 	}
 	if l, err := time.LoadLocation(name); err == nil {

@@ -6,8 +6,8 @@ import (
 	"iter"
 )
 
-// Save appends the values that have changed, or writes all of them if the file is new or
-// mostly outdated. A nil value removes its key.
+// Save appends the changed values, values(false). If the file is new or mostly outdated, or
+// appending fails, it rewrites the file with values(true). A nil value deletes its key.
 func (f *File) Save(values func(all bool) iter.Seq2[string, []byte]) error {
 	old, err := f.Append(values(false))
 	if old || err != nil {
@@ -16,7 +16,8 @@ func (f *File) Save(values func(all bool) iter.Seq2[string, []byte]) error {
 	return nil
 }
 
-// SaveJSON is Save for values that are stored as JSON.
+// SaveJSON is like Save, but encodes each value as JSON. A value that encodes as null deletes its
+// key.
 func (f *File) SaveJSON(values func(all bool) iter.Seq2[string, any]) error {
 	var failed error
 	encoded := func(all bool) iter.Seq2[string, []byte] {

@@ -1,11 +1,10 @@
-// Package notes keeps the last value of each of many keys in a file. It is for data that
-// is known anyway and worth keeping over a restart, but not worth a transaction for each
-// change.
+// Package notes implements an append-only key-value file. It is for in-memory state that should
+// survive a restart but does not justify a transaction for each change.
 //
-// The file begins with a mark and a version. Frames follow, each with its length and a
-// checksum, of keys and their new values. A process may be killed at any time: an
-// incomplete frame ends the file. Once outdated values make up much of it, a new file is
-// written beside it and replaces it.
+// The file starts with a magic string and a version, followed by frames. Each frame has a length, a
+// checksum, a timestamp and a list of key-value records. The process may be killed at any time, so
+// reading stops at the first incomplete frame. When much of the file is outdated, it is compacted
+// into a new file that atomically replaces it.
 package notes
 
 import (
@@ -23,45 +22,46 @@ import (
 
 const (
 	mark    = "pharos notes" // the first bytes of every file
-	version = 1              // of the frames; follows the mark
+	version = 1              // format version; follows the magic string
 
-	headBytes  = 8         // of a frame: its length and its checksum
-	frameBytes = 256 << 10 // of a frame, unless one value is larger
-	maxFrame   = 256 << 20 // of one that is read
+	headBytes  = 8         // frame header: length and checksum
+	frameBytes = 256 << 10 // a frame is flushed once it reaches this size
+	maxFrame   = 256 << 20 // larger frames are neither written nor read
 
-	least = 1 << 20 // bytes that a file may have before it is worth rewriting
+	least = 1 << 20 // a file is not compacted until it is twice this size
 )
 
-// Errors of a file that is not read.
+// Errors for files that cannot be read or written.
 var (
 	// ErrForeign is returned for a file that this package did not write.
 	ErrForeign = errors.New("unrecognized file format")
-	// ErrVersion is returned for a file of another version.
+	// ErrVersion is returned for a file with an unsupported format version.
 	ErrVersion = errors.New("the file was written by an incompatible Pharos version")
 
 	errClosed = errors.New("the file has not been created yet")
 	errLarge  = errors.New("value is too large to store")
 )
 
-// File is a file of notes. It is for one goroutine at a time.
+// File writes a key-value file. It is not safe for concurrent use.
 type File struct {
 	path string
-	file *os.File // nil if there is none, or it must not be continued
+	file *os.File // nil if the file is not open for appending
 	size int64
-	base int64 // its size without outdated values, when that was last known
+	base int64 // size without outdated records, as of the last Rewrite or Resume
 }
 
-// New returns a File at path without notes. An existing file stays until Rewrite.
+// New returns a File for path. It does not touch an existing file until Rewrite or Resume is
+// called.
 func New(path string) *File { return &File{path: path} }
 
 // Size returns the size of the file, in bytes.
 func (f *File) Size() int64 { return f.size }
 
-// Rewrite makes all the content of the file. The old file stays in place until the new
-// one is complete, and all may Append to it meanwhile.
+// Rewrite replaces the file's content with the records in all. The old file remains until the new
+// one is complete, and the iterator may call Append on it meanwhile.
 func (f *File) Rewrite(all iter.Seq2[string, []byte]) error {
 	beside := f.path + ".new"
-	file, err := os.OpenFile(beside, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the directory is a setting
+	file, err := os.OpenFile(beside, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600) //nolint:gosec // the path comes from the settings
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (f *File) Rewrite(all iter.Seq2[string, []byte]) error {
 	if _, err = file.Write(head); err == nil {
 		size, err = write(file, all)
 	}
-	// Windows renames no file that is open.
+	// Windows cannot rename an open file.
 	if err = errors.Join(err, file.Sync(), file.Close()); err == nil {
 		err = f.Close()
 	}
@@ -89,10 +89,10 @@ func (f *File) Rewrite(all iter.Seq2[string, []byte]) error {
 	return nil
 }
 
-// Resume lets Append continue the file that r has read, behind its last complete frame. That
-// saves a start the rewriting of all notes.
+// Resume opens the file that r has read for appending after its last complete frame. This avoids a
+// Rewrite at startup.
 func (f *File) Resume(r *Reader) error {
-	_ = os.Remove(f.path + ".new") // of a process that was killed while it was rewriting
+	_ = os.Remove(f.path + ".new") // left by a process that was killed during Rewrite
 	if err := errors.Join(f.Close(), os.Truncate(f.path, r.size)); err != nil {
 		return err
 	}
@@ -104,8 +104,8 @@ func (f *File) Resume(r *Reader) error {
 	return nil
 }
 
-// Append writes new values; nil removes a key. After an error, or if Append reports that
-// the file is mostly outdated, call Rewrite next.
+// Append appends records, where a nil value deletes its key. If it fails or reports that the file
+// is mostly outdated, call Rewrite next.
 func (f *File) Append(all iter.Seq2[string, []byte]) (old bool, err error) {
 	if f.file == nil {
 		return false, errClosed
@@ -118,7 +118,7 @@ func (f *File) Append(all iter.Seq2[string, []byte]) (old bool, err error) {
 	return f.size > 2*max(f.base, least), nil
 }
 
-// Close ends the writing. The notes in the file stay.
+// Close syncs and closes the file.
 func (f *File) Close() error {
 	if f.file == nil {
 		return nil
@@ -128,7 +128,8 @@ func (f *File) Close() error {
 	return errors.Join(file.Sync(), file.Close())
 }
 
-// write writes frames. There is at least one, as its time shows when the notes were valid.
+// writeFrames writes the records as frames. It always writes at least one frame, because the
+// timestamp shows when the data was last current.
 func write(w io.Writer, all iter.Seq2[string, []byte]) (size int64, err error) {
 	b := stamp(make([]byte, headBytes, 4<<10))
 	flush := func() error {
@@ -159,7 +160,7 @@ func write(w io.Writer, all iter.Seq2[string, []byte]) (size int64, err error) {
 	return size, flush()
 }
 
-// stamp appends the time to the head of a frame.
+// appendTimestamp appends the current time in Unix milliseconds.
 func stamp(b []byte) []byte {
 	return binary.LittleEndian.AppendUint64(b, uint64(time.Now().UnixMilli()))
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/pharos-registry/pharos/persistence/notes"
 )
 
-// some are notes in the form "key=value", of a key without = there is none left.
+// records converts "key=value" strings to records. A string without "=" is a deletion.
 func some(all ...string) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
 		for _, x := range all {
@@ -71,8 +71,7 @@ func TestLastValue(t *testing.T) {
 	}
 }
 
-// Wherever a kill, or a loss of power, cuts the file or spoils a byte of it, it
-// holds what was there before.
+// If the last frame is truncated or corrupted at any byte, the earlier content is still readable.
 func TestCutAnywhere(t *testing.T) {
 	f, path := start(t, "a=1")
 	whole := f.Size()
@@ -153,7 +152,7 @@ func TestBounded(t *testing.T) {
 	}
 }
 
-// What cannot be written is said, and the old file stays.
+// A failed Rewrite returns an error and leaves the old file usable.
 func TestNoRoom(t *testing.T) {
 	f, path := start(t, "a=1")
 	if err := os.Mkdir(path+".new", 0o700); err != nil {

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// Notes has the content of a file.
+// Notes holds the entire content of a key-value file.
 type Notes struct {
 	All  map[string][]byte
-	At   time.Time // when it was last written to
-	Torn bool      // its last frame is incomplete: the process was killed while it was writing
+	At   time.Time // time of the last write
+	Torn bool      // the file ends with an incomplete or corrupt frame, as after a crash
 }
 
 // Read reads the file at path.
@@ -30,23 +30,23 @@ func Read(path string) (Notes, error) {
 
 // Reader reads a file that is too large to be held in memory. It keeps no file open.
 type Reader struct {
-	At   time.Time // when the file was last written to
-	Torn bool      // its last frame is incomplete: the process was killed while it was writing
+	At   time.Time // time of the last write
+	Torn bool      // the file ends with an incomplete or corrupt frame, as after a crash
 
 	path    string
-	size    int64  // up to the end of the last complete frame
-	live    int64  // about as much of it as is not outdated
-	current []bool // for each note in the file, whether it is the last one of its key and has a value
+	size    int64  // offset of the end of the last complete frame
+	live    int64  // approximate size of the records that are not outdated
+	current []bool // for each record, whether it is its key's latest and not a deletion
 }
 
 // Open checks the file at path, and finds the last value of each key.
 func Open(path string) (*Reader, error) {
 	r := &Reader{path: path}
-	// A key is known by 64 bits, which needs no allocation. Two of a million keys have the same
-	// in one of 30 million files.
+	// Keys are tracked by a 64-bit hash to avoid allocations. With a million keys, about one file
+	// in 30 million has a collision.
 	seed := maphash.MakeSeed()
 	var hashes []uint64
-	var sizes []uint32 // 0 for a removal
+	var sizes []uint32 // 0 for a deletion
 	var err error
 	r.size, err = scan(path, func(frame []byte) bool {
 		before := len(hashes)
@@ -59,7 +59,7 @@ func Open(path string) (*Reader, error) {
 			hashes = hashes[:before]
 			return false
 		}
-		r.At = time.UnixMilli(int64(binary.LittleEndian.Uint64(frame))) //nolint:gosec // bits
+		r.At = time.UnixMilli(int64(binary.LittleEndian.Uint64(frame))) //nolint:gosec // written from an int64
 		return true
 	})
 	if r.Torn = errors.Is(err, errTorn); err != nil && !r.Torn {
@@ -77,8 +77,8 @@ func Open(path string) (*Reader, error) {
 	return r, nil
 }
 
-// Each calls fn with each key and its last value, in the order in which they were written. fn
-// must keep neither. Several goroutines may call Each at once.
+// Each calls fn with each key and its latest value, in write order. fn must not retain either
+// slice. Each is safe for concurrent use.
 func (r *Reader) Each(fn func(key, value []byte)) error {
 	i := 0
 	_, err := scan(r.path, func(frame []byte) bool {
@@ -99,14 +99,14 @@ var (
 	errShorter = errors.New("the file changed while it was being read")
 )
 
-// scan calls take with each frame of a file, in one buffer, and returns the size of the file up
-// to the last frame that was taken. errTorn says that something else follows.
+// scanFrames calls accept with each frame, reusing one buffer, and returns the offset after the
+// last accepted frame. It returns errTorn if more data follows that offset.
 func scan(path string, take func(frame []byte) bool) (size int64, err error) {
-	file, err := os.Open(path) //nolint:gosec // the directory is a setting
+	file, err := os.Open(path) //nolint:gosec // the path comes from the settings
 	if err != nil {
 		return 0, err
 	}
-	defer func() { _ = file.Close() }() // it was only read
+	defer func() { _ = file.Close() }() // opened read-only
 	info, err := file.Stat()
 	if err != nil {
 		return 0, err
@@ -127,7 +127,8 @@ func scan(path string, take func(frame []byte) bool) (size int64, err error) {
 	return size, nil
 }
 
-// readFrame reads the content of the next frame into b. The file has so many bytes left.
+// readFrame reads the payload of the next frame into b. remaining is the number of unread bytes in
+// the file.
 func readFrame(r io.Reader, b []byte, left int64) (frame []byte, ok bool) {
 	var head [headBytes]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -142,8 +143,8 @@ func readFrame(r io.Reader, b []byte, left int64) (frame []byte, ok bool) {
 	return b, err == nil && sum(b) == binary.LittleEndian.Uint32(head[4:])
 }
 
-// split calls fn with each note of a frame, and the bytes that it takes there. The value of a
-// removal is nil. It returns false for an invalid frame.
+// eachRecord calls fn with each record in a frame and its encoded size. The value of a deletion is
+// nil. It returns false if the frame is malformed.
 func split(frame []byte, fn func(key, value []byte, size int)) bool {
 	for b := frame[8:]; len(b) > 0; {
 		var value []byte
@@ -162,7 +163,7 @@ func split(frame []byte, fn func(key, value []byte, size int)) bool {
 	return true
 }
 
-// cut removes and returns bytes that are preceded by their length, which is increased by more.
+// cutLengthPrefixed splits a field off b. The field's uvarint prefix holds its length plus bias.
 func cut(b []byte, more uint64) (head, rest []byte, ok bool) {
 	n, size := binary.Uvarint(b)
 	if size <= 0 || n < more || n-more > uint64(len(b)-size) { //nolint:gosec // size is at most the length

@@ -19,7 +19,7 @@ func open(t *testing.T, path string) *notes.Reader {
 	return r
 }
 
-// A reader yields each key that is left once, where it was written last.
+// Each yields every remaining key once, at the position of its last write.
 func TestEach(t *testing.T) {
 	f, path := start(t, "a=1", "b=2", "c=3", "d")
 	add(t, f, "a=4", "b", "d=5", "d=6")
@@ -43,7 +43,7 @@ func TestFileShrinksWhileItIsRead(t *testing.T) {
 	}
 }
 
-// A file that a kill has torn is continued behind its last complete frame.
+// Resume continues a torn file after its last complete frame.
 func TestResume(t *testing.T) {
 	f, path := start(t, "a=1")
 	add(t, f, "b=2")

@@ -1,12 +1,12 @@
-// Package seal encrypts texts at rest with the operator's keys.
+// Package seal encrypts content at rest with the operator's keys, using envelope encryption.
 //
-// Each text has a data key of its own, which the operator's key wraps and which is
-// stored with the text:
+// Each value has its own data key, which is wrapped with the operator's key and stored with the
+// ciphertext:
 //
-//	pharos:sealed:v1:<id of the key>:<wrapped data key>:<sealed text>
+//	pharos:sealed:v1:<key ID>:<wrapped data key>:<ciphertext>
 //
-// The last two are in Base64. Both are AES-256-GCM, and bound to the name of what the
-// text belongs to: moved to another name, it does not open.
+// The last two parts are AES-256-GCM output in Base64. Both use the name of the value's owner as
+// associated data, so a value that is copied to another name cannot be decrypted.
 package seal
 
 import (
@@ -20,16 +20,17 @@ import (
 	"strings"
 )
 
-// Prefix begins every sealed text.
+// Prefix starts every encrypted value.
 const Prefix = "pharos:sealed:v1:"
 
-// maxKeyID limits the id of a key, in characters.
+// maxKeyID is the maximum length of a key ID.
 const maxKeyID = 64
 
-// Error is the reason why a sealed text cannot be opened.
+// Error is the reason why a value cannot be decrypted.
 type Error string
 
-// The reasons. Their values are part of the released API, so [Error.Error] has the messages.
+// Decryption errors. Their values are part of the released API, so [Error.Error] supplies the
+// messages.
 const (
 	ErrNoKey     Error = "it is sealed with a key that was not given"
 	ErrTampered  Error = "it was sealed for another config or is damaged"
@@ -50,32 +51,32 @@ func (e Error) Error() string {
 	}
 }
 
-// Key is one key of the operator's.
+// Key is a key-encryption key that the operator supplies.
 type Key struct {
 	ID     string // letters, digits, "-" and "_"
 	Secret []byte // 32 bytes
 }
 
-// KeyOf makes a key whose id is derived from its secret, for settings that give no ids.
+// KeyOf returns a key whose ID is derived from its secret, for settings that specify no ID.
 func KeyOf(secret []byte) Key {
 	sum := sha256.Sum256(append([]byte("pharos key id\x00"), secret...))
 	return Key{ID: hex.EncodeToString(sum[:6]), Secret: secret}
 }
 
-// Keyring holds the operator's keys: the first one seals, all of them open. To
-// replace a key put the new one before it, and remove the old one once every stored
-// text has been through Reseal. A nil Keyring seals nothing and opens nothing.
+// Keyring holds the operator's keys. The first key encrypts, and all keys decrypt. To rotate keys,
+// put the new key first, and remove the old key once Reseal has processed every stored value. A nil
+// Keyring neither encrypts nor decrypts.
 type Keyring struct {
 	first string
 	keys  map[string]cipher.AEAD
 	plain bool
 }
 
-// NewKeyring checks the keys and makes a ring of them; nil of none. With plain set
-// the ring opens what is sealed and seals nothing new: the way back to plain text.
+// NewKeyring validates keys and returns a keyring, or nil if keys is empty. If plain is set, the
+// keyring only decrypts, which allows turning encryption off.
 func NewKeyring(keys []Key, plain bool) (*Keyring, error) {
 	if len(keys) == 0 {
-		return nil, nil //nolint:nilnil // a nil ring is the one that does nothing
+		return nil, nil //nolint:nilnil // a nil keyring is valid
 	}
 	r := &Keyring{first: keys[0].ID, keys: map[string]cipher.AEAD{}, plain: plain}
 	for _, k := range keys {
@@ -104,10 +105,10 @@ func gcm(key []byte) (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(block)
 }
 
-// Seals reports whether new texts are sealed.
+// Seals reports whether the keyring encrypts new values.
 func (r *Keyring) Seals() bool { return r != nil && !r.plain }
 
-// First returns the id of the key that seals, "" where nothing is sealed.
+// First returns the ID of the key that encrypts new values, or "" if encryption is off.
 func (r *Keyring) First() string {
 	if !r.Seals() {
 		return ""
@@ -115,7 +116,7 @@ func (r *Keyring) First() string {
 	return r.first
 }
 
-// Seal encrypts a text for a name. Only a ring that Seals can do it.
+// Seal encrypts text with name as associated data. Call it only if Seals returns true.
 func (r *Keyring) Seal(name, text []byte) (string, error) {
 	dataKey := make([]byte, 32)
 	rand.Read(dataKey) // never fails
@@ -124,11 +125,11 @@ func (r *Keyring) Seal(name, text []byte) (string, error) {
 		return "", err
 	}
 	enc := base64.RawStdEncoding
-	return Prefix + r.first + ":" + enc.EncodeToString(r.keys[r.first].Seal(nil, nil, dataKey, name)) + //nolint:gosec // these ciphers make their nonces themselves
-		":" + enc.EncodeToString(box.Seal(nil, nil, text, name)), nil //nolint:gosec // as above
+	return Prefix + r.first + ":" + enc.EncodeToString(r.keys[r.first].Seal(nil, nil, dataKey, name)) + //nolint:gosec // the cipher generates its own nonce
+		":" + enc.EncodeToString(box.Seal(nil, nil, text, name)), nil //nolint:gosec // the cipher generates its own nonce
 }
 
-// Open decrypts what Seal returned for the same name. Its errors are of type Error.
+// Open decrypts a value that Seal returned for the same name. Every error is or wraps an [Error].
 func (r *Keyring) Open(name []byte, sealed string) ([]byte, error) {
 	dataKey, text, err := r.unwrap(name, sealed)
 	if err != nil {
@@ -149,8 +150,7 @@ func (r *Keyring) Open(name []byte, sealed string) ([]byte, error) {
 	return plain, nil
 }
 
-// unwrap returns the data key of a sealed text, and what that key opens, still in
-// Base64.
+// unwrap returns the decrypted data key of a value, and its ciphertext in Base64.
 func (r *Keyring) unwrap(name []byte, sealed string) (dataKey []byte, text string, err error) {
 	rest, ok := strings.CutPrefix(sealed, Prefix)
 	parts := strings.Split(rest, ":")
@@ -170,9 +170,8 @@ func (r *Keyring) unwrap(name []byte, sealed string) (dataKey []byte, text strin
 	return dataKey, parts[2], nil
 }
 
-// Reseal returns a stored text, sealed or not, as the ring stores it now. A text that
-// an older key sealed has only its data key wrapped again. same reports that nothing
-// had to change.
+// Reseal converts a stored value, encrypted or not, to the form that the keyring now uses. For a
+// value under an older key, it rewraps only the data key. same reports that the value is unchanged.
 func (r *Keyring) Reseal(name []byte, stored string) (now string, same bool, err error) {
 	sealed := strings.HasPrefix(stored, Prefix)
 	switch {
@@ -189,22 +188,22 @@ func (r *Keyring) Reseal(name []byte, stored string) (now string, same bool, err
 	if err != nil {
 		return stored, true, err
 	}
-	wrapped := r.keys[r.first].Seal(nil, nil, dataKey, name) //nolint:gosec // the cipher makes its nonce itself
+	wrapped := r.keys[r.first].Seal(nil, nil, dataKey, name) //nolint:gosec // the cipher generates its own nonce
 	return Prefix + r.first + ":" + base64.RawStdEncoding.EncodeToString(wrapped) + ":" + text, false, nil
 }
 
-// Head is how many characters of a stored text Size needs.
+// Head is the length of the prefix of a stored value that Size needs.
 const Head = len(Prefix) + maxKeyID + 1
 
-// Size returns how many bytes a text has, of which n are stored, sealed or not, and
-// which begins with head.
+// Size returns the plaintext size of a stored value, encrypted or not, given its length n and its
+// first Head bytes.
 func Size(n int, head string) int {
 	rest, ok := strings.CutPrefix(head, Prefix)
 	id, _, ended := strings.Cut(rest, ":")
 	if !ok || !ended {
 		return n
 	}
-	const overhead = 12 + 16 // of what is sealed: a nonce and a tag
+	const overhead = 12 + 16 // GCM nonce and tag
 	enc := base64.RawStdEncoding
 	n -= len(Prefix) + len(id) + 1 + enc.EncodedLen(32+overhead) + 1
 	return max(enc.DecodedLen(max(n, 0))-overhead, 0)

@@ -58,7 +58,7 @@ func TestReseal(t *testing.T) {
 		what  string
 		ring  *seal.Keyring
 		same  bool
-		first string // what the text begins with afterwards
+		first string // expected prefix of the result
 	}{
 		{"no ring", nil, true, "a secret"},
 		{"a first key", ring(t, false, "old"), false, seal.Prefix + "old:"},
